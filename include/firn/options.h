@@ -43,8 +43,12 @@ enum class WalAppend : std::uint8_t {
 
 enum class Compression : std::uint8_t {
   kNone,  // Fastest reads when everything is cached and values do not compress.
-  kLz4,   // Nearly free to read; a third to a half smaller on text.
-  kZstd,  // Smallest; three to five times the CPU of LZ4 to write.
+  kLz4,   // Nearly free to read; a third to a half smaller on text. The least CPU for compactions.
+  kZstd,  // Smallest, with trained dictionaries. Reads that miss the cache are several times
+          // slower.
+  // Learns the phrases that values share. Nearly as small as kZstd, and the cache holds several
+  // times as much. New data starts as kLz4, and is converted in the background.
+  kDense,
 };
 
 // Computes the new value for Database::Merge from the existing value, if any, and an operand. It
@@ -137,11 +141,12 @@ struct Options {
 
   // Codec for data blocks and large values. A block that shrinks by less than an eighth is stored
   // uncompressed.
-  Compression compression = Compression::kLz4;
+  Compression compression = Compression::kDense;
 
   // Approximate uncompressed size of a data block, 1 KiB to 1 MiB. Raise it for scans and better
   // compression; lower it for point reads from a slow disk. A value larger than half a block is
-  // stored in a blob file, which compactions do not rewrite.
+  // stored in a blob file, which compactions do not rewrite. With kDense and kZstd, compactions
+  // make blocks larger if they compress well, and keep values of up to two blocks in them.
   std::size_t block_bytes = 8 << 10;
 
   // Bloom filter bits per key, 0 (no filter) to 32. At 10, the false positive rate is about 1% per

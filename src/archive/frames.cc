@@ -27,7 +27,8 @@ std::string BeginObject(std::string_view magic, std::uint64_t version) {
 void PutFrame(std::string& out, std::string_view content) {
   const std::size_t room = content.size() - content.size() / 8;
   const auto packed = std::make_unique_for_overwrite<char[]>(room);
-  const std::size_t bytes = Compressor(Compression::kLz4).Compress(content, {packed.get(), room});
+  const std::size_t bytes =
+      Compressor().Compress(content, {packed.get(), room}, {Compression::kLz4}).bytes;
   const std::size_t start = out.size();
   PutLittle(out, bytes > 0 ? Codec::kLz4 : Codec::kNone);
   PutVarint(out, content.size());

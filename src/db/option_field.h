@@ -64,7 +64,7 @@ class OptionField {
   OptionType type() const { return type_; }
   bool is_optional() const { return is_optional_; }
   std::span<const std::string_view> enumerators() const { return enumerators_; }
-  // For messages: "an integer from 0 to 255", "one of none, lz4, zstd".
+  // For messages: "an integer from 0 to 255", "one of process, disk".
   std::string DescribeType() const;
 
   OptionValue Get() const { return get_(member_); }

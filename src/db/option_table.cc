@@ -75,7 +75,7 @@ constexpr OptionRow kOptionTable[] = {
     Option<&Options::wal>("wal"),
     Option<&Options::wal_append>("wal_append"),
     Option<&Options::compression>("compression")
-        .Setting("compression", "Block compression: none, lz4 or zstd", "CODEC"),
+        .Setting("compression", "Block compression: dense, none, lz4 or zstd", "CODEC"),
     Option<&Options::sync_interval>("sync_interval").Range(0, 3'600'000),
     Option<&Options::auto_compaction>("auto_compaction")
         .Setting("auto-compaction", "Compact tables automatically"),
@@ -110,7 +110,7 @@ constexpr OptionRow kOptionTable[] = {
 
 constexpr std::string_view kDurabilityNames[] = {"process", "disk"};
 constexpr std::string_view kWalAppendNames[] = {"auto", "write", "mapped"};
-constexpr std::string_view kCompressionNames[] = {"none", "lz4", "zstd"};
+constexpr std::string_view kCompressionNames[] = {"none", "lz4", "zstd", "dense"};
 
 // An option that SetOptions changes. Without `live`, Engine::SetOptions must apply it.
 template <typename T>

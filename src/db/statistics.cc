@@ -125,6 +125,9 @@ std::vector<LevelInfo> ListLevels(const EngineState& state) {
       info.total_bytes += separated;
       info.max_bytes += std::min(separated, UINT64_MAX - info.max_bytes);
     }
+    // The limit counts what dense tables save.
+    const std::uint64_t saved = version->quick_bytes(level) - version->bytes(level);
+    info.max_bytes -= std::min(saved, info.max_bytes - 1);
     levels.push_back(std::move(info));
   }
   for (const auto& table : version->empty_tables()) {

@@ -71,18 +71,22 @@ struct Keyspace {
 };
 
 }  // namespace internal
+
 // Per-keyspace overrides of the database's compression. Thread-safe. Without overrides a lookup
 // costs one load.
-
 class KeyspaceCodecs {
  public:
   void Set(std::uint32_t number, Compression compression) {
     MutexLock lock(mutex_);
     codecs_[number] = compression;
-    has_any_.store(true, std::memory_order_release);
+    used_.fetch_or(BitOf(compression), std::memory_order_release);
+  }
+  // Whether any keyspace overrides the database with this compression.
+  bool HasAny(Compression compression) const {
+    return (used_.load(std::memory_order_acquire) & BitOf(compression)) != 0;
   }
   Compression CodecFor(std::string_view key, Compression otherwise) const {
-    if (!has_any_.load(std::memory_order_acquire) || !IsKeyspaceKey(key)) {
+    if (used_.load(std::memory_order_acquire) == 0 || !IsKeyspaceKey(key)) {
       return otherwise;
     }
     MutexLock lock(mutex_);
@@ -91,7 +95,11 @@ class KeyspaceCodecs {
   }
 
  private:
-  std::atomic<bool> has_any_{false};
+  static unsigned BitOf(Compression compression) {
+    return 1U << static_cast<unsigned>(compression);
+  }
+
+  std::atomic<unsigned> used_{0};  // The compressions that were ever set.
   mutable Mutex mutex_;
   std::map<std::uint32_t, Compression> codecs_ FIRN_GUARDED_BY(mutex_);
 };

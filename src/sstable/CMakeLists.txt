@@ -2,8 +2,9 @@
 firn_part(sstable
   SOURCES blob_census.cc blob_file.cc block.cc block_builder.cc block_cache.cc block_checker.cc
     block_memory.cc block_reader.cc compression.cc compression_queue.cc damaged_table.cc
-    free_extents.cc index_columns.cc page_runs.cc recent_misses.cc
-    partition_fences.cc partitioned_table.cc stored_value.cc table.cc table_cursor.cc
+    dense_page.cc free_extents.cc index_columns.cc page_runs.cc partition_fences.cc
+    partitioned_table.cc phrase_parser.cc phrase_registry.cc phrase_table.cc phrase_trainer.cc
+    recent_misses.cc stored_value.cc table.cc table_compressor.cc table_cursor.cc table_dictionary.cc
     table_format.cc table_index.cc table_sample.cc table_scan.cc table_sections.cc table_writer.cc
   USES format base env
   LINKS PkgConfig::lz4 PkgConfig::zstd)

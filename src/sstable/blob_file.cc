@@ -15,18 +15,7 @@ namespace {
 
 // The block of a chunk has only a header and the key before it.
 constexpr std::size_t kChunkOverheadBytes = block_format::kHeaderBytes + sizeof(std::uint32_t);
-constexpr std::uint64_t kCopiedBytesBetweenPauses = std::uint64_t{1} << 20;
-
-// The result is valid until the window is filled again.
-Result<std::span<char>> ReadStoredChunk(const BlockReader& reader,
-                                        const table_format::BlockExtent& extent,
-                                        BlockWindow& window) {
-  if (Result<void> read = window.Fill(reader, extent.offset, extent.end()); !read) {
-    return IndicatesDamage(read.error()) ? table_format::Corrupt(read.error().context)
-                                         : read.error();
-  }
-  return window.Stored(extent);
-}
+constexpr std::uint64_t kChunkReadaheadBytes = std::uint64_t{1} << 20;
 
 }  // namespace
 
@@ -58,42 +47,41 @@ Result<table_format::BlockExtent> FindChunk(const TableSections& file, std::uint
                                                       ", which a table references"));
 }
 
-Result<std::string> ReadChunk(const TableSections& file, std::uint32_t ordinal) {
-  const BlockReader& reader = file.source->reader;
-  FIRN_TRY_ASSIGN(const table_format::BlockExtent extent, FindChunk(file, ordinal));
-  BlockWindow window;
-  FIRN_TRY_ASSIGN(const std::span<char> stored, ReadStoredChunk(reader, extent, window));
-  std::string scratch;
-  FIRN_TRY_ASSIGN(const std::string_view block, reader.Expand(extent, stored, scratch));
-  return std::string(block.substr(kChunkOverheadBytes));
+Result<StoredBlock> ChunkReader::Read(std::uint32_t ordinal, bool reads_ahead) {
+  const BlockReader& reader = file_.source->reader;
+  ordinal_ = ordinal;
+  FIRN_TRY_ASSIGN(extent_, FindChunk(file_, ordinal));
+  if (reads_ahead && extent_.end() + kChunkReadaheadBytes / 2 > hinted_to_) {
+    reader.WillRead(extent_.offset, kChunkReadaheadBytes);
+    hinted_to_ = extent_.offset + kChunkReadaheadBytes;
+  }
+  if (Result<void> read = window_.Fill(reader, extent_.offset, extent_.end()); !read) {
+    return IndicatesDamage(read.error()) ? table_format::Corrupt(read.error().context)
+                                         : read.error();
+  }
+  const std::span<char> stored = window_.Stored(extent_);
+  FIRN_TRY_ASSIGN(const Codec codec, reader.CheckBlock(extent_, stored));
+  stored_ = {.content = {stored.data(), stored.size() - table_format::kTrailerBytes},
+             .codec = codec,
+             .raw_bytes = extent_.raw_bytes};
+  return stored_;
 }
 
-Result<void> CopyChunks(const TableSections& from, std::span<const std::uint32_t> ordinals,
-                        TableWriter& to, const std::function<Result<void>()>& pause) {
-  const BlockReader& reader = from.source->reader;
-  const std::string sized(kBlobChunkBytes, '\0');  // CopyBlock needs only a value's size.
-  BlockWindow window;
-  std::uint64_t hinted_to = 0;
-  std::uint64_t unpaused = 0;
-  for (const std::uint32_t ordinal : ordinals) {
-    FIRN_TRY_ASSIGN(const table_format::BlockExtent extent, FindChunk(from, ordinal));
-    if (extent.end() + kCopiedBytesBetweenPauses / 2 > hinted_to) {
-      reader.WillRead(extent.offset, kCopiedBytesBetweenPauses);
-      hinted_to = extent.offset + kCopiedBytesBetweenPauses;
-    }
-    FIRN_TRY_ASSIGN(const std::span<char> stored, ReadStoredChunk(reader, extent, window));
-    FIRN_TRY_ASSIGN(const Codec codec, reader.CheckBlock(extent, stored));
-    const std::string_view chunk(sized.data(), extent.raw_bytes - kChunkOverheadBytes);
-    FIRN_TRY(to.CopyBlock(ChunkKey(ordinal).EntryFor(chunk),
-                          {.content = {stored.data(), stored.size() - table_format::kTrailerBytes},
-                           .codec = codec,
-                           .raw_bytes = extent.raw_bytes}));
-    if (unpaused += extent.stored_bytes; unpaused >= kCopiedBytesBetweenPauses) {
-      unpaused = 0;
-      FIRN_TRY(pause());
-    }
+Result<std::string_view> ChunkReader::Expand() {
+  const Result<std::string_view> block =
+      file_.source->reader.Expand(extent_, window_.Stored(extent_), scratch_);
+  if (!block) {
+    return IndicatesDamage(block.error()) ? table_format::Corrupt(block.error().context)
+                                          : block.error();
   }
-  return {};
+  return block->substr(kChunkOverheadBytes);
+}
+
+Result<void> ChunkReader::CopyTo(TableWriter& to) const {
+  FIRN_CHECK(!NeedsDictionary(stored_.codec));
+  return to.CopyBlock(
+      ChunkKey(ordinal_).EntryFor({sized_.data(), extent_.raw_bytes - kChunkOverheadBytes}),
+      stored_);
 }
 
 }  // namespace firn

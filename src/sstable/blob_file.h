@@ -7,13 +7,12 @@
 
 #include <array>
 #include <cstdint>
-#include <functional>
-#include <span>
 #include <string>
 #include <string_view>
 
 #include "base/coding.h"
 #include "firn/result.h"
+#include "format/blob_reference.h"
 #include "format/entry.h"
 #include "sstable/block_cache.h"
 #include "sstable/table_sections.h"
@@ -48,13 +47,30 @@ RefPointer<CachedBlock> MakeValueBlock(const ChunkKey& key, std::size_t bytes);
 // Returns where a chunk is stored. Fails with kCorruption if the file lacks it.
 Result<table_format::BlockExtent> FindChunk(const TableSections& file, std::uint32_t ordinal);
 
-// Reads one chunk from the file. Bypasses the cache, which may hold a whole value in its place.
-// Read errors become kCorruption.
-Result<std::string> ReadChunk(const TableSections& file, std::uint32_t ordinal);
+// Reads the chunks of one file, and verifies them. Bypasses the cache, which may hold a whole value
+// in place of a chunk. Read errors become kCorruption. Not thread-safe.
+class ChunkReader {
+ public:
+  // `file` must outlive the reader.
+  explicit ChunkReader(const TableSections& file) : file_(file) {}
 
-// Verifies the chunks and copies them as they are stored. `ordinals` must ascend. Calls `pause`
-// about every megabyte, and stops at its error. Read errors become kCorruption.
-Result<void> CopyChunks(const TableSections& from, std::span<const std::uint32_t> ordinals,
-                        TableWriter& to, const std::function<Result<void>()>& pause);
+  // The results of these two are valid until the next Read.
+  Result<StoredBlock> Read(std::uint32_t ordinal, bool reads_ahead = true);
+  // The value of the chunk that was last read.
+  Result<std::string_view> Expand();
+
+  // Adds the chunk that was last read to another file, as it is stored.
+  Result<void> CopyTo(TableWriter& to) const;
+
+ private:
+  const TableSections& file_;
+  BlockWindow window_;
+  std::uint64_t hinted_to_ = 0;
+  std::uint32_t ordinal_ = 0;
+  table_format::BlockExtent extent_;
+  StoredBlock stored_{};
+  std::string scratch_;
+  const std::string sized_ = std::string(kBlobChunkBytes, '\0');  // CopyBlock needs only a size.
+};
 
 }  // namespace firn

@@ -63,6 +63,14 @@ Error Bad(std::string_view what) {
 }  // namespace
 
 Result<Block> Block::Parse(std::string_view bytes) {
+  Result<Block> block = ParseKeys(bytes);
+  if (auto wrong = block ? block->CheckValues(bytes.size()) : ""; !wrong.empty()) {
+    return Bad(wrong);
+  }
+  return block;
+}
+
+Result<Block> Block::ParseKeys(std::string_view bytes) {
   if (bytes.size() < format::kHeaderBytes || bytes.size() > UINT32_MAX) {
     return Bad("unexpected size of " + std::to_string(bytes.size()) + " bytes");
   }
@@ -168,12 +176,16 @@ std::string_view Block::CheckColumns(std::size_t bytes) {
     return "offsets out of order";
   }
   const std::uint64_t values_at = tails_at_ + TailEnd(count_);
-  if (values_at > bytes || ValueEnd(count_) > bytes - values_at) {
+  values_at_ = static_cast<std::uint32_t>(values_at);
+  return values_at > bytes ? "values extend past the end" : "";
+}
+
+std::string_view Block::CheckValues(std::size_t bytes) const {
+  if (ValueEnd(count_) > bytes - values_at_) {
     return "values extend past the end";
   }
-  values_at_ = static_cast<std::uint32_t>(values_at);
-  const std::string_view padding(data_ + values_at + ValueEnd(count_),
-                                 bytes - values_at - ValueEnd(count_));
+  const std::string_view padding(data_ + values_at_ + ValueEnd(count_),
+                                 bytes - values_at_ - ValueEnd(count_));
   if (padding.size() > format::kPaddingBytesMax ||
       padding.find_first_not_of('\0') != std::string_view::npos) {
     return "trailing bytes after the values";

@@ -33,6 +33,8 @@ class Block {
   // `bytes` must be followed by kSlackBytes of readable memory. Returns kCorruption with the cause;
   // the caller adds file and offset.
   static Result<Block> Parse(std::string_view bytes);
+  // Like Parse, but ignores what follows the keys. The result knows only the sizes of the values.
+  static Result<Block> ParseKeys(std::string_view bytes);
 
   // How much of `bytes` Parse and searches read, judged by its first `known` bytes, which must
   // include the header. A result above `known` is only a lower bound.
@@ -85,8 +87,13 @@ class Block {
     const std::uint64_t start = ValueEnd(i);
     return {data_ + values_at_ + start, ValueEnd(i + 1) - start};
   }
+  std::size_t ValueBytes(std::uint32_t i) const { return ValueEnd(i + 1) - ValueEnd(i); }
+  // From the first value. Also takes count().
+  std::size_t ValueOffset(std::uint32_t i) const { return ValueEnd(i); }
   KeyState state(std::uint32_t i) const { return {sequence(i), kind(i), value(i)}; }
 
+  // The block up to its values.
+  std::string_view keys() const { return {data_, values_at_}; }
   std::string_view prefix() const { return {data_ + prefix_at_, prefix_bytes_}; }
   // Writes the key's suffix, KeyBytes(i) - prefix().size() bytes, and may overrun it by up to eight
   // bytes. Returns the end of the key.
@@ -100,12 +107,16 @@ class Block {
     }
     return out + tail.size();
   }
-  // Returns the whole entry, with its key assembled in `key_buffer`.
-  Entry EntryAt(std::uint32_t i, std::string& key_buffer) const {
+  // These two assemble the key in `key_buffer`.
+  std::string_view KeyAt(std::uint32_t i, std::string& key_buffer) const {
     key_buffer.assign(prefix()).resize(KeyBytes(i) + kHeadBytes);
     StoreSuffix(i, key_buffer.data() + prefix_bytes_);
     key_buffer.resize(KeyBytes(i));
-    return {.key = key_buffer, .sequence = sequence(i), .kind = kind(i), .value = value(i)};
+    return key_buffer;
+  }
+  Entry EntryAt(std::uint32_t i, std::string& key_buffer) const {
+    return {
+        .key = KeyAt(i, key_buffer), .sequence = sequence(i), .kind = kind(i), .value = value(i)};
   }
 
   // Prefetches the lines that a head search touches. `bytes` is the block's start and is not read.
@@ -151,6 +162,7 @@ class Block {
   std::string_view TakeHeader(std::string_view bytes);
   std::string_view PlaceColumns(std::size_t bytes);
   std::string_view CheckColumns(std::size_t bytes);
+  std::string_view CheckValues(std::size_t bytes) const;
   std::string_view CheckKeys() const;
   std::string_view CheckStamps() const;
   std::string_view CheckOrder() const;

@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/epoch.h"
 #include "sstable/block_memory.h"
+#include "sstable/dense_page.h"
 
 namespace firn {
 namespace {
@@ -35,6 +36,11 @@ constexpr std::size_t kGrowthCallbackBytesMin = std::size_t{16} << 20;
 constexpr std::uint32_t kMetadataWorth = 256;
 // Metadata entries examined per eviction. Bounded because inserts wait for it.
 constexpr std::size_t kMetadataSteps = 16;
+
+// Expanding a page displaces several others, each of which may cost a read. So it takes this many
+// uses between two passes of the clock, and fewer to stay expanded.
+constexpr std::uint8_t kUsesToExpand = 64;
+constexpr std::uint8_t kUsesToStayExpanded = 4;
 
 using EntryReference = RefPointer<const CacheEntry>;
 
@@ -65,6 +71,15 @@ Result<void> CachedBlock::Parse(std::size_t size) {
   block_ = *parsed;
   return {};
 }
+
+Result<void> CachedBlock::ParsePage(std::size_t size, std::size_t raw_bytes) {
+  FIRN_TRY_ASSIGN(block_, ParseDensePage({bytes(), size}, raw_bytes));
+  is_page_ = true;
+  CountUses(kUsesToExpand, 1);
+  return {};
+}
+
+void CachedBlock::MarkExpanded() { CountUses(kUsesToStayExpanded, kUsesToStayExpanded); }
 
 std::size_t CachedBlock::ChargeFor(std::size_t bytes) {
   return block_memory::Footprint(TotalBytes(bytes));
@@ -112,19 +127,34 @@ std::size_t BlockCache::ShardOf(const Slot* slot) {
 }
 
 const CacheEntry* BlockCache::InsertEntry(Slot& slot, const CacheEntry& entry,
-                                          Temperature temperature) {
+                                          Temperature temperature, const CacheEntry* replaced) {
   const std::size_t charge = entry.charge();
   if (!Accepts(charge) || !Reserve(charge)) {
     return &entry;
   }
-  entry.used_.store(temperature != kCold, std::memory_order_relaxed);
-  Shard& shard = shards_[ShardOf(&slot)];
-  MutexLock lock(shard.mutex);
-  if (const CacheEntry* present = slot.load(std::memory_order_relaxed)) {
-    Unreserve(charge);
-    return EntryReference::Share(present).Release();
-  }
+  entry.uses_.store(temperature != kCold ? entry.uses_to_stay_ : 0, std::memory_order_relaxed);
   entry.is_metadata_ = temperature == kMetadata;
+  Shard& shard = shards_[ShardOf(&slot)];
+  const CacheEntry* present = nullptr;
+  {
+    MutexLock lock(shard.mutex);
+    present = slot.load(std::memory_order_relaxed);
+    if (present != nullptr && present != replaced) {
+      Unreserve(charge);
+      return EntryReference::Share(present).Release();
+    }
+    if (present != nullptr) {
+      Unlink(shard, *present);
+    }
+    Link(shard, slot, entry);
+  }
+  if (present != nullptr) {
+    Retire({present});
+  }
+  return &entry;
+}
+
+void BlockCache::Link(Shard& shard, Slot& slot, const CacheEntry& entry) {
   entry.seen_at_ = insertions_.fetch_add(1, std::memory_order_relaxed);
   (entry.is_metadata_ ? metadata_count_ : block_count_).fetch_add(1, std::memory_order_relaxed);
   Ring& ring = shard.RingOf(entry.is_metadata_);
@@ -138,7 +168,6 @@ const CacheEntry* BlockCache::InsertEntry(Slot& slot, const CacheEntry& entry,
   const CacheEntry* const cached = EntryReference::Share(&entry).Release();
   ring.entries[entry.ring_position_] = cached;
   slot.store(cached, std::memory_order_release);
-  return &entry;
 }
 
 bool BlockCache::TooMuchIsRetired() const {
@@ -179,11 +208,20 @@ void BlockCache::MakeRoom(std::size_t charge) {
       break;
     }
   }
+  if (!victims.empty() && !is_crowded_.load(std::memory_order_relaxed)) {
+    is_crowded_.store(true, std::memory_order_relaxed);
+  }
   Retire(victims);
 }
 
-// The rings of all shards form one clock. Two sweeps suffice: the first clears each entry's bit,
-// unless readers keep setting it.
+void BlockCache::NoteFreed() {
+  if (used_bytes() < Room() / 2) {
+    is_crowded_.store(false, std::memory_order_relaxed);
+  }
+}
+
+// The rings of all shards form one clock. Two sweeps suffice: the first clears each entry's uses,
+// unless readers keep adding them.
 bool BlockCache::EvictNext(bool metadata, std::uint32_t age_min, std::size_t steps,
                            std::vector<const CacheEntry*>& victims) {
   if ((metadata ? metadata_count_ : block_count_).load(std::memory_order_relaxed) == 0) {
@@ -204,8 +242,8 @@ bool BlockCache::EvictNext(bool metadata, std::uint32_t age_min, std::size_t ste
       if (entry == nullptr) {
         continue;
       }
-      if (entry->used_.load(std::memory_order_relaxed)) {
-        entry->used_.store(false, std::memory_order_relaxed);
+      if (entry->uses_.load(std::memory_order_relaxed) >= entry->uses_to_stay_) {
+        entry->uses_.store(0, std::memory_order_relaxed);
         entry->seen_at_ = now;
         continue;
       }
@@ -257,6 +295,7 @@ void BlockCache::RemoveEntries(std::span<Slot> slots) {
   // Retire in address order, so that whole pages become free one after another.
   std::sort(removed.begin(), removed.end(), std::less<>());
   Retire(removed);
+  NoteFreed();
 }
 
 void BlockCache::AddResident(std::size_t bytes) {
@@ -268,6 +307,7 @@ void BlockCache::AddResident(std::size_t bytes) {
 void BlockCache::SetCapacity(std::size_t bytes) {
   const std::size_t before = capacity_.exchange(bytes, std::memory_order_relaxed);
   MakeRoom(0);
+  NoteFreed();
   // Last, so that adjacent blocks return to the OS together, and not on a reader's thread.
   LimitKeptMemory(Room());
   if (bytes < before) {

@@ -3,8 +3,8 @@
 // The block cache has no hash table: each open table owns one slot per block, which points directly
 // at the cached block. The cache fills slots, tracks usage and evicts with CLOCK (Corbató 1968).
 //
-// A hit loads the slot under an EpochGuard and sets a bit that is usually set already, so it needs
-// no lock, reference count or shared write. Callers that need a block beyond the epoch take a
+// A hit loads the slot under an EpochGuard and raises a counter that is usually at its limit, so it
+// needs no lock, reference count or shared write. Callers that need a block beyond the epoch take a
 // reference. A block is freed once it is evicted, the epoch has passed and no references remain.
 //
 // Thread-safe. Only insertion and eviction take locks.
@@ -23,6 +23,7 @@
 #include "base/mutex.h"
 #include "base/ref_counted.h"
 #include "sstable/block.h"
+#include "sstable/phrase_registry.h"
 #include "sstable/recent_misses.h"
 #include "sstable/table_counters.h"
 
@@ -34,16 +35,31 @@ class CacheEntry : public RefCounted {
   // The entry's memory footprint, charged against the capacity.
   virtual std::size_t charge() const = 0;
 
-  void MarkUsed() const {
-    if (!used_.load(std::memory_order_relaxed)) {
-      used_.store(true, std::memory_order_relaxed);
+  // Concurrent calls may count as one.
+  void MarkUsed(unsigned uses = 1) const {
+    if (const unsigned before = uses_.load(std::memory_order_relaxed); before < uses_max_) {
+      uses_.store(static_cast<std::uint8_t>(before + uses), std::memory_order_relaxed);
     }
+  }
+  // Whether it was used as often as it counts, and if so counts anew.
+  bool TakeUses() const {
+    return uses_.load(std::memory_order_relaxed) >= uses_max_ &&
+           uses_.exchange(uses_to_stay_, std::memory_order_relaxed) >= uses_max_;
+  }
+
+ protected:
+  // Counts up to `most` uses between two passes of the clock, and is evicted below `to_stay`.
+  void CountUses(std::uint8_t most, std::uint8_t to_stay) {
+    uses_max_ = most;
+    uses_to_stay_ = to_stay;
   }
 
  private:
   friend class BlockCache;
 
-  mutable std::atomic<bool> used_{false};
+  mutable std::atomic<std::uint8_t> uses_{0};
+  std::uint8_t uses_max_ = 1;
+  std::uint8_t uses_to_stay_ = 1;
   mutable bool is_metadata_ = false;  // The shard's mutex guards this and the fields below.
   mutable std::uint32_t ring_position_ = 0;
   mutable std::uint32_t seen_at_ = 0;  // Time of insertion, or when the hand last saw it used.
@@ -86,7 +102,13 @@ class CachedBlock final : public CacheEntry {
   std::span<const char> room() const { return {reinterpret_cast<const char*>(this + 1), size_}; }
   // Parses the first `size` bytes of room().
   Result<void> Parse(std::size_t size);
+  // The same for a dense page (dense_page.h), which room() must exceed by kPageSlackBytes.
+  Result<void> ParsePage(std::size_t size, std::size_t raw_bytes);
+  // Says that it takes the memory of several pages, so it must be used more often to stay.
+  void MarkExpanded();
 
+  // If true, block() has only the keys.
+  bool is_page() const { return is_page_; }
   const Block& block() const { return block_; }
   // The size of this object plus its trailing bytes.
   std::size_t memory_bytes() const { return TotalBytes(size_); }
@@ -112,6 +134,7 @@ class CachedBlock final : public CacheEntry {
 
   std::uint32_t size_;
   Use use_;
+  bool is_page_ = false;
   Block block_;
 };
 
@@ -144,6 +167,11 @@ class BlockCache {
 
   // Whether this much fits without an eviction.
   bool HasRoom(std::size_t charge) const { return used_bytes() + charge <= Room(); }
+  // Like HasRoom, but false from an eviction until the cache is half empty. Room that appears in
+  // between is soon needed, so dense pages are then cached as they are stored.
+  bool HasSpareRoom(std::size_t charge) const {
+    return !is_crowded_.load(std::memory_order_relaxed) && HasRoom(charge);
+  }
   // Blocks larger than an eighth of the space for blocks are never cached.
   bool Accepts(std::size_t charge) const { return charge <= Room() / 8; }
 
@@ -166,10 +194,11 @@ class BlockCache {
 
   // Puts a loaded entry into its slot and returns it, or returns the existing entry if another
   // thread won the race. Skips caching if no room can be made. Do not call under an EpochGuard.
+  // The entry may take the place of `replaced`.
   template <typename T>
-  RefPointer<const T> Insert(CacheSlot<T>& slot, RefPointer<const T> entry,
-                             Temperature temperature) {
-    const CacheEntry* const cached = InsertEntry(slot.entry_, *entry, temperature);
+  RefPointer<const T> Insert(CacheSlot<T>& slot, RefPointer<const T> entry, Temperature temperature,
+                             const CacheEntry* replaced = nullptr) {
+    const CacheEntry* const cached = InsertEntry(slot.entry_, *entry, temperature, replaced);
     return cached == entry.get() ? std::move(entry)
                                  : RefPointer<const T>::Adopt(static_cast<const T*>(cached));
   }
@@ -190,6 +219,7 @@ class BlockCache {
   }
 
   TableCounters& counters() { return counters_; }
+  PhraseRegistry& phrases() { return phrases_; }
 
  private:
   using Slot = std::atomic<const CacheEntry*>;
@@ -210,7 +240,10 @@ class BlockCache {
   };
 
   // Returns `entry`, or the slot's existing entry with a new reference for the caller.
-  const CacheEntry* InsertEntry(Slot& slot, const CacheEntry& entry, Temperature temperature);
+  const CacheEntry* InsertEntry(Slot& slot, const CacheEntry& entry, Temperature temperature,
+                                const CacheEntry* replaced);
+  void Link(Shard& shard, Slot& slot, const CacheEntry& entry) FIRN_REQUIRES(shard.mutex);
+  void NoteFreed();
   void RemoveEntries(std::span<Slot> slots);
   static std::size_t ShardOf(const Slot* slot);
   static void Retire(const std::vector<const CacheEntry*>& entries);
@@ -241,7 +274,9 @@ class BlockCache {
   std::atomic<std::uint32_t> insertions_{0};  // Logical clock for entry ages.
   std::atomic<std::uint32_t> block_count_{0};
   std::atomic<std::uint32_t> metadata_count_{0};
+  std::atomic<bool> is_crowded_{false};
   RecentMisses rejected_;
+  PhraseRegistry phrases_;
   TableCounters counters_;
   std::array<Shard, kShards> shards_;
 };

@@ -52,6 +52,7 @@ Result<void> CheckTableChecksums(const TableInput& input, FileRange range, const
   constexpr std::uint64_t kCheckedPieceBytes = 256 << 10;
   FIRN_TRY_ASSIGN(TableSections sections,
                   ReadTableSections(input, std::make_shared<BlockCache>(kCheckedPieceBytes)));
+  FIRN_TRY(sections.source->dictionary_check);
   const std::string tail = std::move(sections.tail);
   BlockChecker blocks(std::move(sections), range.begin);
   std::string piece;

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sstable/dense_page.h"
+#include "sstable/table_dictionary.h"
 
 namespace firn {
 
@@ -20,6 +22,7 @@ namespace {
 
 // Compressed blocks up to this size are read onto the stack.
 constexpr std::size_t kStackBytes = std::size_t{16} << 10;
+static_assert(kTrailerBytes + kSlackBytes >= kPageSlackBytes);
 
 // Decompresses and parses the keys, and then the values up to the one that `lookup` finds: half the
 // block on average. Returns false if that fails or saves nothing.
@@ -48,6 +51,72 @@ bool DecompressFor(const Lookup& lookup, Codec codec, std::string_view content, 
 }
 
 }  // namespace
+
+class BlockReader::CachedDictionary final : public CacheEntry {
+ public:
+  explicit CachedDictionary(std::unique_ptr<const ZstdDictionary> zstd) : zstd_(std::move(zstd)) {}
+
+  const ZstdDictionary* zstd() const { return zstd_.get(); }
+  std::size_t charge() const override { return zstd_->memory_bytes(); }
+
+ private:
+  void Destroy() const noexcept override { delete this; }
+
+  const std::unique_ptr<const ZstdDictionary> zstd_;
+};
+
+BlockReader::~BlockReader() {
+  if (zstd_dictionary_.address() != nullptr) {
+    cache_.Remove(std::span(&zstd_dictionary_, 1));
+  }
+}
+
+Result<RefPointer<const BlockReader::CachedDictionary>> BlockReader::PinZstdDictionary() const {
+  if (auto cached = BlockCache::Pin(zstd_dictionary_)) {
+    cached->MarkUsed();
+    return cached;
+  }
+  std::string content;
+  FIRN_TRY(input_.Read([&](const ReadableFile& file) -> Result<void> {
+    counters_.Add(TableCounter::kFileReads);
+    counters_.Add(TableCounter::kFileBytesRead, footer_.dictionary.stored_bytes);
+    Result<DictionarySection> section = ReadDictionary(file, footer_);
+    if (!section) {
+      return Locate(footer_.dictionary.offset, section.error());
+    }
+    content = std::move(section->dictionary.content);
+    return {};
+  }));
+  auto zstd = ZstdDictionary::ForDecoding(content);
+  if (!zstd) {
+    return At(footer_.dictionary.offset, zstd.error());
+  }
+  return cache_.Insert(
+      zstd_dictionary_,
+      RefPointer<const CachedDictionary>::Adopt(new CachedDictionary(*std::move(zstd))),
+      BlockCache::kWarm);
+}
+
+Result<void> BlockReader::DecompressBlock(const BlockExtent& extent, Codec codec,
+                                          std::string_view content, std::span<char> raw) const {
+  RefPointer<const CachedDictionary> cached;
+  if (codec == Codec::kZstdWithDictionary && phrases_ == nullptr &&
+      footer_.dictionary.stored_bytes > 0) {
+    FIRN_TRY_ASSIGN(cached, PinZstdDictionary());
+  }
+  const Result<void> done = Decompress(
+      codec, content, raw, {.phrases = phrases_.get(), .zstd = cached ? cached->zstd() : nullptr});
+  return done ? done : At(extent.offset, done.error());
+}
+
+Result<BlockReference> BlockReader::ExpandPage(const BlockExtent& extent, const Block& page) const {
+  auto block = CachedBlock::Make(extent.raw_bytes);
+  if (auto done = firn::ExpandPage(page, *phrases_, block->room()); !done) {
+    return At(extent.offset, done.error());
+  }
+  block->MarkExpanded();
+  return Finish(extent, std::move(block));
+}
 
 Error BlockReader::Locate(std::uint64_t offset, const Error& error) const {
   return {error.code, "table " + name() + " @" + std::to_string(offset) + ": " + error.context};
@@ -112,10 +181,10 @@ void BlockReader::ReadAhead(const BlockExtent& extent, bool forward) const {
 
 Result<Codec> BlockReader::CheckBlock(const BlockExtent& extent, std::span<char> stored) const {
   const std::string_view bytes(stored.data(), stored.size());
-  auto codec = table_format::CheckTrailer(bytes, table_id_, extent.offset);
+  auto codec = table_format::CheckTrailer(bytes, table_id(), extent.offset);
   if (!codec) [[unlikely]] {
     FIRN_TRY(ReadAgain(extent.offset, stored, Locate(extent.offset, codec.error()), [&] {
-      codec = table_format::CheckTrailer(bytes, table_id_, extent.offset);
+      codec = table_format::CheckTrailer(bytes, table_id(), extent.offset);
       return codec ? Result<void>() : Locate(extent.offset, codec.error());
     }));
   }
@@ -141,11 +210,11 @@ Result<BlockReference> BlockReader::Finish(const BlockExtent& extent,
 Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_miss,
                                          Purpose purpose) const {
   if (extent.compressed()) {
-    std::array<char, kStackBytes> on_stack;
+    std::array<char, kStackBytes + kSlackBytes> on_stack;
     std::unique_ptr<char[]> on_heap;
     char* stored = on_stack.data();
     if (extent.stored_bytes > kStackBytes) {
-      on_heap = std::make_unique_for_overwrite<char[]>(extent.stored_bytes);
+      on_heap = std::make_unique_for_overwrite<char[]>(extent.stored_bytes + kSlackBytes);
       stored = on_heap.get();
     }
     FIRN_TRY_ASSIGN(const bool is_read,
@@ -165,14 +234,25 @@ Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_mi
 Result<BlockReference> BlockReader::Unpack(const BlockExtent& extent, std::span<char> stored,
                                            Purpose purpose) const {
   FIRN_TRY_ASSIGN(const Codec codec, CheckBlock(extent, stored));
-  auto block = CachedBlock::Make(extent.raw_bytes, purpose.use);
   const std::string_view content(stored.data(), stored.size() - kTrailerBytes);
+  if (codec == Codec::kDensePage && purpose.keeps_page) {
+    auto page = CachedBlock::Make(content.size() + kPageSlackBytes, purpose.use);
+    content.copy(page->room().data(), content.size());
+    if (auto parsed = page->ParsePage(content.size(), extent.raw_bytes); !parsed) {
+      return At(extent.offset, parsed.error());
+    }
+    return BlockReference(std::move(page));
+  }
+  auto block = CachedBlock::Make(extent.raw_bytes, purpose.use);
+  if (codec == Codec::kDensePage) {
+    block->MarkExpanded();
+  }
   if (codec == Codec::kNone) {
     content.copy(block->room().data(), content.size());
   } else if (purpose.lookup != nullptr && DecompressFor(*purpose.lookup, codec, content, *block)) {
     return BlockReference(std::move(block));
-  } else if (auto done = Decompress(codec, content, block->room()); !done) {
-    return At(extent.offset, done.error());
+  } else {
+    FIRN_TRY(DecompressBlock(extent, codec, content, block->room()));
   }
   return Finish(extent, std::move(block));
 }
@@ -187,9 +267,7 @@ Result<std::string_view> BlockReader::Expand(const BlockExtent& extent, std::spa
   if (scratch.size() < extent.raw_bytes + kSlackBytes) {
     scratch.resize(extent.raw_bytes + kSlackBytes);
   }
-  if (auto done = Decompress(codec, content, {scratch.data(), extent.raw_bytes}); !done) {
-    return At(extent.offset, done.error());
-  }
+  FIRN_TRY(DecompressBlock(extent, codec, content, {scratch.data(), extent.raw_bytes}));
   return std::string_view(scratch.data(), extent.raw_bytes);
 }
 

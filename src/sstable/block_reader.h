@@ -34,8 +34,17 @@ inline OnMiss OnMissAt(Suspension::Step step, const ReadContext& read_context) {
 
 class BlockReader {
  public:
-  BlockReader(TableInput input, std::uint64_t table_id, TableCounters& counters)
-      : input_(std::move(input)), table_id_(table_id), counters_(counters) {}
+  // `cache` must outlive the reader. `phrases` is null unless the table has dense pages.
+  BlockReader(TableInput input, const table_format::Footer& footer, BlockCache& cache,
+              std::shared_ptr<const PhraseTable> phrases)
+      : input_(std::move(input)),
+        footer_(footer),
+        cache_(cache),
+        counters_(cache.counters()),
+        phrases_(std::move(phrases)) {}
+  ~BlockReader();  // Do not call under an EpochGuard.
+  BlockReader(const BlockReader&) = delete;
+  BlockReader& operator=(const BlockReader&) = delete;
 
   // Fills `out`. A short read is kCorruption.
   Result<void> Read(std::uint64_t offset, std::span<char> out) const;
@@ -56,12 +65,13 @@ class BlockReader {
     CachedBlock::Use use;
     // If set, only the value that this lookup finds need be defined. Requires Use::kOneRead.
     const Lookup* lookup;
+    bool keeps_page;  // A dense page stays as it is stored.
   };
   // Reads one block from the file. Returns null if it only requested the block.
   Result<BlockReference> Load(const table_format::BlockExtent& extent,
                               OnMiss on_miss = OnMiss::kWait,
-                              Purpose purpose = {CachedBlock::Use::kOneRead, nullptr}) const;
-  // Builds a block from bytes that were already read.
+                              Purpose purpose = {CachedBlock::Use::kOneRead, nullptr, false}) const;
+  // Builds a block from bytes that were already read. They need kSlackBytes of trailing space.
   Result<BlockReference> Unpack(const table_format::BlockExtent& extent, std::span<char> stored,
                                 Purpose purpose) const;
   // Returns the raw block, either as a view of `stored` or decompressed into `scratch`. Both need
@@ -69,8 +79,12 @@ class BlockReader {
   Result<std::string_view> Expand(const table_format::BlockExtent& extent, std::span<char> stored,
                                   std::string& scratch) const;
 
-  // Verifies a stored block, and returns its codec. Like the two above, it replaces a damaged block
-  // with another copy if there is one.
+  // Takes a block that is_page(), and returns one for the cache.
+  Result<BlockReference> ExpandPage(const table_format::BlockExtent& extent,
+                                    const Block& page) const;
+
+  // Verifies a stored block, and returns its codec. Like Unpack and Expand, it replaces a damaged
+  // block with another copy if there is one.
   Result<Codec> CheckBlock(const table_format::BlockExtent& extent, std::span<char> stored) const;
 
   // Prefixes the error with the table name and offset.
@@ -78,17 +92,27 @@ class BlockReader {
   // Also passes corruption to the listener.
   Error At(std::uint64_t offset, const Error& error) const;
 
-  std::uint64_t table_id() const { return table_id_; }
+  std::uint64_t table_id() const { return footer_.table_id; }
+  const std::shared_ptr<const PhraseTable>& phrases() const { return phrases_; }
   const std::string& name() const { return input_.name; }
 
  private:
+  class CachedDictionary;
+
+  Result<void> DecompressBlock(const table_format::BlockExtent& extent, Codec codec,
+                               std::string_view content, std::span<char> raw) const;
+  Result<RefPointer<const CachedDictionary>> PinZstdDictionary() const;
   Result<void> ReadFrom(const ReadableFile& file, std::uint64_t offset, std::span<char> out) const;
   Result<BlockReference> Finish(const table_format::BlockExtent& extent,
                                 RefPointer<CachedBlock> block) const;
 
   const TableInput input_;
-  const std::uint64_t table_id_;
+  const table_format::Footer footer_;
+  BlockCache& cache_;
   TableCounters& counters_;
+  const std::shared_ptr<const PhraseTable> phrases_;
+  // Only misses need it, and each file has its own, so it is cached like a block.
+  mutable CacheSlot<CachedDictionary> zstd_dictionary_;
 };
 
 // Buffers consecutive stored blocks for sequential readers. Not thread-safe.

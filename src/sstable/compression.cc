@@ -1,82 +1,193 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Wraps LZ4 and Zstd. Both fail rather than overrun the output buffer, which detects poorly
-// compressible blocks early, and both validate untrusted input.
+// Wraps LZ4, Zstd and dense pages. All fail rather than overrun the output buffer, which detects
+// poorly compressible blocks early, and all validate untrusted input.
 #include "sstable/compression.h"
 
 #include <lz4.h>
+#include <lz4hc.h>
+#include <zdict.h>
 #include <zstd.h>
 
+#include <algorithm>
 #include <string>
+#include <utility>
 
 #include "base/check.h"
 #include "base/printable.h"
+#include "sstable/dense_page.h"
 
 namespace firn {
 
 namespace {
 
 constexpr int kLz4Acceleration = 1;
+constexpr int kThoroughLz4Level = 4;
 constexpr int kZstdLevel = 1;
+constexpr int kThoroughZstdLevel = 6;
+constexpr std::size_t kSampleBytesPerDictionaryByte = 32;
 // Maximum length of the reason reported for a kLost block.
 constexpr std::size_t kReasonBytesMax = 300;
 
 struct FreeZstd {
   void operator()(ZSTD_CCtx* context) const { ZSTD_freeCCtx(context); }
   void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
+  void operator()(ZSTD_CDict* dictionary) const { ZSTD_freeCDict(dictionary); }
+  void operator()(ZSTD_DDict* dictionary) const { ZSTD_freeDDict(dictionary); }
+};
+
+struct PreparedZstd final : ZstdDictionary {
+  std::string_view content() const override { return bytes; }
+  std::size_t memory_bytes() const override {
+    return bytes.size() + ZSTD_sizeof_CDict(encoding.get()) + ZSTD_sizeof_DDict(decoding.get());
+  }
+
+  std::string bytes;
+  std::unique_ptr<ZSTD_CDict, FreeZstd> encoding;
+  std::unique_ptr<ZSTD_DDict, FreeZstd> decoding;
 };
 
 Error DecompressionError(std::string_view codec, std::string_view why) {
   return {ErrorCode::kCorruption, std::string(codec).append(" decompression failed: ").append(why)};
 }
 
-std::size_t DecompressZstd(std::string_view stored, std::span<char> raw) {
+std::size_t RunZstd(std::string_view stored, std::span<char> raw, const ZSTD_DDict* dictionary) {
+  using Context = std::unique_ptr<ZSTD_DCtx, FreeZstd>;
+  const auto run = [&](const Context& context) {
+    return ZSTD_decompress_usingDDict(context.get(), raw.data(), raw.size(), stored.data(),
+                                      stored.size(), dictionary);
+  };
   // The application's thread-local destructors may read after that of the context has run.
   constinit thread_local bool is_thread_ending = false;
   struct Owner {
-    std::unique_ptr<ZSTD_DCtx, FreeZstd> context{ZSTD_createDCtx()};
+    Context context{ZSTD_createDCtx()};
     ~Owner() { is_thread_ending = true; }
   };
   if (is_thread_ending) {
-    return ZSTD_decompress(raw.data(), raw.size(), stored.data(), stored.size());
+    return run(Context(ZSTD_createDCtx()));
   }
   thread_local Owner owner;
-  return ZSTD_decompressDCtx(owner.context.get(), raw.data(), raw.size(), stored.data(),
-                             stored.size());
+  return run(owner.context);
+}
+
+Result<void> DecompressZstd(std::string_view stored, std::span<char> raw,
+                            const ZstdDictionary* dictionary) {
+  const std::size_t size =
+      RunZstd(stored, raw,
+              dictionary != nullptr ? static_cast<const PreparedZstd*>(dictionary)->decoding.get()
+                                    : nullptr);
+  if (ZSTD_isError(size) != 0) {
+    return DecompressionError("zstd", ZSTD_getErrorName(size));
+  }
+  if (size != raw.size()) {
+    return DecompressionError(
+        "zstd", std::to_string(size) + ", expected " + std::to_string(raw.size()) + " bytes");
+  }
+  return {};
+}
+
+char* StateOf(std::unique_ptr<char[]>& state, int bytes) {
+  if (state == nullptr) {
+    state = std::make_unique_for_overwrite<char[]>(static_cast<std::size_t>(bytes));
+  }
+  return state.get();
 }
 
 }  // namespace
 
+Codec QuickCodecOf(Compression compression) {
+  return compression == Compression::kNone   ? Codec::kNone
+         : compression == Compression::kZstd ? Codec::kZstd
+                                             : Codec::kLz4;
+}
+
+std::shared_ptr<const ZstdDictionary> ZstdDictionary::Train(std::string_view bytes,
+                                                            std::span<const std::size_t> sizes) {
+  auto trained = std::make_shared<PreparedZstd>();
+  trained->bytes.resize(bytes.size() / kSampleBytesPerDictionaryByte);
+  const std::size_t used =
+      ZDICT_trainFromBuffer(trained->bytes.data(), trained->bytes.size(), bytes.data(),
+                            sizes.data(), static_cast<unsigned>(sizes.size()));
+  if (ZDICT_isError(used) != 0) {
+    return nullptr;
+  }
+  trained->bytes.resize(used);
+  trained->encoding.reset(ZSTD_createCDict(trained->bytes.data(), used, kThoroughZstdLevel));
+  return trained->encoding != nullptr ? trained : nullptr;
+}
+
+Result<std::unique_ptr<const ZstdDictionary>> ZstdDictionary::ForDecoding(
+    std::string_view content) {
+  auto prepared = std::make_unique<PreparedZstd>();
+  prepared->decoding.reset(ZSTD_createDDict(content.data(), content.size()));
+  if (prepared->decoding == nullptr) {
+    return Error{ErrorCode::kCorruption, "malformed Zstd dictionary"};
+  }
+  return std::unique_ptr<const ZstdDictionary>(std::move(prepared));
+}
+
 struct Compressor::Contexts {
   std::unique_ptr<char[]> lz4;
+  std::unique_ptr<char[]> thorough_lz4;
   std::unique_ptr<ZSTD_CCtx, FreeZstd> zstd;
+  PageEncoder pages;
+  std::string rival;
 };
 
-Compressor::Compressor(Compression compression)
-    : codec_(compression == Compression::kNone  ? Codec::kNone
-             : compression == Compression::kLz4 ? Codec::kLz4
-                                                : Codec::kZstd),
-      contexts_(std::make_unique<Contexts>()) {
-  if (codec_ == Codec::kLz4) {
-    contexts_->lz4 =
-        std::make_unique_for_overwrite<char[]>(static_cast<std::size_t>(LZ4_sizeofState()));
-  } else if (codec_ == Codec::kZstd) {
-    contexts_->zstd.reset(ZSTD_createCCtx());
-  }
-}
+Compressor::Compressor() : contexts_(std::make_unique<Contexts>()) {}
 
 Compressor::~Compressor() = default;
 
-std::size_t Compressor::Compress(std::string_view raw, std::span<char> out) {
-  FIRN_CHECK(codec_ != Codec::kNone);
-  if (codec_ == Codec::kLz4) {
-    return static_cast<std::size_t>(LZ4_compress_fast_extState(
-        contexts_->lz4.get(), raw.data(), out.data(), static_cast<int>(raw.size()),
-        static_cast<int>(out.size()), kLz4Acceleration));
+Compressed Compressor::Compress(std::string_view raw, std::span<char> out, const Recipe& recipe) {
+  FIRN_CHECK(recipe.compression != Compression::kNone);
+  const Compressed result = recipe.phrases != nullptr ? CompressPage(raw, out, *recipe.phrases)
+                            : recipe.compression == Compression::kZstd
+                                ? CompressZstd(raw, out, recipe)
+                                : CompressLz4(raw, out, recipe.is_thorough);
+  return result.bytes > 0 ? result : Compressed{};
+}
+
+// A page stores its keys as they are, and doubles random bytes. It is quicker to read, so LZ4 must
+// be clearly smaller, and is not tried against a page that has shrunk to a quarter.
+Compressed Compressor::CompressPage(std::string_view raw, std::span<char> out,
+                                    const PhraseParser& phrases) {
+  const Compressed page{Codec::kDensePage, contexts_->pages.Encode(raw, phrases, out)};
+  if (page.bytes == 0) {
+    return CompressLz4(raw, out, false);
   }
-  const std::size_t used = ZSTD_compressCCtx(contexts_->zstd.get(), out.data(), out.size(),
-                                             raw.data(), raw.size(), kZstdLevel);
-  return ZSTD_isError(used) != 0 ? 0 : used;
+  contexts_->rival.resize(page.bytes - page.bytes / 8);
+  const Compressed lz4 =
+      page.bytes > raw.size() / 4 ? CompressLz4(raw, contexts_->rival, false) : Compressed{};
+  contexts_->rival.copy(out.data(), lz4.bytes);
+  return lz4.bytes > 0 ? lz4 : page;
+}
+
+Compressed Compressor::CompressLz4(std::string_view raw, std::span<char> out, bool is_thorough) {
+  const auto bytes = static_cast<int>(raw.size());
+  const auto room = static_cast<int>(out.size());
+  const int used =
+      is_thorough
+          ? LZ4_compress_HC_extStateHC(StateOf(contexts_->thorough_lz4, LZ4_sizeofStateHC()),
+                                       raw.data(), out.data(), bytes, room, kThoroughLz4Level)
+          : LZ4_compress_fast_extState(StateOf(contexts_->lz4, LZ4_sizeofState()), raw.data(),
+                                       out.data(), bytes, room, kLz4Acceleration);
+  return {Codec::kLz4, static_cast<std::size_t>(used)};
+}
+
+Compressed Compressor::CompressZstd(std::string_view raw, std::span<char> out,
+                                    const Recipe& recipe) {
+  if (contexts_->zstd == nullptr) {
+    contexts_->zstd.reset(ZSTD_createCCtx());
+  }
+  ZSTD_CCtx* const context = contexts_->zstd.get();
+  const std::size_t used =
+      recipe.zstd != nullptr
+          ? ZSTD_compress_usingCDict(context, out.data(), out.size(), raw.data(), raw.size(),
+                                     static_cast<const PreparedZstd&>(*recipe.zstd).encoding.get())
+          : ZSTD_compressCCtx(context, out.data(), out.size(), raw.data(), raw.size(),
+                              recipe.is_thorough ? kThoroughZstdLevel : kZstdLevel);
+  return {recipe.zstd != nullptr ? Codec::kZstdWithDictionary : Codec::kZstd,
+          ZSTD_isError(used) != 0 ? 0 : used};
 }
 
 bool DecompressStart(Codec codec, std::string_view stored, std::span<char> start) {
@@ -86,7 +197,12 @@ bool DecompressStart(Codec codec, std::string_view stored, std::span<char> start
                                      bytes, bytes) == bytes;
 }
 
-Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> raw) {
+Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> raw,
+                        DecodingDictionary dictionary) {
+  if ((codec == Codec::kDensePage && dictionary.phrases == nullptr) ||
+      (codec == Codec::kZstdWithDictionary && dictionary.zstd == nullptr)) {
+    return Error{ErrorCode::kCorruption, "block needs a dictionary that its file lacks"};
+  }
   switch (codec) {
     case Codec::kNone:
       return Error{ErrorCode::kCorruption, "uncompressed block has the wrong size"};
@@ -99,16 +215,11 @@ Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> ra
       }
       return {};
     }
-    case Codec::kZstd: {
-      const std::size_t size = DecompressZstd(stored, raw);
-      if (ZSTD_isError(size) != 0) {
-        return DecompressionError("zstd", ZSTD_getErrorName(size));
-      }
-      if (size != raw.size()) {
-        return DecompressionError(
-            "zstd", std::to_string(size) + ", expected " + std::to_string(raw.size()) + " bytes");
-      }
-      return {};
+    case Codec::kZstd: return DecompressZstd(stored, raw, nullptr);
+    case Codec::kZstdWithDictionary: return DecompressZstd(stored, raw, dictionary.zstd);
+    case Codec::kDensePage: {
+      FIRN_TRY_ASSIGN(const Block page, ParseDensePage(stored, raw.size()));
+      return ExpandPage(page, *dictionary.phrases, raw);
     }
     case Codec::kLost:
       return Error{ErrorCode::kCorruption,
@@ -116,7 +227,7 @@ Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> ra
   }
   return Error{ErrorCode::kUnsupported, "block has codec " +
                                             std::to_string(static_cast<int>(codec)) +
-                                            ", this version supports 0 to 3"};
+                                            ", this version supports 0 to 5"};
 }
 
 }  // namespace firn

@@ -2,7 +2,6 @@
 #include "sstable/compression_queue.h"
 
 #include <algorithm>
-#include <array>
 #include <deque>
 #include <span>
 #include <string>
@@ -11,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "sstable/block_format.h"
 #include "sstable/block_memory.h"
 
 namespace firn {
@@ -26,24 +26,21 @@ constexpr std::size_t kManyHelpers = 3;
 class Workbench {
  public:
   // Replaces the start of `block` by its compressed form, and returns that.
-  StoredBlock Compress(std::span<char> block, Compression compression) {
+  StoredBlock Compress(std::span<char> block, const Recipe& recipe) {
     const std::string_view raw(block.data(), block.size());
-    const auto raw_bytes = static_cast<std::uint32_t>(raw.size());
-    std::unique_ptr<Compressor>& compressor =
-        compressors_.at(static_cast<std::size_t>(compression));
-    if (compressor == nullptr) {
-      compressor = std::make_unique<Compressor>(compression);
+    if (compressor_ == nullptr) {
+      compressor_ = std::make_unique<Compressor>();
     }
     const std::size_t room = raw.size() - (raw.size() + 7) / 8;
     scratch_.resize(std::max(scratch_.size(), room));
-    const std::size_t used = compressor->Compress(raw, {scratch_.data(), room});
+    const auto [codec, used] = compressor_->Compress(raw, {scratch_.data(), room}, recipe);
     scratch_.copy(block.data(), used);
-    return used == 0 ? StoredBlock{raw, Codec::kNone, raw_bytes}
-                     : StoredBlock{raw.substr(0, used), compressor->codec(), raw_bytes};
+    return {codec == Codec::kNone ? raw : raw.substr(0, used), codec,
+            static_cast<std::uint32_t>(raw.size())};
   }
 
  private:
-  std::array<std::unique_ptr<Compressor>, 3> compressors_;
+  std::unique_ptr<Compressor> compressor_;
   std::string scratch_;
 };
 
@@ -53,7 +50,7 @@ struct CompressionQueue::Batch {
   struct Item {
     std::size_t start;
     std::size_t end;
-    Compression compression;
+    Recipe recipe;
     StoredBlock stored{};
   };
   block_memory::String bytes;
@@ -97,8 +94,8 @@ class CompressionQueue::Shared {
       }
     }
     for (Batch::Item& item : batch->items) {
-      item.stored = bench.Compress({batch->bytes.data() + item.start, item.end - item.start},
-                                   item.compression);
+      item.stored =
+          bench.Compress({batch->bytes.data() + item.start, item.end - item.start}, item.recipe);
     }
     MutexLock lock(mutex_);
     benches_.push_back(std::move(bench));
@@ -139,17 +136,17 @@ CompressionQueue::CompressionQueue(const CompressionHelp& help, Sink sink)
 
 CompressionQueue::~CompressionQueue() { shared_->Abandon(); }
 
-Result<void> CompressionQueue::Push(std::string_view start, std::string_view rest,
-                                    Compression compression) {
+Result<void> CompressionQueue::Push(std::string_view start, std::string_view rest, Recipe recipe) {
   const std::size_t batch_bytes = std::min(kHandoverBytes, help_.memory_bytes / kBatchesMin);
   const std::size_t bytes = start.size() + rest.size();
   if (open_ == nullptr) {
     open_ = spare_ != nullptr ? std::move(spare_) : std::make_unique<Batch>();
   }
   auto& buffer = open_->bytes;
-  buffer.reserve(std::max(batch_bytes + batch_bytes / 8, buffer.size() + bytes));
+  buffer.reserve(
+      std::max(batch_bytes + batch_bytes / 8, buffer.size() + bytes + block_format::kSlackBytes));
   open_->items.push_back(
-      {.start = buffer.size(), .end = buffer.size() + bytes, .compression = compression});
+      {.start = buffer.size(), .end = buffer.size() + bytes, .recipe = std::move(recipe)});
   buffer.append(start).append(rest);
   queued_bytes_ += bytes;
   if (help_.scheduler == nullptr || help_.scheduler->threads() == 1) {

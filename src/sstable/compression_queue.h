@@ -42,7 +42,7 @@ class CompressionQueue {
   CompressionQueue& operator=(const CompressionQueue&) = delete;
 
   // Copies a block, given in two parts. It stays raw unless it shrinks by an eighth.
-  Result<void> Push(std::string_view start, std::string_view rest, Compression compression);
+  Result<void> Push(std::string_view start, std::string_view rest, Recipe recipe);
   // Passes all blocks to the sink.
   Result<void> Drain();
 

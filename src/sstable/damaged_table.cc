@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sstable/phrase_table.h"
+#include "sstable/table_dictionary.h"
 
 namespace firn {
 
@@ -41,7 +43,28 @@ Result<std::unique_ptr<DamagedTable>> DamagedTable::Open(std::shared_ptr<const R
   } else if (table->description_.error().code != ErrorCode::kCorruption) {
     return table->description_.error();
   }
+  if (Result<void> opened = table->OpenDictionary(); !opened) {
+    if (opened.error().code != ErrorCode::kCorruption) {
+      return std::move(opened).error();
+    }
+    table->dictionary_check_ = std::move(opened);
+  }
   return table;
+}
+
+Result<void> DamagedTable::OpenDictionary() {
+  if (footer_.dictionary.stored_bytes == 0) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const DictionarySection section, ReadDictionary(*file_, footer_));
+  dictionary_check_ = section.damage ? *section.damage : Result<void>();
+  if (section.dictionary.kind == DictionaryKind::kZstd) {
+    FIRN_TRY_ASSIGN(zstd_, ZstdDictionary::ForDecoding(section.dictionary.content));
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const PhraseList phrases, PhraseList::Parse(section.dictionary.content));
+  phrases_ = std::make_shared<const PhraseTable>(phrases);
+  return {};
 }
 
 Result<std::string_view> DamagedTable::ReadBytes(std::uint64_t offset, std::uint64_t length) {
@@ -69,7 +92,7 @@ Result<std::string_view> DamagedTable::ReadSection(const table_format::Extent& e
   return stored.substr(0, stored.size() - kTrailerBytes);
 }
 
-Result<Block> DamagedTable::ReadBlock(const BlockExtent& extent) {
+Result<std::string_view> DamagedTable::ReadUncompressed(const BlockExtent& extent) {
   FIRN_TRY_ASSIGN(const std::string_view stored, ReadBytes(extent.offset, extent.stored_bytes));
   FIRN_TRY_ASSIGN(const Codec codec,
                   table_format::CheckTrailer(stored, footer_.table_id, extent.offset));
@@ -78,10 +101,19 @@ Result<Block> DamagedTable::ReadBlock(const BlockExtent& extent) {
     if (extent.raw_bytes > kBlockBytesMax) {
       return Corrupt("block size " + std::to_string(extent.raw_bytes) + " exceeds the maximum");
     }
+    if (NeedsDictionary(codec) && phrases_ == nullptr && zstd_ == nullptr) {
+      FIRN_TRY(dictionary_check_);
+    }
     decompressed_.resize(extent.raw_bytes + kSlackBytes);
-    FIRN_TRY(Decompress(codec, raw, {decompressed_.data(), extent.raw_bytes}));
+    FIRN_TRY(Decompress(codec, raw, {decompressed_.data(), extent.raw_bytes},
+                        {phrases_.get(), zstd_.get()}));
     raw = {decompressed_.data(), extent.raw_bytes};
   }
+  return raw;
+}
+
+Result<Block> DamagedTable::ReadBlock(const BlockExtent& extent) {
+  FIRN_TRY_ASSIGN(const std::string_view raw, ReadUncompressed(extent));
   FIRN_TRY_ASSIGN(const Block block, Block::Parse(raw));
   return block.count() == 0 ? Corrupt("block is empty") : Result<Block>(block);
 }

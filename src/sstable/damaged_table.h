@@ -31,8 +31,8 @@ struct TableGap {
 
 class DamagedTable {
  public:
-  // Reads the footer and the properties. Later reads fetch at least `readahead_bytes`. kCorruption
-  // if the footer is damaged; kUnsupported, kNotFound, kIo.
+  // Reads the footer, the properties and the dictionary. Later reads fetch at least
+  // `readahead_bytes`. kCorruption if the footer is damaged; kUnsupported, kNotFound, kIo.
   static Result<std::unique_ptr<DamagedTable>> Open(FileSystem& files, const std::string& path,
                                                     std::uint64_t readahead_bytes = 0);
   static Result<std::unique_ptr<DamagedTable>> Open(std::shared_ptr<const ReadableFile> file);
@@ -40,12 +40,17 @@ class DamagedTable {
   const table_format::Footer& footer() const { return footer_; }
   // The properties including file_bytes, or kCorruption.
   const Result<table_format::Description>& description() const { return description_; }
+  // The error of the dictionary, even if it could be read from intact copies of its pieces.
+  const Result<void>& dictionary_check() const { return dictionary_check_; }
+  // Null unless the table has a readable phrase table.
+  const std::shared_ptr<const PhraseTable>& phrases() const { return phrases_; }
   // The last error that the file returned, if any.
   const std::optional<Error>& read_error() const { return read_error_; }
 
   // Random access. Each result is valid until the next read. Only ReadBytes skips verification.
   Result<std::string_view> ReadBytes(std::uint64_t offset, std::uint64_t length);
   Result<std::string_view> ReadSection(const table_format::Extent& extent);
+  Result<std::string_view> ReadUncompressed(const table_format::BlockExtent& extent);
   Result<Block> ReadBlock(const table_format::BlockExtent& extent);
 
   // Scans the entries of all intact blocks. The filter, the properties and most of the index may be
@@ -59,6 +64,7 @@ class DamagedTable {
 
  private:
   DamagedTable() = default;
+  Result<void> OpenDictionary();
   Result<void> EnterNextBlock();
 
   std::shared_ptr<const ReadableFile> file_;
@@ -66,6 +72,9 @@ class DamagedTable {
   std::uint64_t readahead_bytes_ = 0;
   table_format::Footer footer_;
   Result<table_format::Description> description_ = table_format::Description{};
+  Result<void> dictionary_check_;
+  std::shared_ptr<const PhraseTable> phrases_;
+  std::unique_ptr<const ZstdDictionary> zstd_;
   std::optional<Error> read_error_;
   std::string window_;  // File contents from window_at_, plus slack.
   std::uint64_t window_at_ = 0;

@@ -10,6 +10,7 @@
 #include "base/key_head.h"
 #include "format/blob_reference.h"
 #include "sstable/blob_census.h"
+#include "sstable/dense_page.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_scan.h"
 
@@ -123,7 +124,13 @@ void Table::CacheSubstitute(std::string_view key, BlockReference block) const {
   Offer(index_.Find(key, kSequenceMax), std::move(block), BlockCache::kWarm);
 }
 
+std::uint64_t Table::PreloadBytes() const {
+  const std::uint64_t bytes = properties().key_bytes + properties().value_bytes;
+  return phrases() == nullptr || cache_->HasSpareRoom(bytes) ? bytes : properties().file_bytes;
+}
+
 void Table::Preload() const {
+  const bool keeps_pages = phrases() != nullptr && PreloadBytes() == properties().file_bytes;
   bool is_full_chunk = false;
   for (std::uint32_t number = 0; number < index_.block_count(); ++number) {
     const table_format::BlockExtent extent = index_.extent(number);
@@ -133,7 +140,7 @@ void Table::Preload() const {
       continue;
     }
     Result<BlockReference> loaded =
-        reader_.Load(extent, OnMiss::kWait, {CachedBlock::Use::kCache, nullptr});
+        reader_.Load(extent, OnMiss::kWait, {CachedBlock::Use::kCache, nullptr, keeps_pages});
     if (!loaded || !cache_->HasRoom((*loaded)->charge())) {
       return;
     }
@@ -166,7 +173,42 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
   if (entry == block->block().count()) {
     return Found{};
   }
+  if (block->is_page()) [[unlikely]] {
+    return DecodeFound(*block, number, entry, read_context);
+  }
   return Found{block->block().state(entry)};
+}
+
+[[gnu::noinline]] Result<Found> Table::DecodeFound(const CachedBlock& page, std::uint32_t number,
+                                                   std::uint32_t entry,
+                                                   ReadContext& read_context) const {
+  const Block& keys = page.block();
+  if (read_context.fill_cache() && !read_context.stays_in_memory() && page.TakeUses()) {
+    read_context.LeaveEpoch();
+    FIRN_TRY_ASSIGN(BlockReference block, Promote(number, page));
+    const KeyState state = block->block().state(entry);
+    read_context.KeepBlock(std::move(block));
+    return Found{state};
+  }
+  auto value = CachedBlock::Make(keys.ValueBytes(entry), CachedBlock::Use::kOneRead);
+  const std::span<char> room = value->room();
+  FIRN_TRY(DecodeValue(keys, number, entry, room));
+  const KeyState state{keys.sequence(entry), keys.kind(entry), {room.data(), room.size()}};
+  read_context.KeepBlock(std::move(value));
+  return Found{state};
+}
+
+Result<void> Table::DecodeValue(const Block& page, std::uint32_t number, std::uint32_t entry,
+                                std::span<char> out) const {
+  const Result<void> decoded = firn::DecodeValue(page, entry, *phrases(), out);
+  return decoded ? decoded : reader_.At(index_.extent(number).offset, decoded.error());
+}
+
+// Insert may return another page, if this one was evicted and loaded again.
+Result<BlockReference> Table::Promote(std::uint32_t number, const CachedBlock& page) const {
+  FIRN_TRY_ASSIGN(BlockReference block, reader_.ExpandPage(index_.extent(number), page.block()));
+  cache_->Insert(slots_[number], block, BlockCache::kWarm, &page);
+  return block;
 }
 
 Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t number,
@@ -183,11 +225,12 @@ Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t numbe
     reader_.ReadAhead(extent, order == ReadContext::Order::kForward);
   }
   const bool fill_cache = read_context.fill_cache() && !read_context.caches_only_metadata();
-  const CachedBlock::Use use = UseOf(extent, fill_cache);
-  const bool needs_all =
-      use == CachedBlock::Use::kCache || properties().entry_count == properties().block_count;
-  Result<BlockReference> read =
-      reader_.Load(extent, OnMissAt(kStep, read_context), {use, needs_all ? nullptr : &lookup});
+  BlockReader::Purpose purpose = PurposeOf(extent, fill_cache);
+  if (purpose.use != CachedBlock::Use::kCache &&
+      properties().entry_count != properties().block_count) {
+    purpose.lookup = &lookup;
+  }
+  Result<BlockReference> read = reader_.Load(extent, OnMissAt(kStep, read_context), purpose);
   if (read && !*read) {
     return read_context.SuspendAt(kStep);
   }
@@ -201,12 +244,16 @@ Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t numbe
                order == ReadContext::Order::kRandom ? BlockCache::kWarm : BlockCache::kCold);
 }
 
-CachedBlock::Use Table::UseOf(const table_format::BlockExtent& extent, bool fill_cache) const {
-  const std::size_t charge =
-      CachedBlock::ChargeFor(std::max(extent.raw_bytes, extent.stored_bytes));
-  return fill_cache && cache_->Admits(Mix64(id(), extent.offset), charge)
-             ? CachedBlock::Use::kCache
-             : CachedBlock::Use::kOneRead;
+BlockReader::Purpose Table::PurposeOf(const table_format::BlockExtent& extent,
+                                      bool fill_cache) const {
+  std::size_t charge = CachedBlock::ChargeFor(std::max(extent.raw_bytes, extent.stored_bytes));
+  const bool keeps_page = phrases() != nullptr &&
+                          !(fill_cache && cache_->HasSpareRoom(charge) && cache_->Accepts(charge));
+  charge = keeps_page ? CachedBlock::ChargeFor(extent.stored_bytes + kPageSlackBytes) : charge;
+  const bool is_admitted = fill_cache && cache_->Admits(Mix64(id(), extent.offset), charge);
+  return {.use = is_admitted ? CachedBlock::Use::kCache : CachedBlock::Use::kOneRead,
+          .lookup = nullptr,
+          .keeps_page = keeps_page};
 }
 
 BlockReference Table::Offer(std::uint32_t number, BlockReference loaded,
@@ -290,6 +337,7 @@ std::string Table::ApproximateKeyAt(double fraction) const {
 }
 
 Result<std::uint64_t> Table::Verify() const {
+  FIRN_TRY(source_->dictionary_check);
   EntryChecker checker;
   Scan scan(shared_from_this(), Scan::Cached::kIgnore);
   for (; scan.valid(); scan.Next()) {
@@ -310,6 +358,7 @@ Result<std::uint64_t> Table::Verify() const {
   const std::uint64_t blob_ordinals_hash = checker.Finish();
   TableProperties expected = properties();
   expected.block_count = expected.filter_bits = expected.file_bytes = 0;
+  expected.dense = {};
   if (checker.seen() != expected || blob_ordinals_hash != source_->description.blob_ordinals_hash) {
     return reader_.At(
         properties().file_bytes,

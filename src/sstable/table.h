@@ -85,6 +85,10 @@ class Table : public std::enable_shared_from_this<Table> {
   // Caches blocks while the cache has room, but none of a value that may have several chunks.
   // Leaves errors to readers. Do not call under an EpochGuard.
   void Preload() const;
+  // The room that Preload needs for all blocks.
+  std::uint64_t PreloadBytes() const;
+  // Null unless the table has dense pages.
+  const std::shared_ptr<const PhraseTable>& phrases() const { return reader_.phrases(); }
   BlockCache& cache() const { return *cache_; }
 
   // Estimates the fraction of the table before `key`, from 0 to 1.
@@ -128,8 +132,14 @@ class Table : public std::enable_shared_from_this<Table> {
   // does not find. Do not call under an EpochGuard.
   Result<BlockReference> PinBlock(const Lookup& lookup, std::uint32_t number,
                                   ReadContext& read_context, TableReadTrace& trace) const;
-  // Decides before a block is loaded whether it will be cached.
-  CachedBlock::Use UseOf(const table_format::BlockExtent& extent, bool fill_cache) const;
+  Result<Found> DecodeFound(const CachedBlock& page, std::uint32_t number, std::uint32_t entry,
+                            ReadContext& read_context) const;
+  Result<void> DecodeValue(const Block& page, std::uint32_t number, std::uint32_t entry,
+                           std::span<char> out) const;
+  // Replaces a cached page by its block, and returns that. Do not call under an EpochGuard.
+  Result<BlockReference> Promote(std::uint32_t number, const CachedBlock& page) const;
+  // Decides before a block is loaded whether it will be cached, and in which form.
+  BlockReader::Purpose PurposeOf(const table_format::BlockExtent& extent, bool fill_cache) const;
   // Caches a block that was loaded for the cache, and otherwise notes its rejection.
   BlockReference Offer(std::uint32_t number, BlockReference loaded,
                        BlockCache::Temperature temperature) const;

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "sstable/block_reader.h"
+#include "sstable/dense_page.h"
 #include "sstable/stored_value.h"
 
 namespace firn {
@@ -28,6 +29,8 @@ constexpr std::uint64_t kReadaheadBytesMin = std::uint64_t{16} << 10;
 constexpr std::uint64_t kReadaheadBytesMax = std::uint64_t{256} << 10;
 // Limits readahead memory, since concurrent scans each read ahead in many tables.
 constexpr std::uint64_t kReadaheadShareOfCache = 512;
+// A scan decodes more values of a page than a get.
+constexpr unsigned kUsesPerVisit = 4;
 
 }  // namespace
 
@@ -42,6 +45,10 @@ void Table::Cursor::Leave() {
 // Makes block `number` current; the caller sets the position. On error, or if there is no such
 // block, invalidates the cursor and returns false.
 bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
+  if (!status_ && block_ != nullptr) [[unlikely]] {  // From DecodeValue.
+    Leave();
+    return false;
+  }
   status_ = {};
   if (number >= table_->index_.block_count()) {
     Leave();
@@ -57,6 +64,8 @@ bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
     }
     holder_ = *std::move(fetched);
     block_ = &holder_->block();
+    is_page_ = holder_->is_page();
+    decoded_position_ = kNowhere;
     number_ = number;
     beyond_.Stop();
     values_until_prefetch_ = 0;
@@ -71,6 +80,35 @@ bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
   position_ = 0;
   key_position_ = kNowhere;
   return true;
+}
+
+std::string_view Table::Cursor::DecodeValue(std::uint32_t position) const {
+  if (values_ == nullptr) {
+    values_ = std::make_unique_for_overwrite<char[]>(kPageValueBytesMax);
+  }
+  const std::span value(values_.get() + block_->ValueOffset(position),
+                        block_->ValueBytes(position));
+  if (position != decoded_position_) {
+    if (Result<void> decoded = table_->DecodeValue(*block_, number_, position, value); !decoded) {
+      status_ = std::move(decoded);
+      return {};
+    }
+    decoded_position_ = position;
+  }
+  return {value.data(), value.size()};
+}
+
+std::optional<Entry> Table::Cursor::Peek(std::uint32_t steps, bool forward,
+                                         std::string& key_buffer) const {
+  const std::uint32_t position = forward ? position_ + steps : position_ - steps;  // May wrap.
+  if (position >= block_->count()) {
+    return std::nullopt;
+  }
+  const Kind kind = block_->kind(position);
+  return Entry{.key = block_->KeyAt(position, key_buffer),
+               .sequence = block_->sequence(position),
+               .kind = kind,
+               .value = IsBlobReference(kind) ? ValueAt(position) : std::string_view()};
 }
 
 bool Table::Cursor::EnterNextBlock() { return EnterBlock(number_ + 1, Move::kForward); }
@@ -162,7 +200,7 @@ void Table::Cursor::RequestBlock() {
       MayHoldLargeValue(extent)) {
     return;
   }
-  const BlockReader::Purpose purpose{table_->UseOf(extent, fill_cache_), nullptr};
+  const BlockReader::Purpose purpose = table_->PurposeOf(extent, fill_cache_);
   if (auto loaded = table_->reader_.Load(extent, OnMiss::kRequest, purpose)) {
     read_early_ = *std::move(loaded);  // The seek reports errors.
   }
@@ -266,6 +304,10 @@ Result<BlockReference> Table::Cursor::Fetch(std::uint32_t number, Move move) {
       cached->MarkUsed();
       read_early_ = {};  // Another thread may have cached the block since.
     }
+    if (cached->is_page() && fill_cache_) {
+      cached->MarkUsed(kUsesPerVisit);
+      return cached->TakeUses() ? table_->Promote(number, *cached) : std::move(cached);
+    }
     return cached;
   }
   counters.Add(TableCounter::kCacheMisses);
@@ -293,6 +335,7 @@ void Table::Cursor::LoadValue() {
   }
   holder_ = *std::move(loaded);
   block_ = &holder_->block();
+  is_page_ = holder_->is_page();
 }
 
 Result<BlockReference> Table::Cursor::Load(std::uint32_t number, Move move) {
@@ -304,7 +347,7 @@ Result<BlockReference> Table::Cursor::Load(std::uint32_t number, Move move) {
   }
   BlockReference loaded = std::exchange(read_early_, {});
   if (!loaded) {
-    const BlockReader::Purpose purpose{table_->UseOf(extent, fill_cache_), nullptr};
+    const BlockReader::Purpose purpose = table_->PurposeOf(extent, fill_cache_);
     FIRN_TRY_ASSIGN(loaded, window_.Holds(extent)
                                 ? reader.Unpack(extent, window_.Stored(extent), purpose)
                                 : reader.Load(extent, OnMiss::kWait, purpose));

@@ -4,6 +4,8 @@
 // directions, and pins its current block. Most blocks are "simple": each key has one version, and
 // all are visible. There, a step is one addition and keys are built lazily.
 //
+// A dense page that is not expanded decodes each value when it is first asked for.
+//
 // A merging iterator can use the Steps… functions to learn how many NextInBlock or PrevInBlock
 // calls need no key comparison. Sequential file reads trigger readahead.
 #pragma once
@@ -101,8 +103,9 @@ class Table::Cursor {
     }
     return {key_.data(), key_bytes_};
   }
-  KeyState state() const { return block_->state(position_); }
-  bool is_tombstone() const { return block_->kind(position_) == Kind::kDelete; }
+  SequenceNumber sequence() const { return block_->sequence(position_); }
+  Kind kind() const { return block_->kind(position_); }
+  KeyState state() const { return {sequence(), kind(), ValueAt(position_)}; }
   // True if the value's bytes are undefined until LoadValue is called. Requires valid().
   bool value_is_deferred() const { return value_is_deferred_; }
   // On error, invalidates the cursor and sets status().
@@ -113,10 +116,11 @@ class Table::Cursor {
       Expect(Move::kForward, block_->count() - position_);
     }
     beyond_.Ask();
-    return block_->value(position_);
+    return ValueAt(position_);
   }
 
-  // Ok, or the error that invalidated the cursor: kCorruption, kIo.
+  // Ok, or the error that invalidated the cursor: kCorruption, kIo. A value that fails to
+  // decode in spite of its checksum is empty, and the cursor ends with its page.
   const Result<void>& status() const { return status_; }
 
   // The number of steps left in the block, or 0 if it is not simple. Each requires valid().
@@ -139,21 +143,19 @@ class Table::Cursor {
   void PrevInBlock() { --position_; }
 
   // Returns the entry `steps` after or before the current one, which may be invisible, or nullopt
-  // beyond the block. Builds its key in `key_buffer`. Requires valid().
-  std::optional<Entry> Peek(std::uint32_t steps, bool forward, std::string& key_buffer) const {
-    const std::uint32_t position = forward ? position_ + steps : position_ - steps;  // May wrap.
-    return position < block_->count() ? std::optional(block_->EntryAt(position, key_buffer))
-                                      : std::nullopt;
-  }
-
-  // Pins the current block, so that the value stays valid after the cursor moves.
-  BlockReference block() const { return holder_; }
+  // beyond the block. Builds its key in `key_buffer`. Only a blob reference has its value. Requires
+  // valid().
+  std::optional<Entry> Peek(std::uint32_t steps, bool forward, std::string& key_buffer) const;
 
  private:
   static constexpr std::uint32_t kNowhere = UINT32_MAX;  // Beyond any position or block.
 
   enum class Move { kSeek, kForward, kBackward };
 
+  std::string_view ValueAt(std::uint32_t position) const {
+    return is_page_ ? DecodeValue(position) : block_->value(position);
+  }
+  std::string_view DecodeValue(std::uint32_t position) const;
   void NextSlowly();
   void PrevSlowly();
   void MakeKey() const;
@@ -180,6 +182,7 @@ class Table::Cursor {
   bool leaves_values_out_ = false;
   bool value_is_deferred_ = false;
   bool simple_ = false;
+  bool is_page_ = false;
   Block::Range near_;                    // The index range from PrefetchIndex.
   std::uint32_t next_block_ = kNowhere;  // Target of the next Seek.
   std::uint32_t number_ = 0;             // Current block number.
@@ -193,7 +196,10 @@ class Table::Cursor {
   mutable PiecewisePrefetch beyond_;  // Prefetches the next block.
   mutable std::size_t values_until_prefetch_ = 0;
   std::string passed_key_;
-  Result<void> status_;
+  // Has room for the values of a page, each at its place in the block.
+  mutable std::unique_ptr<char[]> values_;
+  mutable std::uint32_t decoded_position_ = kNowhere;
+  mutable Result<void> status_;
   BlockWindow window_;
   std::uint32_t misses_in_a_row_ = 0;
   std::uint64_t readahead_bytes_ = 0;

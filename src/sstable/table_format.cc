@@ -31,6 +31,7 @@ enum class Tag : std::uint8_t {
   kSection = 12,
   kBlobUse = 13,
   kSample = 14,
+  kDense = 15,
 };
 
 constexpr std::array<std::string_view, 6> kFeatures = {
@@ -194,19 +195,43 @@ Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset) {
     return Error{ErrorCode::kUnsupported, "table format version " + std::to_string(footer.version) +
                                               ", this version reads " + std::to_string(kVersion)};
   }
-  if (const std::uint32_t unknown = footer.features & ~(kMergeOperands | kBlobReferences);
+  if (const std::uint32_t unknown =
+          footer.features & ~(kMergeOperands | kBlobReferences | kDictionary);
       unknown != 0) {
     const auto bit = static_cast<unsigned>(std::countr_zero(unknown));
     return Error{ErrorCode::kUnsupported,
-                 FeatureName(bit) + ", this version supports only bits 1 and 3"};
+                 FeatureName(bit) + ", this version supports only bits 1, 3 and 4"};
   }
+  footer.dictionary = {footer.properties.end(), offset - footer.properties.end()};
   if (footer.properties.offset > offset ||
-      footer.properties.stored_bytes != offset - footer.properties.offset) {
+      footer.properties.stored_bytes > offset - footer.properties.offset ||
+      (footer.dictionary.stored_bytes > 0) != ((footer.features & kDictionary) != 0)) {
     return Corrupt("properties @" + std::to_string(footer.properties.offset) + " of " +
                    std::to_string(footer.properties.stored_bytes) +
                    " bytes do not end at the footer");
   }
   return footer;
+}
+
+std::string EncodeDenseProperties(const DenseProperties& dense) {
+  std::string bytes;
+  PutVarint(bytes, (dense.has_dictionary ? 1U : 0U) | (dense.is_settled ? 2U : 0U));
+  PutVarint(bytes, dense.saved_bytes);
+  PutVarint(bytes, dense.phrases_id);
+  PutVarint(bytes, dense.phrases_memory_bytes);
+  return bytes;
+}
+
+bool ParseDenseProperties(std::string_view bytes, DenseProperties& dense) {
+  constexpr std::uint64_t kBytesMax = std::uint64_t{1} << 48;  // Keeps sums from overflowing.
+  Decoder in(bytes);
+  const std::uint64_t flags = in.Varint();
+  dense = {.saved_bytes = in.Varint(),
+           .phrases_id = in.Varint(),
+           .phrases_memory_bytes = in.Varint(),
+           .has_dictionary = (flags & 1) != 0,
+           .is_settled = (flags & 2) != 0};
+  return in.ok() && dense.saved_bytes < kBytesMax && dense.phrases_memory_bytes < kBytesMax;
 }
 
 void PutDescription(std::string& out, const Description& description) {
@@ -227,7 +252,9 @@ void PutDescription(std::string& out, const Description& description) {
   if (!description.sample.empty()) {
     PutBytes(out, Tag::kSample, description.sample);
   }
-
+  if (properties.dense != DenseProperties{}) {
+    PutBytes(out, Tag::kDense, EncodeDenseProperties(properties.dense));
+  }
   FIRN_CHECK(description.blob_ordinals.size() == properties.blob_uses.size());
   for (std::size_t i = 0; i < properties.blob_uses.size(); ++i) {
     std::string field;
@@ -263,6 +290,9 @@ Result<Description> ParseDescription(std::string_view bytes, BlobFileId ordinals
       description.sample = field;
     } else if (tag == static_cast<std::uint64_t>(Tag::kBlobUse)) {
       FIRN_TRY(ParseBlobUse(field, ordinals_of, description));
+    } else if (tag == static_cast<std::uint64_t>(Tag::kDense) &&
+               !ParseDenseProperties(field, description.properties.dense)) {
+      return Corrupt("malformed property " + std::to_string(tag));
     }
   }
   if (!decoder.ok() || probes > UINT8_MAX) {

@@ -4,7 +4,7 @@
 // footer's position and layout are the same in every format version, so any reader can tell
 // corruption from an unknown version.
 //
-//   block … block | filter | index | properties | footer
+//   block … block | filter | index | properties | dictionary? | footer
 #pragma once
 
 #include <cstddef>
@@ -75,18 +75,19 @@ enum class SectionKind : std::uint8_t {
   kFilter = 1,
   kIndex = 2,
   kReservedRangeTombstones = 3,
-  kReservedDictionary = 4,
 };
 
 // Bits of Footer::features that this version knows.
 inline constexpr std::uint32_t kMergeOperands = 2;   // Timestamped operands (format/operand.h).
 inline constexpr std::uint32_t kBlobReferences = 8;  // format/blob_reference.h
+inline constexpr std::uint32_t kDictionary = 16;     // table_dictionary.h
 
 struct Footer {
   std::uint64_t table_id = 0;
   std::uint32_t version = kVersion;
   std::uint32_t features = 0;  // Bits a reader must support (FeatureName).
-  Extent properties;           // Ends where the footer starts.
+  Extent properties;
+  Extent dictionary{};  // What lies between the properties and the footer. Not stored.
 };
 
 void PutFooter(std::string& out, const Footer& footer, std::uint64_t offset);
@@ -111,6 +112,10 @@ struct Description {
     blob_ordinals_hash = Mix64(blob_ordinals_hash, Hash64(ordinals));
   }
 };
+
+// For the manifest too. Returns false if the bytes are malformed.
+std::string EncodeDenseProperties(const DenseProperties& dense);
+bool ParseDenseProperties(std::string_view bytes, DenseProperties& dense);
 
 void PutDescription(std::string& out, const Description& description);
 // Of the blob ordinals, keeps only those for the file `ordinals_of`.

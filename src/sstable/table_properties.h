@@ -19,6 +19,17 @@ struct BlobUse {
   friend bool operator==(const BlobUse&, const BlobUse&) = default;
 };
 
+// What dense blocks add to a file (table_compressor.h). All zero for a file that has none.
+struct DenseProperties {
+  std::uint64_t saved_bytes = 0;  // An estimate, against quick blocks.
+  std::uint64_t phrases_id = 0;   // 0 without dense pages.
+  std::uint64_t phrases_memory_bytes = 0;
+  bool has_dictionary = false;
+  bool is_settled = false;  // A rewrite would not compress it better.
+
+  friend bool operator==(const DenseProperties&, const DenseProperties&) = default;
+};
+
 struct TableProperties {
   std::uint64_t entry_count = 0;
   std::uint64_t tombstone_count = 0;
@@ -32,6 +43,7 @@ struct TableProperties {
   std::string smallest_key;  // Both empty when there are no entries.
   std::string largest_key;
   std::vector<BlobUse> blob_uses{};  // Ascending by file.
+  DenseProperties dense{};
 
   // The uncompressed size of the separated values. value_bytes counts only their references.
   std::uint64_t separated_bytes() const {

@@ -34,6 +34,15 @@ void Table::Scan::Seek(std::string_view key) {
   }
 }
 
+void Table::Scan::SeekToFraction(double fraction) {
+  const double blocks = fraction * table_->index_.block_count();
+  EnterBlock(static_cast<std::uint32_t>(blocks));
+  if (valid_) {
+    position_ = static_cast<std::uint32_t>((blocks - number_) * block_.count());
+    Take();
+  }
+}
+
 void Table::Scan::EnterBlock(std::uint32_t number) {
   valid_ = false;
   status_ = {};
@@ -75,6 +84,9 @@ Result<void> Table::Scan::Load(std::uint32_t number) {
     return LoadWithoutValue(extent);
   }
   holder_ = cached_ == Cached::kUse ? BlockCache::Pin(table_->slots_[number]) : BlockReference();
+  if (holder_ && holder_->is_page()) {
+    FIRN_TRY_ASSIGN(holder_, reader.ExpandPage(extent, holder_->block()));
+  }
   if (holder_) {
     block_ = holder_->block();
     return {};

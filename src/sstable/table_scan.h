@@ -41,6 +41,8 @@ class Table::Scan {
 
   // Moves to the newest version of the first key >= `key`.
   void Seek(std::string_view key);
+  // Moves to an entry that has about this fraction of the table before it.
+  void SeekToFraction(double fraction);
   // Requires valid().
   void Next() {
     if (++position_ < block_.count()) [[likely]] {

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One read of the file's tail fetches the footer and properties. A second fetches the filter and
-// index, unless the first already covered them.
+// index, unless the first already covered them. A dictionary is read by itself.
 #include "sstable/table_sections.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "sstable/blob_census.h"
+#include "sstable/phrase_table.h"
 #include "sstable/table_cursor.h"
+#include "sstable/table_dictionary.h"
 
 namespace firn {
 
@@ -38,10 +41,12 @@ class TailReader {
   Result<Description> ReadDescription(const Footer& footer, BlobFileId ordinals_of = {});
   Result<BloomFilter> ReadFilter(const Footer& footer, const Description& description);
   Result<TableIndex> ReadIndex(const Footer& footer, const Description& description);
+  Result<OpenedDictionary> OpenDictionary(const Footer& footer, const Description& description,
+                                          const std::shared_ptr<BlockCache>& cache);
   // Moves out the bytes from `offset` on, which must be buffered. Must be the last call.
   std::string TakeFrom(std::uint64_t offset) {
     bytes_.erase(0, static_cast<std::size_t>(offset - begin_));
-    return std::move(bytes_);
+    return std::move(bytes_.append(after_properties_));
   }
 
  private:
@@ -56,6 +61,7 @@ class TailReader {
   const std::uint64_t file_bytes_;
   std::uint64_t begin_;
   std::string bytes_;
+  std::string after_properties_;  // If the table has a dictionary, bytes_ ends with them.
 };
 
 Result<void> TailReader::ExtendTo(std::uint64_t offset) {
@@ -76,7 +82,12 @@ Result<void> TailReader::ExtendTo(std::uint64_t offset) {
 }
 
 Result<Footer> TailReader::ReadFooter() {
-  FIRN_TRY(ExtendTo(file_bytes_ - std::min(file_bytes_, kTailBytes)));
+  const Result<void> read = ExtendTo(file_bytes_ - std::min(file_bytes_, kTailBytes));
+  // An unreadable sector may hold only one copy of a dictionary. Otherwise the error stands.
+  if (!read && (read.error().code != ErrorCode::kIo ||
+                !ExtendTo(file_bytes_ - std::min<std::uint64_t>(file_bytes_, kFooterBytes)))) {
+    return read.error();
+  }
   if (file_bytes_ < kFooterBytes) {
     return At(0, Corrupt("file has " + std::to_string(file_bytes_) +
                          " bytes, too few for a footer of " + std::to_string(kFooterBytes)));
@@ -86,7 +97,36 @@ Result<Footer> TailReader::ReadFooter() {
   if (!footer) {
     return At(offset, footer.error());
   }
+  if (footer->dictionary.stored_bytes == 0) {
+    return read ? footer : read.error();
+  }
+  after_properties_ = bytes_.substr(offset - begin_);
+  begin_ = std::min(begin_, footer->dictionary.offset);
+  bytes_.resize(footer->dictionary.offset - begin_);
   return footer;
+}
+
+Result<OpenedDictionary> TailReader::OpenDictionary(const Footer& footer,
+                                                    const Description& description,
+                                                    const std::shared_ptr<BlockCache>& cache) {
+  if (footer.dictionary.stored_bytes == 0) {
+    return OpenedDictionary{};
+  }
+  const std::uint64_t offset = footer.dictionary.offset;
+  Result<DictionarySection> section = ReadDictionary(file_, footer);
+  if (!section) {
+    return At(offset, section.error());
+  }
+  after_properties_.insert(0, section->stored);
+  OpenedDictionary opened{.check = section->damage ? At(offset, *section->damage) : Result<void>()};
+  if (section->dictionary.kind == DictionaryKind::kPhrases) {
+    const Result<PhraseList> phrases = PhraseList::Parse(section->dictionary.content);
+    if (!phrases || phrases->id != description.properties.dense.phrases_id) {
+      return At(offset, phrases ? Corrupt("phrase table has the wrong id") : phrases.error());
+    }
+    opened.phrases = PhraseRegistry::Share(*phrases, cache);
+  }
+  return opened;
 }
 
 Result<std::string_view> TailReader::Content(const Extent& extent, std::uint64_t table_id) const {
@@ -174,8 +214,9 @@ Result<Description> ReadDescriptionOf(const TableInput& input, BlobFileId ordina
 
 Result<TableSections> ReadTableSections(const TableInput& input,
                                         const std::shared_ptr<BlockCache>& cache) {
-  TableSections sections;
+  std::optional<TableSections> readable;
   const auto read = [&](const ReadableFile& file) -> Result<void> {
+    TableSections sections;
     FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file.Size());
     TailReader tail(input.name, file, file_bytes);
     FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
@@ -189,13 +230,16 @@ Result<TableSections> ReadTableSections(const TableInput& input,
     FIRN_TRY_ASSIGN(sections.filter, tail.ReadFilter(footer, description));
     description.properties.filter_bits = sections.filter.bits();
     FIRN_TRY_ASSIGN(sections.index, tail.ReadIndex(footer, description));
+    FIRN_TRY_ASSIGN(OpenedDictionary dictionary, tail.OpenDictionary(footer, description, cache));
     sections.tail = tail.TakeFrom(description.filter.offset);
-    sections.source =
-        std::make_shared<const TableSource>(input, footer.table_id, std::move(description), cache);
-    return {};
+    sections.source = std::make_shared<const TableSource>(input, footer, std::move(description),
+                                                          cache, std::move(dictionary));
+    return readable.emplace(std::move(sections)).source->dictionary_check;
   };
-  FIRN_TRY(input.Read(read));
-  return sections;
+  if (Result<void> intact = input.Read(read); !readable) {
+    return std::move(intact).error();
+  }
+  return *std::move(readable);
 }
 
 Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Opening first reads and verifies the footer, properties, filter and index. The caller then keeps
-// either all of them in memory (Table) or only a summary (partitioned_table.h).
+// Opening first reads and verifies the footer, properties, dictionary, filter and index. The caller
+// then keeps either all of them in memory (Table) or only a summary (partitioned_table.h).
 #pragma once
 
 #include <cstdint>
@@ -23,17 +23,25 @@
 
 namespace firn {
 
+struct OpenedDictionary {
+  std::shared_ptr<const PhraseTable> phrases{};
+  // Fails if one copy of a piece is damaged. The table can be read, but is not intact.
+  Result<void> check{};
+};
+
 // State shared by all readers of an open table. Immutable and thread-safe.
 struct TableSource {
-  TableSource(TableInput input, std::uint64_t table_id, table_format::Description what,
-              std::shared_ptr<BlockCache> where)
-      : reader(std::move(input), table_id, where->counters()),
+  TableSource(TableInput input, const table_format::Footer& footer, table_format::Description what,
+              std::shared_ptr<BlockCache> where, OpenedDictionary dictionary)
+      : cache(std::move(where)),
+        reader(std::move(input), footer, *cache, std::move(dictionary.phrases)),
         description(std::move(what)),
-        cache(std::move(where)) {}
+        dictionary_check(std::move(dictionary.check)) {}
 
+  std::shared_ptr<BlockCache> cache;
   BlockReader reader;
   table_format::Description description;
-  std::shared_ptr<BlockCache> cache;
+  Result<void> dictionary_check;
 };
 
 struct TableSections {

@@ -58,10 +58,16 @@ Result<void> TableWriter::Add(const Entry& entry) {
   }
   const bool new_key = CheckOrder(entry);
   FIRN_TRY(blobs_.Add(entry));
-  const bool stands_alone = entry.value.size() > options_.block_bytes / 2;
+  if (block_.empty()) [[unlikely]] {
+    BeginBlock(entry.key);
+  }
+  const bool stands_alone =
+      entry.value.size() > options_.block_bytes / 2 &&
+      (dense_block_bytes_ == 0 || entry.value.size() > DenseValueBytesMax(options_.block_bytes));
   const bool shares = !stands_alone && !last_stands_alone_;
   if (!block_.TryAdd(entry, shares ? RoomForBlock() : 0) && !TryAvoidLongSeparator(entry)) {
     FIRN_TRY(FinishBlock(entry));
+    BeginBlock(entry.key);
     block_.Add(entry);
   }
   last_stands_alone_ = stands_alone;
@@ -107,14 +113,24 @@ Result<void> TableWriter::AddBlock(const Entry& entry, Compression compression) 
 }
 
 Result<void> TableWriter::CopyBlock(const Entry& entry, const StoredBlock& block) {
-  FIRN_TRY(queue_.Drain());
+  FIRN_TRY(compressor_.Drain());
+  compressor_.NoteCopied(block.content.size());
   Count(entry, CheckOrder(entry));
   queued_ends_.push_back({last_key_, last_sequence_, std::nullopt, true});
   return TakeCompressed(block);
 }
 
+void TableWriter::BeginBlock(std::string_view key) {
+  const Compression compression = CompressionFor(key);
+  dense_block_bytes_ =
+      compressor_.IsDense(compression) ? compressor_.DenseBlockBytes(compression) : 0;
+}
+
 // Ends uncompressed blocks on a page boundary, so that reads touch as few pages as possible.
 std::size_t TableWriter::RoomForBlock() const {
+  if (dense_block_bytes_ > 0 && last_shrank_) {
+    return dense_block_bytes_;
+  }
   const std::uint64_t aim = offset() + options_.block_bytes;
   const std::uint64_t page_end = (aim + kPageBytes / 2) / kPageBytes * kPageBytes;
   const std::uint64_t distance = page_end > aim ? page_end - aim : aim - page_end;
@@ -162,10 +178,11 @@ Result<void> TableWriter::StoreBlock(BlockEnd end, Compression compression,
     block_.Finish(raw_);
     const bool needs_offset = !last_shrank_ && !end.stands_alone;  // See RoomForBlock.
     queued_ends_.push_back(std::move(end));
-    FIRN_TRY(queue_.Push(raw_, value, compression));
-    return needs_offset ? queue_.Drain() : Result<void>();
+    FIRN_TRY(value.empty() ? compressor_.PushBlock(raw_, compression, dense_block_bytes_ > 0)
+                           : compressor_.PushChunk(raw_, value, compression));
+    return needs_offset ? compressor_.Drain() : Result<void>();
   }
-  FIRN_TRY(queue_.Drain());
+  FIRN_TRY(compressor_.Drain());
   if (large_value_ != nullptr) {
     return StoreLargeValue(end);
   }
@@ -285,7 +302,7 @@ Result<void> TableWriter::Append(std::size_t bytes) {
 
 std::uint64_t TableWriter::estimated_file_bytes() const {
   const std::uint64_t filter = hashes_.size() * options_.bloom_bits_per_key / 8;
-  return offset() + queue_.estimated_bytes() + block_.estimated_bytes() + filter +
+  return offset() + compressor_.estimated_bytes() + block_.estimated_bytes() + filter +
          index_.estimated_bytes() + last_key_.size() + properties_.smallest_key.size() +
          table_format::kFooterBytes;
 }
@@ -302,9 +319,10 @@ Result<TableProperties> TableWriter::Complete() {
     FIRN_TRY(StoreBlock({last_key_, last_sequence_, std::nullopt, last_stands_alone_},
                         CompressionFor(last_key_)));
   }
-  FIRN_TRY(queue_.Drain());
+  FIRN_TRY(compressor_.Drain());
   properties_.largest_key = last_key_;
   properties_.block_count = index_.block_count();
+  properties_.dense = compressor_.properties();
   FIRN_TRY(StoreDescription());
   properties_.file_bytes = offset();
   return properties_;
@@ -328,11 +346,15 @@ Result<void> TableWriter::StoreDescription() {
   section.clear();
   table_format::PutDescription(section, description);
   FIRN_TRY_ASSIGN(const Extent properties, StoreSection(section));
+  if (const std::optional<TableDictionary> dictionary = compressor_.dictionary()) {
+    buffer_.append(EncodeDictionary(*dictionary, {options_.table_id, offset()}));
+  }
   table_format::PutFooter(
       buffer_,
       {.table_id = options_.table_id,
        .features = (holds_operands_ ? table_format::kMergeOperands : 0) |
-                   (properties_.blob_uses.empty() ? 0 : table_format::kBlobReferences),
+                   (properties_.blob_uses.empty() ? 0 : table_format::kBlobReferences) |
+                   (properties_.dense.has_dictionary ? table_format::kDictionary : 0),
        .properties = properties},
       offset());
   return Append(buffer_.size());

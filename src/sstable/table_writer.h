@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writes one table sequentially from sorted entries. Blocks are built in reused buffers, compressed
-// by a CompressionQueue, and written in large appends. Large values are streamed through a small
+// by a TableCompressor, and written in large appends. Large values are streamed through a small
 // buffer. The table is unreadable until Finish, which also syncs the file; the caller must sync the
 // directory. Not thread-safe. Any call may block on I/O.
 #pragma once
@@ -26,7 +26,7 @@
 #include "format/value_source.h"
 #include "sstable/blob_census.h"
 #include "sstable/block_memory.h"
-#include "sstable/compression_queue.h"
+#include "sstable/table_compressor.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
 #include "sstable/table_sample.h"
@@ -62,6 +62,13 @@ class TableWriter {
   TableWriter(const TableWriter&) = delete;
   TableWriter& operator=(const TableWriter&) = delete;
 
+  // Makes blocks dense from now on. Call before the first entry.
+  void SetDense(DenseOptions dense) { compressor_.SetDense(std::move(dense)); }
+  // Whether an entry with this key would now be in a dense block.
+  bool IsDense(std::string_view key) const { return compressor_.IsDense(CompressionFor(key)); }
+  // Says that a later rewrite could do better, unless DenseOptions::is_settled is set.
+  void NoteHurried() { compressor_.NoteHurried(); }
+
   // Adds the next version. Aborts unless keys ascend and sequences descend within a key. After an
   // error, only Abandon may be called.
   Result<void> Add(const Entry& entry);
@@ -80,6 +87,7 @@ class TableWriter {
   std::uint64_t entry_count() const { return properties_.entry_count; }
   // Estimates the file size if the table were finished now.
   std::uint64_t estimated_file_bytes() const;
+  std::uint64_t saved_bytes() const { return compressor_.saved_bytes(); }
 
   std::size_t filter_memory_bytes() const {
     return std::max(hashes_.size() * sizeof(hashes_[0]), index_.memory_bytes());
@@ -110,6 +118,7 @@ class TableWriter {
   // Returns whether the entry starts a new key.
   bool CheckOrder(const Entry& entry) const;
   bool TryAvoidLongSeparator(const Entry& entry);
+  void BeginBlock(std::string_view key);
   std::size_t RoomForBlock() const;
   void Count(const Entry& entry, bool new_key);
   Result<void> FinishBlock(const Entry& next);
@@ -136,10 +145,11 @@ class TableWriter {
 
   const TableWriterOptions options_;
   ProvisionalFile file_;
-  CompressionQueue queue_{options_.help,
-                          [this](const StoredBlock& block) { return TakeCompressed(block); }};
+  TableCompressor compressor_{options_.block_bytes, options_.help,
+                              [this](const StoredBlock& block) { return TakeCompressed(block); }};
   std::deque<BlockEnd> queued_ends_;
   BlockBuilder block_;
+  std::size_t dense_block_bytes_ = 0;  // The room in block_ if it is dense, or else 0.
   TableIndexBuilder index_;
   TableProperties properties_;
   ExpiryCensus expiries_;

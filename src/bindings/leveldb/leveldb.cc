@@ -306,7 +306,7 @@ firn::Options OptionsOf(const Options& options) {
   result.block_bytes = std::clamp<std::size_t>(options.block_size, 1 << 10, 1 << 20);
   result.bloom_bits_per_key = 10;
   result.compression =
-      options.compression == kNoCompression ? firn::Compression::kNone : firn::Compression::kLz4;
+      options.compression == kNoCompression ? firn::Compression::kNone : firn::Compression::kDense;
   return result;
 }
 

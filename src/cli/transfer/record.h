@@ -36,7 +36,8 @@ class RecordSink {
 using RecordVisitor = std::function<Result<void>(const Record& record)>;
 
 // In the order of Compression.
-inline constexpr std::array<std::string_view, 3> kCompressionNames = {"none", "lz4", "zstd"};
+inline constexpr std::array<std::string_view, 4> kCompressionNames = {"none", "lz4", "zstd",
+                                                                      "dense"};
 
 // Quotes a key, a name or a cell for a message, and shortens it.
 std::string Quoted(std::string_view bytes);

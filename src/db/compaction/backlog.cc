@@ -23,7 +23,7 @@ LevelSizes SizesOf(const Version& version) {
   LevelSizes sizes{.bytes = {static_cast<double>(level0.bytes)},
                    .level0_tables = static_cast<double>(level0.tables)};
   for (int level = 1; level < kLevelCount; ++level) {
-    sizes.bytes[static_cast<std::size_t>(level)] = static_cast<double>(version.bytes(level));
+    sizes.bytes[static_cast<std::size_t>(level)] = static_cast<double>(version.quick_bytes(level));
   }
   return sizes;
 }

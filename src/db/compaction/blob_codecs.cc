@@ -26,19 +26,20 @@ std::string_view StartOfKeyspace(std::string_view key) {
 
 // Verifies nothing: damage at worst causes a rewrite, which finds it.
 Result<bool> IsChunkOutdated(const BlockReader& reader, const table_format::BlockExtent& extent,
-                             Compressor& wanted) {
+                             Compression wanted) {
   if (extent.compressed()) {
     char codec = 0;
     FIRN_TRY(reader.Read(extent.end() - table_format::kTrailerBytes, {&codec, 1}));
-    return codec != static_cast<char>(wanted.codec());
+    const auto stored = static_cast<Codec>(codec);
+    return (stored == Codec::kZstdWithDictionary ? Codec::kZstd : stored) != QuickCodecOf(wanted);
   }
-  if (wanted.codec() == Codec::kNone) {
+  if (wanted == Compression::kNone) {
     return false;
   }
   std::string raw(extent.raw_bytes, '\0');
   FIRN_TRY(reader.Read(extent.offset, raw));
   std::string packed(raw.size() * 7 / 8, '\0');  // A writer keeps no block that shrinks less.
-  return wanted.Compress(raw, packed) > 0;
+  return Compressor().Compress(raw, packed, {wanted}).bytes > 0;
 }
 
 // Samples the compressed chunks apart from the others, so that it finds even a single one.
@@ -48,7 +49,6 @@ Result<bool> IsSpanOutdated(const TableSections& file, const ChunkSpan& span) {
     return file.index.Find(ChunkKey(ordinal).view(), kSequenceMax);
   };
   const std::uint32_t end = block_of(span.end);
-  Compressor wanted(span.compression);
   for (const bool is_compressed : {true, false}) {
     std::vector<table_format::BlockExtent> extents;
     for (std::uint32_t block = block_of(span.begin); block < end; ++block) {
@@ -60,7 +60,7 @@ Result<bool> IsSpanOutdated(const TableSections& file, const ChunkSpan& span) {
     for (std::size_t probe = 0; probe < probes; ++probe) {
       const std::size_t index = probe * (extents.size() - 1) / std::max<std::size_t>(1, probes - 1);
       FIRN_TRY_ASSIGN(const bool is_outdated,
-                      IsChunkOutdated(file.source->reader, extents[index], wanted));
+                      IsChunkOutdated(file.source->reader, extents[index], span.compression));
       if (is_outdated) {
         return true;
       }

@@ -8,7 +8,6 @@
 
 #include "base/check.h"
 #include "db/compaction/blob_rewrite.h"
-#include "db/compaction/compaction_pacer.h"
 #include "db/compaction/plan_fitter.h"
 #include "db/tree/engine_setup.h"
 #include "db/tree/space_reserve.h"
@@ -26,17 +25,37 @@ Result<void> BlobCollector::MakeRoom(std::uint64_t file_bytes) {
   return {};
 }
 
-Result<CompactionResult> BlobCollector::Collect(const CompactionPlan& plan) {
+std::shared_ptr<const TableFile> BlobCollector::FileOf(BlobFileId id) const {
+  const std::shared_ptr<const Version> version = tree_.version();
+  const BlobFile* const blob = version->blobs().Find(id);
+  return blob != nullptr ? blob->file : nullptr;
+}
+
+Result<CompactionResult> BlobCollector::Collect(
+    const CompactionPlan& plan, const TableOutput::Setup& output,
+    const std::function<Result<void>(std::uint64_t)>& pause) {
   std::uint64_t charged = 0;
-  const auto pause = [this, &charged](std::uint64_t written) {
+  const auto pause_at = [&pause, &charged](std::uint64_t written) {
     written = std::max(written, charged);  // Both are estimates.
-    return pacer_.Pause(written - std::exchange(charged, written));
+    return pause(written - std::exchange(charged, written));
   };
-  const BlobRewriteSetup setup{.output = tree_.output_setup(),
-                               .directory = setup_.directory,
-                               .pause = pause,
-                               .make_room = [this](std::uint64_t bytes) { return MakeRoom(bytes); },
-                               .recompressed = plan.recompressed};
+  const bool settles = plan.settling != Settling::kNo;
+  BlobRewriteSetup setup{
+      .output = output,
+      .directory = setup_.directory,
+      .pause = pause_at,
+      .make_room = [this](std::uint64_t bytes) { return MakeRoom(bytes); },
+      .recompressed = plan.recompressed,
+      .settles_lz4 = settles && setup_.options.compression == Compression::kDense,
+      .settles_zstd = settles && setup_.Uses(Compression::kZstd)};
+  if (const std::shared_ptr<const TableFile> file = settles ? FileOf(plan.blob_file) : nullptr;
+      file != nullptr && !IsWorthSettling(*file, setup)) {
+    file->MarkSettled();
+    if (plan.settling == Settling::kOnly) {
+      return CompactionResult{};
+    }
+    setup.settles_lz4 = setup.settles_zstd = false;
+  }
   FIRN_TRY_ASSIGN(CompactionOutcome outcome,
                   RewriteBlobFile(tree_.version(), plan.blob_file, setup));
   FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit)}));

@@ -2,6 +2,7 @@
 #include "db/compaction/blob_rewrite.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
@@ -21,13 +22,55 @@ Result<T> WithReadErrorAsCorruption(Result<T> read) {
   return read;
 }
 
-using Ordinals = std::span<const std::uint32_t>;
+// Returns nullopt if the chunk is copied.
+std::optional<Compression> RecompressionOf(std::uint32_t ordinal, Codec codec,
+                                           const BlobRewriteSetup& setup) {
+  const auto span = std::ranges::upper_bound(setup.recompressed, ordinal, {}, &ChunkSpan::end);
+  if (span != setup.recompressed.end() && span->begin <= ordinal) {
+    return span->compression;
+  }
+  if (NeedsDictionary(codec) || (codec == Codec::kZstd && setup.settles_zstd)) {
+    return Compression::kZstd;
+  }
+  return codec == Codec::kLz4 && setup.settles_lz4 ? std::optional(Compression::kDense)
+                                                   : std::nullopt;
+}
 
-// Removes the ordinals below `end` from `rest`, and returns them.
-Ordinals TakeOrdinalsBelow(std::uint32_t end, Ordinals& rest) {
-  const Ordinals taken(rest.begin(), std::ranges::lower_bound(rest, end));
-  rest = rest.subspan(taken.size());
-  return taken;
+Result<void> WriteChunks(const TableSections& from, std::span<const std::uint32_t> ordinals,
+                         TableWriter& to, const BlobRewriteSetup& setup) {
+  constexpr std::uint64_t kChunkBytesBetweenPauses = std::uint64_t{1} << 20;
+  ChunkReader chunks(from);
+  std::uint64_t unpaused = 0;
+  for (const std::uint32_t ordinal : ordinals) {
+    FIRN_TRY_ASSIGN(const StoredBlock stored, chunks.Read(ordinal));
+    if (const std::optional<Compression> wanted = RecompressionOf(ordinal, stored.codec, setup)) {
+      FIRN_TRY_ASSIGN(const std::string_view chunk, chunks.Expand());
+      FIRN_TRY(to.AddBlock(ChunkKey(ordinal).EntryFor(chunk), *wanted));
+      unpaused += chunk.size();
+    } else {
+      FIRN_TRY(chunks.CopyTo(to));
+      unpaused += stored.content.size();
+    }
+    if (unpaused >= kChunkBytesBetweenPauses) {
+      unpaused = 0;
+      FIRN_TRY(setup.pause(to.estimated_file_bytes()));
+    }
+  }
+  return {};
+}
+
+// A file that was dense stays so, or its copy might not fit.
+DenseOptions DenseOptionsFor(const TableMeta& old, const BlobRewriteSetup& setup) {
+  const DenseProperties& before = old.properties.dense;
+  const bool settles = setup.settles_lz4 || setup.settles_zstd;
+  DenseOptions dense = setup.output.dense;
+  if (settles || before != DenseProperties{}) {
+    dense.has_time = [] { return true; };
+  }
+  dense.is_settled = settles || before.is_settled;
+  dense.saved_per_copied_byte =
+      static_cast<double>(before.saved_bytes) / static_cast<double>(old.bytes());
+  return dense;
 }
 
 Result<CompactionOutcome> CopyLiveChunks(std::shared_ptr<const Version> version,
@@ -45,17 +88,8 @@ Result<CompactionOutcome> CopyLiveChunks(std::shared_ptr<const Version> version,
   TableName name = old_name;
   name.number = setup.output.versions.NewTableNumber();
   FIRN_TRY_ASSIGN(const std::unique_ptr<TableWriter> writer, setup.output.CreateWriter(name, 0));
-  const auto pause = [&] { return setup.pause(writer->estimated_file_bytes()); };
-  Ordinals rest = ordinals;
-  for (const ChunkSpan& span : setup.recompressed) {
-    FIRN_TRY(CopyChunks(sections, TakeOrdinalsBelow(span.begin, rest), *writer, pause));
-    for (const std::uint32_t ordinal : TakeOrdinalsBelow(span.end, rest)) {
-      FIRN_TRY_ASSIGN(const std::string chunk, ReadChunk(sections, ordinal));
-      FIRN_TRY(writer->AddBlock(ChunkKey(ordinal).EntryFor(chunk), span.compression));
-      FIRN_TRY(pause());
-    }
-  }
-  FIRN_TRY(CopyChunks(sections, rest, *writer, pause));
+  writer->SetDense(DenseOptionsFor(file.meta(), setup));
+  FIRN_TRY(WriteChunks(sections, ordinals, *writer, setup));
   FIRN_TRY_ASSIGN(TableProperties properties, writer->Finish());
   if (Result<void> synced = setup.output.files.SyncDirectory(setup.directory); !synced) {
     static_cast<void>(setup.output.files.Delete(setup.output.tables.PathOf(name)));
@@ -89,6 +123,40 @@ TableList TablesReferencing(const Version& version, BlobFileId id) {
 }
 
 }  // namespace
+
+bool IsWorthSettling(const TableFile& file, const BlobRewriteSetup& setup) {
+  constexpr std::uint32_t kProbedChunks = 16;
+  const Result<TableSections> sections = file.ReadSections();
+  if (!sections) {
+    return false;
+  }
+  const std::uint32_t count = sections->index.block_count();
+  ChunkReader chunks(*sections);
+  Compressor compressor;
+  std::string buffer;
+  std::uint64_t before = 0;
+  std::uint64_t saved = 0;
+  for (std::uint32_t block = 0; block < count; block += count / kProbedChunks + 1) {
+    const std::uint32_t ordinal =
+        ChunkKey::OrdinalOf(sections->index.separators().KeyAt(block, buffer));
+    const Result<StoredBlock> stored = chunks.Read(ordinal, /*reads_ahead=*/false);
+    const Result<std::string_view> chunk = stored ? chunks.Expand() : stored.error();
+    if (!chunk) {
+      return false;
+    }
+    if (stored->codec == Codec::kZstd && setup.settles_zstd) {
+      return true;  // Only training would show what a dictionary gains.
+    }
+    buffer.resize(stored->content.size());
+    before += buffer.size();
+    if (stored->codec == Codec::kLz4 && setup.settles_lz4) {
+      const std::size_t bytes =
+          compressor.Compress(*chunk, buffer, {Compression::kDense, /*is_thorough=*/true}).bytes;
+      saved += bytes > 0 ? buffer.size() - bytes : 0;
+    }
+  }
+  return saved > before / 10;
+}
 
 Result<std::vector<std::uint32_t>> ReadLiveOrdinals(const Version& version, BlobFileId id) {
   std::vector<std::uint32_t> ordinals;

@@ -2,7 +2,8 @@
 //
 // Rewrites a blob file without its garbage. The new file has the same id and the same ordinals, so
 // no table changes. The job reads the properties of the tables that reference the file and its live
-// chunks, and copies those as they are stored, unless they need another codec.
+// chunks, and copies those as they are stored, unless they need another codec or settle. A chunk
+// that needs a dictionary is always compressed anew, because that may hold text of dead values.
 //
 // Compactions may run meanwhile, because they only ever drop references (docs/invariants.md I-B2).
 #pragma once
@@ -31,7 +32,13 @@ struct BlobRewriteSetup {
   // null.
   std::function<Result<void>(std::uint64_t bytes)> make_room{};
   std::span<const ChunkSpan> recompressed{};  // Ascending.
+  // Which quick chunks become dense.
+  bool settles_lz4 = false;
+  bool settles_zstd = false;
 };
+
+// Whether settling would shrink the blob file, judging by a few chunks. False if they fail to read.
+bool IsWorthSettling(const TableFile& file, const BlobRewriteSetup& setup);
 
 // Returns the chunks of the blob file that the version's tables reference, in ascending order.
 Result<std::vector<std::uint32_t>> ReadLiveOrdinals(const Version& version, BlobFileId id);

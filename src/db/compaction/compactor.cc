@@ -110,11 +110,32 @@ void Compactor::Tick(bool is_at_rest) {
       level0_.backoff.waiting() || deep_.backoff.waiting() || salvager_.has_damaged_tables();
   const std::uint64_t room = std::bit_floor(uses_.reserve.room_bytes());
   const bool has_less_room = room < std::exchange(rounded_room_bytes_, room);
-  if (comes_to_rest || are_accounts_stale_ || is_memtable_unchecked_ || retries || has_less_room ||
-      history_.IsDue() || was_overdrawn != budget_.is_overdrawn()) {
+  const bool may_settle_more = ObserveLoad(*view->version, is_at_rest);
+  if (comes_to_rest || may_settle_more || are_accounts_stale_ || is_memtable_unchecked_ ||
+      retries || has_less_room || history_.IsDue() || was_overdrawn != budget_.is_overdrawn()) {
     ChooseLane();
     StartTasks();
   }
+}
+
+// Returns whether more files may settle than before. A server raises its format only on request.
+bool Compactor::ObserveLoad(const Version& version, bool is_at_rest) {
+  const bool has_more =
+      settling_.Observe({.now = setup_.Now(),
+                         .user_bytes = uses_.counters.user_bytes.load(std::memory_order_relaxed),
+                         .is_throttled = uses_.controller.under_pressure(),
+                         .is_at_rest = is_at_rest},
+                        version);
+  if (may_settle_) {
+    return has_more;
+  }
+  if (setup_.Uses(Compression::kDense) || setup_.Uses(Compression::kZstd)) {
+    FormatGate& format = tree_.format();
+    may_settle_ = format.Allows(FormatLevel::kDenseTables) ||
+                  (has_more && HasUnsettledFile(version, DenseBytesMin(setup_.environment)) &&
+                   format.Request(FormatLevel::kDenseTables));
+  }
+  return may_settle_ && settling_.settles_below() != TableNumber{};
 }
 
 AccountingFacts Compactor::CurrentFacts() const {
@@ -252,7 +273,11 @@ std::optional<Decision> Compactor::Pick(Depth depth) const {
          .has_range_debt = HasRangeDebt(),
          .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
          .room_bytes = uses_.reserve.room_bytes(),
-         .available_bytes = uses_.reserve.available_bytes()});
+         .available_bytes = uses_.reserve.available_bytes(),
+         .settles_below = may_settle_ && !IsLevel0Full() && !uses_.reserve.is_nearly_full()
+                              ? settling_.settles_below()
+                              : TableNumber{},
+         .dense_bytes_min = DenseBytesMin(setup_.environment)});
   }
   if (decision && jobs > 0) {
     const RunningJob job = JobFor(*decision, depth);
@@ -300,13 +325,17 @@ bool Compactor::TryBorrow(std::size_t bytes) {
   return true;
 }
 
-JobControl Compactor::ControlFor(RunningJob& job) {
+JobControl Compactor::ControlFor(RunningJob& job, PickReason reason) {
   JobControl control{
       .can_split = [this](const CompactionPlan& plan) { return CanSplit(plan, 0); },
       .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); },
       .priority = [this] { return lane().work; },
+      .lacks_time = [this] { return LacksTime(); },
       .after_part = [this, &job](std::string_view last_key) { NotePartInstalled(job, last_key); },
       .may_postpone_values = true};
+  if (reason == PickReason::kUnsettled) {
+    control.must_yield = [this] { return MustSettlingYield(); };
+  }
   // When writes resume, they need the CPU more than an optional compaction does. A tiered level 0
   // is due before it is full.
   if (job.depth == Depth::kLevel0 && !IsLevel0Full() && !HasRangeDebt() &&
@@ -344,10 +373,13 @@ void Compactor::RunNextJob(Depth depth) {
   }
   const std::vector<TableNumber> inputs = decision.plan.input_numbers();
   const Result<CompactionResult> result =
-      runner_.Run(std::exchange(decision.plan, {}), ControlFor(*job));
+      runner_.Run(std::exchange(decision.plan, {}), ControlFor(*job, decision.reason));
   // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
   // stops writes.
-  const bool succeeded = result.has_value() || salvager_.NoteDamage(result.error(), inputs);
+  const bool has_yielded = !result && result.error().code == ErrorCode::kBusy &&
+                           decision.reason == PickReason::kUnsettled;
+  const bool succeeded =
+      result.has_value() || has_yielded || salvager_.NoteDamage(result.error(), inputs);
   if (succeeded) {
     StateOf(depth).backoff.NoteSuccess();
   } else {
@@ -387,6 +419,8 @@ std::optional<std::pair<Decision, Compactor::RunningJobs::iterator>> Compactor::
   uses_.memory.Lend(job->borrowed_bytes);
   if (decision->reason == PickReason::kReclaim) {
     budget_.Spend(decision->cost);  // In advance, or all threads would overdraw it.
+  } else if (decision->reason == PickReason::kUnsettled) {
+    settling_.Spend(decision->cost);
   }
   StartTasks();
   return std::pair(*std::move(decision), job);
@@ -468,10 +502,16 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
   if (auto planned = plan(); !planned) {
     result = std::move(planned).error();
   } else if (*planned) {
+    // The load before it may not have been seen to end, so only new writes count.
+    const auto lacks_time = [this, before = uses_.counters.user_bytes.load()] {
+      return settling_.is_load_heavy() &&
+             uses_.counters.user_bytes - before > uses_.memory.memtable_bytes();
+    };
     const JobControl control{
         .can_split =
             [this](const CompactionPlan& step) { return CanSplit(step, step.input_bytes()); },
-        .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); }};
+        .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); },
+        .lacks_time = lacks_time};
     result = RunManualCompaction(*std::exchange(*planned, std::nullopt),
                                  {setup_, tree_, runner_, salvager_, control});
   }
@@ -517,6 +557,14 @@ void Compactor::Stop() {
 bool Compactor::MustRunFast() const {
   MutexLock lock(mutex_);
   return is_at_rest_ || stopped_ || manual_ > 0 || IsLevel0Full() || uses_.reserve.is_nearly_full();
+}
+
+bool Compactor::LacksTime() const { return settling_.is_load_heavy() || is_overdue_; }
+
+// It may hold a table that level 0 needs.
+bool Compactor::MustSettlingYield() const {
+  MutexLock lock(mutex_);
+  return manual_ > 0 || IsLevel0Full() || uses_.reserve.is_nearly_full();
 }
 
 bool Compactor::HasRangeDebt() const {

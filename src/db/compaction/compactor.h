@@ -31,6 +31,7 @@
 #include "db/compaction/picker.h"
 #include "db/compaction/plan_runner.h"
 #include "db/compaction/salvager.h"
+#include "db/compaction/settling.h"
 #include "db/compaction/write_controller.h"
 #include "db/tree/counters.h"
 #include "db/tree/engine_setup.h"
@@ -132,7 +133,10 @@ class Compactor {
   bool HasAmpleSpace(std::uint64_t more_bytes) const FIRN_REQUIRES(mutex_);
   bool CanSplit(const CompactionPlan& plan, std::uint64_t more_bytes) const;
   bool TryBorrow(std::size_t bytes);
-  JobControl ControlFor(RunningJob& job);
+  JobControl ControlFor(RunningJob& job, PickReason reason);
+  bool ObserveLoad(const Version& version, bool is_at_rest) FIRN_REQUIRES(mutex_);
+  bool LacksTime() const;
+  bool MustSettlingYield() const;
   void NotePartInstalled(RunningJob& job, std::string_view last_key);
   std::vector<PlanBounds> RunningPlans() const FIRN_REQUIRES(mutex_);
   bool MustRunFast() const;
@@ -154,6 +158,7 @@ class Compactor {
   Salvager salvager_;
   PlanRunner runner_;
   std::atomic<bool> is_overdue_{false};
+  SettlingPace settling_{setup_.options.table_bytes};  // Requires mutex_, as far as it says.
   DepthState level0_;
   DepthState deep_;
   RepeatingTask level0_task_{setup_.scheduler(), kCompactionLane, [this] { RunLevel0Task(); },
@@ -181,6 +186,7 @@ class Compactor {
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;
+  bool may_settle_ FIRN_GUARDED_BY(mutex_) = false;  // The options and the format allow it.
   bool is_at_rest_ FIRN_GUARDED_BY(mutex_) = false;
 };
 

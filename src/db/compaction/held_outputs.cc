@@ -71,7 +71,7 @@ Result<TableOutput*> HeldOutputs::OutputFor(const Entry& entry) {
     FIRN_TRY(FinishLayer(*layer));
   }
   if (!layer->output.begun()) {
-    FIRN_TRY(layer->output.Begin(level_, 0));
+    FIRN_TRY(layer->output.Begin(level_, 0, entry.key));
     layer->stretch = stretch_;
   }
   layer->key = keys_;

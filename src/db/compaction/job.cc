@@ -24,7 +24,9 @@ class Job {
   Job(CompactionPlan plan, CompactionSetup setup) : setup_(std::move(setup)), bounds_(plan) {
     const SeparatedValues values(RunsOf(plan), setup_.version->blobs(),
                                  {.table_bytes = setup_.output.options.table_bytes,
-                                  .relocated_bytes_max = setup_.relocated_bytes_max});
+                                  .relocated_bytes_max = setup_.relocated_bytes_max,
+                                  .block_bytes = setup_.output.options.block_bytes,
+                                  .returned_bytes_max = setup_.returned_bytes_max});
     std::vector<Slice> slices =
         SlicesOf(plan, setup_.slices_max, setup_.output.options.table_bytes);
     plan.kind = slices.front().plan.kind;

@@ -17,6 +17,7 @@
 #include "db/compaction/plan_fitter.h"
 #include "db/compaction/plan_runner.h"
 #include "db/compaction/salvager.h"
+#include "db/compaction/settling.h"
 #include "db/tree/engine_setup.h"
 #include "db/tree/tree.h"
 
@@ -169,15 +170,28 @@ class ManualCompaction {
     return purges_ ? all : Result<void>();
   }
 
+  // Only if that neither holds up writers, nor fails for lack of space.
+  bool Settles(const TableFile& blob_file) const {
+    const EngineSetup& engine = setup_.engine;
+    return (engine.Uses(Compression::kDense) || engine.Uses(Compression::kZstd)) &&
+           IsUnsettled(blob_file, DenseBytesMin(engine.environment)) && !control_.lacks_time() &&
+           2 * blob_file.meta().bytes() <= engine.FreeBytes() &&
+           setup_.tree.format().Request(FormatLevel::kDenseTables);
+  }
+
   Result<void> RewriteIfDue(BlobFileId id) {
     constexpr double kGarbageShareMin = 0.05;
     CompactionPlan plan{.kind = PlanKind::kBlobRewrite, .blob_file = id};
     const std::shared_ptr<const Version> version = setup_.tree.version();
+    bool settles = false;
     if (const BlobFile* const blob = version->blobs().Find(id); blob != nullptr && purges_) {
       FIRN_TRY_ASSIGN(plan.recompressed, codecs_.FindOutdated(*blob->file));
+      settles = Settles(*blob->file);
     }
-    if (!plan.recompressed.empty() ||
-        GarbageShareOf(*version, id) > (purges_ ? 0 : kGarbageShareMin)) {
+    const bool is_due = !plan.recompressed.empty() ||
+                        GarbageShareOf(*version, id) > (purges_ ? 0 : kGarbageShareMin);
+    plan.settling = !settles ? Settling::kNo : is_due ? Settling::kAlso : Settling::kOnly;
+    if (is_due || settles) {
       FIRN_TRY_ASSIGN(const CompactionResult result, setup_.runner.Run(std::move(plan), control_));
       Add(sum_, result);
     }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "db/compaction/settling.h"
 #include "db/compaction/stack_picker.h"
 
 namespace firn {
@@ -45,12 +46,14 @@ struct Mass {
   double weight = 0;  // See TableMeta::weight.
   double data = 0;    // With separated values.
   double cold = 0;    // The part of `bytes` that it downloads.
+  double saved = 0;   // What quick blocks would add to `bytes`.
 
   Mass& Add(TableSpan tables) {
     for (const auto& table : tables) {
       bytes += static_cast<double>(table->meta().bytes());
       weight += static_cast<double>(table->meta().weight());
       data += static_cast<double>(table->data_bytes());
+      saved += static_cast<double>(table->meta().properties.dense.saved_bytes);
       cold += IsColdInput(*table) ? static_cast<double>(table->meta().bytes()) : 0;
     }
     return *this;
@@ -105,7 +108,10 @@ class Picker {
     if (in_.last_level > 0 && is_tiered()) {
       OfferStackStep();
     }
-    if (in_.last_level == kLevelCount - 1 && (is_space_scarce_ || is_disk_full())) {
+    // Settling tables drains blob files, which would be rewritten again and again meanwhile.
+    const bool drains_blob_files = in_.last_level > 0 && OfferSettling() && at_rest();
+    if (in_.last_level == kLevelCount - 1 && !drains_blob_files &&
+        (is_space_scarce_ || is_disk_full())) {
       OfferBlobFiles();
     }
     std::vector<std::tuple<PickReason, bool, double, double, std::size_t>> ranks;
@@ -184,7 +190,7 @@ class Picker {
     Candidate candidate{.reason = PickReason::kReclaim, .plan = std::move(plan)};
     const bool is_rewritten = source.level == 0 || !source.moves_down;
     // A separated value is only handed on to the collection of blob files, which may wait.
-    const double price = mass.weight / mass.data;
+    const double price = (mass.weight - mass.saved) / mass.data;
     const double history_price = kLiveBytesPerHistoryByte * mass.bytes / mass.data;
     double freed = 0;
     double history = 0;
@@ -289,9 +295,10 @@ class Picker {
     };
     const bool is_small = own.weight < 4 * static_cast<double>(in_.limits.small_table_bytes);
     const double gain = own.weight * (is_small ? kSmallLevel0Price : kLevel0Price);
+    const double cost = mass.bytes + mass.saved;  // Dense tables take no less time.
     if (is_tiered() ? WeighTieredLevel0(own, mass, is_full)
-                    : is_full && (gain >= mass.bytes || !OfferSmallRuns(version_.tables(0)))) {
-      candidates_.push_back({PickReason::kLevel0Full, gain, mass.bytes, plan});
+                    : is_full && (gain >= cost || !OfferSmallRuns(version_.tables(0)))) {
+      candidates_.push_back({PickReason::kLevel0Full, gain, cost, plan});
     }
     if (tables.empty()) {
       return;
@@ -299,7 +306,10 @@ class Picker {
     OfferGain({0, tables, true}, WithDeeperLevels(mass, 0, tables), plan);
     if (tidies_up()) {
       const std::uint64_t debt = DebtBelowLevel0(version_, version_.bytes(0), in_.limits);
-      Offer({PickReason::kReclaim, gain, mass.bytes + static_cast<double>(debt), plan});
+      // The new data is likely to shrink as its targets have.
+      const double shrinks =
+          (is_small ? kSmallLevel0Price : kLevel0Price) * own.data * mass.saved / cost;
+      Offer({PickReason::kReclaim, gain + shrinks, cost + static_cast<double>(debt), plan});
     }
   }
 
@@ -391,7 +401,7 @@ class Picker {
   void OfferSortedLevel(int level) {
     const TableSpan all = version_.tables(level);
     const Obstacles obstacles(version_, level);
-    auto staying = static_cast<double>(version_.bytes(level));
+    auto staying = static_cast<double>(version_.quick_bytes(level));
     for (const PlanBounds& job : in_.running) {
       staying -= job.level == level ? static_cast<double>(job.leaving_bytes) : 0;
     }
@@ -448,8 +458,48 @@ class Picker {
            [=, this] { return PlanInPlace(version_, level, tables); }});
   }
 
+  bool MaySettle(const TableFile& file) const {
+    return file.meta().name.number < in_.settles_below && IsUnsettled(file, in_.dense_bytes_min) &&
+           file.data_bytes() <= in_.room_bytes / 4;
+  }
+
+  // Offers the deepest table that may settle, or else a blob file. Returns whether there is such a
+  // table with separated values. Under tiered limits, the transfers would cost more than it saves.
+  bool OfferSettling() {
+    if (in_.settles_below == TableNumber{} || in_.effort == Effort::kLeast || is_tiered()) {
+      return false;
+    }
+    const auto offer = [this](const TableFile& file, CompactionPlan plan) {
+      plan.settling = Settling::kOnly;
+      if (in_.running.empty() && in_.blob_files_in_rewrite.empty()) {
+        candidates_.push_back({.reason = PickReason::kUnsettled,
+                               .cost = static_cast<double>(file.meta().uncompressed_bytes()),
+                               .plan = [plan] { return std::optional(plan); }});
+      }
+    };
+    for (int level = version_.deepest_level(); level > 0; --level) {
+      for (const auto& table : version_.tables(level)) {
+        if (auto plan = MaySettle(*table) && !IsColdInput(*table)
+                            ? PlanInPlace(version_, level, {&table, 1})
+                            : std::nullopt) {
+          offer(*table, *std::move(plan));
+          return !table->meta().properties.blob_uses.empty();
+        }
+      }
+    }
+    std::optional<std::unordered_set<BlobFileId>> pinned;
+    for (const BlobFile& blob : version_.blob_files()) {
+      if (MaySettle(*blob.file) && !IsColdInput(*blob.file) &&
+          !(pinned ? *pinned : pinned.emplace(PinnedBlobFiles())).contains(blob.id)) {
+        offer(*blob.file, {.kind = PlanKind::kBlobRewrite, .blob_file = blob.id});
+        break;
+      }
+    }
+    return false;
+  }
+
   // A damaged table may reference any part of a blob file.
-  void OfferBlobFiles() {
+  std::unordered_set<BlobFileId> PinnedBlobFiles() const {
     std::unordered_set<BlobFileId> pinned(in_.blob_files_in_rewrite.begin(),
                                           in_.blob_files_in_rewrite.end());
     for (int level = 0; level <= version_.deepest_level(); ++level) {
@@ -461,6 +511,11 @@ class Picker {
         }
       }
     }
+    return pinned;
+  }
+
+  void OfferBlobFiles() {
+    const std::unordered_set<BlobFileId> pinned = PinnedBlobFiles();
     for (const BlobFile& blob : version_.blob_files()) {
       if (!IsDamaged(*blob.file) && !pinned.contains(blob.id)) {
         const auto plan = [id = blob.id] {

@@ -47,6 +47,9 @@ struct PickerInputs {
   // The disk space that is left for puts, and for a compaction, which may also use the reserve.
   std::uint64_t room_bytes = UINT64_MAX;
   std::uint64_t available_bytes = UINT64_MAX;
+  // Files of this size and with a smaller number may settle (settling.h).
+  TableNumber settles_below{};
+  std::uint64_t dense_bytes_min = 0;
 };
 
 // In order of precedence.
@@ -59,6 +62,7 @@ enum class PickReason : std::uint8_t {
   kRangeDebt,
   kReclaim,  // The gain is at least the cost, or the disk is full.
   kLevelFull,
+  kUnsettled,  // A file is not yet dense, and nothing else runs. Its cost is uncompressed.
 };
 
 struct Decision {

@@ -121,7 +121,7 @@ KeyRange CompactionPlan::range() const {
 PlanBounds CompactionPlan::bounds() const {
   PlanBounds bounds{inputs.front().level, target_level, range()};
   for (const auto& table : inputs.front().tables) {
-    bounds.leaving_bytes += bounds.level < target_level ? table->meta().bytes() : 0;
+    bounds.leaving_bytes += bounds.level < target_level ? table->meta().quick_bytes() : 0;
   }
   return bounds;
 }

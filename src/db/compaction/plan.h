@@ -29,7 +29,7 @@ struct PlanBounds {
   int level = 0;
   int target_level = 0;
   KeyRange range;
-  std::uint64_t leaving_bytes = 0;  // What moves out of `level`.
+  std::uint64_t leaving_bytes = 0;  // What moves out of `level`, as TableMeta::quick_bytes.
 
   // Whether the two must not run side by side. Level 0 has one job at a time.
   bool ConflictsWith(const PlanBounds& other) const;
@@ -59,6 +59,13 @@ struct ChunkSpan {
   Compression compression = Compression::kNone;
 };
 
+// Whether a plan rewrites its one table or blob file densely (settling.h).
+enum class Settling : std::uint8_t {
+  kNo,
+  kAlso,  // If that gains enough. The plan runs either way.
+  kOnly,  // Otherwise the file is marked as settled, and stays.
+};
+
 struct CompactionPlan {
   PlanKind kind = PlanKind::kRewrite;
   std::vector<CompactionInput> inputs{};  // Shallowest level first, levels without tables left out.
@@ -77,6 +84,7 @@ struct CompactionPlan {
   bool is_tiered = false;
   // An output ends with each input of the target level, so that every part is a single table.
   bool is_short_of_space = false;
+  Settling settling = Settling::kNo;
 
   std::uint64_t input_bytes() const;
   std::vector<TableNumber> input_numbers() const;         // Ascending.

@@ -55,7 +55,10 @@ bool NeedsKeySteps(const CompactionPlan& plan) { return !plan.is_tiered && plan.
 CompactionPlan KeyStepOf(CompactionPlan plan, const Version& version, std::uint64_t free) {
   const std::uint64_t bytes_max = free - free / kInputBytesPerSlack;
   if (plan.inputs.front().level == 0) {
-    const std::uint64_t targets = plan.input_bytes() - plan.bounds().leaving_bytes;
+    std::uint64_t targets = plan.input_bytes();
+    for (const auto& table : plan.target_level > 0 ? plan.inputs.front().tables : TableList()) {
+      targets -= table->meta().bytes();
+    }
     plan = OldestOf(plan, version, bytes_max - std::min(bytes_max, targets));
   }
   return FirstKeysOf(std::move(plan), bytes_max);

@@ -11,8 +11,10 @@
 #include "base/epoch.h"
 #include "base/text/byte_size.h"
 #include "db/compaction/compaction_pacer.h"
+#include "db/compaction/job_phrases.h"
 #include "db/compaction/plan_checks.h"
 #include "db/compaction/salvager.h"
+#include "db/compaction/settling.h"
 #include "db/compaction/slice_merge.h"
 #include "db/compaction/write_controller.h"
 #include "db/read/operand_search.h"
@@ -64,19 +66,32 @@ PlanRunner::PlanRunner(const EngineSetup& setup, Tree& tree, Dependencies uses)
       tree_(tree),
       uses_(std::move(uses)),
       fitter_(setup.options.table_bytes),
-      blobs_(setup, tree, uses_.pacer, uses_.reserve),
+      blobs_(setup, tree, uses_.reserve),
+      chooser_(setup, tree, uses_.memory),
       large_values_(uses_.memory, setup.scheduler()) {}
 
 Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& control) {
   FIRN_TRY(uses_.background_error.CheckWritable());
   if (plan.kind == PlanKind::kBlobRewrite) {  // Counts only with its bytes, and is no event.
-    FIRN_TRY_ASSIGN(const CompactionResult collected, blobs_.Collect(plan));
+    const auto pause = [&](std::uint64_t bytes) { return Pause(control, bytes); };
+    FIRN_TRY_ASSIGN(const CompactionResult collected,
+                    blobs_.Collect(plan, OutputFor(control), pause));
     CountWork(collected);
     return collected;
   }
+  std::shared_ptr<JobPhrases> phrases;
+  if (plan.settling == Settling::kOnly) {
+    phrases = PhrasesFor(plan, control);
+    FIRN_TRY_ASSIGN(const bool is_worth_it, phrases->IsWorthRewrite());
+    if (!is_worth_it) {
+      plan.inputs.front().tables.front()->MarkSettled();
+      return CompactionResult{};
+    }
+  }
   uses_.reserve.MakeRoom(kManifestEditBytes);
   const auto start = setup_.Now();
-  FIRN_TRY_ASSIGN(const CompactionResult result, RunOnTables(std::move(plan), control));
+  FIRN_TRY_ASSIGN(const CompactionResult result,
+                  RunOnTables(std::move(plan), control, std::move(phrases)));
   Add(uses_.counters.compactions, 1);
   CountWork(result);
   uses_.events.Report({.kind = Event::Kind::kMerged,
@@ -89,7 +104,8 @@ Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& 
   return result;
 }
 
-Result<CompactionResult> PlanRunner::RunOnTables(CompactionPlan plan, const JobControl& control) {
+Result<CompactionResult> PlanRunner::RunOnTables(CompactionPlan plan, const JobControl& control,
+                                                 std::shared_ptr<JobPhrases> phrases) {
   if (plan.kind == PlanKind::kSalvage) {
     return uses_.salvager.Run(plan, OutputFor(control));
   }
@@ -97,7 +113,10 @@ Result<CompactionResult> PlanRunner::RunOnTables(CompactionPlan plan, const JobC
     return MoveOrDrop(plan);
   }
   FIRN_TRY_ASSIGN(CompactionPlan fitted, MakeRoomFor(std::move(plan)));
-  return Rewrite(std::move(fitted), control);
+  if (phrases == nullptr && MayBeDense(fitted)) {
+    phrases = PhrasesFor(fitted, control);
+  }
+  return Rewrite(std::move(fitted), control, std::move(phrases));
 }
 
 void PlanRunner::CountWork(const CompactionResult& result) {
@@ -148,12 +167,13 @@ Result<CompactionPlan> PlanRunner::MakeRoomFor(CompactionPlan plan) {
   return std::move(fitted.plan);
 }
 
-Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobControl& control) {
+Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobControl& control,
+                                             std::shared_ptr<JobPhrases> phrases) {
   const auto start = setup_.Now();
   const UnixTime now = tree_.ConfirmedNow();
   const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
-  TableOutput::Setup output = OutputFor(control);
+  TableOutput::Setup output = DenseOutputFor(plan, control, std::move(phrases));
   output.expiry_applied_to = now;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   CompactionPacer::Rests rests{.works_since = start};
@@ -174,6 +194,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
       .read_memory_bytes = ReadMemoryBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .relocated_bytes_max = RelocatedBytesMax(),
+      .returned_bytes_max = ReturnedBytesMax(plan),
       .merges = setup_.merges.get(),
       .large_values = &large_values_,
       .now = now,
@@ -193,7 +214,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
             if (control.must_hurry) {
               uses_.pacer.Rest(rests, control.must_hurry);
             }
-            return uses_.pacer.Pause(progress.bytes_written);
+            return Pause(control, progress.bytes_written);
           },
       .install = [this, &control, &install, &report, &parts](
                      VersionEdit part, std::optional<std::string_view> last_key) -> Result<void> {
@@ -248,6 +269,74 @@ TableOutput::Setup PlanRunner::OutputFor(const JobControl& control) const {
   TableOutput::Setup output = tree_.output_setup();
   if (control.priority) {
     output.help.work = control.priority;
+  }
+  constexpr std::size_t kBudgetPerZstdSampled = 32;
+  output.dense.zstd_sample_bytes =
+      std::min(output.dense.zstd_sample_bytes, uses_.memory.budget() / kBudgetPerZstdSampled);
+  return output;
+}
+
+Result<void> PlanRunner::Pause(const JobControl& control, std::uint64_t bytes_written) {
+  FIRN_TRY(uses_.pacer.Pause(bytes_written));
+  if (control.must_yield && control.must_yield()) {
+    return Error{ErrorCode::kBusy, "the compaction has yielded to a more urgent one"};
+  }
+  return {};
+}
+
+// Level 0 is rewritten soon.
+bool PlanRunner::MayBeDense(const CompactionPlan& plan) const {
+  std::uint64_t bytes = 0;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      bytes += table->meta().uncompressed_bytes();
+    }
+  }
+  return plan.target_level > 0 && bytes >= DenseBytesMin(setup_.environment) &&
+         (setup_.Uses(Compression::kDense) || setup_.Uses(Compression::kZstd)) &&
+         tree_.format().Request(FormatLevel::kDenseTables);
+}
+
+// A heavy load may rewrite all tables before any settles again.
+bool PlanRunner::HasRoomForQuickTables() const {
+  const std::shared_ptr<const Version> version = tree_.version();
+  std::uint64_t saved = 0;
+  for (int level = 0; level < kLevelCount; ++level) {
+    saved += version->quick_bytes(level) - version->bytes(level);
+  }
+  return saved <= uses_.reserve.room_bytes() / 2;
+}
+
+// Such values take their space twice until their blob files are rewritten.
+std::uint64_t PlanRunner::ReturnedBytesMax(const CompactionPlan& plan) const {
+  const std::uint64_t room = std::min(setup_.FreeBytes(), uses_.reserve.room_bytes());
+  return (room - std::min(room, SpaceNeededFor(plan, setup_.options.table_bytes))) / 3;
+}
+
+std::shared_ptr<JobPhrases> PlanRunner::PhrasesFor(const CompactionPlan& plan,
+                                                   const JobControl& control) {
+  return std::make_shared<JobPhrases>(
+      plan, *tree_.version(),
+      JobPhrases::Setup{.chooser = chooser_,
+                        .options = setup_.options,
+                        .pause = [this, &control] { return Pause(control, 0); },
+                        .try_borrow = control.try_borrow});
+}
+
+// Without `phrases`, all blocks are quick.
+TableOutput::Setup PlanRunner::DenseOutputFor(const CompactionPlan& plan, const JobControl& control,
+                                              std::shared_ptr<JobPhrases> phrases) const {
+  TableOutput::Setup output = OutputFor(control);
+  if (phrases == nullptr) {
+    return output;
+  }
+  output.dense.is_settled = plan.settling != Settling::kNo;
+  const bool may_hurry = !output.dense.is_settled && control.lacks_time && HasRoomForQuickTables();
+  output.dense.has_time = [may_hurry, &control] { return !may_hurry || !control.lacks_time(); };
+  if (setup_.Uses(Compression::kDense)) {
+    output.phrases_for = [phrases = std::move(phrases)](std::string_view first_key) {
+      return phrases->ParserFor(first_key);
+    };
   }
   return output;
 }

@@ -8,10 +8,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string_view>
 
 #include "db/compaction/blob_collector.h"
 #include "db/compaction/job.h"
+#include "db/compaction/phrase_chooser.h"
 #include "db/compaction/plan.h"
 #include "db/compaction/plan_fitter.h"
 #include "db/tree/large_value_memory.h"
@@ -24,6 +26,7 @@ namespace firn {
 class BackgroundError;
 class CompactionPacer;
 class EventLog;
+class JobPhrases;
 class Salvager;
 class SnapshotList;
 class SpaceReserve;
@@ -44,6 +47,10 @@ struct JobControl {
   CurrentWork priority{};  // For helping threads.
   // Makes the job optional: while this is false, it rests and takes no helpers.
   std::function<bool()> must_hurry{};
+  // While this is true, the job writes quick blocks, unless the disk needs dense ones.
+  std::function<bool()> lacks_time{};
+  // Once this is true, the job fails with kBusy.
+  std::function<bool()> must_yield{};
   // Reports that the job is done with the target level up to this key.
   std::function<void(std::string_view last_key)> after_part{};
   // If space is short, separated values keep their operands, and the filter does not replace them.
@@ -82,14 +89,23 @@ class PlanRunner {
   std::int64_t duplicated_bytes() const { return duplicated_bytes_; }
 
  private:
-  Result<CompactionResult> RunOnTables(CompactionPlan plan, const JobControl& control);
+  Result<CompactionResult> RunOnTables(CompactionPlan plan, const JobControl& control,
+                                       std::shared_ptr<JobPhrases> phrases);
   void CountWork(const CompactionResult& result);
   Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
-  Result<CompactionResult> Rewrite(CompactionPlan plan, const JobControl& control);
+  Result<CompactionResult> Rewrite(CompactionPlan plan, const JobControl& control,
+                                   std::shared_ptr<JobPhrases> phrases);
   Result<CompactionPlan> MakeRoomFor(CompactionPlan plan);
   std::uint64_t RelocatedBytesMax() const;
   std::function<bool(std::uint64_t)> ValueSpaceFor(const CompactionPlan& plan) const;
   TableOutput::Setup OutputFor(const JobControl& control) const;
+  Result<void> Pause(const JobControl& control, std::uint64_t bytes_written);
+  bool MayBeDense(const CompactionPlan& plan) const;
+  bool HasRoomForQuickTables() const;
+  std::uint64_t ReturnedBytesMax(const CompactionPlan& plan) const;
+  std::shared_ptr<JobPhrases> PhrasesFor(const CompactionPlan& plan, const JobControl& control);
+  TableOutput::Setup DenseOutputFor(const CompactionPlan& plan, const JobControl& control,
+                                    std::shared_ptr<JobPhrases> phrases) const;
   std::size_t ReadMemoryBytes() const;
   std::size_t SlicesMax(const CompactionPlan& plan, const JobControl& control) const;
   HelperGate GateFor(const CompactionPlan& plan, const JobControl& control) const;
@@ -99,6 +115,7 @@ class PlanRunner {
   const Dependencies uses_;
   PlanFitter fitter_;
   BlobCollector blobs_;
+  PhraseChooser chooser_;
   LargeValueMemory large_values_;
   std::atomic<std::int64_t> duplicated_bytes_{0};
 };

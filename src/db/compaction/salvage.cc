@@ -16,6 +16,7 @@
 #include "sstable/blob_census.h"
 #include "sstable/block.h"
 #include "sstable/damaged_table.h"
+#include "sstable/phrase_parser.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
 
@@ -199,6 +200,18 @@ class Salvage {
     return block % kBlocksBetweenPauses == 0 ? setup_.pause() : Result<void>();
   }
 
+  // Quick blocks could take several times the space.
+  TableOutput::Setup DenseLikeInput() const {
+    TableOutput::Setup output = setup_.output;
+    if (meta_.properties.dense.has_dictionary) {
+      output.dense.has_time = [] { return true; };
+    }
+    if (table_->phrases() != nullptr) {
+      output.dense.phrases = std::make_shared<const PhraseParser>(table_->phrases());
+    }
+    return output;
+  }
+
   Result<void> WriteIntact(const BlockRange& range) {
     std::uint64_t entries = 0;
     for (std::size_t i = range.first; i < range.end; ++i) {
@@ -207,7 +220,7 @@ class Salvage {
     if (entries == 0) {
       return {};
     }
-    TableOutput output(setup_.output);
+    TableOutput output(DenseLikeInput());
     FIRN_TRY(output.Begin(level_, entries));
     std::string key;
     for (std::size_t i = range.first; i < range.end; ++i) {
@@ -253,9 +266,11 @@ class Salvage {
     section.clear();
     table_format::PutDescription(section, description);
     const table_format::Extent properties = StoreSection(section, id, bytes);
-    table_format::PutFooter(
-        bytes, {.table_id = id, .features = table_->footer().features, .properties = properties},
-        bytes.size());
+    table_format::PutFooter(bytes,
+                            {.table_id = id,
+                             .features = table_->footer().features & ~table_format::kDictionary,
+                             .properties = properties},
+                            bytes.size());
     FIRN_TRY(file.Append(bytes));
     FIRN_TRY(file.Keep());
     description.properties.file_bytes = bytes.size();
@@ -290,7 +305,13 @@ class Salvage {
     BlockExtent extent{.offset = start, .stored_bytes = 0, .raw_bytes = info.extent.raw_bytes};
     const std::string_view content = stored.substr(0, stored.size() - kTrailerBytes);
     auto codec = static_cast<Codec>(stored[content.size()]);
-    if (info.damage.empty()) {
+    if (info.damage.empty() && NeedsDictionary(codec)) {  // The new table has none.
+      FIRN_TRY_ASSIGN(const std::string_view raw, table_->ReadUncompressed(info.extent));
+      std::string packed(raw.size() - 1, '\0');
+      const Compressed quick = Compressor().Compress(raw, packed, {Compression::kLz4});
+      codec = quick.codec;
+      bytes.append(codec == Codec::kNone ? raw : std::string_view(packed).substr(0, quick.bytes));
+    } else if (info.damage.empty()) {
       bytes.append(content);
     } else {
       codec = Codec::kLost;

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/read_context.h"
 #include "db/compaction/transient_error.h"
+#include "db/compaction/value_sampler.h"
 #include "format/blob_reference.h"
 #include "format/value_source.h"
 
@@ -98,7 +99,9 @@ int CrowdedGenerations(const std::vector<TableList>& runs, const BlobSet& blobs,
 }  // namespace
 
 SeparatedValues::SeparatedValues(const std::vector<TableList>& runs, const BlobSet& blobs,
-                                 const Limits& limits) {
+                                 const Limits& limits)
+    : block_bytes_(limits.block_bytes),
+      returnable_bytes_(std::make_shared<std::atomic<std::int64_t>>(limits.returned_bytes_max)) {
   ReferencedBytes referenced;
   for (const TableList& run : runs) {
     for (const auto& table : run) {
@@ -155,10 +158,23 @@ Result<bool> SeparatedValues::Load(const Entry& reference, std::string& value) {
   return true;
 }
 
+bool SeparatedValues::TakesBack(TableOutput& output, std::string_view key,
+                                const BlobReference& value) {
+  if (!output.KeepsInline(key, value.bytes) || !MayReturnToTable(value, blobs_, block_bytes_)) {
+    return false;
+  }
+  const auto bytes = static_cast<std::int64_t>(blobs_.Find(value.file)->StoredBytes(value.bytes));
+  if (returnable_bytes_->fetch_sub(bytes) <= bytes) {
+    output.NoteHurried();
+    return false;
+  }
+  return true;
+}
+
 Result<void> SeparatedValues::AddTo(TableOutput& output, const Entry& reference) {
-  const std::optional<BlobReference> parsed =
-      relocated_.empty() ? std::nullopt : ParseBlobReference(reference.kind, reference.value);
-  if (!parsed || !relocated_.contains(parsed->file)) {
+  const std::optional<BlobReference> parsed = ParseBlobReference(reference.kind, reference.value);
+  const bool is_relocated = parsed && relocated_.contains(parsed->file);
+  if (!is_relocated && (!parsed || !TakesBack(output, reference.key, *parsed))) {
     return output.Add(reference);
   }
   Entry loaded{.key = reference.key,
@@ -168,7 +184,7 @@ Result<void> SeparatedValues::AddTo(TableOutput& output, const Entry& reference)
   if (parsed->bytes < kLargeValueBytes) {
     FIRN_TRY_ASSIGN(const bool is_readable, Load(reference, value_));
     loaded.value = value_;
-    return output.Add(is_readable ? loaded : reference);
+    return output.Add(is_readable && (is_relocated || !LooksRandom(value_)) ? loaded : reference);
   }
   std::optional<Error> failure;
   SeparatedValue value(blobs_, *parsed, failure);

@@ -5,15 +5,18 @@
 // when the inputs reference too many, the job relocates the values of the youngest generations into
 // new files, in key order, as many as its limit allows. A value is relocated once for each
 // hundredfold growth of the data. Small blob files of one generation are relocated too, several at
-// a time.
+// a time. And a dense output takes back the values that are small enough for its blocks.
 //
 // A value that cannot be read keeps its reference, so a damaged blob file stops no compaction.
 // Not thread-safe.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <string_view>
 #include <unordered_set>
 #include <vector>
 
@@ -32,6 +35,9 @@ class SeparatedValues {
   struct Limits {
     std::uint64_t table_bytes = 0;
     std::uint64_t relocated_bytes_max = 0;  // The other files are left to later compactions.
+    std::size_t block_bytes = 0;
+    // The disk space of the values that may return to tables. Copies of this object share it.
+    std::uint64_t returned_bytes_max = 0;
   };
   // `runs` are the sorted runs of the inputs.
   SeparatedValues(const std::vector<TableList>& runs, const BlobSet& blobs, const Limits& limits);
@@ -49,9 +55,13 @@ class SeparatedValues {
   std::uint64_t bytes_read() const { return bytes_read_; }
 
  private:
+  bool TakesBack(TableOutput& output, std::string_view key, const BlobReference& value);
+
   BlobSet blobs_;
   std::unordered_set<BlobFileId> relocated_;
   int generation_ = 0;
+  std::size_t block_bytes_;
+  std::shared_ptr<std::atomic<std::int64_t>> returnable_bytes_;
   std::string value_;
   std::uint64_t bytes_read_ = 0;
 };

@@ -54,7 +54,8 @@ std::vector<Extent> ExtentsOf(TableSpan tables) {
   std::vector<Extent> extents;
   extents.reserve(tables.size());
   for (const auto& table : tables) {
-    extents.push_back({.name = table->meta().name, .range = {}, .bytes = table->meta().bytes()});
+    extents.push_back(
+        {.name = table->meta().name, .range = {}, .bytes = table->meta().quick_bytes()});
     extents.back().range.Extend(table->meta());
   }
   return extents;
@@ -158,13 +159,15 @@ KeyRange RangeOf(const Slice& slice) {
 std::uint64_t ExpectedEntries(const CompactionPlan& plan, std::uint64_t table_bytes,
                               std::size_t filter_memory_bytes) {
   std::uint64_t entries = 0;
+  std::uint64_t bytes = 0;
   for (const CompactionInput& input : plan.inputs) {
     for (const auto& table : input.tables) {
       entries += table->meta().properties.entry_count;
+      bytes += table->meta().quick_bytes();
     }
   }
   const double outputs =
-      std::max(1.0, static_cast<double>(plan.input_bytes()) / static_cast<double>(table_bytes));
+      std::max(1.0, static_cast<double>(bytes) / static_cast<double>(table_bytes));
   const auto each = static_cast<std::uint64_t>(1.1 * static_cast<double>(entries) / outputs);
   return std::min<std::uint64_t>(each, filter_memory_bytes / sizeof(std::uint64_t));
 }
@@ -453,7 +456,7 @@ class Merger final : public SliceMerge {
       FIRN_TRY(InstallPart());
     }
     if (!output_.begun()) {
-      FIRN_TRY(output_.Begin(target_level_, expected_entries_));
+      FIRN_TRY(output_.Begin(target_level_, expected_entries_, entry.key));
     }
     last_key_.assign(entry.key);
     return &output_;

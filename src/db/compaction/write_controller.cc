@@ -48,7 +48,7 @@ WriteController::Job::Job(WriteController& controller, const CompactionPlan& pla
     if (input.level != plan.target_level) {
       for (const auto& table : input.tables) {
         progress.above.bytes[static_cast<std::size_t>(input.level)] +=
-            static_cast<double>(table->meta().bytes());
+            static_cast<double>(table->meta().quick_bytes());
         progress.above.level0_tables += input.level == 0 ? 1 : 0;
       }
     }
@@ -76,7 +76,7 @@ void WriteController::Job::NoteInstalled(const VersionEdit& part) {
   MutexLock lock(controller_.mutex_);
   for (const VersionEdit::Added& added : part.added) {
     progress_->bytes_installed +=
-        added.table.name.is_blob_file() ? 0 : static_cast<double>(added.table.bytes());
+        added.table.name.is_blob_file() ? 0 : static_cast<double>(added.table.quick_bytes());
   }
   controller_.UpdateLimit();
 }

@@ -105,7 +105,7 @@ class DatabaseIterator {
     return has_own_value_ ? own_value_ : merge_->value();
   }
   std::optional<UnixTime> expires() const { return has_own_value_ ? own_expiry_ : std::nullopt; }
-  SequenceNumber sequence() const { return merge_->state().sequence; }
+  SequenceNumber sequence() const { return merge_->sequence(); }
   // A finished scan is complete, unless newer writes are known to be lost.
   Result<void> status() const {
     if (!usable_) {
@@ -145,16 +145,16 @@ class DatabaseIterator {
       StartReadRange(target, forward);
     }
   }
-  bool AtTombstone() const { return merge_->state().kind == Kind::kDelete; }
+  bool AtTombstone() const { return merge_->kind() == Kind::kDelete; }
   bool AtHidden(bool forward) {
     has_own_value_ = false;
     if (!merge_->valid()) {
       return false;
     }
-    if (!ranges_->empty() && ranges_->Hide(merge_->key(), merge_->state().sequence)) {
+    if (!ranges_->empty() && ranges_->Hide(merge_->key(), merge_->sequence())) {
       return true;
     }
-    const Kind kind = merge_->state().kind;
+    const Kind kind = merge_->kind();
     return kind != Kind::kPut && (kind == Kind::kDelete || !ResolveValue(forward));
   }
 

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace firn {
 
 namespace {
@@ -115,6 +117,17 @@ void MergingCursor::MoveAll(Direction direction, Move&& move) {
   }
   FindPrefix();
   LoadWinner();
+}
+
+// A source that has failed to decode a value stays valid until it leaves its page.
+Result<void> MergingCursor::status() const {
+  if (error_) {
+    return *error_;
+  }
+  for (const MergeSource& source : sources_) {
+    FIRN_TRY(source.valid() ? source.status() : Result<void>());
+  }
+  return {};
 }
 
 void MergingCursor::FindPrefix() {
@@ -320,7 +333,7 @@ bool MergingCursor::RunOverTombstones(Direction direction) {
   do {
     --run_left_;
     direction == Direction::kForward ? table.NextInBlock() : table.PrevInBlock();
-  } while (run_left_ > 0 && table.is_tombstone());
+  } while (run_left_ > 0 && table.kind() == Kind::kDelete);
   return true;
 }
 
@@ -396,7 +409,7 @@ std::uint64_t MergingCursor::SkipHiddenPairs(std::uint64_t pairs_max) {
   };
   std::uint64_t pairs = 0;
   while (pairs < pairs_max && tombstones.valid() && hidden.valid() &&
-         tombstones.state().kind == Kind::kDelete && tombstones.key() == hidden.key() &&
+         tombstones.kind() == Kind::kDelete && tombstones.key() == hidden.key() &&
          (!limit || ComesBefore(tombstones.key(), *limit))) {
     step(newer);
     step(older);

@@ -70,6 +70,16 @@ class MergeSource {
     return run != nullptr ? run->key() : std::get_if<Memtable::Cursor>(&cursor_)->key();
   }
   std::uint64_t head() const { return head_; }
+  // Unlike state(), these two decode no value.
+  SequenceNumber sequence() const {
+    const auto* run = std::get_if<RunCursor>(&cursor_);
+    return run != nullptr ? run->sequence()
+                          : std::get_if<Memtable::Cursor>(&cursor_)->state().sequence;
+  }
+  Kind kind() const {
+    const auto* run = std::get_if<RunCursor>(&cursor_);
+    return run != nullptr ? run->kind() : std::get_if<Memtable::Cursor>(&cursor_)->state().kind;
+  }
   KeyState state() const {
     const auto* run = std::get_if<RunCursor>(&cursor_);
     return run != nullptr ? run->state() : std::get_if<Memtable::Cursor>(&cursor_)->state();
@@ -123,9 +133,11 @@ class MergingCursor {
   bool PassEmptyRange(const EmptyRange& range, SequenceNumber hidden_up_to);
   bool valid() const { return current_ != nullptr; }
   std::string_view key() const { return current_->key(); }
+  SequenceNumber sequence() const { return current_->sequence(); }
+  Kind kind() const { return current_->kind(); }
   KeyState state() const { return current_->state(); }
   std::string_view value() const { return current_->value(); }
-  Result<void> status() const { return error_ ? Result<void>(*error_) : Result<void>(); }
+  Result<void> status() const;
   // The table cursors of the valid sources, newest first.
   std::vector<const Table::Cursor*> TableCursors();
 

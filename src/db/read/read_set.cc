@@ -61,9 +61,9 @@ class ConflictChecker {
     recent.version = reads_tables_ ? view_.version : std::make_shared<const Version>();
     MergingCursor cursor(recent, bounds, {.as_of = kSequenceMax, .fill_cache = true});
     for (cursor.SeekToFirst(); cursor.valid();) {
-      if (ignores_deletes && cursor.state().kind == Kind::kDelete) {
+      if (ignores_deletes && cursor.kind() == Kind::kDelete) {
         cursor.NextOverTombstones();
-      } else if (cursor.state().sequence > snapshot_) {
+      } else if (cursor.sequence() > snapshot_) {
         return Conflict();
       } else {
         cursor.Next();

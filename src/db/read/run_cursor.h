@@ -61,6 +61,8 @@ class RunCursor {
   }
   bool valid() const { return cursor_.has_value() && cursor_->valid(); }
   std::string_view key() const { return cursor_->key(); }
+  SequenceNumber sequence() const { return cursor_->sequence(); }
+  Kind kind() const { return cursor_->kind(); }
   KeyState state() const { return cursor_->state(); }
   std::string_view value() const { return cursor_->value(); }
   // Ok, or the error from the last move.

@@ -178,6 +178,7 @@ Result<void> Scrubber::CheckPiece(const TableMeta& table, std::uint64_t step_byt
     const table_format::Description& description = sections.source->description;
     FIRN_TRY(CheckIdentity(table, description.creation, description.properties));
     Charge(sections.tail.size());
+    FIRN_TRY(sections.source->dictionary_check);
     blocks_.emplace(std::move(sections), position_.offset);
   }
   FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(path));

@@ -11,7 +11,7 @@ void CacheWarmer::MaybeWarm(const Table& table) {
   constexpr std::uint64_t kReadsPerBlock = 2;
   constexpr std::uint64_t kReadsMin = 1000;
   const TableProperties& properties = table.properties();
-  if (table.cache().HasRoom(properties.key_bytes + properties.value_bytes) &&
+  if (table.cache().HasRoom(table.PreloadBytes()) &&
       SpendReads(table.cache(), std::max(kReadsMin, kReadsPerBlock * properties.block_count))) {
     table.Preload();
   }

@@ -40,6 +40,9 @@ struct EngineSetup {
   std::shared_ptr<MergeRegistry> merges =
       MergeRegistry::Create(options.callbacks.merge, environment.merge_operators);
 
+  bool Uses(Compression compression) const {
+    return options.compression == compression || codecs->HasAny(compression);
+  }
   FileSystem& files() const { return *environment.files; }
   Scheduler& scheduler() const { return *environment.scheduler; }
   std::chrono::nanoseconds Now() const { return scheduler().clock().Now(); }

@@ -45,6 +45,8 @@ struct Environment {
   FormatLevel format_level = kNewestFormat;    // What the store may write until it is raised.
   std::shared_ptr<EngineObserver> observer{};  // Not for a read-only database.
   std::shared_ptr<TableTier> tier{};           // Null without an archive.
+  // For tests: compactions write dense tables however small they are, and whatever that saves.
+  bool always_dense = false;
 };
 
 }  // namespace firn

@@ -12,8 +12,9 @@ namespace firn {
 
 // Each level includes those before it. Levels are not stored.
 enum class FormatLevel : std::uint8_t {
-  kTables,     // Every release reads it.
-  kBlobFiles,  // Large values go to blob files. Read from 0.3.0 on.
+  kTables,       // Every release reads it.
+  kBlobFiles,    // Large values go to blob files. Read from 0.3.0 on.
+  kDenseTables,  // Dense pages and dictionaries. Read from 0.4.0 on.
 };
 
 struct FormatRow {
@@ -25,6 +26,7 @@ struct FormatRow {
 inline constexpr std::array kFormats = {
     FormatRow{.level = FormatLevel::kTables, .cluster_level = 0},
     FormatRow{.level = FormatLevel::kBlobFiles, .cluster_level = 2},
+    FormatRow{.level = FormatLevel::kDenseTables, .cluster_level = 6},
 };
 inline constexpr FormatLevel kOldestFormat = kFormats.front().level;
 inline constexpr FormatLevel kNewestFormat = kFormats.back().level;

@@ -45,7 +45,7 @@ std::uint64_t LevelLimits::MaxBytes(int level) const {
 std::uint64_t TargetBytes(const Version& version, int level, const LevelLimits& limits) {
   std::uint64_t rest = 0;
   for (int deeper = 2; deeper < kLevelCount; ++deeper) {
-    rest += version.bytes(deeper);
+    rest += version.quick_bytes(deeper);
   }
   int last = 2;
   for (std::uint64_t room = limits.MaxBytes(last); room < rest && last + 1 < kLevelCount;) {
@@ -62,7 +62,7 @@ std::uint64_t TargetBytes(const Version& version, int level, const LevelLimits& 
 double Fullness(const Version& version, int level, const LevelLimits& limits) {
   const auto bytes_max = static_cast<double>(limits.MaxBytes(level));
   if (level > 0) {
-    return static_cast<double>(version.bytes(level)) / bytes_max;
+    return static_cast<double>(version.quick_bytes(level)) / bytes_max;
   }
   const Level0Load load = LoadOfLevel0(version);
   return std::max(static_cast<double>(load.bytes) / bytes_max,
@@ -73,14 +73,15 @@ std::uint64_t CompactionDebt(const Version& version, const LevelLimits& limits) 
   if (Fullness(version, 0, limits) < 1) {
     return 0;
   }
-  return version.bytes(0) + version.bytes(1) + DebtBelowLevel0(version, version.bytes(0), limits);
+  return version.bytes(0) + version.quick_bytes(1) +
+         DebtBelowLevel0(version, version.bytes(0), limits);
 }
 
 std::uint64_t DebtBelowLevel0(const Version& version, std::uint64_t arriving,
                               const LevelLimits& limits) {
   std::uint64_t debt = 0;
   for (int level = 1; level + 1 < kLevelCount; ++level) {
-    const std::uint64_t held = version.bytes(level) + arriving;
+    const std::uint64_t held = version.quick_bytes(level) + arriving;
     if (held <= limits.MaxBytes(level)) {
       break;
     }
@@ -88,7 +89,7 @@ std::uint64_t DebtBelowLevel0(const Version& version, std::uint64_t arriving,
     // Each byte passed down rewrites its share of the next level.
     const double share = static_cast<double>(arriving) / static_cast<double>(held);
     debt += arriving +
-            static_cast<std::uint64_t>(share * static_cast<double>(version.bytes(level + 1)));
+            static_cast<std::uint64_t>(share * static_cast<double>(version.quick_bytes(level + 1)));
   }
   return debt;
 }

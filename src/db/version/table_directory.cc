@@ -117,7 +117,9 @@ Result<OpenTable> TableDirectory::OpenForReads(const TableName& name) const {
   FIRN_TRY_ASSIGN(TableSections sections, ReadSections(name));
   const std::size_t bytes_max =
       name.birth_level < kDeepLevel ? whole_bytes_max_ : whole_bytes_max_ / 2;
-  if (cache_->resident_bytes() + sections.memory_bytes() <= bytes_max) {
+  // Phrase tables have a limit of their own.
+  if (cache_->resident_bytes() + sections.memory_bytes() <=
+      bytes_max + cache_->phrases().memory_bytes()) {
     return OpenTable{.whole = Table::Make(std::move(sections)), .partitioned = nullptr};
   }
   return OpenTable{.whole = nullptr,

@@ -82,6 +82,11 @@ class TableFile {
   // A damaged table is left alone by compaction; reads still try it.
   void MarkDamaged() const { damaged_.store(true, std::memory_order_relaxed); }
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
+  // See DenseProperties. The mark says that a look at the file has shown it, and is not stored.
+  void MarkSettled() const { is_marked_settled_.store(true, std::memory_order_relaxed); }
+  bool is_settled() const {
+    return meta_.properties.dense.is_settled || is_marked_settled_.load(std::memory_order_relaxed);
+  }
 
  private:
   Result<void> CheckOpened(std::uint64_t creation, const TableProperties& properties) const;
@@ -91,6 +96,7 @@ class TableFile {
   const std::uint64_t separated_bytes_;
   mutable std::atomic<bool> removed_{false};
   mutable std::atomic<bool> damaged_{false};
+  mutable std::atomic<bool> is_marked_settled_{false};
   mutable std::atomic<const Table*> opened_{nullptr};
   mutable std::atomic<const PartitionedTable*> partitioned_{nullptr};
   mutable Mutex mutex_;

@@ -56,13 +56,18 @@ struct TableMeta {
   }
   bool empty() const { return properties.entry_count == 0; }
   std::uint64_t bytes() const { return properties.file_bytes; }
+  // The size that it would have without dense blocks. Levels and tables are limited by this, so
+  // that a compaction covers as much data either way.
+  std::uint64_t quick_bytes() const { return bytes() + properties.dense.saved_bytes; }
+  // For a blob file: whether more than a few of its values have shrunk.
+  bool is_compressed() const { return bytes() < properties.value_bytes / 16 * 15; }
   // Keys and values, separated ones included.
   std::uint64_t uncompressed_bytes() const {
     return properties.key_bytes + properties.value_bytes + properties.separated_bytes();
   }
   // The size to compare with Options::table_bytes.
   std::uint64_t weight() const {
-    return bytes() + properties.separated_bytes() / kSeparatedBytesPerWeight;
+    return quick_bytes() + properties.separated_bytes() / kSeparatedBytesPerWeight;
   }
   // The size of the filter and index, without reading them.
   std::uint64_t EstimatedOpenBytes() const {

@@ -31,7 +31,7 @@ Result<std::unique_ptr<TableWriter>> TableOutput::Setup::CreateWriter(
   if (tables.tier() != nullptr) {
     tables.tier()->BeforeNewTable();
   }
-  return TableWriter::Create({
+  auto writer = TableWriter::Create({
       .files = files,
       .path = tables.PathOf(name),
       .table_id = Mix64(seed, name.number.value),
@@ -46,6 +46,23 @@ Result<std::unique_ptr<TableWriter>> TableOutput::Setup::CreateWriter(
       .stores_sample = !name.is_blob_file(),
       .help = help,
   });
+  if (writer) {
+    DenseOptions own = dense;
+    own.phrases = name.is_blob_file() ? nullptr : dense.phrases;
+    (*writer)->SetDense(std::move(own));
+  }
+  return writer;
+}
+
+Result<void> TableOutput::Begin(int level, std::uint64_t expected_entries,
+                                std::string_view first_key) {
+  DenseOptions dense = setup_.dense;
+  if (setup_.phrases_for && dense.has_time()) {
+    FIRN_TRY_ASSIGN(dense.phrases, setup_.phrases_for(first_key));
+  }
+  FIRN_TRY(BeginNamed({level, setup_.versions.NewTableNumber()}, expected_entries));
+  writer_->SetDense(std::move(dense));
+  return {};
 }
 
 Result<void> TableOutput::BeginNamed(const TableName& name, std::uint64_t expected_entries) {
@@ -101,8 +118,8 @@ Result<void> TableOutput::AddChunks(const Entry& entry, std::size_t bytes, Value
 }
 
 std::uint64_t TableOutput::bytes() const {
-  const std::uint64_t weight =
-      writer_->estimated_file_bytes() + writer_->separated_bytes() / kSeparatedBytesPerWeight;
+  const std::uint64_t weight = writer_->estimated_file_bytes() + writer_->saved_bytes() +
+                               writer_->separated_bytes() / kSeparatedBytesPerWeight;
   return blob_writer_ == nullptr ? weight : std::max(weight, blob_writer_->estimated_file_bytes());
 }
 

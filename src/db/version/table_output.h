@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Names and writes a new table for a flush or compaction, and deletes it if unfinished. A value
-// larger than half a block goes to a blob file, which ends with the table. Not thread-safe.
+// larger than half a block goes to a blob file, which ends with the table. A dense table keeps
+// somewhat larger ones. Not thread-safe.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -48,6 +50,9 @@ class TableOutput {
     FormatGate* format = nullptr;   // If null, the output has the oldest format.
     int blob_generation = 0;        // The birth_level of new blob files.
     CompressionHelp help{};
+    DenseOptions dense{};  // By default, all blocks are quick.
+    // Replaces dense.phrases for a table that begins with this key. May be null.
+    std::function<Result<std::shared_ptr<const PhraseParser>>(std::string_view key)> phrases_for{};
 
     Result<std::unique_ptr<TableWriter>> CreateWriter(const TableName& name,
                                                       std::uint64_t expected_entries) const;
@@ -59,10 +64,8 @@ class TableOutput {
   TableOutput& operator=(const TableOutput&) = delete;
 
   // Creates the file, named for `level`, and reserves memory for the expected entries. kNoSpace,
-  // kIo.
-  Result<void> Begin(int level, std::uint64_t expected_entries) {
-    return BeginNamed({level, setup_.versions.NewTableNumber()}, expected_entries);
-  }
+  // kIo. Only Setup::phrases_for needs the first key, and adds its errors.
+  Result<void> Begin(int level, std::uint64_t expected_entries, std::string_view first_key = {});
   Result<void> BeginNamed(const TableName& name, std::uint64_t expected_entries);
   bool begun() const { return writer_ != nullptr; }
   // A blob reference is kept as it is.
@@ -80,6 +83,12 @@ class TableOutput {
   Result<void> AddSeparated(const Entry& entry, std::size_t bytes, ValueSource& value) {
     return AddChunks(entry, bytes, &value);
   }
+  // Whether a value that a quick table would separate stays in this one.
+  bool KeepsInline(std::string_view key, std::size_t bytes) const {
+    return bytes <= DenseValueBytesMax(setup_.options.block_bytes) && writer_->IsDense(key);
+  }
+  // See TableWriter.
+  void NoteHurried() { writer_->NoteHurried(); }
   // The size to compare with Options::table_bytes: TableMeta::weight, or that of the blob file.
   std::uint64_t bytes() const;
   // The bytes in both files so far.
@@ -95,6 +104,7 @@ class TableOutput {
  private:
   bool Separates(const Entry& entry) const {
     return entry.value.size() > inline_bytes_max_ && entry.kind != Kind::kMerge &&
+           !KeepsInline(entry.key, entry.value.size()) &&
            setup_.format->Request(FormatLevel::kBlobFiles);
   }
   // Takes the value from `source`, or from the entry if that is null.

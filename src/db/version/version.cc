@@ -172,6 +172,7 @@ Result<std::shared_ptr<const Version>> Version::Apply(
   for (int level = 0; level < kLevelCount; ++level) {
     for (const auto& table : next->tables(level)) {
       next->bytes_[static_cast<std::size_t>(level)] += table->meta().bytes();
+      next->quick_bytes_[static_cast<std::size_t>(level)] += table->meta().quick_bytes();
       next->deepest_ = level;
     }
   }

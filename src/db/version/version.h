@@ -88,6 +88,10 @@ class Version {
   const AppliedPoint& applied() const { return applied_; }
 
   std::uint64_t bytes(int level) const { return bytes_[static_cast<std::size_t>(level)]; }
+  // See TableMeta.
+  std::uint64_t quick_bytes(int level) const {
+    return quick_bytes_[static_cast<std::size_t>(level)];
+  }
   // The deepest level that holds a table, or -1.
   int deepest_level() const { return deepest_; }
   std::uint64_t table_count() const;
@@ -133,6 +137,7 @@ class Version {
   BlobSet blobs_;
   std::array<SortedRun, kLevelCount - 1> sorted_;
   std::array<std::uint64_t, kLevelCount> bytes_{};
+  std::array<std::uint64_t, kLevelCount> quick_bytes_{};
   int deepest_ = -1;
   RangeSet range_tombstones_;
   SequenceNumber newest_range_tombstone_;

@@ -30,6 +30,7 @@ enum class Field : std::uint8_t {
   kAddedBlobFile = 13,
   kRemovedBlobFile = 14,
   kBlobUse = 15,
+  kDense = 16,
 };
 
 void PutField(std::string& out, Field field) { out.push_back(static_cast<char>(field)); }
@@ -145,6 +146,14 @@ Result<void> DecodeBlobUse(Decoder& in, VersionEdit& edit) {
   return {};
 }
 
+Result<void> DecodeDense(Decoder& in, VersionEdit& edit) {
+  if (edit.added.empty() ||
+      !table_format::ParseDenseProperties(in.String(), edit.added.back().table.properties.dense)) {
+    return Malformed("dense properties are malformed or have no preceding table");
+  }
+  return {};
+}
+
 Result<void> DecodeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombstone>& ranges) {
   const auto field = in.Little<std::uint8_t>();
   switch (static_cast<Field>(field)) {
@@ -165,6 +174,7 @@ Result<void> DecodeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombst
     case Field::kAddedBlobFile: return DecodeBlobFile(in, /*is_added=*/true, edit);
     case Field::kRemovedBlobFile: return DecodeBlobFile(in, /*is_added=*/false, edit);
     case Field::kBlobUse: return DecodeBlobUse(in, edit);
+    case Field::kDense: return DecodeDense(in, edit);
     case Field::kNextTable: edit.next_table = TableNumber{in.Varint()}; return {};
     case Field::kMinWal: edit.min_wal = WalNumber{in.Varint()}; return {};
     case Field::kLastSequence: {
@@ -298,6 +308,10 @@ void PutAddedTable(std::string& out, int level, const TableMeta& table) {
   }
   if (table.holds_operands) {
     PutNumber(out, Field::kFeatures, table_format::kMergeOperands);
+  }
+  if (table.properties.dense != DenseProperties{}) {
+    PutField(out, Field::kDense);
+    PutString(out, table_format::EncodeDenseProperties(table.properties.dense));
   }
   for (const BlobUse& use : table.properties.blob_uses) {
     PutNumber(out, Field::kBlobUse, use.file.value);

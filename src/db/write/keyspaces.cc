@@ -65,7 +65,8 @@ Result<std::optional<Row>> ReadRow(const ReadPath& reads, std::string_view name)
     }
     if (field == Field::kExpireAfter) {
       row.expire_after_ms = static_cast<std::int64_t>(value);
-    } else if (field == Field::kCompression && value <= 2) {
+    } else if (field == Field::kCompression &&
+               value <= static_cast<std::uint64_t>(Compression::kDense)) {
       row.compression = static_cast<Compression>(value);
     } else {
       return Error{ErrorCode::kUnsupported,

@@ -112,7 +112,7 @@ struct GroupHeader {
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
 // features (docs/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 5;  // The highest that this release supports.
+inline constexpr std::uint64_t kClusterLevel = 6;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
@@ -124,6 +124,7 @@ inline constexpr std::uint64_t kLevelOfLeaseAges = 4;
 inline constexpr std::uint64_t kLevelOfUndonePuts = 4;  // Imports may set `marks_undone_puts`.
 inline constexpr std::uint64_t kLevelOfStamps = 5;
 inline constexpr std::uint64_t kLevelOfRowLoads = 5;  // See ColdRowGate.
+inline constexpr std::uint64_t kLevelOfDenseTables = ClusterLevelOf(FormatLevel::kDenseTables);
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

@@ -37,6 +37,9 @@ void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
   if (is_new(kLevelOfStamps)) {
     net::Log(net::LogLevel::kInfo, "every member supports entries with the leader's time");
   }
+  if (is_new(kLevelOfDenseTables)) {
+    net::Log(net::LogLevel::kInfo, "every member supports dense tables");
+  }
 }
 
 void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
@@ -45,7 +48,8 @@ void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
       : level < kLevelOfBlobFiles    ? "large values are not stored in blob files"
       : level < kLevelOfRangeDeletes ? "DeleteRange is refused"
       : level < kLevelOfLeaseAges    ? "each new leader restarts all leases"
-                                     : "archives lack the times at which their member was away";
+      : level < kLevelOfStamps       ? "archives lack the times at which their member was away"
+                                     : "tables are not dense, and take more space";
   net::Log(net::LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
            {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
             {"advice", "upgrade every member, and start or remove those that are down"}});

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/compaction/settling.h"
+
+#include <algorithm>
+
+#include "db/tree/environment.h"
+#include "db/version/damage.h"
+
+namespace firn {
+namespace {
+
+// Compactions rewrite each byte about ten times, so at this rate dense ones take a third of a CPU.
+constexpr double kLightBytesPerSecond = 4 << 20;
+constexpr double kLightBurstBytes = 4 << 20;
+constexpr std::chrono::minutes kSettlingAge{1};
+
+}  // namespace
+
+std::uint64_t DenseBytesMin(const Environment& environment) {
+  return environment.always_dense ? 1 : std::uint64_t{512} << 10;
+}
+
+bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min) {
+  const TableMeta& meta = file.meta();
+  return !file.is_settled() && meta.uncompressed_bytes() >= bytes_min && !IsDamaged(file) &&
+         (!meta.name.is_blob_file() || meta.is_compressed());
+}
+
+bool HasUnsettledFile(const Version& version, std::uint64_t bytes_min) {
+  return std::ranges::any_of(
+      version.AllFiles(), [bytes_min](const auto& file) { return IsUnsettled(*file, bytes_min); });
+}
+
+bool SettlingPace::Observe(const Load& load, const Version& version) {
+  const TableNumber before = settles_below();
+  const double seconds = std::chrono::duration<double>(load.now - last_.now).count();
+  burst_bytes_ += static_cast<double>(load.user_bytes - last_.user_bytes);
+  burst_bytes_ = std::clamp(burst_bytes_ - kLightBytesPerSecond * seconds, 0.0,
+                            load.is_at_rest ? 0 : 2 * kLightBurstBytes);
+  is_load_heavy_ = load.is_throttled || burst_bytes_ > kLightBurstBytes;
+  budget_.Earn(load.now, load.user_bytes, load.is_at_rest);
+  if (load.now >= next_aging_) {
+    next_aging_ = load.now + kSettlingAge;
+    old_below_ = aging_below_;
+    version.ForEachFile([this](int, const TableMeta& file) {
+      aging_below_ = std::max(aging_below_, TableNumber{file.name.number.value + 1});
+    });
+  }
+  last_ = load;
+  return settles_below() > before;
+}
+
+TableNumber SettlingPace::settles_below() const {
+  if (last_.is_at_rest) {
+    return {UINT64_MAX};
+  }
+  return last_.is_throttled || budget_.is_overdrawn() ? TableNumber{} : old_below_;
+}
+
+}  // namespace firn
