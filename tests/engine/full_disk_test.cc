@@ -152,6 +152,56 @@ TEST(FullDiskWithAFastWriter, RefusesALargePutThatCouldNotBeFlushed) {
   EXPECT_TRUE(test.Put("again", value));
 }
 
+// The parameters are the sizes of a value and of a memtable. No tick comes between the puts.
+class SmallDisk : public testing::TestWithParam<std::pair<std::size_t, std::size_t>> {};
+
+INSTANTIATE_TEST_SUITE_P(Sizes, SmallDisk,
+                         testing::Values(std::pair(30'000, 8 << 20), std::pair(300'000, 8 << 20),
+                                         std::pair(1'040'000, 8 << 20),
+                                         std::pair(100'000, 256 << 10)));
+
+TEST_P(SmallDisk, IsFreedByDeletesAfterPutsFilledIt) {
+  const auto [value_bytes, memtable_bytes] = GetParam();
+  const std::string value(value_bytes, 'v');
+  for (std::uint64_t kibibytes = 3 << 10; kibibytes <= 8 << 10; kibibytes += 512) {
+    SCOPED_TRACE(std::to_string(kibibytes) + " KiB");
+    TestEngine test;
+    test.files().SetQuota(kibibytes << 10);
+    test.Open({.memtable_bytes = memtable_bytes, .compression = Compression::kNone}).value();
+    int rows = 0;
+    while (test.Put(std::to_string(rows), value)) {
+      ++rows;
+    }
+    EXPECT_GT(rows, 0);
+    const Result<FlushResult> flushed = test.engine().Flush();
+    EXPECT_TRUE(flushed.has_value()) << flushed.error().Describe();
+    for (int row = 0; row < rows; row += 2) {
+      test.Delete(std::to_string(row)).value();
+    }
+    CostMeter(test).Run(std::chrono::seconds(10));
+    const Result<void> put = test.Put("again", value);
+    EXPECT_TRUE(put.has_value()) << put.error().Describe();
+  }
+}
+
+TEST(FullDiskWithAFastWriter, ReleasesTheSpareSegmentBeforeRefusingAPut) {
+  TestEngine test;
+  test.files().SetQuota(64 << 20);
+  test.Open({.memtable_bytes = 32 << 20, .compression = Compression::kNone}).value();
+  const std::string value(100'000, 'v');
+  const auto free_bytes = [&] { return test.files().FreeBytes(kTestDirectory).value(); };
+  bool has_spare = false;
+  for (int row = 0; !has_spare; ++row) {
+    test.Put(std::to_string(row), value).value();
+    const std::uint64_t before = free_bytes();
+    test.scheduler().RunUntilIdle();
+    has_spare = free_bytes() + (4 << 20) <= before;
+  }
+  test.files().LeaveFree(kTestDirectory, 0);
+  const Result<void> put = test.Put("last", value);
+  EXPECT_TRUE(put.has_value()) << put.error().Describe();
+}
+
 // A segment of full size could take all that is reserved for a compaction.
 TEST(FullDiskWithAFastWriter, KeepsLogSegmentsSmallWithSmallMemtables) {
   TestEngine test;

@@ -116,6 +116,9 @@ TEST_P(Shortage, RecoversEachTimeSpaceIsAdded) {
     writer.ExpectEverythingReadable();
     writer.engine().files().SetQuota(mebibytes << 20);
     writer.Advance(seconds(4));
+    ASSERT_TRUE(writer.Write(20).has_value());
+    // Overwrites alone do not fill a disk of this size.
+    writer.engine().files().LeaveFree(kTestDirectory, 0);
   }
   writer.engine().files().SetQuota(std::nullopt);
   writer.Advance(seconds(4));

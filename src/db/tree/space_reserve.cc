@@ -90,6 +90,7 @@ void SpaceReserve::Update(const StoreContents& store, Files files) {
   }
   const std::uint64_t available = *free + held_bytes();
   available_bytes_ = available;
+  bytes_beside_flush_ = available - std::min(available, needs.flush);
   is_nearly_full_ = available < kNearlyFullReserves * reserve;
   // Hysteresis keeps each put from flipping the state.
   is_store_low_ = (has_wal_ || setup_.environment.holds_reserve) && setup_.live->auto_compaction &&

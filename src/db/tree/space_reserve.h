@@ -94,6 +94,8 @@ class SpaceReserve {
   std::uint64_t available_bytes() const { return available_bytes_; }
   // What puts may still take. 0 while the store allows only deletes.
   std::uint64_t room_bytes() const { return room_bytes_; }
+  // Available bytes at the last Update that the next flush does not need.
+  std::uint64_t bytes_beside_flush() const { return bytes_beside_flush_; }
   // What Release would free.
   std::uint64_t held_bytes() const { return store_files_.held_bytes(); }
 
@@ -107,6 +109,7 @@ class SpaceReserve {
   std::atomic<bool> is_store_low_{false};
   std::atomic<std::uint64_t> available_bytes_{0};
   std::atomic<std::uint64_t> room_bytes_{UINT64_MAX};
+  std::atomic<std::uint64_t> bytes_beside_flush_{UINT64_MAX};
   std::atomic<std::uint64_t> written_bytes_{0};  // While nearly full.
   Mutex mutex_;  // Held during I/O, so that the files and the free space are counted consistently.
   ReserveFiles store_files_;

@@ -39,8 +39,14 @@ class MemtableClaim {
   std::atomic<int>& claims_;
 };
 
-// A request of this size is counted against the disk space, and has a record of its own.
+// A request of this size is checked against the disk space first, and has a record of its own.
 constexpr std::size_t kChargedBytesMin = std::size_t{64} << 10;
+
+// Writes are charged to the disk space at this interval. It is half of the smallest log segment, so
+// that a charge follows each new segment.
+constexpr std::size_t kChargeIntervalBytes = std::size_t{32} << 10;
+
+constexpr std::uint64_t kCopiesOnDisk = 2;  // In the log, and in the flush that frees the log.
 
 // Takes a sequence and changes nothing.
 std::string NoOperation() {
@@ -171,26 +177,62 @@ Result<void> WritePath::CheckReserve(const CommitRequest& request) {
 
 // Large puts that have all passed CheckReserve could spend the reserve together.
 Result<void> WritePath::TakeDiskSpace(const CommitRequest& request) {
-  constexpr std::uint64_t kSegmentGrowth = 4;
   SpaceReserve& reserve = uses_.reserve;
-  if (log_ == nullptr || !setup_.live->auto_compaction) {
-    return {};
-  }
-  const std::uint64_t needed = 2 * request.user_bytes();  // In the log, and in its flush.
-  const std::uint64_t log_ahead = 2 * std::max(setup_.options.memtable_bytes, kRecordBytesSoft);
-  if (reserve.room_bytes() < needed + log_ahead && HasPuts(request)) {
-    if (reserve.room_bytes() < needed + kSegmentGrowth * log_->segment_bytes()) {
-      log_->ReleaseSpareSegments();
-    }
-    reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
-    // A smaller put may overdraw, so that the disk counts as full and deletes get priority.
-    if (reserve.refuses_puts() ||
-        (request.user_bytes() > kRecordBytesSoft && reserve.room_bytes() < needed)) {
+  const std::uint64_t needed = kCopiesOnDisk * request.user_bytes();
+  if (IsNearReserve(needed) && HasPuts(request)) {
+    UpdateReserveFor(needed);
+    // A smaller put may overdraw, so that the disk counts as full and deletes get priority. It must
+    // leave room for the flush, because nothing else frees the log.
+    const std::uint64_t room = request.user_bytes() > kRecordBytesSoft
+                                   ? reserve.room_bytes()
+                                   : reserve.bytes_beside_flush();
+    if (reserve.refuses_puts() || room < needed) {
       return reserve.PutError();
     }
   }
-  reserve.DeductRoom(needed);
   return {};
+}
+
+// A fast writer can fill a small disk between two ticks.
+void WritePath::ChargeWrites() {
+  const std::uint64_t bytes = UserBytes() - std::exchange(charged_user_bytes_, UserBytes());
+  if (log_ != nullptr) {
+    uses_.reserve.DeductRoom(kCopiesOnDisk * bytes);
+    ChargeNewSegment();
+  }
+  if (IsNearReserve(0)) {
+    UpdateReserveFor(0);
+  }
+}
+
+// A segment is preallocated, and a small memtable leaves most of it unused.
+void WritePath::ChargeNewSegment() {
+  if (std::exchange(charged_segment_, log_->current_segment()) != log_->current_segment()) {
+    uses_.reserve.DeductRoom(log_->segment_bytes());
+  }
+}
+
+// Whether `needed` bytes and the log's next segments could reach the reserve.
+bool WritePath::IsNearReserve(std::uint64_t needed) const {
+  const std::uint64_t log_ahead = 2 * std::max(setup_.options.memtable_bytes, kRecordBytesSoft);
+  return log_ != nullptr && setup_.live->auto_compaction &&
+         uses_.reserve.room_bytes() < needed + log_ahead;
+}
+
+// Releases the spare segment if a put needs its space, which may show only after the update.
+void WritePath::UpdateReserveFor(std::uint64_t needed) {
+  if (HasRoomForNextSegment(needed)) {
+    uses_.reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
+  }
+  if (!HasRoomForNextSegment(needed)) {
+    log_->ReleaseSpareSegments();
+    uses_.reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
+  }
+}
+
+bool WritePath::HasRoomForNextSegment(std::uint64_t needed) const {
+  constexpr std::uint64_t kSegmentGrowth = 4;
+  return uses_.reserve.room_bytes() >= needed + kSegmentGrowth * log_->segment_bytes();
 }
 
 Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
@@ -355,6 +397,9 @@ Result<void> WritePath::CommitRecord(Requests requests) {
   }
   Publish(requests);
   uses_.memory.NoteActive(*active_);
+  if (UserBytes() - charged_user_bytes_ >= kChargeIntervalBytes) [[unlikely]] {
+    ChargeWrites();
+  }
   return {};
 }
 
@@ -510,7 +555,7 @@ Result<void> WritePath::SwitchMemtable() {
                         .last_sequence = {last_sequence_},
                         .applied = applied_};
   if (log_ != nullptr) {
-    if (uses_.reserve.is_nearly_full()) {
+    if (uses_.reserve.is_nearly_full() || !HasRoomForNextSegment(0)) {
       log_->ReleaseSpareSegments();  // Small memtables switch sooner than CheckReserve does this.
     }
     Result<WalNumber> segment = log_->StartSegment();
@@ -521,6 +566,7 @@ Result<void> WritePath::SwitchMemtable() {
       StopUnlessFull(segment.error());
       return std::move(segment).error();
     }
+    ChargeNewSegment();
     frozen.next_wal = *segment;
   }
   uses_.memory.NoteFrozen(active_);

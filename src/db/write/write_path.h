@@ -130,6 +130,11 @@ class WritePath {
   Result<void> CommitRecord(Requests requests);
   Result<bool> MakeRoom(Requests requests);
   Result<void> TakeDiskSpace(const CommitRequest& request);
+  void ChargeWrites();
+  void ChargeNewSegment();
+  bool IsNearReserve(std::uint64_t needed) const;
+  void UpdateReserveFor(std::uint64_t needed);
+  bool HasRoomForNextSegment(std::uint64_t needed) const;
   void EncodeRecord(Requests requests);
   Result<void> AppendToLog();
   void Insert(const CommitRequest& request, const InsertionPoint& expected);
@@ -158,6 +163,8 @@ class WritePath {
   std::shared_ptr<Memtable> active_;
   std::uint64_t active_ticket_ = 1;
   std::uint64_t user_bytes_at_switch_ = 0;
+  std::uint64_t charged_user_bytes_ = 0;  // Already deducted from the room on the disk.
+  WalNumber charged_segment_;
   std::uint64_t last_memtable_user_bytes_ = 0;  // In the last one that was full.
   std::uint64_t last_sequence_ = 0;
   AppliedPoint applied_;
