@@ -102,7 +102,7 @@ class CachedBlock final : public CacheEntry {
   std::span<const char> room() const { return {reinterpret_cast<const char*>(this + 1), size_}; }
   // Parses the first `size` bytes of room().
   Result<void> Parse(std::size_t size);
-  // The same for a dense page (dense_page.h), which room() must exceed by kPageSlackBytes.
+  // The same for a dense page (dense_page.h), which room() must hold with its trailer.
   Result<void> ParsePage(std::size_t size, std::size_t raw_bytes);
   // Says that it takes the memory of several pages, so it must be used more often to stay.
   void MarkExpanded();

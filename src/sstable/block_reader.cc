@@ -207,9 +207,17 @@ Result<BlockReference> BlockReader::Finish(const BlockExtent& extent,
   return BlockReference(std::move(block));
 }
 
+Result<BlockReference> BlockReader::FinishPage(const BlockExtent& extent,
+                                               RefPointer<CachedBlock> page) const {
+  const Result<void> parsed =
+      phrases_ != nullptr ? page->ParsePage(extent.stored_bytes - kTrailerBytes, extent.raw_bytes)
+                          : Corrupt("block needs a dictionary that its file lacks");
+  return parsed ? Result<BlockReference>(std::move(page)) : At(extent.offset, parsed.error());
+}
+
 Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_miss,
                                          Purpose purpose) const {
-  if (extent.compressed()) {
+  if (extent.compressed() && !purpose.keeps_page) {
     std::array<char, kStackBytes + kSlackBytes> on_stack;
     std::unique_ptr<char[]> on_heap;
     char* stored = on_stack.data();
@@ -227,22 +235,29 @@ Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_mi
   if (!is_read) {
     return BlockReference();
   }
-  FIRN_TRY(CheckBlock(extent, {block->room().data(), extent.stored_bytes}));
-  return Finish(extent, std::move(block));
+  FIRN_TRY_ASSIGN(const Codec codec, CheckBlock(extent, block->room()));
+  if (codec == Codec::kNone) {
+    return Finish(extent, std::move(block));
+  }
+  return codec == Codec::kDensePage ? FinishPage(extent, std::move(block))
+                                    : Decode(extent, {codec, block->room()}, purpose);
 }
 
 Result<BlockReference> BlockReader::Unpack(const BlockExtent& extent, std::span<char> stored,
                                            Purpose purpose) const {
   FIRN_TRY_ASSIGN(const Codec codec, CheckBlock(extent, stored));
-  const std::string_view content(stored.data(), stored.size() - kTrailerBytes);
-  if (codec == Codec::kDensePage && purpose.keeps_page) {
-    auto page = CachedBlock::Make(content.size() + kPageSlackBytes, purpose.use);
-    content.copy(page->room().data(), content.size());
-    if (auto parsed = page->ParsePage(content.size(), extent.raw_bytes); !parsed) {
-      return At(extent.offset, parsed.error());
-    }
-    return BlockReference(std::move(page));
+  if (codec != Codec::kDensePage || !purpose.keeps_page) {
+    return Decode(extent, {codec, stored}, purpose);
   }
+  auto page = CachedBlock::Make(stored.size(), purpose.use);
+  std::ranges::copy(stored, page->room().data());
+  return FinishPage(extent, std::move(page));
+}
+
+Result<BlockReference> BlockReader::Decode(const BlockExtent& extent, Checked checked,
+                                           Purpose purpose) const {
+  const auto [codec, stored] = checked;
+  const std::string_view content(stored.data(), stored.size() - kTrailerBytes);
   auto block = CachedBlock::Make(extent.raw_bytes, purpose.use);
   if (codec == Codec::kDensePage) {
     block->MarkExpanded();

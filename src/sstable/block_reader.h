@@ -98,11 +98,19 @@ class BlockReader {
 
  private:
   class CachedDictionary;
+  struct Checked {
+    Codec codec;
+    std::span<const char> stored;
+  };
 
   Result<void> DecompressBlock(const table_format::BlockExtent& extent, Codec codec,
                                std::string_view content, std::span<char> raw) const;
   Result<RefPointer<const CachedDictionary>> PinZstdDictionary() const;
   Result<void> ReadFrom(const ReadableFile& file, std::uint64_t offset, std::span<char> out) const;
+  Result<BlockReference> Decode(const table_format::BlockExtent& extent, Checked checked,
+                                Purpose purpose) const;
+  Result<BlockReference> FinishPage(const table_format::BlockExtent& extent,
+                                    RefPointer<CachedBlock> page) const;
   Result<BlockReference> Finish(const table_format::BlockExtent& extent,
                                 RefPointer<CachedBlock> block) const;
 

@@ -16,6 +16,8 @@
 
 namespace firn {
 
+constexpr std::size_t kPrefetchedPageBytes = 4608;
+
 Table::Table(std::shared_ptr<const TableSource> source, TableIndex index, BloomFilter filter)
     : source_(std::move(source)),
       reader_(source_->reader),
@@ -169,6 +171,9 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
   }
   ++trace.blocks_searched;
   Count(TableCounter::kBlocksSearched, read_context);
+  if (block->is_page()) [[unlikely]] {  // It is small, and its codes refer all over it.
+    PrefetchLines(block, std::min(block->memory_bytes(), kPrefetchedPageBytes));
+  }
   const std::uint32_t entry = block->block().Find(lookup.key, lookup.sequence);
   if (entry == block->block().count()) {
     return Found{};
@@ -249,7 +254,7 @@ BlockReader::Purpose Table::PurposeOf(const table_format::BlockExtent& extent,
   std::size_t charge = CachedBlock::ChargeFor(std::max(extent.raw_bytes, extent.stored_bytes));
   const bool keeps_page = phrases() != nullptr &&
                           !(fill_cache && cache_->HasSpareRoom(charge) && cache_->Accepts(charge));
-  charge = keeps_page ? CachedBlock::ChargeFor(extent.stored_bytes + kPageSlackBytes) : charge;
+  charge = keeps_page ? CachedBlock::ChargeFor(extent.stored_bytes) : charge;
   const bool is_admitted = fill_cache && cache_->Admits(Mix64(id(), extent.offset), charge);
   return {.use = is_admitted ? CachedBlock::Use::kCache : CachedBlock::Use::kOneRead,
           .lookup = nullptr,
