@@ -24,20 +24,29 @@ constexpr double kVocabularyGrowth = 0.6;
 PhraseProbe::PhraseProbe(ValueSampler& sampler, const Options& options,
                          const KeyspaceCodecs& codecs) {
   BlockBuilder builder;
-  double drawn = 0;
-  double zstd = 0;
-  double dense = 0;
+  // Each run stands for the same share of the range.
+  struct Shares {
+    double all = 0;
+    double dense = 0;
+    double zstd = 0;
+  };
+  Shares run;
+  Shares total;
   const auto take = [&](const Entry& entry, std::uint64_t bytes) {
     const Compression compression = codecs.CodecFor(entry.key, options.compression);
     const auto own = static_cast<double>(entry.key.size() + entry.value.size());
-    drawn += static_cast<double>(bytes);
-    zstd += compression == Compression::kZstd ? own : 0;
+    run.all += static_cast<double>(bytes);
+    run.zstd += compression == Compression::kZstd ? own : 0;
     if (compression == Compression::kDense) {
-      dense += own;
+      run.dense += own;
       builder.Add(entry);
     }
   };
   const auto finish = [&] {
+    if (run.all > 0) {
+      total = {total.all + 1, total.dense + run.dense / run.all, total.zstd + run.zstd / run.all};
+    }
+    run = {};
     if (!builder.empty()) {
       std::string block;
       builder.Finish(block);
@@ -46,12 +55,12 @@ PhraseProbe::PhraseProbe(ValueSampler& sampler, const Options& options,
   };
   sampler.Draw(std::min<std::uint64_t>(kProbeRuns, sampler.bytes() / kProbeRunBytes + 1),
                kProbeRunBytes, {take, finish});
-  has_entries_ = drawn > 0;
-  const double scale = static_cast<double>(sampler.bytes()) / std::max(drawn, 1.0);
-  dense_bytes_ = static_cast<std::uint64_t>(dense * scale);
-  zstd_bytes_ = static_cast<std::uint64_t>(zstd * scale);
-  file_bytes_ = std::min(dense * scale, static_cast<double>(options.table_bytes) * raw_bytes_ /
-                                            std::max(quick_bytes_, 1.0));
+  has_entries_ = total.all > 0;
+  const double scale = static_cast<double>(sampler.bytes()) / std::max(total.all, 1.0);
+  dense_bytes_ = static_cast<std::uint64_t>(total.dense * scale);
+  zstd_bytes_ = static_cast<std::uint64_t>(total.zstd * scale);
+  file_bytes_ = std::min(total.dense * scale, static_cast<double>(options.table_bytes) *
+                                                  raw_bytes_ / std::max(quick_bytes_, 1.0));
 }
 
 void PhraseProbe::Add(std::string block, std::size_t block_bytes) {

@@ -16,7 +16,7 @@ namespace firn {
 namespace {
 
 // Each is open while the sampler lives. Of more tables, every n-th stands for the others.
-constexpr std::size_t kPiecesMax = 48;
+constexpr std::size_t kSampledTablesMax = 48;
 
 }  // namespace
 
@@ -49,30 +49,48 @@ ValueSampler::ValueSampler(const TableList& tables, const BlobSet& blobs, Sample
   // A large table must stand for itself.
   std::ranges::stable_sort(within, std::greater{},
                            [](const auto& table) { return table->meta().uncompressed_bytes(); });
-  const std::size_t stride = within.size() / (kPiecesMax / 2) + 1;
+  const std::size_t stride = within.size() / (kSampledTablesMax / 2) + 1;
   const LocalReadScope local;
   for (std::size_t i = 0, step = 1; i < within.size(); i += step) {
-    step = i < kPiecesMax / 2 ? 1 : std::min(stride, within.size() - i);
-    AddPiece(*within[i], static_cast<double>(step));
+    step = i < kSampledTablesMax / 2 ? 1 : std::min(stride, within.size() - i);
+    AddTable(*within[i], static_cast<double>(step));
   }
 }
 
-void ValueSampler::AddPiece(const TableFile& file, double stands_for) {
-  std::shared_ptr<const Table> table = file.Open().value_or(nullptr);
+void ValueSampler::AddTable(const TableFile& file, double stands_for) {
+  const std::shared_ptr<const Table> table = file.Open().value_or(nullptr);
   if (table == nullptr) {
     return;
   }
-  const double block = 1 / static_cast<double>(file.meta().properties.block_count);
-  const double begin = std::min(1 - block, table->ApproximateFractionBefore(range_.lower));
-  const double end =
-      range_.upper ? std::min(1.0, table->ApproximateFractionBefore(*range_.upper) + block) : 1;
-  const double share = (end - begin) * stands_for;
-  pieces_.push_back({.table = std::move(table),
-                     .begin = begin,
-                     .end = end,
-                     .bytes = share * static_cast<double>(file.meta().uncompressed_bytes())});
-  bytes_ += pieces_.back().bytes;
-  weight_ += share * static_cast<double>(file.meta().weight());
+  const TableMeta& meta = file.meta();
+  const double block = 1 / static_cast<double>(meta.properties.block_count);
+  const auto begin_at = [&](std::string_view key) {
+    return std::min(1 - block, table->ApproximateFractionBefore(key));
+  };
+  const double end = range_.upper ? begin_at(*range_.upper) + block : 1;
+  const auto add = [&](double from, double to, double share) {
+    const double bytes = share * stands_for * static_cast<double>(meta.uncompressed_bytes());
+    pieces_.push_back({.table = table, .begin = from, .end = to, .bytes = bytes});
+    bytes_ += bytes;
+  };
+  weight_ += (end - begin_at(range_.lower)) * stands_for * static_cast<double>(meta.weight());
+  // A block of references stands for far more data than others. The table's sample knows where.
+  TableSample sample;
+  if (!meta.properties.blob_uses.empty()) {
+    sample = file.ReadSample().value_or(TableSample{});
+  }
+  const double share = 1 / std::max(1.0, static_cast<double>(sample.entries.size()));
+  std::erase_if(sample.entries, [this](const SampledEntry& entry) {
+    return entry.key < range_.lower || (range_.upper && entry.key >= *range_.upper);
+  });
+  for (std::size_t i = 0; i < sample.entries.size(); ++i) {
+    const double from = begin_at(sample.entries[i].key);
+    const double to = i + 1 < sample.entries.size() ? begin_at(sample.entries[i + 1].key) : end;
+    add(from, std::max(to, from + block), share);
+  }
+  if (sample.entries.empty()) {
+    add(begin_at(range_.lower), end, end - begin_at(range_.lower));
+  }
 }
 
 void ValueSampler::Draw(std::size_t runs, std::size_t run_bytes, const Visitor& visitor) {

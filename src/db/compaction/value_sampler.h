@@ -57,7 +57,7 @@ class ValueSampler {
   void Draw(std::size_t runs, std::size_t run_bytes, const Visitor& visitor);
 
  private:
-  // The part of a table that lies in the range, as fractions of its blocks.
+  // A part of a table that lies in the range, as fractions of its blocks.
   struct Piece {
     std::shared_ptr<const Table> table;
     double begin;
@@ -65,7 +65,7 @@ class ValueSampler {
     double bytes;
   };
 
-  void AddPiece(const TableFile& file, double stands_for);
+  void AddTable(const TableFile& file, double stands_for);
   void DrawRun(Table::Scan& scan, std::size_t run_bytes, const Visitor& visitor);
   Entry WithReturnedValue(const Entry& entry);
 
