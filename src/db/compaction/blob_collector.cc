@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "db/compaction/blob_rewrite.h"
 #include "db/compaction/plan_fitter.h"
+#include "db/compaction/settling.h"
 #include "db/tree/engine_setup.h"
 #include "db/tree/space_reserve.h"
 #include "db/tree/tree.h"
@@ -48,9 +49,10 @@ Result<CompactionResult> BlobCollector::Collect(
       .recompressed = plan.recompressed,
       .settles_lz4 = settles && setup_.options.compression == Compression::kDense,
       .settles_zstd = settles && setup_.Uses(Compression::kZstd)};
-  if (const std::shared_ptr<const TableFile> file = settles ? FileOf(plan.blob_file) : nullptr;
-      file != nullptr && !IsWorthSettling(*file, setup)) {
-    file->MarkSettled();
+  const std::shared_ptr<const TableFile> file = settles ? FileOf(plan.blob_file) : nullptr;
+  if (const Result<bool> gains = file != nullptr ? IsWorthSettling(*file, setup) : true;
+      !gains || !*gains) {
+    gains ? MarkSettledWithAlike(*file, *tree_.version()) : file->MarkSettled();
     if (plan.settling == Settling::kOnly) {
       return CompactionResult{};
     }

@@ -124,34 +124,28 @@ TableList TablesReferencing(const Version& version, BlobFileId id) {
 
 }  // namespace
 
-bool IsWorthSettling(const TableFile& file, const BlobRewriteSetup& setup) {
+Result<bool> IsWorthSettling(const TableFile& file, const BlobRewriteSetup& setup) {
   constexpr std::uint32_t kProbedChunks = 16;
-  const Result<TableSections> sections = file.ReadSections();
-  if (!sections) {
-    return false;
-  }
-  const std::uint32_t count = sections->index.block_count();
-  ChunkReader chunks(*sections);
+  FIRN_TRY_ASSIGN(const TableSections sections, file.ReadSections());
+  const std::uint32_t count = sections.index.block_count();
+  ChunkReader chunks(sections);
   Compressor compressor;
   std::string buffer;
   std::uint64_t before = 0;
   std::uint64_t saved = 0;
   for (std::uint32_t block = 0; block < count; block += count / kProbedChunks + 1) {
     const std::uint32_t ordinal =
-        ChunkKey::OrdinalOf(sections->index.separators().KeyAt(block, buffer));
-    const Result<StoredBlock> stored = chunks.Read(ordinal, /*reads_ahead=*/false);
-    const Result<std::string_view> chunk = stored ? chunks.Expand() : stored.error();
-    if (!chunk) {
-      return false;
-    }
-    if (stored->codec == Codec::kZstd && setup.settles_zstd) {
+        ChunkKey::OrdinalOf(sections.index.separators().KeyAt(block, buffer));
+    FIRN_TRY_ASSIGN(const StoredBlock stored, chunks.Read(ordinal, /*reads_ahead=*/false));
+    FIRN_TRY_ASSIGN(const std::string_view chunk, chunks.Expand());
+    if (stored.codec == Codec::kZstd && setup.settles_zstd) {
       return true;  // Only training would show what a dictionary gains.
     }
-    buffer.resize(stored->content.size());
+    buffer.resize(stored.content.size());
     before += buffer.size();
-    if (stored->codec == Codec::kLz4 && setup.settles_lz4) {
+    if (stored.codec == Codec::kLz4 && setup.settles_lz4) {
       const std::size_t bytes =
-          compressor.Compress(*chunk, buffer, {Compression::kDense, /*is_thorough=*/true}).bytes;
+          compressor.Compress(chunk, buffer, {Compression::kDense, /*is_thorough=*/true}).bytes;
       saved += bytes > 0 ? buffer.size() - bytes : 0;
     }
   }

@@ -37,8 +37,8 @@ struct BlobRewriteSetup {
   bool settles_zstd = false;
 };
 
-// Whether settling would shrink the blob file, judging by a few chunks. False if they fail to read.
-bool IsWorthSettling(const TableFile& file, const BlobRewriteSetup& setup);
+// Whether settling would shrink the blob file, judging by a few chunks.
+Result<bool> IsWorthSettling(const TableFile& file, const BlobRewriteSetup& setup);
 
 // Returns the chunks of the blob file that the version's tables reference, in ascending order.
 Result<std::vector<std::uint32_t>> ReadLiveOrdinals(const Version& version, BlobFileId id);

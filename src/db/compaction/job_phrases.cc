@@ -89,11 +89,6 @@ Result<DenseChoice> JobPhrases::ChoiceFor(const SampledRange& range) {
   return choices_.try_emplace(range, std::move(choice)).first->second;
 }
 
-Result<bool> JobPhrases::IsWorthRewrite() {
-  FIRN_TRY_ASSIGN(const DenseChoice choice, ChoiceFor({}));
-  return choice.phrases != nullptr || choice.has_zstd_blocks;
-}
-
 Result<std::shared_ptr<const PhraseParser>> JobPhrases::ParserFor(std::string_view first_key) {
   SampledRange range = WindowOf(first_key);
   if (has_keyspaces_) {

@@ -36,8 +36,7 @@ class JobPhrases {
 
   // These fail only with the error of `pause`.
 
-  // Whether dense blocks would shrink the inputs.
-  Result<bool> IsWorthRewrite();
+  Result<DenseChoice> ChoiceForAll() { return ChoiceFor({}); }
   // Null if the output should have no pages.
   Result<std::shared_ptr<const PhraseParser>> ParserFor(std::string_view first_key);
 

@@ -92,7 +92,8 @@ class PhraseChooser::Choice {
 
   Result<DenseChoice> Make() {
     const std::uint64_t bytes_min = DenseBytesMin(chooser_.setup_.environment);
-    DenseChoice choice{.has_zstd_blocks = probe_.zstd_bytes() >= bytes_min};
+    DenseChoice choice{.has_zstd_blocks = probe_.zstd_bytes() >= bytes_min,
+                       .has_sample = probe_.has_entries()};
     if (!probe_.has_entries()) {  // The inputs are in the archive, and keep their phrases.
       choice.phrases =
           !owners_.empty() && owners_[0].is_near ? PhrasesOf(*owners_[0].file) : nullptr;

@@ -29,6 +29,7 @@ struct EngineSetup;
 struct DenseChoice {
   std::shared_ptr<const PhraseTable> phrases{};  // Null if pages would not save an eighth.
   bool has_zstd_blocks = false;                  // Enough of them for a dictionary.
+  bool has_sample = false;                       // Some of the range could be read.
 };
 
 class PhraseChooser {

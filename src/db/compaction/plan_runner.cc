@@ -82,9 +82,10 @@ Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& 
   std::shared_ptr<JobPhrases> phrases;
   if (plan.settling == Settling::kOnly) {
     phrases = PhrasesFor(plan, control);
-    FIRN_TRY_ASSIGN(const bool is_worth_it, phrases->IsWorthRewrite());
-    if (!is_worth_it) {
-      plan.inputs.front().tables.front()->MarkSettled();
+    FIRN_TRY_ASSIGN(const DenseChoice choice, phrases->ChoiceForAll());
+    if (choice.phrases == nullptr && !choice.has_zstd_blocks) {
+      const TableFile& table = *plan.inputs.front().tables.front();
+      choice.has_sample ? MarkSettledWithAlike(table, *tree_.version()) : table.MarkSettled();
       return CompactionResult{};
     }
   }

@@ -2,9 +2,13 @@
 #include "db/compaction/settling.h"
 
 #include <algorithm>
+#include <array>
+#include <cmath>
+#include <string_view>
 
 #include "db/tree/environment.h"
 #include "db/version/damage.h"
+#include "format/keyspace.h"
 
 namespace firn {
 namespace {
@@ -13,6 +17,28 @@ namespace {
 constexpr double kLightBytesPerSecond = 4 << 20;
 constexpr double kLightBurstBytes = 4 << 20;
 constexpr std::chrono::minutes kSettlingAge{1};
+
+// Judges by the keyspace, the sizes of entries and how well they compress. A larger file may pay
+// for a dictionary where a smaller one does not.
+bool HasSameKindOfData(const TableMeta& sampled, const TableMeta& other) {
+  constexpr double kTolerance = 0.03;
+  const auto figures_of = [](const TableMeta& file) {
+    const auto entries = static_cast<double>(file.properties.entry_count);
+    return std::array{static_cast<double>(file.quick_bytes()) / entries,
+                      static_cast<double>(file.properties.key_bytes) / entries,
+                      static_cast<double>(file.properties.value_bytes) / entries,
+                      static_cast<double>(file.uncompressed_bytes()) / entries};
+  };
+  const auto keyspace_of = [](std::string_view key) {
+    return IsKeyspaceKey(key) ? NumberOf(key) + std::uint64_t{1} : 0;
+  };
+  return sampled.name.is_blob_file() == other.name.is_blob_file() &&
+         other.uncompressed_bytes() <= 2 * sampled.uncompressed_bytes() &&
+         keyspace_of(sampled.smallest_key()) == keyspace_of(other.smallest_key()) &&
+         keyspace_of(sampled.largest_key()) == keyspace_of(other.largest_key()) &&
+         std::ranges::equal(figures_of(sampled), figures_of(other),
+                            [](double a, double b) { return std::abs(a - b) <= kTolerance * a; });
+}
 
 }  // namespace
 
@@ -29,6 +55,15 @@ bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min) {
 bool HasUnsettledFile(const Version& version, std::uint64_t bytes_min) {
   return std::ranges::any_of(
       version.AllFiles(), [bytes_min](const auto& file) { return IsUnsettled(*file, bytes_min); });
+}
+
+void MarkSettledWithAlike(const TableFile& file, const Version& version) {
+  file.MarkSettled();
+  for (const auto& other : version.AllFiles()) {
+    if (!other->meta().empty() && HasSameKindOfData(file.meta(), other->meta())) {
+      other->MarkSettled();
+    }
+  }
 }
 
 bool SettlingPace::Observe(const Load& load, const Version& version) {

@@ -24,6 +24,9 @@ std::uint64_t DenseBytesMin(const Environment& environment);
 // Whether a rewrite may compress the table or blob file better. Reads nothing.
 bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min);
 bool HasUnsettledFile(const Version& version, std::uint64_t bytes_min);
+// For a file that a sample has shown not to gain. That verdict is not stored, so it also marks the
+// files with the same kind of data. Otherwise each open would sample a whole store of such data.
+void MarkSettledWithAlike(const TableFile& file, const Version& version);
 
 // Not thread-safe, except for is_load_heavy.
 class SettlingPace {
