@@ -46,7 +46,8 @@ void ExpectRoundTrip(Scheduler& scheduler, std::uint64_t seed, int count) {
     held_bytes += given.back().size();
     queue
         .Push(block.substr(0, 1), block.substr(1),
-              random.Below(2) == 0 ? Compression::kLz4 : Compression::kZstd)
+              {.compression = random.Below(2) == 0 ? Compression::kLz4 : Compression::kZstd,
+               .is_thorough = i % 7 == 0})
         .value();
     EXPECT_LE(held_bytes, kMemoryBytes + (64 << 10));
   }
@@ -76,7 +77,7 @@ TEST(CompressionQueue, MayBeAbandonedWhileThreadsCompress) {
         });
     Result<void> pushed;
     while (pushed) {
-      pushed = queue.Push(MakeBlock(random), {}, Compression::kZstd);
+      pushed = queue.Push(MakeBlock(random), {}, {.compression = Compression::kZstd});
     }
     EXPECT_EQ(pushed.error().code, ErrorCode::kNoSpace);
   }

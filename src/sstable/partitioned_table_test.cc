@@ -23,7 +23,12 @@ struct Case {
   Shape shape = {};
   Making making = {.block_bytes = 100};
   std::size_t cache_bytes = 1 << 20;
+  bool is_crowded = false;
 };
+
+const Shape kRecords = {
+    .count = 3000, .value_bytes_max = 300, .versions_max = 2, .has_records = true};
+const Making kPages = Dense(Compression::kDense, {.block_bytes = 600});
 
 std::vector<Case> Cases() {
   return {
@@ -36,17 +41,24 @@ std::vector<Case> Cases() {
        .making = {.block_bytes = 100, .bloom_bits_per_key = 0}},
       {.shape = {.count = 1}},
       {.shape = {.count = 0}},
+      {.shape = kRecords, .making = kPages},
+      {.shape = kRecords, .making = kPages, .is_crowded = true},
+      {.shape = kRecords, .making = kPages, .cache_bytes = 60'000},
+      {.shape = kRecords,
+       .making = Dense(Compression::kZstd, {.block_bytes = 600}),
+       .cache_bytes = 300'000},
   };
 }
 
 class PartitionedTables {
  public:
   explicit PartitionedTables(const Case& about)
-      : cache_(std::make_shared<BlockCache>(about.cache_bytes)) {}
+      : cache_(MakeCache(about.cache_bytes, about.is_crowded)) {}
   ~PartitionedTables() { CollectEpochs(); }
 
   std::unique_ptr<PartitionedTable> Make(const Entries& entries, const Making& making) {
-    WriteTable(files_, entries, making);
+    EXPECT_EQ(WriteTable(files_, entries, making).dense.has_dictionary,
+              making.dense.has_time != nullptr);
     return std::make_unique<PartitionedTable>(
         ReadTableSections(files_, making.path, cache_).value());
   }
@@ -69,6 +81,7 @@ void ForEachCase(Check&& check) {
     check(*tables.Make(entries, cases[i].making), entries, random);
     CollectEpochs();  // Destroying the partitions also evicts their blocks.
     EXPECT_EQ(tables.cache().used_bytes(), 0u);
+    EXPECT_EQ(tables.cache().resident_bytes(), 0u);
   }
 }
 
@@ -193,12 +206,11 @@ TEST(PartitionedTable, DetectsCorruptionAfterOpen) {
   EXPECT_TRUE(Reading().Find(*table, entries.front().key).value().has_value());
 }
 
-// Partitions are evicted while other threads use them.
-TEST(PartitionedTable, ThreadsCanReadWhilePartitionsAreEvicted) {
+void ReadOnThreads(const Case& about) {
   Random random(11);
-  PartitionedTables tables({.cache_bytes = 40'000});
-  const Entries entries = RandomEntries(random, {.count = 5000});
-  const auto table = tables.Make(entries, {.block_bytes = 100});
+  PartitionedTables tables(about);
+  const Entries entries = RandomEntries(random, about.shape);
+  const auto table = tables.Make(entries, about.making);
   std::vector<std::thread> threads;
   for (std::uint64_t seed = 0; seed < 3; ++seed) {
     threads.emplace_back([&, seed] {
@@ -212,6 +224,14 @@ TEST(PartitionedTable, ThreadsCanReadWhilePartitionsAreEvicted) {
   for (std::thread& thread : threads) {
     thread.join();
   }
+}
+
+TEST(PartitionedTable, ThreadsCanReadWhilePartitionsAreEvicted) {
+  ReadOnThreads({.shape = {.count = 5000}, .cache_bytes = 40'000});
+}
+
+TEST(PartitionedTable, ThreadsCanReadWhileDensePagesAreEvicted) {
+  ReadOnThreads({.shape = kRecords, .making = kPages, .cache_bytes = 100'000});
 }
 
 }  // namespace

@@ -5,7 +5,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <optional>
+#include <ostream>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/coding.h"
@@ -13,6 +16,7 @@
 #include "sstable/damaged_table.h"
 #include "sstable/table.h"
 #include "sstable/table_cursor.h"
+#include "sstable/table_dictionary.h"
 #include "sstable/table_format.h"
 #include "sstable/table_scan.h"
 #include "sstable/table_testing.h"
@@ -25,15 +29,14 @@ using namespace table_testing;
 const std::string kPath = "/L1_042.sst";
 
 // Checks that no read silently returns wrong data. Returns whether any read detected corruption.
-bool ExpectRightOrCorruption(FileSystem& files, const Entries& entries) {
+bool ExpectRightOrCorruption(FileSystem& files, const Entries& entries, bool is_crowded = false) {
   bool noticed = false;
   auto expect_named = [&noticed](const Error& error) {
     noticed = true;
     EXPECT_EQ(error.code, ErrorCode::kCorruption) << error.Describe();
     EXPECT_NE(error.context.find("L1_042.sst"), std::string::npos) << error.Describe();
   };
-  auto cache = std::make_shared<BlockCache>(1 << 20);
-  const auto table = Table::Open(files, kPath, cache);
+  const auto table = Table::Open(files, kPath, MakeCache(1 << 20, is_crowded));
   if (!table) {
     expect_named(table.error());
     return noticed;
@@ -65,24 +68,51 @@ bool ExpectRightOrCorruption(FileSystem& files, const Entries& entries) {
   return noticed;
 }
 
-Entries SmallEntries() {
+struct Variant {
+  std::string name;
+  Compression compression;
+  bool is_dense = false;
+  bool is_crowded = false;
+
+  Making MakingFor(Making making) const {
+    making.compression = compression;
+    return is_dense ? Dense(compression, making) : making;
+  }
+};
+
+void PrintTo(const Variant& variant, std::ostream* out) { *out << variant.name; }
+
+const Variant kPlain = {"None", Compression::kNone};
+const Variant kExpandedPages = {"ExpandedPages", Compression::kDense, true};
+const Variant kStoredPages = {"StoredPages", Compression::kDense, true, true};
+const Variant kZstdDictionary = {"ZstdDictionary", Compression::kZstd, true};
+
+// Writes a table of a few kilobytes, and returns its entries.
+Entries WriteSmallTable(FileSystem& files, const Variant& variant) {
   Random random(9);
-  return RandomEntries(random, {.count = 24, .value_bytes_max = 60, .versions_max = 3});
+  const Entries entries = RandomEntries(random, {.count = 24,
+                                                 .value_bytes_max = variant.is_dense ? 500U : 60U,
+                                                 .versions_max = 3,
+                                                 .has_records = variant.is_dense});
+  const Making making =
+      variant.MakingFor({.path = kPath, .block_bytes = variant.is_dense ? 600U : 256U});
+  EXPECT_EQ(WriteTable(files, entries, making).dense.has_dictionary, variant.is_dense);
+  return entries;
 }
 
-class Damage : public testing::TestWithParam<Compression> {
+class Damage : public testing::TestWithParam<Variant> {
  protected:
   void SetUp() override {
-    WriteTable(files_, entries_, {.path = kPath, .block_bytes = 256, .compression = GetParam()});
+    entries_ = WriteSmallTable(files_, GetParam());
     intact_ = ReadFile(files_, kPath);
   }
   bool Plant(const std::string& content) {
     files_.SetContent(kPath, content);
-    return ExpectRightOrCorruption(files_, entries_);
+    return ExpectRightOrCorruption(files_, entries_, GetParam().is_crowded);
   }
 
   MemoryFileSystem files_;
-  Entries entries_ = SmallEntries();
+  Entries entries_;
   std::string intact_;
 };
 
@@ -110,16 +140,11 @@ TEST_P(Damage, ExtraBytesAreDetectedAtEitherEnd) {
   EXPECT_TRUE(Plant(intact_ + intact_));
 }
 
-std::string CodecName(const testing::TestParamInfo<Compression>& parameter) {
-  switch (parameter.param) {
-    case Compression::kNone: return "None";
-    case Compression::kLz4: return "Lz4";
-    default: return "Zstd";
-  }
-}
 INSTANTIATE_TEST_SUITE_P(Codecs, Damage,
-                         testing::Values(Compression::kNone, Compression::kLz4, Compression::kZstd),
-                         CodecName);
+                         testing::Values(kPlain, Variant{"Lz4", Compression::kLz4},
+                                         Variant{"Zstd", Compression::kZstd}, kExpandedPages,
+                                         kStoredPages, kZstdDictionary),
+                         testing::PrintToStringParamName());
 
 // Returns entries that produce equal-size blocks, which can be swapped.
 Entries UniformEntries(char fill) {
@@ -206,7 +231,11 @@ TEST(TableFormat, RejectsUnknownFeaturesByName) {
   EXPECT_NE(OpenWithFooter(1, 1).context.find("feature bit 0 (range tombstones)"),
             std::string::npos);
   EXPECT_NE(OpenWithFooter(1, 1u << 30).context.find("feature bit 30,"), std::string::npos);
-  EXPECT_EQ(OpenWithFooter(1, 16).code, ErrorCode::kUnsupported);
+  EXPECT_EQ(OpenWithFooter(1, 32).code, ErrorCode::kUnsupported);
+}
+
+TEST(TableFormat, RejectsTheDictionaryFeatureWithoutADictionary) {
+  EXPECT_EQ(OpenWithFooter(1, table_format::kDictionary).code, ErrorCode::kCorruption);
 }
 
 TEST(TableFormat, RejectsFilesThatAreNotTables) {
@@ -228,6 +257,7 @@ TEST(TableFormat, RejectsMalformedProperties) {
   table_format::Description description;
   description.properties.entry_count = 3;
   description.properties.smallest_key = "a";
+  description.properties.dense = {.saved_bytes = 500, .phrases_id = 3, .has_dictionary = true};
   description.filter = {.offset = 10, .stored_bytes = 73};
   description.index = {.offset = 83, .stored_bytes = 60};
   std::string bytes;
@@ -268,15 +298,20 @@ class Forgery {
     const auto index = TableIndex::Parse(index_, description_.filter.offset).value();
     for (std::uint32_t i = 0; i < index.block_count(); ++i) {
       blocks_.push_back(Content(file, index.extent(i).offset, index.extent(i).stored_bytes));
+      codecs_.push_back(static_cast<Codec>(file[index.extent(i).offset + blocks_.back().size()]));
+    }
+    if (footer.dictionary.stored_bytes > 0) {
+      dictionary_ = ReadDictionary(*files.OpenReadable(kPath).value(), footer).value().dictionary;
     }
   }
 
   // Changes a few bytes of one part, preserving its length.
   void Change(Random& random) {
     const std::uint64_t part = random.Below(blocks_.size() + 2);
-    std::string& bytes = part < blocks_.size()    ? blocks_[part]
-                         : part == blocks_.size() ? index_
-                                                  : filter_;
+    std::string& other = part == blocks_.size() ? index_ : filter_;
+    std::string& bytes = dictionary_ && random.OneIn(5) ? dictionary_->content
+                         : part < blocks_.size()        ? blocks_[part]
+                                                        : other;
     for (std::uint64_t changes = 1 + random.Below(3); changes > 0 && !bytes.empty(); --changes) {
       const std::size_t limit =
           random.OneIn(2) ? std::min<std::size_t>(40, bytes.size()) : bytes.size();
@@ -286,19 +321,32 @@ class Forgery {
     if (random.OneIn(4)) {
       std::swap(blocks_.front(), blocks_.back());
     }
+    if (dictionary_ && random.OneIn(8)) {
+      codecs_[random.Below(codecs_.size())] = static_cast<Codec>(random.Below(6));
+    }
   }
+
+  std::string& block(std::size_t number) { return blocks_[number]; }
+  std::optional<TableDictionary>& dictionary() { return dictionary_; }
 
   std::string Assemble() {
     std::string file;
-    for (const std::string& block : blocks_) {
-      Append(file, block);
+    for (std::size_t i = 0; i < blocks_.size(); ++i) {
+      Append(file, blocks_[i], codecs_[i]);
     }
     description_.filter = Append(file, filter_);
     description_.index = Append(file, index_);
     std::string properties;
     table_format::PutDescription(properties, description_);
     const table_format::Extent extent = Append(file, properties);
-    table_format::PutFooter(file, {.table_id = table_id_, .properties = extent}, file.size());
+    if (dictionary_) {
+      file += EncodeDictionary(*dictionary_, {table_id_, file.size()});
+    }
+    table_format::PutFooter(file,
+                            {.table_id = table_id_,
+                             .features = dictionary_ ? table_format::kDictionary : 0,
+                             .properties = extent},
+                            file.size());
     return file;
   }
 
@@ -306,18 +354,21 @@ class Forgery {
   static std::string Content(const std::string& file, std::uint64_t offset, std::uint64_t stored) {
     return file.substr(offset, stored - table_format::kTrailerBytes);
   }
-  table_format::Extent Append(std::string& file, const std::string& content) const {
+  table_format::Extent Append(std::string& file, const std::string& content,
+                              Codec codec = Codec::kNone) const {
     const std::size_t start = file.size();
     file += content;
-    table_format::PutTrailer(file, start, Codec::kNone, {table_id_, start});
+    table_format::PutTrailer(file, start, codec, {table_id_, start});
     return {.offset = start, .stored_bytes = file.size() - start};
   }
 
   std::uint64_t table_id_;
   table_format::Description description_;
   std::vector<std::string> blocks_;
+  std::vector<Codec> codecs_;
   std::string filter_;
   std::string index_;
+  std::optional<TableDictionary> dictionary_;
 };
 
 // The value is read twice: when the iterator reaches it, and when it is requested.
@@ -396,21 +447,24 @@ std::size_t ReadEverything(const Table& table, const Entries& entries, Random& r
   return bytes;
 }
 
-TEST(ForgedTable, NeverCausesAnOutOfBoundsRead) {
+void ReadForgeries(const Variant& variant, const Shape& shape, std::size_t block_bytes,
+                   std::size_t rounds) {
   MemoryFileSystem files;
   Random random(77);
   constexpr std::uint64_t kId = 99;
-  const Entries entries = RandomEntries(random, {.count = 40, .versions_max = 12});
-  WriteTable(files, entries, {.path = kPath, .table_id = kId, .block_bytes = 200});
+  const Entries entries = RandomEntries(random, shape);
+  const Making making =
+      variant.MakingFor({.path = kPath, .table_id = kId, .block_bytes = block_bytes});
+  ASSERT_EQ(WriteTable(files, entries, making).dense.has_dictionary, variant.is_dense);
   const Forgery intact(files, kId);
   EXPECT_EQ(Forgery(intact).Assemble(), ReadFile(files, kPath));
   std::size_t opened = 0;
   std::size_t bytes = 0;
-  for (int round = 0; round < 3000; ++round) {
+  for (std::size_t round = 0; round < rounds; ++round) {
     Forgery forged = intact;
     forged.Change(random);
     files.SetContent(kPath, forged.Assemble());
-    const auto table = Table::Open(files, kPath, std::make_shared<BlockCache>(1 << 16));
+    const auto table = Table::Open(files, kPath, MakeCache(1 << 16, variant.is_crowded));
     if (table) {
       ++opened;
       bytes += ReadEverything(**table, entries, random);
@@ -418,41 +472,148 @@ TEST(ForgedTable, NeverCausesAnOutOfBoundsRead) {
       EXPECT_EQ(table.error().code, ErrorCode::kCorruption);
     }
   }
-  EXPECT_GT(opened, 1000u);
+  EXPECT_GT(opened, rounds / 3);
   EXPECT_GT(bytes, 0u);
 }
 
-TEST(DamagedTable, OneFlippedByteBeforeTheFooterLosesAtMostOneBlock) {
-  const Entries entries = SmallEntries();
+TEST(ForgedTable, NeverCausesAnOutOfBoundsRead) {
+  ReadForgeries(kPlain, {.count = 40, .versions_max = 12}, 200, 3000);
+}
+
+TEST(ForgedTable, NeverCausesAnOutOfBoundsReadOfDenseBlocks) {
+  for (const Variant& variant : {kExpandedPages, kStoredPages, kZstdDictionary}) {
+    SCOPED_TRACE(variant.name);
+    ReadForgeries(variant,
+                  {.count = 24, .value_bytes_max = 400, .versions_max = 5, .has_records = true},
+                  600, 600);
+  }
+}
+
+// A table of dense pages that a test changes, and then opens with valid checksums.
+class ForgedPages : public testing::Test {
+ protected:
+  ForgedPages() {
+    Random random(3);
+    entries_ = Records(random, 100);
+    const Making making = Dense(Compression::kDense, {.path = kPath});
+    WriteTable(files_, entries_, making);
+    forgery_.emplace(files_, making.table_id);
+  }
+  // Makes the last code of the first page one without text. Returns the entry that it belongs to.
+  const OwnedEntry& BreakFirstPage() {
+    std::string& page = forgery_->block(0);
+    StoreLittle(&page[page.size() - sizeof(PhraseCode)],
+                static_cast<PhraseCode>(kPhraseCodesMax - 1));
+    return entries_[LoadLittle<std::uint32_t>(&page[block_format::kCountAt]) - 1];
+  }
+  Result<std::shared_ptr<const Table>> Open(bool is_crowded) {
+    files_.SetContent(kPath, forgery_->Assemble());
+    return Table::Open(files_, kPath, MakeCache(1 << 20, is_crowded));
+  }
+
+  MemoryFileSystem files_;
+  Entries entries_;
+  std::optional<Forgery> forgery_;
+};
+
+template <typename T>
+void ExpectCorruption(const Result<T>& result, std::string_view text) {
+  ASSERT_FALSE(result);
+  EXPECT_EQ(result.error().code, ErrorCode::kCorruption);
+  EXPECT_NE(result.error().context.find(text), std::string::npos) << result.error().Describe();
+}
+
+TEST_F(ForgedPages, AValueThatFailsToDecodeFailsEveryKindOfRead) {
+  const OwnedEntry& broken = BreakFirstPage();
+  constexpr std::string_view kText = "L1_042.sst @0: invalid dense page";
+  for (const bool is_crowded : {false, true}) {
+    const auto table = Open(is_crowded).value();
+    for (int i = 0; i < 200; ++i) {  // Enough to promote the page.
+      ExpectCorruption(Reading().Find(*table, broken.key), kText);
+    }
+    Table::Cursor cursor(table, kSequenceMax);
+    for (cursor.SeekToFirst(); cursor.valid(); cursor.Next()) {
+      EXPECT_LE(cursor.key(), broken.key);
+      EXPECT_EQ(cursor.value().empty(), cursor.key() == broken.key);
+    }
+    ExpectCorruption(cursor.status(), kText);
+    ExpectCorruption(Table::Scan(table).status(), kText);
+    ExpectCorruption(table->Verify(), kText);
+    EXPECT_EQ(Reading().Find(*table, entries_.back().key).value(), entries_.back());
+  }
+}
+
+TEST_F(ForgedPages, APhraseListMustHaveTheIdOfTheProperties) {
+  forgery_->dictionary()->content[1] ^= 1;
+  ExpectCorruption(Open(false), "phrase table has the wrong id");
+}
+
+TEST_F(ForgedPages, APageWithoutADictionaryIsCorrupt) {
+  forgery_->dictionary().reset();
+  for (const bool is_crowded : {false, true}) {
+    ExpectCorruption(Reading().Find(*Open(is_crowded).value(), entries_[0].key),
+                     "needs a dictionary");
+  }
+}
+
+TEST_F(ForgedPages, APageWithAZstdDictionaryIsCorrupt) {
+  forgery_->dictionary()->kind = DictionaryKind::kZstd;
+  for (const bool is_crowded : {false, true}) {
+    ExpectCorruption(Reading().Find(*Open(is_crowded).value(), entries_[0].key),
+                     "needs a dictionary");
+  }
+}
+
+TEST_F(ForgedPages, AnUnknownKindOfDictionaryIsUnsupported) {
+  forgery_->dictionary()->kind = static_cast<DictionaryKind>(3);
+  EXPECT_EQ(Open(false).error().code, ErrorCode::kUnsupported);
+}
+
+// Whether the byte is in the raw size of an extent, which no compressed block can do without.
+bool IsInRawBytes(std::uint64_t at, const table_format::Description& about) {
+  const std::uint64_t after =
+      about.index.end() - table_format::kTrailerBytes - 1 - at;  // May wrap.
+  return after / table_format::kIndexValueBytes < about.properties.block_count &&
+         after % table_format::kIndexValueBytes < sizeof(std::uint32_t);
+}
+
+void ExpectFlipsToLoseOneBlock(const Variant& variant, std::uint64_t block_bytes_max) {
   MemoryFileSystem files;
-  WriteTable(files, entries, {.path = kPath, .block_bytes = 256});
+  const Entries entries = WriteSmallTable(files, variant);
   const std::string intact = ReadFile(files, kPath);
-  const std::uint64_t data_end =
-      DamagedTable::Open(files, kPath).value()->description()->filter.offset;
+  const table_format::Description about = *DamagedTable::Open(files, kPath).value()->description();
+  const std::uint64_t data_end = about.filter.offset;
   for (std::size_t at = 0; at < intact.size() - table_format::kFooterBytes; ++at) {
     SCOPED_TRACE(at);
     std::string bytes = intact;
     bytes[at] ^= 0x10;
     files.SetContent(kPath, bytes);
     const auto table = DamagedTable::Open(files, kPath, at % 2 * 1024).value();
-    ASSERT_TRUE(table->StartScan().has_value());
-    Entries read;
-    for (; table->valid(); table->Next().value()) {
-      const Entry& entry = table->entry();
-      read.push_back(
-          {std::string(entry.key), entry.sequence.value, entry.kind, std::string(entry.value)});
-    }
-    if (at >= data_end) {  // Includes the first block's extent, which has only one neighbour.
+    const Entries read = Salvage(*table);
+    EXPECT_EQ(!table->dictionary_check(), at >= table->footer().dictionary.offset);
+    const bool loses_size = variant.is_dense && IsInRawBytes(at, about);
+    if (at >= data_end &&
+        !loses_size) {  // Includes the first block's extent, which has only one neighbour.
       ASSERT_TRUE(table->gaps().empty());
       ASSERT_EQ(read, entries);
       continue;
     }
     ASSERT_EQ(table->gaps().size(), 1u);
     const TableGap& gap = table->gaps().front();
-    EXPECT_TRUE(gap.offset <= at && at < gap.end && gap.end - gap.offset < 512);
+    EXPECT_TRUE(loses_size || (gap.offset <= at && at < gap.end));
+    EXPECT_LT(gap.end - gap.offset, block_bytes_max);
     const auto after_gap = std::ranges::mismatch(read, entries).in1;
     EXPECT_TRUE(std::equal(after_gap, read.end(), entries.end() - (read.end() - after_gap)));
   }
+}
+
+TEST(DamagedTable, OneFlippedByteBeforeTheFooterLosesAtMostOneBlock) {
+  ExpectFlipsToLoseOneBlock(kPlain, 512);
+}
+
+TEST(DamagedTable, OneFlippedByteLosesAtMostOneDenseBlock) {
+  ExpectFlipsToLoseOneBlock(kExpandedPages, 1024);
+  ExpectFlipsToLoseOneBlock(kZstdDictionary, 1024);
 }
 
 }  // namespace

@@ -31,11 +31,16 @@ struct Case {
   Shape shape = {};
   Making making = {};
   std::size_t cache_bytes = 1 << 20;
+  bool is_crowded = false;
 };
 
 std::vector<Case> Cases() {
   constexpr auto kLz4 = Compression::kLz4;
   constexpr auto kZstd = Compression::kZstd;
+  const Making pages = Dense(Compression::kDense);
+  const Shape records = {.count = 400, .value_bytes_max = 500, .has_records = true};
+  const Shape versions = {
+      .count = 20, .value_bytes_max = 300, .versions_max = 60, .has_records = true};
   return {
       {},
       {.making = {.block_bytes = 100}},
@@ -55,12 +60,25 @@ std::vector<Case> Cases() {
       {.shape = {.tombstone_one_in = 1}},
       {.shape = {.count = 1}},
       {.shape = {.count = 0}},
+      {.shape = records, .making = pages},
+      {.shape = records, .making = pages, .is_crowded = true},
+      {.shape = records, .making = pages, .cache_bytes = 0},
+      {.shape = records, .making = pages, .cache_bytes = 50'000},
+      {.shape = versions, .making = pages},
+      {.shape = versions, .making = pages, .is_crowded = true},
+      {.shape = {.count = 60, .value_bytes_max = 3000, .huge_one_in = 9, .has_records = true},
+       .making = pages,
+       .is_crowded = true},
+      {.shape = records, .making = Dense(kZstd)},
+      {.shape = records, .making = Dense(kZstd), .cache_bytes = 0},
+      {.shape = versions, .making = Dense(kZstd), .cache_bytes = 250'000, .is_crowded = true},
   };
 }
 
 class Tables {
  public:
-  explicit Tables(std::size_t cache_bytes) : cache_(std::make_shared<BlockCache>(cache_bytes)) {}
+  explicit Tables(std::size_t cache_bytes, bool is_crowded = false)
+      : cache_(MakeCache(cache_bytes, is_crowded)) {}
 
   std::shared_ptr<const Table> Make(const Entries& entries, const Making& making = {}) {
     properties_ = WriteTable(files_, entries, making);
@@ -82,9 +100,10 @@ void ForEachCase(Check&& check) {
   const std::vector<Case> cases = Cases();
   for (std::size_t i = 0; i < cases.size(); ++i) {
     SCOPED_TRACE("case " + std::to_string(i));
-    Tables tables(cases[i].cache_bytes);
+    Tables tables(cases[i].cache_bytes, cases[i].is_crowded);
     const Entries entries = RandomEntries(random, cases[i].shape);
     check(*tables.Make(entries, cases[i].making), entries, random);
+    EXPECT_EQ(tables.properties().dense.has_dictionary, cases[i].shape.has_records);
     EXPECT_LE(tables.cache()->used_bytes(), cases[i].cache_bytes);
   }
 }

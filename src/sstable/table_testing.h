@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <memory>
 #include <optional>
@@ -14,9 +15,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/check.h"
 #include "base/random.h"
 #include "env/testing/memory_file_system.h"
 #include "format/entry.h"
+#include "sstable/damaged_table.h"
+#include "sstable/phrase_parser.h"
+#include "sstable/phrase_trainer.h"
 #include "sstable/table.h"
 #include "sstable/table_writer.h"
 
@@ -44,6 +49,7 @@ struct Shape {
   std::size_t versions_max = 1;
   std::size_t tombstone_one_in = 10;
   bool sequences_all_zero = false;
+  bool has_records = false;  // Values resemble each other.
 };
 
 inline std::string RandomBytes(Random& random, std::size_t length, std::size_t alphabet) {
@@ -53,6 +59,32 @@ inline std::string RandomBytes(Random& random, std::size_t length, std::size_t a
     byte = static_cast<char>(drawn == alphabet - 1 && alphabet > 2 ? 255 : drawn);
   }
   return bytes;
+}
+
+// The first `length` bytes of a list of JSON objects, which differ in a few fields.
+inline std::string RandomRecord(Random& random, std::size_t length) {
+  constexpr std::array kNames = {"frontend", "scheduler", "billing", "cache", "search", "gateway"};
+  constexpr std::array kPhases = {"Running", "Pending", "Succeeded"};
+  std::string record;
+  while (record.size() < length) {
+    record.append(R"({"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":")")
+        .append(kNames[random.Below(kNames.size())])
+        .append(R"(","uid":)")
+        .append(std::to_string(random.Below(10'000)))
+        .append(R"(},"spec":{"restartPolicy":"Always","imagePullPolicy":"IfNotPresent"},"phase":")")
+        .append(kPhases[random.Below(kPhases.size())])
+        .append("\"}");
+  }
+  record.resize(length);
+  return record;
+}
+
+inline std::string RandomValue(Random& random, const Shape& shape) {
+  const bool huge = shape.huge_one_in != 0 && random.OneIn(shape.huge_one_in);
+  const std::size_t alphabet = random.OneIn(2) ? 256 : 3;
+  const std::size_t length =
+      huge ? 2000 + random.Below(20'000) : random.Below(shape.value_bytes_max + 1);
+  return shape.has_records ? RandomRecord(random, length) : RandomBytes(random, length, alphabet);
 }
 
 // Returns sorted entries. Sequences are unique within each key.
@@ -77,13 +109,20 @@ inline Entries RandomEntries(Random& random, const Shape& shape) {
       if (shape.tombstone_one_in != 0 && random.OneIn(shape.tombstone_one_in)) {
         entry.kind = Kind::kDelete;
       } else {
-        const bool huge = shape.huge_one_in != 0 && random.OneIn(shape.huge_one_in);
-        entry.value = RandomBytes(
-            random, huge ? 2000 + random.Below(20'000) : random.Below(shape.value_bytes_max + 1),
-            random.OneIn(2) ? 256 : 3);
+        entry.value = RandomValue(random, shape);
       }
       entries.push_back(std::move(entry));
     }
+  }
+  return entries;
+}
+
+// Puts of records that have about `value_bytes` each.
+inline Entries Records(Random& random, std::size_t count, std::size_t value_bytes = 400) {
+  Entries entries;
+  for (std::size_t i = 0; i < count; ++i) {
+    entries.push_back({"key" + std::to_string(100'000 + i), 1, Kind::kPut,
+                       RandomRecord(random, value_bytes + random.Below(8))});
   }
   return entries;
 }
@@ -114,7 +153,41 @@ struct Making {
   std::size_t block_bytes = 1024;
   unsigned bloom_bits_per_key = 10;
   Compression compression = Compression::kNone;
+  DenseOptions dense{};  // If it has time for kDense but no phrases, the entries train them.
 };
+
+// As in a compaction that has time. Zstd trains its dictionary on 32 KiB.
+inline Making Dense(Compression compression, Making making = {}) {
+  making.compression = compression;
+  making.dense.has_time = [] { return true; };
+  making.dense.zstd_sample_bytes = 32 << 10;
+  return making;
+}
+
+inline TrainingText SampleOf(const Entries& entries) {
+  TrainingText sample;
+  for (const OwnedEntry& entry : entries) {
+    sample.Add(entry.value);
+  }
+  return sample;
+}
+
+inline std::shared_ptr<const PhraseParser> TrainedOn(const Entries& entries) {
+  return std::make_shared<const PhraseParser>(TrainPhrases(SampleOf(entries), {}).value());
+}
+
+// The codes count from kFirstPhraseCode. An empty phrase is absent.
+inline PhraseList ListOf(const std::vector<std::string>& phrases, std::uint64_t id = 1) {
+  PhraseList list{.id = id, .lengths = {}, .texts = {}};
+  for (const std::string& phrase : phrases) {
+    list.Add(phrase);
+  }
+  return list;
+}
+
+inline std::shared_ptr<const PhraseParser> ParserOf(const PhraseList& phrases) {
+  return std::make_shared<const PhraseParser>(std::make_shared<const PhraseTable>(phrases));
+}
 
 inline TableProperties WriteTable(FileSystem& files, const Entries& entries,
                                   const Making& making = {}) {
@@ -126,10 +199,53 @@ inline TableProperties WriteTable(FileSystem& files, const Entries& entries,
                                      .bloom_bits_per_key = making.bloom_bits_per_key,
                                      .compression = making.compression})
                     .value();
+  DenseOptions dense = making.dense;
+  if (making.compression == Compression::kDense && dense.has_time && dense.phrases == nullptr) {
+    dense.phrases = TrainedOn(entries);
+  }
+  writer->SetDense(std::move(dense));
   for (const OwnedEntry& entry : entries) {
     writer->Add(entry.view()).value();
   }
   return writer->Finish().value();
+}
+
+// The number of data blocks by their codec.
+inline std::map<Codec, std::size_t> CodecsOf(FileSystem& files, const std::string& path) {
+  const TableSections sections =
+      ReadTableSections(files, path, std::make_shared<BlockCache>(0)).value();
+  const std::string file = ReadWholeFile(files, path).value();
+  std::map<Codec, std::size_t> codecs;
+  for (std::uint32_t i = 0; i < sections.index.block_count(); ++i) {
+    ++codecs[static_cast<Codec>(
+        file[sections.index.extent(i).end() - table_format::kTrailerBytes])];
+  }
+  return codecs;
+}
+
+// Returns an empty cache. A crowded one has evicted a block, so it keeps dense pages as they are
+// stored, until a table is closed.
+inline std::shared_ptr<BlockCache> MakeCache(std::size_t bytes, bool is_crowded) {
+  auto cache = std::make_shared<BlockCache>(bytes);
+  if (is_crowded) {
+    BlockSlot slot;
+    cache->Insert(slot, BlockReference(CachedBlock::Make(1)), BlockCache::kCold);
+    FIRN_CHECK(cache->Reserve(bytes));
+    cache->Unreserve(bytes);
+    FIRN_CHECK(!cache->HasSpareRoom(0));
+  }
+  return cache;
+}
+
+// Reads what a repair would keep.
+inline Entries Salvage(DamagedTable& table) {
+  Entries read;
+  for (table.StartScan().value(); table.valid(); table.Next().value()) {
+    const Entry& entry = table.entry();
+    read.push_back(
+        {std::string(entry.key), entry.sequence.value, entry.kind, std::string(entry.value)});
+  }
+  return read;
 }
 
 class Owner : public ReadOwner {};
