@@ -46,6 +46,7 @@ void Table::Cursor::Leave() {
 // block, invalidates the cursor and returns false.
 bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
   if (!status_ && block_ != nullptr) [[unlikely]] {  // From DecodeValue.
+    read_early_ = {};  // It is the block of this seek, not of the next.
     Leave();
     return false;
   }

@@ -543,6 +543,22 @@ TEST_F(ForgedPages, AValueThatFailsToDecodeFailsEveryKindOfRead) {
   }
 }
 
+// The failed seek must not leave its prefetched block to the next one, which would cache it.
+TEST_F(ForgedPages, ASeekAfterAFailedValueFindsItsOwnBlock) {
+  const OwnedEntry& broken = BreakFirstPage();
+  const auto table = Open(true).value();
+  Table::Cursor cursor(table, kSequenceMax);
+  cursor.Seek(broken.key);
+  EXPECT_EQ(cursor.value(), "");
+  cursor.FindBlock({SeekTarget::kLast});
+  cursor.PrefetchBlock();
+  cursor.SeekToLast();
+  ExpectCorruption(cursor.status(), "invalid dense page");
+  cursor.Seek(entries_[50].key);
+  EXPECT_TRUE(cursor.valid() && cursor.key() == entries_[50].key);
+  EXPECT_EQ(Reading().Find(*table, entries_[50].key).value(), entries_[50]);
+}
+
 TEST_F(ForgedPages, APhraseListMustHaveTheIdOfTheProperties) {
   forgery_->dictionary()->content[1] ^= 1;
   ExpectCorruption(Open(false), "phrase table has the wrong id");
