@@ -21,6 +21,16 @@ constexpr std::size_t kStoredPieceBytes = kDictionaryPieceBytes + kTrailerBytes;
 // Above the largest phrase table.
 constexpr std::size_t kDictionaryBytesMax = std::size_t{2} << 20;
 
+// Keeps one damaged sector from touching both copies of a piece. A section that is smaller than a
+// sector shares it with the footer or the properties, and is not worth the space.
+std::string Pad(std::string packed) {
+  const std::size_t padded = 2 * kDictionaryPieceBytes;
+  if (2 * (packed.size() + kTrailerBytes) >= kDictionaryPieceBytes && packed.size() < padded) {
+    packed.insert(0, padded - packed.size(), '\0');
+  }
+  return packed;
+}
+
 // kind:u8 codec:u8 bytes:varint content
 std::string Pack(const TableDictionary& dictionary) {
   std::string compressed(dictionary.content.size(), '\0');
@@ -32,7 +42,7 @@ std::string Pack(const TableDictionary& dictionary) {
 }
 
 Result<TableDictionary> Unpack(std::string_view packed) {
-  Decoder in(packed);
+  Decoder in(packed.substr(std::min(packed.find_first_not_of('\0'), packed.size())));
   const auto kind = static_cast<DictionaryKind>(in.Little<std::uint8_t>());
   const auto codec = static_cast<Codec>(in.Little<std::uint8_t>());
   const std::uint64_t bytes = in.Varint();
@@ -66,7 +76,7 @@ Result<void> CheckPiece(const ReadableFile* unread, std::span<char> piece,
 }  // namespace
 
 std::string EncodeDictionary(const TableDictionary& dictionary, table_format::Place place) {
-  const std::string packed = Pack(dictionary);
+  const std::string packed = Pad(Pack(dictionary));
   std::string section;
   for (int copy = 0; copy < 2; ++copy) {
     for (std::size_t at = 0; at < packed.size(); at += kDictionaryPieceBytes) {

@@ -82,6 +82,21 @@ TEST(TableDictionary, SurvivesEncodingAtAnySize) {
   }
 }
 
+TEST(TableDictionary, SurvivesADamagedSectorAtAnySize) {
+  Random random(1);
+  for (const std::size_t bytes :
+       {2035U, 3000U, 4092U, 4093U, 6000U, 8100U, 8188U, 8189U, 13'000U}) {
+    const std::string content = RandomBytes(random, bytes, 256);
+    const std::string section = EncodeDictionary({DictionaryKind::kZstd, content}, {5, 0});
+    for (const Extent& sector : SectorsWithin({0, section.size()}, 61)) {
+      const auto read =
+          ReadDictionary(DamagedFile(section, {sector}, ErrorCode::kIo), FooterOf(section));
+      ASSERT_TRUE(read) << bytes << " bytes: " << read.error().Describe();
+      ASSERT_TRUE(read->dictionary.content == content && read->damage);
+    }
+  }
+}
+
 class DamagedDictionary : public testing::TestWithParam<Compression> {
  protected:
   // Values that are made of many random words need a dictionary of several pieces.
