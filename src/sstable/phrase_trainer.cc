@@ -97,7 +97,9 @@ std::vector<Candidate> CandidatesOf(Census census, const PhraseTable& table,
     offer(end - begin, table.TextOf(first).size() + table.TextOf(second).size(),
           {.gain = 0, .first = first, .second = second, .is_pair = true});
   }
-  std::ranges::stable_sort(candidates, std::greater{}, &Candidate::gain);
+  std::ranges::sort(candidates, {}, [](const Candidate& candidate) {
+    return std::tuple(~candidate.gain, candidate.is_pair, candidate.first, candidate.second);
+  });
   return candidates;
 }
 
