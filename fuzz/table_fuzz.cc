@@ -6,12 +6,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/check.h"
 #include "base/read_context.h"
 #include "env/testing/memory_file_system.h"
+#include "sstable/phrase_parser.h"
+#include "sstable/phrase_trainer.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_scan.h"
 #include "sstable/table_writer.h"
@@ -25,32 +29,49 @@ struct Written {
   std::string bytes;
 };
 
-const Written& TheTable() {
-  static const Written written = [] {
-    Written made;
-    firn::MemoryFileSystem files;
-    auto writer = firn::TableWriter::Create({.files = files,
-                                             .path = kPath,
-                                             .table_id = 42,
-                                             .block_bytes = 1 << 10,
-                                             .compression = firn::Compression::kLz4});
-    FIRN_CHECK(writer.has_value());
-    for (int i = 0; i < 200; ++i) {
-      const std::string key = "key" + std::to_string(1000 + i);
-      const std::string value(static_cast<std::size_t>(i % 40), static_cast<char>('a' + i % 26));
-      made.content[key] = value;
-      FIRN_CHECK((*writer)
-                     ->Add({.key = key,
-                            .sequence = {static_cast<std::uint64_t>(i + 1)},
-                            .kind = firn::Kind::kPut,
-                            .value = value})
-                     .has_value());
-    }
-    FIRN_CHECK((*writer)->Finish().has_value());
-    made.bytes = firn::ReadWholeFile(files, kPath).value();
-    return made;
-  }();
-  return written;
+std::string ValueOf(int i, bool is_dense) {
+  const std::string letters(static_cast<std::size_t>(i % 40), static_cast<char>('a' + i % 26));
+  return is_dense
+             ? R"({"kind":"Pod","restartPolicy":"Always","phase":"Running","name":")" + letters +
+                   R"(","namespace":"default","generation":)" + std::to_string(i % 7) + "}"
+             : letters;
+}
+
+Written WriteTable(firn::Compression compression) {
+  const bool is_dense = compression != firn::Compression::kLz4;
+  Written made;
+  firn::TrainingText sample;
+  for (int i = 0; i < 200; ++i) {
+    sample.Add(made.content["key" + std::to_string(1000 + i)] = ValueOf(i, is_dense));
+  }
+  firn::MemoryFileSystem files;
+  const auto writer = firn::TableWriter::Create({.files = files,
+                                                 .path = kPath,
+                                                 .table_id = 42,
+                                                 .block_bytes = 1 << 10,
+                                                 .compression = compression})
+                          .value();
+  firn::DenseOptions dense{.has_time = [] { return true; }, .zstd_sample_bytes = 16 << 10};
+  if (compression == firn::Compression::kDense) {
+    dense.phrases = std::make_shared<firn::PhraseParser>(firn::TrainPhrases(sample, {}).value());
+  }
+  writer->SetDense(std::move(dense));
+  std::uint64_t sequence = 0;
+  for (const auto& [key, value] : made.content) {
+    writer->Add({.key = key, .sequence = {++sequence}, .kind = firn::Kind::kPut, .value = value})
+        .value();
+  }
+  FIRN_CHECK(writer->Finish().value().dense.has_dictionary == is_dense);
+  made.bytes = firn::ReadWholeFile(files, kPath).value();
+  return made;
+}
+
+// A single byte after the triples selects dense pages if it is even, or else a Zstd dictionary.
+const Written& TableFor(std::string_view input) {
+  static const Written lz4 = WriteTable(firn::Compression::kLz4);
+  static const Written pages = WriteTable(firn::Compression::kDense);
+  static const Written zstd = WriteTable(firn::Compression::kZstd);
+  return input.size() % 3 != 1 ? lz4 : input.back() % 2 == 0 ? pages : zstd;
 }
 
 // The input is (offset high, offset low, mask) triples and an optional truncation length.
@@ -73,10 +94,11 @@ class Owner final : public firn::ReadOwner {};
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  const Written& written = TheTable();
+  const std::string_view input(reinterpret_cast<const char*>(data), size);
+  const Written& written = TableFor(input);
   firn::MemoryFileSystem files;
-  files.SetContent(kPath, Damage(written.bytes, {reinterpret_cast<const char*>(data), size}));
-  // Without a cache, gets decompress only a part of each block.
+  files.SetContent(kPath, Damage(written.bytes, input));
+  // Without a cache, gets decompress only a part of each block, and pages stay as they are stored.
   const auto cache = std::make_shared<firn::BlockCache>(size % 2 == 0 ? 1 << 20 : 0);
   auto table = firn::Table::Open(files, kPath, cache);
   if (!table) {
