@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs the worked example in docs/format/table.md: writes the table and prints an annotated dump.
+// Runs the worked examples in docs/format/table.md and dense.md, and prints annotated dumps.
 #include "sstable/table_format.h"
 
 #include <gtest/gtest.h>
@@ -10,10 +10,13 @@
 #include <sstream>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/coding.h"
 #include "golden/golden.h"
 #include "sstable/block.h"
+#include "sstable/dense_page.h"
+#include "sstable/table_dictionary.h"
 #include "sstable/table_index.h"
 #include "sstable/table_testing.h"
 
@@ -164,6 +167,71 @@ TEST(TableFormat, MatchesTheSpecification) {
   golden::RunFile("docs/format/table.md", [](const golden::Command& command) {
     EXPECT_EQ(command.name, "table") << command.place;
     return DumpTable(command);
+  });
+}
+
+void DumpCodes(Dump& dump, std::size_t end, const PhraseTable& phrases) {
+  for (std::size_t position = 0; dump.at() < end; ++position) {
+    const std::uint32_t code = dump.At<PhraseCode>(dump.at());
+    const std::uint32_t run = code - 0xC000;
+    dump.Field(2, "code " + std::to_string(position) + ": " +
+                      (code < 0xC000 ? "\"" + std::string(phrases.TextOf(code)) + "\""
+                                     : "run of " + std::to_string(run % 8 + 2) + " at distance " +
+                                           std::to_string(run / 8 + 1)));
+  }
+}
+
+// The input has a line "phrase TEXT" for each phrase, and then the entries.
+std::string DumpPage(const golden::Command& command) {
+  std::vector<std::string> texts;
+  BlockBuilder builder;
+  for (const std::string& line : command.input) {
+    line.starts_with("phrase ") ? texts.push_back(line.substr(7))
+                                : builder.Add(ParseEntry(line).view());
+  }
+  const std::size_t count = builder.count();
+  std::string block;
+  builder.Finish(block);
+  const std::size_t raw_bytes = block.size();
+  block.append(layout::kSlackBytes, '\0');
+  const auto parser = ParserOf(ListOf(texts, std::stoull(command.Get("phrases_id"))));
+  std::string file(1000, '\0');
+  const std::size_t page_bytes = PageEncoder().Encode({block.data(), raw_bytes}, *parser, file);
+  const std::size_t key_bytes =
+      ParseDensePage({file.data(), page_bytes}, raw_bytes).value().keys().size();
+  PhraseSet used;
+  NoteUsedPhrases({file.data(), page_bytes}, used);
+  const PhraseList list = parser->table().Only(used);
+  const std::uint64_t table_id = std::stoull(command.Get("id"), nullptr, 16);
+  file.resize(page_bytes);
+  table_format::PutTrailer(file, 0, Codec::kDensePage, {table_id, 0});
+  const std::string section =
+      EncodeDictionary({DictionaryKind::kPhrases, list.Encode()}, {table_id, file.size()});
+  file += section;
+
+  Dump dump(file);
+  dump.Title("page");
+  dump.Block(key_bytes);
+  dump.Field(2 * count, "code ends");
+  DumpCodes(dump, page_bytes, parser->table());
+  dump.Field(1, "codec: dense page");
+  dump.Field(8, "checksum");
+  dump.Title("dictionary");
+  dump.Field(3, "kind, codec, bytes");
+  dump.Field(8, "phrase table id");
+  dump.Field(1 + list.lengths.size(), "count, lengths");
+  dump.Field(list.texts.size(), "texts");
+  dump.Trailer();
+  dump.Field(section.size() / 2 - table_format::kTrailerBytes, "second copy");
+  dump.Trailer();
+  EXPECT_EQ(dump.at(), file.size());
+  return dump.out();
+}
+
+TEST(TableFormat, DensePagesMatchTheSpecification) {
+  golden::RunFile("docs/format/dense.md", [](const golden::Command& command) {
+    EXPECT_EQ(command.name, "page") << command.place;
+    return DumpPage(command);
   });
 }
 
