@@ -140,26 +140,32 @@ Compressor::~Compressor() = default;
 
 Compressed Compressor::Compress(std::string_view raw, std::span<char> out, const Recipe& recipe) {
   FIRN_CHECK(recipe.compression != Compression::kNone);
-  const Compressed result = recipe.phrases != nullptr ? CompressPage(raw, out, *recipe.phrases)
-                            : recipe.compression == Compression::kZstd
-                                ? CompressZstd(raw, out, recipe)
-                                : CompressLz4(raw, out, recipe.is_thorough);
-  return result.bytes > 0 ? result : Compressed{};
+  const Compressed first = CompressOnce(raw, out, recipe);
+  // A page keeps its keys as they are and doubles random bytes, and Zstd's higher levels take
+  // matches that do not pay in text like Base64. So a poor result has to stand against the quick
+  // codec.
+  const bool is_page = recipe.phrases != nullptr;
+  const bool has_rival =
+      is_page || (recipe.is_thorough && recipe.compression == Compression::kZstd);
+  if (!has_rival || (first.bytes > 0 && first.bytes <= raw.size() / (is_page ? 4 : 3))) {
+    return first;
+  }
+  // A page is quicker to read, so LZ4 must be clearly smaller.
+  std::string& rival = contexts_->rival;
+  rival.resize(first.bytes == 0 ? out.size() : first.bytes - (is_page ? first.bytes / 8 : 1));
+  const Compressed quick = CompressOnce(raw, rival, {.compression = recipe.compression});
+  rival.copy(out.data(), quick.bytes);
+  return quick.bytes > 0 ? quick : first;
 }
 
-// A page stores its keys as they are, and doubles random bytes. It is quicker to read, so LZ4 must
-// be clearly smaller, and is not tried against a page that has shrunk to a quarter.
-Compressed Compressor::CompressPage(std::string_view raw, std::span<char> out,
-                                    const PhraseParser& phrases) {
-  const Compressed page{Codec::kDensePage, contexts_->pages.Encode(raw, phrases, out)};
-  if (page.bytes == 0) {
-    return CompressLz4(raw, out, false);
-  }
-  contexts_->rival.resize(page.bytes - page.bytes / 8);
-  const Compressed lz4 =
-      page.bytes > raw.size() / 4 ? CompressLz4(raw, contexts_->rival, false) : Compressed{};
-  contexts_->rival.copy(out.data(), lz4.bytes);
-  return lz4.bytes > 0 ? lz4 : page;
+Compressed Compressor::CompressOnce(std::string_view raw, std::span<char> out,
+                                    const Recipe& recipe) {
+  const Compressed result =
+      recipe.phrases != nullptr
+          ? Compressed{Codec::kDensePage, contexts_->pages.Encode(raw, *recipe.phrases, out)}
+      : recipe.compression == Compression::kZstd ? CompressZstd(raw, out, recipe)
+                                                 : CompressLz4(raw, out, recipe.is_thorough);
+  return result.bytes > 0 ? result : Compressed{};
 }
 
 Compressed Compressor::CompressLz4(std::string_view raw, std::span<char> out, bool is_thorough) {

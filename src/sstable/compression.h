@@ -80,7 +80,7 @@ class Compressor {
  private:
   struct Contexts;
 
-  Compressed CompressPage(std::string_view raw, std::span<char> out, const PhraseParser& phrases);
+  Compressed CompressOnce(std::string_view raw, std::span<char> out, const Recipe& recipe);
   Compressed CompressLz4(std::string_view raw, std::span<char> out, bool is_thorough);
   Compressed CompressZstd(std::string_view raw, std::span<char> out, const Recipe& recipe);
 

@@ -149,6 +149,19 @@ TEST_F(DenseTable, RandomBytesTakeNoMoreSpace) {
   }
 }
 
+TEST_F(DenseTable, ZstdStoresRandomDigitsInNoMoreSpaceThanAFlush) {
+  Entries entries = RandomValues(random_, 1000);
+  for (OwnedEntry& entry : entries) {
+    for (char& byte : entry.value) {
+      byte = "0123456789abcdef"[byte & 15];
+    }
+  }
+  const Making quick = {.block_bytes = 8192, .compression = Compression::kZstd};
+  const std::uint64_t quick_bytes = Write(entries, quick).file_bytes;
+  EXPECT_LE(Write(entries, Dense(Compression::kZstd, quick)).file_bytes,
+            quick_bytes + quick_bytes / 100);
+}
+
 TEST_F(DenseTable, StoresNoPhraseThatItsValuesLack) {
   Entries sample = Records(random_, 200);
   const Entries entries(sample.begin(), sample.begin() + 50);

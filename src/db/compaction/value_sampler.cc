@@ -47,8 +47,9 @@ ValueSampler::ValueSampler(const TableList& tables, const BlobSet& blobs, Sample
            (range_.upper && table->meta().smallest_key() >= *range_.upper);
   });
   // A large table must stand for itself.
-  std::ranges::stable_sort(within, std::greater{},
-                           [](const auto& table) { return table->meta().uncompressed_bytes(); });
+  std::ranges::sort(within, std::greater{}, [](const auto& table) {
+    return std::pair(table->meta().uncompressed_bytes(), table->meta().name.number);
+  });
   const std::size_t stride = within.size() / (kSampledTablesMax / 2) + 1;
   const LocalReadScope local;
   for (std::size_t i = 0, step = 1; i < within.size(); i += step) {
