@@ -20,6 +20,10 @@ constexpr std::chrono::milliseconds kCreditMax{100};
 Result<void> CompactionPacer::Pause(std::uint64_t bytes_written) {
   Charge(bytes_written);
   setup_.scheduler().Yield();
+  return CheckMayContinue();
+}
+
+Result<void> CompactionPacer::CheckMayContinue() const {
   if (is_cancelled()) {
     return Error{ErrorCode::kClosed, "the database was closed during a compaction"};
   }

@@ -27,6 +27,8 @@ class CompactionPacer {
   // Sleeps until Options::background_bytes_per_second allows for bytes that were just written.
   // An error means that the job must end.
   Result<void> Pause(std::uint64_t bytes_written);
+  // Returns the same errors without sleeping, for a job that others are waiting for.
+  Result<void> CheckMayContinue() const;
 
   // The rests of one job, which all its threads take together.
   struct Rests {

@@ -59,6 +59,13 @@ class InstalledParts {
   std::atomic<std::int64_t> bytes_{0};
 };
 
+Result<void> YieldIfAsked(const JobControl& control) {
+  if (control.must_yield && control.must_yield()) {
+    return Error{ErrorCode::kBusy, "the compaction has yielded to a more urgent one"};
+  }
+  return {};
+}
+
 }  // namespace
 
 PlanRunner::PlanRunner(const EngineSetup& setup, Tree& tree, Dependencies uses)
@@ -279,10 +286,7 @@ TableOutput::Setup PlanRunner::OutputFor(const JobControl& control) const {
 
 Result<void> PlanRunner::Pause(const JobControl& control, std::uint64_t bytes_written) {
   FIRN_TRY(uses_.pacer.Pause(bytes_written));
-  if (control.must_yield && control.must_yield()) {
-    return Error{ErrorCode::kBusy, "the compaction has yielded to a more urgent one"};
-  }
-  return {};
+  return YieldIfAsked(control);
 }
 
 // Level 0 is rewritten soon.
@@ -316,11 +320,16 @@ std::uint64_t PlanRunner::ReturnedBytesMax(const CompactionPlan& plan) const {
 
 std::shared_ptr<JobPhrases> PlanRunner::PhrasesFor(const CompactionPlan& plan,
                                                    const JobControl& control) {
+  // Other jobs wait for a choice to end, so it does not sleep for the rate limit.
+  const auto pause = [this, &control]() -> Result<void> {
+    FIRN_TRY(uses_.pacer.CheckMayContinue());
+    return YieldIfAsked(control);
+  };
   return std::make_shared<JobPhrases>(
       plan, *tree_.version(),
       JobPhrases::Setup{.chooser = chooser_,
                         .options = setup_.options,
-                        .pause = [this, &control] { return Pause(control, 0); },
+                        .pause = pause,
                         .try_borrow = control.try_borrow});
 }
 
