@@ -36,6 +36,9 @@ class CrashTrial {
     script_.run(runner_, scale_);
     runner_.Watch(nullptr);
     CrashNow("at the end");
+    if (runner_.is_dense()) {
+      EXPECT_GT(runner_.engine().dense_files().Of(script_.compression), 1u);
+    }
     EXPECT_EQ(runner_.wrong(), "");
     for (const Error& error : runner_.errors()) {
       ADD_FAILURE() << "without any fault: " << error.Describe();
@@ -99,6 +102,7 @@ class CrashTrial {
     ++trials_;
     TestEngine engine(1 + trials_, crash.files);
     engine.set_manifest_bytes_max(8 << 10);  // As in ManifestRollOver.
+    engine.set_always_dense(runner_.is_dense());
     if (depth < kNestedMax && random_.OneIn(depth == 0 ? 20 : 2)) {
       engine.files().SetHook([this, &crash, &engine, depth](const Operation& operation) {
         if (ChangesTheDisk(operation) && random_.OneIn(4)) {
@@ -233,10 +237,8 @@ struct CrashCase {
 std::vector<CrashCase> AllCases() {
   std::vector<CrashCase> cases;
   for (const Script& script : AllScripts()) {
-    for (const WalAppend way : {WalAppend::kWrite, WalAppend::kMapped}) {
-      if (script.wal || way == WalAppend::kWrite) {
-        cases.push_back({script, way});
-      }
+    for (const WalAppend way : script.Ways()) {
+      cases.push_back({script, way});
     }
   }
   return cases;

@@ -9,6 +9,7 @@
 #include <limits>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,11 +21,15 @@ namespace firn {
 
 struct SpecimenKind {
   WalAppend way = WalAppend::kWrite;
-  bool closed = false;  // False means killed.
+  bool closed = false;                 // False means killed.
+  std::optional<Compression> dense{};  // The kind of dense tables below level 0, if any.
 
   std::string Name() const {
     return std::string(way == WalAppend::kWrite ? "Written" : "Mapped") +
-           (closed ? "Closed" : "Killed");
+           (closed ? "Closed" : "Killed") +
+           (!dense                        ? ""
+            : dense == Compression::kZstd ? "Zstd"
+                                          : "Dense");
   }
   friend void PrintTo(const SpecimenKind& kind, std::ostream* out) { *out << kind.Name(); }
 };
@@ -32,7 +37,13 @@ struct SpecimenKind {
 class Specimen {
  public:
   explicit Specimen(const SpecimenKind& kind) : options_(MakeOptions(kind)), runner_(options_) {
+    if (kind.dense) {
+      runner_.UseDenseTables();
+    }
     Grow();
+    if (kind.dense) {
+      EXPECT_GT(runner_.engine().dense_files().Of(*kind.dense), 1u);
+    }
     if (kind.closed) {
       runner_.Flush();  // Each turn then leaves a segment.
       runner_.Close();
@@ -55,6 +66,7 @@ class Specimen {
   static std::string PathOf(const std::string& name) { return JoinPath(kTestDirectory, name); }
 
   const Options& options() const { return options_; }
+  bool is_dense() const { return runner_.is_dense(); }
   const History& history() const { return runner_.history(); }
   const std::vector<Error>& errors() const { return runner_.errors(); }
   const MemoryFileSystem& files() const { return *files_; }
@@ -126,16 +138,24 @@ class Specimen {
     options.level0_tables_max = 12;
     options.auto_compaction = false;  // Grow shapes the levels by hand.
     options.wal_append = kind.way;
+    if (kind.dense) {
+      options.compression = *kind.dense;
+      options.table_bytes = 8 << 10;
+    }
     return options;
   }
 
   void Grow() {
     runner_.Open();
-    WriteSome(runner_, 100, 60, 90);
+    const std::size_t deep_bytes = runner_.is_dense() ? 200 : 60;
+    WriteSome(runner_, 100, deep_bytes, 90);
     runner_.Flush();
     runner_.CompactLevel(0);
     runner_.CompactLevel(1);
-    WriteSome(runner_, 60, 60, 90);
+    WriteSome(runner_, 60, deep_bytes, 90);
+    if (runner_.is_dense()) {  // Returns from its blob file.
+      runner_.Put(ScriptRunner::Key(99), runner_.Value(900));
+    }
     runner_.Flush();
     runner_.CompactLevel(0);
     for (int table = 0; table < 2; ++table) {

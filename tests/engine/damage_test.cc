@@ -63,6 +63,7 @@ class DamageTrial {
     options.read_only = random_.OneIn(2);
     options.auto_compaction = true;
     TestEngine engine(random_.Next(), files);
+    engine.set_always_dense(specimen_.is_dense());
     const Result<void> opened = engine.Open(options);
     if (!opened) {
       ++tally_.refused;
@@ -332,11 +333,14 @@ std::vector<SpecimenKind> AllKinds() {
   return {{WalAppend::kWrite, false},
           {WalAppend::kWrite, true},
           {WalAppend::kMapped, false},
-          {WalAppend::kMapped, true}};
+          {WalAppend::kMapped, true},
+          {WalAppend::kWrite, true, Compression::kDense},
+          {WalAppend::kMapped, false, Compression::kDense},
+          {WalAppend::kWrite, false, Compression::kZstd}};
 }
 
-// The four specimens are similar, so they divide table bytes and unchecksummed bytes among them.
-// Together they cover every offset.
+// The specimens are similar, so they divide table bytes and unchecksummed bytes among them. The
+// first four together cover every offset.
 std::size_t ShareOf(const SpecimenKind& kind) {
   return (kind.way == WalAppend::kWrite ? 0u : 2u) + (kind.closed ? 1u : 0u);
 }
@@ -499,7 +503,7 @@ INSTANTIATE_TEST_SUITE_P(Specimens, Damaged, testing::ValuesIn(AllKinds()),
 
 TEST(DamageSoak, NeverGivesAWrongValue) {
   Soak(1'000, [](std::uint64_t seed) {
-    const SpecimenKind kind = AllKinds()[seed % 4];
+    const SpecimenKind kind = AllKinds()[seed % AllKinds().size()];
     DamageTrial trial(kind, seed);
     FlipBits(trial, seed / 4 % 4);
     CutShort(trial, seed / 4 % 4);

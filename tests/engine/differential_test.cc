@@ -11,6 +11,7 @@
 #include "engine/engine_testing.h"
 #include "engine/rocksdb_reference.h"
 #include "engine/run_testing.h"
+#include "engine/similar_values.h"
 
 namespace firn::differential_test {
 namespace {
@@ -75,15 +76,31 @@ Rows ReadFrom(auto& source, const Operation& read, auto... snapshot) {
 
 class Comparison {
  public:
-  explicit Comparison(std::uint64_t seed)
-      : seed_(seed), random_(seed), engine_(seed), key_count_(std::array{4u, 30u, 300u}[seed % 3]) {
+  // With `dense`, values resemble each other, and all compactions write dense tables of that kind.
+  explicit Comparison(std::uint64_t seed, std::optional<Compression> dense = std::nullopt)
+      : seed_(seed),
+        is_dense_(dense.has_value()),
+        random_(seed),
+        engine_(seed),
+        key_count_(is_dense_ ? 300u : std::array{4u, 30u, 300u}[seed % 3]) {
     options_.auto_compaction = !random_.OneIn(3);
     options_.table_bytes = 4 << 10;
     options_.background_threads = seed % 2 == 1 ? 8 : 1;
     options_.memtable_bytes = random_.OneIn(2) ? 16 << 10 : 128 << 10;
     options_.change_retention() = std::chrono::seconds(random_.OneIn(4) ? 1 : 0);
+    if (dense) {
+      options_.compression = *dense;
+      options_.table_bytes = 16 << 10;
+      if (seed / 2 % 2 == 0) {  // The cache is full, and keeps pages as they are stored.
+        options_.memtable_bytes = 16 << 10;
+        options_.memory_budget_bytes = 96 << 10;
+      }
+      engine_.set_always_dense(true);
+    }
     Open();
   }
+
+  const DenseFileCounts& dense_files() const { return engine_.dense_files(); }
 
   void Run(int steps) {
     for (step_ = 0; step_ < steps && !testing::Test::HasFailure(); ++step_) {
@@ -179,7 +196,11 @@ class Comparison {
                     .keyspace = keyspace,
                     .key = RandomKey(),
                     .value = std::to_string(random_.Below(1000))};
-    if (write.kind != kAdd && random_.OneIn(8)) {
+    if (write.kind != kAdd && is_dense_ && !random_.OneIn(8)) {
+      // Values of 512 to 2,048 bytes are separated by a flush, and return to a dense table.
+      write.value =
+          SimilarValue(random_.Below(1'000'000), random_.Below(random_.OneIn(6) ? 2'400 : 300));
+    } else if (write.kind != kAdd && random_.OneIn(8)) {
       // From 27 numbers on, a value is separated.
       for (std::uint64_t left = random_.Below(seed_ % 2 == 0 ? 40 : 90); left > 0; --left) {
         write.value += std::to_string(random_.Next());
@@ -387,6 +408,7 @@ class Comparison {
   }
 
   const std::uint64_t seed_;
+  const bool is_dense_;
   Random random_;
   Options options_ = SmallOptions();
   TestEngine engine_;
@@ -407,7 +429,26 @@ class Differential : public testing::TestWithParam<std::uint64_t> {};
 TEST_P(Differential, MatchesRocksDb) { ForSeeds(1 + 6 * GetParam(), 6, RunSeed); }
 INSTANTIATE_TEST_SUITE_P(Seeds, Differential, testing::Range<std::uint64_t>(0, 4));
 
-TEST(DifferentialSoak, MatchesRocksDb) { Soak(1'000, RunSeed); }
+void RunDenseSeed(std::uint64_t seed, Compression compression) {
+  Comparison comparison(seed, compression);
+  comparison.Run(1'500);
+  EXPECT_GT(comparison.dense_files().Of(compression), 0u);
+}
+
+TEST(DenseDifferential, MatchesRocksDbWithPages) {
+  ForSeeds(1, 4, [](std::uint64_t seed) { RunDenseSeed(seed, Compression::kDense); });
+}
+
+TEST(DenseDifferential, MatchesRocksDbWithZstdDictionaries) {
+  ForSeeds(2, 2, [](std::uint64_t seed) { RunDenseSeed(seed, Compression::kZstd); });
+}
+
+TEST(DifferentialSoak, MatchesRocksDb) {
+  Soak(1'000, [](std::uint64_t seed) {
+    RunSeed(seed);
+    Comparison(seed, seed % 3 == 0 ? Compression::kZstd : Compression::kDense).Run(3'000);
+  });
+}
 
 }  // namespace
 }  // namespace firn::differential_test

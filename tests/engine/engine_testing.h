@@ -48,6 +48,23 @@ inline Options SideBySideOptions() {
   return options;
 }
 
+// Counts the files that compactions have written with a dictionary.
+struct DenseFileCounts {
+  std::uint64_t with_phrases = 0;
+  std::uint64_t with_zstd_dictionary = 0;
+
+  void Add(const VersionEdit& change) {
+    for (const VersionEdit::Added& added : change.added) {
+      const DenseProperties& dense = added.table.properties.dense;
+      with_phrases += dense.phrases_id != 0 ? 1 : 0;
+      with_zstd_dictionary += dense.has_dictionary && dense.phrases_id == 0 ? 1 : 0;
+    }
+  }
+  std::uint64_t Of(Compression compression) const {
+    return compression == Compression::kZstd ? with_zstd_dictionary : with_phrases;
+  }
+};
+
 class TestEngine {
  public:
   explicit TestEngine(std::uint64_t seed = 1, std::shared_ptr<MemoryFileSystem> memory = nullptr)
@@ -62,20 +79,23 @@ class TestEngine {
         std::make_shared<SteppedScheduler>(seed_, std::max(1U, options.background_threads));
     scheduler_->Advance(elapsed);
     scheduler_->SetWallClockError(wall_clock_error_);
-    auto engine = Engine::Open({.files = files_,
-                                .scheduler = scheduler_,
-                                .seed = seed_,
-                                .manifest_bytes_max = manifest_bytes_max_,
-                                .retention = retention_,
-                                .after_change =
-                                    [memory = memory_, checks_all = options.background_threads > 1](
-                                        const Version& version, const VersionEdit& change) {
-                                      CheckOrder(memory, version, change, checks_all);
-                                    },
-                                .merge_operators = merge_operators,
-                                .holds_reserve = true,
-                                .format_level = format_level_},
-                               kTestDirectory, options);
+    auto engine = Engine::Open(
+        {.files = files_,
+         .scheduler = scheduler_,
+         .seed = seed_,
+         .manifest_bytes_max = manifest_bytes_max_,
+         .retention = retention_,
+         .after_change =
+             [memory = memory_, dense = dense_files_, checks_all = options.background_threads > 1](
+                 const Version& version, const VersionEdit& change) {
+               dense->Add(change);
+               CheckOrder(memory, version, change, checks_all);
+             },
+         .merge_operators = merge_operators,
+         .holds_reserve = true,
+         .format_level = format_level_,
+         .always_dense = always_dense_},
+        kTestDirectory, options);
     if (!engine) {
       return std::move(engine).error();
     }
@@ -147,6 +167,7 @@ class TestEngine {
   // These take effect at the next Open.
   void set_manifest_bytes_max(std::uint64_t bytes) { manifest_bytes_max_ = bytes; }
   void set_format_level(FormatLevel level) { format_level_ = level; }
+  void set_always_dense(bool always_dense) { always_dense_ = always_dense; }
   void set_retention(std::function<Result<Retention>(const AppliedPoint&)> retention) {
     retention_ = std::move(retention);
   }
@@ -156,6 +177,9 @@ class TestEngine {
         [&entries](int, const TableMeta& table) { entries += table.properties.entry_count; });
     return entries;
   }
+
+  // Since construction.
+  const DenseFileCounts& dense_files() const { return *dense_files_; }
 
   bool is_open() const { return engine_ != nullptr; }
   Engine& engine() { return *engine_; }
@@ -207,6 +231,8 @@ class TestEngine {
   std::chrono::milliseconds wall_clock_error_{0};
   std::uint64_t manifest_bytes_max_ = VersionSet::kRollOverBytes;
   FormatLevel format_level_ = kNewestFormat;
+  bool always_dense_ = false;
+  std::shared_ptr<DenseFileCounts> dense_files_ = std::make_shared<DenseFileCounts>();
   std::function<Result<Retention>(const AppliedPoint&)> retention_;
   std::shared_ptr<MemoryFileSystem> memory_;
   std::shared_ptr<FaultyFileSystem> files_;

@@ -25,6 +25,8 @@ class FaultTrial {
     hit_ = runner_.has_hit_fault();
     if (hit_) {
       Judge();
+    } else if (runner_.is_dense()) {
+      EXPECT_GT(runner_.engine().dense_files().Of(script.compression), 1u);
     }
   }
 
@@ -136,7 +138,7 @@ class FaultDuring : public testing::TestWithParam<Script> {};
 TEST_P(FaultDuring, KeepsSyncedWritesAndInventsNoData) {
   std::uint64_t trials = 0;
   for (Fault fault : FaultsToTry()) {
-    for (const WalAppend way : {WalAppend::kWrite, WalAppend::kMapped}) {
+    for (const WalAppend way : GetParam().Ways()) {
       for (fault.nth = 1;; fault.nth += 1 + (kIsSanitized ? 3 * fault.nth : fault.nth / 30)) {
         SCOPED_TRACE(std::string(Name(fault.kind)) + " " + std::to_string(fault.nth) +
                      (fault.for_ever ? " for ever " : " once ") + std::string(Name(fault.code)) +

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "engine/similar_values.h"
 
 namespace firn {
 
@@ -104,6 +105,22 @@ inline void ValueOf(std::uint32_t number, std::string& value) {
       value[i + byte] = static_cast<char>(word >> (8 * byte));
     }
   }
+}
+
+// Like ValueOf, for values that resemble each other. Their shape changes now and then. Depending on
+// the block size, up to one in six is larger than half a block, and some are larger than two.
+inline void SimilarValueOf(std::uint32_t number, std::string& value) {
+  std::uint64_t mix = number;
+  const std::uint64_t random = SplitMix64(mix);
+  const std::uint64_t sort = random % 64;
+  if (sort >= 56) {
+    ValueOf(number, value);
+    return;
+  }
+  const std::size_t length = sort == 0   ? 2'000 + (random >> 8) % 16'000
+                             : sort < 10 ? 500 + (random >> 8) % 1'700
+                                         : 20 + (random >> 8) % 400;
+  value = SimilarValue(number, length, {.seed = number / 2'000});
 }
 
 }  // namespace firn

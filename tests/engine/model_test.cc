@@ -28,7 +28,7 @@ Options RandomOptions(std::uint64_t seed) {
       std::max<std::size_t>(64 << 10, options.memtable_bytes * (4 + random.Below(20)));
   options.block_bytes = std::size_t{1 << 10} << random.Below(5);
   options.bloom_bits_per_key = static_cast<unsigned>(random.Below(21));
-  options.compression = static_cast<Compression>(random.Below(3));
+  options.compression = static_cast<Compression>(random.Below(4));
   options.wal = !random.OneIn(5);
   options.wal_append = random.OneIn(2) ? WalAppend::kWrite : WalAppend::kMapped;
   options.durability = options.wal && random.OneIn(4) ? Durability::kDisk : Durability::kProcess;
@@ -45,6 +45,30 @@ Options RandomOptions(std::uint64_t seed) {
   if (!options.auto_compaction) {
     options.memtable_bytes = std::max<std::size_t>(options.memtable_bytes, 256 << 10);
     options.memory_budget_bytes = std::max(options.memory_budget_bytes, 4 * options.memtable_bytes);
+  }
+  return options;
+}
+
+// Every other option set of every other history writes dense tables, however small they are. Half
+// of those have the least memory, so that the cache keeps pages as they are stored.
+bool HasSimilarValues(std::uint64_t history) { return history % 2 == 1; }
+bool IsAlwaysDense(std::uint64_t history, std::uint64_t option_seed) {
+  return HasSimilarValues(history) && option_seed % 2 == 1;
+}
+
+Options OptionsFor(std::uint64_t history, std::uint64_t option_seed) {
+  Options options = RandomOptions(option_seed);
+  if (IsAlwaysDense(history, option_seed)) {
+    const std::uint64_t turn = history / 2 + option_seed % 16 / 2;
+    options.compression = turn % 3 == 2 ? Compression::kZstd : Compression::kDense;
+    if (options.compression == Compression::kZstd) {  // Training needs several blocks.
+      options.block_bytes = 1 << 10;
+      options.table_bytes = std::max<std::size_t>(options.table_bytes, 16 << 10);
+    }
+    options.auto_compaction = true;
+    options.memtable_bytes = std::min<std::size_t>(options.memtable_bytes, 64 << 10);
+    options.memory_budget_bytes =
+        turn % 2 == 0 ? std::max<std::size_t>(64 << 10, 4 * options.memtable_bytes) : 4 << 20;
   }
   return options;
 }
@@ -67,10 +91,13 @@ class ModelRun {
   ModelRun(std::uint64_t history, std::uint64_t option_seed)
       : random_(history),
         keys_(history, 100 + random_.Below(900)),
-        options_(RandomOptions(option_seed)),
+        options_(OptionsFor(history, option_seed)),
         engine_(option_seed),
         state_(keys_.size(), 0),
-        deletes_ranges_(random_.OneIn(2)) {}
+        deletes_ranges_(random_.OneIn(2)),
+        value_of_(HasSimilarValues(history) ? SimilarValueOf : ValueOf) {
+    engine_.set_always_dense(IsAlwaysDense(history, option_seed));
+  }
 
   // Runs `operations` steps. Returns the first mismatch, or an empty string.
   std::string Run(std::uint64_t operations) {
@@ -92,6 +119,7 @@ class ModelRun {
 
   std::uint64_t answers() const { return answers_; }
   std::uint64_t operations() const { return count_; }
+  const DenseFileCounts& dense_files() const { return engine_.dense_files(); }
 
  private:
   struct HeldSnapshot {
@@ -175,7 +203,7 @@ class ModelRun {
 
   void Put() {
     const std::size_t key = DrawKey();
-    ValueOf(++last_value_, value_);
+    value_of_(++last_value_, value_);
     Require(engine_.Put(keys_[key], value_), "put");
     state_[key] = last_value_;
   }
@@ -224,7 +252,7 @@ class ModelRun {
         batch_.Delete(keys_[key]);
         state_[key] = 0;
       } else {
-        ValueOf(++last_value_, value_);
+        value_of_(++last_value_, value_);
         batch_.Put(keys_[key], value_);
         state_[key] = last_value_;
       }
@@ -234,7 +262,7 @@ class ModelRun {
 
   void Expect(std::size_t key, std::uint32_t want, const std::optional<std::string_view>& got,
               std::string_view what) {
-    ValueOf(want, value_);
+    value_of_(want, value_);
     if (got.has_value() != (want != 0) || (got && *got != value_)) {
       Complain(std::string(what) + " of " + Printable(keys_[key], 40) + ": got " +
                (got ? Printable(*got, 40) : "(absent)") + ", expected " +
@@ -506,6 +534,7 @@ class ModelRun {
   TestEngine engine_;
   ModelState state_;
   const bool deletes_ranges_;
+  void (*const value_of_)(std::uint32_t number, std::string& value);
   std::deque<HeldSnapshot> snapshots_;
   std::deque<HeldIterator> iterators_;
   WriteBatch batch_;
@@ -526,6 +555,14 @@ class Tally {
                 static_cast<unsigned long long>(option_sets));
   }
 
+  void ExpectDenseFiles() const {
+    if (histories >= 10) {  // Not for a single seed.
+      EXPECT_GT(dense_files.with_phrases, 10u);
+      EXPECT_GT(dense_files.with_zstd_dictionary, 0u);
+    }
+  }
+
+  DenseFileCounts dense_files;
   std::uint64_t operations = 0;
   std::uint64_t histories = 0;
   std::uint64_t option_sets = 0;
@@ -541,6 +578,8 @@ void RunHistory(std::uint64_t seed, std::uint64_t operations, std::uint64_t opti
     const std::string complaint = run.Run(operations);
     tally.operations += run.operations();
     ++tally.option_sets;
+    tally.dense_files.with_phrases += run.dense_files().with_phrases;
+    tally.dense_files.with_zstd_dictionary += run.dense_files().with_zstd_dictionary;
     ASSERT_EQ(complaint, "") << "option set " << set;
     ASSERT_EQ(run.answers(), answers.value_or(run.answers()))
         << "option set " << set << " gave other answers";
@@ -550,7 +589,8 @@ void RunHistory(std::uint64_t seed, std::uint64_t operations, std::uint64_t opti
 
 TEST(ModelBrief, MatchesTheModelUnderAllOptions) {
   Tally tally;
-  ForSeeds(1'000'000, 10, [&](std::uint64_t seed) { RunHistory(seed, 5'000, 2, tally); });
+  ForSeeds(1'000'001, 10, [&](std::uint64_t seed) { RunHistory(seed, 5'000, 2, tally); });
+  tally.ExpectDenseFiles();
 }
 
 class Model : public testing::TestWithParam<std::uint64_t> {};
@@ -558,6 +598,7 @@ class Model : public testing::TestWithParam<std::uint64_t> {};
 TEST_P(Model, MatchesTheModelUnderAllOptions) {
   Tally tally;  // Eight shards of 1,320,000 operations: over ten million in all.
   ForSeeds(GetParam() * 1'000, 11, [&](std::uint64_t seed) { RunHistory(seed, 30'000, 4, tally); });
+  tally.ExpectDenseFiles();
 }
 
 INSTANTIATE_TEST_SUITE_P(Shards, Model, testing::Range<std::uint64_t>(1, 9));

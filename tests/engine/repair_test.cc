@@ -245,7 +245,9 @@ TEST_P(Repaired, AKilledRepairIsCompleteOrDoesNotOpen) {
 INSTANTIATE_TEST_SUITE_P(Specimens, Repaired,
                          testing::Values(SpecimenKind{WalAppend::kWrite, false},
                                          SpecimenKind{WalAppend::kMapped, false},
-                                         SpecimenKind{WalAppend::kWrite, true}),
+                                         SpecimenKind{WalAppend::kWrite, true},
+                                         SpecimenKind{WalAppend::kWrite, true, Compression::kDense},
+                                         SpecimenKind{WalAppend::kWrite, true, Compression::kZstd}),
                          [](const auto& test) { return test.param.Name(); });
 
 TEST(Repair, RejectsBusyOrMissingSourcesAndExistingTargets) {

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "engine/engine_testing.h"
+#include "engine/similar_values.h"
 
 namespace firn {
 
@@ -142,6 +143,13 @@ class ScriptRunner {
 
   // Makes the script keep its files across kills.
   void ExpectReaders() { has_readers_ = true; }
+
+  // Makes values resemble each other, and all compactions write dense tables. Call before Open.
+  void UseDenseTables() {
+    is_dense_ = true;
+    engine_.set_always_dense(true);
+  }
+  bool is_dense() const { return is_dense_; }
 
   // Script steps. All but Open do nothing while the database is not open.
   void Open() {
@@ -296,6 +304,9 @@ class ScriptRunner {
   }
 
   std::string Value(std::size_t bytes) {
+    if (is_dense_) {
+      return SimilarValue(history_.begun() * 1'000 + random_.Below(1'000), bytes);
+    }
     std::string value = "w" + std::to_string(history_.begun()) + ".";
     while (value.size() < bytes) {
       value += static_cast<char>('a' + random_.Below(26));
@@ -350,6 +361,7 @@ class ScriptRunner {
   std::vector<Error> errors_;
   bool write_failed_ = false;
   bool has_readers_ = false;
+  bool is_dense_ = false;
   std::string wrong_;
 };
 

@@ -18,12 +18,20 @@ struct Script {
   std::function<void(ScriptRunner& runner, unsigned scale)> run;
   bool wal = true;
   bool is_side_by_side = false;
+  Compression compression = Compression::kDense;
+  bool depends_on_wal_append = true;  // Otherwise one way is enough.
 
   Options OptionsFor(WalAppend way) const {
     Options options = is_side_by_side ? SideBySideOptions() : SmallOptions();
     options.wal = wal;
+    options.compression = compression;
     options.wal_append = way;
     return options;
+  }
+
+  std::vector<WalAppend> Ways() const {
+    return wal && depends_on_wal_append ? std::vector{WalAppend::kWrite, WalAppend::kMapped}
+                                        : std::vector{WalAppend::kWrite};
   }
 
   friend void PrintTo(const Script& script, std::ostream* out) { *out << script.name; }
@@ -259,6 +267,29 @@ inline void SideBySide(ScriptRunner& runner, unsigned scale) {
   runner.Compact();
 }
 
+// A flushed table settles and takes its smaller separated values back, and its blob file settles.
+// Dense tables are then compacted with new ones, before and after a kill.
+inline void DenseTables(ScriptRunner& runner, unsigned scale) {
+  runner.UseDenseTables();
+  runner.Open();
+  for (unsigned round = 0; round < 2 * scale; ++round) {
+    History::Write write;
+    for (std::size_t i = 0; i < 30; ++i) {
+      const std::size_t bytes = i % 3 == 0 ? 2'100 : i % 10 == 1 ? 900 : 250;
+      write.push_back({ScriptRunner::Key(2 * i + runner.random().Below(2)), runner.Value(bytes)});
+    }
+    runner.Write(std::move(write), round % 2 == 0);
+    WriteSome(runner, 3, 100, 60);
+    runner.Flush();
+    if (round % 2 == 0) {
+      runner.Advance(std::chrono::milliseconds(400));
+      runner.Run();
+      runner.KillAndReopen();
+    }
+  }
+  runner.Compact();
+}
+
 inline std::vector<Script> AllScripts() {
   return {{"PutsOfMixedDurability", PutsOfMixedDurability},
           {"Batches", Batches},
@@ -275,6 +306,11 @@ inline std::vector<Script> AllScripts() {
           {"BlobFiles", BlobFiles},
           {"BulkLoads", BulkLoads},
           {.name = "SideBySide", .run = SideBySide, .is_side_by_side = true},
+          {.name = "DenseTables", .run = DenseTables, .depends_on_wal_append = false},
+          {.name = "ZstdDictionaries",
+           .run = DenseTables,
+           .compression = Compression::kZstd,
+           .depends_on_wal_append = false},
           {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false}};
 }
 

@@ -82,6 +82,8 @@ class TestArchive {
     other.store = store;
     other.options = options;
     other.setup = setup;
+    other.always_dense = always_dense;
+    other.dense_files = dense_files;
     other.wrap_store = wrap_store;
     other.UseDisk(disk != nullptr ? std::move(disk) : std::make_shared<MemoryFileSystem>());
     return other;
@@ -93,7 +95,13 @@ class TestArchive {
   }
 
   Environment environment() {
-    return {.files = files, .scheduler = scheduler, .seed = ++seed_, .extended = extended};
+    return {.files = files,
+            .scheduler = scheduler,
+            .seed = ++seed_,
+            .after_change = [dense = dense_files](
+                                const Version&, const VersionEdit& change) { dense->Add(change); },
+            .extended = extended,
+            .always_dense = always_dense};
   }
   ArchiveSetup CurrentSetup() const {
     ArchiveSetup current = setup;
@@ -203,6 +211,8 @@ class TestArchive {
   std::shared_ptr<FaultyFileSystem> files = std::make_shared<FaultyFileSystem>(memory);
   Options options = SmallOptions();
   ExtendedOptions extended;
+  bool always_dense = false;  // See Environment.
+  std::shared_ptr<DenseFileCounts> dense_files = std::make_shared<DenseFileCounts>();
   ArchiveSetup setup;
   Database database;
 

@@ -9,6 +9,7 @@
 #include "base/text/timestamp.h"
 #include "engine/archive/archive_testing.h"
 #include "engine/archive/variants_testing.h"
+#include "engine/similar_values.h"
 
 namespace firn::archive_testing::model {
 
@@ -38,6 +39,8 @@ class Scenario {
   explicit Scenario(std::uint64_t seed) : random_(seed), machine_(seed, seed % 3 == 0 ? 4 : 1) {
     machine_.options.keep_changes_for = seed % 5 == 0 ? 60s : 0s;
     machine_.options.compact_when_idle = false;
+    machine_.always_dense = seed % 7 < 2;
+    machine_.options.compression = seed % 7 == 1 ? Compression::kZstd : Compression::kDense;
     ArchiveSetup& setup = machine_.setup;
     setup.options.retention = seed % 2 == 0 ? 20s : 3600s;
     setup.options.local_bytes_max = seed % 4 < 2 ? 1 << 20 : 0;
@@ -75,11 +78,17 @@ class Scenario {
     ASSERT_ARCHIVE_OK(report);
     EXPECT_TRUE(report->damage.empty()) << report->damage.front().Describe();
     EXPECT_GT(moments_checked_, 0);
+    if (machine_.always_dense) {
+      EXPECT_GT(machine_.dense_files->Of(machine_.options.compression), 0U);
+    }
   }
 
  private:
   std::string SomeKey() { return KeyOf(random_.Below(400)); }
   std::string SomeValue() {
+    if (machine_.always_dense) {
+      return SimilarValue(random_.Below(1'000'000), random_.Below(random_.OneIn(3) ? 6'000 : 500));
+    }
     return NoiseOf(random_.Next(), random_.OneIn(3) ? 600 + random_.Below(12'000) : 20);
   }
 
