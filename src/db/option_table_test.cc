@@ -49,7 +49,7 @@ TEST(OptionTable, AcceptsBothEndsOfEachReleasedRangeAndNothingBeyond) {
       {"level_ratio", 2, 100},
       {"durability", 0, 1},
       {"wal_append", 0, 2},
-      {"compression", 0, 2},
+      {"compression", 0, 3},
       {"sync_interval", 0, 3'600'000},
       {"background_threads", 0, 1024},
   };

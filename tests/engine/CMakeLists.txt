@@ -18,7 +18,10 @@ firn_test(database_test SHARDS 4
   EXTENDED LongCost.* LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
     Specimens/Damaged.*
   SLOW ColdTables.* Idle.AQueueIs* Queue.ALookDoesNot* Forked.ChildrenAndTheir*
+    */FaultDuring.*/DenseTables */FaultDuring.*/ZstdDictionaries
   TIMED *Soak.*)
+
+firn_test(dense_test SOURCES dense_test.cc LINKS firn_archive firn_stores_testing)
 
 if(NOT FIRN_SANITIZE)  # Sanitizers map memory in their own way.
   foreach(kibibytes IN ITEMS 16 64)

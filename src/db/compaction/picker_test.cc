@@ -49,8 +49,9 @@ std::string Describe(const CompactionPlan& plan) {
 
 // "reclaim, gain 900, cost 100: L1: 7 -> L1"
 std::string Describe(const Decision& decision) {
-  constexpr std::array kReasons = {"damaged",      "obsolete",   "isolated", "small runs",
-                                   "level 0 full", "range debt", "reclaim",  "level full"};
+  constexpr std::array kReasons = {"damaged",    "obsolete",     "isolated",
+                                   "small runs", "level 0 full", "range debt",
+                                   "reclaim",    "level full",   "unsettled"};
   return std::string(kReasons.at(static_cast<std::size_t>(decision.reason))) + ", gain " +
          std::to_string(std::lround(decision.gain)) + ", cost " +
          std::to_string(std::lround(decision.cost)) + ": " +
@@ -69,9 +70,11 @@ KeyRange ParseRange(const std::string& word) {
 //   layout    lines "L1: 4:[a..c]=100 …" (number, bounds, bytes). "=100/20/5" means 20 entries with
 //             5 tombstones; the default is one entry. "@9=500" references 500 bytes of blob file 9,
 //             and '!' marks damage. Higher numbers hold newer writes. "blobs: 9=2000 …"
+//             In both, "~900" gives the uncompressed size, and '*' marks a settled file.
 //   account N [garbage= expired= deleted= overwritten= tombstones= depth= ranges= untouched=N
 //             history= history-below= obsolete=1 aged=1]
 //   pick [effort=least|load|rest] [running=1-2:a..f] [budget=spent] [range-debt=1]
+//        [settles-below=N] [room=N] [rewriting=BLOB]; files settle from 500 bytes on
 //   oldest-of-level0 BYTES, plan-level N, plan-range [from..to], debt, targets, pressure
 //   [merges=off]
 class Shape {
@@ -148,6 +151,14 @@ class Shape {
     if (const std::string running = command.Get("running"); !running.empty()) {
       inputs.running.push_back({running[0] - '0', running[2] - '0', ParseRange(running.substr(4))});
     }
+    if (const std::string blob = command.Get("rewriting"); !blob.empty()) {
+      inputs.blob_files_in_rewrite.push_back({std::stoull(blob)});
+    }
+    if (const std::string room = command.Get("room"); !room.empty()) {
+      inputs.room_bytes = std::stoull(room);
+    }
+    inputs.settles_below = {std::stoull(command.Get("settles-below", "0"))};
+    inputs.dense_bytes_min = 500;
     const std::optional<Decision> decision = PickCompaction(inputs);
     return decision ? Describe(*decision) : "nothing";
   }
@@ -178,6 +189,7 @@ class Shape {
       while (words >> word) {
         edit.added.push_back(
             {.level = level, .table = are_blobs ? BlobFileOf(word) : TableOf(word)});
+        SetDensity(word, edit.added.back().table.properties);
         if (word.back() == '!') {
           damaged.push_back(edit.added.back().table.name.number.value);
         }
@@ -197,6 +209,13 @@ class Shape {
       }
     }
     return "ok";
+  }
+
+  static void SetDensity(const std::string& word, TableProperties& properties) {
+    if (const auto at = word.find('~'); at != std::string::npos) {
+      properties.value_bytes = std::stoull(word.substr(at + 1));
+    }
+    properties.dense.is_settled = word.find('*') != std::string::npos;
   }
 
   static TableMeta BlobFileOf(const std::string& word) {
@@ -242,6 +261,12 @@ class Shape {
 TEST(Picker, MatchesGoldenFile) {
   Shape shape;
   golden::RunFile("src/db/compaction/testdata/picker.golden",
+                  [&shape](const golden::Command& command) { return shape.Run(command); });
+}
+
+TEST(Picker, SettlesFilesWhenNothingElseIsDue) {
+  Shape shape;
+  golden::RunFile("src/db/compaction/testdata/settling.golden",
                   [&shape](const golden::Command& command) { return shape.Run(command); });
 }
 
