@@ -17,6 +17,7 @@
 #include "engine/cost_meter.h"
 #include "engine/engine_testing.h"
 #include "engine/script_runner.h"
+#include "engine/similar_values.h"
 
 namespace firn::full_disk_test {
 namespace {
@@ -357,7 +358,8 @@ class ScatteredRows : public testing::Test {
     database_ = test_.Handle();
   }
   bool Put(std::size_t bytes) {
-    std::string value = IncompressibleBytes(random_, bytes);
+    std::string value =
+        shape_ ? SimilarValue(rows_, bytes, *shape_) : IncompressibleBytes(random_, bytes);
     const bool is_accepted = database_->Put(Key(rows_), value).has_value();
     if (is_accepted) {
       expected_[Key(rows_++)] = std::move(value);
@@ -392,6 +394,7 @@ class ScatteredRows : public testing::Test {
   TestEngine test_;
   CostMeter meter_{test_};
   Random random_{1};
+  std::optional<ValueShape> shape_;  // Without one, values are random.
   std::optional<Database> database_;
   History::Content expected_;
   std::uint64_t rows_ = 0;
@@ -405,6 +408,31 @@ TEST_F(ScatteredRows, DeletesFreeADiskThatWasFilledWithOperands) {
     refused = Put(1'000) ? 0 : refused + 1;
     Append(random_.Below(rows_));
   }
+  ExpectDeletesToFreeSpace();
+  ExpectContent();
+}
+
+// The parameters are the compression and the size of a value.
+class DenseRows : public ScatteredRows,
+                  public testing::WithParamInterface<std::pair<Compression, std::size_t>> {};
+
+INSTANTIATE_TEST_SUITE_P(Kinds, DenseRows,
+                         testing::Values(std::pair(Compression::kDense, 1'000),
+                                         std::pair(Compression::kDense, 6'000),
+                                         std::pair(Compression::kZstd, 6'000)));
+
+TEST_P(DenseRows, DeletesFreeADiskThatHoldsMoreThanQuickTablesCould) {
+  shape_ = ValueShape{.words = 400};
+  options_.compression = GetParam().first;
+  options_.level0_bytes_max = 512 << 10;
+  Open();
+  while (rows_ * GetParam().second < 5'000'000) {
+    Put(GetParam().second);
+    Append(random_.Below(rows_));
+  }
+  meter_.Run(std::chrono::seconds(5));
+  ASSERT_GT(test_.dense_files().Of(options_.compression), 0u);
+  test_.files().LeaveFree(kTestDirectory, 0);
   ExpectDeletesToFreeSpace();
   ExpectContent();
 }

@@ -95,10 +95,13 @@ class PhraseChooser::Choice {
     DenseChoice choice{.has_zstd_blocks = probe_.zstd_bytes() >= bytes_min,
                        .has_sample = probe_.has_entries()};
     if (!probe_.has_entries()) {  // The inputs are in the archive, and keep their phrases.
-      choice.phrases =
-          !owners_.empty() && owners_[0].is_near ? PhrasesOf(*owners_[0].file) : nullptr;
-    } else if (probe_.dense_bytes() >= bytes_min && (is_forced_ || !probe_.is_hopeless())) {
-      FIRN_TRY(FindBest());
+      choice.phrases = HasNearOwner() ? PhrasesOf(*owners_[0].file) : nullptr;
+    } else if (probe_.dense_bytes() > 0 && (is_forced_ || !probe_.is_hopeless())) {
+      if (probe_.dense_bytes() >= bytes_min) {
+        FIRN_TRY(FindBest());
+      } else if (HasNearOwner()) {  // Too little to train on, but it may be dense already.
+        FIRN_TRY(TryExisting(kShareOfQuickMax * probe_.quick_bytes()));
+      }
       const bool pays = best_bytes_ <= kShareOfQuickMax * probe_.quick_bytes();
       choice.phrases = pays || is_forced_ ? best_ : nullptr;
     }
@@ -106,6 +109,8 @@ class PhraseChooser::Choice {
   }
 
  private:
+  bool HasNearOwner() const { return !owners_.empty() && owners_[0].is_near; }
+
   Result<void> FindBest() {
     const std::uint32_t codes_max = CodesMax();
     std::shared_ptr<const PhraseTable> trial;

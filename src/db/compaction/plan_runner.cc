@@ -289,15 +289,18 @@ Result<void> PlanRunner::Pause(const JobControl& control, std::uint64_t bytes_wr
   return YieldIfAsked(control);
 }
 
-// Level 0 is rewritten soon.
+// Level 0 is rewritten soon. Dense inputs stay dense however small they are, or the outputs could
+// take several times the space that the plan was fitted to.
 bool PlanRunner::MayBeDense(const CompactionPlan& plan) const {
   std::uint64_t bytes = 0;
+  bool has_dense_input = false;
   for (const CompactionInput& input : plan.inputs) {
     for (const auto& table : input.tables) {
       bytes += table->meta().uncompressed_bytes();
+      has_dense_input = has_dense_input || table->meta().properties.dense.saved_bytes > 0;
     }
   }
-  return plan.target_level > 0 && bytes >= DenseBytesMin(setup_.environment) &&
+  return plan.target_level > 0 && (has_dense_input || bytes >= DenseBytesMin(setup_.environment)) &&
          (setup_.Uses(Compression::kDense) || setup_.Uses(Compression::kZstd)) &&
          tree_.format().Request(FormatLevel::kDenseTables);
 }
@@ -325,12 +328,11 @@ std::shared_ptr<JobPhrases> PlanRunner::PhrasesFor(const CompactionPlan& plan,
     FIRN_TRY(uses_.pacer.CheckMayContinue());
     return YieldIfAsked(control);
   };
-  return std::make_shared<JobPhrases>(
-      plan, *tree_.version(),
-      JobPhrases::Setup{.chooser = chooser_,
-                        .options = setup_.options,
-                        .pause = pause,
-                        .try_borrow = control.try_borrow});
+  return std::make_shared<JobPhrases>(plan, *tree_.version(),
+                                      JobPhrases::Setup{.chooser = chooser_,
+                                                        .options = setup_.options,
+                                                        .pause = pause,
+                                                        .try_borrow = control.try_borrow});
 }
 
 // Without `phrases`, all blocks are quick.
