@@ -172,17 +172,18 @@ TEST_F(Blobs, CompactRangeLeavesNoOldCodec) {
     test.Handle().Keyspace("plain", {.compression = Compression::kNone})->Put("k", large).value();
     test.Put("\xFF\xFE", large).value();
     test.engine().Flush().value();
-    return static_cast<double>(test.engine().BlobFiles().at(0).size_bytes);
   };
   fill(test_);
   using enum Compression;
-  for (const Compression compression : {kZstd, kNone, kLz4}) {
+  for (const Compression compression : {kZstd, kNone, kLz4, kZstd, kLz4, kNone, kZstd}) {
     test_.Close().value();
     options_.compression = compression;
     Open();
     test_.Handle().CompactRange().value();
     TestEngine fresh;
-    const double bytes = fill(fresh);
+    fill(fresh);
+    fresh.engine().CompactRange({}).value();  // Settles the file.
+    const auto bytes = static_cast<double>(fresh.engine().BlobFiles().at(0).size_bytes);
     EXPECT_NEAR(static_cast<double>(engine().BlobFiles().at(0).size_bytes), bytes, 16);
     EXPECT_NEAR(static_cast<double>(engine().Levels()[1].total_bytes), bytes, 5'000);
     EXPECT_LT(engine().CompactRange({}).value().bytes_written, 5'000u);
@@ -226,10 +227,18 @@ TEST_F(Blobs, CompactionsNeitherReadNorWriteTheValues) {
   PutAndFlush(50, 20'000);
   Put(100, 20'000);
   engine().Flush().value();
-  const CostMeter meter(test_);
-  engine().CompactRange({}).value();
+  CostMeter meter(test_);
+  engine().CompactLevel(0).value();
   EXPECT_LT(meter.written(), 10'000u);
   EXPECT_LT(meter.read(), 20'000u);
+  // CompactRange samples the table. It also reads up to 16 values, once, to learn whether settling
+  // would shrink their file.
+  for (const std::uint64_t probed_bytes : {16 * 10'500u, 0u}) {
+    meter.Reset();
+    engine().CompactRange({}).value();
+    EXPECT_LT(meter.written(), 10'000u);
+    EXPECT_LT(meter.read(), 25'000 + probed_bytes);
+  }
   ExpectContent();
 }
 

@@ -48,8 +48,11 @@ Result<CompactionResult> BlobCollector::Collect(
       .make_room = [this](std::uint64_t bytes) { return MakeRoom(bytes); },
       .recompressed = plan.recompressed,
       .settles_lz4 = settles && setup_.options.compression == Compression::kDense,
-      .settles_zstd = settles && setup_.Uses(Compression::kZstd)};
-  const std::shared_ptr<const TableFile> file = settles ? FileOf(plan.blob_file) : nullptr;
+      .settles_zstd = settles && setup_.Uses(Compression::kZstd),
+      .stays_dense = setup_.Uses(Compression::kDense) || setup_.Uses(Compression::kZstd)};
+  // The probe judges chunks by the codec that they have, and not by the one that they get.
+  const bool probes = settles && plan.recompressed.empty();
+  const std::shared_ptr<const TableFile> file = probes ? FileOf(plan.blob_file) : nullptr;
   if (const Result<bool> gains = file != nullptr ? IsWorthSettling(*file, setup) : true;
       !gains || !*gains) {
     gains ? MarkSettledWithAlike(*file, *tree_.version()) : file->MarkSettled();

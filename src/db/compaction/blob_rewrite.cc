@@ -67,6 +67,9 @@ DenseOptions DenseOptionsFor(const TableMeta& old, const BlobRewriteSetup& setup
   if (settles || before != DenseProperties{}) {
     dense.has_time = [] { return true; };
   }
+  if (!setup.stays_dense) {
+    return dense;
+  }
   dense.is_settled = settles || before.is_settled;
   dense.saved_per_copied_byte =
       static_cast<double>(before.saved_bytes) / static_cast<double>(old.bytes());

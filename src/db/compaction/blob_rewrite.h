@@ -35,6 +35,8 @@ struct BlobRewriteSetup {
   // Which quick chunks become dense.
   bool settles_lz4 = false;
   bool settles_zstd = false;
+  // False if the program asks for no dense codec any more, so that the copy need not stay dense.
+  bool stays_dense = true;
 };
 
 // Whether settling would shrink the blob file, judging by a few chunks.

@@ -170,11 +170,30 @@ class ManualCompaction {
     return purges_ ? all : Result<void>();
   }
 
+  bool UsesDenseCodec() const {
+    return setup_.engine.Uses(Compression::kDense) || setup_.engine.Uses(Compression::kZstd);
+  }
+
+  // Whether the file has a damaged copy of its dictionary, or a format that is no longer wanted.
+  Result<bool> NeedsNewCopy(const TableFile& blob_file) const {
+    const DenseProperties& dense = blob_file.meta().properties.dense;
+    if (dense != DenseProperties{} && !UsesDenseCodec()) {
+      return true;
+    }
+    if (!dense.has_dictionary) {
+      return false;
+    }
+    FIRN_TRY_ASSIGN(const TableSections sections, blob_file.ReadSections());
+    return !sections.source->dictionary_check;
+  }
+
   // Only if that neither holds up writers, nor fails for lack of space.
-  bool Settles(const TableFile& blob_file) const {
+  bool Settles(const TableFile& blob_file, bool changes_codec) const {
     const EngineSetup& engine = setup_.engine;
-    return (engine.Uses(Compression::kDense) || engine.Uses(Compression::kZstd)) &&
-           IsUnsettled(blob_file, DenseBytesMin(engine.environment)) && !control_.lacks_time() &&
+    const std::uint64_t bytes_min = DenseBytesMin(engine.environment);
+    const bool may_gain = changes_codec ? blob_file.meta().uncompressed_bytes() >= bytes_min
+                                        : IsUnsettled(blob_file, bytes_min);
+    return UsesDenseCodec() && may_gain && !control_.lacks_time() &&
            2 * blob_file.meta().bytes() <= engine.FreeBytes() &&
            setup_.tree.format().Request(FormatLevel::kDenseTables);
   }
@@ -184,11 +203,13 @@ class ManualCompaction {
     CompactionPlan plan{.kind = PlanKind::kBlobRewrite, .blob_file = id};
     const std::shared_ptr<const Version> version = setup_.tree.version();
     bool settles = false;
+    bool needs_new_copy = false;
     if (const BlobFile* const blob = version->blobs().Find(id); blob != nullptr && purges_) {
       FIRN_TRY_ASSIGN(plan.recompressed, codecs_.FindOutdated(*blob->file));
-      settles = Settles(*blob->file);
+      FIRN_TRY_ASSIGN(needs_new_copy, NeedsNewCopy(*blob->file));
+      settles = Settles(*blob->file, !plan.recompressed.empty());
     }
-    const bool is_due = !plan.recompressed.empty() ||
+    const bool is_due = needs_new_copy || !plan.recompressed.empty() ||
                         GarbageShareOf(*version, id) > (purges_ ? 0 : kGarbageShareMin);
     plan.settling = !settles ? Settling::kNo : is_due ? Settling::kAlso : Settling::kOnly;
     if (is_due || settles) {
