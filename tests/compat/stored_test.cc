@@ -7,19 +7,24 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "compat/sample.h"
 #include "compat/sample_of_archive.h"
 #include "compat/sample_of_blobs.h"
+#include "compat/sample_of_dense.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 #include "golden/golden.h"
+#include "sstable/table_format.h"
 
 namespace firn::compat {
 namespace {
@@ -140,6 +145,57 @@ TEST(StoredBlobs, OpenWholeAndSurviveCompaction) {
   database.CompactRange().value();
   ExpectHolds(database, SampleOfBlobs());
   database.Verify().value();
+}
+
+// Counts the tables and blob files that have a dictionary.
+int DictionariesIn(const std::string& directory) {
+  int count = 0;
+  for (const auto& file : std::filesystem::directory_iterator(directory)) {
+    if (file.path().extension() == ".sst" || file.path().extension() == ".blob") {
+      std::string footer(table_format::kFooterBytes, '\0');
+      const std::uint64_t offset = file.file_size() - footer.size();
+      std::ifstream(file.path())
+          .seekg(static_cast<std::streamoff>(offset))
+          .read(footer.data(), std::ssize(footer));
+      const auto parsed = table_format::ParseFooter(footer, offset);  // Fails for a torn file.
+      count += parsed && (parsed->features & table_format::kDictionary) != 0 ? 1 : 0;
+    }
+  }
+  return count;
+}
+
+TEST(StoredDense, OpenWholeAndGoOn) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("dense-c926c6f", directory.path()));
+  for (const auto& [name, dictionaries] : {std::pair("/dense", 1), std::pair("/zstd", 2)}) {
+    SCOPED_TRACE(name);
+    const std::string path = directory.path() + name;
+    EXPECT_EQ(DictionariesIn(path), dictionaries);
+    Database database = Database::Open(path, {.read_only = true}).value();
+    EXPECT_EQ(database.BlobFiles().size(), 1u);
+    ExpectHolds(database, SampleOfDense());
+    database.Verify().value();
+    database.Close().value();
+    GoOn(path, SampleOfDense());
+  }
+}
+
+// The old tables are too small for a dictionary, until they are compacted with more data.
+TEST(StoredBy010, BecomesDenseAsItIsCompacted) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("engine-0.1.0", directory.path()));
+  ASSERT_EQ(DictionariesIn(directory.path()), 0);
+  Database database = Database::Open(directory.path()).value();
+  Entries expected = Sample();
+  for (std::uint64_t number = 0; number < 2'000; ++number) {
+    const std::string key = SampleKey(static_cast<int>(number)) + "/report";
+    database.Put(key, expected[key] = Report(number, 1'000)).value();
+  }
+  database.CompactRange().value();
+  ExpectHolds(database, expected);
+  database.Verify().value();
+  database.Close().value();
+  EXPECT_EQ(DictionariesIn(directory.path()), 1);
 }
 
 class StoredArchiveFormat : public ::testing::TestWithParam<const char*> {};

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// write_sample DIRECTORY [kinds | merges | blobs | archive]: writes one of the samples as a new
-// database, to be kept in an archive.
+// write_sample DIRECTORY [kinds | merges | blobs | archive | dense | zstd]: writes one of the
+// samples as a new database, to be kept in an archive.
 #include <cstdio>
 
 #include "compat/sample.h"
 #include "compat/sample_of_archive.h"
 #include "compat/sample_of_blobs.h"
+#include "compat/sample_of_dense.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
 
 int main(int count, char** arguments) {
   if (count != 2 && count != 3) {
-    std::fputs("usage: write_sample DIRECTORY [kinds | merges | blobs | archive]\n", stderr);
+    std::fputs("usage: write_sample DIRECTORY [kinds | merges | blobs | archive | dense | zstd]\n",
+               stderr);
     return 2;
   }
   if (count == 3 && std::string_view(arguments[2]) == "merges") {
@@ -21,6 +23,12 @@ int main(int count, char** arguments) {
   }
   if (count == 3 && std::string_view(arguments[2]) == "archive") {
     firn::compat::WriteArchive(arguments[1]);
+    return 0;
+  }
+  if (const std::string_view kind = arguments[count - 1];
+      count == 3 && (kind == "dense" || kind == "zstd")) {
+    using enum firn::Compression;
+    firn::compat::WriteDense(arguments[1], kind == "dense" ? kDense : kZstd);
     return 0;
   }
   firn::Result<firn::Database> database = firn::Database::Open(
