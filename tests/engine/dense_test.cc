@@ -736,7 +736,7 @@ TEST_F(Dense, RandomValuesAreNotRewrittenAndTakeNoMoreSpace) {
   for (const std::size_t value_bytes : {std::size_t{100}, kPageValueBytes, kBlobBytes}) {
     SCOPED_TRACE(value_bytes);
     std::map<Compression, std::uint64_t> space;
-    for (const Compression compression : {kLz4, kDense}) {
+    for (const Compression compression : {Compression::kZstd, kLz4, kDense}) {
       options_.compression = compression;
       test_.is_open() ? StartOver() : Open();
       Random random(1);

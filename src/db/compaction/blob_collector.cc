@@ -49,7 +49,7 @@ Result<CompactionResult> BlobCollector::Collect(
       .recompressed = plan.recompressed,
       .settles_lz4 = settles && setup_.options.compression == Compression::kDense,
       .settles_zstd = settles && setup_.Uses(Compression::kZstd),
-      .stays_dense = setup_.Uses(Compression::kDense) || setup_.Uses(Compression::kZstd)};
+      .stays_dense = setup_.UsesDenseBlocks()};
   // The probe judges chunks by the codec that they have, and not by the one that they get.
   const bool probes = settles && plan.recompressed.empty();
   const std::shared_ptr<const TableFile> file = probes ? FileOf(plan.blob_file) : nullptr;

@@ -129,7 +129,7 @@ bool Compactor::ObserveLoad(const Version& version, bool is_at_rest) {
   if (may_settle_) {
     return has_more;
   }
-  if (setup_.Uses(Compression::kDense) || setup_.Uses(Compression::kZstd)) {
+  if (setup_.UsesDenseBlocks()) {
     FormatGate& format = tree_.format();
     may_settle_ = format.Allows(FormatLevel::kDenseTables) ||
                   (has_more && HasUnsettledFile(version, DenseBytesMin(setup_.environment)) &&

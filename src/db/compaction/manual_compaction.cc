@@ -170,14 +170,10 @@ class ManualCompaction {
     return purges_ ? all : Result<void>();
   }
 
-  bool UsesDenseCodec() const {
-    return setup_.engine.Uses(Compression::kDense) || setup_.engine.Uses(Compression::kZstd);
-  }
-
   // Whether the file has a damaged copy of its dictionary, or a format that is no longer wanted.
   Result<bool> NeedsNewCopy(const TableFile& blob_file) const {
     const DenseProperties& dense = blob_file.meta().properties.dense;
-    if (dense != DenseProperties{} && !UsesDenseCodec()) {
+    if (dense != DenseProperties{} && !setup_.engine.UsesDenseBlocks()) {
       return true;
     }
     if (!dense.has_dictionary) {
@@ -193,7 +189,7 @@ class ManualCompaction {
     const std::uint64_t bytes_min = DenseBytesMin(engine.environment);
     const bool may_gain = changes_codec ? blob_file.meta().uncompressed_bytes() >= bytes_min
                                         : IsUnsettled(blob_file, bytes_min);
-    return UsesDenseCodec() && may_gain && !control_.lacks_time() &&
+    return setup_.engine.UsesDenseBlocks() && may_gain && !control_.lacks_time() &&
            2 * blob_file.meta().bytes() <= engine.FreeBytes() &&
            setup_.tree.format().Request(FormatLevel::kDenseTables);
   }

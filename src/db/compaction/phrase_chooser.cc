@@ -37,6 +37,8 @@ constexpr double kShareOfQuickMax = 7.0 / 8;
 constexpr double kTrialShareOfQuickMax = 0.95;
 // An existing table is kept unless it takes this much more than the trial.
 constexpr double kReuseTolerance = 1.03;
+// Nor is it replaced by a table that saves less than a tenth.
+constexpr double kShareOfExistingMax = 0.9;
 constexpr std::size_t kNearCandidatesMax = 3;
 constexpr std::size_t kCandidatesMax = 12;
 
@@ -123,11 +125,19 @@ class PhraseChooser::Choice {
     if (trial == nullptr || best_bytes_ <= kReuseTolerance * trial_bytes) {
       return {};
     }
+    const std::shared_ptr<const PhraseTable> existing = best_;
+    const double existing_bytes = best_bytes_;
     Consider(trial, trial_bytes);
     if (trial_bytes <= kTrialShareOfQuickMax * probe_.quick_bytes()) {
       FIRN_TRY(TrainInFull(codes_max));
     }
-    chooser_.trained_.push_back(best_);
+    if (best_bytes_ > kShareOfExistingMax * existing_bytes &&
+        existing_bytes <= kShareOfQuickMax * probe_.quick_bytes()) {
+      best_ = existing;
+      best_bytes_ = existing_bytes;
+    } else {
+      chooser_.trained_.push_back(best_);
+    }
     return {};
   }
 

@@ -36,7 +36,7 @@ PhraseProbe::PhraseProbe(ValueSampler& sampler, const Options& options,
     const Compression compression = codecs.CodecFor(entry.key, options.compression);
     const auto own = static_cast<double>(entry.key.size() + entry.value.size());
     run.all += static_cast<double>(bytes);
-    run.zstd += compression == Compression::kZstd ? own : 0;
+    run.zstd += compression == Compression::kZstd && !LooksRandom(entry.value) ? own : 0;
     if (compression == Compression::kDense) {
       run.dense += own;
       builder.Add(entry);

@@ -22,6 +22,7 @@ class PhraseProbe {
   PhraseProbe(ValueSampler& sampler, const Options& options, const KeyspaceCodecs& codecs);
 
   // Estimates the uncompressed bytes of the range that would be in blocks of this compression.
+  // Random values do not count for Zstd.
   std::uint64_t dense_bytes() const { return dense_bytes_; }
   std::uint64_t zstd_bytes() const { return zstd_bytes_; }
   // False if the range had nothing that could be read.

@@ -301,8 +301,7 @@ bool PlanRunner::MayBeDense(const CompactionPlan& plan) const {
     }
   }
   return plan.target_level > 0 && (has_dense_input || bytes >= DenseBytesMin(setup_.environment)) &&
-         (setup_.Uses(Compression::kDense) || setup_.Uses(Compression::kZstd)) &&
-         tree_.format().Request(FormatLevel::kDenseTables);
+         setup_.UsesDenseBlocks() && tree_.format().Request(FormatLevel::kDenseTables);
 }
 
 // A heavy load may rewrite all tables before any settles again.

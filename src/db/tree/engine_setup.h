@@ -43,6 +43,7 @@ struct EngineSetup {
   bool Uses(Compression compression) const {
     return options.compression == compression || codecs->HasAny(compression);
   }
+  bool UsesDenseBlocks() const { return Uses(Compression::kDense) || Uses(Compression::kZstd); }
   FileSystem& files() const { return *environment.files; }
   Scheduler& scheduler() const { return *environment.scheduler; }
   std::chrono::nanoseconds Now() const { return scheduler().clock().Now(); }
