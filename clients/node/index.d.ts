@@ -85,8 +85,8 @@ export interface DatabaseOptions<K, V>
 
 /** The manual's reference explains each option, in snake case. Durations are milliseconds. */
 export interface OpenOptions extends AbstractOpenOptions {
-  /** Defaults to true, which is 'lz4'. Any other string is ignored. */
-  compression?: boolean | 'none' | 'lz4' | 'zstd' | undefined
+  /** Defaults to true, which is 'dense'. Any other string is ignored. */
+  compression?: boolean | 'none' | 'lz4' | 'zstd' | 'dense' | undefined
   /** Total memory budget in bytes. Defaults to 256 MiB. */
   memoryBudgetBytes?: number | undefined
   /** Bytes buffered in memory before they are flushed to a table. Defaults to 64 MiB. */

@@ -66,9 +66,10 @@ FIRN_API size_t firn_value_size(const firn_value* value);
 FIRN_API void firn_value_free(firn_value* value);
 
 /* Options are set by their names in the manual's reference. As integers, booleans are 0 or 1;
- * durability is 0 (process) or 1 (disk); compression is 0 (none), 1 (LZ4), 2 (Zstd) or 3 (dense);
- * durations are in milliseconds. An unknown name, or a value that the option cannot hold, returns
- * FIRN_INVALID_ARGUMENT. A NULL function removes a callback. */
+ * durability is 0 (process) or 1 (disk); compression is 0 (none), 1 (LZ4) or 2 (Zstd); durations
+ * are in milliseconds. The default compression has only its name, "dense". An unknown name, or a
+ * value that the option cannot hold, returns FIRN_INVALID_ARGUMENT. A NULL function removes a
+ * callback. */
 
 typedef struct firn_options firn_options;
 FIRN_API firn_options* firn_options_new(void);

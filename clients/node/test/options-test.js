@@ -69,7 +69,7 @@ test('a size may be a bigint, and a string may be bytes', async function (t) {
 
 test('compression selects the codec, and a database in memory creates no folder', async function (t) {
   const location = path.join(folder, 'memory')
-  for (const [compression, shrinks] of [[false, false], ['none', false], [true, true], ['zstd', true]]) {
+  for (const [compression, shrinks] of [[false, false], ['none', false], [true, true], ['zstd', true], ['dense', true]]) {
     const db = new FirnLevel(location, { inMemory: true, compression })
     await db.batch([...Array(100).keys()].map(i => ({ type: 'put', key: `k${i}`, value: 'x'.repeat(1000) })))
     await db.compactRange('a', 'z')

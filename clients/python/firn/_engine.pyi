@@ -17,7 +17,7 @@ _Time = float | datetime.timedelta
 _Moment = float | datetime.datetime  # A number counts seconds since 1970.
 _Durability = typing.Literal["process", "disk"]
 _WalAppend = typing.Literal["auto", "write", "mapped"]
-_Compression = typing.Literal["none", "lz4", "zstd"]
+_Compression = typing.Literal["none", "lz4", "zstd", "dense"]
 _Key = typing.TypeVar("_Key", bound=_Text)  # A Mapping is invariant in its keys.
 _Yielded = typing.TypeVar("_Yielded")
 _Result = typing.TypeVar("_Result")
@@ -198,7 +198,7 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          memtable_bytes: int = ..., durability: _Durability = "process",
          sync_interval: _Time = 0.1, wal: bool = True,
          wal_append: _WalAppend = "auto",
-         compression: _Compression = "lz4", block_bytes: int = ..., bloom_bits_per_key: int = 10,
+         compression: _Compression = "dense", block_bytes: int = ..., bloom_bits_per_key: int = 10,
          table_bytes: int = ..., level0_tables_max: int = ..., level0_bytes_max: int = ...,
          level1_bytes_max: int = ..., level_ratio: int = ..., auto_compaction: bool = True,
          compact_when_idle: bool = True, background_bytes_per_second: int = 0,

@@ -251,7 +251,8 @@ def test_parses_and_validates_options(tmp_path):
         short["a"] = "1"
         assert "a" in database
     for wrong, error, text in (({"compresion": "lz4"}, TypeError, "unknown option 'compresion'"),
-                               ({"compression": "lz5"}, firn.InvalidArgument, "none, lz4, zstd"),
+                               ({"compression": "lz5"}, firn.InvalidArgument,
+                                "none, lz4, zstd, dense"),
                                ({"memtable_bytes": "many"}, TypeError, "memtable_bytes.*'many'"),
                                ({"sync_interval": float("nan")}, ValueError, "seconds"),
                                ({"background_threads": 1025}, firn.InvalidArgument, "0 to 1024"),

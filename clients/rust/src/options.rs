@@ -30,8 +30,11 @@ pub enum Compression {
     None = 0,
     /// Nearly free to read; a third to a half smaller on text.
     Lz4 = 1,
-    /// Smallest; three to five times the CPU of LZ4 to write.
+    /// Smallest, with trained dictionaries. Reads that miss the cache are several times slower.
     Zstd = 2,
+    /// Learns the phrases that values share. Nearly as small as `Zstd`, and the cache holds several
+    /// times as much. New data starts as `Lz4`, and is converted in the background.
+    Dense = 3,
 }
 
 /// How the write-ahead log (WAL) is written.
@@ -46,7 +49,16 @@ pub enum WalAppend {
     Mapped = 2,
 }
 
-integers!(Durability, Compression, WalAppend);
+integers!(Durability, WalAppend);
+
+impl From<Compression> for OptionValue {
+    fn from(value: Compression) -> Self {
+        match value {
+            Compression::Dense => "dense".into(), // The C API has no number for it.
+            _ => (value as u64).into(),
+        }
+    }
+}
 
 /// The options that have been set, by their names in the C API.
 #[derive(Clone, Debug, Default)]
@@ -139,10 +151,10 @@ impl Options {
         wal: bool,
         /// How the write-ahead log is written.
         wal_append: WalAppend,
-        /// Codec for data blocks and large values: LZ4 by default.
+        /// Codec for data blocks and large values: [`Compression::Dense`] by default.
         compression: Compression,
         /// Uncompressed size of a data block: 8 KiB by default. A value larger than half a block is
-        /// stored in a blob file.
+        /// stored in a blob file. Dense and Zstd tables keep values of up to two blocks.
         block_bytes: usize,
         /// Bloom filter bits per key: 10 by default, and 0 for no filter.
         bloom_bits_per_key: u32,

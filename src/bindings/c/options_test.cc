@@ -47,7 +47,7 @@ TEST(COptions, ARefusedValueIsExplainedAndChangesNothing) {
   EXPECT_EQ(TextOf(firn_options_set_double(&options, "level_ratio", 2.5)),
             start + "\"level_ratio\" must be an integer from 0 to 4294967295");
   EXPECT_EQ(TextOf(firn_options_set_string(&options, "compression", nullptr, 0)),
-            start + "\"compression\" must be one of none, lz4, zstd");
+            start + "\"compression\" must be one of none, lz4, zstd, dense");
   EXPECT_EQ(TextOf(firn_options_set(&options, "compression", 3)),
             start + "\"compression\" is out of range: 3");
   EXPECT_EQ(TextOf(firn_options_set(&options, "cache_directory", 1)),
@@ -61,6 +61,9 @@ TEST(COptions, CompressionAppliesToDatabasesAndKeyspaces) {
   EXPECT_EQ(TextOf(firn_options_set_string(&options, "compression", "zstd", 4)), "");
   EXPECT_TRUE(options.open.options().compression == Compression::kZstd);
   EXPECT_TRUE(options.keyspace.compression == Compression::kZstd);
+  EXPECT_EQ(TextOf(firn_options_set_string(&options, "compression", "dense", 5)), "");
+  EXPECT_TRUE(options.open.options().compression == Compression::kDense);
+  EXPECT_TRUE(options.keyspace.compression == Compression::kDense);
 }
 
 }  // namespace

@@ -142,7 +142,7 @@ class DumpLine {
     } else if (field.name == "compression") {
       const auto* found = std::ranges::find(kCompressionNames, field.text);
       if (found == kCompressionNames.end()) {
-        return Expected(field, "none, lz4 or zstd");
+        return Expected(field, "none, lz4, zstd or dense");
       }
       options_.compression = static_cast<Compression>(found - kCompressionNames.begin());
     } else {

@@ -163,7 +163,7 @@ TEST_F(ConfigTest, InvalidValueReportsExpectedFormat) {
   EXPECT_NE(ErrorOf({.flags = {{"drain", "10"}}}).find("250ms"), std::string::npos);
   EXPECT_NE(ErrorOf({.flags = {{"listen", "7101"}}}).find("host:port"), std::string::npos);
   EXPECT_NE(ErrorOf({.flags = {{"listen", "h:70000"}}}).find("host:port"), std::string::npos);
-  EXPECT_NE(ErrorOf({.flags = {{"compression", "gzip"}}}).find("none, lz4, zstd"),
+  EXPECT_NE(ErrorOf({.flags = {{"compression", "gzip"}}}).find("none, lz4, zstd, dense"),
             std::string::npos);
   EXPECT_NE(ErrorOf({.flags = {{"learner", "maybe"}}}).find("true or false"), std::string::npos);
 }

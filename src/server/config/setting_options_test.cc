@@ -37,7 +37,7 @@ TEST(SettingOptions, ConvertsEveryTypeOfOption) {
   EXPECT_EQ(RoundTrip<double>("nan"), "'nan' is not a finite number");
   EXPECT_EQ(RoundTrip<std::chrono::seconds>("1500ms"), "2s");
   EXPECT_EQ(RoundTrip<Compression>("zstd"), "zstd");
-  EXPECT_EQ(RoundTrip<Compression>("2"), "'2' is not one of none, lz4, zstd");
+  EXPECT_EQ(RoundTrip<Compression>("2"), "'2' is not one of none, lz4, zstd, dense");
   EXPECT_EQ(RoundTrip<std::string>(" a,b "), " a,b ");
   EXPECT_EQ(RoundTrip<std::optional<unsigned>>(""), "");
   EXPECT_EQ(RoundTrip<std::optional<unsigned>>("0"), "0");

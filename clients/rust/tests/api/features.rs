@@ -62,6 +62,8 @@ fn every_mutable_option_and_enumerator_is_accepted() -> Result<()> {
     let options = Options::new().wal_append(WalAppend::Mapped).compression(Compression::Zstd);
     let db = in_memory(options.resources(&resources));
     drop(resources);
+    db.keyspace_with("dense", &KeyspaceOptions::new().compression(Compression::Dense))?;
+    in_memory(Options::new().compression(Compression::Dense));
     for option in [
         MutableOption::MemoryBudgetBytes(1 << 30),
         MutableOption::MemtableBytes(1 << 20),
