@@ -10,7 +10,7 @@ firn_part(replica
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
     SOURCES adaptive_batcher_test.cc bad_link_test.cc blank_voter_test.cc
-      consistency_checker_test.cc
+      consistency_checker_test.cc dense_tables_test.cc
       driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc
       driver_test.cc forwarder_test.cc full_disk_test.cc hand_over_test.cc
       interrupted_write_test.cc membership_change_test.cc

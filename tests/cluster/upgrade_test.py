@@ -198,6 +198,7 @@ async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp
             await node.ready()
             await write(f"upgraded {number}")
         await await_in_any_log(cluster, "every member supports entries with the leader's time")
+        await await_in_any_log(cluster, "every member supports dense tables")
         await write("stamped")
         for node in cluster.nodes:
             assert await asyncio.to_thread(node.stop) == 0, node.log()

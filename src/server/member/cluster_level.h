@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gates features that need every member's support: command authors (level 1), blob files (2) and
-// range deletes (3). During a rolling upgrade, older members would stop at an unknown entry, or at
-// a snapshot that they cannot read. The level is therefore a row in the replicated store, raised to
-// the highest that all members report. It never decreases. Thread-safe.
+// Gates features that need every member's support, such as command authors (level 1), range deletes
+// (3) and dense tables (6). During a rolling upgrade, older members would stop at an unknown entry,
+// or at a snapshot that they cannot read. The level is therefore a row in the replicated store,
+// raised to the highest that all members report. It never decreases. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -60,7 +60,8 @@ class ClusterLevel {
   }
 
   // Call periodically. The leader raises the level in the background if the etcd API, including
-  // auth, is in use, or if the store has large values. So does any member with an archive.
+  // auth, is in use, or if the store has data for a newer file format. So does any member with an
+  // archive.
   void MaybeRaiseInBackground();
 
  private:

@@ -15,6 +15,7 @@
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 #include "etcd/command.h"
+#include "replica/dense_tables_testing.h"
 #include "replica/node/node_directory.h"
 #include "replica/replica_setup.h"
 #include "replica/state/replica_state.h"
@@ -88,9 +89,21 @@ class ClusterLevelTest : public testing::Test {
   void FlushLargeValue() {
     std::string put;
     EncodePut(put, "document", std::string(10'000, 'v'));
+    WriteAndFlush(put);
+  }
+  // None is large enough for a blob file.
+  void CompactSimilarValues() {
+    std::string puts;
+    for (std::uint64_t i = 0; i < 700; ++i) {
+      EncodePut(puts, "record" + std::to_string(i), SimilarValue(i, 1'000));
+    }
+    WriteAndFlush(puts);
+    replica_->engine()->CompactRange({}).value();
+  }
+  void WriteAndFlush(const std::string& operations) {
     const cluster::BlockingReplica replica{*replica_, *scheduler_, std::chrono::seconds(60),
                                            [] { return false; }};
-    ASSERT_EQ(replica.Write(put).status, CommandStatus::kDone);
+    ASSERT_EQ(replica.Write(operations).status, CommandStatus::kDone);
     replica_->engine()->Flush().value();
   }
 
@@ -179,6 +192,20 @@ TEST_F(ClusterLevelTest, AllowsBlobFilesOnlyOnceEveryMemberCanReadThem) {
   EXPECT_EQ(replica_->cluster_level(), kLevelOfBlobFiles);
   FlushLargeValue();
   EXPECT_FALSE(replica_->engine()->BlobFiles().empty());
+}
+
+TEST_F(ClusterLevelTest, AllowsDenseTablesOnlyOnceEveryMemberCanReadThem) {
+  answer_ = kLevelOfDenseTables - 1;
+  CompactSimilarValues();
+  RaiseInBackground();
+  EXPECT_EQ(replica_->cluster_level(), kLevelOfDenseTables - 1);
+  CompactSimilarValues();
+  EXPECT_EQ(CountDenseFiles(*replica_->engine()).with_properties, 0);
+  answer_ = kLevelOfDenseTables;
+  RaiseInBackground();
+  EXPECT_EQ(replica_->cluster_level(), kLevelOfDenseTables);
+  replica_->engine()->CompactRange({}).value();
+  EXPECT_GT(CountDenseFiles(*replica_->engine()).with_phrases, 0);
 }
 
 }  // namespace
