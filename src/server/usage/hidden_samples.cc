@@ -80,7 +80,9 @@ class NewerVersions {
 
   bool HidesIn(const TableFile& table, const Lookup& lookup, const KeySample& sample) {
     if (table.opened() == nullptr) {
-      cost_ += table.partitioned() == nullptr ? table.meta().EstimatedOpenBytes() : kFilterReadCost;
+      const std::uint64_t open_bytes =
+          table.meta().EstimatedOpenBytes() + table.meta().properties.dense.phrases_memory_bytes;
+      cost_ += table.partitioned() == nullptr ? open_bytes : kFilterReadCost;
     }
     ReadContext context;  // The View keeps the table alive.
     context.SetFillCache(false);

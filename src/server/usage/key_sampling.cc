@@ -13,6 +13,7 @@
 #include "server/usage/hidden_samples.h"
 #include "server/usage/strata.h"
 #include "server/usage/table_sampling.h"
+#include "sstable/table_compressor.h"
 
 namespace firn::server {
 namespace {
@@ -74,7 +75,7 @@ Result<void> AddStoredSamples(const Tables& tables, const SamplingRange& range,
   constexpr double kBlocksWithoutSample = 16;
   std::vector<double> sizes;
   for (const TableFile* table : tables) {
-    sizes.push_back(static_cast<double>(table->data_bytes()));
+    sizes.push_back(static_cast<double>(range.DataBytesOf(*table)));
   }
   const double step = tables.size() <= budget.stored_samples
                           ? 0
@@ -127,9 +128,12 @@ Result<std::vector<KeySample>> SampleKeys(const Engine& engine, const ScanBounds
   FIRN_TRY(engine.CheckOpen());
   const SequenceNumber latest = engine.LatestSequence();
   const std::shared_ptr<const View> view = engine.CurrentViewReference();
-  const SamplingRange range{.bounds = bounds,
-                            .now = engine.UnixNow(),
-                            .separated_bytes_min = engine.options().block_bytes / 2};
+  const SamplingRange range{
+      .bounds = bounds,
+      .blobs = view->version->blobs(),
+      .now = engine.UnixNow(),
+      .separated_bytes_min = engine.options().block_bytes / 2,
+      .dense_value_bytes_max = DenseValueBytesMax(engine.options().block_bytes)};
   KeySampleBuilder builder;
   const TablePlan plan = PlanTables(*view->version, range, budget);
   FIRN_TRY(AddStoredSamples(plan.by_stored_sample, range, budget, builder));

@@ -10,6 +10,8 @@
 #include "engine/engine_testing.h"
 #include "env/thread_scheduler.h"
 #include "etcd/rows.h"
+#include "replica/dense_tables_testing.h"
+#include "server/usage/file_sizes.h"
 
 namespace firn::server::space_usage_test {
 namespace {
@@ -180,6 +182,56 @@ TEST_F(SpaceUsage, MatchesTheTrueSizesInSeveralLevels) {
       EXPECT_NEAR(Of(keys, kind.prefix).bytes, kind.bytes, BytesOnDisk() * error) << kind.prefix;
       EXPECT_NEAR(Of(keys, kind.prefix).keys, count, count * error * 6) << kind.prefix;
     }
+  }
+}
+
+// Of the medium values, the table keeps the similar ones and leaves the others in a blob file.
+TEST_F(SpaceUsage, TellsMediumValuesInADenseTableFromSeparatedOnes) {
+  options_ = {.memory_budget_bytes = 128 << 20, .memtable_bytes = 32 << 20};
+  Reopen();
+  Fill("noise/", 200, 8'000);
+  for (int i = 0; i < 600; ++i) {
+    test_.Put("similar/" + Digits(i), SimilarValue(static_cast<std::uint64_t>(i), 8'000)).value();
+  }
+  Flush();
+  test_.engine().CompactRange({}).value();
+  Flush();
+  const FileSizes files = SizesOfAllFiles(test_.engine());
+  ASSERT_GT(CountDenseFiles(test_.engine()).with_phrases, 0);
+  ASSERT_FALSE(test_.engine().BlobFiles().empty());
+  EXPECT_NEAR(static_cast<double>(files.uncompressed_bytes), 800 * 8'000, 100'000);
+  EXPECT_EQ(static_cast<double>(files.stored_bytes), BytesOnDisk());
+  EXPECT_GT(files.saved_bytes, 1'000'000U);
+  constexpr double kNoiseBytes = 200 * 8'000;
+  for (const SamplingBudget& budget : {SamplingBudget{}, SamplingBudget{.blocks = 32}}) {
+    SCOPED_TRACE(budget.blocks);
+    const AreaSpace keys = Measure({.budget = budget}).at(0);
+    EXPECT_NEAR(Of(keys, "noise/").bytes, kNoiseBytes, BytesOnDisk() * 0.05);
+    EXPECT_NEAR(Of(keys, "similar/").bytes, BytesOnDisk() - kNoiseBytes, BytesOnDisk() * 0.05);
+    EXPECT_NEAR(Of(keys, "noise/").keys, 200, 20);
+    EXPECT_NEAR(Of(keys, "similar/").keys, 600, 60);
+  }
+}
+
+TEST_F(SpaceUsage, TellsMediumValuesInADenseTableFromLargeOnes) {
+  options_ = {.memory_budget_bytes = 128 << 20, .memtable_bytes = 32 << 20};
+  Reopen();
+  Fill("large/", 40, 40'000);
+  for (int i = 0; i < 600; ++i) {
+    test_.Put("similar/" + Digits(i), SimilarValue(static_cast<std::uint64_t>(i), 8'000)).value();
+  }
+  Flush();
+  test_.engine().CompactRange({}).value();
+  Flush();
+  ASSERT_GT(CountDenseFiles(test_.engine()).with_phrases, 0);
+  constexpr double kLargeBytes = 40 * 40'000;
+  for (const SamplingBudget& budget :
+       {SamplingBudget{}, SamplingBudget{.blocks = 32}, kStoredSamples}) {
+    SCOPED_TRACE(budget.blocks + budget.opened_tables);
+    const AreaSpace keys = Measure({.budget = budget}).at(0);
+    EXPECT_NEAR(Of(keys, "large/").bytes, kLargeBytes, BytesOnDisk() * 0.05);
+    EXPECT_NEAR(Of(keys, "similar/").bytes, BytesOnDisk() - kLargeBytes, BytesOnDisk() * 0.05);
+    EXPECT_NEAR(Of(keys, "similar/").keys, 600, 60);
   }
 }
 
