@@ -10,6 +10,7 @@ import os
 import pty
 import queue
 import random
+import re
 import subprocess
 import threading
 
@@ -20,7 +21,7 @@ import firn
 from etcd import rpc_pb2
 from firn.v1 import cluster_pb2, cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
 from program import PROGRAM, clean_environment, run, try_run
-from servers import Firn
+from servers import Firn, FirnWithStubs
 from waiting import SECONDS_MAX, until
 from wire import Wire, message_of
 
@@ -164,6 +165,57 @@ def test_du_reads_a_directory_with_keyspaces_while_another_process_has_it_open(t
         assert [area["keyspace"] for area in only["areas"]] == ["users"]
         assert 'keyspace "typo" does not exist' in try_run(
             "du", "--data", database, "--keyspace", "typo").stderr
+
+
+def test_a_store_without_dense_files_shows_no_saving(node):
+    ask(node, "flush")
+    for command in "du", "levels":
+        assert "files" not in ask(node, command, "--json")
+        assert "saves" not in ask(node, command)
+    assert "SAVED" not in ask(node, "levels")
+
+
+def test_an_idle_node_of_firn_v1_turns_dense_and_commands_show_the_saving(tmp_path):
+    choose = random.Random(2).choice
+    fields = [b'"%s":true,' % noise(10).hex().encode() for _ in range(500)]
+    values = [b"".join(choose(fields) for _ in range(50)) for _ in range(1000)]
+    with FirnWithStubs(tmp_path) as node:
+        node.put(b"first", b"")
+        batch = kv_pb2.BatchWriteRequest()
+        for number, value in enumerate(values):
+            batch.operations.add(put={"key": b"doc/%d" % number, "value": value})
+        node.kv.BatchWrite(batch, timeout=SECONDS_MAX)
+        assert "cluster level 0 of" in ask(node, "status")
+        ask(node, "flush")
+        until(lambda: "files" in ask(node, "levels", "--json"), "dense tables", node)
+        assert "every member supports dense tables" in node.log()
+        assert node.get(b"doc/7").value == values[7]
+        texts = [ask(node, "levels"), ask(node, "du")]
+        reports = [ask(node, "levels", "--json"), ask(node, "du", "--json")]
+        assert node.stop() == 0
+    store = tmp_path / "data/store-1"
+    texts += [ask(None, "levels", store), ask(None, "du", "--data", store)]
+    reports += [ask(None, "levels", store, "--json"), ask(None, "du", "--data", store, "--json")]
+    for text in texts:
+        assert re.search(r"All files hold 1.3 MiB in .* saves about .* \(\d\d%\) against", text)
+    for text in texts[::2]:
+        assert re.search(r"TABLE +SIZE +UNCOMPRESSED +SAVED +ENTRIES", text)
+    for report in reports:
+        files = report["files"]
+        assert files["uncompressed_bytes"] == pytest.approx(sum(map(len, values)), rel=0.02)
+        assert files["saved_bytes"] > files["stored_bytes"] > 0
+    assert reports[1]["bytes"] == pytest.approx(reports[1]["files"]["stored_bytes"], rel=0.02)
+    table = max((table for level in reports[0]["levels"] for table in level["sstables"]),
+                key=lambda table: table["saved_bytes"])
+    whole, saved = table["uncompressed_bytes"], table["saved_bytes"]
+    assert [(each["uncompressed_bytes"], each["saved_bytes"]) for step in reports[2]["steps"]
+            for each in step["added"] if each["name"] == table["name"]][-1] == (whole, saved)
+    assert re.search(rf"uncompressed bytes {whole}\nsaved bytes +about {saved} against LZ4\n"
+                     r"dictionary +phrases \w{16}\nsettled +yes\n",
+                     ask(None, "inspect", "table", store / table["name"]))
+    assert re.search(rf"{whole} bytes uncompressed, about {saved} saved against LZ4, "
+                     r"dictionary phrases \w{16}, settled\n",
+                     ask(None, "inspect", "manifest", max(store.glob("MANIFEST-*"))))
 
 
 def test_top_counts_scans_watches_and_json_by_client_and_prefix(node):

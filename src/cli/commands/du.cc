@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/dense_output.h"
 #include "cli/commands/usage_output.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
@@ -17,6 +18,7 @@
 #include "cli/store/store_command.h"
 #include "db/engine.h"
 #include "firn/reader.h"
+#include "server/usage/file_sizes.h"
 #include "server/usage/space_usage.h"
 
 namespace firn::cli {
@@ -32,6 +34,7 @@ struct SpaceReport {
   std::string source;  // The directory, or the node's address.
   bool is_node = false;
   std::vector<AreaSpace> areas{};
+  server::FileSizes files{};  // Of the whole store.
 
   std::uint64_t bytes() const {
     std::uint64_t sum = 0;
@@ -50,7 +53,10 @@ Result<SpaceReport> MeasureDirectory(const StoreFlags& flags, server::SpaceQuery
   const Reader closes_engine(engine);
   query.is_node = !engine->Applied().state.empty();
   FIRN_TRY_ASSIGN(std::vector<AreaSpace> areas, MeasureSpace(*engine, query));
-  return SpaceReport{.source = directory, .is_node = query.is_node, .areas = std::move(areas)};
+  return SpaceReport{.source = directory,
+                     .is_node = query.is_node,
+                     .areas = std::move(areas),
+                     .files = server::SizesOfAllFiles(*engine)};
 }
 
 Space SpaceOf(const v1::Space& space) { return {space.bytes(), space.old_bytes(), space.keys()}; }
@@ -71,6 +77,8 @@ client::Reply<SpaceReport> MeasureNode(const ClientContext& context,
   if (!response) {
     return ExplainOlderRelease(response.error());
   }
+  const v1::FileSizes& files = response->files();
+  report.files = {files.uncompressed_bytes(), files.stored_bytes(), files.saved_bytes()};
   for (const v1::ApiSpace& api : response->apis()) {
     AreaSpace& area = report.areas.emplace_back(AreaSpace{
         .area = Area::kOther, .total = SpaceOf(api.total()), .other = SpaceOf(api.other())});
@@ -123,7 +131,8 @@ std::string SpaceText(const ClientContext& context, const SpaceReport& report) {
     return "no such data in " + source + "\n";
   }
   return FigureTable(std::move(rows)) + text::RoundedSize(total) + " in " + source +
-         ". All figures are estimates. OLD is overwritten, deleted, expired or history.\n";
+         ". All figures are estimates. OLD is overwritten, deleted, expired or history.\n" +
+         SavingLine(report.files);
 }
 
 JsonObject SpaceJson(const ClientContext& context, const SpaceReport& report) {
@@ -153,7 +162,9 @@ JsonObject SpaceJson(const ClientContext& context, const SpaceReport& report) {
     json.Add("other", with({}, area.other));
     areas.Append(json);
   }
-  return {{"source", report.source}, {"estimated", true}, {"bytes", total}, {"areas", areas}};
+  return WithSaving(
+      {{"source", report.source}, {"estimated", true}, {"bytes", total}, {"areas", areas}},
+      report.files);
 }
 
 }  // namespace

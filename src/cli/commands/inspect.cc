@@ -116,6 +116,35 @@ int InspectWal(const std::string& path) {
   return inspected ? kOk : Fail("inspect wal", inspected.error());
 }
 
+std::string DictionaryOf(const DenseProperties& dense) {
+  if (dense.phrases_id == 0) {
+    return dense.has_dictionary ? "zstd" : "none";
+  }
+  char text[32];
+  std::snprintf(text, sizeof text, "phrases %016" PRIx64, dense.phrases_id);
+  return text;
+}
+
+// Without a dictionary, the properties do not show the file's codec.
+const char* BaselineOf(const DenseProperties& dense) {
+  return dense.phrases_id != 0  ? "LZ4"
+         : dense.has_dictionary ? "Zstd level 1"
+                                : "the codec of flushes";
+}
+
+void PrintDenseProperties(const TableProperties& properties) {
+  const DenseProperties& dense = properties.dense;
+  if (dense == DenseProperties{}) {
+    return;
+  }
+  std::printf("%-18s %" PRIu64 "\n", "uncompressed bytes",
+              properties.key_bytes + properties.value_bytes);
+  std::printf("%-18s about %" PRIu64 " against %s\n", "saved bytes", dense.saved_bytes,
+              BaselineOf(dense));
+  std::printf("%-18s %s\n", "dictionary", DictionaryOf(dense).c_str());
+  std::printf("%-18s %s\n", "settled", dense.is_settled ? "yes" : "no");
+}
+
 int InspectTable(const std::string& path) {
   constexpr std::size_t kCacheBytes = std::size_t{1} << 20;
   auto table = Table::Open(*PosixFileSystem(), path, std::make_shared<BlockCache>(kCacheBytes));
@@ -132,6 +161,7 @@ int InspectTable(const std::string& path) {
   number("tombstones", properties.tombstone_count);
   number("key bytes", properties.key_bytes);
   number("value bytes", properties.value_bytes);
+  PrintDenseProperties(properties);
   number("blocks", properties.block_count);
   number("filter bits", properties.filter_bits);
   number("smallest sequence", properties.smallest_sequence.value);
@@ -154,6 +184,15 @@ void PrintNumber(const char* name, std::uint64_t value) {
   std::printf("  %s %" PRIu64 "\n", name, value);
 }
 
+void PrintDenseLine(const TableProperties& properties) {
+  if (const DenseProperties& dense = properties.dense; dense != DenseProperties{}) {
+    std::printf("    %" PRIu64 " bytes uncompressed, about %" PRIu64
+                " saved against %s, dictionary %s, %s\n",
+                properties.key_bytes + properties.value_bytes, dense.saved_bytes, BaselineOf(dense),
+                DictionaryOf(dense).c_str(), dense.is_settled ? "settled" : "not settled");
+  }
+}
+
 void PrintEdit(std::size_t number, const VersionEdit& edit) {
   std::printf("edit %zu\n", number);
   for (const VersionEdit::Removed& removed : edit.removed) {
@@ -166,12 +205,14 @@ void PrintEdit(std::size_t number, const VersionEdit& edit) {
       std::printf("  + blob %s %" PRIu64 " chunks %" PRIu64 " bytes\n",
                   Describe(added.table.name).c_str(), added.table.properties.entry_count,
                   added.table.bytes());
+      PrintDenseLine(added.table.properties);
       continue;
     }
     std::printf("  + L%d %s %" PRIu64 " entries %" PRIu64 " bytes [%s .. %s]\n", added.level,
                 Describe(added.table.name).c_str(), added.table.properties.entry_count,
                 added.table.bytes(), Printable(added.table.smallest_key()).c_str(),
                 Printable(added.table.largest_key()).c_str());
+    PrintDenseLine(added.table.properties);
     for (const BlobUse& use : added.table.properties.blob_uses) {
       std::printf("    references %" PRIu64 " bytes in blob file %" PRIu64 "\n", use.bytes,
                   use.file.value);

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/dense_output.h"
 #include "cli/common/blob_file_table.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
@@ -25,6 +26,7 @@
 #include "db/version/version.h"
 #include "env/posix_file_system.h"
 #include "server/status/page/page_files.h"
+#include "server/usage/file_sizes.h"
 
 namespace firn::cli {
 
@@ -35,6 +37,42 @@ struct LevelShape {
   std::uint64_t bytes = 0;
 };
 using Shapes = std::map<int, LevelShape>;
+
+// Adds what dense storage saves to the lists of files, if it saves anything in the store.
+class Savings {
+ public:
+  void Add(const std::string& name, const server::FileSizes& sizes, bool is_live = true) {
+    files_[name] = sizes;
+    all_.Add(is_live ? sizes : server::FileSizes{});
+  }
+  const server::FileSizes& all() const { return all_; }
+
+  // Each row but the header has a file's name in this column, and its size in the next.
+  std::string Table(std::vector<TextRow> rows, std::size_t name_column) const {
+    for (std::size_t i = 0; i < rows.size() && all_.saved_bytes > 0; ++i) {
+      TextRow cells{"UNCOMPRESSED", "SAVED"};
+      if (i > 0) {
+        const server::FileSizes& sizes = files_.at(rows[i][name_column]);
+        cells = {text::RoundedSize(sizes.uncompressed_bytes), SavingOf(sizes)};
+      }
+      rows[i].insert(rows[i].begin() + static_cast<std::ptrdiff_t>(name_column) + 2, cells.begin(),
+                     cells.end());
+    }
+    return TextTable(rows);
+  }
+
+  JsonObject With(JsonObject file, const std::string& name) const {
+    if (all_.saved_bytes > 0) {
+      file.Add("uncompressed_bytes", files_.at(name).uncompressed_bytes);
+      file.Add("saved_bytes", files_.at(name).saved_bytes);
+    }
+    return file;
+  }
+
+ private:
+  std::map<std::string, server::FileSizes> files_;
+  server::FileSizes all_;
+};
 
 // Marks the cells that the spans cover, at least one for each.
 std::string BarOf(const std::vector<KeyScale::Span>& spans, long cells) {
@@ -106,6 +144,32 @@ Tables LiveTables(const Edits& edits) {
   return tables;
 }
 
+// Also knows the deleted files, which the history lists.
+Savings SavingsOf(const Edits& edits) {
+  Savings savings;
+  for (const VersionEdit& edit : edits) {
+    for (const VersionEdit::Added& added : edit.added) {
+      savings.Add(Describe(added.table.name), server::SizesOfFile(added.table), /*is_live=*/false);
+    }
+  }
+  for (const auto& [id, file] : LiveTables(edits)) {
+    savings.Add(id.second, server::SizesOfFile(file));
+  }
+  return savings;
+}
+
+Savings SavingsOf(const v1::GetLevelsResponse& response) {
+  Savings savings;
+  const auto add = [&savings](const auto& file) {
+    savings.Add(file.name(), {file.uncompressed_bytes(), file.size_bytes(), file.saved_bytes()});
+  };
+  for (const v1::Level& level : response.levels()) {
+    std::ranges::for_each(level.sstables(), add);
+  }
+  std::ranges::for_each(response.blob_files(), add);
+  return savings;
+}
+
 Edits WithoutBlobFiles(Edits edits) {
   for (VersionEdit& edit : edits) {
     std::erase_if(edit.removed, [](const auto& removed) { return removed.table.is_blob_file(); });
@@ -125,14 +189,21 @@ Result<std::vector<BlobFileInfo>> LiveBlobFiles(Edits edits) {
   return files;
 }
 
-JsonArray JsonOfBlobFiles(const std::vector<BlobFileInfo>& files) {
+JsonArray JsonOfBlobFiles(const std::vector<BlobFileInfo>& files, const Savings& savings) {
   JsonArray json;
   for (const BlobFileInfo& file : files) {
-    json.Append(JsonObject{{"name", file.name},
-                           {"size_bytes", file.size_bytes},
-                           {"garbage_bytes", file.garbage_bytes}});
+    json.Append(savings.With({{"name", file.name},
+                              {"size_bytes", file.size_bytes},
+                              {"garbage_bytes", file.garbage_bytes}},
+                             file.name));
   }
   return json;
+}
+
+std::string TextBelowTables(const std::vector<BlobFileInfo>& files, const Savings& savings) {
+  const std::string line = SavingLine(savings.all());
+  return (files.empty() ? "" : "\n" + savings.Table(BlobFileRows(files), 0)) +
+         (line.empty() ? "" : "\n" + line);
 }
 
 KeyScale::Range KeysOf(const TableMeta& table) {
@@ -157,7 +228,7 @@ KeyScale ScaleOfHistory(const Edits& edits, const Tables& live) {
   return KeyScale(ranges);
 }
 
-std::string TextOf(const Tables& live) {
+std::string TextOf(const Tables& live, const Savings& savings) {
   Shapes levels;
   std::vector<TextRow> rows{
       {"LEVEL", "TABLE", "SIZE", "ENTRIES", "TOMBSTONES", "SEQUENCES", "KEY RANGE"}};
@@ -174,10 +245,10 @@ std::string TextOf(const Tables& live) {
                         Write(Notation::kEscaped, table.largest_key())});
   }
   return levels.empty() ? "no tables: any data is still in the write-ahead log\n"
-                        : TextTable(SummaryRows(levels)) + "\n" + TextTable(rows);
+                        : TextTable(SummaryRows(levels)) + "\n" + savings.Table(std::move(rows), 1);
 }
 
-JsonArray StepsOf(const Edits& edits) {
+JsonArray StepsOf(const Edits& edits, const Savings& savings) {
   const Tables live = LiveTables(edits);
   const KeyScale scale = ScaleOfHistory(edits, live);
   JsonArray steps;
@@ -190,17 +261,18 @@ JsonArray StepsOf(const Edits& edits) {
     for (const auto& [level, table] : edit.added) {
       const TableProperties& properties = table.properties;
       const KeyScale::Span span = scale.SpanOf(table.smallest_key(), table.largest_key());
-      added.Append(JsonObject{{"name", Describe(table.name)},
-                              {"level", level},
-                              {"bytes", table.bytes()},
-                              {"entries", properties.entry_count},
-                              {"deletes", properties.tombstone_count},
-                              {"oldest", properties.smallest_sequence.value},
-                              {"newest", properties.largest_sequence.value},
-                              {"from", Write(Notation::kEscaped, table.smallest_key())},
-                              {"to", Write(Notation::kEscaped, table.largest_key())},
-                              {"left", span.left},
-                              {"right", span.right}});
+      added.Append(savings.With({{"name", Describe(table.name)},
+                                 {"level", level},
+                                 {"bytes", table.bytes()},
+                                 {"entries", properties.entry_count},
+                                 {"deletes", properties.tombstone_count},
+                                 {"oldest", properties.smallest_sequence.value},
+                                 {"newest", properties.largest_sequence.value},
+                                 {"from", Write(Notation::kEscaped, table.smallest_key())},
+                                 {"to", Write(Notation::kEscaped, table.largest_key())},
+                                 {"left", span.left},
+                                 {"right", span.right}},
+                                Describe(table.name)));
     }
     if (!removed.empty() || !added.empty()) {
       steps.Append(JsonObject{{"removed", removed}, {"added", added}});
@@ -231,23 +303,26 @@ Result<void> DrawLevels(const ClientContext& context, const std::string& path,
   FIRN_TRY_ASSIGN(const ManifestContent manifest, ReadCurrentManifest(directory));
   const Edits edits = WithoutBlobFiles(manifest.edits);
   if (!page.empty()) {
-    return WritePage(page, StepsOf(edits));
+    return WritePage(page, StepsOf(edits, {}));
   }
+  const Savings savings = SavingsOf(manifest.edits);
   FIRN_TRY_ASSIGN(const std::vector<BlobFileInfo> blob_files, LiveBlobFiles(manifest.edits));
-  context.Print(context.is_json ? JsonLine({{"steps", StepsOf(edits)},
-                                            {"blob_files", JsonOfBlobFiles(blob_files)}})
-                                : TextOf(LiveTables(edits)) + BlobFileTable(blob_files));
+  context.Print(context.is_json
+                    ? JsonLine(WithSaving({{"steps", StepsOf(edits, savings)},
+                                           {"blob_files", JsonOfBlobFiles(blob_files, savings)}},
+                                          savings.all()))
+                    : TextOf(LiveTables(edits), savings) + TextBelowTables(blob_files, savings));
   return {};
 }
 
-JsonObject ToJson(const ClientContext& context, const v1::Level& level) {
+JsonObject ToJson(const ClientContext& context, const v1::Level& level, const Savings& savings) {
   JsonArray tables;
   for (const v1::SSTable& table : level.sstables()) {
     JsonObject json{
         {"name", table.name()}, {"size_bytes", table.size_bytes()}, {"entries", table.entries()}};
     AddBytes(json, "min_key", table.min_key(), context.notation);
     AddBytes(json, "max_key", table.max_key(), context.notation);
-    tables.Append(json);
+    tables.Append(savings.With(std::move(json), table.name()));
   }
   return {{"level", level.level()},
           {"sorted", level.sorted()},
@@ -256,7 +331,8 @@ JsonObject ToJson(const ClientContext& context, const v1::Level& level) {
           {"sstables", tables}};
 }
 
-std::string LevelsText(const ClientContext& context, const v1::GetLevelsResponse& response) {
+std::string LevelsText(const ClientContext& context, const v1::GetLevelsResponse& response,
+                       const Savings& savings) {
   Shapes shapes;
   std::map<std::string, std::string> limits{{"LEVEL", "LIMIT"}};  // By the first cell of a row.
   std::vector<TextRow> tables{{"LEVEL", "TABLE", "SIZE", "ENTRIES", "FROM", "TO"}};
@@ -275,7 +351,7 @@ std::string LevelsText(const ClientContext& context, const v1::GetLevelsResponse
   for (TextRow& row : levels) {
     row.insert(row.end() - 2, limits[row.front()]);  // Before the two bars.
   }
-  return TextTable(levels) + (tables.size() > 1 ? "\n" + TextTable(tables) : "");
+  return TextTable(levels) + (tables.size() > 1 ? "\n" + savings.Table(tables, 1) : "");
 }
 
 }  // namespace
@@ -296,16 +372,19 @@ void AddLevelsCommand(const ClientRoot& root) {
       return drawn ? kOk : kFailed;
     }
     FIRN_TRY_ASSIGN(const auto response, context.Call(v1::GetLevelsRequest()));
+    const Savings savings = SavingsOf(response);
     JsonArray levels;
     for (const v1::Level& level : response.levels()) {
-      levels.Append(ToJson(context, level));
+      levels.Append(ToJson(context, level, savings));
     }
     std::vector<BlobFileInfo> blob_files;
     for (const v1::BlobFile& file : response.blob_files()) {
       blob_files.push_back({file.name(), file.size_bytes(), file.garbage_bytes()});
     }
-    return context.PrintResult({{"levels", levels}, {"blob_files", JsonOfBlobFiles(blob_files)}},
-                               LevelsText(context, response) + BlobFileTable(blob_files));
+    return context.PrintResult(
+        WithSaving({{"levels", levels}, {"blob_files", JsonOfBlobFiles(blob_files, savings)}},
+                   savings.all()),
+        LevelsText(context, response, savings) + TextBelowTables(blob_files, savings));
   });
 }
 

@@ -12,14 +12,19 @@
 
 namespace firn::cli {
 
-// Starts with an empty line. Returns "" if there are no blob files.
-inline std::string BlobFileTable(const std::vector<BlobFileInfo>& files) {
+// The first row is the header.
+inline std::vector<TextRow> BlobFileRows(const std::vector<BlobFileInfo>& files) {
   std::vector<TextRow> rows{{"BLOB FILE", "SIZE", "GARBAGE"}};
   for (const BlobFileInfo& file : files) {
     rows.push_back(
         {file.name, text::RoundedSize(file.size_bytes), text::RoundedSize(file.garbage_bytes)});
   }
-  return files.empty() ? "" : "\n" + TextTable(rows);
+  return rows;
+}
+
+// Starts with an empty line. Returns "" if there are no blob files.
+inline std::string BlobFileTable(const std::vector<BlobFileInfo>& files) {
+  return files.empty() ? "" : "\n" + TextTable(BlobFileRows(files));
 }
 
 }  // namespace firn::cli

@@ -6,5 +6,5 @@ firn_part(firn_api
     operator_validation.cc page_token.cc scan_pins.cc scan_plan.cc snapshot_reads.cc
     storage_service.cc write_validation.cc
   USES service status access member membership cluster_member replica backup server_config usage
-    member_archive db peer replica_types version net wal etcd env base
+    member_archive db db_tree peer replica_types version net wal etcd env base
   LINKS firn_messages OpenSSL::Crypto PRECOMPILED rpc)

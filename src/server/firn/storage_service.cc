@@ -3,9 +3,13 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "db/tree/view.h"
 #include "firn/v1/storage.pb.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_source.h"
@@ -14,6 +18,7 @@
 #include "server/firn/watched_stream.h"
 #include "server/member/replica_failure.h"
 #include "server/service/handlers.h"
+#include "server/usage/file_sizes.h"
 #include "server/usage/space_usage.h"
 
 namespace firn::server {
@@ -176,10 +181,24 @@ double SpaceAmplification(const Engine& engine) {
   return deepest == 0 ? 1 : static_cast<double>(total) / static_cast<double>(deepest);
 }
 
+using SizesByName = std::map<std::string, FileSizes>;
+
+void AddCurrentFiles(const Engine& engine, SizesByName& sizes) {
+  engine.CurrentViewReference()->version->ForEachFile([&sizes](int, const TableMeta& file) {
+    sizes.try_emplace(Describe(file.name), SizesOfFile(file));
+  });
+}
+
 void AnswerGetLevels(StorageService& service, CallContext& call, const v1::GetLevelsRequest&,
                      v1::GetLevelsResponse& response) {
   service.workers.Submit([&service, &call, &response] {
-    for (const LevelInfo& level : service.replica.engine()->Levels()) {
+    const std::shared_ptr<Engine> engine = service.replica.engine();
+    SizesByName sizes;
+    AddCurrentFiles(*engine, sizes);
+    const std::vector<LevelInfo> levels = engine->Levels();
+    const std::vector<BlobFileInfo> blob_files = engine->BlobFiles();
+    AddCurrentFiles(*engine, sizes);  // A compaction may have ended meanwhile.
+    for (const LevelInfo& level : levels) {
       v1::Level& described = *response.add_levels();
       described.set_level(static_cast<std::uint32_t>(level.level));
       described.set_total_bytes(level.total_bytes);
@@ -192,13 +211,17 @@ void AnswerGetLevels(StorageService& service, CallContext& call, const v1::GetLe
         sstable.set_entries(table.entries);
         sstable.set_min_key(table.min_key);
         sstable.set_max_key(table.max_key);
+        sstable.set_uncompressed_bytes(sizes[table.name].uncompressed_bytes);
+        sstable.set_saved_bytes(sizes[table.name].saved_bytes);
       }
     }
-    for (const BlobFileInfo& file : service.replica.engine()->BlobFiles()) {
+    for (const BlobFileInfo& file : blob_files) {
       v1::BlobFile& described = *response.add_blob_files();
       described.set_name(file.name);
       described.set_size_bytes(file.size_bytes);
       described.set_garbage_bytes(file.garbage_bytes);
+      described.set_uncompressed_bytes(sizes[file.name].uncompressed_bytes);
+      described.set_saved_bytes(sizes[file.name].saved_bytes);
     }
     call.EndRead({});
   });
@@ -299,6 +322,10 @@ void MeasureAndEnd(StorageService& service, CallContext& call, SpaceQuery query,
   for (const AreaSpace& area : *areas) {
     FillApiSpace(area, *response.add_apis());
   }
+  const FileSizes files = SizesOfAllFiles(*service.replica.engine());
+  response.mutable_files()->set_uncompressed_bytes(files.uncompressed_bytes);
+  response.mutable_files()->set_stored_bytes(files.stored_bytes);
+  response.mutable_files()->set_saved_bytes(files.saved_bytes);
   call.EndRead({});
 }
 
