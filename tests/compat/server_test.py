@@ -31,6 +31,7 @@ STORED = (
     "server-c73dd6d",
     "server-bcc6997",
     "server-level-5",
+    "server-level-6",
 )
 
 
@@ -46,6 +47,16 @@ def sample():
     entries = {b"user:%05d" % number: b"name-%d-" % number + b"x" * (number % 200)
                for number in range(4000) if number != 7}
     return {**entries, b"last": b"tail"}
+
+
+def documents():
+    """etcd's keys at cluster level 6. Their values share phrases, and range from 1 to 23 KB."""
+    def field(seed):
+        return hashlib.sha256(b"%d" % hashlib.sha256(seed).digest()[0]).hexdigest().encode() + b","
+
+    return {b"doc/%03d" % number: b"".join(field(b"%d/%d" % (number, at))
+                                           for at in range({0: 350, 1: 100}.get(number % 50, 16)))
+            for number in range(500)}
 
 
 def everything(server):
@@ -124,6 +135,14 @@ class TestStored:
                     base64.b64encode(b"leased").decode()]
                 assert ask(server, "auth/role/list")["roles"] == ["reader"]
                 assert ask(server, "kv/put", key=key)["header"]["revision"] == "43"
+
+    def test_dense_tables_are_read(self, tmp_path):
+        unpack("server-level-6", tmp_path)
+        assert json.loads(firn("levels", tmp_path / "data", "--json"))["files"]["saved_bytes"] > 0
+        with FirnWithStubs(tmp_path, "--etcd-listen", "127.0.0.1:0") as server:
+            found = ask(server, "kv/range", key="AA==", range_end="AA==")["kvs"]
+            assert {base64.b64decode(each["key"]): base64.b64decode(each["value"])
+                    for each in found} == documents()
 
     def test_wide_groups_and_a_revision_floor_are_read(self) -> None:
         every_key = {"key": "AA==", "range_end": "AA=="}
