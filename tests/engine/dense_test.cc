@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "base/hash.h"
 #include "db/directory/directory.h"
 #include "db/repair/repair.h"
 #include "db/tree/lanes.h"
@@ -543,6 +544,39 @@ TEST_F(Dense, FollowsAChangeOfShape) {
   ASSERT_EQ(PhraseTables().size(), 1u);
   EXPECT_NE(PhraseTables(), first);
   ExpectContent();
+}
+
+TEST_F(Dense, RandomValuesInBlobFilesDoNotSpoilThePhrases) {
+  const auto table_bytes_beside = [this](std::uint64_t random_values) {
+    test_.is_open() ? StartOver() : Open();
+    Random random(1);
+    for (std::uint64_t row = 0; row < 600; ++row) {
+      std::string value;  // No few values have all 500 fields.
+      while (value.size() < kPageValueBytes) {
+        value += "," + std::to_string(Mix64(random.Below(500), 1));
+      }
+      Put(Key(row), value);
+    }
+    for (std::uint64_t row = 0; row < random_values; ++row) {
+      Put("noise" + std::to_string(row), IncompressibleBytes(random, kPageValueBytes));
+    }
+    database_.CompactRange().value();
+    return std::ranges::max(Files(), {}, HasPages).bytes();
+  };
+  const std::uint64_t alone = table_bytes_beside(0);
+  EXPECT_LT(table_bytes_beside(300), alone * 5 / 4);
+}
+
+TEST_F(Dense, EstimatesFollowABlobFileThatSettles) {
+  options_.compact_when_idle = false;
+  Open();
+  Load(kLz4HcBlobs.rows());
+  database_.CompactRange().value();
+  std::uint64_t bytes = 0;
+  for (const TableMeta& file : Files()) {
+    bytes += file.bytes();
+  }
+  EXPECT_LE(database_.Estimate("a", "z").value().bytes, bytes);
 }
 
 TEST_F(Dense, LearnsEachLargeKeyspaceByItself) {

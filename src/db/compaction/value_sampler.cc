@@ -124,6 +124,7 @@ void ValueSampler::Draw(std::size_t runs, std::size_t run_bytes, const Visitor& 
 
 void ValueSampler::DrawRun(Table::Scan& scan, std::size_t run_bytes, const Visitor& visitor) {
   constexpr std::size_t kEntryOverheadBytes = 8;
+  constexpr std::size_t kReferencesPerRunMax = 4;
   if (scan.valid() && scan.entry().key < range_.lower) {
     scan.Seek(range_.lower);
   }
@@ -133,6 +134,8 @@ void ValueSampler::DrawRun(Table::Scan& scan, std::size_t run_bytes, const Visit
     const Entry& stored = scan.entry();
     const Entry entry = WithReturnedValue(stored);
     bytes += entry.key.size() + entry.value.size() + kEntryOverheadBytes;
+    // Or each run that starts among such values would go on to the same entry after them.
+    bytes += std::min<std::uint64_t>(SeparatedBytes(entry), run_bytes / kReferencesPerRunMax);
     if (entry.value.size() <= DenseValueBytesMax(block_bytes_)) {
       visitor.entry(entry, stored.key.size() + stored.value.size() + SeparatedBytes(stored));
     }

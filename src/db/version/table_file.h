@@ -41,7 +41,11 @@ class TableFile {
 
   const TableMeta& meta() const { return meta_; }
   // The disk space of the table and, as an estimate, of the values that it references.
-  std::uint64_t data_bytes() const { return meta_.bytes() + separated_bytes_; }
+  std::uint64_t data_bytes() const {
+    return meta_.bytes() + separated_bytes_.load(std::memory_order_relaxed);
+  }
+  // After a rewrite of a blob file, which may have changed how well it compresses.
+  void SetSeparatedBytes(std::uint64_t bytes) const { separated_bytes_ = bytes; }
 
   // See TableDirectory. The first two do no I/O.
   TablePlace place() const {
@@ -93,7 +97,7 @@ class TableFile {
 
   const TableMeta meta_;
   const std::shared_ptr<TableDirectory> directory_;
-  const std::uint64_t separated_bytes_;
+  mutable std::atomic<std::uint64_t> separated_bytes_;
   mutable std::atomic<bool> removed_{false};
   mutable std::atomic<bool> damaged_{false};
   mutable std::atomic<bool> is_marked_settled_{false};

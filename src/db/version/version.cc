@@ -145,6 +145,9 @@ Result<std::shared_ptr<const Version>> Version::Apply(
     taken.push_back(std::move(table));
   }
   FIRN_TRY_ASSIGN(next->blobs_, blobs_.After(edit, taken, directory));
+  const bool has_rewritten_blob_file = std::ranges::any_of(edit.added, [this](const auto& added) {
+    return added.table.name.is_blob_file() && blobs_.Find(added.table.name.blob) != nullptr;
+  });
   std::erase_if(edit.added, [](const auto& added) { return added.table.name.is_blob_file(); });
   for (VersionEdit::Added& added : edit.added) {
     TableList& list =
@@ -169,17 +172,24 @@ Result<std::shared_ptr<const Version>> Version::Apply(
     FIRN_TRY(CheckSortedLevel(static_cast<int>(level), lists[level]));
     next->sorted_[level - 1] = SortedRun(std::move(lists[level]));
   }
-  for (int level = 0; level < kLevelCount; ++level) {
-    for (const auto& table : next->tables(level)) {
-      next->bytes_[static_cast<std::size_t>(level)] += table->meta().bytes();
-      next->quick_bytes_[static_cast<std::size_t>(level)] += table->meta().quick_bytes();
-      next->deepest_ = level;
-    }
-  }
+  next->SumLevels(has_rewritten_blob_file);
   next->applied_ = std::move(applied);
   next->InheritRangeTombstones(*this, edit, taken);
   FIRN_TRY(next->CheckNumbers());
   return std::shared_ptr<const Version>(std::move(next));
+}
+
+void Version::SumLevels(bool has_rewritten_blob_file) {
+  for (int level = 0; level < kLevelCount; ++level) {
+    for (const auto& table : tables(level)) {
+      bytes_[static_cast<std::size_t>(level)] += table->meta().bytes();
+      quick_bytes_[static_cast<std::size_t>(level)] += table->meta().quick_bytes();
+      deepest_ = level;
+      if (has_rewritten_blob_file) {
+        table->SetSeparatedBytes(blobs_.StoredBytesOf(table->meta()));
+      }
+    }
+  }
 }
 
 // Examines only the new tombstones, and those that may have hidden entries of a removed table.

@@ -127,6 +127,7 @@ class Version {
 
  private:
   Result<void> CheckNumbers() const;
+  void SumLevels(bool has_rewritten_blob_file);
   void InheritRangeTombstones(const Version& before, const VersionEdit& edit,
                               const TableList& removed);
   bool MayHideAnything(const RangeTombstone& tombstone) const;

@@ -75,7 +75,7 @@ Result<void> AddStoredSamples(const Tables& tables, const SamplingRange& range,
   constexpr double kBlocksWithoutSample = 16;
   std::vector<double> sizes;
   for (const TableFile* table : tables) {
-    sizes.push_back(static_cast<double>(range.DataBytesOf(*table)));
+    sizes.push_back(static_cast<double>(table->data_bytes()));
   }
   const double step = tables.size() <= budget.stored_samples
                           ? 0
@@ -130,7 +130,6 @@ Result<std::vector<KeySample>> SampleKeys(const Engine& engine, const ScanBounds
   const std::shared_ptr<const View> view = engine.CurrentViewReference();
   const SamplingRange range{
       .bounds = bounds,
-      .blobs = view->version->blobs(),
       .now = engine.UnixNow(),
       .separated_bytes_min = engine.options().block_bytes / 2,
       .dense_value_bytes_max = DenseValueBytesMax(engine.options().block_bytes)};

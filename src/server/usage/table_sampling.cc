@@ -21,8 +21,8 @@ constexpr double kEntryOverheadBytes = 8;
 double Real(std::uint64_t number) { return static_cast<double>(number); }
 
 // Bytes on disk for each byte of a separated value.
-double BlobRatioOf(const TableFile& table, const SamplingRange& range) {
-  return Real(range.BlobBytesOf(table)) /
+double BlobRatioOf(const TableFile& table) {
+  return Real(table.data_bytes() - table.meta().bytes()) /
          std::max(1.0, Real(table.meta().properties.separated_bytes()));
 }
 
@@ -42,7 +42,7 @@ class StoredSample {
     step_ =
         (Real(table.meta().uncompressed_bytes()) + overhead) / std::max(1.0, Real(entries_.size()));
     inline_ratio_ = Real(about.file_bytes) / (Real(about.key_bytes + about.value_bytes) + overhead);
-    blob_ratio_ = BlobRatioOf(table, range);
+    blob_ratio_ = BlobRatioOf(table);
     double empty_values = 0;
     for (const SampledEntry& entry : entries_) {
       empty_values += entry.bytes == entry.key.size() ? CountOf(entry) : 0;
@@ -60,7 +60,7 @@ class StoredSample {
     for (const double separated : separated_shares_) {
       bytes += step_ * RatioAt(separated);
     }
-    const double scale = Real(range_.DataBytesOf(table_)) / bytes;
+    const double scale = Real(table_.data_bytes()) / bytes;
     for (std::size_t i = 0; i < entries_.size(); ++i) {
       Add(entries_[i], 1, scale * RatioAt(separated_shares_[i]), samples);
     }
@@ -214,7 +214,7 @@ Result<void> TableBlocks::AddSample(double step, KeySampleBuilder& samples) cons
     source_->reader.WillRead(extent.offset, extent.stored_bytes);
   }
   bool skips_large_values = false;
-  if (strata.size() < sizes_.size() && BlobRatioOf(*table_, *range_) > 0) {
+  if (strata.size() < sizes_.size() && BlobRatioOf(*table_) > 0) {
     FIRN_TRY_ASSIGN(TableSample read, table_->ReadSample());
     StoredSample stored(*table_, *range_, std::move(read));
     skips_large_values = stored.is_usable();
@@ -263,7 +263,7 @@ Result<void> TableBlocks::AddBlock(const Draw& draw, KeySampleBuilder& samples) 
   }
   const double block_bytes =
       extent.stored_bytes * Real(table_->meta().bytes()) / Real(source_->description.filter.offset);
-  const double blob_ratio = BlobRatioOf(*table_, *range_);
+  const double blob_ratio = BlobRatioOf(*table_);
   std::string key;
   EntryWeigher weigher(range_->now);
   if (draw.block > 0 && index_.separators().sequence(draw.block - 1).value != 0) {

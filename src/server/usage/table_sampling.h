@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "db/read/scan_bounds.h"
-#include "db/version/blob_set.h"
 #include "db/version/table_file.h"
 #include "firn/result.h"
 #include "format/entry.h"
@@ -23,19 +22,10 @@ namespace firn::server {
 // What the samples of all sources share.
 struct SamplingRange {
   ScanBounds bounds;
-  const BlobSet& blobs;
   UnixTime now{0};
   std::uint64_t separated_bytes_min = 0;    // No smaller value is in a blob file.
   std::uint64_t dense_value_bytes_max = 0;  // Up to this size, a dense table may keep the value.
 
-  // The disk space of the values that the table references. TableFile::data_bytes is not enough:
-  // it dates from the table's creation, and a rewrite changes how well a blob file compresses.
-  std::uint64_t BlobBytesOf(const TableFile& table) const {
-    return blobs.StoredBytesOf(table.meta());
-  }
-  std::uint64_t DataBytesOf(const TableFile& table) const {
-    return table.meta().bytes() + BlobBytesOf(table);
-  }
   bool Holds(std::string_view key) const {
     return key >= bounds.lower && (!bounds.upper || key < *bounds.upper);
   }
