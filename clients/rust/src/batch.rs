@@ -3,8 +3,10 @@ use std::ops::{Deref, DerefMut};
 use std::ptr;
 use std::time::SystemTime;
 
+use crate::error::{Error, Result};
 use crate::handle::Handle;
 use crate::range::with_bounds;
+use crate::write_settings::WriteSettings;
 use crate::{KeyRange, Keyspace, ffi, time};
 
 /// Writes that [`Keyspace::write`] applies atomically, even across a crash. Later operations on a
@@ -26,6 +28,8 @@ pub struct Batch<'a> {
     handle: Handle<'static, ffi::firn_batch>,
     target: Option<&'a Keyspace>, // Of the next operation; None is the keyspace that writes.
     selected: Option<&'a Keyspace>, // The target that the library knows of.
+    named: Option<WriteSettings>, // Combined from the targets of all operations.
+    has_expiring_operand: bool,   // The library's batches have an expiry only for puts.
 }
 
 type AddBytes = unsafe extern "C" fn(*mut ffi::firn_batch, *const u8, usize, *const u8, usize);
@@ -34,10 +38,16 @@ impl<'a> Batch<'a> {
     /// Returns an empty batch.
     pub fn new() -> Self {
         // SAFETY: The batch is new.
-        Self { handle: unsafe { Handle::new(ffi::firn_batch_new()) }, target: None, selected: None }
+        let handle = unsafe { Handle::new(ffi::firn_batch_new()) };
+        Self { handle, target: None, selected: None, named: None, has_expiring_operand: false }
     }
 
     /// Directs the operations on the result to `keyspace`, instead of the one that writes the batch.
+    ///
+    /// They have the [options](Keyspace::with) of that handle. The batch is written with the
+    /// strongest durability of these handles and the one that writes it. A put's time to live starts
+    /// when it is added to the batch. A `merge`, `add` or `append` cannot have one, and makes the
+    /// write fail: set [`KeyspaceOptions::expire_after`](crate::KeyspaceOptions::expire_after).
     pub fn in_keyspace(&mut self, keyspace: &'a Keyspace) -> BatchInKeyspace<'_, 'a> {
         let previous = self.target.replace(keyspace);
         BatchInKeyspace { batch: self, previous }
@@ -45,7 +55,10 @@ impl<'a> Batch<'a> {
 
     /// See [`Keyspace::put`].
     pub fn put(&mut self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> &mut Self {
-        self.add_bytes(ffi::firn_batch_put, key.as_ref(), value.as_ref())
+        match self.target_settings().expires() {
+            Some(expires) => self.put_until(key, value, expires),
+            None => self.add_bytes(ffi::firn_batch_put, key.as_ref(), value.as_ref()),
+        }
     }
 
     /// Puts a value that becomes invisible at `expires`.
@@ -89,20 +102,22 @@ impl<'a> Batch<'a> {
 
     /// See [`Keyspace::merge`].
     pub fn merge(&mut self, key: impl AsRef<[u8]>, operand: impl AsRef<[u8]>) -> &mut Self {
-        self.add_bytes(ffi::firn_batch_merge, key.as_ref(), operand.as_ref())
+        self.note_operand().add_bytes(ffi::firn_batch_merge, key.as_ref(), operand.as_ref())
     }
 
     /// See [`Keyspace::add`].
     pub fn add(&mut self, key: impl AsRef<[u8]>, number: i64) -> &mut Self {
         let key = key.as_ref();
         // SAFETY: The batch is live and borrowed exclusively, and the key is a slice.
-        unsafe { ffi::firn_batch_add(self.targeted(), key.as_ptr(), key.len(), number) };
+        unsafe {
+            ffi::firn_batch_add(self.note_operand().targeted(), key.as_ptr(), key.len(), number)
+        };
         self
     }
 
     /// See [`Keyspace::append`].
     pub fn append(&mut self, key: impl AsRef<[u8]>, bytes: impl AsRef<[u8]>) -> &mut Self {
-        self.add_bytes(ffi::firn_batch_append, key.as_ref(), bytes.as_ref())
+        self.note_operand().add_bytes(ffi::firn_batch_append, key.as_ref(), bytes.as_ref())
     }
 
     /// Returns the number of operations.
@@ -120,7 +135,7 @@ impl<'a> Batch<'a> {
     pub fn clear(&mut self) {
         // SAFETY: The batch is live and borrowed exclusively.
         unsafe { ffi::firn_batch_clear(self.raw()) };
-        self.selected = None;
+        (self.selected, self.named, self.has_expiring_operand) = (None, None, false);
     }
 
     #[inline]
@@ -128,9 +143,36 @@ impl<'a> Batch<'a> {
         self.handle.raw()
     }
 
+    /// Returns the settings with which a handle that has `own` writes the batch.
+    #[inline]
+    pub(crate) fn commit_settings(&self, own: WriteSettings) -> Result<WriteSettings> {
+        if self.has_expiring_operand {
+            return Err(Error::invalid_argument(
+                "a batch cannot apply a handle's expire_after to merge, add or append: set \
+                 KeyspaceOptions::expire_after instead",
+            ));
+        }
+        Ok(self.named.map_or(own, |named| own.strengthened_by(named)))
+    }
+
+    #[inline]
+    fn target_settings(&self) -> WriteSettings {
+        self.target.as_ref().map_or_else(WriteSettings::default, |target| target.settings())
+    }
+
+    #[inline]
+    fn note_operand(&mut self) -> &mut Self {
+        self.has_expiring_operand |= self.target_settings().expire_after.is_some();
+        self
+    }
+
     /// Returns the batch, ready for the next operation.
     #[inline]
     fn targeted(&mut self) -> *mut ffi::firn_batch {
+        if self.target.is_some() {
+            let settings = self.target_settings();
+            self.named = Some(self.named.map_or(settings, |named| named.strengthened_by(settings)));
+        }
         let raw = |keyspace: Option<&Keyspace>| keyspace.map_or(ptr::null_mut(), Keyspace::raw);
         if raw(self.target) != raw(self.selected) {
             // SAFETY: The batch is live and borrowed exclusively, and the keyspace is live or null.

@@ -4,6 +4,7 @@ use std::time::SystemTime;
 
 use crate::error::{Error, ErrorKind, Result, check};
 use crate::handle::Handle;
+use crate::write_settings::WriteSettings;
 use crate::{Keyspace, ffi, time};
 
 /// Writes ascending keys directly into tables, without the log, the memtable or a compaction.
@@ -26,6 +27,7 @@ use crate::{Keyspace, ffi, time};
 #[must_use = "a bulk load writes nothing until it is finished"]
 pub struct BulkLoad<'a> {
     handle: Handle<'a, ffi::firn_bulk_load>,
+    settings: WriteSettings,
     failure: Option<Error>, // After a failed write of a table, keys are missing.
 }
 
@@ -35,13 +37,16 @@ impl<'a> BulkLoad<'a> {
         // SAFETY: The database is live, and on success the load is new.
         unsafe {
             check(ffi::firn_begin_bulk_load(keyspace.raw(), &mut load))?;
-            Ok(Self { handle: Handle::new(load), failure: None })
+            Ok(Self { handle: Handle::new(load), settings: keyspace.settings(), failure: None })
         }
     }
 
     /// Adds a key, which must be greater than the previous one. After any error other than
     /// [`InvalidArgument`](ErrorKind::InvalidArgument), all later calls return that error.
     pub fn put(&mut self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Result<()> {
+        if let Some(expires) = self.settings.expires() {
+            return self.put_until(key, value, expires);
+        }
         let (key, value) = (key.as_ref(), value.as_ref());
         // SAFETY: The load is live and borrowed exclusively, and both strings are slices.
         self.call(|raw| unsafe {

@@ -89,6 +89,7 @@ impl Database {
     }
 
     /// Starts a bulk load into a keyspace of this database, which stays open until the load ends.
+    /// Values expire after the handle's [`expire_after`](crate::WriteOptions::expire_after).
     pub fn bulk_load_into<'a>(&'a self, keyspace: &'a Keyspace) -> Result<BulkLoad<'a>> {
         // Each open has its own callbacks, even if there are none, and its keyspaces share them.
         let identity = |keyspace: &Keyspace| keyspace.handle.callbacks().map(Arc::as_ptr);

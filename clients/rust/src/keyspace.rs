@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+use std::borrow::Cow;
 use std::ptr;
 use std::sync::Arc;
 
@@ -7,6 +8,7 @@ use crate::handle::Handle;
 use crate::pinned::take_value;
 use crate::range::with_bounds;
 use crate::transact::transact;
+use crate::write_settings::WriteSettings;
 use crate::{
     Batch, Cursor, Estimate, Iter, KeyRange, Pinned, Snapshot, Transaction, WriteOptions, ffi,
 };
@@ -29,7 +31,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Keyspace {
     pub(crate) handle: Arc<Handle<'static, ffi::firn_database>>,
-    write_options: Option<Arc<Handle<'static, ffi::firn_write_options>>>,
+    write_options: Option<Arc<(WriteSettings, Handle<'static, ffi::firn_write_options>)>>,
 }
 
 /// The snapshot to read at, or `None` for the latest state.
@@ -97,7 +99,9 @@ impl Keyspace {
         Snapshot::new(self)
     }
 
-    /// Returns a handle whose writes and transactions use these options.
+    /// Returns a handle whose writes use these options, and this handle's where these set none.
+    /// They also apply where a [batch](Batch::in_keyspace), a
+    /// [transaction](Transaction::in_keyspace) or a bulk load names the handle.
     ///
     /// ```
     /// use firn::{Durability, WriteOptions};
@@ -106,12 +110,13 @@ impl Keyspace {
     /// # let db = firn::Database::in_memory()?;
     /// let durable = db.with(WriteOptions::new().durability(Durability::Disk));
     /// durable.put("order:1", "paid")?;
-    /// db.with(WriteOptions::new().expire_after(Duration::from_secs(900))).put("token", "secret")?;
+    /// let holds = durable.with(WriteOptions::new().expire_after(Duration::from_secs(900)));
+    /// holds.put("seat:7", "Alice")?; // Is synced, and expires.
     /// # Ok::<(), firn::Error>(())
     /// ```
     #[must_use]
     pub fn with(&self, options: WriteOptions) -> Keyspace {
-        Self { handle: self.handle.clone(), write_options: Some(Arc::new(options.to_handle())) }
+        self.with_settings(options.to_settings().or(self.settings())).into_owned()
     }
 
     /// Sets the value of a key. Like every write, it may stall while compactions are behind.
@@ -164,8 +169,9 @@ impl Keyspace {
 
     /// Applies a batch atomically. Its operations go to this keyspace unless they name another.
     pub fn write(&self, batch: &Batch<'_>) -> Result<()> {
+        let writer = self.with_settings(batch.commit_settings(self.settings())?);
         // SAFETY: The handles are live, and the batch cannot change while it is borrowed.
-        unsafe { check(ffi::firn_write(self.raw(), batch.raw(), self.options())) }
+        unsafe { check(ffi::firn_write(self.raw(), batch.raw(), writer.options())) }
     }
 
     /// Begins a transaction. To retry it on conflict, use [`transact`](Self::transact).
@@ -179,6 +185,11 @@ impl Keyspace {
     /// After four conflicts, the writes of other threads wait while `body` runs, so that it commits.
     /// It fails with [`Conflict`](crate::ErrorKind::Conflict) only if what `body` reads keeps
     /// expiring, or if `body` changes it outside the transaction or through another thread.
+    ///
+    /// The commit has this handle's [options](Self::with), even if `body` names a more durable
+    /// handle, so call it on the most durable one. It fails with
+    /// [`InvalidArgument`](crate::ErrorKind::InvalidArgument) if `body` writes a value through a
+    /// handle with another [`expire_after`](WriteOptions::expire_after).
     ///
     /// ```
     /// # let db = firn::Database::in_memory()?;
@@ -236,7 +247,21 @@ impl Keyspace {
 
     #[inline]
     pub(crate) fn options(&self) -> *const ffi::firn_write_options {
-        self.write_options.as_ref().map_or(ptr::null(), |options| options.raw())
+        self.write_options.as_ref().map_or(ptr::null(), |options| options.1.raw())
+    }
+
+    #[inline]
+    pub(crate) fn settings(&self) -> WriteSettings {
+        self.write_options.as_ref().map_or_else(WriteSettings::default, |options| options.0)
+    }
+
+    #[inline]
+    pub(crate) fn with_settings(&self, settings: WriteSettings) -> Cow<'_, Self> {
+        if settings == self.settings() {
+            return Cow::Borrowed(self);
+        }
+        let write_options = Some(Arc::new((settings, settings.to_handle())));
+        Cow::Owned(Self { handle: self.handle.clone(), write_options })
     }
 
     #[inline]

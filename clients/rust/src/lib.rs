@@ -65,6 +65,7 @@ mod statistics;
 mod time;
 mod transact;
 mod transaction;
+mod write_settings;
 
 pub use batch::{Batch, BatchInKeyspace};
 pub use bulk_load::BulkLoad;

@@ -3,7 +3,6 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::ffi::CString;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use crate::error::{Result, c_string, check};
 use crate::ffi;
 use crate::handle::Handle;
 use crate::option_value::{OptionValue, Value, integers};
+use crate::write_settings::WriteSettings;
 
 /// The failures that an acknowledged write survives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -321,27 +321,24 @@ impl WriteOptions {
         /// Overrides [`Options::durability`].
         durability: Durability,
         /// Time to live of the value, by the system clock. `add`, `append` and `merge` apply it
-        /// only when they create the value. Writing a batch with it fails: use
-        /// [`put_until`](crate::Batch::put_until).
+        /// only when they create the value. [`write`](crate::Keyspace::write) fails on a handle
+        /// that has it: name the handle with [`in_keyspace`](crate::Batch::in_keyspace).
         expire_after: Duration,
         /// Index of the write in the external log that replaces the [WAL](Options::wal). It must
         /// not decrease.
         applied_index: u64,
     }
 
-    pub(crate) fn to_handle(&self) -> Handle<'static, ffi::firn_write_options> {
-        // SAFETY: The options are new, and nothing else frees them.
-        let options = unsafe { Handle::new(ffi::firn_write_options_new()) };
-        for (name, value) in &self.values.0 {
-            let name = CString::new(name.as_bytes()).expect("a name is an identifier");
-            let Value::Integer(number) = value.0 else {
-                unreachable!("write options are integers")
-            };
-            // SAFETY: The options are live and not shared, and the name is a C string.
-            unsafe { check(ffi::firn_write_options_set(options.raw(), name.as_ptr(), number)) }
-                .expect("the setters' types allow only values that the library accepts");
+    pub(crate) fn to_settings(&self) -> WriteSettings {
+        let get = |name| match self.values.0.get(name)?.0 {
+            Value::Integer(number) => Some(number),
+            _ => unreachable!("write options are integers"),
+        };
+        WriteSettings {
+            durability: get("durability"),
+            expire_after: get("expire_after"),
+            applied_index: get("applied_index"),
         }
-        options
     }
 }
 

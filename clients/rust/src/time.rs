@@ -8,6 +8,11 @@ pub(crate) fn milliseconds(duration: Duration) -> u64 {
     duration.as_nanos().div_ceil(1_000_000).min(i64::MAX as u128) as u64
 }
 
+/// Cannot overflow, because `milliseconds` saturates far below the range of a `SystemTime`.
+pub(crate) fn from_now(duration: Duration) -> SystemTime {
+    SystemTime::now() + Duration::from_millis(milliseconds(duration))
+}
+
 /// Never returns 0, which means no expiry.
 pub(crate) fn to_expiry(time: SystemTime) -> u64 {
     milliseconds(time.duration_since(UNIX_EPOCH).unwrap_or_default()).max(1)

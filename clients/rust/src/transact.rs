@@ -2,7 +2,6 @@
 //! Runs a closure in the library's retry loop.
 
 use std::ffi::c_void;
-use std::mem::ManuallyDrop;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::{ptr, thread};
 
@@ -19,12 +18,16 @@ pub(crate) fn transact<T, E: From<Error>>(
     let mut last: Option<thread::Result<Result<T, E>>> = None;
     let mut attempt: Attempt<'_> = &mut |raw| {
         let conflicted = last.take();
+        // SAFETY: The library lends the transaction until this returns, and it is released below.
+        let transaction = unsafe { Transaction::from_raw(home, raw) };
         let outcome = catch_unwind(AssertUnwindSafe(|| {
             drop(conflicted); // It may hold a lock that the body takes.
-            // SAFETY: The library lends the transaction until this returns, and then frees it.
-            let transaction = ManuallyDrop::new(unsafe { Transaction::from_raw(home, raw) });
-            body(&transaction)
+            let value = body(&transaction)?;
+            // The library has received the options of the commit before the body ran.
+            transaction.commit_settings().check_expiry(home.settings())?;
+            Ok(value)
         }));
+        transaction.release();
         matches!(last.insert(outcome), Ok(Ok(_)))
     };
     // SAFETY: The handles are live, and only this thread uses the context, during the call.

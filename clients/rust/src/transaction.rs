@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 use std::ops::Deref;
-use std::ptr;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::{mem, ptr};
 
 use crate::error::{Result, check};
 use crate::handle::Handle;
 use crate::pinned::take_value;
 use crate::range::with_bounds;
+use crate::write_settings::{CommitSettings, WriteKind};
 use crate::{Cursor, Iter, KeyRange, Keyspace, ffi};
 
 /// An optimistic, serializable transaction. It sees the database as of its start, plus its own
@@ -47,20 +49,36 @@ impl<'a> Transaction<'a> {
     pub(crate) unsafe fn from_raw(home: &'a Keyspace, raw: *mut ffi::firn_transaction) -> Self {
         // SAFETY: Guaranteed by the caller.
         let handle = unsafe { Handle::new(raw) };
-        Self { view: TransactionView { raw: handle.raw(), home, keyspace: home }, handle }
+        let commit = MaybeOwned::Owned(Mutex::new(CommitSettings::new(home.settings())));
+        Self { view: TransactionView { raw: handle.raw(), home, keyspace: home, commit }, handle }
+    }
+
+    /// Ends the use of a transaction that the library has lent, without freeing it.
+    pub(crate) fn release(self) {
+        mem::forget(self.handle);
+    }
+
+    pub(crate) fn commit_settings(&self) -> CommitSettings {
+        *self.view.lock()
     }
 
     /// Reads and writes another keyspace in this transaction. If that belongs to another database,
     /// the transaction fails with [`InvalidArgument`](crate::ErrorKind::InvalidArgument).
+    ///
+    /// The writes have the [options](Keyspace::with) of that handle. All handles that write values
+    /// in one transaction must have the same `expire_after`, or the commit fails likewise.
+    /// [`KeyspaceOptions::expire_after`](crate::KeyspaceOptions::expire_after) has no such limit.
     pub fn in_keyspace<'b>(&'b self, keyspace: &'b Keyspace) -> TransactionView<'b> {
-        TransactionView { keyspace, ..self.view }
+        TransactionView { keyspace, commit: MaybeOwned::Borrowed(&self.view.commit), ..self.view }
     }
 
-    /// Applies the writes atomically, with the [options](Keyspace::with) of the handle that began
-    /// the transaction. After a [`Conflict`](crate::ErrorKind::Conflict), nothing is written.
+    /// Applies the writes atomically, with the strongest durability of the handle that began the
+    /// transaction and those that wrote in it. After a
+    /// [`Conflict`](crate::ErrorKind::Conflict), nothing is written.
     pub fn commit(self) -> Result<()> {
+        let writer = self.view.home.with_settings(self.view.lock().get()?);
         // SAFETY: The handles are live, and this is the transaction's last call.
-        unsafe { check(ffi::firn_transaction_commit(self.handle.raw(), self.view.home.options())) }
+        unsafe { check(ffi::firn_transaction_commit(self.handle.raw(), writer.options())) }
     }
 }
 
@@ -79,6 +97,25 @@ pub struct TransactionView<'a> {
     raw: *mut ffi::firn_transaction,
     home: &'a Keyspace, // Selected between calls.
     keyspace: &'a Keyspace,
+    commit: MaybeOwned<'a, Mutex<CommitSettings>>,
+}
+
+/// Owned by the view inside a transaction, and borrowed by the others.
+#[derive(Debug)]
+enum MaybeOwned<'a, T> {
+    Owned(T),
+    Borrowed(&'a T),
+}
+
+impl<T> Deref for MaybeOwned<'_, T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        match self {
+            Self::Owned(value) => value,
+            Self::Borrowed(value) => value,
+        }
+    }
 }
 
 type WriteBytes =
@@ -146,14 +183,16 @@ impl TransactionView<'_> {
     pub fn delete(&self, key: impl AsRef<[u8]>) {
         let key = key.as_ref();
         // SAFETY: See `select`. The key is a slice.
-        self.select(|raw| unsafe { ffi::firn_transaction_delete(raw, key.as_ptr(), key.len()) });
+        self.write(WriteKind::Delete, |raw| unsafe {
+            ffi::firn_transaction_delete(raw, key.as_ptr(), key.len())
+        });
     }
 
     /// See [`Keyspace::delete_range`].
     pub fn delete_range(&self, range: impl KeyRange) {
         with_bounds(range, |lower, lower_size, upper, upper_size| {
             // SAFETY: See `select`. The bounds are live.
-            self.select(|raw| unsafe {
+            self.write(WriteKind::Delete, |raw| unsafe {
                 ffi::firn_transaction_delete_range(raw, lower, lower_size, upper, upper_size);
             });
         });
@@ -168,7 +207,7 @@ impl TransactionView<'_> {
     pub fn add(&self, key: impl AsRef<[u8]>, number: i64) {
         let key = key.as_ref();
         // SAFETY: See `select`. The key is a slice.
-        self.select(|raw| unsafe {
+        self.write(WriteKind::Value, |raw| unsafe {
             ffi::firn_transaction_add(raw, key.as_ptr(), key.len(), number);
         });
     }
@@ -180,9 +219,18 @@ impl TransactionView<'_> {
 
     fn write_bytes(&self, write: WriteBytes, key: &[u8], bytes: &[u8]) {
         // SAFETY: See `select`. Both strings are slices.
-        self.select(|raw| unsafe {
+        self.write(WriteKind::Value, |raw| unsafe {
             write(raw, key.as_ptr(), key.len(), bytes.as_ptr(), bytes.len());
         });
+    }
+
+    fn write(&self, kind: WriteKind, call: impl FnOnce(*mut ffi::firn_transaction)) {
+        self.select(call);
+        self.lock().note(kind, self.keyspace.settings());
+    }
+
+    fn lock(&self) -> MutexGuard<'_, CommitSettings> {
+        self.commit.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Passes the transaction to `call`, with this view's keyspace selected. The transaction is live

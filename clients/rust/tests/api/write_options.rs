@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+//! A write has the options of the handle that names its keyspace.
+
+use std::time::{Duration, SystemTime};
+
+use firn::ErrorKind::*;
+use firn::*;
+
+use crate::{MINUTE, failure, in_memory, join, listed};
+
+fn expiring(minutes: u32) -> WriteOptions {
+    WriteOptions::new().expire_after(minutes * MINUTE)
+}
+
+fn durability(durability: Durability) -> WriteOptions {
+    WriteOptions::new().durability(durability)
+}
+
+/// Returns the key's time to live, rounded up to ten minutes.
+fn minutes_left(keyspace: &Keyspace, key: &str) -> Option<u64> {
+    let mut cursor = keyspace.cursor(key..=key);
+    assert!(cursor.move_next().unwrap().is_some(), "{key} is missing");
+    let left = cursor.expires()?.duration_since(SystemTime::now()).unwrap();
+    Some(left.as_secs().div_ceil(600) * 10)
+}
+
+fn on_disk() -> (tempfile::TempDir, Database) {
+    let folder = tempfile::tempdir().unwrap();
+    let db = Database::open_with(&folder, &Options::new().sync_interval(Duration::ZERO)).unwrap();
+    (folder, db)
+}
+
+fn is_synced(db: &Database, write: impl FnOnce() -> Result<()>) -> bool {
+    let before = db.statistics().wal_syncs;
+    write().unwrap();
+    db.statistics().wal_syncs > before
+}
+
+#[test]
+fn a_second_with_adds_to_the_first() -> Result<()> {
+    let (_folder, db) = on_disk();
+    let holds = db.with(durability(Durability::Disk)).with(expiring(10));
+    assert!(is_synced(&db, || holds.put("a", "")));
+    assert!(is_synced(&db, || holds.with(expiring(20)).put("b", "")));
+    assert!(!is_synced(&db, || holds.with(durability(Durability::Process)).put("c", "")));
+    assert_eq!(["a", "b", "c"].map(|key| minutes_left(&db, key)), [10, 20, 10].map(Some));
+    Ok(())
+}
+
+#[test]
+fn a_commit_has_the_strongest_durability_of_its_handles() -> Result<()> {
+    let (_folder, db) = on_disk();
+    let plain = db.keyspace("orders")?;
+    let [fast, durable] =
+        [Durability::Process, Durability::Disk].map(|d| plain.with(durability(d)));
+    for default in [Durability::Process, Durability::Disk] {
+        db.set_option(MutableOption::Durability(default))?;
+        let handles = [(&fast, false), (&plain, default == Durability::Disk), (&durable, true)];
+        for (home, home_syncs) in handles {
+            for (named, named_syncs) in handles {
+                let mut batch = Batch::new();
+                batch.in_keyspace(named).delete("k");
+                batch.in_keyspace(&fast).put("k", "");
+                assert_eq!(is_synced(&db, || home.write(&batch)), home_syncs || named_syncs);
+                batch.clear();
+                assert_eq!(is_synced(&db, || home.write(batch.put("k", ""))), home_syncs);
+
+                let transaction = home.begin();
+                transaction.in_keyspace(&durable).get("k")?; // Reads do not count.
+                transaction.in_keyspace(named).delete("k");
+                transaction.in_keyspace(&fast).put("k", "");
+                assert_eq!(is_synced(&db, || transaction.commit()), home_syncs || named_syncs);
+            }
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn a_commit_has_the_largest_applied_index_of_its_handles() -> Result<()> {
+    let db = Database::in_memory()?;
+    let [older, newer] = [7, 8].map(|index| db.with(WriteOptions::new().applied_index(index)));
+    let mut batch = Batch::new();
+    batch.in_keyspace(&newer).put("k", "");
+    older.write(&batch)?;
+    db.flush()?;
+    assert_eq!(db.applied_index(), 8);
+    Ok(())
+}
+
+#[test]
+fn each_put_of_a_batch_or_load_expires_as_its_handle_says() -> Result<()> {
+    let db = Database::in_memory()?;
+    let (short, long) = (db.with(expiring(10)), db.with(expiring(20)));
+    let forever = db.with(WriteOptions::new().expire_after(Duration::MAX));
+    let mut batch = Batch::new();
+    batch.in_keyspace(&short).put("a", "").put_until("b", "", SystemTime::now() + 29 * MINUTE);
+    batch.in_keyspace(&long).put("c", "");
+    batch.in_keyspace(&forever).put("forever", "");
+    db.write(batch.put("d", ""))?;
+    let mut load = db.bulk_load_into(&long)?;
+    load.put("e", "")?;
+    load.finish()?;
+    let left = ["a", "b", "c", "d", "e"].map(|key| minutes_left(&db, key));
+    assert_eq!(left, [Some(10), Some(30), Some(20), None, Some(20)]);
+    assert!(minutes_left(&db, "forever") > Some(50_000_000));
+    Ok(())
+}
+
+#[test]
+fn a_batch_refuses_an_operand_that_should_expire() -> Result<()> {
+    let db = in_memory(Options::new().fallback_merge_operator(join));
+    let sessions = db.with(expiring(10));
+    let operands: [fn(&mut Batch); 3] =
+        [|b| _ = b.add("k", 1), |b| _ = b.append("k", ""), |b| _ = b.merge("k", "")];
+    for operand in operands {
+        let mut batch = Batch::new();
+        operand(&mut batch.in_keyspace(&sessions));
+        assert_eq!(failure(db.write(batch.put("other", ""))), InvalidArgument);
+        assert_eq!(listed(db.range(..)), "");
+        batch.clear();
+        db.write(&batch)?;
+    }
+    Ok(())
+}
+
+#[test]
+fn a_transaction_expires_values_as_their_handle_says() -> Result<()> {
+    let db = Database::in_memory()?;
+    let (users, sessions) = (db.keyspace("users")?, db.keyspace("sessions")?.with(expiring(10)));
+    let transaction = sessions.begin();
+    transaction.delete("old");
+    transaction.in_keyspace(&users).put("alice", "");
+    transaction.commit()?;
+    let transaction = users.begin();
+    transaction.delete_range("b"..);
+    transaction.in_keyspace(&sessions).put("new", "");
+    transaction.in_keyspace(&sessions).add("count", 1);
+    transaction.commit()?;
+    sessions.transact(|transaction| {
+        transaction.in_keyspace(&users).delete("bob");
+        transaction.put("retried", "");
+        Ok(())
+    })?;
+    assert_eq!(minutes_left(&users, "alice"), None);
+    assert_eq!(["new", "count", "retried"].map(|key| minutes_left(&sessions, key)), [Some(10); 3]);
+    Ok(())
+}
+
+#[test]
+fn a_transaction_refuses_to_give_a_value_the_expiry_of_another_handle() -> Result<()> {
+    let db = in_memory(Options::new().fallback_merge_operator(join));
+    let (users, sessions) = (db.keyspace("users")?, db.keyspace("sessions")?.with(expiring(10)));
+    let writes: [fn(&TransactionView); 4] =
+        [|t| t.put("k", ""), |t| t.add("k", 1), |t| t.append("k", ""), |t| t.merge("k", "")];
+    for write in writes {
+        for (home, other) in [(&sessions, &users), (&users, &sessions)] {
+            let transaction = home.begin();
+            transaction.put("k", "");
+            write(&transaction.in_keyspace(other));
+            assert_eq!(failure(transaction.commit()), InvalidArgument);
+            let refused = home.transact(|transaction| {
+                write(&transaction.in_keyspace(other));
+                Ok(())
+            });
+            assert_eq!(failure(refused), InvalidArgument);
+        }
+    }
+    assert_eq!([listed(users.range(..)), listed(sessions.range(..))], ["", ""]);
+
+    // The errors recommend this.
+    let tokens = db.keyspace_with("tokens", &KeyspaceOptions::new().expire_after(10 * MINUTE))?;
+    tokens.transact(|transaction| {
+        transaction.put("k", "");
+        transaction.in_keyspace(&users).put("k", "");
+        Ok(())
+    })?;
+    assert_eq!([minutes_left(&tokens, "k"), minutes_left(&users, "k")], [Some(10), None]);
+    Ok(())
+}
