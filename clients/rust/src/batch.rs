@@ -11,6 +11,7 @@ use crate::{KeyRange, Keyspace, ffi, time};
 
 /// Writes that [`Keyspace::write`] applies atomically, even across a crash. Later operations on a
 /// key override earlier ones. Sizes are checked when the batch is written, which allows 128 MiB.
+/// A batch [borrows nothing](crate#ownership).
 ///
 /// ```
 /// # let db = firn::Database::in_memory()?;
@@ -25,9 +26,12 @@ use crate::{KeyRange, Keyspace, ffi, time};
 #[derive(Debug)]
 #[must_use]
 pub struct Batch<'a> {
-    handle: Handle<'static, ffi::firn_batch>,
-    target: Option<&'a Keyspace>, // Of the next operation; None is the keyspace that writes.
-    selected: Option<&'a Keyspace>, // The target that the library knows of.
+    handle: Handle<'a, ffi::firn_batch>,
+    target: Option<Keyspace>, // Of the next operation; None is the keyspace that writes.
+    selected: Option<Keyspace>, // The target that the library knows of.
+    // One keyspace of each database that was named. The library tells databases apart by their
+    // addresses, which must not be reused.
+    databases: Vec<Keyspace>,
     named: Option<WriteSettings>, // Combined from the targets of all operations.
     has_expiring_operand: bool,   // The library's batches have an expiry only for puts.
 }
@@ -39,7 +43,14 @@ impl<'a> Batch<'a> {
     pub fn new() -> Self {
         // SAFETY: The batch is new.
         let handle = unsafe { Handle::new(ffi::firn_batch_new()) };
-        Self { handle, target: None, selected: None, named: None, has_expiring_operand: false }
+        Self {
+            handle,
+            target: None,
+            selected: None,
+            databases: Vec::new(),
+            named: None,
+            has_expiring_operand: false,
+        }
     }
 
     /// Directs the operations on the result to `keyspace`, instead of the one that writes the batch.
@@ -48,8 +59,8 @@ impl<'a> Batch<'a> {
     /// strongest durability of these handles and the one that writes it. A put's time to live starts
     /// when it is added to the batch. A `merge`, `add` or `append` cannot have one, and makes the
     /// write fail: set [`KeyspaceOptions::expire_after`](crate::KeyspaceOptions::expire_after).
-    pub fn in_keyspace(&mut self, keyspace: &'a Keyspace) -> BatchInKeyspace<'_, 'a> {
-        let previous = self.target.replace(keyspace);
+    pub fn in_keyspace(&mut self, keyspace: &Keyspace) -> BatchInKeyspace<'_, 'a> {
+        let previous = self.target.replace(keyspace.clone());
         BatchInKeyspace { batch: self, previous }
     }
 
@@ -136,6 +147,7 @@ impl<'a> Batch<'a> {
         // SAFETY: The batch is live and borrowed exclusively.
         unsafe { ffi::firn_batch_clear(self.raw()) };
         (self.selected, self.named, self.has_expiring_operand) = (None, None, false);
+        self.databases.clear();
     }
 
     #[inline]
@@ -169,15 +181,18 @@ impl<'a> Batch<'a> {
     /// Returns the batch, ready for the next operation.
     #[inline]
     fn targeted(&mut self) -> *mut ffi::firn_batch {
-        if self.target.is_some() {
-            let settings = self.target_settings();
+        if let Some(target) = &self.target {
+            let settings = target.settings();
             self.named = Some(self.named.map_or(settings, |named| named.strengthened_by(settings)));
+            if !self.databases.iter().any(|known| known.is_same_database(target)) {
+                self.databases.push(target.clone());
+            }
         }
-        let raw = |keyspace: Option<&Keyspace>| keyspace.map_or(ptr::null_mut(), Keyspace::raw);
-        if raw(self.target) != raw(self.selected) {
+        let raw = |keyspace: &Option<_>| keyspace.as_ref().map_or(ptr::null_mut(), Keyspace::raw);
+        if raw(&self.target) != raw(&self.selected) {
             // SAFETY: The batch is live and borrowed exclusively, and the keyspace is live or null.
-            unsafe { ffi::firn_batch_for(self.raw(), raw(self.target)) };
-            self.selected = self.target;
+            unsafe { ffi::firn_batch_for(self.raw(), raw(&self.target)) };
+            self.selected = self.target.clone();
         }
         self.raw()
     }
@@ -201,7 +216,7 @@ impl Default for Batch<'_> {
 #[must_use]
 pub struct BatchInKeyspace<'batch, 'a> {
     batch: &'batch mut Batch<'a>,
-    previous: Option<&'a Keyspace>,
+    previous: Option<Keyspace>,
 }
 
 impl<'a> Deref for BatchInKeyspace<'_, 'a> {
@@ -220,6 +235,6 @@ impl DerefMut for BatchInKeyspace<'_, '_> {
 
 impl Drop for BatchInKeyspace<'_, '_> {
     fn drop(&mut self) {
-        self.batch.target = self.previous;
+        self.batch.target = self.previous.take();
     }
 }

@@ -18,7 +18,8 @@ pub type Entry<'a> = (&'a [u8], &'a [u8]);
 /// A cursor keeps the memtables of its state in memory. A long export should therefore hold a
 /// [`Snapshot`](crate::Snapshot), and create a new cursor from time to time.
 ///
-/// `Source` is what it borrows. It is `Send` unless that is a transaction.
+/// The cursor of a keyspace or a snapshot [borrows nothing](crate#ownership). That of a transaction
+/// borrows it, as `Source`.
 ///
 /// ```
 /// # let db = firn::Database::in_memory()?;
@@ -49,14 +50,13 @@ enum Position {
 
 type Move = unsafe extern "C" fn(*mut ffi::firn_iterator);
 
-impl<Source> Cursor<'_, Source> {
+impl<'a, Source> Cursor<'a, Source> {
     /// # Safety
     ///
-    /// `raw` is a new iterator that nothing else frees. The lifetime is that of a borrow of the
-    /// keyspace, which keeps the merge operators alive, or of the transaction.
-    pub(crate) unsafe fn new(raw: *mut ffi::firn_iterator) -> Self {
-        // SAFETY: Guaranteed by the caller.
-        Self { handle: unsafe { Handle::new(raw) }, position: Position::New, source: PhantomData }
+    /// The iterator has not moved yet. Its merge operators stay alive: the handle keeps them, or a
+    /// transaction that is borrowed for `'a`.
+    pub(crate) unsafe fn new(handle: Handle<'a, ffi::firn_iterator>) -> Self {
+        Self { handle, position: Position::New, source: PhantomData }
     }
 
     /// Makes all values empty from now on, so that moves read no large value and call no merge

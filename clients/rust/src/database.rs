@@ -17,10 +17,22 @@ use crate::{
 
 /// An open database. It dereferences to its default [`Keyspace`], which has the reads and writes.
 ///
-/// Share it between threads by reference or in an [`Arc`]. Dropping it closes it and ignores errors.
-/// Only one handle at a time may write a directory; others can open a [`Reader`](crate::Reader).
+/// It is cheap to clone, and threads can share it. Dropping the last clone closes it and ignores
+/// errors. A directory can be open for writing only once; others can open a
+/// [`Reader`](crate::Reader).
+///
+/// ```
+/// let db = firn::Database::in_memory()?;
+/// let clone = db.clone();
+/// drop(db);
+/// std::thread::spawn(move || clone.put("job", "done")).join().unwrap()?;
+/// # Ok::<(), firn::Error>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Database(Arc<CloseOnDrop>);
+
 #[derive(Debug)]
-pub struct Database(Keyspace);
+struct CloseOnDrop(Keyspace);
 
 type Open = unsafe extern "C" fn(
     *const c_char,
@@ -45,6 +57,7 @@ impl Database {
     }
 
     /// Syncs the log, stops background work, and reports what dropping the database would ignore.
+    /// It also closes all clones, whose calls then fail with [`Closed`](crate::ErrorKind::Closed).
     pub fn close(self) -> Result<()> {
         close(&self)
     }
@@ -88,12 +101,10 @@ impl Database {
         BulkLoad::new(self)
     }
 
-    /// Starts a bulk load into a keyspace of this database, which stays open until the load ends.
+    /// Starts a bulk load into a keyspace of this database.
     /// Values expire after the handle's [`expire_after`](crate::WriteOptions::expire_after).
     pub fn bulk_load_into<'a>(&'a self, keyspace: &'a Keyspace) -> Result<BulkLoad<'a>> {
-        // Each open has its own callbacks, even if there are none, and its keyspaces share them.
-        let identity = |keyspace: &Keyspace| keyspace.handle.callbacks().map(Arc::as_ptr);
-        if identity(keyspace) != identity(self) {
+        if !self.is_same_database(keyspace) {
             return Err(Error::invalid_argument("the keyspace belongs to a different database"));
         }
         BulkLoad::new(keyspace)
@@ -211,7 +222,8 @@ impl Database {
         // and it keeps the callbacks that it may call.
         unsafe {
             check(open(path.as_ptr(), options.raw(), &mut raw))?;
-            Ok(Self(Keyspace::new(Handle::new(raw).keeping(options.callbacks().cloned()))))
+            let keyspace = Keyspace::new(Handle::new(raw).keeping(options.callbacks().cloned()));
+            Ok(Self(Arc::new(CloseOnDrop(keyspace))))
         }
     }
 
@@ -237,11 +249,11 @@ impl Deref for Database {
 
     #[inline]
     fn deref(&self) -> &Keyspace {
-        &self.0
+        &self.0.0
     }
 }
 
-impl Drop for Database {
+impl Drop for CloseOnDrop {
     // Clones of the default keyspace may keep the handle alive, so freeing it would be too late.
     fn drop(&mut self) {
         let database = self.0.clone();

@@ -70,10 +70,14 @@ impl<T: Object> fmt::Debug for Handle<'_, T> {
     }
 }
 
-// SAFETY: No object is tied to a thread. The iterator of a transaction must stay with that
-// transaction, which the type parameter of Cursor ensures.
+// SAFETY: No object is tied to a thread. The iterator of a transaction may move while another thread
+// uses the transaction. They share only the read set, which has a mutex (src/db/read/read_set.h),
+// and the memtable of the transaction's writes, which allows readers beside one writer
+// (src/memtable/memtable.h).
 unsafe impl<T: Object> Send for Handle<'_, T> {}
 
+// SAFETY: The functions that take a const batch only read it, and the others need `&mut Batch`.
+unsafe impl Sync for Handle<'_, ffi::firn_batch> {}
 // SAFETY: All functions of a database are thread-safe, except for freeing it.
 unsafe impl Sync for Handle<'_, ffi::firn_database> {}
 // SAFETY: Resources are thread-safe.

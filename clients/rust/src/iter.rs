@@ -7,6 +7,8 @@ use crate::{Cursor, Keyspace, Result};
 /// Iterates over copies of the keys and values in a range, from either end. It sees the state at
 /// its creation, and ends after an error. To avoid the copies, use a [`Cursor`].
 ///
+/// It [borrows nothing](crate#ownership), unless it scans a transaction.
+///
 /// ```
 /// # let db = firn::Database::in_memory()?;
 /// db.put("day:1", "rain")?;

@@ -53,7 +53,7 @@ impl Keyspace {
     }
 
     /// Like [`get`](Self::get), without the copy.
-    pub fn get_pinned(&self, key: impl AsRef<[u8]>) -> Result<Option<Pinned<'_>>> {
+    pub fn get_pinned(&self, key: impl AsRef<[u8]>) -> Result<Option<Pinned<'static>>> {
         self.get_at(None, key.as_ref())
     }
 
@@ -85,18 +85,18 @@ impl Keyspace {
     }
 
     /// Iterates over the keys and values in a range, or with [`Iter::keys`] only over its keys.
-    pub fn range(&self, range: impl KeyRange) -> Iter<'_> {
+    pub fn range(&self, range: impl KeyRange) -> Iter<'static> {
         Iter::new(self.cursor(range))
     }
 
     /// Returns a cursor over a range, which can seek and copies nothing.
-    pub fn cursor(&self, range: impl KeyRange) -> Cursor<'_> {
+    pub fn cursor(&self, range: impl KeyRange) -> Cursor<'static> {
         self.cursor_at(None, range)
     }
 
     /// Takes a snapshot of the whole database, which reads from this keyspace.
-    pub fn snapshot(&self) -> Snapshot<'_> {
-        Snapshot::new(self)
+    pub fn snapshot(&self) -> Snapshot<'static> {
+        Snapshot::new(self.clone())
     }
 
     /// Returns a handle whose writes use these options, and this handle's where these set none.
@@ -175,7 +175,7 @@ impl Keyspace {
     }
 
     /// Begins a transaction. To retry it on conflict, use [`transact`](Self::transact).
-    pub fn begin(&self) -> Transaction<'_> {
+    pub fn begin(&self) -> Transaction<'static> {
         Transaction::new(self)
     }
 
@@ -246,6 +246,12 @@ impl Keyspace {
     }
 
     #[inline]
+    pub(crate) fn is_same_database(&self, other: &Self) -> bool {
+        // Each open has its own callbacks, even if there are none, and its keyspaces share them.
+        self.handle.callbacks().map(Arc::as_ptr) == other.handle.callbacks().map(Arc::as_ptr)
+    }
+
+    #[inline]
     pub(crate) fn options(&self) -> *const ffi::firn_write_options {
         self.write_options.as_ref().map_or(ptr::null(), |options| options.1.raw())
     }
@@ -265,7 +271,7 @@ impl Keyspace {
     }
 
     #[inline]
-    pub(crate) fn get_at(&self, at: At<'_>, key: &[u8]) -> Result<Option<Pinned<'_>>> {
+    pub(crate) fn get_at(&self, at: At<'_>, key: &[u8]) -> Result<Option<Pinned<'static>>> {
         let mut value = ptr::null_mut();
         // SAFETY: The handles are live, the key is a slice, and the value is new or null. The
         // library refuses a snapshot of another database.
@@ -310,12 +316,13 @@ impl Keyspace {
         }
     }
 
-    pub(crate) fn cursor_at(&self, at: At<'_>, range: impl KeyRange) -> Cursor<'_> {
-        // SAFETY: The handles are live. The new iterator copies the bounds, shares the snapshot,
-        // and borrows this keyspace.
+    pub(crate) fn cursor_at(&self, at: At<'_>, range: impl KeyRange) -> Cursor<'static> {
+        // SAFETY: The handles are live. The new iterator copies the bounds and shares the snapshot.
+        // It may outlive the database (firn/database.h), and keeps the callbacks that it may call.
         with_bounds(range, |lower, lower_size, upper, upper_size| unsafe {
             let (raw, at) = (self.raw(), raw_at(at));
-            Cursor::new(ffi::firn_iterator_new(raw, lower, lower_size, upper, upper_size, at))
+            let iterator = ffi::firn_iterator_new(raw, lower, lower_size, upper, upper_size, at);
+            Cursor::new(Handle::new(iterator).keeping(self.handle.callbacks().cloned()))
         })
     }
 

@@ -21,13 +21,38 @@
 //! Keys (up to 64 KiB) and values (up to 64 MiB) are arbitrary bytes, and keys sort bytewise.
 //! Calls may block on the disk, so asynchronous programs run them on a thread for blocking work.
 //!
+//! # Ownership
+//!
+//! Iterators, cursors, snapshots, pinned values, transactions and batches borrow nothing: their
+//! lifetime parameter is `'static`. A function can return them, and a task can own them. Only the
+//! views and iterators of a transaction, bulk loads and streams of changes borrow their source.
+//!
+//! ```
+//! use firn::{Database, Iter, Result};
+//!
+//! fn rows(db: &Database, table: &str) -> Result<Iter<'static>> {
+//!     Ok(db.keyspace(table)?.range(..))
+//! }
+//!
+//! let db = Database::in_memory()?;
+//! db.keyspace("users")?.put("1", "Alice")?;
+//! let users = rows(&db, "users")?;
+//! assert_eq!(std::thread::spawn(move || users.count()).join().unwrap(), 1);
+//! # Ok::<(), firn::Error>(())
+//! ```
+//!
+//! Only a [`Database`] or a [`Reader`] keeps the database open. After the last clone is dropped,
+//! existing iterators and pinned values stay readable, and other calls fail with
+//! [`Closed`](ErrorKind::Closed). The directory stays locked until the last iterator, snapshot and
+//! transaction are dropped.
+//!
 //! # Threads
 //!
 //! | types | `Send` | `Sync` |
 //! |---|---|---|
 //! | [`Database`], [`Reader`], [`Keyspace`], [`Snapshot`], [`Pinned`], options | yes | yes |
-//! | [`Iter`], [`Keys`], [`Cursor`], [`Batch`], [`Transaction`], [`BulkLoad`], [`Changes`] | yes | no |
-//! | [`TransactionView`], and the iterators and cursors of a transaction | no | no |
+//! | [`Transaction`], [`TransactionView`], [`Batch`] | yes | yes |
+//! | [`Iter`], [`Keys`], [`Cursor`], [`BulkLoad`], [`Changes`] | yes | no |
 //!
 //! # Callbacks
 //!

@@ -10,7 +10,7 @@ use crate::{Database, Options, ffi, time};
 /// no lock and changes no file. It sees whole batches, and never goes back.
 ///
 /// It dereferences to a [`Database`] whose writes, checkpoints and backups fail with
-/// [`ReadOnly`](crate::ErrorKind::ReadOnly).
+/// [`ReadOnly`](crate::ErrorKind::ReadOnly). Dropping the last clone stops it.
 ///
 /// ```
 /// use std::time::Duration;
@@ -24,7 +24,7 @@ use crate::{Database, Options, ffi, time};
 /// assert_eq!(reader.get("price")?.unwrap(), b"12");
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Reader(Database);
 
 /// How far a [`Reader`] has followed the writer.

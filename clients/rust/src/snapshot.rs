@@ -5,7 +5,7 @@ use crate::handle::Handle;
 use crate::{Cursor, Iter, KeyRange, Keyspace, Pinned, Result, ffi};
 
 /// The state of a database at one moment. While it exists, compactions keep the old versions that
-/// it sees. It is cheap to clone.
+/// it sees. It is cheap to clone, and [borrows nothing](crate#ownership).
 ///
 /// ```
 /// # let db = firn::Database::in_memory()?;
@@ -22,11 +22,11 @@ use crate::{Cursor, Iter, KeyRange, Keyspace, Pinned, Result, ffi};
 #[must_use]
 pub struct Snapshot<'a> {
     handle: Arc<Handle<'a, ffi::firn_snapshot>>,
-    keyspace: &'a Keyspace,
+    keyspace: Keyspace,
 }
 
 impl<'a> Snapshot<'a> {
-    pub(crate) fn new(keyspace: &'a Keyspace) -> Self {
+    pub(crate) fn new(keyspace: Keyspace) -> Self {
         // SAFETY: The database is live, and the snapshot is new.
         let handle = unsafe { Handle::new(ffi::firn_take_snapshot(keyspace.raw())) };
         Self { handle: Arc::new(handle), keyspace }
@@ -34,8 +34,8 @@ impl<'a> Snapshot<'a> {
 
     /// Returns the same moment in another keyspace. If that belongs to another database, reads fail
     /// with [`InvalidArgument`](crate::ErrorKind::InvalidArgument).
-    pub fn in_keyspace(&self, keyspace: &'a Keyspace) -> Self {
-        Self { handle: self.handle.clone(), keyspace }
+    pub fn in_keyspace(&self, keyspace: &Keyspace) -> Self {
+        Self { handle: self.handle.clone(), keyspace: keyspace.clone() }
     }
 
     /// Returns the number of the last write that it sees.

@@ -8,7 +8,7 @@ use crate::handle::Handle;
 use crate::pinned::take_value;
 use crate::range::with_bounds;
 use crate::write_settings::{CommitSettings, WriteKind};
-use crate::{Cursor, Iter, KeyRange, Keyspace, ffi};
+use crate::{Cursor, Iter, KeyRange, Keyspace, callbacks, ffi};
 
 /// An optimistic, serializable transaction. It sees the database as of its start, plus its own
 /// writes, and takes no locks. It commits if nothing that it read has changed, including absent
@@ -25,19 +25,39 @@ use crate::{Cursor, Iter, KeyRange, Keyspace, ffi};
 /// assert_eq!(transaction.commit().unwrap_err().kind(), firn::ErrorKind::Conflict);
 /// # Ok::<(), firn::Error>(())
 /// ```
+///
+/// It [borrows nothing](crate#ownership), and threads can share it. Their calls take turns. A task
+/// can therefore hold it, a reference to it or its iterator across an `await`:
+///
+/// ```
+/// # async fn run(_job: &[u8]) {}
+/// fn drain(jobs: firn::Keyspace) -> impl Future<Output = firn::Result<()>> + Send {
+///     async move {
+///         let transaction = jobs.begin();
+///         for entry in transaction.range(..) {
+///             let (key, job) = entry?;
+///             run(&job).await;
+///             transaction.delete(key);
+///         }
+///         transaction.commit()
+///     }
+/// }
+/// ```
 #[derive(Debug)]
 #[must_use = "a transaction writes nothing until it is committed"]
-pub struct Transaction<'a> {
-    view: TransactionView<'a>,
-    handle: Handle<'a, ffi::firn_transaction>,
+pub struct Transaction<'a>(TransactionView<'a>);
+
+/// What the views of a transaction share. The library's transaction is not thread-safe, so this is
+/// kept in a mutex.
+#[derive(Debug)]
+struct State {
+    handle: Handle<'static, ffi::firn_transaction>,
+    home: Keyspace, // Selected between calls. It keeps the merge operators alive.
+    commit: CommitSettings,
 }
 
-// SAFETY: A transaction is not tied to a thread. All views and cursors that share its state borrow
-// it, and are not Send.
-unsafe impl Send for Transaction<'_> {}
-
-impl<'a> Transaction<'a> {
-    pub(crate) fn new(home: &'a Keyspace) -> Self {
+impl Transaction<'_> {
+    pub(crate) fn new(home: &Keyspace) -> Self {
         // SAFETY: The database is live, and the transaction is new.
         unsafe { Self::from_raw(home, ffi::firn_begin(home.raw())) }
     }
@@ -45,21 +65,32 @@ impl<'a> Transaction<'a> {
     /// # Safety
     ///
     /// `raw` is a transaction that began on `home`. Nothing else uses it while the result lives, or
-    /// frees it if the result is dropped.
-    pub(crate) unsafe fn from_raw(home: &'a Keyspace, raw: *mut ffi::firn_transaction) -> Self {
+    /// frees it unless the result is [released](Self::release).
+    pub(crate) unsafe fn from_raw(home: &Keyspace, raw: *mut ffi::firn_transaction) -> Self {
         // SAFETY: Guaranteed by the caller.
         let handle = unsafe { Handle::new(raw) };
-        let commit = MaybeOwned::Owned(Mutex::new(CommitSettings::new(home.settings())));
-        Self { view: TransactionView { raw: handle.raw(), home, keyspace: home, commit }, handle }
+        let state =
+            State { handle, home: home.clone(), commit: CommitSettings::new(home.settings()) };
+        Self(TransactionView {
+            state: MaybeOwned::Owned(Mutex::new(state)),
+            keyspace: MaybeOwned::Owned(home.clone()),
+        })
     }
 
     /// Ends the use of a transaction that the library has lent, without freeing it.
     pub(crate) fn release(self) {
-        mem::forget(self.handle);
+        mem::forget(self.into_state().handle);
     }
 
     pub(crate) fn commit_settings(&self) -> CommitSettings {
-        *self.view.lock()
+        self.lock().commit
+    }
+
+    fn into_state(self) -> State {
+        let MaybeOwned::Owned(state) = self.0.state else {
+            unreachable!("a transaction owns its state")
+        };
+        state.into_inner().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Reads and writes another keyspace in this transaction. If that belongs to another database,
@@ -69,16 +100,19 @@ impl<'a> Transaction<'a> {
     /// in one transaction must have the same `expire_after`, or the commit fails likewise.
     /// [`KeyspaceOptions::expire_after`](crate::KeyspaceOptions::expire_after) has no such limit.
     pub fn in_keyspace<'b>(&'b self, keyspace: &'b Keyspace) -> TransactionView<'b> {
-        TransactionView { keyspace, commit: MaybeOwned::Borrowed(&self.view.commit), ..self.view }
+        let (state, keyspace) =
+            (MaybeOwned::Borrowed(&*self.state), MaybeOwned::Borrowed(keyspace));
+        TransactionView { state, keyspace }
     }
 
     /// Applies the writes atomically, with the strongest durability of the handle that began the
     /// transaction and those that wrote in it. After a
     /// [`Conflict`](crate::ErrorKind::Conflict), nothing is written.
     pub fn commit(self) -> Result<()> {
-        let writer = self.view.home.with_settings(self.view.lock().get()?);
+        let State { handle, home, commit } = self.into_state();
+        let writer = home.with_settings(commit.get()?);
         // SAFETY: The handles are live, and this is the transaction's last call.
-        unsafe { check(ffi::firn_transaction_commit(self.handle.raw(), writer.options())) }
+        unsafe { check(ffi::firn_transaction_commit(handle.raw(), writer.options())) }
     }
 }
 
@@ -86,18 +120,15 @@ impl<'a> Deref for Transaction<'a> {
     type Target = TransactionView<'a>;
 
     fn deref(&self) -> &TransactionView<'a> {
-        &self.view
+        &self.0
     }
 }
 
 /// The reads and writes of a [`Transaction`] in one keyspace. An invalid write fails the commit.
 #[derive(Debug)]
 pub struct TransactionView<'a> {
-    // A view is part of its transaction or borrows it. The pointer makes it neither Send nor Sync.
-    raw: *mut ffi::firn_transaction,
-    home: &'a Keyspace, // Selected between calls.
-    keyspace: &'a Keyspace,
-    commit: MaybeOwned<'a, Mutex<CommitSettings>>,
+    state: MaybeOwned<'a, Mutex<State>>,
+    keyspace: MaybeOwned<'a, Keyspace>,
 }
 
 /// Owned by the view inside a transaction, and borrowed by the others.
@@ -167,9 +198,9 @@ impl TransactionView<'_> {
         with_bounds(range, |lower, lower_size, upper, upper_size| {
             // SAFETY: See `select`. The new iterator copies the bounds, and borrows this view.
             self.select(|raw| unsafe {
-                Cursor::new(ffi::firn_transaction_iterator(
+                Cursor::new(Handle::new(ffi::firn_transaction_iterator(
                     raw, lower, lower_size, upper, upper_size,
-                ))
+                )))
             })
         })
     }
@@ -225,26 +256,38 @@ impl TransactionView<'_> {
     }
 
     fn write(&self, kind: WriteKind, call: impl FnOnce(*mut ffi::firn_transaction)) {
-        self.select(call);
-        self.lock().note(kind, self.keyspace.settings());
-    }
-
-    fn lock(&self) -> MutexGuard<'_, CommitSettings> {
-        self.commit.lock().unwrap_or_else(PoisonError::into_inner)
+        let mut state = self.lock();
+        state.select(&self.keyspace, call);
+        state.commit.note(kind, self.keyspace.settings());
     }
 
     /// Passes the transaction to `call`, with this view's keyspace selected. The transaction is live
-    /// and in no other call: only this thread has it, and `raw` panics in a callback.
+    /// and in no other call, because this thread holds the mutex.
     fn select<T>(&self, call: impl FnOnce(*mut ffi::firn_transaction) -> T) -> T {
-        let (home, keyspace) = (self.home.raw(), self.keyspace.raw());
+        self.lock().select(&self.keyspace, call)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        callbacks::assert_outside(); // A merge operator runs while its read holds the mutex.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    fn select<T>(
+        &mut self,
+        keyspace: &Keyspace,
+        call: impl FnOnce(*mut ffi::firn_transaction) -> T,
+    ) -> T {
+        let (raw, home, keyspace) = (self.handle.raw(), self.home.raw(), keyspace.raw());
         if keyspace == home {
-            return call(self.raw);
+            return call(raw);
         }
-        // SAFETY: As above, and both keyspaces are live.
+        // SAFETY: The transaction is borrowed exclusively, and it and both keyspaces are live.
         unsafe {
-            ffi::firn_transaction_for(self.raw, keyspace);
-            let result = call(self.raw);
-            ffi::firn_transaction_for(self.raw, home);
+            ffi::firn_transaction_for(raw, keyspace);
+            let result = call(raw);
+            ffi::firn_transaction_for(raw, home);
             result
         }
     }

@@ -5,6 +5,7 @@ mod features;
 mod misuse;
 mod model;
 mod options;
+mod owned;
 mod write_options;
 
 use std::time::Duration;
