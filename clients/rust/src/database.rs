@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-use std::ffi::{CString, OsString, c_char};
+use std::ffi::{CString, OsString};
 use std::ops::Deref;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
@@ -11,8 +11,8 @@ use crate::error::{Error, Result, c_string, check};
 use crate::handle::Handle;
 use crate::pinned::take_value;
 use crate::{
-    BulkLoad, Changes, Keyspace, KeyspaceOptions, MutableOption, Options, ScrubStatus, Statistics,
-    callbacks, ffi, time,
+    ArchiveStatus, BulkLoad, Changes, Keyspace, KeyspaceOptions, MutableOption, Options,
+    ScrubStatus, Statistics, callbacks, ffi, time,
 };
 
 /// An open database. It dereferences to its default [`Keyspace`], which has the reads and writes.
@@ -34,12 +34,6 @@ pub struct Database(Arc<CloseOnDrop>);
 #[derive(Debug)]
 struct CloseOnDrop(Keyspace);
 
-type Open = unsafe extern "C" fn(
-    *const c_char,
-    *const ffi::firn_options,
-    *mut *mut ffi::firn_database,
-) -> *mut ffi::firn_error;
-
 impl Database {
     /// Opens or creates the database in a directory. After a crash, it first replays the log.
     pub fn open(path: impl AsRef<Path>) -> Result<Self> {
@@ -48,7 +42,11 @@ impl Database {
 
     /// Like [`open`](Self::open), with options.
     pub fn open_with(path: impl AsRef<Path>, options: &Options) -> Result<Self> {
-        Self::open_by(ffi::firn_open, path.as_ref(), options)
+        let path = c_path(path)?;
+        // SAFETY: The path is a C string, and the function opens a database with these options.
+        unsafe {
+            Self::open_by(options, |options, raw| ffi::firn_open(path.as_ptr(), options, raw))
+        }
     }
 
     /// Creates a database that has no files, for caches and tests.
@@ -102,7 +100,8 @@ impl Database {
     }
 
     /// Starts a bulk load into a keyspace of this database.
-    /// Values expire after the handle's [`expire_after`](crate::WriteOptions::expire_after).
+    /// Values expire after the handle's [`expire_after`](crate::WriteOptions::expire_after). Its
+    /// durability does not apply: to survive power loss, call [`sync`](Self::sync) after the load.
     pub fn bulk_load_into<'a>(&'a self, keyspace: &'a Keyspace) -> Result<BulkLoad<'a>> {
         if !self.is_same_database(keyspace) {
             return Err(Error::invalid_argument("the keyspace belongs to a different database"));
@@ -174,6 +173,25 @@ impl Database {
         unsafe { check(ffi::firn_restore(c_path(backup)?.as_ptr(), c_path(path)?.as_ptr())) }
     }
 
+    /// Blocks until a restore from the [archive](Options::archive) has every acknowledged write.
+    /// Fails with [`Unavailable`](crate::ErrorKind::Unavailable) and the cause after the timeout.
+    pub fn sync_archive(&self, timeout: Duration) -> Result<()> {
+        // SAFETY: The database is live.
+        unsafe { check(ffi::firn_sync_archive(self.raw(), time::milliseconds(timeout))) }
+    }
+
+    /// Returns the lag and the counters of the [archive](Options::archive). Fails with
+    /// [`InvalidArgument`](crate::ErrorKind::InvalidArgument) if there is none.
+    pub fn archive_status(&self) -> Result<ArchiveStatus> {
+        let mut text = ptr::null_mut();
+        // SAFETY: The database is live, and the value is new.
+        let text = unsafe {
+            check(ffi::firn_get_archive_status(self.raw(), &mut text))?;
+            take_value(text).unwrap_or_default()
+        };
+        Ok(ArchiveStatus::parse(&String::from_utf8_lossy(&text)))
+    }
+
     /// Checks the checksum of every block of every table, and returns the bytes read.
     pub fn verify(&self) -> Result<u64> {
         let mut bytes = 0;
@@ -216,12 +234,21 @@ impl Database {
         String::from_utf8_lossy(&text.unwrap_or_default()).into_owned()
     }
 
-    pub(crate) fn open_by(open: Open, path: &Path, options: &Options) -> Result<Self> {
-        let (path, options, mut raw) = (c_path(path)?, options.to_handle()?, ptr::null_mut());
-        // SAFETY: The path is a C string, and the options are live. On success the database is new,
-        // and it keeps the callbacks that it may call.
+    /// # Safety
+    ///
+    /// `open` returns a new error, or stores a new database that has the options it receives.
+    pub(crate) unsafe fn open_by(
+        options: &Options,
+        open: impl FnOnce(
+            *const ffi::firn_options,
+            *mut *mut ffi::firn_database,
+        ) -> *mut ffi::firn_error,
+    ) -> Result<Self> {
+        let (options, mut raw) = (options.to_handle()?, ptr::null_mut());
+        // SAFETY: The options are live. On success the database is new, and it keeps the callbacks
+        // that it may call.
         unsafe {
-            check(open(path.as_ptr(), options.raw(), &mut raw))?;
+            check(open(options.raw(), &mut raw))?;
             let keyspace = Keyspace::new(Handle::new(raw).keeping(options.callbacks().cloned()));
             Ok(Self(Arc::new(CloseOnDrop(keyspace))))
         }
@@ -266,6 +293,6 @@ fn close(database: &Keyspace) -> Result<()> {
     unsafe { check(ffi::firn_close(database.raw())) }
 }
 
-fn c_path(path: impl AsRef<Path>) -> Result<CString> {
+pub(crate) fn c_path(path: impl AsRef<Path>) -> Result<CString> {
     c_string("path", path.as_ref().as_os_str().as_bytes())
 }

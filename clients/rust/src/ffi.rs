@@ -94,6 +94,7 @@ objects! {
     firn_options => firn_options_free,
     firn_resources => firn_resources_free,
     firn_snapshot => firn_snapshot_free,
+    firn_store => firn_store_free,
     firn_transaction => firn_transaction_free,
     firn_value => firn_value_free,
     firn_write_options => firn_write_options_free,
@@ -137,6 +138,19 @@ pub struct firn_entry {
     pub sequence: u64,
 }
 
+#[repr(C)]
+pub struct firn_archive_point {
+    pub time: u64,
+    pub sequence: u64,
+}
+
+#[repr(C)]
+pub struct firn_archive_span {
+    pub first: firn_archive_point,
+    pub last: firn_archive_point,
+    pub cause: *const c_char,
+}
+
 callbacks! {
     type firn_merge_function = fn(context: *mut c_void, key: *const u8, key_size: usize,
         value: *const u8, value_size: usize, operand: *const u8, operand_size: usize,
@@ -145,6 +159,7 @@ callbacks! {
         key_size: usize, value: *const u8, value_size: usize, result: *mut *mut u8,
         result_size: *mut usize) -> c_int;
     type firn_event_function = fn(context: *mut c_void, kind: *const c_char, text: *const c_char);
+    type span_visitor = fn(context: *mut c_void, span: *const firn_archive_span);
     type transaction_body = fn(context: *mut c_void, transaction: *mut firn_transaction)
         -> *mut firn_error;
 }
@@ -314,6 +329,27 @@ functions! {
     fn firn_change_stream_next(stream: *mut firn_change_stream, entry: *mut firn_entry,
         has_entry: *mut c_int) -> *mut firn_error;
     fn firn_change_stream_free(stream: *mut firn_change_stream);
+
+    fn firn_open_directory_store(directory: *const c_char, store: *mut *mut firn_store)
+        -> *mut firn_error;
+    fn firn_store_free(store: *mut firn_store);
+    fn firn_options_set_archive(options: *mut firn_options, store: *const firn_store);
+    fn firn_sync_archive(database: *mut firn_database, timeout_milliseconds: u64)
+        -> *mut firn_error;
+    fn firn_get_archive_status(database: *const firn_database, status: *mut *mut firn_value)
+        -> *mut firn_error;
+    fn firn_list_archive(store: *const firn_store, visit: span_visitor, context: *mut c_void)
+        -> *mut firn_error;
+    fn firn_verify_archive(store: *const firn_store, objects: *mut u64, bytes: *mut u64)
+        -> *mut firn_error;
+    fn firn_restore_archive_with_options(store: *const firn_store, directory: *const c_char,
+        time: *const u64, sequence: *const u64, options: *const firn_options,
+        restored: *mut firn_archive_point) -> *mut firn_error;
+    fn firn_open_archive_at(store: *const firn_store, scratch_directory: *const c_char,
+        time: *const u64, sequence: *const u64, options: *const firn_options,
+        database: *mut *mut firn_database) -> *mut firn_error;
+    fn firn_open_archive_reader(store: *const firn_store, cache_directory: *const c_char,
+        options: *const firn_options, reader: *mut *mut firn_database) -> *mut firn_error;
 
     fn firn_flush(database: *mut firn_database) -> *mut firn_error;
     fn firn_compact_range(database: *mut firn_database, lower: *const u8, lower_size: usize,

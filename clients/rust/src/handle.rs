@@ -82,6 +82,8 @@ unsafe impl Sync for Handle<'_, ffi::firn_batch> {}
 unsafe impl Sync for Handle<'_, ffi::firn_database> {}
 // SAFETY: Resources are thread-safe.
 unsafe impl Sync for Handle<'_, ffi::firn_resources> {}
+// SAFETY: A store is thread-safe (firn/object_store.h).
+unsafe impl Sync for Handle<'_, ffi::firn_store> {}
 // SAFETY: A snapshot is immutable.
 unsafe impl Sync for Handle<'_, ffi::firn_snapshot> {}
 // SAFETY: Write options are set only before they are shared.

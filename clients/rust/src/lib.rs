@@ -50,7 +50,7 @@
 //!
 //! | types | `Send` | `Sync` |
 //! |---|---|---|
-//! | [`Database`], [`Reader`], [`Keyspace`], [`Snapshot`], [`Pinned`], options | yes | yes |
+//! | [`Database`], [`Reader`], [`Keyspace`], [`Snapshot`], [`Pinned`], [`Archive`], options | yes | yes |
 //! | [`Transaction`], [`TransactionView`], [`Batch`] | yes | yes |
 //! | [`Iter`], [`Keys`], [`Cursor`], [`BulkLoad`], [`Changes`] | yes | no |
 //!
@@ -69,6 +69,7 @@
 //! aborts if it detects a bug in itself. No C++ exception unwinds through the caller.
 #![deny(missing_docs)]
 
+mod archive;
 mod batch;
 mod bulk_load;
 mod callbacks;
@@ -92,6 +93,7 @@ mod transact;
 mod transaction;
 mod write_settings;
 
+pub use archive::{Archive, ArchivePoint, ArchiveReport, ArchiveSpan, ArchiveStatus, Moment};
 pub use batch::{Batch, BatchInKeyspace};
 pub use bulk_load::BulkLoad;
 pub use callbacks::{Event, EventKind, FilterVerdict, MergeResult};

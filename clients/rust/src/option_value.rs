@@ -2,12 +2,14 @@
 //! The value of an option, in the forms that the C API takes.
 
 use std::fmt;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 use std::time::Duration;
 
 use crate::time;
 
 /// A value for [`Options::set`](crate::Options::set): a boolean, a number, a [`Duration`], a
-/// string, bytes, or one of this crate's enumerations.
+/// string, bytes, a path, or one of this crate's enumerations.
 #[derive(Clone)]
 pub struct OptionValue(pub(crate) Value);
 
@@ -53,6 +55,12 @@ macro_rules! strings {
 }
 
 strings!(&str, String, &[u8], Vec<u8>);
+
+impl From<&Path> for OptionValue {
+    fn from(value: &Path) -> Self {
+        value.as_os_str().as_bytes().into()
+    }
+}
 
 impl From<f64> for OptionValue {
     fn from(value: f64) -> Self {

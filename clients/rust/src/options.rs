@@ -3,15 +3,16 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::callbacks::{self, Callbacks, Event, FilterVerdict, MergeOperator, MergeResult};
 use crate::error::{Result, c_string, check};
-use crate::ffi;
 use crate::handle::Handle;
 use crate::option_value::{OptionValue, Value, integers};
 use crate::write_settings::WriteSettings;
+use crate::{Archive, ffi};
 
 /// The failures that an acknowledged write survives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,6 +124,7 @@ macro_rules! setters {
 pub struct Options {
     values: Values,
     resources: Option<Resources>,
+    archive: Option<Archive>,
     callbacks: Callbacks,
 }
 
@@ -179,9 +181,30 @@ impl Options {
         /// How long to retain writes for [`changes_since`](crate::Database::changes_since). By
         /// default none are retained.
         change_retention: Duration,
-        /// How often a [`Reader`](crate::Reader) looks for new writes: every 2 ms by default. At
-        /// zero, only `catch_up` advances it.
+        /// How often a [`Reader`](crate::Reader) looks for new writes: by default every 2 ms, or
+        /// every second in an archive. At zero, only `catch_up` advances it.
         poll_interval: Duration,
+        /// Where the [reader of an archive](crate::Reader::open_archive) keeps what it downloads.
+        /// By default it keeps that in memory.
+        cache_directory: &Path,
+        /// Size of that cache: 64 MiB by default, and at least 1 MiB.
+        cache_bytes: u64,
+        /// Makes the directory's state the archive's newest, even if the archive has later writes.
+        archive_take_over: bool,
+        /// How far back a restore can go: 7 days by default. Older objects are deleted.
+        archive_retention: Duration,
+        /// Maximum delay before the upload of a write starts: a second by default. Each interval
+        /// with writes costs one request.
+        archive_interval: Duration,
+        /// Limit on the local bytes of tables, at least 1 MiB. The other tables are read from the
+        /// [archive](Self::archive), through a cache. The default, 0, keeps all of them local.
+        local_bytes_max: u64,
+        /// Disk space for writes that the archive's store has not yet accepted: 1 GiB by default.
+        /// Beyond it, the history gets a gap.
+        archive_backlog_bytes_max: u64,
+        /// How long closing or dropping the database waits for the last uploads: 30 s by default.
+        /// The next open uploads the rest.
+        archive_close_timeout: Duration,
     }
 
     /// Sets any option by its name in the manual, such as one from a configuration file. Opening
@@ -194,6 +217,14 @@ impl Options {
     /// ```
     pub fn set(mut self, name: &str, value: impl Into<OptionValue>) -> Self {
         self.values.0.insert(name.to_owned().into(), value.into());
+        self
+    }
+
+    /// Archives the database continuously. Each database needs an archive of its own. If the
+    /// directory has no database and the archive has one, opening restores its newest state, or
+    /// with a [local limit](Self::local_bytes_max) serves it without downloading it.
+    pub fn archive(mut self, archive: &Archive) -> Self {
+        self.archive = Some(archive.clone());
         self
     }
 
@@ -278,11 +309,15 @@ impl Options {
         let callbacks = Arc::new(self.callbacks.clone());
         let options = self.values.to_options()?.keeping(Some(callbacks.clone()));
         // SAFETY: The options are live and not shared. They keep the callbacks, which are
-        // immutable from here on. The library takes its own reference to the resources.
+        // immutable from here on. The library takes its own references to the resources and the
+        // store.
         unsafe {
             callbacks.install(options.raw())?;
             if let Some(resources) = &self.resources {
                 ffi::firn_options_set_resources(options.raw(), resources.0.raw());
+            }
+            if let Some(archive) = &self.archive {
+                ffi::firn_options_set_archive(options.raw(), archive.raw());
             }
         }
         Ok(options)
@@ -411,10 +446,13 @@ mod tests {
         expected.push("change_retention".into());
         let extended =
             fields(include_str!("../../../src/db/tree/extended_options.h"), "ExtendedOptions");
-        // The crate neither reads nor writes archives.
-        let is_for_archives =
-            |name: &str| name.starts_with("cache_") || name.starts_with("archive_");
-        expected.extend(extended.into_iter().filter(|name| !is_for_archives(name)));
+        expected.extend(extended);
+        let archive = fields(include_str!("../../../include/firn/archive.h"), "ArchiveOptions");
+        expected.extend(
+            archive.into_iter().filter(|name| name != "store").map(|name| {
+                if name == "local_bytes_max" { name } else { format!("archive_{name}") }
+            }),
+        );
         assert_eq!(Options::NAMES, expected);
         assert_eq!(KeyspaceOptions::NAMES, fields(header, "KeyspaceOptions"));
         assert_eq!(WriteOptions::NAMES, fields(header, "WriteOptions"));

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 use std::ops::Deref;
 use std::path::Path;
+use std::ptr;
 use std::time::Duration;
 
+use crate::database::c_path;
 use crate::error::{Error, Result, check};
-use crate::{Database, Options, ffi, time};
+use crate::{Archive, Database, Options, ffi, time};
 
 /// Follows a database that another process or handle is writing, a few milliseconds behind. It takes
 /// no lock and changes no file. It sees whole batches, and never goes back.
@@ -48,7 +50,28 @@ impl Reader {
     /// Like [`open`](Self::open). A reader holds unflushed writes in memory, so give it the writer's
     /// memory options. It also needs the writer's merge operators.
     pub fn open_with(path: impl AsRef<Path>, options: &Options) -> Result<Self> {
-        Database::open_by(ffi::firn_open_reader, path.as_ref(), options).map(Self)
+        let path = c_path(path)?;
+        // SAFETY: The path is a C string, and the function opens a database with these options.
+        unsafe {
+            Database::open_by(options, |options, raw| {
+                ffi::firn_open_reader(path.as_ptr(), options, raw)
+            })
+            .map(Self)
+        }
+    }
+
+    /// Follows a database through its archive, on any machine. It downloads the log, and of the
+    /// tables only the blocks that it reads. [`catch_up`](Self::catch_up) and the lag refer to the
+    /// archive, so the writer's [own lag](crate::ArchiveStatus::lag) comes on top.
+    pub fn open_archive(archive: &Archive, options: &Options) -> Result<Self> {
+        // SAFETY: The store is live, and the function opens a database with these options. Without
+        // a directory, it takes the option `cache_directory`.
+        unsafe {
+            Database::open_by(options, |options, raw| {
+                ffi::firn_open_archive_reader(archive.raw(), ptr::null(), options, raw)
+            })
+            .map(Self)
+        }
     }
 
     /// Blocks until reads see every write that was acknowledged before this call. Fails with

@@ -19,5 +19,25 @@ pub(crate) fn to_expiry(time: SystemTime) -> u64 {
 }
 
 pub(crate) fn from_expiry(expiry: u64) -> Option<SystemTime> {
-    (expiry > 0).then(|| UNIX_EPOCH + Duration::from_millis(expiry))
+    (expiry > 0).then(|| from_unix(expiry))
+}
+
+/// Returns the millisecond that contains `time`. Rounding up would select later writes.
+pub(crate) fn to_unix(time: SystemTime) -> u64 {
+    time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis().min(i64::MAX as u128) as u64
+}
+
+pub(crate) fn from_unix(milliseconds: u64) -> SystemTime {
+    UNIX_EPOCH + Duration::from_millis(milliseconds)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_moment_rounds_down_and_saturates() {
+        assert_eq!(to_unix(UNIX_EPOCH + Duration::from_micros(1999)), 1);
+        assert_eq!(to_unix(UNIX_EPOCH + Duration::from_secs(i64::MAX as u64)), i64::MAX as u64);
+    }
 }

@@ -9,7 +9,7 @@ use super::*;
 
 const HEADER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../include/firn/c.h");
 
-/// The functions that the crate does not use, besides those with "archive" or "store" in the name.
+/// The functions that the crate does not use.
 const UNUSED: &[&str] = &[
     "firn_batch_append_batch",
     "firn_batch_for_each",
@@ -17,7 +17,12 @@ const UNUSED: &[&str] = &[
     "firn_compact_level",
     "firn_levels",
     "firn_multi_contains",
+    "firn_open_encrypted_store",
+    "firn_open_store",
+    "firn_read_archive_key",
     "firn_resources_new",
+    "firn_restore_archive",
+    "firn_rotate_archive_key",
 ];
 
 pub trait CType {
@@ -37,7 +42,8 @@ macro_rules! c_types {
 c_types! {
     c_void => "void", u8 => "char", i8 => "char", c_int => "int",
     c_uint => "unsigned", i64 => "int64_t", u64 => "uint64_t", usize => "size_t",
-    f64 => "double", firn_entry => "firn_entry"
+    f64 => "double", firn_entry => "firn_entry", firn_archive_point => "firn_archive_point",
+    firn_archive_span => "firn_archive_span"
 }
 
 impl<T: CType> CType for *const T {
@@ -80,18 +86,26 @@ fn refute(conditions: &[String]) -> String {
 
 #[test]
 fn declarations_match_the_header() {
-    fn field_type<T: CType>(_: fn(firn_entry) -> T) -> String {
+    fn field_type<S, T: CType>(_: fn(S) -> T) -> String {
         T::in_c()
     }
-    let mut conditions = vec![format!("sizeof(firn_entry) == {}", size_of::<firn_entry>())];
+    let mut conditions = Vec::new();
     macro_rules! fields {
-        ($($name:ident),*) => {$(
-            let (name, offset) = (stringify!($name), offset_of!(firn_entry, $name));
-            conditions.push(format!("offsetof(firn_entry, {name}) == {offset}"));
-            conditions.push(has_type(&format!("((firn_entry*)0)->{name}"), &field_type(|e| e.$name)));
-        )*};
+        ($type:ident: $($name:ident),*) => {
+            let type_in_c = $type::in_c();
+            conditions.push(format!("sizeof({type_in_c}) == {}", size_of::<$type>()));
+            $(
+                let (name, offset) = (stringify!($name), offset_of!($type, $name));
+                conditions.push(format!("offsetof({type_in_c}, {name}) == {offset}"));
+                let field = format!("(({type_in_c}*)0)->{name}");
+                conditions.push(has_type(&field, &field_type(|value: $type| value.$name)));
+            )*
+        };
     }
-    fields!(kind, key, key_size, value, value_size, keyspace, keyspace_size, expires, sequence);
+    fields!(firn_entry:
+        kind, key, key_size, value, value_size, keyspace, keyspace_size, expires, sequence);
+    fields!(firn_archive_point: time, sequence);
+    fields!(firn_archive_span: first, last, cause);
     conditions.extend(CONSTANTS.iter().map(|(name, value)| format!("{name} == {value}u")));
     conditions.extend(functions().iter().map(|(name, type_in_c)| has_type(name, type_in_c)));
     assert_eq!(refute(&conditions), "");
@@ -114,8 +128,7 @@ fn every_function_and_constant_of_the_header_is_declared_or_listed_as_unused() {
     names.extend(before_values.filter(|word| word.starts_with("FIRN_")));
     assert!(names.contains("FIRN_BUSY"));
     names.retain(|name| {
-        !(name.contains("archive") || name.contains("_store"))
-            && functions().iter().all(|(declared, _)| declared != name)
+        functions().iter().all(|(declared, _)| declared != name)
             && CONSTANTS.iter().all(|(declared, _)| declared != name)
     });
     assert_eq!(Vec::from_iter(names), UNUSED);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The crate's tests, as one program because linking takes longer than running them.
 
+mod archive;
 mod features;
 mod misuse;
 mod model;
