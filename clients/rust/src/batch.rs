@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+use std::marker::PhantomData;
 use std::ops::{Deref, DerefMut};
 use std::ptr;
 use std::time::SystemTime;
@@ -26,7 +27,7 @@ use crate::{KeyRange, Keyspace, ffi, time};
 #[derive(Debug)]
 #[must_use]
 pub struct Batch<'a> {
-    handle: Handle<'a, ffi::firn_batch>,
+    handle: Handle<'static, ffi::firn_batch>,
     target: Option<Keyspace>, // Of the next operation; None is the keyspace that writes.
     selected: Option<Keyspace>, // The target that the library knows of.
     // One keyspace of each database that was named. The library tells databases apart by their
@@ -34,6 +35,8 @@ pub struct Batch<'a> {
     databases: Vec<Keyspace>,
     named: Option<WriteSettings>, // Combined from the targets of all operations.
     has_expiring_operand: bool,   // The library's batches have an expiry only for puts.
+    // Not in the handle, whose destructor would make `'a` last until the batch is dropped.
+    lifetime: PhantomData<&'a Keyspace>,
 }
 
 type AddBytes = unsafe extern "C" fn(*mut ffi::firn_batch, *const u8, usize, *const u8, usize);
@@ -50,6 +53,7 @@ impl<'a> Batch<'a> {
             databases: Vec::new(),
             named: None,
             has_expiring_operand: false,
+            lifetime: PhantomData,
         }
     }
 

@@ -221,3 +221,35 @@ fn programs_that_name_shorter_lifetimes_still_compile() -> Result<()> {
     );
     Ok(())
 }
+
+#[test]
+fn a_batch_may_stay_in_scope_after_the_lifetime_that_it_names() -> Result<()> {
+    fn fill<'a>(batch: &mut Batch<'a>, users: &'a Keyspace) {
+        batch.in_keyspace(users).put("k", "v");
+    }
+    let mut batch = Batch::new();
+    let db = Database::in_memory()?;
+    fill(&mut batch, &db);
+    db.write(&batch)?;
+    db.close()
+}
+
+#[test]
+fn a_scan_of_a_transaction_ignores_what_another_thread_then_writes_in_it() -> Result<()> {
+    let db = in_memory(Options::new().fallback_merge_operator(join));
+    let (users, transaction) = (db.keyspace("users")?, db.begin());
+    let keys = || (0..1000_u16).map(u16::to_be_bytes);
+    keys().step_by(2).for_each(|key| transaction.merge(key, "old"));
+    transaction.delete_range([0, 10]..[0, 20]);
+    let expected = listed(transaction.range(..));
+    let scans = Vec::from_iter((0..20).map(|_| transaction.range(..)));
+    thread::scope(|scope| {
+        scope.spawn(|| scans.into_iter().for_each(|scan| assert_eq!(listed(scan), expected)));
+        for key in keys() {
+            transaction.merge(key, "new");
+            transaction.in_keyspace(&users).put(key, "");
+            transaction.delete_range(..key);
+        }
+    });
+    transaction.commit()
+}
