@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use std::ptr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::error::{Error, Result, c_string, check};
@@ -32,7 +32,11 @@ use crate::{
 pub struct Database(Arc<CloseOnDrop>);
 
 #[derive(Debug)]
-struct CloseOnDrop(Keyspace);
+struct CloseOnDrop {
+    keyspace: Keyspace,
+    // The library's second close succeeds at once, even if the first is still running or has failed.
+    closed: OnceLock<Result<()>>,
+}
 
 impl Database {
     /// Opens or creates the database in a directory. After a crash, it first replays the log.
@@ -56,8 +60,10 @@ impl Database {
 
     /// Syncs the log, stops background work, and reports what dropping the database would ignore.
     /// It also closes all clones, whose calls then fail with [`Closed`](crate::ErrorKind::Closed).
+    /// Closing another clone waits for the first close, and returns its result.
     pub fn close(self) -> Result<()> {
-        close(&self)
+        callbacks::assert_outside(); // The first close waits for callbacks.
+        self.0.closed.get_or_init(|| close(&self)).clone()
     }
 
     /// Deletes a database that is not open, and its directory if that is then empty.
@@ -250,7 +256,7 @@ impl Database {
         unsafe {
             check(open(options.raw(), &mut raw))?;
             let keyspace = Keyspace::new(Handle::new(raw).keeping(options.callbacks().cloned()));
-            Ok(Self(Arc::new(CloseOnDrop(keyspace))))
+            Ok(Self(Arc::new(CloseOnDrop { keyspace, closed: OnceLock::new() })))
         }
     }
 
@@ -276,14 +282,14 @@ impl Deref for Database {
 
     #[inline]
     fn deref(&self) -> &Keyspace {
-        &self.0.0
+        &self.0.keyspace
     }
 }
 
 impl Drop for CloseOnDrop {
     // Clones of the default keyspace may keep the handle alive, so freeing it would be too late.
     fn drop(&mut self) {
-        let database = self.0.clone();
+        let database = self.keyspace.clone();
         callbacks::run_outside(move || drop(close(&database)));
     }
 }

@@ -2,6 +2,7 @@
 //! The crate's tests, as one program because linking takes longer than running them.
 
 mod archive;
+mod closing;
 mod features;
 mod misuse;
 mod model;
