@@ -4,7 +4,6 @@ use std::time::SystemTime;
 
 use crate::error::{Error, ErrorKind, Result, check};
 use crate::handle::Handle;
-use crate::write_settings::WriteSettings;
 use crate::{Keyspace, ffi, time};
 
 /// Writes ascending keys directly into tables, without the log, the memtable or a compaction.
@@ -27,7 +26,7 @@ use crate::{Keyspace, ffi, time};
 #[must_use = "a bulk load writes nothing until it is finished"]
 pub struct BulkLoad<'a> {
     handle: Handle<'a, ffi::firn_bulk_load>,
-    settings: WriteSettings,
+    keyspace: &'a Keyspace,
     failure: Option<Error>, // After a failed write of a table, keys are missing.
 }
 
@@ -37,14 +36,14 @@ impl<'a> BulkLoad<'a> {
         // SAFETY: The database is live, and on success the load is new.
         unsafe {
             check(ffi::firn_begin_bulk_load(keyspace.raw(), &mut load))?;
-            Ok(Self { handle: Handle::new(load), settings: keyspace.settings(), failure: None })
+            Ok(Self { handle: Handle::new(load), keyspace, failure: None })
         }
     }
 
     /// Adds a key, which must be greater than the previous one. After any error other than
     /// [`InvalidArgument`](ErrorKind::InvalidArgument), all later calls return that error.
     pub fn put(&mut self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Result<()> {
-        if let Some(expires) = self.settings.expires() {
+        if let Some(expires) = self.keyspace.settings().expires() {
             return self.put_until(key, value, expires);
         }
         let (key, value) = (key.as_ref(), value.as_ref());
@@ -70,10 +69,17 @@ impl<'a> BulkLoad<'a> {
         })
     }
 
-    /// Commits the load, which replaces existing values.
+    /// Commits the load, which replaces existing values. If the keyspace's handle has
+    /// [`Disk`](crate::Durability::Disk), it then syncs the database. The values are visible before
+    /// that sync, and stay so if it fails.
     pub fn finish(mut self) -> Result<()> {
         // SAFETY: The load is live, and this is its last call.
-        self.call(|raw| unsafe { check(ffi::firn_bulk_load_finish(raw)) })
+        self.call(|raw| unsafe { check(ffi::firn_bulk_load_finish(raw)) })?;
+        // The engine writes some small loads to the log, with the database's default durability.
+        if self.keyspace.settings().requires_sync() {
+            self.keyspace.sync_database()?;
+        }
+        Ok(())
     }
 
     fn call(&mut self, call: impl FnOnce(*mut ffi::firn_bulk_load) -> Result<()>) -> Result<()> {

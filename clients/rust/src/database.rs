@@ -106,8 +106,8 @@ impl Database {
     }
 
     /// Starts a bulk load into a keyspace of this database.
-    /// Values expire after the handle's [`expire_after`](crate::WriteOptions::expire_after). Its
-    /// durability does not apply: to survive power loss, call [`sync`](Self::sync) after the load.
+    /// Values expire after the handle's [`expire_after`](crate::WriteOptions::expire_after). If the
+    /// handle has [`Disk`](crate::Durability::Disk), `finish` syncs the database before it returns.
     pub fn bulk_load_into<'a>(&'a self, keyspace: &'a Keyspace) -> Result<BulkLoad<'a>> {
         if !self.is_same_database(keyspace) {
             return Err(Error::invalid_argument("the keyspace belongs to a different database"));
@@ -122,8 +122,7 @@ impl Database {
 
     /// Makes every acknowledged write survive power loss.
     pub fn sync(&self) -> Result<()> {
-        // SAFETY: The database is live.
-        unsafe { check(ffi::firn_sync(self.raw())) }
+        self.sync_database()
     }
 
     /// Writes the memtable to a table, and blocks until that is done.

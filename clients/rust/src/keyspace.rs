@@ -186,10 +186,12 @@ impl Keyspace {
     /// It fails with [`Conflict`](crate::ErrorKind::Conflict) only if what `body` reads keeps
     /// expiring, or if `body` changes it outside the transaction or through another thread.
     ///
-    /// The commit has this handle's [options](Self::with), even if `body` names a more durable
-    /// handle, so call it on the most durable one. It fails with
-    /// [`InvalidArgument`](crate::ErrorKind::InvalidArgument) if `body` writes a value through a
-    /// handle with another [`expire_after`](WriteOptions::expire_after).
+    /// The commit has this handle's [options](Self::with). If `body` writes through a handle with
+    /// [`Disk`](crate::Durability::Disk), the database is synced before this returns. Unless this
+    /// handle has `Disk` too, the writes are visible before that sync, and stay so if it fails.
+    ///
+    /// It fails with [`InvalidArgument`](crate::ErrorKind::InvalidArgument) if `body` writes a value
+    /// through a handle with another [`expire_after`](WriteOptions::expire_after).
     ///
     /// ```
     /// # let db = firn::Database::in_memory()?;
@@ -243,6 +245,11 @@ impl Keyspace {
     #[inline]
     pub(crate) fn raw(&self) -> *mut ffi::firn_database {
         self.handle.raw()
+    }
+
+    pub(crate) fn sync_database(&self) -> Result<()> {
+        // SAFETY: The database is live.
+        unsafe { check(ffi::firn_sync(self.raw())) }
     }
 
     #[inline]

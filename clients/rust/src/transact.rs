@@ -16,6 +16,7 @@ pub(crate) fn transact<T, E: From<Error>>(
     mut body: impl FnMut(&Transaction<'_>) -> Result<T, E>,
 ) -> Result<T, E> {
     let mut last: Option<thread::Result<Result<T, E>>> = None;
+    let mut needs_sync = false;
     let mut attempt: Attempt<'_> = &mut |raw| {
         let conflicted = last.take();
         // SAFETY: The library lends the transaction until this returns, and it is released below.
@@ -24,7 +25,7 @@ pub(crate) fn transact<T, E: From<Error>>(
             drop(conflicted); // It may hold a lock that the body takes.
             let value = body(&transaction)?;
             // The library has received the options of the commit before the body ran.
-            transaction.commit_settings().check_expiry(home.settings())?;
+            needs_sync = transaction.commit_settings().needs_sync_after(home.settings())?;
             Ok(value)
         }));
         transaction.release();
@@ -38,7 +39,12 @@ pub(crate) fn transact<T, E: From<Error>>(
     match (last, committed) {
         (Some(Err(panic)), _) => resume_unwind(panic),
         (Some(Ok(Err(error))), _) => Err(error),
-        (Some(Ok(Ok(value))), Ok(())) => Ok(value),
+        (Some(Ok(Ok(value))), Ok(())) => {
+            if needs_sync {
+                home.sync_database()?;
+            }
+            Ok(value)
+        }
         (_, committed) => Err(committed.expect_err("libfirn committed without an attempt").into()),
     }
 }

@@ -42,6 +42,10 @@ impl WriteSettings {
         }
     }
 
+    pub fn requires_sync(self) -> bool {
+        self.durability == Some(Durability::Disk as u64)
+    }
+
     /// Returns when a value that is put now expires.
     #[inline]
     pub fn expires(self) -> Option<SystemTime> {
@@ -92,9 +96,14 @@ impl CommitSettings {
         if self.has_mixed_expiry { Err(mixed_expiry()) } else { Ok(self.settings) }
     }
 
-    /// Fails unless a commit with the settings `fixed` gives each value the expiry of its handle.
-    pub fn check_expiry(self, fixed: WriteSettings) -> Result<()> {
-        if self.get()?.expire_after == fixed.expire_after { Ok(()) } else { Err(mixed_expiry()) }
+    /// Returns whether a commit with the settings `fixed` needs a sync after it. Fails unless it
+    /// gives each value the expiry of its handle.
+    pub fn needs_sync_after(self, fixed: WriteSettings) -> Result<bool> {
+        let wanted = self.get()?;
+        if wanted.expire_after != fixed.expire_after {
+            return Err(mixed_expiry());
+        }
+        Ok(wanted.requires_sync() && !fixed.requires_sync())
     }
 }
 

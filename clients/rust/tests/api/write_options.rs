@@ -77,6 +77,49 @@ fn a_commit_has_the_strongest_durability_of_its_handles() -> Result<()> {
 }
 
 #[test]
+fn transact_syncs_if_its_last_attempt_wrote_through_a_durable_handle() -> Result<()> {
+    let (_folder, db) = on_disk();
+    let [fast, durable] = [Durability::Process, Durability::Disk].map(|d| db.with(durability(d)));
+    let write = |home: &Keyspace, named: &Keyspace| {
+        is_synced(&db, || {
+            home.transact(|transaction| {
+                transaction.in_keyspace(&durable).get("k")?; // Reads do not count.
+                transaction.in_keyspace(named).delete("k");
+                Ok(())
+            })
+        })
+    };
+    assert!(write(&db, &durable) && write(&fast, &durable) && write(&durable, &fast));
+    assert!(!write(&db, &fast) && !write(&fast, &db) && !write(&db, &db));
+
+    for (first, last, syncs) in [(&fast, &durable, true), (&durable, &fast, false)] {
+        let mut attempts = [(first, true), (last, false)].into_iter();
+        let body = |transaction: &Transaction| {
+            let (named, conflicts) = attempts.next().unwrap();
+            transaction.get("k")?;
+            transaction.in_keyspace(named).put("k", "");
+            if conflicts { db.put("k", "") } else { Ok(()) }
+        };
+        assert_eq!(is_synced(&db, || db.transact(body)), syncs);
+    }
+    Ok(())
+}
+
+#[test]
+fn a_bulk_load_through_a_durable_handle_is_synced() -> Result<()> {
+    let (_folder, db) = on_disk();
+    for (durability, syncs) in [(Durability::Process, false), (Durability::Disk, true)] {
+        let handle = db.with(WriteOptions::new().durability(durability));
+        let mut load = db.bulk_load_into(&handle)?;
+        load.put("k", "")?;
+        db.put("other", "")?;
+        let _snapshot = db.snapshot(); // Makes the engine write the load to the log.
+        assert_eq!(is_synced(&db, || load.finish()), syncs);
+    }
+    Ok(())
+}
+
+#[test]
 fn a_commit_has_the_largest_applied_index_of_its_handles() -> Result<()> {
     let db = Database::in_memory()?;
     let [older, newer] = [7, 8].map(|index| db.with(WriteOptions::new().applied_index(index)));
