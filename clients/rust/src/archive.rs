@@ -10,7 +10,7 @@ use crate::error::{Result, check};
 use crate::handle::Handle;
 use crate::{Database, Options, callbacks, ffi, time};
 
-/// A continuous backup of one database in an object store. It is about a second behind, can be
+/// A continuous backup of one database in a directory. It is about a second behind, can be
 /// restored to any moment within its retention, and can hold the tables that exceed a
 /// [local limit](Options::local_bytes_max). A database writes it through [`Options::archive`].
 ///

@@ -43,8 +43,8 @@
 //!
 //! Only a [`Database`] or a [`Reader`] keeps the database open. After the last clone is dropped,
 //! existing iterators and pinned values stay readable, and other calls fail with
-//! [`Closed`](ErrorKind::Closed). The directory stays locked until the last iterator, snapshot and
-//! transaction are dropped.
+//! [`Closed`](ErrorKind::Closed). The directory stays locked until the last iterator, snapshot,
+//! transaction and bulk load are dropped.
 //!
 //! # Threads
 //!
