@@ -18,7 +18,11 @@ constexpr std::uint64_t kKeys = 600;
 std::string KeyOf(std::uint64_t number) { return "key" + std::to_string(number); }
 // Flushes separate the larger two sizes, and dense tables take the smaller of those back.
 std::string ValueOf(std::uint64_t number) {
-  return SimilarValue(number, number % 50 == 0 ? 30'000 : number % 10 == 0 ? 6'000 : 1'500);
+  return SimilarValue(number,
+                      number % 50 == 0   ? 30'000
+                      : number % 10 == 0 ? 6'000
+                                         : 1'500,
+                      kManyWords);
 }
 
 // The usual small tables are not worth a phrase table.

@@ -95,7 +95,7 @@ class ClusterLevelTest : public testing::Test {
   void CompactSimilarValues() {
     std::string puts;
     for (std::uint64_t i = 0; i < 700; ++i) {
-      EncodePut(puts, "record" + std::to_string(i), SimilarValue(i, 1'000));
+      EncodePut(puts, "record" + std::to_string(i), SimilarValue(i, 1'000, kManyWords));
     }
     WriteAndFlush(puts);
     replica_->engine()->CompactRange({}).value();

@@ -191,7 +191,9 @@ TEST_F(SpaceUsage, TellsMediumValuesInADenseTableFromSeparatedOnes) {
   Reopen();
   Fill("noise/", 200, 8'000);
   for (int i = 0; i < 600; ++i) {
-    test_.Put("similar/" + Digits(i), SimilarValue(static_cast<std::uint64_t>(i), 8'000)).value();
+    test_
+        .Put("similar/" + Digits(i), SimilarValue(static_cast<std::uint64_t>(i), 8'000, kManyWords))
+        .value();
   }
   Flush();
   test_.engine().CompactRange({}).value();
@@ -218,7 +220,9 @@ TEST_F(SpaceUsage, TellsMediumValuesInADenseTableFromLargeOnes) {
   Reopen();
   Fill("large/", 40, 40'000);
   for (int i = 0; i < 600; ++i) {
-    test_.Put("similar/" + Digits(i), SimilarValue(static_cast<std::uint64_t>(i), 8'000)).value();
+    test_
+        .Put("similar/" + Digits(i), SimilarValue(static_cast<std::uint64_t>(i), 8'000, kManyWords))
+        .value();
   }
   Flush();
   test_.engine().CompactRange({}).value();
