@@ -2,12 +2,11 @@
 """The retry loop: sends a request, classifies the result, and retries until the call succeeds,
 fails permanently or times out.
 
-Use from one event loop at a time. A call remembers across attempts whether its request may have
-been applied."""
+Both clients run it: from the tasks of one event loop, or from many threads (see waits.py). A call
+remembers across attempts whether its request may have been applied."""
 import asyncio
-import collections
 import dataclasses
-import os
+import functools
 import time
 import typing
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
@@ -21,6 +20,7 @@ from firn.diagnosis import AttemptFailed, Diagnosis, Remedy, diagnose
 from firn.methods import METHODS, Method, Repeat
 from firn.options import Options
 from firn.v1 import kv_pb2
+from firn.waits import LoopWaits, Waits
 
 # Maximum leader redirects without backoff, since two nodes may redirect to each other.
 HOPS_AT_ONCE_MAX = 3
@@ -34,9 +34,6 @@ WINDOW = 768  # In sequences; a session keeps the results of the last 1024.
 # The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 BYTES_PER_SECOND = 1_000_000
 DOUBLINGS_MAX = 10
-# Further attempts queue here. Queuing in the transport would use up their timeouts and cause
-# retries, although the nodes are not the bottleneck.
-ATTEMPTS_AT_ONCE_MAX = 1_000
 
 _Write = typing.Union[kv_pb2.PutRequest, kv_pb2.DeleteRequest, kv_pb2.DeleteRangeRequest,
                       kv_pb2.BatchWriteRequest, kv_pb2.CompareAndSetRequest]
@@ -61,10 +58,12 @@ class World:
     clock: Callable[[], float] = time.monotonic
     sleep: Callable[[float], Awaitable[None]] = asyncio.sleep
     random: Callable[[], float] = fraction
+    waits: Waits | None = None  # None suspends tasks, and backs off with `sleep`.
 
 
 class Endpoints:
-    """Picks the next node to try: the presumed leader, or round robin if there is none."""
+    """Picks the next node to try: the presumed leader, or round robin if there is none. A race
+    between threads costs at most an attempt at the wrong node."""
 
     def __init__(self, addresses: Iterable[str]) -> None:
         self.addresses = list(addresses)
@@ -91,22 +90,25 @@ class Session:
 
     def __init__(self, number: int) -> None:
         self.number = number
+        self.is_expired = False
         self._last = 0
-        self._in_use: dict[int, None] = {}  # An ordered set of sequences.
-        self._released = asyncio.Event()
+        self._deadlines: dict[int, float] = {}  # Of the sequences in flight, oldest first.
 
-    async def acquire(self) -> int:
-        while self._in_use and self._last - next(iter(self._in_use)) + 1 >= WINDOW:
-            if self._released.is_set():
-                self._released = asyncio.Event()  # The last one may belong to a closed loop.
-            await self._released.wait()
-        self._last += 1
-        self._in_use[self._last] = None
-        return self._last
+    def try_assign(self, call: "Progress", now: float) -> bool:
+        """Gives the call the next id, unless the window is full."""
+        while (oldest := next(iter(self._deadlines), 0)) and self._last - oldest + 1 >= WINDOW:
+            if self._deadlines[oldest] > now:
+                return False
+            self.release(oldest)  # Its call cannot retry, and Ctrl-C may have skipped the release.
+        sequence = self._last = self._last + 1
+        self._deadlines[sequence] = call.deadline
+        call.request_id.session = self.number
+        call.request_id.sequence = sequence
+        call.session = self
+        return True
 
     def release(self, sequence: int) -> None:
-        self._in_use.pop(sequence, None)
-        self._released.set()
+        self._deadlines.pop(sequence, None)
 
 
 @dataclasses.dataclass
@@ -134,15 +136,6 @@ class Progress:
         return typing.cast(_Write, self.request).request_id
 
 
-class Waits:
-    """What calls wait for. Belongs to one event loop."""
-
-    def __init__(self) -> None:
-        self.opening = collections.defaultdict[str, asyncio.Lock](asyncio.Lock)
-        self.closed = asyncio.Event()
-        self.slots = asyncio.Semaphore(ATTEMPTS_AT_ONCE_MAX)
-
-
 class Caller:
     def __init__(self, endpoints: Iterable[str], options: Options, world: World) -> None:
         self.endpoints = Endpoints(endpoints)
@@ -151,36 +144,12 @@ class Caller:
         # Keyed by endpoint, or "" for the leader. A call pinned to one node must not depend on
         # another for its id.
         self._sessions: dict[str, Session] = {}
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._process = 0  # The one that runs the loop.
-        self._waits = Waits()
-
-    def close(self) -> None:
-        """Makes calls fail at their next attempt or backoff."""
-        self._waits.closed.set()
-
-    def enter_loop(self) -> None:
-        """Moves to the running event loop if the last one is closed, as after asyncio.run. The
-        sessions and the leader are kept."""
-        loop = asyncio.get_running_loop()
-        if self._loop is loop:
-            return
-        if self._loop is not None:
-            if self._process != os.getpid():  # Both would use the same request ids.
-                raise RuntimeError("this firn.Client was used before a fork: create it in the "
-                                   "child, or use firn.SyncClient")
-            if not self._loop.is_closed():
-                raise RuntimeError("this firn.Client belongs to another event loop: create one for "
-                                   "each loop, or share a firn.SyncClient between threads")
-            was_closed, self._waits = self._waits.closed.is_set(), Waits()
-            if was_closed:
-                self.close()
-        self._loop, self._process = loop, os.getpid()
+        self.waits = world.waits or LoopWaits(world.sleep)
 
     async def call(self, name: str, request: Message, *, timeout: float | None = None,
                    endpoint: str = "") -> tuple[Message, str]:
         """Returns the response and the address of the responding node."""
-        self.enter_loop()
+        self.waits.enter()
         method = METHODS[name]
         started = self.world.clock()
         call = Progress(method, request, endpoint, started,
@@ -199,34 +168,38 @@ class Caller:
 
     def _release(self, call: Progress) -> None:
         if call.session is not None:
-            call.session.release(call.request_id.sequence)
+            self.waits.notify(functools.partial(call.session.release, call.request_id.sequence))
             call.session = None
 
     async def _assign_request_id(self, call: Progress) -> None:
-        """Assigns a request id. Opening a session uses a single attempt's timeout, so that a call
-        with a short deadline is not stuck behind one with a long deadline."""
-        session = None
-        while session is None:
+        session = self._session(call) or await self._await_session(call)
+        if not await self.waits.until(lambda: session.try_assign(call, self.world.clock()),
+                                      call.deadline - self.world.clock()):
+            raise self._failure(call, failures.Unavailable)
+
+    def _session(self, call: Progress) -> Session | None:
+        session = self._sessions.get(call.endpoint)
+        return None if session is None or session.is_expired else session
+
+    async def _await_session(self, call: Progress) -> Session:
+        while True:
             try:
-                session = await self._open_session(call)
+                return await self.waits.exclusively(call.endpoint, lambda: self._open_session(call))
             except failures.Unavailable as failure:
                 call.problem = f"cannot open a session: {failure}"
                 await self._await_leader(call)
-        sequence = await session.acquire()
-        call.session = session
-        call.request_id.session = session.number
-        call.request_id.sequence = sequence
 
     async def _open_session(self, call: Progress) -> Session:
-        async with self._waits.opening[call.endpoint]:
-            if call.endpoint not in self._sessions:
-                remaining = max(call.deadline - self.world.clock(), 0.001)
-                response, _ = await self.call("OpenSession", METHODS["OpenSession"].request(),
-                                              timeout=min(remaining, self.options.attempt_timeout),
-                                              endpoint=call.endpoint)
-                opened = typing.cast(kv_pb2.OpenSessionResponse, response)
-                self._sessions[call.endpoint] = Session(opened.session)
-            return self._sessions[call.endpoint]
+        """Uses a single attempt's timeout, so that a call with a short deadline is not stuck behind
+        one with a long deadline."""
+        if (session := self._session(call)) is None:
+            remaining = max(call.deadline - self.world.clock(), 0.001)
+            response, _ = await self.call("OpenSession", METHODS["OpenSession"].request(),
+                                          timeout=min(remaining, self.options.attempt_timeout),
+                                          endpoint=call.endpoint)
+            opened = typing.cast(kv_pb2.OpenSessionResponse, response)
+            session = self._sessions[call.endpoint] = Session(opened.session)
+        return session
 
     def _attempt_timeout(self, call: Progress) -> float:
         """Returns the next attempt's timeout. The link may be slow or the response large, so the
@@ -243,21 +216,17 @@ class Caller:
         return min(remaining, share * 2.0 ** min(doublings, DOUBLINGS_MAX))
 
     async def _attempt(self, call: Progress) -> Message:
-        # Without a timeout, wait_for starts no task.
-        timeout = call.deadline - self.world.clock() if self._waits.slots.locked() else None
-        try:
-            await asyncio.wait_for(self._waits.slots.acquire(), timeout)
-        except TimeoutError:
-            raise self._failure(call, failures.Unavailable) from None
+        if not await self.waits.acquire_slot(call.deadline - self.world.clock()):
+            raise self._failure(call, failures.Unavailable)
         try:
             return await self._send(call)
         finally:
-            self._waits.slots.release()
+            self.waits.release_slot()
 
     async def _send(self, call: Progress) -> Message:
-        if self._waits.closed.is_set():
+        if self.waits.is_closed:
             call.problem = "the client is closed"
-        if call.deadline <= self.world.clock() or self._waits.closed.is_set():
+        if call.deadline <= self.world.clock() or self.waits.is_closed:
             raise self._failure(call, failures.Unavailable)
         call.target = call.endpoint or self.endpoints.next()
         call.attempts += 1
@@ -308,8 +277,8 @@ class Caller:
             call.problem += f"; before that, {call.overload_reason}"
 
     def _expire(self, call: Progress) -> None:
-        if self._sessions.get(call.endpoint) is call.session:
-            del self._sessions[call.endpoint]
+        if call.session is not None:
+            call.session.is_expired = True
         if call.perhaps_done or call.session is None:
             raise failures.UnknownOutcome(call.problem)
         self._release(call)
@@ -326,15 +295,9 @@ class Caller:
         call.waits += 1
         call.hops = 0
         wait = min(least, 60.0) + bound * self.world.random()
-        if self.world.clock() + wait >= call.deadline or self._waits.closed.is_set():
+        if self.world.clock() + wait >= call.deadline or self.waits.is_closed:
             raise self._failure(call, failures.Unavailable)
-        tasks = [asyncio.ensure_future(self.world.sleep(wait)),
-                 asyncio.ensure_future(self._waits.closed.wait())]
-        try:
-            await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            for task in tasks:
-                task.cancel()
+        await self.waits.pause(wait)
 
     def _failure(self, call: Progress, kind: type[failures.FirnError]) -> failures.FirnError:
         """An earlier attempt may have been applied, regardless of how the last one failed."""

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cluster client, which exposes each RPC as a coroutine with keyword arguments."""
-import asyncio
 import contextlib
 import dataclasses
+import functools
 import os
 import pathlib
 import tempfile
@@ -142,7 +142,7 @@ class Client:
 
     async def close(self) -> None:
         """Fails every call in flight as if it had timed out."""
-        self._caller.close()
+        self._caller.waits.close()
         await self._world.transport.close()
 
     @property
@@ -263,10 +263,11 @@ class Client:
 
     async def _stream(self, name: str, request: Message, endpoint: str,
                       timeout: float | None) -> AsyncGenerator[Message, None]:
-        self._caller.enter_loop()
-        if not (endpoint or self.leader):
-            await self.GetStatus()  # Finds a node that answers.
-        stream = self._world.transport.stream(endpoint or self.leader, METHODS[name], request,
+        self._caller.waits.enter()
+        endpoint = endpoint or self.leader
+        if not endpoint:  # Finds a node that answers.
+            _, endpoint = await self._caller.call("GetStatus", cluster_pb2.GetStatusRequest())
+        stream = self._world.transport.stream(endpoint, METHODS[name], request,
                                               timeout=timeout or self.options.timeout)
         try:
             async for response in stream:
@@ -318,13 +319,14 @@ class Client:
         complete. An existing file is overwritten only if `replace` is set."""
         path = pathlib.Path(path)
         _check_target(path, replace)
+        run_blocking = self._caller.waits.run_blocking
         with tempfile.NamedTemporaryFile(dir=path.parent, prefix=f"{path.name}.", suffix=".part",
                                          delete=False) as file:
             try:
                 async with contextlib.aclosing(self.Backup(**kwargs)) as parts:
                     async for part in parts:
-                        await asyncio.to_thread(file.write, part)
-                await asyncio.to_thread(_rename_durably, file, path, replace)
+                        await run_blocking(functools.partial(file.write, part))
+                await run_blocking(functools.partial(_rename_durably, file, path, replace))
             finally:
                 pathlib.Path(file.name).unlink(missing_ok=True)
 
@@ -363,9 +365,9 @@ class Client:
         while not await self._probe_leader():
             wait = bound * world.random()
             bound = min(2 * bound, back_off.last)
-            if world.clock() + wait >= deadline:
+            if world.clock() + wait >= deadline or self._caller.waits.is_closed:
                 raise failures.Unavailable(f"no leader found via {', '.join(self.endpoints)}")
-            await world.sleep(wait)
+            await self._caller.waits.pause(wait)
         return self
 
     async def _probe_leader(self) -> bool:

@@ -1,27 +1,47 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The cluster client for programs without asyncio. It runs a firn.Client on a background thread."""
+"""The cluster client for programs without asyncio. It runs the coroutines of a firn.Client on the
+caller's thread, with a transport and waits that block instead of suspending."""
 import dataclasses
 import functools
+import sys
 import typing
-from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable
 from typing import Concatenate, Unpack
 
-from firn import loop_thread
+from firn.blocking_transport import BlockingTransport, Forks
 from firn.caller import World
 from firn.client import Client, ScanFields
 from firn.options import Options, Overrides
 from firn.token_text import read_token
-from firn.transport import ThreadedGrpcTransport
 from firn.v1 import kv_pb2
+from firn.waits import ThreadWaits
 
 _Arguments = typing.ParamSpec("_Arguments")
 _Result = typing.TypeVar("_Result")
 _Self = typing.TypeVar("_Self", bound="SyncClient")
 
 
-def _drained(argument: typing.Any) -> typing.Any:
-    """An iterator runs the caller's code, which belongs on the caller's thread."""
-    return list(argument) if isinstance(argument, Iterator) else argument
+def _run(coroutine: Coroutine[typing.Any, typing.Any, _Result]) -> _Result:
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: _Result = stop.value
+        return result
+    raise AssertionError("a call of firn.SyncClient awaited something that needs an event loop")
+
+
+async def _next(items: AsyncIterator[_Result]) -> _Result | None:
+    return await anext(items, None)
+
+
+def _first(items: AsyncIterator[_Result]) -> _Result | None:
+    """Hides the generators from a running event loop, which would close them when it ends."""
+    hooks = sys.get_asyncgen_hooks()
+    try:
+        sys.set_asyncgen_hooks(None, None)
+        return _run(_next(items))
+    finally:
+        sys.set_asyncgen_hooks(*hooks)
 
 
 def _blocking(
@@ -29,9 +49,7 @@ def _blocking(
 ) -> Callable[Concatenate["SyncClient", _Arguments], _Result]:
     @functools.wraps(method)
     def call(self: "SyncClient", /, *args: typing.Any, **kwargs: typing.Any) -> _Result:
-        arguments = [_drained(argument) for argument in args]
-        keywords = {name: _drained(argument) for name, argument in kwargs.items()}
-        return loop_thread.of_this_process().run(method(self._client(), *arguments, **keywords))
+        return _run(method(self._client(), *args, **kwargs))
     return call
 
 
@@ -41,21 +59,24 @@ def _iterating(
     @functools.wraps(method)
     def call(self: "SyncClient", /, *args: typing.Any,
              **kwargs: typing.Any) -> Generator[_Result, None, None]:
-        items = method(self._client(), *args, **kwargs)  # Once dropped, the loop closes it.
-
-        async def next_item() -> _Result | None:
-            return await anext(items, None)
-
-        while (item := loop_thread.of_this_process().run(next_item())) is not None:
+        client = self._client()
+        items = method(client, *args, **kwargs)  # Dropping it cancels the stream.
+        item = _first(items)
+        while item is not None:
             yield item
+            if self._client() is not client:
+                raise RuntimeError("this scan or backup was started before a fork: start it again "
+                                   "in the child")
+            item = _run(_next(items))
     return call
 
 
 class SyncClient:
     """A blocking cluster client with the arguments, methods and exceptions of firn.Client.
 
-    Threads may share one. It also works where an event loop is running, as in a notebook, but then
-    blocks that loop. In a forked child it opens connections and a session of its own.
+    Calls run on the caller's thread, and threads may share a client. It also works where an event
+    loop is running, as in a notebook, but then blocks that loop. In a forked child it opens
+    connections and a session of its own.
     """
 
     def __init__(self, endpoints: str | Iterable[str], options: Options | None = None,
@@ -63,18 +84,17 @@ class SyncClient:
         self.options = dataclasses.replace(options or Options(), **overrides)
         client = self._new_client(endpoints)
         self.endpoints = client.endpoints
-        # One for each process. Those of its ancestors are never used or closed.
-        self._clients = {loop_thread.of_this_process(): client}
+        # One for each process. A child never uses or closes those of its ancestors.
+        self._clients = {Forks.depth: client}
 
     def _new_client(self, endpoints: str | Iterable[str]) -> Client:
-        transport = ThreadedGrpcTransport(self.options.tls, read_token(self.options.token or ""))
-        return Client(endpoints, self.options, world=World(transport))
+        transport = BlockingTransport(self.options.tls, read_token(self.options.token or ""))
+        return Client(endpoints, self.options, world=World(transport, waits=ThreadWaits()))
 
     def _client(self) -> Client:
-        thread = loop_thread.of_this_process()
-        if thread not in self._clients:
-            self._clients.setdefault(thread, self._new_client(self.endpoints))
-        return self._clients[thread]
+        if Forks.depth not in self._clients:
+            self._clients.setdefault(Forks.depth, self._new_client(self.endpoints))
+        return self._clients[Forks.depth]
 
     def __enter__(self: _Self) -> _Self:
         return self
@@ -89,7 +109,7 @@ class SyncClient:
 
     def follow_leader(self: _Self, timeout: float | None = None) -> _Self:
         """Waits until a leader is found and directs later calls to it."""
-        loop_thread.of_this_process().run(self._client().follow_leader(timeout))
+        _run(self._client().follow_leader(timeout))
         return self
 
     def scan(self, *, endpoint: str = "", timeout: float | None = None,

@@ -26,6 +26,8 @@ _CHANNEL_OPTIONS = (
     ("grpc.max_receive_message_length", -1),
 )
 
+CLOSED = "the client was closed"
+STREAM_TIMED_OUT = "the stream timed out"
 
 # gRPC's error messages for a call that never got a connection.
 _NOT_SENT = ("failed to connect to all addresses", "DNS resolution failed")
@@ -65,32 +67,40 @@ def failure_of(error: grpc.RpcError) -> AttemptFailed:
         was_sent=not text.startswith(_NOT_SENT)))
 
 
-class GrpcTransport:
-    """Runs on grpc.aio, in the caller's event loop."""
-    _api: types.ModuleType = grpc.aio
+class Connector:
+    """The credentials of a client's channels and calls."""
 
-    def __init__(self, tls: Tls | None = None, token: str = "") -> None:
-        self._token = (("token", token),) if token else ()
+    def __init__(self, tls: Tls | None, token: str) -> None:
         self._credentials = tls and grpc.ssl_channel_credentials(tls.authorities, tls.key,
                                                                  tls.certificate)
+        identity = (("token", token),) if token else ()
+        # By whether the node may forward the request.
+        self.metadata = {True: identity, False: (*identity, ("firn-forward", "no"))}
+
+    def open(self, api: types.ModuleType, endpoint: str) -> typing.Any:
+        """Returns a channel of `api`, which is grpc or grpc.aio."""
+        if self._credentials:
+            return api.secure_channel(endpoint, self._credentials, options=_CHANNEL_OPTIONS)
+        return api.insecure_channel(endpoint, options=_CHANNEL_OPTIONS)
+
+
+class GrpcTransport:
+    """Runs on grpc.aio, in the caller's event loop."""
+
+    def __init__(self, tls: Tls | None = None, token: str = "") -> None:
+        self._connector = Connector(tls, token)
         self._channels: dict[str, grpc.aio.Channel] = {}
         self._loop: asyncio.AbstractEventLoop | None = None  # Of the channels.
         # Calls in flight. Closing a channel does not cancel them all.
         self._calls: set[grpc.aio.Call] = set()
         self._is_closed = False
 
-    def _metadata(self, may_forward: bool) -> tuple[tuple[str, str], ...]:
-        return self._token + (() if may_forward else (("firn-forward", "no"),))
-
     async def _channel(self, endpoint: str) -> grpc.aio.Channel:
         if self._loop is not asyncio.get_running_loop():
             self._loop = asyncio.get_running_loop()
             await self._close_channels()
         if endpoint not in self._channels:
-            self._channels[endpoint] = (
-                self._api.secure_channel(endpoint, self._credentials, options=_CHANNEL_OPTIONS)
-                if self._credentials else
-                self._api.insecure_channel(endpoint, options=_CHANNEL_OPTIONS))
+            self._channels[endpoint] = self._connector.open(grpc.aio, endpoint)
         return self._channels[endpoint]
 
     async def send(self, endpoint: str, method: Method, request: Message, *, timeout: float,
@@ -99,9 +109,9 @@ class GrpcTransport:
         stub = (await self._channel(endpoint)).unary_unary(
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
-        call = self._start(stub, request, timeout=timeout, metadata=self._metadata(may_forward))
+        call = stub(request, timeout=timeout, metadata=self._connector.metadata[may_forward])
         with self._track(call), self._translate_errors():
-            response: Message = await self._response(call)
+            response: Message = await call
         return response
 
     @contextlib.contextmanager
@@ -125,10 +135,9 @@ class GrpcTransport:
             task = asyncio.current_task()
             if not self._is_closed or (task is not None and task.cancelling()):
                 raise
-            raise AttemptFailed(grpc.StatusCode.CANCELLED, "the client was closed") from error
+            raise AttemptFailed(grpc.StatusCode.CANCELLED, CLOSED) from error
         except (asyncio.TimeoutError, TimeoutError) as error:
-            raise AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED,
-                                "the stream timed out") from error
+            raise AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED, STREAM_TIMED_OUT) from error
 
     async def stream(self, endpoint: str, method: Method, request: Message, *,
                      timeout: float) -> AsyncIterator[Message]:
@@ -137,11 +146,11 @@ class GrpcTransport:
         stub = (await self._channel(endpoint)).unary_stream(
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
-        call = stub(request, metadata=self._metadata(False))
+        call = stub(request, metadata=self._connector.metadata[False])
         with self._track(call):
             while True:
                 with self._translate_errors():
-                    response = await asyncio.wait_for(self._read(call), timeout)
+                    response = await asyncio.wait_for(call.read(), timeout)
                 if response is grpc.aio.EOF:
                     return
                 yield response
@@ -155,43 +164,4 @@ class GrpcTransport:
     async def _close_channels(self) -> None:
         channels, self._channels = self._channels, {}
         for channel in channels.values():
-            await self._close(channel)
-
-    # What differs between the two APIs of grpcio.
-
-    def _start(self, stub: grpc.aio.UnaryUnaryMultiCallable, request: Message,
-               **options: object) -> grpc.aio.Call:
-        return stub(request, **options)
-
-    async def _response(self, call: grpc.aio.Call) -> typing.Any:
-        return await call
-
-    async def _read(self, call: grpc.aio.Call) -> typing.Any:
-        return await call.read()
-
-    async def _close(self, channel: grpc.aio.Channel) -> None:
-        await channel.close()
-
-
-class ThreadedGrpcTransport(GrpcTransport):
-    """Runs on grpcio's threaded API. Unlike grpc.aio, that survives a fork, and does not interfere
-    with a program's own use of grpc.aio on another event loop."""
-    _api = grpc
-
-    def _start(self, stub: grpc.UnaryUnaryMultiCallable, request: Message,
-               **options: object) -> grpc.Future:
-        return stub.future(request, **options)
-
-    async def _response(self, call: grpc.Future) -> typing.Any:
-        loop, ended = asyncio.get_running_loop(), asyncio.Event()
-        call.add_done_callback(lambda _: loop.call_soon_threadsafe(ended.set))
-        await ended.wait()
-        if call.cancelled():
-            raise asyncio.CancelledError  # As grpc.aio does.
-        return call.result()
-
-    async def _read(self, call: grpc.Call) -> typing.Any:
-        return await asyncio.to_thread(lambda: next(call, grpc.aio.EOF))
-
-    async def _close(self, channel: grpc.Channel) -> None:
-        channel.close()
+            await channel.close()

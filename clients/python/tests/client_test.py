@@ -6,9 +6,11 @@ import grpc
 import pytest
 
 import firn
-from firn.caller import ATTEMPTS_AT_ONCE_MAX, World
+from firn.caller import WINDOW, Progress, Session, World
 from firn.diagnosis import Reason, diagnose
+from firn.methods import METHODS
 from firn.v1 import cluster_pb2, kv_pb2
+from firn.waits import ATTEMPTS_AT_ONCE_MAX
 from scripted import LOST, NOT_SENT, NO_LEADER, ScriptedWorld, fails_because, fails_with
 
 FOUND = kv_pb2.GetResponse(found=True, value=b"v")
@@ -165,6 +167,15 @@ async def test_ambiguous_write_is_not_retried_in_a_new_session():
         await client.Put(key="k", value="v")
     world.script = [kv_pb2.OpenSessionResponse(session=8), WRITTEN]
     await client.Put(key="k", value="v")
+
+
+def test_unreleased_request_id_blocks_the_window_only_until_its_deadline() -> None:
+    session = Session(7)
+    call = Progress(METHODS["Put"], kv_pb2.PutRequest(), "", started=0, deadline=10)
+    assert all(session.try_assign(call, now=0) for _ in range(WINDOW))
+    assert not session.try_assign(call, now=9)
+    assert session.try_assign(call, now=10)
+    assert call.request_id.sequence == WINDOW + 1
 
 
 async def test_retries_opening_a_session():

@@ -5,7 +5,7 @@ import concurrent.futures
 import contextlib
 import inspect
 import os
-import signal
+import pathlib
 import subprocess
 import sys
 import textwrap
@@ -15,7 +15,7 @@ import pytest
 
 import firn
 from servers import FirnWithStubs
-from waiting import SECONDS_MAX, until
+from waiting import SECONDS_MAX
 
 
 @pytest.fixture(name="node", scope="module")
@@ -122,26 +122,50 @@ def test_threads_share_a_client(client):
     assert client.Get(key="count").value == b"40"
 
 
-def test_close_and_ctrl_c_end_a_call_that_is_waiting(client, node):
-    def is_calling():
-        return bool(client._client()._world.transport._calls)
+def test_unary_calls_start_no_thread(client: firn.SyncClient,
+                                     monkeypatch: pytest.MonkeyPatch) -> None:
+    started: list[threading.Thread] = []
+    monkeypatch.setattr(threading.Thread, "start", lambda thread: started.append(thread))
+    client.Put(key="k", value="v")
+    assert keys_of(client) == [b"k"]
+    assert not started
 
-    def once_calling(action):
-        threading.Thread(target=lambda: (until(is_calling, "a call is sent"), action())).start()
 
-    node.pause()
-    try:
-        once_calling(lambda: signal.pthread_kill(threading.main_thread().ident, signal.SIGINT))
-        with pytest.raises(KeyboardInterrupt):
-            client.Get(key="k")
-        until(lambda: not is_calling(), "the call is cancelled")
-        once_calling(client.close)
-        with pytest.raises(firn.UnknownOutcome, match="closed"):
-            client.Put(key="k", value="v")
-    finally:
-        node.resume()
-    with pytest.raises(firn.Unavailable, match="closed"):
-        client.Get(key="k")
+@pytest.mark.skipif(sys.version_info[:2] == (3, 12), reason="may start no thread during exit")
+@pytest.mark.parametrize("was_used", [False, True])
+@pytest.mark.parametrize("start", [
+    "atexit.register(finish)",
+    "threading.Thread(target=lambda: (threading.main_thread().join(), finish())).start()"])
+def test_streams_work_after_the_main_thread_has_ended(client: firn.SyncClient, address: str,
+                                                      tmp_path: pathlib.Path, start: str,
+                                                      was_used: bool) -> None:
+    client.Put(key="k", value="v")
+    assert run_program(address, f"""
+        import atexit, threading
+        used = {was_used} and firn.SyncClient(ADDRESS).follow_leader()
+        def finish():
+            client = used or firn.SyncClient(ADDRESS)
+            client.backup({str(tmp_path / "backup.firn")!r})
+            print([entry.key for page in client.ScanStream() for entry in page.entries])
+        {start}
+        """) == "[b'k']\n"
+    assert (tmp_path / "backup.firn").exists()
+
+
+def test_scan_refuses_to_continue_in_a_forked_child(client: firn.SyncClient, address: str) -> None:
+    client.BatchWrite(operations=[("put", f"{number}", "v" * 3000) for number in range(9)])
+    assert run_program(address, """
+        entries = firn.SyncClient(ADDRESS).scan()
+        next(entries)
+        if os.fork() == 0:
+            try:
+                list(entries)
+            except RuntimeError as error:
+                print("before a fork" in str(error), flush=True)
+            os._exit(0)
+        os.wait()
+        print(len(list(entries)))
+        """) == "True\n8\n"
 
 
 def test_sync_client_works_beside_a_running_loop_and_its_client(address):
@@ -159,6 +183,7 @@ def test_sync_client_works_beside_a_running_loop_and_its_client(address):
         """) == "True\n"
 
 
+@pytest.mark.skipif(sys.version_info[:2] == (3, 12), reason="may start no thread during exit")
 @pytest.mark.parametrize("was_used", [False, True])
 def test_forked_children_write_in_sessions_of_their_own(client, address, was_used):
     run_program(address, f"""
