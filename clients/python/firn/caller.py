@@ -184,7 +184,11 @@ class Caller:
     async def _await_session(self, call: Progress) -> Session:
         while True:
             try:
-                return await self.waits.exclusively(call.endpoint, lambda: self._open_session(call))
+                if session := await self.waits.exclusively(
+                        call.endpoint, lambda: self._open_session(call),
+                        call.deadline - self.world.clock()):
+                    return session
+                raise failures.Unavailable("timed out waiting for another call to open one")
             except failures.Unavailable as failure:
                 call.problem = f"cannot open a session: {failure}"
                 await self._await_leader(call)

@@ -36,8 +36,9 @@ class Waits(typing.Protocol):
     def notify(self, change: Callable[[], object]) -> None:
         """Applies a change that `until` may be waiting for."""
 
-    async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]]) -> _Result:
-        """Runs one `work` at a time for each key."""
+    async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]],
+                          timeout: float) -> _Result | None:
+        """Runs one `work` at a time for each key. Returns None if the wait times out."""
 
     async def acquire_slot(self, timeout: float) -> bool:
         """Admits an attempt. Returns False on timeout."""
@@ -109,9 +110,18 @@ class LoopWaits:
         change()
         self._changed.set()
 
-    async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]]) -> _Result:
-        async with self._locks[key]:
+    async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]],
+                          timeout: float) -> _Result | None:
+        lock = self._locks[key]
+        try:
+            async with asyncio.timeout(timeout):
+                await lock.acquire()
+        except TimeoutError:
+            return None
+        try:
             return await work()
+        finally:
+            lock.release()
 
     async def acquire_slot(self, timeout: float) -> bool:
         try:  # Without a timeout, wait_for starts no task.
@@ -158,9 +168,17 @@ class ThreadWaits:
             change()
             self._changed.notify_all()
 
-    async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]]) -> _Result:
-        with self._locks.setdefault(key, threading.RLock()):
-            return await work()
+    async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]],
+                          timeout: float) -> _Result | None:
+        lock = self._locks.setdefault(key, threading.RLock())
+        try:  # Ctrl-C may arrive before the result of `acquire` is stored.
+            is_held = lock.acquire(timeout=min(max(timeout, 0), threading.TIMEOUT_MAX))
+            return await work() if is_held else None
+        finally:
+            try:
+                lock.release()
+            except RuntimeError:  # Another thread holds it.
+                pass
 
     async def acquire_slot(self, timeout: float) -> bool:
         return True  # The number of threads limits the attempts.

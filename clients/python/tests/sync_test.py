@@ -28,6 +28,7 @@ class FakeNode(kv_pb2_grpc.KVServiceServicer):
     def __init__(self) -> None:
         self.address = ""
         self.sessions = 0
+        self.stalls_sessions = False
         self.ids: list[tuple[int, int]] = []  # Of every Put.
         self.failures: list[dict[str, str]] = []  # The trailers to fail the next Puts with.
         self.stalled = threading.Event()
@@ -42,6 +43,8 @@ class FakeNode(kv_pb2_grpc.KVServiceServicer):
         self.cancelled.wait(SECONDS_MAX)
 
     def OpenSession(self, request: object, context: Context) -> kv_pb2.OpenSessionResponse:
+        if self.stalls_sessions:
+            self._stall(context)
         self.sessions += 1
         return kv_pb2.OpenSessionResponse(session=self.sessions)
 
@@ -191,6 +194,29 @@ def test_ctrl_c_inside_grpcio_blocks_no_other_thread(client: firn.SyncClient, un
     other.start()
     other.join(SECONDS_MAX)
     assert not other.is_alive()
+
+
+def test_write_times_out_while_another_opens_the_session(node: FakeNode,
+                                                         client: firn.SyncClient) -> None:
+    node.stalls_sessions = True
+    with concurrent.futures.ThreadPoolExecutor(1) as threads:
+        opening = threads.submit(write, client)
+        assert node.stalled.wait(SECONDS_MAX)
+        with pytest.raises(firn.Unavailable, match="waiting for another call"):
+            client.Put(key="k", value="", timeout=0.01)
+        node.cancelled.set()
+        opening.result(SECONDS_MAX)
+
+
+async def test_async_write_times_out_while_another_opens_the_session(node: FakeNode) -> None:
+    node.stalls_sessions = True
+    async with firn.Client(node.address, timeout=NEVER, attempt_timeout=NEVER) as client:
+        opening = asyncio.create_task(client.Put(key="k", value=""))
+        assert await asyncio.to_thread(node.stalled.wait, SECONDS_MAX)
+        with pytest.raises(firn.Unavailable, match="waiting for another call"):
+            await client.Put(key="k", value="", timeout=0.01)
+        node.cancelled.set()
+        await opening
 
 
 def test_signal_handler_may_write_during_a_write(node: FakeNode, client: firn.SyncClient) -> None:
