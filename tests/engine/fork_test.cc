@@ -146,27 +146,43 @@ std::optional<Database>& StaticDatabase() {
   return database;
 }
 
-TEST_F(Forked, ExitingAChildWithAStaticDatabaseIsHarmless) {
-  const std::string path = directory_ / "static";
-  ASSERT_EQ(RunInChild([&] {
-              StaticDatabase().emplace(Database::Open(path, SmallTables()).value());
-              for (int i = 0; i < kForks; ++i) {
-                for (int number = 0; number < 50; ++number) {
-                  StaticDatabase()->Put(Key(i, number), std::string(1'000, 'v')).value();
-                }
-                if (RunInChild([]() -> int { std::exit(kRight); }) != kRight) {
-                  return kWrong;
-                }
-              }
-              return kRight;
-            }),
-            kRight);
+int ExitChildrenOfStaticDatabase(const std::string& path) {
+  StaticDatabase().emplace(Database::Open(path, SmallTables()).value());
+  for (int i = 0; i < kForks; ++i) {
+    for (int number = 0; number < 50; ++number) {
+      StaticDatabase()->Put(Key(i, number), std::string(1'000, 'v')).value();
+    }
+    if (RunInChild([]() -> int { std::exit(kRight); }) != kRight) {
+      return kWrong;
+    }
+  }
+  return kRight;
+}
+
+bool HoldsAllKeys(const std::string& path) {
   const Database database = Database::Open(path, SmallTables()).value();
   for (int i = 0; i < kForks; ++i) {
     for (int number = 0; number < 50; ++number) {
-      ASSERT_TRUE(database.Get(Key(i, number)).value().has_value()) << Key(i, number);
+      if (!database.Get(Key(i, number)).value().has_value()) {
+        return false;
+      }
     }
   }
+  return true;
+}
+
+// In a new process: after a test that uses RocksDB, an exit joins RocksDB's threads, and may crash.
+TEST_F(Forked, ExitingAChildWithAStaticDatabaseIsHarmless) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto run = [this] {
+    const std::string path = directory_ / "static";
+    const bool is_right =
+        RunInChild([&] { return ExitChildrenOfStaticDatabase(path); }) == kRight &&
+        HoldsAllKeys(path);
+    std::filesystem::remove_all(directory_.path());
+    ::_exit(is_right ? kRight : kWrong);
+  };
+  EXPECT_EXIT(run(), testing::ExitedWithCode(kRight), "");
 }
 
 bool IsRefused(const auto& result, const char* call) {
