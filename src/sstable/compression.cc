@@ -25,7 +25,9 @@ constexpr int kLz4Acceleration = 1;
 constexpr int kThoroughLz4Level = 4;
 constexpr int kZstdLevel = 1;
 constexpr int kThoroughZstdLevel = 6;
-constexpr std::size_t kSampleBytesPerDictionaryByte = 32;
+constexpr std::size_t kSampleBytesPerDictionaryByte = 16;
+constexpr std::size_t kZstdPieceBytes = 1024;
+constexpr std::size_t kZstdDictionaryBytesMax = std::size_t{64} << 10;
 // Maximum length of the reason reported for a kLost block.
 constexpr std::size_t kReasonBytesMax = 300;
 
@@ -86,6 +88,25 @@ Result<void> DecompressZstd(std::string_view stored, std::span<char> raw,
   return {};
 }
 
+// A dictionary always shrinks the pieces it is made of, even random ones, so the test is on others.
+bool HelpsBetweenPieces(const std::shared_ptr<const ZstdDictionary>& dictionary,
+                        std::string_view sample, std::size_t stride) {
+  Compressor compressor;
+  std::string out(4 * kZstdPieceBytes, '\0');
+  const auto stored_bytes = [&](const std::shared_ptr<const ZstdDictionary>& zstd) {
+    std::size_t sum = 0;
+    for (std::size_t at = 2 * kZstdPieceBytes; at < sample.size(); at += stride) {
+      const std::string_view raw = sample.substr(at, out.size());
+      const Recipe recipe = {.compression = Compression::kZstd, .is_thorough = true, .zstd = zstd};
+      const std::size_t bytes = compressor.Compress(raw, out, recipe).bytes;
+      sum += bytes > 0 ? bytes : raw.size();
+    }
+    return sum;
+  };
+  const std::size_t without = stored_bytes(nullptr);
+  return stored_bytes(dictionary) < without - without / 20;
+}
+
 char* StateOf(std::unique_ptr<char[]>& state, int bytes) {
   if (state == nullptr) {
     state = std::make_unique_for_overwrite<char[]>(static_cast<std::size_t>(bytes));
@@ -103,17 +124,26 @@ Codec QuickCodecOf(Compression compression) {
 
 std::shared_ptr<const ZstdDictionary> ZstdDictionary::Train(std::string_view bytes,
                                                             std::span<const std::size_t> sizes) {
+  // Evenly spread pieces do as well as Zstd's search for the best, which takes 10 MB of memory.
+  std::string pieces;
+  const std::size_t stride = kZstdPieceBytes * std::max(kSampleBytesPerDictionaryByte,
+                                                        bytes.size() / kZstdDictionaryBytesMax);
+  for (std::size_t at = 0; at < bytes.size(); at += stride) {
+    pieces.append(bytes.substr(at, kZstdPieceBytes));
+  }
   auto trained = std::make_shared<PreparedZstd>();
-  trained->bytes.resize(bytes.size() / kSampleBytesPerDictionaryByte);
-  const std::size_t used =
-      ZDICT_trainFromBuffer(trained->bytes.data(), trained->bytes.size(), bytes.data(),
-                            sizes.data(), static_cast<unsigned>(sizes.size()));
+  trained->bytes.resize(pieces.size());
+  const std::size_t used = ZDICT_finalizeDictionary(
+      trained->bytes.data(), trained->bytes.size(), pieces.data(), pieces.size(), bytes.data(),
+      sizes.data(), static_cast<unsigned>(sizes.size()),
+      {.compressionLevel = kThoroughZstdLevel, .notificationLevel = 0, .dictID = 0});
   if (ZDICT_isError(used) != 0) {
     return nullptr;
   }
   trained->bytes.resize(used);
   trained->encoding.reset(ZSTD_createCDict(trained->bytes.data(), used, kThoroughZstdLevel));
-  return trained->encoding != nullptr ? trained : nullptr;
+  return trained->encoding != nullptr && HelpsBetweenPieces(trained, bytes, stride) ? trained
+                                                                                    : nullptr;
 }
 
 Result<std::unique_ptr<const ZstdDictionary>> ZstdDictionary::ForDecoding(

@@ -42,7 +42,7 @@ Codec QuickCodecOf(Compression compression);
 // A Zstd dictionary, prepared for one direction.
 class ZstdDictionary {
  public:
-  // Returns null if the samples, which follow each other in `bytes`, yield no dictionary.
+  // Returns null if the samples, which follow each other in `bytes`, yield no useful dictionary.
   static std::shared_ptr<const ZstdDictionary> Train(std::string_view bytes,
                                                      std::span<const std::size_t> sizes);
   // Fails with kCorruption.
