@@ -170,11 +170,12 @@ std::optional<TableDictionary> TableCompressor::dictionary() const {
 
 DenseProperties TableCompressor::properties() const {
   const PhraseTable* const phrases = used_phrases_ != nullptr ? &dense_.phrases->table() : nullptr;
-  return {.saved_bytes = saved_bytes(),
-          .phrases_id = phrases != nullptr ? phrases->id() : 0,
-          .phrases_memory_bytes = phrases != nullptr ? phrases->memory_bytes() : 0,
-          .has_dictionary = phrases != nullptr || uses_zstd_,
-          .is_settled = dense_.is_settled || (dense_blocks_ > 0 && !was_hurried_)};
+  return {
+      .saved_bytes = saved_bytes(),
+      .phrases_id = phrases != nullptr ? phrases->id() : 0,
+      .phrases_memory_bytes = phrases != nullptr ? phrases->memory_bytes() : 0,
+      .has_dictionary = phrases != nullptr || uses_zstd_,
+      .is_settled = !is_incomplete_ && (dense_.is_settled || (dense_blocks_ > 0 && !was_hurried_))};
 }
 
 }  // namespace firn

@@ -36,6 +36,8 @@ struct DenseOptions {
   std::shared_ptr<const PhraseParser> phrases{};  // If null, tables of kDense get quick blocks.
   std::size_t zstd_sample_bytes = std::size_t{2} << 20;
   bool is_settled = false;  // Even if no block turns out dense.
+  // Tables of kNone and kLz4 get pages too, because the disk has no room for what they ask.
+  bool replaces_quick_codecs = false;
   // For each byte of the blocks that are copied from another file, what that file had saved.
   double saved_per_copied_byte = 0;
 };
@@ -50,6 +52,10 @@ class TableCompressor {
 
   // Call before the first block.
   void SetDense(DenseOptions dense) { dense_ = std::move(dense); }
+  Compression ForTableBlock(Compression wanted) const {
+    return dense_.replaces_quick_codecs && wanted != Compression::kZstd ? Compression::kDense
+                                                                        : wanted;
+  }
   // Whether a table block of this compression would be dense now.
   bool IsDense(Compression compression) const;
   // The uncompressed size at which a dense block has a good stored size.
@@ -61,7 +67,7 @@ class TableCompressor {
   Result<void> Drain();
   std::uint64_t estimated_bytes() const { return queue_.estimated_bytes() + held_.size() / 2; }
 
-  void NoteHurried() { was_hurried_ = true; }
+  void NoteIncomplete() { is_incomplete_ = true; }
   void NoteCopied(std::size_t stored_bytes);
   // Estimates how much larger the blocks so far would be if all were quick.
   std::uint64_t saved_bytes() const;
@@ -96,6 +102,7 @@ class TableCompressor {
   bool uses_zstd_ = false;
   std::unique_ptr<PhraseSet> used_phrases_;  // Null until the first page.
   bool was_hurried_ = false;
+  bool is_incomplete_ = false;
   std::uint64_t dense_blocks_ = 0;
   Ratio all_;     // Of dense blocks, as are the next two.
   Ratio recent_;  // Decays.

@@ -267,8 +267,9 @@ Result<void> TableWriter::StoreLargeValue(const BlockEnd& end) {
 
 // If a block spans keyspaces, the last one determines the codec.
 Compression TableWriter::CompressionFor(std::string_view key) const {
-  return options_.codecs == nullptr ? options_.compression
-                                    : options_.codecs->CodecFor(key, options_.compression);
+  return compressor_.ForTableBlock(options_.codecs == nullptr
+                                       ? options_.compression
+                                       : options_.codecs->CodecFor(key, options_.compression));
 }
 
 // An index may be far larger than the buffer.

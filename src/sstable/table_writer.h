@@ -66,8 +66,8 @@ class TableWriter {
   void SetDense(DenseOptions dense) { compressor_.SetDense(std::move(dense)); }
   // Whether an entry with this key would now be in a dense block.
   bool IsDense(std::string_view key) const { return compressor_.IsDense(CompressionFor(key)); }
-  // Says that a later rewrite could do better, unless DenseOptions::is_settled is set.
-  void NoteHurried() { compressor_.NoteHurried(); }
+  // Says that a later rewrite could do better, whatever DenseOptions::is_settled says.
+  void NoteIncomplete() { compressor_.NoteIncomplete(); }
 
   // Adds the next version. Aborts unless keys ascend and sequences descend within a key. After an
   // error, only Abandon may be called.

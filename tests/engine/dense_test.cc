@@ -828,6 +828,63 @@ TEST_F(Dense, ANearlyFullDiskTakesDeletesAndCompactsUnderAHeavyLoad) {
   ExpectContent();
 }
 
+TEST_F(Dense, AFullDiskFreesDeletedKeysAfterAChangeToLz4) {
+  Open();
+  const Rows rows{.bytes = 8'000'000};
+  Load(rows);
+  database_.CompactRange().value();
+  const std::uint64_t settled = meter_.space();
+  options_.compression = kLz4;
+  Reopen();
+  test_.files().LeaveFree(kTestDirectory, settled);
+  for (std::uint64_t row = 0; row < rows.end(); row += 2) {
+    database_.Delete(Key(row)).value();
+    expected_.erase(Key(row));
+  }
+  ASSERT_TRUE(database_.CompactRange());
+  EXPECT_EQ(test_.EntriesInTables(), rows.end() / 2);
+  ExpectContent();
+}
+
+TEST_F(Dense, SeparatedValuesSettleWithLessFreeSpaceThanTheyTake) {
+  Open();
+  Load({.bytes = 16'000'000, .value_bytes = kPageValueBytes});
+  const std::uint64_t quick = std::ranges::max(Files(), {}, &TableMeta::bytes).bytes();
+  test_.files().LeaveFree(kTestDirectory, quick / 2);
+  Rest();
+  EXPECT_EQ(Count(IsBlobFile), 0u);
+  EXPECT_LT(meter_.space(), quick / 2);
+  ExpectNoMoreWork();
+  ExpectContent();
+}
+
+TEST_F(Dense, SmallTablesSettleTogether) {
+  options_.memtable_bytes = 256 << 10;
+  Open();
+  Load({.bytes = 1'200'000});
+  Rest();
+  EXPECT_EQ(Count(HasPages), 1u);
+  EXPECT_EQ(Count(IsQuick), 0u);
+  ExpectNoMoreWork();
+  ExpectContent();
+}
+
+TEST_F(Dense, ABlobFileThatIsNearlyDrainedIsRewritten) {
+  Open();
+  Random random(1);
+  for (std::uint64_t row = 0; row < 40; ++row) {  // Keeps the garbage small beside the live data.
+    Put("large" + std::to_string(row), IncompressibleBytes(random, 250'000));
+  }
+  database_.CompactRange().value();
+  Put(Key(1'000'000), IncompressibleBytes(random, 20'000));
+  Load({.value_bytes = kPageValueBytes});
+  Rest();
+  for (const BlobFileInfo& file : test_.engine().BlobFiles()) {
+    EXPECT_LT(file.garbage_bytes, 20'000u) << file.name;
+  }
+  ExpectContent();
+}
+
 TEST_F(Dense, ASmallCacheHoldsPagesThatDecodedWouldNotFit) {
   Open();
   const Rows rows{.bytes = 4'000'000};

@@ -57,7 +57,7 @@ struct CompactionSetup {
   std::size_t filter_memory_bytes = SIZE_MAX;
   // The disk space that relocating separated values may take (separated_values.h).
   std::uint64_t relocated_bytes_max = 0;
-  std::uint64_t returned_bytes_max = 0;  // The same for those that return to dense tables.
+  std::uint64_t returned_bytes_max = 0;  // See SeparatedValues::Limits.
   const MergeRegistry* merges = nullptr;
   LargeValueMemory* large_values = nullptr;  // May be null.
   UnixTime now{0};                           // Entries that have expired by this time are dropped.

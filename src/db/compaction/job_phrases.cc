@@ -112,4 +112,23 @@ Result<std::shared_ptr<const PhraseParser>> JobPhrases::ParserFor(std::string_vi
   return last_parser_;
 }
 
+Result<std::shared_ptr<const PhraseParser>> JobPhrases::ParserToStayDense(
+    std::string_view first_key) {
+  FIRN_TRY_ASSIGN(std::shared_ptr<const PhraseParser> parser, ParserFor(first_key));
+  std::shared_ptr<const TableFile> next;
+  for (const auto& input : inputs_) {
+    std::shared_ptr<const TableFile> table = input.lock();
+    if (table != nullptr && table->meta().properties.dense.phrases_id != 0 &&
+        table->meta().largest_key() >= first_key &&
+        (next == nullptr || table->meta().largest_key() < next->meta().largest_key())) {
+      next = std::move(table);
+    }
+  }
+  const std::shared_ptr<const Table> table =
+      parser == nullptr && next != nullptr ? next->Open().value_or(nullptr) : nullptr;
+  return table != nullptr && table->phrases() != nullptr
+             ? std::make_shared<const PhraseParser>(table->phrases())
+             : std::move(parser);
+}
+
 }  // namespace firn

@@ -39,6 +39,8 @@ class JobPhrases {
   Result<DenseChoice> ChoiceForAll() { return ChoiceFor({}); }
   // Null if the output should have no pages.
   Result<std::shared_ptr<const PhraseParser>> ParserFor(std::string_view first_key);
+  // Like ParserFor, but with the phrases of the next dense input if none are chosen.
+  Result<std::shared_ptr<const PhraseParser>> ParserToStayDense(std::string_view first_key);
 
  private:
   SampledRange WindowOf(std::string_view key) const;

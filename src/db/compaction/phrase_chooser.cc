@@ -104,7 +104,9 @@ class PhraseChooser::Choice {
       } else if (HasNearOwner()) {  // Too little to train on, but it may be dense already.
         FIRN_TRY(TryExisting(kShareOfQuickMax * probe_.quick_bytes()));
       }
-      const bool pays = best_bytes_ <= kShareOfQuickMax * probe_.quick_bytes();
+      // Inputs of several kinds may each have gained more with a table of their own.
+      const bool pays =
+          best_bytes_ <= (HasNearOwner() ? 1 : kShareOfQuickMax) * probe_.quick_bytes();
       choice.phrases = pays || is_forced_ ? best_ : nullptr;
     }
     return choice;

@@ -33,12 +33,24 @@ constexpr double kOperandPrice = 8;
 constexpr double kRangeTombstoneGain = 128 << 10;
 // Small neighbours are combined this many at a time, so that a byte is seldom rewritten.
 constexpr std::size_t kNeighbours = 8;
+// Adjacent tables settle together up to this weight, because each file stores its own phrases.
+constexpr std::uint64_t kSettlingWeightMax = std::uint64_t{32} << 20;
+// At rest, a blob file with this much garbage for each live byte is rewritten in any case.
+constexpr double kDrainedBlobGarbage = 7;
 // A download takes no space in the bucket, unlike the upload of each byte written.
 constexpr double kDownloadPrice = 0.5;
 // In a tiered level 0, a table is small below this fraction of the mean size that fills the level.
 constexpr double kSmallRunShare = 0.75;
 
 bool IsColdInput(const TableFile& table) { return table.place() == TablePlace::kCold; }
+
+std::uint64_t UncompressedBytesIn(TableSpan tables) {
+  std::uint64_t bytes = 0;
+  for (const auto& table : tables) {
+    bytes += table->meta().uncompressed_bytes();
+  }
+  return bytes;
+}
 
 // The size of some tables.
 struct Mass {
@@ -94,6 +106,7 @@ class Picker {
       all += static_cast<double>(blob.file->meta().bytes());
       garbage += GarbageIn(blob);
     }
+    garbage_bytes_ = garbage;
     // The garbage of a tiered store is mostly not on this disk.
     const double room = is_tiered() ? all : static_cast<double>(in_.room_bytes);
     is_space_scarce_ = garbage > std::min(all - garbage, room) *
@@ -109,9 +122,10 @@ class Picker {
       OfferStackStep();
     }
     // Settling tables drains blob files, which would be rewritten again and again meanwhile.
-    const bool drains_blob_files = in_.last_level > 0 && OfferSettling() && at_rest();
+    const bool drains_blob_files = in_.last_level > 0 && OfferSettling() && at_rest() &&
+                                   garbage_bytes_ < static_cast<double>(in_.room_bytes);
     if (in_.last_level == kLevelCount - 1 && !drains_blob_files &&
-        (is_space_scarce_ || is_disk_full())) {
+        (is_space_scarce_ || is_disk_full() || tidies_up())) {
       OfferBlobFiles();
     }
     std::vector<std::tuple<PickReason, bool, double, double, std::size_t>> ranks;
@@ -458,40 +472,66 @@ class Picker {
            [=, this] { return PlanInPlace(version_, level, tables); }});
   }
 
-  bool MaySettle(const TableFile& file) const {
-    return file.meta().name.number < in_.settles_below && IsUnsettled(file, in_.dense_bytes_min) &&
-           file.data_bytes() <= in_.room_bytes / 4;
+  bool MaySettle(const TableFile& file, std::uint64_t bytes_min) const {
+    return file.meta().name.number < in_.settles_below && IsUnsettled(file, bytes_min) &&
+           !IsColdInput(file) && file.meta().bytes() <= in_.room_bytes / 4;
   }
 
-  // Offers the deepest table that may settle, or else a blob file. Returns whether there is such a
-  // table with separated values. Under tiered limits, the transfers would cost more than it saves.
+  // Returns the first tables that may settle together, which are of one keyspace.
+  TableSpan SettlingRunOf(TableSpan tables) const {
+    std::size_t count = 0;
+    std::uint64_t weight = 0;
+    std::uint64_t entries = 0;
+    for (; count < tables.size() && MaySettle(*tables[count], 0); ++count) {
+      const TableMeta& table = tables[count]->meta();
+      weight += table.weight();
+      entries += table.properties.entry_count;
+      if (count > 0 && (weight > std::min(kSettlingWeightMax, in_.room_bytes / 4) ||
+                        entries > in_.table_entries_max ||
+                        !AreInOneKeyspace(tables[0]->meta().smallest_key(), table.largest_key()))) {
+        break;
+      }
+    }
+    return tables.first(count);
+  }
+
+  std::optional<CompactionPlan> PlanSettling(int level) const {
+    for (TableSpan rest = version_.tables(level); !rest.empty();) {
+      const TableSpan run = SettlingRunOf(rest);
+      if (UncompressedBytesIn(run) >= std::max<std::uint64_t>(in_.dense_bytes_min, 1)) {
+        return PlanInPlace(version_, level, run);
+      }
+      rest = rest.subspan(std::max<std::size_t>(run.size(), 1));
+    }
+    return std::nullopt;
+  }
+
+  // Offers the deepest tables that may settle, or else a blob file. Returns whether there are such
+  // tables with separated values. Under tiered limits, the transfers would cost more than it saves.
   bool OfferSettling() {
     if (in_.settles_below == TableNumber{} || in_.effort == Effort::kLeast || is_tiered()) {
       return false;
     }
-    const auto offer = [this](const TableFile& file, CompactionPlan plan) {
+    const auto offer = [this](std::uint64_t uncompressed_bytes, CompactionPlan plan) {
       plan.settling = Settling::kOnly;
       if (in_.running.empty() && in_.blob_files_in_rewrite.empty()) {
         candidates_.push_back({.reason = PickReason::kUnsettled,
-                               .cost = static_cast<double>(file.meta().uncompressed_bytes()),
+                               .cost = static_cast<double>(uncompressed_bytes),
                                .plan = [plan] { return std::optional(plan); }});
       }
     };
     for (int level = version_.deepest_level(); level > 0; --level) {
-      for (const auto& table : version_.tables(level)) {
-        if (auto plan = MaySettle(*table) && !IsColdInput(*table)
-                            ? PlanInPlace(version_, level, {&table, 1})
-                            : std::nullopt) {
-          offer(*table, *std::move(plan));
-          return !table->meta().properties.blob_uses.empty();
-        }
+      if (const std::optional<CompactionPlan> plan = PlanSettling(level)) {
+        offer(UncompressedBytesIn(plan->inputs.front().tables), *plan);
+        return !plan->referenced_blob_files().empty();
       }
     }
     std::optional<std::unordered_set<BlobFileId>> pinned;
     for (const BlobFile& blob : version_.blob_files()) {
-      if (MaySettle(*blob.file) && !IsColdInput(*blob.file) &&
+      if (MaySettle(*blob.file, in_.dense_bytes_min) &&
           !(pinned ? *pinned : pinned.emplace(PinnedBlobFiles())).contains(blob.id)) {
-        offer(*blob.file, {.kind = PlanKind::kBlobRewrite, .blob_file = blob.id});
+        offer(blob.file->meta().uncompressed_bytes(),
+              {.kind = PlanKind::kBlobRewrite, .blob_file = blob.id});
         break;
       }
     }
@@ -517,7 +557,9 @@ class Picker {
   void OfferBlobFiles() {
     const std::unordered_set<BlobFileId> pinned = PinnedBlobFiles();
     for (const BlobFile& blob : version_.blob_files()) {
-      if (!IsDamaged(*blob.file) && !pinned.contains(blob.id)) {
+      const bool is_due = is_space_scarce_ || is_disk_full() ||
+                          GarbageIn(blob) >= kDrainedBlobGarbage * LiveBytesIn(blob);
+      if (is_due && !IsDamaged(*blob.file) && !pinned.contains(blob.id)) {
         const auto plan = [id = blob.id] {
           return CompactionPlan{.kind = PlanKind::kBlobRewrite, .blob_file = id};
         };
@@ -533,6 +575,7 @@ class Picker {
   const PickerInputs& in_;
   const Version& version_;
   const TableAccount no_account_{};
+  double garbage_bytes_ = 0;
   bool is_space_scarce_ = false;
   std::vector<Candidate> candidates_;
 };

@@ -59,7 +59,7 @@ struct ChunkSpan {
   Compression compression = Compression::kNone;
 };
 
-// Whether a plan rewrites its one table or blob file densely (settling.h).
+// Whether a plan rewrites its tables or its blob file densely (settling.h).
 enum class Settling : std::uint8_t {
   kNo,
   kAlso,  // If that gains enough. The plan runs either way.

@@ -91,8 +91,11 @@ Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& 
     phrases = PhrasesFor(plan, control);
     FIRN_TRY_ASSIGN(const DenseChoice choice, phrases->ChoiceForAll());
     if (choice.phrases == nullptr && !choice.has_zstd_blocks) {
-      const TableFile& table = *plan.inputs.front().tables.front();
-      choice.has_sample ? MarkSettledWithAlike(table, *tree_.version()) : table.MarkSettled();
+      const TableList& tables = plan.inputs.front().tables;
+      std::ranges::for_each(tables, &TableFile::MarkSettled);
+      if (choice.has_sample) {
+        MarkSettledWithAlike(*tables.front(), *tree_.version());
+      }
       return CompactionResult{};
     }
   }
@@ -121,7 +124,7 @@ Result<CompactionResult> PlanRunner::RunOnTables(CompactionPlan plan, const JobC
     return MoveOrDrop(plan);
   }
   FIRN_TRY_ASSIGN(CompactionPlan fitted, MakeRoomFor(std::move(plan)));
-  if (phrases == nullptr && MayBeDense(fitted)) {
+  if (phrases == nullptr && (MayBeDense(fitted) || MustStayDense(fitted))) {
     phrases = PhrasesFor(fitted, control);
   }
   return Rewrite(std::move(fitted), control, std::move(phrases));
@@ -202,7 +205,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
       .read_memory_bytes = ReadMemoryBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .relocated_bytes_max = RelocatedBytesMax(),
-      .returned_bytes_max = ReturnedBytesMax(plan),
+      .returned_bytes_max = ReturnedBytesMax(),
       .merges = setup_.merges.get(),
       .large_values = &large_values_,
       .now = now,
@@ -314,10 +317,22 @@ bool PlanRunner::HasRoomForQuickTables() const {
   return saved <= uses_.reserve.room_bytes() / 2;
 }
 
-// Such values take their space twice until their blob files are rewritten.
-std::uint64_t PlanRunner::ReturnedBytesMax(const CompactionPlan& plan) const {
-  const std::uint64_t room = std::min(setup_.FreeBytes(), uses_.reserve.room_bytes());
-  return (room - std::min(room, SpaceNeededFor(plan, setup_.options.table_bytes))) / 3;
+// The plan was fitted to the size of its inputs. On a full disk, deletes would otherwise free
+// nothing once the program names another compression.
+bool PlanRunner::MustStayDense(const CompactionPlan& plan) const {
+  std::uint64_t saved = 0;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      const DenseProperties& dense = table->meta().properties.dense;
+      saved += dense.phrases_id != 0 ? dense.saved_bytes : 0;
+    }
+  }
+  return saved > uses_.reserve.room_bytes() / 2;
+}
+
+// Returned values take their space twice until their blob files are rewritten.
+std::uint64_t PlanRunner::ReturnedBytesMax() const {
+  return std::min(setup_.FreeBytes(), uses_.reserve.room_bytes()) / 2;
 }
 
 std::shared_ptr<JobPhrases> PlanRunner::PhrasesFor(const CompactionPlan& plan,
@@ -344,7 +359,12 @@ TableOutput::Setup PlanRunner::DenseOutputFor(const CompactionPlan& plan, const 
   output.dense.is_settled = plan.settling != Settling::kNo;
   const bool may_hurry = !output.dense.is_settled && control.lacks_time && HasRoomForQuickTables();
   output.dense.has_time = [may_hurry, &control] { return !may_hurry || !control.lacks_time(); };
-  if (setup_.Uses(Compression::kDense)) {
+  if (MustStayDense(plan)) {
+    output.dense.replaces_quick_codecs = true;
+    output.phrases_for = [phrases = std::move(phrases)](std::string_view first_key) {
+      return phrases->ParserToStayDense(first_key);
+    };
+  } else if (setup_.Uses(Compression::kDense)) {
     output.phrases_for = [phrases = std::move(phrases)](std::string_view first_key) {
       return phrases->ParserFor(first_key);
     };

@@ -102,7 +102,8 @@ class PlanRunner {
   Result<void> Pause(const JobControl& control, std::uint64_t bytes_written);
   bool MayBeDense(const CompactionPlan& plan) const;
   bool HasRoomForQuickTables() const;
-  std::uint64_t ReturnedBytesMax(const CompactionPlan& plan) const;
+  bool MustStayDense(const CompactionPlan& plan) const;
+  std::uint64_t ReturnedBytesMax() const;
   std::shared_ptr<JobPhrases> PhrasesFor(const CompactionPlan& plan, const JobControl& control);
   TableOutput::Setup DenseOutputFor(const CompactionPlan& plan, const JobControl& control,
                                     std::shared_ptr<JobPhrases> phrases) const;

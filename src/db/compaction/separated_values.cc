@@ -163,9 +163,12 @@ bool SeparatedValues::TakesBack(TableOutput& output, std::string_view key,
   if (!output.KeepsInline(key, value.bytes) || !MayReturnToTable(value, blobs_, block_bytes_)) {
     return false;
   }
-  const auto bytes = static_cast<std::int64_t>(blobs_.Find(value.file)->StoredBytes(value.bytes));
+  // The size is an estimate, and falls by much only when the next output begins.
+  const std::uint64_t written = output.written_bytes();
+  charged_bytes_ = written < charged_bytes_ / 2 ? 0 : charged_bytes_;
+  const auto bytes = static_cast<std::int64_t>(written - std::exchange(charged_bytes_, written));
   if (returnable_bytes_->fetch_sub(bytes) <= bytes) {
-    output.NoteHurried();
+    output.NoteIncomplete();
     return false;
   }
   return true;

@@ -36,7 +36,7 @@ class SeparatedValues {
     std::uint64_t table_bytes = 0;
     std::uint64_t relocated_bytes_max = 0;  // The other files are left to later compactions.
     std::size_t block_bytes = 0;
-    // The disk space of the values that may return to tables. Copies of this object share it.
+    // Values return to tables until the outputs have this size. Copies of this object share it.
     std::uint64_t returned_bytes_max = 0;
   };
   // `runs` are the sorted runs of the inputs.
@@ -62,6 +62,7 @@ class SeparatedValues {
   int generation_ = 0;
   std::size_t block_bytes_;
   std::shared_ptr<std::atomic<std::int64_t>> returnable_bytes_;
+  std::uint64_t charged_bytes_ = 0;  // Of the current output.
   std::string value_;
   std::uint64_t bytes_read_ = 0;
 };

@@ -29,13 +29,10 @@ bool HasSameKindOfData(const TableMeta& sampled, const TableMeta& other) {
                       static_cast<double>(file.properties.value_bytes) / entries,
                       static_cast<double>(file.uncompressed_bytes()) / entries};
   };
-  const auto keyspace_of = [](std::string_view key) {
-    return IsKeyspaceKey(key) ? NumberOf(key) + std::uint64_t{1} : 0;
-  };
   return sampled.name.is_blob_file() == other.name.is_blob_file() &&
          other.uncompressed_bytes() <= 2 * sampled.uncompressed_bytes() &&
-         keyspace_of(sampled.smallest_key()) == keyspace_of(other.smallest_key()) &&
-         keyspace_of(sampled.largest_key()) == keyspace_of(other.largest_key()) &&
+         AreInOneKeyspace(sampled.smallest_key(), other.smallest_key()) &&
+         AreInOneKeyspace(sampled.largest_key(), other.largest_key()) &&
          std::ranges::equal(figures_of(sampled), figures_of(other),
                             [](double a, double b) { return std::abs(a - b) <= kTolerance * a; });
 }
@@ -44,6 +41,11 @@ bool HasSameKindOfData(const TableMeta& sampled, const TableMeta& other) {
 
 std::uint64_t DenseBytesMin(const Environment& environment) {
   return environment.always_dense ? 1 : std::uint64_t{512} << 10;
+}
+
+bool AreInOneKeyspace(std::string_view key, std::string_view other) {
+  return IsKeyspaceKey(key) ? other.starts_with(key.substr(0, kKeyspacePrefixBytes))
+                            : !IsKeyspaceKey(other);
 }
 
 bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min) {

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // When there is time for dense blocks (decision 44). Flushes write quick ones, and so do
-// compactions under a heavy load. Settling is a compaction that rewrites one such file densely. At
-// rest it takes any file. Under load it takes only those that have lasted a minute, within a
-// budget.
+// compactions under a heavy load. Settling is a compaction that rewrites one such file, or a few
+// small ones, densely. At rest it takes any file. Under load it takes only those that have lasted a
+// minute, within a budget.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <string_view>
 
 #include "base/strong_id.h"
 #include "db/compaction/load_meter.h"
@@ -20,6 +21,8 @@ struct Environment;
 
 // Less data does not pay for a dictionary.
 std::uint64_t DenseBytesMin(const Environment& environment);
+
+bool AreInOneKeyspace(std::string_view key, std::string_view other);
 
 // Whether a rewrite may compress the table or blob file better. Reads nothing.
 bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min);

@@ -77,7 +77,7 @@ void ValueSampler::AddTable(const TableFile& file, double stands_for) {
   weight_ += (end - begin_at(range_.lower)) * stands_for * static_cast<double>(meta.weight());
   // A block of references stands for far more data than others. The table's sample knows where.
   TableSample sample;
-  if (!meta.properties.blob_uses.empty()) {
+  if (!meta.properties.blob_uses.empty() && meta.properties.block_count > 1) {
     sample = file.ReadSample().value_or(TableSample{});
   }
   const double share = 1 / std::max(1.0, static_cast<double>(sample.entries.size()));

@@ -88,7 +88,7 @@ class TableOutput {
     return bytes <= DenseValueBytesMax(setup_.options.block_bytes) && writer_->IsDense(key);
   }
   // See TableWriter.
-  void NoteHurried() { writer_->NoteHurried(); }
+  void NoteIncomplete() { writer_->NoteIncomplete(); }
   // The size to compare with Options::table_bytes: TableMeta::weight, or that of the blob file.
   std::uint64_t bytes() const;
   // The bytes in both files so far.
