@@ -186,6 +186,9 @@ std::optional<CompactionPlan> PlanDown(const Version& version, int level, TableS
 std::optional<CompactionPlan> PlanInPlace(const Version& version, int level, TableSpan tables) {
   std::optional<CompactionPlan> plan =
       CompletePlan(version, {{.level = level, .tables = {tables.begin(), tables.end()}}}, level);
+  if (plan && plan->inputs.front().tables.size() < tables.size()) {
+    return std::nullopt;  // An output could span a table that was just found to be damaged.
+  }
   if (plan && tables.size() > 1) {
     plan->grandparents.clear();  // Cuts would undo the point of combining them.
   }

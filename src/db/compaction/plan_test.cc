@@ -8,6 +8,15 @@
 namespace firn::plan_test {
 namespace {
 
+TEST(Plan, InPlaceIsDroppedIfATableBetweenItsOthersIsThenFoundDamaged) {
+  const auto version = FakeVersion(
+      {FakeTable(1, 7, "a", "b"), FakeTable(1, 8, "c", "d"), FakeTable(1, 9, "e", "f")});
+  const TableSpan chosen = version->tables(1);
+  EXPECT_TRUE(PlanInPlace(*version, 1, chosen).has_value());
+  chosen[1]->MarkDamaged();
+  EXPECT_FALSE(PlanInPlace(*version, 1, chosen).has_value());
+}
+
 TEST(Plan, IsDroppedIfItsChosenTableIsThenFoundDamaged) {
   const auto version = FakeVersion({FakeTable(1, 7, "d", "e"), FakeTable(2, 6, "a", "z")});
   const TableSpan chosen = version->tables(1);
