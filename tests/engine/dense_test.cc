@@ -846,6 +846,20 @@ TEST_F(Dense, AFullDiskFreesDeletedKeysAfterAChangeToLz4) {
   ExpectContent();
 }
 
+TEST_F(Dense, AChangeToZstdOnAFullDiskGetsADictionary) {
+  Open();
+  Load({.bytes = 8'000'000});
+  database_.CompactRange().value();
+  const std::uint64_t settled = meter_.space();
+  options_.compression = Compression::kZstd;
+  Reopen();
+  test_.files().LeaveFree(kTestDirectory, 2 * settled);
+  ASSERT_TRUE(database_.CompactRange());
+  EXPECT_EQ(Count(HasPages), 0u);
+  EXPECT_GT(Count([](const TableMeta& file) { return file.properties.dense.has_dictionary; }), 0u);
+  ExpectContent();
+}
+
 TEST_F(Dense, SeparatedValuesSettleWithLessFreeSpaceThanTheyTake) {
   Open();
   Load({.bytes = 16'000'000, .value_bytes = kPageValueBytes});

@@ -42,6 +42,7 @@ JobPhrases::JobPhrases(const CompactionPlan& plan, const Version& version, Setup
       ends.emplace_back(table->meta().largest_key(), table->meta().weight());
       left += table->meta().weight();
       has_keyspaces_ = has_keyspaces_ || table->meta().largest_key() >= kKeyspaceMark;
+      has_dense_input_ = has_dense_input_ || table->meta().properties.dense.phrases_id != 0;
     }
   }
   std::ranges::sort(ends);
@@ -83,8 +84,8 @@ Result<DenseChoice> JobPhrases::ChoiceFor(const SampledRange& range) {
     }
   }
   ValueSampler sampler = SamplerOf(range);
-  FIRN_TRY_ASSIGN(DenseChoice choice,
-                  setup_.chooser.Choose({sampler, range, setup_.pause, setup_.try_borrow}));
+  FIRN_TRY_ASSIGN(DenseChoice choice, setup_.chooser.Choose({sampler, range, has_dense_input_,
+                                                             setup_.pause, setup_.try_borrow}));
   MutexLock lock(mutex_);
   return choices_.try_emplace(range, std::move(choice)).first->second;
 }

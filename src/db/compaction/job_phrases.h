@@ -52,6 +52,7 @@ class JobPhrases {
   std::vector<std::weak_ptr<const TableFile>> inputs_;
   std::vector<std::string> window_ends_;  // Ascending and exclusive. The last window has none.
   bool has_keyspaces_ = false;
+  bool has_dense_input_ = false;
   Mutex mutex_;
   std::map<SampledRange, DenseChoice> choices_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<const PhraseParser> last_parser_ FIRN_GUARDED_BY(mutex_);

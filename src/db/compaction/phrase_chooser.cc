@@ -106,7 +106,7 @@ class PhraseChooser::Choice {
       }
       // Inputs of several kinds may each have gained more with a table of their own.
       const bool pays =
-          best_bytes_ <= (HasNearOwner() ? 1 : kShareOfQuickMax) * probe_.quick_bytes();
+          best_bytes_ <= (request_.has_dense_input ? 1 : kShareOfQuickMax) * probe_.quick_bytes();
       choice.phrases = pays || is_forced_ ? best_ : nullptr;
     }
     return choice;

@@ -37,6 +37,7 @@ class PhraseChooser {
   struct Request {
     ValueSampler& sampler;
     const SampledRange& range;
+    bool has_dense_input;                 // The job replaces a table that has pages.
     std::function<Result<void>()> pause;  // An error ends the choice.
     // Borrows from the memory budget if it can lend that much. The chooser returns the memory.
     std::function<bool(std::size_t bytes)> try_borrow;

@@ -94,7 +94,8 @@ Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& 
       const TableList& tables = plan.inputs.front().tables;
       std::ranges::for_each(tables, &TableFile::MarkSettled);
       if (choice.has_sample) {
-        MarkSettledWithAlike(*tables.front(), *tree_.version());
+        const auto weight_of = [](const auto& table) { return table->meta().weight(); };
+        MarkSettledWithAlike(*std::ranges::max(tables, {}, weight_of), *tree_.version());
       }
       return CompactionResult{};
     }
@@ -205,7 +206,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
       .read_memory_bytes = ReadMemoryBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .relocated_bytes_max = RelocatedBytesMax(),
-      .returned_bytes_max = ReturnedBytesMax(),
+      .returned_bytes_max = SpareBytesFor(plan),
       .merges = setup_.merges.get(),
       .large_values = &large_values_,
       .now = now,
@@ -327,12 +328,14 @@ bool PlanRunner::MustStayDense(const CompactionPlan& plan) const {
       saved += dense.phrases_id != 0 ? dense.saved_bytes : 0;
     }
   }
-  return saved > uses_.reserve.room_bytes() / 2;
+  return saved > SpareBytesFor(plan);
 }
 
-// Returned values take their space twice until their blob files are rewritten.
-std::uint64_t PlanRunner::ReturnedBytesMax() const {
-  return std::min(setup_.FreeBytes(), uses_.reserve.room_bytes()) / 2;
+// By how much the outputs may exceed the inputs. Flushes and other jobs need space too.
+std::uint64_t PlanRunner::SpareBytesFor(const CompactionPlan& plan) const {
+  const std::uint64_t room = std::min(setup_.FreeBytes(), uses_.reserve.room_bytes());
+  return std::min(room / 2,
+                  room - std::min(room, SpaceNeededFor(plan, setup_.options.table_bytes)));
 }
 
 std::shared_ptr<JobPhrases> PlanRunner::PhrasesFor(const CompactionPlan& plan,
@@ -361,8 +364,11 @@ TableOutput::Setup PlanRunner::DenseOutputFor(const CompactionPlan& plan, const 
   output.dense.has_time = [may_hurry, &control] { return !may_hurry || !control.lacks_time(); };
   if (MustStayDense(plan)) {
     output.dense.replaces_quick_codecs = true;
-    output.phrases_for = [phrases = std::move(phrases)](std::string_view first_key) {
-      return phrases->ParserToStayDense(first_key);
+    output.phrases_for = [this, phrases = std::move(phrases)](std::string_view first_key) {
+      // Zstd's dictionary does as well, and a file cannot have both.
+      return setup_.codecs->CodecFor(first_key, setup_.options.compression) == Compression::kZstd
+                 ? phrases->ParserFor(first_key)
+                 : phrases->ParserToStayDense(first_key);
     };
   } else if (setup_.Uses(Compression::kDense)) {
     output.phrases_for = [phrases = std::move(phrases)](std::string_view first_key) {

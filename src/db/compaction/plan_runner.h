@@ -103,7 +103,7 @@ class PlanRunner {
   bool MayBeDense(const CompactionPlan& plan) const;
   bool HasRoomForQuickTables() const;
   bool MustStayDense(const CompactionPlan& plan) const;
-  std::uint64_t ReturnedBytesMax() const;
+  std::uint64_t SpareBytesFor(const CompactionPlan& plan) const;
   std::shared_ptr<JobPhrases> PhrasesFor(const CompactionPlan& plan, const JobControl& control);
   TableOutput::Setup DenseOutputFor(const CompactionPlan& plan, const JobControl& control,
                                     std::shared_ptr<JobPhrases> phrases) const;

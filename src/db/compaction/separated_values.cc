@@ -100,8 +100,8 @@ int CrowdedGenerations(const std::vector<TableList>& runs, const BlobSet& blobs,
 
 SeparatedValues::SeparatedValues(const std::vector<TableList>& runs, const BlobSet& blobs,
                                  const Limits& limits)
-    : block_bytes_(limits.block_bytes),
-      returnable_bytes_(std::make_shared<std::atomic<std::int64_t>>(limits.returned_bytes_max)) {
+    : block_bytes_(limits.block_bytes) {
+  returns_->bytes_left = static_cast<std::int64_t>(limits.returned_bytes_max);
   ReferencedBytes referenced;
   for (const TableList& run : runs) {
     for (const auto& table : run) {
@@ -167,8 +167,10 @@ bool SeparatedValues::TakesBack(TableOutput& output, std::string_view key,
   const std::uint64_t written = output.written_bytes();
   charged_bytes_ = written < charged_bytes_ / 2 ? 0 : charged_bytes_;
   const auto bytes = static_cast<std::int64_t>(written - std::exchange(charged_bytes_, written));
-  if (returnable_bytes_->fetch_sub(bytes) <= bytes) {
-    output.NoteIncomplete();
+  if (returns_->bytes_left.fetch_sub(bytes) <= bytes) {
+    if (returns_->has_any) {  // Otherwise another job would get no further (I-C12).
+      output.NoteIncomplete();
+    }
     return false;
   }
   return true;
@@ -187,7 +189,11 @@ Result<void> SeparatedValues::AddTo(TableOutput& output, const Entry& reference)
   if (parsed->bytes < kLargeValueBytes) {
     FIRN_TRY_ASSIGN(const bool is_readable, Load(reference, value_));
     loaded.value = value_;
-    return output.Add(is_readable && (is_relocated || !LooksRandom(value_)) ? loaded : reference);
+    const bool returns = !is_relocated && is_readable && !LooksRandom(value_);
+    if (returns) {
+      returns_->has_any = true;
+    }
+    return output.Add(returns || (is_readable && is_relocated) ? loaded : reference);
   }
   std::optional<Error> failure;
   SeparatedValue value(blobs_, *parsed, failure);

@@ -55,13 +55,18 @@ class SeparatedValues {
   std::uint64_t bytes_read() const { return bytes_read_; }
 
  private:
+  struct Returns {
+    std::atomic<std::int64_t> bytes_left;
+    std::atomic<bool> has_any = false;
+  };
+
   bool TakesBack(TableOutput& output, std::string_view key, const BlobReference& value);
 
   BlobSet blobs_;
   std::unordered_set<BlobFileId> relocated_;
   int generation_ = 0;
   std::size_t block_bytes_;
-  std::shared_ptr<std::atomic<std::int64_t>> returnable_bytes_;
+  std::shared_ptr<Returns> returns_ = std::make_shared<Returns>();
   std::uint64_t charged_bytes_ = 0;  // Of the current output.
   std::string value_;
   std::uint64_t bytes_read_ = 0;
