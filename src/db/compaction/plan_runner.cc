@@ -360,9 +360,11 @@ TableOutput::Setup PlanRunner::DenseOutputFor(const CompactionPlan& plan, const 
     return output;
   }
   output.dense.is_settled = plan.settling != Settling::kNo;
-  const bool may_hurry = !output.dense.is_settled && control.lacks_time && HasRoomForQuickTables();
+  const bool stays_dense = MustStayDense(plan);
+  const bool may_hurry =
+      !output.dense.is_settled && !stays_dense && control.lacks_time && HasRoomForQuickTables();
   output.dense.has_time = [may_hurry, &control] { return !may_hurry || !control.lacks_time(); };
-  if (MustStayDense(plan)) {
+  if (stays_dense) {
     output.dense.replaces_quick_codecs = true;
     output.phrases_for = [this, phrases = std::move(phrases)](std::string_view first_key) {
       // Zstd's dictionary does as well, and a file cannot have both.
