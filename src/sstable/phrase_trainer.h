@@ -43,7 +43,7 @@ struct TrainingLimits {
   std::function<Result<void>()> pause{};
 };
 
-// The same sample always yields the same table. Takes up to three times the sample's memory.
+// The same sample always yields the same table. Uses at most three times the sample's memory.
 Result<std::shared_ptr<const PhraseTable>> TrainPhrases(const TrainingText& sample,
                                                         const TrainingLimits& limits);
 
