@@ -40,7 +40,7 @@ class NewerVersions {
            });
   }
 
-  // Returns the tables that may hold a newer version.
+  // Returns the tables that may hold a newer version, or the same one.
   std::vector<const TableFile*> TablesAbove(const KeySample& sample) const {
     std::vector<const TableFile*> tables;
     for (std::size_t i = 0; i < runs_.size() && sample.table != nullptr; ++i) {
@@ -48,7 +48,7 @@ class NewerVersions {
       if (table == sample.table) {
         break;
       }
-      if (table != nullptr && table->meta().properties.largest_sequence > sample.sequence) {
+      if (table != nullptr && table->meta().properties.largest_sequence >= sample.sequence) {
         tables.push_back(table);
       }
     }
@@ -89,7 +89,8 @@ class NewerVersions {
     context.SetUncounted();
     const Found found = table.Find(lookup, context).value_or(std::nullopt);
     cost_ += found ? kBlockReadCost : 0;
-    return Hides(found, sample);
+    // A compaction installs outputs before it drops the inputs from which it has copied them.
+    return Hides(found, sample) || (found && found->sequence == sample.sequence);
   }
 
   const View& view_;

@@ -428,6 +428,30 @@ TEST_F(SpaceUsage, ReportsEachFailedReadOrSurvivesIt) {
   }
 }
 
+TEST_F(SpaceUsage, CountsAnEntryOnceWhileACompactionHasCopiedIt) {
+  options_ = SmallOptions();
+  Reopen();
+  constexpr int kCount = 2'000;
+  const auto put = [this](int i) { test_.Put(Digits(i * 7 % kCount), Noise(30)).value(); };
+  for (int i = 0; i < kCount; ++i) {
+    put(i);
+  }
+  int measurements = 0;
+  test_.files().SetHook([&](const Operation& operation) {
+    if (operation.kind == OperationKind::kCreate &&
+        operation.path.find(".sst") != std::string::npos) {
+      EXPECT_NEAR(Of(Measure().at(0).total).keys, kCount, 50);
+      ++measurements;
+    }
+  });
+  for (int i = 0; i < kCount / 2; ++i) {
+    put(i);
+  }
+  Flush();
+  test_.files().SetHook({});
+  EXPECT_GT(measurements, 5);
+}
+
 TEST(ConcurrentSpaceUsage, MeasuresWhileAnotherThreadWritesAndCompacts) {
   const std::shared_ptr<Engine> engine =
       Engine::Open(
