@@ -272,6 +272,19 @@ TEST_P(DenseData, IsNotWrittenBelowItsFormatLevel) {
   ExpectContent();
 }
 
+TEST_F(Dense, AsksForItsFormatLevelAfterAFlushAtRest) {
+  test_.set_format_level(FormatLevel::kBlobFiles);
+  Open();
+  const FormatGate& format = test_.engine().core().state.tree.format();
+  Write({});
+  Rest();
+  ASSERT_TRUE(Files().empty());
+  EXPECT_LT(format.requested(), FormatLevel::kDenseTables);
+  database_.Flush().value();
+  Rest();
+  EXPECT_EQ(format.requested(), FormatLevel::kDenseTables);
+}
+
 TEST_P(DenseData, IsConvertedBackByCompactRangeWithLz4) {
   LoadAndSettle();
   options_.compression = kLz4;

@@ -129,13 +129,15 @@ bool Compactor::ObserveLoad(const Version& version, bool is_at_rest) {
   if (may_settle_) {
     return has_more;
   }
+  const bool has_time = settling_.settles_below() != TableNumber{};
   if (setup_.UsesDenseBlocks()) {
     FormatGate& format = tree_.format();
     may_settle_ = format.Allows(FormatLevel::kDenseTables) ||
-                  (has_more && HasUnsettledFile(version, DenseBytesMin(setup_.environment)) &&
+                  (has_time && format.requested() < FormatLevel::kDenseTables &&
+                   HasUnsettledFile(version, DenseBytesMin(setup_.environment)) &&
                    format.Request(FormatLevel::kDenseTables));
   }
-  return may_settle_ && settling_.settles_below() != TableNumber{};
+  return may_settle_ && has_time;
 }
 
 AccountingFacts Compactor::CurrentFacts() const {
