@@ -18,6 +18,24 @@
 namespace firn::s3 {
 namespace {
 
+// Returns the file with the system's certificate authorities, or null if libcurl knows where they
+// are. A release's libcurl does not, because it runs on every distribution.
+const char* SystemAuthorities() {
+  static constexpr std::array kFiles = {
+      "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch, Alpine
+      "/etc/pki/tls/certs/ca-bundle.crt",                   // RHEL, Amazon Linux
+      "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora
+      "/etc/ssl/ca-bundle.pem",                             // SUSE
+      "/etc/ssl/cert.pem"};
+  const curl_version_info_data& built = *curl_version_info(CURLVERSION_NOW);
+  if (built.cainfo != nullptr || built.capath != nullptr) {
+    return nullptr;
+  }
+  const auto* const found =
+      std::ranges::find_if(kFiles, [](const char* file) { return ::access(file, F_OK) == 0; });
+  return found == kFiles.end() ? kFiles.front() : *found;  // The error then names that file.
+}
+
 // The state of one exchange, and libcurl's callbacks.
 class Transfer {
  public:
@@ -74,6 +92,8 @@ class Transfer {
     if (is_tls && !options_.ca_bundle.empty()) {
       Set(CURLOPT_CAINFO, options_.ca_bundle.c_str());
       curl_easy_setopt(curl_, CURLOPT_CAPATH, nullptr);  // Not every TLS library has one.
+    } else if (const char* file = is_tls ? SystemAuthorities() : nullptr) {
+      Set(CURLOPT_CAINFO, file);
     }
   }
 
