@@ -8,6 +8,7 @@ RUN apt-get update \
   && ln -s /usr/bin/firn /usr/local/bin/etcd \
   && rm -rf /tmp/firn_*.deb /var/lib/apt/lists/*
 
+# A release's image shares the rest of this file (release/image.py).
 # kubeadm's keys and data directory belong to root: build its image with --build-arg RUN_AS=root.
 ARG RUN_AS=firn
 USER $RUN_AS

@@ -2,7 +2,7 @@
 # firn_install_test(NAME LABEL ARGUMENT…): a test that builds Firn anew, with the objects of the other
 # such tests. install.cmake compiles the engine for all, so the others wait for it.
 function(firn_install_test name label)
-  set(launcher ${CMAKE_CURRENT_SOURCE_DIR}/share_objects.sh)
+  set(launcher ${PROJECT_SOURCE_DIR}/cmake/share_objects.sh)
   firn_python_test(install.${name} ${label} ${ARGN} ENVIRONMENT CXX=g++
     CMAKE_CXX_COMPILER_LAUNCHER=${launcher} CMAKE_CXX_LINKER_LAUNCHER=${launcher}
     FIRN_SHARED_OBJECTS=${CMAKE_CURRENT_BINARY_DIR}/shared)

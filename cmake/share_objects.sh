@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # usage: share_objects.sh COMPILER ARGUMENT…
 #
-# A launcher for CMake's compiler and linker, with which the ways to install Firn optimise the engine
-# only once, although each builds in other folders. A step is skipped only if its input is the same:
-# the preprocessed text for the compiler, and the objects for the link-time optimiser.
+# A launcher for CMake's compiler and linker, with which the packages of a release, and the tests of
+# the ways to install Firn, optimise the engine only once, although each builds in other folders. A
+# step is skipped only if its input is the same: the preprocessed text for the compiler, and the
+# objects for the link-time optimiser. FIRN_SHARED_OBJECTS names the folder for the latter's results.
 set -eu
 case " $* " in
   *" -E "*) # From ccache below. Without line markers, the text names no folder.

@@ -1,0 +1,151 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The libraries that a release carries, and how each is built. They are Debian's sources, with
+Debian's security fixes, and without the features that Firn does not use."""
+import dataclasses
+import pathlib
+import shlex
+import shutil
+
+import debian
+from steps import JOBS, WORK, emptied, once, run, say
+from toolchain import COMPILE_FLAGS, GCC, X86_64, Machine, conda
+
+
+@dataclasses.dataclass(frozen=True)
+class Library:
+    package: str  # Debian's source package.
+    script: str  # For sh, in a copy of the sources. It can use the functions below.
+    suite: str = debian.DEBIAN_13
+
+    def source(self) -> pathlib.Path:
+        return debian.suite(self.suite).source(self.package)
+
+    def version(self) -> str:
+        return debian.suite(self.suite).source_version(self.package)
+
+
+FUNCTIONS = """
+configure_with_cmake() {
+  cmake -B out -DCMAKE_BUILD_TYPE=Release -DCMAKE_INSTALL_PREFIX="$prefix" -DCMAKE_INSTALL_LIBDIR=lib \\
+    -DBUILD_SHARED_LIBS=OFF -DBUILD_TESTING=OFF -DCMAKE_CXX_STANDARD=17 \\
+    -DCMAKE_C_COMPILER_LAUNCHER=ccache -DCMAKE_CXX_COMPILER_LAUNCHER=ccache "$@"
+}
+with_cmake() { configure_with_cmake "$@"; cmake --build out -j "$jobs"; cmake --install out; }
+configure() { CFLAGS="-O2 $CFLAGS" CXXFLAGS="-O2 $CXXFLAGS" ./configure --prefix="$prefix" "$@"; }
+with_autotools() { configure --disable-shared --enable-static "$@"; make -j "$jobs" install; }
+copy_headers() { cp -r "$@" "$prefix/include"; }
+"""
+
+EXPAT = "2.8.5"
+
+# What libfirn and libfirn_s3 need, besides Expat.
+ENGINE = [
+    Library("xxhash", "with_cmake -S cmake_unofficial -DXXHASH_BUILD_XXHSUM=OFF"),
+    Library("lz4", "with_cmake -S build/cmake -DLZ4_BUILD_CLI=OFF"),
+    Library("libzstd", """make -j "$jobs" -C lib install-static install-includes install-pc \\
+      PREFIX="$prefix" CFLAGS="-O3 $CFLAGS" ZSTD_LEGACY_SUPPORT=0"""),
+    Library("nlohmann-json3", "with_cmake -DJSON_BuildTests=OFF"),
+    # The machine's openssl.cnf and modules are made for the machine's OpenSSL.
+    Library("openssl", """./Configure "linux-$machine" -O2 --prefix="$prefix" --libdir=lib \\
+      --openssldir=/etc/ssl no-shared no-dso no-module no-engine no-autoload-config no-apps no-docs \\
+      no-tests no-quic no-dtls no-comp no-cmp no-cms no-ts no-legacy
+      make -j "$jobs" build_libs; make install_dev"""),
+    # Firn looks for the certificate authorities, which each distribution keeps somewhere else.
+    Library("curl", """with_cmake -DHTTP_ONLY=ON -DCURL_USE_OPENSSL=ON -DCURL_CA_BUNDLE=none \\
+      -DCURL_CA_PATH=none -DCURL_DISABLE_OPENSSL_AUTO_LOAD_CONFIG=ON -DCURL_ZLIB=OFF \\
+      -DCURL_BROTLI=OFF -DCURL_ZSTD=OFF -DUSE_NGHTTP2=OFF -DUSE_LIBIDN2=OFF -DCURL_USE_LIBPSL=OFF \\
+      -DCURL_USE_LIBSSH2=OFF -DCURL_DISABLE_COOKIES=ON -DCURL_DISABLE_DOH=ON -DBUILD_CURL_EXE=OFF \\
+      -DBUILD_EXAMPLES=OFF -DBUILD_LIBCURL_DOCS=OFF -DBUILD_MISC_DOCS=OFF -DENABLE_CURL_MANUAL=OFF"""),
+]
+
+# What the program needs besides, in the order of their dependencies.
+PROGRAM = [
+    Library("zlib", "configure --static; make -j \"$jobs\" libz.a; make install"),
+    Library("abseil", "with_cmake -DABSL_PROPAGATE_CXX_STD=ON -DCMAKE_CXX_FLAGS_RELEASE='-O2 -DNDEBUG'"),
+    # Debian's protoc has the same version. CMake looks for it if protobuf has no package file.
+    Library("protobuf", """with_cmake -Dprotobuf_BUILD_TESTS=OFF -Dprotobuf_WITH_ZLIB=OFF \\
+      -Dprotobuf_BUILD_PROTOC_BINARIES=OFF -DCMAKE_CXX_FLAGS_RELEASE='-O2 -DNDEBUG'
+      rm -r "$prefix"/lib/cmake/protobuf"""),
+    Library("re2", "with_cmake -DCMAKE_CXX_FLAGS_RELEASE='-Os -DNDEBUG'"),
+    Library("c-ares", "with_cmake -DCARES_SHARED=OFF -DCARES_STATIC=ON -DCARES_BUILD_TOOLS=OFF"),
+    # Only the command line's client uses it. Its own installation needs a second, plain-text build.
+    # Headers take most of its time, so the common ones are precompiled.
+    Library("grpc", """echo 'target_precompile_headers(grpc PRIVATE
+      $<$<COMPILE_LANGUAGE:CXX>:${PROJECT_SOURCE_DIR}/src/core/lib/channel/channel_stack.h>)' >>CMakeLists.txt
+      configure_with_cmake -DCMAKE_CXX_FLAGS_RELEASE='-O1 -DNDEBUG' -DProtobuf_PROTOC_LIBRARY=unused \\
+      -DgRPC_BUILD_CODEGEN=OFF -DgRPC_ABSL_PROVIDER=package -DgRPC_CARES_PROVIDER=package \\
+      -DgRPC_PROTOBUF_PROVIDER=package -DgRPC_RE2_PROVIDER=package -DgRPC_SSL_PROVIDER=package \\
+      -DgRPC_ZLIB_PROVIDER=package
+      cmake --build out -j "$jobs" --target grpc++
+      cp out/*.a "$prefix/lib"; copy_headers include/*"""),
+    Library("nghttp2", "with_cmake -DENABLE_LIB_ONLY=ON -DBUILD_STATIC_LIBS=ON -DENABLE_DOC=OFF"),
+    Library("jemalloc", """configure --disable-shared --disable-doc
+      make -j "$jobs" install_lib_static install_include"""),
+    Library("libxcrypt", """./autogen.sh; with_autotools --disable-obsolete-api --disable-werror"""),
+    Library("libyaml", "./bootstrap; with_autotools"),
+    # With Debian's patches, it can only build both kinds of library.
+    Library("snappy", """with_cmake -DBUILD_SHARED_LIBS=ON -DSNAPPY_BUILD_TESTS=OFF \\
+      -DSNAPPY_BUILD_BENCHMARKS=OFF; rm "$prefix"/lib/libsnappy.so*"""),
+    Library("leveldb", """with_cmake -DHAVE_SNAPPY=ON -DLEVELDB_BUILD_TESTS=OFF \\
+      -DLEVELDB_BUILD_BENCHMARKS=OFF""", debian.DEBIAN_12),
+    Library("simdjson", "with_cmake -DSIMDJSON_DEVELOPER_MODE=OFF"),
+    Library("fmtlib", "with_cmake -DFMT_TEST=OFF -DFMT_DOC=OFF"),
+    Library("spdlog", "with_cmake -DSPDLOG_FMT_EXTERNAL=ON -DSPDLOG_BUILD_EXAMPLE=OFF"),
+    Library("tomlplusplus", "with_cmake"),
+    Library("asio", "copy_headers include/asio include/asio.hpp"),
+    Library("ncurses", """configure --without-shared --without-debug --without-cxx --without-ada \\
+      --without-progs --without-tests --without-manpages --disable-widec --enable-overwrite \\
+      --disable-db-install --with-default-terminfo-dir=/usr/share/terminfo \\
+      --with-terminfo-dirs=/etc/terminfo:/lib/terminfo:/usr/share/terminfo
+      make -j "$jobs" libs; make install.libs"""),
+    Library("libmd", "autoreconf --install --force; with_autotools"),
+    Library("libbsd", "autoreconf --install --force; with_autotools"),
+    Library("libedit", """autoreconf --install --force
+      CPPFLAGS="$CPPFLAGS -include stddef.h" with_autotools --disable-examples"""),
+]
+
+
+def provide(machine: Machine, libraries: list[Library]) -> None:
+    """Builds those whose source or script has changed. Debian's updates keep a library's ABI."""
+    machine.provide()
+    with once(machine.prefix / "stamps/expat", EXPAT) as is_needed:
+        if is_needed:
+            _provide_expat(machine)
+    for library in libraries:
+        inputs = (library, library.version(), FUNCTIONS, GCC, COMPILE_FLAGS)
+        with once(machine.prefix / "stamps" / library.package, inputs) as is_needed:
+            if is_needed:
+                _build(machine, library)
+
+
+def expat(machine: Machine = X86_64) -> pathlib.Path:
+    """Returns conda-forge's current Expat. For arm64 that is only the shared library."""
+    package = "expat" if machine == X86_64 else "libexpat"
+    return conda(WORK / f"expat-{machine.name}", f"{package}={EXPAT}", platform=machine.conda)
+
+
+def _provide_expat(machine: Machine) -> None:
+    (machine.prefix / "lib/pkgconfig").mkdir(parents=True, exist_ok=True)
+    shutil.copytree(expat() / "include", machine.prefix / "include", dirs_exist_ok=True)
+    library = "expat"
+    if machine == X86_64:
+        shutil.copy2(expat() / "lib/libexpat.a", machine.prefix / "lib")
+    else:
+        # auditwheel expects every system to have libexpat.so.1, but Python's slim images lack it.
+        # Under another name, it goes into the wheel.
+        library, name = "firn-expat", "libfirn-expat.so"
+        copy = shutil.copy(expat(machine) / "lib/libexpat.so.1", machine.prefix / "lib" / name)
+        run("patchelf", "--set-soname", name, "--remove-rpath", copy)
+    (machine.prefix / "lib/pkgconfig/expat.pc").write_text(
+        f"Name: expat\nDescription: XML\nVersion: {EXPAT}\nLibs: -L{machine.prefix}/lib -l{library}\n",
+        encoding="utf-8")
+
+
+def _build(machine: Machine, library: Library) -> None:
+    say(f"building {library.package} {library.version()} for {machine.name}")
+    folder = emptied(machine.folder / "building" / library.package)
+    run("cp", "--archive", f"{library.source()}/.", folder)
+    names = f"prefix={shlex.quote(str(machine.prefix))} machine={machine.name} jobs={JOBS}"
+    run("sh", "-ec", f"{names}\n{FUNCTIONS}\n{library.script}", folder=folder,
+        environment=machine.environment())
+    shutil.rmtree(folder)

@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The compiler of a release: conda-forge's GCC, with the headers and libraries of an old glibc."""
+import dataclasses
+import pathlib
+import re
+import shutil
+
+from steps import WORK, Failure, once, output, run, say
+
+GLIBC = (2, 28)
+GCC = "14.3"
+GLIBC_LIBRARIES = re.compile(r"(lib(c|m|dl|rt|pthread|resolv)|ld-linux-[a-z0-9-]+)\.so\.\d+")
+COMPILE_FLAGS = ("-fPIC -ffunction-sections -fdata-sections -fstack-protector-strong "
+                 "-D_FORTIFY_SOURCE=2")
+LINK_FLAGS = "-static-libstdc++ -static-libgcc -Wl,--gc-sections,--as-needed,-z,relro,-z,now"
+
+
+def conda(folder: pathlib.Path, *packages: str, platform: str = "linux-64") -> pathlib.Path:
+    """Installs packages of conda-forge into `folder`, unless they are there."""
+    with once(folder / "stamp", packages) as is_needed:
+        if is_needed:
+            if shutil.which("micromamba") is None:
+                raise Failure("a release needs micromamba, for conda-forge's compiler and Pythons")
+            say(f"installing {' '.join(packages)}")
+            shutil.rmtree(folder, ignore_errors=True)
+            run("micromamba", "create", "--yes", "--quiet", "--prefix", folder, "--platform",
+                platform, "--override-channels", "--channel", "conda-forge", *packages)
+    return folder
+
+
+@dataclasses.dataclass(frozen=True)
+class Machine:
+    """A kind of processor, with the names that each ecosystem has for it."""
+
+    name: str
+    conda: str
+    debian: str
+    node: str
+
+    @property
+    def folder(self) -> pathlib.Path:
+        return WORK / self.name
+
+    @property
+    def prefix(self) -> pathlib.Path:
+        """Has the static libraries."""
+        return self.folder / "prefix"
+
+    @property
+    def triple(self) -> str:
+        return f"{self.name}-conda-linux-gnu"
+
+    @property
+    def toolchain_file(self) -> pathlib.Path:
+        return self.folder / "toolchain.cmake"
+
+    def tool(self, name: str) -> pathlib.Path:
+        return self.folder / "gcc/bin" / f"{self.triple}-{name}"
+
+    def environment(self) -> dict[str, str]:
+        """For configure scripts and pkg-config, which must not find this machine's libraries."""
+        tools = {"CC": "gcc", "CXX": "g++", "AR": "ar", "RANLIB": "ranlib", "NM": "nm"}
+        return {**{variable: str(self.tool(name)) for variable, name in tools.items()},
+                "CFLAGS": COMPILE_FLAGS, "CXXFLAGS": COMPILE_FLAGS,
+                "CPPFLAGS": f"-I{self.prefix}/include", "LDFLAGS": f"-L{self.prefix}/lib {LINK_FLAGS}",
+                "PKG_CONFIG_LIBDIR": f"{self.prefix}/lib/pkgconfig:{self.prefix}/share/pkgconfig",
+                "PKG_CONFIG_PATH": "", "CMAKE_TOOLCHAIN_FILE": str(self.toolchain_file),
+                "CMAKE_GENERATOR": "Ninja"}
+
+    def provide(self) -> None:
+        gcc = conda(self.folder / "gcc", f"gxx_impl_{self.conda}={GCC}",
+                    f"sysroot_{self.conda}={GLIBC[0]}.{GLIBC[1]}")
+        for specs in gcc.glob("lib/gcc/*/*/specs"):  # Would add the compiler's folder as an RPATH.
+            specs.unlink()
+        settings = {"CMAKE_FIND_ROOT_PATH": f"{self.prefix};{gcc / self.triple}/sysroot",
+                    "CMAKE_FIND_ROOT_PATH_MODE_PROGRAM": "BOTH",
+                    "CMAKE_FIND_ROOT_PATH_MODE_LIBRARY": "ONLY",
+                    "CMAKE_FIND_ROOT_PATH_MODE_INCLUDE": "ONLY",
+                    "CMAKE_FIND_ROOT_PATH_MODE_PACKAGE": "ONLY",
+                    "CMAKE_PREFIX_PATH": str(self.prefix), "CMAKE_SKIP_RPATH": "ON",
+                    "PKG_CONFIG_ARGN": "--static",
+                    "CMAKE_C_STANDARD_INCLUDE_DIRECTORIES": f"{self.prefix}/include",
+                    "CMAKE_CXX_STANDARD_INCLUDE_DIRECTORIES": f"{self.prefix}/include"}
+        if self != X86_64:
+            settings |= {"CMAKE_SYSTEM_NAME": "Linux", "CMAKE_SYSTEM_PROCESSOR": self.name}
+        text = "".join(f"set({name} [[{value}]])\n" for name, value in settings.items())
+        text += "list(APPEND CMAKE_FIND_ROOT_PATH $ENV{FIRN_MORE_ROOTS})\n"
+        if not self.toolchain_file.exists() or self.toolchain_file.read_text("utf-8") != text:
+            self.toolchain_file.write_text(text, encoding="utf-8")
+
+    def check_needs_only_glibc(self, binary: pathlib.Path) -> None:
+        facts = output(self.tool("readelf"), "--wide", "--dynamic", "--version-info", binary,
+                       environment={"LC_ALL": "C"})
+        needs = [name for name in re.findall(r"\(NEEDED\).*\[(.*)\]", facts)
+                 if not GLIBC_LIBRARIES.fullmatch(name)]
+        needs += re.findall(r"\(R(?:UN)?PATH\).*\[(.*)\]", facts)
+        needs += [f"glibc {major}.{minor}" for major, minor in re.findall(r"GLIBC_(\d+)\.(\d+)", facts)
+                  if (int(major), int(minor)) > GLIBC]
+        if needs:
+            raise Failure(f"{binary} would not run everywhere: it needs {', '.join(sorted(set(needs)))}")
+
+
+X86_64 = Machine("x86_64", conda="linux-64", debian="amd64", node="x64")
+ARM64 = Machine("aarch64", conda="linux-aarch64", debian="arm64", node="arm64")
