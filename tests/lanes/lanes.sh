@@ -5,7 +5,7 @@
 # The most important comes first.
 declare -rA LANES=(
   [check]='install asan tsan processes'
-  [soak]='gcc sanitizers threads defects fuzz timed outside packages systems portability coverage'
+  [soak]='gcc sanitizers threads defects fuzz timed outside packages release systems portability coverage'
 )
 
 # Each lane collects what its tests print, and what this script skips, in the file $LANE_LOG.
@@ -135,6 +135,15 @@ lane_outside() {
 lane_packages() {
   build_targets dev all
   run_ctest dev -L '^packages$' --timeout 3600
+}
+
+lane_release() {
+  cmd_setup debootstrap dnsmasq-base etcd-client qemu-user skopeo socat systemd systemd-container umoci
+  provide_object_store minio minio-server
+  provide_object_store weed seaweedfs
+  cmd_release
+  build_targets dev all
+  run_ctest dev -L '^release$' --timeout 7200
 }
 
 lane_systems() {

@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The container image, as other tools read it and with the settings that it has."""
+import json
+import os
+import subprocess
+import tarfile
+
+import pytest
+
+from bare_debian import BareDebian, Container, Unavailable, check_available, run
+from released import released
+from site_with_bucket import Site
+from waiting import LONG_SECONDS_MAX, until
+
+
+class Image:
+    def __init__(self, folder):
+        file = released("firn-*-image-*.tar.gz")
+        with tarfile.open(file) as archive:
+            [self.manifest] = json.load(archive.extractfile("manifest.json"))
+            self.config = json.load(archive.extractfile(self.manifest["Config"]))["config"]
+        run("skopeo", "copy", f"docker-archive:{file}", f"oci:{folder}/layout:firn")
+        run("umoci", "raw", "unpack", "--image", f"{folder}/layout:firn", folder / "root")
+        self.system = BareDebian(folder / "root")
+        (folder / "root/etc/hosts").write_text("127.0.0.1 localhost db1\n", "utf-8")
+        self.variables = dict(each.split("=", 1) for each in self.config["Env"])
+
+    def start(self, *arguments):
+        """`docker run`"""
+        options = [f"--user={self.config['User']}", f"--chdir={self.config['WorkingDir']}",
+                   "--hostname=db1", f"--kill-signal={self.config['StopSignal']}",
+                   *(f"--setenv={each}" for each in self.config["Env"])]
+        return Container(self.system, *self.config["Entrypoint"], *(arguments or self.config["Cmd"]),
+                         options=options)
+
+    def enter(self, container, *words):
+        """`docker exec`"""
+        return subprocess.run(
+            ["/usr/bin/nsenter", f"--target={container.leader}", "--mount", "--uts", "--net", "--pid",
+             f"--setuid={self.config['User']}", *words],
+            env=self.variables, capture_output=True, text=True, timeout=120, check=False)
+
+    def await_health(self, container):
+        kind, *words = self.config["Healthcheck"]["Test"]
+        assert kind == "CMD"
+        until(lambda: self.enter(container, *words).returncode == 0, container.log.read_text,
+              seconds=LONG_SECONDS_MAX)
+
+
+@pytest.fixture(name="image")
+def _image(tmp_path):
+    try:
+        check_available()
+    except Unavailable as why:
+        pytest.skip(str(why))
+    return Image(tmp_path)
+
+
+def test_it_serves_as_a_user_keeps_its_data_and_stops_gracefully(image):
+    assert image.manifest["RepoTags"][0].startswith("docker.io/library/firn:0.")
+    assert list(image.config["Volumes"]) == ["/var/lib/firn"]
+    with image.start() as container:
+        image.await_health(container)
+        assert os.stat(f"/proc/{container.leader}").st_uid == int(image.config["User"]) != 0
+        assert image.enter(container, "firn", "put", "user:1", "Alice").returncode == 0
+        assert "db1:7101" in image.enter(container, "firn", "members").stdout
+        assert "etcd Version" in image.enter(container, "etcd", "--version").stdout
+        assert image.enter(container, "sh", "-c", "kill -HUP 1").returncode == 0
+        until(lambda: "reloaded" in container.log.read_text(), container.log.read_text)
+        assert container.stop() == 0, container.log.read_text()
+    with image.start() as container:
+        image.await_health(container)
+        assert image.enter(container, "firn", "get", "user:1").stdout == "Alice\n"
+
+
+def test_it_archives_as_the_manifests_user_with_a_read_only_root(image, tmp_path):
+    """packaging/kubernetes.yaml names a user that the image does not know, and mounts one volume."""
+    root, volume = image.system.root, tmp_path / "volume"
+    assert (root / "etc/ssl/certs/ca-certificates.crt").read_text("utf-8").count("BEGIN") > 100
+    run("install", "-d", "-m", "2775", "-g", "10001", volume)
+    mounts = (f"mount --bind -o ro {root} {root}; mount --bind {volume} {root}/var/lib/firn;"
+              f"mount -t proc proc {root}/proc; mount --rbind /dev {root}/dev")
+    commands = """firn serve --data=/var/lib/firn/data --advertise=db.firn.test:7101 \
+        --peer-advertise=db.firn.test:7201 --archive="$URL" &
+      firn put --timeout 60 greeting hello; kill $!; wait $!; firn archive verify "$URL" """
+    with Site(tmp_path / "site") as site:
+        site.connect(root)
+        site.trust(root)
+        run("/usr/bin/unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-ec",
+            f'{mounts}; exec chroot --userspec=10001:10001 {root} sh -ec "$0"', commands,
+            env={**image.variables, **site.environment, "URL": site.url("pod")}, timeout=300)
+    assert (volume / "data/IDENTITY").stat().st_uid == 10001

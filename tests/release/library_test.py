@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The library's archive and Debian's packages. The lane `install` tests those in depth."""
+import shutil
+
+import rows
+from bare_debian import DEBIAN_12
+from clone import ROOT
+from pages import sections
+from released import User
+
+
+def test_a_program_links_the_unpacked_libraries(system):
+    user = User(system, "g++", "pkg-config", "libcurl4", "libexpat1")
+    user.follow("C and C++")
+    paths = sections("library/cmake.md")["Set the search paths"]
+    shutil.copy(ROOT / "tests/install/consumer/bucket.cc", user.folder)
+
+    def shell(commands):
+        return user.shell(paths + commands)
+
+    shell("g++ -std=c++20 rows.cc -o rows $(pkg-config --cflags --libs firn)")
+    rows.check_stores_and_reads(shell, "./rows", user.folder)
+    assert shell("g++ -std=c++20 bucket.cc $(pkg-config --cflags --libs firn-s3); ./a.out") == (
+        "s3://bucket/app\n")
+
+
+def test_debians_packages_install(bare, tmp_path):
+    user = User(bare(DEBIAN_12).copy(tmp_path / "system"), "ca-certificates")
+    user.system.install(*(f"/work/release/{file.name}" for file in user.folder.glob("release/*.deb")))
+    assert user.shell("firn put --data db --create k hello; firn get --data db k").endswith("hello\n")

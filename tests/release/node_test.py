@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The package for Node.js, with Debian's own Node.js."""
+import rows
+from released import User
+from site_with_bucket import Site
+
+ARCHIVING = """
+import { FirnLevel } from 'firn-level'
+const first = new FirnLevel('first', { archive: process.env.URL })
+await first.put('greeting', 'hello')
+await first.close()
+const second = new FirnLevel('second', { archive: process.env.URL })
+console.log(await second.get('greeting'))
+await second.close()
+"""
+
+
+def test_npm_installs_without_a_compiler_and_the_package_archives(system, tmp_path):
+    user = User(system, "ca-certificates", "npm")
+    assert user.compilers() == []
+    user.follow("Node.js")
+    rows.check_stores_and_reads(user.shell, "node rows.mjs", user.folder)
+    (user.folder / "archiving.mjs").write_text(ARCHIVING, "utf-8")
+    with Site(tmp_path / "site") as site:
+        site.connect(system.root)
+        site.trust(system.root)
+        assert user.shell("node archiving.mjs", URL=site.url("node"), **site.environment) == "hello\n"
