@@ -230,6 +230,14 @@ FIRN_API void firn_batch_merge(firn_batch* batch, const char* key, size_t key_si
 FIRN_API void firn_batch_add(firn_batch* batch, const char* key, size_t key_size, int64_t number);
 FIRN_API void firn_batch_append(firn_batch* batch, const char* key, size_t key_size,
                                 const char* bytes, size_t size);
+/* `expire_after` is in milliseconds, and has the effect of the write option. */
+FIRN_API void firn_batch_merge_with_expiry(firn_batch* batch, const char* key, size_t key_size,
+                                           const char* operand, size_t operand_size,
+                                           uint64_t expire_after);
+FIRN_API void firn_batch_add_with_expiry(firn_batch* batch, const char* key, size_t key_size,
+                                         int64_t number, uint64_t expire_after);
+FIRN_API void firn_batch_append_with_expiry(firn_batch* batch, const char* key, size_t key_size,
+                                            const char* bytes, size_t size, uint64_t expire_after);
 FIRN_API void firn_batch_append_batch(firn_batch* batch, const firn_batch* other);
 
 /* One operation of a batch, or a change. */
@@ -284,6 +292,9 @@ FIRN_API firn_error* firn_iterator_status(const firn_iterator* iterator);
 FIRN_API firn_transaction* firn_begin(const firn_database* database);
 FIRN_API void firn_transaction_free(firn_transaction* transaction);
 FIRN_API void firn_transaction_for(firn_transaction* transaction, const firn_database* keyspace);
+/* Copies the options of subsequent writes. NULL means the database's defaults. */
+FIRN_API void firn_transaction_set_write_options(firn_transaction* transaction,
+                                                 const firn_write_options* options);
 FIRN_API firn_error* firn_transaction_get(firn_transaction* transaction, const char* key,
                                           size_t key_size, firn_value** value);
 FIRN_API firn_error* firn_transaction_contains(firn_transaction* transaction, const char* key,

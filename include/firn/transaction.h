@@ -45,6 +45,11 @@ class Transaction {
   // the database or keyspace on which the transaction began.
   Transaction& For(const Database& keyspace);
 
+  // Gives subsequent writes their own options. Their values expire `expire_after` after the commit,
+  // whose own `expire_after` applies only to the writes before the first call. The commit has the
+  // strongest durability and the largest applied index of its options and those of the writes.
+  Transaction& SetWriteOptions(const WriteOptions& options);
+
   // Like the Database reads, but these also see the transaction's own writes; an iterator sees
   // those made before its creation. A scan conflicts only with writes to the range it has visited.
   // A value that expires before the commit counts as changed.

@@ -54,6 +54,13 @@ class WriteBatch {
   void Merge(std::string_view key, std::string_view operand);
   void Add(std::string_view key, std::int64_t number);
   void Append(std::string_view key, std::string_view bytes);
+  // Likewise, with the effect of WriteOptions::expire_after. ForEach does not show it.
+  void MergeWithExpiry(std::string_view key, std::string_view operand,
+                       std::chrono::milliseconds expire_after);
+  void AddWithExpiry(std::string_view key, std::int64_t number,
+                     std::chrono::milliseconds expire_after);
+  void AppendWithExpiry(std::string_view key, std::string_view bytes,
+                        std::chrono::milliseconds expire_after);
 
   // Directs subsequent operations to `keyspace`, which may be the database itself:
   // batch.For(users).Put(…). Operations before the first call go to the handle that writes the

@@ -84,7 +84,7 @@ class Placement {
     if (lifetime && operation.kind == Kind::kPut) {
       EncodePut(operations_, key, WithExpiry(EndAfter(now_, *lifetime), operation.value),
                 Kind::kPutWithExpiry);
-    } else if (lifetime && operation.kind == Kind::kMerge) {
+    } else if (lifetime && operation.kind == Kind::kMerge && !HasTimes(operation.value)) {
       // A transaction may read the operand before the engine stamps its write time.
       const std::string operand = WithLifetime(operation.value, *lifetime);
       EncodePut(operations_, key, WithWriteTime(operand, now_), Kind::kMerge);

@@ -5,10 +5,13 @@
 // and validated at commit (db/read/read_set.h).
 #include "firn/transaction.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -25,6 +28,12 @@ namespace firn {
 
 class internal::OpenTransaction {
  public:
+  // The options of the operations from byte offset `begin` onwards.
+  struct Section {
+    std::size_t begin;
+    WriteOptions options;
+  };
+
   explicit OpenTransaction(const DatabaseHandle& database)
       : engine(database.engine_reference()), snapshot(engine->TakeSnapshot()) {}
 
@@ -56,6 +65,10 @@ class internal::OpenTransaction {
     if (failure && !valid) {  // With its keyspace's prefix, a key is too long.
       failure = Error{ErrorCode::kInvalidArgument, valid.error().context};
     }
+    if (next_options) {
+      sections.push_back({.begin = operations.size(), .options = *next_options});
+      next_options.reset();
+    }
     operations.append(placed->operations);
     keyspaces.insert(keyspaces.end(), placed->keyspaces.begin(), placed->keyspaces.end());
   }
@@ -66,6 +79,8 @@ class internal::OpenTransaction {
   std::string operations;                       // With stored keys.
   std::vector<Keyspaces::Reference> keyspaces;  // The keyspaces written to.
   std::shared_ptr<Memtable> own_writes;         // Null before the first write.
+  std::vector<Section> sections;  // Operations before the first have the commit's options.
+  std::optional<WriteOptions> next_options;  // The next write starts a section with these.
   SequenceNumber last_own = kFirstOwnSequence;
   const std::shared_ptr<ReadSet> reads = std::make_shared<ReadSet>();
   Result<void> failure;  // The first error.
@@ -88,6 +103,47 @@ void WriteOne(internal::OpenTransaction& transaction, Fill&& fill) {
   WriteBatch batch;
   fill(batch);
   transaction.Write(batch);
+}
+
+// The database's default may be either durability, so it ranks between them.
+std::optional<Durability> StrongerDurability(std::optional<Durability> a,
+                                             std::optional<Durability> b) {
+  return a == Durability::kDisk || b == Durability::kProcess ? a : b;
+}
+
+WriteOptions CommitOptions(const internal::OpenTransaction& state, WriteOptions options) {
+  for (const auto& section : state.sections) {
+    options.durability = StrongerDurability(options.durability, section.options.durability);
+    options.applied_index = std::max(options.applied_index, section.options.applied_index);
+  }
+  return options;
+}
+
+// Starts the time to live of each value.
+void ApplyExpiry(internal::OpenTransaction& state, const WriteOptions& commit) {
+  const auto expires = [](const auto& section) { return section.options.expire_after.has_value(); };
+  if (!commit.expire_after && std::ranges::none_of(state.sections, expires)) {
+    return;
+  }
+  const UnixTime now = state.engine->UnixNow();
+  std::string operations;
+  std::size_t begin = 0;
+  auto lifetime = commit.expire_after;
+  const auto copy_until = [&](std::size_t end) {
+    const auto part = std::string_view(state.operations).substr(begin, end - begin);
+    if (lifetime) {
+      operations.append(WithLifetimes(part, now, *lifetime));
+    } else {
+      operations.append(part);
+    }
+    begin = end;
+  };
+  for (const auto& section : state.sections) {
+    copy_until(section.begin);
+    lifetime = section.options.expire_after;
+  }
+  copy_until(state.operations.size());
+  state.operations = std::move(operations);
 }
 
 // All writers wait for the commit leader, so it hands a transaction that needs a download back
@@ -153,6 +209,11 @@ Transaction& Transaction::For(const Database& keyspace) {
   return *this;
 }
 
+Transaction& Transaction::SetWriteOptions(const WriteOptions& options) {
+  implementation_->next_options = options;
+  return *this;
+}
+
 Result<std::optional<std::string>> Transaction::Get(std::string_view key) {
   return ReadKey(*implementation_, key, ReadMode::kValues);
 }
@@ -186,11 +247,8 @@ Result<void> Transaction::Commit(const WriteOptions& options) {
   if (state.operations.empty()) {
     return {};  // Read-only: all reads came from one snapshot.
   }
-  if (options.expire_after) {
-    state.operations =
-        WithLifetimes(state.operations, state.engine->UnixNow(), *options.expire_after);
-  }
-  return ValidateAndWrite(state, options);
+  ApplyExpiry(state, options);
+  return ValidateAndWrite(state, CommitOptions(state, options));
 }
 
 ScanRange Transaction::Scan(const ScanOptions& options) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "firn/limits.h"
 #include "firn/write_batch.h"
 #include "format/entry.h"
 #include "format/keyspace.h"
@@ -11,6 +12,20 @@
 #include "wal/operations.h"
 
 namespace firn {
+
+namespace {
+
+std::string ExpiringOperand(OperandKind kind, std::string_view bytes,
+                            std::chrono::milliseconds lifetime) {
+  std::string operand = EncodeOperand(kind, bytes);
+  // The decoder allows operands with times to be larger, so it would accept an oversized one.
+  if (operand.size() > kValueBytesMax) {
+    return operand;
+  }
+  return WithLifetime(operand, lifetime);
+}
+
+}  // namespace
 
 BatchEntry EntryOf(const BatchOperation& operation) {
   using Shown = BatchEntry::Kind;
@@ -74,6 +89,27 @@ void WriteBatch::Add(std::string_view key, std::int64_t number) {
 void WriteBatch::Append(std::string_view key, std::string_view bytes) {
   NoteKey(key);
   EncodePut(operations_, key, EncodeOperand(OperandKind::kAppend, bytes), Kind::kMerge);
+}
+
+void WriteBatch::MergeWithExpiry(std::string_view key, std::string_view operand,
+                                 std::chrono::milliseconds expire_after) {
+  NoteKey(key);
+  EncodePut(operations_, key, ExpiringOperand(OperandKind::kFunction, operand, expire_after),
+            Kind::kMerge);
+}
+
+void WriteBatch::AddWithExpiry(std::string_view key, std::int64_t number,
+                               std::chrono::milliseconds expire_after) {
+  NoteKey(key);
+  EncodePut(operations_, key,
+            ExpiringOperand(OperandKind::kAdd, std::to_string(number), expire_after), Kind::kMerge);
+}
+
+void WriteBatch::AppendWithExpiry(std::string_view key, std::string_view bytes,
+                                  std::chrono::milliseconds expire_after) {
+  NoteKey(key);
+  EncodePut(operations_, key, ExpiringOperand(OperandKind::kAppend, bytes, expire_after),
+            Kind::kMerge);
 }
 
 void WriteBatch::NoteKey(std::string_view key) {

@@ -457,6 +457,19 @@ void firn_batch_append(firn_batch* batch, const char* key, size_t key_size, cons
                        size_t size) {
   batch->batch.Append(View(key, key_size), View(bytes, size));
 }
+void firn_batch_merge_with_expiry(firn_batch* batch, const char* key, size_t key_size,
+                                  const char* operand, size_t operand_size, uint64_t expire_after) {
+  batch->batch.MergeWithExpiry(View(key, key_size), View(operand, operand_size),
+                               Milliseconds(expire_after));
+}
+void firn_batch_add_with_expiry(firn_batch* batch, const char* key, size_t key_size, int64_t number,
+                                uint64_t expire_after) {
+  batch->batch.AddWithExpiry(View(key, key_size), number, Milliseconds(expire_after));
+}
+void firn_batch_append_with_expiry(firn_batch* batch, const char* key, size_t key_size,
+                                   const char* bytes, size_t size, uint64_t expire_after) {
+  batch->batch.AppendWithExpiry(View(key, key_size), View(bytes, size), Milliseconds(expire_after));
+}
 void firn_batch_append_batch(firn_batch* batch, const firn_batch* other) {
   batch->batch.Append(other->batch);
 }
@@ -538,6 +551,10 @@ firn_transaction* firn_begin(const firn_database* database) {
 void firn_transaction_free(firn_transaction* transaction) { delete transaction; }
 void firn_transaction_for(firn_transaction* transaction, const firn_database* keyspace) {
   transaction->transaction.For(keyspace->database);
+}
+void firn_transaction_set_write_options(firn_transaction* transaction,
+                                        const firn_write_options* options) {
+  transaction->transaction.SetWriteOptions(Or(options));
 }
 firn_error* firn_transaction_get(firn_transaction* transaction, const char* key, size_t key_size,
                                  firn_value** value) {

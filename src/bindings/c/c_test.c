@@ -101,6 +101,31 @@ static void TestBatches(firn_database* database, firn_database* users) {
   firn_batch_free(batch);
 }
 
+/* With a time to live of 0, a value expires at once. */
+static void TestExpiryOfEachWrite(firn_database* database) {
+  firn_batch* batch = firn_batch_new();
+  firn_batch_merge_with_expiry(batch, "e1", 2, "x", 1, 0);
+  firn_batch_add_with_expiry(batch, "e2", 2, 7, 0);
+  firn_batch_append_with_expiry(batch, "e3", 2, "x", 1, UINT64_MAX);
+  OK(firn_write(database, batch, NULL));
+  firn_batch_free(batch);
+  CHECK(Holds(database, "e1", NULL) && Holds(database, "e2", NULL) && Holds(database, "e3", "x"));
+
+  firn_write_options* at_once = firn_write_options_new();
+  OK(firn_write_options_set(at_once, "expire_after", 0));
+  firn_transaction* transaction = firn_begin(database);
+  firn_transaction_put(transaction, "e1", 2, "1", 1);
+  firn_transaction_set_write_options(transaction, NULL);
+  firn_transaction_put(transaction, "e2", 2, "2", 1);
+  firn_transaction_set_write_options(transaction, at_once);
+  firn_transaction_put(transaction, "e3", 2, "3", 1);
+  OK(firn_transaction_commit(transaction, at_once));
+  firn_transaction_free(transaction);
+  firn_write_options_free(at_once);
+  CHECK(Holds(database, "e1", NULL) && Holds(database, "e2", "2") && Holds(database, "e3", NULL));
+  OK(firn_delete(database, "e2", 2, NULL));
+}
+
 static firn_error* AddOne(void* context, firn_transaction* transaction) {
   firn_value* value = NULL;
   OK(firn_transaction_get(transaction, "n", 1, &value));
@@ -542,6 +567,7 @@ int main(int argc, char** argv) {
   CHECK(firn_value_size(names) == 6 && strcmp(firn_value_data(names), "users") == 0);
   firn_value_free(names);
   TestBatches(database, users);
+  TestExpiryOfEachWrite(database);
   TestTransactions(database, users);
   TestReads(database);
   TestTree(database, directory);
