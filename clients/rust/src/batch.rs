@@ -4,7 +4,6 @@ use std::ops::{Deref, DerefMut};
 use std::ptr;
 use std::time::SystemTime;
 
-use crate::error::{Error, Result};
 use crate::handle::Handle;
 use crate::range::with_bounds;
 use crate::write_settings::WriteSettings;
@@ -34,12 +33,13 @@ pub struct Batch<'a> {
     // addresses, which must not be reused.
     databases: Vec<Keyspace>,
     named: Option<WriteSettings>, // Combined from the targets of all operations.
-    has_expiring_operand: bool,   // The library's batches have an expiry only for puts.
     // Not in the handle, whose destructor would make `'a` last until the batch is dropped.
     lifetime: PhantomData<&'a Keyspace>,
 }
 
 type AddBytes = unsafe extern "C" fn(*mut ffi::firn_batch, *const u8, usize, *const u8, usize);
+type AddExpiring =
+    unsafe extern "C" fn(*mut ffi::firn_batch, *const u8, usize, *const u8, usize, u64);
 
 impl<'a> Batch<'a> {
     /// Returns an empty batch.
@@ -52,7 +52,6 @@ impl<'a> Batch<'a> {
             selected: None,
             databases: Vec::new(),
             named: None,
-            has_expiring_operand: false,
             lifetime: PhantomData,
         }
     }
@@ -61,8 +60,7 @@ impl<'a> Batch<'a> {
     ///
     /// They have the [options](Keyspace::with) of that handle. The batch is written with the
     /// strongest durability of these handles and the one that writes it. A put's time to live starts
-    /// when it is added to the batch. A `merge`, `add` or `append` cannot have one, and makes the
-    /// write fail: set [`KeyspaceOptions::expire_after`](crate::KeyspaceOptions::expire_after).
+    /// when it is added to the batch, and that of a `merge`, `add` or `append` when that is written.
     pub fn in_keyspace(&mut self, keyspace: &Keyspace) -> BatchInKeyspace<'_, 'a> {
         let previous = self.target.replace(keyspace.clone());
         BatchInKeyspace { batch: self, previous }
@@ -117,22 +115,29 @@ impl<'a> Batch<'a> {
 
     /// See [`Keyspace::merge`].
     pub fn merge(&mut self, key: impl AsRef<[u8]>, operand: impl AsRef<[u8]>) -> &mut Self {
-        self.note_operand().add_bytes(ffi::firn_batch_merge, key.as_ref(), operand.as_ref())
+        let (plain, expiring) = (ffi::firn_batch_merge, ffi::firn_batch_merge_with_expiry);
+        self.add_operand(plain, expiring, key.as_ref(), operand.as_ref())
     }
 
     /// See [`Keyspace::add`].
     pub fn add(&mut self, key: impl AsRef<[u8]>, number: i64) -> &mut Self {
-        let key = key.as_ref();
+        let (key, raw) = (key.as_ref(), self.targeted());
         // SAFETY: The batch is live and borrowed exclusively, and the key is a slice.
         unsafe {
-            ffi::firn_batch_add(self.note_operand().targeted(), key.as_ptr(), key.len(), number)
-        };
+            match self.target_settings().expire_after {
+                Some(after) => {
+                    ffi::firn_batch_add_with_expiry(raw, key.as_ptr(), key.len(), number, after)
+                }
+                None => ffi::firn_batch_add(raw, key.as_ptr(), key.len(), number),
+            }
+        }
         self
     }
 
     /// See [`Keyspace::append`].
     pub fn append(&mut self, key: impl AsRef<[u8]>, bytes: impl AsRef<[u8]>) -> &mut Self {
-        self.note_operand().add_bytes(ffi::firn_batch_append, key.as_ref(), bytes.as_ref())
+        let (plain, expiring) = (ffi::firn_batch_append, ffi::firn_batch_append_with_expiry);
+        self.add_operand(plain, expiring, key.as_ref(), bytes.as_ref())
     }
 
     /// Returns the number of operations.
@@ -150,7 +155,7 @@ impl<'a> Batch<'a> {
     pub fn clear(&mut self) {
         // SAFETY: The batch is live and borrowed exclusively.
         unsafe { ffi::firn_batch_clear(self.raw()) };
-        (self.selected, self.named, self.has_expiring_operand) = (None, None, false);
+        (self.selected, self.named) = (None, None);
         self.databases.clear();
     }
 
@@ -161,14 +166,8 @@ impl<'a> Batch<'a> {
 
     /// Returns the settings with which a handle that has `own` writes the batch.
     #[inline]
-    pub(crate) fn commit_settings(&self, own: WriteSettings) -> Result<WriteSettings> {
-        if self.has_expiring_operand {
-            return Err(Error::invalid_argument(
-                "a batch cannot apply a handle's expire_after to merge, add or append: set \
-                 KeyspaceOptions::expire_after instead",
-            ));
-        }
-        Ok(self.named.map_or(own, |named| own.strengthened_by(named)))
+    pub(crate) fn commit_settings(&self, own: WriteSettings) -> WriteSettings {
+        self.named.map_or(own, |named| own.strengthened_by(named))
     }
 
     #[inline]
@@ -177,8 +176,20 @@ impl<'a> Batch<'a> {
     }
 
     #[inline]
-    fn note_operand(&mut self) -> &mut Self {
-        self.has_expiring_operand |= self.target_settings().expire_after.is_some();
+    fn add_operand(
+        &mut self,
+        plain: AddBytes,
+        expiring: AddExpiring,
+        key: &[u8],
+        bytes: &[u8],
+    ) -> &mut Self {
+        let Some(after) = self.target_settings().expire_after else {
+            return self.add_bytes(plain, key, bytes);
+        };
+        // SAFETY: The batch is live and borrowed exclusively, and both strings are slices.
+        unsafe {
+            expiring(self.targeted(), key.as_ptr(), key.len(), bytes.as_ptr(), bytes.len(), after)
+        };
         self
     }
 

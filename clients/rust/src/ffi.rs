@@ -270,6 +270,12 @@ functions! {
     fn firn_batch_add(batch: *mut firn_batch, key: *const u8, key_size: usize, number: i64);
     fn firn_batch_append(batch: *mut firn_batch, key: *const u8, key_size: usize, bytes: *const u8,
         size: usize);
+    fn firn_batch_merge_with_expiry(batch: *mut firn_batch, key: *const u8, key_size: usize,
+        operand: *const u8, operand_size: usize, expire_after: u64);
+    fn firn_batch_add_with_expiry(batch: *mut firn_batch, key: *const u8, key_size: usize,
+        number: i64, expire_after: u64);
+    fn firn_batch_append_with_expiry(batch: *mut firn_batch, key: *const u8, key_size: usize,
+        bytes: *const u8, size: usize, expire_after: u64);
 
     fn firn_iterator_new(database: *const firn_database, lower: *const u8, lower_size: usize,
         upper: *const u8, upper_size: usize, snapshot: *const firn_snapshot) -> *mut firn_iterator;
@@ -290,6 +296,8 @@ functions! {
     fn firn_begin(database: *const firn_database) -> *mut firn_transaction;
     fn firn_transaction_free(transaction: *mut firn_transaction);
     fn firn_transaction_for(transaction: *mut firn_transaction, keyspace: *const firn_database);
+    fn firn_transaction_set_write_options(transaction: *mut firn_transaction,
+        options: *const firn_write_options);
     fn firn_transaction_get(transaction: *mut firn_transaction, key: *const u8, key_size: usize,
         value: *mut *mut firn_value) -> *mut firn_error;
     fn firn_transaction_contains(transaction: *mut firn_transaction, key: *const u8,

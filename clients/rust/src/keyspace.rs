@@ -169,7 +169,7 @@ impl Keyspace {
 
     /// Applies a batch atomically. Its operations go to this keyspace unless they name another.
     pub fn write(&self, batch: &Batch<'_>) -> Result<()> {
-        let writer = self.with_settings(batch.commit_settings(self.settings())?);
+        let writer = self.with_settings(batch.commit_settings(self.settings()));
         // SAFETY: The handles are live, and the batch cannot change while it is borrowed.
         unsafe { check(ffi::firn_write(self.raw(), batch.raw(), writer.options())) }
     }
@@ -186,12 +186,8 @@ impl Keyspace {
     /// It fails with [`Conflict`](crate::ErrorKind::Conflict) only if what `body` reads keeps
     /// expiring, or if `body` changes it outside the transaction or through another thread.
     ///
-    /// The commit has this handle's [options](Self::with). If `body` writes through a handle with
-    /// [`Disk`](crate::Durability::Disk), the database is synced before this returns. Unless this
-    /// handle has `Disk` too, the writes are visible before that sync, and stay so if it fails.
-    ///
-    /// It fails with [`InvalidArgument`](crate::ErrorKind::InvalidArgument) if `body` writes a value
-    /// through a handle with another [`expire_after`](WriteOptions::expire_after).
+    /// Each write has the [options](Self::with) of the handle that names its keyspace, as in
+    /// [`Transaction::commit`].
     ///
     /// ```
     /// # let db = firn::Database::in_memory()?;

@@ -16,17 +16,13 @@ pub(crate) fn transact<T, E: From<Error>>(
     mut body: impl FnMut(&Transaction<'_>) -> Result<T, E>,
 ) -> Result<T, E> {
     let mut last: Option<thread::Result<Result<T, E>>> = None;
-    let mut needs_sync = false;
     let mut attempt: Attempt<'_> = &mut |raw| {
         let conflicted = last.take();
         // SAFETY: The library lends the transaction until this returns, and it is released below.
         let transaction = unsafe { Transaction::from_raw(home, raw) };
         let outcome = catch_unwind(AssertUnwindSafe(|| {
             drop(conflicted); // It may hold a lock that the body takes.
-            let value = body(&transaction)?;
-            // The library has received the options of the commit before the body ran.
-            needs_sync = transaction.commit_settings().needs_sync_after(home.settings())?;
-            Ok(value)
+            body(&transaction)
         }));
         transaction.release();
         matches!(last.insert(outcome), Ok(Ok(_)))
@@ -39,12 +35,7 @@ pub(crate) fn transact<T, E: From<Error>>(
     match (last, committed) {
         (Some(Err(panic)), _) => resume_unwind(panic),
         (Some(Ok(Err(error))), _) => Err(error),
-        (Some(Ok(Ok(value))), Ok(())) => {
-            if needs_sync {
-                home.sync_database()?;
-            }
-            Ok(value)
-        }
+        (Some(Ok(Ok(value))), Ok(())) => Ok(value),
         (_, committed) => Err(committed.expect_err("libfirn committed without an attempt").into()),
     }
 }

@@ -7,7 +7,7 @@ use crate::error::{Result, check};
 use crate::handle::Handle;
 use crate::pinned::take_value;
 use crate::range::with_bounds;
-use crate::write_settings::{CommitSettings, WriteKind};
+use crate::write_settings::WriteSettings;
 use crate::{Cursor, Iter, KeyRange, Keyspace, callbacks, ffi};
 
 /// An optimistic, serializable transaction. It sees the database as of its start, plus its own
@@ -53,7 +53,7 @@ pub struct Transaction<'a>(TransactionView<'a>);
 struct State {
     handle: Handle<'static, ffi::firn_transaction>,
     home: Keyspace, // Selected between calls. It keeps the merge operators alive.
-    commit: CommitSettings,
+    settings: WriteSettings, // What the library gives the next write.
 }
 
 impl Transaction<'_> {
@@ -69,8 +69,7 @@ impl Transaction<'_> {
     pub(crate) unsafe fn from_raw(home: &Keyspace, raw: *mut ffi::firn_transaction) -> Self {
         // SAFETY: Guaranteed by the caller.
         let handle = unsafe { Handle::new(raw) };
-        let state =
-            State { handle, home: home.clone(), commit: CommitSettings::new(home.settings()) };
+        let state = State { handle, home: home.clone(), settings: home.settings() };
         Self(TransactionView {
             state: MaybeOwned::Owned(Mutex::new(state)),
             keyspace: MaybeOwned::Owned(home.clone()),
@@ -80,10 +79,6 @@ impl Transaction<'_> {
     /// Ends the use of a transaction that the library has lent, without freeing it.
     pub(crate) fn release(self) {
         mem::forget(self.into_state().handle);
-    }
-
-    pub(crate) fn commit_settings(&self) -> CommitSettings {
-        self.lock().commit
     }
 
     fn into_state(self) -> State {
@@ -96,9 +91,7 @@ impl Transaction<'_> {
     /// Reads and writes another keyspace in this transaction. If that belongs to another database,
     /// the transaction fails with [`InvalidArgument`](crate::ErrorKind::InvalidArgument).
     ///
-    /// The writes have the [options](Keyspace::with) of that handle. All handles that write values
-    /// in one transaction must have the same `expire_after`, or the commit fails likewise.
-    /// [`KeyspaceOptions::expire_after`](crate::KeyspaceOptions::expire_after) has no such limit.
+    /// The writes have the [options](Keyspace::with) of that handle.
     pub fn in_keyspace<'b>(&'b self, keyspace: &'b Keyspace) -> TransactionView<'b> {
         let (state, keyspace) =
             (MaybeOwned::Borrowed(&*self.state), MaybeOwned::Borrowed(keyspace));
@@ -106,13 +99,12 @@ impl Transaction<'_> {
     }
 
     /// Applies the writes atomically, with the strongest durability of the handle that began the
-    /// transaction and those that wrote in it. After a
+    /// transaction and those that wrote in it. The time to live of each value starts now. After a
     /// [`Conflict`](crate::ErrorKind::Conflict), nothing is written.
     pub fn commit(self) -> Result<()> {
-        let State { handle, home, commit } = self.into_state();
-        let writer = home.with_settings(commit.get()?);
+        let State { handle, home, .. } = self.into_state();
         // SAFETY: The handles are live, and this is the transaction's last call.
-        unsafe { check(ffi::firn_transaction_commit(handle.raw(), writer.options())) }
+        unsafe { check(ffi::firn_transaction_commit(handle.raw(), home.options())) }
     }
 }
 
@@ -214,16 +206,14 @@ impl TransactionView<'_> {
     pub fn delete(&self, key: impl AsRef<[u8]>) {
         let key = key.as_ref();
         // SAFETY: See `select`. The key is a slice.
-        self.write(WriteKind::Delete, |raw| unsafe {
-            ffi::firn_transaction_delete(raw, key.as_ptr(), key.len())
-        });
+        self.write(|raw| unsafe { ffi::firn_transaction_delete(raw, key.as_ptr(), key.len()) });
     }
 
     /// See [`Keyspace::delete_range`].
     pub fn delete_range(&self, range: impl KeyRange) {
         with_bounds(range, |lower, lower_size, upper, upper_size| {
             // SAFETY: See `select`. The bounds are live.
-            self.write(WriteKind::Delete, |raw| unsafe {
+            self.write(|raw| unsafe {
                 ffi::firn_transaction_delete_range(raw, lower, lower_size, upper, upper_size);
             });
         });
@@ -238,7 +228,7 @@ impl TransactionView<'_> {
     pub fn add(&self, key: impl AsRef<[u8]>, number: i64) {
         let key = key.as_ref();
         // SAFETY: See `select`. The key is a slice.
-        self.write(WriteKind::Value, |raw| unsafe {
+        self.write(|raw| unsafe {
             ffi::firn_transaction_add(raw, key.as_ptr(), key.len(), number);
         });
     }
@@ -250,15 +240,21 @@ impl TransactionView<'_> {
 
     fn write_bytes(&self, write: WriteBytes, key: &[u8], bytes: &[u8]) {
         // SAFETY: See `select`. Both strings are slices.
-        self.write(WriteKind::Value, |raw| unsafe {
+        self.write(|raw| unsafe {
             write(raw, key.as_ptr(), key.len(), bytes.as_ptr(), bytes.len());
         });
     }
 
-    fn write(&self, kind: WriteKind, call: impl FnOnce(*mut ffi::firn_transaction)) {
+    fn write(&self, call: impl FnOnce(*mut ffi::firn_transaction)) {
         let mut state = self.lock();
+        if state.settings != self.keyspace.settings() {
+            state.settings = self.keyspace.settings();
+            // SAFETY: See `select`. The options are live or null, and the library copies them.
+            unsafe {
+                ffi::firn_transaction_set_write_options(state.handle.raw(), self.keyspace.options())
+            };
+        }
         state.select(&self.keyspace, call);
-        state.commit.note(kind, self.keyspace.settings());
     }
 
     /// Passes the transaction to `call`, with this view's keyspace selected. The transaction is live

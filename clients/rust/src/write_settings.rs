@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-//! The write options of a handle, and how those of several handles combine in one commit.
+//! The write options of a handle, and how those of several handles combine in one batch.
 
+use std::cmp;
 use std::time::{Duration, SystemTime};
-use std::{cmp, mem};
 
-use crate::error::{Error, Result, check};
+use crate::error::check;
 use crate::handle::Handle;
 use crate::{Durability, ffi, time};
 
@@ -26,7 +26,7 @@ impl WriteSettings {
         }
     }
 
-    /// Returns the settings of a commit that also has a write with `other`. Expiry belongs to each
+    /// Returns the settings of a batch that also has a write with `other`. Expiry belongs to each
     /// write, so it is not combined.
     pub fn strengthened_by(self, other: Self) -> Self {
         // The database's default may be either durability, so it ranks between them.
@@ -67,56 +67,4 @@ impl WriteSettings {
         }
         options
     }
-}
-
-/// Collects the settings for the commit of a transaction. The library has one time to live for all
-/// of its values, so handles that disagree on it are refused.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct CommitSettings {
-    settings: WriteSettings,
-    has_value: bool,
-    has_mixed_expiry: bool,
-}
-
-impl CommitSettings {
-    pub fn new(home: WriteSettings) -> Self {
-        Self { settings: home, has_value: false, has_mixed_expiry: false }
-    }
-
-    pub fn note(&mut self, write: WriteKind, handle: WriteSettings) {
-        self.settings = self.settings.strengthened_by(handle);
-        if write == WriteKind::Value {
-            let earlier = mem::replace(&mut self.settings.expire_after, handle.expire_after);
-            self.has_mixed_expiry |= self.has_value && earlier != handle.expire_after;
-            self.has_value = true;
-        }
-    }
-
-    pub fn get(self) -> Result<WriteSettings> {
-        if self.has_mixed_expiry { Err(mixed_expiry()) } else { Ok(self.settings) }
-    }
-
-    /// Returns whether a commit with the settings `fixed` needs a sync after it. Fails unless it
-    /// gives each value the expiry of its handle.
-    pub fn needs_sync_after(self, fixed: WriteSettings) -> Result<bool> {
-        let wanted = self.get()?;
-        if wanted.expire_after != fixed.expire_after {
-            return Err(mixed_expiry());
-        }
-        Ok(wanted.requires_sync() && !fixed.requires_sync())
-    }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum WriteKind {
-    /// A put or an operand, to which expiry applies.
-    Value,
-    Delete,
-}
-
-fn mixed_expiry() -> Error {
-    Error::invalid_argument(
-        "the handles of the transaction differ in expire_after: set KeyspaceOptions::expire_after \
-         instead, which applies to each keyspace separately",
-    )
 }

@@ -3,10 +3,9 @@
 
 use std::time::{Duration, SystemTime};
 
-use firn::ErrorKind::*;
 use firn::*;
 
-use crate::{MINUTE, failure, in_memory, join, listed};
+use crate::{MINUTE, in_memory, join, text};
 
 fn expiring(minutes: u32) -> WriteOptions {
     WriteOptions::new().expire_after(minutes * MINUTE)
@@ -70,6 +69,12 @@ fn a_commit_has_the_strongest_durability_of_its_handles() -> Result<()> {
                 transaction.in_keyspace(named).delete("k");
                 transaction.in_keyspace(&fast).put("k", "");
                 assert_eq!(is_synced(&db, || transaction.commit()), home_syncs || named_syncs);
+
+                let body = |transaction: &Transaction| {
+                    transaction.in_keyspace(named).delete("k");
+                    Ok(())
+                };
+                assert_eq!(is_synced(&db, || home.transact(body)), home_syncs || named_syncs);
             }
         }
     }
@@ -80,18 +85,6 @@ fn a_commit_has_the_strongest_durability_of_its_handles() -> Result<()> {
 fn transact_syncs_if_its_last_attempt_wrote_through_a_durable_handle() -> Result<()> {
     let (_folder, db) = on_disk();
     let [fast, durable] = [Durability::Process, Durability::Disk].map(|d| db.with(durability(d)));
-    let write = |home: &Keyspace, named: &Keyspace| {
-        is_synced(&db, || {
-            home.transact(|transaction| {
-                transaction.in_keyspace(&durable).get("k")?; // Reads do not count.
-                transaction.in_keyspace(named).delete("k");
-                Ok(())
-            })
-        })
-    };
-    assert!(write(&db, &durable) && write(&fast, &durable) && write(&durable, &fast));
-    assert!(!write(&db, &fast) && !write(&fast, &db) && !write(&db, &db));
-
     for (first, last, syncs) in [(&fast, &durable, true), (&durable, &fast, false)] {
         let mut attempts = [(first, true), (last, false)].into_iter();
         let body = |transaction: &Transaction| {
@@ -128,6 +121,13 @@ fn a_commit_has_the_largest_applied_index_of_its_handles() -> Result<()> {
     older.write(&batch)?;
     db.flush()?;
     assert_eq!(db.applied_index(), 8);
+    newer.transact(|transaction| {
+        transaction.in_keyspace(&db.with(WriteOptions::new().applied_index(9))).put("k", "");
+        transaction.in_keyspace(&older).put("l", "");
+        Ok(())
+    })?;
+    db.flush()?;
+    assert_eq!(db.applied_index(), 9);
     Ok(())
 }
 
@@ -151,19 +151,29 @@ fn each_put_of_a_batch_or_load_expires_as_its_handle_says() -> Result<()> {
 }
 
 #[test]
-fn a_batch_refuses_an_operand_that_should_expire() -> Result<()> {
+fn each_operand_of_a_batch_expires_as_its_handle_says() -> Result<()> {
     let db = in_memory(Options::new().fallback_merge_operator(join));
-    let sessions = db.with(expiring(10));
-    let operands: [fn(&mut Batch); 3] =
-        [|b| _ = b.add("k", 1), |b| _ = b.append("k", ""), |b| _ = b.merge("k", "")];
-    for operand in operands {
+    let tokens = db.keyspace_with("tokens", &KeyspaceOptions::new().expire_after(30 * MINUTE))?;
+    for (plain, default) in [(&*db, None), (&tokens, Some(30))] {
+        plain.put("existing", "1")?;
         let mut batch = Batch::new();
-        operand(&mut batch.in_keyspace(&sessions));
-        assert_eq!(failure(db.write(batch.put("other", ""))), InvalidArgument);
-        assert_eq!(listed(db.range(..)), "");
-        batch.clear();
-        db.write(&batch)?;
+        batch.in_keyspace(&plain.with(expiring(10))).add("a", -1).add("existing", 1);
+        batch.in_keyspace(&plain.with(expiring(20))).append("b", "x").merge("c", "y");
+        plain.write(batch.add("d", 1))?;
+        let keys = ["a", "b", "c", "d", "existing"];
+        assert_eq!(keys.map(|key| text(plain.get(key))), ["-1", "x", "y", "1", "2"]);
+        let left = keys.map(|key| minutes_left(plain, key));
+        assert_eq!(left, [Some(10), Some(20), Some(20), default, default]);
     }
+    Ok(())
+}
+
+#[test]
+fn an_expiring_operand_has_the_size_limit_of_other_values() -> Result<()> {
+    let db = Database::in_memory()?;
+    let mut batch = Batch::new();
+    batch.in_keyspace(&db.with(expiring(10))).append("k", vec![0; (64 << 20) + 1]);
+    assert_eq!(crate::failure(db.write(&batch)), ErrorKind::InvalidArgument);
     Ok(())
 }
 
@@ -191,33 +201,36 @@ fn a_transaction_expires_values_as_their_handle_says() -> Result<()> {
 }
 
 #[test]
-fn a_transaction_refuses_to_give_a_value_the_expiry_of_another_handle() -> Result<()> {
+fn one_transaction_mixes_handles_that_differ_in_expiry() -> Result<()> {
     let db = in_memory(Options::new().fallback_merge_operator(join));
     let (users, sessions) = (db.keyspace("users")?, db.keyspace("sessions")?.with(expiring(10)));
-    let writes: [fn(&TransactionView); 4] =
-        [|t| t.put("k", ""), |t| t.add("k", 1), |t| t.append("k", ""), |t| t.merge("k", "")];
+    let tokens = db.keyspace_with("tokens", &KeyspaceOptions::new().expire_after(30 * MINUTE))?;
+    let short = tokens.with(expiring(20));
+    let handles = [(&users, None), (&sessions, Some(10)), (&tokens, Some(30)), (&short, Some(20))];
+    let writes: [fn(&TransactionView, &str); 4] =
+        [|t, k| t.put(k, ""), |t, k| t.add(k, 1), |t, k| t.append(k, ""), |t, k| t.merge(k, "")];
     for write in writes {
-        for (home, other) in [(&sessions, &users), (&users, &sessions)] {
-            let transaction = home.begin();
-            transaction.put("k", "");
-            write(&transaction.in_keyspace(other));
-            assert_eq!(failure(transaction.commit()), InvalidArgument);
-            let refused = home.transact(|transaction| {
-                write(&transaction.in_keyspace(other));
-                Ok(())
-            });
-            assert_eq!(failure(refused), InvalidArgument);
+        for (home, home_left) in handles {
+            for (other, other_left) in handles {
+                let body = |transaction: &Transaction| {
+                    write(transaction, "first");
+                    write(&transaction.in_keyspace(other), "other");
+                    write(transaction, "last");
+                    Ok(())
+                };
+                let check = || {
+                    let left = ["first", "last"].map(|key| minutes_left(home, key));
+                    assert_eq!((left, minutes_left(other, "other")), ([home_left; 2], other_left));
+                    home.delete_range(..).and_then(|()| other.delete_range(..))
+                };
+                let transaction = home.begin();
+                body(&transaction)?;
+                transaction.commit()?;
+                check()?;
+                home.transact(body)?;
+                check()?;
+            }
         }
     }
-    assert_eq!([listed(users.range(..)), listed(sessions.range(..))], ["", ""]);
-
-    // The errors recommend this.
-    let tokens = db.keyspace_with("tokens", &KeyspaceOptions::new().expire_after(10 * MINUTE))?;
-    tokens.transact(|transaction| {
-        transaction.put("k", "");
-        transaction.in_keyspace(&users).put("k", "");
-        Ok(())
-    })?;
-    assert_eq!([minutes_left(&tokens, "k"), minutes_left(&users, "k")], [Some(10), None]);
     Ok(())
 }
