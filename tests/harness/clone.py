@@ -12,9 +12,9 @@ def clean_clone(folder):
     names = subprocess.check_output(
         ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True)
     for name in filter(None, names.split("\0")):
-        if (ROOT / name).is_file():
+        if (ROOT / name).is_file() or (ROOT / name).is_symlink():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(ROOT / name, folder / name)
+            shutil.copy(ROOT / name, folder / name, follow_symlinks=False)
     git = ("git", "-c", "user.name=test", "-c", "user.email=test@localhost")
     for words in (("init", "-q", "-b", "main"), ("add", "--all"), ("commit", "-qm", "as it stands")):
         subprocess.run([*git, *words], cwd=folder, check=True)

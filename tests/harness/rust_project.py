@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The project of docs/library/rust.md, as its reader would create it."""
+import os
 import pathlib
 import re
 import shutil
@@ -12,6 +13,7 @@ CRATE = ROOT / "clients/rust"
 PAGE = (ROOT / "docs/library/rust.md").read_text("utf-8")
 PROGRAM, = re.findall(r"(?s)```rust\n(.*?)```", PAGE)
 PRINTED = "".join(re.findall(r"// Prints: (.*\n)", PROGRAM))
+FROM_RELEASE, FROM_GIT = re.findall(r"(?m)^firn = .*", PAGE)
 
 needs_cargo = pytest.mark.skipif(shutil.which("cargo") is None, reason="cargo is not installed")
 
@@ -21,13 +23,20 @@ def cargo(*arguments, cwd, **options):
                           check=False, **options)
 
 
-def create(folder, source):
-    """Creates the project, with `source` in place of the page's git URL."""
+def create(folder, dependency):
+    """Creates the page's program, with these lines as its dependencies."""
     assert cargo("init", "--name=app", "--vcs=none", cwd=folder).returncode == 0
-    dependency, = re.findall(r"(?m)^firn = .*\n", PAGE)
     with open(folder / "Cargo.toml", "a", encoding="utf-8") as manifest:
-        manifest.write(re.sub(r'git = "[^"]*"', source, dependency))
+        manifest.write(f"{dependency}\n")
     (folder / "src/main.rs").write_text(PROGRAM, "utf-8")
+
+
+def sharing_objects():
+    """The variables with which the crate compiles through CMake's launcher, if there is one."""
+    launcher = os.environ.get("CMAKE_CXX_COMPILER_LAUNCHER")
+    if not launcher:
+        return {}
+    return {"CXX": f"{launcher} g++", "CC_KNOWN_WRAPPER_CUSTOM": pathlib.Path(launcher).stem}
 
 
 def check_output(folder, **options):

@@ -90,5 +90,6 @@ def test_rust(system):
     with open(user.home / "app/Cargo.toml", "a", encoding="utf-8") as manifest:
         manifest.write(f"firn = {{ {dependency.replace('/path/to/firn', '/srv/firn-source')} }}\n")
     (user.home / "app/src/main.rs").write_text(rust_project.PROGRAM, "utf-8")
-    assert user.run("cd app; cargo run --quiet") == rust_project.PRINTED
-    user.check("cargo run --quiet --manifest-path app/Cargo.toml --example rows --")
+    cargo = " ".join(f"{name}='{value}'" for name, value in rust_project.sharing_objects().items()) + " cargo"
+    assert user.run(f"cd app; {cargo} run --quiet") == rust_project.PRINTED
+    user.check(f"{cargo} run --quiet --manifest-path app/Cargo.toml --example rows --")

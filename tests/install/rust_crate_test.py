@@ -1,64 +1,103 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds the manual's Rust project, which fetches the current source tree by git URL."""
+"""Builds the manual's Rust project from the packaged crate, offline. The tests share that one build."""
 import os
 import re
 import shutil
+import subprocess
 
 import pytest
 
 import rows
 import rust_project
-from clone import clean_clone
+from clone import ROOT, clean_clone
 from rust_project import cargo
 from shared_object import dynamic, shell_in
 
 pytestmark = rust_project.needs_cargo
 
+OTHER_CRATES = '\nlz4 = "1"\nzstd = { version = "0.13", default-features = false }'
+OFFLINE = {**os.environ, **rust_project.sharing_objects(),
+           "CARGO_NET_OFFLINE": "true", "CMAKE": "false", "PKG_CONFIG": "false"}
+
+
+def succeed(*arguments, cwd, **options):
+    done = cargo(*arguments, cwd=cwd, **options)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def engine_of(crate):
+    return {path.relative_to(crate): path.read_bytes()
+            for path in (crate / "engine").rglob("*") if path.is_file()}
+
+
+@pytest.fixture(name="clone", scope="module")
+def _clone(tmp_path_factory):
+    return clean_clone(tmp_path_factory.mktemp("repository"))
+
 
 @pytest.fixture(name="project", scope="module")
-def _project(tmp_path_factory):
-    clone = clean_clone(tmp_path_factory.mktemp("repository"))
-    project = tmp_path_factory.mktemp("project")
-    rust_project.create(project, f'git = "{clone.as_uri()}"')
-    if "on git_proxy_options" in cargo("fetch", cwd=project).stderr:
-        # Debian's cargo-web cannot fetch any git dependency. The page says what to do.
-        project = tmp_path_factory.mktemp("project")
-        rust_project.create(project, f'path = "{clone}/clients/rust"')
+def _project(clone, tmp_path_factory):
+    built, project = tmp_path_factory.mktemp("built"), tmp_path_factory.mktemp("project")
+    succeed("package", "--no-verify", "--locked", f"--target-dir={built}", cwd=clone / "clients/rust")
+    rust_project.create(project, rust_project.FROM_RELEASE + OTHER_CRATES)
+    unpack, = re.findall(r"(?m)^tar .*", rust_project.PAGE)
+    subprocess.run(unpack.replace("/path/to/release", str(built / "package")).split(), cwd=project, check=True)
+    (project / ".cargo").mkdir()
+    (project / ".cargo/config.toml").write_text(succeed("vendor", cwd=project))
+    (project / "examples").mkdir()
+    shutil.copy(rows.PROGRAMS / "rows.rs", project / "examples")
+    shutil.copy(ROOT / "tests/install/bundled_codecs.rs", project / "examples")
     return project
 
 
-def test_the_dependency_is_a_git_url(project):
-    if "git = " not in (project / "Cargo.toml").read_text():
+def test_a_vendored_git_dependency_has_the_same_engine(clone, project, tmp_path):
+    rust_project.create(tmp_path, rust_project.FROM_GIT.replace("file:///path/to/firn", clone.as_uri()))
+    if "on git_proxy_options" in cargo("fetch", cwd=tmp_path).stderr:
         pytest.skip("Debian's cargo-web cannot fetch any git dependency: use rustup")
-    assert 'source = "git+file://' in (project / "Cargo.lock").read_text()
+    succeed("vendor", cwd=tmp_path)
+    packaged, = project.glob("firn-*")
+    assert engine_of(tmp_path / "vendor/firn") == engine_of(packaged) != {}
+    assert (tmp_path / "vendor/firn/LICENSE").read_text() == (ROOT / "LICENSE").read_text()
 
 
-def test_missing_packages_are_named_with_the_manuals_command(project, tmp_path):
-    done = cargo("build", cwd=project, env={**os.environ, "PKG_CONFIG_LIBDIR": str(tmp_path)})
-    packages, = re.findall(r"sudo (apt-get install g\+\+.*)", rust_project.PAGE)
+def test_a_missing_compiler_is_named_with_the_manuals_command(project):
+    done = cargo("build", cwd=project, env={**OFFLINE, "CXX": "absent-c++"})
+    command, = re.findall(r"sudo (apt-get install g\+\+.*)", rust_project.PAGE)
     assert done.returncode != 0
-    assert f"cannot find liblz4, libzstd, libxxhash: on Debian, run `{packages}`" in done.stderr
+    assert f"cannot run the C++ compiler absent-c++: on Debian, run `{command}`" in done.stderr
+
+
+def test_missing_packages_of_a_feature_are_named_as_in_the_manual(project):
+    done = cargo("build", "--features=firn/s3", cwd=project, env=OFFLINE)
+    packages, = re.findall(r"\| `s3` \|.*`(pkg-config .*)`", rust_project.PAGE)
+    assert done.returncode != 0 and f"run `apt-get install {packages}`" in done.stderr
 
 
 def test_a_folder_without_the_library_is_named(project, tmp_path):
-    done = cargo("build", cwd=project, env={**os.environ, "FIRN_LIB_DIR": str(tmp_path)})
+    done = cargo("build", cwd=project, env={**OFFLINE, "FIRN_LIB_DIR": str(tmp_path)})
     assert done.returncode != 0 and f"cannot link {tmp_path}/libfirn.so" in done.stderr
 
 
-def test_a_debug_build_has_an_optimised_static_library_that_others_can_link(project):
-    rust_project.check_output(project)
-    assert not any("firn" in name for name in dynamic(project / "target/debug/app", "NEEDED"))
-    build, = project.glob("target/debug/build/firn-*/out/build")
-    commands = (build / "compile_commands.json").read_text()
-    assert re.search(r" -O[23] .*src/db/", commands) and "src/server" not in commands
-    assert list(build.rglob("*.so")) == []
+def test_the_program_needs_no_library_of_firn_or_its_codecs(project):
+    rust_project.check_output(project, env=OFFLINE)
+    needed = dynamic(project / "target/debug/app", "NEEDED")
+    assert not any(re.search("firn|lz4|zstd|xxhash", name) for name in needed)
 
-    prebuilt = {"FIRN_LIB_DIR": str(build), "FIRN_STATIC": "1", "CMAKE": "false",
-                "CARGO_TARGET_DIR": str(project / "other")}
-    rust_project.check_output(project, env={**os.environ, **prebuilt})
+
+def test_it_reads_what_a_release_wrote_beside_other_users_of_the_codecs(project, tmp_path):
+    shutil.unpack_archive(ROOT / "tests/compat/engine-0.3.0.tar.xz", tmp_path)
+    arguments = ("run", "--example=bundled_codecs", "--", tmp_path / "db", tmp_path / "archive")
+    assert succeed(*arguments, cwd=project, env=OFFLINE) == "560\n"
 
 
 def test_real_rows_are_stored_and_read(project):
-    (project / "examples").mkdir()
-    shutil.copy(rows.PROGRAMS / "rows.rs", project / "examples")
-    rows.check_stores_and_reads(shell_in(project), "cargo run --quiet --example rows --", project)
+    succeed("build", "--example=rows", cwd=project, env=OFFLINE)
+    rows.check_stores_and_reads(shell_in(project), "target/debug/examples/rows", project)
+
+
+def test_other_builds_can_link_its_static_library(project, tmp_path):
+    library, = project.glob("target/debug/build/firn-*/out/libfirn.a")
+    shutil.copy(library, tmp_path)
+    prebuilt = {"FIRN_LIB_DIR": str(tmp_path), "FIRN_STATIC": "1", "CXX": "false"}
+    rust_project.check_output(project, env={**OFFLINE, **prebuilt})

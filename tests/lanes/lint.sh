@@ -26,15 +26,16 @@ format_sources() {
   for crate in "${CRATES[@]}"; do (cd "$crate" && cargo fmt); done
 }
 
-lint_rust() ( # the benchmark without its rivals, whose crates take minutes to compile
+lint_rust() ( # without the bundled codecs and the benchmark's rivals, which are slow to compile
   provide_rust
   export CARGO_TARGET_DIR=$PWD/build/rust/lint DOCS_RS=1 # With DOCS_RS, build.rs builds no library.
   for crate in "${CRATES[@]}"; do
-    (cd "$crate" && cargo fmt --check && cargo clippy --quiet --locked --all-targets -- -D warnings)
+    (cd "$crate" && cargo fmt --check &&
+      cargo clippy --quiet --locked --all-targets --no-default-features -- -D warnings)
   done
-  rustfmt --check --config-path clients/rust tests/install/rows/rows.rs
+  rustfmt --check --config-path clients/rust tests/install/rows/rows.rs tests/install/bundled_codecs.rs
   cd clients/rust || exit
-  RUSTDOCFLAGS='-D warnings' cargo doc --quiet --locked --no-deps
+  RUSTDOCFLAGS='-D warnings' cargo doc --quiet --locked --no-deps --no-default-features
 )
 
 lint_python() {

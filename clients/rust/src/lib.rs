@@ -92,6 +92,11 @@ mod time;
 mod transact;
 mod transaction;
 mod write_settings;
+mod xxh3;
+
+// Only the engine calls these, and rustc links no crate that is not named.
+#[cfg(feature = "bundled")]
+use {lz4_sys as _, zstd_sys as _};
 
 pub use archive::{Archive, ArchivePoint, ArchiveReport, ArchiveSpan, ArchiveStatus, Moment};
 pub use batch::{Batch, BatchInKeyspace};

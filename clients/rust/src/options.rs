@@ -440,14 +440,14 @@ mod tests {
 
     #[test]
     fn every_option_of_the_library_has_a_setter() {
-        let header = include_str!("../../../include/firn/options.h");
+        let header = include_str!("../engine/include/firn/options.h");
         let mut expected = fields(header, "Options");
         expected.retain(|name| !["keep_changes_for", "resources", "callbacks"].contains(&&**name));
         expected.push("change_retention".into());
         let extended =
-            fields(include_str!("../../../src/db/tree/extended_options.h"), "ExtendedOptions");
+            fields(include_str!("../engine/src/db/tree/extended_options.h"), "ExtendedOptions");
         expected.extend(extended);
-        let archive = fields(include_str!("../../../include/firn/archive.h"), "ArchiveOptions");
+        let archive = fields(include_str!("../engine/include/firn/archive.h"), "ArchiveOptions");
         expected.extend(
             archive.into_iter().filter(|name| name != "store").map(|name| {
                 if name == "local_bytes_max" { name } else { format!("archive_{name}") }

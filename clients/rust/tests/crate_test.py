@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the crate's tests and the manual's program with the library in FIRN_LIB_DIR."""
+import os
 import re
 import shutil
 
@@ -10,13 +11,14 @@ pytestmark = rust_project.needs_cargo
 
 
 def test_unit_integration_and_documentation_tests_pass():
-    done = cargo("test", "--locked", "--no-fail-fast", cwd=CRATE)
+    features = ("--no-default-features", f"--features={os.environ['FIRN_FEATURES']}")
+    done = cargo("test", "--locked", "--no-fail-fast", *features, cwd=CRATE)
     assert done.returncode == 0, done.stdout + done.stderr
     counts = re.findall(r"(\d+) passed; 0 failed; 0 ignored", done.stdout)
     assert len(counts) >= 3 and "0" not in counts, done.stdout
 
 
 def test_manuals_program_prints_what_its_comments_say(tmp_path):
-    rust_project.create(tmp_path, f'path = "{CRATE}"')
+    rust_project.create(tmp_path, f'firn = {{ path = "{CRATE}", default-features = false }}')
     shutil.copy(CRATE / "Cargo.lock", tmp_path)  # Reuses the compiled dependencies.
     rust_project.check_output(tmp_path)

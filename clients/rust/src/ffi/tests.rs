@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use super::*;
 
-const HEADER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../include/firn/c.h");
+const HEADER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/engine/include/firn/c.h");
 
 /// The functions that the crate does not use.
 const UNUSED: &[&str] = &[

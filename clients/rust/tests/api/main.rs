@@ -8,6 +8,7 @@ mod misuse;
 mod model;
 mod options;
 mod owned;
+mod package;
 mod write_options;
 
 use std::time::Duration;

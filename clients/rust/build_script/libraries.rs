@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Finds and links what the engine depends on.
+
+use std::env;
+use std::path::PathBuf;
+
+use crate::{HAS_S3, Result, target, variable};
+
+const IS_BUNDLED: bool = cfg!(feature = "bundled");
+
+/// A library of the system.
+struct Library {
+    name: &'static str,
+    oldest: &'static str,
+    debian: &'static str,
+}
+
+const CODECS: &[Library] = &[
+    Library { name: "liblz4", oldest: "0", debian: "liblz4-dev" },
+    Library { name: "libzstd", oldest: "0", debian: "libzstd-dev" },
+];
+const S3: &[Library] = &[
+    Library { name: "libcurl", oldest: "7.88", debian: "libcurl4-openssl-dev" },
+    Library { name: "expat", oldest: "0", debian: "libexpat1-dev" },
+    Library { name: "libcrypto", oldest: "1.1.1", debian: "libssl-dev" },
+];
+const S3_HEADERS: &[Library] =
+    &[Library { name: "nlohmann_json", oldest: "0", debian: "nlohmann-json3-dev" }];
+
+/// Returns the folders with the headers that the engine includes.
+pub fn include_folders() -> Result<Vec<PathBuf>> {
+    let headers = if HAS_S3 { S3_HEADERS } else { &[] };
+    let mut folders = probe(linked().chain(headers), false)?;
+    for name in ["DEP_LZ4_INCLUDE", "DEP_ZSTD_INCLUDE"] {
+        let list = env::var(name).unwrap_or_default();
+        folders.extend(list.split_terminator(';').map(PathBuf::from));
+    }
+    Ok(folders)
+}
+
+/// Links what a static engine needs, besides the bundled codecs.
+pub fn link() -> Result {
+    probe(linked(), true)?;
+    let default = if target("OS") == "macos" { "c++" } else { "stdc++" };
+    let runtime = variable("CXXSTDLIB").unwrap_or(default.into());
+    // Such as musl's programs. With -bundle the linker finds the file, and not rustc.
+    let is_static = target("FEATURE").split(',').any(|feature| feature == "crt-static");
+    let kind = if is_static { "static:-bundle" } else { "dylib" };
+    println!("cargo::rustc-link-lib={kind}={}", runtime.to_string_lossy());
+    Ok(())
+}
+
+fn linked() -> impl Iterator<Item = &'static Library> {
+    CODECS.iter().filter(|_| !IS_BUNDLED).chain(S3.iter().filter(|_| HAS_S3))
+}
+
+/// Returns the libraries' include folders, or names all that are missing.
+fn probe(libraries: impl Iterator<Item = &'static Library>, links: bool) -> Result<Vec<PathBuf>> {
+    let (mut folders, mut names, mut packages) = (Vec::new(), Vec::new(), Vec::new());
+    for library in libraries {
+        // Naming the system's folders would put them before those of other crates.
+        let found = pkg_config::Config::new()
+            .cargo_metadata(links)
+            .print_system_libs(false)
+            .print_system_cflags(false)
+            .atleast_version(library.oldest)
+            .probe(library.name);
+        match found {
+            Ok(found) => folders.extend(found.include_paths),
+            Err(_) => {
+                names.push(match library.oldest {
+                    "0" => library.name.into(),
+                    oldest => format!("{} {oldest} or later", library.name),
+                });
+                packages.push(library.debian);
+            }
+        }
+    }
+    if names.is_empty() {
+        return Ok(folders);
+    }
+    let (names, packages) = (names.join(", "), packages.join(" "));
+    Err(format!("cannot find {names}: on Debian, run `apt-get install pkg-config {packages}`"))
+}
