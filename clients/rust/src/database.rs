@@ -4,7 +4,6 @@ use std::ops::Deref;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use std::ptr;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::error::{Error, Result, c_string, check};
@@ -12,31 +11,18 @@ use crate::handle::Handle;
 use crate::pinned::take_value;
 use crate::{
     ArchiveStatus, BulkLoad, Changes, Keyspace, KeyspaceOptions, MutableOption, Options,
-    ScrubStatus, Statistics, callbacks, ffi, time,
+    ScrubStatus, SharedDatabase, Statistics, callbacks, ffi, time,
 };
 
 /// An open database. It dereferences to its default [`Keyspace`], which has the reads and writes.
 ///
-/// It is cheap to clone, and threads can share it. Dropping the last clone closes it and ignores
-/// errors. A directory can be open for writing only once; others can open a
-/// [`Reader`](crate::Reader).
+/// Dropping it closes it and ignores errors. A directory can be open for writing only once; others
+/// can open a [`Reader`](crate::Reader).
 ///
-/// ```
-/// let db = firn::Database::in_memory()?;
-/// let clone = db.clone();
-/// drop(db);
-/// std::thread::spawn(move || clone.put("job", "done")).join().unwrap()?;
-/// # Ok::<(), firn::Error>(())
-/// ```
-#[derive(Clone, Debug)]
-pub struct Database(Arc<CloseOnDrop>);
-
+/// Threads share it by reference, or own it together through [`into_shared`](Self::into_shared).
+/// `db.clone()` only clones the default keyspace, which does not keep the database open.
 #[derive(Debug)]
-struct CloseOnDrop {
-    keyspace: Keyspace,
-    // The library's second close succeeds at once, even if the first is still running or has failed.
-    closed: OnceLock<Result<()>>,
-}
+pub struct Database(Keyspace);
 
 impl Database {
     /// Opens or creates the database in a directory. After a crash, it first replays the log.
@@ -59,11 +45,13 @@ impl Database {
     }
 
     /// Syncs the log, stops background work, and reports what dropping the database would ignore.
-    /// It also closes all clones, whose calls then fail with [`Closed`](crate::ErrorKind::Closed).
-    /// Closing another clone waits for the first close, and returns its result.
     pub fn close(self) -> Result<()> {
-        callbacks::assert_outside(); // The first close waits for callbacks.
-        self.0.closed.get_or_init(|| close(&self)).clone()
+        close(&self)
+    }
+
+    /// Returns a handle whose clones all keep the database open.
+    pub fn into_shared(self) -> SharedDatabase {
+        SharedDatabase::new(self)
     }
 
     /// Deletes a database that is not open, and its directory if that is then empty.
@@ -254,8 +242,7 @@ impl Database {
         // that it may call.
         unsafe {
             check(open(options.raw(), &mut raw))?;
-            let keyspace = Keyspace::new(Handle::new(raw).keeping(options.callbacks().cloned()));
-            Ok(Self(Arc::new(CloseOnDrop { keyspace, closed: OnceLock::new() })))
+Ok(Self(Keyspace::new(Handle::new(raw).keeping(options.callbacks().cloned()))))
         }
     }
 
@@ -281,19 +268,19 @@ impl Deref for Database {
 
     #[inline]
     fn deref(&self) -> &Keyspace {
-        &self.0.keyspace
+        &self.0
     }
 }
 
-impl Drop for CloseOnDrop {
+impl Drop for Database {
     // Clones of the default keyspace may keep the handle alive, so freeing it would be too late.
     fn drop(&mut self) {
-        let database = self.keyspace.clone();
+        let database = self.0.clone();
         callbacks::run_outside(move || drop(close(&database)));
     }
 }
 
-fn close(database: &Keyspace) -> Result<()> {
+pub(crate) fn close(database: &Keyspace) -> Result<()> {
     // SAFETY: The database is live. Closing may be repeated, and may race with other calls.
     unsafe { check(ffi::firn_close(database.raw())) }
 }

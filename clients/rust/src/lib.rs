@@ -41,7 +41,7 @@
 //! # Ok::<(), firn::Error>(())
 //! ```
 //!
-//! Only a [`Database`] or a [`Reader`] keeps the database open. After the last clone is dropped,
+//! Only a [`Database`], a [`SharedDatabase`] or a [`Reader`] keeps the database open. Once it closes,
 //! existing iterators and pinned values stay readable, and other calls fail with
 //! [`Closed`](ErrorKind::Closed). The directory stays locked until the last iterator, snapshot,
 //! transaction and bulk load are dropped.
@@ -50,8 +50,8 @@
 //!
 //! | types | `Send` | `Sync` |
 //! |---|---|---|
-//! | [`Database`], [`Reader`], [`Keyspace`], [`Snapshot`], [`Pinned`], [`Archive`], options | yes | yes |
-//! | [`Transaction`], [`TransactionView`], [`Batch`] | yes | yes |
+//! | [`Database`], [`SharedDatabase`], [`Reader`], [`Keyspace`], [`Archive`], options | yes | yes |
+//! | [`Snapshot`], [`Pinned`], [`Transaction`], [`TransactionView`], [`Batch`] | yes | yes |
 //! | [`Iter`], [`Keys`], [`Cursor`], [`BulkLoad`], [`Changes`] | yes | no |
 //!
 //! # Callbacks
@@ -86,6 +86,7 @@ mod options;
 mod pinned;
 mod range;
 mod reader;
+mod shared_database;
 mod snapshot;
 mod statistics;
 mod time;
@@ -116,6 +117,7 @@ pub use options::{
 pub use pinned::Pinned;
 pub use range::{KeyRange, Prefix};
 pub use reader::{Reader, ReaderStatus};
+pub use shared_database::SharedDatabase;
 pub use snapshot::Snapshot;
 pub use statistics::{Estimate, ScrubStatus, Statistics};
 pub use transaction::{Transaction, TransactionView};

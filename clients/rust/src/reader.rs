@@ -12,7 +12,8 @@ use crate::{Archive, Database, Options, ffi, time};
 /// no lock and changes no file. It sees whole batches, and never goes back.
 ///
 /// It dereferences to a [`Database`] whose writes, checkpoints and backups fail with
-/// [`ReadOnly`](crate::ErrorKind::ReadOnly). Dropping the last clone stops it.
+/// [`ReadOnly`](crate::ErrorKind::ReadOnly). Threads can own it together in an
+/// [`Arc`](std::sync::Arc).
 ///
 /// ```
 /// use std::time::Duration;
@@ -26,7 +27,7 @@ use crate::{Archive, Database, Options, ffi, time};
 /// assert_eq!(reader.get("price")?.unwrap(), b"12");
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Reader(Database);
 
 /// How far a [`Reader`] has followed the writer.

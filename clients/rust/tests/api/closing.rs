@@ -24,7 +24,7 @@ fn a_second_close_waits_for_the_first() -> Result<()> {
             end.store(true, SeqCst);
         }
     });
-    let db = Database::open_with(&folder, &options)?;
+    let db = Database::open_with(&folder, &options)?.into_shared();
     let clone = db.clone();
     let first = thread::spawn(|| clone.close());
     is_closing.recv().unwrap();
@@ -37,7 +37,7 @@ fn a_second_close_waits_for_the_first() -> Result<()> {
 #[test]
 fn every_clone_reports_a_failed_close() -> Result<()> {
     let folder = tempfile::tempdir().unwrap();
-    let db = Database::open_with(&folder, &Options::new().wal(false))?;
+    let db = Database::open_with(&folder, &Options::new().wal(false))?.into_shared();
     db.put("k", "v")?;
     folder.close().unwrap(); // The last flush fails.
     assert_eq!(failure(db.clone().close()), failure(db.close()));
@@ -63,7 +63,7 @@ fn calls_that_race_with_a_close_succeed_or_fail_as_closed() -> Result<()> {
     for round in 0..5 {
         let folder = tempfile::tempdir().unwrap();
         let options = Options::new().fallback_merge_operator(join).change_retention(MINUTE);
-        let db = Database::open_with(&folder, &options)?;
+        let db = Database::open_with(&folder, &options)?.into_shared();
         let started = Barrier::new(calls.len() + 1);
         thread::scope(|scope| {
             for (index, call) in calls.iter().enumerate() {

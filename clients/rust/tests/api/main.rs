@@ -9,6 +9,7 @@ mod model;
 mod options;
 mod owned;
 mod package;
+mod released;
 mod write_options;
 
 use std::time::Duration;

@@ -33,14 +33,14 @@ async fn yield_now() {
 #[test]
 fn the_last_clone_closes_the_database() -> Result<()> {
     let folder = tempfile::tempdir().unwrap();
-    let db = Database::open(&folder)?;
-    let (clone, users): (Database, _) = (db.clone(), db.keyspace("users")?);
+    let db = Database::open(&folder)?.into_shared();
+    let (clone, users): (SharedDatabase, _) = (db.clone(), db.keyspace("users")?);
     drop(db);
     users.put("k", "v")?;
     elsewhere(move || clone.put("job", "done"))?;
     assert_eq!(failure(users.get("k")), Closed);
 
-    let reader: Reader = Reader::open(&folder)?.clone();
+    let reader = Reader::open(&folder)?;
     reader.catch_up(MINUTE)?;
     assert_eq!([text(reader.get("job")), text(Database::open(&folder)?.get("job"))], ["done"; 2]);
     Ok(())
@@ -49,13 +49,11 @@ fn the_last_clone_closes_the_database() -> Result<()> {
 #[test]
 fn close_closes_all_clones_and_what_borrows_them() -> Result<()> {
     let folder = tempfile::tempdir().unwrap();
-    let db = Database::open_with(&folder, &Options::new().change_retention(MINUTE))?;
-    let reader = Reader::open(&folder)?;
+    let db = Database::open_with(&folder, &Options::new().change_retention(MINUTE))?.into_shared();
     db.put("k", "v")?;
     let (mut load, mut changes) = (db.bulk_load()?, db.changes_since(0)?);
     load.put("loaded", "")?;
     db.clone().close()?;
-    Database::clone(&reader).close()?;
     let failures = [
         failure(db.get("k")),
         failure(db.flush()),
@@ -63,10 +61,9 @@ fn close_closes_all_clones_and_what_borrows_them() -> Result<()> {
         failure(db.backup(folder.path().join("backups"))),
         failure(load.finish()),
         failure(changes.next().unwrap()),
-        failure(reader.catch_up(MINUTE)),
     ];
-    assert_eq!(failures, [Closed; 7]);
-    _ = (db.statistics(), db.scrub_status(), db.applied_index(), reader.status());
+    assert_eq!(failures, [Closed; 6]);
+    _ = (db.statistics(), db.scrub_status(), db.applied_index());
     assert_eq!(listed(Database::open(&folder)?.range(..)), "k=v");
     Ok(())
 }
@@ -99,7 +96,7 @@ fn reads_outlive_every_handle_of_their_database() -> Result<()> {
 
 #[test]
 fn snapshots_transactions_and_batches_move_into_tasks() -> Result<()> {
-    let db = Database::in_memory()?;
+    let db = Database::in_memory()?.into_shared();
     let mut batch = Batch::new();
     batch.in_keyspace(&db.keyspace("users")?).put("1", "Alice");
     let writer = db.clone();
@@ -123,7 +120,7 @@ fn a_task_awaits_while_it_scans_and_lends_a_transaction() -> Result<()> {
         view.put(&job, "done");
         transaction.delete(job);
     }
-    let db = Database::in_memory()?;
+    let db = Database::in_memory()?.into_shared();
     db.write(Batch::new().put("a", "").put("b", ""))?;
     let clone = db.clone();
     run(async move {

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Programs for the crate of 0.3.0 that its own tests do not cover. tests/compat runs those.
+
+use std::panic::{RefUnwindSafe, UnwindSafe};
+
+use firn::*;
+
+use crate::{MINUTE, failure, listed};
+
+#[test]
+fn a_clone_of_a_database_is_a_keyspace_that_does_not_keep_it_open() -> Result<()> {
+    let folder = tempfile::tempdir().unwrap();
+    let db = Database::open(&folder)?;
+    let worker: Keyspace = db.clone();
+    let _: Keyspace = Reader::open(&folder)?.clone();
+    drop(db);
+    assert_eq!(failure(worker.get("k")), ErrorKind::Closed);
+    Database::open(&folder)?.close()
+}
+
+#[test]
+fn types_keep_their_auto_traits() {
+    fn sent<T: Send + Unpin + UnwindSafe + RefUnwindSafe>() {}
+    fn shared<T: Send + Sync + Unpin + UnwindSafe + RefUnwindSafe>() {}
+    fn local<T: Unpin + UnwindSafe + RefUnwindSafe>() {}
+    shared::<(Database, Reader, Keyspace, Snapshot, Pinned, Error, Statistics, Change, Event)>();
+    shared::<(Options, KeyspaceOptions, WriteOptions, Resources, ReaderStatus, ScrubStatus)>();
+    sent::<(Iter, Cursor, Batch, Transaction, BulkLoad, Changes)>();
+    local::<(TransactionView, Iter<TransactionView>, Cursor<TransactionView>)>();
+}
