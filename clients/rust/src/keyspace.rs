@@ -99,9 +99,12 @@ impl Keyspace {
         Snapshot::new(self.clone())
     }
 
-    /// Returns a handle whose writes use these options, and this handle's where these set none.
-    /// They also apply where a [batch](Batch::in_keyspace), a
-    /// [transaction](Transaction::in_keyspace) or a bulk load names the handle.
+    /// Returns a handle whose writes use these options. They also apply where a
+    /// [batch](Batch::in_keyspace), a [transaction](Transaction::in_keyspace) or a bulk load names
+    /// the handle.
+    ///
+    /// They replace this handle's options, but [`Disk`](crate::Durability::Disk) stays unless they
+    /// set a durability. To keep the others too, use [`and_with`](Self::and_with).
     ///
     /// ```
     /// use firn::{Durability, WriteOptions};
@@ -116,6 +119,14 @@ impl Keyspace {
     /// ```
     #[must_use]
     pub fn with(&self, options: WriteOptions) -> Keyspace {
+        let durability = self.settings().durability.filter(|_| self.settings().requires_sync());
+        let kept = WriteSettings { durability, ..WriteSettings::default() };
+        self.with_settings(options.to_settings().or(kept)).into_owned()
+    }
+
+    /// Like [`with`](Self::with), and keeps each option of this handle that these do not set.
+    #[must_use]
+    pub fn and_with(&self, options: WriteOptions) -> Keyspace {
         self.with_settings(options.to_settings().or(self.settings())).into_owned()
     }
 

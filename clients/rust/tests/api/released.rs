@@ -28,3 +28,16 @@ fn types_keep_their_auto_traits() {
     sent::<(Iter, Cursor, Batch, Transaction, BulkLoad, Changes)>();
     local::<(TransactionView, Iter<TransactionView>, Cursor<TransactionView>)>();
 }
+
+#[test]
+fn a_second_with_drops_the_expiry_and_a_weak_durability() -> Result<()> {
+    let folder = tempfile::tempdir().unwrap();
+    let db = Database::open_with(&folder, &Options::new().durability(Durability::Disk))?;
+    let cache = db.with(WriteOptions::new().expire_after(MINUTE).durability(Durability::Process));
+    let syncs = db.statistics().wal_syncs;
+    cache.with(WriteOptions::new()).put("k", "v")?;
+    assert!(db.statistics().wal_syncs > syncs);
+    let mut cursor = db.cursor(..);
+    assert!(cursor.move_next()?.is_some() && cursor.expires().is_none());
+    Ok(())
+}

@@ -36,12 +36,12 @@ fn is_synced(db: &Database, write: impl FnOnce() -> Result<()>) -> bool {
 }
 
 #[test]
-fn a_second_with_adds_to_the_first() -> Result<()> {
+fn a_second_with_keeps_disk_and_and_with_keeps_everything() -> Result<()> {
     let (_folder, db) = on_disk();
     let holds = db.with(durability(Durability::Disk)).with(expiring(10));
     assert!(is_synced(&db, || holds.put("a", "")));
     assert!(is_synced(&db, || holds.with(expiring(20)).put("b", "")));
-    assert!(!is_synced(&db, || holds.with(durability(Durability::Process)).put("c", "")));
+    assert!(!is_synced(&db, || holds.and_with(durability(Durability::Process)).put("c", "")));
     assert_eq!(["a", "b", "c"].map(|key| minutes_left(&db, key)), [10, 20, 10].map(Some));
     Ok(())
 }
