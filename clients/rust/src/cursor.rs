@@ -18,8 +18,8 @@ pub type Entry<'a> = (&'a [u8], &'a [u8]);
 /// A cursor keeps the memtables of its state in memory. A long export should therefore hold a
 /// [`Snapshot`](crate::Snapshot), and create a new cursor from time to time.
 ///
-/// The cursor of a keyspace or a snapshot [borrows nothing](crate#ownership). That of a transaction
-/// borrows it, as `Source`.
+/// `Source` is what it borrows. Unless that is a transaction, [`into_owned`](Self::into_owned) ends
+/// the borrow.
 ///
 /// ```
 /// # let db = firn::Database::in_memory()?;
@@ -49,6 +49,13 @@ enum Position {
 }
 
 type Move = unsafe extern "C" fn(*mut ffi::firn_iterator);
+
+impl Cursor<'_> {
+    /// Returns it without the borrow, so that a task or a struct can [own](crate#ownership) it.
+    pub fn into_owned(self) -> Cursor<'static> {
+        Cursor { handle: self.handle.into_owned(), position: self.position, source: PhantomData }
+    }
+}
 
 impl<'a, Source> Cursor<'a, Source> {
     /// # Safety

@@ -242,7 +242,7 @@ impl Database {
         // that it may call.
         unsafe {
             check(open(options.raw(), &mut raw))?;
-Ok(Self(Keyspace::new(Handle::new(raw).keeping(options.callbacks().cloned()))))
+            Ok(Self(Keyspace::new(Handle::new(raw).keeping(options.callbacks().cloned()))))
         }
     }
 

@@ -28,6 +28,13 @@ impl<T: Object> Handle<'_, T> {
         Self { raw, callbacks: None, owner: PhantomData }
     }
 
+    /// Ends the borrow of the owner.
+    #[inline]
+    pub fn into_owned(self) -> Handle<'static, T> {
+        let mut old = ManuallyDrop::new(self);
+        Handle { raw: old.raw, callbacks: old.callbacks.take(), owner: PhantomData }
+    }
+
     /// Keeps the callbacks alive until the object is freed.
     pub fn keeping(mut self, callbacks: Option<Arc<Callbacks>>) -> Self {
         self.callbacks = callbacks;

@@ -7,8 +7,6 @@ use crate::{Cursor, Keyspace, Result};
 /// Iterates over copies of the keys and values in a range, from either end. It sees the state at
 /// its creation, and ends after an error. To avoid the copies, use a [`Cursor`].
 ///
-/// It [borrows nothing](crate#ownership), unless it scans a transaction.
-///
 /// ```
 /// # let db = firn::Database::in_memory()?;
 /// db.put("day:1", "rain")?;
@@ -30,6 +28,14 @@ pub struct Iter<'a, Source = Keyspace> {
 }
 
 type Pair = (Vec<u8>, Vec<u8>);
+
+impl Iter<'_> {
+    /// Returns it without the borrow, so that a task or a struct can [own](crate#ownership) it.
+    pub fn into_owned(self) -> Iter<'static> {
+        let Self { cursor, is_at_front, other_end } = self;
+        Iter { cursor: cursor.map(Cursor::into_owned), is_at_front, other_end }
+    }
+}
 
 impl<'a, Source> Iter<'a, Source> {
     pub(crate) fn new(cursor: Cursor<'a, Source>) -> Self {
@@ -112,6 +118,13 @@ impl<Source> FusedIterator for Iter<'_, Source> {}
 #[derive(Debug)]
 #[must_use = "iterators are lazy"]
 pub struct Keys<'a, Source = Keyspace>(Iter<'a, Source>);
+
+impl Keys<'_> {
+    /// Returns it without the borrow, so that a task or a struct can [own](crate#ownership) it.
+    pub fn into_owned(self) -> Keys<'static> {
+        Keys(self.0.into_owned())
+    }
+}
 
 impl<Source> Iterator for Keys<'_, Source> {
     type Item = Result<Vec<u8>>;

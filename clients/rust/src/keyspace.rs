@@ -53,7 +53,7 @@ impl Keyspace {
     }
 
     /// Like [`get`](Self::get), without the copy.
-    pub fn get_pinned(&self, key: impl AsRef<[u8]>) -> Result<Option<Pinned<'static>>> {
+    pub fn get_pinned(&self, key: impl AsRef<[u8]>) -> Result<Option<Pinned<'_>>> {
         self.get_at(None, key.as_ref())
     }
 
@@ -85,17 +85,17 @@ impl Keyspace {
     }
 
     /// Iterates over the keys and values in a range, or with [`Iter::keys`] only over its keys.
-    pub fn range(&self, range: impl KeyRange) -> Iter<'static> {
+    pub fn range(&self, range: impl KeyRange) -> Iter<'_> {
         Iter::new(self.cursor(range))
     }
 
     /// Returns a cursor over a range, which can seek and copies nothing.
-    pub fn cursor(&self, range: impl KeyRange) -> Cursor<'static> {
+    pub fn cursor(&self, range: impl KeyRange) -> Cursor<'_> {
         self.cursor_at(None, range)
     }
 
     /// Takes a snapshot of the whole database, which reads from this keyspace.
-    pub fn snapshot(&self) -> Snapshot<'static> {
+    pub fn snapshot(&self) -> Snapshot<'_> {
         Snapshot::new(self.clone())
     }
 
@@ -186,7 +186,7 @@ impl Keyspace {
     }
 
     /// Begins a transaction. To retry it on conflict, use [`transact`](Self::transact).
-    pub fn begin(&self) -> Transaction<'static> {
+    pub fn begin(&self) -> Transaction<'_> {
         Transaction::new(self)
     }
 

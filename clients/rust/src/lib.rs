@@ -23,15 +23,16 @@
 //!
 //! # Ownership
 //!
-//! Iterators, cursors, snapshots, pinned values, transactions and batches borrow nothing: their
-//! lifetime parameter is `'static`. A function can return them, and a task can own them. Only the
-//! views and iterators of a transaction, bulk loads and streams of changes borrow their source.
+//! Iterators, cursors, snapshots, pinned values and transactions borrow their keyspace. Their method
+//! `into_owned` ends the borrow, and copies nothing. A function can then return them, and a task can
+//! own them. A batch borrows nothing, and [`Database::into_shared`] gives a database several owners.
+//! The views and iterators of a transaction, bulk loads and streams of changes always borrow.
 //!
 //! ```
 //! use firn::{Database, Iter, Result};
 //!
 //! fn rows(db: &Database, table: &str) -> Result<Iter<'static>> {
-//!     Ok(db.keyspace(table)?.range(..))
+//!     Ok(db.keyspace(table)?.range(..).into_owned())
 //! }
 //!
 //! let db = Database::in_memory()?;

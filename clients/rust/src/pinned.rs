@@ -18,6 +18,11 @@ unsafe impl Send for Pinned<'_> {}
 unsafe impl Sync for Pinned<'_> {}
 
 impl Pinned<'_> {
+    /// Returns it without the borrow or a copy, so that a task or a struct can [own](crate#ownership) it.
+    pub fn into_owned(self) -> Pinned<'static> {
+        Pinned { bytes: self.bytes, _handle: self._handle.into_owned() }
+    }
+
     /// # Safety
     ///
     /// `raw` is null, or a new value that nothing else frees.

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+use std::marker::PhantomData;
 use std::sync::Arc;
 
 use crate::handle::Handle;
 use crate::{Cursor, Iter, KeyRange, Keyspace, Pinned, Result, ffi};
 
 /// The state of a database at one moment. While it exists, compactions keep the old versions that
-/// it sees. It is cheap to clone, and [borrows nothing](crate#ownership).
+/// it sees. It is cheap to clone.
 ///
 /// ```
 /// # let db = firn::Database::in_memory()?;
@@ -21,21 +22,27 @@ use crate::{Cursor, Iter, KeyRange, Keyspace, Pinned, Result, ffi};
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Snapshot<'a> {
-    handle: Arc<Handle<'a, ffi::firn_snapshot>>,
+    handle: Arc<Handle<'static, ffi::firn_snapshot>>,
     keyspace: Keyspace,
+    lifetime: PhantomData<&'a Keyspace>,
 }
 
 impl<'a> Snapshot<'a> {
     pub(crate) fn new(keyspace: Keyspace) -> Self {
         // SAFETY: The database is live, and the snapshot is new.
         let handle = unsafe { Handle::new(ffi::firn_take_snapshot(keyspace.raw())) };
-        Self { handle: Arc::new(handle), keyspace }
+        Self { handle: Arc::new(handle), keyspace, lifetime: PhantomData }
+    }
+
+    /// Returns it without the borrow, so that a task or a struct can [own](crate#ownership) it.
+    pub fn into_owned(self) -> Snapshot<'static> {
+        Snapshot { handle: self.handle, keyspace: self.keyspace, lifetime: PhantomData }
     }
 
     /// Returns the same moment in another keyspace. If that belongs to another database, reads fail
     /// with [`InvalidArgument`](crate::ErrorKind::InvalidArgument).
     pub fn in_keyspace(&self, keyspace: &Keyspace) -> Self {
-        Self { handle: self.handle.clone(), keyspace: keyspace.clone() }
+        Self { handle: self.handle.clone(), keyspace: keyspace.clone(), lifetime: PhantomData }
     }
 
     /// Returns the number of the last write that it sees.

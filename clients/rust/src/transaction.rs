@@ -26,8 +26,8 @@ use crate::{Cursor, Iter, KeyRange, Keyspace, callbacks, ffi};
 /// # Ok::<(), firn::Error>(())
 /// ```
 ///
-/// It [borrows nothing](crate#ownership), and threads can share it. Their calls take turns. A task
-/// can therefore hold it, a reference to it or its iterator across an `await`:
+/// Threads can share it, and their calls take turns. A task can therefore hold
+/// it, a reference to it or its iterator across an `await`:
 ///
 /// ```
 /// # async fn run(_job: &[u8]) {}
@@ -69,11 +69,17 @@ impl Transaction<'_> {
     pub(crate) unsafe fn from_raw(home: &Keyspace, raw: *mut ffi::firn_transaction) -> Self {
         // SAFETY: Guaranteed by the caller.
         let handle = unsafe { Handle::new(raw) };
-        let state = State { handle, home: home.clone(), settings: home.settings() };
-        Self(TransactionView {
-            state: MaybeOwned::Owned(Mutex::new(state)),
-            keyspace: MaybeOwned::Owned(home.clone()),
-        })
+        Self::from_state(State { handle, home: home.clone(), settings: home.settings() })
+    }
+
+    fn from_state(state: State) -> Self {
+        let keyspace = MaybeOwned::Owned(state.home.clone());
+        Self(TransactionView { state: MaybeOwned::Owned(Mutex::new(state)), keyspace })
+    }
+
+    /// Returns it without the borrow, so that a task or a struct can [own](crate#ownership) it.
+    pub fn into_owned(self) -> Transaction<'static> {
+        Transaction::from_state(self.into_state())
     }
 
     /// Ends the use of a transaction that the library has lent, without freeing it.

@@ -77,7 +77,7 @@ fn a_local_limit_serves_tables_from_the_archive() -> Result<()> {
     assert!(status.cold_bytes > 2_500_000 && status.local_bytes <= 1 << 20, "{status:?}");
     assert!(status.read_requests > 0 && status.bytes_downloaded > 0, "{status:?}");
     // An iterator that outlives the database returns right values, or fails.
-    let entries = db.range(..);
+    let entries = db.range(..).into_owned();
     drop((db, options));
     assert!(
         entries.zip(0..).all(|(entry, key)| entry.ok().is_none_or(|entry| entry.1 == value(key)))

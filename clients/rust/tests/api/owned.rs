@@ -82,9 +82,10 @@ fn reads_outlive_every_handle_of_their_database() -> Result<()> {
         users.write(Batch::new().put("a", "1").put("large", [7; 100_000]))?;
         db.flush()?;
         users.write(Batch::new().merge("a", "2").put("b", "3"))?;
-        let followed = Reader::open_with(&folder, &options)?.keyspace("users")?.range(.."c");
-        let pinned = ["b", "large"].map(|key| users.get_pinned(key).unwrap().unwrap());
-        (Box::new(users.range(..)) as Rows, followed, pinned)
+        let followed =
+            Reader::open_with(&folder, &options)?.keyspace("users")?.range(.."c").into_owned();
+        let pinned = ["b", "large"].map(|key| users.get_pinned(key).unwrap().unwrap().into_owned());
+        (Box::new(users.range(..).into_owned()) as Rows, followed, pinned)
     };
     assert_eq!(failure(Database::open(&folder)), Busy);
     let values = elsewhere(|| Vec::from_iter(rows.map(|row| row.unwrap().1)));
@@ -101,14 +102,28 @@ fn snapshots_transactions_and_batches_move_into_tasks() -> Result<()> {
     batch.in_keyspace(&db.keyspace("users")?).put("1", "Alice");
     let writer = db.clone();
     elsewhere(move || writer.write(&batch))?;
-    let snapshot = db.snapshot().in_keyspace(&db.keyspace("users")?);
-    let transaction = db.keyspace("users")?.begin();
+    let snapshot = db.snapshot().in_keyspace(&db.keyspace("users")?).into_owned();
+    let transaction = db.keyspace("users")?.begin().into_owned();
     elsewhere(move || {
         transaction.put("2", "Bob");
         transaction.commit()
     })?;
     assert_eq!(run(async move { listed(snapshot.range(..)) }), "1=Alice");
     assert_eq!(listed(db.keyspace("users")?.range(..)), "1=Alice 2=Bob");
+    Ok(())
+}
+
+#[test]
+fn a_scan_keeps_its_position_when_it_becomes_owned() -> Result<()> {
+    let db = Database::in_memory()?;
+    db.write(Batch::new().put("a", "").put("b", "").put("c", ""))?;
+    let (mut keys, mut cursor) = (db.range(..).keys(), db.cursor(..));
+    keys.next_back();
+    cursor.seek("b")?;
+    let (keys, mut cursor) = (keys.into_owned(), cursor.into_owned());
+    db.close()?;
+    assert_eq!(elsewhere(|| keys.collect::<Result<Vec<_>>>())?, [b"a", b"b"]);
+    assert_eq!(cursor.move_next()?.unwrap().0, b"c");
     Ok(())
 }
 
@@ -195,40 +210,6 @@ fn a_batch_that_outlives_its_database_is_refused_by_later_ones() -> Result<()> {
     batch.clear();
     assert_eq!(Arc::strong_count(&closure), 1);
     Ok(())
-}
-
-#[test]
-fn programs_that_name_shorter_lifetimes_still_compile() -> Result<()> {
-    struct Report<'a>(Snapshot<'a>, Iter<'a>, Transaction<'a>, Batch<'a>);
-    fn report<'a>(db: &'a Database, users: &'a Keyspace) -> Report<'a> {
-        let mut batch = Batch::new();
-        batch.in_keyspace(users).put("k", "v");
-        Report(db.snapshot().in_keyspace(users), users.range(..), db.begin(), batch)
-    }
-    let db = Database::in_memory()?;
-    let users = db.keyspace("users")?;
-    let Report(snapshot, entries, transaction, batch) = report(&db, &users);
-    db.write(&batch)?;
-    let view = transaction.in_keyspace(&users); // Still in scope at the commit.
-    view.put("l", "w");
-    transaction.commit()?;
-    assert_eq!(
-        [listed(snapshot.range(..)), listed(entries), listed(users.range(..))],
-        ["", "", "k=v l=w"]
-    );
-    Ok(())
-}
-
-#[test]
-fn a_batch_may_stay_in_scope_after_the_lifetime_that_it_names() -> Result<()> {
-    fn fill<'a>(batch: &mut Batch<'a>, users: &'a Keyspace) {
-        batch.in_keyspace(users).put("k", "v");
-    }
-    let mut batch = Batch::new();
-    let db = Database::in_memory()?;
-    fill(&mut batch, &db);
-    db.write(&batch)?;
-    db.close()
 }
 
 #[test]

@@ -41,3 +41,62 @@ fn a_second_with_drops_the_expiry_and_a_weak_durability() -> Result<()> {
     assert!(cursor.move_next()?.is_some() && cursor.expires().is_none());
     Ok(())
 }
+
+#[test]
+fn programs_that_name_shorter_lifetimes_still_compile() -> Result<()> {
+    struct Report<'a>(Snapshot<'a>, Iter<'a>, Transaction<'a>, Batch<'a>);
+    fn report<'a>(db: &'a Database, users: &'a Keyspace) -> Report<'a> {
+        let mut batch = Batch::new();
+        batch.in_keyspace(users).put("k", "v");
+        Report(db.snapshot().in_keyspace(users), users.range(..), db.begin(), batch)
+    }
+    let db = Database::in_memory()?;
+    let users = db.keyspace("users")?;
+    let Report(snapshot, entries, transaction, batch) = report(&db, &users);
+    db.write(&batch)?;
+    let view = transaction.in_keyspace(&users); // Still in scope at the commit.
+    view.put("l", "w");
+    transaction.commit()?;
+    assert_eq!(
+        [listed(snapshot.range(..)), listed(entries), listed(users.range(..))],
+        ["", "", "k=v l=w"]
+    );
+    Ok(())
+}
+
+#[test]
+fn a_batch_may_stay_in_scope_after_the_lifetime_that_it_names() -> Result<()> {
+    fn fill<'a>(batch: &mut Batch<'a>, users: &'a Keyspace) {
+        batch.in_keyspace(users).put("k", "v");
+    }
+    let mut batch = Batch::new();
+    let db = Database::in_memory()?;
+    fill(&mut batch, &db);
+    db.write(&batch)?;
+    db.close()
+}
+
+#[test]
+fn methods_that_are_named_by_path_return_borrows() -> Result<()> {
+    fn snapshots(keyspaces: &[Keyspace]) -> impl Iterator<Item = Snapshot<'_>> {
+        keyspaces.iter().map(Keyspace::snapshot)
+    }
+    // As the crates for self-referential structs take them.
+    fn takes(
+        _: impl Fn(&Keyspace) -> Snapshot<'_>,
+        _: impl Fn(&Keyspace) -> Transaction<'_>,
+        _: impl Fn(&Keyspace, std::ops::RangeFull) -> Iter<'_>,
+        _: impl Fn(&Keyspace, std::ops::RangeFull) -> Cursor<'_>,
+        _: impl Fn(&Keyspace, Vec<u8>) -> Result<Option<Pinned<'_>>>,
+    ) {
+    }
+    takes(
+        Keyspace::snapshot,
+        Keyspace::begin,
+        Keyspace::range,
+        Keyspace::cursor,
+        Keyspace::get_pinned,
+    );
+    assert_eq!(snapshots(&[Database::in_memory()?.keyspace("users")?]).count(), 1);
+    Ok(())
+}
