@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use crate::database::c_path;
-use crate::error::{Result, check};
+use crate::error::{Error, Result, check};
 use crate::handle::Handle;
 use crate::{Database, Options, callbacks, ffi, time};
 
-/// A continuous backup of one database in a directory. It is about a second behind, can be
-/// restored to any moment within its retention, and can hold the tables that exceed a
+/// A continuous backup of one database in a directory or a bucket. It is about a second behind,
+/// can be restored to any moment within its retention, and can hold the tables that exceed a
 /// [local limit](Options::local_bytes_max). A database writes it through [`Options::archive`].
 ///
 /// The methods here need no open database, and change nothing in the archive. They fail with
@@ -84,9 +84,36 @@ pub struct ArchiveReport {
 }
 
 impl Archive {
+    /// Names an archive by a URL such as `s3://bucket/prefix?region=eu-west-1`, or by the path of a
+    /// directory. Credentials come from the variables and files of the AWS command line. It makes no
+    /// request, so a missing bucket shows at the first call.
+    ///
+    /// Without the feature `s3`, a URL fails with [`Unsupported`](crate::ErrorKind::Unsupported).
+    pub fn open(location: &str) -> Result<Self> {
+        if !is_url(location) {
+            return Self::in_directory(location);
+        }
+        #[cfg(feature = "s3")]
+        {
+            let url = crate::error::c_string("URL", location.as_bytes())?;
+            // SAFETY: The URL is a C string, and on success the store is new.
+            unsafe { Self::open_by(|store| ffi::firn_open_store(url.as_ptr(), store)) }
+        }
+        #[cfg(not(feature = "s3"))]
+        Err(Error::unsupported(
+            "this build cannot open the URL of an archive: add features = [\"s3\"] to firn in \
+             Cargo.toml, or name a directory",
+        ))
+    }
+
     /// Names an archive in a directory, which the first upload creates. It may be on a network file
     /// system.
     pub fn in_directory(path: impl AsRef<Path>) -> Result<Self> {
+        if is_url(&path.as_ref().to_string_lossy()) {
+            return Err(Error::invalid_argument(
+                "the directory of an archive is a URL: call Archive::open, with the feature s3",
+            ));
+        }
         let path = c_path(path)?;
         // SAFETY: The path is a C string, and on success the store is new.
         unsafe { Self::open_by(|store| ffi::firn_open_directory_store(path.as_ptr(), store)) }
@@ -159,7 +186,7 @@ impl Archive {
     /// # Safety
     ///
     /// `open` returns a new error, or stores a new store and returns null.
-    unsafe fn open_by(
+    pub(crate) unsafe fn open_by(
         open: impl FnOnce(*mut *mut ffi::firn_store) -> *mut ffi::firn_error,
     ) -> Result<Self> {
         callbacks::assert_outside();
@@ -187,6 +214,10 @@ impl ArchivePoint {
     fn new(point: &ffi::firn_archive_point) -> Self {
         Self { time: time::from_unix(point.time), sequence: point.sequence }
     }
+}
+
+fn is_url(location: &str) -> bool {
+    location.split_once("://").is_some_and(|(scheme, _)| !scheme.contains('/'))
 }
 
 unsafe extern "C" fn push_span(context: *mut c_void, span: *const ffi::firn_archive_span) {

@@ -2,6 +2,7 @@
 //! The declarations of `firn/c.h` that the crate uses. `ffi/tests.rs` has a C compiler compare them
 //! with the header. `u8` stands for `char` where the bytes are not a C string.
 #![allow(non_camel_case_types)]
+#![cfg_attr(not(feature = "s3"), allow(dead_code))] // The functions of libfirn_s3.
 
 use std::borrow::Cow;
 use std::ffi::{CStr, c_char, c_int, c_uint, c_void};
@@ -340,6 +341,12 @@ functions! {
 
     fn firn_open_directory_store(directory: *const c_char, store: *mut *mut firn_store)
         -> *mut firn_error;
+    fn firn_open_store(url: *const c_char, store: *mut *mut firn_store) -> *mut firn_error;
+    fn firn_read_archive_key(path: *const c_char, key: *mut *mut firn_value) -> *mut firn_error;
+    fn firn_open_encrypted_store(store: *const firn_store, key: *const u8, key_size: usize,
+        encrypted: *mut *mut firn_store) -> *mut firn_error;
+    fn firn_rotate_archive_key(store: *const firn_store, old_key: *const u8, old_key_size: usize,
+        new_key: *const u8, new_key_size: usize, keep_old_key: c_int) -> *mut firn_error;
     fn firn_store_free(store: *mut firn_store);
     fn firn_options_set_archive(options: *mut firn_options, store: *const firn_store);
     fn firn_sync_archive(database: *mut firn_database, timeout_milliseconds: u64)

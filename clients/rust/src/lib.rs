@@ -77,6 +77,8 @@ mod callbacks;
 mod changes;
 mod cursor;
 mod database;
+#[cfg(feature = "s3")]
+mod encryption;
 mod error;
 mod ffi;
 mod handle;
@@ -107,6 +109,8 @@ pub use callbacks::{Event, EventKind, FilterVerdict, MergeResult};
 pub use changes::{Change, Changes, Operation};
 pub use cursor::{Cursor, Entry};
 pub use database::Database;
+#[cfg(feature = "s3")]
+pub use encryption::{ArchiveKey, OldKey};
 pub use error::{Error, ErrorKind, Result};
 pub use iter::{Iter, Keys};
 pub use keyspace::Keyspace;

@@ -17,12 +17,8 @@ const UNUSED: &[&str] = &[
     "firn_compact_level",
     "firn_levels",
     "firn_multi_contains",
-    "firn_open_encrypted_store",
-    "firn_open_store",
-    "firn_read_archive_key",
     "firn_resources_new",
     "firn_restore_archive",
-    "firn_rotate_archive_key",
 ];
 
 pub trait CType {

@@ -154,3 +154,36 @@ fn missing_moments_and_damage_are_errors() -> Result<()> {
     assert_eq!(failure(archive.verify()), Corruption);
     Ok(())
 }
+
+#[test]
+fn a_url_is_never_taken_for_a_directory() {
+    let error = Archive::in_directory("s3://bucket/app").unwrap_err();
+    assert!(error.kind() == InvalidArgument && error.to_string().contains("Archive::open"));
+    let error = Archive::open("s3://").unwrap_err().to_string();
+    let advice = if cfg!(feature = "s3") { "s3://BUCKET/PREFIX" } else { r#"features = ["s3"]"# };
+    assert!(error.contains(advice), "{error}");
+}
+
+#[cfg(feature = "s3")]
+#[test]
+fn an_encrypted_archive_opens_only_with_its_keys() -> Result<()> {
+    let (path, ..) = new_archive();
+    let store = Archive::open(&format!("file://{}", path("archive").display()))?;
+    fs::write(path("key"), "07".repeat(32)).unwrap();
+    let options = Options::new().archive(&store.encrypted(&ArchiveKey::read(path("key"))?)?);
+    let db = Database::open_with(path("db"), &options)?;
+    db.put("k", "v")?;
+    db.close()?;
+
+    let keys = [7, 8, 9].map(|byte| ArchiveKey::from([byte; 32]));
+    let opening = || keys.each_ref().map(|key| store.encrypted(key).unwrap().verify().is_ok());
+    assert_eq!((opening(), store.verify().is_ok()), ([true, false, false], false));
+    store.rotate_key(&keys[0], &keys[1], OldKey::Keep)?;
+    assert_eq!(opening(), [true, true, false]);
+    store.rotate_key(&keys[1], &keys[2], OldKey::Revoke)?;
+    assert_eq!(opening()[1..], [false, true]);
+    store.encrypted(&keys[2])?.restore(path("restored"), Moment::Latest)?;
+    assert_eq!(text(Database::open(path("restored"))?.get("k")), "v");
+    assert_eq!(format!("{:?}", keys[0]), "ArchiveKey(..)");
+    Ok(())
+}
