@@ -6,10 +6,19 @@
 # only once, although each builds in other folders. A step is skipped only if its input is the same:
 # the preprocessed text for the compiler, and the objects for the link-time optimiser.
 set -eu
+output_of() {
+  while [ "$1" != -o ]; do shift; done
+  echo "$2"
+}
+
 case " $* " in
   *" -E "*) # From ccache below. Without line markers, the text names no folder.
     exec "$@" -P ;;
   *" -c "*) # Warnings and cargo's options do not change what the optimiser gets.
+    case " $* " in
+      *" -MD "*) ;;
+      *" -o "*) set -- "$@" -MD -MT object -MF "$(output_of "$@").d" ;; # ccache hashes that CMake passes these.
+    esac
     unset LC_ALL LC_CTYPE LC_MESSAGES # ccache tells locales apart, and cargo sets its own.
     LANG=C.UTF-8 CCACHE_BASEDIR='' CCACHE_NODIRECT=1 CCACHE_PREFIX_CPP=$0 \
       CCACHE_IGNOREOPTIONS='-W* -w -m64 -march=x86-64 -fPIC -ffunction-sections -fdata-sections' exec ccache "$@" ;;
