@@ -180,9 +180,9 @@ fn an_encrypted_archive_opens_only_with_its_keys() -> Result<()> {
     assert_eq!((opening(), store.verify().is_ok()), ([true, false, false], false));
     store.rotate_key(&keys[0], &keys[1], OldKey::Keep)?;
     assert_eq!(opening(), [true, true, false]);
-    store.rotate_key(&keys[1], &keys[2], OldKey::Revoke)?;
-    assert_eq!(opening()[1..], [false, true]);
-    store.encrypted(&keys[2])?.restore(path("restored"), Moment::Latest)?;
+    store.rotate_key(&keys[0], &keys[1], OldKey::Revoke)?;
+    assert_eq!(opening(), [false, true, false]);
+    store.encrypted(&keys[1])?.restore(path("restored"), Moment::Latest)?;
     assert_eq!(text(Database::open(path("restored"))?.get("k")), "v");
     assert_eq!(format!("{:?}", keys[0]), "ArchiveKey(..)");
     Ok(())
