@@ -26,9 +26,12 @@ foreach(part IN LISTS parts)
 endforeach()
 file(GENERATE OUTPUT sources.txt CONTENT "${lines}")
 
-firn_python_test(rust_client quick PYTEST tests/crate_test.py ENVIRONMENT
+set(environment
   FIRN_LIB_DIR=${PROJECT_BINARY_DIR} LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}
   FIRN_SOURCE_LIST=${CMAKE_CURRENT_BINARY_DIR}/sources.txt FIRN_FEATURES=${features}
   CARGO_TARGET_DIR=${CMAKE_CURRENT_BINARY_DIR}/target CARGO_INCREMENTAL=0
   CARGO_PROFILE_DEV_DEBUG=line-tables-only "RUSTFLAGS=${flags}" "RUSTDOCFLAGS=${flags}"
   RUST_BACKTRACE=0 RUSTC_BOOTSTRAP=1)  # Only then does rustdoc check the codes of compile_fail.
+firn_python_test(rust_client quick PYTEST tests/crate_test.py ENVIRONMENT ${environment})
+firn_python_test(compat.rust extended PYTEST ../../tests/compat/rust_programs_test.py
+  ENVIRONMENT ${environment})

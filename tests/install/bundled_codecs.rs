@@ -10,6 +10,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     frame.finish().1?;
     assert_eq!(zstd::decode_all(&*zstd::encode_all(&b"text"[..], 3)?)?, b"text");
 
+    let refused = firn::Archive::open("s3://bucket/app").unwrap_err();
+    assert!(refused.to_string().contains(r#"add features = ["s3"]"#));
+
     let paths = Vec::from_iter(std::env::args().skip(1));
     let db = firn::Database::open(&paths[0])?;
     for entry in db.range(..) {

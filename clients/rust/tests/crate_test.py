@@ -9,9 +9,11 @@ from rust_project import CRATE, cargo
 
 pytestmark = rust_project.needs_cargo
 
+FEATURES = os.environ.get("FIRN_FEATURES", "").split()
+
 
 def test_unit_integration_and_documentation_tests_pass():
-    features = ("--no-default-features", f"--features={os.environ['FIRN_FEATURES']}")
+    features = ("--no-default-features", f"--features={','.join(FEATURES)}")
     done = cargo("test", "--locked", "--no-fail-fast", *features, cwd=CRATE)
     assert done.returncode == 0, done.stdout + done.stderr
     counts = re.findall(r"(\d+) passed; 0 failed; 0 ignored", done.stdout)
@@ -19,6 +21,7 @@ def test_unit_integration_and_documentation_tests_pass():
 
 
 def test_manuals_program_prints_what_its_comments_say(tmp_path):
-    rust_project.create(tmp_path, f'firn = {{ path = "{CRATE}", default-features = false }}')
+    rust_project.create(
+        tmp_path, f'firn = {{ path = "{CRATE}", default-features = false, features = {FEATURES} }}')
     shutil.copy(CRATE / "Cargo.lock", tmp_path)  # Reuses the compiled dependencies.
     rust_project.check_output(tmp_path)
