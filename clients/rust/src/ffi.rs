@@ -2,6 +2,7 @@
 //! The declarations of `firn/c.h` that the crate uses. `ffi/tests.rs` has a C compiler compare them
 //! with the header. `u8` stands for `char` where the bytes are not a C string.
 #![allow(non_camel_case_types)]
+#![cfg_attr(not(feature = "s3"), allow(dead_code))] // The functions of libfirn_s3.
 
 use std::borrow::Cow;
 use std::ffi::{CStr, c_char, c_int, c_uint, c_void};
@@ -270,6 +271,12 @@ functions! {
     fn firn_batch_add(batch: *mut firn_batch, key: *const u8, key_size: usize, number: i64);
     fn firn_batch_append(batch: *mut firn_batch, key: *const u8, key_size: usize, bytes: *const u8,
         size: usize);
+    fn firn_batch_merge_with_expiry(batch: *mut firn_batch, key: *const u8, key_size: usize,
+        operand: *const u8, operand_size: usize, expire_after: u64);
+    fn firn_batch_add_with_expiry(batch: *mut firn_batch, key: *const u8, key_size: usize,
+        number: i64, expire_after: u64);
+    fn firn_batch_append_with_expiry(batch: *mut firn_batch, key: *const u8, key_size: usize,
+        bytes: *const u8, size: usize, expire_after: u64);
 
     fn firn_iterator_new(database: *const firn_database, lower: *const u8, lower_size: usize,
         upper: *const u8, upper_size: usize, snapshot: *const firn_snapshot) -> *mut firn_iterator;
@@ -290,6 +297,8 @@ functions! {
     fn firn_begin(database: *const firn_database) -> *mut firn_transaction;
     fn firn_transaction_free(transaction: *mut firn_transaction);
     fn firn_transaction_for(transaction: *mut firn_transaction, keyspace: *const firn_database);
+    fn firn_transaction_set_write_options(transaction: *mut firn_transaction,
+        options: *const firn_write_options);
     fn firn_transaction_get(transaction: *mut firn_transaction, key: *const u8, key_size: usize,
         value: *mut *mut firn_value) -> *mut firn_error;
     fn firn_transaction_contains(transaction: *mut firn_transaction, key: *const u8,
@@ -332,6 +341,12 @@ functions! {
 
     fn firn_open_directory_store(directory: *const c_char, store: *mut *mut firn_store)
         -> *mut firn_error;
+    fn firn_open_store(url: *const c_char, store: *mut *mut firn_store) -> *mut firn_error;
+    fn firn_read_archive_key(path: *const c_char, key: *mut *mut firn_value) -> *mut firn_error;
+    fn firn_open_encrypted_store(store: *const firn_store, key: *const u8, key_size: usize,
+        encrypted: *mut *mut firn_store) -> *mut firn_error;
+    fn firn_rotate_archive_key(store: *const firn_store, old_key: *const u8, old_key_size: usize,
+        new_key: *const u8, new_key_size: usize, keep_old_key: c_int) -> *mut firn_error;
     fn firn_store_free(store: *mut firn_store);
     fn firn_options_set_archive(options: *mut firn_options, store: *const firn_store);
     fn firn_sync_archive(database: *mut firn_database, timeout_milliseconds: u64)

@@ -53,7 +53,7 @@ impl Keyspace {
     }
 
     /// Like [`get`](Self::get), without the copy.
-    pub fn get_pinned(&self, key: impl AsRef<[u8]>) -> Result<Option<Pinned<'static>>> {
+    pub fn get_pinned(&self, key: impl AsRef<[u8]>) -> Result<Option<Pinned<'_>>> {
         self.get_at(None, key.as_ref())
     }
 
@@ -85,23 +85,26 @@ impl Keyspace {
     }
 
     /// Iterates over the keys and values in a range, or with [`Iter::keys`] only over its keys.
-    pub fn range(&self, range: impl KeyRange) -> Iter<'static> {
+    pub fn range(&self, range: impl KeyRange) -> Iter<'_> {
         Iter::new(self.cursor(range))
     }
 
     /// Returns a cursor over a range, which can seek and copies nothing.
-    pub fn cursor(&self, range: impl KeyRange) -> Cursor<'static> {
+    pub fn cursor(&self, range: impl KeyRange) -> Cursor<'_> {
         self.cursor_at(None, range)
     }
 
     /// Takes a snapshot of the whole database, which reads from this keyspace.
-    pub fn snapshot(&self) -> Snapshot<'static> {
+    pub fn snapshot(&self) -> Snapshot<'_> {
         Snapshot::new(self.clone())
     }
 
-    /// Returns a handle whose writes use these options, and this handle's where these set none.
-    /// They also apply where a [batch](Batch::in_keyspace), a
-    /// [transaction](Transaction::in_keyspace) or a bulk load names the handle.
+    /// Returns a handle whose writes use these options. They also apply where a
+    /// [batch](Batch::in_keyspace), a [transaction](Transaction::in_keyspace) or a bulk load names
+    /// the handle.
+    ///
+    /// They replace this handle's options, but [`Disk`](crate::Durability::Disk) stays unless they
+    /// set a durability. To keep the others too, use [`and_with`](Self::and_with).
     ///
     /// ```
     /// use firn::{Durability, WriteOptions};
@@ -116,6 +119,14 @@ impl Keyspace {
     /// ```
     #[must_use]
     pub fn with(&self, options: WriteOptions) -> Keyspace {
+        let durability = self.settings().durability.filter(|_| self.settings().requires_sync());
+        let kept = WriteSettings { durability, ..WriteSettings::default() };
+        self.with_settings(options.to_settings().or(kept)).into_owned()
+    }
+
+    /// Like [`with`](Self::with), and keeps each option of this handle that these do not set.
+    #[must_use]
+    pub fn and_with(&self, options: WriteOptions) -> Keyspace {
         self.with_settings(options.to_settings().or(self.settings())).into_owned()
     }
 
@@ -169,13 +180,13 @@ impl Keyspace {
 
     /// Applies a batch atomically. Its operations go to this keyspace unless they name another.
     pub fn write(&self, batch: &Batch<'_>) -> Result<()> {
-        let writer = self.with_settings(batch.commit_settings(self.settings())?);
+        let writer = self.with_settings(batch.commit_settings(self.settings()));
         // SAFETY: The handles are live, and the batch cannot change while it is borrowed.
         unsafe { check(ffi::firn_write(self.raw(), batch.raw(), writer.options())) }
     }
 
     /// Begins a transaction. To retry it on conflict, use [`transact`](Self::transact).
-    pub fn begin(&self) -> Transaction<'static> {
+    pub fn begin(&self) -> Transaction<'_> {
         Transaction::new(self)
     }
 
@@ -186,12 +197,8 @@ impl Keyspace {
     /// It fails with [`Conflict`](crate::ErrorKind::Conflict) only if what `body` reads keeps
     /// expiring, or if `body` changes it outside the transaction or through another thread.
     ///
-    /// The commit has this handle's [options](Self::with). If `body` writes through a handle with
-    /// [`Disk`](crate::Durability::Disk), the database is synced before this returns. Unless this
-    /// handle has `Disk` too, the writes are visible before that sync, and stay so if it fails.
-    ///
-    /// It fails with [`InvalidArgument`](crate::ErrorKind::InvalidArgument) if `body` writes a value
-    /// through a handle with another [`expire_after`](WriteOptions::expire_after).
+    /// Each write has the [options](Self::with) of the handle that names its keyspace, as in
+    /// [`Transaction::commit`].
     ///
     /// ```
     /// # let db = firn::Database::in_memory()?;

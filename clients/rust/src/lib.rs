@@ -23,15 +23,16 @@
 //!
 //! # Ownership
 //!
-//! Iterators, cursors, snapshots, pinned values, transactions and batches borrow nothing: their
-//! lifetime parameter is `'static`. A function can return them, and a task can own them. Only the
-//! views and iterators of a transaction, bulk loads and streams of changes borrow their source.
+//! Iterators, cursors, snapshots, pinned values and transactions borrow their keyspace. Their method
+//! `into_owned` ends the borrow, and copies nothing. A function can then return them, and a task can
+//! own them. A batch borrows nothing, and [`Database::into_shared`] gives a database several owners.
+//! The views and iterators of a transaction, bulk loads and streams of changes always borrow.
 //!
 //! ```
 //! use firn::{Database, Iter, Result};
 //!
 //! fn rows(db: &Database, table: &str) -> Result<Iter<'static>> {
-//!     Ok(db.keyspace(table)?.range(..))
+//!     Ok(db.keyspace(table)?.range(..).into_owned())
 //! }
 //!
 //! let db = Database::in_memory()?;
@@ -41,7 +42,7 @@
 //! # Ok::<(), firn::Error>(())
 //! ```
 //!
-//! Only a [`Database`] or a [`Reader`] keeps the database open. After the last clone is dropped,
+//! Only a [`Database`], a [`SharedDatabase`] or a [`Reader`] keeps the database open. Once it closes,
 //! existing iterators and pinned values stay readable, and other calls fail with
 //! [`Closed`](ErrorKind::Closed). The directory stays locked until the last iterator, snapshot,
 //! transaction and bulk load are dropped.
@@ -50,8 +51,8 @@
 //!
 //! | types | `Send` | `Sync` |
 //! |---|---|---|
-//! | [`Database`], [`Reader`], [`Keyspace`], [`Snapshot`], [`Pinned`], [`Archive`], options | yes | yes |
-//! | [`Transaction`], [`TransactionView`], [`Batch`] | yes | yes |
+//! | [`Database`], [`SharedDatabase`], [`Reader`], [`Keyspace`], [`Archive`], options | yes | yes |
+//! | [`Snapshot`], [`Pinned`], [`Transaction`], [`TransactionView`], [`Batch`] | yes | yes |
 //! | [`Iter`], [`Keys`], [`Cursor`], [`BulkLoad`], [`Changes`] | yes | no |
 //!
 //! # Callbacks
@@ -76,6 +77,8 @@ mod callbacks;
 mod changes;
 mod cursor;
 mod database;
+#[cfg(feature = "s3")]
+mod encryption;
 mod error;
 mod ffi;
 mod handle;
@@ -86,12 +89,18 @@ mod options;
 mod pinned;
 mod range;
 mod reader;
+mod shared_database;
 mod snapshot;
 mod statistics;
 mod time;
 mod transact;
 mod transaction;
 mod write_settings;
+mod xxh3;
+
+// Only the engine calls these, and rustc links no crate that is not named.
+#[cfg(feature = "bundled")]
+use {lz4_sys as _, zstd_sys as _};
 
 pub use archive::{Archive, ArchivePoint, ArchiveReport, ArchiveSpan, ArchiveStatus, Moment};
 pub use batch::{Batch, BatchInKeyspace};
@@ -100,6 +109,8 @@ pub use callbacks::{Event, EventKind, FilterVerdict, MergeResult};
 pub use changes::{Change, Changes, Operation};
 pub use cursor::{Cursor, Entry};
 pub use database::Database;
+#[cfg(feature = "s3")]
+pub use encryption::{ArchiveKey, OldKey};
 pub use error::{Error, ErrorKind, Result};
 pub use iter::{Iter, Keys};
 pub use keyspace::Keyspace;
@@ -111,6 +122,7 @@ pub use options::{
 pub use pinned::Pinned;
 pub use range::{KeyRange, Prefix};
 pub use reader::{Reader, ReaderStatus};
+pub use shared_database::SharedDatabase;
 pub use snapshot::Snapshot;
 pub use statistics::{Estimate, ScrubStatus, Statistics};
 pub use transaction::{Transaction, TransactionView};

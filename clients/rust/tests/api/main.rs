@@ -8,6 +8,8 @@ mod misuse;
 mod model;
 mod options;
 mod owned;
+mod package;
+mod released;
 mod write_options;
 
 use std::time::Duration;
