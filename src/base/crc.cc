@@ -3,6 +3,11 @@
 
 #if defined(__x86_64__)
 #include <immintrin.h>
+#elif defined(__aarch64__) && defined(__linux__)
+#include <sys/auxv.h>
+#endif
+#if defined(__aarch64__)
+#include <arm_neon.h>
 #endif
 
 #include <array>
@@ -41,7 +46,71 @@ std::uint32_t ByTable(const Table& table, std::string_view bytes, std::uint32_t 
   return ~crc;
 }
 
+// Each processor provides the same primitives. `Step` extends a CRC by one word of any size, and
+// `Multiply` is a carry-less product. Some processors, and virtual ones, have only the first.
 #if defined(__x86_64__)
+#define FIRN_CRC_INSTRUCTIONS __attribute__((target("sse4.2,pclmul")))
+
+const bool kHasInstruction = __builtin_cpu_supports("sse4.2") != 0;
+const bool kHasMultiplication = __builtin_cpu_supports("pclmul") != 0;
+
+template <typename Word>
+[[gnu::always_inline]] FIRN_CRC_INSTRUCTIONS inline std::uint64_t Step(std::uint64_t crc,
+                                                                       Word word) {
+  if constexpr (sizeof word == 8) {
+    return _mm_crc32_u64(crc, word);
+  } else if constexpr (sizeof word == 4) {
+    return _mm_crc32_u32(static_cast<std::uint32_t>(crc), word);
+  } else if constexpr (sizeof word == 2) {
+    return _mm_crc32_u16(static_cast<std::uint32_t>(crc), word);
+  } else {
+    return _mm_crc32_u8(static_cast<std::uint32_t>(crc), word);
+  }
+}
+
+FIRN_CRC_INSTRUCTIONS std::uint64_t Multiply(std::uint64_t crc, std::uint32_t factor) {
+  const __m128i product = _mm_clmulepi64_si128(_mm_cvtsi64_si128(static_cast<long long>(crc)),
+                                               _mm_cvtsi64_si128(factor), 0);
+  return static_cast<std::uint64_t>(_mm_cvtsi128_si64(product));
+}
+
+#elif defined(__aarch64__) && (defined(__linux__) || defined(__APPLE__))
+// Assembly needs no target attribute, which compilers spell differently.
+#define FIRN_CRC_INSTRUCTIONS
+
+#if defined(__APPLE__)
+constexpr bool kHasInstruction = true;
+constexpr bool kHasMultiplication = true;
+#else
+const bool kHasInstruction = (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+const bool kHasMultiplication = (::getauxval(AT_HWCAP) & HWCAP_PMULL) != 0;
+#endif
+
+// Volatile, so that no instruction moves ahead of the test for it.
+template <typename Word>
+[[gnu::always_inline]] inline std::uint64_t Step(std::uint64_t crc, Word word) {
+  if constexpr (sizeof word == 8) {
+    __asm__ volatile(".arch_extension crc\ncrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
+  } else if constexpr (sizeof word == 4) {
+    __asm__ volatile(".arch_extension crc\ncrc32cw %w0, %w0, %w1" : "+r"(crc) : "r"(word));
+  } else if constexpr (sizeof word == 2) {
+    __asm__ volatile(".arch_extension crc\ncrc32ch %w0, %w0, %w1" : "+r"(crc) : "r"(word));
+  } else {
+    __asm__ volatile(".arch_extension crc\ncrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(word));
+  }
+  return crc;
+}
+
+std::uint64_t Multiply(std::uint64_t crc, std::uint32_t factor) {
+  uint64x2_t product;
+  __asm__ volatile(".arch_extension aes\npmull %0.1q, %1.1d, %2.1d"
+                   : "=w"(product)
+                   : "w"(vcreate_u64(crc)), "w"(vcreate_u64(factor)));
+  return vgetq_lane_u64(product, 0);
+}
+#endif
+
+#if defined(FIRN_CRC_INSTRUCTIONS)
 // The instruction has a latency of three cycles and a throughput of one per cycle, so long inputs
 // are processed three stripes at a time and combined by multiplication (Gopal et al., Fast CRC
 // Computation for iSCSI Polynomial Using CRC32 Instruction, 2011).
@@ -59,36 +128,29 @@ constexpr std::uint32_t PowerOfX(std::size_t exponent) {
 // Advances `crc` over `Stripes` stripes of zeros. The product of two reflected values is off by a
 // factor of x, and the reduction by the CRC instruction contributes another x^32.
 template <std::size_t Stripes>
-__attribute__((target("sse4.2,pclmul"))) std::uint64_t AfterZeros(std::uint64_t crc) {
+FIRN_CRC_INSTRUCTIONS std::uint64_t AfterZeros(std::uint64_t crc) {
   constexpr std::uint32_t kFactor = PowerOfX(Stripes * kStripeBytes * 8 - 33);
-  const __m128i product = _mm_clmulepi64_si128(_mm_cvtsi64_si128(static_cast<long long>(crc)),
-                                               _mm_cvtsi64_si128(kFactor), 0);
-  return _mm_crc32_u64(0, static_cast<std::uint64_t>(_mm_cvtsi128_si64(product)));
+  return Step(0, Multiply(crc, kFactor));
 }
 
 // The length must be a multiple of three stripes.
-__attribute__((target("sse4.2,pclmul"), noinline)) std::uint64_t ByStripes(std::uint64_t crc,
-                                                                           std::string_view bytes) {
+[[gnu::noinline]] FIRN_CRC_INSTRUCTIONS std::uint64_t ByStripes(std::uint64_t crc,
+                                                                std::string_view bytes) {
   for (; !bytes.empty(); bytes.remove_prefix(3 * kStripeBytes)) {
     const char* const p = bytes.data();
     std::uint64_t second = 0;
     std::uint64_t third = 0;
     for (std::size_t at = 0; at < kStripeBytes; at += 8) {
-      crc = _mm_crc32_u64(crc, LoadLittle<std::uint64_t>(p + at));
-      second = _mm_crc32_u64(second, LoadLittle<std::uint64_t>(p + kStripeBytes + at));
-      third = _mm_crc32_u64(third, LoadLittle<std::uint64_t>(p + 2 * kStripeBytes + at));
+      crc = Step(crc, LoadLittle<std::uint64_t>(p + at));
+      second = Step(second, LoadLittle<std::uint64_t>(p + kStripeBytes + at));
+      third = Step(third, LoadLittle<std::uint64_t>(p + 2 * kStripeBytes + at));
     }
     crc = AfterZeros<2>(crc) ^ AfterZeros<1>(second) ^ third;
   }
   return crc;
 }
 
-// Some virtual CPUs support only one of the two instructions.
-const bool kHasInstruction = __builtin_cpu_supports("sse4.2") != 0;
-const bool kHasMultiplication = __builtin_cpu_supports("pclmul") != 0;
-
-__attribute__((target("sse4.2"))) std::uint32_t ByInstruction(std::string_view bytes,
-                                                              std::uint32_t seed) {
+FIRN_CRC_INSTRUCTIONS std::uint32_t ByInstruction(std::string_view bytes, std::uint32_t seed) {
   std::uint64_t crc = static_cast<std::uint32_t>(~seed);
   if (bytes.size() >= 3 * kStripeBytes && kHasMultiplication) [[unlikely]] {
     const std::size_t striped = bytes.size() - bytes.size() % (3 * kStripeBytes);
@@ -98,28 +160,27 @@ __attribute__((target("sse4.2"))) std::uint32_t ByInstruction(std::string_view b
   const char* p = bytes.data();
   std::size_t left = bytes.size();
   for (; left >= 8; left -= 8, p += 8) {
-    crc = _mm_crc32_u64(crc, LoadLittle<std::uint64_t>(p));
+    crc = Step(crc, LoadLittle<std::uint64_t>(p));
   }
-  auto tail = static_cast<std::uint32_t>(crc);
   if ((left & 4) != 0) {
-    tail = _mm_crc32_u32(tail, LoadLittle<std::uint32_t>(p));
+    crc = Step(crc, LoadLittle<std::uint32_t>(p));
     p += 4;
   }
   if ((left & 2) != 0) {
-    tail = _mm_crc32_u16(tail, LoadLittle<std::uint16_t>(p));
+    crc = Step(crc, LoadLittle<std::uint16_t>(p));
     p += 2;
   }
   if ((left & 1) != 0) {
-    tail = _mm_crc32_u8(tail, static_cast<std::uint8_t>(*p));
+    crc = Step(crc, static_cast<std::uint8_t>(*p));
   }
-  return ~tail;
+  return ~static_cast<std::uint32_t>(crc);
 }
 #endif
 
 }  // namespace
 
 std::uint32_t Crc32c(std::string_view bytes, std::uint32_t seed) {
-#if defined(__x86_64__)
+#if defined(FIRN_CRC_INSTRUCTIONS)
   if (kHasInstruction) [[likely]] {
     return ByInstruction(bytes, seed);
   }

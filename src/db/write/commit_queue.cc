@@ -13,6 +13,8 @@ constexpr int kSpins = 200;
 void PauseBriefly() {
 #if defined(__x86_64__)
   __builtin_ia32_pause();
+#elif defined(__aarch64__)
+  __asm__ volatile("isb");  // On most cores, yield takes no time.
 #endif
 }
 
