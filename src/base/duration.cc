@@ -3,6 +3,8 @@
 
 #include <charconv>
 #include <cstddef>
+#include <locale>
+#include <sstream>
 #include <system_error>
 
 namespace firn {
@@ -20,14 +22,24 @@ struct TimeUnit {
 constexpr TimeUnit kTimeUnits[] = {{"h", 3600e3}, {"m", 60e3},  {"s", 1e3},  {"ms", 1},
                                    {"us", 1e-3},  {"µs", 1e-3}, {"ns", 1e-6}};
 
-// Removes a number from the start of `text`.
-template <typename Number, typename... Format>
-std::optional<Number> TakeAmount(std::string_view& text, Format... format) {
-  Number amount = 0;
-  const auto [end, error] =
-      std::from_chars(text.data(), text.data() + text.size(), amount, format...);
+// Removes a whole number from the start of `text`.
+std::optional<std::uint64_t> TakeCount(std::string_view& text) {
+  std::uint64_t count = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
   text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-  return error == std::errc() ? std::optional(amount) : std::nullopt;
+  return error == std::errc() ? std::optional(count) : std::nullopt;
+}
+
+// Removes a number that consists of `characters` from the start of `text`. Uses a stream, because
+// std::from_chars reads doubles only from macOS 26 on.
+std::optional<double> TakeReal(std::string_view& text, std::string_view characters) {
+  const std::string_view digits = text.substr(0, text.find_first_not_of(characters));
+  text.remove_prefix(digits.size());
+  std::istringstream stream{std::string(digits)};
+  stream.imbue(std::locale::classic());
+  double real = 0;
+  const bool is_valid = !digits.starts_with('+') && stream >> real && stream.eof();
+  return is_valid ? std::optional(real) : std::nullopt;
 }
 
 // Removes a unit from the start of `text`. Returns null if there is none.
@@ -43,7 +55,7 @@ const TimeUnit* TakeTimeUnit(std::string_view& text) {
 // Uses integers, because a double cannot hold every count of milliseconds.
 std::optional<std::chrono::milliseconds> ParseOneUnit(std::string_view text,
                                                       std::chrono::milliseconds max) {
-  const auto amount = TakeAmount<std::uint64_t>(text);
+  const auto amount = TakeCount(text);
   const TimeUnit* unit = TakeTimeUnit(text);
   const std::uint64_t factor = unit == nullptr ? 0 : unit->whole_milliseconds();
   if (!amount || factor == 0 || !text.empty() ||
@@ -57,7 +69,7 @@ std::optional<std::chrono::milliseconds> ParseOneUnit(std::string_view text,
 std::optional<double> SumGoTerms(std::string_view text) {
   double total = 0;
   for (std::string_view rest = text == "0" ? std::string_view() : text; !rest.empty();) {
-    const auto amount = TakeAmount<double>(rest, std::chars_format::fixed);
+    const auto amount = TakeReal(rest, "-.0123456789");
     const TimeUnit* unit = TakeTimeUnit(rest);
     if (!amount || *amount < 0 || unit == nullptr) {
       return std::nullopt;
@@ -68,7 +80,7 @@ std::optional<double> SumGoTerms(std::string_view text) {
 }
 
 std::optional<double> ScaleSeconds(std::string_view text) {
-  const auto seconds = TakeAmount<double>(text);
+  const auto seconds = TakeReal(text, "+-.0123456789Ee");
   return seconds && text.empty() ? std::optional(*seconds * 1000) : std::nullopt;
 }
 
@@ -80,7 +92,6 @@ std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text, Du
     return ParseOneUnit(text, max);
   }
   const auto total = syntax == DurationSyntax::kGo ? SumGoTerms(text) : ScaleSeconds(text);
-  // NaN fails both comparisons.
   if (total && *total >= 0 && *total < static_cast<double>(max.count()) + 1) {
     return std::chrono::milliseconds(static_cast<std::int64_t>(*total));
   }

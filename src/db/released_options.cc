@@ -13,6 +13,9 @@
 #include "firn/database.h"
 #include "firn/options.h"
 
+// The symbols are those of libstdc++. No release with these options supported another library.
+#if defined(__GLIBCXX__)
+
 namespace firn::released {
 
 // Options of release 0.2.0. Never change it.
@@ -96,3 +99,5 @@ Result<Database> Open(const std::string& directory, const OptionsV2& options,
 }
 
 }  // namespace firn::released
+
+#endif

@@ -121,7 +121,7 @@ Result<LogTail::Stop> LogTail::ReadWindow(std::vector<TailRecord>& records) {
     window_bytes_ = std::max(needed, std::min(4 * wanted, kTailWindowBytesMax));
     return Stop::kWindowEnd;
   }
-  window_bytes_ = std::min(2 * (count - rest.size()), kTailWindowBytesMax);
+  window_bytes_ = std::min<std::uint64_t>(2 * (count - rest.size()), kTailWindowBytesMax);
   const bool is_clean =
       rest.substr(0, wal::kRecordHeaderBytes).find_first_not_of('\0') == std::string_view::npos;
   return is_clean ? Stop::kZeros : Stop::kInvalidRecord;

@@ -11,6 +11,10 @@
 #include "base/printable.h"
 #include "base/text/ascii.h"
 
+#if defined(__APPLE__)
+extern "C" char** environ;  // No header declares it.
+#endif
+
 namespace firn::s3 {
 namespace {
 
