@@ -21,6 +21,19 @@ endif()
 # break of the ABI, which tests/compat forbids.
 set(FIRN_COMPATIBLE_VERSION 0.2)
 
+# firn_limit_exports(TARGET MAP): a shared library exports only what the version script MAP lists,
+# and has no undefined symbol. Apple's linker takes no such script, so there visibility decides.
+function(firn_limit_exports target map)
+  if(APPLE)
+    return()
+  endif()
+  target_link_options(${target} PRIVATE -Wl,--version-script=${map})
+  set_target_properties(${target} PROPERTIES LINK_DEPENDS ${map})
+  if(NOT FIRN_SANITIZE)  # Sanitized libraries leave the sanitizer's own symbols to the program.
+    target_link_options(${target} PRIVATE -Wl,--no-undefined)
+  endif()
+endfunction()
+
 function(firn_library name kind)
   add_library(${name} ${kind} ${FIRN_ENGINE_OBJECTS})
   add_library(firn::${name} ALIAS ${name})
@@ -41,14 +54,10 @@ firn_library(firn STATIC)
 target_sources(firn PUBLIC FILE_SET HEADERS
   BASE_DIRS ${PROJECT_SOURCE_DIR}/include FILES ${FIRN_PUBLIC_HEADERS})
 set_target_properties(firn PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)  # As in firn_part.
-add_custom_command(TARGET firn POST_BUILD
-  COMMAND sh ${PROJECT_SOURCE_DIR}/cmake/rename_members.sh ${CMAKE_OBJCOPY} $<TARGET_FILE:firn>
-    ${FIRN_ENGINE_OBJECTS} COMMAND_EXPAND_LISTS VERBATIM)
-firn_library(firn_shared SHARED)
-set(FIRN_EXPORTS ${PROJECT_SOURCE_DIR}/cmake/firn.map)
-target_link_options(firn_shared PRIVATE -Wl,--version-script=${FIRN_EXPORTS})
-set_target_properties(firn_shared PROPERTIES LINK_DEPENDS ${FIRN_EXPORTS})
-# Sanitized libraries leave the sanitizer's own symbols to the program.
-if(NOT FIRN_SANITIZE)
-  target_link_options(firn_shared PRIVATE -Wl,--no-undefined)
+if(NOT APPLE)  # macOS has neither objcopy nor programs built for those older headers.
+  add_custom_command(TARGET firn POST_BUILD
+    COMMAND sh ${PROJECT_SOURCE_DIR}/cmake/rename_members.sh ${CMAKE_OBJCOPY} $<TARGET_FILE:firn>
+      ${FIRN_ENGINE_OBJECTS} COMMAND_EXPAND_LISTS VERBATIM)
 endif()
+firn_library(firn_shared SHARED)
+firn_limit_exports(firn_shared ${PROJECT_SOURCE_DIR}/cmake/firn.map)

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "base/epoch.h"
 
-#include <linux/membarrier.h>
 #include <pthread.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 #include <utility>
 #include <vector>
 
 #include "base/fork.h"
 #include "base/mutex.h"
+#include "base/platform.h"
+
+#if FIRN_LINUX_CALLS
+#include <sys/syscall.h>
+#include <unistd.h>
+#endif
 
 namespace firn {
 namespace {
@@ -35,9 +38,17 @@ constinit OncePerProcess<RetiredList> the_retired_list;
 
 std::atomic<internal::EpochSlot*> all_slots{nullptr};
 
-bool RegisterMembarrier() {
-  return syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0) == 0;
-}
+#if FIRN_LINUX_CALLS
+// The commands of <linux/membarrier.h>, which musl does not ship.
+constexpr int kPrivateExpedited = 1 << 3;
+constexpr int kRegisterPrivateExpedited = 1 << 4;
+
+bool RegisterMembarrier() { return syscall(SYS_membarrier, kRegisterPrivateExpedited, 0, 0) == 0; }
+bool RunMembarrier() { return syscall(SYS_membarrier, kPrivateExpedited, 0, 0) == 0; }
+#else
+bool RegisterMembarrier() { return false; }
+bool RunMembarrier() { return false; }
+#endif
 
 // Runs in a forked child: frees the slots of the parent's other threads, so they pin no epoch.
 void KeepOwnSlotOnly() {
@@ -137,8 +148,7 @@ void CollectEpochs() {
   }
   // A reader whose epoch is not visible below starts reading after this barrier, so it cannot reach
   // objects unlinked before it. If the barrier fails, nothing is safe to free.
-  const bool is_ordered = !internal::has_membarrier ||
-                          syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) == 0;
+  const bool is_ordered = !internal::has_membarrier || RunMembarrier();
   const std::uint64_t oldest = is_ordered ? OldestReader() : 0;
   std::vector<Retired> kept;
   for (Retired& retired : candidates) {

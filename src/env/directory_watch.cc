@@ -2,16 +2,28 @@
 #include "env/directory_watch.h"
 
 #include <poll.h>
-#include <sys/eventfd.h>
-#include <sys/inotify.h>
 #include <unistd.h>
 
 #include <cstdint>
 #include <utility>
 
+#include "base/platform.h"
 #include "env/descriptor_table.h"
 
+#if FIRN_LINUX_CALLS
+#include <sys/eventfd.h>
+#include <sys/inotify.h>
+#endif
+
 namespace firn {
+
+bool DirectoryWatch::Await(std::chrono::milliseconds timeout) const {
+  pollfd awaited[] = {{.fd = events_.get(), .events = POLLIN, .revents = 0},
+                      {.fd = interrupt_.get(), .events = POLLIN, .revents = 0}};
+  return ::poll(awaited, 2, static_cast<int>(timeout.count())) != 0;
+}
+
+#if FIRN_LINUX_CALLS
 
 DirectoryWatch::DirectoryWatch(std::string directory)
     : directory_(std::move(directory)),
@@ -31,12 +43,17 @@ bool DirectoryWatch::Arm() {
   return ::inotify_add_watch(events_.get(), directory_.c_str(), kChanges | IN_ONESHOT) >= 0;
 }
 
-bool DirectoryWatch::Await(std::chrono::milliseconds timeout) const {
-  pollfd awaited[] = {{.fd = events_.get(), .events = POLLIN, .revents = 0},
-                      {.fd = interrupt_.get(), .events = POLLIN, .revents = 0}};
-  return ::poll(awaited, 2, static_cast<int>(timeout.count())) != 0;
-}
-
 void DirectoryWatch::Interrupt() { ::eventfd_write(interrupt_.get(), 1); }
+
+#else
+
+// kqueue(2) reports writes only to the files that it has open, not to all of a directory.
+std::shared_ptr<DirectoryWatch> DirectoryWatch::Create(std::string /*directory*/) {
+  return nullptr;
+}
+bool DirectoryWatch::Arm() { return false; }
+void DirectoryWatch::Interrupt() {}
+
+#endif
 
 }  // namespace firn

@@ -14,7 +14,8 @@ namespace firn {
 
 class DirectoryWatch {
  public:
-  // Returns null if the system has no watch or descriptor to spare.
+  // Returns null if the system has no watch or descriptor to spare, and always in the portable form
+  // (base/platform.h). The caller then polls.
   static std::shared_ptr<DirectoryWatch> Create(std::string directory);
 
   // Forgets earlier changes, and watches for one more. Later ones cost their writer nothing.

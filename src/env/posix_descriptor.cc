@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdint>
 #include <cstdlib>
@@ -17,6 +18,7 @@
 #include "base/descriptor_shortage.h"
 #include "base/text/ascii.h"
 #include "env/descriptor_table.h"
+#include "env/file_calls.h"
 #include "env/posix_file_system.h"
 
 namespace firn::posix {
@@ -37,10 +39,8 @@ ErrorCode CodeOf(int error_number) {
     case EDQUOT:
     case EMFILE:
     case ENFILE: return ErrorCode::kNoSpace;
-    case EOPNOTSUPP:
-    case ENOSYS:
     case EXDEV: return ErrorCode::kUnsupported;
-    default: return ErrorCode::kIo;
+    default: return IsUnsupported(error_number) ? ErrorCode::kUnsupported : ErrorCode::kIo;
   }
 }
 
@@ -107,7 +107,8 @@ Result<Descriptor> OpenDescriptorAs(std::string_view operation, const std::strin
 Result<void> WriteAt(int descriptor, const std::string& path, std::uint64_t offset,
                      std::string_view bytes) {
   const ssize_t written = TransferAll(bytes.size(), [&](std::size_t done) {
-    return ::pwrite(descriptor, bytes.data() + done, bytes.size() - done,
+    return ::pwrite(descriptor, bytes.data() + done,
+                    std::min(bytes.size() - done, kTransferBytesMax),
                     static_cast<off_t>(offset + done));
   });
   if (written < 0) {
@@ -120,7 +121,7 @@ Result<void> WriteAt(int descriptor, const std::string& path, std::uint64_t offs
 }
 
 Result<void> SyncData(int descriptor, const std::string& path) {
-  if (RetryOnEintr([&] { return ::fdatasync(descriptor); }) != 0) {
+  if (RetryOnEintr([&] { return SyncContent(descriptor); }) != 0) {
     return SyncError("sync", path, errno);
   }
   return {};
@@ -177,7 +178,7 @@ std::string CanonicalPathOf(const std::string& path) {
 // Some file systems, such as a virtual machine's shared folders, cannot sync a directory and return
 // EINVAL. There is no alternative, so that error is ignored.
 Result<void> SyncDirectory(const Descriptor& directory, const std::string& path) {
-  if (RetryOnEintr([&] { return ::fsync(directory.get()); }) != 0 && errno != EINVAL) {
+  if (RetryOnEintr([&] { return SyncEntries(directory.get()); }) != 0 && errno != EINVAL) {
     return SyncError("sync directory", path, errno);
   }
   return {};

@@ -59,6 +59,9 @@ auto RetryOnEintr(Call call) {
   return result;
 }
 
+// The most to pass to one read or write. macOS rejects 2 GiB and more.
+inline constexpr std::size_t kTransferBytesMax = std::size_t{1} << 30;
+
 // Calls `transfer(done)`, where `done` is the byte count so far, until `length` bytes are
 // transferred or it returns 0 or fails. Returns the total, or -1 with errno set.
 template <typename Call>

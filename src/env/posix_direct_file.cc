@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A readable file that bypasses the page cache with O_DIRECT. Evicting the cached pages instead
-// would slow down other readers. Where the file system refuses O_DIRECT, reads are ordinary ones.
+// A readable file that bypasses the page cache. Evicting the cached pages instead would slow down
+// other readers. Where the file system refuses, reads are ordinary ones.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "env/file_calls.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 
@@ -22,11 +23,6 @@ namespace {
 
 // Offsets, lengths and addresses must be multiples of the device's sector size.
 constexpr std::size_t kDirectAlignment = 4096;
-
-// Returns false if the file system refuses.
-bool SetDirect(const Descriptor& file, bool direct) {
-  return ::fcntl(file.get(), F_SETFL, direct ? O_DIRECT : 0) == 0;
-}
 
 class PosixDirectFile final : public ReadableFile {
  public:
@@ -42,12 +38,12 @@ class PosixDirectFile final : public ReadableFile {
     void* aligned = memory.get();
     char* const buffer = static_cast<char*>(std::align(kDirectAlignment, length, aligned, room));
     const auto read = [&](std::size_t done) {
-      return ::pread(descriptor_.get(), buffer + done, length - done,
+      return ::pread(descriptor_.get(), buffer + done, std::min(length - done, kTransferBytesMax),
                      static_cast<off_t>(offset - skipped + done));
     };
     ssize_t count = TransferAll(length, read);
     // The device has larger sectors, or the file system rejects a read at the file's unaligned end.
-    if (count < 0 && errno == EINVAL && SetDirect(descriptor_, false)) {
+    if (count < 0 && errno == EINVAL && SetDirectReads(descriptor_.get(), false) == 0) {
       count = TransferAll(length, read);
     }
     if (count < 0) {
@@ -70,7 +66,7 @@ class PosixDirectFile final : public ReadableFile {
 
 Result<std::unique_ptr<ReadableFile>> OpenDirectFile(const std::string& path) {
   FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("open", path, O_RDONLY));
-  SetDirect(descriptor, true);
+  SetDirectReads(descriptor.get(), true);
   return {std::make_unique<PosixDirectFile>(path, std::move(descriptor))};
 }
 

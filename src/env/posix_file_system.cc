@@ -6,7 +6,6 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -23,6 +22,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "env/descriptor_table.h"
+#include "env/file_calls.h"
 #include "env/file_system.h"
 #include "env/posix_descriptor.h"
 
@@ -31,9 +31,10 @@ namespace {
 
 // File locks ensure that only one process writes to a directory. Thread-safe.
 //
-// Uses open file description (OFD) locks. Unlike classic record locks, they also exclude a second
-// open in this process, and survive closing another descriptor for the file. A forked process's
-// copy of the descriptor would keep the lock held, so the owner unlocks explicitly.
+// Uses open file description (OFD) locks, which Linux and macOS have. Unlike classic record locks,
+// they also exclude a second open in this process, and survive closing another descriptor for the
+// file. A forked process's copy of the descriptor would keep the lock held, so the owner unlocks
+// explicitly.
 //
 // The locked range lies far beyond the end of the file, because some network file systems reject
 // writes to it through other descriptors. It still conflicts with releases that lock the whole
@@ -193,8 +194,7 @@ class PosixAppendableFile final : public AppendableFile {
     FIRN_TRY(RecordFailure(WriteAt(descriptor_.get(), path_, size_, bytes)));
     size_ += bytes.size();
     if (size_ - write_back_from_ >= kWriteBackBytes) {
-      ::sync_file_range(descriptor_.get(), static_cast<off_t>(write_back_from_),
-                        static_cast<off_t>(size_ - write_back_from_), SYNC_FILE_RANGE_WRITE);
+      StartWriteBack(descriptor_.get(), write_back_from_, size_ - write_back_from_);
       write_back_from_ = size_;
     }
     return {};
@@ -327,7 +327,7 @@ class PosixFiles final : public FileSystem {
     if (opened.error().code != ErrorCode::kNoSpace || locked == nullptr) {
       return Error{ErrorCode::kIo, std::move(opened).error().context};
     }
-    if (::syncfs(locked->get()) != 0) {
+    if (SyncFileSystem(locked->get()) != 0) {
       return SyncError("sync directory", directory, errno);
     }
     return {};
@@ -338,10 +338,10 @@ class PosixFiles final : public FileSystem {
   }
 
   Result<std::uint64_t> FreeBytes(const std::string& path) override {
-    struct statvfs status;
+    std::uint64_t bytes = 0;
     FIRN_TRY(
-        Check(RetryOnEintr([&] { return ::statvfs(path.c_str(), &status); }), "statvfs", path));
-    return std::uint64_t{status.f_bavail} * status.f_frsize;
+        Check(RetryOnEintr([&] { return GetFreeBytes(path.c_str(), bytes); }), "statvfs", path));
+    return bytes;
   }
 
  private:

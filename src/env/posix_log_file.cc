@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // POSIX log segments. Space is preallocated with fallocate(2), so later writes need no new blocks.
-// Data reaches the page cache through either one system call per commit or a memory mapping. This
-// module decides which file systems are safe to map.
+// Data reaches the page cache through either one system call per commit or a memory mapping. Only
+// Linux maps, and only the file systems that are safe for it (file_calls.h).
 //
 // Segments are allocated with fallocate(2), which leaves blocks unwritten until their first sync
 // and lets a mapping dirty single pages. posix_fallocate(3) may fall back to writing a byte per
@@ -36,10 +36,7 @@
 #include "env/posix_file_system.h"
 
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -52,7 +49,7 @@
 #include "base/check.h"
 #include "base/mutex.h"
 #include "base/page.h"
-#include "env/descriptor_table.h"
+#include "env/file_calls.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::posix {
@@ -265,11 +262,9 @@ class MappedLogFile final : public LogFile {
 
   // Returns false if the range may no longer be allocated.
   bool ZeroAgain(std::uint64_t begin, std::uint64_t end) {
-    return RetryOnEintr([&] {
-             return ::fallocate(pwrite_file_.descriptor(), FALLOC_FL_ZERO_RANGE,
-                                static_cast<off_t>(begin), static_cast<off_t>(end - begin));
-           }) == 0 ||
-           errno == EOPNOTSUPP || errno == ENOSYS;
+    const int file = pwrite_file_.descriptor();
+    return RetryOnEintr([&] { return ZeroRange(file, begin, end - begin); }) == 0 ||
+           IsUnsupported(errno);
   }
 
   bool ShouldPrepare(std::uint64_t offset) const {
@@ -358,58 +353,26 @@ class MappedLogFile final : public LogFile {
   std::uint64_t zeroing_ FIRN_GUARDED_BY(mutex_) = kNowhere;  // Where zeros are being written.
 };
 
-// Maps the whole file. Returns nullptr on failure, such as an address space limit.
-char* Map(int descriptor, std::uint64_t capacity) {
-  void* memory = MAP_FAILED;
-  posix::WithForksBlocked([&] {
-    memory = ::mmap(nullptr, capacity, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
-    if (memory != MAP_FAILED) {
-      // Otherwise a forked child would keep the file's space allocated after deletion.
-      ::madvise(memory, capacity, MADV_DONTFORK);
-    }
-  });
-  if (memory == MAP_FAILED) {
-    return nullptr;
+// Interprets the result of AllocateSpace or ZeroRange: false if the file system lacks the call.
+Result<bool> WasAllocated(int result, const std::string& path) {
+  if (result != 0 && !IsUnsupported(errno)) {
+    return SystemError("allocate", path, errno);
   }
-  // Disable readahead (8 MiB by default on some devices). It creates large folios, which even a
-  // small sync writes whole.
-  ::madvise(memory, capacity, MADV_RANDOM);
-  return static_cast<char*>(memory);
-}
-
-bool GuaranteesAllocation(int descriptor) {
-  struct statfs status;
-  if (RetryOnEintr([&] { return ::fstatfs(descriptor, &status); }) != 0) {
-    return false;
-  }
-  const auto magic = static_cast<long>(status.f_type);
-  return magic == EXT4_SUPER_MAGIC || magic == TMPFS_MAGIC;
-}
-
-// Returns false if the file system does not support this fallocate mode.
-Result<bool> Allocate(int descriptor, const std::string& path, int mode, std::uint64_t capacity) {
-  const int result =
-      RetryOnEintr([&] { return ::fallocate(descriptor, mode, 0, static_cast<off_t>(capacity)); });
-  if (result == 0) {
-    return true;
-  }
-  if (errno == EOPNOTSUPP || errno == ENOSYS) {
-    return false;
-  }
-  return SystemError("allocate", path, errno);
+  return result == 0;
 }
 
 struct Allocated {
   std::string path;
   Descriptor descriptor;
   std::uint64_t capacity;
-  bool by_fallocate;
+  bool is_reserved;
 };
 
 std::unique_ptr<LogFile> Wrap(Allocated file, WalAppend mode) {
-  if (mode == WalAppend::kMapped || (mode == WalAppend::kAuto && file.by_fallocate &&
+  if (mode == WalAppend::kMapped || (mode == WalAppend::kAuto && file.is_reserved &&
                                      GuaranteesAllocation(file.descriptor.get()))) {
-    if (char* const memory = Map(file.descriptor.get(), file.capacity); memory != nullptr) {
+    if (char* const memory = MapForAppends(file.descriptor.get(), file.capacity);
+        memory != nullptr) {
       return std::make_unique<MappedLogFile>(std::move(file.path), std::move(file.descriptor),
                                              file.capacity, memory);
     }
@@ -419,7 +382,8 @@ std::unique_ptr<LogFile> Wrap(Allocated file, WalAppend mode) {
 }
 
 Result<bool> Fill(int descriptor, const std::string& path, std::uint64_t capacity) {
-  FIRN_TRY_ASSIGN(const bool allocated, Allocate(descriptor, path, 0, capacity));
+  const int result = RetryOnEintr([&] { return AllocateSpace(descriptor, capacity); });
+  FIRN_TRY_ASSIGN(const bool allocated, WasAllocated(result, path));
   if (!allocated) {
     FIRN_TRY(WriteZeros(descriptor, path, 0, capacity));
   }
@@ -433,7 +397,8 @@ Result<bool> ZeroInPlace(int descriptor, const std::string& path, std::uint64_t 
       RetryOnEintr([&] { return ::ftruncate(descriptor, static_cast<off_t>(capacity)); }) != 0) {
     return SystemError("truncate", path, errno);
   }
-  FIRN_TRY_ASSIGN(const bool zeroed, Allocate(descriptor, path, FALLOC_FL_ZERO_RANGE, capacity));
+  const int result = RetryOnEintr([&] { return ZeroRange(descriptor, 0, capacity); });
+  FIRN_TRY_ASSIGN(const bool zeroed, WasAllocated(result, path));
   if (zeroed) {
     FIRN_TRY(SyncData(descriptor, path));
   }
@@ -441,9 +406,7 @@ Result<bool> ZeroInPlace(int descriptor, const std::string& path, std::uint64_t 
 }
 
 Result<void> RenameToNew(const std::string& from, const std::string& to) {
-  // Use the raw system call, because some C libraries lack the wrapper and the flag.
-  constexpr unsigned kNoReplace = 1;
-  if (::syscall(SYS_renameat2, AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), kNoReplace) == 0) {
+  if (RenameNoReplace(from.c_str(), to.c_str()) == 0) {
     return {};
   }
   if (errno != EINVAL && errno != ENOSYS) {

@@ -19,7 +19,6 @@
 
 #include <fcntl.h>
 #include <sys/resource.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -34,6 +33,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "env/descriptor_table.h"
+#include "env/file_calls.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::posix {
@@ -68,7 +68,7 @@ Result<Descriptor> OpenForReading(const std::string& path) {
     CloseIdle(files_max / 8 + 1);
   }
   FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("open", path, O_RDONLY));
-  ::posix_fadvise(descriptor.get(), 0, 0, POSIX_FADV_RANDOM);  // Failure only costs speed.
+  DisableReadahead(descriptor.get());
   files_open.Get().fetch_add(1, std::memory_order_relaxed);
   return descriptor;
 }
@@ -213,7 +213,7 @@ Result<std::size_t> PosixReadableFile::Read(std::uint64_t offset, std::span<char
   const Reading reading(*this);
   const int descriptor = descriptor_.load(std::memory_order_relaxed);
   const ssize_t count = TransferAll(out.size(), [&](std::size_t done) {
-    return ::pread(descriptor, out.data() + done, out.size() - done,
+    return ::pread(descriptor, out.data() + done, std::min(out.size() - done, kTransferBytesMax),
                    static_cast<off_t>(offset + done));
   });
   if (count < 0) {
@@ -233,7 +233,7 @@ Result<std::uint64_t> PosixReadableFile::NextData(std::uint64_t offset) const {
   FIRN_TRY(StartReading());
   const Reading reading(*this);
   const int descriptor = descriptor_.load(std::memory_order_relaxed);
-  const off_t next = ::lseek(descriptor, static_cast<off_t>(offset), SEEK_DATA);
+  const off_t next = SeekData(descriptor, offset);
   if (next >= 0) {
     return static_cast<std::uint64_t>(next);
   }
@@ -248,22 +248,19 @@ void PosixReadableFile::WillRead(std::uint64_t offset, std::uint64_t length) con
     return;
   }
   const Reading reading(*this);
-  ::posix_fadvise(descriptor_.load(std::memory_order_relaxed), static_cast<off_t>(offset),
-                  static_cast<off_t>(length), POSIX_FADV_WILLNEED);
+  StartReadahead(descriptor_.load(std::memory_order_relaxed), offset, length);
 }
 
 // Data in the page cache costs one system call, as with Read. If the file system or a sandbox
-// rejects RWF_NOWAIT, every range counts as absent: reads still overlap, at two calls each.
+// rejects that call, every range counts as absent: reads still overlap, at two calls each.
 bool PosixReadableFile::TryRead(std::uint64_t offset, std::span<char> out) const {
   if (supports_nowait_.load(std::memory_order_relaxed) && StartReading()) {
     const Reading reading(*this);
-    const iovec buffer{.iov_base = out.data(), .iov_len = out.size()};
-    const ssize_t count = ::preadv2(descriptor_.load(std::memory_order_relaxed), &buffer, 1,
-                                    static_cast<off_t>(offset), RWF_NOWAIT);
+    const ssize_t count = ReadIfCached(descriptor_.load(std::memory_order_relaxed), offset, out);
     if (std::cmp_equal(count, out.size())) {
       return true;
     }
-    if (count < 0 && (errno == EOPNOTSUPP || errno == ENOSYS || errno == EPERM)) {
+    if (count < 0 && (IsUnsupported(errno) || errno == EPERM)) {
       supports_nowait_.store(false, std::memory_order_relaxed);
     }
   }

@@ -3,9 +3,6 @@
 
 #include <pthread.h>
 #include <signal.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <string>
@@ -14,11 +11,11 @@
 #include "base/check.h"
 #include "env/posix_descriptor.h"
 #include "env/remote_wait.h"
+#include "env/thread_calls.h"
 
 namespace firn {
 namespace {
 
-constexpr int kLowPriority = 10;  // The default of nice(1).
 constexpr std::chrono::seconds kIdleThreadLifetime{10};
 
 // A new thread inherits the priority, and cannot raise it.
@@ -231,12 +228,11 @@ std::uint64_t ThreadGroup::Drain(const Strand& strand) {
 }
 
 void ThreadGroup::Serve(Threads::iterator self) {
-  pthread_setname_np(pthread_self(), std::string(policy_.name).c_str());
+  posix::NameThisThread(std::string(policy_.name).c_str());
   replacing_group = policy_.replaces_waiting_threads ? this : nullptr;
   is_low_priority_thread = HasLowPriority(work());
   if (is_low_priority_thread) {
-    // On Linux, priority is per thread. Failure only affects performance.
-    setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)), kLowPriority);
+    posix::LowerPriorityOfThisThread();
   }
   Threads earlier;
   {

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "env/thread_scheduler.h"
 
-#include <pthread.h>
-
 #include <algorithm>
-#include <ctime>
 #include <list>
 #include <map>
 #include <set>
@@ -14,6 +11,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "env/thread_calls.h"
 #include "env/thread_group.h"
 #include "env/timer_scope.h"
 #include "env/usable_cpus.h"
@@ -46,19 +44,12 @@ ThreadGroup::Policy HelpersOf(Lane::Work work, std::size_t threads) {
 class BootTimeClock final : public Clock {
  public:
   std::chrono::milliseconds UnixNow() const override {
-    timespec now{};
-    ::clock_gettime(CLOCK_REALTIME_COARSE, &now);  // As cheap as a few loads.
-    return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::seconds(now.tv_sec) +
-                                                                 nanoseconds(now.tv_nsec));
+    return std::chrono::duration_cast<std::chrono::milliseconds>(posix::CoarseUnixTime());
   }
   std::chrono::microseconds ExactUnixNow() const override {
     return MonotonicClock().ExactUnixNow();
   }
-  nanoseconds Now() const override {
-    timespec now{};
-    ::clock_gettime(CLOCK_BOOTTIME, &now);
-    return std::chrono::seconds(now.tv_sec) + nanoseconds(now.tv_nsec);
-  }
+  nanoseconds Now() const override { return posix::TimeSinceBoot(); }
 };
 
 // The thread groups and timers of one scheduler, or of several that share them.
@@ -253,7 +244,7 @@ void ThreadPool::Cancel(TimerId timer) {
 }
 
 void ThreadPool::RunTimers() {
-  pthread_setname_np(pthread_self(), "firn-timers");
+  posix::NameThisThread("firn-timers");
   const TimerScope scope;
   mutex_.Lock();
   while (!timers_stopping_) {

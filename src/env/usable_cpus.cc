@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "env/usable_cpus.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <climits>
@@ -8,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/platform.h"
 #include "env/cgroup.h"
 #include "env/posix_file_system.h"
 
@@ -35,12 +38,19 @@ unsigned ReadQuota(const Cgroup& cgroup) {
 
 }  // namespace
 
+#if FIRN_LINUX_CALLS
 unsigned UsableCpus() {
   const unsigned allowed = AffinityCpus(
       [](std::size_t bytes, cpu_set_t* mask) { return ::sched_getaffinity(0, bytes, mask); });
   return std::min(allowed, CgroupCpuQuota(*PosixFileSystem()).value_or(allowed));
 }
+#else
+unsigned UsableCpus() {
+  return static_cast<unsigned>(std::max(1L, ::sysconf(_SC_NPROCESSORS_ONLN)));
+}
+#endif
 
+#if defined(__linux__)
 unsigned AffinityCpus(const std::function<int(std::size_t bytes, cpu_set_t* mask)>& get_affinity) {
   // A cpu_set_t holds 1,024 CPUs. The kernel returns EINVAL if its own mask is larger.
   constexpr std::size_t kSetsMax = 1024;
@@ -56,6 +66,7 @@ unsigned AffinityCpus(const std::function<int(std::size_t bytes, cpu_set_t* mask
   }
   return 1;
 }
+#endif
 
 std::optional<unsigned> CgroupCpuQuota(FileSystem& files) {
   unsigned lowest = kNoQuota;

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/page.h"
+#include "base/page_advice.h"
 #include "base/sanitizers.h"
 
 namespace firn {
@@ -23,12 +24,6 @@ namespace {
 
 constexpr std::size_t kMappedBytesMin = std::size_t{32} << 10;
 constexpr std::align_val_t kHeapAlignment{64};
-// Headers older than Linux 5.14 do not define it.
-#ifdef MADV_POPULATE_WRITE
-constexpr int kPopulateForStores = MADV_POPULATE_WRITE;
-#else
-constexpr int kPopulateForStores = 23;
-#endif
 
 char* Map(std::size_t bytes) {
   void* place = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -78,8 +73,7 @@ Arena::Space Arena::AllocateLarge(std::size_t bytes) {
   const Space space = AllocateAligned(bytes);
   const auto address = reinterpret_cast<std::uintptr_t>(space.bytes);
   const std::uintptr_t first_page = SystemPageDown(address);
-  // Only a hint: any page not populated here faults in on first write.
-  madvise(reinterpret_cast<void*>(first_page), address + bytes - first_page, kPopulateForStores);
+  PopulatePages(reinterpret_cast<void*>(first_page), address + bytes - first_page);
   return space;
 }
 

@@ -11,6 +11,7 @@
 #include <new>
 
 #include "base/page.h"
+#include "base/page_advice.h"
 #include "base/sanitizers.h"
 
 namespace firn {
@@ -92,8 +93,11 @@ void ChunkPool::Keep(char* chunk) {
 
 char* ChunkPool::Map(Pages pages) {
   char* const chunk = MapAligned(kChunkBytes);
-  // Only a hint: if huge pages are disabled, the chunk uses small ones.
-  madvise(chunk, kChunkBytes, pages == Pages::kHuge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+  if (pages == Pages::kHuge) {
+    PreferHugePages(chunk, kChunkBytes);
+  } else {
+    PreferSmallPages(chunk, kChunkBytes);
+  }
   return chunk;
 }
 

@@ -15,6 +15,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "base/page.h"
+#include "base/page_advice.h"
 #include "base/sanitizers.h"
 #include "sstable/free_extents.h"
 #include "sstable/page_runs.h"
@@ -140,7 +141,7 @@ void* AllocateSparse(std::size_t bytes) {
       mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   FIRN_CHECK(memory != MAP_FAILED, "out of memory", bytes);
   if (bytes <= kExtentBytesMax) {
-    madvise(memory, bytes, MADV_NOHUGEPAGE);
+    PreferSmallPages(memory, bytes);
   }
   return memory;
 }

@@ -8,6 +8,7 @@
 
 #include "base/mutex.h"
 #include "base/page.h"
+#include "base/page_advice.h"
 
 namespace firn {
 
@@ -26,7 +27,7 @@ std::span<char> PageRuns::Allocate(std::size_t bytes, Pages pages) {
   MutexLock lock(mutex_);
   if (free_by_size_.empty() || free_by_size_.rbegin()->first < bytes) {
     char* const region = MapAligned(kRegionBytes);
-    ::madvise(region, kRegionBytes, MADV_NOHUGEPAGE);
+    PreferSmallPages(region, kRegionBytes);
     AddFree(region + kRegionBytes - RegionRoom(), RegionRoom());
   }
   const auto [size, run] = *free_by_size_.lower_bound({bytes, nullptr});
@@ -35,7 +36,7 @@ std::span<char> PageRuns::Allocate(std::size_t bytes, Pages pages) {
   if (pages == Pages::kHuge) {
     end = std::min(HugePageUp(end), run + size);
     for (char* page = HugePageUp(run); page < HugePageDown(end); page += kHugePageBytes) {
-      ::madvise(page, kHugePageBytes, MADV_HUGEPAGE);  // Failure only costs performance.
+      PreferHugePages(page, kHugePageBytes);
       huge_pages_.insert(page);
     }
   }
@@ -50,7 +51,7 @@ void PageRuns::AdviseSmallPages(std::span<char> pages) {
   MutexLock lock(mutex_);
   auto page = huge_pages_.lower_bound(HugePageDown(pages.data()));
   while (page != huge_pages_.end() && *page < pages.data() + pages.size()) {
-    ::madvise(*page, kHugePageBytes, MADV_NOHUGEPAGE);
+    PreferSmallPages(*page, kHugePageBytes);
     page = huge_pages_.erase(page);
   }
 }
@@ -59,7 +60,7 @@ void PageRuns::Free(std::span<char> pages) {
   char* run = pages.data();
   std::size_t bytes = pages.size();
   AdviseSmallPages(pages);
-  ::madvise(run, bytes, MADV_DONTNEED);
+  ReleasePages(run, bytes);
   MutexLock lock(mutex_);
   const auto after = free_.lower_bound(run);
   if (after != free_.end() && after->first == run + bytes) {

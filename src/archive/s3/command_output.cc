@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "env/file_calls.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::s3 {
@@ -40,9 +41,9 @@ Result<pid_t> SpawnShell(std::string command, const Environment& environment, in
   posix_spawnattr_t attributes;
   ::posix_spawnattr_init(&attributes);
   sigset_t signals;
-  ::sigemptyset(&signals);
+  sigemptyset(&signals);
   ::posix_spawnattr_setsigmask(&attributes, &signals);
-  ::sigfillset(&signals);
+  sigfillset(&signals);
   ::posix_spawnattr_setsigdefault(&attributes, &signals);
   ::posix_spawnattr_setflags(
       &attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
@@ -64,7 +65,7 @@ Result<std::string> CommandOutput(const std::string& command, const Environment&
   constexpr std::size_t kOutputBytesMax = 64 << 10;
   constexpr int kPollMilliseconds = 10;
   std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
+  if (posix::OpenPipe(ends) != 0) {
     return posix::SystemError("create", "a pipe", errno);
   }
   const posix::Descriptor reader(ends[0]);
