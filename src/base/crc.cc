@@ -49,7 +49,7 @@ std::uint32_t ByTable(const Table& table, std::string_view bytes, std::uint32_t 
 // Each processor provides the same primitives. `Step` extends a CRC by one word of any size, and
 // `Multiply` is a carry-less product. Some processors, and virtual ones, have only the first.
 #if defined(__x86_64__)
-#define FIRN_CRC_INSTRUCTIONS __attribute__((target("sse4.2,pclmul")))
+#define FIRN_CRC_INSTRUCTIONS __attribute__((target("sse4.2,crc32,pclmul")))
 
 const bool kHasInstruction = __builtin_cpu_supports("sse4.2") != 0;
 const bool kHasMultiplication = __builtin_cpu_supports("pclmul") != 0;
