@@ -44,19 +44,33 @@ endif()
 # LLVM's linker takes a fraction of the time of GNU's, and there are dozens of test programs.
 find_path(FIRN_LLD_FOLDER ld.lld PATHS /usr/lib/llvm-19/bin NO_DEFAULT_PATH)
 
+# firn_skipped_test(NAME REASON): stands for a test program that cannot be built for the target.
+function(firn_skipped_test name reason)
+  add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E echo "# SKIP ${reason}")
+  set_tests_properties(${name} PROPERTIES LABELS quick)
+endfunction()
+pkg_check_modules(test_crypto QUIET libcrypto)
+
 # firn_test(NAME SOURCES … LINKS … [SHARDS N] [SLOW | EXTENDED | TIMED | CONCURRENT PATTERN…]…): the
 # GoogleTest program of a folder. Its cases are quick and run in N processes, except for those that
 # match SLOW, EXTENDED or TIMED, which get a process each. The sources are compiled as one unit, so
 # each has a namespace of its own.
 function(firn_test name)
   cmake_parse_arguments(TEST "" "SHARDS" "SOURCES;LINKS;SLOW;EXTENDED;CONCURRENT;TIMED" ${ARGN})
+  if(firn_encryption IN_LIST TEST_LINKS AND NOT test_crypto_FOUND)
+    firn_skipped_test(${name} "the target has no OpenSSL")
+    return()
+  endif()
   add_executable(${name} ${TEST_SOURCES})
+  if(CMAKE_CROSSCOMPILING_EMULATOR)
+    target_compile_definitions(${name} PRIVATE FIRN_EMULATED)
+  endif()
   target_link_libraries(${name} PRIVATE
     firn_build_flags ${TEST_LINKS} firn_env_testing firn_golden GTest::gtest_main)
   firn_precompile(${name} test)
   firn_cold_code(${name})
   set_target_properties(${name} PROPERTIES FIRN_UNOPTIMIZED ON)
-  if(FIRN_OPTIMIZE_BY_PART AND FIRN_LLD_FOLDER)
+  if(FIRN_OPTIMIZE_BY_PART AND FIRN_LLD_FOLDER AND NOT CMAKE_CROSSCOMPILING)
     target_link_options(${name} PRIVATE -B${FIRN_LLD_FOLDER} -fuse-ld=lld)
   endif()
   string(JOIN ":" not_quick ${TEST_EXTENDED} ${TEST_TIMED})

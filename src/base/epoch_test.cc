@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/child_process_testing.h"
+#include "base/platform_testing.h"
 #include "base/wait_testing.h"
 
 namespace firn::epoch_test {
@@ -106,6 +107,8 @@ void ForbidMembarrier() {
 }
 
 TEST(Epoch, ReclaimsNothingIfMembarrierFails) {
+  FIRN_SKIP_IF_PORTABLE("has no membarrier");
+  FIRN_SKIP_IF_EMULATED("has no seccomp");
   if (!internal::has_membarrier) {
     GTEST_SKIP() << "readers do without membarrier here";
   }

@@ -18,6 +18,7 @@
 
 #include "base/check.h"
 #include "base/page.h"
+#include "base/platform_testing.h"
 #include "base/sanitizers.h"
 #include "env/descriptor_table.h"
 #include "env/posix_descriptor.h"
@@ -54,7 +55,7 @@ extern "C" ssize_t preadv2(int descriptor, const iovec* buffers, int count, off_
   return ::preadv(descriptor, buffers, count, offset);
 }
 
-extern "C" int posix_fadvise(int descriptor, off_t offset, off_t length, int advice) noexcept {
+extern "C" int posix_fadvise(int descriptor, off_t offset, off_t length, int advice) {
   read_hints += advice == POSIX_FADV_WILLNEED ? 1 : 0;
   return ::syscall(SYS_fadvise64, descriptor, offset, length, advice) == 0 ? 0 : errno;
 }
@@ -164,6 +165,7 @@ TEST_F(PosixFiles, ReadsAreShortOnlyAtTheEnd) {
 }
 
 TEST_F(PosixFiles, TryReadHintsOnlyIfItCannotRead) {
+  FIRN_SKIP_IF_PORTABLE("cannot read without waiting");
   Put("a", "0123456789");
   const auto file = files_.OpenReadable(directory_ / "a").value();
   std::string got(4, '\0');
@@ -182,6 +184,7 @@ TEST_F(PosixFiles, TryReadHintsOnlyIfItCannotRead) {
 }
 
 TEST_F(PosixFiles, TryReadOnlyHintsWhereTheSystemRejectsIt) {
+  FIRN_SKIP_IF_PORTABLE("cannot read without waiting");
   Put("a", "0123456789");
   for (const int error : {EOPNOTSUPP, ENOSYS, EPERM}) {
     const auto file = files_.OpenReadable(directory_ / "a").value();
@@ -195,6 +198,14 @@ TEST_F(PosixFiles, TryReadOnlyHintsWhereTheSystemRejectsIt) {
     EXPECT_EQ(read_hints, 2);
     EXPECT_EQ(file->Read(3, got).value(), 4u);
   }
+}
+
+TEST_F(PosixFiles, TryReadAlwaysHintsInThePortableForm) {
+  Put("a", "0123456789");
+  std::string got(4, '\0');
+  read_hints = 0;
+  EXPECT_NE(files_.OpenReadable(directory_ / "a").value()->TryRead(3, got), IsPortableForm());
+  EXPECT_EQ(read_hints, IsPortableForm() ? 1 : 0);
 }
 
 TEST_F(PosixFiles, ErrorsNameOperationPathAndReason) {
@@ -249,6 +260,14 @@ TEST_F(PosixFiles, ALockExcludesASecondOneInTheSameProcess) {
   EXPECT_EQ(files_.Lock(directory_ / "LOCK").error().code, ErrorCode::kBusy);
   held.reset();
   EXPECT_TRUE(files_.Lock(directory_ / "LOCK").has_value());
+}
+
+// Classic record locks would be lost here.
+TEST_F(PosixFiles, ALockSurvivesClosingAnotherDescriptorOfItsFile) {
+  const auto held = files_.Lock(directory_ / "LOCK").value();
+  EXPECT_EQ(Content("LOCK"), "");
+  EXPECT_TRUE(files_.IsLocked(directory_ / "LOCK").value());
+  EXPECT_EQ(files_.Lock(directory_ / "LOCK").error().code, ErrorCode::kBusy);
 }
 
 class PosixLogs : public PosixFiles, public ::testing::WithParamInterface<WalAppend> {};
@@ -349,6 +368,7 @@ class PreparedLog : public PosixFiles {
   static constexpr long kFewFaults = 8;  // Fewer than a writer takes in unprepared parts.
 
   void SetUp() override {
+    FIRN_SKIP_IF_PORTABLE("maps no log");
     if (kIsSanitized) {
       GTEST_SKIP() << "a sanitizer has page faults of its own";
     }

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <string>
 
+#include "base/platform_testing.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 
@@ -36,6 +37,7 @@ namespace firn {
 namespace {
 
 TEST(LogWithAHole, UsesOnlySystemCalls) {
+  FIRN_SKIP_IF_PORTABLE("maps no log");
   const TemporaryDirectory directory;
   FileSystem& files = *PosixFileSystem();
   const std::string path = directory / "1.wal";

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "base/page.h"
+#include "base/platform_testing.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 
@@ -40,6 +41,8 @@ class PreparedSegment : public testing::Test {
     }
     log_->Prepare(end_);
   }
+
+  void SetUp() override { FIRN_SKIP_IF_PORTABLE("maps no log"); }
 
   // Returns true if the record went through the mapping.
   bool Append(std::size_t length) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <thread>
 
+#include "base/platform_testing.h"
 #include "env/volatile_file_system.h"
 
 namespace firn {
@@ -131,6 +132,7 @@ TEST(AffinityCpus, IsOneIfTheSystemCallFails) {
 }
 
 TEST(UsableCpus, FollowsTheAffinityMask) {
+  FIRN_SKIP_IF_PORTABLE("has no affinity mask");
   std::thread([] {
     cpu_set_t one;
     CPU_ZERO(&one);

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/page.h"
+#include "base/platform_testing.h"
 #include "base/random.h"
 #include "base/sanitizers.h"
 
@@ -262,6 +263,7 @@ TEST(ChunkPool, KeepsAllChunksOfLargeRecords) {
 
 // Otherwise, one in twenty 100 KB records would stall on a huge page fault.
 TEST(Arena, PrefaultsOnlyThePagesOfALargeRecord) {
+  FIRN_SKIP_IF_PORTABLE("does not prefault");
   constexpr std::size_t kRecord = 100'000;
   constexpr long kPages = kRecord / kPageBytes;
   Arena arena(8);

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "base/page.h"
+#include "base/platform_testing.h"
 #include "base/wait_testing.h"
 #include "env/posix_file_system.h"
 #include "env/testing/faulty_file_system.h"
@@ -35,6 +36,7 @@ std::size_t ResidentPages(const std::string& path) {
 
 // Otherwise, each small sync would write a whole prefaulted folio.
 TEST(PreparedSegments, AreNotPrefaultedAfterARecentSync) {
+  FIRN_SKIP_IF_PORTABLE("maps no log");
   for (const bool is_synced : {false, true}) {
     const TemporaryDirectory directory;
     const auto log = MakeLog({.files = *PosixFileSystem(),

@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)
+if(CMAKE_CROSSCOMPILING)
+  firn_skipped_test(differential_test "the target has no RocksDB")
+else()
+  find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)
+  set(differential_test differential_test.cc)
+endif()
 firn_test(database_test SHARDS 4
   SOURCES blob_test.cc
     bulk_load_test.cc callbacks_test.cc changes_test.cc cold_tables_test.cc concurrent_test.cc
     cost_test.cc crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
-    differential_test.cc directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
+    ${differential_test} directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
     fork_test.cc full_disk_test.cc housekeeping_test.cc
     idle_test.cc keys_only_test.cc keyspaces_test.cc kill_test.cc large_merge_test.cc large_values_test.cc
     memory_budget_test.cc memory_cost_test.cc merge_test.cc model_test.cc overlapped_reads_test.cc
@@ -29,7 +34,6 @@ if(NOT FIRN_SANITIZE)  # Sanitizers map memory in their own way.
     firn_test(${name} SOURCES large_pages_test.cc LINKS firn_db)
     math(EXPR bytes "${kibibytes} * 1024")
     target_compile_definitions(${name} PRIVATE FIRN_SYSTEM_PAGE_BYTES=${bytes})
-    target_link_libraries(${name} PRIVATE ${CMAKE_DL_LIBS})
   endforeach()
 endif()
 

@@ -3,7 +3,6 @@
 // Tests the engine with pages larger than 4 KiB, as on arm64 and ppc64. Built once per page size
 // (FIRN_SYSTEM_PAGE_BYTES). Replacements for libc's paging calls emulate such a kernel: they reject
 // unaligned addresses and round lengths up to whole pages.
-#include <dlfcn.h>
 #include <gtest/gtest.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -51,13 +50,14 @@ void* RealMap(void* address, std::size_t length, int protection, int flags, int 
 
 extern "C" {
 
-long sysconf(int name) noexcept {
-  static const auto real = reinterpret_cast<long (*)(int)>(::dlsym(RTLD_NEXT, "sysconf"));
-  return name == _SC_PAGESIZE ? static_cast<long>(kSystemPage) : real(name);
-}
+// Does not pass other names on, because a static program cannot find libc's function.
+long sysconf(int name) { return name == _SC_PAGESIZE ? static_cast<long>(kSystemPage) : -1; }
 
-// Supports only calls that let the kernel choose the address.
-void* mmap(void*, std::size_t length, int protection, int flags, int file, off_t offset) noexcept {
+void* mmap(void* address, std::size_t length, int protection, int flags, int file, off_t offset) {
+  if ((flags & MAP_FIXED) != 0) {
+    return StartsAPage(address) ? RealMap(address, Rounded(length), protection, flags, file, offset)
+                                : reinterpret_cast<void*>(std::intptr_t{Refuse()});
+  }
   const std::size_t whole = Rounded(length);
   void* const wide = RealMap(nullptr, whole + kSystemPage, PROT_NONE,
                              MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
@@ -70,12 +70,12 @@ void* mmap(void*, std::size_t length, int protection, int flags, int file, off_t
                  flags | MAP_FIXED, file, offset);
 }
 
-int munmap(void* address, std::size_t length) noexcept {
+int munmap(void* address, std::size_t length) {
   return StartsAPage(address) ? static_cast<int>(::syscall(SYS_munmap, address, Rounded(length)))
                               : Refuse();
 }
 
-int madvise(void* address, std::size_t length, int advice) noexcept {
+int madvise(void* address, std::size_t length, int advice) {
   return StartsAPage(address)
              ? static_cast<int>(::syscall(SYS_madvise, address, Rounded(length), advice))
              : Refuse();

@@ -4,7 +4,6 @@
 // compacted and scanned. Measures the kernel's peak resident size; options.h allows 1.25 times the
 // budget.
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -42,7 +41,7 @@ class LargeValues : public testing::Test {
     }
     Open();
     CallEverythingOnce();
-    ::malloc_trim(0);
+    ResidentMemory::TrimHeap();
     baseline_ = ResidentMemory().Bytes();
     ResidentMemory::ResetPeakRss();
   }

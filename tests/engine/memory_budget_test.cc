@@ -6,7 +6,6 @@
 // promises. At least half the budget must be used, or the test would prove nothing. The short tests
 // take seconds, the Long ones half a minute.
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include <algorithm>
 #include <atomic>
@@ -226,7 +225,7 @@ void ExpectTheBudgetIsKept(const Load& load) {
     GTEST_SKIP() << "a sanitizer takes memory of its own for all that is allocated";
   }
   CallEverythingOnce();
-  ::malloc_trim(0);
+  ResidentMemory::TrimHeap();
   const TemporaryDirectory directory;
   const std::size_t baseline = ResidentMemory().Bytes();
   const MonotonicClock clock;
@@ -247,7 +246,7 @@ void ExpectThePeakIsWithinTheBudget(const std::function<void(Database&)>& work) 
     GTEST_SKIP() << "a sanitizer takes memory of its own for all that is allocated";
   }
   CallEverythingOnce();
-  ::malloc_trim(0);
+  ResidentMemory::TrimHeap();
   const TemporaryDirectory directory;
   ResidentMemory::ResetPeakRss();
   const std::size_t baseline = ResidentMemory().Bytes();

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <fcntl.h>
+#include <malloc.h>
 #include <unistd.h>
 
 #include <charconv>
@@ -38,6 +39,12 @@ class ResidentMemory {
       }
     }
     FIRN_CHECK(false);
+  }
+  // Returns the allocator's idle pages to the system. musl does so by itself.
+  static void TrimHeap() {
+#if defined(__GLIBC__)
+    ::malloc_trim(0);
+#endif
   }
   static void ResetPeakRss() {
     std::ofstream file("/proc/self/clear_refs");

@@ -15,6 +15,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/platform_testing.h"
 #include "base/wait_testing.h"
 #include "db/follow/directory_source.h"
 #include "engine/engine_testing.h"
@@ -194,6 +195,7 @@ TEST(ReaderProcess, StopsWhenItsDatabaseIsReplaced) {
 }
 
 TEST(ReaderProcess, IsWokenByEveryWriteAfterRest) {
+  FIRN_SKIP_IF_PORTABLE("polls");
   const TemporaryDirectory directory;
   const auto scheduler = std::make_shared<SteppedScheduler>(1);
   const auto writer = Engine::Open({.files = PosixFileSystem(), .scheduler = scheduler},
@@ -226,6 +228,7 @@ TEST(ReaderProcess, IsWokenByEveryWriteAfterRest) {
 
 // Only a reader that sleeps has a lag of exactly 0.
 TEST(ReaderOnThreads, SleepsWhileTheWriterIsIdle) {
+  FIRN_SKIP_IF_PORTABLE("polls");
   const TemporaryDirectory directory;
   Options options = TestOptions();
   options.sync_interval = std::chrono::milliseconds(5);

@@ -21,6 +21,7 @@ if(FIRN_TESTS)
   set_target_properties(c_test PROPERTIES LINKER_LANGUAGE CXX)
   # The test does not clean up after itself.
   add_test(NAME c_test COMMAND sh -c
-    [[folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && "$0" "$folder/db"]] $<TARGET_FILE:c_test>)
+    [[folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && "$@" "$folder/db"]]
+    sh ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:c_test>)
   set_tests_properties(c_test PROPERTIES LABELS quick)
 endif()

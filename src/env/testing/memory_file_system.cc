@@ -29,9 +29,11 @@ constexpr std::size_t kSectorBytes = 512;
 // Tests create and destroy thousands of these disks. Returning memory to the system and faulting it
 // back in took 90% of a crash test's time.
 void KeepFreedMemory() {
+#if defined(__GLIBC__)
   constexpr int kMebibyte = 1 << 20;
   ::mallopt(M_MMAP_THRESHOLD, 32 * kMebibyte);
   ::mallopt(M_TRIM_THRESHOLD, 256 * kMebibyte);
+#endif
 }
 
 // Like real writeback, copies while another thread may be storing to the source. The log format
