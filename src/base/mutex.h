@@ -4,8 +4,9 @@
 // perform I/O or run a callback while holding a Mutex.
 #pragma once
 
+#include <pthread.h>
+
 #include <chrono>
-#include <condition_variable>
 #include <mutex>
 
 // These expand to nothing on compilers other than clang.
@@ -56,25 +57,27 @@ class FIRN_SCOPED_CAPABILITY MutexLock {
 };
 
 // Wakeups may be spurious: always wait in a loop that checks the condition.
+//
+// Timeouts ignore the wall clock. Those of std::condition_variable follow it on macOS, and if the
+// C++ library was built for a glibc before 2.30, as a release's is. Setting the clock back would
+// then stop every timer.
 class ConditionVariable {
  public:
+  ConditionVariable();
+  ~ConditionVariable() { ::pthread_cond_destroy(&condition_); }
+  ConditionVariable(const ConditionVariable&) = delete;
+  ConditionVariable& operator=(const ConditionVariable&) = delete;
+
   void Wait(Mutex& mutex) FIRN_REQUIRES(mutex) {
-    std::unique_lock lock(mutex.mutex_, std::adopt_lock);
-    condition_.wait(lock);
-    lock.release();
+    ::pthread_cond_wait(&condition_, mutex.mutex_.native_handle());
   }
+  void WaitFor(Mutex& mutex, std::chrono::nanoseconds timeout) FIRN_REQUIRES(mutex);
 
-  void WaitFor(Mutex& mutex, std::chrono::nanoseconds timeout) FIRN_REQUIRES(mutex) {
-    std::unique_lock lock(mutex.mutex_, std::adopt_lock);
-    condition_.wait_for(lock, timeout);
-    lock.release();
-  }
-
-  void NotifyOne() { condition_.notify_one(); }
-  void NotifyAll() { condition_.notify_all(); }
+  void NotifyOne() { ::pthread_cond_signal(&condition_); }
+  void NotifyAll() { ::pthread_cond_broadcast(&condition_); }
 
  private:
-  std::condition_variable condition_;
+  pthread_cond_t condition_{};
 };
 
 }  // namespace firn

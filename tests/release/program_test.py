@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The program's one file, on systems that have nothing else."""
+import re
 import shutil
+import subprocess
 
 import pytest
 
 from bare_debian import BareDebian, run
 from released import User, released, sysroot
+from servers import Firn
 from site_with_bucket import Site
+from waiting import until
 
 # Runs in the system: a node with TLS and an archive, and a restore of that archive.
 SERVE_AND_RESTORE = """
@@ -48,6 +52,16 @@ def test_a_node_resolves_names_verifies_certificates_and_archives(user, tmp_path
         assert "unable to get local issuer" in user.shell(listing, **environment)
         site.trust(user.system.root, "etc/pki/tls/certs/ca-bundle.crt")
         assert "restored: hello" in user.shell(SERVE_AND_RESTORE, **environment)
+
+
+def test_no_timer_follows_the_wall_clock(tmp_path):
+    """With the release's C++ library, std::condition_variable would wait for that clock."""
+    with Firn() as node:
+        calls = tmp_path / "calls"
+        with subprocess.Popen(["strace", "-f", "-e", "futex", "-o", calls, "-p", str(node.process.pid)]) as trace:
+            until(lambda: calls.exists() and calls.read_text().count("tv_sec") > 20, "timed waits")
+            trace.terminate()
+    assert not re.findall("FUTEX_CLOCK_REALTIME.*tv_sec", calls.read_text())
 
 
 def test_the_file_runs_alone_with_the_oldest_glibc(tmp_path):
