@@ -35,17 +35,21 @@ class Suite:
         settings = {"Dir::Etc::sourcelist": self.folder / "sources.list",
                     "Dir::Etc::sourceparts": "-", "Dir::Etc::preferencesparts": "-",
                     "Dir::State::lists": self.folder / "lists", "Dir::State::status": "/dev/null",
-                    "Dir::Cache": self.folder, "APT::Architecture": architecture,
+                    "Dir::Cache": self.folder, "Dir::Cache::pkgcache": "packages.bin",
+                    "Dir::Cache::srcpkgcache": "sources.bin", "APT::Architecture": architecture,
                     "APT::Architectures": architecture, "APT::Install-Recommends": "false"}
         self.options = [f"--option={name}={value}" for name, value in settings.items()]
+        self._versions: dict[str, str] = {}
         self.apt("update", "--error-on=any")
 
     def apt(self, *words: Word, folder: pathlib.Path | None = None) -> str:
         return output("apt-get", *self.options, "--quiet", *words, folder=folder or self.folder)
 
     def source_version(self, package: str) -> str:
-        files = self.apt("source", "--only-source", "--print-uris", package)
-        return str(re.findall(r"' \S+?_(\S+)\.dsc ", files)[0])
+        if package not in self._versions:
+            files = self.apt("source", "--only-source", "--print-uris", package)
+            self._versions[package] = re.findall(r"' \S+?_(\S+)\.dsc ", files)[0]
+        return self._versions[package]
 
     def source(self, package: str) -> pathlib.Path:
         """Returns the folder of a source package, with Debian's patches. Do not change it."""
