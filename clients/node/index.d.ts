@@ -1,34 +1,68 @@
 // SPDX-License-Identifier: Apache-2.0
 import {
+  AbstractBatchDelOperation,
   AbstractBatchOptions,
+  AbstractBatchPutOperation,
+  AbstractChainedBatch,
+  AbstractChainedBatchDelOptions,
+  AbstractChainedBatchPutOptions,
+  AbstractClearOptions,
   AbstractDatabaseOptions,
   AbstractDelOptions,
   AbstractGetOptions,
+  AbstractHasOptions,
+  AbstractIterator,
+  AbstractIteratorOptions,
+  AbstractKeyIterator,
+  AbstractKeyIteratorOptions,
   AbstractLevel,
   AbstractOpenOptions,
   AbstractPutOptions,
-  AbstractSnapshot
+  AbstractSnapshot,
+  AbstractSublevel,
+  AbstractSublevelOptions,
+  AbstractValueIterator,
+  AbstractValueIteratorOptions
 } from 'abstract-level'
 
-/** A database in a directory. KDefault and VDefault are the default key and value types. */
-declare class FirnLevel<KDefault = string, VDefault = string>
-  extends AbstractLevel<string | Buffer | Uint8Array, KDefault, VDefault> {
-  constructor (location: string, options?: DatabaseOptions<KDefault, VDefault> | undefined)
+type Format = string | Buffer | Uint8Array
+/** A database, a keyspace or a sublevel. */
+type AnyLevel = Pick<AbstractLevel<Format>, 'status' | 'prefixKey'>
 
-  get location (): string
-
-  open (): Promise<void>
-  open (options: OpenOptions): Promise<void>
-
+/** What a database and its keyspaces have in common. */
+declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDefault, VDefault> {
   getSync (key: KDefault): VDefault | undefined
   getSync<K = KDefault, V = VDefault> (key: K, options: AbstractGetOptions<K, V>): V | undefined
 
   put (key: KDefault, value: VDefault): Promise<void>
-  put<K = KDefault, V = VDefault> (key: K, value: V, options: AbstractPutOptions<K, V> & WriteOptions): Promise<void>
+  put<K = KDefault, V = VDefault> (key: K, value: V, options: PutOptions<K, V>): Promise<void>
 
   del (key: KDefault): Promise<void>
-  del<K = KDefault> (key: K, options: AbstractDelOptions<K> & WriteOptions): Promise<void>
+  del<K = KDefault> (key: K, options: DelOptions<K>): Promise<void>
 
+  batch (operations: Array<BatchOperation<KDefault, VDefault>>): Promise<void>
+  batch<K = KDefault, V = VDefault> (operations: Array<BatchOperation<K, V>>, options: BatchOptions<K, V>): Promise<void>
+  batch (): ChainedBatch<typeof this, KDefault, VDefault>
+
+  clear (): Promise<void>
+  clear<K = KDefault> (options: AbstractClearOptions<K> & WriteOptions): Promise<void>
+
+  sublevel (name: string | string[]): Sublevel<typeof this, string, string>
+  sublevel<K = string, V = string> (name: string | string[], options: AbstractSublevelOptions<K, V>): Sublevel<typeof this, K, V>
+
+  /** Begins an optimistic transaction, whose methods work on this keyspace. */
+  transaction (): Promise<Transaction<KDefault, VDefault>>
+
+  /**
+   * Runs `body` in a transaction and commits it, retrying on conflict. If `body` throws, nothing is
+   * written. After four conflicts, the database's other writes wait for it.
+   */
+  transact<T> (
+    body: (transaction: TransactionView<KDefault, VDefault>) => T | PromiseLike<T>,
+    options?: TransactOptions
+  ): Promise<T>
+
+  /** The snapshot covers all keyspaces. */
   snapshot (options?: any | undefined): AbstractSnapshot
 
   /** Estimates the bytes that the keys in [start, end) use on disk and in memory. */
@@ -41,6 +75,37 @@ declare class FirnLevel<KDefault = string, VDefault = string>
    */
   compactRange (start: KDefault, end: KDefault): Promise<void>
   compactRange<K = KDefault> (start: K, end: K, options: RangeOptions<K>): Promise<void>
+}
+
+/** A database in a directory. KDefault and VDefault are the default key and value types. */
+declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {
+  constructor (location: string, options?: DatabaseOptions<KDefault, VDefault> | undefined)
+
+  get location (): string
+
+  open (): Promise<void>
+  open (options: OpenOptions): Promise<void>
+
+  /**
+   * Opens a keyspace, by default creating it if it is missing. Keep the handle: each one stays open
+   * until it or the database is closed.
+   */
+  keyspace<K = string, V = string> (name: string, options?: KeyspaceOptions<K, V>): Promise<Keyspace<K, V>>
+
+  /** Returns the names of all keyspaces, in bytewise order. */
+  keyspaces (): Promise<string[]>
+
+  /** Deletes a keyspace and its contents. Its handles then fail with FIRN_NOT_FOUND. */
+  dropKeyspace (name: string): Promise<void>
+
+  /** Creates a copy that hard-links the tables. `location` is a new path on the same file system. */
+  checkpoint (location: string): Promise<void>
+
+  /** Adds a backup that shares tables with earlier ones in `folder`, and returns its directory. */
+  backup (folder: string): Promise<string>
+
+  /** Checks every block, and returns the bytes read. Rejects with LEVEL_CORRUPTION. */
+  verify (): Promise<number>
 
   /** Starts or changes the background search for damage, which is off after opening. */
   setScrub (options?: ScrubOptions): void
@@ -70,6 +135,9 @@ declare class FirnLevel<KDefault = string, VDefault = string>
   /** Deletes the database in a folder. */
   static destroy (location: string): Promise<void>
 
+  /** Creates a database in a new folder from a directory that `backup` returned. */
+  static restore (backup: string, location: string): Promise<void>
+
   /** Returns the periods in which every moment can be restored, oldest first. */
   static listArchive (archive: string, options?: ArchiveKeyOptions): Promise<Array<{ first: ArchivePoint, last: ArchivePoint, cause: string }>>
 
@@ -80,12 +148,81 @@ declare class FirnLevel<KDefault = string, VDefault = string>
   static restoreArchive (archive: string, location: string, moment?: Moment, options?: OpenOptions): Promise<ArchivePoint>
 }
 
+/** A separate set of keys, with its own encodings, hooks and events. */
+export interface Keyspace<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {
+  readonly name: string
+}
+
+export interface KeyspaceOptions<K, V> extends AbstractDatabaseOptions<K, V> {
+  /** Overrides the database's option. Stored with the keyspace. */
+  compression?: OpenOptions['compression']
+  /** The default time to live of later puts, in milliseconds; 0 for none. Stored with the keyspace. */
+  expireAfter?: number | undefined
+}
+
+/** A sublevel, whose writes take Firn's options. */
+export type Sublevel<TParent, KDefault = string, VDefault = string> =
+  SublevelMethods<AbstractSublevel<TParent, Format, KDefault, VDefault>, KDefault, VDefault> &
+  AbstractSublevel<TParent, Format, KDefault, VDefault>
+
+interface SublevelMethods<TSelf, KDefault, VDefault> extends Pick<BaseKeyspace<KDefault, VDefault>, 'put' | 'del' | 'clear'> {
+  batch (operations: Array<BatchOperation<KDefault, VDefault>>): Promise<void>
+  batch<K = KDefault, V = VDefault> (operations: Array<BatchOperation<K, V>>, options: BatchOptions<K, V>): Promise<void>
+  batch (): ChainedBatch<TSelf, KDefault, VDefault>
+
+  sublevel (name: string | string[]): Sublevel<TSelf, string, string>
+  sublevel<K = string, V = string> (name: string | string[], options: AbstractSublevelOptions<K, V>): Sublevel<TSelf, K, V>
+}
+
+/** A transaction's reads and writes on one keyspace or sublevel. If a write fails, so does the commit. */
+export interface TransactionView<KDefault = string, VDefault = string> {
+  /** Returns a view of this transaction on the database, or on any of its keyspaces or sublevels. */
+  keyspace<K, V> (level: Typed<K, V>): TransactionView<K, V>
+
+  get<K = KDefault, V = VDefault> (key: K, options: Unpinned<AbstractGetOptions<K, V>>): Promise<V | undefined>
+  get (key: KDefault): Promise<VDefault | undefined>
+  getMany<K = KDefault, V = VDefault> (keys: K[], options: Unpinned<AbstractGetOptions<K, V>>): Promise<Array<V | undefined>>
+  getMany (keys: KDefault[]): Promise<Array<VDefault | undefined>>
+  has<K = KDefault> (key: K, options: Unpinned<AbstractHasOptions<K>>): Promise<boolean>
+  has (key: KDefault): Promise<boolean>
+  hasMany<K = KDefault> (keys: K[], options: Unpinned<AbstractHasOptions<K>>): Promise<boolean[]>
+  hasMany (keys: KDefault[]): Promise<boolean[]>
+
+  /** An iterator sees the writes before its creation, and closes with the transaction. */
+  iterator<K = KDefault, V = VDefault> (options?: Unpinned<AbstractIteratorOptions<K, V>>): AbstractIterator<AnyLevel, K, V>
+  keys<K = KDefault> (options?: Unpinned<AbstractKeyIteratorOptions<K>>): AbstractKeyIterator<AnyLevel, K>
+  values<K = KDefault, V = VDefault> (options?: Unpinned<AbstractValueIteratorOptions<K, V>>): AbstractValueIterator<AnyLevel, K, V>
+
+  put: BaseKeyspace<KDefault, VDefault>['put']
+  del: BaseKeyspace<KDefault, VDefault>['del']
+  clear<K = KDefault> (options?: Omit<AbstractClearOptions<K>, 'snapshot' | 'limit' | 'reverse'>): Promise<void>
+}
+
+/** A level, from which TypeScript infers the default types. */
+type Typed<K, V> = AnyLevel & { keyEncoding (): { decode (data: any): K }, valueEncoding (): { decode (data: any): V } }
+/** A transaction has its own snapshot. */
+type Unpinned<TOptions> = Omit<TOptions, 'snapshot'>
+
+/** After it ends, calls fail with FIRN_TRANSACTION_NOT_OPEN. */
+export interface Transaction<KDefault = string, VDefault = string> extends TransactionView<KDefault, VDefault> {
+  /** Rejects with FIRN_CONFLICT, and writes nothing, if anything that was read has changed. */
+  commit (options?: WriteOptions): Promise<void>
+  /** Does nothing if the transaction has ended. */
+  discard (): Promise<void>
+  [Symbol.asyncDispose] (): Promise<void>
+}
+
+export interface TransactOptions extends WriteOptions {
+  /** The most runs of the body, after which `transact` rejects with FIRN_CONFLICT. Defaults to 32. */
+  attempts?: number | undefined
+}
+
 export interface DatabaseOptions<K, V>
   extends AbstractDatabaseOptions<K, V>, Omit<OpenOptions, 'passive'> {}
 
 /** The manual's reference explains each option, in snake case. Durations are milliseconds. */
 export interface OpenOptions extends AbstractOpenOptions {
-  /** Defaults to true, which is 'dense'. Any other string is ignored. */
+  /** Defaults to true, which is 'dense'. Any other value is ignored with a warning. */
   compression?: boolean | 'none' | 'lz4' | 'zstd' | 'dense' | undefined
   /** Total memory budget in bytes. Defaults to 256 MiB. */
   memoryBudgetBytes?: number | undefined
@@ -160,8 +297,10 @@ export interface OpenOptions extends AbstractOpenOptions {
   archiveTakeOver?: boolean | undefined
   /** Limit on the local bytes of tables; the rest is read from the archive. Defaults to 0: none. */
   localBytesMax?: number | undefined
-  /** Open a state of the archive read-only. The location is then a new or empty scratch folder. */
+  /** Open a state of the archive read-only. The location then holds scratch files until `close`. */
   at?: Moment | undefined
+  /** Names of options to accept on every call, although Firn does not use them. */
+  userlandOptions?: readonly string[] | undefined
 }
 
 /** A time or a sequence. With neither, the newest state. */
@@ -217,8 +356,35 @@ export interface WriteOptions {
   sync?: boolean | undefined
 }
 
+export interface ExpiryOptions {
+  /** The value's time to live in milliseconds, above 0. Overrides the keyspace's. */
+  expireAfter?: number | undefined
+}
+
+export interface PutOptions<K, V> extends AbstractPutOptions<K, V>, WriteOptions, ExpiryOptions {}
+
+export interface DelOptions<K> extends AbstractDelOptions<K>, WriteOptions {}
+
 /** Options for `batch()`. */
-export interface BatchOptions<K, V> extends AbstractBatchOptions<K, V>, WriteOptions {}
+export interface BatchOptions<K, V> extends AbstractBatchOptions<K, V>, WriteOptions, ExpiryOptions {}
+
+/** Lets an operation's `sublevel` be the database, or any of its keyspaces or sublevels. */
+type OnAnyLevel<TOperation> = Omit<TOperation, 'sublevel'> & { sublevel?: AnyLevel | undefined }
+
+/** An operation on another level has that level's types. */
+export type BatchOperation<K, V> =
+  | OnAnyLevel<AbstractBatchPutOperation<any, K, V>> & ExpiryOptions
+  | OnAnyLevel<AbstractBatchDelOperation<any, K>>
+  | OnAnyLevel<AbstractBatchPutOperation<any, any, any>> & ExpiryOptions & { sublevel: AnyLevel }
+  | OnAnyLevel<AbstractBatchDelOperation<any, any>> & { sublevel: AnyLevel }
+
+export interface ChainedBatch<TDatabase, KDefault, VDefault> extends AbstractChainedBatch<TDatabase, KDefault, VDefault> {
+  put (key: KDefault, value: VDefault): this
+  put<K = KDefault, V = VDefault> (key: K, value: V, options: OnAnyLevel<AbstractChainedBatchPutOptions<any, K, V>> & ExpiryOptions): this
+  del (key: KDefault): this
+  del<K = KDefault> (key: K, options: OnAnyLevel<AbstractChainedBatchDelOptions<any, K>>): this
+  write (options?: WriteOptions): Promise<void>
+}
 
 export interface RangeOptions<K> {
   keyEncoding?: AbstractDelOptions<K>['keyEncoding']

@@ -3,8 +3,9 @@
 # it, and `npm install` provides the headers.
 cmake_path(GET CMAKE_CURRENT_SOURCE_DIR PARENT_PATH package)
 set(packages ${package}/node_modules)
-add_library(firn_node_module MODULE archive.cc database.cc open.cc options.cc work_queue.cc)
-target_include_directories(firn_node_module PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For the table of options.
+add_library(firn_node_module MODULE archive.cc database.cc directory.cc keyspace.cc module.cc open.cc
+  options.cc scan.cc transaction.cc work_queue.cc)
+target_include_directories(firn_node_module PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For the options and the clock.
 target_include_directories(firn_node_module SYSTEM PRIVATE
   ${packages}/node-addon-api ${packages}/node-api-headers/include)
 target_compile_definitions(firn_node_module PRIVATE NAPI_VERSION=8 NODE_ADDON_API_CPP_EXCEPTIONS
@@ -20,7 +21,7 @@ endif()
 if(FIRN_TESTS)
   firn_cold_code(firn_node_module)
   # Tests get a copy of the package, so that their module never replaces the one that users pack.
-  file(GLOB files CONFIGURE_DEPENDS RELATIVE ${package} ../*.js ../package.json ../test/*.js)
+  file(GLOB files CONFIGURE_DEPENDS RELATIVE ${package} ../*.js ../lib/*.js ../package.json ../test/*.js)
   foreach(file IN LISTS files)
     configure_file(${package}/${file} ${FIRN_NODE_PACKAGE}/${file} COPYONLY)
   endforeach()
@@ -30,6 +31,10 @@ if(FIRN_TESTS)
   add_test(NAME node_client COMMAND node node_modules/.bin/tape ${files} WORKING_DIRECTORY ${package})
   set_tests_properties(node_client PROPERTIES LABELS quick COST 2 ENVIRONMENT "${FIRN_HOST_ENVIRONMENT}")
   set_property(TEST node_client APPEND PROPERTY ENVIRONMENT FIRN_SOURCE=${PROJECT_SOURCE_DIR})
+  if(FIRN_SERVER)  # Only then is the Python package built.
+    set_property(TEST node_client APPEND PROPERTY ENVIRONMENT
+      FIRN_PYTHON=${FIRN_PYTHON} PYTHONPATH=${FIRN_PYTHON_PATH} PYTHONDONTWRITEBYTECODE=1)
+  endif()
 endif()
 string(TOLOWER "${CMAKE_SYSTEM_NAME}" system)
 string(REPLACE x86_64 x64 processor "${CMAKE_SYSTEM_PROCESSOR}")

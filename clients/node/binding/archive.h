@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The archive's moments and reports, and the functions that need no open database. index.js has
-// checked the types of all arguments.
+// The archive's moments and reports, and the functions that need no open database. lib/database.js
+// has checked the types of all arguments.
 #pragma once
 
 #include <napi.h>

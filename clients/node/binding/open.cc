@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "open.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "archive.h"
 #include "firn/open_options.h"
@@ -22,6 +24,22 @@ Result<Opened> OpenedOf(Result<Reader> opened) {
   }
   auto reader = std::make_shared<Reader>(*std::move(opened));
   return Opened{std::move(reader->database()), reader};
+}
+
+Result<void> CheckExistence(const Database& database, const std::string& name, bool must_exist,
+                            bool must_be_new) {
+  const Result<std::vector<std::string>> names = database.Keyspaces();
+  if (!names) {
+    return names.error();
+  }
+  const bool exists = std::ranges::find(*names, name) != names->end();
+  if (must_exist && !exists) {
+    return Error{ErrorCode::kNotFound, "keyspace \"" + name + "\" does not exist"};
+  }
+  if (must_be_new && exists) {
+    return Error{ErrorCode::kAlreadyExists, "keyspace \"" + name + "\" already exists"};
+  }
+  return {};
 }
 
 }  // namespace
@@ -48,6 +66,19 @@ std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi
     };
   }
   return [=] { return OpenedOf(OpenArchived(location, options, address)); };
+}
+
+std::function<Result<Database>(const Database&)> KeyspaceOpenerOf(const std::string& name,
+                                                                  const Napi::Object& given) {
+  const KeyspaceOptions options = KeyspaceOptionsOf(given);
+  const bool must_exist = !given.Get("createIfMissing").ToBoolean();
+  const bool must_be_new = given.Get("errorIfExists").ToBoolean();
+  return [=](const Database& database) {
+    const Result<void> allowed = must_exist || must_be_new
+                                     ? CheckExistence(database, name, must_exist, must_be_new)
+                                     : Result<void>();
+    return allowed ? database.Keyspace(name, options) : allowed.error();
+  };
 }
 
 }  // namespace firn::node

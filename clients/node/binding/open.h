@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Opens a database in the way that its options select: for writing, as a reader, or at a moment of
-// its archive. index.js has checked the options' types.
+// its archive. lib/option-values.js has checked the options' types.
 #pragma once
 
 #include <napi.h>
@@ -22,5 +22,9 @@ struct Opened {
 
 // Returns a function that opens the database on any thread.
 std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given);
+
+// Likewise for a keyspace of an open database. Throws if an option cannot hold its value.
+std::function<Result<Database>(const Database&)> KeyspaceOpenerOf(const std::string& name,
+                                                                  const Napi::Object& given);
 
 }  // namespace firn::node

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -80,6 +81,23 @@ OpenOptions OpenOptionsOf(const Napi::Object& given) {
     }
   }
   return options;
+}
+
+KeyspaceOptions KeyspaceOptionsOf(const Napi::Object& given) {
+  KeyspaceOptions options;
+  for (const std::string_view name : {"compression", "expire_after"}) {
+    const std::optional<OptionField> field = FindOption(options, name);
+    const Napi::Value value = given.Get(CamelCase(name));
+    if (field && !value.IsUndefined() && !Assign(*field, value)) {
+      throw InvalidValue({.name = name}, *field, value);
+    }
+  }
+  return options;
+}
+
+Napi::Array OptionNames(Napi::Env env) {
+  return ArrayOf(env, OptionTable(),
+                 [](Napi::Env, const OptionRow& row) { return CamelCase(row.name); });
 }
 
 StoreAddress StoreAddressOf(const Napi::Value& url, const Napi::Object& given) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Converts a JavaScript object to options. Names are those of the table of options in camel case,
-// and durations are milliseconds. Other names are ignored, because abstract-level has its own.
+// and durations are milliseconds. lib/option-names.js checks the other names.
 #pragma once
 
 #include <napi.h>
@@ -11,8 +11,12 @@
 
 namespace firn::node {
 
-// Throws if an option cannot hold its value.
+// These throw if an option cannot hold its value.
 OpenOptions OpenOptionsOf(const Napi::Object& given);
+KeyspaceOptions KeyspaceOptionsOf(const Napi::Object& given);
+
+// The names of the options in the table.
+Napi::Array OptionNames(Napi::Env env);
 
 // Throws like OpenOptionsOf for its argument. Returns whether one of the options needs an archive.
 Napi::Value CheckGivenOptions(const Napi::CallbackInfo& info);

@@ -7,8 +7,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "firn/options.h"
 #include "firn/result.h"
@@ -32,6 +34,23 @@ inline Napi::Value ValueOf(Napi::Env env, std::string_view bytes, bool as_text) 
   return Napi::Buffer<char>::Copy(env, bytes.data(), bytes.size());
 }
 
+// Converts the result of a point read. A missing key becomes undefined.
+inline auto ValueConverter(bool as_text) {
+  return [as_text](Napi::Env env, const std::optional<std::string>& value) {
+    return value ? ValueOf(env, *value, as_text) : env.Undefined();
+  };
+}
+
+inline std::vector<std::string> KeysOf(const Napi::Value& value) {
+  const auto given = value.As<Napi::Array>();
+  std::vector<std::string> keys;
+  keys.reserve(given.Length());
+  for (std::uint32_t i = 0; i < given.Length(); ++i) {
+    keys.push_back(BytesOf(given.Get(i)));
+  }
+  return keys;
+}
+
 template <typename Items, typename Convert>
 Napi::Array ArrayOf(Napi::Env env, const Items& items, const Convert& convert) {
   const Napi::Array array = Napi::Array::New(env, items.size());
@@ -48,13 +67,14 @@ inline void ReadCount(const Napi::Value& value, std::uint64_t& count) {
   }
 }
 
-// Leaves `duration` as it is unless the value is a number, of milliseconds.
-template <typename Duration>
-void ReadDuration(const Napi::Value& value, Duration& duration) {
-  if (value.IsNumber()) {
-    duration =
-        std::chrono::ceil<Duration>(std::chrono::milliseconds(value.ToNumber().Int64Value()));
-  }
+// Returns nothing unless the value is a number.
+inline std::optional<std::chrono::milliseconds> DurationOf(const Napi::Value& value) {
+  return value.IsNumber() ? std::optional(std::chrono::milliseconds(value.ToNumber().Int64Value()))
+                          : std::nullopt;
+}
+
+inline WriteOptions WriteOptionsOf(const Napi::Value& sync) {
+  return {.durability = sync.ToBoolean() ? std::optional(Durability::kDisk) : std::nullopt};
 }
 
 // Uses abstract-level's error codes where they exist.
@@ -93,8 +113,8 @@ const Held& CheckOpen(Napi::Env env, const Held& held, const char* code) {
   return held;
 }
 
-// Converts abstract-level's range options: gt, gte, lt and lte. Appending a zero byte gives a
-// key's immediate successor.
+// Converts abstract-level's range options: gt, gte, lt, lte and reverse. Appending a zero byte
+// gives a key's immediate successor.
 inline ScanOptions RangeOf(const Napi::Object& options) {
   ScanOptions range;
   if (options.Has("gte")) {
@@ -107,7 +127,12 @@ inline ScanOptions RangeOf(const Napi::Object& options) {
   } else if (options.Has("lt")) {
     range.upper = BytesOf(options.Get("lt"));
   }
+  range.reverse = options.Get("reverse").ToBoolean();
   return range;
+}
+
+inline bool IsEmptyRange(const ScanOptions& range) {
+  return range.upper && range.lower >= *range.upper;
 }
 
 }  // namespace firn::node

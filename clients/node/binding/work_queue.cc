@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <iterator>
 #include <utility>
 
 #include "values.h"
@@ -16,9 +15,19 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
   Worker(Napi::Env env, std::shared_ptr<WorkQueue> queue, std::vector<Pending> pending)
       : Napi::AsyncWorker(env), queue_(std::move(queue)), pending_(std::move(pending)) {}
 
+  Worker(const Worker&) = delete;
+  Worker& operator=(const Worker&) = delete;
+  // Abandoned tasks may refer to their queue, and would then keep the database locked.
+  ~Worker() override {
+    if (!has_ended_) {
+      queue_->waiting_.clear();
+      queue_->when_idle_.clear();
+    }
+  }
+
   void Execute() override {
     for (Pending& task : pending_) {
-      task.status = task.run();
+      task.status = task.run ? task.run() : Result<void>();
     }
   }
   // During environment teardown every call throws, which abandons this batch and all queued tasks.
@@ -29,6 +38,7 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
     }
     pending_.clear();
     queue_->End(Env());
+    has_ended_ = true;
   }
 
  private:
@@ -47,16 +57,22 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
 
   std::shared_ptr<WorkQueue> queue_;
   std::vector<Pending> pending_;
+  bool has_ended_ = false;
 };
 
 Napi::Value WorkQueue::Add(Napi::Env env, std::function<Result<void>()> run,
                            std::function<Napi::Value(Napi::Env)> make_value) {
   waiting_.push_back({std::move(run), std::move(make_value), Napi::Promise::Deferred::New(env)});
   const Napi::Promise promise = waiting_.back().promise.Promise();
-  if (workers_ < workers_max_) {
-    Start(env);
-  }
+  StartIfPossible(env);
   return promise;
+}
+
+Napi::Value WorkQueue::Pause(Napi::Env env) { return Add(env, nullptr); }
+
+void WorkQueue::Resume(Napi::Env env) {
+  is_paused_ = false;
+  StartIfPossible(env);
 }
 
 void WorkQueue::WhenIdle(std::function<void()> then) {
@@ -67,22 +83,26 @@ void WorkQueue::WhenIdle(std::function<void()> then) {
   }
 }
 
-void WorkQueue::Start(Napi::Env env) {
+void WorkQueue::StartIfPossible(Napi::Env env) {
   constexpr std::size_t kTasksMax = 256;  // Bounds the latency of the batch's first task.
-  const auto end =
-      waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(kTasksMax, waiting_.size()));
-  std::vector<Pending> pending(std::make_move_iterator(waiting_.begin()),
-                               std::make_move_iterator(end));
-  waiting_.erase(waiting_.begin(), end);
+  if (waiting_.empty() || is_paused_ || workers_ == workers_max_) {
+    return;
+  }
+  std::vector<Pending> pending;
+  pending.reserve(std::min(kTasksMax, waiting_.size()));
+  while (!waiting_.empty() && !is_paused_ && pending.size() < kTasksMax) {
+    is_paused_ = !waiting_.front().run;
+    pending.push_back(std::move(waiting_.front()));
+    waiting_.pop_front();
+  }
   ++workers_;
   (new Worker(env, shared_from_this(), std::move(pending)))->Queue();
 }
 
 void WorkQueue::End(Napi::Env env) {
   --workers_;
-  if (!waiting_.empty()) {
-    Start(env);
-  } else if (workers_ == 0) {
+  StartIfPossible(env);
+  if (workers_ == 0) {
     for (const auto& then : std::exchange(when_idle_, {})) {
       then();
     }

@@ -39,23 +39,28 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
           return convert(js, (*slot)->value());
         });
   }
+  // Resolves after the tasks so far. Later ones wait until Resume, which must follow the promise
+  // exactly once. Only for a queue with one worker.
+  Napi::Value Pause(Napi::Env env);
+  void Resume(Napi::Env env);
   // Calls `then` once no task is in flight.
   void WhenIdle(std::function<void()> then);
 
  private:
   class Worker;
   struct Pending {
-    std::function<Result<void>()> run;
+    std::function<Result<void>()> run;  // Null for a pause.
     std::function<Napi::Value(Napi::Env)> make_value;
     Napi::Promise::Deferred promise;
     Result<void> status{};
   };
 
-  void Start(Napi::Env env);
+  void StartIfPossible(Napi::Env env);
   void End(Napi::Env env);
 
   const int workers_max_;
   int workers_ = 0;
+  bool is_paused_ = false;
   std::deque<Pending> waiting_;
   std::vector<std::function<void()>> when_idle_;
 };

@@ -1,5 +1,5 @@
 'use strict'
-// abstract-level's own suite, unchanged.
+// abstract-level's own suite, unchanged, on databases and on keyspaces.
 
 const fs = require('fs')
 const os = require('os')
@@ -7,6 +7,7 @@ const path = require('path')
 const test = require('tape')
 const suite = require('abstract-level/test')
 const { FirnLevel } = require('..')
+const { FirnKeyspace } = require('../lib/keyspace')
 
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'firn-level-'))
 let count = 0
@@ -17,3 +18,8 @@ suite({
   test,
   factory: (options) => new FirnLevel(path.join(folder, String(++count)), options)
 })
+
+const db = new FirnLevel(path.join(folder, 'keyspaces'))
+
+// The suite needs a synchronous factory, which db.keyspace() is not.
+suite({ test, factory: (options) => new FirnKeyspace(db, String(++count), options) })

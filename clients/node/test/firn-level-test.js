@@ -64,20 +64,26 @@ test('native handles throw once closed', async function (t) {
   const { Database } = require(`../prebuilds/${process.platform}-${process.arch}/firn.node`)
   const db = new Database()
   const closed = { code: 'LEVEL_DATABASE_NOT_OPEN' }
-  const uses = [() => db.get('a'), () => db.getSync('a'), () => db.getMany(['a']), () => db.put('a', '1'),
-    () => db.write([]), () => db.estimate('a', 'b'), () => db.describe(), () => db.scan({}), () => db.snapshot()]
+  const uses = [() => db.describe(), () => db.begin(), () => db.keyspaces(), () => db.openKeyspace('a', {}), () => db.verify()]
   for (const use of uses) t.throws(use, closed)
 
-  await db.open(path.join(folder, 'behind'), { createIfMissing: true })
-  const snapshot = db.snapshot()
-  const scan = db.scan({}, snapshot)
+  const keys = await db.open(path.join(folder, 'behind'), { createIfMissing: true })
+  uses.push(() => keys.get('a'), () => keys.getSync('a'), () => keys.getMany(['a']), () => keys.put('a', '1'),
+    () => keys.write([]), () => keys.estimate('a', 'b'), () => keys.scan({}), () => keys.snapshot())
+  const snapshot = keys.snapshot()
+  const scan = keys.scan({}, snapshot)
   snapshot.close()
-  t.throws(() => db.getSync('a', false, snapshot), { code: 'LEVEL_SNAPSHOT_NOT_OPEN' })
-  t.throws(() => db.scan({}, snapshot).next(1), { code: 'LEVEL_ITERATOR_NOT_OPEN' })
+  t.throws(() => keys.getSync('a', snapshot), { code: 'LEVEL_SNAPSHOT_NOT_OPEN' })
+  t.throws(() => keys.scan({}, snapshot).next(1), { code: 'LEVEL_ITERATOR_NOT_OPEN' })
   t.same(await scan.next(1), [])
   scan.close()
   t.throws(() => scan.next(1), { code: 'LEVEL_ITERATOR_NOT_OPEN' })
-  await Promise.all([db.close(), db.close()])
+  const transaction = db.begin()
+  await Promise.all([transaction.commit(), transaction.discard()])
+  for (const use of [() => transaction.getMany(keys, ['a']), () => transaction.clear(keys, {}), () => transaction.commit()]) {
+    t.throws(use, { code: 'FIRN_TRANSACTION_NOT_OPEN' })
+  }
+  await Promise.all([keys.close(), keys.close(), db.close(), db.close()])
   for (const use of uses) t.throws(use, closed)
 })
 

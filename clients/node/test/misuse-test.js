@@ -24,6 +24,10 @@ const OPERATIONS = {
   snapshot: 'db.get("a", { snapshot: db.snapshot() })',
   compactRange: 'db.compactRange("a", "z")',
   approximateSize: 'db.approximateSize("a", "z")',
+  keyspace: 'db.keyspace("k").then((keyspace) => keyspace.put("a", "1").then(() => keyspace.close()))',
+  transact: 'db.transact(async (transaction) => transaction.put("b", String(await transaction.keys().all())))',
+  'abandoned transaction': 'db.transaction().then((transaction) => transaction.iterator().next())',
+  verify: 'db.verify()',
   'open and close': 'db.close().then(() => db.open())',
   catchUp: '(globalThis.reader ??= new FirnLevel(location, { reader: true })).catchUp()',
   listArchive: 'FirnLevel.listArchive(location + "-none").catch(() => {})',
@@ -35,7 +39,7 @@ const OPERATIONS = {
 function run (t, program) {
   const location = fs.mkdtempSync(path.join(folder, 'db-'))
   const start = `const { FirnLevel } = require(${PACKAGE}); const location = ${JSON.stringify(location)};`
-  return new Promise((resolve) => execFile(process.execPath, ['-e', start + program], { timeout: 300000 },
+  return new Promise((resolve) => execFile(process.execPath, ['--expose-gc', '-e', start + program], { timeout: 300000 },
     (error, stdout, stderr) => {
       t.is(error ? `${error.signal || error.code}: ${stderr.slice(-1000)}` : stdout, 'right\n')
       resolve()
@@ -108,12 +112,69 @@ test('handles that outlive their database finish or report that they are closed'
     const late = [kept[0].next(), db.get('a', { snapshot: kept[1] }), db.put('b', '2'), kept[3].all()]
     await db.close()
     db = undefined
-    global.gc?.()
+    global.gc()
     const closed = [kept[0].next(), kept[2].get('a'), kept[3].next()]
     await Promise.allSettled(late)
     const codes = (await Promise.allSettled(closed)).map((each) => each.reason?.code)
     if (codes.some((code) => !/NOT_OPEN/.test(code))) throw new Error(codes.join())
     await new FirnLevel(location).open()
+    console.log('right')
+  }
+  main()`))
+
+test('an abandoned transaction is discarded, and one that is in use is not', (t) => run(t, `
+  async function collectUntil (isDone) {
+    while (!isDone()) {
+      global.gc()
+      await new Promise(setImmediate)
+    }
+  }
+  async function main () {
+    const db = new FirnLevel(location)
+    await db.put('a', '1')
+    let released = 0
+    const detachResource = db.detachResource
+    db.detachResource = function (resource) {
+      released += resource.constructor.name === 'TransactionState'
+      detachResource.call(this, resource)
+    }
+    const abandon = (use) => db.transaction().then(use)
+    const view = await abandon((transaction) => transaction.keyspace(db))
+    const iterator = await abandon((transaction) => transaction.keys())
+    await abandon((transaction) => transaction.put('lost', ''))
+    await db.transact(async (transaction) => {
+      await transaction.put('b', '2')
+      transaction = undefined
+      await collectUntil(() => released >= 2)
+    })
+    const seen = [await view.get('a'), await iterator.all(), await db.keys().all()].join(' ')
+    if (seen !== '1 a a,b') throw new Error(seen)
+    await db.close()
+    await db.open()
+    console.log('right')
+  }
+  main()`))
+
+test('a keyspace works after its database is unreachable, and reports a drop in any call', (t) => run(t, `
+  async function main () {
+    const kept = await new FirnLevel(location + '-other').keyspace('k')
+    global.gc()
+    await kept.put('a', '1')
+    const db = new FirnLevel(location)
+    for (const end of [() => db.dropKeyspace('k'), () => db.close()]) {
+      const keyspace = await db.keyspace('k')
+      await keyspace.put('a', '1')
+      const [transaction, snapshot] = [await keyspace.transaction(), keyspace.snapshot()]
+      const uses = [() => keyspace.get('a', { snapshot }), () => keyspace.put('b', '2'), () => keyspace.iterator().all(),
+        () => transaction.put('c', '3'), () => transaction.keys().all(), () => db.keyspace('l'), () => db.backup(location + '-backups'),
+        () => keyspace.transact(async (each) => each.put('a', await each.get('a') + '1')), () => keyspace.compactRange('a', 'z')]
+      const round = () => uses.flatMap((use) => Array.from({ length: 3 }, async () => use()))
+      const results = await Promise.allSettled([...round(), end(), ...round(), transaction.commit()])
+      const odd = results.find(({ reason }) => reason && !/NOT_OPEN|NOT_FOUND|CONFLICT/.test(reason.code))
+      if (odd) throw odd.reason
+      global.gc()
+    }
+    await db.open()
     console.log('right')
   }
   main()`))
@@ -127,9 +188,9 @@ test('two copies of the library work in one process', (t) => run(t, `
     const db = new FirnLevel(location)
     await db.put('a', '1')
     const other = new Database()
-    await other.open(location + '-other', { createIfMissing: true })
-    await Promise.all(Array.from({ length: 100 }, (_, i) => Promise.all([db.put('k' + i, '1'), other.put('k' + i, '2')])))
-    if (await db.get('k7') !== '1' || await other.get('k7', true) !== '2') throw new Error('mixed up')
+    const keys = await other.open(location + '-other', { createIfMissing: true })
+    await Promise.all(Array.from({ length: 100 }, (_, i) => Promise.all([db.put('k' + i, '1'), keys.put('k' + i, '2')])))
+    if (await db.get('k7') !== '1' || await keys.get('k7', undefined, true, true) !== '2') throw new Error('mixed up')
     const locked = await new Database().open(location, {}).catch((error) => error.code)
     if (locked !== 'LEVEL_LOCKED') throw new Error(locked)
     await Promise.all([db.close(), other.close()])

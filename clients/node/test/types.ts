@@ -1,5 +1,6 @@
 // Typical typed usage of the level API. It is compiled, not run.
-import { ClassicLevel, FirnLevel, Level } from '..'
+import { AbstractBatchOperation, AbstractChainedBatch, AbstractLevel, AbstractSublevel } from 'abstract-level'
+import { ClassicLevel, FirnLevel, Keyspace, Level, TransactionView } from '..'
 
 export async function use (): Promise<void> {
   const db = new FirnLevel<string, { age: number }>('folder', {
@@ -23,4 +24,57 @@ export async function use (): Promise<void> {
   const { time } = await FirnLevel.restoreArchive('s3://bucket/app', 'old', { time: first.time })
   console.log(time.getTime() + archived.archiveStatus().lag, new FirnLevel('scratch', { archive: 'a', at: { sequence: 1 } }))
   await FirnLevel.destroy(String(text) + String(bytes))
+}
+
+interface User { age: number }
+
+export async function useKeyspaces (db: FirnLevel): Promise<string[]> {
+  const users: Keyspace<string, User> = await db.keyspace<string, User>('users', { valueEncoding: 'json', compression: 'zstd' })
+  const sessions = await db.keyspace('sessions', { expireAfter: 1000, createIfMissing: false })
+  await sessions.sublevel('a').sublevel('b').put('k', users.name, { expireAfter: 5 })
+  await db.batch([{ type: 'put', key: 'a', value: { age: 1 }, sublevel: users, expireAfter: 5 }, { type: 'del', key: 'b' }])
+  await users.batch([{ type: 'del', key: 'a', sublevel: db }], { sync: true, expireAfter: 5 })
+  await db.batch().put('a', { age: 1 }, { sublevel: users, expireAfter: 5 }).del('b', { sublevel: sessions }).write({ sync: true })
+  await users.clear({ gt: 'a', sync: true })
+  // @ts-expect-error
+  await users.put('a', 'text')
+  // @ts-expect-error
+  await users.batch([{ type: 'put', key: 'a', value: 'text' }])
+  // @ts-expect-error
+  await users.del('a', { expireAfter: 5 })
+  await db.dropKeyspace('sessions')
+  return await db.keyspaces()
+}
+
+export async function useTransactions (db: FirnLevel, users: Keyspace<string, User>): Promise<number> {
+  const transaction = await db.transaction()
+  const counts: TransactionView<string, number> = transaction.keyspace(db.sublevel<string, number>('counts', { valueEncoding: 'json' }))
+  await counts.put('a', (await counts.get('a') ?? 0) + 1, { expireAfter: 5 })
+  for await (const [key, { age }] of transaction.keyspace(users).iterator({ gt: 'a' })) await transaction.del(key.repeat(age))
+  const found: boolean[] = [await counts.has('a'), ...await counts.hasMany(await counts.keys().all())]
+  await counts.clear({ lt: String(await counts.getMany(['a'])) + String(await counts.values().all()) })
+  // @ts-expect-error
+  await transaction.keyspace(users).put('a', 'text')
+  // @ts-expect-error
+  await transaction.get('a', { snapshot: db.snapshot() })
+  await (found[0] ? transaction.commit({ sync: true }) : transaction.discard())
+  return await users.transact(async view => (await view.get('a'))?.age ?? 0, { attempts: 3, sync: true })
+}
+
+export async function useBackups (db: FirnLevel): Promise<number> {
+  await db.checkpoint('copy')
+  await FirnLevel.restore(await db.backup('backups'), 'restored')
+  return await new FirnLevel('restored', { readOnly: true, userlandOptions: ['tenant'] }).verify()
+}
+
+// Code that is written for abstract-level's types keeps compiling.
+export async function useAbstractTypes (db: FirnLevel, operations: Array<AbstractBatchOperation<FirnLevel, string, string>>): Promise<unknown> {
+  const level: AbstractLevel<string | Buffer | Uint8Array, string, string> = db
+  const sublevel: AbstractSublevel<FirnLevel, string | Buffer | Uint8Array, string, string> = db.sublevel('a')
+  const batch: AbstractChainedBatch<FirnLevel, string, string> = db.batch()
+  const nested: AbstractSublevel<any, any, string, string> = db.sublevel('a').sublevel('b')
+  const location: string = db.sublevel('a').sublevel('b').db.location
+  const general: Array<AbstractLevel<any, any, any>> = [db, db.sublevel('a'), await db.keyspace('a')]
+  await db.batch(operations)
+  return [level, sublevel, batch, nested, location, general]
 }

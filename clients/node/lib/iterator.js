@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 const { AbstractIterator } = require('abstract-level')
+const { TRANSACTION } = require('./internal')
 
 const BATCH_SIZE_MAX = 1024
 
@@ -10,17 +11,19 @@ class FirnIterator extends AbstractIterator {
   #scan
   #fetched = []
   #next = 0
-  #batchSize = 8
+  #batchSize
 
   constructor (db, options, scan) {
     super(db, options)
     this.#scan = scan
+    // A transaction conflicts with writes to all that it has fetched.
+    this.#batchSize = options[TRANSACTION] ? 1 : 16
   }
 
   async _next () {
     if (this.#next === this.#fetched.length) {
+      await this.#fetch(Math.min(this.#batchSize, this.limit - this.count))
       this.#batchSize = Math.min(this.#batchSize * 2, BATCH_SIZE_MAX)
-      await this.#fetch(this.#batchSize)
     }
     return this.#fetched[this.#next++]
   }
@@ -36,7 +39,7 @@ class FirnIterator extends AbstractIterator {
 
   async _all (options) {
     const entries = []
-    const remaining = this.limit < 0 ? Infinity : this.limit - this.count
+    const remaining = this.limit - this.count
     while (entries.length < remaining) {
       const batch = await this._nextv(Math.min(BATCH_SIZE_MAX, remaining - entries.length), options)
       if (batch.length === 0) break

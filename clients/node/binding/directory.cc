@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "directory.h"
+
+#include <memory>
+
+#include "firn/database.h"
+#include "values.h"
+#include "work_queue.h"
+
+namespace firn::node {
+namespace {
+
+// As in classic-level, destroying a missing database succeeds.
+Napi::Value Destroy(const Napi::CallbackInfo& info) {  // directory
+  return std::make_shared<WorkQueue>(1)->Add(info.Env(), [directory = BytesOf(info[0])] {
+    const Result<void> destroyed = Database::Destroy(directory);
+    return destroyed || destroyed.error().code == ErrorCode::kNotFound ? Result<void>() : destroyed;
+  });
+}
+
+Napi::Value RestoreBackup(const Napi::CallbackInfo& info) {  // backup, directory
+  return std::make_shared<WorkQueue>(1)->Add(
+      info.Env(), [backup = BytesOf(info[0]), directory = BytesOf(info[1])] {
+        return Database::Restore(backup, directory);
+      });
+}
+
+}  // namespace
+
+void DefineDirectory(Napi::Env env, Napi::Object& exports) {
+  exports.Set("destroy", Napi::Function::New(env, Destroy));
+  exports.Set("restore", Napi::Function::New(env, RestoreBackup));
+}
+
+}  // namespace firn::node

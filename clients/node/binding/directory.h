@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The functions on directories that need no open database.
+#pragma once
+
+#include <napi.h>
+
+namespace firn::node {
+
+// Adds restore and destroy.
+void DefineDirectory(Napi::Env env, Napi::Object& exports);
+
+}  // namespace firn::node

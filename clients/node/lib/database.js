@@ -1,0 +1,188 @@
+'use strict'
+// SPDX-License-Identifier: Apache-2.0
+//
+// FirnLevel: opening and closing, and the methods that concern all keyspaces.
+
+const { mkdir, mkdtemp, rm } = require('fs/promises')
+const path = require('path')
+const { kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, checkOpen, whenOpen, invalidArgument } = require('./internal')
+const { BaseKeyspace, FirnKeyspace } = require('./keyspace')
+const native = require('./native')
+const { PLACES, OptionChecker, checkNames } = require('./option-names')
+const { checkText, checkCounts, checkArchive, toMoment, fromClassicOptions, toDatabaseOptions } = require('./option-values')
+
+function toTimeout (options, otherwise) {
+  checkNames(options, PLACES.wait)
+  const timeout = options?.timeout
+  checkCounts({ timeout })
+  return timeout ?? otherwise
+}
+
+function checkArchiveCall (archive, options) {
+  checkArchive(archive)
+  checkNames(options, PLACES.archive)
+}
+
+class FirnLevel extends BaseKeyspace {
+  #location
+  #scratch // The folder of a database that is open at a moment of its archive.
+  #dropped // Settles after the last dropKeyspace.
+
+  constructor (location, options) {
+    checkText(location, 'location')
+    const checker = new OptionChecker()
+    checker.declare(options?.userlandOptions) // Sublevels and iterators need them before the open.
+    super(options)
+    this.#location = location
+    this[kNativeDatabase] = new native.Database()
+    this[kOptionChecker] = checker
+    checker.addLevel(this)
+  }
+
+  get [kPackageClass] () {
+    return true
+  }
+
+  get [kDatabase] () {
+    return this
+  }
+
+  get location () {
+    return this.#location
+  }
+
+  async [kOpen] (options) {
+    this[kOptionChecker].declare(options.userlandOptions)
+    this[kOptionChecker].check(options, PLACES.database)
+    const nativeOptions = toDatabaseOptions(this.#location, options)
+    const writesFiles = !options.reader && !options.readOnly && !options.inMemory
+    if (options.at || (options.createIfMissing && writesFiles)) await mkdir(this.#location, { recursive: true })
+    if (options.at) this.#scratch = await mkdtemp(path.join(this.#location, 'scratch-'))
+    try {
+      this[kNative] = await this[kNativeDatabase].open(this.#scratch ?? this.#location, nativeOptions)
+    } catch (error) {
+      await this.#deleteScratch()
+      throw error
+    }
+  }
+
+  async _close () {
+    await Promise.all([this[kNative].close(), this[kNativeDatabase].close()])
+    await this.#deleteScratch()
+  }
+
+  async #deleteScratch () {
+    if (this.#scratch !== undefined) await rm(this.#scratch, { recursive: true, force: true })
+    this.#scratch = undefined
+  }
+
+  async keyspace (name, options) {
+    checkText(name, 'name')
+    await this.#dropped
+    const keyspace = new FirnKeyspace(this, name, options)
+    await keyspace.open().catch((error) => { throw error.cause ?? error })
+    return keyspace
+  }
+
+  async keyspaces () {
+    await this.#dropped
+    return whenOpen(this, () => this[kNativeDatabase].keyspaces())
+  }
+
+  async dropKeyspace (name) {
+    checkText(name, 'name')
+    const dropped = whenOpen(this, () => this[kNativeDatabase].dropKeyspace(name))
+    this.#dropped = dropped.catch(() => {})
+    return dropped
+  }
+
+  async checkpoint (location) {
+    checkText(location, 'location')
+    return whenOpen(this, () => this[kNativeDatabase].checkpoint(location))
+  }
+
+  // Resolves to the new backup's directory.
+  async backup (folder) {
+    checkText(folder, 'folder')
+    return whenOpen(this, () => this[kNativeDatabase].backup(folder))
+  }
+
+  // Resolves to the number of bytes read.
+  async verify () {
+    return whenOpen(this, () => this[kNativeDatabase].verify())
+  }
+
+  // Starts or changes the background search for damage. A rate of 0 stops it.
+  setScrub (options) {
+    checkNames(options, PLACES.scrub)
+    const { bytesPerSecond, pause } = options ?? {}
+    checkCounts({ bytesPerSecond, pause })
+    this.#native.setScrub(bytesPerSecond, pause)
+  }
+
+  scrubStatus () {
+    return this.#native.scrubStatus()
+  }
+
+  // In a reader, resolves once reads see every write that was acknowledged before this call.
+  async catchUp (options) {
+    const timeout = toTimeout(options, 30_000)
+    return whenOpen(this, () => this[kNativeDatabase].catchUp(timeout))
+  }
+
+  readerStatus () {
+    return this.#native.readerStatus()
+  }
+
+  // Resolves once a restore from the archive has every write that had resolved before this call.
+  async syncArchive (options) {
+    const timeout = toTimeout(options, 60_000)
+    return whenOpen(this, () => this[kNativeDatabase].syncArchive(timeout))
+  }
+
+  archiveStatus () {
+    return this.#native.archiveStatus()
+  }
+
+  // Returns human-readable statistics for 'leveldb.stats' or any other name.
+  getProperty (property) {
+    if (typeof property !== 'string') {
+      throw invalidArgument("The first argument 'property' must be a string")
+    }
+    return this.#native.describe()
+  }
+
+  get #native () {
+    checkOpen(this)
+    return this[kNativeDatabase]
+  }
+
+  static async destroy (location) {
+    checkText(location, 'location')
+    return native.destroy(location)
+  }
+
+  static async restore (backup, location) {
+    checkText(backup, 'backup')
+    checkText(location, 'location', 'second')
+    return native.restore(backup, location)
+  }
+
+  static async listArchive (archive, options) {
+    checkArchiveCall(archive, options)
+    return native.listArchive(archive, { ...options })
+  }
+
+  static async verifyArchive (archive, options) {
+    checkArchiveCall(archive, options)
+    return native.verifyArchive(archive, { ...options })
+  }
+
+  static async restoreArchive (archive, location, moment = {}, options = {}) {
+    checkArchiveCall(archive, options)
+    checkText(location, 'location', 'second')
+    return native.restoreArchive(archive, location, toMoment(moment), fromClassicOptions(options))
+  }
+}
+
+module.exports = { FirnLevel }

@@ -1,0 +1,183 @@
+'use strict'
+// SPDX-License-Identifier: Apache-2.0
+//
+// Implements abstract-level's private API on a native keyspace.
+
+const { AbstractLevel } = require('abstract-level')
+const { prepareOperations } = require('./batch')
+const {
+  kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, checkOpen, whenOpen, invalidArgument
+} = require('./internal')
+const { FirnIterator } = require('./iterator')
+const { firnLevel } = require('./level')
+const { PLACES, checkNames } = require('./option-names')
+const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
+const { FirnSnapshot, snapshotOf } = require('./snapshot')
+const { transact } = require('./transact')
+const { Transaction } = require('./transaction')
+
+const isText = options => options.valueEncoding === 'utf8'
+
+// The database's own keys, or those of a named keyspace. A subclass sets kNative when it opens.
+class BaseKeyspace extends firnLevel(AbstractLevel) {
+  constructor (options) {
+    super({
+      encodings: { buffer: true, utf8: true },
+      has: true,
+      createIfMissing: true,
+      errorIfExists: true,
+      explicitSnapshots: true,
+      getSync: true,
+      additionalMethods: { approximateSize: true, compactRange: true }
+    }, options)
+  }
+
+  // Checks an operation's options. Returns its transaction, if any.
+  #check (options, place) {
+    this[kDatabase][kOptionChecker].check(options, place)
+    return options[TRANSACTION]
+  }
+
+  #read (method, keys, options) {
+    return this[kNative][method](keys, snapshotOf(options, this[kDatabase]), options.fillCache !== false, isText(options))
+  }
+
+  async _get (key, options) {
+    const transaction = this.#check(options, PLACES.read)
+    if (!transaction) return this.#read('get', key, options)
+    return (await transaction.native.getMany(this[kNative], [key], isText(options)))[0]
+  }
+
+  _getSync (key, options) {
+    this.#check(options, PLACES.read)
+    return this.#read('getSync', key, options)
+  }
+
+  async _getMany (keys, options) {
+    const transaction = this.#check(options, PLACES.read)
+    if (!transaction) return this.#read('getMany', keys, options)
+    return transaction.native.getMany(this[kNative], keys, isText(options))
+  }
+
+  async _has (key, options) {
+    return (await this._hasMany([key], options))[0]
+  }
+
+  async _hasMany (keys, options) {
+    const transaction = this.#check(options, PLACES.read)
+    if (!transaction) return this.#read('hasMany', keys, options)
+    return transaction.native.hasMany(this[kNative], keys)
+  }
+
+  async _put (key, value, options) {
+    const transaction = this.#check(options, PLACES.put)
+    if (transaction) return this.#write([{ type: 'put', key, value, expireAfter: options.expireAfter }], options)
+    return this[kNative].put(key, value, options.sync, toExpireAfter(options.expireAfter))
+  }
+
+  async _del (key, options) {
+    const transaction = this.#check(options, PLACES.del)
+    if (transaction) return this.#write([{ type: 'del', key }], options)
+    return this[kNative].del(key, options.sync)
+  }
+
+  // abstract-level has copied the options to each operation.
+  async _batch (operations, options) {
+    return this.#write(operations, options)
+  }
+
+  #write (operations, options) {
+    const { keyspaces, lifetimes, sync } = prepareOperations(operations, this[kDatabase])
+    const transaction = options[TRANSACTION]
+    if (!transaction) return this[kNative].write(operations, keyspaces, lifetimes, sync || options.sync)
+    transaction.sync ||= sync || options.sync
+    transaction.native.write(operations, keyspaces, lifetimes, this[kNative])
+  }
+
+  async _clear (options) {
+    const transaction = this.#check(options, PLACES.clear)
+    if (!transaction) return this[kNative].clear(options, snapshotOf(options, this[kDatabase]))
+    if (options.limit >= 0) {
+      throw invalidArgument("A transaction's clear() has no option 'limit': read the keys, and delete each")
+    }
+    transaction.sync ||= options.sync
+    transaction.native.clear(this[kNative], options)
+  }
+
+  _iterator (options) {
+    const scan = options[TRANSACTION]?.native.scan(this[kNative], options) ??
+      this[kNative].scan(options, snapshotOf(options, this[kDatabase]))
+    return new FirnIterator(this, options, scan)
+  }
+
+  _snapshot (options) {
+    return new FirnSnapshot(options, this[kDatabase], this[kNative].snapshot())
+  }
+
+  async transaction (options) {
+    checkNames(options, PLACES.transaction)
+    return whenOpen(this, () => new Transaction(this))
+  }
+
+  async transact (body, options) {
+    return transact(this, body, options)
+  }
+
+  // Estimates the bytes that the keys in [start, end) use on disk and in memory.
+  async approximateSize (start, end, options) {
+    return this.#rangeOperation('estimate', start, end, options)
+  }
+
+  // Compacts the range and its blob files, to reclaim space and speed up reads.
+  async compactRange (start, end, options) {
+    return this.#rangeOperation('compact', start, end, options)
+  }
+
+  #rangeOperation (operation, start, end, options) {
+    if (start === undefined || end === undefined) {
+      throw invalidArgument("The arguments 'start' and 'end' are required")
+    }
+    return whenOpen(this, () => {
+      this.#check(options ?? {}, PLACES.range)
+      const encoding = this.keyEncoding(options?.keyEncoding)
+      return this[kNative][operation](encoding.encode(start), encoding.encode(end))
+    })
+  }
+}
+
+// Unlike a sublevel, it has no parent: its operations reach neither the database's hooks nor its
+// listeners.
+class FirnKeyspace extends BaseKeyspace {
+  #name
+
+  constructor (database, name, options) {
+    super(options)
+    this[kDatabase] = database
+    this.#name = name
+  }
+
+  get [kPackageClass] () {
+    return true
+  }
+
+  get name () {
+    return this.#name
+  }
+
+  async [kOpen] (options) {
+    const database = this[kDatabase]
+    database[kOptionChecker].check(options, PLACES.keyspace, this)
+    const nativeOptions = toKeyspaceOptions(options)
+    this[kNative] = await whenOpen(database, () => database[kNativeDatabase].openKeyspace(this.#name, nativeOptions))
+    if (database.status !== 'open') await this[kNative].close()
+    checkOpen(database)
+    database.attachResource(this)
+  }
+
+  async _close () {
+    await this[kNative].close()
+    this[kDatabase].detachResource(this)
+  }
+}
+
+module.exports = { BaseKeyspace, FirnKeyspace }

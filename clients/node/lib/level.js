@@ -1,0 +1,113 @@
+'use strict'
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the database, keyspaces and sublevels add to abstract-level's public methods.
+
+const { AbstractLevel, AbstractSublevel } = require('abstract-level')
+const { FirnChainedBatch, ownOperations } = require('./batch')
+const { kDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, keyspaceOf } = require('./internal')
+const { PLACES } = require('./option-names')
+const { snapshotOf } = require('./snapshot')
+
+const kOpenFailure = Symbol('openFailure')
+
+const withoutTransaction = ({ [TRANSACTION]: transaction, ...options }) => options
+
+// A subclass defines kDatabase, and kOpen in place of _open.
+const firnLevel = Base => class extends Base {
+  async _open (options) {
+    this[kOpenFailure] = undefined
+    try {
+      await this[kOpen](options)
+    } catch (error) {
+      this[kOpenFailure] = error
+      throw error
+    }
+  }
+
+  // An operation that waited for a failed open gets its cause, such as a refused option.
+  deferAsync (work, options) {
+    return super.deferAsync(work, options).catch((error) => {
+      const cause = keyspaceOf(this)[kOpenFailure] ?? this[kOpenFailure]
+      if (error?.code === 'LEVEL_DATABASE_NOT_OPEN' && cause) error.cause ??= cause
+      throw error
+    })
+  }
+
+  iterator (options) {
+    return super.iterator(this.#checkIterator(options))
+  }
+
+  keys (options) {
+    return super.keys(this.#checkIterator(options))
+  }
+
+  values (options) {
+    return super.values(this.#checkIterator(options))
+  }
+
+  // _iterator is too late: if the iterator was deferred, an exception there makes open() fail.
+  #checkIterator (options) {
+    this[kDatabase][kOptionChecker].check(options, PLACES.iterator, this)
+    snapshotOf(options, this[kDatabase])
+    return options
+  }
+
+  _chainedBatch () {
+    return new FirnChainedBatch(this)
+  }
+
+  _sublevel (name, options) {
+    this[kDatabase][kOptionChecker].checkMistakes(options, PLACES.sublevel)
+    return new FirnSublevel(this, name, options)
+  }
+
+  attachResource (resource) {
+    super.attachResource(resource)
+    if (resource instanceof AbstractLevel) this[kDatabase][kOptionChecker].addLevel(resource)
+  }
+
+  detachResource (resource) {
+    super.detachResource(resource)
+    this[kDatabase][kOptionChecker].deleteLevel(resource)
+  }
+
+  // A transaction's events wait for its commit.
+  emit (event, ...args) {
+    if (event === 'write' && Array.isArray(args[0])) {
+      const operations = ownOperations(args[0])
+      const transaction = operations[0]?.[TRANSACTION]
+      if (transaction === undefined) return operations.length > 0 && super.emit(event, operations)
+      transaction.afterCommit(() => super.emit(event, operations.map(withoutTransaction)))
+    } else if (event === 'clear' && args[0]?.[TRANSACTION] !== undefined) {
+      args[0][TRANSACTION].afterCommit(() => super.emit(event, withoutTransaction(args[0])))
+    } else {
+      return super.emit(event, ...args)
+    }
+    return false
+  }
+}
+
+class FirnSublevel extends firnLevel(AbstractSublevel) {
+  constructor (parent, name, options) {
+    super(parent, name, options)
+    this[kDatabase] = parent[kDatabase]
+  }
+
+  get [kPackageClass] () {
+    return true
+  }
+
+  async [kOpen] (options) {
+    this[kDatabase][kOptionChecker].check(options, PLACES.sublevel, this)
+    return AbstractSublevel.prototype._open.call(this, options)
+  }
+
+  // The caller's operations already have the batch's expireAfter. The parent would also give it to
+  // those that a hook has added.
+  async _batch (operations, options) {
+    return super._batch(operations, options.expireAfter == null ? options : { ...options, expireAfter: undefined })
+  }
+}
+
+module.exports = { firnLevel }

@@ -1,0 +1,121 @@
+'use strict'
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checks the values of arguments and options, and converts them for the native module.
+
+const native = require('./native')
+const { invalidArgument } = require('./internal')
+
+// The engine's clock has no room for much more.
+const EXPIRE_AFTER_MAX = 100 * 365.25 * 86_400_000
+
+function checkText (value, name, position = 'first') {
+  if (typeof value !== 'string' || value === '') {
+    throw invalidArgument(`The ${position} argument '${name}' must be a non-empty string`)
+  }
+}
+
+function checkCounts (options) {
+  for (const [name, value] of Object.entries(options)) {
+    if (value !== undefined && !(Number.isSafeInteger(value) && value >= 0)) {
+      throw invalidArgument(`The option '${name}' must be a non-negative integer`)
+    }
+  }
+}
+
+function checkArchive (archive) {
+  if (typeof archive !== 'string' || archive === '') {
+    throw invalidArgument('The archive must be a URL or a directory, as a non-empty string')
+  }
+}
+
+// Refuses 0, which means "never" in some stores and "now" in others.
+function toExpireAfter (value) {
+  if (value == null) return undefined
+  if (typeof value !== 'number' || !(value > 0 && value <= EXPIRE_AFTER_MAX)) {
+    throw invalidArgument("The option 'expireAfter' must be a positive number of milliseconds, up to 100 years")
+  }
+  return Math.ceil(value)
+}
+
+// A misspelled or mistyped moment must not select the newest state.
+function toMoment (moment) {
+  if (Object.prototype.toString.call(moment) !== '[object Object]' ||
+      Object.keys(moment).some(name => name !== 'time' && name !== 'sequence')) {
+    throw invalidArgument('A moment must be { time }, { sequence }, or {} for the newest state')
+  }
+  const time = moment.time instanceof Date ? moment.time.getTime() : moment.time
+  checkCounts({ time, sequence: moment.sequence })
+  return { time, sequence: moment.sequence }
+}
+
+// For a value that 0.3.0 accepts, and that therefore cannot be refused.
+function ignore (name, value, expected) {
+  if (value == null) return
+  process.emitWarning(`firn-level ignores the option '${name}', which must be ${expected}`, { code: 'FIRN_IGNORED_OPTION' })
+}
+
+function toCodec (compression) {
+  if (typeof compression === 'boolean') return compression ? undefined : 'none'
+  try {
+    native.checkOptions({ compression })
+    return compression
+  } catch {
+    return ignore('compression', compression, "a boolean or a codec, such as 'zstd'")
+  }
+}
+
+// These options are as lenient as classic-level's: an unknown kind of value is ignored, and a size
+// loses its fraction.
+function fromClassicOptions (options) {
+  const toNumber = name => ['number', 'bigint'].includes(typeof options[name])
+    ? options[name]
+    : ignore(name, options[name], 'a number')
+  const toSize = name => typeof options[name] === 'number'
+    ? BigInt.asUintN(64, BigInt(Number.isFinite(options[name]) ? Math.trunc(options[name]) : 0))
+    : toNumber(name)
+  return {
+    ...options,
+    compression: toCodec(options.compression),
+    memoryBudgetBytes: toSize('memoryBudgetBytes'),
+    memtableBytes: options.memtableBytes ?? toSize('writeBufferSize'),
+    backgroundThreads: toNumber('backgroundThreads')
+  }
+}
+
+function toDatabaseOptions (location, given) {
+  const options = fromClassicOptions(given)
+  const { archive, at } = options
+  const needsArchive = native.checkOptions(options)
+  if (needsArchive || archive !== undefined || at !== undefined) checkArchive(archive)
+  for (const name of ['cacheDirectory', 'cacheBytes']) {
+    if (options[name] !== undefined && !(archive && options.reader)) {
+      throw invalidArgument(`The option '${name}' has no effect without 'archive' and 'reader': remove it`)
+    }
+  }
+  options.cacheDirectory ??= location
+  options.cacheBytes ??= options.localBytesMax
+  if (at === undefined) return options
+  if (options.reader) throw invalidArgument("The options 'at' and 'reader' exclude each other")
+  return { ...options, at: toMoment(at) }
+}
+
+function toKeyspaceOptions ({ createIfMissing, errorIfExists, compression, expireAfter }) {
+  return {
+    createIfMissing,
+    errorIfExists,
+    compression: typeof compression === 'boolean' ? (compression ? 'dense' : 'none') : compression ?? undefined,
+    expireAfter: expireAfter === 0 ? 0 : toExpireAfter(expireAfter)
+  }
+}
+
+module.exports = {
+  checkText,
+  checkCounts,
+  checkArchive,
+  toExpireAfter,
+  toMoment,
+  fromClassicOptions,
+  toDatabaseOptions,
+  toKeyspaceOptions
+}

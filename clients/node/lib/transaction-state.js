@@ -1,0 +1,116 @@
+'use strict'
+// SPDX-License-Identifier: Apache-2.0
+//
+// The life of a transaction, from its start to its commit or discard. It is a resource of the
+// database, and has no reference to the caller's objects, so that those can be garbage collected.
+
+const ModuleError = require('module-error')
+const { kDatabase, kNativeDatabase, checkOpen } = require('./internal')
+
+const noop = () => {}
+
+function notOpen () {
+  return new ModuleError('Transaction is not open: it was committed or discarded, or its database was closed', {
+    code: 'FIRN_TRANSACTION_NOT_OPEN'
+  })
+}
+
+class TransactionState {
+  sync = false // Whether a write has asked for a sync.
+  #database
+  #hold
+  #isOpen = true
+  #writes = new Set() // Those in progress, which may be waiting for a sublevel to open.
+  #failure // Of the first write that failed.
+  #iterators = []
+  #events = []
+  #committing
+  #ending // Set once the native transaction is committed or discarded. Never rejects.
+
+  // `hold` is the WriteHold under which the transaction runs, if any.
+  constructor (keyspace, hold) {
+    this.#database = keyspace[kDatabase]
+    this.#hold = hold
+    checkOpen(this.#database)
+    this.native = this.#database[kNativeDatabase].begin(hold !== undefined)
+    this.#database.attachResource(this)
+  }
+
+  checkOpen () {
+    if (!this.#isOpen) throw notOpen()
+  }
+
+  // The commit waits for the write and fails if it does, so the caller need not await it.
+  write (start) {
+    if (!this.#isOpen) return Promise.reject(notOpen()) // No commit would report it.
+    const write = start()
+    const settle = (error) => {
+      this.#failure ??= error
+      this.#writes.delete(settled)
+    }
+    const settled = write.then(() => settle(), settle)
+    this.#writes.add(settled)
+    return write
+  }
+
+  addIterator (iterator) {
+    this.#iterators.push(iterator)
+    return iterator
+  }
+
+  afterCommit (emit) {
+    this.#events.push(emit)
+  }
+
+  async commit (sync) {
+    this.checkOpen()
+    this.#isOpen = false
+    this.#committing = this.#commit(sync)
+    await this.#committing
+  }
+
+  async #commit (sync) {
+    try {
+      if (this.#writes.size > 0) await Promise.all(this.#writes)
+      if (this.#ending) throw notOpen()
+      if (this.#failure) throw this.#failure
+      const committed = this.native.commit(sync || this.sync)
+      this.#end(committed)
+      await committed
+      for (const emit of this.#events.splice(0)) emit()
+    } finally {
+      await this.#closeWithIterators()
+    }
+  }
+
+  // Does not stop a commit.
+  async discard () {
+    await (this.#committing?.catch(noop) ?? this.#closeWithIterators())
+  }
+
+  // Called once nothing can commit the transaction. Its iterators may still be in use.
+  abandon () {
+    if (this.#isOpen) this.close()
+  }
+
+  // The database calls this as it closes. It must wait for no sublevel, because one that is opening
+  // waits for the database.
+  close () {
+    this.#isOpen = false
+    if (!this.#ending) this.#end(this.native.discard())
+    return this.#ending
+  }
+
+  #end (ended) {
+    this.#ending = ended.catch(noop).then(() => {
+      this.#hold?.release()
+      this.#database.detachResource(this)
+    })
+  }
+
+  async #closeWithIterators () {
+    await Promise.all([this.close(), ...this.#iterators.splice(0).map(iterator => iterator.close())])
+  }
+}
+
+module.exports = { TransactionState }

@@ -1,0 +1,114 @@
+'use strict'
+// Options that nothing would read are refused, and all others keep working.
+
+const { once } = require('events')
+const test = require('tape')
+const { FirnLevel } = require('..')
+const { newPath, newDatabase, failure, contents } = require('./helpers')
+
+const OPERATIONS = [
+  (level, options) => level.get('k', options),
+  (level, options) => level.getSync('k', options),
+  (level, options) => level.getMany(['k'], options),
+  (level, options) => level.has('k', options),
+  (level, options) => level.put('k', 'v', options),
+  (level, options) => level.del('k', options),
+  (level, options) => level.batch([{ type: 'put', key: 'k', value: 'v' }], options),
+  (level, options) => level.batch([{ type: 'del', key: 'k', ...options }]),
+  (level, options) => level.batch().put('k', 'v', options).write(),
+  (level, options) => level.batch().del('k').write(options),
+  (level, options) => level.clear(options),
+  (level, options) => level.iterator(options).all(),
+  (level, options) => level.keys(options).all(),
+  (level, options) => level.values(options).all()
+]
+
+async function messageOf (work) {
+  const error = await failure(work)
+  return (error.cause ?? error).message ?? ''
+}
+
+test('each call refuses an unknown option by name', async function (t) {
+  const db = newDatabase(t)
+  const options = { colour: 1 }
+  t.throws(() => db.iterator(options), { code: 'FIRN_INVALID_ARGUMENT' }, 'while opening')
+  const sublevel = db.sublevel('a')
+  const levels = [db, sublevel, await db.keyspace('a')]
+  const calls = [() => newDatabase(t, options).open(), () => newDatabase(t, options).put('k', 'v'), () => db.keyspace('b', options),
+    () => db.sublevel('b', options).get('k'), () => newDatabase(t, options).sublevel('b').get('k'),
+    () => db.transaction(options), () => db.transact(() => {}, options),
+    async () => (await db.transaction()).commit(options), () => db.transact(transaction => transaction.get('k', options)),
+    () => db.approximateSize('a', 'b', options), () => db.setScrub(options), () => db.catchUp(options), () => db.syncArchive(options),
+    () => FirnLevel.listArchive(newPath(), options), () => FirnLevel.restoreArchive(newPath(), newPath(), {}, options)]
+  for (const call of calls) t.match(await messageOf(call), /^The option 'colour' has no effect on/, String(call))
+  for (const level of levels) {
+    for (const operation of OPERATIONS) t.match(await messageOf(() => operation(level, options)), /'colour'/, String(operation))
+  }
+  t.same([await contents(db), await db.keyspaces()], [{}, ['a']])
+})
+
+test('mistakes are refused with advice, even if a hook could read them', async function (t) {
+  const db = newDatabase(t)
+  t.match(await messageOf(db.put('k', 'v', { ttl: 5 })), /'ttl' has no effect on put\(\): use 'expireAfter'/)
+  t.match(await messageOf(db.clear({ prefix: 'a' })), /'prefix'.*use 'gte' and 'lt'/)
+  t.match(await messageOf(newDatabase(t, { cacheBytes: 1 << 30 }).open()), /'cacheBytes' has no effect without/)
+  db.on('write', () => {})
+  const users = await db.keyspace('users')
+  const transaction = await db.transaction()
+  for (const [call, message] of [
+    [() => newDatabase(t, { read_only: true }).on('write', () => {}).open(), /'read_only'.*use 'readOnly'/],
+    [() => db.put('k', 'v', { expire_after: 1 }), /use 'expireAfter'/],
+    [() => db.put('k', 'v', { sublevel: users }), /'sublevel'.*in a batch/],
+    [() => db.put('k', 'v', { transaction }), /call the transaction/],
+    [() => db.del('k', { expireAfter: 1 }), /'expireAfter' has no effect on del/],
+    [() => db.batch([{ type: 'del', key: 'k', keyspace: users }]), /pass the keyspace as 'sublevel'/],
+    [() => db.batch().put('k', 'v').write({ expireAfter: 1 }), /set it on a put/],
+    [() => db.sublevel('a', { expireAfter: 1 }), /on a sublevel/],
+    [() => db.keyspace('a', { readOnly: true }), /set it on the database/]
+  ]) t.match(await messageOf(call), message)
+})
+
+test('the options of classic-level, and unset ones, keep working', async function (t) {
+  const options = { cacheSize: 1, blockSize: 1, maxOpenFiles: 1, blockRestartInterval: 1, maxFileSize: 1, multithreading: true }
+  const db = newDatabase(t, { ...options, prefix: 'level-js-', version: 1, colour: undefined })
+  await db.sublevel('a', options).open()
+  for (const operation of OPERATIONS) await operation(db, { sync: true, fillCache: false, valueEncoding: 'utf8', colour: null })
+  t.same(await db.keys({ highWaterMarkBytes: 1 }).all(), [])
+})
+
+test('a value that 0.3.0 ignores gets a warning', async function (t) {
+  const db = newDatabase(t, { memoryBudgetBytes: '1 GiB' })
+  const [[warning]] = await Promise.all([once(process, 'warning'), db.open()])
+  t.same([warning.code, /'memoryBudgetBytes'/.test(warning.message)], ['FIRN_IGNORED_OPTION', true])
+})
+
+test('hooks, listeners, plugins, subclasses and wrappers get their own options', async function (t) {
+  const options = { tenant: 'a', ttl: 5, version: 2, transaction: 17 }
+  const extended = extend => () => {
+    const db = new FirnLevel(newPath(), options)
+    extend(db)
+    return db
+  }
+  for (const create of [
+    extended(db => db.hooks.prewrite.add(() => {})),
+    extended(db => db.on('write', () => {})),
+    extended(db => { db.put = db.put.bind(db) }),
+    () => new (class extends FirnLevel {})(newPath(), options),
+    () => new FirnLevel(newPath(), { ...options, userlandOptions: Object.keys(options) })
+  ]) {
+    const db = create()
+    await db.open()
+    for (const operation of OPERATIONS) t.is(await messageOf(() => operation(db, options)), '')
+    await db.close()
+  }
+  const nested = newDatabase(t).sublevel('a').sublevel('b')
+  nested.hooks.prewrite.add((operation) => { operation.added = operation.tenant })
+  t.is(await messageOf(nested.put('k', 'v', options)), '', "the sublevel's parents accept them too")
+})
+
+test('the operations of a write event can be written to another database', async function (t) {
+  const [db, copy] = [newDatabase(t), newDatabase(t)]
+  const [[operations]] = await Promise.all([once(db, 'write'), db.transact(transaction => transaction.put('k', 'v'))])
+  await copy.batch(operations)
+  t.same(await contents(copy), { k: 'v' })
+})
