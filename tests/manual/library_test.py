@@ -189,6 +189,10 @@ def test_workers_read_a_live_database_without_a_server(web: Shell) -> None:
 
 def check_nodejs(shell: Shell) -> None:
     assert shell.follow(NODEJS, "Store and read data") == "alice@example.com is Alice\n"
+    assert shell.follow(NODEJS, "Keyspaces and expiry") == "accounts\n"
+    assert shell.follow(NODEJS, "Transactions") == "FIRN_CONFLICT\n35\n"
+    assert shell.follow(NODEJS, "Backups and read-only") == "LEVEL_READONLY\n" * 2
+    assert shell.follow(NODEJS, "Unknown options").startswith("The option 'ttl' has no effect")
     assert shell.follow(NODEJS, "Several processes") == "LEVEL_LOCKED\nhello\n"
     old = plyvel.DB(str(shell.directory / "data"), create_if_missing=True)
     old.put(b"!users!2", b"Bob")
