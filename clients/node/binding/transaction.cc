@@ -99,20 +99,12 @@ void HeldTransaction::Write(const Napi::CallbackInfo& info) {  // See ForEachOpe
   CheckActive();
   const std::shared_ptr<Database>& own = HeldKeyspace::Of(info[3]);
   ForEachOperation(info, [&](Operation operation) {
-    if (operation.value) {
-      if (std::exchange(has_puts_, true) && operation.expire_after != expire_after_) {
-        throw ErrorOf(Env(), {ErrorCode::kUnsupported,
-                              "the puts of a transaction must all have the same expireAfter: put "
-                              "the others in a keyspace that has this option"});
-      }
-      expire_after_ = operation.expire_after;
-    }
     if (operation.keyspace == nullptr) {
       operation.keyspace = own;
     }
     has_writes_ = true;
     unapplied_.emplace_back([write = std::move(operation)](Transaction& transaction) {
-      transaction.For(*write.keyspace);
+      transaction.For(*write.keyspace).SetWriteOptions({.expire_after = write.expire_after});
       write.value ? transaction.Put(write.key, *write.value) : transaction.Delete(write.key);
     });
   });
@@ -130,9 +122,7 @@ void HeldTransaction::Clear(const Napi::CallbackInfo& info) {  // keyspace, opti
 }
 
 Napi::Value HeldTransaction::Commit(const Napi::CallbackInfo& info) {  // sync
-  WriteOptions options = WriteOptionsOf(info[0]);
-  options.expire_after = expire_after_;
-  auto commit = AfterWrites([options](Transaction& transaction) {
+  auto commit = AfterWrites([options = WriteOptionsOf(info[0])](Transaction& transaction) {
     return Transaction(std::move(transaction)).Commit(options);  // Frees it on this thread.
   });
   transaction_ = nullptr;

@@ -6,10 +6,8 @@
 
 #include <napi.h>
 
-#include <chrono>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "firn/database.h"
@@ -45,8 +43,6 @@ class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
   std::shared_ptr<Transaction> transaction_;  // Null once ended.
   std::vector<std::function<void(Transaction&)>> unapplied_;
   bool has_writes_ = false;
-  bool has_puts_ = false;
-  std::optional<std::chrono::milliseconds> expire_after_;  // The same for all puts.
   const std::shared_ptr<WorkQueue> queue_ = std::make_shared<WorkQueue>(1);
   std::shared_ptr<WorkQueue> commits_;
 };

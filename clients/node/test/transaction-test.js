@@ -1,7 +1,7 @@
 'use strict'
 
 const test = require('tape')
-const { newDatabase, failure, codeOf, contents } = require('./helpers')
+const { newDatabase, failure, codeOf, contents, expiry } = require('./helpers')
 
 const NOT_OPEN = 'FIRN_TRANSACTION_NOT_OPEN'
 
@@ -60,10 +60,14 @@ test('a commit waits for unawaited writes, fails with them, and keeps the call o
   t.same(await contents(db), { '!opening!k': '1', order: 'second' })
 })
 
-test('the puts of a transaction cannot differ in their expiry', async function (t) {
+test('each put of a transaction has its own expiry', async function (t) {
   const db = newDatabase(t)
-  const mixed = db.transact(transaction => Promise.all([transaction.put('a', ''), transaction.put('b', '', { expireAfter: 1 })]))
-  t.same([await codeOf(mixed), await contents(db)], ['LEVEL_NOT_SUPPORTED', {}])
+  const lifetimes = { a: undefined, brief: 1, c: undefined, long: 3_600_000 }
+  await db.transact((transaction) => {
+    for (const [key, expireAfter] of Object.entries(lifetimes)) transaction.put(key, '', { expireAfter })
+  })
+  await expiry(db, 'brief')
+  t.same(await db.keys().all(), ['a', 'c', 'long'])
 })
 
 test('an ended transaction refuses all calls, and has closed its iterators', async function (t) {
