@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The crate, offline, with Debian 13's Rust and no other tool than a C++ compiler."""
+import shutil
+
+import rows
+import rust_project
+from bare_debian import DEBIAN_13
+from namespaces import private_network
+from released import User
+
+
+def test_it_builds_offline_from_vendored_crates(bare, tmp_path):
+    user = User(bare(DEBIAN_13).copy(tmp_path / "system"), "ca-certificates", "cargo", "g++")
+    assert not {"cmake", "make"} & {path.rpartition("/")[2] for path in user.compilers()}
+    user.shell('cargo init --name=app --vcs=none; tar -xf release/firn-*.crate; echo "$LINE" >>Cargo.toml;'
+               "mkdir .cargo; cargo vendor >config.toml; mv config.toml .cargo; rm -r ~/.cargo",
+               LINE=rust_project.FROM_RELEASE)
+    shutil.copy(user.folder / "rows.rs", user.folder / "src/main.rs")
+    with private_network():
+        user.shell("cargo build --offline")
+    rows.check_stores_and_reads(user.shell, "target/debug/app", user.folder)
