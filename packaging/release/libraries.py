@@ -99,7 +99,7 @@ PROGRAM = [
       --with-terminfo-dirs=/etc/terminfo:/lib/terminfo:/usr/share/terminfo
       make -j "$jobs" libs; make install.libs"""),
     Library("libmd", "autoreconf --install --force; with_autotools"),
-    Library("libbsd", "autoreconf --install --force; with_autotools"),
+    Library("libbsd", 'autoreconf --install --force; with_autotools; rm "$prefix/lib/libbsd.so"'),
     Library("libedit", """autoreconf --install --force
       CPPFLAGS="$CPPFLAGS -include stddef.h" with_autotools --disable-examples"""),
 ]

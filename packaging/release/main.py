@@ -19,7 +19,7 @@ from toolchain import X86_64
 
 def make_crate(release: pathlib.Path) -> list[notices.Notice]:
     say("packing the crate")
-    run("cargo", "package", "--no-verify", "--target-dir", emptied(WORK / "crate"),
+    run("cargo", "package", "--no-verify", "--locked", "--target-dir", emptied(WORK / "crate"),
         "--allow-dirty", folder=SOURCE / "clients/rust")
     shutil.copy(WORK / f"crate/package/firn-{version()}.crate", release)
     return []

@@ -31,7 +31,7 @@ def make(release: pathlib.Path) -> list[notices.Notice]:
     say("building the program")
     build = X86_64.folder / "program"
     environment = X86_64.environment() | sharing_objects()
-    run("cmake", "-S", TREE, "-B", build, "-DCMAKE_BUILD_TYPE=Release", "-DFIRN_TESTS=OFF",
+    run("cmake", "--fresh", "-S", TREE, "-B", build, "-DCMAKE_BUILD_TYPE=Release", "-DFIRN_TESTS=OFF",
         "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON",
         environment=environment)
     run("cmake", "--build", build, "-j", JOBS, "--target", "firn_cli", environment=environment)

@@ -13,6 +13,18 @@ GLIBC_LIBRARIES = re.compile(r"(lib(c|m|dl|rt|pthread|resolv)|ld-linux-[a-z0-9-]
 COMPILE_FLAGS = ("-fPIC -ffunction-sections -fdata-sections -fstack-protector-strong "
                  "-D_FORTIFY_SOURCE=2")
 LINK_FLAGS = "-static-libstdc++ -static-libgcc -Wl,--gc-sections,--as-needed,-z,relro,-z,now"
+# CMake must not find this machine's libraries. A build can name more places in FIRN_MORE_ROOTS.
+TOOLCHAIN = """\
+set(CMAKE_FIND_ROOT_PATH [[{prefix}]] [[{sysroot}]] $ENV{{FIRN_MORE_ROOTS}})
+set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
+set(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)
+set(CMAKE_FIND_ROOT_PATH_MODE_PACKAGE ONLY)
+list(APPEND CMAKE_PREFIX_PATH [[{prefix}]])
+set(CMAKE_C_STANDARD_INCLUDE_DIRECTORIES [[{prefix}/include]])
+set(CMAKE_CXX_STANDARD_INCLUDE_DIRECTORIES [[{prefix}/include]])
+set(CMAKE_SKIP_RPATH ON)
+set(PKG_CONFIG_ARGN --static)
+"""
 
 
 def conda(folder: pathlib.Path, *packages: str, platform: str = "linux-64") -> pathlib.Path:
@@ -72,19 +84,9 @@ class Machine:
                     f"sysroot_{self.conda}={GLIBC[0]}.{GLIBC[1]}")
         for specs in gcc.glob("lib/gcc/*/*/specs"):  # Would add the compiler's folder as an RPATH.
             specs.unlink()
-        settings = {"CMAKE_FIND_ROOT_PATH": f"{self.prefix};{gcc / self.triple}/sysroot",
-                    "CMAKE_FIND_ROOT_PATH_MODE_PROGRAM": "BOTH",
-                    "CMAKE_FIND_ROOT_PATH_MODE_LIBRARY": "ONLY",
-                    "CMAKE_FIND_ROOT_PATH_MODE_INCLUDE": "ONLY",
-                    "CMAKE_FIND_ROOT_PATH_MODE_PACKAGE": "ONLY",
-                    "CMAKE_PREFIX_PATH": str(self.prefix), "CMAKE_SKIP_RPATH": "ON",
-                    "PKG_CONFIG_ARGN": "--static",
-                    "CMAKE_C_STANDARD_INCLUDE_DIRECTORIES": f"{self.prefix}/include",
-                    "CMAKE_CXX_STANDARD_INCLUDE_DIRECTORIES": f"{self.prefix}/include"}
+        text = TOOLCHAIN.format(prefix=self.prefix, sysroot=gcc / self.triple / "sysroot")
         if self != X86_64:
-            settings |= {"CMAKE_SYSTEM_NAME": "Linux", "CMAKE_SYSTEM_PROCESSOR": self.name}
-        text = "".join(f"set({name} [[{value}]])\n" for name, value in settings.items())
-        text += "list(APPEND CMAKE_FIND_ROOT_PATH $ENV{FIRN_MORE_ROOTS})\n"
+            text += f"set(CMAKE_SYSTEM_NAME Linux)\nset(CMAKE_SYSTEM_PROCESSOR {self.name})\n"
         if not self.toolchain_file.exists() or self.toolchain_file.read_text("utf-8") != text:
             self.toolchain_file.write_text(text, encoding="utf-8")
 
