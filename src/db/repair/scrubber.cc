@@ -82,8 +82,8 @@ void Scrubber::Run() {
     return;
   }
   const std::uint64_t step_bytes =
-      std::clamp(options.bytes_per_second / (std::chrono::seconds(1) / kScrubTick),
-                 kScrubStepBytesMin, kScrubStepBytesMax);
+      std::clamp<std::uint64_t>(options.bytes_per_second / (std::chrono::seconds(1) / kScrubTick),
+                                kScrubStepBytesMin, kScrubStepBytesMax);
   if (position_.end.value == 0 ? StartPass() : ContinuePass(step_bytes)) {
     SavePosition();
     if (position_.end.value != 0) {
