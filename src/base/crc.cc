@@ -2,6 +2,7 @@
 #include "base/crc.h"
 
 #if defined(__x86_64__)
+#include <cpuid.h>
 #include <immintrin.h>
 #elif defined(__aarch64__) && defined(__linux__)
 #include <sys/auxv.h>
@@ -51,8 +52,15 @@ std::uint32_t ByTable(const Table& table, std::string_view bytes, std::uint32_t 
 #if defined(__x86_64__)
 #define FIRN_CRC_INSTRUCTIONS __attribute__((target("sse4.2,crc32,pclmul")))
 
-const bool kHasInstruction = __builtin_cpu_supports("sse4.2") != 0;
-const bool kHasMultiplication = __builtin_cpu_supports("pclmul") != 0;
+// __builtin_cpu_supports needs a symbol that not every compiler's runtime has.
+bool HasFeature(unsigned bit) {
+  unsigned unused = 0;
+  unsigned features = 0;
+  return __get_cpuid(1, &unused, &unused, &features, &unused) != 0 && (features & bit) != 0;
+}
+
+const bool kHasInstruction = HasFeature(bit_SSE4_2);
+const bool kHasMultiplication = HasFeature(bit_PCLMUL);
 
 template <typename Word>
 [[gnu::always_inline]] FIRN_CRC_INSTRUCTIONS inline std::uint64_t Step(std::uint64_t crc,
