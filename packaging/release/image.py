@@ -53,6 +53,6 @@ def make(release: pathlib.Path) -> list[notices.Notice]:
         "build", "--format=docker", "--isolation=chroot", "--pull-never",
         f"--timestamp={commit_time()}", f"--build-arg=RUN_AS={USER}",
         f"--tag=docker-archive:{context}/image.tar:docker.io/library/firn:{version()}", context)
-    run("gzip", "--no-name", context / "image.tar")
-    shutil.move(context / "image.tar.gz", release / f"firn-{version()}-image-{X86_64.name}.tar.gz")
+    # Not compressed, because not every tool could load it then.
+    shutil.move(context / "image.tar", release / f"firn-{version()}-image-{X86_64.name}.tar")
     return others

@@ -3,6 +3,7 @@
 for users, and auditwheel checks and tags them."""
 import pathlib
 import sys
+import tomllib
 import zipfile
 
 import libraries
@@ -42,13 +43,17 @@ def _make_one(release: pathlib.Path, machine: Machine, number: str) -> None:
     say(f"building the wheel for Python {number} on {machine.name}")
     folder = emptied(WORK / "wheel")
     run(python(X86_64, number) / "bin/python3", "-m", "venv", folder / "venv")
+    # Installed first, because pip would choose those for the wheel's machine.
+    needed = tomllib.loads((TREE / "pyproject.toml").read_text("utf-8"))["build-system"]["requires"]
+    run(folder / "venv/bin/pip", "install", *needed)
     suffix = f"cpython-{number.replace('.', '')}-{machine.name}-linux-gnu"
     defines = {"FIRN_S3": "ON", "Python_SOABI": suffix,
                "Python_INCLUDE_DIR": python(machine, number) / f"include/python{number}"}
-    run(folder / "venv/bin/pip", "wheel", "--no-deps", "--wheel-dir", folder / "built", TREE,
+    run(folder / "venv/bin/pip", "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir",
+        folder / "built", TREE,
         *(f"--config-settings=cmake.define.{name}={value}" for name, value in defines.items()),
-        environment={**machine.environment(), **sharing_objects(), "TMPDIR": str(folder),
-                     "FIRN_MORE_ROOTS": str(folder),  # pip installs pybind11 in TMPDIR.
+        environment={**machine.environment(), **sharing_objects(),
+                     "FIRN_MORE_ROOTS": str(folder / "venv"),  # Has pybind11.
                      "SOURCE_DATE_EPOCH": commit_time(), "CMAKE_BUILD_PARALLEL_LEVEL": JOBS,
                      "_PYTHON_HOST_PLATFORM": f"linux-{machine.name}",
                      "SETUPTOOLS_EXT_SUFFIX": f".{suffix}.so"})

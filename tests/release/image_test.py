@@ -15,7 +15,7 @@ from waiting import LONG_SECONDS_MAX, until
 
 class Image:
     def __init__(self, folder):
-        file = released("firn-*-image-*.tar.gz")
+        file = released("firn-*-image-*.tar")
         with tarfile.open(file) as archive:
             [self.manifest] = json.load(archive.extractfile("manifest.json"))
             self.config = json.load(archive.extractfile(self.manifest["Config"]))["config"]
@@ -27,11 +27,13 @@ class Image:
 
     def start(self, *arguments):
         """`docker run`"""
-        options = [f"--user={self.config['User']}", f"--chdir={self.config['WorkingDir']}",
-                   "--hostname=db1", f"--kill-signal={self.config['StopSignal']}",
+        options = [f"--chdir={self.config['WorkingDir']}", "--hostname=db1",
+                   f"--kill-signal={self.config['StopSignal']}",
                    *(f"--setenv={each}" for each in self.config["Env"])]
-        return Container(self.system, *self.config["Entrypoint"], *(arguments or self.config["Cmd"]),
-                         options=options)
+        program, *words = *self.config["Entrypoint"], *(arguments or self.config["Cmd"])
+        # systemd-nspawn's own option for a user needs getent in the image.
+        return Container(self.system, "start-stop-daemon", "-S", "-c", self.config["User"], "-x",
+                         program, "--", *words, options=options)
 
     def enter(self, container, *words):
         """`docker exec`"""
