@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime};
 use crate::database::c_path;
 use crate::error::{Error, Result, check};
 use crate::handle::Handle;
+use crate::options::Purpose;
 use crate::{Database, Options, callbacks, ffi, time};
 
 /// A continuous backup of one database in a directory or a bucket. It is about a second behind,
@@ -149,7 +150,8 @@ impl Archive {
         moment: Moment,
         options: &Options,
     ) -> Result<ArchivePoint> {
-        let (store, path, options) = (self.raw(), c_path(path)?, options.to_handle()?);
+        let (store, path, options) =
+            (self.raw(), c_path(path)?, options.to_handle(Purpose::Other)?);
         let mut restored = ffi::firn_archive_point { time: 0, sequence: 0 };
         // SAFETY: The handles, the moment and the result are live, and the path is a C string.
         moment.with_pointers(|time, sequence| unsafe {
@@ -172,7 +174,7 @@ impl Archive {
         // SAFETY: The store and the moment are live, and the path is a C string. The function opens
         // a database with these options.
         moment.with_pointers(|time, sequence| unsafe {
-            Database::open_by(options, |options, database| {
+            Database::open_by(options, Purpose::Other, |options, database| {
                 let scratch = scratch.as_ptr();
                 ffi::firn_open_archive_at(store, scratch, time, sequence, options, database)
             })

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::error::{Error, Result, c_string, check};
 use crate::handle::Handle;
+use crate::options::Purpose;
 use crate::pinned::take_value;
 use crate::{
     ArchiveStatus, BulkLoad, Changes, Keyspace, KeyspaceOptions, MutableOption, Options,
@@ -35,7 +36,9 @@ impl Database {
         let path = c_path(path)?;
         // SAFETY: The path is a C string, and the function opens a database with these options.
         unsafe {
-            Self::open_by(options, |options, raw| ffi::firn_open(path.as_ptr(), options, raw))
+            Self::open_by(options, Purpose::Other, |options, raw| {
+                ffi::firn_open(path.as_ptr(), options, raw)
+            })
         }
     }
 
@@ -232,12 +235,13 @@ impl Database {
     /// `open` returns a new error, or stores a new database that has the options it receives.
     pub(crate) unsafe fn open_by(
         options: &Options,
+        purpose: Purpose,
         open: impl FnOnce(
             *const ffi::firn_options,
             *mut *mut ffi::firn_database,
         ) -> *mut ffi::firn_error,
     ) -> Result<Self> {
-        let (options, mut raw) = (options.to_handle()?, ptr::null_mut());
+        let (options, mut raw) = (options.to_handle(purpose)?, ptr::null_mut());
         // SAFETY: The options are live. On success the database is new, and it keeps the callbacks
         // that it may call.
         unsafe {

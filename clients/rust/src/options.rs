@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::callbacks::{self, Callbacks, Event, FilterVerdict, MergeOperator, MergeResult};
-use crate::error::{Result, c_string, check};
+use crate::error::{Error, Result, c_string, check};
 use crate::handle::Handle;
 use crate::option_value::{OptionValue, Value, integers};
 use crate::write_settings::WriteSettings;
@@ -108,7 +108,8 @@ macro_rules! setters {
     };
 }
 
-/// Options of a database or a reader. Opening fails with an error that names any invalid one.
+/// Options of a database or a reader. Opening fails with an error that names any invalid one, or
+/// one that needs an [archive](Self::archive) and has none.
 ///
 /// ```
 /// use firn::{Compression, Database, Options};
@@ -185,7 +186,7 @@ impl Options {
         /// every second in an archive. At zero, only `catch_up` advances it.
         poll_interval: Duration,
         /// Where the [reader of an archive](crate::Reader::open_archive) keeps what it downloads.
-        /// By default it keeps that in memory.
+        /// By default it keeps that in memory. Other ways to open refuse this and `cache_bytes`.
         cache_directory: &Path,
         /// Size of that cache: 64 MiB by default, and at least 1 MiB.
         cache_bytes: u64,
@@ -304,10 +305,30 @@ impl Options {
         self
     }
 
+    /// Refuses the options that the library would ignore. The crate of 0.3.0 accepts
+    /// `poll_interval` everywhere.
+    fn check_effect(&self, purpose: Purpose) -> Result<()> {
+        for name in self.values.0.keys() {
+            let advice = match &**name {
+                "cache_directory" | "cache_bytes" if purpose != Purpose::ArchiveReader => {
+                    "except in Reader::open_archive: remove it"
+                }
+                name if self.archive.is_none() && needs_archive(name) => {
+                    "without an archive: call Options::archive, or remove it"
+                }
+                _ => continue,
+            };
+            let message = format!("the option \"{name}\" has no effect {advice}");
+            return Err(Error::invalid_argument(message));
+        }
+        Ok(())
+    }
+
     /// Every handle of a database that is opened with the result must keep its callbacks.
-    pub(crate) fn to_handle(&self) -> Result<Handle<'static, ffi::firn_options>> {
+    pub(crate) fn to_handle(&self, purpose: Purpose) -> Result<Handle<'static, ffi::firn_options>> {
         let callbacks = Arc::new(self.callbacks.clone());
         let options = self.values.to_options()?.keeping(Some(callbacks.clone()));
+        self.check_effect(purpose)?;
         // SAFETY: The options are live and not shared. They keep the callbacks, which are
         // immutable from here on. The library takes its own references to the resources and the
         // store.
@@ -322,6 +343,17 @@ impl Options {
         }
         Ok(options)
     }
+}
+
+/// What [`Options`] are used for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    ArchiveReader,
+    Other,
+}
+
+fn needs_archive(name: &str) -> bool {
+    name.starts_with("archive_") || name == "local_bytes_max"
 }
 
 /// Options that are stored with a keyspace. Opening it with other values updates them.

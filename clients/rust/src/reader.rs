@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::database::c_path;
 use crate::error::{Error, Result, check};
+use crate::options::Purpose;
 use crate::{Archive, Database, Options, ffi, time};
 
 /// Follows a database that another process or handle is writing, a few milliseconds behind. It takes
@@ -54,7 +55,7 @@ impl Reader {
         let path = c_path(path)?;
         // SAFETY: The path is a C string, and the function opens a database with these options.
         unsafe {
-            Database::open_by(options, |options, raw| {
+            Database::open_by(options, Purpose::Other, |options, raw| {
                 ffi::firn_open_reader(path.as_ptr(), options, raw)
             })
             .map(Self)
@@ -68,7 +69,7 @@ impl Reader {
         // SAFETY: The store is live, and the function opens a database with these options. Without
         // a directory, it takes the option `cache_directory`.
         unsafe {
-            Database::open_by(options, |options, raw| {
+            Database::open_by(options, Purpose::ArchiveReader, |options, raw| {
                 ffi::firn_open_archive_reader(archive.raw(), ptr::null(), options, raw)
             })
             .map(Self)

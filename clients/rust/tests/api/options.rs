@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use firn::{Database, OptionValue, Options};
+use firn::{Archive, Database, ErrorKind, Moment, OptionValue, Options, Reader, Result};
+
+use crate::failure;
 
 const LIST: &str = include_str!("../../../../tests/compat/options.golden");
 
@@ -33,7 +35,12 @@ fn each_option_takes_values_of_its_type() {
         let (name, kind, allowed) = (words[0], words[1], &words[4..]);
         let valid = if kind == "enum" { allowed } else { &words[3..4] };
         for text in valid.iter().filter(|&&text| text != "-") {
-            assert_eq!(objection(name, value_of(kind, text)), "");
+            let said = objection(name, value_of(kind, text));
+            if words[2].starts_with("archive") {
+                assert!(said.contains(&format!("\"{name}\" has no effect")), "{name}: {said}");
+            } else {
+                assert_eq!(said, "");
+            }
         }
         assert!(objection(name, f64::NAN).contains(&format!("\"{name}\" must be")), "{name}");
         if kind != "enum" && !allowed.is_empty() {
@@ -53,6 +60,29 @@ fn a_mistake_fails_the_open() {
     assert!(objection("wal\0", true).contains("zero byte"));
     assert!(objection("level0_bytes_max", -1).contains("must be an integer from 0"));
     assert!(objection("level_ratio", 101.0).contains("level_ratio is 101,"));
+}
+
+#[test]
+fn every_way_to_open_refuses_an_option_that_it_would_ignore() -> Result<()> {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name| folder.path().join(name);
+    let archive = Archive::in_directory(path("archive"))?;
+    let archived = Options::new().archive(&archive);
+    Database::open_with(path("db"), &archived)?.close()?;
+    let limited = Options::new().local_bytes_max(1 << 20);
+    for options in [&limited, &archived.cache_directory(&path("cache"))] {
+        let kinds = [
+            failure(Database::open_with(path("new"), options)),
+            failure(Reader::open_with(path("db"), options)),
+            failure(archive.open_at(path("new"), Moment::Latest, options)),
+            failure(archive.restore_with(path("new"), Moment::Latest, options)),
+        ];
+        assert_eq!(kinds, [ErrorKind::InvalidArgument; 4]);
+    }
+    assert_eq!(failure(Reader::open_archive(&archive, &limited)), ErrorKind::InvalidArgument);
+    assert!(!path("new").exists());
+    // As in the crate of 0.3.0.
+    Database::open_with(path("new"), &Options::new().poll_interval(Duration::ZERO))?.close()
 }
 
 #[test]
