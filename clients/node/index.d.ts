@@ -90,13 +90,13 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
    * Opens a keyspace, by default creating it if it is missing. Keep the handle: each one stays open
    * until it or the database is closed.
    */
-  keyspace<K = string, V = string> (name: string, options?: KeyspaceOptions<K, V>): Promise<Keyspace<K, V>>
+  keyspace<K = string, V = string> (name: string | Uint8Array, options?: KeyspaceOptions<K, V>): Promise<Keyspace<K, V>>
 
   /** Returns the names of all keyspaces, in bytewise order. */
   keyspaces (): Promise<string[]>
 
   /** Deletes a keyspace and its contents. Its handles then fail with FIRN_NOT_FOUND. */
-  dropKeyspace (name: string): Promise<void>
+  dropKeyspace (name: string | Uint8Array): Promise<void>
 
   /** Creates a copy that hard-links the tables. `location` is a new path on the same file system. */
   checkpoint (location: string): Promise<void>
@@ -122,7 +122,7 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
   readerStatus (): ReaderStatus
 
   /**
-   * Resolves once a restore from the archive has every write that had resolved before this call.
+   * Resolves once a restore from the archive has every write that was called before it.
    * Rejects with FIRN_UNAVAILABLE after `timeout` ms, by default 60,000.
    */
   syncArchive (options?: { timeout?: number | undefined }): Promise<void>
@@ -150,7 +150,7 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
 
 /** A separate set of keys, with its own encodings, hooks and events. */
 export interface Keyspace<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {
-  readonly name: string
+  readonly name: string | Buffer
 }
 
 export interface KeyspaceOptions<K, V> extends AbstractDatabaseOptions<K, V> {

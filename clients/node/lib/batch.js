@@ -9,8 +9,8 @@ const { kDatabase, kNative, kOptionChecker, keyspaceOf, checkOpen, invalidArgume
 const { PLACES } = require('./option-names')
 const { toExpireAfter } = require('./option-values')
 
-// Marks a chained delete with its keyspace, if that is not the batch's.
-const kOtherKeyspace = Symbol('otherKeyspace')
+// Marks a chained delete with its level, if that is neither the batch's nor a descendant of it.
+const kOutsideTarget = Symbol('outsideTarget')
 
 // Completes the operations' keys. Returns their native keyspaces and times to live as sparse arrays,
 // and whether an operation asks for a sync.
@@ -39,8 +39,13 @@ function prepareOperations (operations, database) {
   return prepared
 }
 
+function isWithin (level, ancestor) {
+  while (level != null && level !== ancestor) level = level.parent
+  return level === ancestor
+}
+
 // abstract-level 3.1 takes the sublevel of a chained del() for a descendant, and so would delete the
-// key in the wrong keyspace.
+// wrong key.
 class FirnChainedBatch extends AbstractChainedBatch {
   #operations = []
 
@@ -49,14 +54,18 @@ class FirnChainedBatch extends AbstractChainedBatch {
   }
 
   del (key, options) {
-    const keyspace = keyspaceOf(options?.sublevel ?? this.db)
-    return super.del(key, keyspace === keyspaceOf(this.db) ? options : { ...options, [kOtherKeyspace]: keyspace })
+    const target = options?.sublevel ?? this.db
+    return super.del(key, isWithin(target, this.db) ? options : { ...options, [kOutsideTarget]: target })
   }
 
   _add (operation) {
-    if (operation[kOtherKeyspace] !== undefined && operation.sublevel == null) {
-      operation.sublevel = operation[kOtherKeyspace]
-      operation.key = operation.key.slice(this.db.prefixKey('', 'utf8', true).length)
+    if (operation[kOutsideTarget] !== undefined) {
+      const { [kOutsideTarget]: target, ...unmarked } = operation // A parent may contain the target.
+      operation = unmarked
+      if (operation.sublevel == null) {
+        operation.sublevel = target
+        operation.key = operation.key.slice(this.db.prefixKey(target.prefix ?? '', 'utf8', true).length)
+      }
     }
     this.#operations.push(operation)
   }
@@ -71,7 +80,7 @@ class FirnChainedBatch extends AbstractChainedBatch {
   }
 }
 
-// Returns the operations of a write event without those of other keyspaces, most of which are holes.
-const ownOperations = operations => operations.filter(operation => operation[kOtherKeyspace] === undefined)
+// Returns the operations of a write event without those outside the level, most of which are holes.
+const ownOperations = operations => operations.filter(operation => operation[kOutsideTarget] === undefined)
 
 module.exports = { FirnChainedBatch, prepareOperations, ownOperations }

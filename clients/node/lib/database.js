@@ -5,11 +5,16 @@
 
 const { mkdir, mkdtemp, rm } = require('fs/promises')
 const path = require('path')
-const { kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, checkOpen, whenOpen, invalidArgument } = require('./internal')
+const {
+  kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kWaiting,
+  checkOpen, whenOpen, invalidArgument
+} = require('./internal')
 const { BaseKeyspace, FirnKeyspace } = require('./keyspace')
 const native = require('./native')
 const { PLACES, OptionChecker, checkNames } = require('./option-names')
-const { checkText, checkCounts, checkArchive, toMoment, fromClassicOptions, toDatabaseOptions } = require('./option-values')
+const {
+  checkText, checkCounts, checkArchive, toKeyspaceName, toMoment, fromClassicOptions, toDatabaseOptions
+} = require('./option-values')
 
 function toTimeout (options, otherwise) {
   checkNames(options, PLACES.wait)
@@ -67,6 +72,7 @@ class FirnLevel extends BaseKeyspace {
   }
 
   async _close () {
+    await this[kWaiting]
     await Promise.all([this[kNative].close(), this[kNativeDatabase].close()])
     await this.#deleteScratch()
   }
@@ -77,39 +83,44 @@ class FirnLevel extends BaseKeyspace {
   }
 
   async keyspace (name, options) {
-    checkText(name, 'name')
+    name = toKeyspaceName(name)
     await this.#dropped
     const keyspace = new FirnKeyspace(this, name, options)
     await keyspace.open().catch((error) => { throw error.cause ?? error })
     return keyspace
   }
 
-  async keyspaces () {
+  async keyspaces (options) {
+    checkNames(options, PLACES.keyspaces)
     await this.#dropped
     return whenOpen(this, () => this[kNativeDatabase].keyspaces())
   }
 
-  async dropKeyspace (name) {
-    checkText(name, 'name')
+  async dropKeyspace (name, options) {
+    name = toKeyspaceName(name)
+    checkNames(options, PLACES.dropKeyspace)
     const dropped = whenOpen(this, () => this[kNativeDatabase].dropKeyspace(name))
     this.#dropped = dropped.catch(() => {})
     return dropped
   }
 
-  async checkpoint (location) {
+  async checkpoint (location, options) {
     checkText(location, 'location')
-    return whenOpen(this, () => this[kNativeDatabase].checkpoint(location))
+    checkNames(options, PLACES.checkpoint)
+    return this[kAfterWrites](() => this[kNativeDatabase].checkpoint(location))
   }
 
   // Resolves to the new backup's directory.
-  async backup (folder) {
+  async backup (folder, options) {
     checkText(folder, 'folder')
-    return whenOpen(this, () => this[kNativeDatabase].backup(folder))
+    checkNames(options, PLACES.backup)
+    return this[kAfterWrites](() => this[kNativeDatabase].backup(folder))
   }
 
   // Resolves to the number of bytes read.
-  async verify () {
-    return whenOpen(this, () => this[kNativeDatabase].verify())
+  async verify (options) {
+    checkNames(options, PLACES.verify)
+    return this[kAfterWrites](() => this[kNativeDatabase].verify())
   }
 
   // Starts or changes the background search for damage. A rate of 0 stops it.
@@ -134,10 +145,10 @@ class FirnLevel extends BaseKeyspace {
     return this.#native.readerStatus()
   }
 
-  // Resolves once a restore from the archive has every write that had resolved before this call.
+  // Resolves once a restore from the archive has every write that was called before it.
   async syncArchive (options) {
     const timeout = toTimeout(options, 60_000)
-    return whenOpen(this, () => this[kNativeDatabase].syncArchive(timeout))
+    return this[kAfterWrites](() => this[kNativeDatabase].syncArchive(timeout))
   }
 
   archiveStatus () {
@@ -162,9 +173,10 @@ class FirnLevel extends BaseKeyspace {
     return native.destroy(location)
   }
 
-  static async restore (backup, location) {
+  static async restore (backup, location, options) {
     checkText(backup, 'backup')
     checkText(location, 'location', 'second')
+    checkNames(options, PLACES.restore)
     return native.restore(backup, location)
   }
 

@@ -10,6 +10,8 @@ const kDatabase = Symbol('database') // The FirnLevel that an object belongs to.
 const kNative = Symbol('native') // The native keyspace or snapshot.
 const kNativeDatabase = Symbol('nativeDatabase')
 const kOptionChecker = Symbol('optionChecker')
+const kAfterWrites = Symbol('afterWrites')
+const kWaiting = Symbol('waiting') // Resolves once the work of kAfterWrites has started.
 const kOpen = Symbol('open')
 const kPackageClass = Symbol('packageClass') // An own property of the prototypes in this package.
 
@@ -40,16 +42,23 @@ function invalidArgument (message) {
   return Object.assign(new TypeError(message), { code: 'FIRN_INVALID_ARGUMENT' })
 }
 
+function warnIgnored (message) {
+  process.emitWarning(message, { code: 'FIRN_IGNORED_OPTION' })
+}
+
 module.exports = {
   kDatabase,
   kNative,
   kNativeDatabase,
   kOptionChecker,
+  kAfterWrites,
+  kWaiting,
   kOpen,
   kPackageClass,
   TRANSACTION,
   keyspaceOf,
   checkOpen,
   whenOpen,
-  invalidArgument
+  invalidArgument,
+  warnIgnored
 }

@@ -6,12 +6,14 @@
 const { AbstractLevel } = require('abstract-level')
 const { prepareOperations } = require('./batch')
 const {
-  kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, checkOpen, whenOpen, invalidArgument
+  kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kWaiting, TRANSACTION,
+  checkOpen, whenOpen, invalidArgument
 } = require('./internal')
 const { FirnIterator } = require('./iterator')
 const { firnLevel } = require('./level')
 const { PLACES, checkNames } = require('./option-names')
 const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
+const { recordOriginals } = require('./overrides')
 const { FirnSnapshot, snapshotOf } = require('./snapshot')
 const { transact } = require('./transact')
 const { Transaction } = require('./transaction')
@@ -90,18 +92,15 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
     const { keyspaces, lifetimes, sync } = prepareOperations(operations, this[kDatabase])
     const transaction = options[TRANSACTION]
     if (!transaction) return this[kNative].write(operations, keyspaces, lifetimes, sync || options.sync)
-    transaction.sync ||= sync || options.sync
     transaction.native.write(operations, keyspaces, lifetimes, this[kNative])
+    transaction.onApplied(sync || options.sync)
   }
 
   async _clear (options) {
     const transaction = this.#check(options, PLACES.clear)
     if (!transaction) return this[kNative].clear(options, snapshotOf(options, this[kDatabase]))
-    if (options.limit >= 0) {
-      throw invalidArgument("A transaction's clear() has no option 'limit': read the keys, and delete each")
-    }
-    transaction.sync ||= options.sync
     transaction.native.clear(this[kNative], options)
+    transaction.onApplied(options.sync)
   }
 
   _iterator (options) {
@@ -112,6 +111,15 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
 
   _snapshot (options) {
     return new FirnSnapshot(options, this[kDatabase], this[kNative].snapshot())
+  }
+
+  // Calls `work` after the writes that were called before it. _close must await kWaiting.
+  [kAfterWrites] (work) {
+    return whenOpen(this, () => {
+      const database = this[kDatabase][kNativeDatabase]
+      this[kWaiting] = database.holdWrites().then(() => database.resumeWrites())
+      return this[kWaiting].then(work)
+    })
   }
 
   async transaction (options) {
@@ -125,25 +133,27 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
 
   // Estimates the bytes that the keys in [start, end) use on disk and in memory.
   async approximateSize (start, end, options) {
-    return this.#rangeOperation('estimate', start, end, options)
+    return this.#withRange(start, end, options, range => this[kNative].estimate(...range))
   }
 
   // Compacts the range and its blob files, to reclaim space and speed up reads.
   async compactRange (start, end, options) {
-    return this.#rangeOperation('compact', start, end, options)
+    return this.#withRange(start, end, options, range => this[kAfterWrites](() => this[kNative].compact(...range)))
   }
 
-  #rangeOperation (operation, start, end, options) {
+  #withRange (start, end, options, work) {
     if (start === undefined || end === undefined) {
       throw invalidArgument("The arguments 'start' and 'end' are required")
     }
     return whenOpen(this, () => {
       this.#check(options ?? {}, PLACES.range)
       const encoding = this.keyEncoding(options?.keyEncoding)
-      return this[kNative][operation](encoding.encode(start), encoding.encode(end))
+      return work([start, end].map(key => Buffer.from(encoding.encode(key)))) // The caller may reuse its buffers.
     })
   }
 }
+
+recordOriginals(BaseKeyspace)
 
 // Unlike a sublevel, it has no parent: its operations reach neither the database's hooks nor its
 // listeners.
@@ -175,6 +185,7 @@ class FirnKeyspace extends BaseKeyspace {
   }
 
   async _close () {
+    await this[kWaiting]
     await this[kNative].close()
     this[kDatabase].detachResource(this)
   }

@@ -6,7 +6,8 @@
 const { AbstractLevel, AbstractSublevel } = require('abstract-level')
 const { FirnChainedBatch, ownOperations } = require('./batch')
 const { kDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, keyspaceOf } = require('./internal')
-const { PLACES } = require('./option-names')
+const { PLACES, hasSettings, checkSettingsInEffect } = require('./option-names')
+const { recordOriginals } = require('./overrides')
 const { snapshotOf } = require('./snapshot')
 
 const kOpenFailure = Symbol('openFailure')
@@ -15,7 +16,17 @@ const withoutTransaction = ({ [TRANSACTION]: transaction, ...options }) => optio
 
 // A subclass defines kDatabase, and kOpen in place of _open.
 const firnLevel = Base => class extends Base {
+  #openOptions
+
+  open (options) {
+    const opened = super.open(options)
+    if (!hasSettings(options)) return opened
+    const given = { ...options }
+    return opened.then(() => checkSettingsInEffect(given, this.#openOptions ?? given))
+  }
+
   async _open (options) {
+    this.#openOptions = options
     this[kOpenFailure] = undefined
     try {
       await this[kOpen](options)
@@ -58,7 +69,7 @@ const firnLevel = Base => class extends Base {
   }
 
   _sublevel (name, options) {
-    this[kDatabase][kOptionChecker].checkMistakes(options, PLACES.sublevel)
+    this[kDatabase][kOptionChecker].checkNewSublevel(options)
     return new FirnSublevel(this, name, options)
   }
 
@@ -109,5 +120,7 @@ class FirnSublevel extends firnLevel(AbstractSublevel) {
     return super._batch(operations, options.expireAfter == null ? options : { ...options, expireAfter: undefined })
   }
 }
+
+recordOriginals(FirnSublevel)
 
 module.exports = { firnLevel }

@@ -6,8 +6,9 @@
 // abstract-level passes unknown ("userland") options on to hooks, listeners and subclasses. They are
 // therefore accepted if the database has one of those, or declares them in userlandOptions.
 
+const { isDeepStrictEqual } = require('util')
 const native = require('./native')
-const { kDatabase, kPackageClass, TRANSACTION, invalidArgument } = require('./internal')
+const { kDatabase, kPackageClass, TRANSACTION, invalidArgument, warnIgnored } = require('./internal')
 
 const ENCODINGS = ['keyEncoding', 'valueEncoding']
 const ABSTRACT_OPEN = [...ENCODINGS, 'createIfMissing', 'errorIfExists', 'passive']
@@ -15,6 +16,9 @@ const ABSTRACT_OPEN = [...ENCODINGS, 'createIfMissing', 'errorIfExists', 'passiv
 const CLASSIC_OPEN = ['compression', 'writeBufferSize', 'cacheSize', 'blockSize', 'maxOpenFiles',
   'blockRestartInterval', 'maxFileSize', 'multithreading', 'prefix', 'version']
 const FIRN_OPEN = [...native.optionNames, 'reader', 'archive', 'archiveKey', 'archiveKeyFile', 'userlandOptions']
+const FIRN_NAMES = new Set([...FIRN_OPEN, 'expireAfter'].filter(name => !ABSTRACT_OPEN.includes(name)))
+// They take effect only when a level opens.
+const SETTINGS = [...FIRN_NAMES, 'at', 'writeBufferSize']
 // Programs share one object among reads and writes, so all of them accept these.
 const OPERATION = [...ENCODINGS, 'snapshot', 'signal', 'sync', 'fillCache', TRANSACTION]
 const RANGE = [...OPERATION, 'gt', 'gte', 'lt', 'lte', 'reverse', 'limit', 'keys', 'values', 'highWaterMarkBytes', 'highWaterMark']
@@ -38,6 +42,13 @@ const PLACES = {
   transaction: place('transaction()', []),
   transact: place('transact()', ['sync', 'attempts']),
   commit: place('commit()', ['sync']),
+  view: place("a transaction's keyspace()", []),
+  keyspaces: place('keyspaces()', []),
+  dropKeyspace: place('dropKeyspace()', []),
+  checkpoint: place('checkpoint()', []),
+  backup: place('backup()', []),
+  restore: place('restore()', []),
+  verify: place('verify()', []),
   scrub: place('setScrub()', ['bytesPerSecond', 'pause']),
   wait: place('catchUp() or syncArchive()', ['timeout'])
 }
@@ -55,12 +66,14 @@ const ADVICE = new Map(Object.entries({
 
 const normalize = name => name.replaceAll('_', '').toLowerCase()
 const spellingOf = (name, { names }) => [...names].find(known => normalize(known) === normalize(name))
+// Other spellings of short names, such as 'Type', are more likely the caller's own.
+const FIRN_SPELLINGS = new Set([...FIRN_NAMES].filter(name => /[A-Z]/.test(name)).map(normalize))
 
 // Whether the option is meant for Firn, so that no hook or plugin explains it.
 function isMistake (name, value, place) {
   if (['sublevel', 'keyspace', 'transaction'].includes(name)) return value[kDatabase] !== undefined
-  // Other spellings of short names, such as 'Type', are more likely the caller's own.
-  return name === 'expireAfter' || name === 'readOnly' || /[A-Z]/.test(spellingOf(name, place) ?? '')
+  if (name === 'at') return value.time !== undefined || value.sequence !== undefined
+  return FIRN_NAMES.has(name) || FIRN_SPELLINGS.has(normalize(name)) || /[A-Z]/.test(spellingOf(name, place) ?? '')
 }
 
 // Whether code outside this package may see the options of a level.
@@ -81,6 +94,7 @@ function refusal (name, place, otherwise = "remove it, or list it in the databas
 class OptionChecker {
   #levels = new Set() // The database, and its open keyspaces and sublevels.
   #declared = new Set()
+  #warned = new Set()
   #observed = new Set() // Saves searching the levels again.
 
   addLevel (level) {
@@ -105,15 +119,27 @@ class OptionChecker {
     for (const name in options) {
       if (place.names.has(name) || options[name] == null || this.#declared.has(name)) continue
       if (isMistake(name, options[name], place) || !this.#isObserved(name, level)) throw refusal(name, place)
+      if (ADVICE.has(name)) this.#warn(name, place, ADVICE.get(name))
     }
   }
 
-  // For a level whose hooks the caller has had no chance to add.
-  checkMistakes (options, place) {
+  // Refuses only mistakes, because the caller has had no chance to add hooks.
+  checkNewSublevel (options) {
+    const place = PLACES.sublevel
     for (const [name, value] of Object.entries(options)) {
-      if (place.names.has(name) || value == null || this.#declared.has(name)) continue
-      if (isMistake(name, value, place)) throw refusal(name, place)
+      if (value == null || this.#declared.has(name)) continue
+      // 0.3.0 and classic-level accept the database's options here.
+      if (name === 'compression') this.#warn(name, place, 'set it on the database or on a keyspace')
+      if (name === 'writeBufferSize') this.#warn(name, place, 'set it on the database')
+      if (!place.names.has(name) && isMistake(name, value, place)) throw refusal(name, place)
     }
+  }
+
+  #warn (name, { description }, advice) {
+    if (this.#warned.has(name)) return
+    this.#warned.add(name)
+    warnIgnored(`firn-level ignores the option '${name}' on ${description}: ${advice}. ` +
+      "If your own code reads it, list it in the database's 'userlandOptions'")
   }
 
   #isObserved (name, level) {
@@ -134,4 +160,19 @@ function checkNames (options, place) {
   }
 }
 
-module.exports = { PLACES, OptionChecker, checkNames }
+const hasSettings = options => SETTINGS.some(name => options?.[name] != null)
+
+// open() does nothing if the level is already open. Only readOnly is refused then: 0.3.0 accepts
+// the other options, but ignoring this one would allow writes.
+function checkSettingsInEffect (given, inEffect) {
+  const advice = 'close it first'
+  if (given.readOnly && !(inEffect.readOnly || inEffect.reader || inEffect.at)) {
+    throw invalidArgument(`The option 'readOnly' has no effect on a database that is already open: ${advice}`)
+  }
+  for (const name of SETTINGS) {
+    if (given[name] == null || isDeepStrictEqual(given[name], inEffect[name])) continue
+    warnIgnored(`firn-level ignores the option '${name}' on a database that is already open: ${advice}`)
+  }
+}
+
+module.exports = { PLACES, OptionChecker, checkNames, hasSettings, checkSettingsInEffect }

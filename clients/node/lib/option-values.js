@@ -4,7 +4,7 @@
 // Checks the values of arguments and options, and converts them for the native module.
 
 const native = require('./native')
-const { invalidArgument } = require('./internal')
+const { invalidArgument, warnIgnored } = require('./internal')
 
 // The engine's clock has no room for much more.
 const EXPIRE_AFTER_MAX = 100 * 365.25 * 86_400_000
@@ -27,6 +27,13 @@ function checkArchive (archive) {
   if (typeof archive !== 'string' || archive === '') {
     throw invalidArgument('The archive must be a URL or a directory, as a non-empty string')
   }
+}
+
+// A lone surrogate would be encoded as U+FFFD, and so name another keyspace.
+function toKeyspaceName (name) {
+  if (name instanceof Uint8Array && name.length > 0) return Buffer.from(name)
+  if (typeof name === 'string' && name !== '' && !/\p{Surrogate}/u.test(name)) return name
+  throw invalidArgument("The first argument 'name' must be a non-empty string of valid Unicode, or a non-empty Buffer")
 }
 
 // Refuses 0, which means "never" in some stores and "now" in others.
@@ -52,7 +59,7 @@ function toMoment (moment) {
 // For a value that 0.3.0 accepts, and that therefore cannot be refused.
 function ignore (name, value, expected) {
   if (value == null) return
-  process.emitWarning(`firn-level ignores the option '${name}', which must be ${expected}`, { code: 'FIRN_IGNORED_OPTION' })
+  warnIgnored(`firn-level ignores the option '${name}', which must be ${expected}`)
 }
 
 function toCodec (compression) {
@@ -113,6 +120,7 @@ module.exports = {
   checkText,
   checkCounts,
   checkArchive,
+  toKeyspaceName,
   toExpireAfter,
   toMoment,
   fromClassicOptions,

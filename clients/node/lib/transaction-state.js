@@ -16,11 +16,12 @@ function notOpen () {
 }
 
 class TransactionState {
-  sync = false // Whether a write has asked for a sync.
+  #sync = false // Whether a write has asked for a sync.
   #database
   #hold
   #isOpen = true
-  #writes = new Set() // Those in progress, which may be waiting for a sublevel to open.
+  #isApplied = false // Whether the write that is starting has reached the native transaction.
+  #writes = new Set() // Those that are failing, or waiting for a sublevel to open.
   #failure // Of the first write that failed.
   #iterators = []
   #events = []
@@ -43,14 +44,23 @@ class TransactionState {
   // The commit waits for the write and fails if it does, so the caller need not await it.
   write (start) {
     if (!this.#isOpen) return Promise.reject(notOpen()) // No commit would report it.
+    const outer = this.#isApplied // A hook may start another write.
+    this.#isApplied = false
     const write = start()
     const settle = (error) => {
       this.#failure ??= error
       this.#writes.delete(settled)
     }
     const settled = write.then(() => settle(), settle)
-    this.#writes.add(settled)
+    if (!this.#isApplied) this.#writes.add(settled)
+    this.#isApplied = outer
     return write
+  }
+
+  // Called once the native transaction has a write, which then cannot fail.
+  onApplied (sync) {
+    this.#isApplied = true
+    this.#sync ||= sync
   }
 
   addIterator (iterator) {
@@ -69,12 +79,14 @@ class TransactionState {
     await this.#committing
   }
 
+  // Takes its place among the database's writes before the first await, unless a sublevel is opening.
+  // Holding the place then could deadlock, because the sublevel may wait for a later write or close.
   async #commit (sync) {
     try {
       if (this.#writes.size > 0) await Promise.all(this.#writes)
       if (this.#ending) throw notOpen()
       if (this.#failure) throw this.#failure
-      const committed = this.native.commit(sync || this.sync)
+      const committed = this.native.commit(sync || this.#sync)
       this.#end(committed)
       await committed
       for (const emit of this.#events.splice(0)) emit()

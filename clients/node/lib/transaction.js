@@ -6,6 +6,7 @@
 
 const { kDatabase, TRANSACTION, keyspaceOf, invalidArgument } = require('./internal')
 const { PLACES, checkNames } = require('./option-names')
+const { checkNoOverrides } = require('./overrides')
 const { TransactionState } = require('./transaction-state')
 
 const kState = Symbol('state')
@@ -25,7 +26,8 @@ class TransactionView {
     if (owner === undefined) abandoned.register(this, state)
   }
 
-  keyspace (level) {
+  keyspace (level, options) {
+    checkNames(options, PLACES.view)
     if (typeof level?.iterator !== 'function' || keyspaceOf(level)[kDatabase] !== this[kDatabase]) {
       throw invalidArgument("The first argument must be the transaction's database, or one of its keyspaces or sublevels")
     }
@@ -34,6 +36,7 @@ class TransactionView {
 
   #options (options) {
     this[kState].checkOpen()
+    checkNoOverrides(this.#level)
     if (options?.snapshot != null) {
       throw invalidArgument("The option 'snapshot' has no effect in a transaction, which has its own: remove it")
     }
@@ -80,7 +83,12 @@ class TransactionView {
   }
 
   clear (options) {
-    return this[kState].write(async () => this.#level.clear(this.#options(options)))
+    return this[kState].write(async () => {
+      if (Number.isInteger(options?.limit) && options.limit >= 0) {
+        throw invalidArgument("A transaction's clear() has no option 'limit': read the keys, and delete each")
+      }
+      return this.#level.clear(this.#options(options))
+    })
   }
 }
 

@@ -28,7 +28,7 @@ test('opening a keyspace reports why it fails', async function (t) {
   t.is(await codeOf(db.keyspace('a', { createIfMissing: false })), 'FIRN_NOT_FOUND')
   await db.keyspace('a', { errorIfExists: true, compression: 'zstd' })
   t.is(await codeOf(db.keyspace('a', { errorIfExists: true })), 'FIRN_ALREADY_EXISTS')
-  for (const name of ['', 7, undefined]) t.match((await failure(db.keyspace(name))).message, /'name' must be/)
+  for (const name of ['', 7, undefined, Buffer.alloc(0), '\udcff']) t.match((await failure(db.keyspace(name))).message, /'name' must be/)
   t.match((await failure(db.keyspace('b', { compression: 'gzip' }))).message, /'compression' must be/)
   t.same(await db.keyspaces(), ['a'])
   const [late] = await Promise.all([codeOf(db.keyspace('a')), db.close()])
@@ -49,20 +49,32 @@ test('a keyspace closes with its database, and can be opened again', async funct
 test('a batch on any level writes to any other', async function (t) {
   const db = newDatabase(t)
   const users = await db.keyspace('users', { keyEncoding: 'buffer' })
-  const levels = [db, db.sublevel('a'), db.sublevel('a').sublevel('b'), users, users.sublevel('c').sublevel('d')]
+  const levels = [db, db.sublevel('a'), db.sublevel('a').sublevel('b'), db.sublevel('a').sublevel('e'), users,
+    users.sublevel('c').sublevel('d')]
   await Promise.all(levels.map(level => level.open()))
   const present = () => Promise.all(levels.map(level => level.has('k')))
   for (const [from, writer] of levels.entries()) {
     for (const [to, sublevel] of levels.entries()) {
-      // abstract-level's chained del() supports only descendants within one keyspace.
-      const isChained = (from < 3) !== (to < 3)
-      await writer.batch(levels.map(sublevel => ({ type: 'put', key: 'k', value: 'v', sublevel })))
-      await (isChained ? writer.batch().del('k', { sublevel }).write() : writer.batch([{ type: 'del', key: 'k', sublevel }]))
-      t.same(await present(), levels.map(level => level !== sublevel), `from ${from} to ${to}`)
+      for (const del of [() => writer.batch().del('k', { sublevel }).write(), () => writer.batch([{ type: 'del', key: 'k', sublevel }])]) {
+        await writer.batch(levels.map(sublevel => ({ type: 'put', key: 'k', value: 'v', sublevel })))
+        await del()
+        t.same(await present(), levels.map(level => level !== sublevel), `from ${from} to ${to}`)
+      }
       await writer.batch().put('k', 'w', { sublevel }).write()
       t.is(await sublevel.get('k'), 'w')
     }
   }
+})
+
+test("a chained delete of a sibling's key reaches only the listeners above that key", async function (t) {
+  const db = newDatabase(t)
+  const parent = db.sublevel('p')
+  const [writer, sibling] = [parent.sublevel('a'), parent.sublevel('b')]
+  await Promise.all([writer.open(), sibling.open()])
+  const keys = []
+  for (const level of [db, parent, writer]) level.on('write', operations => keys.push(...operations.map(({ key }) => key)))
+  await writer.batch().del('k', { sublevel: sibling }).write()
+  t.same(keys, ['!p!!b!k', '!b!k'])
 })
 
 test('a batch across keyspaces is atomic, and its event has only the keys of its level', async function (t) {

@@ -112,3 +112,53 @@ test('the operations of a write event can be written to another database', async
   await copy.batch(operations)
   t.same(await contents(copy), { k: 'v' })
 })
+
+// Resolves to the names of the options that the work is warned of.
+async function warningsOf (work) {
+  const { emitWarning } = process
+  const names = []
+  process.emitWarning = message => names.push(/'(\w+)'/.exec(message)[1])
+  await work().finally(() => { process.emitWarning = emitWarning })
+  return names
+}
+
+test("a listener does not excuse Firn's own options in the wrong place", async function (t) {
+  const db = newDatabase(t).on('write', () => {})
+  await db.open()
+  const misplaced = { durability: 'disk', reader: true, archive: 'a', inMemory: true, read_only: true, at: { sequence: 1 } }
+  for (const [name, value] of Object.entries(misplaced)) {
+    const calls = [...OPERATIONS, (db, options) => db.keyspace('a', options), (db, options) => db.sublevel('a', options)]
+    for (const call of calls) t.match(await messageOf(() => call(db, { [name]: value })), new RegExp(`'${name}' has no effect`))
+  }
+  await newDatabase(t, { userlandOptions: ['archive'] }).put('k', 'v', { archive: true })
+})
+
+test('an option that is probably meant for Firn gets one warning', async function (t) {
+  const db = newDatabase(t).on('write', () => {})
+  t.same(await warningsOf(async () => {
+    for (const key of ['a', 'b']) await db.put(key, '', { ttl: 1, tenant: 'a', at: 5 })
+    await db.keys({ prefix: 'a' }).all()
+    await db.sublevel('a', { compression: false, writeBufferSize: 1, cacheSize: 1 }).open()
+    await newDatabase(t, { userlandOptions: ['ttl'] }).put('k', '', { ttl: 1 })
+  }), ['ttl', 'prefix', 'compression', 'writeBufferSize'])
+})
+
+test('a method without options refuses them', async function (t) {
+  const db = newDatabase(t)
+  const options = { keep: 3 }
+  for (const call of [() => db.backup(newPath(), options), () => db.checkpoint(newPath(), options), () => db.verify(options),
+    () => db.keyspaces(options), () => db.dropKeyspace('a', options), () => FirnLevel.restore(newPath(), newPath(), options),
+    () => db.transact(transaction => transaction.keyspace(db, options))]) {
+    t.match(await messageOf(call), /^The option 'keep' has no effect on/, String(call))
+  }
+})
+
+test('opening an open database reports the options that are not in effect', async function (t) {
+  const db = newDatabase(t, { compression: 'zstd' })
+  await db.open()
+  t.match(await messageOf(db.open({ readOnly: true })), /'readOnly'.*already open/)
+  t.same(await warningsOf(() => db.open({ compression: 'zstd', createIfMissing: false, durability: 'disk' })), ['durability'])
+  await db.close()
+  t.same(await warningsOf(() => Promise.all([db.open({ readOnly: true }), db.open({ readOnly: true })])), [])
+  t.is((await failure(db.put('k', 'v'))).code, 'LEVEL_READONLY')
+})

@@ -31,7 +31,7 @@ interface User { age: number }
 export async function useKeyspaces (db: FirnLevel): Promise<string[]> {
   const users: Keyspace<string, User> = await db.keyspace<string, User>('users', { valueEncoding: 'json', compression: 'zstd' })
   const sessions = await db.keyspace('sessions', { expireAfter: 1000, createIfMissing: false })
-  await sessions.sublevel('a').sublevel('b').put('k', users.name, { expireAfter: 5 })
+  await sessions.sublevel('a').sublevel('b').put('k', users.name.toString(), { expireAfter: 5 })
   await db.batch([{ type: 'put', key: 'a', value: { age: 1 }, sublevel: users, expireAfter: 5 }, { type: 'del', key: 'b' }])
   await users.batch([{ type: 'del', key: 'a', sublevel: db }], { sync: true, expireAfter: 5 })
   await db.batch().put('a', { age: 1 }, { sublevel: users, expireAfter: 5 }).del('b', { sublevel: sessions }).write({ sync: true })
