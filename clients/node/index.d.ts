@@ -92,8 +92,8 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
    */
   keyspace<K = string, V = string> (name: string | Uint8Array, options?: KeyspaceOptions<K, V>): Promise<Keyspace<K, V>>
 
-  /** Returns the names of all keyspaces, in bytewise order. */
-  keyspaces (): Promise<string[]>
+  /** Returns the names of all keyspaces, in bytewise order. One that is not UTF-8 is a Buffer. */
+  keyspaces (): Promise<Array<string | Buffer>>
 
   /** Deletes a keyspace and its contents. Its handles then fail with FIRN_NOT_FOUND. */
   dropKeyspace (name: string | Uint8Array): Promise<void>

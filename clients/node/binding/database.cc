@@ -102,7 +102,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return queues_.reads->AddWithValue(
         Env(), [database = database()] { return database->Keyspaces(); },
         [](Napi::Env env, const std::vector<std::string>& names) {
-          return ArrayOf(env, names, ValueConverter(true));
+          return ArrayOf(env, names, ValueConverter(false));
         });
   }
 

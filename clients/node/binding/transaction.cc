@@ -126,12 +126,8 @@ Napi::Value HeldTransaction::Commit(const Napi::CallbackInfo& info) {  // sync
     return Transaction(std::move(transaction)).Commit(options);  // Frees it on this thread.
   });
   transaction_ = nullptr;
-  const auto deferred = Napi::Promise::Deferred::New(Env());
-  queue_->WhenIdle([env = Env(), deferred, commit = std::move(commit),
-                    queue = has_writes_ && commits_ ? commits_ : queue_]() mutable {
-    deferred.Resolve(queue->Add(env, std::move(commit)));
-  });
-  return deferred.Promise();
+  return has_writes_ && commits_ ? commits_->AddAfter(Env(), *queue_, std::move(commit))
+                                 : queue_->Add(Env(), std::move(commit));
 }
 
 // Resolves once the pending reads have finished and the snapshot is released.

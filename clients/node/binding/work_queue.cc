@@ -68,6 +68,18 @@ Napi::Value WorkQueue::Add(Napi::Env env, std::function<Result<void>()> run,
   return promise;
 }
 
+Napi::Value WorkQueue::AddAfter(Napi::Env env, WorkQueue& other,
+                                std::function<Result<void>()> run) {
+  const auto promise = Napi::Promise::Deferred::New(env);
+  const auto is_ready = std::make_shared<bool>(false);
+  waiting_.push_back({std::move(run), nullptr, promise, {}, is_ready});
+  other.WhenIdle([self = shared_from_this(), env, is_ready] {
+    *is_ready = true;
+    self->StartIfPossible(env);
+  });
+  return promise.Promise();
+}
+
 Napi::Value WorkQueue::Pause(Napi::Env env) { return Add(env, nullptr); }
 
 void WorkQueue::Resume(Napi::Env env) {
@@ -83,14 +95,19 @@ void WorkQueue::WhenIdle(std::function<void()> then) {
   }
 }
 
+bool WorkQueue::CanStartNext() const {
+  return !waiting_.empty() && !is_paused_ &&
+         (waiting_.front().is_ready == nullptr || *waiting_.front().is_ready);
+}
+
 void WorkQueue::StartIfPossible(Napi::Env env) {
   constexpr std::size_t kTasksMax = 256;  // Bounds the latency of the batch's first task.
-  if (waiting_.empty() || is_paused_ || workers_ == workers_max_) {
+  if (!CanStartNext() || workers_ == workers_max_) {
     return;
   }
   std::vector<Pending> pending;
   pending.reserve(std::min(kTasksMax, waiting_.size()));
-  while (!waiting_.empty() && !is_paused_ && pending.size() < kTasksMax) {
+  while (CanStartNext() && pending.size() < kTasksMax) {
     is_paused_ = !waiting_.front().run;
     pending.push_back(std::move(waiting_.front()));
     waiting_.pop_front();

@@ -39,6 +39,8 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
           return convert(js, (*slot)->value());
         });
   }
+  // Like Add, but the task and all later ones wait until `other` is idle.
+  Napi::Value AddAfter(Napi::Env env, WorkQueue& other, std::function<Result<void>()> run);
   // Resolves after the tasks so far. Later ones wait until Resume, which must follow the promise
   // exactly once. Only for a queue with one worker.
   Napi::Value Pause(Napi::Env env);
@@ -53,8 +55,10 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
     std::function<Napi::Value(Napi::Env)> make_value;
     Napi::Promise::Deferred promise;
     Result<void> status{};
+    std::shared_ptr<const bool> is_ready{};  // Set by AddAfter.
   };
 
+  bool CanStartNext() const;
   void StartIfPossible(Napi::Env env);
   void End(Napi::Env env);
 

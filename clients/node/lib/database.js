@@ -13,7 +13,7 @@ const { BaseKeyspace, FirnKeyspace } = require('./keyspace')
 const native = require('./native')
 const { PLACES, OptionChecker, checkNames } = require('./option-names')
 const {
-  checkText, checkCounts, checkArchive, toKeyspaceName, toMoment, fromClassicOptions, toDatabaseOptions
+  checkText, checkCounts, checkArchive, toKeyspaceName, fromKeyspaceName, toMoment, fromClassicOptions, toDatabaseOptions
 } = require('./option-values')
 
 function toTimeout (options, otherwise) {
@@ -93,7 +93,7 @@ class FirnLevel extends BaseKeyspace {
   async keyspaces (options) {
     checkNames(options, PLACES.keyspaces)
     await this.#dropped
-    return whenOpen(this, () => this[kNativeDatabase].keyspaces())
+    return (await whenOpen(this, () => this[kNativeDatabase].keyspaces())).map(fromKeyspaceName)
   }
 
   async dropKeyspace (name, options) {

@@ -23,6 +23,18 @@ test('keyspaces are isolated, listed and dropped', async function (t) {
   for (const use of uses) t.is(await codeOf(use), 'FIRN_NOT_FOUND', String(use))
 })
 
+test('a name that is not UTF-8 is a Buffer', async function (t) {
+  const db = newDatabase(t)
+  const name = Buffer.from([0xff])
+  await (await db.keyspace(name)).put('k', 'v')
+  await db.keyspace(Buffer.from('\ufffd😀'))
+  const names = await db.keyspaces()
+  t.same(names, ['\ufffd😀', name])
+  t.same(await Promise.all(names.map(async name => contents(await db.keyspace(name, { createIfMissing: false })))), [{}, { k: 'v' }])
+  await db.dropKeyspace(name)
+  t.same(await db.keyspaces(), ['\ufffd😀'])
+})
+
 test('opening a keyspace reports why it fails', async function (t) {
   const db = newDatabase(t)
   t.is(await codeOf(db.keyspace('a', { createIfMissing: false })), 'FIRN_NOT_FOUND')

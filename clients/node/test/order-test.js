@@ -18,7 +18,9 @@ function startWrites (level) {
 // Ways to leave work in progress when the commit is called.
 const PREPARATIONS = [
   view => { view.put('k', 'commit') },
-  view => { view.clear({ gt: 'x' }); view.del('k'); view.put('k', 'commit') }
+  view => { view.clear({ gt: 'x' }); view.del('k'); view.put('k', 'commit') },
+  view => { view.keys(); return view.put('k', 'commit') },
+  view => { view.get('other'); view.put('k', 'commit') }
 ]
 
 test('a commit precedes later writes, and close waits for it', async function (t) {

@@ -21,6 +21,7 @@ with firn.open(sys.argv[1]) as db:
     sessions = db.keyspace("sessions", expire_after=0.001)
     db.keyspace("dropped")["k"] = "v"
     db.drop_keyspace("dropped")
+    db.keyspace(b"\\xff")
     db.keyspace("bytes")[b"\\x00\\xff"] = bytes(range(256)) * 1000
     with users.bulk_load() as load:
         load["loaded"] = "1"
@@ -48,7 +49,7 @@ test('Node.js reads what Python wrote', { skip }, async function (t) {
     const users = await db.keyspace('users')
     const bytes = await db.keyspace('bytes', { keyEncoding: 'hex', valueEncoding: 'buffer' })
     await expiry(db, 'brief')
-    t.same(await db.keyspaces(), ['bytes', 'sessions', 'users'])
+    t.same(await db.keyspaces(), ['bytes', 'sessions', 'users', Buffer.from([0xff])])
     t.same(await contents(db), { log: 'abab', long: '1', visits: '42' })
     t.same(await contents(users), { loaded: '1', log: 'abab', visits: '42', ännä: 'grüß' })
     t.same([users.getSync('visits'), await users.transact(transaction => transaction.get('log'))], ['42', 'abab'])

@@ -28,7 +28,7 @@ export async function use (): Promise<void> {
 
 interface User { age: number }
 
-export async function useKeyspaces (db: FirnLevel): Promise<string[]> {
+export async function useKeyspaces (db: FirnLevel): Promise<Array<string | Buffer>> {
   const users: Keyspace<string, User> = await db.keyspace<string, User>('users', { valueEncoding: 'json', compression: 'zstd' })
   const sessions = await db.keyspace('sessions', { expireAfter: 1000, createIfMissing: false })
   await sessions.sublevel('a').sublevel('b').put('k', users.name.toString(), { expireAfter: 5 })
