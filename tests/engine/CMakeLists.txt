@@ -28,7 +28,11 @@ firn_test(database_test SHARDS 4
 
 firn_test(dense_test SOURCES dense_test.cc LINKS firn_archive firn_stores_testing)
 
-if(NOT FIRN_SANITIZE)  # Sanitizers map memory in their own way.
+include(CheckCXXSymbolExists)
+check_cxx_symbol_exists(__GLIBC__ unistd.h FIRN_HAS_GLIBC)
+if(NOT FIRN_HAS_GLIBC)
+  firn_skipped_test(large_pages_test "musl's malloc would use the replaced munmap, but its own mmap")
+elseif(NOT FIRN_SANITIZE)  # Sanitizers map memory in their own way.
   foreach(kibibytes IN ITEMS 16 64)
     set(name large_pages_${kibibytes}k_test)
     firn_test(${name} SOURCES large_pages_test.cc LINKS firn_db)

@@ -5,7 +5,7 @@
 # The most important comes first.
 declare -rA LANES=(
   [check]='install asan tsan processes'
-  [soak]='gcc sanitizers threads defects fuzz timed outside packages systems portability coverage'
+  [soak]='gcc sanitizers threads defects fuzz timed outside packages systems portability portable arm64 musl macos coverage'
 )
 
 # Each lane collects what its tests print, and what this script skips, in the file $LANE_LOG.
@@ -146,7 +146,30 @@ lane_systems() {
 lane_portability() {
   cmd_lint all
   build_targets clang all
-  cmd_arm64
+}
+
+test_library() { # PRESET: the quick test programs of a build without the server
+  build_targets "$1" all
+  run_ctest "$1" -L '^quick$' -R '^[a-z0-9_]+_test($|\.)' --timeout 7200
+}
+
+lane_portable() { test_library portable; }
+
+lane_arm64() {
+  provide_arm64
+  test_library arm64
+}
+
+lane_musl() {
+  provide_zig_target musl
+  test_library musl
+}
+
+lane_macos() {
+  provide_zig_target macos
+  build_targets macos firn firn_shared
+  llvm-nm-19 --undefined-only build/macos/libfirn.dylib >build/macos/imports.txt
+  ! grep -Ex '_f(data)?sync' build/macos/imports.txt || fail "only F_FULLFSYNC is durable on macOS"
 }
 
 lane_coverage() {

@@ -82,18 +82,24 @@ provide_rust() {
   use_recent_rust || fail "Debian's cargo-web is too old for clients/rust: upgrade it, or use rustup"
 }
 
-# Patroni's suite is only in its source package. apt gets lists of its own, to leave the host's alone.
+# Runs apt-get in a new folder, with lists of its own, to leave the host's alone.
+download_from_debian() { # FOLDER TYPE ARGUMENT...: TYPE begins a line of sources.list
+  local folder=$1
+  rm -rf "$folder"
+  mkdir -p "$folder/lists/partial"
+  apt-get indextargets --format "$2 \$(REPO_URI) \$(RELEASE) \$(COMPONENT)" \
+    'Identifier: Packages' 'Origin: Debian' 'Component: main' | sort -u >"$folder/sources.list"
+  local apt=(apt-get -qq -o Dir::Etc::SourceList="$folder/sources.list" -o Dir::Etc::SourceParts=-
+    -o Dir::State::Lists="$folder/lists" -o Dir::Cache="$folder")
+  (cd "$folder" && "${apt[@]}" update && "${apt[@]}" "${@:3}")
+}
+
+# Patroni's suite is only in its source package.
 provide_patroni() {
   local folder=$PWD/build/patroni
   [ ! -d "${FIRN_PATRONI:-$folder/source}" ] || return 0
   say "downloading Patroni's sources"
-  rm -rf "$folder"
-  mkdir -p "$folder/lists/partial"
-  apt-get indextargets --format "deb-src \$(REPO_URI) \$(RELEASE) \$(COMPONENT)" \
-    'Identifier: Packages' 'Origin: Debian' 'Component: main' | sort -u >"$folder/sources.list"
-  local apt=(apt-get -qq -o Dir::Etc::SourceList="$folder/sources.list" -o Dir::Etc::SourceParts=-
-    -o Dir::State::Lists="$folder/lists" -o Dir::Cache="$folder")
-  if (cd "$folder" && "${apt[@]}" update && "${apt[@]}" source --download-only patroni); then
+  if download_from_debian "$folder" deb-src source --download-only patroni; then
     dpkg-source --extract "$folder"/patroni_*.dsc "$folder/source"
   else
     skip "cannot download Debian's source package of Patroni: set FIRN_PATRONI to its sources"
