@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/child_process_testing.h"
+#include "base/platform_testing.h"
 #include "engine/engine_testing.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
@@ -139,6 +140,7 @@ TEST_F(DatabaseDirectory, NeverUsesStandardStreamDescriptors) {
 }
 
 TEST_F(DatabaseDirectory, StaysLockedIfTheLockFileIsRenamedOrDeleted) {
+  FIRN_SKIP_IF_EMULATED("fails when the child of a threaded process starts a thread");
   Database database = Database::Open(path_).value();
   const std::string lock = path_ + "/LOCK";
   std::filesystem::rename(lock, path_ + "/LOCK.old");
@@ -276,6 +278,7 @@ TEST(Checkpoint, CanBeRetriedAfterAFailure) {
 }
 
 TEST_F(DatabaseDirectory, TwoHundredFitInto1024DescriptorsAndLeaveRoomForTheProgram) {
+  FIRN_SKIP_IF_EMULATED("fails when the child of a threaded process starts a thread");
   const auto open_descriptors = [] {
     return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
   };

@@ -20,6 +20,7 @@
 
 #include "base/child_process_testing.h"
 #include "base/epoch.h"
+#include "base/platform_testing.h"
 #include "base/wait_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
@@ -105,6 +106,9 @@ class Forked : public testing::Test {
                                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     FIRN_CHECK(memory != MAP_FAILED);
     written_ = new (memory) Progress{};
+  }
+  void SetUp() override {
+    FIRN_SKIP_IF_EMULATED("fails when the child of a threaded process starts a thread");
   }
   ~Forked() override { ::munmap(written_, sizeof(Progress)); }
 

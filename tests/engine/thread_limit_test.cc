@@ -12,6 +12,7 @@
 #include <string>
 
 #include "base/child_process_testing.h"
+#include "base/platform_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 #include "firn/database.h"
@@ -37,6 +38,10 @@ void ForbidThreads() {
 class WithoutThreads : public testing::Test {
  protected:
   WithoutThreads() { ::chmod(directory_.path().c_str(), 0777); }
+
+  void SetUp() override {
+    FIRN_SKIP_IF_EMULATED("fails when the child of a threaded process starts a thread");
+  }
 
   void Run(const std::function<bool()>& run) {
     const int code = RunInChild([&] {
