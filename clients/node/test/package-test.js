@@ -38,9 +38,9 @@ function loadOn (system, glibcVersionRuntime, hasFile) {
 }
 
 test('the loader says what is wrong and what to do', async function (t) {
-  t.match(loadOn('darwin-arm64').message, /no native module for darwin-arm64.*only for linux-x64 and linux-arm64/s)
+  t.match(loadOn('darwin-arm64').message, /no native module for darwin-arm64.*only for linux-x64/s)
   t.match(loadOn('linux-x64', undefined, true).message, /musl. Use an image/)
-  t.match(loadOn('linux-arm64', '2.9', true).message, /glibc 2.28 or later, and this system has 2.9/)
+  t.match(loadOn('linux-x64', '2.9', true).message, /glibc 2.28 or later, and this system has 2.9/)
   t.match(loadOn('linux-x64', '2.28').message, /firn.node is missing\nInstall a release's package, or run npm run build/)
   const { message, cause } = loadOn('linux-x64', '2.36', true)
   t.same([cause.code, message.includes(cause.message), /cannot load/.test(message)], ['ERR_DLOPEN_FAILED', true, true])
