@@ -141,7 +141,7 @@ lane_release() {
   cmd_setup debootstrap dnsmasq-base etcd-client qemu-user skopeo socat systemd systemd-container umoci
   provide_object_store minio minio-server
   provide_object_store weed seaweedfs
-  cmd_release
+  ./dev release
   build_targets dev all
   run_ctest dev -L '^release$' --timeout 7200
 }
