@@ -47,7 +47,7 @@ def _make_one(release: pathlib.Path, machine: Machine, number: str) -> None:
     needed = tomllib.loads((TREE / "pyproject.toml").read_text("utf-8"))["build-system"]["requires"]
     run(folder / "venv/bin/pip", "install", *needed)
     suffix = f"cpython-{number.replace('.', '')}-{machine.name}-linux-gnu"
-    defines = {"FIRN_S3": "ON", "Python_SOABI": suffix,
+    defines = {"FIRN_S3": "ON", "PYBIND11_USE_CROSSCOMPILING": "ON",
                "Python_INCLUDE_DIR": python(machine, number) / f"include/python{number}"}
     run(folder / "venv/bin/pip", "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir",
         folder / "built", TREE,
@@ -64,6 +64,9 @@ def _make_one(release: pathlib.Path, machine: Machine, number: str) -> None:
     [wheel] = (folder / "repaired").iterdir()
     if f"manylinux_{GLIBC[0]}_{GLIBC[1]}_" not in wheel.name:
         raise Failure(f"{wheel} is not tagged for glibc {GLIBC[0]}.{GLIBC[1]}")
+    with zipfile.ZipFile(wheel) as files:
+        if f"firn/_engine.{suffix}.so" not in files.namelist():
+            raise Failure(f"{wheel} has no module that its Python would load")
     wheel.rename(release / wheel.name)
 
 

@@ -66,5 +66,5 @@ def test_the_client_reaches_a_node(tag, tmp_path):
         env=environment)
     with Firn() as node:
         program = (f"import firn; client = firn.SyncClient(['{node.addresses['client']}']);"
-                   "client.put(b'k', b'hello'); print(client.get(b'k'))")
+                   "client.Put(key='k', value='hello'); print(client.multi_get(['k']))")
         assert "hello" in run(tmp_path / "venv/bin/python", "-c", program, env=environment)
