@@ -46,14 +46,21 @@ char** CompleteCommand(const char* begin, int start, int /*end*/) {
   return start == 0 ? rl_completion_matches(begin, NextCompletion) : nullptr;
 }
 
+// libedit drops characters that are invalid in the locale, but keys are always UTF-8. Returns false
+// if the system has no such locale.
+bool ChooseMultibyteLocale() {
+  if (std::setlocale(LC_CTYPE, "") == nullptr || MB_CUR_MAX == 1) {
+    std::setlocale(LC_CTYPE, "C.UTF-8");
+  }
+  return MB_CUR_MAX > 1;
+}
+
 class LineEditor {
  public:
-  LineEditor() : is_terminal_(isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0) {
-    if (is_terminal_) {
-      // libedit drops characters that are invalid in the locale, but keys are always UTF-8.
-      if (std::setlocale(LC_CTYPE, "") == nullptr || MB_CUR_MAX == 1) {
-        std::setlocale(LC_CTYPE, "C.UTF-8");
-      }
+  LineEditor()
+      : is_terminal_(isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0),
+        edits_(is_terminal_ && ChooseMultibyteLocale()) {
+    if (edits_) {
       rl_attempted_completion_function = CompleteCommand;
       using_history();
       if (const char* home = std::getenv("HOME")) {
@@ -65,7 +72,11 @@ class LineEditor {
 
   // Returns nullopt at the end of input.
   Result<std::optional<std::string>> Next(const std::string& prompt) const {
-    if (!is_terminal_) {
+    if (!edits_) {
+      if (is_terminal_) {
+        std::fputs(prompt.c_str(), stdout);
+        std::fflush(stdout);
+      }
       FIRN_TRY_ASSIGN(InputLines lines, InputLines::Open("-", stdin));
       return lines.Next();
     }
@@ -85,6 +96,7 @@ class LineEditor {
 
  private:
   const bool is_terminal_;
+  const bool edits_;
   std::string history_;  // History file; empty if there is none.
 };
 
