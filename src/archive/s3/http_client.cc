@@ -89,11 +89,16 @@ class Transfer {
     Set(CURLOPT_NOPROGRESS, 0L);
     Set(CURLOPT_XFERINFOFUNCTION, OnProgress);
     Set(CURLOPT_XFERINFODATA, this);
+    if (const char* const file = SystemAuthorities()) {
+      constexpr const char* kHashedFiles = "/etc/ssl/certs";
+      Set(CURLOPT_CAINFO, file);
+      Set(CURLOPT_PROXY_CAINFO, file);
+      curl_easy_setopt(curl_, CURLOPT_CAPATH, kHashedFiles);
+      curl_easy_setopt(curl_, CURLOPT_PROXY_CAPATH, kHashedFiles);
+    }
     if (is_tls && !options_.ca_bundle.empty()) {
       Set(CURLOPT_CAINFO, options_.ca_bundle.c_str());
       curl_easy_setopt(curl_, CURLOPT_CAPATH, nullptr);  // Not every TLS library has one.
-    } else if (const char* file = is_tls ? SystemAuthorities() : nullptr) {
-      Set(CURLOPT_CAINFO, file);
     }
   }
 
