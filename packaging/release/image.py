@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The container image: the program, Debian's glibc and certificate authorities, and BusyBox for its
-shell. Buildah makes it without a daemon, with the settings of packaging/Dockerfile."""
+"""The container image: the program, Debian's glibc, time zones and certificate authorities, and
+BusyBox. Buildah makes it without a daemon, with the settings of packaging/Dockerfile."""
 import pathlib
 import shutil
 
@@ -11,13 +11,16 @@ from steps import WORK, commit_time, emptied, output, run, say, version
 from toolchain import X86_64
 from tree import TREE
 
-PACKAGES = ("base-files", "busybox-static", "ca-certificates", "libc6", "ncurses-base")
+PACKAGES = ("base-files", "busybox-static", "ca-certificates", "libc6", "ncurses-base", "tzdata")
 # The numbers that the user has in the Dockerfile's image, so that either can use the other's volume.
 USER, GROUP = 100, 101
 
 
 def _fill(root: pathlib.Path) -> list[notices.Notice]:
     versions = debian.suite(debian.DEBIAN_13).unpack(root, *PACKAGES)
+    tools = emptied(WORK / "image/libc-bin")
+    debian.suite(debian.DEBIAN_13).unpack(tools, "libc-bin")
+    shutil.copytree(tools / "usr/lib/locale", root / "usr/lib/locale")  # For the shell's editor.
     for applet in output(root / "usr/bin/busybox", "--list").split():
         if applet != "busybox":
             (root / "usr/bin" / applet).symlink_to("busybox")

@@ -29,9 +29,10 @@ def make(release: pathlib.Path) -> list[notices.Notice]:
     (X86_64.prefix / "lib/cmake/grpc").mkdir(exist_ok=True)
     shutil.copy2(TREE / "packaging/release/gRPCConfig.cmake", X86_64.prefix / "lib/cmake/grpc")
     say("building the program")
-    build = X86_64.folder / "program"
+    # Anew, because the files of an updated package may be older than the last build.
+    build = emptied(X86_64.folder / "program")
     environment = X86_64.environment() | sharing_objects()
-    run("cmake", "--fresh", "-S", TREE, "-B", build, "-DCMAKE_BUILD_TYPE=Release", "-DFIRN_TESTS=OFF",
+    run("cmake", "-S", TREE, "-B", build, "-DCMAKE_BUILD_TYPE=Release", "-DFIRN_TESTS=OFF",
         "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON",
         environment=environment)
     run("cmake", "--build", build, "-j", JOBS, "--target", "firn_cli", environment=environment)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What all steps of a release share: its folders, and running a program."""
+import functools
 import os
 import pathlib
 import re
@@ -68,6 +69,7 @@ def version() -> str:
     return str(re.findall(r"project\(firn VERSION ([0-9.]+)", text)[0])
 
 
+@functools.cache
 def commit_time() -> str:
     """The time of all files in a release, so that the same source gives the same archives."""
     return output("git", "log", "-1", "--format=%ct").strip()

@@ -12,7 +12,9 @@ GCC = "14.3"
 GLIBC_LIBRARIES = re.compile(r"(lib(c|m|dl|rt|pthread|resolv)|ld-linux-[a-z0-9-]+)\.so\.\d+")
 COMPILE_FLAGS = ("-fPIC -ffunction-sections -fdata-sections -fstack-protector-strong "
                  "-D_FORTIFY_SOURCE=2")
-LINK_FLAGS = "-static-libstdc++ -static-libgcc -Wl,--gc-sections,--as-needed,-z,relro,-z,now"
+# A module with OpenSSL inside must never be unloaded, as Node.js does when a worker ends.
+LINK_FLAGS = ("-static-libstdc++ -static-libgcc "
+              "-Wl,--gc-sections,--as-needed,-z,relro,-z,now,-z,nodelete")
 # CMake must not find this machine's libraries. A build can name more places in FIRN_MORE_ROOTS.
 TOOLCHAIN = """\
 set(CMAKE_FIND_ROOT_PATH [[{prefix}]] [[{sysroot}]] $ENV{{FIRN_MORE_ROOTS}})
@@ -24,6 +26,7 @@ set(CMAKE_C_STANDARD_INCLUDE_DIRECTORIES [[{prefix}/include]])
 set(CMAKE_CXX_STANDARD_INCLUDE_DIRECTORIES [[{prefix}/include]])
 set(CMAKE_SKIP_RPATH ON)
 set(PKG_CONFIG_ARGN --static)
+set(FIRN_S3 ON CACHE STRING "No package of a release may lack buckets")
 """
 
 

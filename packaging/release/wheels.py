@@ -47,7 +47,7 @@ def _make_one(release: pathlib.Path, machine: Machine, number: str) -> None:
     needed = tomllib.loads((TREE / "pyproject.toml").read_text("utf-8"))["build-system"]["requires"]
     run(folder / "venv/bin/pip", "install", *needed)
     suffix = f"cpython-{number.replace('.', '')}-{machine.name}-linux-gnu"
-    defines = {"FIRN_S3": "ON", "PYBIND11_USE_CROSSCOMPILING": "ON",
+    defines = {"PYBIND11_USE_CROSSCOMPILING": "ON",
                "Python_INCLUDE_DIR": python(machine, number) / f"include/python{number}"}
     run(folder / "venv/bin/pip", "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir",
         folder / "built", TREE,

@@ -2,6 +2,8 @@
 """The container image, as other tools read it and with the settings that it has."""
 import json
 import os
+import pty
+import shutil
 import subprocess
 import tarfile
 
@@ -73,6 +75,30 @@ def test_it_serves_as_a_user_keeps_its_data_and_stops_gracefully(image):
     with image.start() as container:
         image.await_health(container)
         assert image.enter(container, "firn", "get", "user:1").stdout == "Alice\n"
+
+
+@pytest.mark.parametrize("has_locale", [True, False])
+def test_the_shell_keeps_what_is_typed(image, has_locale):
+    if not has_locale:
+        shutil.rmtree(image.system.root / "usr/lib/locale")
+    firn = ["/usr/sbin/chroot", image.system.root, "/usr/bin/firn"]
+    terminal, its_side = pty.openpty()
+    with subprocess.Popen([*firn, "open", "--create", "/tmp/db"], stdin=its_side, stdout=its_side,
+                          env={}) as shell:
+        os.close(its_side)
+        for typed in "put café 日本\n", "\N{END OF TRANSMISSION}":
+            shown = b""
+            while not shown.endswith(b"> "):
+                shown += os.read(terminal, 1000)
+            os.write(terminal, typed.encode())
+        assert shell.wait(60) == 0
+    os.close(terminal)
+    assert run(*firn, "get", "--data", "/tmp/db", "café", env={}) == "日本\n"
+
+
+def test_it_knows_time_zones(image):
+    assert run("/usr/sbin/chroot", image.system.root, "/usr/bin/date", "-d", "@0", "+%H",
+               env={"TZ": "America/New_York"}) == "19\n"
 
 
 def test_it_archives_as_the_manifests_user_with_a_read_only_root(image, tmp_path):

@@ -9,7 +9,7 @@ import pytest
 from bare_debian import BareDebian, run
 from released import User, released, sysroot
 from servers import Firn
-from site_with_bucket import Site
+from site_with_bucket import HOST, Site
 from waiting import until
 
 # Runs in the system: a node with TLS and an archive, and a restore of that archive.
@@ -52,6 +52,9 @@ def test_a_node_resolves_names_verifies_certificates_and_archives(user, tmp_path
         assert "unable to get local issuer" in user.shell(listing, **environment)
         site.trust(user.system.root, "etc/pki/tls/certs/ca-bundle.crt")
         assert "restored: hello" in user.shell(SERVE_AND_RESTORE, **environment)
+        # The store's HTTPS port also works as a proxy to it.
+        user.shell('firn archive verify "$URL"', **site.environment, http_proxy=f"https://{HOST}",
+                   URL=site.url("node").replace("https://", "http://"))
 
 
 def test_no_timer_follows_the_wall_clock(tmp_path):
