@@ -277,7 +277,7 @@ TEST_F(Dense, AsksForItsFormatLevelAfterAFlushAtRest) {
   Open();
   const FormatGate& format = test_.engine().core().state.tree.format();
   Write({});
-  Rest();
+  meter_.Run(1s);  // At rest, but too briefly for the engine to flush.
   ASSERT_TRUE(Files().empty());
   EXPECT_LT(format.requested(), FormatLevel::kDenseTables);
   database_.Flush().value();

@@ -2,7 +2,8 @@
 # Tests what ./dev release has made (docs/internals/release.md).
 set(work ${PROJECT_SOURCE_DIR}/build/dist)
 set(tests ${PROJECT_SOURCE_DIR}/tests)
-firn_python_test(release.files release PYTEST . ENVIRONMENT FIRN_DIST=${work}
+file(GLOB files CONFIGURE_DEPENDS *_test.py)
+firn_python_test(release.files release PYTEST ${files} ENVIRONMENT FIRN_DIST=${work}
   FIRN_PROGRAM=${work}/program/bin/firn
   FIRN_RELEASE=${work}/firn-${PROJECT_VERSION}
   PYTHONPATH=${tests}/harness:${tests}/install:${tests}/manual)
