@@ -26,5 +26,5 @@ def test_a_program_links_the_unpacked_libraries(system):
 
 def test_debians_packages_install(bare, tmp_path):
     user = User(bare(DEBIAN_12).copy(tmp_path / "system"), "ca-certificates")
-    user.system.install(*(f"/work/release/{file.name}" for file in user.folder.glob("release/*.deb")))
+    user.system.install(*(f"/project/release/{file.name}" for file in user.folder.glob("release/*.deb")))
     assert user.shell("firn put --data db --create k hello; firn get --data db k").endswith("hello\n")

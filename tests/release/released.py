@@ -25,10 +25,10 @@ def sysroot(machine):
 
 
 class User:
-    """Works in /work, which has the release and the programs of rows.py."""
+    """Works in /project, which has the release and the programs of rows.py."""
 
     def __init__(self, system, *packages):
-        self.system, self.folder = system, system.root / "work"
+        self.system, self.folder = system, system.root / "project"
         shutil.copytree(rows.PROGRAMS, self.folder)
         run("cp", "--archive", "--reflink=auto", RELEASE, self.folder / "release")
         if packages:
@@ -39,7 +39,7 @@ class User:
 
     def shell(self, commands, **environment):
         """Runs in the caller's network."""
-        return self.system.run("bash", "-ec", f"cd /work; {commands}",
+        return self.system.run("bash", "-ec", f"cd /project; {commands}",
                                environment={"NODE_EXTRA_CA_CERTS": CERTIFICATES, **environment})
 
     def follow(self, heading):
