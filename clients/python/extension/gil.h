@@ -101,8 +101,11 @@ auto Interruptible(Work work) {
   constexpr std::chrono::milliseconds kSignalInterval{20};
   const auto task = std::make_shared<std::packaged_task<Outcome()>>(
       // Destroy the captures before publishing the result, so that the caller can immediately
-      // reopen what it has closed.
-      [given = std::move(work)]() mutable { return Work(std::move(given))(); });
+      // reopen what it has closed. Moving `work` itself would leave its const captures behind.
+      [given = std::make_unique<Work>(std::move(work))]() mutable {
+        const std::unique_ptr<Work> owned = std::move(given);
+        return (*owned)();
+      });
   std::future<Outcome> outcome = task->get_future();
   try {
     std::thread([task] { (*task)(); }).detach();

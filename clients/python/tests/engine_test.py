@@ -5,6 +5,7 @@ import datetime
 import os
 import subprocess
 import sys
+import tempfile
 import threading
 
 import pytest
@@ -299,6 +300,28 @@ def test_backups_and_reports(database, tmp_path):
             assert len(other) == 100
         firn.destroy(tmp_path / copy)
         assert not (tmp_path / copy).exists()
+
+
+def test_a_finished_call_holds_no_lock_even_if_its_thread_is_starved():
+    program = """
+import contextlib, os, sys
+import firn
+
+def outrank_others(flags=0):
+    with contextlib.suppress(PermissionError):  # Then the scheduler decides.
+        os.sched_setscheduler(0, os.SCHED_FIFO | flags, os.sched_param(1))
+
+os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
+outrank_others()
+for _ in range(5):
+    with firn.open(sys.argv[1]) as database:
+        outrank_others(os.SCHED_RESET_ON_FORK)  # Also the thread that counts.
+        assert len(database) == 0
+        outrank_others()
+    firn.destroy(sys.argv[1])
+"""
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:  # Waiting for a disk would let it run.
+        subprocess.run([sys.executable, "-c", program, f"{folder}/db"], check=True, timeout=LONG_SECONDS_MAX)
 
 
 def test_bulk_load_is_atomic(database):
