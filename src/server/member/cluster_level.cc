@@ -52,7 +52,8 @@ void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
                                      : "tables are not dense, and take more space";
   net::Log(net::LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
            {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
-            {"advice", "upgrade every member, and start or remove those that are down"}});
+            {"advice", obstacle.needs_upgrade ? "upgrade every member"
+                                              : "start or remove the members that are down"}});
 }
 
 }  // namespace
@@ -77,10 +78,13 @@ std::optional<ClusterLevel::Obstacle> ClusterLevel::RaiseFor(Trigger trigger,
   {
     MutexLock lock(mutex_);
     is_busy_ = false;
+    // A member that is joining or restarting is briefly unreachable.
+    const bool may_pass = obstacle && trigger == Trigger::kTimer && !obstacle->needs_upgrade &&
+                          !failures_[{trigger, wanted}].Repeats(*obstacle);
     if (obstacle) {
       failures_[{trigger, wanted}] = {.obstacle = *obstacle, .retry_at = clock.Now() + kRetryDelay};
     }
-    has_changed = std::exchange(logged_, obstacle) != obstacle;
+    has_changed = !may_pass && std::exchange(logged_, obstacle) != obstacle;
   }
   if (obstacle && has_changed) {
     LogObstacle(setup_.replica.cluster_level(), *obstacle);
@@ -129,7 +133,7 @@ std::optional<ClusterLevel::Obstacle> ClusterLevel::TryToRaise(std::uint64_t wan
   if (setup_.replica.cluster_level() >= wanted) {
     return std::nullopt;
   }
-  return Obstacle{.member = support.obstacle};
+  return support.obstacle;
 }
 
 ClusterLevel::Support ClusterLevel::AskMembers(std::uint64_t wanted) const {
@@ -144,9 +148,10 @@ ClusterLevel::Support ClusterLevel::AskMembers(std::uint64_t wanted) const {
         known >= wanted ? Result<std::uint64_t>(known) : setup_.ask(member);
     if (const std::uint64_t level = reported ? *reported : known; level < support.level) {
       support = {.level = level,
-                 .obstacle = "member " + std::to_string(member.id.value) +
-                             (reported ? " runs an older release"
-                                       : " is unreachable: " + reported.error().context)};
+                 .obstacle = {.member = "member " + std::to_string(member.id.value) +
+                                        (reported ? " runs an older release"
+                                                  : " is unreachable: " + reported.error().context),
+                              .needs_upgrade = reported.has_value()}};
     }
     if (support.level <= setup_.replica.cluster_level()) {
       break;

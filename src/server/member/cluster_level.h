@@ -51,6 +51,7 @@ class ClusterLevel {
   struct Obstacle {
     // "member 2 runs an older release". Empty if there was no leader or another attempt is running.
     std::string member{};
+    bool needs_upgrade = false;
 
     friend bool operator==(const Obstacle&, const Obstacle&) = default;
   };
@@ -71,13 +72,15 @@ class ClusterLevel {
   struct Failure {
     Obstacle obstacle{};
     std::chrono::nanoseconds retry_at{0};
+
+    bool Repeats(const Obstacle& next) const { return retry_at.count() > 0 && obstacle == next; }
   };
 
   std::optional<Obstacle> RaiseFor(Trigger trigger, std::uint64_t wanted) FIRN_EXCLUDES(mutex_);
   std::optional<Obstacle> TryToRaise(std::uint64_t wanted);
   struct Support {
     std::uint64_t level = kClusterLevel;
-    std::string obstacle{};  // The member that supports no more.
+    Obstacle obstacle{};  // The member that supports no more.
   };
   Support AskMembers(std::uint64_t wanted) const;
 

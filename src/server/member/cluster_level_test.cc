@@ -144,7 +144,8 @@ TEST_F(ClusterLevelTest, StaysRaisedThroughARestart) {
 
 TEST_F(ClusterLevelTest, NamesTheMemberThatHoldsALevelBack) {
   answer_ = kLevelOfBlobFiles;
-  const ClusterLevel::Obstacle older{.member = "member 2 runs an older release"};
+  const ClusterLevel::Obstacle older{.member = "member 2 runs an older release",
+                                     .needs_upgrade = true};
   EXPECT_EQ(level_->RaiseTo(kLevelOfRangeDeletes), older);
   EXPECT_EQ(replica_->cluster_level(), kLevelOfBlobFiles);
   answer_ = kLevelOfRangeDeletes;
@@ -178,6 +179,20 @@ TEST_F(ClusterLevelTest, IsNotRaisedWhileEtcdApiIsUnused) {
   RaiseInBackground();
   EXPECT_FALSE(level_->is_raised());
   EXPECT_TRUE(asked_.empty());
+}
+
+TEST_F(ClusterLevelTest, LogsAnUnreachableMemberOnlyIfItStaysSo) {
+  const auto attempt = [this] {
+    testing::internal::CaptureStderr();
+    RaiseInBackground();
+    return testing::internal::GetCapturedStderr();
+  };
+  answer_ = Error{ErrorCode::kNotFound, "c:2 now belongs to another node"};
+  FlushLargeValue();
+  EXPECT_EQ(attempt().find("cannot raise"), std::string::npos);
+  EXPECT_NE(attempt().find("start or remove"), std::string::npos);
+  answer_ = std::uint64_t{0};
+  EXPECT_NE(attempt().find("upgrade every member"), std::string::npos);
 }
 
 TEST_F(ClusterLevelTest, AllowsBlobFilesOnlyOnceEveryMemberCanReadThem) {
