@@ -126,7 +126,8 @@ class TestPages:
         page.expect("#key-count", r"^(9\d\d|1,0\d\d)$")
         page.expect("#memory", r"^[\d.]+ [MG]iB$")
         page.expect("#cpu", r"\d%$")
-        page.expect("#identity", r"release \d.* cluster level \d of \d")
+        page.expect("#identity", r"^release \S+ · cluster \w+$")
+        page.expect("#no-archive:not([hidden])", "No member reports an archive")
         page.expect("#memory-chart:has(path)", "")
         assert page.each("#memory-chart .value", "e.textContent")[-1].endswith("iB")
         assert len(page.each("#memory-chart .time", r"e.textContent.match(/^\d\d:\d\d/)[0]")) > 1
@@ -229,6 +230,16 @@ class TestPages:
         self.expect_ready()
         assert page.evaluate("document.activeElement.ariaLabel") == "Members"
 
+    def test_page_shows_the_archive_of_another_member(self) -> None:
+        first, page = self.open_node(), self.browser
+        archiver = self.servers.enter_context(
+            self.launch("--join", first.addresses["client"], "--archive", str(self.folder / "archive")))
+        page.expect("#archives", r"^Node 2\tArchiving\t[\d.]+ s\t\d+ s ago")
+        page.expect("#archive-urls", "/archive$")
+        archiver.kill()
+        page.expect("#archives", "Not responding")
+        page.expect("#problems", r"Archiving has stopped.*\s+Start node 2")
+
     def test_follower_shows_an_outage(self) -> None:
         (leader, second, third), page = self.start_cluster(), self.browser
         self.open_page(second)
@@ -239,7 +250,7 @@ class TestPages:
         for _ in range(20):
             leader.put(b"key", b"value")
         page.expect("#health", r"^Degraded[^]*Node 3 is not responding.\s+Check that it is running")
-        page.expect("#members", r"3\tVoter\tNot responding\t2\d\t")
+        page.expect("#members", rf"3\s+{third.addresses['client']}\s+Voter\tNot responding\t2\d\t")
         page.expect("#events", r"\d\d:\d\d:\d\d\s+Node 3 stopped responding")
         third.resume()
         page.expect("#members", r"3\tFollower\t\w+\t0\t")
@@ -247,6 +258,7 @@ class TestPages:
         leader.kill()
         page.expect("#health", r"^Degraded[^]*Node 1 is not responding")
         page.expect("#events", r"Node [23] leads in term")
+        page.expect("#members", rf"1\s+{leader.addresses['client']}\s+Voter\tNot responding\t–")
         third.kill()
         page.expect("#health", "^No quorum[^]*firn status[^]*Node 3 is not responding")
         page.expect("#raft", "^1 of 3 voters respond")

@@ -18,6 +18,8 @@ struct MemberView {
   const MemberSummary* current = nullptr;  // Null unless the member has just responded.
   Replication replication = Replication::kCurrent;
   std::optional<std::uint64_t> lag{};
+
+  bool is_down() const { return replication == Replication::kUnreachable && current == nullptr; }
 };
 
 std::vector<MemberView> ViewsOf(const ClusterReport& report, const MemberSummary& own) {
@@ -61,7 +63,7 @@ const char* RoleOf(const MemberView& view, NodeId leader) {
   if (view.member.is_learner) {
     return "learner";
   }
-  if (view.replication == Replication::kUnreachable && view.current == nullptr) {
+  if (view.is_down()) {
     return "voter";
   }
   if (leader != NodeId{}) {
@@ -75,6 +77,29 @@ JsonValue TextOrNull(const std::string& text) {
   return text.empty() ? JsonValue() : JsonValue(text);
 }
 
+// Only the URL outlasts a summary.
+JsonValue MemberArchiveJson(const MemberView& view) {
+  if (view.last == nullptr || !view.last->archive) {
+    return {};
+  }
+  const ArchiveSummary& archive = *view.last->archive;
+  JsonObject json = {{"url", TextOrNull(archive.url)},
+                     {"state", view.current != nullptr ? archive.state
+                               : view.is_down()        ? "unreachable"
+                                                       : "connected"}};
+  if (view.current != nullptr) {
+    const auto seconds = [](std::uint64_t ms) {
+      return JsonValue(static_cast<double>(ms) / 1'000);
+    };
+    json.Add("lag_seconds", seconds(archive.lag_ms));
+    json.Add("proof_age_seconds",
+             archive.proof_age_ms ? seconds(*archive.proof_age_ms) : JsonValue());
+    json.Add("local_bytes", archive.local_bytes);
+    json.Add("cold_bytes", archive.cold_bytes);
+  }
+  return json;
+}
+
 JsonObject MemberJson(const MemberView& view, NodeId leader) {
   const MemberSummary unknown;
   const MemberSummary& last = view.last != nullptr ? *view.last : unknown;
@@ -86,6 +111,7 @@ JsonObject MemberJson(const MemberView& view, NodeId leader) {
                      {"client_address", view.member.member.client_address},
                      {"url", TextOrNull(last.page_url)},
                      {"version", TextOrNull(last.version)},
+                     {"archive", MemberArchiveJson(view)},
                      {"is_older", view.last != nullptr && last.version.empty()}};
   if (view.current != nullptr) {
     json.Add("applied", last.applied);
@@ -100,13 +126,30 @@ JsonObject MemberJson(const MemberView& view, NodeId leader) {
   return json;
 }
 
+std::optional<HealthProblem> ArchiveOutage(const std::vector<MemberView>& views) {
+  const MemberView* archiver = nullptr;
+  for (const MemberView& view : views) {
+    const bool is_known = view.last != nullptr && view.last->reports_archive;
+    const bool archives = is_known && view.last->archive;
+    if (!view.is_down() && (archives || !is_known)) {
+      return std::nullopt;
+    }
+    archiver = archives ? &view : archiver;
+  }
+  if (archiver == nullptr) {
+    return std::nullopt;
+  }
+  return HealthProblem{
+      "degraded", "archiving has stopped: no member with an archive responds",
+      "start " + NodeLabel(archiver->member.id) + "; until then a restore lacks all newer writes"};
+}
+
 // This node's problems come first. Those of the others only degrade its verdict.
 std::vector<HealthProblem> ClusterProblems(const std::vector<MemberView>& views,
                                            const MemberSummary& own) {
   std::vector<HealthProblem> problems = own.problems;
   for (const MemberView& view : views) {
-    if (std::optional<HealthProblem> problem =
-            ReplicationProblem(view.member.id, view.replication)) {
+    if (std::optional<HealthProblem> problem = ReplicationProblem(view.member, view.replication)) {
       problems.push_back(*std::move(problem));
     }
     if (view.current == nullptr || view.current == &own) {
@@ -120,6 +163,9 @@ std::vector<HealthProblem> ClusterProblems(const std::vector<MemberView>& views,
                             problem.next_step});
       }
     }
+  }
+  if (std::optional<HealthProblem> outage = ArchiveOutage(views)) {
+    problems.push_back(*std::move(outage));
   }
   return problems;
 }

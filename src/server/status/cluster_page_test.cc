@@ -58,6 +58,42 @@ TEST_F(ClusterPageTest, DeadMemberKeepsItsLinkButNotItsHealth) {
   EXPECT_FALSE(page["members"][2].contains("applied"));
 }
 
+TEST_F(ClusterPageTest, DeadMemberIsNamedByAddressAndHasNoLagUnderANewLeader) {
+  NodeReport leader = ReportOf({1});
+  leader.replica.members[2].match = {};
+  leader.activity.members[kThird] = Replication::kUnreachable;
+  Hear(leader);
+  report_.node.replica.members[2].member.peer_address = "db3:7201";
+  report_.node.replica.members[2].member.client_address = "db3:7101";
+  nlohmann::json page = Page();
+  EXPECT_TRUE(page["members"][2]["lag"].is_null());
+  EXPECT_EQ(page["health"]["problems"][0]["next_step"],
+            "check that it is running at db3:7101 and that its peer address db3:7201 is reachable");
+  leader.replica.members[2].gets_snapshot = true;
+  Hear(leader);
+  EXPECT_EQ(Page()["members"][2]["lag"], 62);
+}
+
+TEST_F(ClusterPageTest, ArchivingStopsWithTheLastMemberThatArchives) {
+  const auto says_so = [this] { return Page().dump().find("has stopped") != std::string::npos; };
+  report_.node.archive.reset();
+  NodeReport leader = ReportOf({1});
+  Hear(leader);
+  Hear(ReportOf(kThird));
+  EXPECT_TRUE(Page()["members"][1]["archive"].is_null());
+  EXPECT_EQ(Page()["members"][2]["archive"]["lag_seconds"], 0.25);
+  EXPECT_EQ(Page()["members"][2]["archive"]["proof_age_seconds"], 7);
+  report_.node.activity.members[kThird] = Replication::kUnreachable;
+  EXPECT_EQ(Page()["members"][2]["archive"].dump(),
+            R"({"state":"unreachable","url":"s3://bucket/firn"})");
+  EXPECT_FALSE(says_so());
+  leader.archive.reset();
+  Hear(leader);
+  EXPECT_TRUE(says_so());
+  report_.others[{1}].summary.reports_archive = false;
+  EXPECT_FALSE(says_so());
+}
+
 TEST_F(ClusterPageTest, ProblemOfAnotherMemberDegradesTheVerdictWhileItIsFresh) {
   NodeReport third = ReportOf(kThird);
   third.replica.failure = Error{ErrorCode::kIo, std::string(1 << 20, '\xff')};
@@ -96,8 +132,13 @@ TEST(MemberSummary, DecodesLongerButNotShorterBytes) {
   const MemberSummary summary = SummarizeMember(report);
   const std::string bytes = Encode(summary);
   EXPECT_TRUE(DecodeMemberSummary(bytes + "later fields").value() == summary);
+  MemberSummary older = summary;
+  older.reports_archive = false;
+  older.archive.reset();
+  EXPECT_TRUE(DecodeMemberSummary(Encode(older)).value() == older);
   for (std::size_t length = 0; length < bytes.size(); ++length) {
-    EXPECT_FALSE(DecodeMemberSummary(bytes.substr(0, length)).has_value()) << length;
+    const std::string start = bytes.substr(0, length);
+    EXPECT_EQ(DecodeMemberSummary(start).has_value(), start == Encode(older)) << length;
   }
 }
 

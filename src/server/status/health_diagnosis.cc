@@ -10,19 +10,25 @@
 
 namespace firn::server {
 
-std::optional<HealthProblem> ReplicationProblem(NodeId member, Replication state) {
-  const auto problem = [member](const char* reason, const char* next_step) {
-    return HealthProblem{"degraded", NodeLabel(member) + reason, next_step, true};
+std::optional<HealthProblem> ReplicationProblem(const MemberStatus& member, Replication state) {
+  const auto problem = [&member](const char* reason, const std::string& next_step) {
+    return HealthProblem{"degraded", NodeLabel(member.id) + reason, next_step, true};
   };
+  const auto spaced = [](const char* before, const std::string& address) {
+    return address.empty() ? "" : before + address;  // An announced member has none yet.
+  };
+  const std::string host = spaced(" at ", member.member.client_address);
   switch (state) {
     case Replication::kCurrent: break;
-    case Replication::kLagging: return problem(" is lagging", "check its disk and its network");
+    case Replication::kLagging:
+      return problem(" is lagging", "check its disk and its network" + host);
     case Replication::kSnapshot:
       return problem(" is catching up from a snapshot",
                      "let it finish before you restart another member");
     case Replication::kUnreachable:
       return problem(" is not responding",
-                     "check that it is running and that its peer address is reachable");
+                     "check that it is running" + host + " and that its peer address" +
+                         spaced(" ", member.member.peer_address) + " is reachable");
   }
   return std::nullopt;
 }
@@ -166,9 +172,10 @@ void DiagnoseArchive(const MemberArchiveStatus& archive, std::vector<HealthProbl
   }
 }
 
-void DiagnoseMembers(const Activity& activity, std::vector<HealthProblem>& problems) {
-  for (const auto& [id, state] : activity.members) {
-    if (std::optional<HealthProblem> problem = ReplicationProblem(id, state)) {
+void DiagnoseMembers(const NodeReport& report, std::vector<HealthProblem>& problems) {
+  for (const MemberStatus& member : report.replica.members) {
+    if (std::optional<HealthProblem> problem =
+            ReplicationProblem(member, report.activity.ReplicationOf(member.id))) {
       problems.push_back(*std::move(problem));
     }
   }
@@ -208,7 +215,7 @@ std::vector<HealthProblem> DiagnoseHealth(const NodeReport& report) {
   if (report.archive) {
     DiagnoseArchive(*report.archive, problems);
   }
-  DiagnoseMembers(report.activity, problems);
+  DiagnoseMembers(report, problems);
   DiagnoseRequests(report, problems);
   return problems;
 }

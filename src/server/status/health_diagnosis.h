@@ -21,7 +21,7 @@ struct HealthProblem {
 
   friend bool operator==(const HealthProblem&, const HealthProblem&) = default;
 };
-std::optional<HealthProblem> ReplicationProblem(NodeId member, Replication state);
+std::optional<HealthProblem> ReplicationProblem(const MemberStatus& member, Replication state);
 bool IsLogWriteStalled(const ReplicaStatus& status);
 // The damage that the node is waiting to have repaired, if any.
 std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status);

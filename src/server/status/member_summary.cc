@@ -17,6 +17,61 @@ std::uint64_t WholeMilliseconds(std::chrono::nanoseconds duration) {
   return static_cast<std::uint64_t>(duration / std::chrono::milliseconds(1));
 }
 
+ArchiveSummary SummarizeArchive(const MemberArchiveStatus& archive) {
+  const ArchiveHealth& health = archive.health;
+  ArchiveSummary summary{.state = health.status.is_stopped   ? "stopped"
+                                  : !health.failures.empty() ? "failing"
+                                  : !health.proof_age        ? "unproved"
+                                  : archive.is_lagging       ? "lagging"
+                                                             : "current",
+                         .url = archive.url.substr(0, kSummaryReasonBytesMax),
+                         .lag_ms = WholeMilliseconds(health.status.lag),
+                         .local_bytes = health.status.local_bytes,
+                         .cold_bytes = health.status.cold_bytes};
+  if (health.proof_age) {
+    summary.proof_age_ms = WholeMilliseconds(*health.proof_age);
+  }
+  return summary;
+}
+
+// The fields that 0.4.0 has added.
+void EncodeSummaryTail(const MemberSummary& summary, std::string& out) {
+  for (const auto& [id, progress] : summary.progress) {
+    PutVarint(out, progress.lag ? 1 : 0);
+  }
+  PutVarint(out, summary.archive ? 1 : 0);
+  if (const std::optional<ArchiveSummary>& archive = summary.archive) {
+    PutString(out, archive->state);
+    PutString(out, archive->url);
+    PutVarint(out, archive->lag_ms);
+    PutVarint(out, archive->proof_age_ms ? *archive->proof_age_ms + 1 : 0);
+    PutVarint(out, archive->local_bytes);
+    PutVarint(out, archive->cold_bytes);
+  }
+}
+
+void DecodeSummaryTail(Decoder& in, MemberSummary& summary) {
+  for (auto& [id, progress] : summary.progress) {
+    if (in.Varint() == 0) {
+      progress.lag.reset();
+    }
+  }
+  summary.reports_archive = true;
+  if (in.Varint() == 0) {
+    return;
+  }
+  ArchiveSummary archive;
+  archive.state = in.String();
+  archive.url = in.String();
+  archive.lag_ms = in.Varint();
+  if (const std::uint64_t age = in.Varint(); age > 0) {
+    archive.proof_age_ms = age - 1;
+  }
+  archive.local_bytes = in.Varint();
+  archive.cold_bytes = in.Varint();
+  summary.archive = std::move(archive);
+}
+
 }  // namespace
 
 MemberSummary SummarizeMember(const NodeReport& report) {
@@ -30,7 +85,11 @@ MemberSummary SummarizeMember(const NodeReport& report) {
                         .uptime_seconds = static_cast<std::uint64_t>(report.uptime.count()),
                         .resident_bytes = recent.resident_bytes,
                         .window_ms = WholeMilliseconds(recent.time),
-                        .cpu_ms = WholeMilliseconds(recent.cpu_time)};
+                        .cpu_ms = WholeMilliseconds(recent.cpu_time),
+                        .reports_archive = true};
+  if (report.archive) {
+    summary.archive = SummarizeArchive(*report.archive);
+  }
   for (const OperationTotals& kind : recent.requests) {
     summary.requests += kind.count;
   }
@@ -47,8 +106,11 @@ MemberSummary SummarizeMember(const NodeReport& report) {
       commit = std::max(commit, std::min(member.match, raft.hard.commit));
     }
     for (const MemberStatus& member : report.replica.members) {
-      summary.progress[member.id] = {report.activity.ReplicationOf(member.id),
-                                     LagOf(member, commit)};
+      MemberProgress& progress = summary.progress[member.id];
+      progress.replication = report.activity.ReplicationOf(member.id);
+      if (member.gets_snapshot || member.match != LogIndex{}) {
+        progress.lag = LagOf(member, commit);
+      }
     }
   }
   return summary;
@@ -74,7 +136,10 @@ std::string Encode(const MemberSummary& summary) {
   for (const auto& [id, progress] : summary.progress) {
     PutVarint(out, id.value);
     PutLittle(out, static_cast<std::uint8_t>(progress.replication));
-    PutVarint(out, progress.lag);
+    PutVarint(out, progress.lag.value_or(0));
+  }
+  if (summary.reports_archive) {
+    EncodeSummaryTail(summary, out);
   }
   return out;
 }
@@ -102,6 +167,9 @@ Result<MemberSummary> DecodeMemberSummary(std::string_view bytes) {
     const auto state = static_cast<Replication>(in.Little<std::uint8_t>());
     progress.replication = state <= Replication::kUnreachable ? state : Replication::kLagging;
     progress.lag = in.Varint();
+  }
+  if (in.ok() && !in.done()) {
+    DecodeSummaryTail(in, summary);
   }
   if (!in.ok()) {
     return Error{ErrorCode::kCorruption, "malformed member summary"};

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,9 +21,21 @@ namespace firn::server {
 
 struct MemberProgress {
   Replication replication = Replication::kCurrent;
-  std::uint64_t lag = 0;  // Committed entries that the member has yet to write.
+  // Committed entries that the member has yet to write. Unknown at the start of a term.
+  std::optional<std::uint64_t> lag{};
 
   friend bool operator==(const MemberProgress&, const MemberProgress&) = default;
+};
+
+struct ArchiveSummary {
+  std::string state{};  // "current", "lagging", "unproved", "failing" or "stopped".
+  std::string url{};    // Empty with users.
+  std::uint64_t lag_ms = 0;
+  std::optional<std::uint64_t> proof_age_ms{};
+  std::uint64_t local_bytes = 0;
+  std::uint64_t cold_bytes = 0;
+
+  friend bool operator==(const ArchiveSummary&, const ArchiveSummary&) = default;
 };
 
 struct MemberSummary {
@@ -39,6 +52,8 @@ struct MemberSummary {
   std::uint64_t requests = 0;
   std::vector<HealthProblem> problems{};        // Only its own, the most urgent first.
   std::map<NodeId, MemberProgress> progress{};  // Only the leader knows it.
+  bool reports_archive = false;                 // Releases before 0.4.0 do not.
+  std::optional<ArchiveSummary> archive{};
 
   friend bool operator==(const MemberSummary&, const MemberSummary&) = default;
 };

@@ -21,7 +21,7 @@ namespace firn::server {
 
 struct SurveyedMember {
   MemberSummary summary;
-  bool is_fresh = false;  // Otherwise only its version, name and URL still hold.
+  bool is_fresh = false;  // Otherwise only its version, name and URLs still hold.
 };
 
 class MemberSurvey {
