@@ -43,10 +43,14 @@ std::string MembersText(const ClientContext& context, const v1::GetStatusRespons
                         : member.gets_snapshot()               ? "gets snapshot"
                         : member.is_active()                   ? "active"
                                                                : "silent";
+    // A new leader does not know a member's log until that accepts an entry.
+    const bool is_known = member.gets_snapshot() || member.match_index() > 0;
+    const auto progress = [&](std::uint64_t entries) -> std::string {
+      return !is_leader ? "" : is_known ? std::to_string(entries) : "unknown";
+    };
     rows.push_back({std::to_string(member.node_id()), member.is_learner() ? "learner" : "voter",
-                    member.client_address(), member.peer_address(),
-                    is_leader ? std::to_string(member.match_index()) : "",
-                    is_leader ? std::to_string(member.lag()) : "", state, member.directory_id()});
+                    member.client_address(), member.peer_address(), progress(member.match_index()),
+                    progress(member.lag()), state, member.directory_id()});
   }
   return TextTable(rows);
 }

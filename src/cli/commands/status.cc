@@ -156,6 +156,28 @@ std::string ArchiveText(const v1::Archive& archive) {
   return text;
 }
 
+// The level rises when data needs it, so a low one is no sign of an unfinished upgrade.
+std::string LevelText(const v1::GetStatusResponse& first, const std::vector<NodeStatus>& nodes) {
+  const std::uint64_t level = first.cluster_level().level();
+  const std::string text =
+      "cluster level " + std::to_string(level) + " of " + std::to_string(first.supported_level());
+  const bool is_uniform = std::ranges::all_of(nodes, [&first](const NodeStatus& node) {
+    return node.status && node.status->supported_level() == first.supported_level();
+  });
+  return is_uniform && level < first.supported_level()
+             ? "no upgrade is pending: " + text + " rises by itself when the data needs it"
+             : text;
+}
+
+// Only a member itself tells whether it archives.
+bool MayHaveStoppedArchiving(const std::vector<NodeStatus>& nodes) {
+  const auto is_down = [](const NodeStatus& node) { return !node.status; };
+  const auto archives = [](const NodeStatus& node) {
+    return node.status && node.status->has_archive();
+  };
+  return std::ranges::any_of(nodes, is_down) && std::ranges::none_of(nodes, archives);
+}
+
 std::string StatusText(const v1::GetStatusResponse& first, const std::vector<NodeStatus>& nodes) {
   std::string text = "cluster " + ClusterName(first.cluster_id()) + ", " +
                      (first.leader_id() == 0 ? std::string("no leader is known")
@@ -184,9 +206,11 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
           "node " + std::to_string(node.node) + " runs version " + node.status->version() + "\n";
     }
   }
+  if (MayHaveStoppedArchiving(nodes)) {
+    text += "no member that responds has an archive\n";
+  }
   if (first.has_cluster_level()) {
-    text += "cluster level " + std::to_string(first.cluster_level().level()) + " of " +
-            std::to_string(first.supported_level()) + "\n";
+    text += LevelText(first, nodes) + "\n";
   }
   return text;
 }
