@@ -5,6 +5,7 @@ import re
 import select
 import signal
 import subprocess
+import urllib.request
 
 import pytest
 
@@ -41,6 +42,14 @@ def test_failover_loses_no_writes(data):
     assert figures is not None, last
     assert int(figures[1]) > 0
     assert int(figures[2]) > 0  # Replacing the paused leader takes a timeout.
+    assert last.endswith("PASSED: the cluster has every acknowledged write")
+    assert re.search(r", \d+ writes/s\n", done.stdout) and "no quorum" not in done.stdout
+
+
+def test_says_when_the_quorum_is_lost_and_back(data):
+    done = try_run("demo", "--data", data, "--nodes", "3", "--script", "kill 1; pause 2; wait 1.5; restart; wait 1")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert re.search(r"(?s)no quorum: 1 of 3 nodes run, and writes wait for 2\n.*the quorum is back: 3 of 3", done.stdout)
 
 
 def test_interrupt_stops_all_nodes(data):
@@ -48,13 +57,17 @@ def test_interrupt_stops_all_nodes(data):
                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
     with demo:
         for line in demo.stdout:
+            if line.startswith("the live page: "):
+                with urllib.request.urlopen(line.split()[-1], timeout=COMMAND_SECONDS_MAX) as response:
+                    page = response.read()
             if "acknowledged" in line:
                 break
         assert len(processes_of(data)) == 4
         demo.send_signal(signal.SIGINT)
         rest = demo.stdout.read()
         assert demo.wait(COMMAND_SECONDS_MAX) == 0, rest
-        assert "lost 0" in rest
+        assert "lost 0" in rest and "NOT VERIFIED: interrupted" in rest
+        assert page.startswith(b"firn node")
 
 
 def test_killing_the_demo_kills_its_nodes(data):

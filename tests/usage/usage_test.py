@@ -11,7 +11,9 @@ import pty
 import queue
 import random
 import re
+import signal
 import subprocess
+import termios
 import threading
 
 import grpc
@@ -185,7 +187,7 @@ def test_an_idle_node_of_firn_v1_turns_dense_and_commands_show_the_saving(tmp_pa
         for number, value in enumerate(values):
             batch.operations.add(put={"key": b"doc/%d" % number, "value": value})
         node.kv.BatchWrite(batch, timeout=SECONDS_MAX)
-        assert "cluster level 0 of" in ask(node, "status")
+        assert "no upgrade is pending: cluster level 0 of" in ask(node, "status")
         ask(node, "flush")
         until(lambda: "files" in ask(node, "levels", "--json"), "dense tables", node)
         assert "every member supports dense tables" in node.log()
@@ -260,17 +262,25 @@ def test_top_counts_scans_watches_and_json_by_client_and_prefix(node):
     assert text.replace("\n", "").isprintable() and text.count("CLIENT") == 1
 
 
-def test_top_refreshes_on_a_terminal(node):
+@pytest.mark.parametrize("code", [0, -signal.SIGTERM])
+def test_top_refreshes_on_a_terminal_and_restores_it_after_q_or_a_signal(node, code):
     ours, theirs = pty.openpty()
+    before = termios.tcgetattr(theirs)
     words = [PROGRAM, "top", "--interval", "0.1", "--endpoints", node.addresses["client"]]
-    with subprocess.Popen(words, stdout=theirs, env=clean_environment()) as top:
-        os.close(theirs)
+    with subprocess.Popen(words, stdin=theirs, stdout=theirs, env=clean_environment()) as top:
         try:
             screen = b""
             while screen.count(b"\x1b[2J") < 3:
                 screen += os.read(ours, 4096)
+            if code == 0:
+                os.write(ours, b"q")
+            else:
+                top.send_signal(-code)
+            assert top.wait(SECONDS_MAX) == code
+            assert termios.tcgetattr(theirs) == before
         finally:
             top.kill()
+            os.close(theirs)
             os.close(ours)
 
 

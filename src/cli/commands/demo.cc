@@ -3,10 +3,8 @@
 // `firn demo` starts a loopback cluster under load, injects faults from key presses or a script,
 // then restarts all nodes and verifies every acknowledged write. It is single-threaded; load,
 // checks and status polls run on the clients' threads.
-#include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
-#include <termios.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -25,6 +23,7 @@
 #include "cli/common/error_report.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
+#include "cli/common/key_presses.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/text_table.h"
 #include "env/posix_descriptor.h"
@@ -66,44 +65,27 @@ std::string Describe(const DemoLoad::Totals& totals) {
          std::to_string(totals.longest.count()) + " ms)";
 }
 
+const char* Verdict(const DemoLoad::Totals& totals, bool has_read_all) {
+  if (totals.lost > 0) {
+    return "FAILED: acknowledged writes were lost";
+  }
+  if (!has_read_all) {
+    return "NOT VERIFIED: interrupted before the final read";
+  }
+  return totals.acknowledged == 0 ? "NOT VERIFIED: no write was acknowledged"
+                                  : "PASSED: the cluster has every acknowledged write";
+}
+
 std::string Seconds(milliseconds duration) {
   char text[32];
   std::snprintf(text, sizeof text, "%7.1f s", static_cast<double>(duration.count()) / 1000);
   return text;
 }
 
-// Reads key presses and redraws a panel below the regular output. Both are disabled without a
-// terminal. Only one instance may exist per process.
+// Redraws a panel below the regular output, if that is a terminal.
 class DemoTerminal {
  public:
-  DemoTerminal() : draws_(::isatty(STDOUT_FILENO) != 0) {
-    if (::isatty(STDIN_FILENO) == 0 || ::tcgetattr(STDIN_FILENO, &saved_) != 0) {
-      return;
-    }
-    termios changed = saved_;
-    changed.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO);
-    has_keys_ = ::tcsetattr(STDIN_FILENO, TCSANOW, &changed) == 0;
-  }
-
-  ~DemoTerminal() {
-    if (has_keys_) {
-      ::tcsetattr(STDIN_FILENO, TCSANOW, &saved_);
-    }
-  }
-
   bool draws() const { return draws_; }
-
-  // Waits for a key press. Returns 0 on timeout.
-  char Key(std::chrono::milliseconds limit) {
-    pollfd input{.fd = has_keys_ ? STDIN_FILENO : -1, .events = POLLIN, .revents = 0};
-    char key = 0;
-    if (::poll(&input, 1, static_cast<int>(limit.count())) > 0 &&
-        ::read(STDIN_FILENO, &key, 1) != 1) {
-      has_keys_ = false;  // The terminal is gone.
-      return 0;
-    }
-    return key;
-  }
 
   // Replaces the previous panel.
   void Draw(const std::string& panel) {
@@ -122,13 +104,12 @@ class DemoTerminal {
   }
 
  private:
-  bool has_keys_ = false;
-  bool draws_ = false;
+  bool draws_ = ::isatty(STDOUT_FILENO) != 0;
   int drawn_lines_ = 0;
-  termios saved_{};
 };
 
-// A `firn serve` process with its own directory. It keeps its client address across restarts.
+// A `firn serve` process with its own directory. It keeps its client address and its page
+// across restarts.
 struct DemoNode {
   enum class State : std::uint8_t { kRunning, kPaused, kDead };
 
@@ -144,7 +125,7 @@ struct DemoNode {
                                       "--data",        directory + "/data",
                                       "--listen",      address.empty() ? kAnyPort : address,
                                       "--peer-listen", kAnyPort,
-                                      "--http-listen", kAnyPort,
+                                      "--http-listen", page.empty() ? kAnyPort : page,
                                       "--ready-file",  ready};
     if (!join.empty()) {
       words.insert(words.end(), {"--join", join});
@@ -162,6 +143,7 @@ struct DemoNode {
     const JsonView ready = JsonView::Parse(ReadInput(directory + "/ready", nullptr).value_or(""));
     if (ready["client"].IsString()) {
       address = ready["client"].String();
+      page = ready["http"].String();
     }
     return !address.empty();
   }
@@ -222,6 +204,7 @@ struct DemoNode {
   int id = 0;
   std::string directory;
   std::string address;  // Empty until the node is ready.
+  std::string page;     // Likewise.
   ChildProcess process;
   State state = State::kDead;
   std::optional<v1::GetStatusResponse> status;  // Empty if the node does not respond.
@@ -251,10 +234,11 @@ class Demo {
     FIRN_TRY(Start(directory, writers));
     started_ = clock_.Now();
     for (char key = 0; key != 'q' && !StopRequested() && !IsOver(seconds);) {
-      key = terminal_.Key(kTick);
+      key = keys_.Next(kTick);
       Poll();
       FIRN_TRY(HandleKey(key));
       FIRN_TRY(FollowScript());
+      NoteQuorum();
       Show();
     }
     return VerifyWrites();
@@ -283,7 +267,7 @@ class Demo {
       if (clock_.Now() > deadline) {
         return Error{ErrorCode::kIo, "startup timed out; see " + node.directory + "/log"};
       }
-      terminal_.Key(kStartupTick);
+      keys_.Next(kStartupTick);
     }
     return Error{ErrorCode::kClosed, "interrupted"};
   }
@@ -309,6 +293,7 @@ class Demo {
                            std::not_fn(&v1::Member::is_learner)) == std::ssize(nodes_);
     }));
     FIRN_TRY_ASSIGN(load_, DemoLoad::Make(endpoints, writers));
+    terminal_.Print("the live page: http://" + nodes_.back().page + "/");
     terminal_.Print("from another terminal: firn status --endpoints " + joined);
     if (script_.empty() && terminal_.draws()) {
       terminal_.Print("press 1 to " + std::to_string(nodes_.size()) +
@@ -392,18 +377,47 @@ class Demo {
     return step.node == DemoStep::kAll;
   }
 
+  std::size_t CountRunning() const {
+    return static_cast<std::size_t>(
+        std::ranges::count(nodes_, DemoNode::State::kRunning, &DemoNode::state));
+  }
+
+  void NoteQuorum() {
+    const std::size_t quorum = nodes_.size() / 2 + 1;
+    const std::size_t running = CountRunning();
+    if (std::exchange(has_quorum_, running >= quorum) == (running >= quorum)) {
+      return;
+    }
+    const std::string count =
+        std::to_string(running) + " of " + std::to_string(nodes_.size()) + " nodes run";
+    terminal_.Print(Seconds(Elapsed()) + (has_quorum_
+                                              ? "  the quorum is back: " + count
+                                              : "  no quorum: " + count + ", and writes wait for " +
+                                                    std::to_string(quorum)));
+  }
+
   void Show() {
-    const std::string summary = Seconds(Elapsed()) + "  " + Describe(load_->totals());
+    const DemoLoad::Totals totals = load_->totals();
+    const milliseconds window = Elapsed() - reported_;
+    const bool is_due = window >= kReportEvery;
+    if (is_due) {
+      reported_ += window;
+      writes_per_second_ =
+          (totals.acknowledged - std::exchange(reported_writes_, totals.acknowledged)) * 1000 /
+          static_cast<std::uint64_t>(window.count());
+    }
+    const std::string summary =
+        Seconds(Elapsed()) + "  " + Describe(totals) + ", " +
+        (has_quorum_ ? std::to_string(writes_per_second_) + " writes/s" : "no quorum");
     if (terminal_.draws()) {
-      std::vector<TextRow> rows{{"NODE", "ADDRESS", "STATE", "TERM", "APPLIED"}};
+      std::vector<TextRow> rows{{"NODE", "ADDRESS", "PAGE", "STATE", "TERM", "APPLIED"}};
       for (const DemoNode& node : nodes_) {
-        rows.push_back({std::to_string(node.id), node.address, node.Role(),
-                        node.status ? std::to_string(node.status->term()) : "",
+        rows.push_back({std::to_string(node.id), node.address, "http://" + node.page + "/",
+                        node.Role(), node.status ? std::to_string(node.status->term()) : "",
                         node.status ? std::to_string(node.status->applied_index()) : ""});
       }
       terminal_.Draw("\n" + TextTable(rows) + "\n" + summary + "\n");
-    } else if (Elapsed() - reported_ >= kReportEvery) {
-      reported_ = Elapsed();
+    } else if (is_due) {
       terminal_.Print(summary);
     }
   }
@@ -412,7 +426,8 @@ class Demo {
   Result<int> VerifyWrites() {
     load_->Stop();
     DemoLoad::Totals totals = load_->totals();
-    if (!StopRequested()) {
+    const bool reads_all = !StopRequested();
+    if (reads_all) {
       FIRN_TRY(RunStep({.action = Action::kRestart, .node = DemoStep::kAll}));
       terminal_.Print("reading everything that was acknowledged");
       const client::Reply<std::uint64_t> missing = load_->CountMissing();
@@ -422,7 +437,7 @@ class Demo {
       totals.lost = std::max(totals.lost, *missing);
     }
     terminal_.Print(Describe(totals) + ", " + std::to_string(totals.checked) +
-                    " read back on the way");
+                    " read back on the way. " + Verdict(totals, reads_all));
     return totals.lost == 0 ? kOk : kFailed;
   }
 
@@ -431,12 +446,16 @@ class Demo {
   const std::vector<DemoStep> script_;
   const MonotonicClock clock_;
   DemoTerminal terminal_;
+  KeyPresses keys_;
   std::unique_ptr<client::Client> poller_;
   std::unique_ptr<DemoLoad> load_;
   std::chrono::nanoseconds started_{0};
   std::size_t next_step_ = 0;
   std::chrono::milliseconds step_due_{0};
   std::chrono::milliseconds reported_{0};
+  std::uint64_t reported_writes_ = 0;
+  std::uint64_t writes_per_second_ = 0;
+  bool has_quorum_ = true;
 };
 
 // Creates `path`, or a temporary directory if it is empty.

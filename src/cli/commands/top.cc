@@ -8,6 +8,7 @@
 #include <cmath>
 #include <future>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -20,6 +21,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/usage_output.h"
 #include "cli/common/json_output.h"
+#include "cli/common/key_presses.h"
 #include "cli/store/client_command.h"
 #include "env/thread_scheduler.h"
 
@@ -317,6 +319,21 @@ void MarkMembersWithoutSamples(std::vector<WatchedMember>& members) {
   }
 }
 
+// Waits until `deadline`, unless the user presses q. `keys` is null if the output is no terminal.
+bool QuitsBefore(std::chrono::nanoseconds deadline, Scheduler& scheduler, KeyPresses* keys) {
+  const Clock& clock = scheduler.clock();
+  do {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(
+        std::max(deadline - clock.Now(), std::chrono::nanoseconds(0)));
+    if (keys == nullptr) {
+      scheduler.Pause(left);
+    } else if (keys->Next(left) == 'q') {
+      return true;
+    }
+  } while (clock.Now() < deadline);
+  return false;
+}
+
 // Members keep only a few seconds of samples, so a longer interval takes several polls.
 Outcome WatchLoad(const ClientContext& context, const LoadView& view, const Refreshes& refreshes) {
   FIRN_TRY_ASSIGN(std::vector<WatchedMember> members, MembersToWatch(context));
@@ -326,6 +343,7 @@ Outcome WatchLoad(const ClientContext& context, const LoadView& view, const Refr
   const auto period = std::chrono::duration_cast<std::chrono::nanoseconds>(
       std::chrono::duration<double>(refreshes.interval_seconds / polls));
   const auto has_failed = [](const WatchedMember& member) { return member.failure.has_value(); };
+  const auto keys = refreshes.clears_screen ? std::make_unique<KeyPresses>() : nullptr;
   std::chrono::nanoseconds polled_at = clock.Now();
   PollMembers(context, view, members);
   for (std::uint64_t shown = 0; refreshes.count == 0 || shown < refreshes.count; ++shown) {
@@ -333,7 +351,9 @@ Outcome WatchLoad(const ClientContext& context, const LoadView& view, const Refr
       return *members.front().failure;
     }
     for (int poll = 0; poll < polls; ++poll) {
-      scheduler->Pause(std::max(polled_at + period - clock.Now(), std::chrono::nanoseconds(0)));
+      if (QuitsBefore(polled_at + period, *scheduler, keys.get())) {
+        return kOk;
+      }
       polled_at = clock.Now();
       PollMembers(context, view, members);
     }
