@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
 #include <ctime>
+#include <filesystem>
 #include <optional>
 #include <set>
 #include <string>
@@ -80,6 +82,27 @@ std::chrono::seconds LocalOffsetAt(ArchiveTime time) {
   return std::chrono::seconds(parts.tm_gmtoff);
 }
 
+// Returns the value of TZ if it is neither a zone's file nor a rule such as CET-1. The C library
+// would take it for UTC.
+std::optional<std::string> UnknownLocalZone() {
+  const char* const setting = std::getenv("TZ");
+  std::string name = setting == nullptr ? "" : setting;
+  name.erase(0, name.starts_with(':') ? 1 : 0);
+  if (name.empty() || name == "UTC" || name == "GMT" || name == "Etc/UTC") {
+    return std::nullopt;
+  }
+  const std::size_t offset = name.find_first_of("+-0123456789");
+  const bool is_rule = offset != std::string::npos && offset < name.find_first_of("/_ ") &&
+                       (offset >= 3 || name.starts_with('<'));
+  const char* const folder = std::getenv("TZDIR");
+  std::error_code ignored;
+  const bool is_file = std::filesystem::is_regular_file(
+      std::filesystem::path(folder != nullptr && *folder != 0 ? folder : "/usr/share/zoneinfo") /
+          name,
+      ignored);
+  return is_rule || is_file ? std::nullopt : std::optional(name);
+}
+
 // Returns nothing if the local clock shows this time twice or never.
 std::optional<ArchiveTime> ResolveCivilTime(const CivilTime& time, ArchiveTime now) {
   using std::chrono::days;
@@ -132,6 +155,10 @@ Result<ClockTick> ParseAnyTime(std::string_view typed, ArchiveTime now) {
     return BadTime(typed,
                    "is not a time: use '10m ago', '11:42', '2026-12-26 11:42:43', "
                    "2026-12-26T11:42:43+01:00 or @UNIX_SECONDS");
+  }
+  if (const std::optional<std::string> zone = UnknownLocalZone(); zone && !civil->offset) {
+    return BadTime(typed, "is a local time, but this system does not know the zone '" + *zone +
+                              "' that TZ names: add an offset, as +01:00, or correct TZ");
   }
   if (const std::optional<ArchiveTime> time = ResolveCivilTime(*civil, now)) {
     return TickOfText(*time, text);

@@ -9,8 +9,8 @@ namespace firn::cli::time_text_test {
 namespace {
 
 // At 2026-12-26T12:00:00Z, in Berlin.
-std::string Parsed(std::string_view text) {
-  ::setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+std::string Parsed(std::string_view text, const char* zone = "CET-1CEST,M3.5.0,M10.5.0/3") {
+  ::setenv("TZ", zone, 1);
   const ArchiveTime now =
       std::chrono::sys_days(std::chrono::year(2026) / 12 / 26) + std::chrono::hours(12);
   const Result<ClockTick> time = ParsePastTime(text, now);
@@ -54,6 +54,16 @@ TEST(TimeText, KeepsMicrosecondsAndFollowsTheLocalZone) {
   EXPECT_EQ(Parsed("2026-12-26"), "2026-12-25T23:00:00.000Z");
   EXPECT_EQ(Parsed("2 days ago"), "2026-12-24T12:00:00.000Z");
   EXPECT_EQ(Parsed("now"), "2026-12-26T12:00:00.000Z");
+}
+
+TEST(TimeText, RefusesALocalTimeInAnUnknownZone) {
+  for (const char* zone : {"Europe/Berln", ":Berlin", "Etc/GMT+33", "/nowhere", "Pacific"}) {
+    EXPECT_NE(Parsed("10:30", zone).find("does not know the zone"), std::string::npos) << zone;
+    EXPECT_EQ(Parsed("10:30Z", zone), "2026-12-26T10:30:00.000Z") << zone;
+  }
+  for (const char* zone : {"", "UTC", "UTC0", "<+00>0"}) {
+    EXPECT_EQ(Parsed("10:30", zone), "2026-12-26T10:30:00.000Z") << zone;
+  }
 }
 
 TEST(TimeText, RefusesToGuess) {
