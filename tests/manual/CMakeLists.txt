@@ -5,6 +5,7 @@ firn_python_test(manual.readme quick PYTEST readme_test.py ENVIRONMENT ${FIRN_CO
 firn_python_test(manual.options quick PYTEST options_test.py)
 firn_python_test(manual.results quick PYTEST results_test.py)
 firn_python_test(manual.load quick PYTEST load_test.py)
+firn_python_test(manual.dump quick PYTEST dump_test.py)
 firn_python_test(manual.archive processes PYTEST archive_test.py)
 firn_python_test(manual.keys processes PYTEST keys_test.py)
 firn_python_test(manual.node processes PYTEST node_test.py)

@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the page about loading and dumping, and compares the output that it shows."""
+"""Follows the page about loading, and compares the output that it shows."""
 import pathlib
 import re
 
 from pages import DOCS, Shell
 
 
-def test_load_and_dump(tmp_path: pathlib.Path) -> None:
+def test_load(tmp_path: pathlib.Path) -> None:
     with Shell(tmp_path) as shell:
         said = shell.follow("load.md")
         for shown in re.findall(r"```text\n(.*?)```", (DOCS / "load.md").read_text(), re.DOTALL):
             assert shown in said
-        shell.run("firn dump --data copy | cmp - db.jsonl")
-    assert (tmp_path / "orders.csv").read_text() == "\ufeffkey,value\n'7:1001,'9.90\n"
