@@ -141,6 +141,27 @@ def test_import_requires_an_empty_cluster(etcdctl, tmp_path):
             assert new.call("KV/Range", {**ALL, "count_only": True})["count"] == "1"
 
 
+def test_import_learns_the_limits_before_it_writes(etcdctl, tmp_path):
+    with Etcd() as etcd, Firn() as server:
+        with Wire(etcd.address) as old, Wire(server.address) as new:
+            def import_after(key, value):
+                revision = old.call("KV/Put", {"key": key, "value": value})["header"]["revision"]
+                etcdctl("--endpoints", etcd.address, "snapshot", "save", tmp_path / f"{revision}.db")
+                return tmp_path / f"{revision}.db"
+
+            old.call("KV/Put", {"key": b"a", "value": b"v" * 400_000})
+            fitting = import_after(b"b", b"v" * 1_400_000)  # Not in one request with the first.
+            refused = run("etcd", "import", import_after(b"k" * 70_000, b""), "--endpoint",
+                          server.address, exit_code=1)
+            assert "70000 bytes" in refused.stderr and "nothing was imported" in refused.stderr
+            with Firn(etcd_request_max="1MiB") as small, Wire(small.address) as wire:
+                refused = run("etcd", "import", fitting, "--endpoint", small.address, exit_code=1)
+                assert "revision 3 changes" in refused.stderr
+                assert wire.call("KV/Range", ALL)["header"]["revision"] == "1"
+            firn("import", fitting, "--endpoint", server.address)
+            assert new.call("KV/Range", {**ALL, "count_only": True})["count"] == "2"
+
+
 def test_etcd_restores_a_firn_export(etcdctl, tmp_path):
     with Firn() as server:
         with Wire(server.address) as old:

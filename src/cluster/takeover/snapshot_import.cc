@@ -102,17 +102,32 @@ class SnapshotImporter {
       }
       pending_.push_back({.number = revision, .keys = {}});
       last_revision_ = revision;
+      last_bytes_ = 0;
     }
     bytes_ += record.ByteSizeLong();
     ++keys_;
     ++key_count_;
+    last_bytes_ += record.ByteSizeLong();
     pending_.back().keys.push_back({.is_delete = is_delete, .value = std::move(record)});
+    return pending_.size() > 1 && bytes_ > kImportBatchBytes ? FlushEarlierRevisions()
+                                                             : Result<void>();
+  }
+
+  // A revision that fits into one request may not fit together with others.
+  Result<void> FlushEarlierRevisions() {
+    Revision last = std::move(pending_.back());
+    pending_.pop_back();
+    keys_ -= last.keys.size();
+    FIRN_TRY(Flush(0));
+    bytes_ = last_bytes_;
+    keys_ = last.keys.size();
+    pending_.push_back(std::move(last));
     return {};
   }
 
   // A revision is sent in a single request, however many keys it deleted.
   Error WithAdviceOnSize(Error error) const {
-    error.context += "; revision " + std::to_string(last_revision_) + " changes " +
+    error.context += "; revision " + std::to_string(pending_.back().number) + " changes " +
                      std::to_string(pending_.back().keys.size()) +
                      " keys: " + target_.advice_on_size;
     return error;
@@ -197,6 +212,7 @@ class SnapshotImporter {
   std::uint64_t last_revision_ = 1;  // An empty store is at revision 1.
   std::vector<Revision> pending_;
   std::size_t bytes_ = 0;
+  std::size_t last_bytes_ = 0;  // Of the last pending revision.
   std::size_t keys_ = 0;
   std::uint64_t key_count_ = 0;
 };
@@ -223,19 +239,24 @@ Result<ImportSummary> ImportSnapshot(const BoltFile& snapshot, const ImportTarge
   return ImportSummary{.changes = importer.key_count(), .revision = importer.last_revision()};
 }
 
+Result<void> CheckKeyLengths(const etcd::Command& command) {
+  const std::size_t longest = etcd::LongestStoredKey(command);
+  if (longest <= etcd::kEtcdKeyBytesMax) {
+    return {};
+  }
+  return Error{ErrorCode::kConflict, "etcd's data has a key or name of " + std::to_string(longest) +
+                                         " bytes, and Firn stores at most " +
+                                         std::to_string(etcd::kEtcdKeyBytesMax) +
+                                         ": delete it with etcd, and compact the history"};
+}
+
 Result<ImportSummary> LoadSnapshot(const BoltFile& snapshot, StateMachine& store,
                                    const std::function<bool()>& is_stopping) {
   const auto apply = [&](const etcd::Command& command) -> Result<void> {
     if (is_stopping()) {
       return Error{ErrorCode::kClosed, "interrupted; nothing was copied"};
     }
-    if (const std::size_t longest = etcd::LongestStoredKey(command);
-        longest > etcd::kEtcdKeyBytesMax) {
-      return Error{ErrorCode::kConflict,
-                   "etcd's data has a key or name of " + std::to_string(longest) +
-                       " bytes, and Firn stores at most " + std::to_string(etcd::kEtcdKeyBytesMax) +
-                       ": delete it with etcd, and compact the history"};
-    }
+    FIRN_TRY(CheckKeyLengths(command));
     return ApplyOffline(store, command);
   };
   return ImportSnapshot(

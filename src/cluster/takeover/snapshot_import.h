@@ -33,6 +33,9 @@ Result<BoltFile> OpenSnapshot(const std::string& path);
 Result<ImportSummary> ImportSnapshot(const BoltFile& snapshot, const ImportTarget& target,
                                      std::uint64_t revision_bump);
 
+// Fails with advice if a store cannot hold a key or a name of the command.
+Result<void> CheckKeyLengths(const etcd::Command& command);
+
 // Imports into a store that no replica is using, and does not flush it at the end. Returns kClosed
 // once `is_stopping`.
 Result<ImportSummary> LoadSnapshot(const BoltFile& snapshot, StateMachine& store,
