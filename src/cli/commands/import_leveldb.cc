@@ -11,8 +11,10 @@
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
 #include "cli/common/path_kind.h"
+#include "cli/import/import_job.h"
 #include "cli/import/imported_database.h"
 #include "cli/import/leveldb_reader.h"
+#include "cli/import/source_logs.h"
 #include "db/directory/directory_format.h"
 #include "db/directory/leveldb_guard.h"
 #include "db/version/manifest.h"
@@ -25,19 +27,36 @@ namespace {
 
 namespace fs = std::filesystem;
 
-Result<std::uint64_t> Copy(LevelDBReader& old, const std::string& from, const std::string& to) {
-  std::uint64_t count = 0;
+class LevelDBSource final : public ImportSource {
+ public:
+  explicit LevelDBSource(LevelDBReader& reader) : reader_(reader) {}
+
+  std::vector<SourceFamily> Families() const override { return {SourceFamily()}; }
+  Result<void> ForEach(std::size_t /*family*/, const Visitor& visit) override {
+    return reader_.ForEach([&](std::string_view key, std::string_view value) {
+      return visit({.key = key, .value = value});
+    });
+  }
+
+ private:
+  LevelDBReader& reader_;
+};
+
+Result<std::uint64_t> Copy(LevelDBReader& old, const ImportFlags& flags, const std::string& from,
+                           const std::string& to) {
+  FIRN_TRY(RequireTarget(to));
+  FIRN_TRY_ASSIGN(const SourceLogs logs, InspectSourceLogs(from, from));
+  for (const std::string& warning : logs.warnings) {
+    flags.Warn(warning);
+  }
+  LevelDBSource source(old);
+  ImportJob job(source, flags);
+  FIRN_TRY(job.Check(from, to));
   FIRN_TRY(CreateFilledDatabase(to, from, [&](Database& database) -> Result<void> {
-    FIRN_TRY_ASSIGN(BulkLoad load, database.BeginBulkLoad());
-    FIRN_TRY(old.ForEach([&](std::string_view key, std::string_view value) {
-      ++count;
-      return load.Put(key, value);
-    }));
-    FIRN_TRY(load.Finish());
-    FIRN_TRY(database.Close());
+    FIRN_TRY(job.Fill(database));
     return LockOutLevelDB(*PosixFileSystem(), to);
   }));
-  return count;
+  return job.keys();
 }
 
 // Returns an entry of the directory that LevelDB has not written, or "".
@@ -50,7 +69,8 @@ Result<std::string> FindOtherFile(const std::string& directory) {
   return other == names.end() ? "" : *other;
 }
 
-Result<int> ImportInPlace(LevelDBReader& old, const std::string& directory) {
+Result<int> ImportInPlace(LevelDBReader& old, const ImportFlags& flags,
+                          const std::string& directory) {
   const std::string kept = directory + ".leveldb";
   std::error_code error;
   if (fs::exists(kept, error)) {
@@ -58,7 +78,7 @@ Result<int> ImportInPlace(LevelDBReader& old, const std::string& directory) {
   }
   FIRN_TRY_ASSIGN(const std::string other, FindOtherFile(directory));
   FIRN_TRY_ASSIGN(const std::string staging, PrepareStaging(directory));
-  FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(old, directory, staging));
+  FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(old, flags, directory, staging));
   fs::rename(directory, kept, error);
   if (!error) {
     fs::rename(staging, directory, error);
@@ -89,6 +109,7 @@ old one is kept as DIR.leveldb. Stop the application first. Afterwards, start it
 LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.)");
   const auto& from = command.Required("DIR", "LevelDB directory");
   const auto& to = command.Option("--to", "Directory for the new database");
+  const ImportFlags& flags = ImportFlags::AddTo(command);
   command.Run([&]() -> Result<int> {
     std::error_code error;
     // Canonicalize: "." cannot be renamed, and "x/" cannot take a suffix.
@@ -101,9 +122,9 @@ LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.)");
     LevelDBReader old;
     FIRN_TRY(old.Open(directory));
     if (to.empty()) {
-      return ImportInPlace(old, directory);
+      return ImportInPlace(old, flags, directory);
     }
-    FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(old, directory, to));
+    FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(old, flags, directory, to));
     std::printf("%llu keys are in %s\n", keys, to.c_str());
     return kOk;
   });

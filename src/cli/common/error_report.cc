@@ -29,7 +29,7 @@ const char* AdviceForCode(const std::string& command, ErrorCode code) {
   }
   const bool is_of_rocksdb = command == "import rocksdb";
   if ((code == ErrorCode::kIo && (is_of_rocksdb || command.starts_with("etcd "))) ||
-      (code == ErrorCode::kUnsupported && is_of_rocksdb)) {
+      (code == ErrorCode::kUnsupported && command.starts_with("import "))) {
     return "resolve the problem above and retry";
   }
   if (command == "etcd serve" && code == ErrorCode::kCorruption) {

@@ -74,7 +74,21 @@ Result<void> ResultOf(const Status& status) {
   }
   const std::string text = status.ToString();
   if (status.IsCorruption()) {
-    return Error{ErrorCode::kCorruption, text};
+    // RepairDB would discard such blocks.
+    return text.find("bad block type") == std::string::npos
+               ? Error{ErrorCode::kCorruption, text}
+               : Error{ErrorCode::kUnsupported,
+                       text +
+                           ": a table is compressed with something other than Snappy, by a fork "
+                           "or a later release of LevelDB. Compact the database there with "
+                           "Snappy or without compression, and import again"};
+  }
+  if (text.find("comparator") != std::string::npos && status.IsInvalidArgument()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 text +
+                     ". Reading keys in the order of a custom comparator needs code of your "
+                     "application. There, write them to a database with the default comparator, "
+                     "and import that"};
   }
   const bool is_locked = text.find("/LOCK:") != std::string::npos;
   return Error{status.IsInvalidArgument() ? ErrorCode::kInvalidArgument

@@ -48,6 +48,7 @@ Result<void> BindRocksDB(void* handle, RocksDBLibrary& api) {
   bind(api.options_create, "options_create");
   bind(api.options_destroy, "options_destroy");
   bind(api.options_set_max_open_files, "options_set_max_open_files");
+  bind(api.options_set_merge_operator, "options_set_merge_operator");
   bind(api.options_set_paranoid_checks, "options_set_paranoid_checks");
   bind(api.options_set_wal_dir, "options_set_wal_dir");
   bind(api.options_set_wal_recovery_mode, "options_set_wal_recovery_mode");
@@ -59,11 +60,14 @@ Result<void> BindRocksDB(void* handle, RocksDBLibrary& api) {
   bind(api.readoptions_create, "readoptions_create");
   bind(api.readoptions_destroy, "readoptions_destroy");
   bind(api.readoptions_set_fill_cache, "readoptions_set_fill_cache");
+  bind(api.readoptions_set_timestamp, "readoptions_set_timestamp");
   bind(api.readoptions_set_total_order_seek, "readoptions_set_total_order_seek");
   bind(api.create_iterator_cf, "create_iterator_cf");
   bind(api.iter_destroy, "iter_destroy");
   bind(api.iter_seek_to_first, "iter_seek_to_first");
+  bind(api.iter_seek_to_last, "iter_seek_to_last");
   bind(api.iter_next, "iter_next");
+  bind(api.iter_prev, "iter_prev");
   bind(api.iter_valid, "iter_valid");
   bind(api.iter_key, "iter_key");
   bind(api.iter_value, "iter_value");

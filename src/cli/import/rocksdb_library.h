@@ -11,6 +11,11 @@
 
 namespace firn::cli {
 
+// How to get a release that reads the databases of today.
+inline constexpr const char* kNewerRocksDBAdvice =
+    "install a current librocksdb, for example with 'micromamba create -p ~/rocksdb -c conda-forge "
+    "rocksdb', and repeat this command with LD_LIBRARY_PATH=~/rocksdb/lib in front";
+
 // Each member is the function of rocksdb/c.h with the prefix "rocksdb_". Objects are opaque.
 struct RocksDBLibrary {
   // An empty `path` selects the newest installed release. The library is never unloaded, because
@@ -33,6 +38,7 @@ struct RocksDBLibrary {
   void* (*options_create)() = nullptr;
   void (*options_destroy)(void* options) = nullptr;
   void (*options_set_max_open_files)(void* options, int files) = nullptr;
+  void (*options_set_merge_operator)(void* options, void* merge_operator) = nullptr;
   void (*options_set_paranoid_checks)(void* options, unsigned char is_on) = nullptr;
   void (*options_set_wal_dir)(void* options, const char* directory) = nullptr;
   void (*options_set_wal_recovery_mode)(void* options, int mode) = nullptr;
@@ -50,12 +56,15 @@ struct RocksDBLibrary {
   void* (*readoptions_create)() = nullptr;
   void (*readoptions_destroy)(void* options) = nullptr;
   void (*readoptions_set_fill_cache)(void* options, unsigned char is_on) = nullptr;
+  void (*readoptions_set_timestamp)(void* options, const char* time, std::size_t size) = nullptr;
   void (*readoptions_set_total_order_seek)(void* options, unsigned char is_on) = nullptr;
 
   void* (*create_iterator_cf)(void* database, const void* options, void* family) = nullptr;
   void (*iter_destroy)(void* iterator) = nullptr;
   void (*iter_seek_to_first)(void* iterator) = nullptr;
+  void (*iter_seek_to_last)(void* iterator) = nullptr;
   void (*iter_next)(void* iterator) = nullptr;
+  void (*iter_prev)(void* iterator) = nullptr;
   unsigned char (*iter_valid)(const void* iterator) = nullptr;
   const char* (*iter_key)(const void* iterator, std::size_t* size) = nullptr;
   const char* (*iter_value)(const void* iterator, std::size_t* size) = nullptr;

@@ -4,11 +4,13 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
-#include <tuple>
 
 #include "base/check.h"
-#include "cli/common/notation.h"
+#include "base/text/ascii.h"
+#include "cli/import/import_source.h"
+#include "cli/import/source_logs.h"
 #include "env/posix_file_system.h"
 
 namespace firn::cli {
@@ -25,6 +27,7 @@ class SavedRocksDBOptions {
     char* error = nullptr;
     api.load_latest_options(directory.c_str(), env, true, cache, &database_, &count_, &names_,
                             &families_, &error);
+    error_ = error != nullptr ? error : "";
     api.free(error);
     api.cache_destroy(cache);
   }
@@ -36,8 +39,9 @@ class SavedRocksDBOptions {
     }
   }
 
+  const std::string& error() const { return error_; }
   void* OfDatabase(void* fallback) const { return database_ != nullptr ? database_ : fallback; }
-  const void* OfFamily(const std::string& name, const void* fallback) const {
+  void* OfFamily(const std::string& name, void* fallback) const {
     for (std::size_t i = 0; database_ != nullptr && i < count_; ++i) {
       if (name == names_[i]) {
         return families_[i];
@@ -48,27 +52,53 @@ class SavedRocksDBOptions {
 
  private:
   const RocksDBLibrary& api_;
+  std::string error_;
   void* database_ = nullptr;
   std::size_t count_ = 0;
   char** names_ = nullptr;
   void** families_ = nullptr;
 };
 
+// RocksDB would load one of its own operators for these names, but does not save them so: they name
+// an operator of the application, or one whose delimiter is not recorded.
+bool IsAmbiguousMergeOperator(std::string_view name) {
+  constexpr std::array<std::string_view, 10> kNames = {"bytesxor",
+                                                       "max",
+                                                       "put",
+                                                       "put_v1",
+                                                       "sortlist",
+                                                       "stringappend",
+                                                       "stringappendtest",
+                                                       "uint64add",
+                                                       "StringAppendOperator",
+                                                       "StringAppendTESTOperator"};
+  return std::ranges::count(kNames, name) > 0;
+}
+
 }  // namespace
 
 Result<void> RocksDBReader::Open(const std::string& directory) {
   directory_ = directory;
   FIRN_TRY(Lock());
-  FIRN_TRY(ReadDirectory());
+  FIRN_TRY_ASSIGN(options_, RocksDBOptionsFile::Read(directory));
+  // The options of a copied database may still name the directory of the original.
+  FIRN_TRY_ASSIGN(const std::vector<std::string> logs, ListSourceLogs(directory));
+  const std::string_view saved_logs = options_.OfDatabase("wal_dir");
+  log_directory_ = logs.empty() && !saved_logs.empty() ? saved_logs : directory;
   env_ = {api_.create_default_env(), api_.env_destroy};
   const Object defaults(api_.options_create(), api_.options_destroy);
   const SavedRocksDBOptions saved(api_, directory, env_.get());
+  options_error_ = options_.OfDatabase("rocksdb_version").empty() ? "" : saved.error();
   // A crash can leave a column family out of the saved options, so the manifest decides.
   FIRN_TRY(ListFamilies(defaults.get()));
   std::vector<const void*> family_options;
   family_options.reserve(names_.size());
   for (const std::string& name : names_) {
-    family_options.push_back(saved.OfFamily(name, defaults.get()));
+    void* const options = saved.OfFamily(name, defaults.get());
+    if (IsAmbiguousMergeOperator(options_.OfFamily(name, "merge_operator"))) {
+      api_.options_set_merge_operator(options, nullptr);
+    }
+    family_options.push_back(options);
   }
   return OpenFamilies(saved.OfDatabase(defaults.get()), family_options);
 }
@@ -93,30 +123,12 @@ Result<void> RocksDBReader::Lock() {
                directory_ + ": a program has this database open: stop it, or import a checkpoint"};
 }
 
-Result<void> RocksDBReader::ReadDirectory() {
-  FIRN_TRY_ASSIGN(const std::vector<std::string> files, PosixFileSystem()->List(directory_));
-  std::string latest;
-  for (const std::string& file : files) {
-    has_logs_ = has_logs_ || file.ends_with(".log");
-    if (file.starts_with("OPTIONS-") && file.find('.') == std::string::npos &&
-        std::tuple(file.size(), file) > std::tuple(latest.size(), latest)) {
-      latest = file;
-    }
-  }
-  if (!latest.empty()) {
-    FIRN_TRY_ASSIGN(options_text_, ReadWholeFile(*PosixFileSystem(), JoinPath(directory_, latest)));
-  }
-  return {};
+bool RocksDBReader::IsReversed(std::string_view family) const {
+  return options_.OfFamily(family, "comparator").starts_with("rocksdb.ReverseBytewiseComparator");
 }
 
-std::string RocksDBReader::Option(std::string_view name) const {
-  const std::string label = "\n  " + std::string(name) + "=";
-  const std::size_t found = options_text_.find(label);
-  if (found == std::string::npos) {
-    return "";
-  }
-  const std::size_t begin = found + label.size();
-  return options_text_.substr(begin, options_text_.find('\n', begin) - begin);
+bool RocksDBReader::HasTimestamps(std::string_view family) const {
+  return options_.OfFamily(family, "comparator").ends_with("BytewiseComparator.u64ts");
 }
 
 Result<void> RocksDBReader::ListFamilies(const void* options) {
@@ -136,9 +148,7 @@ Result<void> RocksDBReader::OpenFamilies(void* options,
   // The default mode would silently drop the rest of the log after a damaged record.
   constexpr int kTolerateCorruptedTailRecords = 0;
   api_.options_set_wal_recovery_mode(options, kTolerateCorruptedTailRecords);
-  // The options of a copied database may still name the directory of the original.
-  const std::string logs = has_logs_ ? "" : Option("wal_dir");
-  api_.options_set_wal_dir(options, logs.c_str());
+  api_.options_set_wal_dir(options, log_directory_.c_str());
 
   std::vector<const char*> names(names_.size());
   std::ranges::transform(names_, names.begin(), [](const std::string& n) { return n.c_str(); });
@@ -155,24 +165,39 @@ Result<void> RocksDBReader::OpenFamilies(void* options,
   return {};
 }
 
-Result<void> RocksDBReader::ForEach(std::size_t family, const Visitor& visit) {
+Result<void> RocksDBReader::ForEach(std::size_t family, bool goes_backward, const Visitor& visit) {
   const Object options(api_.readoptions_create(), api_.readoptions_destroy);
   api_.readoptions_set_fill_cache(options.get(), 0);
   api_.readoptions_set_total_order_seek(options.get(), 1);
+  const std::string latest(sizeof(std::uint64_t), '\xff');
+  if (HasTimestamps(names_[family])) {
+    api_.readoptions_set_timestamp(options.get(), latest.data(), latest.size());
+  }
   const Object rows(api_.create_iterator_cf(database_.get(), options.get(), handles_[family].get()),
                     api_.iter_destroy);
-  for (api_.iter_seek_to_first(rows.get()); api_.iter_valid(rows.get()) != 0;
-       api_.iter_next(rows.get())) {
+  const auto start = goes_backward ? api_.iter_seek_to_last : api_.iter_seek_to_first;
+  const auto step = goes_backward ? api_.iter_prev : api_.iter_next;
+  for (start(rows.get()); api_.iter_valid(rows.get()) != 0; step(rows.get())) {
     std::size_t key_size = 0;
     std::size_t value_size = 0;
     const char* const key = api_.iter_key(rows.get(), &key_size);
     const char* const value = api_.iter_value(rows.get(), &value_size);
-    FIRN_TRY(visit({key, key_size}, {value, value_size}));
+    FIRN_TRY_ASSIGN(const auto columns, columns_.At(rows.get(), {value, value_size}));
+    FIRN_TRY(visit({key, key_size}, columns));
   }
   char* error = nullptr;
   api_.iter_get_error(rows.get(), &error);
-  return Check(
-      error, directory_ + ": column family \"" + Write(Notation::kEscaped, names_[family]) + "\"");
+  return Check(error, directory_ + ": " + FamilyLabel(names_[family]));
+}
+
+std::string RocksDBReader::ComparatorAdvice() const {
+  const bool is_rocksdict = options_.OfFamily("default", "comparator") == "rocksdict";
+  return is_rocksdict
+             ? "rocksdict wrote this database in its default mode, which stores Python objects in "
+               "an order of its own. In Python, encode them as bytes into a database with "
+               "raw_mode=True, and import that"
+             : "Reading keys in the order of a custom comparator needs code of your application. "
+               "There, write them to a database with the default comparator, and import that";
 }
 
 Result<void> RocksDBReader::Check(char* error, const std::string& where) const {
@@ -181,18 +206,37 @@ Result<void> RocksDBReader::Check(char* error, const std::string& where) const {
   }
   const std::string said = error;
   api_.free(error);
-  const auto mentions = [&](const char* word) { return said.find(word) != std::string::npos; };
+  const auto mentions = [lower = text::LowerCase(said)](const char* words) {
+    return lower.find(words) != std::string::npos;
+  };
   const std::string text = where + ": RocksDB reports \"" + said + "\". ";
-  if (mentions("merge_operator") || mentions("comparator")) {
+  const std::string writer(options_.OfDatabase("rocksdb_version"));
+  const std::string too_old = api_.name + " is older than the release that wrote the database" +
+                              (writer.empty() ? "" : " (" + writer + ")");
+  if (mentions("format_version") || mentions("format version")) {
     return Error{ErrorCode::kUnsupported,
-                 text +
-                     "This needs code of your application. Apply merge operands with a full "
-                     "compaction there, or copy the data with a program of your own"};
+                 text + "This means that " + too_old + ": " + kNewerRocksDBAdvice};
   }
-  const std::string writer = Option("rocksdb_version");
-  return Error{ErrorCode::kIo, text + "If " + api_.name + " is older than the release that wrote " +
-                                   "the database" + (writer.empty() ? "" : " (" + writer + ")") +
-                                   ", name a newer one with --library"};
+  if (mentions("merge_operator") || mentions("comparator")) {
+    const std::string advice =
+        mentions("comparator")
+            ? ComparatorAdvice()
+            : "Applying these merge operands needs code of your application. Run a full compaction "
+              "there, and import again";
+    return Error{
+        ErrorCode::kUnsupported,
+        text + advice +
+            (options_error_.empty() ? ""
+                                    : ". If it is one of RocksDB's own, the cause is that " +
+                                          api_.name + " cannot load the OPTIONS file (" +
+                                          options_error_ + "): " + kNewerRocksDBAdvice)};
+  }
+  if (mentions("checksum mismatch") || mentions("no such file")) {
+    return Error{ErrorCode::kIo, text + "A file is damaged or missing: import a complete copy"};
+  }
+  return Error{ErrorCode::kIo, said.starts_with("IO error")
+                                   ? where + ": " + said
+                                   : text + "If " + too_old + ", " + kNewerRocksDBAdvice};
 }
 
 }  // namespace firn::cli

@@ -6,12 +6,15 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "cli/import/rocksdb_columns.h"
 #include "cli/import/rocksdb_library.h"
+#include "cli/import/rocksdb_options_file.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
 
@@ -19,35 +22,42 @@ namespace firn::cli {
 
 class RocksDBReader {
  public:
-  using Visitor = std::function<Result<void>(std::string_view key, std::string_view value)>;
+  // A plain value is one column without a name.
+  using Visitor =
+      std::function<Result<void>(std::string_view key, std::span<const RocksDBColumn> columns)>;
 
-  explicit RocksDBReader(RocksDBLibrary library) : api_(std::move(library)) {}
+  explicit RocksDBReader(RocksDBLibrary library) : api_(std::move(library)), columns_(api_) {}
 
   // Call once. Returns kBusy if a program has the database open for writing.
   Result<void> Open(const std::string& directory);
 
   const std::vector<std::string>& families() const { return names_; }
-  // Whether DBWithTTL last opened the database. Each value then ends with its time of writing.
-  bool has_ttl() const { return options_text_.find("TtlCompactionFilter") != std::string::npos; }
+  const RocksDBOptionsFile& options() const { return options_; }
+  const std::string& directory() const { return directory_; }
+  const std::string& log_directory() const { return log_directory_; }
+  bool IsReversed(std::string_view family) const;
+  bool HasTimestamps(std::string_view family) const;
 
-  // Visits the live entries of a column family in its order, and stops at the first error.
-  Result<void> ForEach(std::size_t family, const Visitor& visit);
+  // Visits the live entries of a column family in its order or against it, and stops at the first
+  // error. Of versions with timestamps, it visits the latest.
+  Result<void> ForEach(std::size_t family, bool goes_backward, const Visitor& visit);
 
  private:
   using Object = std::unique_ptr<void, void (*)(void*)>;
 
   Result<void> Lock();
-  Result<void> ReadDirectory();
   Result<void> ListFamilies(const void* options);
   Result<void> OpenFamilies(void* options, const std::vector<const void*>& family_options);
-  std::string Option(std::string_view name) const;
   // Frees RocksDB's message, and returns it with advice.
   Result<void> Check(char* error, const std::string& where) const;
+  std::string ComparatorAdvice() const;
 
   const RocksDBLibrary api_;
+  const RocksDBColumns columns_;
   std::string directory_;
-  std::string options_text_;  // The latest OPTIONS file, if there is one.
-  bool has_logs_ = false;
+  std::string log_directory_;
+  RocksDBOptionsFile options_;
+  std::string options_error_;  // Why the library cannot load the OPTIONS file, if it cannot.
   posix::Descriptor lock_;
   std::vector<std::string> names_;
   Object env_{nullptr, nullptr};

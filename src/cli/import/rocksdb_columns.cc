@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An iterator of the C API begins with a pointer to a rocksdb::Iterator. The place of columns()
+// among its virtual functions differs between releases, and some builds hide its symbol, but from
+// 7.7 to 11 it directly follows value(). The place of value() is found by passing the C API an
+// iterator whose virtual functions each return their own place.
+#include "cli/import/rocksdb_columns.h"
+
+#include <array>
+#include <utility>
+
+namespace firn::cli {
+namespace {
+
+template <std::size_t kSlot>
+RocksDBSlice ReportSlot(const void* /*self*/) {
+  return {"", kSlot};
+}
+
+template <std::size_t... kSlots>
+std::size_t FindValueSlot(const RocksDBLibrary& api, std::index_sequence<kSlots...> /*slots*/) {
+  const std::array functions = {&ReportSlot<kSlots>...};
+  const void* const object = functions.data();
+  const void* const iterator = static_cast<const void*>(&object);
+  std::size_t slot = 0;
+  api.iter_value(static_cast<const void*>(&iterator), &slot);
+  return slot;
+}
+
+// How both libstdc++ and libc++ begin a vector.
+struct ColumnVector {
+  const RocksDBColumn* begin;
+  const RocksDBColumn* end;
+};
+
+}  // namespace
+
+RocksDBColumns::RocksDBColumns(const RocksDBLibrary& api)
+    : slot_(FindValueSlot(api, std::make_index_sequence<48>()) + 1) {}
+
+Result<std::span<const RocksDBColumn>> RocksDBColumns::At(const void* iterator,
+                                                          std::string_view value) const {
+  using Function = const ColumnVector* (*)(const void* self);
+  const void* const object = *static_cast<const void* const*>(iterator);
+  const Function* const functions = *static_cast<const Function* const*>(object);
+  const ColumnVector* const vector = functions[slot_](object);
+  const std::span<const RocksDBColumn> columns(vector->begin, vector->end);
+  const bool has_default = !columns.empty() && columns.front().name.size == 0;
+  if (value.size() != (has_default ? columns.front().value.size : 0)) {
+    return Error{ErrorCode::kUnsupported,
+                 "cannot tell wide columns from plain values with this release of RocksDB: name "
+                 "one from 7.8 to 11 with --library"};
+  }
+  return columns;
+}
+
+}  // namespace firn::cli
