@@ -13,3 +13,4 @@ def test_dump(tmp_path: pathlib.Path) -> None:
             assert shown in said
         shell.run("firn dump --data copy | cmp - db.jsonl")
     assert (tmp_path / "orders.csv").read_text() == "\ufeffkey,value\n'7:1001,'9.90\n"
+    assert (tmp_path / "users-table.csv").read_text().startswith("\ufeffid,name,zip\n7,Ann,'01067\n")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # End-to-end tests of the program, with real processes, signals and files. One CTest test per file.
-foreach(name cli import_rocksdb lifecycle open secrets serve tls)
+foreach(name cli dump import_leveldb import_rocksdb lifecycle open secrets serve tls)
   firn_python_test(smoke.${name} quick PYTEST ${name}_test.py)
 endforeach()
 foreach(name bench_cluster demo hostile_input joining kill monitoring stream users)

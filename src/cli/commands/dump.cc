@@ -15,21 +15,26 @@
 #include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
 #include "cli/store/store_command.h"
+#include "cli/store/stores.h"
 #include "cli/transfer/directory_dump.h"
 #include "cli/transfer/dump_writer.h"
+#include "cli/transfer/table_writer.h"
+#include "cli/transfer/value_writer.h"
 
 namespace firn::cli {
 namespace {
 
 constexpr const char* kDumpHelp = R"(Examples:
   firn dump --data db | zstd > db.jsonl.zst
-  firn dump users.csv --prefix user:
+  firn dump users.csv --prefix user: --table
+  firn dump --prefix event: --values
   firn dump --etcd | firn load - --etcd --endpoints other:7101
 
 Reads one snapshot, also while another process writes the directory. JSON Lines keeps every byte,
 keyspace, expiry time and lease. CSV and TSV have two columns, and refuse what 'firn load' could not
-restore. In them, an apostrophe guards each cell that a spreadsheet would run or convert. FILE
-appears only once it is complete and synced.
+restore. --table and --values write the values without their keys. In CSV and TSV, an apostrophe
+guards each cell that a spreadsheet would run or convert. FILE appears only once it is complete and
+synced.
 
 Exit codes: 0 success, 2 usage error or unfit format, 3 unavailable, 4 refused, 6 other failure.)";
 
@@ -44,13 +49,40 @@ struct DumpFlags {
         .Excludes({"--start", "--end"});
     command.Bind("--no-keyspaces", omits_keyspaces, "Dump only the keys outside of keyspaces")
         .Excludes({"--keyspace"});
+    command.Bind("--no-etcd", omits_etcd, "Dump firn.v1 although etcd's API has keys too")
+        .Excludes({"--etcd", "--etcd-endpoint", "--data"});
     command.Bind("--no-expiry", options.drops_expiry, "Omit expiry times and leases");
+    DeclareLayouts(command);
     command.Bind("--plain", options.is_plain, "CSV: for programs; no guards or byte order mark");
     command.Bind("--force", may_replace, "Overwrite an existing file");
     command.Bind("--progress", shows_progress, "Show progress even without a terminal");
   }
 
+  void DeclareLayouts(const Command& command) {
+    command.Bind("--table", is_table, "CSV with a column for each field of the JSON values");
+    command.Bind("--fields", table.fields, "Table: only these fields, in this order")
+        .CommaSeparated();
+    command.Bind("--key-column", table.key_column, "Table: add the keys, under this name");
+    command.Bind("--value-column", table.value_column,
+                 "Table: put values that are no JSON objects under this name");
+    command.Bind("--null", table.null_text, "Table: write null as this text [an empty cell]");
+    table.temp_directory = "/var/tmp";  // Unlike /tmp, it is rarely in memory.
+    DefaultFromEnvironment("TMPDIR", table.temp_directory);
+    command
+        .Bind("--temp-dir", table.temp_directory,
+              "Table: where rows wait for the header [$TMPDIR or /var/tmp]")
+        .Check(ExistingDirectory().Unlisted());
+    command.Bind("--values", lists_values, "Write each value as a line")
+        .Excludes({"--table", "--fields", "--key-column", "--value-column", "--null"});
+  }
+
+  bool writes_table() const {
+    return is_table || !table.fields.empty() || table.key_column || table.value_column ||
+           !table.null_text.empty();
+  }
+
   Result<transfer::DumpOptions> ReadDumpOptions() const {
+    using transfer::FileFormat;
     const std::string extension = transfer::ExtensionOf(path);
     for (const char* other : {"gz", "zst", "xz", "bz2", "zip", "xlsx", "xls", "ods", "parquet"}) {
       if (extension == other) {
@@ -60,8 +92,26 @@ struct DumpFlags {
     }
     transfer::DumpOptions result = options;
     result.format = transfer::FormatNamed(format.empty() ? extension : format)
-                        .value_or(transfer::FileFormat::kJsonLines);
+                        .value_or(writes_table() ? FileFormat::kCsv : FileFormat::kJsonLines);
+    if (writes_table() && result.format == FileFormat::kJsonLines) {
+      return transfer::BadInput(
+          "a table is CSV or TSV: for JSON Lines of the values, add --values instead");
+    }
+    if (lists_values && result.format != FileFormat::kJsonLines) {
+      return transfer::BadInput("--values writes no CSV or TSV: add --table instead");
+    }
     return result;
+  }
+
+  std::unique_ptr<transfer::RecordWriter> NewWriter(const transfer::DumpOptions& read_options,
+                                                    transfer::RecordWriter::Output output) const {
+    if (writes_table()) {
+      return std::make_unique<transfer::TableWriter>(read_options, table, std::move(output));
+    }
+    if (lists_values) {
+      return std::make_unique<transfer::ValueWriter>(read_options, std::move(output));
+    }
+    return std::make_unique<transfer::DumpWriter>(read_options, std::move(output));
   }
 
   Result<KeySpan> ReadSpan(const ClientContext& context) const {
@@ -77,7 +127,11 @@ struct DumpFlags {
   std::string end;
   std::string prefix;
   transfer::DumpOptions options;
+  transfer::TableLayout table;
+  bool is_table = false;
+  bool lists_values = false;
   bool omits_keyspaces = false;
+  bool omits_etcd = false;
   bool may_replace = false;
   bool shows_progress = false;
 };
@@ -109,6 +163,49 @@ Outcome DumpCluster(Store& store, const KeySpan& keys, bool drops_leases,
   return outcome;
 }
 
+// Unlike a hint, this waits for the answer as long as for any other request.
+Reply<bool> HasEtcdKeys(const ClientContext& context) {
+  FIRN_TRY_ASSIGN(const auto status, context.Call(v1::GetStatusRequest()));
+  if (status.etcd_urls().empty()) {  // Another member may serve them, or this one did.
+    v1::GetSpaceUsageRequest request;
+    request.set_api(v1::API_ETCD);
+    const auto usage = context.Call(request);
+    return usage && std::ranges::any_of(usage->apis(), [](const v1::ApiSpace& space) {
+             return space.api() == v1::API_ETCD && space.total().keys() > 0;
+           });
+  }
+  FIRN_TRY_ASSIGN(auto connection, EtcdConnection::Discover(context, context.client_options));
+  bool has_keys = false;
+  FIRN_TRY(NewEtcdStore(std::move(connection))
+               ->Scan({.limit = 1, .keys_only = true},
+                      [&](const StoreEntry&) { return has_keys = true; }));
+  return has_keys;
+}
+
+// Passes records on, and reports progress also while the writer has no output.
+class ObservedSink final : public transfer::RecordSink {
+ public:
+  ObservedSink(transfer::RecordSink& sink, std::function<void()> on_progress)
+      : sink_(sink), on_progress_(std::move(on_progress)) {}
+
+  Result<void> AddKeyspace(std::string_view name, const KeyspaceOptions& options) override {
+    return sink_.AddKeyspace(name, options);
+  }
+  Result<void> Add(const transfer::Record& record) override {
+    unshown_bytes_ += record.key.size() + record.value.size();
+    if (unshown_bytes_ >= transfer::RecordWriter::kOutputBytes) {
+      unshown_bytes_ = 0;
+      on_progress_();
+    }
+    return sink_.Add(record);
+  }
+
+ private:
+  transfer::RecordSink& sink_;
+  const std::function<void()> on_progress_;
+  std::size_t unshown_bytes_ = 0;
+};
+
 class DumpJob {
  public:
   DumpJob(const StoreCommand& command, const DumpFlags& flags, const ClientContext& context)
@@ -117,7 +214,9 @@ class DumpJob {
   int Run() {
     const int exit_code = context_.Report(Dump());
     if (exit_code != kOk && flags_.path == "-" && bytes_ > 0) {
-      context_.Warn("the output is truncated, and 'firn load' will reject it");
+      context_.Warn(flags_.writes_table() || flags_.lists_values
+                        ? "the output is truncated"
+                        : "the output is truncated, and 'firn load' will reject it");
     }
     return exit_code;
   }
@@ -132,34 +231,76 @@ class DumpJob {
       KeepNewFilesPrivate();
     }
     FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store, command_.Open(context_));
+    if (Outcome checked = CheckOtherApi(*store, keys); !std::holds_alternative<int>(checked)) {
+      return checked;
+    }
     if (flags_.path != "-") {
       FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(flags_.path, flags_.may_replace));
       file_.emplace(std::move(file));
     }
+    return Write(*store, keys, options);
+  }
+
+  // Only a dump of the whole cluster claims to hold every key.
+  Outcome CheckOtherApi(Store& store, const KeySpan& keys) const {
+    if (store.kind() == StoreKind::kDirectory || flags_.omits_etcd) {
+      return kOk;
+    }
+    // If the cluster is down, only this request waits for it.
+    FIRN_TRY(store.Scan({.keys = keys, .limit = 1, .keys_only = true},
+                        [](const StoreEntry&) { return false; }));
+    if (store.kind() == StoreKind::kEtcd || !keys.start.empty() || !keys.end.empty()) {
+      command_.PointToOtherApi(context_, keys);
+      return kOk;
+    }
+    const Reply<bool> has_keys = HasEtcdKeys(context_);
+    if (!has_keys) {
+      context_.Warn("cannot tell whether etcd's API has keys, which only --etcd dumps: " +
+                    has_keys.error().context + "; --no-etcd skips this check");
+    } else if (*has_keys) {
+      return transfer::BadInput(
+          "etcd's API has keys, which a dump of firn.v1 would leave out: dump them with --etcd, "
+          "and those of firn.v1 with --no-etcd");
+    }
+    return kOk;
+  }
+
+  Outcome Write(Store& store, const KeySpan& keys, const transfer::DumpOptions& options) {
     ProgressLine progress(context_.streams.err, flags_.shows_progress);
     // On a terminal, progress would mix with the keys.
     const bool has_progress = file_ || ::isatty(::fileno(context_.streams.out)) != 1;
-    const Database* database = store->database();
+    const Database* database = store.database();
     const std::uint64_t all =
         database != nullptr ? transfer::EstimateKeys(*database, ScopeOf(keys)) : 0;
-    transfer::DumpWriter writer(options, [&](std::string_view bytes) {
+    std::unique_ptr<transfer::RecordWriter> writer;
+    const auto show_progress = [&] {
       if (has_progress) {
-        progress.ShowStep("dumping", writer.keys(), all, text::RoundedSize(bytes_ + bytes.size()));
+        progress.ShowStep("dumping", writer->keys(), all, text::RoundedSize(bytes_));
       }
+    };
+    writer = flags_.NewWriter(options, [&](std::string_view bytes) {
+      bytes_ += bytes.size();
+      show_progress();
       return Append(bytes);
     });
-    if (Outcome read = ReadKeys(*store, keys, writer); !std::holds_alternative<int>(read)) {
+    ObservedSink sink(*writer, show_progress);
+    if (Outcome read = ReadKeys(store, keys, sink); !std::holds_alternative<int>(read)) {
       return read;
     }
-    FIRN_TRY(writer.Finish());
+    FIRN_TRY(writer->Finish());
+    if (file_) {
+      FIRN_TRY(file_->Finish());
+    }
+    progress.Clear();
+    if (const std::string note = writer->Note(); !note.empty()) {
+      context_.Warn(note);
+    }
     if (!file_) {
       return kOk;
     }
-    FIRN_TRY(file_->Finish());
-    progress.Clear();
     return context_.PrintResult(
-        {{"file", flags_.path}, {"keys", writer.keys()}, {"size_bytes", bytes_}},
-        flags_.path + ": " + transfer::Counted(writer.keys(), "key") + ", " +
+        {{"file", flags_.path}, {"keys", writer->keys()}, {"size_bytes", bytes_}},
+        flags_.path + ": " + transfer::Counted(writer->keys(), "key") + ", " +
             text::RoundedSize(bytes_) + "\n");
   }
 
@@ -183,7 +324,6 @@ class DumpJob {
   }
 
   Result<void> Append(std::string_view bytes) {
-    bytes_ += bytes.size();
     if (file_) {
       return file_->Append(bytes);
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/transfer/dump_writer.h"
 
-#include <algorithm>
 #include <array>
 #include <charconv>
 #include <utility>
@@ -9,18 +8,13 @@
 #include "base/check.h"
 #include "base/invisible.h"
 #include "base/saved_text.h"
-#include "base/text/ascii.h"
 #include "base/text/base64.h"
+#include "cli/transfer/cell_text.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/spreadsheet_guard.h"
 #include "cli/transfer/text_input.h"
 
 namespace firn::transfer {
-namespace {
-
-constexpr std::size_t kOutputBytes = std::size_t{256} << 10;
-
-}  // namespace
 
 DumpWriter::DumpWriter(const DumpOptions& options, Output output)
     : options_(options),
@@ -35,8 +29,7 @@ DumpWriter::DumpWriter(const DumpOptions& options, Output output)
 
 Result<void> DumpWriter::AddKeyspace(std::string_view name, const KeyspaceOptions& options) {
   if (options_.format != FileFormat::kJsonLines) {
-    return BadInput("CSV and TSV cannot hold keyspaces such as " + Quoted(name) +
-                    ": dump as JSON Lines, or add --keyspace or --no-keyspaces");
+    return UnfitKeyspace(name, "CSV and TSV");
   }
   buffer_ += '{';
   AppendField("keyspace", name);
@@ -55,8 +48,8 @@ Result<void> DumpWriter::AddKeyspace(std::string_view name, const KeyspaceOption
 Result<void> DumpWriter::Add(const Record& record) {
   if (options_.format == FileFormat::kJsonLines) {
     AppendObject(record);
-  } else if (const Result<void> added = AppendRow(record); !added) {
-    return BadInput("the key " + Quoted(record.key) + " " + added.error().context);
+  } else {
+    FIRN_TRY(AboutKey(record, AppendRow(record)));
   }
   ++keys_;
   if (buffer_.size() >= kOutputBytes) {
@@ -102,35 +95,19 @@ void DumpWriter::AppendObject(const Record& record) {
 }
 
 Result<void> DumpWriter::AppendCell(std::string_view text, bool is_key) {
-  if (!IsValidUtf8(text) || text.find('\0') != std::string_view::npos) {
-    return BadInput("has binary data, which CSV and TSV cannot hold: dump as JSON Lines");
-  }
   if (options_.is_plain && WithoutGuard(text).size() != text.size()) {
     return BadInput("has the text " + Quoted(text) +
                     ", whose apostrophe a load would remove: dump without --plain");
   }
-  // A spreadsheet may split at any of these separators. A bare "key" would repeat the header.
-  const auto is_special = [](char c) {
-    return c == '"' || c == ',' || c == ';' || c == '\t' || c == '\r' || c == '\n';
-  };
-  const bool is_quoted =
-      std::ranges::any_of(text, is_special) || text::Trim(text).size() != text.size() ||
-      (is_key && (text.empty() || text == "key" || text.starts_with(kByteOrderMark)));
-  buffer_.append(is_quoted ? 1 : 0, '"');
-  buffer_.append(!options_.is_plain && NeedsGuard(text) ? 1 : 0, '\'');
-  for (std::size_t quote = text.find('"'); quote != text.npos; quote = text.find('"')) {
-    buffer_.append(text.substr(0, quote + 1)) += '"';
-    text.remove_prefix(quote + 1);
-  }
-  buffer_.append(text).append(is_quoted ? 1 : 0, '"');
-  return {};
+  // A bare "key" would repeat the header.
+  return AppendCellText(
+      buffer_, text,
+      {.is_guarded = !options_.is_plain && NeedsGuard(text),
+       .is_quoted = is_key && (text.empty() || text == "key" || text.starts_with(kByteOrderMark))});
 }
 
 Result<void> DumpWriter::AppendRow(const Record& record) {
-  if ((record.expires_at_ms != 0 || record.lease != 0) && !options_.drops_expiry) {
-    return BadInput(
-        "expires, which CSV and TSV cannot hold: dump as JSON Lines, or add --no-expiry");
-  }
+  FIRN_TRY(CheckPermanent(record, options_, "CSV and TSV"));
   FIRN_TRY(AppendCell(record.key, true));
   cut_ = buffer_.size();
   buffer_ += separator_;

@@ -6,32 +6,21 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 
-#include "cli/transfer/file_format.h"
-#include "cli/transfer/record.h"
+#include "cli/transfer/record_writer.h"
 
 namespace firn::transfer {
 
-struct DumpOptions {
-  FileFormat format = FileFormat::kJsonLines;
-  bool is_plain = false;  // CSV and TSV get no byte order mark and no guards.
-  bool drops_expiry = false;
-};
-
-class DumpWriter final : public RecordSink {
+class DumpWriter final : public RecordWriter {
  public:
-  using Output = std::function<Result<void>(std::string_view bytes)>;
-
   DumpWriter(const DumpOptions& options, Output output);
 
   Result<void> AddKeyspace(std::string_view name, const KeyspaceOptions& options) override;
   Result<void> Add(const Record& record) override;
-  Result<void> Finish();
-
-  std::uint64_t keys() const { return keys_; }
+  Result<void> Finish() override;
+  std::uint64_t keys() const override { return keys_; }
 
  private:
   void AppendField(std::string_view name, std::string_view bytes);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "base/text/ascii.h"
 #include "cli/transfer/text_input.h"
@@ -69,6 +70,11 @@ bool NeedsGuard(std::string_view text) {
   const std::string word = text::LowerCase(text::Trim(text).substr(0, 6));
   return text.substr(0, 1).find_first_of("=+-@#") == 0 || word == "true" || word == "false" ||
          LooksLikeNumberOrDate(text);
+}
+
+bool NumberNeedsGuard(std::string_view number) {
+  return std::cmp_greater(std::ranges::count_if(number, IsDigit), kExactDigits) ||
+         number.find_first_of("eE") != std::string_view::npos;
 }
 
 }  // namespace firn::transfer

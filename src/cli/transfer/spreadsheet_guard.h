@@ -12,6 +12,9 @@ namespace firn::transfer {
 // whole numbers, which a spreadsheet shows and saves unchanged.
 bool NeedsGuard(std::string_view text);
 
+// For a JSON number, which is meant to be one: true only if a spreadsheet may lose its digits.
+bool NumberNeedsGuard(std::string_view number);
+
 // Removes the apostrophe only where a dump would have added it, so 'tis stays.
 inline std::string_view WithoutGuard(std::string_view cell) {
   return cell.starts_with('\'') && NeedsGuard(cell.substr(1)) ? cell.substr(1) : cell;
