@@ -5,6 +5,7 @@
 // must use system calls, which can report the error.
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <linux/falloc.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 

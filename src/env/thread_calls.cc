@@ -41,7 +41,10 @@ void NameThisThread(const char* name) { ::pthread_setname_np(::pthread_self(), n
 
 void LowerPriorityOfThisThread() {
   constexpr int kLowPriority = 10;  // The default of nice(1).
-  ::setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)), kLowPriority);
+  const auto thread = static_cast<id_t>(::syscall(SYS_gettid));
+  if (::getpriority(PRIO_PROCESS, thread) < kLowPriority) {  // Root could also raise it.
+    ::setpriority(PRIO_PROCESS, thread, kLowPriority);
+  }
 }
 
 std::chrono::nanoseconds TimeSinceBoot() { return ReadClock(CLOCK_BOOTTIME); }
