@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads a file as `firn load` does: as a dump, and with named fields. Whatever loads must survive
-// a dump and a second load unchanged.
+// Reads a file as `firn load` does: as a dump, and with the flags for each kind of file. The result
+// must not depend on the pieces that the file arrives in, and whatever loads must survive a dump
+// and a second load unchanged.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -14,9 +15,19 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   namespace transfer = firn::transfer;
   const std::string file(reinterpret_cast<const char*>(data), size);
-  for (const transfer::InputOptions& options :
-       {transfer::InputOptions{}, transfer::InputOptions{.key_fields = {"id"}},
-        transfer::InputOptions{.key_fields = {"id", "a.b"}, .value_field = "a"}}) {
+  using Options = transfer::InputOptions;
+  for (const Options& options :
+       {Options{}, Options{.key_fields = {"id"}},
+        Options{.key_fields = {"id", "a.b"}, .value_field = "a"},
+        Options{.numbers_rows = true, .trims = true},
+        Options{.key_fields = {"id"}, .array_field = "a.b"},
+        Options{.key_fields = {"index"}, .transposes = true, .memory_bytes = 4 << 20},
+        Options{.key_fields = {"id"}, .escapes = transfer::Escapes::kAll, .null_text = ""},
+        Options{.numbers_rows = true, .header_rows = 2, .escapes = transfer::Escapes::kQuotes}}) {
+    const std::string whole = transfer::ListFile(transfer::SourceOfBytes(file), options, true);
+    const std::string pieces = transfer::ListFile(transfer::SourceOfBytes(file, 5), options, true);
+    FIRN_CHECK(whole == pieces || (whole.starts_with("error") && pieces.starts_with("error")),
+               pieces);
     transfer::ListingSink loaded;
     if (!transfer::ReadRecords("f", transfer::SourceOfBytes(file), options, loaded)) {
       continue;

@@ -10,4 +10,4 @@ def test_load(tmp_path: pathlib.Path) -> None:
     with Shell(tmp_path) as shell:
         said = shell.follow("load.md")
         for shown in re.findall(r"```text\n(.*?)```", (DOCS / "load.md").read_text(), re.DOTALL):
-            assert shown in said
+            assert shown.rstrip() in said  # `get --raw` adds no line end.

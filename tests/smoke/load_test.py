@@ -4,6 +4,7 @@ import base64
 import fcntl
 import json
 import os
+import pathlib
 import pty
 import random
 import re
@@ -12,7 +13,7 @@ import subprocess
 
 import pytest
 
-from program import PROGRAM, clean_environment, run
+from program import PROGRAM, clean_environment, run, try_run
 from servers import ETCD, Etcd, Firn
 from waiting import SECONDS_MAX, until
 from wire import Wire
@@ -74,6 +75,70 @@ def test_a_bad_file_writes_nothing():
         "loaded 2 keys, ignored 1 duplicate row\n")
     assert firn("dump", "--data", "db", "--keyspace", "s", "--format", "tsv", "--plain") == (
         "key\tvalue\n1\tc\n2\tb\n")
+
+
+def write_files(**files):
+    for name, text in files.items():
+        pathlib.Path(name).write_bytes(text.encode("latin-1"))
+
+
+def values_of(*flags):
+    return {row["key"]: row["value"] for row in map(json.loads, firn("dump", *flags).splitlines())}
+
+
+def test_several_files_are_one_load_and_errors_name_the_file():
+    write_files(a="id,n\n1,a\n2,b\n", b="n;id\nc;3\n", c='[{"id":4,"n":"d"},{"id":2,"n":"e"}]')
+    load = ("load", "a", "b", "c", "--value", "n", "--data", "db")
+    assert 'c, line 1, item 2: the key "2" is also in a, line 3' in firn(
+        *load, "--key", "id", exit_code=2)
+    assert "missing" in firn(*load, "missing", "--key", "id", exit_code=6)
+    assert not os.path.exists("db")
+    firn(*load, "--key", "id", "--duplicates", "last")
+    assert values_of("--data", "db") == {"1": "a", "2": "e", "3": "c", "4": "d"}
+    firn(*load, "--number-rows", "--keyspace", "numbered")
+    assert values_of("--data", "db", "--keyspace", "numbered") == {
+        f"{number:012}": value for number, value in enumerate("abcde", 1)}
+
+
+@pytest.mark.parametrize("keep, value", [("first", "2"), ("last", "1")])
+def test_duplicates_on_one_line_keep_their_order(keep, value):
+    firn("load", "-", "--key", "id", "--value", "n", "--data", "db", "--duplicates", keep,
+         given='[{"id":1,"n":2},{"id":1,"n":3},{"id":1,"n":1}]')
+    assert values_of("--data", "db") == {"1": value}
+
+
+def test_bad_rows_are_set_aside_with_their_origin_and_text():
+    long_key = "k" * 70_000
+    write_files(a=f"id,n\n1,a\n2,b,c\n3,\xe9\n{long_key},d\n", b='[{"id":4},\n{"n":5}]')
+    load = ("load", "a", "b", "--data", "db", "--bad-rows")
+    assert "would overwrite the input b" in firn(*load, "./b", "--force", exit_code=2)
+    said = firn("load", "b", "--key", "x", "--data", "db", "--bad-rows", "bad", exit_code=2)
+    assert 'every row is bad, starting with b, line 1, item 1: no field "x"' in said
+    assert sorted(os.listdir()) == ["a", "b"]
+
+    load = (*load, "bad", "--key", "id")
+    assert firn(*load) == "loaded 2 keys, set 4 bad rows aside in bad\n"
+    assert list(values_of("--data", "db")) == ["1", "4"]
+    rows = [json.loads(line) for line in pathlib.Path("bad").read_text().splitlines()]
+    for row, cause in zip(rows, ("expected 2 cells", "not UTF-8", "the limit is", "no field")):
+        assert cause in row.pop("cause")
+    assert rows == [{"file": "a", "line": 3, "text": "2,b,c"},
+                    {"file": "a", "line": 4, "text_base64": "Myzp"},
+                    {"file": "a", "line": 5, "text": f"{long_key},d"},
+                    {"file": "b", "line": 2, "item": 2, "text": '{"n":5}'}]
+    assert "--force" in firn(*load, exit_code=6)
+    assert json.loads(firn(*load, "--force", "--json"))["bad_rows"] == 4
+
+
+def test_an_empty_dump_loads_if_it_is_marked_and_a_failed_one_never(node):
+    firn("load", "-", "--data", "db", given=numbered(1, 4))
+    assert firn("dump", "--data", "db", "--mark-empty") == numbered(1, 4)
+    empty = firn("dump", "--data", "db", "--prefix", "none", "--mark-empty")
+    for target in (("--data", "copy"), node.flags, (*node.flags, "--etcd")):
+        assert firn("load", "-", *target, given=empty) == "loaded 0 keys\n"
+    failed = try_run("dump", "--data", "missing", "--mark-empty")
+    assert failed.returncode != 0
+    assert "--mark-empty" in firn("load", "-", "--data", "copy", given=failed.stdout, exit_code=2)
 
 
 def test_a_dump_appears_only_when_complete_and_replaces_nothing():
@@ -196,14 +261,35 @@ def check_report_and_resume(said, rows, flags):
     assert firn("dump", *flags) == "".join(rows)
 
 
-def test_a_refused_batch_is_named_and_the_load_resumes():
+def test_a_refused_key_is_named_and_the_load_resumes(node):
+    def log_in(user):
+        token = firn("etcd", "token", *node.flags, "--user", user, given="password")
+        return "--token", token.strip()
+    for line in ("user add root", "user grant root root", "user add ann", "role add some",
+                 "role grant some write --key k --end k000200", "user grant ann some", "auth enable"):
+        firn(*line.split(), *node.flags, given="password")
     rows = numbered(300, 8).splitlines(keepends=True)
-    bad = [*rows[:200], *(lines_of({"key": f"k{i:06}", "value": "v" * 5000}) for i in range(200, 300))]
-    with Firn(tick="10ms", etcd_request_max="128KiB") as node:
-        flags = ("--endpoints", node.addresses["client"], "--etcd")
-        said = firn("load", "-", *flags, given="".join(bad), exit_code=2)
-        assert 'not written: 172 keys, from "k000128" (line 129) on' in said
-        check_report_and_resume(said, rows, flags)
+    flags = (*node.flags, "--etcd")
+    said = firn("load", "-", *flags, *log_in("ann"), given="".join(rows), exit_code=4)
+    assert 'not written: 100 keys, from "k000200" (line 201) on' in said
+    check_report_and_resume(said, rows, (*flags, *log_in("root")))
+
+
+def test_batches_shrink_to_the_limits_of_the_cluster():
+    dump = numbered(300, 5000)
+    with Firn(tick="10ms", etcd_request_max="128KiB", value_max="128KiB", batch_max="256KiB") as node:
+        own = ("--endpoints", node.addresses["client"])
+        for flags in (own, (*own, "--etcd")):
+            assert firn("load", "-", *flags, given=dump) == "loaded 300 keys\n"
+            assert firn("dump", *flags) == dump
+
+
+def test_a_load_above_the_quota_writes_nothing_and_raises_no_alarm():
+    with Firn(tick="10ms", etcd_quota="1MiB") as node:
+        load = ("load", "-", "--endpoints", node.addresses["client"], "--etcd")
+        said = firn(*load, given=numbered(300, 5000), exit_code=4)
+        assert "of the cluster's quota is left" in said and "written: no keys" in said
+        assert firn(*load, given=numbered(30, 5000)) == "loaded 30 keys\n"
 
 
 def test_a_row_above_a_limit_of_the_cluster_writes_nothing():
@@ -227,7 +313,8 @@ def test_a_load_that_stops_midway_says_what_is_written(node, tmp_path, fault):
     # The pipe has room for the first line of progress, so the load waits at the second.
     errors, sink = os.pipe()
     os.write(sink, b"\n" * (fcntl.fcntl(sink, fcntl.F_SETPIPE_SZ, 1) - 30))
-    with (start("load", "rows", *flags, "--progress", "--timeout", "3", stderr=sink) as load,
+    with (start("load", "rows", *flags, "--bad-rows", "bad", "--progress", "--timeout", "3",
+                stderr=sink) as load,
           open(errors, encoding="utf-8") as report):
         os.close(sink)
         until(lambda: firn("count", *flags) == "640\n", "five batches", node)
@@ -242,13 +329,15 @@ def test_a_load_that_stops_midway_says_what_is_written(node, tmp_path, fault):
     check_report_and_resume(said, dump.splitlines(keepends=True), flags)
 
 
+def peak_mib(*words):
+    """A small process starts the program, which inherits the peak of its parent."""
+    script = ("import os, resource, sys; os.spawnv(os.P_WAIT, sys.argv[1], sys.argv[1:]) and "
+              "sys.exit(1); print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
+    said = subprocess.check_output(["python3", "-c", script, PROGRAM, *words], text=True)
+    return int(said.split()[-1]) / 1024
+
+
 def test_memory_does_not_grow_with_the_input(tmp_path):
-    def peak_mib(*words):
-        """A small process starts the program, which inherits the peak of its parent."""
-        script = ("import os, resource, sys; os.spawnv(os.P_WAIT, sys.argv[1], sys.argv[1:]) and "
-                  "sys.exit(1); print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
-        said = subprocess.check_output(["python3", "-c", script, PROGRAM, *words], text=True)
-        return int(said.split()[-1]) / 1024
     peaks = []
     for rows in (200_000, 2_000_000):
         with (tmp_path / "rows").open("w") as file:
@@ -258,3 +347,18 @@ def test_memory_does_not_grow_with_the_input(tmp_path):
                       peak_mib("dump", "/dev/null", "--data", f"{rows}")))
     assert peaks[1][0] < peaks[0][0] + 8 and peaks[1][1] < peaks[0][1] + 16, peaks
     assert peaks[1][0] < peak_mib("version") + 16 + 12, peaks
+
+
+@pytest.mark.parametrize("flag", ["--array=rows", "--transpose"])
+def test_memory_does_not_grow_with_one_line_of_json(tmp_path, flag):
+    numbers = range(400_000)
+    with (tmp_path / "rows").open("w") as file:
+        if flag == "--transpose":
+            json.dump({"id": {n: n for n in numbers}, "text": {n: f"{n:0200}" for n in numbers}}, file)
+        else:
+            rows = [{"id": n, "text": f"{n:0200}"} for n in numbers]
+            json.dump({"other": rows, "rows": rows}, file)
+    assert peak_mib("load", "rows", flag, "--key", "id", "--data", "db", "--memory", "16MiB") < (
+        peak_mib("version") + 16 + 12)
+    assert firn("count", "--data", "db") == "400000\n"
+    assert flag.split("=")[0] in firn("load", "rows", "--key", "id", "--data", "db", exit_code=2)

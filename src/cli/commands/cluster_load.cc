@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/common/notation.h"
 
 namespace firn::cli {
@@ -17,14 +18,15 @@ ClusterLoad::Row ClusterLoad::RowOf(const transfer::Record& record) {
           .value = std::string(record.value),
           .lease = record.lease,
           .lease_ttl = record.lease_ttl,
-          .line = record.line};
+          .origin = record.origin};
 }
 
-std::string ClusterLoad::NameOf(const Row& row) {
-  return transfer::Quoted(row.key) + " (line " + std::to_string(row.line) + ")";
+std::string ClusterLoad::NameOf(const Row& row) const {
+  return transfer::Quoted(row.key) + " (" + staged_.Describe(row.origin) + ")";
 }
 
-// firn.v1 limits the value, etcd's API the whole row, and both the key. Also counts skipped keys.
+// firn.v1 limits the value, etcd's API the whole row, and both the key. Also counts skipped keys,
+// and the bytes of the others.
 Result<std::vector<ClusterLoad::Row>> ClusterLoad::FindLargestRows(const std::string& first_key,
                                                                    const Progress& progress) {
   constexpr std::size_t kUncheckedBytesMax = 1'024;
@@ -36,6 +38,7 @@ Result<std::vector<ClusterLoad::Row>> ClusterLoad::FindLargestRows(const std::st
   FIRN_TRY(staged_.ForEach([&](const transfer::Record& record) -> Result<void> {
     const bool is_skipped = record.key < first_key;
     skipped_ += is_skipped ? 1 : 0;
+    store_bytes_ += is_skipped ? 0 : record.key.size() + record.value.size() + kEntryOverheadBytes;
     const std::array sizes{record.key.size(),
                            record.value.size() + (is_etcd ? record.key.size() : 0)};
     for (std::size_t i = 0; i < sizes.size() && !is_skipped; ++i) {
@@ -61,9 +64,23 @@ Reply<Done> ClusterLoad::CheckSizes(const std::vector<Row>& rows) {
   return Done{};
 }
 
+// A write above the quota raises an alarm that stops the writes of all clients. A key that is
+// replaced frees nothing until its history is compacted.
+Reply<Done> ClusterLoad::CheckQuota() {
+  FIRN_TRY_ASSIGN(const std::optional<std::uint64_t> left, store_.QuotaLeft());
+  if (!left || store_bytes_ <= *left) {
+    return Done{};
+  }
+  return client::Failure{client::FailureKind::kRefused,
+                         "the load needs about " + text::RoundedSize(store_bytes_) + ", but only " +
+                             text::RoundedSize(*left) +
+                             " of the cluster's quota is left: raise the quota, or free space"};
+}
+
 Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress) {
   {
     FIRN_TRY_ASSIGN(const std::vector<Row> largest, FindLargestRows(first_key, progress));
+    FIRN_TRY(CheckQuota());
     FIRN_TRY(CheckSizes(largest));
   }
   // Larger batches would hold up other clients, and need memory beyond --memory.
@@ -84,8 +101,8 @@ Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress)
       return {};
     }
     const std::size_t bytes = record.key.size() + record.value.size() + kEntryOverheadBytes;
-    if (!batch_.empty() &&
-        (batch_.size() == limits.entries || batch_bytes_ + bytes > limits.bytes)) {
+    if (!batch_.empty() && (batch_.size() >= std::min(limits.entries, request_rows_max_) ||
+                            batch_bytes_ + bytes > limits.bytes)) {
       FIRN_TRY(write());
     }
     batch_.push_back(RowOf(record));
@@ -98,9 +115,9 @@ Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress)
   return loaded ? Outcome(kOk) : failure ? Outcome(*failure) : Outcome(loaded.error());
 }
 
-Reply<std::vector<StoreEntry>> ClusterLoad::EntriesOfBatch() {
+Reply<std::vector<StoreEntry>> ClusterLoad::EntriesOf(std::span<const Row> rows) {
   std::vector<StoreEntry> entries;
-  for (const Row& row : batch_) {
+  for (const Row& row : rows) {
     if (row.lease != 0 && !leases_.contains(row.lease)) {
       FIRN_TRY_ASSIGN(leases_[row.lease], store_.GrantLease(std::chrono::seconds(row.lease_ttl)));
     }
@@ -116,7 +133,7 @@ Reply<bool> ClusterLoad::ForgetEndedLeases() {
   bool has_found = false;
   std::set<std::int64_t> asked;
   for (const Row& row : batch_) {
-    if (row.lease != 0 && leases_[row.lease] != 0 && asked.insert(row.lease).second) {
+    if (leases_.contains(row.lease) && leases_[row.lease] != 0 && asked.insert(row.lease).second) {
       FIRN_TRY_ASSIGN(const auto ttl, store_.LeaseTtl(leases_[row.lease]));
       leases_[row.lease] = ttl ? leases_[row.lease] : 0;
       has_found = has_found || !ttl;
@@ -125,28 +142,34 @@ Reply<bool> ClusterLoad::ForgetEndedLeases() {
   return has_found;
 }
 
+// A cluster does not tell its limits for a request, so a refused batch is halved until it passes
+// or one row is to blame.
 Reply<Done> ClusterLoad::WriteBatch() {
   using client::FailureKind;
-  while (true) {
-    FIRN_TRY_ASSIGN(const std::vector<StoreEntry> entries, EntriesOfBatch());
+  while (!batch_.empty()) {
+    const auto rows = std::span(batch_).first(std::min(batch_.size(), request_rows_max_));
+    FIRN_TRY_ASSIGN(const std::vector<StoreEntry> entries, EntriesOf(rows));
     const Reply<WriteOutcome> written = entries.empty() ? WriteOutcome() : store_.Write(entries);
     if (written) {
       written_ += entries.size();
-      expired_ += batch_.size() - entries.size();
-      last_written_ = batch_.back().key;
-      batch_.clear();
-      batch_bytes_ = 0;
-      return Done{};
+      expired_ += rows.size() - entries.size();
+      last_written_ = rows.back().key;
+      batch_.erase(batch_.begin(), batch_.begin() + std::ssize(rows));
+      continue;
     }
     const FailureKind kind = written.error().kind;
     if (kind != FailureKind::kInvalid && kind != FailureKind::kRefused) {
-      is_in_doubt_ = kind != FailureKind::kUnavailable;
+      rows_in_doubt_ = kind == FailureKind::kUnavailable ? 0 : rows.size();
       return written.error();
     }
-    if (const Reply<bool> has_forgotten = ForgetEndedLeases(); !has_forgotten || !*has_forgotten) {
+    const Reply<bool> has_forgotten = ForgetEndedLeases();
+    if (!has_forgotten || (!*has_forgotten && rows.size() == 1)) {
       return written.error();
     }
+    request_rows_max_ = *has_forgotten ? request_rows_max_ : rows.size() / 2;
   }
+  batch_bytes_ = 0;
+  return Done{};
 }
 
 std::string ClusterLoad::DescribeWritten() const {
@@ -156,17 +179,17 @@ std::string ClusterLoad::DescribeWritten() const {
                                    : "written: " + Counted(written_, "key") + ", up to " +
                                          Quoted(last_written_) + " in key order\n";
   std::uint64_t left = staged_.keys() - skipped_ - written_ - expired_;
-  if (is_in_doubt_) {
-    left -= batch_.size();
-    text += "unknown: all or none of the " + Counted(batch_.size(), "key") + " from " +
-            NameOf(batch_.front()) + " to " + NameOf(batch_.back()) + "\n";
+  if (rows_in_doubt_ > 0) {
+    left -= rows_in_doubt_;
+    text += "unknown: all or none of the " + Counted(rows_in_doubt_, "key") + " from " +
+            NameOf(batch_.front()) + " to " + NameOf(batch_[rows_in_doubt_ - 1]) + "\n";
   }
   text += "not written: " + Counted(left, "key");
   if (batch_.empty()) {  // The load failed before the first key.
     return unchecked_.empty() ? text : text + ", because the check of " + unchecked_ + " failed";
   }
   if (left > 0) {
-    text += is_in_doubt_ ? " after those" : ", from " + NameOf(batch_.front()) + " on";
+    text += rows_in_doubt_ > 0 ? " after those" : ", from " + NameOf(batch_.front()) + " on";
   }
   return text + "\nto resume, repeat the load with --resume-from " +
          Write(Notation::kHex, batch_.front().key);

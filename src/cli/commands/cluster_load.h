@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,7 +25,8 @@ class ClusterLoad {
 
   ClusterLoad(transfer::StagedLoad& staged, Store& store) : staged_(staged), store_(store) {}
 
-  // Skips the keys before `first_key`. Writes nothing if a row is too large for the cluster.
+  // Skips the keys before `first_key`. Writes nothing if a row is too large for the cluster, or the
+  // rows are too large for its quota.
   Outcome Run(const std::string& first_key, const Progress& progress);
 
   std::uint64_t written_keys() const { return written_; }
@@ -39,15 +41,16 @@ class ClusterLoad {
     std::string value;
     std::int64_t lease;  // As the file names it.
     std::int64_t lease_ttl;
-    std::uint64_t line;
+    transfer::Origin origin;
   };
 
   static Row RowOf(const transfer::Record& record);
-  static std::string NameOf(const Row& row);
+  std::string NameOf(const Row& row) const;
   Result<std::vector<Row>> FindLargestRows(const std::string& first_key, const Progress& progress);
   Reply<Done> CheckSizes(const std::vector<Row>& rows);
+  Reply<Done> CheckQuota();
   Reply<Done> WriteBatch();
-  Reply<std::vector<StoreEntry>> EntriesOfBatch();
+  Reply<std::vector<StoreEntry>> EntriesOf(std::span<const Row> rows);
   // Returns whether it found any.
   Reply<bool> ForgetEndedLeases();
 
@@ -55,13 +58,15 @@ class ClusterLoad {
   Store& store_;
   std::vector<Row> batch_;
   std::size_t batch_bytes_ = 0;
+  std::size_t request_rows_max_ = SIZE_MAX;      // Shrinks if the cluster refuses a batch.
+  std::uint64_t store_bytes_ = 0;                // What the rows add to the store.
   std::map<std::int64_t, std::int64_t> leases_;  // From the file's ID to the new one; 0 once ended.
   std::uint64_t skipped_ = 0;
   std::uint64_t written_ = 0;
   std::uint64_t expired_ = 0;
   std::string last_written_;
-  std::string unchecked_;  // The row whose size check has failed.
-  bool is_in_doubt_ = false;
+  std::string unchecked_;          // The row whose size check has failed.
+  std::size_t rows_in_doubt_ = 0;  // At the start of batch_.
 };
 
 }  // namespace firn::cli

@@ -54,6 +54,7 @@ struct DumpFlags {
     command.Bind("--no-expiry", options.drops_expiry, "Omit expiry times and leases");
     DeclareLayouts(command);
     command.Bind("--plain", options.is_plain, "CSV: for programs; no guards or byte order mark");
+    command.Bind("--mark-empty", marks_empty, "Write [] instead of nothing, so that it loads");
     command.Bind("--force", may_replace, "Overwrite an existing file");
     command.Bind("--progress", shows_progress, "Show progress even without a terminal");
   }
@@ -132,6 +133,7 @@ struct DumpFlags {
   bool lists_values = false;
   bool omits_keyspaces = false;
   bool omits_etcd = false;
+  bool marks_empty = false;
   bool may_replace = false;
   bool shows_progress = false;
 };
@@ -288,6 +290,12 @@ class DumpJob {
       return read;
     }
     FIRN_TRY(writer->Finish());
+    // A load refuses empty input, because a dump that fails at its start leaves the same.
+    if (flags_.marks_empty && bytes_ == 0) {
+      constexpr std::string_view kEmptyArray = "[]\n";
+      bytes_ = kEmptyArray.size();
+      FIRN_TRY(Append(kEmptyArray));
+    }
     if (file_) {
       FIRN_TRY(file_->Finish());
     }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn load` reads a whole file into a StagedLoad, and only then writes it to its target.
-#include <fcntl.h>
-#include <sys/stat.h>
+// `firn load` reads all its files into a StagedLoad, and only then writes to its target.
 #include <unistd.h>
 
 #include <atomic>
@@ -11,10 +9,10 @@
 
 #include "base/check.h"
 #include "base/list_items.h"
-#include "base/text/ascii.h"
-#include "base/text/byte_size.h"
 #include "cli/commands/cluster_load.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/load_flags.h"
+#include "cli/commands/load_input.h"
 #include "cli/common/file_owner.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
@@ -22,7 +20,6 @@
 #include "cli/common/progress_line.h"
 #include "cli/store/store_command.h"
 #include "cli/transfer/directory_load.h"
-#include "cli/transfer/file_reader.h"
 #include "env/posix_descriptor.h"
 #include "replica/types/command.h"
 #include "server/config/setting_values.h"
@@ -33,14 +30,16 @@ namespace {
 constexpr const char* kLoadHelp = R"(Examples:
   firn load users.csv --key id --key-prefix user: --data db
   firn load orders.jsonl.gz --key customer.id,order
+  firn load places.geojson --array features --key properties.id
+  firn load events-*.csv --number-rows --bad-rows bad.jsonl
   firn dump --data db | firn load - --data copy
 
-Reads JSON Lines, CSV or TSV, also from gzip or zstd. With --key, the value is the whole row as a
-JSON object, or the field that --value names. Without it, FILE must be written by 'firn dump'.
-Existing keys are replaced. --data creates the database and the keyspace if they are missing.
+Reads JSON, JSON Lines, CSV or TSV, also from gzip or zstd. With --key or --number-rows, the value
+is the whole row as a JSON object, or the field that --value names. Otherwise FILE must be written
+by 'firn dump'. Existing keys are replaced. --data creates a missing database or keyspace.
 
-The whole file is checked and sorted first, so a bad file writes nothing. Any other failure says
-which keys were written.
+All files are checked and sorted first, so a bad file writes nothing. Where a file can be read in
+two ways, the error names the flags that decide. Any other failure says which keys were written.
 
 Exit codes: 0 success, 2 usage error or bad file, 3 unavailable, 4 refused, 5 outcome unknown,
 6 other failure.)";
@@ -76,90 +75,14 @@ void HandleLoadSignals() {
   }
 }
 
-struct LoadFlags {
-  void Declare(const Command& command) {
-    command.Bind("FILE", path, "Input file, or - for standard input").Required();
-    command.Bind("--key", key_fields, "Comma-separated fields that make the key");
-    command.Bind("--key-prefix", key_prefix, "Put this before every key");
-    command.Bind("--key-separator", input.key_separator, "Put this between the fields of a key")
-        .ShowDefault();
-    command.Bind("--value", input.value_field, "Field that is the value [the row, as JSON]");
-    command.Bind("--duplicates", duplicates, "If rows share a key: fail, or keep the first or last")
-        .Check(OneOf({"fail", "first", "last"}))
-        .ShowDefault();
-    command.Bind("--no-expiry", drops_expiry, "Ignore the expiry times and leases of a dump");
-    command.Bind("--format", format, "Format of FILE [by its name or content]")
-        .Check(OneOf({"jsonl", "csv", "tsv"}));
-    command.Bind("--encoding", input.encoding, "Encoding, such as windows-1252 [UTF-8 or UTF-16]");
-    command.Bind("--skip", skipped_lines, "Ignore this many lines at the start");
-    command.Bind("--separator", separator, "CSV: one character, or 'tab' [by the header]");
-    command.Bind("--columns", columns, "CSV: comma-separated names, if there is no header");
-    command.Bind("--no-quotes", ignores_quotes, "CSV: quotes are ordinary characters");
-    command.Bind("--trim", input.trims, "CSV: remove the spaces around cells");
-    command.Bind("--memory", memory, "Memory for sorting and writing, at least 8MiB").ShowDefault();
-    command
-        .Bind("--temp-dir", temp_directory,
-              "Where to sort what exceeds it [in --data, else $TMPDIR or /var/tmp]")
-        .Check(ExistingDirectory().Unlisted());
-    command.Bind("--resume-from", resume_from, "Continue a failed load into a cluster (hex key)")
-        .Excludes({"--data"});
-    command.Bind("--progress", shows_progress, "Show progress even without a terminal");
-  }
-
-  Result<transfer::InputOptions> ReadInputOptions(const Command& command,
-                                                  const ClientContext& context) const {
-    transfer::InputOptions options = input;
-    options.format = format.empty() ? transfer::FormatOfPath(path) : transfer::FormatNamed(format);
-    options.skipped_lines = skipped_lines;
-    options.has_quotes = !ignores_quotes;
-    options.key_fields = ListItems(key_fields);
-    if (command.Has("--key") && options.key_fields.empty()) {
-      return transfer::BadInput("--key must name a field");
-    }
-    if (options.is_dump() && (command.Has("--value") || command.Has("--key-separator"))) {
-      return transfer::BadInput("--value and --key-separator require --key");
-    }
-    FIRN_TRY_ASSIGN(options.key_prefix, context.Decode(key_prefix));
-    FIRN_TRY_ASSIGN(options.key_separator, context.Decode(input.key_separator));
-    for (std::size_t at = 0; !columns.empty() && at <= columns.size();) {  // Keeps empty names.
-      const std::size_t end = std::min(columns.find(',', at), columns.size());
-      options.columns.emplace_back(text::Trim(columns.substr(at, end - at), " \t\r\n\v\f"));
-      at = end + 1;
-    }
-    if (separator == "tab" || separator == "\\t") {
-      options.separator = '\t';
-    } else if (separator.size() == 1 && separator.find_first_of("\"\r\n") != 0) {
-      options.separator = separator.front();
-    } else if (command.Has("--separator")) {
-      return transfer::BadInput("--separator must be 'tab' or one ASCII character, not a quote");
-    }
-    return options;
-  }
-
-  std::string path;
-  transfer::InputOptions input;
-  std::string key_fields;
-  std::string key_prefix;
-  std::string duplicates = "fail";
-  std::string format;
-  std::uint32_t skipped_lines = 0;
-  std::string separator;
-  std::string columns;
-  std::string memory = "256MiB";
-  std::string temp_directory;
-  std::string resume_from;
-  bool drops_expiry = false;
-  bool ignores_quotes = false;
-  bool shows_progress = false;
-};
-
 class LoadJob {
  public:
   LoadJob(const StoreCommand& command, const LoadFlags& flags, const ClientContext& context)
       : command_(command),
         flags_(flags),
         context_(context),
-        progress_(context.streams.err, flags.shows_progress) {}
+        progress_(context.streams.err, flags.shows_progress),
+        input_(flags, context, progress_) {}
 
   int Run() {
     HandleLoadSignals();
@@ -187,11 +110,12 @@ class LoadJob {
  private:
   Outcome Load() {
     FIRN_TRY(command_.CheckFlags());
-    FIRN_TRY_ASSIGN(input_, flags_.ReadInputOptions(command_, context_));
+    FIRN_TRY_ASSIGN(options_, flags_.ReadInputOptions(command_, context_));
     FIRN_TRY_ASSIGN(const std::size_t memory_bytes, server::ParseBytes(flags_.memory));
     if (memory_bytes < kLoadMemoryMin) {
       return transfer::BadInput("--memory must be at least 8MiB");
     }
+    options_.memory_bytes = memory_bytes;
     using transfer::Duplicates;
     const transfer::StagingOptions staging{
         .duplicates = flags_.duplicates == "first"  ? Duplicates::kKeepFirst
@@ -205,40 +129,14 @@ class LoadJob {
                : LoadCluster(staging);
   }
 
-  Result<void> Stage(transfer::StagedLoad& staged) {
-    const bool is_standard = flags_.path == "-";
-    const std::string name = is_standard ? "standard input" : flags_.path;
-    posix::Descriptor opened;
-    if (!is_standard) {
-      FIRN_TRY_ASSIGN(opened, posix::OpenDescriptor("open", name, O_RDONLY));
-    }
-    const int file = is_standard ? ::fileno(context_.streams.in) : opened.get();
-    struct stat status{};
-    const bool has_size = ::fstat(file, &status) == 0 && S_ISREG(status.st_mode);
-    const auto size = static_cast<std::uint64_t>(has_size ? status.st_size : 0);
-    std::uint64_t done = 0;
-    const auto read = [&](std::span<char> out) -> Result<std::size_t> {
-      const ssize_t count =
-          posix::RetryOnEintr([&] { return ::read(file, out.data(), out.size()); });
-      if (count < 0) {
-        return posix::SystemError("read", name, errno);
-      }
-      done += static_cast<std::uint64_t>(count);
-      if (done >= kQuietBytes) {
-        progress_.ShowStep("reading", done, size, text::RoundedSize(done));
-      }
-      return static_cast<std::size_t>(count);
-    };
-    input_.note = [this](const std::string& note) {
-      progress_.Clear();
-      context_.Warn(note);
-    };
-    FIRN_TRY(transfer::ReadRecords(name, read, input_, staged));
-    return staged.Finish(name);
+  Result<void> Stage(transfer::StagedLoad& staged, const std::string& temp_directory) {
+    options_.temp_directory = temp_directory;
+    return input_.Stage(options_, staged);
   }
 
   std::function<Result<void>(std::uint64_t)> BeginWriting(const transfer::StagedLoad& staged) {
     load_is_writing = true;
+    HandleLoadSignals();  // The file of bad rows has replaced the handlers with its own.
     return [this, all = staged.keys()](std::uint64_t keys) -> Result<void> {
       progress_.ShowStep("writing", keys, all, transfer::Counted(keys, "key"));
       return load_signal == 0 ? Result<void>() : Error{ErrorCode::kClosed};
@@ -267,7 +165,7 @@ class LoadJob {
       staging.temp_directory = exists ? directory : posix::ParentOf(directory);
     }
     transfer::StagedLoad staged(staging);
-    FIRN_TRY(Stage(staged));
+    FIRN_TRY(Stage(staged, staging.temp_directory));
     const auto progress = BeginWriting(staged);
     if (is_new) {
       FIRN_TRY_ASSIGN(store, command_.Open(context_, options));
@@ -309,7 +207,7 @@ class LoadJob {
       return probe.error();
     }
     transfer::StagedLoad staged(staging);
-    FIRN_TRY(Stage(staged));
+    FIRN_TRY(Stage(staged, staging.temp_directory));
     ClusterLoad load(staged, *store);
     Outcome outcome = load.Run(first_key, BeginWriting(staged));
     if (std::holds_alternative<int>(outcome)) {
@@ -329,24 +227,30 @@ class LoadJob {
     if (expired > 0) {
       text += ", ignored " + Counted(expired, "key") + " whose lease ended";
     }
-    return context_.PrintResult(
-        {{"keys", keys}, {"duplicates", staged.duplicates()}, {"expired", expired}}, text + "\n");
+    if (input_.bad_rows() > 0) {
+      text +=
+          ", set " + Counted(input_.bad_rows(), "bad row") + " aside in " + flags_.bad_rows_path;
+    }
+    return context_.PrintResult({{"keys", keys},
+                                 {"duplicates", staged.duplicates()},
+                                 {"expired", expired},
+                                 {"bad_rows", input_.bad_rows()}},
+                                text + "\n");
   }
-
-  static constexpr std::uint64_t kQuietBytes = 1 << 20;
 
   const StoreCommand& command_;
   const LoadFlags& flags_;
   const ClientContext& context_;
   ProgressLine progress_;
-  transfer::InputOptions input_;
+  LoadInput input_;
+  transfer::InputOptions options_;
   std::string written_ = transfer::kNothingWritten;  // What to say after a failure.
 };
 
 }  // namespace
 
 void AddLoadCommand(const ClientRoot& root) {
-  const StoreCommand command(root, "load", "Load keys from JSON Lines, CSV or TSV", "",
+  const StoreCommand command(root, "load", "Load keys from JSON, CSV or TSV", "",
                              StoreAccess::kWrite);
   command.SetFooter(kLoadHelp);
   for (const char* notation : {"--base64", "--hex"}) {  // They would not apply to the file.

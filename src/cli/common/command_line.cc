@@ -325,7 +325,10 @@ Argument Command::Bind(const std::string& name, T& value, const std::string& hel
   if constexpr (std::is_same_v<T, bool>) {
     return Argument(*app_->add_flag(name, value, help));
   } else {
-    return Argument(*app_->add_option(name, value, help)->allow_extra_args(false));
+    // A list takes all remaining positional arguments, but only one value for each use of an
+    // option.
+    const bool is_greedy = std::is_same_v<T, std::vector<std::string>> && !name.starts_with('-');
+    return Argument(*app_->add_option(name, value, help)->allow_extra_args(is_greedy));
   }
 }
 

@@ -147,6 +147,20 @@ class EtcdStore final : public Store {
     return Done{};
   }
 
+  // etcd reuses the free pages of its file, and Firn reclaims compacted revisions as it writes.
+  Reply<std::optional<std::uint64_t>> QuotaLeft() override {
+    const auto status = etcd_->Read<etcdserverpb::StatusResponse>(
+        "/etcdserverpb.Maintenance/Status", etcdserverpb::StatusRequest());
+    if (!status && status.error().kind == client::FailureKind::kUnavailable) {
+      return status.error();
+    }
+    if (!status || status->dbsizequota() <= 0) {
+      return std::optional<std::uint64_t>();
+    }
+    return std::optional<std::uint64_t>(
+        std::max<std::int64_t>(0, status->dbsizequota() - status->dbsizeinuse()));
+  }
+
   Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) override {
     etcdserverpb::TxnRequest txn;
     AddEtcdCondition(entry.key, condition, txn);

@@ -117,6 +117,8 @@ class Store {
   virtual Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) = 0;
   // Fails if the server would refuse the put for its size. Changes no key.
   virtual Reply<Done> CheckSize(const StoreEntry&) { return Done{}; }
+  // The bytes that etcd's API still admits. Unset if there is no quota, or the server hides it.
+  virtual Reply<std::optional<std::uint64_t>> QuotaLeft() { return std::optional<std::uint64_t>(); }
   // Atomic, except in a firn.v1 cluster that is too old for it, which deletes batch by batch.
   virtual Reply<WriteOutcome> DeleteRange(const KeySpan& keys) = 0;
 

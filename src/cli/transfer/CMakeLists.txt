@@ -4,7 +4,8 @@ find_package(ZLIB REQUIRED)
 pkg_check_modules(simdjson REQUIRED IMPORTED_TARGET simdjson)
 firn_part(transfer
   SOURCES byte_source.cc directory_dump.cc directory_load.cc dump_writer.cc external_sorter.cc
-    file_format.cc file_reader.cc json_lines_reader.cc json_text.cc record.cc spill_file.cc
+    dialect_check.cc json_advice.cc json_columns.cc json_cursor.cc json_reader.cc table_frame.cc
+    file_format.cc file_reader.cc json_row.cc json_text.cc record.cc spill_file.cc
     spreadsheet_guard.cc staged_load.cc table_header.cc table_reader.cc table_row.cc text_input.cc
     cell_text.cc table_writer.cc value_writer.cc
   USES db env format base)

@@ -5,8 +5,10 @@
 #include <iconv.h>
 #include <zlib.h>
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -103,7 +105,13 @@ class GzipFilter final : public Filter {
 
 class ZstdFilter final : public Filter {
  public:
-  using Filter::Filter;
+  ZstdFilter(ByteSource source, std::size_t memory_bytes) : Filter(std::move(source)) {
+    constexpr int kDefaultWindowLog = 27;
+    const int window_log =
+        std::clamp(static_cast<int>(std::bit_width(memory_bytes / 2)), kDefaultWindowLog,
+                   ZSTD_dParam_getBounds(ZSTD_d_windowLogMax).upperBound);
+    ZSTD_DCtx_setParameter(stream_, ZSTD_d_windowLogMax, window_log);
+  }
   ~ZstdFilter() override { ZSTD_freeDStream(stream_); }
 
  private:
@@ -111,6 +119,11 @@ class ZstdFilter final : public Filter {
     ZSTD_inBuffer from{in.data(), in.size(), 0};
     ZSTD_outBuffer to{out.data(), out.size(), 0};
     const std::size_t status = ZSTD_decompressStream(stream_, &to, &from);
+    if (ZSTD_getErrorCode(status) == ZSTD_error_frameParameter_windowTooLarge) {
+      return BadInput(
+          "the zstd data has a long window, which takes up to 2 GiB to decompress: add --memory "
+          "2GiB");
+    }
     if (ZSTD_isError(status) != 0) {
       return BadInput(std::string("cannot decompress zstd data: ") + ZSTD_getErrorName(status));
     }
@@ -186,14 +199,14 @@ struct Magic {
 };
 
 constexpr Magic kForeignFormats[] = {
-    {"PK\x03\x04", "a zip archive or a spreadsheet (.xlsx, .ods): unzip it, or save it as CSV"},
+    {"PK\x03\x04", "a zip archive or a spreadsheet (.xlsx, .ods): unpack it, or save it as CSV"},
     {"\xd0\xcf\x11\xe0", "an Excel workbook (.xls): save it as CSV"},
-    {"\xfd\x37zXZ", "compressed with xz: pipe it through 'xz -dc'"},
-    {"BZh91AY&SY", "compressed with bzip2: pipe it through 'bzip2 -dc'"},
-    {"\x04\x22\x4d\x18", "compressed with lz4: pipe it through 'lz4 -dc'"},
+    {"\xfd\x37zXZ", "compressed with xz, but a load reads only gzip and zstd: decompress it"},
+    {"BZh91AY&SY", "compressed with bzip2, but a load reads only gzip and zstd: decompress it"},
+    {"\x04\x22\x4d\x18", "compressed with lz4, but a load reads only gzip and zstd: decompress it"},
     {"PAR1\x15", "a Parquet file: export it as CSV or JSON Lines"},
     {"FIRNBACK", "a backup: use 'firn restore'"},
-    {"SQLite format 3", "an SQLite database: export a table with 'sqlite3 -csv -header'"},
+    {"SQLite format 3", "an SQLite database: export a table as CSV or JSON"},
 };
 
 constexpr Magic kByteOrderMarks[] = {
@@ -218,14 +231,14 @@ const Magic* FindMagic(std::span<const Magic> known, std::string_view start) {
 
 }  // namespace
 
-Result<ByteSource> Decompressed(ByteSource source) {
+Result<ByteSource> Decompressed(ByteSource source, std::size_t memory_bytes) {
   FIRN_TRY_ASSIGN(const std::string magic, ReadMagic(source));
   source = AfterMagic(magic, 0, std::move(source));
   if (magic.starts_with("\x1f\x8b")) {
     return SourceOf(std::make_shared<GzipFilter>(std::move(source)));
   }
   if (magic.starts_with("\x28\xb5\x2f\xfd") || magic.starts_with("\x50\x2a\x4d\x18")) {
-    return SourceOf(std::make_shared<ZstdFilter>(std::move(source)));
+    return SourceOf(std::make_shared<ZstdFilter>(std::move(source), memory_bytes));
   }
   if (const Magic* foreign = FindMagic(kForeignFormats, magic)) {
     return BadInput(std::string("this is ") + foreign->meaning);
@@ -245,7 +258,8 @@ Result<ByteSource> AsUtf8(ByteSource source, const std::string& encoding) {
   }
   iconv_t converter = iconv_open("UTF-8", from.c_str());
   if (converter == reinterpret_cast<iconv_t>(-1)) {
-    return BadInput("unknown encoding " + Quoted(from) + ": 'iconv -l' lists the names");
+    return BadInput("unknown encoding " + Quoted(from) +
+                    ": use a name such as windows-1252, iso-8859-2, shift_jis or gb18030");
   }
   return SourceOf(std::make_shared<EncodingFilter>(std::move(source), converter, from));
 }

@@ -16,8 +16,9 @@ namespace firn::transfer {
 // Fills the start of `out` and returns the length, which is 0 only at the end.
 using ByteSource = std::function<Result<std::size_t>(std::span<char> out)>;
 
-// Decompresses gzip and zstd. Rejects other well-known binary formats with advice.
-Result<ByteSource> Decompressed(ByteSource source);
+// Decompresses gzip and zstd. Rejects other well-known binary formats with advice, and a window of
+// zstd that exceeds both `memory_bytes` and zstd's own default limit.
+Result<ByteSource> Decompressed(ByteSource source, std::size_t memory_bytes);
 
 // Converts from the encoding that the first bytes show, or else from `encoding` (a name that iconv
 // knows; empty is UTF-8). Drops a byte order mark. Does not validate input that is in UTF-8

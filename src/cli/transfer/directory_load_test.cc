@@ -18,7 +18,7 @@ const DirectoryLoad::Progress kNoProgress = [](std::uint64_t) { return Result<vo
 
 Result<void> Stage(StagedLoad& staged, const std::string& file) {
   FIRN_TRY(ReadRecords("f", SourceOfBytes(file), {}, staged));
-  return staged.Finish("f");
+  return staged.Finish();
 }
 
 std::string StagingError(const std::string& file, const StagingOptions& options) {
@@ -191,7 +191,7 @@ TEST(DirectoryLoad, AStoppedLoadNamesTheKeyspacesAndDropsTheOneItBegan) {
       staged.Add({.keyspace = keyspace, .key = key, .value = value}).value();
     }
   }
-  staged.Finish("f").value();
+  staged.Finish().value();
   Database database = engine.Handle();
   DirectoryLoad load(staged, database);
   EXPECT_FALSE(

@@ -6,9 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/invisible.h"
 #include "base/saved_text.h"
-#include "base/text/base64.h"
 #include "cli/transfer/cell_text.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/spreadsheet_guard.h"
@@ -32,10 +30,10 @@ Result<void> DumpWriter::AddKeyspace(std::string_view name, const KeyspaceOption
     return UnfitKeyspace(name, "CSV and TSV");
   }
   buffer_ += '{';
-  AppendField("keyspace", name);
+  AppendBytesField(buffer_, "keyspace", name);
   if (options.compression) {
-    AppendField("compression",
-                kCompressionNames.at(static_cast<std::size_t>(*options.compression)));
+    AppendBytesField(buffer_, "compression",
+                     kCompressionNames.at(static_cast<std::size_t>(*options.compression)));
   }
   if (options.expire_after && options.expire_after->count() > 0 && !options_.drops_expiry) {
     buffer_ += "\"expire_after_ms\":" + std::to_string(options.expire_after->count()) + ",";
@@ -61,32 +59,20 @@ Result<void> DumpWriter::Add(const Record& record) {
 
 Result<void> DumpWriter::Finish() { return buffer_.empty() ? Result<void>() : output_(buffer_); }
 
-void DumpWriter::AppendField(std::string_view name, std::string_view bytes) {
-  (buffer_ += '"') += name;
-  if (IsValidUtf8(bytes)) {
-    const std::size_t begin = buffer_.size();
-    AppendJsonString(buffer_ += "\":", bytes);
-    EscapeInvisibleInJson(buffer_, begin);
-    buffer_ += ',';
-  } else {
-    text::AppendBase64(buffer_ += "_base64\":\"", bytes);
-    buffer_ += "\",";
-  }
-}
-
 void DumpWriter::AppendObject(const Record& record) {
   buffer_ += '{';
   if (!record.keyspace.empty()) {
-    AppendField("keyspace", record.keyspace);
+    AppendBytesField(buffer_, "keyspace", record.keyspace);
   }
-  AppendField("key", record.key);
-  AppendField("value", record.value);
+  AppendBytesField(buffer_, "key", record.key);
+  AppendBytesField(buffer_, "value", record.value);
   if (record.expires_at_ms != 0 && !options_.drops_expiry) {
     buffer_ += "\"expires_at_ms\":" + std::to_string(record.expires_at_ms) + ",";
   }
   if (record.lease != 0 && !options_.drops_expiry) {
     std::array<char, 20> id{};
-    AppendField("lease", {id.data(), std::to_chars(id.begin(), id.end(), record.lease, 16).ptr});
+    AppendBytesField(buffer_, "lease",
+                     {id.data(), std::to_chars(id.begin(), id.end(), record.lease, 16).ptr});
     buffer_ += "\"lease_ttl\":" + std::to_string(record.lease_ttl) + ",";
   }
   cut_ = buffer_.size() - 1;

@@ -23,7 +23,6 @@ class DumpWriter final : public RecordWriter {
   std::uint64_t keys() const override { return keys_; }
 
  private:
-  void AppendField(std::string_view name, std::string_view bytes);
   void AppendObject(const Record& record);
   Result<void> AppendCell(std::string_view text, bool is_key);
   Result<void> AppendRow(const Record& record);

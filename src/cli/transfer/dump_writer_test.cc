@@ -144,7 +144,7 @@ TEST(DumpWriter, TheOutputOfAnUnfinishedDumpDoesNotLoad) {
   for (const FileFormat format : kFormats) {
     std::string file;
     DumpWriter writer = WriterTo(file, {.format = format});
-    EXPECT_EQ(ListFile(SourceOfBytes(file)), "error: f is empty\n");
+    EXPECT_TRUE(ListFile(SourceOfBytes(file)).starts_with("error: f is empty"));
     for (int i = 0; i < 6; ++i) {
       writer.Add({.key = std::to_string(i), .value = std::string(100'000, 'v')}).value();
       EXPECT_TRUE(ListFile(SourceOfBytes(file)).starts_with("error: "));

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/transfer/file_reader.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
 #include "base/text/ascii.h"
-#include "cli/transfer/json_lines_reader.h"
+#include "cli/transfer/json_reader.h"
 #include "cli/transfer/table_reader.h"
 #include "cli/transfer/text_input.h"
 
@@ -17,19 +18,46 @@ constexpr std::size_t kSniffedBytes = 4096;
 // A table's first column may be called "[id]", so a bracket alone is not enough.
 bool LooksLikeJson(std::string_view text) {
   const std::string_view inside = text.starts_with('[') ? text::Trim(text.substr(1)) : text;
-  return inside.starts_with('{') || text.starts_with("[]");
+  return inside.starts_with('{') || text.starts_with("[]") || inside == "]";
+}
+
+const char* GivenTableFlag(const InputOptions& options) {
+  const std::pair<bool, const char*> flags[] = {
+      {options.separator.has_value(), "--separator"},
+      {!options.columns.empty(), "--columns"},
+      {options.header_rows > 0, "--header-rows"},
+      {options.has_quotes == true, "--quotes"},
+      {options.has_quotes == false, "--no-quotes"},
+      {options.escapes == Escapes::kAll, "--unescape"},
+      {options.escapes == Escapes::kQuotes, "--unescape-quotes"},
+      {options.escapes == Escapes::kNone, "--keep-backslashes"},
+      {options.null_text.has_value(), "--null"},
+      {options.trims, "--trim"}};
+  const auto* given = std::ranges::find(flags, true, &std::pair<bool, const char*>::first);
+  return given == std::end(flags) ? nullptr : given->second;
+}
+
+// An empty file is what a failed export leaves.
+Error EmptyFile(const std::string& name, const InputOptions& options) {
+  return BadInput(name + " is empty" +
+                  (options.skipped_lines > 0 ? " after --skip"
+                   : options.is_dump()
+                       ? ", as after a failed dump: if the store may be empty, dump it with "
+                         "--mark-empty"
+                       : ""));
 }
 
 }  // namespace
 
 Result<void> ReadRecords(const std::string& name, ByteSource source, const InputOptions& options,
                          RecordSink& sink) {
-  FIRN_TRY_ASSIGN(TextInput input, TextInput::Open(name, std::move(source), options.encoding));
+  FIRN_TRY_ASSIGN(TextInput input,
+                  TextInput::Open(name, std::move(source), options.encoding, options.memory_bytes));
   while (true) {
     FIRN_TRY(input.Fill(kSniffedBytes));
     const std::string_view text = input.text();
-    if (text.empty()) {  // As a failed export leaves it.
-      return BadInput(name + " is empty" + (options.skipped_lines > 0 ? " after --skip" : ""));
+    if (text.empty()) {
+      return EmptyFile(name, options);
     }
     if (input.line() > options.skipped_lines &&
         !text::Trim(text.substr(0, text.find_first_of("\r\n"))).empty()) {
@@ -39,15 +67,16 @@ Result<void> ReadRecords(const std::string& name, ByteSource source, const Input
   }
   const bool is_json = options.format ? options.format == FileFormat::kJsonLines
                                       : LooksLikeJson(text::Trim(input.text()));
-  if (!is_json) {
-    return ReadTable(input, options, sink);
+  if (!is_json && (options.array_field || options.transposes)) {
+    return BadInput(name + " is read as CSV or TSV, but " +
+                    (options.transposes ? "--transpose" : "--array") +
+                    " is for JSON: remove it, or add --format json");
   }
-  if (options.separator || !options.columns.empty() || !options.has_quotes || options.trims) {
-    return BadInput(name +
-                    " is read as JSON Lines, but --separator, --columns, --no-quotes and --trim "
-                    "are for CSV and TSV: remove them, or add --format csv");
+  if (const char* flag = GivenTableFlag(options); is_json && flag != nullptr) {
+    return BadInput(name + " is read as JSON, but " + flag +
+                    " is for CSV and TSV: remove it, or add --format csv");
   }
-  return ReadJsonLines(input, options, sink);
+  return is_json ? ReadJson(input, options, sink) : ReadTable(input, options, sink);
 }
 
 }  // namespace firn::transfer

@@ -36,23 +36,44 @@ std::string FileOf(const golden::Command& command) {
   return file;
 }
 
-std::string Read(const golden::Command& command) {
+InputOptions OptionsOf(const golden::Command& command) {
   InputOptions options{.format = FormatNamed(command.Get("format")),
                        .encoding = command.Get("encoding"),
                        .skipped_lines = std::stoull(command.Get("skip", "0")),
                        .key_fields = ListItems(command.Get("key")),
+                       .numbers_rows = command.Get("number") == "yes",
                        .key_prefix = command.Get("prefix"),
+                       .transposes = command.Get("transpose") == "yes",
                        .columns = ListItems(command.Get("columns")),
-                       .has_quotes = command.Get("quotes") != "no",
+                       .header_rows = std::stoull(command.Get("header-rows", "0")),
                        .trims = command.Get("trim") == "yes"};
-  if (command.named.contains("value")) {
-    options.value_field = command.Get("value");
+  for (const auto& [name, text] :
+       {std::pair("value", &options.value_field), std::pair("array", &options.array_field),
+        std::pair("null", &options.null_text)}) {
+    if (command.named.contains(name)) {
+      *text = command.Get(name);
+    }
   }
   if (command.named.contains("separator")) {
     options.separator = command.Get("separator").front();
   }
-  const std::string listing = ListFile(SourceOfBytes(FileOf(command)), options);
-  EXPECT_EQ(ListFile(SourceOfBytes(FileOf(command), 1), options), listing) << command.place;
+  if (command.named.contains("quotes")) {
+    options.has_quotes = command.Get("quotes") == "yes";
+  }
+  if (const std::string escapes = command.Get("escapes"); !escapes.empty()) {
+    options.escapes = escapes == "all"      ? Escapes::kAll
+                      : escapes == "quotes" ? Escapes::kQuotes
+                                            : Escapes::kNone;
+  }
+  return options;
+}
+
+std::string Read(const golden::Command& command) {
+  const InputOptions options = OptionsOf(command);
+  const bool sets_aside = command.Get("bad") == "aside";
+  const std::string listing = ListFile(SourceOfBytes(FileOf(command)), options, sets_aside);
+  EXPECT_EQ(ListFile(SourceOfBytes(FileOf(command), 1), options, sets_aside), listing)
+      << command.place;
   return listing;
 }
 
@@ -62,6 +83,18 @@ TEST(FileReader, ReadsTablesOrNamesLineAndCause) {
 
 TEST(FileReader, ReadsJsonLinesOrNamesLineAndCause) {
   golden::RunFile("src/cli/transfer/testdata/json_lines.golden", Read);
+}
+
+TEST(FileReader, ReadsJsonDocumentsOrNamesLineAndCause) {
+  golden::RunFile("src/cli/transfer/testdata/json_documents.golden", Read);
+}
+
+TEST(FileReader, StopsWhereATableHasTwoReadings) {
+  golden::RunFile("src/cli/transfer/testdata/dialects.golden", Read);
+}
+
+TEST(FileReader, SetsBadRowsAsideButNeverHidesMissingOnes) {
+  golden::RunFile("src/cli/transfer/testdata/bad_rows.golden", Read);
 }
 
 template <typename Unit>
@@ -128,12 +161,22 @@ TEST(FileReader, DecompressesAllMembersAndRejectsEveryTruncation) {
   }
 }
 
+TEST(FileReader, ReadsALongZstdWindowWithinItsMemory) {
+  // A frame with a window of 256 MiB and one raw block.
+  const std::string file = "\x28\xb5\x2f\xfd\0\x90\x61\0\0"s + "id,name\n1,a\n";
+  InputOptions options = kById;
+  EXPECT_TRUE(ListFile(SourceOfBytes(file), options).ends_with("add --memory 2GiB\n"));
+  options.memory_bytes = 256 << 20;
+  EXPECT_EQ(ListFile(SourceOfBytes(file), options), "1=a\n");
+}
+
 TEST(FileReader, NamesOtherKindsOfFiles) {
   EXPECT_EQ(ListFile(SourceOfBytes("PK\x03\x04\x14")),
-            "error: f: this is a zip archive or a spreadsheet (.xlsx, .ods): unzip it, or save it "
+            "error: f: this is a zip archive or a spreadsheet (.xlsx, .ods): unpack it, or save it "
             "as CSV\n");
-  EXPECT_EQ(ListFile(SourceOfBytes("\xfd\x37zXZ")),
-            "error: f: this is compressed with xz: pipe it through 'xz -dc'\n");
+  EXPECT_EQ(
+      ListFile(SourceOfBytes("\xfd\x37zXZ")),
+      "error: f: this is compressed with xz, but a load reads only gzip and zstd: decompress it\n");
 }
 
 // The window on the text ends at every place in a row, including between CR and LF.
@@ -157,6 +200,61 @@ TEST(FileReader, CountsLinesWhereverTheWindowEnds) {
   EXPECT_TRUE(ListFile(source(rows + "x\r\n"), kById).starts_with("error: f, line 604: expected"));
 }
 
+// The window on the text ends at every place in an element, and in the text between elements.
+TEST(FileReader, FindsTheRowsOfAnArrayWhereverTheWindowEnds) {
+  std::string rows;
+  std::string expected;
+  for (int i = 1; i <= 300; ++i) {
+    rows += "{\"id\": " + std::to_string(i) + ",\r\n\"name\": \"]\\\\\\\"}\"}\r\n,";
+    expected += std::to_string(i) + "=]\\\"}\n";
+  }
+  const auto source = [&](const std::string& tail) {
+    return SourceOfBytes("[" + std::string(5'000, ' ') + rows + tail, 1);
+  };
+  InputOptions options = kById;
+  options.format = FileFormat::kJsonLines;
+  EXPECT_EQ(ListFile(source(R"({"id":0,"name":""}])"), options), expected + "0=\n");
+  EXPECT_EQ(ListFile(source("7]"), options),
+            "error: f, line 601, item 301: expected a JSON object, but found \"7\"\n");
+}
+
+TEST(FileReader, RejectsEveryTruncationOfADocument) {
+  const std::string rows = R"([{"id":1,"name":"a"}, {"id":2,"name":[1]}])";
+  InputOptions below = kById;
+  below.array_field = "a.b";
+  InputOptions columns = kById;
+  columns.transposes = true;
+  for (const auto& [file, options] :
+       {std::pair(rows, kById), std::pair(R"({"a":{"b":)" + rows + R"(},"next":10})", below),
+        std::pair(R"({"id":{"0":1,"1":2},"name":{"0":"a","1":[1]}})"s, columns)}) {
+    EXPECT_EQ(ListFile(SourceOfBytes(file), options), "1=a\n2=[1]\n");
+    for (std::size_t length = 0; length < file.size(); ++length) {
+      EXPECT_TRUE(
+          ListFile(SourceOfBytes(file.substr(0, length)), options, true).starts_with("error: "))
+          << file.substr(0, length);
+    }
+  }
+}
+
+TEST(FileReader, TransposesMoreThanItsMemoryHolds) {
+  std::string ids;
+  std::string names;
+  std::string expected;
+  for (int i = 0; i < 5'000; ++i) {
+    const std::string number = std::to_string(i);
+    const std::string label = (i == 0 ? "\"" : ",\"") + number + "\":";
+    ids += label + number;
+    names += label + "-" + number;
+    expected += number + "=-" + number + "\n";
+  }
+  InputOptions options = kById;
+  options.transposes = true;
+  options.memory_bytes = 256 << 10;
+  options.temp_directory = testing::TempDir();
+  EXPECT_TRUE(ListFile(SourceOfBytes(R"({"id":{)" + ids + R"(},"name":{)" + names + "}}"),
+                       options) == expected);
+}
+
 TEST(FileReader, ReadsALongFirstRowWithoutAHeader) {
   const std::string value(3 << 20, 'v');
   InputOptions options = kById;
@@ -168,6 +266,8 @@ TEST(FileReader, RejectsJsonThatIsNestedTooDeeply) {
   const std::string line =
       R"({"id":1,"name":)" + std::string(50'000, '[') + std::string(50'000, ']') + "}";
   EXPECT_EQ(ListFile(SourceOfBytes(line), kById),
+            "error: f, line 1: the JSON is nested deeper than 200 levels\n");
+  EXPECT_EQ(ListFile(SourceOfBytes(line), {.key_fields = {"id"}, .array_field = "rows"}),
             "error: f, line 1: the JSON is nested deeper than 200 levels\n");
 }
 

@@ -10,7 +10,10 @@
 #include <deque>
 #include <vector>
 
+#include "base/check.h"
+#include "base/invisible.h"
 #include "base/text/ascii.h"
+#include "base/text/base64.h"
 #include "base/text/hex.h"
 #include "cli/transfer/record.h"
 #include "cli/transfer/text_input.h"
@@ -21,8 +24,6 @@ namespace {
 namespace ondemand = simdjson::ondemand;
 
 static_assert(TextInput::kPaddingBytes >= simdjson::SIMDJSON_PADDING);
-
-constexpr int kJsonDepthMax = 200;
 
 bool IsJsonNumber(std::string_view text) {
   std::size_t at = 0;
@@ -49,14 +50,12 @@ bool IsJsonNumber(std::string_view text) {
   return at == text.size();
 }
 
+// JSON has no such numbers, but Python and DuckDB write them.
+bool IsNonFinite(std::string_view text) {
+  return text == "NaN" || text == "Infinity" || text == "-Infinity";
+}
+
 std::string CauseOf(simdjson::error_code error, std::string_view line) {
-  if (line.starts_with('[')) {
-    return "expected one JSON object a line, but this is an array: pipe it through jq -c '.[]'";
-  }
-  if (line == "{") {
-    return "expected one JSON object a line, but this one has several lines: pipe it through "
-           "'jq -c .'";
-  }
   if (error == simdjson::UTF8_ERROR) {
     return kNotUtf8;
   }
@@ -68,8 +67,7 @@ std::string CauseOf(simdjson::error_code error, std::string_view line) {
   }
   switch (error) {
     case simdjson::UNCLOSED_STRING:
-    case simdjson::INCOMPLETE_ARRAY_OR_OBJECT:
-      return "invalid JSON: the line does not end with its object; the file may be truncated";
+    case simdjson::INCOMPLETE_ARRAY_OR_OBJECT: return kJsonLineEndsEarly;
     case simdjson::TRAILING_CONTENT: return "invalid JSON: more text follows the object";
     case simdjson::UNESCAPED_CHARS: return "invalid JSON: a string has a raw control character";
     case simdjson::STRING_ERROR:
@@ -106,6 +104,27 @@ void AppendJsonString(std::string& json, std::string_view text) {
     }
   }
   json.append(text.substr(copied)) += '"';
+}
+
+void AppendBytesField(std::string& json, std::string_view name, std::string_view bytes) {
+  (json += '"') += name;
+  if (IsValidUtf8(bytes)) {
+    const std::size_t begin = json.size();
+    AppendJsonString(json += "\":", bytes);
+    EscapeInvisibleInJson(json, begin);
+    json += ',';
+  } else {
+    text::AppendBase64(json += "_base64\":\"", bytes);
+    json += "\",";
+  }
+}
+
+void CompactJson(std::string_view json, std::string& compact) {
+  compact.resize(json.size() + simdjson::SIMDJSON_PADDING);
+  std::size_t length = 0;
+  FIRN_CHECK(simdjson::minify(json.data(), json.size(), compact.data(), length) ==
+             simdjson::SUCCESS);
+  compact.resize(length);
 }
 
 class JsonObjectParser::Walker {
@@ -212,7 +231,7 @@ class JsonObjectParser::Walker {
       return WalkContainer(value, field, place);
     }
     field.text = text::Trim(field.text);
-    if (IsJsonNumber(field.text)) {
+    if (IsJsonNumber(field.text) || IsNonFinite(field.text)) {
       field.type = Type::kNumber;
     } else if (field.text == "true" || field.text == "false") {
       field.type = Type::kBoolean;

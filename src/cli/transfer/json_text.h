@@ -13,10 +13,20 @@
 
 namespace firn::transfer {
 
+inline constexpr int kJsonDepthMax = 200;
+inline constexpr const char* kJsonLineEndsEarly =
+    "invalid JSON: the line does not end with its object; the file may be truncated";
+
 bool IsValidUtf8(std::string_view bytes);
 
 // Appends `text`, which must be UTF-8, with its quotes.
 void AppendJsonString(std::string& json, std::string_view text);
+
+// Appends `"name":"text",`, or `"name_base64":"…",` for bytes that are not UTF-8.
+void AppendBytesField(std::string& json, std::string_view name, std::string_view bytes);
+
+// Removes the white space between the tokens of `json`, which must be valid.
+void CompactJson(std::string_view json, std::string& compact);
 
 struct JsonField {
   enum class Type : std::uint8_t { kString, kNumber, kBoolean, kNull, kArray, kObject };

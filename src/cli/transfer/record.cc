@@ -8,6 +8,11 @@
 
 namespace firn::transfer {
 
+std::string Origin::Describe() const {
+  return std::string(file) + (file.empty() ? "line " : ", line ") + std::to_string(line) +
+         (item == 0 ? "" : ", item " + std::to_string(item));
+}
+
 std::string Quoted(std::string_view bytes) {
   constexpr std::size_t kShownBytes = 80;
   std::string text = "\"";

@@ -14,6 +14,16 @@
 
 namespace firn::transfer {
 
+// Where a row of a file begins.
+struct Origin {
+  // "users.json, line 1, item 7", or without a file "line 1, item 7"
+  std::string Describe() const;
+
+  std::string_view file{};
+  std::uint64_t line = 0;
+  std::uint64_t item = 0;  // Counts from 1 where a line may have many rows, and is otherwise 0.
+};
+
 // The views are valid only during the call that receives the record.
 struct Record {
   std::string_view keyspace{};  // Empty for the database itself.
@@ -22,7 +32,7 @@ struct Record {
   std::int64_t expires_at_ms = 0;  // Since 1970. 0 is never.
   std::int64_t lease = 0;          // Of etcd's API. 0 is none.
   std::int64_t lease_ttl = 0;      // The lease's remaining seconds.
-  std::uint64_t line = 0;          // In the file that it comes from.
+  Origin origin{};
 };
 
 class RecordSink {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cli/transfer/file_reader.h"
+#include "cli/transfer/row_numberer.h"
 
 namespace firn::transfer {
 
@@ -52,11 +53,19 @@ class ListingSink final : public RecordSink {
   std::string text;
 };
 
-// The records and notes of a file called "f", or else its error.
-inline std::string ListFile(ByteSource source, InputOptions options = {}) {
+// The records, notes and bad rows of a file called "f", or else its error.
+inline std::string ListFile(ByteSource source, InputOptions options = {}, bool sets_aside = false) {
   ListingSink sink;
   options.note = [&sink](const std::string& note) { sink.text += "note: " + note + "\n"; };
-  const Result<void> read = ReadRecords("f", std::move(source), options, sink);
+  if (sets_aside) {
+    options.set_aside = [&sink](const BadRow& row) {
+      sink.text.append("bad: " + row.origin.Describe() + ": ").append(row.cause);
+      sink.text += " <- " + Quoted(row.text) + "\n";
+      return Result<void>();
+    };
+  }
+  RowNumberer numberer(options, sink);
+  const Result<void> read = ReadRecords("f", std::move(source), options, numberer);
   return read ? sink.text : "error: " + read.error().context + "\n";
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The sorter's key is the number of the keyspace, big-endian, and then the record's key. Its value
-// is the expiry, the lease and its TTL as varints, and then the record's value.
+// is the expiry, the lease, its TTL and the origin as varints, and then the record's value.
 #include "cli/transfer/staged_load.h"
 
 #include "base/check.h"
@@ -110,51 +110,88 @@ Result<void> StagedLoad::Add(const Record& record) {
   for (const std::int64_t field : {record.expires_at_ms, record.lease, record.lease_ttl}) {
     PutVarint(value_, options_.drops_expiry ? 0 : static_cast<std::uint64_t>(field));
   }
+  if (files_.empty() || files_.back() != record.origin.file) {
+    files_.emplace_back(record.origin.file);
+  }
+  for (const std::uint64_t field :
+       {std::uint64_t{files_.size() - 1}, record.origin.line, record.origin.item}) {
+    PutVarint(value_, field);
+  }
   ++rows_;
-  return sorter_.Add(
-      {.key = key_ += record.key, .rank = RankOf(record.line), .value = value_ += record.value});
+  // The row to keep sorts first.
+  return sorter_.Add({.key = key_ += record.key,
+                      .rank = options_.duplicates == Duplicates::kKeepLast ? ~rows_ : rows_,
+                      .value = value_ += record.value});
 }
 
-Result<void> StagedLoad::Finish(const std::string& file) {
+Record StagedLoad::RecordOf(const SortItem& item) const {
+  const std::uint32_t number = __builtin_bswap32(LoadLittle<std::uint32_t>(item.key.data()));
+  Record record{.keyspace = keyspaces_.at(number).name, .key = item.key.substr(kNumberBytes)};
+  Decoder fields(item.value);
+  for (std::int64_t* field : {&record.expires_at_ms, &record.lease, &record.lease_ttl}) {
+    *field = static_cast<std::int64_t>(fields.Varint());
+  }
+  record.origin.file = files_.at(fields.Varint());
+  record.origin.line = fields.Varint();
+  record.origin.item = fields.Varint();
+  record.value = fields.rest();
+  return record;
+}
+
+std::string StagedLoad::Describe(Origin origin) const {
+  origin.file = files_.size() > 1 ? origin.file : "";
+  return origin.Describe();
+}
+
+// The origins are among the values, so this takes a second pass.
+Error StagedLoad::DescribeDuplicate(const std::string& key) {
+  std::string first;
+  const auto visit = [&](const SortItem& item) -> Result<void> {
+    if (item.key != key) {
+      return {};
+    }
+    const Record record = RecordOf(item);
+    if (first.empty()) {
+      first = (files_.size() > 1 ? "in " : "on ") + Describe(record.origin);
+      return {};
+    }
+    return BadInput(record.origin.Describe() + ": the key " + Quoted(record.key) + " is also " +
+                    first +
+                    ": add a field to --key, add --number-rows, or choose a row with --duplicates "
+                    "first or last");
+  };
+  return sorter_.ForEach(ExternalSorter::Content::kKeysAndValues, visit).error();
+}
+
+Result<void> StagedLoad::Finish() {
   FIRN_TRY(sorter_.Finish());
   key_.clear();
-  std::uint64_t first_line = 0;
-  return sorter_.ForEach(ExternalSorter::Content::kKeys, [&](const SortItem& item) -> Result<void> {
-    if (item.key != key_) {
-      key_ = item.key;
-      first_line = item.rank;
-      ++keys_;
-    } else if (options_.duplicates == Duplicates::kFail) {
-      return BadInput(file + ", line " + std::to_string(item.rank) + ": the key " +
-                      Quoted(item.key.substr(kNumberBytes)) + " is also on line " +
-                      std::to_string(first_line) +
-                      ": add a field to --key, or choose a row with --duplicates first or last");
-    }
-    return {};
-  });
+  bool has_duplicate = false;
+  const Result<void> counted =
+      sorter_.ForEach(ExternalSorter::Content::kKeys, [&](const SortItem& item) -> Result<void> {
+        if (item.key != key_) {
+          key_ = item.key;
+          ++keys_;
+          return {};
+        }
+        has_duplicate = options_.duplicates == Duplicates::kFail;
+        return has_duplicate ? Error{ErrorCode::kAlreadyExists} : Result<void>();
+      });
+  return has_duplicate ? DescribeDuplicate(key_) : counted;
 }
 
 Result<void> StagedLoad::ForEach(const RecordVisitor& visit) {
   key_.clear();
-  return sorter_.ForEach(
-      ExternalSorter::Content::kKeysAndValues, [&](const SortItem& item) -> Result<void> {
-        if (duplicates() > 0) {
-          if (item.key == key_) {
-            return {};
-          }
-          key_ = item.key;
-        }
-        const std::uint32_t number = __builtin_bswap32(LoadLittle<std::uint32_t>(item.key.data()));
-        Record record{.keyspace = keyspaces_.at(number).name,
-                      .key = item.key.substr(kNumberBytes),
-                      .line = RankOf(item.rank)};
-        Decoder fields(item.value);
-        for (std::int64_t* field : {&record.expires_at_ms, &record.lease, &record.lease_ttl}) {
-          *field = static_cast<std::int64_t>(fields.Varint());
-        }
-        record.value = fields.rest();
-        return visit(record);
-      });
+  return sorter_.ForEach(ExternalSorter::Content::kKeysAndValues,
+                         [&](const SortItem& item) -> Result<void> {
+                           if (duplicates() > 0) {
+                             if (item.key == key_) {
+                               return {};
+                             }
+                             key_ = item.key;
+                           }
+                           return visit(RecordOf(item));
+                         });
 }
 
 }  // namespace firn::transfer

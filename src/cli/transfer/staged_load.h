@@ -41,28 +41,29 @@ class StagedLoad final : public RecordSink {
   // These reject what the target cannot keep.
   Result<void> AddKeyspace(std::string_view name, const KeyspaceOptions& options) override;
   Result<void> Add(const Record& record) override;
-  // Sorts, and finds duplicate keys. `file` names the input in the error.
-  Result<void> Finish(const std::string& file);
+  // Sorts, and finds duplicate keys.
+  Result<void> Finish();
 
   // These are for after Finish. Records come in the order of keyspaces(), and then of their keys.
   Result<void> ForEach(const RecordVisitor& visit);
   const std::vector<StagedKeyspace>& keyspaces() const { return keyspaces_; }
   std::uint64_t keys() const { return keys_; }
   std::uint64_t duplicates() const { return rows_ - keys_; }
+  // Names the file only if the load has several.
+  std::string Describe(Origin origin) const;
 
  private:
   Result<std::uint32_t> NumberOfKeyspace(std::string_view name);
   Result<void> CheckLimits(const Record& record, bool is_in_keyspace) const;
   Result<void> CheckExpiry(const Record& record) const;
-  // Its own inverse. The row to keep sorts first.
-  std::uint64_t RankOf(std::uint64_t line) const {
-    return options_.duplicates == Duplicates::kKeepLast ? ~line : line;
-  }
+  Record RecordOf(const SortItem& item) const;
+  Error DescribeDuplicate(const std::string& key);
 
   const StagingOptions options_;
   ExternalSorter sorter_;
   std::vector<StagedKeyspace> keyspaces_;
   std::map<std::string, std::uint32_t, std::less<>> numbers_;
+  std::vector<std::string> files_;
   std::string key_;
   std::string value_;
   std::uint64_t rows_ = 0;

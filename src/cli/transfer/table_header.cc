@@ -7,8 +7,10 @@
 
 #include "base/check.h"
 #include "base/text/ascii.h"
+#include "cli/transfer/dialect_check.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/record.h"
+#include "cli/transfer/table_frame.h"
 
 namespace firn::transfer {
 namespace {
@@ -74,9 +76,10 @@ Error NoSuchColumn(const Names& names, const InputOptions& options) {
   if (!std::ranges::all_of(names, IsValidUtf8)) {
     return BadInput(kNotUtf8);
   }
-  const std::string cause = options.is_dump()
-                                ? "not a dump, so name the column of the key with --key"
-                                : "no column " + Quoted(MissingColumn(names, options).value_or(""));
+  const std::string cause =
+      options.is_dump()
+          ? "not a dump, so name the column of the key with --key, or add --number-rows"
+          : "no column " + Quoted(MissingColumn(names, options).value_or(""));
   return BadInput(cause + "; the row has " + ColumnNames(names) +
                   (options.columns.empty() ? ". If it is no header, add --columns" : ""));
 }
@@ -85,6 +88,11 @@ Error NoSuchColumn(const Names& names, const InputOptions& options) {
 Result<std::string> SeparatorsToTry(TextInput& input, const InputOptions& options) {
   std::string separators = options.format == FileFormat::kTsv ? "\t,;|" : ",;\t|";
   std::string_view line = input.text().substr(0, input.text().find_first_of("\r\n"));
+  // R's write.table separates quoted names with spaces.
+  if (const std::size_t closing = line.find('"', 1);
+      line.starts_with('"') && closing != line.npos && line.substr(closing).starts_with("\" \"")) {
+    separators = " ";
+  }
   if (line.size() == 7 && line.starts_with('"') && line.ends_with('"')) {
     line = line.substr(1, 5);
   }
@@ -105,15 +113,15 @@ bool HasSpaceAfterSeparators(const TableRow& row) {
 }
 
 // Adds the first rows that are not blank. Returns the error that ends them early, if any.
-Result<void> AddCandidates(const TextInput& input, const InputOptions& options, char separator,
-                           std::vector<HeaderCandidate>& candidates) {
+Result<void> AddCandidates(const TextInput& input, const InputOptions& options,
+                           const Dialect& tried, std::vector<HeaderCandidate>& candidates) {
   HeaderCandidate next;
   TableRow row;
   const bool has_header = options.columns.empty();
-  for (std::size_t added = 0; added < (has_header ? kSearchedRows : 1);) {
+  const std::size_t rows = has_header && !WantedColumns(options).empty() ? kSearchedRows : 1;
+  for (std::size_t added = 0; added < rows;) {
     const std::string_view text = input.text().substr(next.bytes_above);
-    Dialect dialect{
-        .separator = separator, .has_quotes = options.has_quotes, .trims = options.trims};
+    Dialect dialect = tried;
     FIRN_TRY_ASSIGN(bool is_whole, row.Parse(text, input.reaches_end(), dialect));
     if (is_whole && has_header && HasSpaceAfterSeparators(row)) {
       dialect.skips_spaces = true;
@@ -141,6 +149,41 @@ Result<void> AddCandidates(const TextInput& input, const InputOptions& options, 
   return {};
 }
 
+// The first column of a data frame holds the labels of its rows. pandas and R's write.csv leave its
+// name empty, and R's write.table omits it. `below` is the text after the header.
+void NameIndex(TableHeader& header, std::string_view below, const InputOptions& options) {
+  Names& names = header.names;
+  if (options.is_dump() || !options.columns.empty() || header.has_index) {
+    return;
+  }
+  const char separator = header.dialect.separator;
+  if (TableRow row; header.is_quoted && (separator == ' ' || separator == '\t') &&
+                    row.Parse(below, true, header.dialect) && row.cells().front().is_quoted &&
+                    row.cells().size() == names.size() + 1) {
+    names.insert(names.begin(), "");
+  }
+  header.has_index = names.front().empty();
+  if (header.has_index) {
+    names.front() = IndexName(!ColumnsNamed(names, "index").empty());
+  }
+}
+
+std::vector<HeaderCandidate> FittingCandidates(const std::vector<HeaderCandidate>& candidates,
+                                               const InputOptions& options) {
+  std::size_t widest = 0;
+  for (const HeaderCandidate& row : candidates) {
+    widest = std::max(widest, row.header.names.size());
+  }
+  std::vector<HeaderCandidate> fitting;
+  std::ranges::copy_if(candidates, std::back_inserter(fitting), [&](const HeaderCandidate& row) {
+    const Names& names = row.header.names;
+    return !options.columns.empty()         ? names.size() == options.columns.size()
+           : WantedColumns(options).empty() ? names.size() > 1 || widest == 1
+                                            : !MissingColumn(names, options);
+  });
+  return fitting;
+}
+
 // Explains why no row fits, by the first one that looks like a header.
 Error NoHeader(TextInput& input, const InputOptions& options,
                const std::vector<HeaderCandidate>& candidates) {
@@ -152,19 +195,44 @@ Error NoHeader(TextInput& input, const InputOptions& options,
   if (options.columns.empty()) {
     return NoSuchColumn(likely.header.names, options);
   }
+  const std::string advice = AdviceOnEscapes(input.text().substr(0, likely.bytes),
+                                             likely.header.dialect.separator, options);
   return BadInput("--columns has " + Counted(options.columns.size(), "name") +
-                  ", but the row has " + Counted(likely.header.names.size(), "cell"));
+                  ", but the row has " + Counted(likely.header.names.size(), "cell") +
+                  (advice.empty() ? "" : ", and " + advice));
 }
 
-// Leaves the input at the row that it returns, or that the error is about.
-Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options) {
+Result<std::vector<Dialect>> DialectsToTry(TextInput& input, const InputOptions& options) {
   FIRN_TRY_ASSIGN(const std::string separators, SeparatorsToTry(input, options));
   FIRN_TRY(input.Fill(kSearchedBytes));
+  if (input.text().starts_with("┌─")) {
+    return input.Locate(BadInput(
+        "this table is drawn for a screen, which may shorten it: export it as CSV or JSON"));
+  }
+  const std::vector<std::size_t> offsets = options.is_dump() || options.separator
+                                               ? std::vector<std::size_t>()
+                                               : OffsetsOfRule(input.text());
+  if (!offsets.empty() && !options.trims) {
+    return input.Locate(BadInput(kPaddedCells));
+  }
+  std::vector<Dialect> dialects;
+  for (const char separator : offsets.empty() ? separators : " ") {
+    dialects.push_back({.separator = separator,
+                        .has_quotes = options.has_quotes.value_or(true),
+                        .escapes = options.escapes.value_or(Escapes::kNone),
+                        .trims = options.trims,
+                        .offsets = offsets});
+  }
+  return dialects;
+}
+
+Result<std::vector<HeaderCandidate>> FindCandidates(TextInput& input, const InputOptions& options) {
+  FIRN_TRY_ASSIGN(const std::vector<Dialect> dialects, DialectsToTry(input, options));
   std::vector<HeaderCandidate> candidates;
   std::optional<Error> malformed;
   while (true) {
-    for (const char separator : separators) {
-      if (const Result<void> added = AddCandidates(input, options, separator, candidates); !added) {
+    for (const Dialect& dialect : dialects) {
+      if (const Result<void> added = AddCandidates(input, options, dialect, candidates); !added) {
         malformed = malformed.value_or(added.error());
       }
     }
@@ -173,14 +241,32 @@ Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options
     }
     FIRN_TRY(input.ReadMore());
   }
-  if (candidates.empty()) {
-    return input.Locate(malformed.value_or(BadInput("found no header")));
+  // Unless a name confirms it, a first row that no separator splits is no better than its error.
+  const bool is_unconfirmed =
+      malformed && (options.columns.size() > 1 || WantedColumns(options).empty()) &&
+      std::ranges::all_of(candidates, [](const auto& row) { return row.header.names.size() == 1; });
+  if (!candidates.empty() && !is_unconfirmed) {
+    return candidates;
   }
-  std::vector<HeaderCandidate> fitting;
-  std::ranges::copy_if(candidates, std::back_inserter(fitting), [&](const HeaderCandidate& row) {
-    return options.columns.empty() ? !MissingColumn(row.header.names, options)
-                                   : row.header.names.size() == options.columns.size();
-  });
+  const std::string_view line = input.text().substr(0, input.text().find('\n'));
+  const std::string advice = AdviceOnEscapes(line, dialects.front().separator, options);
+  return input.Locate(malformed && !advice.empty()
+                          ? BadInput("the row is malformed, and " + advice)
+                          : malformed.value_or(BadInput("found no header")));
+}
+
+// Leaves the input at the row that it returns, or that the error is about.
+Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options) {
+  FIRN_TRY_ASSIGN(std::vector<HeaderCandidate> candidates, FindCandidates(input, options));
+  std::vector<HeaderCandidate> fitting = FittingCandidates(candidates, options);
+  if (fitting.empty()) {  // The key may be the index.
+    for (HeaderCandidate& row : candidates) {
+      if (row.lines_above == 0) {
+        NameIndex(row.header, input.text().substr(row.bytes), options);
+      }
+    }
+    fitting = FittingCandidates(candidates, options);
+  }
   if (fitting.empty()) {
     return input.Locate(NoHeader(input, options, candidates));
   }
@@ -228,6 +314,22 @@ Result<void> AssignColumns(TableHeader& header, const InputOptions& options) {
   return {};
 }
 
+// Nothing confirms a header that the load needs no name from, and it must not be a row of data.
+Result<void> CheckUnconfirmedHeader(const TextInput& input, const Names& names,
+                                    const InputOptions& options) {
+  const auto is_number = [](const std::string& name) {
+    return name.find_first_not_of("0123456789+-.,:/ ") == std::string::npos &&
+           name.find_first_of("0123456789") != std::string::npos;
+  };
+  if (std::ranges::any_of(names, is_number)) {
+    return input.Locate(BadInput("the row " + ColumnNames(names) +
+                                 " may be data: name the columns with --columns, or add "
+                                 "--header-rows 1 if it is the header"));
+  }
+  options.note(input.Where(input.line()) + "took this row as the header: " + ColumnNames(names));
+  return {};
+}
+
 }  // namespace
 
 Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& options) {
@@ -244,6 +346,10 @@ Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& option
   if (!options.columns.empty()) {
     found.header.names = options.columns;
     found.bytes = found.lines = 0;
+  }
+  NameIndex(found.header, input.text().substr(found.bytes), options);
+  if (options.columns.empty() && options.header_rows == 0 && WantedColumns(options).empty()) {
+    FIRN_TRY(CheckUnconfirmedHeader(input, found.header.names, options));
   }
   if (const Result<void> assigned = AssignColumns(found.header, options); !assigned) {
     return input.Locate(assigned.error());

@@ -2,28 +2,36 @@
 //
 // Finds the header of a CSV or TSV file, and with it the separator. The header is the first row
 // that names the columns which the load needs, so the rows below it never influence the choice.
+// If the load needs none, it is the first row.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "cli/transfer/file_format.h"
+#include "cli/transfer/input_options.h"
 #include "cli/transfer/table_row.h"
 #include "cli/transfer/text_input.h"
 
 namespace firn::transfer {
 
 struct TableHeader {
+  // Whether the column is part of the key or the value.
+  bool IsLoaded(std::size_t column) const {
+    return !value_column || column == value_column || std::ranges::count(key_columns, column) > 0;
+  }
+
   Dialect dialect{};
   std::vector<std::string> names{};  // Trimmed. Some may be empty.
   bool is_quoted = false;            // Its first cell.
+  bool has_index = false;            // The first column has no name in the file.
   std::vector<std::size_t> key_columns{};
   std::optional<std::size_t> value_column{};
 };
 
-// Consumes the header and what precedes it.
+// Consumes the row of names and what precedes it.
 Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& options);
 
 }  // namespace firn::transfer

@@ -7,8 +7,10 @@
 #include "base/check.h"
 #include "base/saved_text.h"
 #include "base/text/ascii.h"
+#include "cli/transfer/dialect_check.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/spreadsheet_guard.h"
+#include "cli/transfer/table_frame.h"
 #include "cli/transfer/table_header.h"
 
 namespace firn::transfer {
@@ -16,45 +18,136 @@ namespace {
 
 class TableReader {
  public:
-  TableReader(TableHeader header, const InputOptions& options, RecordSink& sink)
-      : header_(std::move(header)), options_(options), sink_(sink) {
+  TableReader(TextInput& input, TableHeader header, const InputOptions& options, RecordSink& sink)
+      : input_(input),
+        header_(std::move(header)),
+        options_(options),
+        sink_(sink),
+        check_(input, header_, options),
+        frame_(header_),
+        header_rows_left_(std::max<std::uint64_t>(options.header_rows, 1) - 1) {
     for (const std::string& name : header_.names) {
       AppendJsonString(json_names_.emplace_back(), name);
       json_names_.back() += ':';
     }
   }
 
-  // Consumes the row at the start of the input. Returns false if that needs more text.
-  Result<bool> ReadRow(TextInput& input) {
-    FIRN_TRY_ASSIGN(const bool is_whole,
-                    row_.Parse(input.text(), input.reaches_end(), header_.dialect));
-    if (!is_whole) {
-      return false;
+  Result<void> Run() {
+    while (!input_.text().empty() || !input_.reaches_end()) {
+      const Result<bool> is_whole =
+          row_.Parse(input_.text(), input_.reaches_end(), header_.dialect);
+      if (is_whole && !*is_whole) {
+        FIRN_TRY(input_.ReadMore());
+        continue;
+      }
+      FIRN_TRY(is_whole ? ReadRow() : RejectUnparsed(is_whole.error()));
+      input_.Consume(row_.bytes(), row_.lines());
     }
-    if (!IsBlank()) {
-      FIRN_TRY(CheckRow(input.text().substr(0, row_.bytes())));
-      FIRN_TRY(BuildKey());
-      FIRN_TRY_ASSIGN(const std::string_view value, BuildValue());
-      FIRN_TRY(sink_.Add({.key = key_, .value = value, .line = input.line()}));
-      last_label_.assign(text::Trim(row_.cells().front().text).substr(0, kLabelBytes));
-      last_line_ = input.line();
+    FIRN_TRY(check_.Finish());
+    if (frame_.may_wrap() && options_.key_fields.empty()) {
+      return BadInput(std::string(input_.origin().file) +
+                      " is padded for a screen, so a line may be the rest of a wrapped cell: add "
+                      "--key, or export it as CSV or JSON");
     }
-    input.Consume(row_.bytes(), row_.lines());
-    return true;
-  }
-
-  // A row of totals cannot be told from data for certain, so it is loaded.
-  void NoteTotals(const TextInput& input) const {
-    const std::string label = text::LowerCase(last_label_);
-    if (label == "total" || label == "totals" || label == "total:" || label == "grand total" ||
-        label == "sum") {
-      options_.note(input.Where(last_line_) +
-                    "this looks like a row of totals, but counts as data");
+    if (!options_.is_dump()) {
+      NoteTotals();
     }
+    return {};
   }
 
  private:
   static constexpr std::size_t kLabelBytes = 15;
+
+  std::string_view row_text() const { return input_.text().substr(0, row_.bytes()); }
+  bool IsEmptyLine() const { return row_.cells().size() == 1 && text::Trim(row_text()).empty(); }
+
+  Result<void> ReadRow() {
+    if (header_rows_left_ > 0) {
+      --header_rows_left_;
+      return {};
+    }
+    FIRN_TRY_ASSIGN(const bool is_frame, IsFrame());
+    const bool is_ragged = row_.cells().size() != header_.names.size();
+    // A numbered row needs no text to be a row.
+    const bool may_be_blank = options_.numbers_rows && !is_ragged && !IsEmptyLine();
+    if (is_frame || (IsBlank() && !may_be_blank)) {
+      return {};
+    }
+    if (is_ragged) {
+      return RejectRagged();
+    }
+    if (!IsValidUtf8(row_text())) {
+      return Reject(BadInput(kNotUtf8));
+    }
+    if (may_be_blank && IsBlank() && !std::exchange(has_blank_row_, true)) {
+      options_.note(input_.Where(input_.line()) +
+                    "rows such as this have no text, but count as data");
+    }
+    FIRN_TRY(check_.Observe(row_));
+    const Result<void> added = AddRecord();
+    return added ? added : Reject(added.error());
+  }
+
+  Result<bool> IsFrame() {
+    if (options_.is_dump() || IsEmptyLine()) {
+      return false;
+    }
+    const Result<bool> is_frame = frame_.Observe(row_text());
+    return is_frame ? is_frame : input_.Locate(is_frame.error());
+  }
+
+  Result<void> AddRecord() {
+    if (RepeatsHeader()) {
+      return BadInput(
+          "the row repeats the names of the columns: remove it, or pass the files one by one "
+          "instead of joining them");
+    }
+    FIRN_TRY(BuildKey());
+    FIRN_TRY_ASSIGN(const std::string_view value, BuildValue());
+    FIRN_TRY(sink_.Add({.key = key_, .value = value, .origin = input_.origin()}));
+    last_label_.assign(text::Trim(row_.cells().front().text).substr(0, kLabelBytes));
+    last_line_ = input_.line();
+    return {};
+  }
+
+  Result<void> Reject(const Error& error) const {
+    return options_.RejectRow(input_.origin(), error, text::TrimRight(row_text(), "\r\n"));
+  }
+
+  Result<void> RejectUnparsed(const Error& error) {
+    const bool has_end = row_.bytes() > 0;
+    FIRN_TRY(check_.ObserveMalformed(has_end ? row_text()
+                                             : input_.text().substr(0, input_.text().find('\n'))));
+    frame_.CountMalformedRow();
+    return has_end ? Reject(error) : input_.Locate(error);
+  }
+
+  Result<void> RejectRagged() const {
+    const std::string_view text = row_text();
+    FIRN_TRY(check_.ObserveMalformed(text));
+    const std::size_t count = row_.cells().size();
+    std::string cause = "expected " + Counted(header_.names.size(), "cell") + ", but the row has " +
+                        std::to_string(count) + ": " + Quoted(text::Trim(text));
+    if (count > header_.names.size() && last_line_ == 0 && options_.numbers_rows) {
+      cause += "; quote cells that contain the separator, or add --skip for lines above the header";
+    } else if (count > header_.names.size()) {
+      cause += "; quote cells that contain the separator";
+    } else if (!text.ends_with('\n') && !text.ends_with('\r')) {
+      // A truncated file lacks more than this row, so setting the row aside would hide the loss.
+      return input_.Locate(BadInput(cause + "; the file may be truncated"));
+    }
+    return Reject(BadInput(IsValidUtf8(text) ? cause : kNotUtf8));
+  }
+
+  // A row of totals cannot be told from data for certain, so it is loaded.
+  void NoteTotals() const {
+    const std::string label = text::LowerCase(last_label_);
+    if (label == "total" || label == "totals" || label == "total:" || label == "grand total" ||
+        label == "sum") {
+      options_.note(input_.Where(last_line_) +
+                    "this looks like a row of totals, but counts as data");
+    }
+  }
 
   // In a dump, quotes mark an empty key.
   bool IsBlank() const {
@@ -68,29 +161,16 @@ class TableReader {
     for (std::size_t i = 0; i < cells.size(); ++i) {
       std::string_view text = cells[i].text;
       text.remove_prefix(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
-      if (text::Trim(text) != header_.names[i]) {
+      if (text::Trim(text) !=
+          (i == 0 && header_.has_index ? std::string_view() : header_.names[i])) {
         return false;
       }
     }
     return cells.front().is_quoted == header_.is_quoted;
   }
 
-  Result<void> CheckRow(std::string_view text) const {
-    if (!IsValidUtf8(text)) {
-      return BadInput(kNotUtf8);
-    }
-    if (const std::size_t count = row_.cells().size(); count != header_.names.size()) {
-      return BadInput("expected " + Counted(header_.names.size(), "cell") + ", but the row has " +
-                      std::to_string(count) + ": " + Quoted(text::Trim(text)) +
-                      (count > header_.names.size() ? "; quote cells that contain the separator"
-                       : text.ends_with('\n') || text.ends_with('\r')
-                           ? ""
-                           : "; the file may be truncated"));
-    }
-    if (RepeatsHeader()) {
-      return BadInput("the row repeats the names of the columns: remove it");
-    }
-    return {};
+  bool IsNull(const Cell& cell) const {
+    return cell.is_null || (!cell.is_quoted && options_.null_text == cell.text);
   }
 
   std::string_view TextOf(const Cell& cell) const {
@@ -99,9 +179,12 @@ class TableReader {
 
   Result<void> BuildKey() {
     key_ = options_.key_prefix;
-    bool is_empty = true;
+    bool is_empty = !options_.numbers_rows;
     for (const std::size_t& column : header_.key_columns) {
       const Cell& cell = row_.cells()[column];
+      if (IsNull(cell)) {
+        return BadInput("the key is null in the column " + Quoted(header_.names[column]));
+      }
       if (!cell.is_quoted && text::Trim(cell.text).size() != cell.text.size()) {
         return BadInput("the key " + Quoted(cell.text) +
                         " has spaces around it: add --trim to remove them, or quote the cell");
@@ -114,7 +197,10 @@ class TableReader {
     }
     if (is_empty) {
       return BadInput("the key is empty: " + Quoted(header_.names[header_.key_columns.front()]) +
-                      " has no text");
+                      " has no text" +
+                      (last_line_ == 0 && !options_.is_dump() && options_.columns.empty()
+                           ? "; if the row belongs to the header, add --header-rows"
+                           : ""));
     }
     return {};
   }
@@ -122,7 +208,8 @@ class TableReader {
   Result<std::string_view> BuildValue() {
     const std::vector<Cell>& cells = row_.cells();
     if (options_.value_field) {
-      return cells[*header_.value_column].text;
+      const Cell& cell = cells[*header_.value_column];
+      return IsNull(cell) ? "null" : cell.text;
     }
     object_ = "{";
     for (std::size_t i = 0; i < cells.size(); ++i) {
@@ -130,44 +217,46 @@ class TableReader {
         return BadInput("column " + std::to_string(i + 1) + " has " + Quoted(cells[i].text) +
                         " but no name: name it, or replace the header with --skip and --columns");
       }
-      if (!header_.names[i].empty() && !options_.is_dump()) {
-        AppendJsonString(object_ += json_names_[i], cells[i].text);
-        object_ += ',';
+      const bool is_margin = i == 0 && header_.has_index && text::Trim(cells[i].text).empty();
+      if (!header_.names[i].empty() && !is_margin && !options_.is_dump()) {
+        AppendField(json_names_[i], cells[i]);
       }
     }
     object_.back() = '}';
     return options_.is_dump() ? TextOf(cells[*header_.value_column]) : std::string_view(object_);
   }
 
+  void AppendField(const std::string& json_name, const Cell& cell) {
+    object_ += json_name;
+    if (IsNull(cell)) {
+      object_ += "null";
+    } else {
+      AppendJsonString(object_, cell.text);
+    }
+    object_ += ',';
+  }
+
+  TextInput& input_;
   const TableHeader header_;
   const InputOptions& options_;
   RecordSink& sink_;
+  DialectCheck check_;
+  TableFrame frame_;
+  std::uint64_t header_rows_left_;
   std::vector<std::string> json_names_;
   TableRow row_;
   std::string key_;
   std::string object_;
   std::string last_label_;
   std::uint64_t last_line_ = 0;
+  bool has_blank_row_ = false;
 };
 
 }  // namespace
 
 Result<void> ReadTable(TextInput& input, const InputOptions& options, RecordSink& sink) {
   FIRN_TRY_ASSIGN(TableHeader header, ReadTableHeader(input, options));
-  TableReader reader(std::move(header), options, sink);
-  while (!input.text().empty() || !input.reaches_end()) {
-    const Result<bool> is_read = reader.ReadRow(input);
-    if (!is_read) {
-      return input.Locate(is_read.error());
-    }
-    if (!*is_read) {
-      FIRN_TRY(input.ReadMore());
-    }
-  }
-  if (!options.is_dump()) {
-    reader.NoteTotals(input);
-  }
-  return {};
+  return TableReader(input, std::move(header), options, sink).Run();
 }
 
 }  // namespace firn::transfer

@@ -3,7 +3,7 @@
 // Reads CSV and TSV. Cells are text, and are never converted to numbers or dates.
 #pragma once
 
-#include "cli/transfer/file_format.h"
+#include "cli/transfer/input_options.h"
 #include "cli/transfer/record.h"
 #include "cli/transfer/text_input.h"
 

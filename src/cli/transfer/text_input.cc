@@ -17,9 +17,9 @@ constexpr std::size_t kRowBytesMax = 6 * (kValueBytesMax + 3 * kKeyBytesMax);
 
 }  // namespace
 
-Result<TextInput> TextInput::Open(std::string name, ByteSource source,
-                                  const std::string& encoding) {
-  Result<ByteSource> text = Decompressed(std::move(source));
+Result<TextInput> TextInput::Open(std::string name, ByteSource source, const std::string& encoding,
+                                  std::size_t memory_bytes) {
+  Result<ByteSource> text = Decompressed(std::move(source), memory_bytes);
   if (text) {
     text = AsUtf8(*std::move(text), encoding);
   }
@@ -73,7 +73,7 @@ Result<void> TextInput::SkipLine() {
 }
 
 std::string TextInput::Where(std::uint64_t line) const {
-  return name_ + ", line " + std::to_string(line) + ": ";
+  return Origin{.file = name_, .line = line}.Describe() + ": ";
 }
 
 Error TextInput::Locate(Error error) const {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "cli/transfer/byte_source.h"
+#include "cli/transfer/record.h"
 #include "firn/result.h"
 
 namespace firn::transfer {
@@ -19,12 +20,17 @@ class TextInput {
   // This many zeros follow text(), so that a parser can read whole vectors.
   static constexpr std::size_t kPaddingBytes = 64;
 
-  // `name` appears in errors. The rest is as for Decompressed and AsUtf8.
-  static Result<TextInput> Open(std::string name, ByteSource source, const std::string& encoding);
+  // `name` appears in errors. `source` yields UTF-8.
+  TextInput(std::string name, ByteSource source)
+      : name_(std::move(name)), source_(std::move(source)) {}
+  // Converts `source` as Decompressed and AsUtf8 do.
+  static Result<TextInput> Open(std::string name, ByteSource source, const std::string& encoding,
+                                std::size_t memory_bytes);
 
   std::string_view text() const { return {buffer_.data() + begin_, end_ - begin_}; }
   bool reaches_end() const { return reaches_end_; }
   std::uint64_t line() const { return line_; }  // Of the start of text().
+  Origin origin() const { return {.file = name_, .line = line_}; }
 
   void Consume(std::size_t bytes, std::uint64_t lines) {
     begin_ += bytes;
@@ -44,9 +50,6 @@ class TextInput {
   Error Locate(Error error) const;
 
  private:
-  TextInput(std::string name, ByteSource source)
-      : name_(std::move(name)), source_(std::move(source)) {}
-
   std::string name_;
   ByteSource source_;
   std::string buffer_;

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/transfer/json_lines_reader.h"
+#include "cli/transfer/json_row.h"
 
 #include <algorithm>
 #include <charconv>
 #include <optional>
 
 #include "base/check.h"
-#include "base/saved_text.h"
-#include "base/text/ascii.h"
 #include "base/text/base64.h"
-#include "cli/transfer/json_text.h"
 
 namespace firn::transfer {
 namespace {
@@ -28,7 +25,7 @@ std::string FieldNames(JsonFields fields) {
 Result<const JsonField*> FieldNamed(JsonFields fields, std::string_view name) {
   const auto found = std::ranges::find(fields, name, &JsonField::name);
   if (found == fields.end()) {
-    return BadInput("no field " + Quoted(name) + "; the line has " + FieldNames(fields));
+    return BadInput("no field " + Quoted(name) + "; the row has " + FieldNames(fields));
   }
   if (std::ranges::find(found + 1, fields.end(), name, &JsonField::name) != fields.end()) {
     return BadInput("the field " + Quoted(name) + " appears twice");
@@ -40,7 +37,8 @@ Result<std::string_view> KeyText(const JsonField& field) {
   using Type = JsonField::Type;
   if (field.type == Type::kNull || field.type == Type::kArray || field.type == Type::kObject) {
     return BadInput("the field " + Quoted(field.name) + " is " + Quoted(field.text) +
-                    ", but a key needs a string or a number");
+                    ", but a key needs a string or a number" +
+                    (field.type == Type::kObject ? ": select a field of it with a dot" : ""));
   }
   return field.text;
 }
@@ -52,14 +50,16 @@ class DumpLine {
     for (const JsonField& field : fields) {
       FIRN_TRY_ASSIGN(const bool is_known, ReadField(field));
       if (!is_known) {
-        return BadInput("not a dump, so name the field of the key with --key; the line has " +
-                        FieldNames(fields));
+        return BadInput(
+            "not a dump, so name the field of the key with --key, or add --number-rows; the row "
+            "has " +
+            FieldNames(fields));
       }
     }
     return {};
   }
 
-  Result<void> AddTo(RecordSink& sink, std::uint64_t line, const std::string& prefix) {
+  Result<void> AddTo(RecordSink& sink, const Origin& origin, const std::string& prefix) {
     const bool expires = record_.expires_at_ms != 0 || record_.lease != 0 || record_.lease_ttl != 0;
     if (!key_.text && !value_.text && !expires && keyspace_.text && !keyspace_.text->empty()) {
       return sink.AddKeyspace(*keyspace_.text, options_);
@@ -77,7 +77,7 @@ class DumpLine {
     record_.keyspace = keyspace_.text.value_or("");
     record_.key = prefix.empty() ? *key_.text : prefixed;
     record_.value = *value_.text;
-    record_.line = line;
+    record_.origin = origin;
     return sink.Add(record_);
   }
 
@@ -164,83 +164,46 @@ bool NamesNestedField(const InputOptions& options) {
          is_nested(options.value_field.value_or(""));
 }
 
-class JsonLinesReader {
- public:
-  JsonLinesReader(const InputOptions& options, RecordSink& sink)
-      : options_(options), sink_(sink), parser_(NamesNestedField(options)) {}
-
-  Result<void> ReadLine(std::string_view line, std::uint64_t number) {
-    // Files that were concatenated have marks on later lines too.
-    line = text::Trim(line.substr(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0));
-    if (line.empty()) {
-      return {};
-    }
-    FIRN_TRY_ASSIGN(const JsonFields fields, parser_.Parse(line));
-    if (options_.is_dump()) {
-      DumpLine dumped;
-      FIRN_TRY(dumped.Read(fields));
-      return dumped.AddTo(sink_, number, options_.key_prefix);
-    }
-    FIRN_TRY(BuildKey(fields));
-    if (options_.value_field) {
-      FIRN_TRY_ASSIGN(const JsonField* field, FieldNamed(fields, *options_.value_field));
-      line = field->text;
-    }
-    return sink_.Add({.key = key_, .value = line, .line = number});
-  }
-
- private:
-  Result<void> BuildKey(JsonFields fields) {
-    key_ = options_.key_prefix;
-    bool is_empty = true;
-    for (const std::string& name : options_.key_fields) {
-      FIRN_TRY_ASSIGN(const JsonField* field, FieldNamed(fields, name));
-      FIRN_TRY_ASSIGN(const std::string_view text, KeyText(*field));
-      if (&name != &options_.key_fields.front()) {
-        key_ += options_.key_separator;
-      }
-      key_ += text;
-      is_empty = is_empty && text.empty();
-    }
-    if (is_empty) {
-      return BadInput("the key is empty: " + Quoted(options_.key_fields.front()) + " has no text");
-    }
-    return {};
-  }
-
-  const InputOptions& options_;
-  RecordSink& sink_;
-  JsonObjectParser parser_;
-  std::string key_;
-};
-
-// Lines end in CR only if the first one does. Otherwise a CR is white space.
-Result<char> FindLineEnd(TextInput& input) {
-  while (input.text().find_first_of("\r\n") == std::string_view::npos && !input.reaches_end()) {
-    FIRN_TRY(input.ReadMore());
-  }
-  const std::size_t length = std::min(input.text().find_first_of("\r\n"), input.text().size());
-  FIRN_TRY(input.Fill(length + 3));
-  const std::string_view end = input.text().substr(length, 3);
-  return end.starts_with('\r') && end.find('\n') == std::string_view::npos ? '\r' : '\n';
-}
-
 }  // namespace
 
-Result<void> ReadJsonLines(TextInput& input, const InputOptions& options, RecordSink& sink) {
-  FIRN_TRY_ASSIGN(const char line_end, FindLineEnd(input));
-  JsonLinesReader reader(options, sink);
-  while (!input.text().empty() || !input.reaches_end()) {
-    const std::string_view text = input.text();
-    const std::size_t length = std::min(text.find(line_end), text.size());
-    if (length == text.size() && !input.reaches_end()) {
-      FIRN_TRY(input.ReadMore());
-      continue;
+JsonRowReader::JsonRowReader(const InputOptions& options, RecordSink& sink)
+    : options_(options), sink_(sink), parser_(NamesNestedField(options)) {}
+
+Result<void> JsonRowReader::Read(std::string_view object, const Origin& origin) {
+  FIRN_TRY_ASSIGN(const JsonFields fields, parser_.Parse(object));
+  if (options_.is_dump()) {
+    DumpLine dumped;
+    FIRN_TRY(dumped.Read(fields));
+    return dumped.AddTo(sink_, origin, options_.key_prefix);
+  }
+  FIRN_TRY(BuildKey(fields));
+  JsonField value{.text = object, .type = JsonField::Type::kObject};
+  if (options_.value_field) {
+    FIRN_TRY_ASSIGN(const JsonField* field, FieldNamed(fields, *options_.value_field));
+    value = *field;
+  }
+  const auto has = [&value](char c) { return value.text.find(c) != std::string_view::npos; };
+  if (value.type != JsonField::Type::kString && (has('\n') || (!ignores_returns_ && has('\r')))) {
+    CompactJson(value.text, compact_);
+    value.text = compact_;
+  }
+  return sink_.Add({.key = key_, .value = value.text, .origin = origin});
+}
+
+Result<void> JsonRowReader::BuildKey(JsonFields fields) {
+  key_ = options_.key_prefix;
+  bool is_empty = !options_.numbers_rows;
+  for (const std::string& name : options_.key_fields) {
+    FIRN_TRY_ASSIGN(const JsonField* field, FieldNamed(fields, name));
+    FIRN_TRY_ASSIGN(const std::string_view text, KeyText(*field));
+    if (&name != &options_.key_fields.front()) {
+      key_ += options_.key_separator;
     }
-    if (const Result<void> read = reader.ReadLine(text.substr(0, length), input.line()); !read) {
-      return input.Locate(read.error());
-    }
-    input.Consume(std::min(length + 1, text.size()), 1);
+    key_ += text;
+    is_empty = is_empty && text.empty();
+  }
+  if (is_empty) {
+    return BadInput("the key is empty: " + Quoted(options_.key_fields.front()) + " has no text");
   }
   return {};
 }

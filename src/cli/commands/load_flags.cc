@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/commands/load_flags.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/list_items.h"
+#include "base/text/ascii.h"
+
+namespace firn::cli {
+namespace {
+
+void DeclareLoadTableFlags(const Command& command, LoadFlags& flags) {
+  command.Bind("--separator", flags.separator, "CSV: one character, or 'tab' [by the header]");
+  command.Bind("--columns", flags.columns, "CSV: comma-separated names, if there is no header");
+  command
+      .Bind("--header-rows", flags.header_rows, "CSV: rows of the header; the first has the names")
+      .Check(InRange<std::uint32_t>(1, 1'000).Unlisted())
+      .Excludes({"--columns"});
+  command.Bind("--no-quotes", flags.ignores_quotes, "CSV: quotes are ordinary characters");
+  command.Bind("--quotes", flags.has_quotes, "CSV: quotes enclose cells, even where in doubt")
+      .Excludes({"--no-quotes"});
+  command.Bind("--unescape", flags.unescapes, "CSV: backslashes begin escapes, and \\N is null");
+  command.Bind("--unescape-quotes", flags.unescapes_quotes, "CSV: backslashes escape only quotes")
+      .Excludes({"--unescape", "--no-quotes"});
+  command
+      .Bind("--keep-backslashes", flags.keeps_backslashes,
+            "CSV: backslashes are text, even where in doubt")
+      .Excludes({"--unescape", "--unescape-quotes"});
+  command.Bind("--null", flags.null_text, "CSV: this text without quotes is null");
+  command.Bind("--trim", flags.input.trims, "CSV: remove the spaces around cells");
+}
+
+Result<void> ReadLoadTableFlags(const Command& command, const LoadFlags& flags,
+                                transfer::InputOptions& options) {
+  using transfer::Escapes;
+  options.header_rows = flags.header_rows;
+  if (command.Has("--null")) {
+    options.null_text = flags.null_text;
+  }
+  if (flags.has_quotes || flags.ignores_quotes) {
+    options.has_quotes = flags.has_quotes;
+  }
+  if (flags.unescapes || flags.unescapes_quotes || flags.keeps_backslashes) {
+    options.escapes = flags.unescapes          ? Escapes::kAll
+                      : flags.unescapes_quotes ? Escapes::kQuotes
+                                               : Escapes::kNone;
+  }
+  const std::string& columns = flags.columns;
+  for (std::size_t at = 0; !columns.empty() && at <= columns.size();) {  // Keeps empty names.
+    const std::size_t end = std::min(columns.find(',', at), columns.size());
+    options.columns.emplace_back(text::Trim(columns.substr(at, end - at), " \t\r\n\v\f"));
+    at = end + 1;
+  }
+  const std::string& separator = flags.separator;
+  if (separator == "tab" || separator == "\\t") {
+    options.separator = '\t';
+  } else if (separator.size() == 1 && separator.find_first_of("\"\r\n") != 0) {
+    options.separator = separator.front();
+  } else if (command.Has("--separator")) {
+    return transfer::BadInput("--separator must be 'tab' or one ASCII character, not a quote");
+  }
+  return {};
+}
+
+}  // namespace
+
+void LoadFlags::Declare(const Command& command) {
+  command.Bind("FILE", paths, "Input files, or - for standard input").Required();
+  command.Bind("--key", key_fields, "Comma-separated fields that make the key");
+  command.Bind("--number-rows", input.numbers_rows, "End each key with the number of its row");
+  command.Bind("--key-prefix", key_prefix, "Put this before every key");
+  command.Bind("--key-separator", input.key_separator, "Put this between the fields of a key")
+      .ShowDefault();
+  command.Bind("--value", input.value_field, "Field that is the value [the row, as JSON]");
+  command.Bind("--duplicates", duplicates, "If rows share a key: fail, or keep the first or last")
+      .Check(OneOf({"fail", "first", "last"}))
+      .ShowDefault();
+  command.Bind("--bad-rows", bad_rows_path, "Set bad rows aside in this file, and load the others");
+  command.Bind("--force", may_replace, "Overwrite the file of --bad-rows");
+  command.Bind("--no-expiry", drops_expiry, "Ignore the expiry times and leases of a dump");
+  command.Bind("--format", format, "Format of each FILE [by its name or content]")
+      .Check(OneOf({"json", "jsonl", "csv", "tsv"}));
+  command.Bind("--encoding", input.encoding, "Encoding, such as windows-1252 [UTF-8 or UTF-16]");
+  command.Bind("--skip", skipped_lines, "Ignore this many lines at the start of each file");
+  command.Bind("--array", input.array_field,
+               "JSON: field whose array has the rows, as in data.items");
+  command.Bind("--transpose", input.transposes, "JSON: each field is a column, as pandas writes it")
+      .Excludes({"--array"});
+  DeclareLoadTableFlags(command, *this);
+  command.Bind("--memory", memory, "Memory for sorting and writing, at least 8MiB").ShowDefault();
+  command
+      .Bind("--temp-dir", temp_directory,
+            "Where to sort what exceeds it [in --data, else $TMPDIR or /var/tmp]")
+      .Check(ExistingDirectory().Unlisted());
+  command.Bind("--resume-from", resume_from, "Continue a failed load into a cluster (hex key)")
+      .Excludes({"--data"});
+  command.Bind("--progress", shows_progress, "Show progress even without a terminal");
+}
+
+Result<transfer::InputOptions> LoadFlags::ReadInputOptions(const Command& command,
+                                                           const ClientContext& context) const {
+  transfer::InputOptions options = input;
+  options.format = transfer::FormatNamed(format);
+  options.skipped_lines = skipped_lines;
+  options.key_fields = ListItems(key_fields);
+  if (command.Has("--key") && options.key_fields.empty()) {
+    return transfer::BadInput("--key must name a field");
+  }
+  if (options.is_dump() && (command.Has("--value") || command.Has("--key-separator"))) {
+    return transfer::BadInput("--value and --key-separator require --key");
+  }
+  if (options.is_dump() && (command.Has("--null") || unescapes)) {
+    return transfer::BadInput("--null and --unescape require --key or --number-rows");
+  }
+  if (command.Has("--bad-rows") && (bad_rows_path.empty() || bad_rows_path == "-")) {
+    return transfer::BadInput("--bad-rows must name a file");
+  }
+  FIRN_TRY_ASSIGN(options.key_prefix, context.Decode(key_prefix));
+  FIRN_TRY_ASSIGN(options.key_separator, context.Decode(input.key_separator));
+  FIRN_TRY(ReadLoadTableFlags(command, *this, options));
+  return options;
+}
+
+}  // namespace firn::cli

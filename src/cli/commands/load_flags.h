@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The arguments of `firn load`.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/common/command_line.h"
+#include "cli/store/client_command.h"
+#include "cli/transfer/input_options.h"
+
+namespace firn::cli {
+
+struct LoadFlags {
+  void Declare(const Command& command);
+  // Leaves the format unset unless --format names it.
+  Result<transfer::InputOptions> ReadInputOptions(const Command& command,
+                                                  const ClientContext& context) const;
+
+  std::vector<std::string> paths;
+  transfer::InputOptions input;
+  std::string key_fields;
+  std::string key_prefix;
+  std::string duplicates = "fail";
+  std::string bad_rows_path;
+  std::string format;
+  std::uint32_t skipped_lines = 0;
+  std::uint32_t header_rows = 0;
+  std::string separator;
+  std::string columns;
+  std::string null_text;
+  std::string memory = "256MiB";
+  std::string temp_directory;
+  std::string resume_from;
+  bool drops_expiry = false;
+  bool may_replace = false;
+  bool has_quotes = false;
+  bool ignores_quotes = false;
+  bool unescapes = false;
+  bool unescapes_quotes = false;
+  bool keeps_backslashes = false;
+  bool shows_progress = false;
+};
+
+}  // namespace firn::cli

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/commands/load_input.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <utility>
+
+#include "base/check.h"
+#include "base/text/byte_size.h"
+#include "cli/transfer/file_reader.h"
+#include "cli/transfer/json_text.h"
+#include "cli/transfer/row_numberer.h"
+#include "env/posix_descriptor.h"
+
+namespace firn::cli {
+
+Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLoad& staged) {
+  FIRN_TRY(MeasureFiles());
+  options.note = [this](const std::string& note) {
+    progress_.Clear();
+    context_.Warn(note);
+  };
+  if (!flags_.bad_rows_path.empty()) {
+    FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(flags_.bad_rows_path, flags_.may_replace));
+    bad_file_.emplace(std::move(file));
+    options.set_aside = [this](const transfer::BadRow& row) { return SetAside(row); };
+  }
+  transfer::RowNumberer numberer(options, staged);
+  for (const std::string& path : flags_.paths) {
+    FIRN_TRY(ReadFile(path, options, numberer));
+  }
+  FIRN_TRY(staged.Finish());
+  if (bad_rows_ > 0 && staged.keys() == 0) {
+    return transfer::BadInput("every row is bad, starting with " + first_cause_);
+  }
+  if (bad_file_) {
+    FIRN_TRY(bad_file_->Append(unwritten_));
+    FIRN_TRY(bad_file_->Finish());
+  }
+  return {};
+}
+
+// Also finds a missing file before the others are read.
+Result<void> LoadInput::MeasureFiles() {
+  struct stat replaced{};
+  const bool replaces = ::stat(flags_.bad_rows_path.c_str(), &replaced) == 0;
+  bool has_size = true;
+  for (const std::string& path : flags_.paths) {
+    struct stat status{};
+    if (path == "-") {
+      ::fstat(::fileno(context_.streams.in), &status);
+    } else if (::stat(path.c_str(), &status) != 0) {
+      return posix::SystemError("open", path, errno);
+    }
+    if (replaces && S_ISREG(status.st_mode) && status.st_dev == replaced.st_dev &&
+        status.st_ino == replaced.st_ino) {
+      return transfer::BadInput("--bad-rows would overwrite the input " + path +
+                                ": choose another file");
+    }
+    has_size = has_size && S_ISREG(status.st_mode);
+    all_bytes_ = has_size ? all_bytes_ + static_cast<std::uint64_t>(status.st_size) : 0;
+  }
+  return {};
+}
+
+Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions options,
+                                 transfer::RecordSink& sink) {
+  constexpr std::uint64_t kQuietBytes = 1 << 20;
+  const bool is_standard = path == "-";
+  const std::string name = is_standard ? "standard input" : path;
+  posix::Descriptor opened;
+  if (!is_standard) {
+    FIRN_TRY_ASSIGN(opened, posix::OpenDescriptor("open", name, O_RDONLY));
+  }
+  const int file = is_standard ? ::fileno(context_.streams.in) : opened.get();
+  const auto read = [&](std::span<char> out) -> Result<std::size_t> {
+    const ssize_t count = posix::RetryOnEintr([&] { return ::read(file, out.data(), out.size()); });
+    if (count < 0) {
+      return posix::SystemError("read", name, errno);
+    }
+    read_bytes_ += static_cast<std::uint64_t>(count);
+    if (read_bytes_ >= kQuietBytes) {
+      progress_.ShowStep("reading", read_bytes_, all_bytes_, text::RoundedSize(read_bytes_));
+    }
+    return static_cast<std::size_t>(count);
+  };
+  options.format = options.format ? options.format : transfer::FormatOfPath(path);
+  return transfer::ReadRecords(name, read, options, sink);
+}
+
+Result<void> LoadInput::SetAside(const transfer::BadRow& row) {
+  constexpr std::size_t kWrittenBytes = std::size_t{256} << 10;
+  if (++bad_rows_ == 1) {
+    first_cause_ = row.origin.Describe() + ": " + std::string(row.cause);
+  }
+  transfer::AppendBytesField(unwritten_ += '{', "file", row.origin.file);
+  unwritten_ += "\"line\":" + std::to_string(row.origin.line) + ",";
+  unwritten_ += row.origin.item == 0 ? "" : "\"item\":" + std::to_string(row.origin.item) + ",";
+  transfer::AppendBytesField(unwritten_, "cause", row.cause);
+  transfer::AppendBytesField(unwritten_, "text", row.text);
+  unwritten_.back() = '}';
+  unwritten_ += '\n';
+  return unwritten_.size() < kWrittenBytes ? Result<void>()
+                                           : bad_file_->Append(std::exchange(unwritten_, ""));
+}
+
+}  // namespace firn::cli

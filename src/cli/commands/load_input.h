@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads the files of `firn load` into a StagedLoad, and keeps the file of bad rows. That is JSON
+// Lines with the fields "file", "line", "item" (within an array), "cause" and "text".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "cli/commands/load_flags.h"
+#include "cli/common/atomic_file.h"
+#include "cli/common/progress_line.h"
+#include "cli/transfer/staged_load.h"
+
+namespace firn::cli {
+
+class LoadInput {
+ public:
+  LoadInput(const LoadFlags& flags, const ClientContext& context, ProgressLine& progress)
+      : flags_(flags), context_(context), progress_(progress) {}
+
+  // Finishes `staged`, and then the file of bad rows. Fails if all rows are bad.
+  Result<void> Stage(transfer::InputOptions options, transfer::StagedLoad& staged);
+
+  std::uint64_t bad_rows() const { return bad_rows_; }
+
+ private:
+  Result<void> MeasureFiles();
+  Result<void> ReadFile(const std::string& path, transfer::InputOptions options,
+                        transfer::RecordSink& sink);
+  Result<void> SetAside(const transfer::BadRow& row);
+
+  const LoadFlags& flags_;
+  const ClientContext& context_;
+  ProgressLine& progress_;
+  std::uint64_t all_bytes_ = 0;  // 0 if unknown.
+  std::uint64_t read_bytes_ = 0;
+  std::optional<AtomicFile> bad_file_;
+  std::string unwritten_;  // For bad_file_.
+  std::uint64_t bad_rows_ = 0;
+  std::string first_cause_;
+};
+
+}  // namespace firn::cli

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How `firn load` reads its files, and what becomes of a row that it cannot load.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/transfer/file_format.h"
+#include "cli/transfer/record.h"
+#include "cli/transfer/table_row.h"
+
+namespace firn::transfer {
+
+struct BadRow {
+  Origin origin;
+  std::string_view cause;
+  std::string_view text;  // As the file has it, without the line end.
+};
+
+struct InputOptions {
+  // Unless the options make a key, the file is a dump: each row has a key and a value.
+  bool is_dump() const { return key_fields.empty() && !numbers_rows; }
+
+  // Sets a row aside if its error is kInvalidArgument. Otherwise returns the error with its origin.
+  Result<void> RejectRow(const Origin& origin, const Error& error, std::string_view text) const {
+    if (error.code != ErrorCode::kInvalidArgument) {
+      return error;
+    }
+    return set_aside ? set_aside({origin, error.context, text})
+                     : BadInput(origin.Describe() + ": " + error.context);
+  }
+
+  std::optional<FileFormat> format{};  // If unset, the content decides.
+  std::string encoding{};
+  std::uint64_t skipped_lines = 0;
+
+  std::vector<std::string> key_fields{};
+  bool numbers_rows = false;  // A RowNumberer completes the keys.
+  std::string key_prefix{};
+  std::string key_separator = ":";
+  std::optional<std::string> value_field{};  // If unset, the value is the row as a JSON object.
+
+  // For JSON.
+  std::optional<std::string> array_field{};  // Holds the rows.
+  bool transposes = false;                   // The file holds columns instead of rows.
+
+  // For CSV and TSV.
+  std::optional<char> separator{};     // If unset, the header decides.
+  std::vector<std::string> columns{};  // For a file without a header.
+  std::uint64_t header_rows = 0;       // 0 is one row, which the user has not confirmed.
+  std::optional<bool> has_quotes{};    // If unset, it has, unless a DialectCheck doubts that.
+  std::optional<Escapes> escapes{};    // If unset, it has none, with the same proviso.
+  std::optional<std::string> null_text{};
+  bool trims = false;
+
+  // For the window of zstd, and for transposing.
+  std::size_t memory_bytes = std::size_t{64} << 20;
+  std::string temp_directory = ".";
+
+  // Receives what the user should know, but is no error.
+  std::function<void(const std::string& note)> note = [](const std::string& /*note*/) {};
+  // If unset, a bad row ends the reading.
+  std::function<Result<void>(const BadRow& row)> set_aside{};
+};
+
+// What the unnamed row labels of a data frame are called. These are the names that pandas uses.
+inline const char* IndexName(bool has_column_called_index) {
+  return has_column_called_index ? "level_0" : "index";
+}
+
+}  // namespace firn::transfer

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/transfer/json_reader.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/saved_text.h"
+#include "base/text/ascii.h"
+#include "cli/transfer/json_advice.h"
+#include "cli/transfer/json_columns.h"
+#include "cli/transfer/json_cursor.h"
+#include "cli/transfer/json_row.h"
+#include "firn/limits.h"
+
+namespace firn::transfer {
+namespace {
+
+class JsonReader {
+ public:
+  JsonReader(TextInput& input, const InputOptions& options, RecordSink& sink)
+      : input_(input), options_(options), cursor_(input), rows_(options, sink) {}
+
+  Result<void> Run() {
+    FIRN_TRY_ASSIGN(const char first, cursor_.Peek());
+    const Origin start = input_.origin();
+    bool has_lines = false;
+    if (first != '[' && !options_.array_field && !options_.transposes) {
+      FIRN_TRY_ASSIGN(const std::size_t length, BufferFirstLine());
+      has_lines = IsJsonLines(length);
+    }
+    FIRN_TRY(has_lines ? ReadLines() : ReadSequence());
+    if (objects_ == 1 && !advice_.empty()) {
+      options_.note(start.Describe() + ": the whole file is one row; " + advice_);
+    }
+    return {};
+  }
+
+ private:
+  // Returns its length. Also buffers the start of the next line.
+  Result<std::size_t> BufferFirstLine() {
+    constexpr std::size_t kNextBytes = 64;
+    while (input_.text().find_first_of("\r\n") == std::string_view::npos && !input_.reaches_end()) {
+      FIRN_TRY(RefuseWholeTable());
+      FIRN_TRY(input_.ReadMore());
+    }
+    const std::size_t length = std::min(input_.text().find_first_of("\r\n"), input_.text().size());
+    FIRN_TRY(input_.Fill(length + kNextBytes));
+    return length;
+  }
+
+  // Stops at a first object that is too large to be a value, before it fills the memory.
+  Result<void> RefuseWholeTable() const {
+    if (input_.text().size() <= kValueBytesMax || options_.value_field) {
+      return {};
+    }
+    const std::string advice = AdviceForWholeTable(input_.text());
+    return advice.empty() ? Result<void>()
+                          : input_.Locate(BadInput("the object is too large for a row; " + advice));
+  }
+
+  // In JSON Lines, reading can continue after any bad line. So a first line that is incomplete
+  // counts as one of those if another object follows it.
+  bool IsJsonLines(std::size_t first_line_bytes) const {
+    const std::string_view line = text::Trim(input_.text().substr(0, first_line_bytes));
+    const std::string_view rest = text::TrimLeft(input_.text().substr(first_line_bytes), "\r\n");
+    const std::optional<std::size_t> length = *MeasureJsonValue(line);
+    if (!line.starts_with('{') || length) {
+      return !line.starts_with('{') || !text::Trim(line.substr(*length)).starts_with('{');
+    }
+    return rest.empty() || (rest.starts_with('{') && !line.ends_with('['));
+  }
+
+  // Lines end in CR only if the first one does. Otherwise a CR is white space.
+  char LineEnd() const {
+    const std::string_view text = input_.text();
+    const std::string_view end = text.substr(std::min(text.find_first_of("\r\n"), text.size()), 3);
+    return end.starts_with('\r') && end.find('\n') == std::string_view::npos ? '\r' : '\n';
+  }
+
+  Result<void> ReadLines() {
+    const char line_end = LineEnd();
+    rows_.IgnoreReturns();
+    while (!input_.text().empty() || !input_.reaches_end()) {
+      const std::string_view text = input_.text();
+      const std::size_t length = std::min(text.find(line_end), text.size());
+      if (length == text.size() && !input_.reaches_end()) {
+        FIRN_TRY(input_.ReadMore());
+        continue;
+      }
+      FIRN_TRY(ReadLine(text.substr(0, length), length < text.size()));
+      input_.Consume(std::min(length + 1, text.size()), 1);
+    }
+    return {};
+  }
+
+  Result<void> ReadLine(std::string_view line, bool has_line_end) {
+    // Files that were concatenated have marks on later lines too.
+    line = text::Trim(line.substr(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0));
+    if (line.empty()) {
+      return {};
+    }
+    // A truncated file lacks more than this row, so setting the row aside would hide the loss.
+    if (!has_line_end && line.starts_with('{') && !MeasureJsonValue(line).value_or(0)) {
+      return input_.Locate(BadInput(kJsonLineEndsEarly));
+    }
+    return ReadObject(line, input_.origin());
+  }
+
+  // Reads an object that is not within an array.
+  Result<void> ReadObject(std::string_view object, const Origin& origin) {
+    const bool is_first = ++objects_ == 1;
+    Result<void> read = rows_.Read(object, origin);
+    if (read) {
+      advice_ = is_first && options_.numbers_rows ? AdviceForWholeTable(object) : "";
+      return {};
+    }
+    Error error = std::move(read).error();
+    if (const std::string advice = is_first ? AdviceForWholeTable(object) : ""; !advice.empty()) {
+      error.context += "; " + advice;
+    }
+    return options_.RejectRow(origin, error, object);
+  }
+
+  Result<void> ReadSequence() {
+    while (true) {
+      FIRN_TRY_ASSIGN(const bool has_more, cursor_.HasMore());
+      if (!has_more) {
+        return {};
+      }
+      FIRN_TRY(ReadDocument());
+    }
+  }
+
+  Result<void> ReadDocument() {
+    if (options_.transposes) {
+      return ReadJsonColumns(cursor_, options_, rows_);
+    }
+    if (options_.array_field) {
+      return ReadArrayField();
+    }
+    FIRN_TRY_ASSIGN(const char first, cursor_.Peek());
+    if (first != '{') {
+      return first == '[' ? ReadArray() : cursor_.Expected("a JSON object or array");
+    }
+    FIRN_TRY(objects_ == 0 ? BufferFirstObject() : Result<void>());
+    Origin origin = input_.origin();
+    FIRN_TRY_ASSIGN(const std::string_view object, cursor_.TakeValue());
+    origin.item = origin.line == input_.line() ? objects_ + 1 : 0;
+    return ReadObject(object, origin);
+  }
+
+  Result<void> BufferFirstObject() {
+    while (!input_.reaches_end() && !MeasureJsonValue(input_.text()).value_or(0)) {
+      FIRN_TRY(RefuseWholeTable());
+      FIRN_TRY(input_.ReadMore());
+    }
+    return {};
+  }
+
+  Result<void> ReadArray() {
+    std::uint64_t items = 0;
+    return cursor_.ForEachElement([&]() -> Result<void> {
+      Origin origin = input_.origin();
+      origin.item = ++items;
+      FIRN_TRY_ASSIGN(const std::string_view element, cursor_.TakeValue());
+      const Result<void> read = rows_.Read(element, origin);
+      return read ? read : options_.RejectRow(origin, read.error(), element);
+    });
+  }
+
+  Result<void> ReadArrayField() {
+    const Origin origin = input_.origin();
+    std::string advice;
+    if (arrays_ == 0) {
+      FIRN_TRY(input_.Fill(kSurveyedJsonBytes + 1));
+      advice = AdviceForWholeTable(input_.text());
+    }
+    const std::uint64_t arrays_before = arrays_;
+    FIRN_TRY(ReadArraysAt(*options_.array_field));
+    if (arrays_ == arrays_before) {
+      return BadInput(origin.Describe() + ": the object has no field " +
+                      Quoted(*options_.array_field) + (advice.empty() ? "" : "; " + advice));
+    }
+    return {};
+  }
+
+  // A name may itself contain dots.
+  Result<void> ReadArraysAt(std::string_view path) {
+    return cursor_.ForEachMember([&](const std::string& quoted) -> Result<void> {
+      FIRN_TRY_ASSIGN(const std::string name, cursor_.Decode(quoted));
+      if (name == path) {
+        ++arrays_;
+        return ReadArray();
+      }
+      FIRN_TRY_ASSIGN(const char first, cursor_.Peek());
+      return first == '{' && path.starts_with(name + ".")
+                 ? ReadArraysAt(path.substr(name.size() + 1))
+                 : cursor_.SkipValue();
+    });
+  }
+
+  TextInput& input_;
+  const InputOptions& options_;
+  JsonCursor cursor_;
+  JsonRowReader rows_;
+  std::uint64_t objects_ = 0;
+  std::uint64_t arrays_ = 0;
+  std::string advice_;  // For a first object that was loaded.
+};
+
+}  // namespace
+
+Result<void> ReadJson(TextInput& input, const InputOptions& options, RecordSink& sink) {
+  return JsonReader(input, options, sink).Run();
+}
+
+}  // namespace firn::transfer

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/transfer/table_frame.h"
+
+#include <algorithm>
+#include <charconv>
+#include <string>
+
+#include "base/check.h"
+#include "base/text/ascii.h"
+
+namespace firn::transfer {
+
+std::vector<std::size_t> OffsetsOfRule(std::string_view start) {
+  start.remove_prefix(std::min(start.find('\n'), start.size() - 1) + 1);
+  const std::string_view rule = text::TrimRight(start.substr(0, start.find('\n')), " \r");
+  std::vector<std::size_t> offsets;
+  if (rule.find_first_not_of("- ") == rule.npos && rule.find("--") != rule.npos) {
+    for (std::size_t at = rule.find(" -"); at != rule.npos; at = rule.find(" -", at + 1)) {
+      offsets.push_back(at + 1);
+    }
+  }
+  return rule.starts_with('-') ? offsets : std::vector<std::size_t>();
+}
+
+Result<bool> TableFrame::Observe(std::string_view row) {
+  const std::string_view line = text::TrimRight(row, "\r\n");
+  if (rows_ == 0 || rule_bytes_ > 0) {
+    FIRN_TRY_ASSIGN(const bool is_rule, ObserveRule(line));
+    if (is_rule) {
+      return true;
+    }
+  }
+  FIRN_TRY_ASSIGN(const bool is_footer, ObserveFooter(line));
+  if (is_footer) {
+    return true;
+  }
+  // psql puts a plus sign in the margin of a cell that continues on the next line.
+  if (is_padded_ && header_.dialect.offsets.empty() &&
+      (line.find("+|") != std::string_view::npos ||
+       (line.ends_with('+') && line.size() >= rule_bytes_))) {
+    return BadInput("a cell is wrapped onto the next line: export the table as CSV or JSON");
+  }
+  ++rows_;
+  return false;
+}
+
+// A rule has a dash for each character of the names, and more if the cells are padded.
+Result<bool> TableFrame::ObserveRule(std::string_view line) {
+  if (line.find_first_not_of(std::string("-+ ") + header_.dialect.separator) != line.npos) {
+    return false;
+  }
+  std::ptrdiff_t name_characters = 0;
+  for (const std::string& name : header_.names) {
+    name_characters += std::ranges::count_if(name, [](char c) { return (c & 0xC0) != 0x80; });
+  }
+  name_characters -= header_.has_index ? std::ssize(header_.names.front()) : 0;
+  const std::ptrdiff_t dashes = std::ranges::count(line, '-');
+  if (dashes < std::max<std::ptrdiff_t>(name_characters, 4)) {
+    return false;
+  }
+  is_padded_ = dashes > name_characters;
+  if (is_padded_ && !header_.dialect.trims) {
+    return BadInput(kPaddedCells);
+  }
+  rule_bytes_ = line.size();
+  return true;
+}
+
+Result<bool> TableFrame::ObserveFooter(std::string_view line) {
+  if (!line.starts_with('(')) {
+    return false;
+  }
+  std::uint64_t stated = 0;
+  const auto [end, error] = std::from_chars(line.data() + 1, line.data() + line.size(), stated);
+  const std::string_view rest(end, line.data() + line.size());
+  if (error != std::errc() || (rest != " row)" && rest != " rows)" && rest != " row affected)" &&
+                               rest != " rows affected)")) {
+    return false;
+  }
+  if (stated != rows_ && (header_.names.size() > 1 || rule_bytes_ > 0)) {
+    return BadInput("the footer says " + Quoted(line) + ", but the table has " +
+                    Counted(rows_, "row") +
+                    ": if cells have line breaks, export it as CSV or JSON");
+  }
+  has_footer_ = stated == rows_;
+  return has_footer_;
+}
+
+}  // namespace firn::transfer
