@@ -15,5 +15,6 @@ firn_python_test(smoke.keys quick PYTEST keys_test.py -k "not real_etcd and not 
 firn_python_test(smoke.keys.all extended PYTEST keys_test.py -k "real_etcd or many")
 firn_python_test(smoke.load quick PYTEST load_test.py -k "not memory_does and not midway")
 firn_python_test(smoke.load.long extended PYTEST load_test.py -k "memory_does or midway")
+firn_python_test(smoke.exports quick PYTEST exports_test.py)
 firn_python_test(smoke.foreign_paths quick PYTEST foreign_paths_test.py -k "rocksdb or not refuse")
 firn_python_test(smoke.foreign_paths.all slow PYTEST foreign_paths_test.py -k refuse)
