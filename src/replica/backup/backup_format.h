@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The backup format. A backup is a point-in-time copy of one node's
-// store, as a single byte stream that can be piped (docs/format/backup.md).
+// store or of an embedded database, as a single byte stream that can be piped
+// (docs/format/backup.md).
 #pragma once
 
 #include <cstddef>
@@ -11,6 +12,8 @@ namespace firn {
 
 inline constexpr std::string_view kBackupMagic = "FIRNBACK";
 inline constexpr std::uint32_t kBackupVersion = 1;
+// The same grammar. A release that would make a node of an embedded database refuses it.
+inline constexpr std::uint32_t kDatabaseBackupVersion = 2;
 inline constexpr std::size_t kBackupHeadBytes = 64;
 // The size of a block's header, and the maximum size of its payload.
 inline constexpr std::size_t kBlockFrameBytes = 9;
@@ -23,7 +26,8 @@ struct BackupHead {
   std::uint64_t term = 0;
   std::uint64_t revision = 0;  // The backup holds exactly the writes up to this revision.
   std::uint64_t files = 0;
-  std::uint64_t bytes = 0;  // Total size of the files.
+  std::uint64_t bytes = 0;   // Total size of the files.
+  bool is_database = false;  // It has no cluster, index or term, and its revision is a sequence.
 
   friend bool operator==(const BackupHead&, const BackupHead&) = default;
 };

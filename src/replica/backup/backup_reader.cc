@@ -86,12 +86,12 @@ Result<std::size_t> BackupReader::ParseHeader(std::string_view bytes) {
   checksum_ = in.Little<std::uint32_t>();
   const std::size_t summed = kBackupMagic.size() + sizeof version;
   FIRN_TRY(VerifyChecksum(Crc32c(in.rest(), Crc32c(bytes.substr(0, summed))), checksum_));
-  if (version != kBackupVersion) {
+  if (version != kBackupVersion && version != kDatabaseBackupVersion) {
     return Failure(ErrorCode::kUnsupported, "is a backup of version " + std::to_string(version) +
-                                                "; this program reads version " +
-                                                std::to_string(kBackupVersion));
+                                                "; this program reads versions up to " +
+                                                std::to_string(kDatabaseBackupVersion));
   }
-  BackupHead head;
+  BackupHead head{.is_database = version == kDatabaseBackupVersion};
   for (std::uint64_t* field :
        {&head.cluster, &head.index, &head.term, &head.revision, &head.files, &head.bytes}) {
     *field = in.Little<std::uint64_t>();

@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "db/engine.h"
 #include "db/version/version_edit.h"
+#include "db/view_copy.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "replica/node/node_directory.h"
@@ -31,12 +32,27 @@ Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
   source->head_.index = state.index.value;
   source->head_.term = state.term.value;
   source->head_.revision = FirstRevisionAfter(state) - 1;
-  FIRN_TRY_ASSIGN(source->listing_, source->files_->List());
-  source->head_.files = source->listing_.size();
-  for (const ListedFile& file : source->listing_) {
-    source->head_.bytes += file.size;
-  }
+  FIRN_TRY(source->ListFiles());
   return source;
+}
+
+Result<std::unique_ptr<BackupSource>> BackupSource::BeginUnflushed(
+    const Engine& engine, std::chrono::seconds change_retention) {
+  FIRN_TRY_ASSIGN(ViewCopy copy, CopyView(engine, change_retention));
+  std::unique_ptr<BackupSource> source(new BackupSource(std::make_shared<const CheckpointFiles>(
+      CheckpointFiles{copy.memory, copy.directory, std::move(copy.tables)})));
+  source->head_ = {.revision = copy.sequence.value, .is_database = true};
+  FIRN_TRY(source->ListFiles());
+  return source;
+}
+
+Result<void> BackupSource::ListFiles() {
+  FIRN_TRY_ASSIGN(listing_, files_->List());
+  head_.files = listing_.size();
+  for (const ListedFile& file : listing_) {
+    head_.bytes += file.size;
+  }
+  return {};
 }
 
 // If the removal fails, the next OpenNode cleans up.

@@ -7,6 +7,7 @@
 // The destructor removes the checkpoint. After a crash, OpenNode does (node_directory.h).
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -35,6 +36,10 @@ class BackupSource {
   static Result<std::unique_ptr<BackupSource>> Begin(Engine& engine, const std::string& directory,
                                                      std::uint64_t cluster,
                                                      OnDamage on_damage = nullptr);
+  // For an embedded database that is read-only or a reader. It must outlive the result. Fails like
+  // CopyView.
+  static Result<std::unique_ptr<BackupSource>> BeginUnflushed(
+      const Engine& engine, std::chrono::seconds change_retention);
   ~BackupSource();
   BackupSource(const BackupSource&) = delete;
   BackupSource& operator=(const BackupSource&) = delete;
@@ -46,6 +51,7 @@ class BackupSource {
 
  private:
   explicit BackupSource(std::shared_ptr<const CheckpointFiles> files) : files_(std::move(files)) {}
+  Result<void> ListFiles();
 
   const std::shared_ptr<const CheckpointFiles> files_;
   OnDamage on_damage_;

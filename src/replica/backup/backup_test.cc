@@ -159,12 +159,12 @@ TEST(Backup, RejectsUnsafeFileNames) {
 
 TEST(Backup, RejectsANewerVersionAndNamesBoth) {
   std::string backup = Joined(Pieces(kFiles, 100));
-  StoreLittle(backup.data() + 8, std::uint32_t{2});
+  StoreLittle(backup.data() + 8, std::uint32_t{3});
   StoreLittle(backup.data() + 12,
               Crc32c(std::string_view(backup).substr(16, 48), Crc32c(backup.substr(0, 12))));
   const Error error = Check(backup).error();
   EXPECT_EQ(error.code, ErrorCode::kUnsupported);
-  EXPECT_EQ(error.context, "b is a backup of version 2; this program reads version 1");
+  EXPECT_EQ(error.context, "b is a backup of version 3; this program reads versions up to 2");
 }
 
 TEST(Backup, RecognizesOtherFileTypes) {

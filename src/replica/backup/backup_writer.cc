@@ -16,7 +16,7 @@ std::string BackupWriter::Head(const BackupHead& head) {
     PutLittle(fields, field);
   }
   std::string bytes(kBackupMagic);
-  PutLittle(bytes, kBackupVersion);
+  PutLittle(bytes, head.is_database ? kDatabaseBackupVersion : kBackupVersion);
   checksum_ = Crc32c(fields, Crc32c(bytes));
   PutLittle(bytes, checksum_);
   bytes += fields;

@@ -2,7 +2,8 @@
 //
 // Builds the first node of a new cluster from a backup stream. It verifies every byte before use
 // and every table once written, and opens the store before the directory becomes a node. Until then
-// the directory is an UnfinishedNode (unfinished_node.h).
+// the directory is an UnfinishedNode (unfinished_node.h). The backup of an embedded database
+// becomes a database in the same way, through a RestoreDirectory.
 //
 // Preserves values, revisions and sessions. Not thread-safe.
 #pragma once
@@ -13,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "archive/restore_directory.h"
 #include "firn/result.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_reader.h"
@@ -37,6 +39,8 @@ class Restoration final : private BackupReader::Visitor {
   // Ends the input and returns the new node's identity. kCorruption if the backup is truncated or
   // its store is corrupt.
   Result<Identity> Finish();
+  // Replaces Finish if the head is that of a database.
+  Result<void> FinishDatabase();
 
   const BackupReader& reader() const { return reader_; }
 
@@ -48,8 +52,10 @@ class Restoration final : private BackupReader::Visitor {
 
   const NodeSetup to_;
   BackupReader reader_;
-  std::unique_ptr<UnfinishedNode> target_;
-  std::string name_;  // The file being written.
+  std::unique_ptr<UnfinishedNode> target_;  // One of these two is set.
+  std::unique_ptr<RestoreDirectory> database_;
+  std::string store_;  // The directory that gets the files.
+  std::string name_;   // The file being written.
   std::unique_ptr<AppendableFile> file_;
 };
 
