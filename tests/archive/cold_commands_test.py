@@ -53,6 +53,9 @@ def test_reading_commands_change_neither_the_directory_nor_the_archive(cold):
     assert VALUE in run("open", cold.path, "--read-only", *cold.key, given="get key:1234\n").stdout
     assert ": ok, " in run("verify", cold.path, *cold.key).stdout
     assert run("levels", cold.path).stdout
+    assert json.loads(cold.run("stats", "--json"))["entries"] == 3000
+    assert "3000" in cold.run("archive", "list")
+    assert "1 unchanged" in cold.run("undo", "--prefix", "key:1234", "--revision", 3000, "--dry-run")
     assert cold.files() == before
 
 
@@ -70,6 +73,37 @@ def test_writing_commands_continue_the_archive_and_keep_the_limit(cold, tmp_path
     assert (cold.run("count").strip(), cold.run("get", "key:1234").strip()) == ("2005", "swapped")
     run("restore", cold.archive, "--data", tmp_path / "restored", *cold.key)
     assert run("dump", "--data", tmp_path / "restored").stdout == cold.run("dump")
+
+
+def test_a_backup_has_the_cold_tables(cold, tmp_path):
+    cold.run("backup", tmp_path / "backup")
+    run("restore", tmp_path / "backup", "--data", tmp_path / "restored", *cold.key)
+    assert run("dump", "--data", tmp_path / "restored").stdout == cold.run("dump")
+
+
+def test_undo_brings_keys_back_after_a_compaction(cold):
+    cold.run("put", "key:2:session", "1", "--ttl", "7d")
+    revision = cold.run("put", "key:2:last", "1").split()[1]
+    before = cold.run("dump", "--prefix", "key:2")
+    cold.run("del", "--prefix", "key:2")
+    cold.run("put", "key:2000", "newer")
+    cold.run("flush")
+    cold.run("compact")
+    undo = ["undo", "--prefix", "key:2", "--revision", revision]
+    assert "1001 recreated\n  1 changed since" in cold.run(*undo)
+    assert "1 reverted" in cold.run(*undo, "--overwrite")
+    assert cold.run("dump", "--prefix", "key:2") == before
+
+
+def test_a_write_that_bypasses_the_archive_says_so(tmp_path):
+    cold = ColdDatabase(tmp_path)
+    cold.run("del", "--prefix", "key:")
+    cold.run("compact")
+    said = run("put", "a", "1", "--data", cold.path).stderr
+    assert f"the archive {cold.archive} does not get these changes" in said
+    assert run("put", "b", "2", "--data", cold.path, "--archive", cold.archive).stderr == ""
+    run("restore", cold.archive, "--data", tmp_path / "restored")
+    assert run("scan", "--data", tmp_path / "restored").stdout == "a\t1\nb\t2\n"
 
 
 def test_a_reading_shell_follows_tables_that_turn_cold(tmp_path):

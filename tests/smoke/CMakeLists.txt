@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # End-to-end tests of the program, with real processes, signals and files. One CTest test per file.
-foreach(name cli dump import_leveldb import_rocksdb lifecycle open secrets serve tls)
+foreach(name cli directory dump import_leveldb import_rocksdb lifecycle open secrets serve tls)
   firn_python_test(smoke.${name} quick PYTEST ${name}_test.py)
 endforeach()
 foreach(name bench_cluster demo hostile_input joining kill monitoring stream users)
@@ -13,6 +13,8 @@ firn_python_test(smoke.bench_pods outside PYTEST bench_pods_test.py)
 firn_python_test(smoke.browser outside PYTEST browser_test.py)
 firn_python_test(smoke.keys quick PYTEST keys_test.py -k "not real_etcd and not many")
 firn_python_test(smoke.keys.all extended PYTEST keys_test.py -k "real_etcd or many")
+firn_python_test(smoke.watch quick PYTEST watch_test.py -k "not real_etcd and not member")
+firn_python_test(smoke.watch.all extended PYTEST watch_test.py -k "real_etcd or member")
 firn_python_test(smoke.load quick PYTEST load_test.py -k "not memory_does and not midway")
 firn_python_test(smoke.load.long extended PYTEST load_test.py -k "memory_does or midway")
 firn_python_test(smoke.exports quick PYTEST exports_test.py)

@@ -10,6 +10,7 @@ import pytest
 
 from program import PROGRAM, run
 from servers import ETCD, Etcd, Firn
+from waiting import until
 
 PATIENT = ("--timeout", "60")  # Also for the look into the other API.
 
@@ -89,6 +90,45 @@ def test_many_keys_are_scanned_in_both_directions_from_one_snapshot(store):
     assert store("count") == "10000\n"
 
 
+def test_a_key_with_a_time_to_live_expires_wherever_the_store_can(store):
+    if store.kind == "firn":
+        for words in (["put", "k", "v"], ["cas", "k", "--if-absent", "v"]):
+            said = store.run(*words, "--ttl", "1h", exit_code=2).stderr
+            assert "(--etcd)" in said and "(--data)" in said
+        assert store("count") == "0\n"
+        return
+    store("put", "long", "1", "--ttl", "7d")
+    store("put", "put", "1", "--ttl", "1")
+    store("cas", "cas", "--if-absent", "1", "--ttl", "1s")
+    store("shell", lines='put shell {"a": 1} --ttl 1s\n')
+    for wrong in ("0", "", "1.5s", "-1", "soon", "101y", "36501d", "1h1d"):
+        assert "--ttl" in store.run("put", "wrong", "1", f"--ttl={wrong}", exit_code=2).stderr
+    until(lambda: store("scan", "--keys-only") == "long\n", "the expiry", interval=0.2)
+
+
+def test_a_raw_scan_keeps_backslashes_and_warns_of_ambiguous_lines(tmp_path):
+    store = Store("--data", tmp_path)
+    store("put", "--create", "a", r'{"name":"\"Bud\""}')
+    store("put", "b", "two\nlines")
+    clean = store.run("scan", "--raw", "--prefix", "a")
+    assert (json.loads(clean.stdout.split("\t")[1]), clean.stderr) == ({"name": '"Bud"'}, "")
+    assert "ambiguous, because b" in store.run("scan", "--raw").stderr
+
+
+def test_a_start_key_does_not_pass_for_a_directory_or_a_prefix(node, tmp_path):
+    store = Store("--data", tmp_path / "db")
+    store("put", "--create", "b", "1")
+    for command in ("count", "scan", "du"):
+        said = run(command, "db", "--endpoints", node.addresses["client"], *PATIENT, cwd=tmp_path)
+        assert "pass --data db" in said.stderr
+    lone = store.run("scan", "a")
+    assert lone.stdout == "b\t1\n" and "pass --prefix" in lone.stderr
+    for words in (["a", ""], ["a", "--limit", "9"], ["a", "--json"], []):
+        assert store.run("scan", *words).stderr == ""
+    shell = store.run("shell", lines="scan --prefix b\ncount --prefix a\nscan a c\n", exit_code=1)
+    assert shell.stdout == "b  1\n0\n" and "takes a prefix and a count" in shell.stderr
+
+
 def test_a_miss_points_to_the_other_api(node):
     firn = Store("--endpoints", node.addresses["client"])
     etcd = Store(*firn.flags[:2], "--etcd")
@@ -100,6 +140,9 @@ def test_a_miss_points_to_the_other_api(node):
     assert "firn.v1 has this key: omit --etcd" in etcd.run("get", "only/firn", exit_code=1).stderr
     assert firn.run("get", "only/", exit_code=1).stderr == "firn get: no such key\n"
     assert "has keys in this range" in firn.run("scan", "--prefix", "only/e").stderr
+    assert firn.run("del", "only/etcd").stderr == "firn del: etcd's API has this key: pass --etcd\n"
+    assert "omit --etcd" in etcd.run("del", "only/firn").stderr
+    assert firn.run("del", "only/firn").stderr == ""
 
 
 def test_the_wrong_port_is_explained(node):

@@ -44,7 +44,7 @@ def test_runs_commands_from_a_pipe(database):
     assert re.search(r"L0_\d+\.sst +\d.* +\d +a key +user:2", done.stdout)
     again = try_run("open", database, "--read-only", given="get 'x'\nget user:1\nput a b\n")
     assert (again.returncode, again.stdout) == (1, "Alice \"A.\" Brown\n")
-    assert len(again.stderr.splitlines()) == 2, again.stderr
+    assert len(again.stderr.splitlines()) == 3, again.stderr
 
 
 def test_a_pipe_gets_every_key_even_if_it_is_non_blocking(database):
@@ -63,8 +63,35 @@ def test_a_pipe_gets_every_key_even_if_it_is_non_blocking(database):
 def test_text_is_not_changed_in_silence(database):
     done = try_run("open", database, "--create", given="\ufeffput a 1\r\nget a\r\n")
     assert (done.stdout, done.stderr) == ("1\n", "")
-    done = try_run("open", database, given='put a C:\\new\nput b {"c":1}\n')
+    done = try_run("open", database, given='put a C:\\new\nput b c="d"e\n')
     assert re.search(r"\\n is read as an escape.*\n.*quotes within a word", done.stderr)
+
+
+def stored_by(database, line):
+    """Returns the entries that a line leaves in an empty database, and its warnings."""
+    done = run("open", database, "--create", "--json", given=f'del --prefix "" --yes\n{line}\nscan\n')
+    rows = [json.loads(row) for row in done.stdout.splitlines()]
+    return {row["key"]: row["value"] for row in rows if "key" in row}, done.stderr
+
+
+def test_json_is_stored_as_typed(database):
+    for text in ('{"a":"b c"}', '{"a":"b"}', '{ "a" : [1, {"b": null}] }', '["a"]', "[1, 2]",
+                 r'{"path":"C:\\new","say":"\"}\" \u00e9\n"}', """{"n":"the dogs' bone's"}"""):
+        assert stored_by(database, f"put u {text}") == ({"u": text}, "")
+        assert stored_by(database, f"""put "a b" '{text}'""") == ({"a b": text}, "")
+    assert stored_by(database, r"put 'a b' 'C:\Program Files'") == ({"a b": r"C:\Program Files"}, "")
+    cut = try_run("open", database, given='put u {"a":"b"\nget u\n')
+    assert "JSON does not end" in cut.stderr and cut.stdout == ""
+
+
+def test_plain_words_keep_their_meaning(database):
+    for line, entry in {r'put u "{\"a\": 1}"': {"u": '{"a": 1}'}, "put [a b]": {"[a": "b]"},
+                        r"put u {\"a\":\x31}": {"u": '{"a":1}'}, "put O'Neil it's": {"O'Neil": "it's"},
+                        'put "a b" "\'c d\'"': {"a b": "'c d'"}}.items():
+        assert stored_by(database, line) == (entry, "")
+    for line, entry in {"put u 'x'": {"u": "'x'"}, "put 'a b'": {"'a": "b'"}}.items():
+        stored, said = stored_by(database, line)
+        assert stored == entry and "single quotes are part of the text" in said
 
 
 def test_reports_and_skips_invalid_commands(database):

@@ -15,8 +15,24 @@ namespace {
 
 constexpr std::uint64_t kColdCacheBytes = std::uint64_t{32} << 20;
 
-ArchiveSetup ReadingSetup(const FoundMoment& moment) {
-  return {.options = {.store = moment.archive.store, .local_bytes_max = kColdCacheBytes}};
+constexpr const char* kPastDirectory = "archived-store";
+
+ArchiveSetup ReadingSetup(const FoundArchive& archive) {
+  return {.options = {.store = archive.store, .local_bytes_max = kColdCacheBytes}};
+}
+
+Environment VolatileEnvironment() {
+  return {.files = std::make_shared<VolatileFileSystem>(),
+          .scheduler = MakeThreadScheduler(),
+          .seed = EntropySeed()};
+}
+
+Result<std::shared_ptr<Engine>> OpenPastDirectory(const Environment& environment,
+                                                  const FoundArchive& archive) {
+  Options options;
+  options.memory_budget_bytes = 2 * kColdCacheBytes;
+  options.memtable_bytes = options.memory_budget_bytes / 4;
+  return OpenColdEngine(environment, kPastDirectory, options, ReadingSetup(archive));
 }
 
 }  // namespace
@@ -32,7 +48,7 @@ Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, Restor
         [&](const auto& /*folder*/) { return archive.store; });
   }
   FIRN_TRY_ASSIGN(const auto node, UnfinishedNode::Begin(to, folder.cluster));
-  FIRN_TRY_ASSIGN(StatePoint point, RestorePlanned(StoreEnvironment(to), ReadingSetup(moment),
+  FIRN_TRY_ASSIGN(StatePoint point, RestorePlanned(StoreEnvironment(to), ReadingSetup(archive),
                                                    node->store(), moment.plan, tables));
   FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(point.applied.state));
   FIRN_TRY_ASSIGN(const Identity identity, node->Bootstrap(state.largest_node.Next()));
@@ -40,18 +56,21 @@ Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, Restor
 }
 
 Result<std::shared_ptr<Engine>> OpenPastStore(const FoundMoment& moment) {
-  const std::string directory = "archived-store";
   NodeSetup setup;
-  setup.environment = {.files = std::make_shared<VolatileFileSystem>(),
-                       .scheduler = MakeThreadScheduler(),
-                       .seed = EntropySeed()};
+  setup.environment = VolatileEnvironment();
   const Environment environment = StoreEnvironment(setup);
-  FIRN_TRY(RestorePlanned(environment, ReadingSetup(moment), directory, moment.plan,
+  FIRN_TRY(RestorePlanned(environment, ReadingSetup(moment.archive), kPastDirectory, moment.plan,
                           RestoredTables::kCold));
-  Options options;
-  options.memory_budget_bytes = 2 * kColdCacheBytes;
-  options.memtable_bytes = options.memory_budget_bytes / 4;
-  return OpenColdEngine(environment, directory, options, ReadingSetup(moment));
+  return OpenPastDirectory(environment, moment.archive);
+}
+
+Result<PastDatabase> OpenPastDatabase(const FoundArchive& archive, const ExactMoment& moment) {
+  const Environment environment = VolatileEnvironment();
+  PastDatabase past;
+  FIRN_TRY_ASSIGN(past.point, RestoreFromArchive(environment, ReadingSetup(archive), kPastDirectory,
+                                                 {.moment = moment}, RestoredTables::kCold));
+  FIRN_TRY_ASSIGN(past.engine, OpenPastDirectory(environment, archive));
+  return past;
 }
 
 }  // namespace firn::cli

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Turns a moment of a member's archive into a new node, or into a store to read.
+// Turns a moment of an archive into a new node, or into a store to read.
 #pragma once
 
 #include <memory>
@@ -23,5 +23,13 @@ Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, Restor
 // Downloads the log since the last base, and of the tables only what is read. All of it stays in
 // memory, so no data is left behind on this machine.
 Result<std::shared_ptr<Engine>> OpenPastStore(const FoundMoment& moment);
+
+struct PastDatabase {
+  std::shared_ptr<Engine> engine;
+  StatePoint point;
+};
+
+// Likewise, for an archive of the library. Fails like RestoreFromArchive.
+Result<PastDatabase> OpenPastDatabase(const FoundArchive& archive, const ExactMoment& moment);
 
 }  // namespace firn::cli

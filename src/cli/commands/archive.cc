@@ -17,7 +17,9 @@
 #include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
+#include "cli/common/path_kind.h"
 #include "cli/common/text_table.h"
+#include "cli/store/directory_opener.h"
 
 namespace firn::cli {
 
@@ -118,13 +120,36 @@ Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
   return exit_code;
 }
 
+// Declares the arguments that select archives, and sets an action on those.
+void RunOnArchives(const Command& command,
+                   std::function<Result<int>(const std::vector<FoundArchive>&)> action) {
+  const auto& url = command.Option("URL,--archive", "s3://BUCKET/PREFIX or a directory");
+  const auto& directory = command.Option("--data", "Without a URL, use this database's archive");
+  const auto& from = FromOption(command);
+  command.Run(
+      [&, command, key_flag = KeyFlag(command), action = std::move(action)]() -> Result<int> {
+        std::string found = url;
+        if (!command.Has("URL") && !command.Has("--data")) {
+          std::fputs("URL or --data is required\nRun with --help for more information.\n", stderr);
+          return kUsage;
+        }
+        if (!command.Has("URL")) {
+          FIRN_TRY(RequireSource(directory, PathKind::kDatabase));
+          FIRN_TRY_ASSIGN(found, ReadArchiveUrl(directory));
+        }
+        FIRN_TRY_ASSIGN(const auto key, key_flag.Read());
+        FIRN_TRY_ASSIGN(const auto archives, FindArchives(found, from, key));
+        return action(archives);
+      });
+}
+
 }  // namespace
 
 void AddArchiveCommand(const Command& firn) {
-  constexpr const char* kUrlHelp = "s3://BUCKET/PREFIX or a directory";
   const Command archive =
       firn.Add("archive", "List or verify a continuous archive, or change its key", R"(Examples:
   firn archive list s3://bucket/firn
+  firn archive list --data /var/lib/app
   firn archive verify /mnt/archive
 
 Works on the archive of 'firn serve --archive' or of the library. Only rotate-key changes it.
@@ -132,25 +157,10 @@ Works on the archive of 'firn serve --archive' or of the library. Only rotate-ke
 Exit codes: 0 success, 1 failure or damage, 2 usage error.)");
 
   const Command list = archive.Add("list", "Show the periods that can be restored");
-  const auto& listed = list.Required("URL", kUrlHelp);
-  const auto& listed_from = FromOption(list);
   const bool& is_json = list.Flag("--json", "Print JSON");
-  list.Run([&, key_flag = KeyFlag(list)]() -> Result<int> {
-    FIRN_TRY_ASSIGN(const auto key, key_flag.Read());
-    FIRN_TRY_ASSIGN(const auto archives, FindArchives(listed, listed_from, key));
-    return ListArchives(archives, is_json);
-  });
-
-  const Command verify =
-      archive.Add("verify", "Download and check every object that a restore needs");
-  const auto& verified = verify.Required("URL", kUrlHelp);
-  const auto& verified_from = FromOption(verify);
-  verify.Run([&, key_flag = KeyFlag(verify)]() -> Result<int> {
-    FIRN_TRY_ASSIGN(const auto key, key_flag.Read());
-    FIRN_TRY_ASSIGN(const auto archives, FindArchives(verified, verified_from, key));
-    return VerifyArchives(archives);
-  });
-
+  RunOnArchives(list, [&](const auto& archives) { return ListArchives(archives, is_json); });
+  RunOnArchives(archive.Add("verify", "Download and check every object that a restore needs"),
+                VerifyArchives);
   AddRotateKeyCommand(archive);
 }
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn backup` downloads a backup, verifying it on the way.
+// `firn backup` saves a backup of a cluster or a database, verifying it on the way.
 #include <unistd.h>
 
 #include <cerrno>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <type_traits>
 
@@ -15,11 +17,15 @@
 #include "cli/archive/key_flag.h"
 #include "cli/commands/commands.h"
 #include "cli/common/atomic_file.h"
+#include "cli/common/path_kind.h"
 #include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
-#include "cli/store/client_command.h"
+#include "cli/store/directory_command.h"
+#include "cli/store/directory_opener.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_reader.h"
+#include "replica/backup/backup_source.h"
+#include "server/process_limits.h"
 
 namespace firn::cli {
 
@@ -73,14 +79,46 @@ class EncryptedOutput {
   std::optional<encryption::StreamEncryptor> encryptor_;
 };
 
+// Returns the next bytes of a backup, or nullopt after the last.
+using BackupChunks = std::function<Reply<std::optional<std::string>>()>;
+
+BackupChunks ChunksOfCluster(const ClientContext& context) {
+  const std::shared_ptr<client::BackupStream> stream(  // It cannot be moved.
+      new client::BackupStream(context.client->Backup(context.options)));
+  return [stream] { return stream->Next(); };
+}
+
+// The open tables stay readable after a writer has deleted them, which takes a descriptor each.
+Result<BackupChunks> ChunksOfDirectory(const StoreFlags& flags) {
+  if (!RejectNodeDirectory(flags.directory)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 flags.directory +
+                     " belongs to a node, whose store lacks the newest writes: back "
+                     "up the running node with --endpoints"};
+  }
+  FIRN_TRY(RequireSource(flags.directory, PathKind::kDatabase));
+  server::RaiseDescriptorLimit();
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> engine,
+                  flags.opener->OpenUnchanged(flags.directory));
+  FIRN_TRY_ASSIGN(const std::chrono::seconds retention, ReadChangeRetention(flags.directory));
+  FIRN_TRY_ASSIGN(std::shared_ptr<BackupSource> source,
+                  BackupSource::BeginUnflushed(*engine, retention));
+  return BackupChunks([open = std::pair(engine, source)]() -> Reply<std::optional<std::string>> {
+    FIRN_TRY_ASSIGN(std::string bytes, AsReply(open.second->Next()));
+    return bytes.empty() ? std::nullopt : std::optional(std::move(bytes));
+  });
+}
+
 // Streams a backup to a file, a pipe or an upload. `reader` verifies it.
 template <typename Output>
-Outcome DownloadBackup(const ClientContext& context, Output& output, BackupReader& reader,
-                       bool show_progress) {
+Outcome CopyBackup(const ClientContext& context, const DirectoryCommand& command, Output& output,
+                   BackupReader& reader, bool show_progress) {
   ProgressLine progress(context.streams.err, show_progress);
-  client::BackupStream backup = context.client->Backup(context.options);
+  FIRN_TRY_ASSIGN(const BackupChunks next, command.has_directory()
+                                               ? AsReply(ChunksOfDirectory(command.store_flags()))
+                                               : ChunksOfCluster(context));
   while (true) {
-    FIRN_TRY_ASSIGN(const std::optional<std::string> chunk, backup.Next());
+    FIRN_TRY_ASSIGN(const std::optional<std::string> chunk, next());
     if (!chunk) {
       break;
     }
@@ -99,6 +137,13 @@ int PrintBackup(const ClientContext& context, const std::string& name, const Bac
       is_encrypted ? encryption::kStreamHeadBytes + encryption::SealedBytes(reader.offset())
                    : reader.offset();
   const BackupHead& head = *reader.head();
+  const std::string saved =
+      name + ": " + text::RoundedSize(bytes) + (is_encrypted ? ", encrypted" : "");
+  const std::string up_to = " up to revision " + std::to_string(head.revision) + "\n";
+  if (head.is_database) {
+    return context.PrintResult({{"file", name}, {"size_bytes", bytes}, {"revision", head.revision}},
+                               saved + ", database" + up_to);
+  }
   const std::string cluster = ClusterName(head.cluster);
   return context.PrintResult({{"file", name},
                               {"size_bytes", bytes},
@@ -106,36 +151,37 @@ int PrintBackup(const ClientContext& context, const std::string& name, const Bac
                               {"index", head.index},
                               {"term", head.term},
                               {"revision", head.revision}},
-                             name + ": " + text::RoundedSize(bytes) +
-                                 (is_encrypted ? ", encrypted" : "") + ", cluster " + cluster +
-                                 " up to revision " + std::to_string(head.revision) + "\n");
+                             saved + ", cluster " + cluster + up_to);
 }
 
 }  // namespace
 
 void AddBackupCommand(const ClientRoot& root) {
-  const ClientCommand command(
-      root, "backup", "Save an online backup of the store",
+  const DirectoryCommand command(
+      root, "backup", "Save an online backup of a cluster or a database",
       "  firn backup monday.firn\n"
       "  firn backup - --node 10.0.0.2:7101 | zstd > monday.firn.zst\n"
       "  firn backup s3://bucket/backups/monday.firn\n"
+      "  firn backup monday.firn --data /var/lib/app\n"
       "  firn restore monday.firn --data /var/lib/firn\n\n"
       "The backup contains every write acknowledged before it starts. The file is\n"
-      "renamed into place once it is complete and synced.\n");
+      "renamed into place once it is complete and synced.\n",
+      StoreAccess::kRead);
+  command.AllowWithoutData(KeyFlag::kName);
   command.argument("--timeout")
       .Help("Seconds to wait for each response [120 once the transfer has started]");
   const auto& path = command.Required("FILE", "Output file or URL, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");
-  command.Run([&, key_flag = KeyFlag(command)](const ClientContext& context) -> Outcome {
+  command.Run([&, command](const ClientContext& context) -> Outcome {
     KeepNewFilesPrivate();
     BackupReader::Visitor discard;
     BackupReader reader("the backup", discard);
-    FIRN_TRY_ASSIGN(const encryption::OptionalKey key, key_flag.Read());
+    FIRN_TRY_ASSIGN(const encryption::OptionalKey key, command.store_flags().opener->ReadKey());
     const auto download = [&](auto& output, std::string_view object) -> Outcome {
       EncryptedOutput encrypted(output);
       FIRN_TRY(encrypted.Begin(key, object));
-      return DownloadBackup(context, encrypted, reader, progress);
+      return CopyBackup(context, command, encrypted, reader, progress);
     };
     const auto save = [&](auto& output, const std::string& name, std::string_view object) {
       const int exit_code = context.Report(download(output, object));

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
+#include "cli/store/key_actions.h"
 #include "cli/store/store_command.h"
 
 namespace firn::cli {
@@ -11,8 +12,9 @@ namespace firn::cli {
 namespace {
 
 Outcome CompareAndSet(const ClientContext& context, Store& store, const KeyCondition& condition,
-                      const StoreEntry& entry) {
-  FIRN_TRY_ASSIGN(const WriteOutcome outcome, store.WriteIf(condition, entry));
+                      const StoreEntry& entry, Ttl ttl) {
+  FIRN_TRY_ASSIGN(const StoreEntry timed, WithTtl(store, entry, ttl));
+  FIRN_TRY_ASSIGN(const WriteOutcome outcome, store.WriteIf(condition, timed));
   if (context.is_json) {
     context.Print(JsonLine({{"applied", outcome.applied}, {"revision", outcome.revision}}));
   } else if (outcome.applied) {
@@ -37,7 +39,10 @@ void AddCasCommand(const ClientRoot& root) {
   const bool& if_absent = command.Flag("--if-absent", "Require that the key does not exist");
   const auto& if_value = command.Option("--if-value", "Require this current value");
   const auto& if_revision = UnsignedOption(command, "--if-revision", "Require this revision");
-  command.Run([&, command](const ClientContext& context) -> Outcome {
+  const TtlFlag ttl_flag(command);
+  command.argument("--ttl").Excludes({"--delete"});
+  command.Run([&, command, ttl_flag](const ClientContext& context) -> Outcome {
+    FIRN_TRY_ASSIGN(const Ttl ttl, ttl_flag.Read());
     if (int{if_absent} + int{command.Has("--if-value")} + int{command.Has("--if-revision")} != 1) {
       return Error{ErrorCode::kInvalidArgument,
                    "specify exactly one of --if-absent, --if-value and --if-revision"};
@@ -55,7 +60,7 @@ void AddCasCommand(const ClientRoot& root) {
     FIRN_TRY_ASSIGN(const std::string value, context.Decode(value_text));
     return command.WithStore(context, [&](Store& store) {
       return CompareAndSet(context, store, condition,
-                           {.key = key, .value = value, .is_delete = deletes});
+                           {.key = key, .value = value, .is_delete = deletes}, ttl);
     });
   });
 }

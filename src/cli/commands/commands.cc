@@ -15,6 +15,7 @@ void AddClientCommands(const ClientRoot& root) {
   AddScanCommand(root);
   AddCountCommand(root);
   AddBatchCommand(root);
+  AddWatchCommand(root);
   AddUserCommand(root);
   AddRoleCommand(root);
   AddAuthCommand(root);

@@ -78,6 +78,7 @@ void AddTopCommand(const ClientRoot& root);
 void AddTransferCommand(const ClientRoot& root);
 void AddUndoCommand(const ClientRoot& root);
 void AddUserCommand(const ClientRoot& root);
+void AddWatchCommand(const ClientRoot& root);
 
 // All of these but dump, load, shell and undo.
 void AddClientCommands(const ClientRoot& root);

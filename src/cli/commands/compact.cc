@@ -1,32 +1,77 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn compact` compacts a node's tables.
+// `firn compact` compacts the tables of a node or a database.
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/store/client_command.h"
+#include "cli/store/directory_command.h"
+#include "db/option_field.h"
 
 namespace firn::cli {
 
+namespace {
+
+int PrintCompaction(const ClientContext& context, const CompactionResult& result) {
+  const std::uint64_t tables_read = result.tables_merged + result.tables_moved;
+  const std::uint64_t tables_written = result.tables_written + result.tables_moved;
+  return context.PrintResult({{"tables_read", tables_read},
+                              {"tables_written", tables_written},
+                              {"bytes_read", result.bytes_read},
+                              {"bytes_written", result.bytes_written}},
+                             std::to_string(tables_read) + " tables (" +
+                                 text::RoundedSize(result.bytes_read) + ") became " +
+                                 std::to_string(tables_written) + " (" +
+                                 text::RoundedSize(result.bytes_written) + ")\n");
+}
+
+Outcome CompactNode(const ClientContext& context, std::uint32_t level, bool all) {
+  v1::TriggerCompactionRequest request;
+  request.set_level(level);
+  request.set_all(all);
+  FIRN_TRY_ASSIGN(const auto result, context.Call(request));
+  return PrintCompaction(context, {.tables_merged = result.tables_read(),
+                                   .tables_written = result.tables_written(),
+                                   .bytes_read = result.bytes_read(),
+                                   .bytes_written = result.bytes_written()});
+}
+
+Outcome CompactDirectory(const ClientContext& context, const DirectoryCommand& command,
+                         std::uint32_t level, const std::string& compression) {
+  Options options;
+  const OptionField codec(&options.compression);
+  if (command.Has("--compression") && !codec.Set(compression)) {
+    return Error{ErrorCode::kInvalidArgument, "--compression must be " + codec.DescribeType()};
+  }
+  return RunAndClose(command.OpenDirectory(options), [&](Store& store) -> Outcome {
+    Database& keys = *store.keyspace();
+    FIRN_TRY_ASSIGN(const CompactionResult result,
+                    AsReply(command.Has("--level") ? keys.CompactLevel(static_cast<int>(level))
+                                                   : keys.CompactRange()));
+    return PrintCompaction(context, result);
+  });
+}
+
+}  // namespace
+
 void AddCompactCommand(const ClientRoot& root) {
-  const ClientCommand command(root, "compact", "Compact a level of a node into the next level",
-                              "  firn compact\n  firn compact --level 1\n  firn compact --all\n");
+  const DirectoryCommand command(
+      root, "compact", "Compact the tables of a node or a database",
+      "  firn compact\n  firn compact --level 1\n  firn compact --all\n"
+      "  firn compact --data /var/lib/app\n\n"
+      "A node compacts level 0 into the next level by default. With --data, all levels are\n"
+      "compacted by default, which frees the space of deleted and expired keys.\n",
+      StoreAccess::kWrite);
+  command.AddKeyspaceFlag();
   const auto& level = command.Option("--level", "Level to compact [0]", 0U, InRange(0, 5));
   const bool& all = command.Flag("--all", "Compact all levels");
   command.argument("--all").Excludes({"--level"});
-  command.Run([&](const ClientContext& context) -> Outcome {
-    v1::TriggerCompactionRequest request;
-    request.set_level(level);
-    request.set_all(all);
-    FIRN_TRY_ASSIGN(const auto result, context.Call(request));
-    return context.PrintResult({{"tables_read", result.tables_read()},
-                                {"tables_written", result.tables_written()},
-                                {"bytes_read", result.bytes_read()},
-                                {"bytes_written", result.bytes_written()}},
-                               std::to_string(result.tables_read()) + " tables (" +
-                                   text::RoundedSize(result.bytes_read()) + ") became " +
-                                   std::to_string(result.tables_written()) + " (" +
-                                   text::RoundedSize(result.bytes_written()) + ")\n");
+  command.argument("--keyspace").Excludes({"--level"});
+  const auto& compression =
+      command.Option("--compression", "Codec for that database: dense, none, lz4 or zstd [dense]");
+  command.RequireDataFor("--compression");
+  command.Run([&, command](const ClientContext& context) {
+    return command.has_directory() ? CompactDirectory(context, command, level, compression)
+                                   : CompactNode(context, level, all);
   });
 }
 

@@ -28,6 +28,7 @@ void AddDelCommand(const ClientRoot& root) {
       const KeyActions actions{context, store};
       if (!is_prefix) {
         FIRN_TRY(actions.Write({.key = key, .is_delete = true}));
+        command.PointToOtherApi(context, SpanOfKey(key));  // A delete does not tell of a miss.
         return kOk;
       }
       FIRN_TRY_ASSIGN(const WriteOutcome deleted, actions.DeletePrefix(key, is_confirmed));

@@ -178,7 +178,7 @@ void AddDuCommand(const ClientRoot& root) {
   const PrefixFlags flags(command, 20);
   command.argument("--firn").Excludes({"--etcd", "--data"});
   command.Run([command, flags](const ClientContext& context) -> Outcome {
-    FIRN_TRY(command.CheckFlags());
+    command.WarnIfDatabase(context, flags.prefix);
     const StoreFlags& store = command.store_flags();
     if (command.Has("--etcd-endpoint")) {
       return Error{ErrorCode::kInvalidArgument,

@@ -1,23 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn flush` writes a node's memtables to tables.
+// `firn flush` writes the memtables of a node or a database to tables.
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/store/client_command.h"
+#include "cli/store/directory_command.h"
 
 namespace firn::cli {
 
+namespace {
+
+int PrintFlushed(const ClientContext& context, const TableInfo& table) {
+  const std::string text = table.name + ": " + std::to_string(table.entries) + " entries, " +
+                           text::RoundedSize(table.size_bytes) + "\n";
+  return context.PrintResult(
+      {{"sstable", table.name}, {"entries", table.entries}, {"size_bytes", table.size_bytes}},
+      table.name.empty() ? "nothing to flush\n" : text);
+}
+
+}  // namespace
+
 void AddFlushCommand(const ClientRoot& root) {
-  const ClientCommand command(root, "flush", "Flush a node's memtables", "  firn flush\n");
-  command.Run([&](const ClientContext& context) -> Outcome {
+  const DirectoryCommand command(root, "flush", "Flush the memtables of a node or a database",
+                                 "  firn flush\n  firn flush --data /var/lib/app\n",
+                                 StoreAccess::kWrite);
+  command.Run([command](const ClientContext& context) -> Outcome {
+    if (command.has_directory()) {
+      return RunAndClose(command.OpenDirectory(), [&](Store& store) -> Outcome {
+        FIRN_TRY_ASSIGN(const FlushResult flushed, AsReply(store.database()->Flush()));
+        return PrintFlushed(context, flushed.table.entries > 0 ? flushed.table : TableInfo{});
+      });
+    }
     FIRN_TRY_ASSIGN(const auto table, context.Call(v1::FlushMemTableRequest()));
-    const std::string text = table.sstable() + ": " + std::to_string(table.entries()) +
-                             " entries, " + text::RoundedSize(table.size_bytes()) + "\n";
-    return context.PrintResult({{"sstable", table.sstable()},
-                                {"entries", table.entries()},
-                                {"size_bytes", table.size_bytes()}},
-                               table.sstable().empty() ? "nothing to flush\n" : text);
+    return PrintFlushed(
+        context,
+        {.name = table.sstable(), .size_bytes = table.size_bytes(), .entries = table.entries()});
   });
 }
 

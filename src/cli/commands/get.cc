@@ -21,8 +21,8 @@ void AddGetCommand(const ClientRoot& root) {
   command.Run([&, command, stale](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(const std::string key, context.Decode(key_text));
     return command.WithStore(context, [&](Store& store) -> Outcome {
-      const KeyActions actions{context, store};
-      FIRN_TRY_ASSIGN(const bool is_found, actions.Get(key, stale.Read(), raw));
+      const KeyActions actions{.context = context, .store = store, .is_raw = raw};
+      FIRN_TRY_ASSIGN(const bool is_found, actions.Get(key, stale.Read()));
       if (!is_found && !context.is_json) {
         context.Warn("no such key");
         command.PointToOtherApi(context, SpanOfKey(key));

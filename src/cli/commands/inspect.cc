@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn inspect` dumps one file: a WAL segment, a table or a manifest. It fails if the file is
-// corrupt.
+// `firn inspect` dumps WAL segments, tables or manifests. It fails if a file is corrupt.
+#include <algorithm>
 #include <cinttypes>
 #include <cstdio>
+#include <vector>
 
 #include "base/check.h"
 #include "base/printable.h"
@@ -268,26 +269,82 @@ int InspectManifest(const std::string& path) {
   return kOk;
 }
 
+struct InspectedKind {
+  const char* name;
+  const char* summary;
+  bool (*has_name)(const std::string& name);
+  int (*dump)(const std::string& path);
+};
+
+constexpr InspectedKind kInspectedKinds[] = {
+    {"wal", "Print the header and records of a write-ahead log segment",
+     [](const std::string& name) { return ParseWalFileName(name).has_value(); }, InspectWal},
+    {"table", "Print the properties of a table or blob file and verify its blocks",
+     [](const std::string& name) { return ParseTableName(name).has_value(); }, InspectTable},
+    {"manifest", "Print the version edits in a manifest",
+     [](const std::string& name) { return ParseManifestName(name).has_value(); }, InspectManifest},
+};
+
+// A segment that is prepared for later has no header yet.
+bool IsSpareSegment(const std::string& directory, const std::string& name) {
+  std::string head(wal::kFirstRecord, '\0');
+  const auto file = PosixFileSystem()->OpenReadable(JoinPath(directory, name));
+  return ParseWalFileName(name) && file && (*file)->Read(0, head) &&
+         head.find_first_not_of('\0') == std::string::npos;
+}
+
+// Dumps the file of this name, or without one all files of the kind.
+Result<int> InspectDirectory(const InspectedKind& kind, const std::string& path,
+                             const std::string& only) {
+  FIRN_TRY_ASSIGN(const std::string directory, FindTables(path));
+  if (!only.empty()) {
+    return kind.dump(JoinPath(directory, only));
+  }
+  FIRN_TRY_ASSIGN(std::vector<std::string> names, PosixFileSystem()->List(directory));
+  std::erase_if(names, [&](const std::string& name) { return !kind.has_name(name); });
+  std::ranges::sort(names);
+  if (names.empty()) {
+    std::printf("%s: no %s files\n", directory.c_str(), kind.name);
+  }
+  int exit_code = kOk;
+  for (const std::string& name : names) {
+    std::printf("%s%s:\n", name == names.front() ? "" : "\n", name.c_str());
+    std::fflush(stdout);
+    if (IsSpareSegment(directory, name)) {
+      std::puts("no header: prepared for later, or erased");
+    } else {
+      exit_code = std::max(exit_code, kind.dump(JoinPath(directory, name)));
+    }
+  }
+  return exit_code;
+}
+
 }  // namespace
 
 void AddInspectCommand(const Command& firn) {
-  const Command inspect = firn.Add("inspect", "Dump a database file", R"(Examples:
+  const Command inspect = firn.Add("inspect", "Dump database files", R"(Examples:
   firn inspect wal /tmp/n1/000001.wal
   firn inspect table /tmp/n1/L0_001.sst
-  firn inspect manifest /tmp/n1/MANIFEST-000001
+  firn inspect manifest --data /var/lib/app
 
-The file is only read, so the database may be in use. A write in progress may then appear torn.)");
-  const auto add = [&](const char* name, const char* summary, int (*dump)(const std::string&)) {
-    const Command command = inspect.Add(name, summary);
-    const auto& file = command.Required("FILE", "File to dump");
-    command.Run([&file, dump]() -> Result<int> {
+Files are only read, so the database may be in use. A write in progress may then appear torn.)");
+  for (const InspectedKind& kind : kInspectedKinds) {
+    const Command command = inspect.Add(kind.name, kind.summary);
+    const auto& file = command.Option("FILE", "File to dump");
+    const auto& directory =
+        command.Option("--data", "Dump FILE of this database, or all such files");
+    command.Run([&, command]() -> Result<int> {
+      if (command.Has("--data")) {
+        return InspectDirectory(kind, directory, file);
+      }
+      if (!command.Has("FILE")) {
+        std::fputs("FILE or --data is required\nRun with --help for more information.\n", stderr);
+        return kUsage;
+      }
       FIRN_TRY(RejectOtherProducts(SplitPath(file).directory));  // Their files are not corrupt.
-      return dump(file);
+      return kind.dump(file);
     });
-  };
-  add("wal", "Print the header and records of a write-ahead log segment", InspectWal);
-  add("table", "Print the properties of a table or blob file and verify its blocks", InspectTable);
-  add("manifest", "Print the version edits in a manifest", InspectManifest);
+  }
 }
 
 }  // namespace firn::cli

@@ -297,7 +297,9 @@ Result<void> WritePage(const std::string& path, const JsonArray& steps) {
 Result<void> DrawLevels(const ClientContext& context, const std::string& path,
                         const std::string& page) {
   if (path.empty()) {
-    return Error{ErrorCode::kInvalidArgument, "--html requires a database directory"};
+    return Error{ErrorCode::kInvalidArgument, page.empty()
+                                                  ? "--data must not be empty"
+                                                  : "--html requires a database directory"};
   }
   FIRN_TRY_ASSIGN(const std::string directory, FindTables(path));
   FIRN_TRY_ASSIGN(const ManifestContent manifest, ReadCurrentManifest(directory));
@@ -359,12 +361,13 @@ std::string LevelsText(const ClientContext& context, const v1::GetLevelsResponse
 void AddLevelsCommand(const ClientRoot& root) {
   const ClientCommand command(root, "levels", "Show the LSM levels of a node or a local database",
                               "  firn levels\n  firn levels --node 127.0.0.1:7102 --json\n"
-                              "  firn levels /var/lib/app --html levels.html\n");
-  const auto& directory = command.Option("DIR", "Read this database instead of querying a node");
+                              "  firn levels --data /var/lib/app --html levels.html\n");
+  const auto& directory = DirectoryArgument(
+      command, "Read this database instead of querying a node", /*is_required=*/false);
   const auto& page = command.Option("--html", "Write an HTML animation of the history of DIR");
   command.argument("--html").Placeholder("FILE");
-  command.Run([&](const ClientContext& context) -> Outcome {
-    if (!directory.empty() || !page.empty()) {
+  command.Run([&, command](const ClientContext& context) -> Outcome {
+    if (command.Has("--data") || !page.empty()) {
       const Result<void> drawn = DrawLevels(context, directory, page);
       if (!drawn) {
         context.Warn(drawn.error().Describe());

@@ -143,11 +143,11 @@ void AddOpenCommand(const Command& firn) {
 
 Reads one command per line, with history and completion on a terminal. With --read-only, another
 process may be writing to the database.)");
-  const auto& directory = command.Required("DIR", "Database directory");
+  const auto& directory = DirectoryArgument(command, "Database directory");
   const bool& create = command.Flag("--create", "Create the database if it is missing");
   const bool& read_only = command.Flag("--read-only", "Open the database read-only");
   const bool& is_json = command.Flag("--json", "Print JSON");
-  const DirectoryOpener& opener = DirectoryOpener::AddTo(command);
+  const DirectoryOpener& opener = DirectoryOpener::AddToWriter(command);
   command.Run([&]() -> Result<int> {
     FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store,
                     OpenForShell(opener, directory, create, read_only));

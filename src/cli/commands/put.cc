@@ -14,12 +14,15 @@ void AddPutCommand(const ClientRoot& root) {
                              "  firn put user:1 Alice\n"
                              "  firn put photo:7 --file photo.jpg\n"
                              "  echo -n Bob | firn put --data app.db --create user:2\n"
+                             "  firn put --etcd --ttl 10m /session/7 open\n"
                              "  firn put --hex 00ff 01\n",
                              StoreAccess::kCreate);
   const auto& key_text = command.Required("KEY", "Key to write");
   const auto& value_text = command.Option("VALUE", "Value; read from standard input if omitted");
   const auto& file = command.Option("--file", "Read the value from this file");
-  command.Run([&, command](const ClientContext& context) -> Outcome {
+  const TtlFlag ttl_flag(command);
+  command.Run([&, command, ttl_flag](const ClientContext& context) -> Outcome {
+    FIRN_TRY_ASSIGN(const Ttl ttl, ttl_flag.Read());
     FIRN_TRY_ASSIGN(const std::string key, context.Decode(key_text));
     if (command.Has("VALUE") && !file.empty()) {
       return Error{ErrorCode::kInvalidArgument, "specify either a value or --file, not both"};
@@ -29,7 +32,7 @@ void AddPutCommand(const ClientRoot& root) {
                                                  : ReadInput(file, context.streams.in));
     return command.WithStore(context, [&](Store& store) -> Outcome {
       const KeyActions actions{context, store};
-      FIRN_TRY(actions.Write({.key = key, .value = value}));
+      FIRN_TRY(actions.Write({.key = key, .value = value}, ttl));
       return kOk;
     });
   });

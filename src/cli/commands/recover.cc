@@ -59,7 +59,7 @@ confirmation. DIR is not modified, and its node must be stopped. The target must
 empty, and needs about as much space as DIR.
 
 Exit codes: 0 success, 1 failure, 2 usage error or not confirmed.)");
-  const auto& from = command.Required("DIR", "Data directory of the surviving node");
+  const auto& from = DirectoryArgument(command, "Data directory of the surviving node");
   const auto& to = command.Required("--to", "Data directory of the new node");
   const bool& yes = command.Flag("--yes", "Do not ask for confirmation");
   command.Run([&]() -> Result<int> {

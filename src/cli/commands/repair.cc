@@ -149,7 +149,7 @@ manifest, table or log segment. Reports each loss by file, offset and key range.
 and must not be in use. The target must be missing or empty, and needs about as much space as DIR.
 
 Exit codes: 0 no data lost, 3 repaired with the listed losses, 1 failure (output removed).)");
-  const auto& from = repair.Required("DIR", "Directory of the corrupt database");
+  const auto& from = DirectoryArgument(repair, "Directory of the corrupt database");
   const auto& to = repair.Required("--to", "Directory for the new database");
   repair.Run([&] { return RunRepair(from, to); });
 }

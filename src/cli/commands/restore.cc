@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn restore` creates a new cluster from a backup.
+// `firn restore` creates a new cluster or a database from a backup.
 #include <cstdio>
 #include <string>
 
@@ -30,7 +30,7 @@ Result<void> Restore(const RestoreRequest& request) {
 
 void AddRestoreCommand(const Command& firn) {
   const Command command =
-      firn.Add("restore", "Create a new cluster from a backup or an archive", R"(Examples:
+      firn.Add("restore", "Create a cluster or a database from a backup or an archive", R"(Examples:
   firn restore monday.firn --data /var/lib/firn
   zstd -dc monday.firn.zst | firn restore - --data /var/lib/firn
   firn restore monday.firn --check
@@ -42,12 +42,13 @@ save', preserving values and revisions. The data directory must be missing or em
 verified while it is read.
 
 From the URL or directory of an archive, it restores the newest state or an earlier moment. An
-archive of the library becomes a database.
+archive of the library, or the output of 'firn backup --data', becomes a database.
 
 Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
   const auto& path =
       command.Required("FILE", "Backup, archive or etcd snapshot; - for standard input");
-  auto& directory = command.Option("--data", "Data directory of the new node (env: FIRN_DATA)");
+  auto& directory =
+      command.Option("--data", "Directory of the new node or database (env: FIRN_DATA)");
   DefaultFromEnvironment("FIRN_DATA", directory);
   const bool& check = command.Flag("--check", "Only verify the backup");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");

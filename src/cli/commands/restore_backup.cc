@@ -112,7 +112,8 @@ struct BackupInput {
 
 // "5.2 MiB of cluster 000000000000004d up to revision 655359"
 std::string Describe(const BackupHead& head) {
-  return text::RoundedSize(head.bytes) + " of cluster " + FormatId(head.cluster) +
+  return text::RoundedSize(head.bytes) +
+         (head.is_database ? " of a database" : " of cluster " + FormatId(head.cluster)) +
          " up to revision " + std::to_string(head.revision);
 }
 
@@ -126,17 +127,32 @@ Result<void> CheckBackup(const BackupInput& input) {
 }
 
 Result<void> RestoreBackupTo(const BackupInput& input, const std::string& directory) {
-  FIRN_TRY(RequireTarget(directory, {PathKind::kUnfinishedNode}));
+  // An interrupted restore of a database has left its subdirectory. Restoration checks the rest.
+  if (!PosixFileSystem()->List(JoinPath(directory, RestoreDirectory::kStagingName))) {
+    FIRN_TRY(RequireTarget(directory, {PathKind::kUnfinishedNode}));
+  }
   const std::string target = ResolvePath(directory).string();
   const auto owner = IntendedOwner(target);
   Restoration restoration(NewNodeSetup(target), input.name);
   FIRN_TRY(input.CopyTo(restoration, restoration.reader()));
-  FIRN_TRY_ASSIGN(const Identity identity, restoration.Finish());
+  FIRN_TRY(restoration.reader().End());
+  const BackupHead& head = *restoration.reader().head();
+  std::optional<Identity> identity;
+  if (head.is_database) {
+    FIRN_TRY(RejectNodeDirectory(directory));
+    FIRN_TRY(restoration.FinishDatabase());
+  } else {
+    FIRN_TRY_ASSIGN(identity, restoration.Finish());
+  }
   if (input.key) {
     FIRN_TRY(WriteEncryptionMark(*PosixFileSystem(), target));
   }
   FIRN_TRY(TransferOwnership(target, owner));
-  PrintNewCluster(directory, identity, ", with " + Describe(*restoration.reader().head()));
+  if (identity) {
+    PrintNewCluster(directory, *identity, ", with " + Describe(head));
+  } else {
+    std::printf("%s: restored %s\n", directory.c_str(), Describe(head).c_str());
+  }
   return {};
 }
 

@@ -19,13 +19,15 @@ void AddScanCommand(const ClientRoot& root) {
   const auto& limit = UnsignedOption(command, "--limit", "Maximum number of keys (0: no limit)");
   const bool& reverse = command.Flag("--reverse", "List in descending order");
   const bool& keys_only = command.Flag("--keys-only", "Omit the values");
+  const bool& raw = command.Flag("--raw", "Print keys and values unescaped");
+  command.argument("--raw").Excludes({"--json"});
   const StaleFlag stale(command);
   command.Run([&, command, span, stale](const ClientContext& context) -> Outcome {
     StoreScan scan{
         .limit = limit, .reverse = reverse, .keys_only = keys_only, .staleness = stale.Read()};
-    FIRN_TRY_ASSIGN(scan.keys, span.Read(context));
+    FIRN_TRY_ASSIGN(scan.keys, span.Read(context, limit == 0));
     return command.WithStore(context, [&](Store& store) -> Outcome {
-      const KeyActions actions{context, store};
+      const KeyActions actions{.context = context, .store = store, .is_raw = raw};
       FIRN_TRY_ASSIGN(const std::uint64_t count, actions.Scan(scan));
       if (count == 0) {
         command.PointToOtherApi(context, scan.keys);

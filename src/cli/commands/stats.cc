@@ -1,14 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn stats` shows the counters of a node's store.
+// `firn stats` shows the counters of a node's store. Counters live in the process that has a
+// database open, so for a directory it shows what the files tell.
 #include <vector>
 
 #include "base/check.h"
+#include "base/duration.h"
 #include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
+#include "cli/common/path_kind.h"
 #include "cli/common/text_table.h"
-#include "cli/store/client_command.h"
+#include "cli/store/directory_command.h"
+#include "cli/store/directory_opener.h"
+#include "db/database_handle.h"
+#include "db/tree/view.h"
+#include "server/usage/file_sizes.h"
 
 namespace firn::cli {
 
@@ -93,12 +100,78 @@ std::string StatsText(const v1::GetStorageStatsResponse& stats) {
   return TextTable(rows) + TimingsText(stats);
 }
 
+// The same figures as a table and as JSON.
+class DirectoryFigures {
+ public:
+  void Add(const char* name, const JsonValue& value, TextRow row) {
+    json_.Add(name, value);
+    rows_.push_back(std::move(row));
+  }
+  void AddCount(const char* name, std::uint64_t count, const char* what, const char* meaning = "") {
+    Add(name, count, {what, std::to_string(count), meaning});
+  }
+  void AddSize(const char* name, std::uint64_t bytes, const char* what, const char* meaning) {
+    Add(name, bytes, {what, text::RoundedSize(bytes), meaning});
+  }
+  int Print(const ClientContext& context) const {
+    return context.PrintResult(json_, TextTable(rows_));
+  }
+
+ private:
+  JsonObject json_;
+  std::vector<TextRow> rows_{{"WHAT", "VALUE", "MEANING"}};
+};
+
+Result<DirectoryFigures> MeasureFigures(const StoreFlags& flags) {
+  FIRN_TRY_ASSIGN(const std::string directory, FindTables(flags.directory));
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> engine, flags.opener->OpenUnchanged(directory));
+  const Database database = DatabaseOf(engine);
+  FIRN_TRY_ASSIGN(const std::vector<std::string> keyspaces, database.Keyspaces());
+  FIRN_TRY_ASSIGN(const std::chrono::seconds retention, ReadChangeRetention(directory));
+  std::uint64_t tables = 0;
+  std::uint64_t entries = 0;
+  for (const LevelInfo& level : database.Levels()) {
+    tables += level.tables.size();
+    for (const TableInfo& table : level.tables) {
+      entries += table.entries;
+    }
+  }
+  const server::FileSizes sizes = server::SizesOfAllFiles(*engine);
+  const double amplification = server::SpaceAmplification(*engine);
+  DirectoryFigures figures;
+  figures.AddCount("sequence", engine->LatestSequence().value, "sequence", "of the last write");
+  figures.AddCount("keyspaces", keyspaces.size(), "keyspaces");
+  figures.AddCount("tables", tables, "tables");
+  figures.AddCount("blob_files", database.BlobFiles().size(), "blob files");
+  figures.AddCount("entries", entries, "entries", "in tables, with old versions and tombstones");
+  figures.AddSize("stored_bytes", sizes.stored_bytes, "stored", "all tables and blob files");
+  figures.AddSize("uncompressed_bytes", sizes.uncompressed_bytes, "uncompressed",
+                  "their keys and values");
+  figures.AddSize("unflushed_bytes", UnflushedBytes(*engine->CurrentViewReference()), "unflushed",
+                  "only in the write-ahead log");
+  figures.Add("space_amplification", amplification,
+              {"space amplification", Fixed(amplification), "bytes on disk per byte of live data"});
+  figures.Add("change_retention_seconds", retention.count(),
+              {"change retention", retention.count() > 0 ? FormatDuration(retention) : "none",
+               "how far back 'firn watch' can start"});
+  return figures;
+}
+
 }  // namespace
 
 void AddStatsCommand(const ClientRoot& root) {
-  const ClientCommand command(root, "stats", "Show a node's storage statistics and latencies",
-                              "  firn stats\n");
-  command.Run([&](const ClientContext& context) -> Outcome {
+  const DirectoryCommand command(
+      root, "stats", "Show the storage statistics of a node or a database",
+      "  firn stats\n  firn stats --data /var/lib/app\n\n"
+      "A node reports its counters and latencies. A directory stores none, so --data shows what\n"
+      "its files hold.\n",
+      StoreAccess::kRead);
+  command.Run([command](const ClientContext& context) -> Outcome {
+    if (command.has_directory()) {
+      FIRN_TRY_ASSIGN(const DirectoryFigures figures,
+                      AsReply(MeasureFigures(command.store_flags())));
+      return figures.Print(context);
+    }
     FIRN_TRY_ASSIGN(const auto stats, context.Call(v1::GetStorageStatsRequest()));
     return context.PrintResult(ToJson(stats), StatsText(stats));
   });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn undo` brings the keys of a prefix back from the archive into a running cluster.
+// `firn undo` brings the keys of a prefix back from the archive into a running cluster, or into a
+// directory.
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -19,10 +20,13 @@
 #include "cli/archive/reported_url.h"
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
-#include "cli/store/client_command.h"
+#include "cli/common/path_kind.h"
+#include "cli/store/directory_command.h"
+#include "cli/store/directory_opener.h"
 #include "cli/store/etcd_connection.h"
 #include "cli/store/stores.h"
 #include "cli/undo/prefix_undo.h"
+#include "db/database_handle.h"
 #include "db/engine.h"
 #include "env/thread_scheduler.h"
 #include "replica/state/historical_reader.h"
@@ -203,9 +207,8 @@ void PrintUndoResult(const ClientContext& context, const FoundMoment& moment,
   context.PrintResult(json, text);
 }
 
-Outcome RunUndo(const ClientContext& context, const UndoRequest& request) {
-  FIRN_TRY_ASSIGN(const UndoCluster cluster, DiscoverCluster(context, request));
-  FIRN_TRY_ASSIGN(const FoundMoment moment, AwaitMoment(cluster, request));
+void AnnounceMoment(const ClientContext& context, const UndoRequest& request,
+                    const FoundMoment& moment) {
   context.Warn("reading the state of " + DescribePoint(moment.point) + " from " +
                LocationOf(*moment.archive.store));
   for (const std::string& note : moment.notes) {
@@ -214,14 +217,19 @@ Outcome RunUndo(const ClientContext& context, const UndoRequest& request) {
   if (request.wanted.time) {  // An age would name a later moment the next time.
     context.Warn("to repeat this undo, use --to " + request.wanted.time->Describe());
   }
-  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store, OpenPastStore(moment));
-  const HistoricalReader past(store, store->TakeSnapshot());
-  std::vector<PrefixUndo> undos = PlanUndos(context, cluster, request);
+}
+
+template <typename Past>
+int RunUndos(const ClientContext& context, const UndoRequest& request, const FoundMoment& moment,
+             const Past& past, std::vector<PrefixUndo> undos) {
   int exit_code = kOk;
   std::uint64_t keys = 0;
   std::uint64_t too_large = 0;
   for (PrefixUndo& undo : undos) {
     exit_code = exit_code == kOk ? context.Report(undo.Run(past)) : exit_code;
+    if (const Reply<Done> closed = undo.Close(); !closed && exit_code == kOk) {
+      exit_code = context.Report(closed.error());
+    }
     keys += undo.keys();
     too_large += undo.count(UndoKey::Fate::kTooLarge);
   }
@@ -237,17 +245,55 @@ Outcome RunUndo(const ClientContext& context, const UndoRequest& request) {
   return too_large == 0 ? kOk : kRefused;
 }
 
+Outcome UndoInCluster(const ClientContext& context, const UndoRequest& request) {
+  FIRN_TRY_ASSIGN(const UndoCluster cluster, DiscoverCluster(context, request));
+  FIRN_TRY_ASSIGN(const FoundMoment moment, AwaitMoment(cluster, request));
+  AnnounceMoment(context, request, moment);
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store, OpenPastStore(moment));
+  return RunUndos(context, request, moment, HistoricalReader(store, store->TakeSnapshot()),
+                  PlanUndos(context, cluster, request));
+}
+
+// The directory opens first, so that one that is in use is refused before any download.
+Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& command,
+                        const UndoRequest& request) {
+  StoreFlags& flags = command.store_flags();
+  if (!RejectNodeDirectory(flags.directory)) {
+    return InvalidRequest(flags.directory + " belongs to a node: name the node with --endpoints");
+  }
+  FIRN_TRY(AsReply(RequireSource(flags.directory, PathKind::kDatabase)));
+  FoundMoment moment{.archive = {.url = request.archive_url, .member = {}, .store = {}}};
+  FIRN_TRY_ASSIGN(moment.archive.store, flags.opener->OpenArchive(flags.directory));
+  flags.is_read_only = request.options.is_dry_run;
+  FIRN_TRY_ASSIGN(std::unique_ptr<Store> live, command.OpenDirectory());
+  FIRN_TRY_ASSIGN(const PastDatabase past,
+                  OpenPastDatabase(moment.archive, {request.wanted.time, request.wanted.revision}));
+  moment.point = past.point;
+  AnnounceMoment(context, request, moment);
+  const std::unique_ptr<Store> keys = NewDirectoryStore(DatabaseOf(past.engine));
+  if (!flags.keyspace.empty()) {
+    FIRN_TRY(keys->SelectKeyspace(flags.keyspace));
+  }
+  std::vector<PrefixUndo> undos;
+  undos.emplace_back(context, request.options, PrefixUndo::Api::kDirectory,
+                     [&live]() -> Reply<std::unique_ptr<Store>> { return std::move(live); });
+  return RunUndos(context, request, moment, *keys->keyspace(), std::move(undos));
+}
+
 }  // namespace
 
 void AddUndoCommand(const ClientRoot& root) {
-  const ClientCommand command(
+  const DirectoryCommand command(
       root, "undo", "Bring the deleted keys of a prefix back from the archive",
       "  firn undo --prefix user: --to '10m ago' --dry-run\n"
       "  firn undo --prefix /registry/secrets/ --etcd-revision 4711\n"
+      "  firn undo --data /var/lib/app --prefix user: --to '10m ago'\n"
       "  firn undo --prefix /app/ --to 11:42 --etcd-endpoint db1:2379 --archive "
       "s3://bucket/firn\n\n"
-      "Recreates the firn.v1 and etcd keys that the prefix had at that moment and that are\n"
-      "missing now. All other writes since then stay. An interrupted undo can be repeated.\n");
+      "Recreates the keys, of both APIs or a directory, that the prefix had then and that are\n"
+      "missing now. All other writes since then stay. An interrupted undo can be repeated.\n",
+      StoreAccess::kWrite);
+  command.AddKeyspaceFlag();
   const auto& prefix = command.Required("--prefix", "Prefix of the keys; '' means all keys");
   const MomentFlags moment(command, "--to");
   const bool& is_dry_run = command.Flag("--dry-run", "List what would change, and write nothing");
@@ -257,26 +303,33 @@ void AddUndoCommand(const ClientRoot& root) {
       command.Flag("--expired", "Also bring back keys whose lease has ended, without a lease");
   const auto& api = command.Option<std::string>("--api", "Only the keys of this API", "",
                                                 OneOf({"firn", "etcd"}));
-  const auto& archive = command.Option("--archive", "URL of the archive [as the nodes report it]");
-  const auto& etcd = command.Option("--etcd-endpoint", "Address of the etcd API [likewise]");
-  const KeyFlag key(command);
-  command.Run([&, moment, key](const ClientContext& context) -> Outcome {
+  command.argument("--archive").Help("URL of the archive [as the nodes or the directory name it]");
+  const auto& etcd =
+      command.Option("--etcd-endpoint", "Address of the etcd API [as the nodes report it]");
+  command.AllowWithoutData("--archive");
+  command.AllowWithoutData(KeyFlag::kName);
+  for (const char* flag : {"--api", "--etcd-endpoint", "--etcd-revision", "--expired", "--from"}) {
+    command.ExcludeDataFor(flag);
+  }
+  command.Run([&, command, moment](const ClientContext& context) -> Outcome {
+    const DirectoryOpener& opener = *command.store_flags().opener;
     UndoRequest request{.options = {.prefix = "",
                                     .overwrites = overwrites,
                                     .includes_expired = includes_expired,
                                     .is_dry_run = is_dry_run},
                         .api = api,
-                        .archive_url = archive,
+                        .archive_url = opener.archive_flag(),
                         .etcd_url = etcd,
                         .from = moment.from()};
     FIRN_TRY_ASSIGN(request.options.prefix, context.Decode(prefix));
-    FIRN_TRY_ASSIGN(request.key, key.Read());
+    FIRN_TRY_ASSIGN(request.key, opener.ReadKey());
     FIRN_TRY_ASSIGN(request.wanted, moment.Read());
     if (request.wanted.is_newest()) {
       return Error{ErrorCode::kInvalidArgument,
                    "specify a moment before the mistake: --to, --revision or --etcd-revision"};
     }
-    return RunUndo(context, request);
+    return command.has_directory() ? UndoInDirectory(context, command, request)
+                                   : UndoInCluster(context, request);
   });
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn verify` checks a whole database that is not in use.
+// `firn verify` checks a whole database.
 #include <cinttypes>
 #include <cstdio>
 
@@ -25,19 +25,16 @@ int Verify(const std::string& path, const DirectoryOpener& opener) {
   const auto fail = [&](const Error& error) {
     return Fail(directory == path ? "verify" : "verify (node)", error);
   };
-  Options options;
-  options.read_only = true;
-  options.create_if_missing = false;
-  const Result<Database> database = opener.Open(directory, options);
-  if (!database) {
-    return fail(database.error());
+  const Result<std::shared_ptr<Engine>> engine = opener.OpenUnchanged(directory);
+  if (!engine) {
+    return fail(engine.error());
   }
-  const Result<std::uint64_t> verified = database->Verify();
+  const Result<std::uint64_t> verified = (*engine)->Verify();
   if (!verified) {
     return fail(verified.error());
   }
   std::uint64_t tables = 0;
-  for (const LevelInfo& level : database->Levels()) {
+  for (const LevelInfo& level : (*engine)->Levels()) {
     tables += level.tables.size();
   }
   std::printf("%s: ok, %" PRIu64 " tables, %" PRIu64 " bytes of blocks read\n", directory.c_str(),
@@ -49,12 +46,11 @@ int Verify(const std::string& path, const DirectoryOpener& opener) {
 
 void AddVerifyCommand(const Command& firn) {
   const Command verify = firn.Add("verify", "Verify all checksums of a database", R"(Examples:
-  firn verify /tmp/n1
+  firn verify --data /var/lib/app
 
-Reads every table block and the write-ahead log, without modifying anything. If the database is in
-use, verify a checkpoint of it instead. In a stopped node's directory, it reads the store, but not
-the Raft log.)");
-  const auto& directory = verify.Required("DIR", "Directory of a database or a stopped node");
+Reads every table block and the write-ahead log, without modifying anything. The database may be in
+use. In a node's directory, it reads the store, but not the Raft log.)");
+  const auto& directory = DirectoryArgument(verify, "Directory of a database or a node");
   const DirectoryOpener& opener = DirectoryOpener::AddTo(verify);
   verify.Run([&] { return Verify(directory, opener); });
 }

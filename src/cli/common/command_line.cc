@@ -21,8 +21,8 @@ namespace firn::cli {
 namespace {
 
 // Commands whose arguments are arbitrary text.
-constexpr std::array<std::string_view, 6> kKeyCommands = {"get", "put",  "del",
-                                                          "cas", "scan", "count"};
+constexpr std::array<std::string_view, 7> kKeyCommands = {"get",  "put",   "del",  "cas",
+                                                          "scan", "count", "watch"};
 
 // Names that other tools use for our commands.
 constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {
@@ -396,6 +396,18 @@ void DefaultFromEnvironment(const char* variable, std::string& value) {
   if (const char* text = std::getenv(variable); text != nullptr && *text != '\0') {
     value = text;
   }
+}
+
+// The help lists both forms, and must not call each of them required.
+const std::string& DirectoryArgument(const Command& command, const std::string& help,
+                                     bool is_required) {
+  auto& directory = command.New<std::string>();
+  const Argument argument =
+      command.Bind("DIR,--data", directory, help + " (DIR or --data)").Placeholder("TEXT");
+  if (is_required) {
+    argument.Required();
+  }
+  return directory;
 }
 
 const std::uint64_t& UnsignedOption(const Command& command, const char* name, const char* help) {

@@ -168,6 +168,11 @@ class CommandLine {
   const std::unique_ptr<CommandLineState> state_;
 };
 
+// Declares a directory that is given either as the word DIR or with --data. Command::Has takes
+// both names.
+const std::string& DirectoryArgument(const Command& command, const std::string& help,
+                                     bool is_required = true);
+
 // Declares an option that rejects negative numbers. CLI11 would parse -1 as the largest value.
 const std::uint64_t& UnsignedOption(const Command& command, const char* name, const char* help);
 

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <optional>
 #include <utility>
 
@@ -13,6 +14,8 @@
 #include "archive/local_record.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
+#include "cli/common/lifetime_text.h"
+#include "cli/common/notation.h"
 #include "db/database_handle.h"
 #include "db/follow/directory_source.h"
 #include "db/open_reader.h"
@@ -31,12 +34,11 @@ bool IsRefusedForColdTables(const Result<std::shared_ptr<Engine>>& opened,
          ReadLocalRecord(*PosixFileSystem(), directory).value_or(std::nullopt).has_value();
 }
 
-// A record has no endpoint, and the credentials for another server must not go to AWS.
-Result<void> CheckRecordedUrl(const std::string& directory, const LocalRecord& record,
-                              bool writes) {
+// A record has no endpoint, and the credentials for another server must not go to AWS. An error is
+// `subject`, the URL and what to do.
+Result<void> CheckRecordedUrl(const std::string& subject, const LocalRecord& record, bool writes) {
   const auto ask = [&](const std::string& advice) {
-    return Error{ErrorCode::kInvalidArgument,
-                 directory + ": has tables only in " + record.url + advice};
+    return Error{ErrorCode::kInvalidArgument, subject + record.url + advice};
   };
   std::string endpoint;
   DefaultFromEnvironment("AWS_ENDPOINT_URL_S3", endpoint);
@@ -98,11 +100,46 @@ struct DirectoryOpener::Archive {
 };
 
 DirectoryOpener::DirectoryOpener(const Command& command)
-    : url_(command.Option("--archive", "URL of the database's archive, for its cold tables")),
+    : command_(command),
+      url_(command.Option("--archive", "URL of the database's archive, for its cold tables")),
       key_flag_(command) {}
 
 const DirectoryOpener& DirectoryOpener::AddTo(const Command& command) {
   return command.New(DirectoryOpener(command));
+}
+
+const DirectoryOpener& DirectoryOpener::AddToWriter(const Command& command) {
+  DirectoryOpener& opener = command.New(DirectoryOpener(command));
+  opener.keep_changes_ = &command.Option(
+      "--keep-changes", "Keep that database's changes for 'firn watch' this long, such as 1h");
+  return opener;
+}
+
+Result<encryption::OptionalKey> DirectoryOpener::ReadKey() const {
+  if (!key_) {
+    FIRN_TRY_ASSIGN(key_, key_flag_.Read());
+  }
+  return key_;
+}
+
+// The open itself reports a database that cannot be read.
+Result<std::chrono::seconds> DirectoryOpener::ChangeRetentionFor(
+    const std::string& directory) const {
+  if (keep_changes_ != nullptr && command_.Has("--keep-changes")) {
+    return ParseLifetime("--keep-changes", *keep_changes_);
+  }
+  return ReadChangeRetention(directory).value_or(std::chrono::seconds(0));
+}
+
+// The directory may be a copy or a past moment, which must not take the archive over unasked.
+void DirectoryOpener::WarnIfArchived(const std::string& directory) const {
+  if (const auto record = ReadLocalRecord(*PosixFileSystem(), directory); record && *record) {
+    const std::string text = "the archive " + (*record)->url +
+                             " does not get these changes until a program opens " + directory +
+                             " with it; if this directory is its writer, pass --archive to upload "
+                             "them at once";
+    std::fprintf(stderr, "firn %s: %s\n", command_.name().c_str(), EscapeMessage(text).c_str());
+  }
 }
 
 Result<DirectoryOpener::Archive> DirectoryOpener::FindArchive(const std::string& directory,
@@ -113,13 +150,11 @@ Result<DirectoryOpener::Archive> DirectoryOpener::FindArchive(const std::string&
     return Error{ErrorCode::kInvalidArgument, directory + ": has no archive: omit --archive"};
   }
   if (url_.empty()) {
-    FIRN_TRY(CheckRecordedUrl(directory, *record, !options.read_only));
+    FIRN_TRY(CheckRecordedUrl(directory + ": has tables only in ", *record, !options.read_only));
   }
-  if (!key_) {
-    FIRN_TRY_ASSIGN(key_, key_flag_.Read());
-  }
+  FIRN_TRY_ASSIGN(const encryption::OptionalKey key, ReadKey());
   FIRN_TRY_ASSIGN(const auto plain, OpenObjectStore(url_.empty() ? record->url : url_));
-  const std::shared_ptr<ObjectStore> store = encryption::WithKey(plain, key_);
+  const std::shared_ptr<ObjectStore> store = encryption::WithKey(plain, key);
   if (!options.read_only && LocationOf(*store) != record->url) {
     return Error{ErrorCode::kInvalidArgument, directory + ": archives to " + record->url +
                                                   ", not to " + LocationOf(*store) +
@@ -145,9 +180,15 @@ Result<DirectoryOpener::Archive> DirectoryOpener::FindArchive(const std::string&
 
 Result<std::shared_ptr<Engine>> DirectoryOpener::OpenEngine(const Environment& environment,
                                                             const std::string& directory,
-                                                            const Options& options) const {
+                                                            Options options) const {
+  if (!options.read_only) {
+    FIRN_TRY_ASSIGN(options.keep_changes_for, ChangeRetentionFor(directory));
+  }
   if (url_.empty()) {
     Result<std::shared_ptr<Engine>> engine = Engine::Open(environment, directory, options);
+    if (engine && !options.read_only) {
+      WarnIfArchived(directory);
+    }
     if (!IsRefusedForColdTables(engine, directory)) {
       return engine;
     }
@@ -201,6 +242,43 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::Follow(const std::string& direc
     engine = FollowOnce(path, options);
   }
   return engine;
+}
+
+Result<std::shared_ptr<Engine>> DirectoryOpener::OpenUnchanged(const std::string& directory) const {
+  OptionValues values;
+  values.options.create_if_missing = false;
+  values.options.read_only = true;
+  const Environment environment = SystemEnvironment(values);
+  Result<std::shared_ptr<Engine>> engine = OpenEngine(environment, directory, values.options);
+  return engine || engine.error().code != ErrorCode::kBusy ? engine : Follow(directory, {});
+}
+
+Result<std::shared_ptr<ObjectStore>> DirectoryOpener::OpenArchive(
+    const std::string& directory) const {
+  if (url_.empty()) {
+    FIRN_TRY(ReadArchiveUrl(directory));
+  }
+  FIRN_TRY_ASSIGN(const Archive archive, FindArchive(directory, {.read_only = true}));
+  return archive.setup.options.store;
+}
+
+Result<std::chrono::seconds> ReadChangeRetention(const std::string& directory) {
+  const std::unique_ptr<FollowSource> source =
+      MakeDirectorySource(PosixFileSystem(), PosixFileSystem()->CanonicalPath(directory));
+  FIRN_TRY(source->Refresh());
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const VersionEdit> tree, source->ReadTree());
+  return tree->change_retention.value_or(std::chrono::seconds(0));
+}
+
+Result<std::string> ReadArchiveUrl(const std::string& directory) {
+  FIRN_TRY_ASSIGN(const std::optional<LocalRecord> record,
+                  ReadLocalRecord(*PosixFileSystem(), directory));
+  if (!record) {
+    return Error{ErrorCode::kInvalidArgument,
+                 directory + ": has never been opened with an archive"};
+  }
+  FIRN_TRY(CheckRecordedUrl(directory + ": archives to ", *record, /*writes=*/false));
+  return record->url;
 }
 
 }  // namespace firn::cli

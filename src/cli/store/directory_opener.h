@@ -4,6 +4,7 @@
 // A database that has all its tables never makes a request, unless --archive is given.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -11,6 +12,7 @@
 #include "cli/common/command_line.h"
 #include "db/engine.h"
 #include "firn/database.h"
+#include "firn/object_store.h"
 #include "firn/options.h"
 #include "firn/result.h"
 
@@ -20,25 +22,47 @@ class DirectoryOpener {
  public:
   // Declares the flags for the archive. The result lives as long as the command.
   static const DirectoryOpener& AddTo(const Command& command);
+  // Likewise, and declares --keep-changes.
+  static const DirectoryOpener& AddToWriter(const Command& command);
 
-  // Unless it is read-only, a database that is opened with its archive continues it.
+  // Unless it is read-only, a database that is opened with its archive continues it, and one that
+  // is opened without warns. Either keeps changes for as long as the last writer did, or as
+  // --keep-changes says.
   Result<Database> Open(const std::string& directory, const Options& options) const;
   Result<std::shared_ptr<Engine>> OpenEngine(const Environment& environment,
-                                             const std::string& directory,
-                                             const Options& options) const;
+                                             const std::string& directory, Options options) const;
   // Returns the engine of a Reader that advances only with CatchUp. Takes no lock, and changes no
   // file.
   Result<std::shared_ptr<Engine>> Follow(const std::string& directory, Options options) const;
+  // Opens read-only, which also checks that the log is complete, or follows a running writer.
+  Result<std::shared_ptr<Engine>> OpenUnchanged(const std::string& directory) const;
+
+  // Returns the database's archive, for reading, even if all tables are local.
+  Result<std::shared_ptr<ObjectStore>> OpenArchive(const std::string& directory) const;
+
+  // The values of --archive and --archive-key-file.
+  const std::string& archive_flag() const { return url_; }
+  Result<encryption::OptionalKey> ReadKey() const;
 
  private:
   struct Archive;
   explicit DirectoryOpener(const Command& command);
   Result<Archive> FindArchive(const std::string& directory, const Options& options) const;
   Result<std::shared_ptr<Engine>> FollowOnce(const std::string& path, const Options& options) const;
+  Result<std::chrono::seconds> ChangeRetentionFor(const std::string& directory) const;
+  void WarnIfArchived(const std::string& directory) const;
 
+  const Command command_;
+  const std::string* keep_changes_ = nullptr;  // Null without the flag.
   const std::string& url_;
   const KeyFlag key_flag_;
   mutable encryption::OptionalKey key_;  // Once it has been read.
 };
+
+// For how long the database's last writer keeps changes. With 0, it keeps none.
+Result<std::chrono::seconds> ReadChangeRetention(const std::string& directory);
+
+// Returns the URL of the archive that the database names, if that suffices to read it.
+Result<std::string> ReadArchiveUrl(const std::string& directory);
 
 }  // namespace firn::cli

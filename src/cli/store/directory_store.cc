@@ -98,6 +98,24 @@ class DirectoryStore final : public Store {
                         .keys = is_counted ? std::optional(count) : std::nullopt};
   }
 
+  Reply<StoredValues> GetEach(std::span<const std::string_view> keys) override {
+    FIRN_TRY_ASSIGN(auto found, AsReply(keyspace()->MultiGet(keys)));
+    StoredValues values;
+    for (std::optional<std::string>& value : found) {
+      values.push_back(value ? std::optional(StoredValue{*std::move(value)}) : std::nullopt);
+    }
+    return values;
+  }
+
+  Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) override {
+    std::vector<StoreEntry> entries;
+    for (const GuardedPut& put : puts) {
+      entries.push_back({put.key, put.value, put.expires, put.lease});
+    }
+    FIRN_TRY(Write(entries));
+    return std::vector(puts.size(), PutOutcome::kApplied);
+  }
+
   Database* keyspace() override { return keyspace_ ? &*keyspace_ : database(); }
   Database* database() override { return reader_ ? &reader_->database() : &writer_; }
 

@@ -189,32 +189,68 @@ Reply<Done> EtcdConnection::Exchange(const client::MethodInfo& method, const Mes
   return Done{};
 }
 
+bool EtcdStream::Await(std::chrono::milliseconds wait) {
+  if (!next_.valid()) {
+    const auto read = std::make_shared<std::promise<client::Attempt>>();
+    next_ = read->get_future();
+    responses_->Read(timeout_,
+                     [read](client::Attempt attempt) { read->set_value(std::move(attempt)); });
+  }
+  return next_.wait_for(wait) == std::future_status::ready;
+}
+
+Reply<bool> EtcdStream::Read(google::protobuf::MessageLite& response) {
+  Await({});
+  const client::Attempt attempt = TranslateEtcdError(next_.get(), has_certificate_);
+  if (attempt.code != rpc::RpcCode::kOk) {
+    return client::Failure{client::Diagnose(attempt).kind, endpoint_ + ": " + attempt.text};
+  }
+  if (!attempt.is_end && !response.ParseFromString(attempt.response)) {
+    return client::Failure{client::FailureKind::kServer, endpoint_ + ": malformed response"};
+  }
+  return !attempt.is_end;
+}
+
+EtcdStream EtcdConnection::OpenStream(const char* path, const Message& request,
+                                      std::chrono::milliseconds timeout, bool needs_leader) {
+  const std::string answered = retry_loop_.leader();
+  const std::string& endpoint = answered.empty() ? options_.endpoints.front() : answered;
+  client::OutgoingRequest outgoing{.path = path,
+                                   .endpoint = endpoint,
+                                   .request = request.SerializeAsString(),
+                                   .may_forward = true,
+                                   .metadata = Metadata()};
+  if (needs_leader) {
+    outgoing.metadata.emplace_back("hasleader", "true");
+  }
+  return {retry_loop_.transport().Open(std::move(outgoing)), endpoint, timeout,
+          !options_.tls.certificate.empty()};
+}
+
 Reply<Done> EtcdConnection::ReadStream(const char* path, const Message& request, Message& response,
                                        const std::function<bool()>& on_response) {
-  const std::string& endpoint = options_.endpoints.front();
-  const auto stream = retry_loop_.transport().Open({.path = path,
-                                                    .endpoint = endpoint,
-                                                    .request = request.SerializeAsString(),
-                                                    .may_forward = true,
-                                                    .metadata = Metadata()});
-  do {
-    const auto read = std::make_shared<std::promise<client::Attempt>>();
-    std::future<client::Attempt> next = read->get_future();
-    stream->Read(options_.timeout,
-                 [read](client::Attempt attempt) { read->set_value(std::move(attempt)); });
-    const client::Attempt attempt =
-        TranslateEtcdError(next.get(), !options_.tls.certificate.empty());
-    if (attempt.code != rpc::RpcCode::kOk) {
-      return client::Failure{client::Diagnose(attempt).kind, endpoint + ": " + attempt.text};
+  EtcdStream stream = OpenStream(path, request, options_.timeout);
+  for (;;) {
+    FIRN_TRY_ASSIGN(const bool has_response, stream.Read(response));
+    if (!has_response || !on_response()) {
+      return Done{};
     }
-    if (attempt.is_end) {
-      break;
-    }
-    if (!response.ParseFromString(attempt.response)) {
-      return client::Failure{client::FailureKind::kServer, endpoint + ": malformed response"};
-    }
-  } while (on_response());
-  return Done{};
+  }
+}
+
+std::future<bool> EtcdConnection::Ping(const std::string& endpoint) {
+  const auto answered = std::make_shared<std::promise<bool>>();
+  std::future<bool> result = answered->get_future();
+  retry_loop_.transport().Send(
+      {.path = "/etcdserverpb.Maintenance/Status",
+       .endpoint = endpoint,
+       .timeout = options_.timeout,
+       .may_forward = true,
+       .metadata = Metadata()},
+      [answered](const client::Attempt& attempt) {
+        answered->set_value(attempt.code != rpc::RpcCode::kDeadlineExceeded);
+      });
+  return result;
 }
 
 // An empty transaction needs no permission for any key.

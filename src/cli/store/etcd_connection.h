@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <string>
 #include <vector>
@@ -25,6 +26,31 @@ inline constexpr const char* kEtcdEndpointHelp =
 
 inline constexpr const char* kEtcdTxn = "/etcdserverpb.KV/Txn";
 inline constexpr const char* kEtcdAuthStatus = "/etcdserverpb.Auth/AuthStatus";
+
+// The responses to one request. It must not outlive its connection. Not thread-safe.
+class EtcdStream {
+ public:
+  // The stream fails if it has no response for `timeout`.
+  EtcdStream(std::unique_ptr<client::ResponseStream> responses, std::string endpoint,
+             std::chrono::milliseconds timeout, bool has_certificate)
+      : responses_(std::move(responses)),
+        endpoint_(std::move(endpoint)),
+        timeout_(timeout),
+        has_certificate_(has_certificate) {}
+
+  // Returns whether Read would return at once.
+  bool Await(std::chrono::milliseconds wait);
+  // Returns false at the end of the stream.
+  Reply<bool> Read(google::protobuf::MessageLite& response);
+  const std::string& endpoint() const { return endpoint_; }
+
+ private:
+  std::unique_ptr<client::ResponseStream> responses_;
+  std::string endpoint_;
+  std::chrono::milliseconds timeout_;
+  bool has_certificate_;
+  std::future<client::Attempt> next_;  // Valid while a read is in flight.
+};
 
 class EtcdConnection {
  public:
@@ -51,11 +77,17 @@ class EtcdConnection {
     return Call<Response>(
         {.path = path, .retry = client::RetryPolicy::kIfNotApplied, .is_slow = true}, request);
   }
-  // Parses each response of the first endpoint into `response`, and calls `on_response`. The
-  // timeout applies to each response. Nothing is retried.
+  // Goes to the endpoint that has answered before, or else to the first. Nothing is retried. A
+  // member ends a stream that `needs_leader` once it has none.
+  EtcdStream OpenStream(const char* path, const Message& request, std::chrono::milliseconds timeout,
+                        bool needs_leader = false);
+  // Parses each response of such a stream into `response`, and calls `on_response`. The timeout
+  // applies to each response.
   Reply<Done> ReadStream(const char* path, const Message& request, Message& response,
                          const std::function<bool()>& on_response);
 
+  // The result says whether the endpoint has answered in time, even with an error.
+  std::future<bool> Ping(const std::string& endpoint);
   Reply<std::uint64_t> AskClusterId();
 
   // Replaces the token.

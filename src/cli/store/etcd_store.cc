@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cli/store/etcd_range.h"
 #include "cli/store/stores.h"
 #include "etcd/rpc.pb.h"
 
@@ -21,18 +22,6 @@ constexpr std::uint64_t kEtcdPageKeysFirst = 32;
 constexpr std::uint64_t kEtcdPageKeysMax = 4'096;
 constexpr std::uint64_t kEtcdPageBytes = std::uint64_t{4} << 20;
 constexpr std::uint64_t kReversePageKeys = 256;
-
-// One zero byte is etcd's first key, and also its open end. Requires !keys.is_empty().
-template <typename Request>
-void SetEtcdRange(Request& request, const KeySpan& keys) {
-  request.set_key(keys.start.empty() ? std::string(1, '\0') : keys.start);
-  if (keys.end != std::string(1, '\0')) {
-    request.set_range_end(keys.end.empty() ? std::string(1, '\0') : keys.end);
-  } else {  // The span holds only the empty key, which etcd does not have.
-    request.set_key("\1");
-    request.set_range_end("\1");
-  }
-}
 
 RangeRequest RangeOf(const KeySpan& keys, Staleness staleness) {
   RangeRequest request;

@@ -16,7 +16,8 @@ namespace firn::cli {
 namespace {
 
 constexpr std::uint64_t kFirnPageKeys = 10'000;
-constexpr const char* kNoExpiry = "keys of firn.v1 cannot expire";
+constexpr const char* kNoExpiry =
+    "keys of firn.v1 cannot expire; those of etcd's API (--etcd) and of a directory (--data) can";
 
 template <typename Request>
 void SetStaleness(Request& request, Staleness staleness) {

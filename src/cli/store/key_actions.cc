@@ -2,9 +2,12 @@
 #include "cli/store/key_actions.h"
 
 #include <cstdio>
+#include <utility>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "cli/common/json_output.h"
+#include "cli/common/lifetime_text.h"
 #include "cli/common/prefix_end.h"
 #include "cli/store/batch_lines.h"
 
@@ -19,6 +22,9 @@ std::string ScanLine(const KeyActions& actions, const StoreEntry& entry, bool ke
     AddBytes(json, "key", entry.key, context.notation);
     return JsonLine(json);
   }
+  if (actions.is_raw) {
+    return std::string(entry.key) + (keys_only ? "" : "\t" + std::string(entry.value)) + "\n";
+  }
   if (keys_only) {
     return context.Encode(entry.key) + "\n";
   }
@@ -31,9 +37,32 @@ std::string ScanLine(const KeyActions& actions, const StoreEntry& entry, bool ke
   return EntryLine({.notation = context.notation, .is_json = context.is_json}, pair);
 }
 
+// Whether a program could not split the raw line of this entry.
+bool BreaksRawLine(const StoreEntry& entry) {
+  return entry.key.find_first_of("\t\n") != std::string_view::npos ||
+         entry.value.find('\n') != std::string_view::npos;
+}
+
 }  // namespace
 
-Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness, bool is_raw) const {
+Result<Ttl> ParseTtl(std::string_view text) {
+  FIRN_TRY_ASSIGN(const std::chrono::seconds ttl, ParseLifetime("--ttl", text));
+  if (ttl.count() == 0) {
+    return Error{ErrorCode::kInvalidArgument, "--ttl must be positive; omit it to keep the key"};
+  }
+  return Ttl(ttl);
+}
+
+Reply<StoreEntry> WithTtl(Store& store, StoreEntry entry, Ttl ttl) {
+  if (ttl && store.kind() == StoreKind::kEtcd) {
+    FIRN_TRY_ASSIGN(entry.lease, store.GrantLease(*ttl));
+  } else if (ttl) {
+    entry.expires = std::chrono::system_clock::time_point(MonotonicClock().UnixNow() + *ttl);
+  }
+  return entry;
+}
+
+Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness) const {
   FIRN_TRY_ASSIGN(const std::optional<StoredValue> found, store.Get(key, staleness));
   if (context.is_json) {
     JsonObject json{{"found", found.has_value()}};
@@ -50,8 +79,9 @@ Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness, bool is_r
   return found.has_value();
 }
 
-Reply<Done> KeyActions::Write(const StoreEntry& entry) const {
-  FIRN_TRY_ASSIGN(const WriteOutcome written, store.Write({&entry, 1}));
+Reply<Done> KeyActions::Write(const StoreEntry& entry, Ttl ttl) const {
+  FIRN_TRY_ASSIGN(const StoreEntry timed, WithTtl(store, entry, ttl));
+  FIRN_TRY_ASSIGN(const WriteOutcome written, store.Write({&timed, 1}));
   if (!is_shell || context.is_json) {
     PrintRevision(context, written.revision);
   }
@@ -79,7 +109,12 @@ Reply<WriteOutcome> KeyActions::DeletePrefix(const std::string& prefix, bool is_
 
 Reply<std::uint64_t> KeyActions::Scan(const StoreScan& scan, std::uint64_t lines_max) const {
   std::uint64_t count = 0;
+  bool has_warned = false;
   FIRN_TRY(store.Scan(scan, [&](const StoreEntry& entry) {
+    if (is_raw && BreaksRawLine(entry) && !std::exchange(has_warned, true)) {
+      context.Warn("the raw lines are ambiguous, because " + context.Encode(entry.key) +
+                   " has a line break, or a tab in its key: use --json to read them in a program");
+    }
     if (count++ < lines_max) {
       context.Print(ScanLine(*this, entry, scan.keys_only));
     }
@@ -97,13 +132,19 @@ Reply<std::uint64_t> KeyActions::Count(const KeySpan& keys, Staleness staleness)
 KeySpan SpanOfKey(const std::string& key) { return {key, key + '\0'}; }
 KeySpan SpanOfPrefix(const std::string& prefix) { return {prefix, PrefixEnd(prefix)}; }
 
-SpanFlags::SpanFlags(const Command& command, const std::string& verb)
-    : start_(command.Option("START", "Start of the range (inclusive)")),
+SpanFlags::SpanFlags(const DirectoryCommand& command, const std::string& verb)
+    : command_(command),
+      start_(command.Option("START", "Start of the range (inclusive)")),
       end_(command.Option("END", "End of the range (exclusive)")),
       prefix_(command.Option("--prefix", verb + " the keys with this prefix")) {}
 
-Result<KeySpan> SpanFlags::Read(const ClientContext& context) const {
+Result<KeySpan> SpanFlags::Read(const ClientContext& context, bool is_unlimited) const {
   if (prefix_.empty()) {
+    if (!command_.WarnIfDatabase(context, start_) && is_unlimited && !start_.empty() &&
+        !command_.Has("END") && !context.is_json) {
+      context.Warn("'" + start_ + "' is the start of a range that goes on to the last key; " +
+                   "for a prefix, pass --prefix");
+    }
     KeySpan keys;
     FIRN_TRY_ASSIGN(keys.start, context.Decode(start_));
     FIRN_TRY_ASSIGN(keys.end, context.Decode(end_));

@@ -4,20 +4,30 @@
 // context's notation, as text or JSON.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <string>
 #include <string_view>
 
-#include "cli/store/client_command.h"
+#include "cli/store/directory_command.h"
 #include "cli/store/store.h"
 
 namespace firn::cli {
 
+// A time to live. Without one, a key stays.
+using Ttl = std::optional<std::chrono::seconds>;
+
+// Returns kInvalidArgument unless the text is a positive number of seconds.
+Result<Ttl> ParseTtl(std::string_view text);
+// Makes a put expire in the way of its store. For etcd's API, this grants a lease.
+Reply<StoreEntry> WithTtl(Store& store, StoreEntry entry, Ttl ttl);
+
 struct KeyActions {
   // Returns whether the key exists. As text, a miss prints nothing.
-  Reply<bool> Get(std::string_view key, Staleness staleness = {}, bool is_raw = false) const;
-  Reply<Done> Write(const StoreEntry& entry) const;
+  Reply<bool> Get(std::string_view key, Staleness staleness = {}) const;
+  Reply<Done> Write(const StoreEntry& entry, Ttl ttl = {}) const;
   // An empty prefix deletes every key, so it must be confirmed.
   Reply<WriteOutcome> DeletePrefix(const std::string& prefix, bool is_confirmed) const;
   // Returns the number of keys read, of which it prints at most `lines_max`. Stops once the output
@@ -31,6 +41,7 @@ struct KeyActions {
   Store& store;
   // The shell's text has no revisions, and spaces in place of a tab.
   bool is_shell = false;
+  bool is_raw = false;  // Text has keys and values as they are.
 };
 
 KeySpan SpanOfKey(const std::string& key);
@@ -39,13 +50,28 @@ KeySpan SpanOfPrefix(const std::string& prefix);
 // The arguments START, END and --prefix.
 class SpanFlags {
  public:
-  SpanFlags(const Command& command, const std::string& verb);
-  Result<KeySpan> Read(const ClientContext& context) const;
+  SpanFlags(const DirectoryCommand& command, const std::string& verb);
+  // Warns if START looks like a directory, or if `is_unlimited` like a prefix.
+  Result<KeySpan> Read(const ClientContext& context, bool is_unlimited = true) const;
 
  private:
+  const DirectoryCommand command_;
   const std::string& start_;
   const std::string& end_;
   const std::string& prefix_;
+};
+
+// Declares --ttl.
+class TtlFlag {
+ public:
+  explicit TtlFlag(const Command& command)
+      : command_(command),
+        text_(command.Option("--ttl", "Time to live, such as 90s, 1h or 7d (--data or --etcd)")) {}
+  Result<Ttl> Read() const { return command_.Has("--ttl") ? ParseTtl(text_) : Ttl(); }
+
+ private:
+  const Command command_;
+  const std::string& text_;
 };
 
 // Declares --stale.

@@ -19,6 +19,7 @@
 #include "cli/common/notation.h"
 #include "cli/common/text_table.h"
 #include "cli/store/key_actions.h"
+#include "cli/store/shell_words.h"
 
 namespace firn::cli {
 namespace {
@@ -26,72 +27,19 @@ namespace {
 using Words = std::vector<std::string>;
 
 constexpr std::uint64_t kTerminalScanLimit = 50;
+constexpr const char* kPutUsage = "put KEY VALUE [--ttl TIME]";
 constexpr const char* kDelUsage = "del KEY, or del --prefix PREFIX [--yes]";
 
 std::string Escape(std::string_view bytes) { return Write(Notation::kEscaped, bytes); }
 
 Error SyntaxError(std::string text) { return {ErrorCode::kInvalidArgument, std::move(text)}; }
 
-// Splits a line into decoded words. Quoting may start mid-word, and \" is a literal quote.
-Result<std::vector<std::string>> Tokenize(std::string_view line) {
-  std::vector<std::string> words;
-  std::string word;
-  bool is_word = false;
-  bool is_quoted = false;
-  const auto end_word = [&]() -> Result<void> {
-    if (is_word) {
-      FIRN_TRY_ASSIGN(std::string bytes, Read(Notation::kEscaped, word));
-      words.push_back(std::move(bytes));
-      word.clear();
-      is_word = false;
-    }
-    return {};
-  };
-  for (std::size_t i = 0; i < line.size(); ++i) {
-    const char byte = line[i];
-    if (byte == '\\' && i + 1 < line.size()) {
-      is_word = true;
-      const char next = line[++i];
-      word.append(next == '"' || next == ' ' ? "" : "\\").push_back(next);
-    } else if (byte == '"') {
-      is_word = true;
-      is_quoted = !is_quoted;
-    } else if (!is_quoted && (byte == ' ' || byte == '\t')) {
-      FIRN_TRY(end_word());
-    } else {
-      is_word = true;
-      word.push_back(byte);
-    }
-  }
-  if (is_quoted) {
-    return SyntaxError("unterminated quote");
-  }
-  FIRN_TRY(end_word());
-  return words;
-}
-
-// Points out pasted text, such as a Windows path or JSON, that Tokenize changes.
-void WarnOfChangedText(std::string_view line) {
-  if (const std::string_view escape = FindEscape(line, "ntr0"); !escape.empty()) {
-    std::fprintf(stderr, "warning: \\%c is read as an escape; write \\\\ for a backslash\n",
-                 escape[1]);
-  }
-  const auto is_blank = [line](std::size_t at) {
-    return at >= line.size() || line[at] == ' ' || line[at] == '\t';
-  };
-  for (std::size_t at = 1; at < line.size(); at += line[at] == '\\' ? 2U : 1U) {
-    if (line[at] == '"' && !is_blank(at - 1) && !is_blank(at + 1)) {
-      std::fputs("warning: quotes within a word are removed; write \\\" for a quote\n", stderr);
-      return;
-    }
-  }
-}
-
 Result<std::uint64_t> ParseCount(const std::string& word) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
   if (error != std::errc() || end != word.data() + word.size()) {
-    return SyntaxError("'" + Escape(word) + "' is not a number");
+    return SyntaxError("'" + Escape(word) +
+                       "' is not a number: in the shell, scan takes a prefix and a count");
   }
   return number;
 }
@@ -116,26 +64,29 @@ class ShellCommands {
   Outcome Put(const Words& words) {
     FIRN_TRY_ASSIGN(const std::string key, Argument(words, 0));
     FIRN_TRY_ASSIGN(const std::string value, Argument(words, 1));
-    FIRN_TRY(actions_.Write({.key = key, .value = value}));
+    FIRN_TRY_ASSIGN(const Ttl ttl, words.size() == 4 ? ParseTtl(words[3]) : Ttl());
+    FIRN_TRY(actions_.Write({.key = key, .value = value}, ttl));
     return kOk;
   }
 
   Outcome Delete(const Words& words) {
     FIRN_TRY_ASSIGN(const std::string key, Argument(words, 0));
     FIRN_TRY(actions_.Write({.key = key, .is_delete = true}));
+    if (isatty(STDIN_FILENO) != 0) {  // A script would pay for the look at each of its keys.
+      session_.on_miss(SpanOfKey(key));
+    }
     return kOk;
   }
 
   Outcome Del(const Words& words) {
-    const bool is_prefix = words[0] == "--prefix";
-    if (is_prefix != (words.size() > 1) || (words.size() == 3 && words[2] != "--yes")) {
-      return SyntaxError(std::string("usage: ") + kDelUsage);
-    }
-    if (!is_prefix) {
+    if (words.size() == 1) {
       return Delete(words);
     }
     FIRN_TRY_ASSIGN(const std::string prefix, Argument(words, 1));
-    FIRN_TRY(actions_.DeletePrefix(prefix, words.size() == 3));
+    FIRN_TRY_ASSIGN(const WriteOutcome deleted, actions_.DeletePrefix(prefix, words.size() == 3));
+    if (deleted.keys == std::uint64_t{0}) {
+      session_.on_miss(SpanOfPrefix(prefix));
+    }
     return kOk;
   }
 
@@ -235,7 +186,7 @@ class ShellCommands {
     return kOk;
   }
 
-  // A key or value, which is empty if omitted. Tokenize has decoded the escapes.
+  // A key or value, which is empty if omitted. SplitShellLine has decoded the escapes.
   Result<std::string> Argument(const Words& words, std::size_t index) const {
     const std::string word = index < words.size() ? words[index] : "";
     return session_.context.notation == Notation::kEscaped ? word : session_.context.Decode(word);
@@ -256,15 +207,26 @@ struct ShellCommand {
   std::size_t max_arguments;
   ShellNeed need;
   Outcome (ShellCommands::*run)(const Words& words);
+  bool (*has_valid_flags)(const Words& words) = nullptr;
 };
+
+bool HasValidPutFlags(const Words& words) {
+  return words.size() == 2 || (words.size() == 4 && words[2] == "--ttl");
+}
+
+bool HasValidDelFlags(const Words& words) {
+  return (words[0] == "--prefix") == (words.size() > 1) &&
+         (words.size() < 3 || words[2] == "--yes");
+}
 
 constexpr ShellCommand kShellCommands[] = {
     {"get KEY", "read a key", 1, 1, ShellNeed::kKeys, &ShellCommands::Get},
-    {"put KEY VALUE", "write a key", 2, 2, ShellNeed::kWrites, &ShellCommands::Put},
-    {kDelUsage, "delete a key or a prefix", 1, 3, ShellNeed::kWrites, &ShellCommands::Del},
+    {kPutUsage, "write a key", 2, 4, ShellNeed::kWrites, &ShellCommands::Put, HasValidPutFlags},
+    {kDelUsage, "delete a key or a prefix", 1, 3, ShellNeed::kWrites, &ShellCommands::Del,
+     HasValidDelFlags},
     {"delete KEY", "delete a key", 1, 1, ShellNeed::kWrites, &ShellCommands::Delete},
-    {"scan [PREFIX [COUNT]]", "list entries in order; a terminal gets 50", 0, 2, ShellNeed::kKeys,
-     &ShellCommands::Scan},
+    {"scan [PREFIX [COUNT]]", "list the entries of a prefix; a terminal gets 50", 0, 2,
+     ShellNeed::kKeys, &ShellCommands::Scan},
     {"count [PREFIX]", "count keys", 0, 1, ShellNeed::kKeys, &ShellCommands::Count},
     {"json on|off", "print JSON for the commands on keys", 1, 1, ShellNeed::kNothing,
      &ShellCommands::SetJson},
@@ -292,24 +254,40 @@ Outcome ShellCommands::Help(const Words& /*words*/) {
   return Print(
       TextTable(rows) +
       "\nQuote keys and values that contain spaces. \\xNN is any byte, \\\\ a backslash and "
-      "\\\" a quote.\n");
+      "\\\" a quote.\nJSON needs no escapes: put user:1 {\"name\": \"Alice B.\"}\n");
 }
 
-Outcome RunShellLine(ShellSession& session, std::string_view line) {
-  FIRN_TRY_ASSIGN(line, StripSavedLine(line));
-  FIRN_TRY_ASSIGN(Words words, Tokenize(line));
-  WarnOfChangedText(line);
-  if (words.empty()) {
-    return kOk;
-  }
+// Leaves only the arguments in `words`, which must not be empty.
+Result<const ShellCommand*> TakeShellCommand(Words& words) {
   const auto* command = std::ranges::find(kShellCommands, words[0], &ShellCommand::name);
   if (command == std::end(kShellCommands)) {
     return SyntaxError("unknown command '" + Escape(words[0]) + "'; try 'help'");
   }
   words.erase(words.begin());
-  if (words.size() < command->min_arguments || words.size() > command->max_arguments) {
+  const bool takes_prefix = command->usage.find("[PREFIX") != std::string_view::npos;
+  if (takes_prefix && words.size() > 1 && words[0] == "--prefix") {  // As outside the shell.
+    words.erase(words.begin());
+  }
+  if (words.size() < command->min_arguments || words.size() > command->max_arguments ||
+      (command->has_valid_flags != nullptr && !command->has_valid_flags(words))) {
     return SyntaxError("usage: " + std::string(command->usage));
   }
+  return command;
+}
+
+bool IsShellCommand(Words words) { return words.empty() || TakeShellCommand(words).has_value(); }
+
+Outcome RunShellLine(ShellSession& session, std::string_view line) {
+  FIRN_TRY_ASSIGN(line, StripSavedLine(line));
+  FIRN_TRY_ASSIGN(ShellLine split, SplitShellLine(line, IsShellCommand));
+  for (const std::string& warning : split.warnings) {
+    std::fprintf(stderr, "warning: %s\n", warning.c_str());
+  }
+  Words& words = split.words;
+  if (words.empty()) {
+    return kOk;
+  }
+  FIRN_TRY_ASSIGN(const ShellCommand* command, TakeShellCommand(words));
   const bool is_cluster = session.store.kind() != StoreKind::kDirectory;
   if (is_cluster && command->need == ShellNeed::kDirectory) {
     return SyntaxError("'" + std::string(command->name()) + "' works only on a directory");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The commands of `firn open` and `firn shell`. A line has one command, with whitespace between
-// words. Keys and values are escaped text (cli/common/notation.h), quoted if they contain spaces.
+// The commands of `firn open` and `firn shell`. A line has one command, and shell_words.h splits
+// it.
 #pragma once
 
 #include <cstdint>

@@ -8,7 +8,6 @@ namespace firn::cli {
 namespace {
 
 constexpr const char* kNoLeases = "only etcd's keys have leases; pass --etcd";
-constexpr const char* kNoRevisions = "a directory keeps no revision for a key";
 
 client::FailureKind FailureKindOf(ErrorCode code) {
   switch (code) {
@@ -37,14 +36,6 @@ Reply<std::uint64_t> Store::Count(const KeySpan& keys, Staleness staleness) {
     return true;
   }));
   return count;
-}
-
-Reply<StoredValues> Store::GetEach(std::span<const std::string_view> /*keys*/) {
-  return InvalidRequest(kNoRevisions);
-}
-
-Reply<std::vector<PutOutcome>> Store::PutEach(std::span<const GuardedPut> /*puts*/) {
-  return InvalidRequest(kNoRevisions);
 }
 
 Reply<Done> Store::SelectKeyspace(const std::optional<std::string>& /*name*/) {

@@ -91,6 +91,7 @@ struct GuardedPut {
   std::string_view value;
   std::int64_t lease = 0;
   std::uint64_t revision = 0;
+  std::optional<std::chrono::system_clock::time_point> expires{};  // Only in a directory.
 };
 
 // Only etcd's API reports the last two.
@@ -123,9 +124,9 @@ class Store {
   virtual Reply<WriteOutcome> DeleteRange(const KeySpan& keys) = 0;
 
   // These handle independent keys in about one round trip, not atomically. The results are in the
-  // order of the arguments. A directory has no revisions, and returns kInvalid.
-  virtual Reply<StoredValues> GetEach(std::span<const std::string_view> keys);
-  virtual Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts);
+  // order of the arguments. A directory needs no guard, because its writer holds the lock.
+  virtual Reply<StoredValues> GetEach(std::span<const std::string_view> keys) = 0;
+  virtual Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) = 0;
 
   // Only etcd's API has leases; the others return kInvalid. A lease that has ended has no TTL.
   virtual Reply<std::optional<std::chrono::seconds>> LeaseTtl(std::int64_t lease);

@@ -28,12 +28,26 @@ constexpr std::array<const char*, UndoKey::kFates> kFateActions = {
 
 }  // namespace
 
+const char* PrefixUndo::api_name() const {
+  constexpr std::array<const char*, 3> kApiNames = {"firn", "etcd", "database"};
+  return kApiNames[static_cast<std::size_t>(api_)];
+}
+
 Outcome PrefixUndo::Run(const etcd::RowReader& past) {
+  return RunBatches([&](const std::string& from) {
+    return api_ == Api::kFirn ? ReadFirnBatch(past, from) : ReadEtcdBatch(past, from);
+  });
+}
+
+Outcome PrefixUndo::Run(const Database& past) {
+  return RunBatches([&](const std::string& from) { return ReadDirectoryBatch(past, from); });
+}
+
+Outcome PrefixUndo::RunBatches(const BatchReader& read) {
   std::string from = options_.prefix;
   do {
     batch_.clear();
-    FIRN_TRY_ASSIGN(from,
-                    api_ == Api::kFirn ? ReadFirnBatch(past, from) : ReadEtcdBatch(past, from));
+    FIRN_TRY_ASSIGN(from, read(from));
     if (!batch_.empty() && live_ == nullptr) {
       FIRN_TRY_ASSIGN(live_, connect_());
     }
@@ -44,6 +58,19 @@ Outcome PrefixUndo::Run(const etcd::RowReader& past) {
     }
   } while (!from.empty());
   return kOk;
+}
+
+Result<std::string> PrefixUndo::ReadDirectoryBatch(const Database& past, const std::string& from) {
+  Iterator rows = past.NewIterator({.prefix = options_.prefix});
+  std::size_t bytes = 0;
+  for (rows.Seek(from); rows.valid() && bytes < kUndoBatchBytes; rows.Next()) {
+    batch_.push_back({.key = std::string(rows.key()),
+                      .value = std::string(rows.value()),
+                      .expires = rows.expires()});
+    bytes += batch_.back().key.size() + batch_.back().value.size() + sizeof(UndoKey);
+  }
+  FIRN_TRY(rows.status());
+  return std::string(rows.valid() ? rows.key() : "");
 }
 
 Result<std::string> PrefixUndo::ReadFirnBatch(const etcd::RowReader& past,
@@ -131,7 +158,7 @@ client::Reply<Done> PrefixUndo::WriteBack(std::span<UndoKey> batch) {
   std::vector<GuardedPut> puts;
   for (const UndoKey& key : batch) {
     if (key.is_to_write()) {
-      puts.push_back({key.key, key.value, key.lease, key.live_revision});
+      puts.push_back({key.key, key.value, key.lease, key.live_revision, key.expires});
     }
   }
   if (puts.empty()) {

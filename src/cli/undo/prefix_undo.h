@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Brings past keys back into a running cluster, through one API, a batch at a time. Each write is
-// guarded by a comparison, so an undo never overwrites a write that it has not seen, and repeating
-// it is harmless. Requests carry the caller's credentials, so roles apply. Not thread-safe.
+// Brings past keys back into a directory, or into a running cluster through one API, a batch at a
+// time. Each write to a cluster is guarded by a comparison, so an undo never overwrites a write
+// that it has not seen, and repeating it is harmless. Requests carry the caller's credentials, so
+// roles apply. Not thread-safe.
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -48,6 +50,7 @@ struct UndoKey {
   std::string key;
   std::string value;
   std::int64_t lease = 0;
+  std::optional<std::chrono::system_clock::time_point> expires{};
 
   Fate fate = Fate::kRecreate;
   std::uint64_t live_revision = 0;  // 0 if the key is missing.
@@ -56,7 +59,7 @@ struct UndoKey {
 
 class PrefixUndo {
  public:
-  enum class Api : std::uint8_t { kFirn, kEtcd };
+  enum class Api : std::uint8_t { kFirn, kEtcd, kDirectory };
   using Connect = std::function<client::Reply<std::unique_ptr<Store>>()>;
 
   // `connect` is called only if the prefix had keys in this API.
@@ -65,16 +68,22 @@ class PrefixUndo {
 
   // Reads the keys from `past`. A dry run prints those that differ from the cluster's.
   Outcome Run(const etcd::RowReader& past);
+  Outcome Run(const Database& past);  // For a directory.
+  // Closes the store that `connect` has returned, if any.
+  client::Reply<Done> Close() { return live_ != nullptr ? live_->Close() : Done{}; }
 
   std::uint64_t keys() const;
   std::uint64_t count(UndoKey::Fate fate) const { return counts_[static_cast<std::size_t>(fate)]; }
-  const char* api_name() const { return api_ == Api::kFirn ? "firn" : "etcd"; }
+  const char* api_name() const;
   // What has been done so far.
   std::string Summary() const;
   JsonObject SummaryJson() const;
 
  private:
   // Fills `batch_` from key `from` on. Returns the key to go on from, or "" after the last.
+  using BatchReader = std::function<Result<std::string>(const std::string& from)>;
+  Outcome RunBatches(const BatchReader& read);
+  Result<std::string> ReadDirectoryBatch(const Database& past, const std::string& from);
   Result<std::string> ReadFirnBatch(const etcd::RowReader& past, const std::string& from);
   Result<std::string> ReadEtcdBatch(const etcd::RowReader& past, const std::string& from);
   client::Reply<Done> RunBatch(std::span<UndoKey> batch);

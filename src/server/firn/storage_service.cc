@@ -164,23 +164,6 @@ void AddStall(std::chrono::nanoseconds duration, const char* cause,
       std::chrono::duration_cast<std::chrono::microseconds>(duration).count()));
 }
 
-// Estimates the ratio of stored bytes to the bytes left after a full compaction. Uses the deepest
-// non-empty level for the latter, since newer data at worst overwrites it.
-double SpaceAmplification(const Engine& engine) {
-  std::uint64_t total = 0;
-  std::uint64_t deepest = 0;
-  for (const LevelInfo& level : engine.Levels()) {
-    total += level.total_bytes;
-    if (level.total_bytes > 0) {
-      deepest = level.total_bytes;
-    }
-  }
-  for (const BlobFileInfo& file : engine.BlobFiles()) {
-    total += file.garbage_bytes;
-  }
-  return deepest == 0 ? 1 : static_cast<double>(total) / static_cast<double>(deepest);
-}
-
 using SizesByName = std::map<std::string, FileSizes>;
 
 void AddCurrentFiles(const Engine& engine, SizesByName& sizes) {

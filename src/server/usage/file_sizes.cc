@@ -20,4 +20,19 @@ FileSizes SizesOfAllFiles(const Engine& engine) {
   return sum;
 }
 
+double SpaceAmplification(const Engine& engine) {
+  std::uint64_t total = 0;
+  std::uint64_t deepest = 0;
+  for (const LevelInfo& level : engine.Levels()) {
+    total += level.total_bytes;
+    if (level.total_bytes > 0) {
+      deepest = level.total_bytes;
+    }
+  }
+  for (const BlobFileInfo& file : engine.BlobFiles()) {
+    total += file.garbage_bytes;
+  }
+  return deepest == 0 ? 1 : static_cast<double>(total) / static_cast<double>(deepest);
+}
+
 }  // namespace firn::server

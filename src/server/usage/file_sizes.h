@@ -29,4 +29,8 @@ struct FileSizes {
 FileSizes SizesOfFile(const TableMeta& file);
 FileSizes SizesOfAllFiles(const Engine& engine);
 
+// Estimates the ratio of stored bytes to the bytes left after a full compaction. Uses the deepest
+// non-empty level for the latter, since newer data at worst overwrites it.
+double SpaceAmplification(const Engine& engine);
+
 }  // namespace firn::server

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/store/directory_command.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "cli/common/path_kind.h"
+#include "cli/store/directory_opener.h"
+#include "cli/store/stores.h"
+
+namespace firn::cli {
+
+namespace {
+
+// A reader refuses some damage that a read-only database reads around.
+Result<std::unique_ptr<Store>> OpenForReading(const StoreFlags& flags, Options options) {
+  FIRN_TRY(RequireSource(flags.directory, PathKind::kDatabase));
+  const auto followed = flags.opener->Follow(flags.directory, options);
+  if (followed) {
+    return NewDirectoryStore(Reader(*followed));
+  }
+  if (followed.error().code != ErrorCode::kCorruption) {
+    return followed.error();
+  }
+  options.create_if_missing = false;
+  options.read_only = true;
+  Result<Database> database = flags.opener->Open(flags.directory, options);
+  if (!database) {
+    return followed.error();
+  }
+  return NewDirectoryStore(*std::move(database));
+}
+
+Result<std::unique_ptr<Store>> OpenForWriting(const StoreFlags& flags, Options options) {
+  FIRN_TRY(RejectNodeDirectory(flags.directory));
+  FIRN_TRY(flags.creates ? RequireTarget(flags.directory, {PathKind::kDatabase})
+                         : RequireSource(flags.directory, PathKind::kDatabase));
+  options.create_if_missing = flags.creates;
+  options.read_only = false;
+  FIRN_TRY_ASSIGN(Database database, flags.opener->Open(flags.directory, options));
+  if (flags.creates && !flags.keyspace.empty()) {
+    FIRN_TRY(database.Keyspace(flags.keyspace));
+  }
+  return NewDirectoryStore(std::move(database));
+}
+
+Reply<std::unique_ptr<Store>> OpenDirectoryStore(const StoreFlags& flags, StoreAccess access,
+                                                 const Options& options) {
+  const std::string how_to_create = access == StoreAccess::kCreate ? "; --create creates it" : "";
+  Result<std::unique_ptr<Store>> store = access == StoreAccess::kRead
+                                             ? OpenForReading(flags, options)
+                                             : OpenForWriting(flags, options);
+  if (!store) {
+    client::Failure failure = AsFailure(store.error());
+    if (store.error().code == ErrorCode::kBusy && access != StoreAccess::kRead) {
+      failure.context += "; stop that process to write, or only read";
+    } else if (store.error().code == ErrorCode::kNotFound && RequireTarget(flags.directory)) {
+      failure.context += how_to_create;
+    }
+    return failure;
+  }
+  if (!flags.keyspace.empty()) {
+    if (const Reply<Done> selected = (*store)->SelectKeyspace(flags.keyspace); !selected) {
+      return client::Failure{selected.error().kind, selected.error().context + how_to_create};
+    }
+  }
+  return *std::move(store);
+}
+
+}  // namespace
+
+DirectoryCommand::DirectoryCommand(const ClientRoot& root, const std::string& name,
+                                   const std::string& summary, const std::string& examples,
+                                   StoreAccess access)
+    : ClientCommand(root, name, summary, examples),
+      access_(access),
+      store_flags_(New<StoreFlags>()),
+      scopes_(New(FlagScopes{.directory = {"--archive", KeyFlag::kName},
+                             .cluster = {"--endpoints", "--node"}})) {
+  Bind("--data", store_flags_.directory, "Use the embedded database in this directory");
+  WorkLocallyWith("--data");
+  if (access == StoreAccess::kCreate) {
+    Bind("--create", store_flags_.creates, "Create the database and keyspace if missing");
+    RequireDataFor("--create");
+  }
+  if (access == StoreAccess::kRead) {
+    store_flags_.opener = &DirectoryOpener::AddTo(*this);
+  } else {
+    store_flags_.opener = &DirectoryOpener::AddToWriter(*this);
+    RequireDataFor("--keep-changes");
+  }
+}
+
+void DirectoryCommand::AddKeyspaceFlag() const {
+  const auto check = [](const std::string& name) {
+    return name.empty() ? "must not be empty" : "";
+  };
+  Bind("--keyspace", store_flags_.keyspace, "Use this keyspace of that database")
+      .Check({.error_of = check});
+  RequireDataFor("--keyspace");
+}
+
+void DirectoryCommand::RequireDataFor(const std::string& flag) const {
+  scopes_.directory.push_back(flag);
+}
+
+void DirectoryCommand::AllowWithoutData(const std::string& flag) const {
+  std::erase(scopes_.directory, flag);
+}
+
+void DirectoryCommand::ExcludeDataFor(const std::string& flag) const {
+  scopes_.cluster.push_back(flag);
+}
+
+void DirectoryCommand::Run(std::function<Outcome(const ClientContext&)> action) const {
+  ClientCommand::Run([*this, action = std::move(action)](const ClientContext& context) -> Outcome {
+    FIRN_TRY(CheckFlags());
+    return action(context);
+  });
+}
+
+Result<void> DirectoryCommand::CheckFlags() const {
+  for (const std::string& flag : has_directory() ? scopes_.cluster : scopes_.directory) {
+    if (Has(flag)) {
+      return Error{ErrorCode::kInvalidArgument, has_directory() ? "specify either --data or " + flag
+                                                                : flag + " requires --data"};
+    }
+  }
+  if (has_directory() && store_flags_.directory.empty()) {
+    return Error{ErrorCode::kInvalidArgument, "--data must not be empty"};
+  }
+  return {};
+}
+
+Reply<std::unique_ptr<Store>> DirectoryCommand::OpenDirectory(const Options& options) const {
+  return OpenDirectoryStore(store_flags_, store_flags_.is_read_only ? StoreAccess::kRead : access_,
+                            options);
+}
+
+bool DirectoryCommand::WarnIfDatabase(const ClientContext& context,
+                                      const std::string& argument) const {
+  const PathKind kind =
+      has_directory() ? PathKind::kMissing : RecognizePath(argument).value_or(PathKind::kMissing);
+  if (kind != PathKind::kDatabase && kind != PathKind::kNode) {
+    return false;
+  }
+  context.Warn("'" + argument + "' is taken as a key of the cluster, not as a directory" +
+               (kind == PathKind::kNode ? ": name a node with --endpoints"
+                                        : ": for the database there, pass --data " + argument));
+  return true;
+}
+
+Outcome RunAndClose(const Reply<std::unique_ptr<Store>>& store,
+                    const std::function<Outcome(Store&)>& action) {
+  if (!store) {
+    return store.error();
+  }
+  Outcome outcome = action(**store);
+  const Reply<Done> closed = (*store)->Close();
+  return closed || !std::holds_alternative<int>(outcome) ? std::move(outcome) : closed.error();
+}
+
+}  // namespace firn::cli
