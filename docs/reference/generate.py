@@ -174,7 +174,7 @@ class Reference:
             return "```text\n" + "\n\n".join(paragraphs).strip() + "\n```\n\n"
 
         verbs = {" ".join(["firn", *verb.words]): verb for verb in self.verbs()}
-        shared = [flag for flag in verbs["firn get"].options if flag in verbs["firn flush"].options]
+        shared = [flag for flag in verbs["firn get"].options if flag in verbs["firn status"].options]
         notes = "\n\n".join("\n".join(verbs["firn get"].footer).strip().split("\n\n")[-2:])
         text = ""
         for name, verb in verbs.items():

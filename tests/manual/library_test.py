@@ -170,7 +170,7 @@ def test_read_only_workers_switch_to_a_new_checkpoint(web: Shell) -> None:
 def test_archive_pages_print_what_their_comments_say(web: Shell, name: str) -> None:
     page = f"library/{name}.md"
     save_files(page, web.directory)
-    promised = re.findall(r"(?m)^python3 .*    # (.*)", (DOCS / page).read_text())
+    promised = re.findall(r"(?m)^(?:python3|firn) .*    # (.*)", (DOCS / page).read_text())
     assert promised and set(promised) <= set(web.follow(page).splitlines())
 
 
