@@ -68,6 +68,7 @@ def test_compact_frees_the_space_of_a_deleted_prefix(database):
     def table_bytes():
         return sum(table.stat().st_size for table in database.glob("*.sst"))
 
+    assert stats_of(database)["unflushed_bytes"] > 0
     assert json.loads(run("flush", "--data", database, "--json").stdout)["entries"] == 1
     assert run("flush", "--data", database).stdout == "nothing to flush\n"
     run("batch", "--data", database,
@@ -86,7 +87,6 @@ def test_a_database_in_use_is_read_and_backed_up_but_not_written(database, tmp_p
     with application(database) as send:
         send(f"put large {'x' * 50_000}\nflush\nput c 3\ndel --prefix a")
         assert ": ok, " in run("verify", "--data", database).stdout
-        assert stats_of(database)["unflushed_bytes"] > 0
         for command in ("compact", "flush"):
             assert "stop that process" in run(command, "--data", database, exit_code=3).stderr
         saved = json.loads(run("backup", tmp_path / "b", "--data", database, "--json").stdout)
