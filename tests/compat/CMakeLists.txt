@@ -14,6 +14,7 @@ if(FIRN_INSTALL)
 endif()
 
 if(FIRN_SERVER)
+  firn_python_test(compat.backup quick PYTEST backup_test.py)
   firn_python_test(compat.encryption quick PYTEST encryption_test.py)
   firn_python_test(compat.server quick PYTEST server_test.py)
   firn_python_test(compat.server_archive quick PYTEST server_archive_test.py server_rewind_test.py)
