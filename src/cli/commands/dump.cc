@@ -98,6 +98,9 @@ struct DumpFlags {
       return transfer::BadInput(
           "a table is CSV or TSV: for JSON Lines of the values, add --values instead");
     }
+    if (marks_empty && result.format != FileFormat::kJsonLines) {
+      return transfer::BadInput("--mark-empty is for JSON Lines, not for CSV or TSV");
+    }
     if (lists_values && result.format != FileFormat::kJsonLines) {
       return transfer::BadInput("--values writes no CSV or TSV: add --table instead");
     }

@@ -87,6 +87,7 @@ class LoadJob {
   int Run() {
     HandleLoadSignals();
     Outcome outcome = Load();
+    input_.DiscardBadRows();
     progress_.Clear();
     const bool is_interrupted = load_signal != 0 && std::holds_alternative<Error>(outcome);
     // Keeps the cause on the last line, which is all that some scripts show.
@@ -217,8 +218,11 @@ class LoadJob {
     return outcome;
   }
 
-  int PrintLoaded(const transfer::StagedLoad& staged, std::uint64_t keys, std::uint64_t expired) {
+  Outcome PrintLoaded(const transfer::StagedLoad& staged, std::uint64_t keys,
+                      std::uint64_t expired) {
     using transfer::Counted;
+    written_ = "all keys were written";
+    FIRN_TRY(input_.KeepBadRows());
     progress_.Clear();
     std::string text = "loaded " + Counted(keys, "key");
     if (staged.duplicates() > 0) {

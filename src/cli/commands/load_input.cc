@@ -36,11 +36,7 @@ Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLo
   if (bad_rows_ > 0 && staged.keys() == 0) {
     return transfer::BadInput("every row is bad, starting with " + first_cause_);
   }
-  if (bad_file_) {
-    FIRN_TRY(bad_file_->Append(unwritten_));
-    FIRN_TRY(bad_file_->Finish());
-  }
-  return {};
+  return bad_file_ ? bad_file_->Append(unwritten_) : Result<void>();
 }
 
 // Also finds a missing file before the others are read.
@@ -87,6 +83,7 @@ Result<void> LoadInput::ReadFile(const std::string& path, transfer::InputOptions
     }
     return static_cast<std::size_t>(count);
   };
+  options.is_stream = ::lseek(file, 0, SEEK_CUR) < 0;
   options.format = options.format ? options.format : transfer::FormatOfPath(path);
   return transfer::ReadRecords(name, read, options, sink);
 }

@@ -20,8 +20,11 @@ class LoadInput {
   LoadInput(const LoadFlags& flags, const ClientContext& context, ProgressLine& progress)
       : flags_(flags), context_(context), progress_(progress) {}
 
-  // Finishes `staged`, and then the file of bad rows. Fails if all rows are bad.
+  // Finishes `staged`. Fails if all rows are bad.
   Result<void> Stage(transfer::InputOptions options, transfer::StagedLoad& staged);
+  // The file of bad rows gets its name only if the load succeeds, so a failed one can be repeated.
+  Result<void> KeepBadRows() { return bad_file_ ? bad_file_->Finish() : Result<void>(); }
+  void DiscardBadRows() { bad_file_.reset(); }
 
   std::uint64_t bad_rows() const { return bad_rows_; }
 

@@ -39,6 +39,7 @@ struct InputOptions {
   std::optional<FileFormat> format{};  // If unset, the content decides.
   std::string encoding{};
   std::uint64_t skipped_lines = 0;
+  bool is_stream = false;  // It ends early if its writer fails.
 
   std::vector<std::string> key_fields{};
   bool numbers_rows = false;  // A RowNumberer completes the keys.

@@ -35,7 +35,9 @@ class ObjectSurvey {
                              first_labels_.count(*first_labels_.begin()) == fields_ &&
                              (fields_ > 1 || arrays_.empty());
     if (has_columns) {
-      return "if each field is a column, as pandas writes it, add --transpose";
+      return "if each field is a column, as pandas writes it, add --transpose; if each is a row, "
+             "export "
+             "the rows as an array";
     }
     std::string advice;
     for (const std::string& path : arrays_) {

@@ -36,10 +36,14 @@ class JsonReader {
   }
 
  private:
-  // Returns its length. Also buffers the start of the next line.
+  static constexpr std::size_t kNextBytes = 64;
+
+  // Returns its length. Also buffers the start of the next line. Stops early at a second object.
   Result<std::size_t> BufferFirstLine() {
-    constexpr std::size_t kNextBytes = 64;
     while (input_.text().find_first_of("\r\n") == std::string_view::npos && !input_.reaches_end()) {
+      if (!IsJsonLines(input_.text().size())) {
+        return input_.text().size();
+      }
       FIRN_TRY(RefuseWholeTable());
       FIRN_TRY(input_.ReadMore());
     }
@@ -77,15 +81,25 @@ class JsonReader {
     return end.starts_with('\r') && end.find('\n') == std::string_view::npos ? '\r' : '\n';
   }
 
+  // Otherwise the line is a bad row. The lines of a pretty-printed object must not pass for rows.
+  static bool ContinuesObject(std::string_view line, std::string_view rest) {
+    return rest.find_first_of(" \t\"}]") == 0 || (line.ends_with('[') && !rest.empty());
+  }
+
   Result<void> ReadLines() {
     const char line_end = LineEnd();
     rows_.IgnoreReturns();
     while (!input_.text().empty() || !input_.reaches_end()) {
       const std::string_view text = input_.text();
       const std::size_t length = std::min(text.find(line_end), text.size());
-      if (length == text.size() && !input_.reaches_end()) {
+      const std::string_view line = text::Trim(text.substr(0, length));
+      const bool is_open = line.starts_with('{') && !line.ends_with('}');
+      if (length + (is_open ? 2 : 0) >= text.size() && !input_.reaches_end()) {
         FIRN_TRY(input_.ReadMore());
         continue;
+      }
+      if (is_open && ContinuesObject(line, text.substr(std::min(length + 1, text.size())))) {
+        return ReadSequence();
       }
       FIRN_TRY(ReadLine(text.substr(0, length), length < text.size()));
       input_.Consume(std::min(length + 1, text.size()), 1);

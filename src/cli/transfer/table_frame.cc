@@ -22,30 +22,52 @@ std::vector<std::size_t> OffsetsOfRule(std::string_view start) {
   return rule.starts_with('-') ? offsets : std::vector<std::size_t>();
 }
 
-Result<bool> TableFrame::Observe(std::string_view row) {
+Result<bool> TableFrame::Observe(std::string_view row, bool is_ragged) {
   const std::string_view line = text::TrimRight(row, "\r\n");
-  if (rows_ == 0 || rule_bytes_ > 0) {
-    FIRN_TRY_ASSIGN(const bool is_rule, ObserveRule(line));
+  if (has_footer_) {
+    return BadInput("the row " + Quoted(line) +
+                    " follows the footer of a table: export each table to a file of its own");
+  }
+  if (rule_.starts_with('+') && line == rule_) {  // The border of a box.
+    return true;
+  }
+  if (rows_ == 0 && rule_.empty()) {
+    FIRN_TRY_ASSIGN(const bool is_rule, ObserveRule(line, is_ragged));
     if (is_rule) {
       return true;
     }
   }
-  FIRN_TRY_ASSIGN(const bool is_footer, ObserveFooter(line));
+  FIRN_TRY_ASSIGN(const bool is_footer, ObserveFooter(line, is_ragged));
   if (is_footer) {
     return true;
   }
   // psql puts a plus sign in the margin of a cell that continues on the next line.
   if (is_padded_ && header_.dialect.offsets.empty() &&
       (line.find("+|") != std::string_view::npos ||
-       (line.ends_with('+') && line.size() >= rule_bytes_))) {
+       (line.ends_with('+') && line.size() >= rule_.size()))) {
     return BadInput("a cell is wrapped onto the next line: export the table as CSV or JSON");
   }
   ++rows_;
   return false;
 }
 
+// Shells that draw a frame do not quote.
+bool TableFrame::IsFrameDespiteCells(std::string_view line, const char* part) const {
+  if (options_.header_rows > 0) {
+    return false;
+  }
+  const bool is_frame = options_.has_quotes == false || !header_.dialect.offsets.empty();
+  if (options_.has_quotes != true && !is_padded_ && !(is_frame && header_.dialect.trims)) {
+    options_.note(input_.Where(input_.line()) + Quoted(line) +
+                  (is_frame ? " is skipped as the " : " counts as data; if it is the ") + part +
+                  " of an SQL shell" +
+                  (is_frame ? "; if it is data, add --header-rows 1" : ", add --no-quotes"));
+  }
+  return is_frame;
+}
+
 // A rule has a dash for each character of the names, and more if the cells are padded.
-Result<bool> TableFrame::ObserveRule(std::string_view line) {
+Result<bool> TableFrame::ObserveRule(std::string_view line, bool is_ragged) {
   if (line.find_first_not_of(std::string("-+ ") + header_.dialect.separator) != line.npos) {
     return false;
   }
@@ -55,18 +77,19 @@ Result<bool> TableFrame::ObserveRule(std::string_view line) {
   }
   name_characters -= header_.has_index ? std::ssize(header_.names.front()) : 0;
   const std::ptrdiff_t dashes = std::ranges::count(line, '-');
-  if (dashes < std::max<std::ptrdiff_t>(name_characters, 4)) {
+  if (dashes < std::max<std::ptrdiff_t>(name_characters, 4) ||
+      (!is_ragged && !IsFrameDespiteCells(line, "rule"))) {
     return false;
   }
   is_padded_ = dashes > name_characters;
   if (is_padded_ && !header_.dialect.trims) {
     return BadInput(kPaddedCells);
   }
-  rule_bytes_ = line.size();
+  rule_ = line;
   return true;
 }
 
-Result<bool> TableFrame::ObserveFooter(std::string_view line) {
+Result<bool> TableFrame::ObserveFooter(std::string_view line, bool is_ragged) {
   if (!line.starts_with('(')) {
     return false;
   }
@@ -77,12 +100,13 @@ Result<bool> TableFrame::ObserveFooter(std::string_view line) {
                                rest != " rows affected)")) {
     return false;
   }
-  if (stated != rows_ && (header_.names.size() > 1 || rule_bytes_ > 0)) {
-    return BadInput("the footer says " + Quoted(line) + ", but the table has " +
-                    Counted(rows_, "row") +
-                    ": if cells have line breaks, export it as CSV or JSON");
+  if (stated != rows_ && (is_ragged || !rule_.empty())) {
+    return BadInput(
+        "the footer says " + Quoted(line) + ", but the table has " + Counted(rows_, "row") +
+        ": add --no-quotes if it has a rule; if cells have line breaks, export it as CSV or JSON");
   }
-  has_footer_ = stated == rows_;
+  has_footer_ =
+      stated == rows_ && (is_ragged || !rule_.empty() || IsFrameDespiteCells(line, "footer"));
   return has_footer_;
 }
 

@@ -22,22 +22,28 @@ inline constexpr const char* kPaddedCells =
 
 class TableFrame {
  public:
-  explicit TableFrame(const TableHeader& header) : header_(header) {}
+  TableFrame(const TextInput& input, const TableHeader& header, const InputOptions& options)
+      : input_(input), header_(header), options_(options) {}
 
   // Takes each row that is not an empty line. Returns whether it is part of the frame. Fails if the
   // frame shows that the rows are not as the database has them.
-  Result<bool> Observe(std::string_view row);
+  Result<bool> Observe(std::string_view row, bool is_ragged);
   void CountMalformedRow() { ++rows_; }
+  bool is_padded() const { return is_padded_; }
   // Whether some rows may be the rest of a cell that was wrapped, because no footer counts them.
   bool may_wrap() const { return is_padded_ && !has_footer_; }
 
  private:
-  Result<bool> ObserveRule(std::string_view line);
-  Result<bool> ObserveFooter(std::string_view line);
+  Result<bool> ObserveRule(std::string_view line, bool is_ragged);
+  Result<bool> ObserveFooter(std::string_view line, bool is_ragged);
+  // Whether a line that would also be a valid row counts as part of the frame. Says which.
+  bool IsFrameDespiteCells(std::string_view line, const char* part) const;
 
+  const TextInput& input_;
   const TableHeader& header_;
+  const InputOptions& options_;
   std::uint64_t rows_ = 0;
-  std::size_t rule_bytes_ = 0;  // 0 until there is a rule.
+  std::string rule_;  // Empty until there is one.
   bool is_padded_ = false;
   bool has_footer_ = false;
 };

@@ -318,7 +318,9 @@ Result<void> AssignColumns(TableHeader& header, const InputOptions& options) {
 Result<void> CheckUnconfirmedHeader(const TextInput& input, const Names& names,
                                     const InputOptions& options) {
   const auto is_number = [](const std::string& name) {
-    return name.find_first_not_of("0123456789+-.,:/ ") == std::string::npos &&
+    const bool has_date = name.find_first_not_of("0123456789") == 4 && name[4] == '-';
+    return name.find_first_not_of(has_date ? "0123456789+-.,:/ TZ" : "0123456789+-.,:/ ") ==
+               std::string::npos &&
            name.find_first_of("0123456789") != std::string::npos;
   };
   if (std::ranges::any_of(names, is_number)) {

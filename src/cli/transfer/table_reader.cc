@@ -24,7 +24,7 @@ class TableReader {
         options_(options),
         sink_(sink),
         check_(input, header_, options),
-        frame_(header_),
+        frame_(input, header_, options),
         header_rows_left_(std::max<std::uint64_t>(options.header_rows, 1) - 1) {
     for (const std::string& name : header_.names) {
       AppendJsonString(json_names_.emplace_back(), name);
@@ -63,11 +63,12 @@ class TableReader {
 
   Result<void> ReadRow() {
     if (header_rows_left_ > 0) {
-      --header_rows_left_;
+      header_rows_left_ -= IsEmptyLine() ? 0 : 1;
       return {};
     }
-    FIRN_TRY_ASSIGN(const bool is_frame, IsFrame());
+    FIRN_TRY(CheckFollowsOpenCell());
     const bool is_ragged = row_.cells().size() != header_.names.size();
+    FIRN_TRY_ASSIGN(const bool is_frame, IsFrame(is_ragged));
     // A numbered row needs no text to be a row.
     const bool may_be_blank = options_.numbers_rows && !is_ragged && !IsEmptyLine();
     if (is_frame || (IsBlank() && !may_be_blank)) {
@@ -83,16 +84,20 @@ class TableReader {
       options_.note(input_.Where(input_.line()) +
                     "rows such as this have no text, but count as data");
     }
+    if (options_.is_stream && !row_text().ends_with('\n') && !row_text().ends_with('\r')) {
+      options_.note(input_.Where(input_.line()) +
+                    "the last row has no line end, and may be truncated");
+    }
     FIRN_TRY(check_.Observe(row_));
     const Result<void> added = AddRecord();
     return added ? added : Reject(added.error());
   }
 
-  Result<bool> IsFrame() {
+  Result<bool> IsFrame(bool is_ragged) {
     if (options_.is_dump() || IsEmptyLine()) {
       return false;
     }
-    const Result<bool> is_frame = frame_.Observe(row_text());
+    const Result<bool> is_frame = frame_.Observe(row_text(), is_ragged);
     return is_frame ? is_frame : input_.Locate(is_frame.error());
   }
 
@@ -110,7 +115,28 @@ class TableReader {
     return {};
   }
 
+  // A cell with quotes that are not doubled may end on a later line, with a quote that opens none.
+  Result<void> CheckFollowsOpenCell() {
+    const std::size_t quote = open_cell_line_ == 0 ? std::string_view::npos : row_text().find('"');
+    if (quote == std::string_view::npos) {
+      return {};
+    }
+    const std::uint64_t line = std::exchange(open_cell_line_, 0);
+    if (row_.lines() == 1 && (quote == 0 || row_text()[quote - 1] == header_.dialect.separator)) {
+      return {};
+    }
+    return input_.Locate(BadInput("this row may be the end of a cell that begins on line " +
+                                  std::to_string(line) +
+                                  ": double the quotes within that cell, or add --no-quotes"));
+  }
+
+  // In a padded table, a bad row may be the rest of the row above.
   Result<void> Reject(const Error& error) const {
+    if (frame_.is_padded() && options_.set_aside && error.code == ErrorCode::kInvalidArgument) {
+      return input_.Locate(
+          BadInput(error.context +
+                   "; it may be the rest of a wrapped cell: export the table as CSV or JSON"));
+    }
     return options_.RejectRow(input_.origin(), error, text::TrimRight(row_text(), "\r\n"));
   }
 
@@ -119,7 +145,12 @@ class TableReader {
     FIRN_TRY(check_.ObserveMalformed(has_end ? row_text()
                                              : input_.text().substr(0, input_.text().find('\n'))));
     frame_.CountMalformedRow();
-    return has_end ? Reject(error) : input_.Locate(error);
+    // With several lines, a stray quote may have swallowed good rows.
+    if (!has_end || (row_.lines() > 1 && header_.dialect.has_quotes)) {
+      return input_.Locate(error);
+    }
+    open_cell_line_ = header_.dialect.has_quotes ? input_.line() : 0;
+    return Reject(error);
   }
 
   Result<void> RejectRagged() const {
@@ -249,6 +280,7 @@ class TableReader {
   std::string object_;
   std::string last_label_;
   std::uint64_t last_line_ = 0;
+  std::uint64_t open_cell_line_ = 0;  // Of a bad row that was set aside, until the next quote.
   bool has_blank_row_ = false;
 };
 
