@@ -351,6 +351,13 @@ def test_finds_logs_in_another_directory_and_prefers_those_of_a_copy(source):
     (source / "application.log").touch()
     imported(source)
     assert scan(source) == {b"k": b"v"}
+    (source / "LOCK").rename(source / "lock")  # As in a checkpoint.
+    assert "may belong to another database" in refusal(source)
+    imported(source, "--wal-dir", source)
+    assert scan(source) == {}
+    imported(source, "--wal-dir", logs)
+    assert scan(source) == {b"k": b"v"}
+    (source / "lock").rename(source / "LOCK")
     aside = logs.rename(source.parent / "aside")
     assert str(logs) in refusal(source)
     shutil.copytree(aside, source, dirs_exist_ok=True)

@@ -108,6 +108,7 @@ lose anything that no flag accepts.)");
   const auto& from = command.Required("DIR", "RocksDB directory");
   const auto& to = command.Required("--to", "Directory for the new database");
   const auto& library = command.Option("--library", "Path of librocksdb.so [the newest installed]");
+  const auto& logs = command.Option("--wal-dir", "Directory of the write-ahead log [as recorded]");
   auto& rocksdb_flags = command.New<RocksDBFlags>();
   rocksdb_flags.Declare(command);
   const ImportFlags& flags = ImportFlags::AddTo(command);
@@ -120,7 +121,7 @@ lose anything that no flag accepts.)");
     }
     FIRN_TRY_ASSIGN(RocksDBLibrary api, RocksDBLibrary::Load(library));
     RocksDBReader reader(std::move(api));
-    FIRN_TRY(reader.Open(from));
+    FIRN_TRY(reader.Open(from, logs));
     RocksDBSource source(reader, std::move(choices), flags);
     FIRN_TRY(source.Prepare());
     ImportJob import(source, flags);

@@ -77,14 +77,11 @@ bool IsAmbiguousMergeOperator(std::string_view name) {
 
 }  // namespace
 
-Result<void> RocksDBReader::Open(const std::string& directory) {
+Result<void> RocksDBReader::Open(const std::string& directory, const std::string& log_directory) {
   directory_ = directory;
   FIRN_TRY(Lock());
   FIRN_TRY_ASSIGN(options_, RocksDBOptionsFile::Read(directory));
-  // The options of a copied database may still name the directory of the original.
-  FIRN_TRY_ASSIGN(const std::vector<std::string> logs, ListSourceLogs(directory));
-  const std::string_view saved_logs = options_.OfDatabase("wal_dir");
-  log_directory_ = logs.empty() && !saved_logs.empty() ? saved_logs : directory;
+  FIRN_TRY_ASSIGN(log_directory_, log_directory.empty() ? FindLogDirectory() : log_directory);
   env_ = {api_.create_default_env(), api_.env_destroy};
   const Object defaults(api_.options_create(), api_.options_destroy);
   const SavedRocksDBOptions saved(api_, directory, env_.get());
@@ -101,6 +98,24 @@ Result<void> RocksDBReader::Open(const std::string& directory) {
     family_options.push_back(options);
   }
   return OpenFamilies(saved.OfDatabase(defaults.get()), family_options);
+}
+
+// The options of a copy or a checkpoint still name the directory of the original's logs.
+Result<std::string> RocksDBReader::FindLogDirectory() const {
+  FIRN_TRY_ASSIGN(const std::vector<std::string> logs, ListSourceLogs(directory_));
+  const std::string saved(options_.OfDatabase("wal_dir"));
+  if (!logs.empty() || saved.empty()) {
+    return directory_;
+  }
+  if (lock_.valid() && ListSourceLogs(saved)) {
+    return saved;
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               directory_ + " has no write-ahead log, and its options name " + saved + ", which " +
+                   (lock_.valid() ? "cannot be read" : "may belong to another database") +
+                   ": name the directory of its logs with --wal-dir, or for a checkpoint add "
+                   "--wal-dir " +
+                   directory_};
 }
 
 // A read-only open takes no lock. A shared one excludes RocksDB's, and needs no write permission.

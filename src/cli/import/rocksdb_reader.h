@@ -28,8 +28,9 @@ class RocksDBReader {
 
   explicit RocksDBReader(RocksDBLibrary library) : api_(std::move(library)), columns_(api_) {}
 
-  // Call once. Returns kBusy if a program has the database open for writing.
-  Result<void> Open(const std::string& directory);
+  // Call once. Returns kBusy if a program has the database open for writing. Unless it is empty,
+  // `log_directory` overrides the option wal_dir.
+  Result<void> Open(const std::string& directory, const std::string& log_directory);
 
   const std::vector<std::string>& families() const { return names_; }
   const RocksDBOptionsFile& options() const { return options_; }
@@ -46,6 +47,7 @@ class RocksDBReader {
   using Object = std::unique_ptr<void, void (*)(void*)>;
 
   Result<void> Lock();
+  Result<std::string> FindLogDirectory() const;
   Result<void> ListFamilies(const void* options);
   Result<void> OpenFamilies(void* options, const std::vector<const void*>& family_options);
   // Frees RocksDB's message, and returns it with advice.

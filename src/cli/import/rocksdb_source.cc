@@ -129,9 +129,10 @@ Result<std::chrono::seconds> RocksDBSource::LifetimeOf(const std::string& family
   if (!ttl) {
     return RefuseImport(
         FamilyLabel(family) +
-        " was written through DBWithTTL, but the latest OPTIONS file does not record its lifetime: "
-        "give it with --ttl SECONDS or --family-ttl NAME=SECONDS, where 0 is for ever, or copy the "
-        "stored bytes with --no-ttl");
+        " has been opened through DBWithTTL, but the latest OPTIONS file does not record its "
+        "lifetime: --no-ttl copies the stored bytes. Only if DBWithTTL wrote every value, remove "
+        "their last four bytes with --ttl SECONDS or --family-ttl NAME=SECONDS, where 0 is for "
+        "ever");
   }
   return *ttl;
 }
