@@ -95,6 +95,24 @@ def test_undo_brings_keys_back_after_a_compaction(cold):
     assert cold.run("dump", "--prefix", "key:2") == before
 
 
+def test_undo_restores_each_expiry_and_leaves_the_archive_to_its_writer(tmp_path):
+    cold = ColdDatabase(tmp_path)
+    cold.run("del", "--prefix", "key:")
+    cold.run("compact")
+    archived, keyspace = ("--archive", cold.archive), ("--keyspace", "s")
+    rows = '{"keyspace":"s","expire_after_ms":900000000}\n' + "".join(
+        f'{{"keyspace":"s","key":"{key}","value":"v"}}\n' for key in "ab")
+    cold.run("load", "-", *archived, given=rows)
+    revision = cold.run("put", "mark", "1", *archived).split()[1]
+    before = cold.run("dump")
+    cold.run("del", "a", *keyspace, *archived)
+    cold.run("put", "b", "v", *keyspace, *archived)
+    objects = {path: data for path, data in cold.files().items() if cold.archive in path.parents}
+    said = cold.run("undo", "--prefix", "", "--revision", revision, "--overwrite", *keyspace, *archived)
+    assert "1 recreated\n  1 reverted" in said and cold.run("dump") == before
+    assert objects == {path: data for path, data in cold.files().items() if cold.archive in path.parents}
+
+
 def test_a_write_that_bypasses_the_archive_says_so(tmp_path):
     cold = ColdDatabase(tmp_path)
     cold.run("del", "--prefix", "key:")

@@ -158,6 +158,10 @@ def test_import_learns_the_limits_before_it_writes(etcdctl, tmp_path):
                 refused = run("etcd", "import", fitting, "--endpoint", small.address, exit_code=1)
                 assert "revision 3 changes" in refused.stderr
                 assert wire.call("KV/Range", ALL)["header"]["revision"] == "1"
+            with Firn(etcd_quota="1MiB") as small, Wire(small.address) as wire:
+                refused = run("etcd", "import", fitting, "--endpoint", small.address, exit_code=1)
+                assert "quota is left" in refused.stderr
+                assert wire.call("KV/Range", ALL)["header"]["revision"] == "1"
             firn("import", fitting, "--endpoint", server.address)
             assert new.call("KV/Range", {**ALL, "count_only": True})["count"] == "2"
 

@@ -37,6 +37,14 @@ def _database(tmp_path):
     return tmp_path / "db"
 
 
+def test_files_that_root_writes_belong_to_the_owner_of_the_directory(database):
+    owner = os.geteuid() or 65534
+    for path in (database, *database.iterdir()):
+        os.chown(path, owner, -1)
+    run("compact", "--data", database)
+    assert {path.stat().st_uid for path in database.iterdir()} == {owner}
+
+
 def test_the_flag_and_the_word_name_the_same_directory(database, tmp_path):
     for command in ("verify", "levels", "open"):
         assert (run(command, "--data", database, given="scan\n").stdout

@@ -5,12 +5,13 @@ import json
 import os
 import re
 import subprocess
+import urllib.request
 
 import pytest
 
 from program import PROGRAM, run
 from servers import ETCD, Etcd, Firn
-from waiting import until
+from waiting import SECONDS_MAX, until
 
 PATIENT = ("--timeout", "60")  # Also for the look into the other API.
 
@@ -104,6 +105,15 @@ def test_a_key_with_a_time_to_live_expires_wherever_the_store_can(store):
     for wrong in ("0", "", "1.5s", "-1", "soon", "101y", "36501d", "1h1d"):
         assert "--ttl" in store.run("put", "wrong", "1", f"--ttl={wrong}", exit_code=2).stderr
     until(lambda: store("scan", "--keys-only") == "long\n", "the expiry", interval=0.2)
+
+
+def test_a_failed_comparison_leaves_no_lease():
+    with Firn(tick="10ms") as node:
+        store = Store("--endpoints", node.addresses["client"], "--etcd")
+        for exit_code in (0, 1):
+            store("cas", "lock", "--if-absent", "me", "--ttl", "7d", exit_code=exit_code)
+        with urllib.request.urlopen(f"http://{node.address}/v3/lease/leases", b"{}", SECONDS_MAX) as response:
+            assert len(json.load(response)["leases"]) == 1
 
 
 def test_a_raw_scan_keeps_backslashes_and_warns_of_ambiguous_lines(tmp_path):

@@ -287,7 +287,8 @@ def test_batches_shrink_to_the_limits_of_the_cluster():
 def test_a_load_above_the_quota_writes_nothing_and_raises_no_alarm():
     with Firn(tick="10ms", etcd_quota="1MiB") as node:
         load = ("load", "-", "--endpoints", node.addresses["client"], "--etcd")
-        said = firn(*load, given=numbered(300, 5000), exit_code=4)
+        said = firn(*load, "--bad-rows", "bad", given=numbered(300, 5000), exit_code=4)
+        assert os.listdir() == []  # So the load can be repeated.
         assert "of the cluster's quota is left" in said and "written: no keys" in said
         assert firn(*load, given=numbered(30, 5000)) == "loaded 30 keys\n"
 
@@ -335,6 +336,14 @@ def peak_mib(*words):
               "sys.exit(1); print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
     said = subprocess.check_output(["python3", "-c", script, PROGRAM, *words], text=True)
     return int(said.split()[-1]) / 1024
+
+
+def test_memory_does_not_grow_with_objects_on_one_line(tmp_path):
+    peaks = []
+    for rows in (2_000, 20_000):
+        (tmp_path / "rows").write_text("".join(f'{{"id":{i},"text":"{i:03000}"}}' for i in range(rows)))
+        peaks.append(peak_mib("load", tmp_path / "rows", "--key", "id", "--value", "id", "--data", tmp_path / "db"))
+    assert peaks[1] < peaks[0] + 30, peaks
 
 
 def test_memory_does_not_grow_with_the_input(tmp_path):

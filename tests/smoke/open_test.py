@@ -75,7 +75,7 @@ def stored_by(database, line):
 
 
 def test_json_is_stored_as_typed(database):
-    for text in ('{"a":"b c"}', '{"a":"b"}', '{ "a" : [1, {"b": null}] }', '["a"]', "[1, 2]",
+    for text in ('{"a":"b c"}', '{"a":"b"}', '{ "a" : [1, {"b": null}] }', '["a"]', '[" a "]', "[1, 2]",
                  r'{"path":"C:\\new","say":"\"}\" \u00e9\n"}', """{"n":"the dogs' bone's"}"""):
         assert stored_by(database, f"put u {text}") == ({"u": text}, "")
         assert stored_by(database, f"""put "a b" '{text}'""") == ({"a b": text}, "")
@@ -89,6 +89,9 @@ def test_plain_words_keep_their_meaning(database):
                         r"put u {\"a\":\x31}": {"u": '{"a":1}'}, "put O'Neil it's": {"O'Neil": "it's"},
                         'put "a b" "\'c d\'"': {"a b": "'c d'"}}.items():
         assert stored_by(database, line) == (entry, "")
+    stored, said = stored_by(database, r'put u {\"a\":\"x\ny\"}')
+    assert stored == {"u": '{"a":"x\ny"}'} and "read as an escape" in said
+    assert run("open", database, given="put 'a b' 1\nscan 'a b'\n").stdout.split() == ["a", "b", "1"]
     for line, entry in {"put u 'x'": {"u": "'x'"}, "put 'a b'": {"'a": "b'"}}.items():
         stored, said = stored_by(database, line)
         assert stored == entry and "single quotes are part of the text" in said

@@ -15,6 +15,9 @@ Outcome CompareAndSet(const ClientContext& context, Store& store, const KeyCondi
                       const StoreEntry& entry, Ttl ttl) {
   FIRN_TRY_ASSIGN(const StoreEntry timed, WithTtl(store, entry, ttl));
   FIRN_TRY_ASSIGN(const WriteOutcome outcome, store.WriteIf(condition, timed));
+  if (!outcome.applied && timed.lease != 0) {
+    store.RevokeLease(timed.lease);
+  }
   if (context.is_json) {
     context.Print(JsonLine({{"applied", outcome.applied}, {"revision", outcome.revision}}));
   } else if (outcome.applied) {

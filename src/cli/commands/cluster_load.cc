@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/text/byte_size.h"
 #include "cli/common/notation.h"
 
 namespace firn::cli {
@@ -64,23 +63,10 @@ Reply<Done> ClusterLoad::CheckSizes(const std::vector<Row>& rows) {
   return Done{};
 }
 
-// A write above the quota raises an alarm that stops the writes of all clients. A key that is
-// replaced frees nothing until its history is compacted.
-Reply<Done> ClusterLoad::CheckQuota() {
-  FIRN_TRY_ASSIGN(const std::optional<std::uint64_t> left, store_.QuotaLeft());
-  if (!left || store_bytes_ <= *left) {
-    return Done{};
-  }
-  return client::Failure{client::FailureKind::kRefused,
-                         "the load needs about " + text::RoundedSize(store_bytes_) + ", but only " +
-                             text::RoundedSize(*left) +
-                             " of the cluster's quota is left: raise the quota, or free space"};
-}
-
 Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress) {
   {
     FIRN_TRY_ASSIGN(const std::vector<Row> largest, FindLargestRows(first_key, progress));
-    FIRN_TRY(CheckQuota());
+    FIRN_TRY(store_.CheckQuota(store_bytes_));
     FIRN_TRY(CheckSizes(largest));
   }
   // Larger batches would hold up other clients, and need memory beyond --memory.

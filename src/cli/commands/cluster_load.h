@@ -48,7 +48,6 @@ class ClusterLoad {
   std::string NameOf(const Row& row) const;
   Result<std::vector<Row>> FindLargestRows(const std::string& first_key, const Progress& progress);
   Reply<Done> CheckSizes(const std::vector<Row>& rows);
-  Reply<Done> CheckQuota();
   Reply<Done> WriteBatch();
   Reply<std::vector<StoreEntry>> EntriesOf(std::span<const Row> rows);
   // Returns whether it found any.

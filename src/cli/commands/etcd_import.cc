@@ -57,6 +57,7 @@ Result<void> CheckSnapshotFits(EtcdConnection& connection, const cluster::BoltFi
   std::string largest;  // The encoded batches with the most bytes, and with the most keys.
   std::string fullest;
   std::size_t keys_max = 0;
+  std::uint64_t bytes = 0;
   const auto measure = [&](const etcd::Command& command) -> Result<void> {
     if (const Result<void> fits = cluster::CheckKeyLengths(command); !fits) {
       return Error{ErrorCode::kInvalidArgument, fits.error().context};
@@ -70,6 +71,7 @@ Result<void> CheckSnapshotFits(EtcdConnection& connection, const cluster::BoltFi
     for (const etcd::Import::Revision& revision : batch->revisions) {
       keys += revision.keys.size();
     }
+    bytes += encoded.size() + keys * kEntryOverheadBytes;
     if (encoded.size() > largest.size()) {
       largest = encoded;
     }
@@ -81,6 +83,9 @@ Result<void> CheckSnapshotFits(EtcdConnection& connection, const cluster::BoltFi
   };
   FIRN_TRY(
       cluster::ImportSnapshot(snapshot, {.apply = measure, .advice_on_size = kAdviceOnSize}, 0));
+  if (const Reply<Done> fits = connection.CheckQuota(bytes); !fits) {
+    return AsError(fits.error());
+  }
   for (const std::string& encoded : {largest, fullest == largest ? "" : fullest}) {
     if (!encoded.empty()) {
       FIRN_TRY_ASSIGN(const etcd::Request request, etcd::DecodeRequest(encoded));

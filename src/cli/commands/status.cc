@@ -165,7 +165,7 @@ std::string LevelText(const v1::GetStatusResponse& first, const std::vector<Node
     return node.status && node.status->supported_level() == first.supported_level();
   });
   return is_uniform && level < first.supported_level()
-             ? "no upgrade is pending: " + text + " rises by itself when the data needs it"
+             ? text + ": no upgrade is pending, and the level rises when the data needs it"
              : text;
 }
 

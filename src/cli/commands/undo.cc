@@ -254,7 +254,7 @@ Outcome UndoInCluster(const ClientContext& context, const UndoRequest& request) 
                   PlanUndos(context, cluster, request));
 }
 
-// The directory opens first, so that one that is in use is refused before any download.
+// The moment comes first, because opening a directory with cold tables continues its archive.
 Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& command,
                         const UndoRequest& request) {
   StoreFlags& flags = command.store_flags();
@@ -264,8 +264,6 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
   FIRN_TRY(AsReply(RequireSource(flags.directory, PathKind::kDatabase)));
   FoundMoment moment{.archive = {.url = request.archive_url, .member = {}, .store = {}}};
   FIRN_TRY_ASSIGN(moment.archive.store, flags.opener->OpenArchive(flags.directory));
-  flags.is_read_only = request.options.is_dry_run;
-  FIRN_TRY_ASSIGN(std::unique_ptr<Store> live, command.OpenDirectory());
   FIRN_TRY_ASSIGN(const PastDatabase past,
                   OpenPastDatabase(moment.archive, {request.wanted.time, request.wanted.revision}));
   moment.point = past.point;
@@ -274,6 +272,9 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
   if (!flags.keyspace.empty()) {
     FIRN_TRY(keys->SelectKeyspace(flags.keyspace));
   }
+  flags.is_read_only = request.options.is_dry_run;
+  flags.opener = &flags.opener->ForReadingArchive();
+  FIRN_TRY_ASSIGN(std::unique_ptr<Store> live, command.OpenDirectory());
   std::vector<PrefixUndo> undos;
   undos.emplace_back(context, request.options, PrefixUndo::Api::kDirectory,
                      [&live]() -> Reply<std::unique_ptr<Store>> { return std::move(live); });

@@ -185,8 +185,8 @@ class WatchLoop {
 Reply<std::unique_ptr<EtcdConnection>> ConnectForWatch(const StoreCommand& command,
                                                        const ClientContext& context,
                                                        std::size_t attempt) {
-  constexpr std::chrono::milliseconds kAttemptTimeout{5'000};
-  constexpr std::chrono::milliseconds kAttemptAbsenceTimeout{200};
+  constexpr std::chrono::milliseconds kReconnectTimeout{5'000};
+  constexpr std::chrono::milliseconds kReconnectAbsenceTimeout{200};
   if (attempt == 0) {
     return command.ConnectToEtcd(context);
   }
@@ -195,8 +195,8 @@ Reply<std::unique_ptr<EtcdConnection>> ConnectForWatch(const StoreCommand& comma
                      .client_options = context.client_options,
                      .options = context.options};
   client::ClientOptions& options = next.client_options;
-  options.timeout = std::min(options.timeout, kAttemptTimeout);
-  options.absence_timeout = kAttemptAbsenceTimeout;
+  options.timeout = std::min(options.timeout, kReconnectTimeout);
+  options.absence_timeout = kReconnectAbsenceTimeout;
   const auto first = static_cast<std::ptrdiff_t>(attempt % options.endpoints.size());
   std::ranges::rotate(options.endpoints, options.endpoints.begin() + first);
   FIRN_TRY_ASSIGN(next.client, AsReply(client::Client::Make(options)));

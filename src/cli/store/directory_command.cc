@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cli/common/file_owner.h"
 #include "cli/common/path_kind.h"
+#include "cli/common/paths.h"
 #include "cli/store/directory_opener.h"
 #include "cli/store/stores.h"
 
@@ -41,7 +43,11 @@ Result<std::unique_ptr<Store>> OpenForWriting(const StoreFlags& flags, Options o
   if (flags.creates && !flags.keyspace.empty()) {
     FIRN_TRY(database.Keyspace(flags.keyspace));
   }
-  return NewDirectoryStore(std::move(database));
+  // Files that root has written must stay readable for the application's user.
+  const std::string directory = ResolvePath(flags.directory).string();
+  return NewDirectoryStore(std::move(database), [directory] {
+    return TransferOwnership(directory, IntendedOwner(directory, directory));
+  });
 }
 
 Reply<std::unique_ptr<Store>> OpenDirectoryStore(const StoreFlags& flags, StoreAccess access,

@@ -115,6 +115,12 @@ const DirectoryOpener& DirectoryOpener::AddToWriter(const Command& command) {
   return opener;
 }
 
+const DirectoryOpener& DirectoryOpener::ForReadingArchive() const {
+  DirectoryOpener& opener = command_.New(DirectoryOpener(*this));
+  opener.continues_archive_ = false;
+  return opener;
+}
+
 Result<encryption::OptionalKey> DirectoryOpener::ReadKey() const {
   if (!key_) {
     FIRN_TRY_ASSIGN(key_, key_flag_.Read());
@@ -136,8 +142,10 @@ void DirectoryOpener::WarnIfArchived(const std::string& directory) const {
   if (const auto record = ReadLocalRecord(*PosixFileSystem(), directory); record && *record) {
     const std::string text = "the archive " + (*record)->url +
                              " does not get these changes until a program opens " + directory +
-                             " with it; if this directory is its writer, pass --archive to upload "
-                             "them at once";
+                             " with it" +
+                             (continues_archive_ ? "; if this directory is its writer, pass "
+                                                   "--archive to upload them at once"
+                                                 : "");
     std::fprintf(stderr, "firn %s: %s\n", command_.name().c_str(), EscapeMessage(text).c_str());
   }
 }
@@ -147,7 +155,9 @@ Result<DirectoryOpener::Archive> DirectoryOpener::FindArchive(const std::string&
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
   FIRN_TRY_ASSIGN(const std::optional<LocalRecord> record, ReadLocalRecord(*files, directory));
   if (!record) {
-    return Error{ErrorCode::kInvalidArgument, directory + ": has no archive: omit --archive"};
+    return Error{
+        ErrorCode::kInvalidArgument,
+        directory + ": has never been opened with an archive, so --archive does not apply"};
   }
   if (url_.empty()) {
     FIRN_TRY(CheckRecordedUrl(directory + ": has tables only in ", *record, !options.read_only));
@@ -184,7 +194,7 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::OpenEngine(const Environment& e
   if (!options.read_only) {
     FIRN_TRY_ASSIGN(options.keep_changes_for, ChangeRetentionFor(directory));
   }
-  if (url_.empty()) {
+  if (url_.empty() || !continues_archive_) {
     Result<std::shared_ptr<Engine>> engine = Engine::Open(environment, directory, options);
     if (engine && !options.read_only) {
       WarnIfArchived(directory);

@@ -40,6 +40,10 @@ class DirectoryOpener {
   // Returns the database's archive, for reading, even if all tables are local.
   Result<std::shared_ptr<ObjectStore>> OpenArchive(const std::string& directory) const;
 
+  // Returns an opener that uses --archive only if tables are cold. To continue an archive may take
+  // it from its writer, which a command must not do if the flag names what it reads.
+  const DirectoryOpener& ForReadingArchive() const;
+
   // The values of --archive and --archive-key-file.
   const std::string& archive_flag() const { return url_; }
   Result<encryption::OptionalKey> ReadKey() const;
@@ -56,6 +60,7 @@ class DirectoryOpener {
   const std::string* keep_changes_ = nullptr;  // Null without the flag.
   const std::string& url_;
   const KeyFlag key_flag_;
+  bool continues_archive_ = true;
   mutable encryption::OptionalKey key_;  // Once it has been read.
 };
 

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "cli/common/notation.h"
 #include "cli/store/stores.h"
+#include "db/keyspace_options.h"
 #include "firn/reader.h"
 
 namespace firn::cli {
@@ -18,7 +19,8 @@ constexpr std::uint64_t kDeletedKeysCountedMax = 1'000'000;
 
 class DirectoryStore final : public Store {
  public:
-  explicit DirectoryStore(Database database) : writer_(std::move(database)) {}
+  DirectoryStore(Database database, std::function<Result<void>()> after_close)
+      : writer_(std::move(database)), after_close_(std::move(after_close)) {}
   explicit DirectoryStore(Reader reader) : reader_(std::move(reader)) {}
 
   StoreKind kind() const override { return StoreKind::kDirectory; }
@@ -99,10 +101,13 @@ class DirectoryStore final : public Store {
   }
 
   Reply<StoredValues> GetEach(std::span<const std::string_view> keys) override {
-    FIRN_TRY_ASSIGN(auto found, AsReply(keyspace()->MultiGet(keys)));
-    StoredValues values;
-    for (std::optional<std::string>& value : found) {
-      values.push_back(value ? std::optional(StoredValue{*std::move(value)}) : std::nullopt);
+    StoredValues values(keys.size());
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      const std::string key(keys[i]);
+      FIRN_TRY(Scan({.keys = {key, key + '\0'}}, [&](const StoreEntry& entry) {
+        values[i] = {.value = std::string(entry.value), .expires = entry.expires};
+        return false;
+      }));
     }
     return values;
   }
@@ -112,7 +117,24 @@ class DirectoryStore final : public Store {
     for (const GuardedPut& put : puts) {
       entries.push_back({put.key, put.value, put.expires, put.lease});
     }
-    FIRN_TRY(Write(entries));
+    // Each put states its expiry, so the keyspace's default must not apply.
+    const bool has_permanent =
+        std::ranges::any_of(puts, [](const auto& put) { return !put.expires; });
+    KeyspaceOptions stored;
+    if (keyspace_ && has_permanent) {
+      FIRN_TRY_ASSIGN(const auto found, AsReply(StoredKeyspaceOptions(writer_, keyspace_name_)));
+      stored = found.value_or(stored);
+    }
+    const bool has_default = stored.expire_after > std::chrono::milliseconds(0);
+    if (has_default) {
+      FIRN_TRY(AsReply(
+          writer_.Keyspace(keyspace_name_, {.expire_after = std::chrono::milliseconds(0)})));
+    }
+    const Reply<WriteOutcome> written = Write(entries);
+    if (has_default) {
+      FIRN_TRY(AsReply(writer_.Keyspace(keyspace_name_, stored)));
+    }
+    FIRN_TRY(written);
     return std::vector(puts.size(), PutOutcome::kApplied);
   }
 
@@ -131,6 +153,7 @@ class DirectoryStore final : public Store {
           {ErrorCode::kNotFound, "no such keyspace: " + cli::Write(Notation::kEscaped, *name)});
     }
     FIRN_TRY_ASSIGN(keyspace_, AsReply(database()->Keyspace(*name)));
+    keyspace_name_ = *name;
     return Done{};
   }
 
@@ -138,7 +161,9 @@ class DirectoryStore final : public Store {
 
   Reply<Done> Close() override {
     keyspace_.reset();
-    return AsReply(database()->Close());
+    const Result<void> closed = database()->Close();
+    const Result<void> finished = after_close_ ? after_close_() : Result<void>();
+    return AsReply(closed ? finished : closed);
   }
 
  private:
@@ -166,12 +191,15 @@ class DirectoryStore final : public Store {
   Database writer_;  // Closed if there is a reader.
   std::optional<Reader> reader_;
   std::optional<Database> keyspace_;
+  std::string keyspace_name_;
+  std::function<Result<void>()> after_close_;
 };
 
 }  // namespace
 
-std::unique_ptr<Store> NewDirectoryStore(Database database) {
-  return std::make_unique<DirectoryStore>(std::move(database));
+std::unique_ptr<Store> NewDirectoryStore(Database database,
+                                         std::function<Result<void>()> after_close) {
+  return std::make_unique<DirectoryStore>(std::move(database), std::move(after_close));
 }
 
 std::unique_ptr<Store> NewDirectoryStore(Reader reader) {

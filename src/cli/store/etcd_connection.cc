@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/random.h"
+#include "base/text/byte_size.h"
 #include "client/endpoint_text.h"
 #include "client/grpc_transport.h"
 #include "client/metadata.h"
@@ -251,6 +252,29 @@ std::future<bool> EtcdConnection::Ping(const std::string& endpoint) {
         answered->set_value(attempt.code != rpc::RpcCode::kDeadlineExceeded);
       });
   return result;
+}
+
+// A write above the quota raises an alarm that stops the writes of all clients. A key that is
+// replaced frees nothing until its history is compacted.
+Reply<Done> EtcdConnection::CheckQuota(std::uint64_t bytes) {
+  const auto status = Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
+                                                         etcdserverpb::StatusRequest());
+  if (!status && status.error().kind == client::FailureKind::kUnavailable) {
+    return status.error();
+  }
+  if (!status || status->dbsizequota() <= 0) {
+    return Done{};
+  }
+  const auto left = static_cast<std::uint64_t>(
+      std::max<std::int64_t>(0, status->dbsizequota() - status->dbsize()));
+  if (bytes <= left) {
+    return Done{};
+  }
+  return client::Failure{client::FailureKind::kRefused,
+                         "the keys need about " + text::RoundedSize(bytes) + ", but only " +
+                             text::RoundedSize(left) +
+                             " of the cluster's quota is left: raise the quota, or compact and "
+                             "defragment the cluster"};
 }
 
 // An empty transaction needs no permission for any key.

@@ -120,8 +120,9 @@ class EtcdFeed final : public ChangeFeed {
               ", so the changes from revision " + std::to_string(*next_) + " to there are gone"};
     }
     if (response.canceled()) {
-      return InvalidRequest(stream_->endpoint() +
-                            ": has canceled the watch: " + response.cancel_reason());
+      return client::Failure{
+          client::FailureKind::kRefused,
+          stream_->endpoint() + ": has canceled the watch: " + response.cancel_reason()};
     }
     return response;
   }

@@ -136,19 +136,7 @@ class EtcdStore final : public Store {
     return Done{};
   }
 
-  // etcd reuses the free pages of its file, and Firn reclaims compacted revisions as it writes.
-  Reply<std::optional<std::uint64_t>> QuotaLeft() override {
-    const auto status = etcd_->Read<etcdserverpb::StatusResponse>(
-        "/etcdserverpb.Maintenance/Status", etcdserverpb::StatusRequest());
-    if (!status && status.error().kind == client::FailureKind::kUnavailable) {
-      return status.error();
-    }
-    if (!status || status->dbsizequota() <= 0) {
-      return std::optional<std::uint64_t>();
-    }
-    return std::optional<std::uint64_t>(
-        std::max<std::int64_t>(0, status->dbsizequota() - status->dbsizeinuse()));
-  }
+  Reply<Done> CheckQuota(std::uint64_t bytes) override { return etcd_->CheckQuota(bytes); }
 
   Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) override {
     etcdserverpb::TxnRequest txn;
@@ -207,6 +195,13 @@ class EtcdStore final : public Store {
     FIRN_TRY_ASSIGN(const auto response, etcd_->Read<etcdserverpb::LeaseGrantResponse>(
                                              "/etcdserverpb.Lease/LeaseGrant", request));
     return response.id();
+  }
+
+  void RevokeLease(std::int64_t lease) override {
+    etcdserverpb::LeaseRevokeRequest request;
+    request.set_id(lease);
+    static_cast<void>(
+        etcd_->Read<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", request));
   }
 
  private:

@@ -275,7 +275,13 @@ Result<const ShellCommand*> TakeShellCommand(Words& words) {
   return command;
 }
 
-bool IsShellCommand(Words words) { return words.empty() || TakeShellCommand(words).has_value(); }
+bool IsShellCommand(Words words) {
+  if (words.empty()) {
+    return true;
+  }
+  const Result<const ShellCommand*> command = TakeShellCommand(words);
+  return command && ((*command)->name() != "scan" || words.size() < 2 || ParseCount(words[1]));
+}
 
 Outcome RunShellLine(ShellSession& session, std::string_view line) {
   FIRN_TRY_ASSIGN(line, StripSavedLine(line));

@@ -100,7 +100,10 @@ class WordSplitter {
         word.append(next == '"' || next == ' ' ? "" : "\\").push_back(next);
       } else if (byte == '"') {
         is_quoted = !is_quoted;
-        if (at_ > 0 && !IsBlank(at_ - 1) && !IsBlank(at_ + 1)) {
+        const bool opens_json =
+            is_quoted && at_ > start && (line_[at_ - 1] == '[' || line_[at_ - 1] == '{');
+        if (opens_json || (at_ > 0 && !IsBlank(at_ - 1) && !IsBlank(at_ + 1))) {
+          split_.has_lost_quotes = true;
           Warn("quotes within a word are removed; write \\\" for a quote");
         }
       } else {
@@ -137,7 +140,7 @@ Result<ShellLine> SplitShellLine(std::string_view line,
                                  const std::function<bool(const std::vector<std::string>&)>& fits) {
   Result<ShellLine> plain = WordSplitter(line, WordSplitter::Words::kPlain).Split();
   Result<ShellLine> verbatim = WordSplitter(line, WordSplitter::Words::kAlsoVerbatim).Split();
-  if (!plain || !plain->warnings.empty() || !fits(plain->words)) {
+  if (!plain || plain->has_lost_quotes || !fits(plain->words)) {
     return verbatim;
   }
   if (verbatim && verbatim->words != plain->words && line.find('\'') != std::string_view::npos) {

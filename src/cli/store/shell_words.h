@@ -17,6 +17,7 @@ namespace firn::cli {
 struct ShellLine {
   std::vector<std::string> words{};
   std::vector<std::string> warnings{};  // About text that may not be read as it was meant.
+  bool has_lost_quotes = false;         // Within a word, where they may have been meant as text.
 };
 
 // `fits` says whether the words are a command with its arguments.

@@ -45,6 +45,8 @@ using Staleness = std::optional<std::uint64_t>;
 struct StoredValue {
   std::string value;
   std::uint64_t revision = 0;  // Of the key's last write. A directory has none.
+  std::optional<std::chrono::system_clock::time_point>
+      expires{};  // Only from a directory's GetEach.
 };
 
 using StoredValues = std::vector<std::optional<StoredValue>>;
@@ -118,8 +120,8 @@ class Store {
   virtual Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) = 0;
   // Fails if the server would refuse the put for its size. Changes no key.
   virtual Reply<Done> CheckSize(const StoreEntry&) { return Done{}; }
-  // The bytes that etcd's API still admits. Unset if there is no quota, or the server hides it.
-  virtual Reply<std::optional<std::uint64_t>> QuotaLeft() { return std::optional<std::uint64_t>(); }
+  // Fails if etcd's API has a quota that does not admit so many more bytes.
+  virtual Reply<Done> CheckQuota(std::uint64_t /*bytes*/) { return Done{}; }
   // Atomic, except in a firn.v1 cluster that is too old for it, which deletes batch by batch.
   virtual Reply<WriteOutcome> DeleteRange(const KeySpan& keys) = 0;
 
@@ -131,6 +133,8 @@ class Store {
   // Only etcd's API has leases; the others return kInvalid. A lease that has ended has no TTL.
   virtual Reply<std::optional<std::chrono::seconds>> LeaseTtl(std::int64_t lease);
   virtual Reply<std::int64_t> GrantLease(std::chrono::seconds ttl);
+  // If this fails, the lease ends by itself.
+  virtual void RevokeLease(std::int64_t /*lease*/) {}
 
   // Only a directory has these: the keyspace that --keyspace selects, and the whole database.
   virtual Database* keyspace() { return nullptr; }

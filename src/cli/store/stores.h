@@ -14,7 +14,8 @@
 
 namespace firn::cli {
 
-std::unique_ptr<Store> NewDirectoryStore(Database database);
+std::unique_ptr<Store> NewDirectoryStore(Database database,
+                                         std::function<Result<void>()> after_close = nullptr);
 std::unique_ptr<Store> NewDirectoryStore(Reader reader);
 // `client` must outlive the result.
 std::unique_ptr<Store> NewFirnStore(client::Client& client, client::CallOptions options);
