@@ -41,8 +41,11 @@ def test_files_that_root_writes_belong_to_the_owner_of_the_directory(database):
     owner = os.geteuid() or 65534
     for path in (database, *database.iterdir()):
         os.chown(path, owner, -1)
-    run("compact", "--data", database)
-    assert {path.stat().st_uid for path in database.iterdir()} == {owner}
+    (database / "note").touch()
+    for words in (["compact"], ["open"], ["put", "k", "v", "--keyspace", "missing"], ["load", "-"]):
+        try_run(*words, "--data", database, given="flush\n")
+        assert {path.stat().st_uid for path in database.iterdir() if path.name != "note"} == {owner}, words
+    assert (database / "note").stat().st_uid == os.geteuid()
 
 
 def test_the_flag_and_the_word_name_the_same_directory(database, tmp_path):

@@ -349,7 +349,7 @@ def test_finds_logs_in_another_directory_and_prefers_those_of_a_copy(source):
     with RocksDB(source, f"wal_dir={logs}") as rocks:
         rocks.write("put", b"k", b"v")
     (source / "application.log").touch()
-    imported(source)
+    imported(source, warning=f"log in {logs}")
     assert scan(source) == {b"k": b"v"}
     (source / "LOCK").rename(source / "lock")  # As in a checkpoint.
     assert "may belong to another database" in refusal(source)

@@ -36,6 +36,9 @@ struct RocksDBFlags {
         .Bind("--wide-columns", wide_columns,
               "Store entities as JSON, or only their default column")
         .Check(OneOf({"json", "base64", "default"}));
+    command
+        .Bind("--wal-dir", choices.log_directory, "Directory of the write-ahead log [as recorded]")
+        .Check(ExistingDirectory().Unlisted());
     command.Bind("--reorder", choices.reorders, "Copy keys that RocksDB sorts in reverse");
     command.Bind("--drop-timestamps", choices.drops_timestamps,
                  "Copy only the latest value of keys with timestamps");
@@ -108,7 +111,6 @@ lose anything that no flag accepts.)");
   const auto& from = command.Required("DIR", "RocksDB directory");
   const auto& to = command.Required("--to", "Directory for the new database");
   const auto& library = command.Option("--library", "Path of librocksdb.so [the newest installed]");
-  const auto& logs = command.Option("--wal-dir", "Directory of the write-ahead log [as recorded]");
   auto& rocksdb_flags = command.New<RocksDBFlags>();
   rocksdb_flags.Declare(command);
   const ImportFlags& flags = ImportFlags::AddTo(command);
@@ -121,7 +123,7 @@ lose anything that no flag accepts.)");
     }
     FIRN_TRY_ASSIGN(RocksDBLibrary api, RocksDBLibrary::Load(library));
     RocksDBReader reader(std::move(api));
-    FIRN_TRY(reader.Open(from, logs));
+    FIRN_TRY(reader.Open(from, choices.log_directory));
     RocksDBSource source(reader, std::move(choices), flags);
     FIRN_TRY(source.Prepare());
     ImportJob import(source, flags);

@@ -122,10 +122,11 @@ Result<std::unique_ptr<Store>> OpenForShell(const DirectoryOpener& opener,
   }
   FIRN_TRY(create ? RequireTarget(directory, {PathKind::kDatabase})
                   : RequireSource(directory, PathKind::kDatabase));
+  auto owner_keeper = read_only ? nullptr : std::make_unique<OwnerKeeper>(directory);
   Result<Database> database =
       opener.Open(directory, {.create_if_missing = create, .read_only = read_only});
   if (database) {
-    return NewDirectoryStore(*std::move(database));
+    return NewDirectoryStore(*std::move(database), std::move(owner_keeper));
   }
   if (!read_only || database.error().code != ErrorCode::kBusy) {
     return database.error();

@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "cli/common/paths.h"
+#include "env/posix_file_system.h"
 #include "replica/node/node_directory.h"
 
 namespace firn::cli {
@@ -46,7 +47,41 @@ int ChownTree(int parent, const char* name, const FileOwner& owner) {
   return error;
 }
 
+std::set<std::string> EntriesOfRoot(const std::string& directory) {
+  std::set<std::string> names;
+  for (std::string& name :
+       PosixFileSystem()->List(directory).value_or(std::vector<std::string>())) {
+    struct stat status{};
+    if (::lstat(JoinPath(directory, name).c_str(), &status) == 0 && status.st_uid == 0) {
+      names.insert(std::move(name));
+    }
+  }
+  return names;
+}
+
 }  // namespace
+
+OwnerKeeper::OwnerKeeper(const std::string& directory)
+    : directory_(ResolvePath(directory).string()), owner_(IntendedOwner(directory_, directory_)) {
+  if (owner_) {
+    foreign_ = EntriesOfRoot(directory_);
+  }
+}
+
+OwnerKeeper::~OwnerKeeper() {
+  if (!owner_) {
+    return;
+  }
+  for (const std::string& name : EntriesOfRoot(directory_)) {
+    const std::string path = JoinPath(directory_, name);
+    const int error = foreign_.contains(name) ? 0 : ChownTree(AT_FDCWD, path.c_str(), *owner_);
+    if (error != 0) {
+      std::fprintf(stderr, "%s: cannot set the owner: %s; run 'chown --reference=%s %s'\n",
+                   path.c_str(), std::generic_category().message(error).c_str(), directory_.c_str(),
+                   path.c_str());
+    }
+  }
+}
 
 std::optional<FileOwner> IntendedOwner(const std::string& directory, const std::string& original) {
   if (::geteuid() != 0) {

@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include <optional>
+#include <set>
 #include <string>
 
 #include "firn/result.h"
@@ -28,5 +29,20 @@ std::optional<FileOwner> IntendedOwner(const std::string& directory,
 // lost+found. Resolve `directory` (ResolvePath) before filling it. The error says how to finish by
 // hand.
 Result<void> TransferOwnership(const std::string& directory, const std::optional<FileOwner>& owner);
+
+// If root writes to another user's database, the files that it adds must stay that user's. The
+// destructor hands them over, however the command ends, and warns if it cannot.
+class OwnerKeeper {
+ public:
+  explicit OwnerKeeper(const std::string& directory);
+  ~OwnerKeeper();
+  OwnerKeeper(const OwnerKeeper&) = delete;
+  OwnerKeeper& operator=(const OwnerKeeper&) = delete;
+
+ private:
+  const std::string directory_;
+  const std::optional<FileOwner> owner_;
+  std::set<std::string> foreign_;  // What root owned there before.
+};
 
 }  // namespace firn::cli

@@ -40,6 +40,10 @@ Result<void> RocksDBSource::Prepare() {
 Result<void> RocksDBSource::CheckLogs() const {
   FIRN_TRY_ASSIGN(const SourceLogs logs,
                   InspectSourceLogs(reader_.directory(), reader_.log_directory()));
+  if (choices_.log_directory.empty() && reader_.log_directory() != reader_.directory()) {
+    flags_.Warn("reading the write-ahead log in " + reader_.log_directory() +
+                ", which the options name; if it belongs to another database, add --wal-dir");
+  }
   for (const std::string& warning : logs.warnings) {
     flags_.Warn(warning);
   }

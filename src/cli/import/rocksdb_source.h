@@ -23,6 +23,7 @@ struct RocksDBChoices {
 
   std::optional<std::chrono::seconds> ttl{};
   std::map<std::string, std::chrono::seconds> family_ttls{};
+  std::string log_directory{};
   bool ignores_ttl = false;
   WideColumns wide_columns = WideColumns::kRefuse;
   bool reorders = false;

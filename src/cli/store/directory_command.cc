@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "cli/common/file_owner.h"
 #include "cli/common/path_kind.h"
-#include "cli/common/paths.h"
 #include "cli/store/directory_opener.h"
 #include "cli/store/stores.h"
 
@@ -39,15 +38,12 @@ Result<std::unique_ptr<Store>> OpenForWriting(const StoreFlags& flags, Options o
                          : RequireSource(flags.directory, PathKind::kDatabase));
   options.create_if_missing = flags.creates;
   options.read_only = false;
+  auto owner_keeper = std::make_unique<OwnerKeeper>(flags.directory);
   FIRN_TRY_ASSIGN(Database database, flags.opener->Open(flags.directory, options));
   if (flags.creates && !flags.keyspace.empty()) {
     FIRN_TRY(database.Keyspace(flags.keyspace));
   }
-  // Files that root has written must stay readable for the application's user.
-  const std::string directory = ResolvePath(flags.directory).string();
-  return NewDirectoryStore(std::move(database), [directory] {
-    return TransferOwnership(directory, IntendedOwner(directory, directory));
-  });
+  return NewDirectoryStore(std::move(database), std::move(owner_keeper));
 }
 
 Reply<std::unique_ptr<Store>> OpenDirectoryStore(const StoreFlags& flags, StoreAccess access,

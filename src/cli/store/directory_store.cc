@@ -19,8 +19,8 @@ constexpr std::uint64_t kDeletedKeysCountedMax = 1'000'000;
 
 class DirectoryStore final : public Store {
  public:
-  DirectoryStore(Database database, std::function<Result<void>()> after_close)
-      : writer_(std::move(database)), after_close_(std::move(after_close)) {}
+  DirectoryStore(Database database, std::unique_ptr<OwnerKeeper> owner_keeper)
+      : owner_keeper_(std::move(owner_keeper)), writer_(std::move(database)) {}
   explicit DirectoryStore(Reader reader) : reader_(std::move(reader)) {}
 
   StoreKind kind() const override { return StoreKind::kDirectory; }
@@ -113,28 +113,19 @@ class DirectoryStore final : public Store {
   }
 
   Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) override {
+    // A put without an expiry would get the keyspace's default, so it gets the last possible one.
+    std::optional<std::chrono::system_clock::time_point> never;
+    if (keyspace_) {
+      FIRN_TRY_ASSIGN(const auto stored, AsReply(StoredKeyspaceOptions(writer_, keyspace_name_)));
+      if (stored && stored->expire_after > std::chrono::milliseconds(0)) {
+        never = kLastExpiry;
+      }
+    }
     std::vector<StoreEntry> entries;
     for (const GuardedPut& put : puts) {
-      entries.push_back({put.key, put.value, put.expires, put.lease});
+      entries.push_back({put.key, put.value, put.expires ? put.expires : never, put.lease});
     }
-    // Each put states its expiry, so the keyspace's default must not apply.
-    const bool has_permanent =
-        std::ranges::any_of(puts, [](const auto& put) { return !put.expires; });
-    KeyspaceOptions stored;
-    if (keyspace_ && has_permanent) {
-      FIRN_TRY_ASSIGN(const auto found, AsReply(StoredKeyspaceOptions(writer_, keyspace_name_)));
-      stored = found.value_or(stored);
-    }
-    const bool has_default = stored.expire_after > std::chrono::milliseconds(0);
-    if (has_default) {
-      FIRN_TRY(AsReply(
-          writer_.Keyspace(keyspace_name_, {.expire_after = std::chrono::milliseconds(0)})));
-    }
-    const Reply<WriteOutcome> written = Write(entries);
-    if (has_default) {
-      FIRN_TRY(AsReply(writer_.Keyspace(keyspace_name_, stored)));
-    }
-    FIRN_TRY(written);
+    FIRN_TRY(Write(entries));
     return std::vector(puts.size(), PutOutcome::kApplied);
   }
 
@@ -161,9 +152,7 @@ class DirectoryStore final : public Store {
 
   Reply<Done> Close() override {
     keyspace_.reset();
-    const Result<void> closed = database()->Close();
-    const Result<void> finished = after_close_ ? after_close_() : Result<void>();
-    return AsReply(closed ? finished : closed);
+    return AsReply(database()->Close());
   }
 
  private:
@@ -188,18 +177,18 @@ class DirectoryStore final : public Store {
     return WriteOutcome{.revision = LastSequence()};
   }
 
-  Database writer_;  // Closed if there is a reader.
+  std::unique_ptr<OwnerKeeper> owner_keeper_;  // Outlives the database.
+  Database writer_;                            // Closed if there is a reader.
   std::optional<Reader> reader_;
   std::optional<Database> keyspace_;
   std::string keyspace_name_;
-  std::function<Result<void>()> after_close_;
 };
 
 }  // namespace
 
 std::unique_ptr<Store> NewDirectoryStore(Database database,
-                                         std::function<Result<void>()> after_close) {
-  return std::make_unique<DirectoryStore>(std::move(database), std::move(after_close));
+                                         std::unique_ptr<OwnerKeeper> owner_keeper) {
+  return std::make_unique<DirectoryStore>(std::move(database), std::move(owner_keeper));
 }
 
 std::unique_ptr<Store> NewDirectoryStore(Reader reader) {

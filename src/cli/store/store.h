@@ -42,6 +42,10 @@ struct KeySpan {
 // acknowledged write. So it does in a directory, and in etcd's API unless any age is allowed.
 using Staleness = std::optional<std::uint64_t>;
 
+// In 2262. A directory stores milliseconds.
+inline constexpr std::chrono::system_clock::time_point kLastExpiry =
+    std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::time_point::max());
+
 struct StoredValue {
   std::string value;
   std::uint64_t revision = 0;  // Of the key's last write. A directory has none.

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "cli/common/file_owner.h"
 #include "cli/store/etcd_connection.h"
 #include "cli/store/store.h"
 #include "client/client.h"
@@ -15,7 +16,7 @@
 namespace firn::cli {
 
 std::unique_ptr<Store> NewDirectoryStore(Database database,
-                                         std::function<Result<void>()> after_close = nullptr);
+                                         std::unique_ptr<OwnerKeeper> owner_keeper = nullptr);
 std::unique_ptr<Store> NewDirectoryStore(Reader reader);
 // `client` must outlive the result.
 std::unique_ptr<Store> NewFirnStore(client::Client& client, client::CallOptions options);

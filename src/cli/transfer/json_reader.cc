@@ -81,9 +81,16 @@ class JsonReader {
     return end.starts_with('\r') && end.find('\n') == std::string_view::npos ? '\r' : '\n';
   }
 
+  // Unless bad rows are set aside, a line that only seems complete stops the load anyway.
+  bool IsOpenObject(std::string_view line) const {
+    return line.starts_with('{') && (!line.ends_with('}') || options_.set_aside) &&
+           !MeasureJsonValue(line).value_or(0);
+  }
+
   // Otherwise the line is a bad row. The lines of a pretty-printed object must not pass for rows.
   static bool ContinuesObject(std::string_view line, std::string_view rest) {
-    return rest.find_first_of(" \t\"}]") == 0 || (line.ends_with('[') && !rest.empty());
+    return rest.find_first_of(" \t\"}],") == 0 ||
+           ((line.ends_with('[') || line.ends_with(':')) && !rest.empty());
   }
 
   Result<void> ReadLines() {
@@ -93,7 +100,7 @@ class JsonReader {
       const std::string_view text = input_.text();
       const std::size_t length = std::min(text.find(line_end), text.size());
       const std::string_view line = text::Trim(text.substr(0, length));
-      const bool is_open = line.starts_with('{') && !line.ends_with('}');
+      const bool is_open = IsOpenObject(line);
       if (length + (is_open ? 2 : 0) >= text.size() && !input_.reaches_end()) {
         FIRN_TRY(input_.ReadMore());
         continue;

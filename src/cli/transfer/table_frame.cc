@@ -51,19 +51,18 @@ Result<bool> TableFrame::Observe(std::string_view row, bool is_ragged) {
   return false;
 }
 
-// Shells that draw a frame do not quote.
-bool TableFrame::IsFrameDespiteCells(std::string_view line, const char* part) const {
-  if (options_.header_rows > 0) {
-    return false;
+// Shells that draw a frame do not quote. --header-rows and --quotes say that the line is data.
+Result<void> TableFrame::DoubtRow(std::string_view line, const char* part,
+                                  const char* remedy) const {
+  const std::string doubt = Quoted(line) + " may be the " + part + " of an SQL shell: ";
+  if (options_.has_quotes == true || options_.header_rows == 1) {
+    return {};
   }
-  const bool is_frame = options_.has_quotes == false || !header_.dialect.offsets.empty();
-  if (options_.has_quotes != true && !is_padded_ && !(is_frame && header_.dialect.trims)) {
-    options_.note(input_.Where(input_.line()) + Quoted(line) +
-                  (is_frame ? " is skipped as the " : " counts as data; if it is the ") + part +
-                  " of an SQL shell" +
-                  (is_frame ? "; if it is data, add --header-rows 1" : ", add --no-quotes"));
+  if (options_.has_quotes == false && options_.header_rows == 0) {
+    return BadInput(doubt + "if so, " + remedy + "; if it is data, add --header-rows 1");
   }
-  return is_frame;
+  options_.note(input_.Where(input_.line()) + doubt + "it counts as data, unless you " + remedy);
+  return {};
 }
 
 // A rule has a dash for each character of the names, and more if the cells are padded.
@@ -77,8 +76,15 @@ Result<bool> TableFrame::ObserveRule(std::string_view line, bool is_ragged) {
   }
   name_characters -= header_.has_index ? std::ssize(header_.names.front()) : 0;
   const std::ptrdiff_t dashes = std::ranges::count(line, '-');
-  if (dashes < std::max<std::ptrdiff_t>(name_characters, 4) ||
-      (!is_ragged && !IsFrameDespiteCells(line, "rule"))) {
+  if (dashes < std::max<std::ptrdiff_t>(name_characters, 4)) {
+    return false;
+  }
+  const Dialect& dialect = header_.dialect;
+  const bool is_drawn = !dialect.offsets.empty() ||
+                        (dialect.trims && (dialect.separator == '|' || header_.names.size() == 1));
+  if (!is_ragged && (!is_drawn || options_.header_rows > 0)) {
+    FIRN_TRY(options_.header_rows > 1 ? Result<void>()
+                                      : DoubtRow(line, "rule", "add --header-rows 2"));
     return false;
   }
   is_padded_ = dashes > name_characters;
@@ -101,12 +107,15 @@ Result<bool> TableFrame::ObserveFooter(std::string_view line, bool is_ragged) {
     return false;
   }
   if (stated != rows_ && (is_ragged || !rule_.empty())) {
-    return BadInput(
-        "the footer says " + Quoted(line) + ", but the table has " + Counted(rows_, "row") +
-        ": add --no-quotes if it has a rule; if cells have line breaks, export it as CSV or JSON");
+    return BadInput("the footer says " + Quoted(line) + ", but the table has " +
+                    Counted(rows_, "row") +
+                    ": add --header-rows 2 if it has a rule; if cells have line breaks, export it "
+                    "as CSV or JSON");
   }
-  has_footer_ =
-      stated == rows_ && (is_ragged || !rule_.empty() || IsFrameDespiteCells(line, "footer"));
+  has_footer_ = is_ragged || !rule_.empty();
+  if (!has_footer_ && stated == rows_) {
+    FIRN_TRY(DoubtRow(line, "footer", "remove it"));
+  }
   return has_footer_;
 }
 

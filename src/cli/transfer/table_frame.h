@@ -36,8 +36,8 @@ class TableFrame {
  private:
   Result<bool> ObserveRule(std::string_view line, bool is_ragged);
   Result<bool> ObserveFooter(std::string_view line, bool is_ragged);
-  // Whether a line that would also be a valid row counts as part of the frame. Says which.
-  bool IsFrameDespiteCells(std::string_view line, const char* part) const;
+  // For a line that is a valid row, and looks like that part of a frame. Fails, or says so.
+  Result<void> DoubtRow(std::string_view line, const char* part, const char* remedy) const;
 
   const TextInput& input_;
   const TableHeader& header_;

@@ -115,18 +115,16 @@ class TableReader {
     return {};
   }
 
-  // A cell with quotes that are not doubled may end on a later line, with a quote that opens none.
-  Result<void> CheckFollowsOpenCell() {
-    const std::size_t quote = open_cell_line_ == 0 ? std::string_view::npos : row_text().find('"');
-    if (quote == std::string_view::npos) {
-      return {};
-    }
-    const std::uint64_t line = std::exchange(open_cell_line_, 0);
-    if (row_.lines() == 1 && (quote == 0 || row_text()[quote - 1] == header_.dialect.separator)) {
+  // A cell with quotes that are not doubled may end on a later line, with a quote that closes none.
+  Result<void> CheckFollowsOpenCell() const {
+    const auto may_close = [](const Cell& cell) {
+      return !cell.is_quoted && text::Trim(cell.text).ends_with('"');
+    };
+    if (open_cell_line_ == 0 || std::ranges::none_of(row_.cells(), may_close)) {
       return {};
     }
     return input_.Locate(BadInput("this row may be the end of a cell that begins on line " +
-                                  std::to_string(line) +
+                                  std::to_string(open_cell_line_) +
                                   ": double the quotes within that cell, or add --no-quotes"));
   }
 
@@ -145,12 +143,16 @@ class TableReader {
     FIRN_TRY(check_.ObserveMalformed(has_end ? row_text()
                                              : input_.text().substr(0, input_.text().find('\n'))));
     frame_.CountMalformedRow();
-    // With several lines, a stray quote may have swallowed good rows.
-    if (!has_end || (row_.lines() > 1 && header_.dialect.has_quotes)) {
+    if (!has_end) {
       return input_.Locate(error);
     }
     open_cell_line_ = header_.dialect.has_quotes ? input_.line() : 0;
-    return Reject(error);
+    return RejectMalformed(error);
+  }
+
+  // With several lines, a stray quote may have swallowed good rows.
+  Result<void> RejectMalformed(const Error& error) const {
+    return row_.lines() > 1 && header_.dialect.has_quotes ? input_.Locate(error) : Reject(error);
   }
 
   Result<void> RejectRagged() const {
@@ -167,7 +169,7 @@ class TableReader {
       // A truncated file lacks more than this row, so setting the row aside would hide the loss.
       return input_.Locate(BadInput(cause + "; the file may be truncated"));
     }
-    return Reject(BadInput(IsValidUtf8(text) ? cause : kNotUtf8));
+    return RejectMalformed(BadInput(IsValidUtf8(text) ? cause : kNotUtf8));
   }
 
   // A row of totals cannot be told from data for certain, so it is loaded.
@@ -280,7 +282,7 @@ class TableReader {
   std::string object_;
   std::string last_label_;
   std::uint64_t last_line_ = 0;
-  std::uint64_t open_cell_line_ = 0;  // Of a bad row that was set aside, until the next quote.
+  std::uint64_t open_cell_line_ = 0;  // Of the last row that was set aside for its quotes.
   bool has_blank_row_ = false;
 };
 

@@ -126,8 +126,10 @@ client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
 client::Reply<Done> PrefixUndo::Decide(UndoKey& key, const std::optional<StoredValue>& live) {
   if (live) {
     key.live_revision = live->revision;
-    key.fate = live->value == key.value && live->expires == key.expires ? Fate::kUnchanged
-                                                                        : Fate::kChanged;
+    key.fate = live->value == key.value &&
+                       live->expires.value_or(kLastExpiry) == key.expires.value_or(kLastExpiry)
+                   ? Fate::kUnchanged
+                   : Fate::kChanged;
   }
   if (key.fate == Fate::kChanged && options_.overwrites) {
     key.fate = Fate::kRevert;
