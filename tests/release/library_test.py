@@ -11,12 +11,10 @@ from released import User
 
 def test_a_program_links_the_unpacked_libraries(system):
     user = User(system, "g++", "pkg-config", "libcurl4", "libexpat1")
-    user.follow("C and C++")
-    paths = sections("library/cmake.md")["Set the search paths"]
     shutil.copy(ROOT / "tests/install/consumer/bucket.cc", user.folder)
 
     def shell(commands):
-        return user.shell(paths + commands)
+        return user.shell(sections("install.md")["C and C++"] + commands)
 
     shell("g++ -std=c++20 rows.cc -o rows $(pkg-config --cflags --libs firn)")
     rows.check_stores_and_reads(shell, "./rows", user.folder)

@@ -33,7 +33,7 @@ NEEDS = {
     "psql.txt": ("--trim", "--no-quotes"),
     "python-nested.json": ("--array data.items",),
     "r-table.txt": ("--unescape-quotes",),
-    "sqlcmd-tabs.txt": ("--no-quotes", "--header-rows=2"),
+    "sqlcmd-tabs.txt": ("--no-quotes", "--header-rows 2"),
     "sqlcmd.txt": ("--trim",),
     "sqlite-column.txt": ("--trim",),
     "sqlite-list.txt": (COLUMNS, "--separator |", "--no-quotes"),
