@@ -25,6 +25,11 @@ JsonObject ToJson(const v1::Member& member) {
           {"gets_snapshot", member.gets_snapshot()}};
 }
 
+// A new leader does not know a member's log until that accepts an entry.
+std::string ProgressText(const v1::Member& member, std::uint64_t entries) {
+  return member.gets_snapshot() || member.match_index() > 0 ? std::to_string(entries) : "unknown";
+}
+
 // Only the leader knows each member's replication progress.
 std::string MembersText(const ClientContext& context, const v1::GetStatusResponse& status) {
   if (context.is_json) {
@@ -43,10 +48,8 @@ std::string MembersText(const ClientContext& context, const v1::GetStatusRespons
                         : member.gets_snapshot()               ? "gets snapshot"
                         : member.is_active()                   ? "active"
                                                                : "silent";
-    // A new leader does not know a member's log until that accepts an entry.
-    const bool is_known = member.gets_snapshot() || member.match_index() > 0;
-    const auto progress = [&](std::uint64_t entries) -> std::string {
-      return !is_leader ? "" : is_known ? std::to_string(entries) : "unknown";
+    const auto progress = [&](std::uint64_t entries) {
+      return is_leader ? ProgressText(member, entries) : "";
     };
     rows.push_back({std::to_string(member.node_id()), member.is_learner() ? "learner" : "voter",
                     member.client_address(), member.peer_address(), progress(member.match_index()),

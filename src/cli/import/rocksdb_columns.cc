@@ -12,15 +12,15 @@
 namespace firn::cli {
 namespace {
 
-template <std::size_t kSlot>
+template <std::size_t Slot>
 RocksDBSlice ReportSlot(const void* /*self*/) {
-  return {"", kSlot};
+  return {"", Slot};
 }
 
-template <std::size_t... kSlots>
-std::size_t FindValueSlot(const RocksDBLibrary& api, std::index_sequence<kSlots...> /*slots*/) {
-  const std::array functions = {&ReportSlot<kSlots>...};
-  const void* const object = functions.data();
+template <std::size_t... Slots>
+std::size_t FindValueSlot(const RocksDBLibrary& api, std::index_sequence<Slots...> /*slots*/) {
+  const std::array functions = {&ReportSlot<Slots>...};
+  const void* const object = static_cast<const void*>(functions.data());
   const void* const iterator = static_cast<const void*>(&object);
   std::size_t slot = 0;
   api.iter_value(static_cast<const void*>(&iterator), &slot);
