@@ -51,7 +51,9 @@ ENGINE = [
       no-tests no-quic no-dtls no-comp no-cmp no-cms no-ts no-legacy
       make -j "$jobs" build_libs; make install_dev"""),
     # Firn looks for the certificate authorities, which each distribution keeps somewhere else.
-    Library("curl", """with_cmake -DHTTP_ONLY=ON -DCURL_USE_OPENSSL=ON -DCURL_CA_BUNDLE=none \\
+    # 8.14 to 8.18 sign the %2B of a query as %20 (curl's issue 20543). Firn sends no bare plus sign.
+    Library("curl", """sed -i "s/else if(this_char == '+')/else if(0)/" lib/http_aws_sigv4.c
+      with_cmake -DHTTP_ONLY=ON -DCURL_USE_OPENSSL=ON -DCURL_CA_BUNDLE=none \\
       -DCURL_CA_PATH=none -DCURL_DISABLE_OPENSSL_AUTO_LOAD_CONFIG=ON -DCURL_ZLIB=OFF \\
       -DCURL_BROTLI=OFF -DCURL_ZSTD=OFF -DUSE_NGHTTP2=OFF -DUSE_LIBIDN2=OFF -DCURL_USE_LIBPSL=OFF \\
       -DCURL_USE_LIBSSH2=OFF -DCURL_DISABLE_COOKIES=ON -DCURL_DISABLE_DOH=ON -DBUILD_CURL_EXE=OFF \\

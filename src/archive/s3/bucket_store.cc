@@ -16,6 +16,24 @@
 namespace firn::s3 {
 namespace {
 
+// Where the next page of a listing begins. A token overrides the key.
+struct ListCursor {
+  // libcurl 8.14 to 8.18 signs a plus sign wrongly, and AWS's tokens are base64. A page's last key
+  // names the same place.
+  void Advance(const ListPage& page) {
+    token = page.next_token;
+    const std::string last = page.objects.empty() ? "" : page.objects.back().name;
+    if (token.find('+') != std::string::npos && last > start_after &&
+        last.find('+') == std::string::npos) {
+      token.clear();
+      start_after = last;
+    }
+  }
+
+  std::string start_after{};
+  std::string token{};
+};
+
 class BucketStore final : public ObjectStore {
  public:
   BucketStore(Settings settings, std::shared_ptr<Scheduler> scheduler)
@@ -77,14 +95,15 @@ class BucketStore final : public ObjectStore {
     if (!IsObjectName(std::string(prefix) + "x")) {  // No name starts like this.
       return found;
     }
-    std::string token;
-    while (found.size() < limit) {
+    ListCursor cursor{.start_after =
+                          after.empty() || after < prefix ? "" : url_.prefix + std::string(after)};
+    for (bool is_first = true; found.size() < limit; is_first = false) {
       // Later pages are full ones, so that many skipped keys do not cost a request each.
-      const std::size_t wanted = token.empty() ? limit : SIZE_MAX;
-      Result<ListPage> page = ReadPage(prefix, after, wanted, token);
+      Result<ListPage> page = ReadPage(prefix, is_first ? limit : SIZE_MAX, cursor);
       if (!page) {
         return NotMissing(Named("list", prefix, page.error()));
       }
+      cursor.Advance(*page);
       for (ObjectInfo& object : page->objects) {
         const bool is_inside = object.name.starts_with(url_.prefix);
         object.name.erase(0, url_.prefix.size());
@@ -93,8 +112,7 @@ class BucketStore final : public ObjectStore {
           found.push_back(std::move(object));
         }
       }
-      token = std::move(page->next_token);
-      if (token.empty()) {
+      if (page->next_token.empty()) {
         break;
       }
     }
@@ -141,8 +159,8 @@ class BucketStore final : public ObjectStore {
     return error;
   }
 
-  Result<ListPage> ReadPage(std::string_view prefix, std::string_view after, std::size_t wanted,
-                            const std::string& token) {
+  Result<ListPage> ReadPage(std::string_view prefix, std::size_t wanted, const ListCursor& cursor) {
+    const std::string& token = cursor.token;
     constexpr std::size_t kPageKeysMax = 1000;
     BucketRequest request{.query = {{"encoding-type", "url"},  // XML cannot hold every key.
                                     {"list-type", "2"},
@@ -150,8 +168,8 @@ class BucketStore final : public ObjectStore {
                                     {"prefix", url_.prefix + std::string(prefix)}}};
     if (!token.empty()) {
       request.query["continuation-token"] = token;
-    } else if (!after.empty() && after >= prefix) {
-      request.query["start-after"] = url_.prefix + std::string(after);
+    } else if (!cursor.start_after.empty()) {
+      request.query["start-after"] = cursor.start_after;
     }
     std::optional<ListPage> page;
     request.accept = [&](HttpResponse& response) {

@@ -95,6 +95,17 @@ TEST_F(Bucket, ListsAcrossPagesAndSkipsForeignKeys) {
   EXPECT_EQ(NamesOf(Open()->List("", "", 3).value()), (std::vector<std::string>{"1", "2", "4"}));
 }
 
+TEST_F(Bucket, AvoidsATokenWithAPlusSignWhichSomeLibcurlsSignWrongly) {
+  bucket_.SetObject("p/1", "");
+  bucket_.SetObject("p/2", "");
+  bucket_.Then({200,
+                "<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>a+b"
+                "</NextContinuationToken><Contents><Key>p/1</Key><Size>0</Size><LastModified>"
+                "2026-01-02T03:04:05.000Z</LastModified></Contents></ListBucketResult>"});
+  EXPECT_EQ(NamesOf(Open()->List("", "", 3).value()), (std::vector<std::string>{"1", "2"}));
+  EXPECT_TRUE(bucket_.TakeRequests().back().target.ends_with("&start-after=p%2F1"));
+}
+
 TEST_F(Bucket, RefusesAListingThatIsIncompleteOrEndless) {
   options_.max_attempts = 1;
   const std::string start = "<ListBucketResult><IsTruncated>true</IsTruncated>";
