@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/page.h"
+#include "base/platform_testing.h"
 #include "format/entry.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_format.h"
@@ -545,6 +546,7 @@ TEST(TableWriter, PageAlignsUncompressedBlocksUnlessThatWastesSpace) {
 }
 
 TEST(TableWriterDeathTest, AbortsOnOutOfOrderEntries) {
+  FIRN_SKIP_IF_EMULATED("cannot start the test program again");
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   MemoryFileSystem files;
   auto writer = TableWriter::Create({.files = files, .path = "/t.sst"}).value();

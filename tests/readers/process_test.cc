@@ -94,6 +94,7 @@ int StatusOf(pid_t child) {
 }
 
 TEST(ReaderProcess, FollowsAWriterThatIsKilledAgainAndAgain) {
+  FIRN_SKIP_IF_EMULATED("fails when the child of a threaded process starts a thread");
   const TemporaryDirectory directory;
   void* const shared = ::mmap(nullptr, sizeof(std::uint64_t), PROT_READ | PROT_WRITE,
                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -132,6 +133,7 @@ TEST(ReaderProcess, FollowsAWriterThatIsKilledAgainAndAgain) {
 }
 
 TEST(ReaderProcess, NeedsNoWritePermission) {
+  FIRN_SKIP_IF_EMULATED("fails when the child of a threaded process starts a thread");
   namespace fs = std::filesystem;
   const TemporaryDirectory directory;
   Database database = Database::Open(directory.path(), TestOptions()).value();
