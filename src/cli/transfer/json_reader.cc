@@ -90,7 +90,7 @@ class JsonReader {
   // Otherwise the line is a bad row. The lines of a pretty-printed object must not pass for rows.
   static bool ContinuesObject(std::string_view line, std::string_view rest) {
     return rest.find_first_of(" \t\"}],") == 0 ||
-           ((line.ends_with('[') || line.ends_with(':')) && !rest.empty());
+           (line.find_last_of("[:,") == line.size() - 1 && !rest.empty());
   }
 
   Result<void> ReadLines() {

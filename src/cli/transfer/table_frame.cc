@@ -112,7 +112,7 @@ Result<bool> TableFrame::ObserveFooter(std::string_view line, bool is_ragged) {
                     ": add --header-rows 2 if it has a rule; if cells have line breaks, export it "
                     "as CSV or JSON");
   }
-  has_footer_ = is_ragged || !rule_.empty();
+  has_footer_ = is_ragged || !rule_.empty() || (options_.header_rows > 1 && stated == rows_);
   if (!has_footer_ && stated == rows_) {
     FIRN_TRY(DoubtRow(line, "footer", "remove it"));
   }
