@@ -121,7 +121,7 @@ class ZstdFilter final : public Filter {
     const std::size_t status = ZSTD_decompressStream(stream_, &to, &from);
     if (ZSTD_getErrorCode(status) == ZSTD_error_frameParameter_windowTooLarge) {
       return BadInput(
-          "the zstd data has a long window, which takes up to 2 GiB to decompress: add --memory "
+          "the zstd data has a long window, which needs up to 2 GiB to decompress: add --memory "
           "2GiB");
     }
     if (ZSTD_isError(status) != 0) {
