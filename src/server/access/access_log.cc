@@ -14,8 +14,7 @@ constexpr std::size_t kTextMax = 64;
 constexpr std::pair<net::LogLevel, std::string_view> kAccessEvents[] = {
     {net::LogLevel::kWarning, "access refused"},
     {net::LogLevel::kWarning, "login failed"},
-    {net::LogLevel::kInfo, "login"},
-    {net::LogLevel::kInfo, "users changed"}};
+    {net::LogLevel::kInfo, "login"}};
 
 // Only truncates; the logger does the escaping.
 std::string Truncate(const std::string& text) {
@@ -55,14 +54,14 @@ void AccessLog::NoteLogin(const std::string& user, const std::string& address, b
 
 void AccessLog::NoteChange(std::string_view method, const std::string& user,
                            const std::string& address, const std::string& what) {
-  Write(kChange, {{"user", Truncate(user)},
-                  {"address", address},
-                  {"method", std::string(method)},
-                  {"what", Truncate(what)}});
+  sink_(net::LogLevel::kInfo, net::FormatEvent("users changed", {{"user", Truncate(user)},
+                                                                 {"address", address},
+                                                                 {"method", std::string(method)},
+                                                                 {"what", what}}));
 }
 
 void AccessLog::ReportOmitted() {
-  for (const Kind kind : {kRefusal, kFailedLogin, kLogin, kChange}) {
+  for (const Kind kind : {kRefusal, kFailedLogin, kLogin}) {
     EndWindow(kind);
   }
 }

@@ -41,7 +41,7 @@ class AccessLog {
  public:
   // Receives lines formatted by FormatEvent.
   using Sink = std::function<void(net::LogLevel level, const std::string& line)>;
-  // Rate limit per kind of line. Excess lines are counted and summarized in one line.
+  // Rate limit per kind of line that any client can cause. Excess lines are counted and summarized in one line.
   static constexpr std::uint64_t kLinesPerSecond = 20;
 
   explicit AccessLog(const Clock& clock)
@@ -54,7 +54,8 @@ class AccessLog {
                    std::string_view reason) FIRN_EXCLUDES(mutex_);
   void NoteLogin(const std::string& user, const std::string& address, bool succeeded)
       FIRN_EXCLUDES(mutex_);
-  // Logs a committed auth change. `what` names the affected user or role.
+  // Logs a committed auth change. `what` names the affected user or role. The line is never
+  // suppressed, so other changes cannot hide one.
   void NoteChange(std::string_view method, const std::string& user, const std::string& address,
                   const std::string& what) FIRN_EXCLUDES(mutex_);
 
@@ -64,7 +65,7 @@ class AccessLog {
   AccessCounters counters() const FIRN_EXCLUDES(mutex_);
 
  private:
-  enum Kind : std::uint8_t { kRefusal, kFailedLogin, kLogin, kChange };
+  enum Kind : std::uint8_t { kRefusal, kFailedLogin, kLogin };
   // A one-second rate limit window for one kind of line.
   struct Window {
     std::chrono::nanoseconds began{0};
@@ -77,7 +78,7 @@ class AccessLog {
   const Clock& clock_;
   const Sink sink_;
   mutable Mutex mutex_;
-  std::array<Window, kChange + 1> windows_ FIRN_GUARDED_BY(mutex_);
+  std::array<Window, kLogin + 1> windows_ FIRN_GUARDED_BY(mutex_);
   AccessCounters counters_ FIRN_GUARDED_BY(mutex_);
 };
 

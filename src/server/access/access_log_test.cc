@@ -60,6 +60,15 @@ TEST_F(AccessLogTest, RateLimitsEachKindOfLineSeparately) {
   EXPECT_EQ(lines_.size(), AccessLog::kLinesPerSecond + 3);
 }
 
+TEST_F(AccessLogTest, LogsEveryChangeInFull) {
+  const std::string grant = std::string(100, 'x') + ": root";
+  for (int i = 0; i < 1'000; ++i) {
+    log_.NoteChange("etcdserverpb.Auth/UserGrantRole", "root", "10.0.0.1", grant);
+  }
+  ASSERT_EQ(lines_.size(), 1'000U);
+  EXPECT_TRUE(lines_.back().ends_with(grant + '"')) << lines_.back();
+}
+
 TEST_F(AccessLogTest, CountersIncludeSuppressedLines) {
   for (int i = 0; i < 100; ++i) {
     log_.NoteRefusal("firn.v1.KVService/Get", "eve", "10.0.0.9", refusal_reason::kPermissionDenied);
