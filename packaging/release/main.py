@@ -62,6 +62,7 @@ def make(parts: list[str]) -> pathlib.Path:
     commit = output("git", "describe", "--always", "--abbrev=40", "--exclude=*", "--dirty= and changes")
     (release / "COMMIT").write_text(commit, encoding="utf-8")
     refresh()
+    (TREE / "cmake/commit.txt").write_text(commit, encoding="utf-8")
     others = [notice for part in parts for notice in PARTS[part](release)]
     notices.write(release, list(dict.fromkeys(others)))
     shutil.copy(TREE / "LICENSE", release)

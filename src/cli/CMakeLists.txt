@@ -4,6 +4,14 @@ add_executable(firn_cli main.cc)
 set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_link_libraries(firn_cli PRIVATE firn_build_flags firn_commands)
+# Only main.cc has the commit, so a new commit compiles nothing else. The linters need it unbuilt.
+set(write_commit ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
+  -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/commit.inc -P ${PROJECT_SOURCE_DIR}/cmake/Commit.cmake)
+execute_process(COMMAND ${write_commit} COMMAND_ERROR_IS_FATAL ANY)
+add_custom_target(firn_commit COMMAND ${write_commit} BYPRODUCTS commit.inc
+  COMMENT "Checking the commit" VERBATIM)
+add_dependencies(firn_cli firn_commit)
+target_include_directories(firn_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 if(FIRN_OPTIMIZE_BY_PART)  # The best copy of each inline function comes first.
   get_property(objects GLOBAL PROPERTY FIRN_FULLY_OPTIMIZED_OBJECTS)
   target_link_options(firn_cli PRIVATE ${objects})

@@ -19,6 +19,10 @@
 namespace firn::cli {
 namespace {
 
+constexpr const char* kCommit =
+#include "commit.inc"
+    ;
+
 // A daemon may start with its standard streams closed. The first sockets and files would then reuse
 // those descriptors and receive our output.
 void OpenMissingStreams() {
@@ -62,7 +66,7 @@ int Main(int argc, char** argv) {
     return *exit_code;
   }
   CommandLine line;
-  DeclareProgram(line.program());
+  DeclareProgram(line.program(), kCommit);
   const Result<int> exit_code = line.Run(arguments);
   if (!exit_code) {
     std::fprintf(stderr, "%s\nRun with --help for more information.\n",

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from bare_debian import BareDebian, run
-from released import User, released, sysroot
+from released import RELEASE, User, released, sysroot
 from servers import Firn
 from site_with_bucket import HOST, Site
 from waiting import until
@@ -34,6 +34,7 @@ def _user(system):
     user = User(system)
     user.follow("Check the files")
     assert user.follow("The server and command line").startswith("firn 0.")
+    assert f"(commit {(RELEASE / 'COMMIT').read_text()[:12]}" in user.shell("firn version")
     assert user.compilers() == []
     return user
 

@@ -82,10 +82,11 @@ def test_help_does_not_reveal_the_token():
 
 
 def test_version_is_one_line():
-    for way in ("version", "--version"):
-        done = try_run(way)
-        assert re.search(r"^firn \d+\.\d+\.\d+\n$", done.stdout)
-        assert done.returncode == 0
+    short, long = try_run("--version"), try_run("version")
+    assert short.returncode == long.returncode == 0
+    assert re.fullmatch(r"firn \d+\.\d+\.\d+\n", short.stdout)
+    assert re.fullmatch(re.escape(short.stdout.strip()) +
+                        r" \(commit ([0-9a-f]{12}(-modified)?|unknown), cluster level \d+\)\n", long.stdout)
 
 
 def test_failures_exit_with_1_and_suggest_a_fix():

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/commands/commands.h"
 
+#include <cinttypes>
 #include <cstdio>
 
 #include "cli/store/client_command.h"
+#include "replica/types/command.h"
 
 namespace firn::cli {
 
@@ -34,7 +36,7 @@ void AddClientCommands(const ClientRoot& root) {
   AddBackupCommand(root);
 }
 
-void DeclareProgram(const Command& firn) {
+void DeclareProgram(const Command& firn, const char* commit) {
   static constexpr const char* kVersionLine = "firn " FIRN_VERSION;
   firn.AddVersionFlag(kVersionLine);
   firn.SetFooter(
@@ -61,8 +63,8 @@ void DeclareProgram(const Command& firn) {
   AddDumpCommand({firn, environment});
   AddDemoCommand(firn);
   AddBenchCommand(firn);
-  firn.Add("version", "Print the version").Run([] {
-    std::puts(kVersionLine);
+  firn.Add("version", "Print the version, the commit and the highest cluster level").Run([commit] {
+    std::printf("%s (commit %s, cluster level %" PRIu64 ")\n", kVersionLine, commit, kClusterLevel);
     return kOk;
   });
   AddHelpCommand(firn);

@@ -14,8 +14,8 @@ namespace firn::cli {
 
 struct ClientRoot;
 
-// Declares all commands.
-void DeclareProgram(const Command& firn);
+// Declares all commands. `commit` names the sources of this build, for `firn version`.
+void DeclareProgram(const Command& firn, const char* commit);
 
 void AddArchiveCommand(const Command& firn);
 void AddBenchCommand(const Command& firn);
