@@ -100,7 +100,7 @@ class TestInstalled:
         system.install(*others, *SHELLS, *COMPILING, *SERVICE)
         shutil.copytree(ROOT / "tests/install/consumer", system.root / "consumer")
         shutil.copytree(rows.PROGRAMS, system.root / "rows")
-        page = (ROOT / "docs/library/cmake.md").read_text("utf-8")
+        page = (ROOT / "docs/library/cpp.md").read_text("utf-8")
         example = re.search(r"```cpp\n(.*?)```", page, re.S)
         (system.root / "consumer/example.cc").write_text(example[1], "utf-8")
         cls.machine = Container(system)

@@ -71,7 +71,7 @@ class TestInstalled:
                                     compiler=compiler))
 
     def test_first_manual_example_runs_verbatim(self):
-        page = (ROOT / "docs/library/cmake.md").read_text("utf-8")
+        page = (ROOT / "docs/library/cpp.md").read_text("utf-8")
         example = re.search(r"```cpp\n(.*?)```", page, re.S)
         source = self.root / "example.cc"
         source.write_text(example[1], "utf-8")

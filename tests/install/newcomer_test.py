@@ -64,7 +64,7 @@ def _system(bare, tmp_path):
 
 
 def test_cpp(system):
-    user = Newcomer(system, "cmake")
+    user = Newcomer(system, "cpp")
     paths = user.commands("Set the search paths")
     user.run(f"{user.commands('Install the library')}{paths}"
              "g++ -std=c++20 rows.cc -o rows $(pkg-config --cflags --libs firn)")

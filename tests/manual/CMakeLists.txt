@@ -9,7 +9,7 @@ firn_python_test(manual.dump quick PYTEST dump_test.py)
 firn_python_test(manual.archive processes PYTEST archive_test.py)
 firn_python_test(manual.keys processes PYTEST keys_test.py)
 firn_python_test(manual.node processes PYTEST node_test.py)
-firn_python_test(manual.usage processes PYTEST usage_test.py)
+firn_python_test(manual.space_and_load processes PYTEST space_and_load_test.py)
 firn_python_test(manual.library processes PYTEST library_test.py -k "not nodejs"
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 firn_python_test(manual.examples outside PYTEST examples_test.py

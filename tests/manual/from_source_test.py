@@ -9,7 +9,7 @@ import pytest
 
 import rows
 from clone import clean_clone
-from library_test import ALICE, CMAKE, NODEJS, PYTHON, check_linking, check_nodejs, save_files
+from library_test import ALICE, CPP, NODEJS, PYTHON, check_linking, check_nodejs, save_files
 from pages import Shell, sections
 
 
@@ -33,19 +33,19 @@ def build(page: str, heading: str, directory: pathlib.Path, **environment: str) 
 
 def test_cmake_installs_the_library(folder: pathlib.Path, tmp_path: pathlib.Path) -> None:
     cache = subprocess.check_output(["ccache", "--get-config=cache_dir"], text=True).strip()
-    build(CMAKE, "Install the library", folder, HOME=str(tmp_path), CCACHE_DIR=cache)
+    build(CPP, "Install the library", folder, HOME=str(tmp_path), CCACHE_DIR=cache)
     shutil.rmtree(folder)
     shutil.copy(rows.PROGRAMS / "rows.cc", tmp_path)
-    save_files(CMAKE, tmp_path)
+    save_files(CPP, tmp_path)
     with Shell(tmp_path) as shell:
-        shell.follow(CMAKE, "Set the search paths")
+        shell.follow(CPP, "Set the search paths")
         check_linking(shell)
         shell.run("g++ -std=c++20 rows.cc -o rows $(pkg-config --cflags --libs firn)")
         rows.check_stores_and_reads(shell.run, "./rows", tmp_path)
 
 
 def test_fetch_content_bundles_the_library(folder: pathlib.Path) -> None:
-    assert build(CMAKE, "Build Firn inside your project", folder).endswith(ALICE)
+    assert build(CPP, "Build Firn inside your project", folder).endswith(ALICE)
     shutil.copy(folder / "rows.cc", folder / "app.cc")
     subprocess.run(["cmake", "--build", "bundled/build"], cwd=folder, check=True)
     with Shell(folder) as shell:

@@ -7,7 +7,7 @@ import pytest
 from pages import DOCS, Shell, sections
 
 
-@pytest.mark.parametrize("page", ["protocol/keys.md", "protocol/watch.md", "library/commands.md"])
+@pytest.mark.parametrize("page", ["keys.md", "watch.md", "library/commands.md"])
 def test_examples_print_what_the_page_shows(tmp_path: pathlib.Path, page: str) -> None:
     with Shell(tmp_path) as shell:
         # On a busy machine, the look into the other API needs more than its default time.

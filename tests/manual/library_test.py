@@ -18,9 +18,9 @@ import pytest
 import firn
 from pages import DOCS, HEADING_OR_BLOCK, Shell
 
-CMAKE, RECIPES, ROCKSDB, LEVELDB, PYTHON, NODEJS = (
+CPP, RECIPES, ROCKSDB, LEVELDB, PYTHON, NODEJS = (
     f"library/{name}.md"
-    for name in ("cmake", "recipes", "from-rocksdb", "from-leveldb", "python", "nodejs"))
+    for name in ("cpp", "recipes", "from-rocksdb", "from-leveldb", "python", "nodejs"))
 READERS = "library/readers.md"
 FILE_NAME = re.compile(r"(?://|#) ([\w/]+\.\w+)\n")
 ALICE = "user:1 is Alice\n"
@@ -51,7 +51,7 @@ def _installed(shell: Shell) -> Shell:
     for component in ("library", "s3", "development", "leveldb"):
         shell.run(f"cmake --install {shlex.quote(os.environ['FIRN_BUILD'])} --prefix ~/.local"
                   f" --component {component}")
-    shell.follow(CMAKE, "Set the search paths")
+    shell.follow(CPP, "Set the search paths")
     return shell
 
 
@@ -65,16 +65,16 @@ def _web(shell: Shell) -> Shell:
 
 
 def check_linking(shell: Shell) -> None:
-    assert shell.follow(CMAKE, "Build a C++ program").endswith(2 * ALICE)
-    assert shell.follow(CMAKE, "Build without CMake") == ALICE
-    assert shell.follow(CMAKE, "Use the C API") == 2 * "user:2 is Bob\n"
+    assert shell.follow(CPP, "Build a C++ program").endswith(2 * ALICE)
+    assert shell.follow(CPP, "Build without CMake") == ALICE
+    assert shell.follow(CPP, "Use the C API") == 2 * "user:2 is Bob\n"
     assert "libfirn" not in shell.run("readelf -d build/app hello_static")
     soname, = re.findall(r"\[(libfirn.*)\]", shell.run("readelf -d build/app_shared"))
-    assert f"`{soname}`" in (DOCS / CMAKE).read_text()
+    assert f"`{soname}`" in (DOCS / CPP).read_text()
 
 
 def test_cpp_and_c_programs_link_both_libraries(installed: Shell) -> None:
-    save_files(CMAKE, installed.directory)
+    save_files(CPP, installed.directory)
     check_linking(installed)
     output = installed.run("sed -i 's/app CXX/hello C CXX/; s/app.cc/hello.c/' CMakeLists.txt\n"
                            "cmake --build build; build/app; build/app_shared")

@@ -14,7 +14,7 @@ TOOLS = ("etcdctl", "jq")
 @pytest.mark.skipif(not all(map(shutil.which, TOOLS)), reason=f"needs {TOOLS}")
 def test_space_and_load(tmp_path: pathlib.Path) -> None:
     with Shell(tmp_path) as shell:
-        said = shell.follow("usage.md")
+        said = shell.follow("space-and-load.md")
     print(said)
     assert re.search(r" 67% +10 +/registry/pods/\n", said), said
     assert re.search(r" 1 +keyspace users\n", said), said
