@@ -8,7 +8,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 VERSION = re.search(r"project\(firn VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
 LATEST, *EARLIER = re.findall(r"(?m)^\| (\d\S+) \| ([^|]+) \|",
-                              (ROOT / "docs/releases.md").read_text())
+                              (ROOT / "docs/internals/releasing.md").read_text())
 
 
 def test_every_copy_of_the_version_is_current():
@@ -16,6 +16,11 @@ def test_every_copy_of_the_version_is_current():
     assert json.loads((ROOT / "clients/node/package.json").read_text())["version"] == VERSION
     assert f'\nversion = "{VERSION}"\n' in (ROOT / "clients/rust/Cargo.toml").read_text()
     assert f"version {VERSION}" in (ROOT / "README.md").read_text()
+
+
+def test_the_manual_lists_every_release():
+    listed = re.findall(r"(?m)^\| (\d\S+) \|", (ROOT / "docs/releases.md").read_text())
+    assert listed == [version for version, _ in (LATEST, *EARLIER)]
 
 
 def test_every_earlier_release_has_fixtures_and_an_upgrade_test():
