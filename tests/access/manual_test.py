@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the commands in docs/security.md verbatim, in a private network namespace."""
+"""Runs the example with passwords in docs/security.md verbatim, in a private network namespace."""
 import os
 import pathlib
 import re
@@ -15,7 +15,7 @@ SECONDS_MAX = 120
 
 @pytest.mark.skipif(os.getuid() != 0, reason="needs root, for a network of its own")
 def test_documented_commands_enable_authentication(tmp_path):
-    [commands] = re.findall(r"```sh\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.S)
+    [commands] = re.findall(r"### With passwords\n.*?```sh\n(.*?)```", PAGE.read_text("utf-8"), re.S)
     script = tmp_path / "commands.sh"
     script.write_text("set -euo pipefail\nip link set lo up\n" + commands +
                       "\nfirn get other/key && exit 1\nkill $(jobs -p)\n", encoding="utf-8")

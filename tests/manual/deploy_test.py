@@ -19,6 +19,7 @@ from pages import DOCS, Shell, sections
 __all__ = ["_kubernetes"]  # A fixture, which pytest finds by name.
 
 CLUSTER, KUBERNETES = "server/cluster.md", "server/kubernetes.md"
+CREATE_USERS = sections("security.md")["With client certificates"]
 HOSTS = ("db1", "db2", "db3")
 PACKAGING = DOCS.parent / "packaging"
 IMAGE = dict(instructions((PACKAGING / "Dockerfile").read_text()))
@@ -54,8 +55,8 @@ def install(shell: Shell, host: str) -> None:
 def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: Shell) -> None:
     for host in HOSTS:
         install(shell, host)
-    *set_up, fail_over, renew = sections(CLUSTER).values()
-    shell.run("".join(set_up))
+    *set_up, try_user, fail_over, renew = sections(CLUSTER).values()
+    shell.run("".join(set_up) + CREATE_USERS + try_user)
     assert "permission denied" in failure(shell, "firn get --tls-cert app.pem --tls-key app.key a")
     assert '"firn-node" is not a user' in failure(
         shell, "firn get --tls-cert db1/node.pem --tls-key db1/node.key app/greeting")
@@ -97,6 +98,7 @@ def test_containers_serve_and_pass_the_health_check(shell: Shell) -> None:
         assert shell.run(example).endswith("hello\n")
     shell.run("endpoints=db1:7101")
     shell.follow(CLUSTER, "Wait for three voters")
+    shell.run(CREATE_USERS)
     shell.follow(CLUSTER, "Enable authentication")
     health_check = json.loads(IMAGE["HEALTHCHECK"].partition("CMD")[2])
     for host in ("firn", *HOSTS):
@@ -178,7 +180,7 @@ def test_manifest_survives_a_lost_volume_and_a_full_restart(
     shell.run("kube-controller-manager --kubeconfig kubeconfig --secure-port 0 --leader-elect=false"
               " --controllers statefulset,serviceaccount,disruption &>controllers.log &")
     shutil.copy(PACKAGING / "kubernetes.yaml", shell.directory)
-    certificates, apply, enable_users, connect = sections(KUBERNETES).values()
+    certificates, apply, use_forwarded_port, connect = sections(KUBERNETES).values()
     assert "Warning" not in shell.run(certificates + apply)
     shell.await_success("kubectl -n db get pod firn-{0,1,2}")
     service = get(shell, "service firn")["spec"]
@@ -187,8 +189,9 @@ def test_manifest_survives_a_lost_volume_and_a_full_restart(
     pods = [Pod(shell, pod) for pod in get(shell, f"pods -l {selector}")["items"]]
 
     start_pods(shell, pods)
-    call(shell, "ssh", pods[0].host, enable_users)  # Sees the same ports as a port forward.
-    assert shell.run(connect) == "hello\n"
+    # The pod sees the same ports as a port forward.
+    call(shell, "ssh", pods[0].host, use_forwarded_port + CREATE_USERS)
+    assert shell.run(connect).endswith("\nhello\n")
     assert "permission denied" in failure(shell, "firn get other")
     members = "$(firn members | awk 'NR > 1 { printf $1 $2 }')"
     shell.await_success(f"[[ {members} == 1voter2voter3voter ]]")

@@ -10,7 +10,7 @@ import pytest
 from go_toolchain import find_go
 
 HERE = pathlib.Path(__file__).resolve().parent
-# Each is listed with its reason in docs/security.md. The value is Firn's verdict.
+# Each is listed with its reason in docs/internals/certificates.md. The value is Firn's verdict.
 DIFFERENCES = {
     "address as a DNS name": True,
     "root without basic constraints": True,
