@@ -14,6 +14,15 @@ from clone import ROOT, clean_clone
 
 SHARING = ("CXX", "CMAKE_CXX_COMPILER_LAUNCHER", "CMAKE_CXX_LINKER_LAUNCHER", "FIRN_SHARED_OBJECTS")
 CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
+PACKAGE_ROWS = {"cpp": ["every build"], "python": ["every build", "Python"],
+                "nodejs": ["every build", "Node.js"]}
+
+
+def packages_for(page, text):
+    """Those of the page's own commands, and of its rows in docs/install.md."""
+    table = dict(re.findall(r"(?m)^\| ([^|]+) \| `([^`]+)`", (ROOT / "docs/install.md").read_text("utf-8")))
+    own = re.findall(r"sudo apt-get install ([^#\n]*)", text)
+    return " ".join(own + [table[row] for row in PACKAGE_ROWS.get(page, ())]).split()
 
 
 class Newcomer:
@@ -24,7 +33,7 @@ class Newcomer:
         self.text = (ROOT / f"docs/library/{page}.md").read_text("utf-8")
         clean_clone(self.home / "firn-source")
         shutil.copytree(rows.PROGRAMS, self.home, dirs_exist_ok=True)
-        system.install("ccache", *" ".join(re.findall(r"sudo apt-get install ([^#\n]*)", self.text)).split())
+        system.install("ccache", *packages_for(page, self.text))
         if (system.root / CERTIFICATES[1:]).exists():  # The host may reach registries by a proxy.
             shutil.copy(CERTIFICATES, system.root / CERTIFICATES[1:])
 

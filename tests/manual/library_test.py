@@ -25,6 +25,16 @@ READERS = "library/readers.md"
 FILE_NAME = re.compile(r"(?://|#) ([\w/]+\.\w+)\n")
 ALICE = "user:1 is Alice\n"
 VISITS = 60
+NAIVE_APPLICATION = """
+import firn
+
+database = firn.open("naive.db")
+
+def app(environ, start_response):
+    database.add("visits", 1)
+    start_response("200 OK", [])
+    return [database["visits"]]
+"""
 
 
 def blocks(page: str) -> list[str]:
@@ -128,12 +138,17 @@ def wait_for_log(shell: Shell, log: str, text: str, count: int) -> None:
     shell.await_success(f"[[ $(grep -c '{text}' {log}) -ge {count} ]]")
 
 
+def test_first_python_example_prints_its_key(web: Shell) -> None:
+    assert web.follow(PYTHON, "Embed Firn in Python") == "b'user:1' b'Alice'\n"
+
+
 def test_second_worker_gets_busy(web: Shell) -> None:
-    output = web.follow(PYTHON, "What fails")
-    assert re.search(r"Busy: .*naive.db", output) and "gunicorn failed" in output
+    (web.directory / "naive.py").write_text(NAIVE_APPLICATION)
+    assert re.search(r"Busy: .*naive.db", web.run("! gunicorn --workers 2 naive:app"))
 
 
 def test_preloaded_database_is_closed_in_workers(web: Shell) -> None:
+    (web.directory / "naive.py").write_text(NAIVE_APPLICATION)
     web.run("touch naive.log; gunicorn --workers 2 --preload naive:app &>>naive.log &")
     wait_for_log(web, "naive.log", "Booting worker", 2)
     assert "Internal Server Error" in get(8000)
