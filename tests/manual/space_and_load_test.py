@@ -8,14 +8,12 @@ import pytest
 
 from pages import Shell
 
-TOOLS = ("etcdctl", "jq")
 
-
-@pytest.mark.skipif(not all(map(shutil.which, TOOLS)), reason=f"needs {TOOLS}")
+@pytest.mark.skipif(not shutil.which("jq"), reason="needs jq")
 def test_space_and_load(tmp_path: pathlib.Path) -> None:
     with Shell(tmp_path) as shell:
         said = shell.follow("space-and-load.md")
     print(said)
     assert re.search(r" 67% +10 +/registry/pods/\n", said), said
     assert re.search(r" 1 +keyspace users\n", said), said
-    assert re.search(r"firn.v1  user:\n", said) and '"etcdserverpb.KV/Put"' in said, said
+    assert re.search(r"firn.v1  user:\n", said) and '"etcdserverpb.KV/Txn"' in said, said
