@@ -106,7 +106,7 @@ struct Options {
   bool in_memory = false;
 
   // Open without locking, background work or any file changes, to inspect a copy or a checkpoint.
-  // Fails with kBusy while a writer has the database open; open a checkpoint instead. A later
+  // Fails with kBusy while a writer has the database open; use a Reader instead. A later
   // writer affects reads only if it deletes a table that could not be kept open (beyond 1,024
   // tables, or half the descriptor limit); those reads return kBusy.
   //

@@ -37,7 +37,7 @@ struct PeerReply {
   std::string defers_to{};
   // Set by a node that takes etcd's data over: its own files while it waits, then the founder's.
   std::optional<EtcdPosition> origin{};
-  std::string summary{};  // An encoded MemberSummary. Empty up to commit d329edb4.
+  std::string summary{};  // An encoded MemberSummary. Empty below supported level 3.
   // Only the client port carries these: the advertised address, and a waiting node's --join list.
   std::string peer_address{};
   std::vector<std::string> awaited_addresses{};
