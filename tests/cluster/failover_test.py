@@ -3,6 +3,7 @@
 linearizability."""
 import asyncio
 import itertools
+import re
 
 from cluster import Cluster
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
@@ -63,6 +64,9 @@ async def test_killing_the_leader_of_three_loses_no_acknowledged_write(grown):
         after = await until_async(status_if_caught_up, "the killed node catches up")
         assert (after.cluster_id, after.node_id) == (before.cluster_id, before.node_id)
         assert after.term > before.term
+        await until_async(lambda: any(int(term) > before.term
+                                      for term in re.findall(r"leads in term (\d+)", killed.log())),
+                          "the log names the new leader")
         for endpoint in cluster.endpoints:  # A node scans its own store.
             stored = {entry.key: entry.value async for entry in client.scan(endpoint=endpoint)}
             assert stored == load.acknowledged, endpoint

@@ -27,9 +27,13 @@ void ClusterObserver::Observe() {
   if (setup_.ask) {
     survey_.Poll(report);
   }
-  const MutexLock lock(mutex_);
-  events_.NoteConditions(conditions_.NoteReport(report));
-  events_.Note(report);
+  std::vector<NodeEvent> events;
+  {
+    const MutexLock lock(mutex_);
+    events_.NoteConditions(conditions_.NoteReport(report));
+    events = events_.Note(report);
+  }
+  setup_.log.Write(events);
 }
 
 void ClusterObserver::NoteStatus(const ReplicaStatus& status) {

@@ -25,4 +25,13 @@ void ConditionLog::Write(const ConditionChanges& changes) const {
   }
 }
 
+void ConditionLog::Write(const std::vector<NodeEvent>& events) const {
+  for (const NodeEvent& event : events) {
+    if (event.kind == "election" || event.kind == "member" || event.kind == "snapshot" ||
+        event.kind == "stall") {
+      net::Log(net::LogLevel::kInfo, event.kind, {{"what", event.text}});
+    }
+  }
+}
+
 }  // namespace firn::server

@@ -40,9 +40,9 @@ ConditionTexts TextsOf(const NodeCondition& condition) {
 
 }  // namespace
 
-void EventLog::Note(const NodeReport& report) {
+std::vector<NodeEvent> EventLog::Note(const NodeReport& report) {
   if (!report.startup_status.empty()) {
-    return;
+    return {};
   }
   unix_time_ = report.activity.recent.ended_at;
   State now{{}, report.store, report.cluster_level};
@@ -78,6 +78,7 @@ void EventLog::Note(const NodeReport& report) {
     Add("node", false, "the cluster level rose to " + std::to_string(now.cluster_level));
   }
   state_ = std::move(now);
+  return std::exchange(added_, {});
 }
 
 void EventLog::NoteMembership(const State& before, const State& now) {
@@ -122,6 +123,7 @@ void EventLog::AddConditionEvents() {
 
 void EventLog::Add(std::string_view kind, bool is_problem, std::string text) {
   events_.push_back({unix_time_, kind, is_problem, std::move(text)});
+  added_.push_back(events_.back());
   if (events_.size() > kEventsMax) {
     events_.pop_front();
   }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/status/condition_detector.h"
 #include "server/status/node_report.h"
@@ -29,8 +30,8 @@ class EventLog {
  public:
   // They become events at the next report.
   void NoteConditions(const ConditionChanges& changes);
-  // Ignores the reports of a starting node.
-  void Note(const NodeReport& report);
+  // Returns the new events. Ignores the reports of a starting node.
+  std::vector<NodeEvent> Note(const NodeReport& report);
   const std::deque<NodeEvent>& events() const { return events_; }  // Oldest first.
 
   static constexpr std::size_t kEventsMax = 100;
@@ -47,6 +48,7 @@ class EventLog {
   void Add(std::string_view kind, bool is_problem, std::string text);
 
   std::deque<NodeEvent> events_;
+  std::vector<NodeEvent> added_;  // By the current report.
   ConditionChanges pending_;
   std::optional<State> state_;
   Term leader_term_{};  // The last term with a known leader.
