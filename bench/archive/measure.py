@@ -5,6 +5,7 @@ Needs `minio` and `curl` on PATH. The step `python` also needs the packages firn
 import argparse
 import collections
 import contextlib
+import json
 import os
 import pathlib
 import random
@@ -69,9 +70,11 @@ class Steps:
     def __init__(self, options: argparse.Namespace, folder: pathlib.Path, endpoint: str) -> None:
         self._options, self._folder, self._endpoint = options, folder, endpoint
         self.rows: dict[tuple[str, str], list[float]] = collections.defaultdict(list)
+        self.runs: list[dict[str, object]] = []
 
     def _add(self, row: str, figures: Figures) -> None:
         print(row, figures, file=sys.stderr)
+        self.runs.append({"name": row, "system": "firn", "figures": figures})
         for name, value in figures.items():
             self.rows[row, name].append(value)
 
@@ -177,6 +180,7 @@ def main() -> None:
     parser.add_argument("--gigabytes", type=float, nargs="+", default=[1, 10])
     parser.add_argument("--megabytes", type=int, nargs="+", default=[300, 600])
     parser.add_argument("--repeats", type=int, default=3)
+    parser.add_argument("--json", type=pathlib.Path, help="also write every run to this file")
     options = parser.parse_args()
     with contextlib.ExitStack() as stack:
         folder = options.data or pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
@@ -188,6 +192,8 @@ def main() -> None:
                 spread = f" ({min(values):.3g} to {max(values):.3g})" if len(values) > 1 else ""
                 print(f"{row:34} {name:22} {statistics.median(values):.4g}{spread}", flush=True)
             run.rows.clear()
+    if options.json:
+        options.json.write_text(json.dumps({"runs": run.runs}))
 
 
 if __name__ == "__main__":

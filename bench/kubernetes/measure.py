@@ -137,6 +137,7 @@ def main() -> None:
                         help="deploy and update many different applications")
     parser.add_argument("--history", type=path, metavar="FILE",
                         help="save all writes of the last run, as a set for firn-bench-records")
+    parser.add_argument("--json", type=path, metavar="FILE", help="also write every run")
     for name, default, text in (("nodes", 1000, "simulated nodes"), ("pods", 3000, "pods to start"),
                                 ("runs", 1, "runs per store; the table has medians"),
                                 ("rest", 0, "idle seconds before disk and RSS are read"),
@@ -151,6 +152,10 @@ def main() -> None:
     options.folder.mkdir(parents=True, exist_ok=True)
     programs = [program for program in (options.firn, options.baseline) if program]
     runs = [[measure(program, options) for program in programs] for _ in range(options.runs)]
+    if options.json:
+        options.json.write_text(json.dumps({"runs": [
+            {"name": "control plane", "system": program.name, "figures": figures}
+            for run in runs for program, figures in zip(programs, run)]}))
     columns = [program.name for program in programs] + (["ratio"] if options.baseline else [])
     print(f"| {options.nodes} nodes, {options.pods} pods | {' | '.join(columns)} |")
     print("|---" * (1 + len(columns)) + "|")

@@ -31,12 +31,16 @@ void Generate(std::size_t total_bytes, std::size_t row_bytes) {
   }
 }
 
+const EngineKind& RocksDb() {
+  const auto found = std::ranges::find(EngineKinds(), "rocksdb", &EngineKind::name);
+  Require(found != EngineKinds().end(), "this build has no RocksDB");
+  return *found;
+}
+
 // Four memtables get all the memory. The key is cut from the line, which is not parsed.
 void PutRows(const std::string& path, const std::string& directory, std::size_t memory_bytes,
              std::size_t batch_rows) {
-  const auto rocksdb = std::ranges::find(EngineKinds(), "rocksdb", &EngineKind::name);
-  Require(rocksdb != EngineKinds().end(), "this build has no RocksDB");
-  const std::unique_ptr<Engine> engine = rocksdb->open(
+  const std::unique_ptr<Engine> engine = RocksDb().open(
       {.directory = directory,
        .compression = Compression::kLz4,
        .default_options = true,
@@ -67,9 +71,12 @@ int main(int argc, char** argv) try {
     firn::bench::Generate(std::stoull(words[1]), std::stoull(words[2]));
   } else if (words.size() == 5 && words[0] == "put") {
     firn::bench::PutRows(words[1], words[2], std::stoull(words[3]), std::stoull(words[4]));
+  } else if (words.size() == 1 && words[0] == "version") {
+    std::puts(firn::bench::RocksDb().version.c_str());
   } else {
-    std::fputs("usage: generate BYTES ROW_BYTES | put FILE DIRECTORY MEMORY_BYTES BATCH_ROWS\n",
-               stderr);
+    std::fputs(
+        "usage: generate BYTES ROW_BYTES | put FILE DIRECTORY MEMORY_BYTES BATCH_ROWS | version\n",
+        stderr);
     return 2;
   }
   return 0;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Times `firn load` and RocksDB's puts in turn on the same unsorted rows, and prints medians."""
 import argparse
+import json
 import os
 import pathlib
 import shutil
@@ -10,10 +11,11 @@ import tempfile
 import time
 
 MIB = 1 << 20
+FIGURES = ("seconds", "cpu_seconds", "rss_peak_mib", "database_mib")
 
 
 def measure(command: list[str], database: pathlib.Path) -> tuple[float, ...]:
-    """Returns the seconds, the CPU seconds, and the MiB of peak RSS and of the database."""
+    """Returns the FIGURES."""
     os.sync()
     start = time.monotonic()
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
@@ -34,6 +36,7 @@ def main() -> None:
     parser.add_argument("--row-bytes", type=int, default=1000)
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--folder", default="/var/tmp", help="on the disk to measure")
+    parser.add_argument("--json", type=pathlib.Path, help="also write every run to this file")
     flags = parser.parse_args()
     jobs, memory = str(flags.programs / "firn-bench-load"), str(flags.memory * MIB)
     with tempfile.TemporaryDirectory(dir=flags.folder) as folder:
@@ -52,6 +55,11 @@ def main() -> None:
     for name, results in zip(commands, zip(*runs)):
         medians = (statistics.median(column) for column in zip(*results))
         print("| {} | {:.1f} | {:.1f} | {:.0f} | {:.0f} |".format(name, *medians))
+    if flags.json:
+        flags.json.write_text(json.dumps({
+            "versions": {"rocksdb": subprocess.check_output([jobs, "version"], text=True).strip()},
+            "runs": [{"name": "load", "system": name, "figures": dict(zip(FIGURES, result))}
+                     for results in runs for name, result in zip(commands, results)]}))
 
 
 if __name__ == "__main__":

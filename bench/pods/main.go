@@ -21,7 +21,7 @@ type options struct {
 	garbage                        int64
 	rate                           float64
 	duration, compactEvery, quiet  time.Duration
-	memory, data, slowdown         string
+	memory, data, slowdown, json   string
 	steps, disks                   []string
 	firnArguments, programs        []string
 }
@@ -43,6 +43,7 @@ func parseOptions() (*options, error) {
 		"directory that keeps the stores for later runs (default a temporary one in /var/tmp)")
 	flag.StringVar(&o.slowdown, "slowdown", "",
 		"path of firn-bench-slowdown.so (default beside the first program)")
+	flag.StringVar(&o.json, "json", "", "also write the figures to this file")
 	flag.Func("firn-argument", "extra argument of firn serve; repeatable", func(word string) error {
 		o.firnArguments = append(o.firnArguments, word)
 		return nil
@@ -123,15 +124,18 @@ func measure(o *options) error {
 			return fmt.Errorf("%s: %w", program, err)
 		}
 		for _, disk := range o.disks {
-			c := &column{heading: filepath.Base(program) + ", " + disk + " disk", cells: map[string]string{}}
+			c := newColumn(filepath.Base(program), disk+" disk")
 			columns = append(columns, c)
 			s := &server{options: o, program: program, isSlowDisk: disk == "slow"}
 			if err := (&benchmark{o, s, pods, c}).run(); err != nil {
-				return fmt.Errorf("%s: %w", c.heading, err)
+				return fmt.Errorf("%s: %w", c.heading(), err)
 			}
 		}
 	}
-	return nil
+	if o.json == "" {
+		return nil
+	}
+	return writeJSON(o.json, columns)
 }
 
 // measureInDirectory removes a temporary directory even after an interrupt.

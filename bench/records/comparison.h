@@ -6,21 +6,21 @@
 #include <algorithm>
 #include <cmath>
 #include <optional>
-#include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "stats.h"
 
 namespace firn::bench {
 
+using OrderedFigures = std::vector<std::pair<std::string, double>>;
+
 class Comparison {
  public:
-  // Takes the result of MeasureRows.
-  void AddRun(const std::string& engine, const std::string& lines) {
-    std::istringstream in(lines);
-    for (std::string row, value; std::getline(in, row, '\t') && std::getline(in, value);) {
-      samples_.Add(engine, {{row, std::stod(value)}});
+  void AddRun(const std::string& engine, const OrderedFigures& figures) {
+    for (const auto& [row, value] : figures) {
+      samples_.Add(engine, {{row, value}});
       if (!Contains(rows_, row)) {
         rows_.push_back(row);
       }

@@ -11,6 +11,7 @@
 #include <exception>
 #include <filesystem>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <sstream>
 #include <string>
 
@@ -26,13 +27,14 @@ namespace {
 constexpr const char* kUsage = R"(usage: firn-bench-records SETS_DIRECTORY [OPTION VALUE]...
   --sets a,b        Default: every NAME.bin in the directory, which datasets.py fills
   --engines a,b     Default: firn,firn-lz4,firn-zstd,lz4,lz4-blob,zdict,zdict-blob,lmdb
-  --rows 'a|b'      Besides the load, run only rows whose names contain one of these.
+  --rows 'a|b'      Besides the load, run only rows whose names contain one of these; $ ends a name.
                     Default: 'hot|5x', which omits 'get, disk' and 'settled'
   --repeats 3       Interleaved runs of each engine
   --effort 4        Scales the length of each row
   --megabytes 0     Copy each set under different prefixes until it has this size
   --equal memory    What Firn and RocksDB have equally in 5x and disk rows: memory or cache
   --sync 100        Firn's sync_interval in milliseconds. With 0 it never syncs, like the others
+  --json FILE       Also write every figure of every run to this file
   --data /var/tmp   Parent directory of the databases)";
 
 using FlagValues = std::map<std::string, std::string>;
@@ -41,7 +43,8 @@ using FlagValues = std::map<std::string, std::string>;
 FlagValues ParseFlags(const Strings& arguments) {
   FlagValues flags = {{"--sets", ""},         {"--engines", ""},     {"--rows", "hot|5x"},
                       {"--repeats", "3"},     {"--effort", "4"},     {"--megabytes", "0"},
-                      {"--data", "/var/tmp"}, {"--equal", "memory"}, {"--sync", "100"}};
+                      {"--data", "/var/tmp"}, {"--equal", "memory"}, {"--sync", "100"},
+                      {"--json", ""}};
   Require<UsageError>(arguments.size() % 2 == 1 && !arguments[0].starts_with('-'), kUsage);
   for (std::size_t i = 1; i < arguments.size(); i += 2) {
     Require<UsageError>(flags.contains(arguments[i]), arguments[i] + " is unknown\n" + kUsage);
@@ -105,8 +108,17 @@ Compression CodecOf(const std::string& engine) {
   return uses_zstd ? Compression::kZstd : Compression::kLz4;
 }
 
-std::string MeasureInChild(const RecordSet& set, const std::string& engine,
-                           const FlagValues& flags) {
+OrderedFigures ParseFigures(const std::string& lines) {
+  OrderedFigures figures;
+  std::istringstream in(lines);
+  for (std::string row, value; std::getline(in, row, '\t') && std::getline(in, value);) {
+    figures.emplace_back(row, std::stod(value));
+  }
+  return figures;
+}
+
+OrderedFigures MeasureInChild(const RecordSet& set, const std::string& engine,
+                              const FlagValues& flags) {
   const ScratchDirectory scratch(flags.at("--data"));
   const RecordsJob job{.set = set,
                        .engine = *KindOf(engine),
@@ -132,7 +144,7 @@ std::string MeasureInChild(const RecordSet& set, const std::string& engine,
   }
   int status = 0;
   Require(child > 0 && ::waitpid(child, &status, 0) == child && status == 0, engine + " failed");
-  return ReadFile(figures);
+  return ParseFigures(ReadFile(figures));
 }
 
 int Main(const Strings& arguments) {
@@ -143,7 +155,9 @@ int Main(const Strings& arguments) {
   engines = Select(flags.at("--engines"), engines);
   const Strings sets = Select(flags.at("--sets"), SetsIn(arguments[0]));
   const auto repeats = static_cast<int>(NumberOf(flags, "--repeats"));
+  nlohmann::json report;
   for (const EngineKind& kind : EngineKinds()) {
+    report["versions"][kind.name] = kind.version;
     std::printf("%s %s, ", kind.name.c_str(), kind.version.c_str());
   }
   std::printf("%s\n%s\nMedians of %d runs; lower is better. A ratio above 1 favors Firn.\n\n",
@@ -154,7 +168,12 @@ int Main(const Strings& arguments) {
     for (int repeat = 0; repeat < repeats; ++repeat) {
       for (const std::string& engine : engines) {
         if (!engine.ends_with(kBlobSuffix) || set.blob_bytes() >= set.bytes() / 10) {
-          comparison.AddRun(engine, MeasureInChild(set, engine, flags));
+          const OrderedFigures measured = MeasureInChild(set, engine, flags);
+          comparison.AddRun(engine, measured);
+          Figures figures(measured.begin(), measured.end());
+          figures["data bytes"] = static_cast<double>(set.bytes());
+          figures["record bytes"] = static_cast<double>(set.mean_bytes());
+          report["runs"].push_back({{"name", name}, {"system", engine}, {"figures", figures}});
         }
       }
     }
@@ -163,6 +182,9 @@ int Main(const Strings& arguments) {
     std::puts(comparison.FinishSet(title, engines, /*is_in_summary=*/name != "random").c_str());
   }
   std::fputs(comparison.Summary().c_str(), stdout);
+  if (!flags.at("--json").empty()) {
+    WriteFile(flags.at("--json"), report.dump(2) + "\n");
+  }
   return 0;
 }
 

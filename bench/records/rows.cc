@@ -133,7 +133,8 @@ class RecordRows {
   }
 
   bool IsSelected(const std::string& row) const {
-    return std::ranges::any_of(job_.rows, [&](auto& part) { return row.find(part) != row.npos; });
+    const std::string text = row + "$";
+    return std::ranges::any_of(job_.rows, [&](auto& part) { return text.find(part) != text.npos; });
   }
 
   // Firn's budget, if RocksDB has `bytes` for its cache and memtables.

@@ -4,6 +4,7 @@
 Needs h2load (nghttp2-client) and a recent Go, which builds etcd and load.go in --folder."""
 import argparse
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -22,6 +23,7 @@ H2LOAD = {"h2load-get": ("etcdserverpb.KV/Range", GET), "h2load-put": ("etcdserv
           "firn.v1-get": ("firn.v1.KVService/Get", GET),
           "firn.v1-put": ("firn.v1.KVService/Put", PUT)}
 LOADS = ["clientv3-get", "clientv3-put", "clientv3-watch", *H2LOAD]
+FIGURES = ("requests_per_second", "p99_ms", "server_cpu_us")
 
 
 def build(folder: pathlib.Path) -> None:
@@ -79,6 +81,7 @@ def h2load(load: str, address: str, *limit: str) -> list[int]:
 
 
 def measure(program: pathlib.Path, load: str, options: argparse.Namespace) -> list[float]:
+    """Returns the FIGURES."""
     with serve(program, options.folder) as (pid, address, own):
         if load.startswith("firn"):
             address = own
@@ -101,17 +104,23 @@ def main() -> None:
     parser.add_argument("--loads", nargs="*", choices=LOADS, default=LOADS)
     parser.add_argument("--seconds", type=int, default=2)
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--json", type=pathlib.Path, help="also write every run to this file")
     options = parser.parse_args()
     build(options.folder)
     print("| load | server | requests/s (range) | p99, ms | server CPU, µs |\n" + "|---" * 5 + "|")
+    report: list[dict[str, object]] = []
     for load in options.loads:
         programs = options.programs + ([] if load.startswith("firn") else [options.folder / "etcd"])
         rounds = [[measure(program, load, options) for program in programs]
                   for _ in range(options.rounds)]
         for program, runs in zip(programs, zip(*rounds)):
+            report += ({"name": load, "system": program.name, "figures": dict(zip(FIGURES, run))}
+                       for run in runs)
             rate, p99, cpu = map(statistics.median, zip(*runs))
             print(f"| {load} | {program.name} | {rate:,.0f} ({min(runs)[0]:,.0f} to "
                   f"{max(runs)[0]:,.0f}) | {p99:.1f} | {cpu:,.1f} |", flush=True)
+    if options.json:
+        options.json.write_text(json.dumps({"runs": report}))
 
 
 if __name__ == "__main__":

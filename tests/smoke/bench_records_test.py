@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the benchmark of real records on a tiny generated set."""
+import json
 import os
 import re
 import struct
@@ -35,6 +36,15 @@ def test_runs_the_disk_and_settled_rows_on_request(tmp_path: Path) -> None:
     result = run(tmp_path, "--engines", "firn", "--rows", "disk|settled")
     for row in ("get, disk: us", "get, disk: KiB read", "settled: space / data"):
         assert re.search(rf"^{row} +\d", result.stdout, re.M), result.stderr
+
+
+def test_writes_every_run_of_a_row_that_is_named_to_its_end(tmp_path: Path) -> None:
+    run(tmp_path, "--engines", "firn", "--rows", "get, hot$", "--repeats", "2",
+        "--json", str(tmp_path / "runs.json"))
+    runs = json.loads((tmp_path / "runs.json").read_text())["runs"]
+    assert [(each["name"], each["system"]) for each in runs] == [("tiny", "firn")] * 2
+    assert {name for name in runs[0]["figures"] if "get" in name} == {
+        "get, hot: us", "get, hot: CPU us"}
 
 
 def test_leaves_random_values_out_of_the_summary(tmp_path: Path) -> None:
