@@ -25,18 +25,18 @@ unpack_proxies() {
   unpack_packages build/proxies haproxy nginx
 }
 
-has_recent_go() { # anywhere on PATH, where the tests look too
+find_recent_go() { # prints its path, from anywhere on PATH, where the tests look too
   local go version
   while read -r go; do
     version=$(GOTOOLCHAIN=local "$go" env GOVERSION)
-    printf '%s\n' "go${GO_VERSION%.*}" "$version" | sort -CV && return
+    printf '%s\n' "go${GO_VERSION%.*}" "$version" | sort -CV && echo "$go" && return
   done < <(which -a go)
   return 1
 }
 
 # etcd needs a later Go than Debian's. Any Go can download one, as a module.
 provide_go() {
-  has_recent_go && return
+  find_recent_go >/dev/null && return
   provide_program go golang-go
   say "downloading Go $GO_VERSION"
   local module
@@ -106,12 +106,17 @@ provide_patroni() {
   fi
 }
 
+provide_from_conda() { # NAME PACKAGE: installs it in build/NAME
+  compgen -G "build/$1/conda-meta/${2%=*}-*.json" >/dev/null && return 0
+  say "installing $2"
+  micromamba create -qy -p "$PWD/build/$1" -c conda-forge "$2"
+}
+
 # Debian has neither MinIO nor SeaweedFS. Without micromamba, their tests skip.
 provide_object_store() { # PROGRAM PACKAGE
   command -v "$1" >/dev/null && return 0
   command -v micromamba >/dev/null || return 0
-  say "installing $2"
-  micromamba create -qy -p "$PWD/build/$1" -c conda-forge "$2"
+  provide_from_conda "$@"
 }
 
 provide_node_modules() { # the headers for the Node.js module, and its linters

@@ -3,7 +3,6 @@
 firn_python_test(manual.reference quick PYTEST reference_test.py)
 firn_python_test(manual.readme quick PYTEST readme_test.py ENVIRONMENT ${FIRN_CONSUMER_ENVIRONMENT})
 firn_python_test(manual.options quick PYTEST options_test.py)
-firn_python_test(manual.results quick PYTEST results_test.py)
 firn_python_test(manual.load quick PYTEST load_test.py)
 firn_python_test(manual.dump quick PYTEST dump_test.py)
 firn_python_test(manual.archive processes PYTEST archive_test.py)

@@ -10,6 +10,8 @@ firn_python_test(smoke.sample_conversation quick SCRIPT sample_conversation.py $
 firn_python_test(smoke.bench_cluster.rows quick PYTEST bench_cluster_test.py -k every_row)
 firn_python_test(smoke.kill.timed timed PYTEST kill_test.py)
 firn_python_test(smoke.bench_pods outside PYTEST bench_pods_test.py)
+firn_python_test(smoke.bench_figures quick PYTEST bench_figures_test.py)
+firn_python_test(smoke.bench_figures.trial outside PYTEST bench_figures_trial_test.py)
 firn_python_test(smoke.browser outside PYTEST browser_test.py)
 firn_python_test(smoke.keys quick PYTEST keys_test.py -k "not real_etcd and not many")
 firn_python_test(smoke.keys.all extended PYTEST keys_test.py -k "real_etcd or many")

@@ -3,15 +3,8 @@
 import html.parser
 import json
 import os
-import pathlib
-import re
 import signal
 import subprocess
-import sys
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
-
-import tables
 
 PROGRAM = os.environ["FIRN_BENCH_PROGRAM"]
 SECONDS_MAX = 240
@@ -106,9 +99,7 @@ def test_every_engine_has_every_row(scratch, tmp_path):
             assert row["row"] in text
         if len(engines) > 1 and "better_peer" in row and "firn" in row["engines"]:
             assert row["ratio"] > 0
-    results = tables.updated(markdown, [markdown])
-    assert "| fillseq | us/op | firn | " in results
-    assert not re.search(r"(?m)^\|.*\d/\d", results)
+    assert "| fillseq | us/op | " in markdown
     page = Tags()
     page.feed((tmp_path / "rows.html").read_text("utf-8"))
     assert page.counts["svg"] > 5

@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The generated blocks of the pages: tables, with sentences that state their sizes."""
+import statistics
+
+from . import markdown
+from .comparisons import Table, large_size, rival
+from .markdown import median, number, percent, ratio, side_by_side
+from .parts import DEFAULT_MEMORY_MIB, DEFAULT_TICK_MS
+from .record_sets import SETS
+from .results import Result, Results
+
+CHART = "performance.svg"
+CHART_TEXT = "Ratios of Firn to RocksDB, LMDB and etcd, from the tables of the performance page"
+
+
+def runs_of(count: float) -> str:
+    return "one run" if count == 1 else f"medians of {count} interleaved runs"
+
+
+def machine_of(result: Result) -> str:
+    return "{cores} cores ({cpu}) with {memory_gib} GiB of memory".format(**result.machine)
+
+
+def conditions(results: Results) -> str:
+    engine = results["engine"]
+    syncs = engine.runs["fillsync over a raw loop"]["raw_sync_p50_us"]["firn"]
+    return (f"All figures are for the release build of Firn {engine.version}, on "
+            f"{machine_of(engine)},\n{engine.machine['system']} and "
+            f"{engine.machine['file_system']}. The disk syncs 4 KiB in {median(syncs)} µs.\n\n"
+            f"![{CHART_TEXT}]({CHART})")
+
+
+def records(results: Results, tables: dict[str, Table]) -> str:
+    def of_sets(figure: str) -> list[float]:
+        return [statistics.median(results["records"].runs[name][figure]["firn"]) for name in SETS]
+
+    data = of_sets("data bytes")
+    sets = markdown.table(["set", *SETS], [
+        ["mean record, bytes", *map(number, of_sets("record bytes"))],
+        ["data, MB", *(number(size / 1e6) for size in data)],
+        ["on Firn's disk", *map(percent, of_sets("load and compaction: space / data"))],
+        ["Firn's cached get, µs", *map(number, of_sets("get, hot: us"))],
+        ["Firn's put during the load, µs", *map(number, of_sets("load: us"))]])
+    return "\n\n".join([
+        f"Figures are {runs_of(results['records'].sizes['repeats'])}. The *small budget* is a "
+        f"fifth of the data: {min(data) / 5e6:.0f} to {max(data) / 5e6:.0f} MB.\nThe rows with "
+        f"{large_size(results)} are {runs_of(results['large-records'].sizes['repeats'])} on copies "
+        "of a set, again with a fifth of that as the budget.",
+        sets, *(markdown.ratios_by_set(tables[name]) for name in ("lz4", "zstd", "lmdb"))])
+
+
+def archive_blocks(result: Result, compared: Table) -> dict[str, str]:
+    def values(name: str, figure: str) -> list[float]:
+        return result.runs[name][figure]["firn"]
+
+    sizes = result.sizes
+    loss = markdown.table(["puts a second", "least lost, s", "most lost, s"], (
+        [label, *(number(pick(values(f"destroyed at {rate} puts/s", "lost_s")))
+                  for pick in (min, max))]
+        for rate, label in (("10000", "10,000"), ("500000", "500,000"), ("peak", "at full speed"))))
+    cold, empty = (f"{sizes['gigabytes']:g}GB, {row}" for row in ("a tenth local", "empty machine"))
+    return {
+        "archive":
+            f"The proxy adds {sizes['delay']} ms to each request. Figures are "
+            f"{runs_of(sizes['repeats'])}, with {sizes['entries']:,} random keys.\n\n"
+            f"{side_by_side(compared)}\n\nA destroyed machine loses its last writes:\n\n{loss}",
+        "cold": markdown.table([f"{sizes['gigabytes']:g} GB of data", "Firn"], (
+            [label, median(values(name, figure))] for label, name, figure in (
+                ("random get, µs", cold, "cold_get_us"),
+                ("requests for a random get, mean", cold, "cold_get_requests"),
+                ("requests for a random get, maximum", cold, "cold_get_requests_max"),
+                ("requests for a repeated get", cold, "hot_get_requests"),
+                ("requests for a missing key", cold, "miss_requests"),
+                ("peak RSS after a scan, MiB", cold, "rss_peak_mib"),
+                ("open and first get on an empty machine, s", empty, "first_get_s"),
+                ("requests for that open", empty, "requests"),
+                ("downloads for that open, MB", empty, "downloaded_mb")))),
+        "transfers": markdown.table(
+            [f"{sizes['megabytes']} MB of data", "uploaded", "downloaded", "peak size of the tables"],
+            ([label, *(median(values(f"{sizes['megabytes']}MB, {name}", figure))
+                       for figure in ("uploaded_each", "downloaded_each", "tables_peak_each"))]
+             for label, name in (("no local limit", "all local"),
+                                 ("a quarter of the data as the limit", "a quarter local"))))}
+
+
+def failed_requests(result: Result) -> str:
+    return "".join(f"\nIn `{name}`, {sum(counts):,.0f} requests to {system} failed."
+                   for name, figures in result.runs.items()
+                   for system, counts in figures["failed"].items() if any(counts))
+
+
+def captions(results: Results) -> dict[str, str]:
+    engine, load, node, cluster, pods, kubernetes = (
+        results[name].sizes for name in ("engine", "load", "node", "cluster", "pods", "kubernetes"))
+    return {
+        "engine": f"There are {engine['entries']:,} keys, and the open replays "
+                  f"{engine['memtable-mib']} MiB of log. Figures are {runs_of(engine['repeats'])}.",
+        "load": f"The file has {load['input']} MiB in rows of {load['row-bytes']:,} bytes, and the "
+                f"memory budget is {load['memory']} MiB. Figures are {runs_of(load['runs'])}.",
+        "node": f"Figures are {runs_of(node['rounds'])} of {node['seconds']} s.",
+        "cluster": f"There are {cluster['keys']:,} keys. Both servers use Firn's default heartbeat "
+                   f"of {DEFAULT_TICK_MS} ms. Figures are {runs_of(cluster['repeats'])} of "
+                   f"{cluster['seconds']} s.{failed_requests(results['cluster'])}",
+        "pods": f"Both servers hold {pods['pods']:,} pods, and Firn has its default budget of "
+                f"{DEFAULT_MEMORY_MIB} MiB. The peak is the rate of {pods['in-flight']} writers.\n"
+                f"Each load runs for {pods['duration']} s, with a Compact every "
+                f"{pods['compact-every']} s. Figures are {runs_of(pods['runs'])}.",
+        "kubernetes": f"{rival(results, 'kubernetes')} registers {kubernetes['nodes']:,} nodes and "
+                      f"starts {kubernetes['pods']:,} pods. "
+                      f"Figures are {runs_of(kubernetes['runs'])}."}
+
+
+def performance_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
+    return {"conditions": conditions(results), "records": records(results, tables),
+            **archive_blocks(results["archive"], tables["archive"]),
+            **{name: f"{caption}\n\n{side_by_side(tables[name])}"
+               for name, caption in captions(results).items()},
+            "not-faster": markdown.not_faster(tables.values())}
+
+
+def readme_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
+    def line(text: str, name: str, label: str, unit: str) -> list[str]:
+        value = tables[name].row(label).ratio
+        return [text, tables[name].rival,
+                f"{ratio(value)}× as fast" if unit == "speed" else f"{1 / value:.0%} of the {unit}"]
+
+    lines = [line("cached gets of real records", "lz4", "cached: get", "speed"),
+             line("loading real records", "lz4", "load: time", "speed"),
+             line("real records on disk, compacted", "lz4", "space", "space"),
+             line("synced puts on three nodes, 64 in flight", "cluster",
+                  "64 in flight: puts a second", "speed"),
+             line(f"one member with {results['pods'].sizes['pods']:,} pods", "pods",
+                  "peak RSS, MiB", "peak RSS")]
+    return {"headline": markdown.table(["measured", "beside", "Firn"], lines, 2) + (
+        f"\n\nFirn {results['records'].version} at its default options, on "
+        f"{machine_of(results['records'])}.\n"
+        f"Figures for real records are geometric means of {len(SETS)} sets.")}

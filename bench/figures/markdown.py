@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Formats figures, and tables of them."""
+import math
+import statistics
+from collections.abc import Iterable, Sequence
+
+from .comparisons import Table
+from .record_sets import SETS
+
+NOT_FASTER_BELOW = 1.1  # A smaller gain is within what runs vary.
+
+
+def number(value: float) -> str:
+    """Rounds to three significant digits. A count gets no decimals."""
+    rounded = float(f"{value:.3g}")
+    decimals = 0 if value == int(value) else max(2 - math.floor(math.log10(abs(rounded))), 0)
+    return f"{rounded:,.{decimals}f}"
+
+
+def median(values: Sequence[float]) -> str:
+    return number(statistics.median(values))
+
+
+def ratio(value: float) -> str:
+    return f"{value:.{2 if value < NOT_FASTER_BELOW else 1 if value < 9.95 else 0}f}"
+
+
+def percent(share: float | None) -> str:
+    return "" if share is None else f"{share:.0%}"
+
+
+def table(head: Sequence[str], lines: Iterable[Sequence[str]], text_columns: int = 1) -> str:
+    """The columns after `text_columns` hold figures."""
+    rule = "|---" * text_columns + "|--:" * (len(head) - text_columns) + "|"
+    first, *others = ("".join(f"| {cell} " if cell else "| " for cell in cells) + "|"
+                      for cells in (head, *lines))
+    return "\n".join([first, rule, *others])
+
+
+def side_by_side(compared: Table) -> str:
+    return table(["measured", "Firn", compared.rival, "ratio", "spread"], (
+        [row.label, median(row.pairs[""].firn), median(row.pairs[""].rival), ratio(row.ratio),
+         percent(row.spread)] for row in compared.rows))
+
+
+def ratios_by_set(compared: Table) -> str:
+    return table([f"beside {compared.rival}", *SETS, "mean", "spread"], (
+        [row.label, *(ratio(row.pairs[name].ratio) if name in row.pairs else "" for name in SETS),
+         ratio(row.ratio), percent(row.spread)] for row in compared.rows))
+
+
+def not_faster(tables: Iterable[Table]) -> str:
+    lines = []
+    for compared in tables:
+        link = f"[{compared.section}](#{compared.section.lower().replace(' ', '-')})"
+        for row in compared.rows:
+            ratios = {name: pair.ratio for name, pair in row.pairs.items()
+                      if pair.ratio < NOT_FASTER_BELOW}
+            if ratios:
+                sets = "all" if len(ratios) == len(SETS) else ", ".join(ratios)
+                lines.append([link, compared.rival, row.label, sets, ratio(min(ratios.values()))])
+    return (f"This table has every row of this page with a ratio below {NOT_FASTER_BELOW}.\n\n" +
+            table(["section", "beside", "measured", "on the sets", "lowest ratio"], lines, 4))

@@ -1,0 +1,192 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The parts of the measurement: which benchmark each runs, and at which sizes."""
+import dataclasses
+import pathlib
+import re
+import subprocess
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from .record_sets import LARGE_SETS, SETS, provide_sets
+from .results import FiguresError, Runs, Sizes
+from .runner import Runner, installed, script
+
+# How the versions of the rivals must begin. Debian's RocksDB and etcd are years older.
+REQUIRED_VERSIONS = {"rocksdb": "11.", "etcd": "3.7."}
+DEFAULT_MEMORY_MIB = 256  # Of firn serve. The benchmarks have defaults of their own.
+DEFAULT_TICK_MS = 50
+
+
+@dataclasses.dataclass
+class Measured:
+    versions: dict[str, str]
+    runs: list[dict[str, Any]]  # Each has a name, a system and figures.
+
+    def grouped_runs(self) -> Runs:
+        grouped: Runs = {}
+        for run in self.runs:
+            for figure, value in run["figures"].items():
+                systems = grouped.setdefault(run["name"], {}).setdefault(figure, {})
+                systems.setdefault(run["system"], []).append(float(f"{value:.4g}"))
+        return grouped
+
+    def checked_rivals(self, firn_version: str) -> dict[str, str]:
+        rivals = dict(self.versions)
+        if (firn := rivals.pop("firn", firn_version)) != firn_version:
+            raise FiguresError(f"the benchmark ran Firn {firn} instead of {firn_version}")
+        for name, start in REQUIRED_VERSIONS.items():
+            if not rivals.get(name, start).startswith(start):
+                raise FiguresError(f"the benchmark ran {name} {rivals[name]} instead of {start}x")
+        return rivals
+
+
+def version_of(program: pathlib.Path) -> str:
+    said = subprocess.check_output([program, "--version"], text=True)
+    if not (found := re.search(r"\d+\.\d+\.\d+|RELEASE\.\S+|DEVELOPMENT\.\S+", said)):
+        raise FiguresError(f"{program} --version names no version: {said}")
+    return found[0]
+
+
+def flags(sizes: Sizes, without: Iterable[str] = ()) -> list[str]:
+    return [word for name, value in sizes.items() if name not in without
+            for word in (f"--{name}", str(value))]
+
+
+def versions_in(report: Any, *names: str) -> dict[str, str]:
+    if missing := [name for name in names if name not in report["versions"]]:
+        raise FiguresError(f"the benchmark was built without {' and '.join(missing)}")
+    return {name: report["versions"][name] for name in names}
+
+
+def run_records(runner: Runner, sizes: Sizes, sets: Iterable[str], engines: str,
+                rows: Iterable[str]) -> Measured:
+    folder = provide_sets(runner, sizes["set-megabytes-max"], sizes["set-pods"])
+    report = runner.report(
+        runner.programs / "firn-bench-records", folder, "--sets", ",".join(sets),
+        "--engines", engines, "--rows", "|".join(rows), "--data", runner.data,
+        *flags(sizes, without=FULL_SETS))
+    return Measured(versions_in(report, "firn", "rocksdb", "lmdb"), report["runs"])
+
+
+def records(runner: Runner, sizes: Sizes) -> Measured:
+    return run_records(runner, sizes, SETS, "firn,lz4,lz4-blob,lmdb", [
+        "get, hot", "scan, hot", *(f"YCSB {workload}, hot$" for workload in "ABFE"),
+        "get, 5x$", "scan, 5x", "get, disk", "YCSB A, 5x"])
+
+
+def dictionaries(runner: Runner, sizes: Sizes) -> Measured:
+    return run_records(runner, sizes, SETS, "firn,firn-zstd,zdict,zdict-blob", ["get, 5x$"])
+
+
+def large_records(runner: Runner, sizes: Sizes) -> Measured:
+    return run_records(runner, sizes, LARGE_SETS, "firn,lz4,lz4-blob", ["get, 5x", "get, disk"])
+
+
+def engine(runner: Runner, sizes: Sizes) -> Measured:
+    # The page does not show the row that --minutes is for.
+    report = runner.report(runner.programs / "firn-bench", "--engines", "firn,rocksdb",
+                           "--family", "sync,classic,daily,open", "--minutes", 0.01,
+                           "--data", runner.data, *flags(sizes))
+    return Measured(versions_in(report, "firn", "rocksdb"), [
+        {"name": run["row"], "system": run["engine"], "figures": run["figures"]}
+        for run in report["runs"]])
+
+
+def load(runner: Runner, sizes: Sizes) -> Measured:
+    report = runner.report(*script("load/measure.py"), runner.programs, "--folder", runner.data,
+                           *flags(sizes))
+    return Measured(versions_in(report, "rocksdb"), report["runs"])
+
+
+def archive(runner: Runner, sizes: Sizes) -> Measured:
+    versions = {"minio": version_of(installed("minio"))}
+    return Measured(versions, runner.report(
+        *script("archive/measure.py"), runner.programs / "firn-bench-archive",
+        "--steps", "rates", "loss", "fill", "cold", "empty", "transfers", *flags(sizes))["runs"])
+
+
+def node(runner: Runner, sizes: Sizes) -> Measured:
+    etcd = runner.build_etcd()
+    return Measured({"etcd": version_of(etcd)}, runner.report(
+        *script("requests/measure.py"), runner.programs / "firn", "--folder", etcd.parent,
+        "--loads", "clientv3-get", "clientv3-put", "clientv3-watch", "h2load-get", "h2load-put",
+        *flags(sizes))["runs"])
+
+
+def cluster(runner: Runner, sizes: Sizes) -> Measured:
+    report = runner.report(
+        runner.programs / "firn-bench-cluster", "--nodes", 3, "--api", "etcd",
+        "--etcd", runner.build_etcd(), "--workload", "get,put,failover,restart",
+        "--in-flight", "1,64,1000", "--tick", DEFAULT_TICK_MS,
+        "--memory", f"{DEFAULT_MEMORY_MIB}MiB", "--data", runner.data, *flags(sizes))
+    for run in report["runs"]:
+        run["figures"]["failed"] = sum(run["errors"].values()) + run["figures"].get("missing", 0)
+    return Measured(versions_in(report, "firn", "etcd"), report["runs"])
+
+
+def pods(runner: Runner, sizes: Sizes) -> Measured:
+    etcd, program = runner.build_etcd(), runner.build_pods()
+    durations = ("duration", "compact-every", "quiet")
+    runs = []
+    for _ in range(int(sizes["runs"])):  # The first fills the stores.
+        runs += runner.report(
+            program, "--steps", "update,restart,list,compact", "--data", runner.data,
+            "--memory", f"{DEFAULT_MEMORY_MIB}MiB", *flags(sizes, without=("runs", *durations)),
+            *(f"--{name}={sizes[name]}s" for name in durations),
+            last=(runner.programs / "firn", etcd))["runs"]
+    for run in runs:
+        if run["figures"]["paced: events that never arrived"]:
+            raise FiguresError(f"{run['system']}'s watcher did not catch up, so its lag is unknown")
+    return Measured({"etcd": version_of(etcd)}, runs)
+
+
+def kubernetes(runner: Runner, sizes: Sizes) -> Measured:
+    etcd, server = runner.build_etcd(), installed("kube-apiserver")
+    return Measured({"etcd": version_of(etcd), "kubernetes": version_of(server)}, runner.report(
+        *script("kubernetes/measure.py"), runner.programs / "firn", etcd, server.parent,
+        "--folder", runner.data, *flags(sizes))["runs"])
+
+
+@dataclasses.dataclass(frozen=True)
+class Part:
+    measure: Callable[[Runner, Sizes], Measured]
+    minutes: int  # Roughly, on two cores.
+    gigabytes: int  # Of disk.
+    full: Sizes  # Mostly flags of the benchmark.
+    trial: Sizes  # What a trial replaces.
+
+    def sizes(self, is_trial: bool) -> Sizes:
+        return self.full | self.trial if is_trial else self.full
+
+
+FULL_SETS: Sizes = {"set-megabytes-max": 200, "set-pods": 450}
+TRIAL_SETS: Sizes = {"set-megabytes-max": 1, "set-pods": 9, "repeats": 1, "effort": 0}
+PARTS = {
+    "records": Part(records, 9, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
+    "dictionaries": Part(dictionaries, 5, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
+    "large-records": Part(large_records, 10, 8,
+                          FULL_SETS | {"repeats": 1, "effort": 16, "megabytes": 1340},
+                          TRIAL_SETS | {"megabytes": 3}),
+    "engine": Part(engine, 8, 4,
+                   {"repeats": 3, "entries": 2_000_000, "reads": 300_000, "syncs": 1000,
+                    "memtable-mib": 64, "cache-mib": 2048},
+                   {"repeats": 1, "entries": 5000, "reads": 300, "syncs": 10, "memtable-mib": 1}),
+    "load": Part(load, 2, 4, {"runs": 3, "input": 640, "row-bytes": 1000, "memory": 64},
+                 {"runs": 2, "input": 2}),
+    "archive": Part(archive, 6, 14,
+                    {"repeats": 3, "delay": 20, "entries": 4_000_000, "gigabytes": 1,
+                     "megabytes": 300},
+                    {"repeats": 1, "delay": 1, "entries": 20_000, "gigabytes": 0.02,
+                     "megabytes": 8}),
+    "node": Part(node, 2, 2, {"rounds": 3, "seconds": 3}, {"rounds": 1, "seconds": 1}),
+    "cluster": Part(cluster, 4, 4,
+                    {"repeats": 3, "rounds": 2, "keys": 10_000, "seconds": 2, "warm-up": 0.5},
+                    {"repeats": 1, "rounds": 1, "keys": 200, "seconds": 0.5, "warm-up": 0.1}),
+    "pods": Part(pods, 7, 12,
+                 {"runs": 3, "pods": 200_000, "in-flight": 256, "rate": 2000, "garbage": 1000,
+                  "duration": 15, "compact-every": 10, "quiet": 2},
+                 {"runs": 2, "pods": 600, "in-flight": 8, "rate": 100, "garbage": 50,
+                  "duration": 0.5, "compact-every": 0.2, "quiet": 0.3}),
+    "kubernetes": Part(kubernetes, 9, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
+                       {"runs": 1, "nodes": 5, "pods": 10}),
+}

@@ -1,0 +1,225 @@
+# SPDX-License-Identifier: Apache-2.0
+"""./dev figures: what it makes of results, and when it refuses to measure. It runs no benchmark."""
+import collections
+import dataclasses
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import xml.etree.ElementTree as ElementTree
+
+import pytest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT))
+
+from bench.figures import __main__ as command, conditions, markdown, pages
+from bench.figures.parts import PARTS, Measured
+from bench.figures.results import FiguresError, Result, read_results, write_results
+from bench.figures.runner import Runner
+
+MACHINE = {"cpu": "Z80", "cores": 2, "memory_gib": 8, "file_system": "ext4", "system": "Debian"}
+RIVALS = {"rocksdb": "11.1.0", "lmdb": "0.9.1", "etcd": "3.7.1", "kubernetes": "1.2.3"}
+
+
+class Systems(dict):
+    """Invents the runs that are asked for. In each, Firn is twice as good as its rival."""
+
+    def __init__(self, figure):
+        self._is_rate = figure.endswith("second")
+
+    def __missing__(self, system):
+        is_low = ("firn" in system) != self._is_rate
+        return self.setdefault(system, [9, 10, 11] if is_low else [20, 20, 20])
+
+
+class Figures(dict):
+    def __missing__(self, figure):
+        return self.setdefault(figure, Systems(figure))
+
+
+@pytest.fixture
+def results():
+    made = {name: Result("1.0.0", "abc", "def", MACHINE, dict(RIVALS), part.full, 1,
+                         collections.defaultdict(Figures)) for name, part in PARTS.items()}
+    for name in ("discarding bucket", "MinIO", "no archive"):
+        for figure in ("put_us", "put_cpu_us", "get_us"):
+            made["archive"].runs[name][figure]["firn"] = [2 if name == "no archive" else 1]
+    return made
+
+
+def rendered(folder, results):
+    return {path.name: text for path, text in pages.render(folder, results).items()}
+
+
+def losing_rows(files):
+    return re.findall(r"(?m)^\| \[.*", files["performance.md"])
+
+
+def test_ratios_favor_the_lower_cost_and_the_higher_rate(tmp_path, results):
+    files = rendered(tmp_path, results)
+    for line in ("| put, synced to disk, µs | 10 | 20 | 2.0 | 20% |",
+                 "| clientv3: gets a second | 20 | 10 | 2.0 | 20% |",
+                 "| 1.3 GB: get | 2.0 | | 2.0 | 2.0 | | | 2.0 | 20% |"):
+        assert line in files["performance.md"]
+    assert "| etcd 3.7.1 | 2.0× as fast |" in files["README.md"]
+    assert "| RocksDB 11.1.0 with LZ4 | 50% of the space |" in files["README.md"]
+    assert losing_rows(files) == []
+
+
+def test_every_ratio_below_the_threshold_is_listed_even_if_its_mean_is_above(tmp_path, results):
+    runs = results["records"].runs
+    runs["models"]["get, hot: us"]["lz4-blob"] = [5]  # The better RocksDB counts.
+    runs["shapes"]["get, hot: us"]["lz4"] = [10.9]
+    runs["cities"]["get, hot: us"]["lz4"] = [11.1]
+    results["pods"].runs["fast disk"]["events a second"]["etcd"] = [80]
+    files = rendered(tmp_path, results)
+    assert "| cached: get | 1.1 | 1.09 | 2.0 | 2.0 | 2.0 | 0.50 | 1.3 |" in files["performance.md"]
+    assert losing_rows(files) == [
+        "| [Real records](#real-records) | RocksDB 11.1.0 with LZ4 | cached: get | shapes, models "
+        "| 0.50 |",
+        "| [Many pods](#many-pods) | etcd 3.7.1 | peak: events a second | | 0.25 |"]
+
+
+def test_the_chart_adds_the_worst_row_and_cuts_nothing_off(tmp_path, results):
+    results["cluster"].runs["restart"]["restart_ms"]["firn"] = [2000]
+    chart = ElementTree.fromstring(rendered(tmp_path, results)["performance.svg"])
+    assert {"A cluster, restart of a node after kill -9", "0.01×", "1/128"} <= set(chart.itertext())
+    [worse] = chart.findall("*[@class='worse']")
+    assert float(worse.get("x")) > float(chart.find("*[@class='grid']").get("d")[1:].split()[0])
+
+
+def test_failed_requests_are_stated(tmp_path, results):
+    results["cluster"].runs["put 64"]["failed"] = {"firn": [0, 3], "etcd": [0, 0]}
+    page = rendered(tmp_path, results)["performance.md"]
+    assert re.findall(".* failed.", page) == ["In `put 64`, 3 requests to firn failed."]
+
+
+@pytest.mark.parametrize("value, text", [
+    (0, "0"), (0.009123, "0.00912"), (1.5, "1.50"), (3, "3"), (99.96, "100"), (40770.3, "40,800")])
+def test_numbers_have_three_digits(value, text):
+    assert markdown.number(value) == text
+
+
+def test_only_the_text_between_markers_changes(tmp_path):
+    page = tmp_path / "page.md"
+    page.write_text(f"above\n{pages.marked('a', 'old')}\nbetween\n{pages.marked('b')}\nbelow\n")
+    filled = pages.fill(page, {"b": "two", "a": r"one \1"})
+    assert filled == ("above\n<!-- figures: a -->\n\none \\1\n\n<!-- end of figures -->\nbetween\n"
+                      "<!-- figures: b -->\n\ntwo\n\n<!-- end of figures -->\nbelow\n")
+    with pytest.raises(FiguresError, match="'b', which is no block"):
+        pages.fill(page, {"a": ""})
+    page.write_text(f"<!-- figures: a -->\nprose that lost its end marker\n{pages.marked('b')}\n")
+    with pytest.raises(FiguresError, match="two lines once:\n<!-- figures: a -->"):
+        pages.fill(page, {"a": "", "b": ""})
+
+
+@pytest.mark.parametrize("change, what", [
+    ({"sources": "other"}, "sources"), ({"machine": MACHINE | {"cores": 4}}, "machine"),
+    ({"rivals": {"etcd": "3.7.2"}}, "etcd")])
+def test_parts_of_different_origins_make_no_page(tmp_path, results, change, what):
+    results["pods"] = dataclasses.replace(results["pods"], **change)
+    with pytest.raises(FiguresError, match=f"records and pods differ in {what}"):
+        pages.render(tmp_path, results)
+
+
+def test_a_figure_of_zero_makes_no_page(tmp_path, results):
+    results["engine"].runs["fillsync"]["us_per_op"]["firn"] = [0]
+    with pytest.raises(FiguresError, match="synced to disk.* measured nothing"):
+        pages.render(tmp_path, results)
+
+
+@pytest.mark.parametrize("name, version", [
+    ("rocksdb", "7.8.3"), ("rocksdb", "110.1.0"), ("etcd", "3.4.23"), ("firn", "0.9.0")])
+def test_other_versions_are_refused(name, version):
+    assert Measured(RIVALS | {"firn": "1.0.0"}, []).checked_rivals("1.0.0") == RIVALS
+    with pytest.raises(FiguresError, match=f"{version} instead of"):
+        Measured(RIVALS | {name: version}, []).checked_rivals("1.0.0")
+
+
+def test_only_the_products_sources_count(tmp_path):
+    def commit(path):
+        (tmp_path / path).parent.mkdir(exist_ok=True)
+        (tmp_path / path).write_text(path)
+        if path.startswith("src"):
+            with pytest.raises(FiguresError, match="(?s)sources are modified.*src/"):
+                conditions.require_committed_product(tmp_path)
+        else:
+            conditions.require_committed_product(tmp_path)
+        conditions.git(tmp_path, "add", ".")
+        conditions.git(tmp_path, "-c", "user.name=a", "-c", "user.email=a@b", "commit", "-m", path)
+        return conditions.product_digest(tmp_path)
+
+    conditions.git(tmp_path, "init", "-q")
+    assert commit("src/a.cc") == commit("docs/a.md") != commit("src/b.cc")
+
+
+def test_a_busy_machine_and_a_full_disk_are_refused(monkeypatch):
+    monkeypatch.setattr(os, "sync", lambda: None)  # It would wait for the files of other tests.
+    conditions.require_quiet_machine(iter([2, 1, 0.05]).__next__)
+    with pytest.raises(FiguresError, match="busy: other programs use 0.5 cores"):
+        conditions.require_quiet_machine(lambda: 0.5)
+    with conditions.undisturbed(lambda: 7):
+        pass
+    with pytest.raises(FiguresError, match="discarded"):
+        with conditions.undisturbed(iter([7, 1e6]).__next__):
+            pass
+    with pytest.raises(FiguresError, match="needs 1000000 GB|is in memory"):
+        conditions.require_disk(ROOT, 1e6)
+
+
+def test_a_failed_benchmark_shows_the_end_of_its_output(tmp_path):
+    with pytest.raises(FiguresError, match="(?s)exit 3 failed.*\nno luck$"):
+        Runner(tmp_path, tmp_path).run("sh", "-c", "echo no luck >&2; exit 3")
+
+
+def test_a_run_resumes_after_a_failure_and_measures_stale_parts_again(
+        tmp_path, results, monkeypatch, capsys):
+    pages.render(tmp_path, results)  # Invents all runs.
+    measured, broken = [], {"pods"}
+
+    def measure(name):
+        measured.append(name)
+        if name in broken:
+            raise FiguresError("it broke")
+        return Measured(RIVALS, [
+            {"name": row, "system": system, "figures": {figure: value, "failed": 0}}
+            for row, figures in results[name].runs.items() for figure, systems in figures.items()
+            for system, values in systems.items() for value in values])
+
+    def run(*parts):
+        measured.clear()
+        programs = pathlib.Path(os.environ["FIRN_PROGRAM"]).parent
+        command.run(parts, command.Measurement(tmp_path, programs))
+        return measured
+
+    for name, part in PARTS.items():
+        monkeypatch.setitem(PARTS, name, dataclasses.replace(
+            part, measure=lambda *_, name=name: measure(name), trial={}))
+    assert run("engine") == ["engine"]
+    assert "not written until these parts are measured: records" in capsys.readouterr().out
+    with pytest.raises(FiguresError, match="failed, and the others are saved: pods"):
+        run()
+    assert measured == [name for name in PARTS if name != "engine"]
+    assert not (tmp_path / "docs").exists()
+    broken.clear()
+    assert run() == ["pods"] and run() == []
+    assert (tmp_path / "docs/performance.md").read_text("utf-8").count("| 2.0 | 20% |") > 50
+
+    saved = read_results(tmp_path / command.RESULTS)
+    saved["node"].sources = "older"
+    saved["load"].machine["cores"] += 1
+    saved["cluster"].sizes["keys"] += 1
+    write_results(tmp_path / command.RESULTS, saved)
+    (tmp_path / "progress.json").unlink()
+    assert run() == ["load", "node", "cluster"]
+
+
+@pytest.mark.parametrize("arguments, message", [
+    (["nosuch"], "unknown part 'nosuch'"), (["--programs", "bin"], "--programs needs --trial"),
+    (["--trial", "."], "needs a folder of its own")])
+def test_wrong_arguments_are_refused(arguments, message):
+    done = subprocess.run([sys.executable, "-m", "bench.figures", *arguments], cwd=ROOT,
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 2 and message in done.stderr
