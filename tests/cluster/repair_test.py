@@ -1,35 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real processes with damaged files: a member is repaired, and a single node says what to do."""
 import json
-import shutil
 import urllib.error
 import urllib.request
 
 import pytest
 
 from cluster import Cluster, Loopback, Node
+from damaging import delete, flip, truncate
 from program import run, try_run
 from servers import ANY_PORT, NotReady
 from waiting import until_async
 
 SECONDS_MAX = 120
 KEYS = 300
-
-
-def flip(path):
-    content = bytearray(path.read_bytes())
-    content[len(content.rstrip(b"\0")) * 2 // 3] ^= 1
-    with path.open("r+b") as file:
-        file.write(content)
-
-
-def truncate(path):
-    with path.open("r+b") as file:
-        file.truncate(len(file.read().rstrip(b"\0")) // 2)
-
-
-def delete(path):
-    shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
 async def fill(cluster):
