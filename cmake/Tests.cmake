@@ -9,6 +9,7 @@
 #   concurrent_engine  the lane tsan
 #   concurrent         the lane threads: the rest under ThreadSanitizer
 #   timed              runs for FIRN_SOAK_MINUTES
+#   endurance          one cluster under load and faults, for FIRN_SOAK_MINUTES
 #   outside            other projects' suites, upgrades from older releases
 #   packages           further checks of the libraries and packages
 #   systems            other systems and newer libraries

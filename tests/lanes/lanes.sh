@@ -5,7 +5,7 @@
 # The most important comes first.
 declare -rA LANES=(
   [check]='install asan tsan processes'
-  [soak]='gcc sanitizers threads defects fuzz timed outside packages release systems portability portable arm64 musl macos coverage'
+  [soak]='gcc sanitizers threads defects fuzz timed endurance outside packages release systems portability portable arm64 musl macos coverage'
 )
 
 # Each lane collects what its tests print, and what this script skips, in the file $LANE_LOG.
@@ -116,6 +116,13 @@ lane_fuzz() { cmd_fuzz $((SOAK_MINUTES * 12)); }
 lane_timed() {
   build_targets dev all
   FIRN_SOAK_MINUTES=$SOAK_MINUTES run_ctest dev -L '^timed$' --timeout $((SOAK_MINUTES * 120 + 600))
+}
+
+lane_endurance() {
+  provide_object_store minio minio-server
+  build_targets dev all
+  # Verbose, to show the faults as they occur, and the report.
+  FIRN_SOAK_MINUTES=$SOAK_MINUTES run_ctest dev -L '^endurance$' --verbose --timeout $((SOAK_MINUTES * 120 + 1800))
 }
 
 lane_outside() {
