@@ -125,8 +125,10 @@ def report_resources(sampler, survivor, start, end):
     say(f"  bucket: {sampler.bucket_sizes[-1][1] / resources.MIB:.0f} MiB, "
         f"bytes for each byte written {early:.2f} -> {late:.2f}")
     say(f"  this test: at most {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024} MiB")
-    return resources.leaks(levels, survivor.name) + (
-        ["the bucket grows ever faster"] if resources.exceeds(late, early, resources.BUCKET_ALLOWANCE) else [])
+    leaks = resources.leaks(levels, survivor.name)
+    if resources.exceeds(late, early, resources.BUCKET_ALLOWANCE):
+        leaks.append("the bucket grows ever faster")
+    return leaks
 
 
 def endure(deployment):

@@ -79,16 +79,16 @@ def file_statuses(folder):
 
 
 def usage_of(pid, folder):
-    """Returns None if the process has ended."""
+    """Returns None if the process has ended or is paused."""
     process, targets = pathlib.Path(f"/proc/{pid}"), []
     try:
         for descriptor in (process / "fd").iterdir():
             with contextlib.suppress(FileNotFoundError):
                 targets.append(os.readlink(descriptor))
-        status = dict(re.findall(r"(?m)^(\w+):\s+(\d+)", (process / "status").read_text()))
+        status = dict(re.findall(r"(?m)^(\w+):\s+(\w+)", (process / "status").read_text()))
     except (FileNotFoundError, ProcessLookupError, PermissionError):
         return None
-    if "VmRSS" not in status:
+    if "VmRSS" not in status or status["State"] == "T":
         return None
     blocks = {each.st_ino: each.st_blocks for each in file_statuses(folder)}
     return {"resident MiB": (int(status["VmRSS"]) + int(status["VmSwap"])) / 1024,
@@ -125,8 +125,9 @@ class Sampler:
             table.writerow(["second", "member", "pid", *ALLOWANCES])
             while not self._stops.wait(SAMPLE_SECONDS):
                 now = time.monotonic()
-                for member in self._members:
-                    if usage := usage_of(member.pid, member.data):
+                usages = {member: usage_of(member.pid, member.data) for member in self._members}
+                if all(usages.values()):  # Without a peer, a member has fewer connections.
+                    for member, usage in usages.items():
                         self.samples[member.name].append(Sample(now, usage))
                         table.writerow([round(now - began), member.name, member.pid,
                                         *(round(usage[name], 2) for name in ALLOWANCES)])

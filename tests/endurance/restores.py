@@ -76,6 +76,6 @@ class Restores:
         with self._deployment.new_member(self._folder) as member, member.start().connect() as connection:
             response = connection.range(rpc_pb2.RangeRequest(key=PREFIX, range_end=end_of(PREFIX)),
                                         SECONDS_MAX, wait_for_ready=True)
-        self._history.restored(map(row_of, response.kvs), int(re.search(r"etcd revision (\d+)", done.stdout)[1]),
-                               revision_min, revision_max)
+        revision = int(re.search(r"etcd revision (\d+)", done.stdout)[1])
+        self._history.restored(map(row_of, response.kvs), revision, revision_min, revision_max)
         shutil.rmtree(self._folder)
