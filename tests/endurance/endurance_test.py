@@ -97,7 +97,6 @@ def check_bucket(deployment, history, marks, survivor):
     survivor lacks are selected by their time."""
     rng, restores = random.Random(SEED), Restores(deployment, history)
     restores.check_secrecy()
-    run("archive", "verify", deployment.url, KEY, deployment.key_file, **BUCKET_ACCESS)
     restores.check_newest()
     spans = restores.revisions_of(survivor)
     one_of_each = {mark.name: mark for mark in rng.sample(marks, len(marks))}
@@ -113,6 +112,7 @@ def check_bucket(deployment, history, marks, survivor):
             raise
     say(f"restores: {listed(restores.counts)}")
     assert restores.counts["right by revision"] and restores.counts["right by time"]
+    run("archive", "verify", deployment.url, KEY, deployment.key_file, **BUCKET_ACCESS)
 
 
 def report_resources(sampler, survivor, start, end):
