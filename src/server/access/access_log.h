@@ -41,7 +41,8 @@ class AccessLog {
  public:
   // Receives lines formatted by FormatEvent.
   using Sink = std::function<void(net::LogLevel level, const std::string& line)>;
-  // Rate limit per kind of line that any client can cause. Excess lines are counted and summarized in one line.
+  // Rate limit per kind of line that any client can cause. Excess lines are counted and summarized
+  // in one line.
   static constexpr std::uint64_t kLinesPerSecond = 20;
 
   explicit AccessLog(const Clock& clock)
