@@ -40,11 +40,23 @@ std::optional<Error> FindLostBlocks(const Version& version) {
     if (HoldsLostBlocks(table.properties)) {
       lost = {ErrorCode::kCorruption,
               Describe(table.name) +
-                  ": has lost blocks, which the archive's newest state lacks too: "
-                  "restore their keys from an earlier moment"};
+                  ": has lost blocks: restore their keys from the archive's newest state, or else "
+                  "from an earlier moment"};
     }
   });
   return lost;
+}
+
+// The previous base and the log have the keys that such a table has lost (I-A8).
+Result<void> RefuseLostBlocks(const TableList& tables) {
+  for (const auto& table : tables) {
+    if (HoldsLostBlocks(table->meta().properties)) {
+      return Error{ErrorCode::kCorruption,
+                   Describe(table->meta().name) +
+                       ": has lost blocks, so only the log is archived: restore the archive"};
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -413,6 +425,7 @@ Archiver::BaseStep Archiver::NextBaseStep() const {
 
 Result<void> Archiver::StartBase() {
   std::optional<CapturedTree> captured;
+  bool is_only_way = false;  // The newest writes cannot be restored without this base.
   {
     MutexLock lock(mutex_);
     const BaseStep step = NextBaseStep();
@@ -421,13 +434,14 @@ Result<void> Archiver::StartBase() {
     }
     if (step == BaseStep::kCapture) {
       const BacklogMark mark = backlog_.Cut();
+      const bool is_new_run = mark.run.number != based_run_.number;
       const BasePlanner::Request request{
-          .needs_current_tree =
-              mark.run.number != based_run_.number || setup_.files->needs_upload(),
+          .needs_current_tree = is_new_run || setup_.files->needs_upload(),
           .is_uploaded = [this](const std::string& name) { return bases_->IsUploaded(name); },
           .now = Now()};
       captured = {.tree = tree_, .plan = planner_.Plan(tree_, request), .mark = mark};
       captured_ = {installs_, backlog_.summary().committed_bytes, Now(), base_requests_};
+      is_only_way = is_new_run || repair_;
     }
   }
   if (!captured) {
@@ -437,6 +451,7 @@ Result<void> Archiver::StartBase() {
   if (captured->tree.last_sequence < captured->mark.run.start) {
     return {};  // The backlog has just overflowed.
   }
+  FIRN_TRY(is_only_way ? Result<void>() : RefuseLostBlocks(captured->plan.missing));
   UploadLog();
   return bases_->UploadTables(*captured);
 }

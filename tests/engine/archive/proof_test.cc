@@ -7,6 +7,7 @@
 
 #include "archive/archive_proof.h"
 #include "archive/stores/objects.h"
+#include "engine/archive/variants_testing.h"
 #include "engine/archive/writer_testing.h"
 
 namespace firn::archive_testing::proof {
@@ -173,6 +174,57 @@ TEST_F(ArchiveProofs, ADamagedLocalTableIsNotUploaded) {
   ASSERT_ARCHIVE_OK(machine_.database.CompactRange());
   machine_.Run(5s);
   EXPECT_TRUE(Mentions(machine_.Status().error.value(), "lost blocks"));
+}
+
+class LostBlocks : public WriterFixture {
+ protected:
+  // A compaction gives up a block of a table that was not uploaded yet. The log has its keys.
+  void SetUp() override {
+    Start();
+    WriteTables(1);
+    store().Deny(StoreRequest::kPut, "tables/");
+    WriteTables(1);
+    const std::vector<std::string> names = machine_.memory->List(kTestDirectory).value();
+    for (const std::string& name : names) {
+      if (name.ends_with(".sst") && name != Newest().base->files.front().name) {
+        FlipLocalBit(machine_, name, 100);
+      }
+    }
+    ASSERT_ARCHIVE_OK(machine_.database.CompactRange());
+    ASSERT_EQ(ContentOf(machine_.database).error().code, ErrorCode::kCorruption);
+    store().ClearFaults();
+    machine_.Run(2min, 1s);
+  }
+  void ExpectWholeArchive() {
+    ASSERT_ARCHIVE_OK(machine_.database.SyncArchive(1min));
+    const Result<Content> restored = machine_.Restore();
+    ASSERT_ARCHIVE_OK(restored);
+    EXPECT_TRUE(*restored == model_);
+    EXPECT_TRUE(machine_.Verify().value().damage.empty());
+  }
+};
+
+TEST_F(LostBlocks, DoNotSpoilAnArchiveThatHasTheirKeys) {
+  for (int start = 0; start < 2; ++start) {
+    WriteTables(2);
+    machine_.Run(2min, 1s);
+    ExpectWholeArchive();
+    EXPECT_TRUE(Mentions(Health().failures.at(ArchiveDuty::kTables), "only the log is archived"));
+    ASSERT_ARCHIVE_OK(machine_.Close());
+    Start();
+  }
+}
+
+TEST_F(LostBlocks, AreUploadedIfLaterWritesNeedANewRun) {
+  const Content before = model_;
+  const Moment moment{.sequence = machine_.database.TakeSnapshot().sequence()};
+  ExpectWholeArchive();
+  BulkLoad load = machine_.database.BeginBulkLoad().value();
+  ASSERT_TRUE(load.Put("loaded", "1") && load.Finish());
+  ASSERT_ARCHIVE_OK(machine_.database.SyncArchive(5min));
+  EXPECT_TRUE(Mentions(machine_.Status().error.value(), "lost blocks"));
+  EXPECT_EQ(machine_.Restore().error().code, ErrorCode::kCorruption);
+  EXPECT_TRUE(machine_.Restore(moment).value() == before);
 }
 
 TEST_F(ArchiveProofs, NoErrorOfAStorePassesForAnotherWriter) {
