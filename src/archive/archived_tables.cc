@@ -261,6 +261,17 @@ std::optional<Error> ArchivedTables::FindLost(std::chrono::nanoseconds patience)
   return std::nullopt;
 }
 
+std::set<std::string> ArchivedTables::LostObjects() const {
+  std::set<std::string> objects;
+  for (const Known& known : All()) {
+    const auto object = known.table->object();
+    if (known.is_live && object != nullptr && object->LostFor().count() > 0) {
+      objects.insert(object->file().object);
+    }
+  }
+  return objects;
+}
+
 // Blob files and deep levels go first, because compactions read them least often. Within a level,
 // the least recently read table goes first.
 std::vector<std::shared_ptr<PlacedTable>> ArchivedTables::InEvictionOrder() const {

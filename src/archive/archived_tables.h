@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -77,6 +78,8 @@ class ArchivedTables final : public TableTier {
   // Names an evicted table of the tree whose object has been missing or damaged for longer than
   // `patience`. The text does not have the store's URL.
   std::optional<Error> FindLost(std::chrono::nanoseconds patience) const;
+  // The objects of the tree that the last read found missing or damaged.
+  std::set<std::string> LostObjects() const;
   FileSystem& disk() const { return *setup_.files; }
   const std::shared_ptr<FileSystem>& shared_disk() const { return setup_.files; }
   const std::string& directory() const { return setup_.directory; }

@@ -38,25 +38,14 @@ std::optional<Error> FindLostBlocks(const Version& version) {
   std::optional<Error> lost;
   version.ForEachTable([&lost](int, const TableMeta& table) {
     if (HoldsLostBlocks(table.properties)) {
-      lost = {ErrorCode::kCorruption,
-              Describe(table.name) +
-                  ": has lost blocks: restore their keys from the archive's newest state, or else "
-                  "from an earlier moment"};
+      lost = {
+          ErrorCode::kCorruption,
+          Describe(table.name) +
+              ": has lost blocks: restore the archive into a new directory; if its newest state "
+              "fails, choose an earlier time"};
     }
   });
   return lost;
-}
-
-// The previous base and the log have the keys that such a table has lost (I-A8).
-Result<void> RefuseLostBlocks(const TableList& tables) {
-  for (const auto& table : tables) {
-    if (HoldsLostBlocks(table->meta().properties)) {
-      return Error{ErrorCode::kCorruption,
-                   Describe(table->meta().name) +
-                       ": has lost blocks, so only the log is archived: restore the archive"};
-    }
-  }
-  return {};
 }
 
 }  // namespace
@@ -425,7 +414,6 @@ Archiver::BaseStep Archiver::NextBaseStep() const {
 
 Result<void> Archiver::StartBase() {
   std::optional<CapturedTree> captured;
-  bool is_only_way = false;  // The newest writes cannot be restored without this base.
   {
     MutexLock lock(mutex_);
     const BaseStep step = NextBaseStep();
@@ -434,14 +422,16 @@ Result<void> Archiver::StartBase() {
     }
     if (step == BaseStep::kCapture) {
       const BacklogMark mark = backlog_.Cut();
-      const bool is_new_run = mark.run.number != based_run_.number;
       const BasePlanner::Request request{
-          .needs_current_tree = is_new_run || setup_.files->needs_upload(),
+          .needs_current_tree =
+              mark.run.number != based_run_.number || setup_.files->needs_upload(),
           .is_uploaded = [this](const std::string& name) { return bases_->IsUploaded(name); },
           .now = Now()};
-      captured = {.tree = tree_, .plan = planner_.Plan(tree_, request), .mark = mark};
+      captured = {.tree = tree_,
+                  .plan = planner_.Plan(tree_, request),
+                  .mark = mark,
+                  .is_repair = repair_.has_value()};
       captured_ = {installs_, backlog_.summary().committed_bytes, Now(), base_requests_};
-      is_only_way = is_new_run || repair_;
     }
   }
   if (!captured) {
@@ -451,7 +441,6 @@ Result<void> Archiver::StartBase() {
   if (captured->tree.last_sequence < captured->mark.run.start) {
     return {};  // The backlog has just overflowed.
   }
-  FIRN_TRY(is_only_way ? Result<void>() : RefuseLostBlocks(captured->plan.missing));
   UploadLog();
   return bases_->UploadTables(*captured);
 }
@@ -512,6 +501,7 @@ void Archiver::RunProof() {
   for (const TableName& name : setup_.files->ColdTables()) {
     subject.cold_tables.insert(Describe(name));
   }
+  record_.current.proof.damaged.merge(setup_.files->LostObjects());  // As reads have found.
   const Result<ProofFindings> findings = proof_->Run(subject);
   if (!findings) {
     return EndStep(ArchiveDuty::kProof, Error{findings.error().code, "cannot check the archive: " +
@@ -555,7 +545,8 @@ void Archiver::Repair(const ProofFindings& findings) {
 void Archiver::RunCollection() {
   {
     MutexLock lock(mutex_);
-    if (unproved_since_ || bases_->is_pending() || !collector_.IsDue(bases_->manifest())) {
+    if (unproved_since_ || bases_->is_pending() || !collector_.IsDue(bases_->manifest()) ||
+        FindLostBlocks(*tree_.version)) {
       return;
     }
   }

@@ -9,6 +9,7 @@
 #include "archive/frames.h"
 #include "base/check.h"
 #include "base/mutex.h"
+#include "db/version/damage.h"
 
 namespace firn {
 namespace {
@@ -121,7 +122,25 @@ Result<ArchivedFile> BaseUploader::UploadFile(const TableFile& table) {
   return file;
 }
 
+// Such a table passes its checksums, but no restore that needs it succeeds. So it must not end a
+// history that is whole (I-A8).
+Result<void> BaseUploader::RefuseLostBlocks(const CapturedTree& captured) const {
+  const auto has_lost = [](const auto& table) { return HoldsLostBlocks(table->meta().properties); };
+  const auto lost = std::ranges::find_if(captured.plan.missing, has_lost);
+  if (lost == captured.plan.missing.end() || !manifest_.base || captured.is_repair ||
+      !uses_.record.current.proof.damaged.empty() ||
+      std::ranges::any_of(captured.tree.version->AllFiles(), [&](const auto& table) {
+        return has_lost(table) && IsUploaded(Describe(table->meta().name));
+      })) {
+    return {};
+  }
+  return Error{ErrorCode::kCorruption,
+               Describe((*lost)->meta().name) +
+                   ": has lost blocks, so no more tables are archived: restore the archive"};
+}
+
 Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
+  FIRN_TRY(RefuseLostBlocks(captured));
   const Version& version = *captured.tree.version;
   const TableList& missing = captured.plan.missing;
   const std::chrono::nanoseconds now = uses_.setup.scheduler->clock().Now();

@@ -25,6 +25,7 @@ struct CapturedTree {
   FlushedTree tree;
   BasePlan plan;
   BacklogMark mark;
+  bool is_repair = false;  // The store has lost a part of the newest state.
 };
 
 class BaseUploader {
@@ -71,6 +72,7 @@ class BaseUploader {
     std::optional<ArchiveManifest> manifest{};  // Fixed once its put may have been applied.
   };
 
+  Result<void> RefuseLostBlocks(const CapturedTree& captured) const;
   Result<ArchivedFile> UploadFile(const TableFile& table);
   Result<ArchivedFile> ObjectFor(const TableFile& table) const;
   void AllowEviction();

@@ -84,10 +84,11 @@ Result<void> NodeRepair::CheckStore(const Result<void>& result, const Raft& raft
   }
   Degrade(store_, RepairState::kBroken, *damage);
   if (raft.peers().size() == 1) {  // A node that joins has none, and gets a snapshot.
-    return Error{ErrorCode::kCorruption,
-                 damage->context +
-                     "; this node has no other member to repair it from: restore a backup, or "
-                     "salvage the store with `firn repair`"};
+    return Error{
+        ErrorCode::kCorruption,
+        damage->context +
+            "; this node has no other member to repair it from: restore an archive or a backup, or "
+            "salvage the store with `firn repair`"};
   }
   return {};
 }

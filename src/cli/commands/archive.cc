@@ -113,8 +113,9 @@ Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
   }
   if (exit_code != kOk) {
     std::fputs(
-        "firn archive verify: restores that need these objects fail; use another member (--from), "
-        "or restart the writer, which then uploads what its newest state lacks\n",
+        "firn archive verify: restores that need these objects fail; use another member (--from) "
+        "or an earlier time (--at). A writer with intact data uploads what its newest state lacks "
+        "when it restarts\n",
         stderr);
   }
   return exit_code;

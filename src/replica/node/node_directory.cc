@@ -332,7 +332,7 @@ Result<Identity> IdentifyNode(const NodeSetup& setup) {
   return Error{ErrorCode::kCorruption,
                identity.error().context +
                    ", and raft/VOTE has no copy of it; move this directory aside and rejoin the "
-                   "cluster with an empty one, or restore a backup"};
+                   "cluster with an empty one, or restore an archive or a backup"};
 }
 
 Result<bool> RestoreIdentity(const NodeSetup& setup, const Identity& identity) {

@@ -212,7 +212,7 @@ Result<void> NodeOpener::StartBlank() {
   record_.has_other_voters = record_.has_other_voters || is_vote_lost_;
   if (!record_.has_other_voters) {
     return NoOtherCopy(parts_.store_damage->context,
-                       "restore a backup, or salvage the store with `firn repair`");
+                       "restore an archive or a backup, or salvage the store with `firn repair`");
   }
   NodeSetup in_memory = setup_;
   in_memory.environment.files = std::make_shared<VolatileFileSystem>();
@@ -244,8 +244,9 @@ Result<void> NodeOpener::InspectLog(const ReplicaState& flushed, LogIndex last) 
     return {};
   }
   if (is_damaged) {
-    return NoOtherCopy(parts_.loss_reason,
-                       "restore a backup, or keep what is readable with `firn recover`");
+    return NoOtherCopy(
+        parts_.loss_reason,
+        "restore an archive or a backup, or keep what is readable with `firn recover`");
   }
   record_.loss = {};  // A torn tail: no other copy could tell more.
   return {};

@@ -40,15 +40,16 @@ bool IsLogWriteStalled(const ReplicaStatus& status) {
 
 std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status) {
   if (!status.store_damage.empty()) {
-    return HealthProblem{"degraded", "the store is damaged: " + status.store_damage,
-                         "check the disk or archive that has it; the node copies the store of a "
-                         "healthy member by itself; if there is none, restore a backup"};
+    return HealthProblem{
+        "degraded", "the store is damaged: " + status.store_damage,
+        "check the disk or archive that has it; the node copies the store of a "
+        "healthy member by itself; if there is none, restore an archive or a backup"};
   }
   if (!status.doubt.empty()) {
     return HealthProblem{
         "degraded", "the node may have lost writes that it acknowledged: " + status.doubt,
         "a leader refills its log: start all other members; if they elect no leader even then, no "
-        "intact copy remains: restore a backup, or use `firn recover`"};
+        "intact copy remains: restore an archive or a backup, or use `firn recover`"};
   }
   return std::nullopt;
 }

@@ -209,22 +209,54 @@ TEST_F(LostBlocks, DoNotSpoilAnArchiveThatHasTheirKeys) {
     WriteTables(2);
     machine_.Run(2min, 1s);
     ExpectWholeArchive();
-    EXPECT_TRUE(Mentions(Health().failures.at(ArchiveDuty::kTables), "only the log is archived"));
+    EXPECT_TRUE(Mentions(Health().failures.at(ArchiveDuty::kTables), "no more tables"));
     ASSERT_ARCHIVE_OK(machine_.Close());
     Start();
   }
 }
 
-TEST_F(LostBlocks, AreUploadedIfLaterWritesNeedANewRun) {
-  const Content before = model_;
+TEST_F(LostBlocks, DoNotPassForArchivedAfterACrash) {
   const Moment moment{.sequence = machine_.database.TakeSnapshot().sequence()};
   ExpectWholeArchive();
-  BulkLoad load = machine_.database.BeginBulkLoad().value();
-  ASSERT_TRUE(load.Put("loaded", "1") && load.Finish());
-  ASSERT_ARCHIVE_OK(machine_.database.SyncArchive(5min));
-  EXPECT_TRUE(Mentions(machine_.Status().error.value(), "lost blocks"));
-  EXPECT_EQ(machine_.Restore().error().code, ErrorCode::kCorruption);
+  machine_.Kill();
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  ASSERT_ARCHIVE_OK(machine_.database.Put("later", "1"));
+  EXPECT_TRUE(Mentions(machine_.database.SyncArchive(5min).error(), "lost blocks"));
+  EXPECT_GT(machine_.Status().lag, 1min);
+  EXPECT_TRUE(machine_.Verify().value().damage.empty());
+  EXPECT_TRUE(machine_.Restore(moment).value() == model_);
+}
+
+TEST_F(LostBlocks, KeepTheLastWholeStateBeyondTheRetention) {
+  const Content before = model_;
+  const Moment moment{.sequence = machine_.database.TakeSnapshot().sequence()};
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  machine_.setup.options.retention = 20s;
+  machine_.setup.retention_choice = RetentionChoice::kChosen;
+  machine_.setup.pace.collection_interval = 10s;
+  Start();
+  Write(machine_);
+  store().Drop(store().Objects("log/").back().name);  // The repair has to upload the table.
+  WriteTables(2);
+  machine_.Run(10min, 1s);
+  ASSERT_FALSE(machine_.Verify().value().damage.empty());
   EXPECT_TRUE(machine_.Restore(moment).value() == before);
+}
+
+TEST_F(ArchiveProofs, ADamagedObjectThatOnlyAReadFindsIsALoss) {
+  machine_.setup.pace.local_bytes_min = machine_.setup.options.local_bytes_max = 1;
+  machine_.setup.pace.read_back_bytes = 0;
+  Start();
+  WriteTables(2, 40'000);
+  const std::string object =
+      std::ranges::max(Newest().base->files, {}, &ArchivedFile::bytes).object;
+  store().Damage(object, 50);
+  ASSERT_FALSE(ContentOf(machine_.database));
+  machine_.Run(2min, 1s);
+  EXPECT_TRUE(Mentions(Health().failures.at(ArchiveDuty::kProof), object));
+  store().BringBack();
+  machine_.Run(2min, 1s);
+  ExpectArchived(machine_);
 }
 
 TEST_F(ArchiveProofs, NoErrorOfAStorePassesForAnotherWriter) {
