@@ -29,7 +29,9 @@ void ConditionLog::Write(const std::vector<NodeEvent>& events) const {
   for (const NodeEvent& event : events) {
     if (event.kind == "election" || event.kind == "member" || event.kind == "snapshot" ||
         event.kind == "stall") {
-      net::Log(net::LogLevel::kInfo, event.kind, {{"what", event.text}});
+      const bool warns = event.is_problem && event.kind != "stall";  // Any burst can stall writes.
+      net::Log(warns ? net::LogLevel::kWarning : net::LogLevel::kInfo, event.kind,
+               {{"what", event.text}});
     }
   }
 }
