@@ -53,9 +53,9 @@ std::string CompleteAddresses(const std::string& list, const std::string& bound,
 // etcd's flags do not name this port, so a restart must not fail if another socket has taken it.
 Result<std::unique_ptr<net::ClientListener>> BindNativePort(const Config& config,
                                                             const std::string& former) {
-  auto listener = net::ClientListener::Bind(cluster::WithFormerPort(config.listen, former));
+  auto listener = BindClientPort(config, cluster::WithFormerPort(config.listen, former));
   return listener || !config.acts_as_etcd ? std::move(listener)
-                                          : net::ClientListener::Bind(config.listen);
+                                          : BindClientPort(config, config.listen);
 }
 
 Result<std::unique_ptr<net::ClientListener>> BindEtcdPort(const Config& config,
@@ -72,6 +72,13 @@ Result<std::unique_ptr<net::ClientListener>> BindEtcdPort(const Config& config,
 }
 
 }  // namespace
+
+Result<std::unique_ptr<net::ClientListener>> BindClientPort(const Config& config,
+                                                            const std::string& address) {
+  // As a URL, a socket's address would mean plaintext.
+  return net::ClientListener::Bind(
+      net::UnixPathOf(address) ? net::UrlOfAddress(address, config.tls.is_on()) : address);
+}
 
 net::DescriptorBudget DescriptorBudgetOf(const Config& config) {
   const std::size_t ports = 1 + (config.etcd_listen.empty() ? 0 : 1) +

@@ -28,6 +28,9 @@ struct BoundPorts {
 };
 
 net::DescriptorBudget DescriptorBudgetOf(const Config& config);
+// The port of firn.v1. It has TLS whenever the node has, also on a Unix socket.
+Result<std::unique_ptr<net::ClientListener>> BindClientPort(const Config& config,
+                                                            const std::string& address);
 // A port 0 becomes the port of the previous start. Errors name the setting to change.
 Result<BoundPorts> BindPorts(const Config& config, const net::DescriptorBudget& descriptors);
 // Lowers the connection limit to what the descriptors allow, with a warning.

@@ -207,7 +207,7 @@ Result<void> RunningServer::StartMember(BoundPorts& ports) {
                  .peer = cluster::AdvertisedOr(config_.peer_advertise, reserved.address)};
   FIRN_TRY(BootstrapNode(setup, reserved.list, ports.client));
   if (!ports.client) {
-    FIRN_TRY_ASSIGN(ports.client, net::ClientListener::Bind(addresses_.client));
+    FIRN_TRY_ASSIGN(ports.client, BindClientPort(config_, addresses_.client));
     ports.client->SetDescriptors(ports.client_descriptors);
   }
   return StartReplica(setup, reserved.list);

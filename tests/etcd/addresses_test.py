@@ -10,7 +10,7 @@ import pytest
 
 from flags_test import fetch, listening
 from pki import as_arguments, file_flags, issue
-from program import run
+from program import run, try_run
 from servers import Firn, FirnAsEtcd, NotReady, free_port
 from wire import Wire
 
@@ -72,6 +72,23 @@ def test_firns_commands_reach_members_that_have_only_sockets(tmp_path: Path, mon
             assert not listening(member) and " error " not in member.log()
             for words in (["put", "k", "v"], ["status"], ["backup", f"{name}.backup"]):
                 run(*words, f"--endpoints=unix://{name}:1.firn")
+
+
+def test_firns_socket_needs_the_certificate_that_etcds_needs(tmp_path: Path, monkeypatch) -> None:
+    """One member has to wait for the other, and then binds the socket again."""
+    monkeypatch.chdir(tmp_path)
+    files = file_flags(issue(tmp_path, "server", "DNS:localhost"))
+    with contextlib.ExitStack() as stack:
+        members = {name: stack.enter_context(FirnAsEtcd(
+            f"--name={name}", f"--listen-client-urls=unixs://{name}:1", *as_arguments(files),
+            f"--listen-peer-urls=unix://{name}:2", f"--initial-advertise-peer-urls=unix://{name}:2",
+            "--initial-cluster=a=unix://a:2,b=unix://b:2", waits=False)) for name in "ab"}
+        for name, member in members.items():
+            member.await_ready()
+            put = "put", "k", "v", f"--endpoints=unix://{tmp_path}/{name}:1.firn"
+            run(*put, "--tls-ca=ca.pem", "--tls-cert=server.pem", "--tls-key=server.key")
+            for flags in [], ["--tls-ca=ca.pem"]:
+                assert try_run(*put, *flags, "--timeout=1").returncode != 0, flags
 
 
 def test_only_a_stale_socket_file_is_replaced(tmp_path: Path, monkeypatch) -> None:
