@@ -30,4 +30,5 @@ def test_kubernetes_integration_tests_pass(tmp_path):
         done = subprocess.run([tmp_path / SUITE, "-test.v"], cwd=tmp_path, env=environment,
                               capture_output=True, text=True, timeout=TEST_SECONDS_MAX, check=False)
     failed = re.findall(r"^--- FAIL: (\w+)", done.stdout, re.MULTILINE)
-    assert done.returncode == 0 and not failed, f"{failed}\n{done.stdout[-3000:]}"
+    errors = re.findall(r"(?m)^\s+(?:Error|Test):.*", done.stdout)
+    assert done.returncode == 0 and not failed, f"{failed}\n{errors}\n{done.stdout[-3000:]}"
