@@ -138,7 +138,8 @@ Result<void> ArchiveProof::CheckHistory(const ArchiveManifest& manifest) {
 
 Result<void> ArchiveProof::CheckTables(const ProofSubject& subject) {
   const std::vector<ArchivedFile>& files = subject.manifest.base->files;
-  const std::set<std::string>& suspects = uses_.record.current.proof.damaged;
+  std::set<std::string> suspects = uses_.record.current.proof.damaged;
+  suspects.insert(subject.lost_objects.begin(), subject.lost_objects.end());
   LostTables& lost = findings_.tables;
   FIRN_TRY_ASSIGN(lost, FindUnlistedTables(uses_.store, files));
   std::map<std::string, const ArchivedFile*> listed;

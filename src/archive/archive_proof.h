@@ -31,6 +31,7 @@ struct ProofSubject {
   const ArchiveManifest& manifest;
   std::uint64_t pieces_end = 0;  // Of the base's run.
   std::set<std::string> cold_tables{};
+  std::set<std::string> lost_objects{};  // According to reads.
 };
 
 struct ProofFindings {

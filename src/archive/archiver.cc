@@ -34,15 +34,17 @@ std::chrono::nanoseconds TickOf(const ArchiveOptions& options) {
   return std::min<std::chrono::nanoseconds>(options.interval, std::chrono::seconds(1));
 }
 
-std::optional<Error> FindLostBlocks(const Version& version) {
+// With `bases`, only among the tables that the store has.
+std::optional<Error> FindLostBlocks(const Version& version, const BaseUploader* bases = nullptr) {
   std::optional<Error> lost;
-  version.ForEachTable([&lost](int, const TableMeta& table) {
-    if (HoldsLostBlocks(table.properties)) {
+  version.ForEachTable([&](int, const TableMeta& table) {
+    if (HoldsLostBlocks(table.properties) &&
+        (bases == nullptr || bases->IsUploaded(Describe(table.name)))) {
       lost = {
           ErrorCode::kCorruption,
           Describe(table.name) +
-              ": has lost blocks: restore the archive into a new directory; if its newest state "
-              "fails, choose an earlier time"};
+              ": has lost blocks: restore the archive into a new directory, if need be from a time "
+              "before its last gap, and keep this directory until that has succeeded"};
     }
   });
   return lost;
@@ -501,7 +503,7 @@ void Archiver::RunProof() {
   for (const TableName& name : setup_.files->ColdTables()) {
     subject.cold_tables.insert(Describe(name));
   }
-  record_.current.proof.damaged.merge(setup_.files->LostObjects());  // As reads have found.
+  subject.lost_objects = setup_.files->LostObjects();
   const Result<ProofFindings> findings = proof_->Run(subject);
   if (!findings) {
     return EndStep(ArchiveDuty::kProof, Error{findings.error().code, "cannot check the archive: " +
@@ -518,7 +520,14 @@ void Archiver::RunProof() {
     MutexLock lock(mutex_);
     ++base_requests_;
   }
-  findings->loss ? Repair(*findings) : EndStep(ArchiveDuty::kProof, {});
+  findings->loss ? Repair(*findings) : EndStep(ArchiveDuty::kProof, CheckBaseForLostBlocks());
+}
+
+// Their table passes its checksums, but a restore fails on it.
+Result<void> Archiver::CheckBaseForLostBlocks() const {
+  MutexLock lock(mutex_);
+  const std::optional<Error> lost = FindLostBlocks(*tree_.version, &*bases_);
+  return lost ? *lost : Result<void>();
 }
 
 // A new base replaces a manifest and its tables. A new run does without the earlier pieces.
@@ -545,8 +554,7 @@ void Archiver::Repair(const ProofFindings& findings) {
 void Archiver::RunCollection() {
   {
     MutexLock lock(mutex_);
-    if (unproved_since_ || bases_->is_pending() || !collector_.IsDue(bases_->manifest()) ||
-        FindLostBlocks(*tree_.version)) {
+    if (unproved_since_ || bases_->is_pending() || !collector_.IsDue(bases_->manifest())) {
       return;
     }
   }

@@ -99,6 +99,7 @@ class Archiver final : public EngineObserver {
   void RunBaseLane() FIRN_EXCLUDES(mutex_);
   Result<bool> RunBase() FIRN_EXCLUDES(mutex_);  // Returns whether it has committed one.
   Result<void> StartBase() FIRN_EXCLUDES(mutex_);
+  Result<void> CheckBaseForLostBlocks() const FIRN_EXCLUDES(mutex_);
   void RunProof() FIRN_EXCLUDES(mutex_);
   void Repair(const ProofFindings& findings) FIRN_EXCLUDES(mutex_);
   void RunCollection() FIRN_EXCLUDES(mutex_);

@@ -241,6 +241,8 @@ TEST_F(LostBlocks, KeepTheLastWholeStateBeyondTheRetention) {
   machine_.Run(10min, 1s);
   ASSERT_FALSE(machine_.Verify().value().damage.empty());
   EXPECT_TRUE(machine_.Restore(moment).value() == before);
+  EXPECT_GT(machine_.Status().lag, 5min);
+  EXPECT_TRUE(Mentions(machine_.database.SyncArchive(3s).error(), "lost blocks"));
 }
 
 TEST_F(ArchiveProofs, ADamagedObjectThatOnlyAReadFindsIsALoss) {
