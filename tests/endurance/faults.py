@@ -182,7 +182,7 @@ class Faults:
         def is_replaced():
             nonlocal path, logged
             log, stores = member.log()[logged:], list(member.data.glob("store-*"))
-            if len(stores) > 1 or log.count("repair needed") > log.count("repair finished"):
+            if len(stores) > 1 or log.rfind("repair needed") > log.rfind("repair finished"):
                 return False
             if path and path.parent not in stores and "the store is damaged" in log:
                 return True
