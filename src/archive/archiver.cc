@@ -163,6 +163,9 @@ void Archiver::Begin(std::optional<ReplicaLog> log, const Lineage* replaced) {
     if (!may_flush_ || std::exchange(has_begun_, true)) {
       return;
     }
+    if (replaced != nullptr) {
+      duties_.ExpectFirstProof();
+    }
   }
   if (replaced != nullptr) {
     claim_->InheritLineage(*replaced);

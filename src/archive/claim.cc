@@ -53,6 +53,7 @@ void Claim::NoteReplicaLog(std::optional<ReplicaLog> log) {
 
 // The new store has no base, so it follows no writer. It needs the list to recognize a successor.
 void Claim::InheritLineage(const Lineage& replaced) {
+  is_successor_ = true;
   opened_.lineage = {.writers = replaced.writers, .log_end = replaced.log_end};
   NoteReplicaLog(ReplicaLog{.last_index = replaced.shared.value_or(kSequenceMax).value});
 }
@@ -198,7 +199,9 @@ Result<void> Claim::PrepareSeal() {
     next.unarchived_since = {};
   } else if (gap_.empty() && survey_.base() != nullptr &&
              (!last || last->last.sequence.value > 0)) {
-    gap_ = "this open does not continue the log, as after a crash, a restore or a takeover";
+    gap_ = is_successor_
+               ? "a state snapshot has replaced the store"
+               : "this open does not continue the log, as after a crash, a restore or a takeover";
   }
   FIRN_TRY(record_.Replace(std::move(next)));
   seal_ = FirstPiece(survey_.log_end, continues ? common->run : survey_.log_end);

@@ -93,6 +93,7 @@ class Claim {
   ArchiveSurvey survey_;
   std::optional<PieceHeader> seal_;  // Kept after an error, because its put may have been applied.
   bool is_sealed_ = false;
+  bool is_successor_ = false;  // Of a replica's earlier store.
   bool forgoes_own_log_ = false;
   bool is_log_synced_ = true;
   bool is_behind_ = false;            // And a replica that goes on nevertheless.

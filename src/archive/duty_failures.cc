@@ -14,6 +14,10 @@ std::optional<ArchiveNotice> DutyFailures::Note(ArchiveDuty duty, const Result<v
   const bool is_log = duty == ArchiveDuty::kLog;
   if (result) {
     const auto ended = failures_.extract(duty);
+    if (duty == ArchiveDuty::kProof && std::exchange(announces_proof_, false)) {
+      return ArchiveNotice{ArchiveNotice::Kind::kResumed,
+                           "working again: the new store is archived"};
+    }
     if (!ended || !ended.mapped().is_announced) {
       return std::nullopt;
     }

@@ -20,6 +20,8 @@ class DutyFailures {
 
   // Returns what the owner of the archive should hear.
   std::optional<ArchiveNotice> Note(ArchiveDuty duty, const Result<void>& result, Time now);
+  // For a store that replaces another, whose failures the owner may have heard of.
+  void ExpectFirstProof() { announces_proof_ = true; }
   // Lets the duties retry whose pause is over.
   void Tick(Time now);
   // Ends all pauses with the next tick.
@@ -39,6 +41,7 @@ class DutyFailures {
   };
 
   std::map<ArchiveDuty, Failure> failures_;
+  bool announces_proof_ = false;
 };
 
 }  // namespace firn

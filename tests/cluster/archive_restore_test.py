@@ -217,6 +217,8 @@ def test_a_member_continues_its_archive_after_a_state_snapshot(tmp_path, archive
             member.await_archived()
         newest = first.state()
         assert "taken" not in third.log()
+        third.await_log("working again: the new store is archived")
+        assert "gap: a state snapshot has replaced the store" in third.log()
     assert len({span["member"] for span in spans(archive)}) == 3
     assert restored(tmp_path / "newest", folder) == newest
     assert restored(tmp_path / "early", folder, "--at", early) == ({"early": "1"}, {})
