@@ -13,7 +13,7 @@ function(firn_access_tests label)
   endforeach()
 endfunction()
 
-firn_access_tests(quick matrix session limit page escape)
+firn_access_tests(quick matrix session limit page escape damage)
 firn_access_tests(slow descriptor)
 firn_access_tests(processes manual)
 firn_access_tests(extended member anonymous secret token stall)

@@ -41,8 +41,6 @@ std::string_view ReasonOf(Access::Denial denial) {
   return refusal_reason::kPermissionDenied;
 }
 
-Verdict VerdictOf(const RpcError& error) { return {.status = StatusOf(error)}; }
-
 }  // namespace
 
 struct AccessGuard::Pending {
@@ -145,11 +143,14 @@ std::optional<Verdict> AccessGuard::TryToDecide(const Question& question, bool m
   }
   Result<Access> access = setup_.control.Identify(question.credentials, question.is_admitted);
   if (!access) {
-    return VerdictOf(RpcErrorOf(access.error()));
+    return Verdict{.status = dialect_.status_of_store_error(access.error())};
   }
   const std::shared_ptr<Engine> engine = may_wait ? setup_.replica.engine() : nullptr;
   const AccessQuery query(*access, engine.get());
   const Access::Denial denial = Check(question.method.rule, query, question.request);
+  if (!query.status()) {
+    return Verdict{.status = dialect_.status_of_store_error(query.status().error())};
+  }
   if (denial != Access::Denial::kNone) {
     return Refuse(question.method, question.credentials, *access, denial);
   }
@@ -165,9 +166,14 @@ Verdict AccessGuard::DecideByProof(const Question& question) const {
   if (proof) {
     return {.status = rpc::RpcStatus{}, .access = Access(*proof)};
   }
+  if (const ErrorCode code = proof.error().code;
+      code == ErrorCode::kCorruption || code == ErrorCode::kUnavailable) {
+    return {.status = dialect_.status_of_store_error(proof.error())};
+  }
   setup_.log.NoteRefusal(question.method.name, "", question.credentials.address,
                          refusal_reason::kInvalidProof);
-  return VerdictOf({.code = rpc::RpcCode::kUnauthenticated, .text = proof.error().context});
+  return {.status = StatusOf(
+              RpcError{.code = rpc::RpcCode::kUnauthenticated, .text = proof.error().context})};
 }
 
 Verdict AccessGuard::DecideNow(const Question& question) const {
@@ -198,7 +204,7 @@ bool AccessGuard::IsKnown(const Sender& sender) const {
 rpc::RpcStatus AccessGuard::CheckIdentity(const Sender& sender) const {
   const Result<Access> access = setup_.control.Identify(sender.credentials, sender.is_admitted);
   if (!access) {
-    return StatusOf(RpcErrorOf(access.error()));
+    return dialect_.status_of_store_error(access.error());
   }
   const Access::Denial denial = access->IsKnown();
   return denial == Access::Denial::kNone

@@ -53,6 +53,7 @@ class AccessGuard {
   struct Dialect {
     rpc::RpcStatus (*status_of_denial)(const GuardedMethod&, const Access&, Access::Denial);
     rpc::RpcStatus (*status_of_failed_read)(CommandStatus, const Replica&);
+    rpc::RpcStatus (*status_of_store_error)(const Error&);
     // Whether members on older releases also check the auth revision when they apply a command.
     bool is_checked_by_every_release;
   };

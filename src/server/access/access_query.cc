@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/access/access_query.h"
 
+#include <utility>
+
 #include "replica/state/historical_reader.h"
 
 namespace firn::server {
@@ -19,7 +21,7 @@ Access::Denial AccessQuery::MayUseLease(std::int64_t lease, etcd::Permission::Ki
   for (; denial == Access::Denial::kNone && keys->valid(); keys->Next()) {
     denial = access_.May(kind, {.key = etcd::KeyOfLeaseRow(keys->name())});
   }
-  return keys->status() ? denial : Access::Denial::kDenied;
+  return AfterRead(keys->status(), denial);
 }
 
 Access::Denial AccessQuery::MayReadAllLeases() const {
@@ -33,7 +35,15 @@ Access::Denial AccessQuery::MayReadAllLeases() const {
     denial = MayUseLease(static_cast<std::int64_t>(etcd::LeaseOfRow(leases->name())),
                          etcd::Permission::Kind::kRead);
   }
-  return leases->status() ? denial : Access::Denial::kDenied;
+  return AfterRead(leases->status(), denial);
+}
+
+Access::Denial AccessQuery::AfterRead(Result<void> read, Access::Denial denial) const {
+  if (read) {
+    return denial;
+  }
+  status_ = std::move(read);
+  return Access::Denial::kDenied;
 }
 
 }  // namespace firn::server

@@ -17,6 +17,8 @@ class AccessQuery {
   AccessQuery(const Access& access, const Engine* engine) : access_(access), engine_(engine) {}
 
   bool needs_store() const { return needs_store_; }
+  // If a read of the store has failed, the check has denied the call without knowing.
+  const Result<void>& status() const { return status_; }
   const Access& access() const { return access_; }
   Access::Denial MayRead(const etcd::KeyInterval& keys) const {
     return access_.May(etcd::Permission::Kind::kRead, keys);
@@ -31,9 +33,12 @@ class AccessQuery {
   Access::Denial MayReadAllLeases() const;
 
  private:
+  Access::Denial AfterRead(Result<void> read, Access::Denial denial) const;
+
   const Access& access_;
   const Engine* const engine_;
   mutable bool needs_store_ = false;
+  mutable Result<void> status_;
 };
 
 // Returns the first denial that is not kNone.

@@ -15,6 +15,7 @@ constexpr AccessGuard::Dialect kEtcdDialect{
                            Access::Denial denial) { return StatusOf(denial); },
     .status_of_failed_read = [](CommandStatus status,
                                 const Replica&) { return EtcdStatusOf(status); },
+    .status_of_store_error = [](const Error& error) { return EtcdStatusOf(error); },
     .is_checked_by_every_release = true};
 
 }  // namespace

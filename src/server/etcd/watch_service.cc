@@ -245,9 +245,18 @@ std::string FormatAsGoError(const rpc::RpcStatus& status) {
   return std::string("rpc error: code = ") + code() + " desc = " + status.message;
 }
 
-// Rejects one watch and keeps the stream open.
+// Clients give up a cancelled watch, but resume those of an unavailable stream.
+constexpr ConstStatus kErrUnreadable{rpc::RpcCode::kUnavailable,
+                                     "this member cannot read the events; watch on another one"};
+
+// Whether a check of permissions could not read the store.
+bool IsUndecided(const rpc::RpcStatus& status) {
+  return status.code == rpc::RpcCode::kDataLoss || status.code == rpc::RpcCode::kUnavailable;
+}
+
+// A denial rejects one watch and keeps the stream open.
 bool WatchStream::ReceiveRefused(const rpc::RpcStatus& status) {
-  Refuse(FormatAsGoError(status));
+  IsUndecided(status) ? outbox_->End(kErrUnreadable) : Refuse(FormatAsGoError(status));
   return true;
 }
 
@@ -380,14 +389,15 @@ bool WatchStream::Offer(etcd::WatchNotification notification) {
                                               : watch == watches_.end()) {
     return true;
   }
-  if (notification.watch != etcd::kAllWatches &&
-      !stream_.Recheck(*watch->second.request, watch->second.permitted_at).ok()) {
+  const rpc::RpcStatus permitted =
+      notification.watch == etcd::kAllWatches
+          ? rpc::RpcStatus{}
+          : stream_.Recheck(*watch->second.request, watch->second.permitted_at);
+  if (!permitted.ok() && !IsUndecided(permitted)) {
     // Cancel before unlocking, so that no later event or progress response can hide the gap.
     Cancel(notification.watch, FormatAsGoError(kErrDenied));
-  } else if (!notification.failure.empty()) {
-    // Clients give up a cancelled watch, but resume those of an unavailable stream.
-    outbox_->End(
-        {rpc::RpcCode::kUnavailable, "this member cannot read the events; watch on another one"});
+  } else if (!permitted.ok() || !notification.failure.empty()) {
+    outbox_->End(kErrUnreadable);
   } else if (notification.compacted != 0) {
     head.mutable_header()->clear_revision();  // Matches etcd.
     head.set_canceled(true);

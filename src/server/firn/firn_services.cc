@@ -50,12 +50,15 @@ rpc::RpcStatus StatusOfFailedRead(CommandStatus status, const Replica& replica) 
   return StatusOfFailure(status, RequestKind::kRead, replica);
 }
 
+rpc::RpcStatus StatusOfStoreError(const Error& error) { return StatusOf(RpcErrorOf(error)); }
+
 }  // namespace
 
 FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membership,
                            const NodeFacts& facts)
     : guard_(runtime.GuardSetup(), {.status_of_denial = StatusOfDenial,
                                     .status_of_failed_read = StatusOfFailedRead,
+                                    .status_of_store_error = StatusOfStoreError,
                                     .is_checked_by_every_release = false}),
       pins_(runtime.clock,
             {.count_max = runtime.limits.scans_max, .idle_max = runtime.limits.scan_idle_max}),
