@@ -77,10 +77,22 @@ void KeyCounts::Note(std::string_view key, int change, std::uint64_t sequence) {
   }
   log_bytes_ += MemoryOfName(name);
   log_.push_back({.name = std::move(name), .sequence = sequence, .change = change});
-  for (; log_bytes_ > limits_.log_bytes; log_.pop_front()) {
-    log_bytes_ -= MemoryOfName(log_.front().name);
-    logged_since_ = log_.front().sequence;
+  while (log_bytes_ > limits_.log_bytes) {
+    DropOldestChange();
   }
+}
+
+void KeyCounts::Forget(std::uint64_t sequence) {
+  MutexLock lock(mutex_);
+  while (!log_.empty() && log_.front().sequence <= sequence) {
+    DropOldestChange();
+  }
+}
+
+void KeyCounts::DropOldestChange() {
+  log_bytes_ -= MemoryOfName(log_.front().name);
+  logged_since_ = log_.front().sequence;
+  log_.pop_front();
 }
 
 Result<std::int64_t> KeyCounts::Count(const RowReader& rows, std::uint64_t sequence,

@@ -41,6 +41,9 @@ class KeyCounts {
   // before the write is readable.
   void Note(std::string_view key, int change, std::uint64_t sequence) FIRN_EXCLUDES(mutex_);
 
+  // Drops the changes that only counts before `sequence` need.
+  void Forget(std::uint64_t sequence) FIRN_EXCLUDES(mutex_);
+
   // `rows` reads at `sequence`. Blocks on disk I/O.
   Result<std::int64_t> Count(const RowReader& rows, std::uint64_t sequence, const KeyInterval& keys)
       FIRN_EXCLUDES(mutex_);
@@ -72,6 +75,7 @@ class KeyCounts {
     std::int64_t keys = 0;
   };
 
+  void DropOldestChange() FIRN_REQUIRES(mutex_);
   void ResetSegments(std::optional<std::int64_t> keys) FIRN_REQUIRES(mutex_);
   Segments::iterator SegmentOf(std::string_view name) FIRN_REQUIRES(mutex_);
   void SetSegment(std::string from, std::optional<std::int64_t> keys) FIRN_REQUIRES(mutex_);

@@ -79,6 +79,8 @@ TEST(KeyCounts, EqualAScanAtEverySequence) {
         store.Reopen();
       } else if (random.OneIn(10)) {
         store.SplitIfDue(sequence);
+      } else if (random.OneIn(30)) {
+        store.counts->Forget(now - std::min(now, random.Below(20)));
       }
       const std::string from = RandomKey(random);
       const std::string to = random.OneIn(5) ? std::string(kOpenEnd) : RandomKey(random);

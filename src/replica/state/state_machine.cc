@@ -254,7 +254,10 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   if (before == etcd::StoreState{.alarms = before.alarms}) {
     engine_->for_replica().SetRetention(RetentionOf(state_));
   }
-  group.trims_history = group.trims_history || state_.etcd.compacted != before.compacted;
+  if (state_.etcd.compacted != before.compacted) {
+    group.trims_history = true;
+    key_counts_->Forget(state_.etcd.compacted_sequence);
+  }
   // A follower derives the entry's index from this revision, so it must not run ahead.
   const std::uint64_t revision_max = (state_.index.Next().Next().value << kOrdinalBits) - 2;
   return Outcome{.code = Outcome::Code::kApplied,

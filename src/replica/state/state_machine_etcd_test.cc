@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "etcd/key_counts.h"
 #include "replica/state/state_machine_testing.h"
 
 namespace firn::state_machine_etcd_test {
@@ -91,6 +92,18 @@ TEST_F(EtcdCommands, KeepUncompactedRevisionsAcrossCrashes) {
     }
   }
   EXPECT_EQ(replica_.machine().state().etcd.revision, 3'001u);
+}
+
+TEST_F(EtcdCommands, CompactionFreesTheLogOfKeyCounts) {
+  Run(PutTxn("first", ""));
+  const etcd::KeyCounts& counts = *replica_.machine().key_counts();
+  const std::size_t with_one_change = counts.memory_bytes();
+  for (int i = 0; i < 50; ++i) {
+    Run(PutTxn("key" + std::to_string(i), ""));
+  }
+  const auto last = static_cast<std::int64_t>(Run(PutTxn("final", "")).revision);
+  Run(etcd::Compact{.revision = last - 1});
+  EXPECT_EQ(counts.memory_bytes(), with_one_change);
 }
 
 // History that log replay needs must survive an etcd compaction that is not flushed yet.
