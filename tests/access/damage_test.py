@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """A check of permissions that cannot read the store reports that, so that clients try another member."""
 import random
+import struct
+import time
 
+import grpc
 import pytest
 
-from callers import Caller
-from guarded import AUTH, KV, LEASE, OWN_KV, READ
+from callers import SECONDS_MAX, Caller
+from guarded import AUTH, KV, LEASE, OWN_CLUSTER, OWN_KV, READ
 from program import run
+from wire import Wire
 
 WATCH = "/etcdserverpb.Watch/Watch"
 NOISE = random.Random(1)
@@ -22,10 +26,19 @@ def _guarded(start_guarded):
     return guarded
 
 
-def restart_from_tables(guarded):
+def enlarge_role(guarded, role):
+    """Makes the role's row end its block."""
+    for _ in range(20):
+        guarded.must(AUTH + "RoleGrantPermission", name=role,
+                     perm={"permType": READ, "key": NOISE.randbytes(1_000)})
+
+
+def restart_from_tables(guarded, command="compact", before_start=lambda: None):
     node = guarded.nodes[0]
-    run("compact", "--node", guarded.own, "--token", guarded.tokens["root"])
+    run(command, "--node", guarded.own, "--token", guarded.tokens["root"])
     assert node.stop() == 0
+    before_start()
+    node.clear_log()
     node.start(has_quorum=False)
     node.await_log("leads in term")
     guarded.ask(node)
@@ -50,11 +63,54 @@ def test_unreadable_keys_of_a_lease_are_no_denial(guarded):
 
 
 def test_unreadable_users_cancel_no_watch(guarded):
-    for _ in range(20):
-        guarded.must(AUTH + "RoleGrantPermission", name="spare",
-                     perm={"permType": READ, "key": NOISE.randbytes(1_000)})
+    enlarge_role(guarded, "spare")
     restart_from_tables(guarded)
     damage_tables(guarded)
     reader = Caller(guarded.tokens["reader"])
     assert reader.call(guarded.own, OWN_KV + "Get", {"key": b"a/named"}).code == "DATA_LOSS"
     assert reader.call(guarded.etcd, WATCH, {"create_request": {"key": b"a/named"}}).code == "UNAVAILABLE"
+
+
+def test_unreadable_roles_end_the_stream_of_an_open_watch(start_guarded):
+    guarded = start_guarded(etcd_progress="100ms")  # Each notification checks the watch again.
+    enlarge_role(guarded, "reads-a")
+    enlarge_role(guarded, "spare")
+    guarded.must(AUTH + "AuthDisable")
+    restart_from_tables(guarded)
+    anybody = Caller()
+    # Caches the block of the user root, which is all that AuthEnable reads.
+    anybody.call(guarded.etcd, AUTH + "UserRevokeRole", {"name": "root", "role": "spare"})
+    with Wire(guarded.etcd) as wire:
+        responses = wire.stream("Watch/Watch", iter([
+            {"create_request": {"key": b"a/named", "progress_notify": True}}]))
+        assert next(responses)["created"]
+        damage_tables(guarded)
+        assert anybody.call(guarded.etcd, AUTH + "AuthEnable").is_ok
+        with pytest.raises(grpc.RpcError, match="watch on another one") as ended:
+            for response in responses:
+                assert "canceled" not in response
+    assert ended.value.code() == grpc.StatusCode.UNAVAILABLE
+
+
+def send_unsigned_proof(guarded):
+    """Returns the status code for a proof of node 1 whose signature is all zeros."""
+    proof = struct.pack("<BBQB64xQ", 1, 0, time.time_ns() // 1_000_000, 64, 1)
+    remove_member = Caller().channel(guarded.own).unary_unary(OWN_CLUSTER + "RemoveMember")
+    with pytest.raises(grpc.RpcError) as failed:
+        remove_member(b"", timeout=SECONDS_MAX, metadata=[("firn-node-proof-bin", proof)])
+    return failed.value.code()
+
+
+def test_unreadable_keys_of_nodes_make_no_proof_invalid(start_guarded):
+    # A start caches the cluster level's block, so the node's key needs a later table.
+    guarded = start_guarded(auto_compaction="false")
+    node = guarded.nodes[0]
+    restart_from_tables(guarded, before_start=(node.directory / "data/NODE-KEY").unlink)
+    guarded.root.close()
+    guarded.root.token = guarded.tokens["root"] = guarded.token_of("root")  # Publishes a new key.
+    guarded.must(KV + "Txn", success=[
+        {"request_put": {"key": b"a/%d" % number, "value": NOISE.randbytes(300)}} for number in range(100)])
+    assert send_unsigned_proof(guarded) == grpc.StatusCode.UNAUTHENTICATED
+    restart_from_tables(guarded, "flush")
+    damage_tables(guarded)
+    assert send_unsigned_proof(guarded) == grpc.StatusCode.DATA_LOSS
