@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A check of permissions that cannot read the store reports that, so that clients try another member."""
+import pathlib
 import random
+import shutil
 import struct
 import time
 
@@ -13,6 +15,7 @@ from program import run
 from wire import Wire
 
 WATCH = "/etcdserverpb.Watch/Watch"
+MEMBER, CERTIFICATE = 1, 2
 NOISE = random.Random(1)
 
 
@@ -92,9 +95,9 @@ def test_unreadable_roles_end_the_stream_of_an_open_watch(start_guarded):
     assert ended.value.code() == grpc.StatusCode.UNAVAILABLE
 
 
-def send_unsigned_proof(guarded):
+def send_unsigned_proof(guarded, signer=MEMBER):
     """Returns the status code for a proof of node 1 whose signature is all zeros."""
-    proof = struct.pack("<BBQB64xQ", 1, 0, time.time_ns() // 1_000_000, 64, 1)
+    proof = struct.pack("<BBQB64xQ", signer, 0, time.time_ns() // 1_000_000, 64, 1)
     remove_member = Caller().channel(guarded.own).unary_unary(OWN_CLUSTER + "RemoveMember")
     with pytest.raises(grpc.RpcError) as failed:
         remove_member(b"", timeout=SECONDS_MAX, metadata=[("firn-node-proof-bin", proof)])
@@ -114,3 +117,12 @@ def test_unreadable_keys_of_nodes_make_no_proof_invalid(start_guarded):
     restart_from_tables(guarded, "flush")
     damage_tables(guarded)
     assert send_unsigned_proof(guarded) == grpc.StatusCode.DATA_LOSS
+
+
+def test_an_unreadable_authority_makes_no_proof_invalid(start_guarded, certificates, tmp_path):
+    settings = certificates.peer_settings()
+    authority = pathlib.Path(shutil.copy(settings["peer_tls_ca"], tmp_path))
+    guarded = start_guarded(**{**settings, "peer_tls_ca": authority})
+    assert send_unsigned_proof(guarded, CERTIFICATE) == grpc.StatusCode.UNAUTHENTICATED
+    authority.unlink()
+    assert send_unsigned_proof(guarded, CERTIFICATE) == grpc.StatusCode.UNAVAILABLE

@@ -155,11 +155,14 @@ Result<std::shared_ptr<const NodeProof>> NodeProofs::Check(const Message& reques
   while (in.ok() && !in.done()) {
     made.chain.emplace_back(in.String());
   }
-  FIRN_TRY_ASSIGN(const std::string authorities,
-                  ReadWholeFile(*PosixFileSystem(), peer_tls_.authority));
+  const Result<std::string> authorities = ReadWholeFile(*PosixFileSystem(), peer_tls_.authority);
+  if (!authorities) {
+    return Error{ErrorCode::kUnavailable,
+                 "cannot read the peers' authority: " + authorities.error().context};
+  }
   FIRN_TRY_ASSIGN(
       std::shared_ptr<const x509_st> signer,
-      net::CheckSignature(authorities, made, WithCluster(identity_.cluster, signed_bytes),
+      net::CheckSignature(*authorities, made, WithCluster(identity_.cluster, signed_bytes),
                           peer_tls_.policy));
   return std::make_shared<const NodeProof>(std::move(signer));
 }

@@ -166,8 +166,7 @@ Verdict AccessGuard::DecideByProof(const Question& question) const {
   if (proof) {
     return {.status = rpc::RpcStatus{}, .access = Access(*proof)};
   }
-  if (const ErrorCode code = proof.error().code;
-      code == ErrorCode::kCorruption || code == ErrorCode::kUnavailable) {
+  if (proof.error().code != ErrorCode::kInvalidArgument) {  // This node could not check it.
     return {.status = dialect_.status_of_store_error(proof.error())};
   }
   setup_.log.NoteRefusal(question.method.name, "", question.credentials.address,
