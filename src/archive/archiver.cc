@@ -526,10 +526,13 @@ void Archiver::RunProof() {
   findings->loss ? Repair(*findings) : EndStep(ArchiveDuty::kProof, CheckBaseForLostBlocks());
 }
 
-// Their table passes its checksums, but a restore fails on it.
-Result<void> Archiver::CheckBaseForLostBlocks() const {
+// Their table passes its checksums, but a restore fails on it, and no repair helps.
+Result<void> Archiver::CheckBaseForLostBlocks() {
   MutexLock lock(mutex_);
   const std::optional<Error> lost = FindLostBlocks(*tree_.version, &*bases_);
+  if (!std::exchange(is_beyond_repair_, lost.has_value()) && lost) {
+    duties_.AnnounceAgain(ArchiveDuty::kProof);
+  }
   return lost ? *lost : Result<void>();
 }
 
@@ -657,10 +660,13 @@ bool Archiver::AreUploadsFailing() const {
 }
 
 // A base of a later run has all earlier writes in its tables.
+bool Archiver::IsUploaded(const BacklogMark& mark) const {
+  return based_run_.number > mark.run.number ||
+         (based_run_.number == mark.run.number && log_.PlaceOf(mark, {}));
+}
+
 bool Archiver::IsRestorable(const BacklogMark& mark) const {
-  return proved_at_ && !repair_ &&
-         (based_run_.number > mark.run.number ||
-          (based_run_.number == mark.run.number && log_.PlaceOf(mark, {})));
+  return proved_at_ && !repair_ && IsUploaded(mark);
 }
 
 // Like IsRestorable, but the log need not reach the mark's time.
@@ -749,10 +755,11 @@ ArchiveHealth Archiver::health() const {
   return health;
 }
 
-void Archiver::AwaitAtClose(const std::function<bool()>& done) {
+void Archiver::AwaitAtClose(const BacklogMark& mark, const std::function<bool()>& done) {
   scheduler().WaitFor(mutex_, changed_, std::max(Time(0), *close_deadline_ - Now()),
-                      [this, &done]() FIRN_REQUIRES(mutex_) {
-                        return stop_ || failures_ > failures_before_close_ || done();
+                      [this, &mark, &done]() FIRN_REQUIRES(mutex_) {
+                        return stop_ || failures_ > failures_before_close_ || done() ||
+                               (is_beyond_repair_ && IsUploaded(mark));
                       });
 }
 
@@ -773,7 +780,7 @@ void Archiver::OnClosing() {
   const BacklogMark mark = UploadLog();
   {
     MutexLock lock(mutex_);
-    AwaitAtClose([this, &mark]() FIRN_REQUIRES(mutex_) { return HasChanges(mark); });
+    AwaitAtClose(mark, [this, &mark]() FIRN_REQUIRES(mutex_) { return HasChanges(mark); });
     const Time limit = std::clamp<Time>(*close_deadline_ - Now(), Time(0), kCollectionWaitMax);
     scheduler().WaitFor(mutex_, changed_, limit, [this]() FIRN_REQUIRES(mutex_) {
       return (has_tried_collection_ && base_requests_ == based_.requests) || unproved_since_ ||
@@ -802,7 +809,7 @@ Result<void> Archiver::OnClosed(bool are_writes_durable) {
     wants_last_base_ = setup_.files->needs_upload() ||
                        backlog_.summary().committed_bytes - based_.log_bytes >=
                            setup_.archive.pace.base_log_bytes / kBaseLogBytesPerLeft;
-    AwaitAtClose([this, &mark]() FIRN_REQUIRES(mutex_) {
+    AwaitAtClose(mark, [this, &mark]() FIRN_REQUIRES(mutex_) {
       const LogBacklog::Summary backlog = backlog_.summary();
       if (IsRestorable(mark)) {
         return !(wants_last_base_ && installs_ != based_.installs && MayCapture(backlog));

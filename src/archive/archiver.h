@@ -99,7 +99,7 @@ class Archiver final : public EngineObserver {
   void RunBaseLane() FIRN_EXCLUDES(mutex_);
   Result<bool> RunBase() FIRN_EXCLUDES(mutex_);  // Returns whether it has committed one.
   Result<void> StartBase() FIRN_EXCLUDES(mutex_);
-  Result<void> CheckBaseForLostBlocks() const FIRN_EXCLUDES(mutex_);
+  Result<void> CheckBaseForLostBlocks() FIRN_EXCLUDES(mutex_);
   void RunProof() FIRN_EXCLUDES(mutex_);
   void Repair(const ProofFindings& findings) FIRN_EXCLUDES(mutex_);
   void RunCollection() FIRN_EXCLUDES(mutex_);
@@ -112,11 +112,14 @@ class Archiver final : public EngineObserver {
   void Report(const ArchiveNotice& notice) const FIRN_EXCLUDES(mutex_);
   void AwaitRoom() FIRN_EXCLUDES(mutex_);
   Result<void> Proceed() const FIRN_EXCLUDES(mutex_);
-  // Waits for `done`, until the deadline of Close or a new failure.
-  void AwaitAtClose(const std::function<bool()>& done) FIRN_REQUIRES(mutex_);
+  // Waits for `done`, until the deadline of Close or a new failure. Of an archive that is beyond
+  // repair, it only awaits the upload of `mark`.
+  void AwaitAtClose(const BacklogMark& mark, const std::function<bool()>& done)
+      FIRN_REQUIRES(mutex_);
 
   BaseStep NextBaseStep() const FIRN_REQUIRES(mutex_);
   bool MayCapture(const LogBacklog::Summary& backlog) const FIRN_REQUIRES(mutex_);
+  bool IsUploaded(const BacklogMark& mark) const FIRN_REQUIRES(mutex_);
   bool IsRestorable(const BacklogMark& mark) const FIRN_REQUIRES(mutex_);
   bool HasChanges(const BacklogMark& mark) const FIRN_REQUIRES(mutex_);
   bool AreUploadsFailing() const FIRN_REQUIRES(mutex_);
@@ -169,6 +172,7 @@ class Archiver final : public EngineObserver {
   std::optional<Time> unproved_since_ FIRN_GUARDED_BY(mutex_);
   std::optional<Time> proved_at_ FIRN_GUARDED_BY(mutex_);
   std::optional<std::uint64_t> repair_ FIRN_GUARDED_BY(mutex_);  // Its request, until it is proved.
+  bool is_beyond_repair_ FIRN_GUARDED_BY(mutex_) = false;        // The newest base has lost blocks.
   std::uint64_t losses_ FIRN_GUARDED_BY(mutex_) = 0;
   std::uint64_t gaps_ FIRN_GUARDED_BY(mutex_) = 0;  // Beside those of the backlog.
   std::string last_gap_ FIRN_GUARDED_BY(mutex_);

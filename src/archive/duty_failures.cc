@@ -41,6 +41,12 @@ std::optional<ArchiveNotice> DutyFailures::Note(ArchiveDuty duty, const Result<v
                        "failing, and retrying: " + failure.error.Describe()};
 }
 
+void DutyFailures::AnnounceAgain(ArchiveDuty duty) {
+  if (IsFailing(duty)) {
+    failures_.at(duty).is_announced = false;
+  }
+}
+
 void DutyFailures::Tick(Time now) {
   for (auto& [duty, failure] : failures_) {
     failure.is_paused &= now < failure.retry_at;

@@ -22,6 +22,8 @@ class DutyFailures {
   std::optional<ArchiveNotice> Note(ArchiveDuty duty, const Result<void>& result, Time now);
   // For a store that replaces another, whose failures the owner may have heard of.
   void ExpectFirstProof() { announces_proof_ = true; }
+  // Has the duty's next failure announced, even if it is failing already.
+  void AnnounceAgain(ArchiveDuty duty);
   // Lets the duties retry whose pause is over.
   void Tick(Time now);
   // Ends all pauses with the next tick.

@@ -195,6 +195,12 @@ class LostBlocks : public WriterFixture {
     store().ClearFaults();
     machine_.Run(2min, 1s);
   }
+  void UploadThemInARepair() {
+    Write(machine_);
+    store().Drop(store().Objects("log/").back().name);
+    WriteTables(2);
+    machine_.Run(10min, 1s);
+  }
   void ExpectWholeArchive() {
     ASSERT_ARCHIVE_OK(machine_.database.SyncArchive(1min));
     const Result<Content> restored = machine_.Restore();
@@ -235,14 +241,28 @@ TEST_F(LostBlocks, KeepTheLastWholeStateBeyondTheRetention) {
   machine_.setup.retention_choice = RetentionChoice::kChosen;
   machine_.setup.pace.collection_interval = 10s;
   Start();
-  Write(machine_);
-  store().Drop(store().Objects("log/").back().name);  // The repair has to upload the table.
-  WriteTables(2);
-  machine_.Run(10min, 1s);
+  UploadThemInARepair();
   ASSERT_FALSE(machine_.Verify().value().damage.empty());
   EXPECT_TRUE(machine_.Restore(moment).value() == before);
   EXPECT_GT(machine_.Status().lag, 5min);
   EXPECT_TRUE(Mentions(machine_.database.SyncArchive(3s).error(), "lost blocks"));
+}
+
+TEST_F(LostBlocks, InTheArchiveAreAnnouncedAndDelayNoClose) {
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  Start();
+  UploadThemInARepair();
+  const std::string last_notice = said_.substr(said_.rfind('\n', said_.size() - 2));
+  EXPECT_NE(last_notice.find("has lost blocks: restore"), std::string::npos) << said_;
+  for (int close = 0; close < 2; ++close) {
+    Write(machine_);
+    const std::size_t pieces = store().Objects("log/").size();
+    const auto began = machine_.Now();
+    EXPECT_TRUE(Mentions(machine_.Close().error(), "lost blocks"));
+    EXPECT_LT(machine_.Now() - began, 5s);
+    EXPECT_GT(store().Objects("log/").size(), pieces);
+    ASSERT_ARCHIVE_OK(machine_.Open());
+  }
 }
 
 TEST_F(ArchiveProofs, ADamagedObjectThatOnlyAReadFindsIsALoss) {
