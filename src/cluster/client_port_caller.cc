@@ -201,7 +201,8 @@ Result<v1::AddMemberResponse> ClientPortCaller::Attempt::SendWithToken(
     }
     const client::Attempt attempt = client::AttemptOf(status);
     problem = endpoint + ": " + attempt.text;
-    if (client::Diagnose(attempt).remedy == client::Remedy::kGiveUp) {
+    if (const client::FailureKind kind = client::Diagnose(attempt).kind;
+        kind == client::FailureKind::kInvalid || kind == client::FailureKind::kRefused) {
       return Error{ErrorCode::kInvalidArgument, problem};
     }
   }

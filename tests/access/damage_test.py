@@ -12,6 +12,7 @@ import pytest
 from callers import SECONDS_MAX, Caller
 from guarded import AUTH, KV, LEASE, OWN_CLUSTER, OWN_KV, READ
 from program import run
+from servers import FirnServer
 from wire import Wire
 
 WATCH = "/etcdserverpb.Watch/Watch"
@@ -72,6 +73,17 @@ def test_unreadable_users_cancel_no_watch(guarded):
     reader = Caller(guarded.tokens["reader"])
     assert reader.call(guarded.own, OWN_KV + "Get", {"key": b"a/named"}).code == "DATA_LOSS"
     assert reader.call(guarded.etcd, WATCH, {"create_request": {"key": b"a/named"}}).code == "UNAVAILABLE"
+
+
+def test_a_node_with_a_token_keeps_joining_at_a_damaged_member(guarded):
+    enlarge_role(guarded, "spare")
+    restart_from_tables(guarded)
+    damage_tables(guarded)
+    with FirnServer() as joining:
+        joining.serve({"join": guarded.own}, FIRN_JOIN_TOKEN=guarded.tokens["root"])
+        joining.await_log("corruption")
+        assert "invalid argument" not in joining.log()
+        joining.check_alive()
 
 
 def test_unreadable_roles_end_the_stream_of_an_open_watch(start_guarded):
