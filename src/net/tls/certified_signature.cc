@@ -39,6 +39,11 @@ Error InvalidInput(const std::string& why) {
   return {ErrorCode::kInvalidArgument, why};
 }
 
+Error CannotVerify(const std::string& why) {
+  ERR_clear_error();
+  return {ErrorCode::kUnavailable, "cannot verify a certificate: " + why};
+}
+
 std::vector<Certificate> ReadCertificates(const std::string& pem) {
   std::vector<Certificate> found;
   const Bio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
@@ -87,10 +92,14 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
   const StoreContext context(X509_STORE_CTX_new());
   const std::unique_ptr<STACK_OF(X509), FreeStack> others(sk_X509_new_null());
   if (trusted == nullptr || context == nullptr || others == nullptr) {
-    return InvalidInput("out of memory while verifying a certificate");
+    return CannotVerify("out of memory");
+  }
+  const std::vector<Certificate> issuers = ReadCertificates(authorities);
+  if (issuers.empty()) {
+    return CannotVerify("the authority's file has no certificate");
   }
   PrepareAuthorities(*trusted);
-  for (const Certificate& authority : ReadCertificates(authorities)) {
+  for (const Certificate& authority : issuers) {
     X509_STORE_add_cert(trusted.get(), authority.get());
   }
   for (const Certificate& each : chain) {
@@ -99,6 +108,9 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
   if (X509_STORE_CTX_init(context.get(), trusted.get(), chain.front().get(), others.get()) != 1 ||
       !VerifyCertificate(*context, CertificateUse::kClient, policy)) {
     const int why = X509_STORE_CTX_get_error(context.get());
+    if (why == X509_V_ERR_UNABLE_TO_GET_CRL) {
+      return CannotVerify("the revocation list is unreadable");
+    }
     return InvalidInput(std::string("certificate verification failed: ") +
                         X509_verify_cert_error_string(why));
   }

@@ -28,7 +28,8 @@ Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::strin
 
 // Verifies against the PEM `authorities` and returns the signer's certificate. Fails with
 // kInvalidArgument for an untrusted CA, a bad signature, an expired or non-client certificate, or
-// one that `policy` rejects. The issuer is always checked.
+// one that `policy` rejects. The issuer is always checked. Fails with kUnavailable if there is no
+// authority, or the revocation list is unreadable.
 Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authorities,
                                                       const CertifiedSignature& signed_message,
                                                       std::string_view message,

@@ -31,6 +31,16 @@ TEST(CertifiedSignature, IsValidOnlyForItsMessageAndAuthority) {
   EXPECT_FALSE(CheckSignature(TestAuthority().certificate, made, "let me in"));
 }
 
+TEST(CertifiedSignature, IsNotInvalidIfTheVerifierLacksItsFiles) {
+  const CertifiedSignature made =
+      SignWithCertificate(IssueNodeCertificate(TestAuthority(), {3}, {}).value(), "text").value();
+  const std::string authority = TestAuthority().certificate;
+  EXPECT_EQ(CheckSignature("", made, "text").error().code, ErrorCode::kUnavailable);
+  EXPECT_EQ(CheckSignature(authority, made, "text", {.crl = "missing.crl"}).error().code,
+            ErrorCode::kUnavailable);
+  EXPECT_EQ(CheckSignature(authority, made, "other").error().code, ErrorCode::kInvalidArgument);
+}
+
 TEST(CertifiedSignature, GarbageIsRefused) {
   const CertifiedSignature made =
       SignWithCertificate(IssueNodeCertificate(TestAuthority(), {3}, {}).value(), "text").value();
