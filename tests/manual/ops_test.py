@@ -299,6 +299,16 @@ def test_deleted_keys_are_restored_byte_for_byte(hosts: Hosts, has_users: bool) 
     assert hosts.run("firn get user:2") == "Bob\n"
 
 
+def test_a_restore_drill_adds_nothing_to_the_archive(hosts: Hosts) -> None:
+    hosts.run("openssl rand -hex 32 > /etc/firn/archive.key; chown firn /etc/firn/archive.key")
+    hosts.start(1, archive="/var/lib/archive", archive_key_file="/etc/firn/archive.key",
+                archive_local_limit="1GiB", archive_retention="30d")
+    hosts.follow(1, "backup", "Nightly backup")
+    hosts.follow(1, "backup", "Start a temporary node", "Copy a firn.v1 key", "Clean up")
+    hosts.run("systemctl stop firn; firn restore /var/lib/archive --data restored "
+              "--archive-key-file /etc/firn/archive.key")
+
+
 def test_first_node_rejoins_after_losing_its_disk(hosts: Hosts) -> None:
     hosts.start()
     hosts.run("systemctl stop firn; rm -r db1/var/lib/firn")
