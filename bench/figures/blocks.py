@@ -76,9 +76,11 @@ def archive_blocks(result: Result, compared: Table) -> dict[str, str]:
                 ("requests for that open", empty, "requests"),
                 ("downloads for that open, MB", empty, "downloaded_mb")))),
         "transfers": markdown.table(
-            [f"{sizes['megabytes']} MB of data", "uploaded", "downloaded", "peak size of the tables"],
+            [f"{sizes['megabytes']} MB of data", "uploaded", "downloaded", "peak size of the tables",
+             "local peak, GB"],
             ([label, *(median(values(f"{sizes['megabytes']}MB, {name}", figure))
-                       for figure in ("uploaded_each", "downloaded_each", "tables_peak_each"))]
+                       for figure in ("uploaded_each", "downloaded_each", "tables_peak_each",
+                                      "local_peak_gb"))]
              for label, name in (("no local limit", "all local"),
                                  ("a quarter of the data as the limit", "a quarter local"))))}
 
@@ -125,7 +127,7 @@ def readme_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
                 f"{ratio(value)}× as fast" if unit == "speed" else f"{1 / value:.0%} of the {unit}"]
 
     lines = [line("cached gets of real records", "lz4", "cached: get", "speed"),
-             line("loading real records", "lz4", "load: time", "speed"),
+             line("loading real records, before their compaction", "lz4", "load: time", "speed"),
              line("real records on disk, compacted", "lz4", "space", "space"),
              line("synced puts on three nodes, 64 in flight", "cluster",
                   "64 in flight: puts a second", "speed"),
@@ -134,4 +136,5 @@ def readme_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
     return {"headline": markdown.table(["measured", "beside", "Firn"], lines, 2) + (
         f"\n\nFirn {results['records'].version} at its default options, on "
         f"{machine_of(results['records'])}.\n"
-        f"Figures for real records are geometric means of {len(SETS)} sets.")}
+        f"Figures for real records are geometric means of {len(SETS)} sets. "
+        "etcd's RSS includes its mapped file.")}

@@ -29,6 +29,12 @@ class Pair:
         firn, rival = statistics.median(self.firn), statistics.median(self.rival)
         return firn / rival if self.is_rate else rival / firn
 
+    @property
+    def wins_every_run(self) -> bool:
+        """Whether Firn's worst run is better than the rival's best."""
+        lower, higher = (self.rival, self.firn) if self.is_rate else (self.firn, self.rival)
+        return max(lower) < min(higher)
+
 
 @dataclasses.dataclass(frozen=True)
 class Row:
@@ -103,7 +109,7 @@ def record_tables(results: Results) -> dict[str, Table]:
                                       "small budget: get": "get, 5x: us"},
         ) + rows("dictionaries", "zdict", {"space, Firn with Zstd": space}, "firn-zstd")),
         "lmdb": Table("Real records", rival(results, "lmdb"), rows("records", "lmdb", {
-            "space": space, "load: time": "load: us", **cached})),
+            "space": space, "load: time": "load: us", "load and compaction: CPU": cpu, **cached})),
     }
 
 
@@ -124,9 +130,13 @@ def engine_table(results: Results) -> Table:
     return Table("The engine", rival(results, "rocksdb"), [
         row("put, keys in order, µs", "fillseq", time),
         row("put, keys at random, µs", "fillrandom", time),
+        row("slowest random put, ms", "fillrandom", "max_us", 1e-3),
+        row("peak RSS under random puts, MiB", "fillrandom", "rss_peak_mib"),
         row("overwrite with its compactions, µs", "overwrite settled", time),
+        row("write amplification of overwrites", "overwrite settled", "write_amplification"),
         row("put, synced to disk, µs", "fillsync", time),
         row("put of 100 KB with its flushes, µs", "fill100K settled", time),
+        row("slowest put of 100 KB, ms", "fill100K", "max_us", 1e-3),
         row("get after the writes, µs", "readrandom", time),
         row("get after a full compaction, µs", "readrandom compacted", time),
         row("get of a missing key, µs", "readmissing", time),
@@ -199,6 +209,7 @@ def pods_table(results: Results) -> Table:
             "peak: updates a second": "updates a second",
             "peak: events a second": "events a second",
             "peak: CPU for an update and its event, µs": "CPU for an update and its event, µs",
+            f"at {rate:,} a second: completed updates a second": "paced: updates a second",
             f"at {rate:,} a second: p99 of an update, ms": "paced: update latency p99, ms",
             f"at {rate:,} a second: p99 of the watch lag, ms": "paced: watch lag p99, ms",
             "restart after kill -9, s": "restart after kill -9, s",

@@ -22,6 +22,8 @@ def median(values: Sequence[float]) -> str:
 
 
 def ratio(value: float) -> str:
+    if value < 0.01:
+        return f"{value:.1g}"
     return f"{value:.{2 if value < NOT_FASTER_BELOW else 1 if value < 9.95 else 0}f}"
 
 
@@ -55,9 +57,10 @@ def not_faster(tables: Iterable[Table]) -> str:
         link = f"[{compared.section}](#{compared.section.lower().replace(' ', '-')})"
         for row in compared.rows:
             ratios = {name: pair.ratio for name, pair in row.pairs.items()
-                      if pair.ratio < NOT_FASTER_BELOW}
+                      if pair.ratio < NOT_FASTER_BELOW or not pair.wins_every_run}
             if ratios:
                 sets = "all" if len(ratios) == len(SETS) else ", ".join(ratios)
                 lines.append([link, compared.rival, row.label, sets, ratio(min(ratios.values()))])
-    return (f"This table has every row of this page with a ratio below {NOT_FASTER_BELOW}.\n\n" +
+    return (f"This table has every row of this page with a ratio below {NOT_FASTER_BELOW}, or in "
+            "which Firn's worst run does not beat the other's best.\n\n" +
             table(["section", "beside", "measured", "on the sets", "lowest ratio"], lines, 4))

@@ -162,12 +162,12 @@ class Part:
 FULL_SETS: Sizes = {"set-megabytes-max": 200, "set-pods": 450}
 TRIAL_SETS: Sizes = {"set-megabytes-max": 1, "set-pods": 9, "repeats": 1, "effort": 0}
 PARTS = {
-    "records": Part(records, 9, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
+    "records": Part(records, 12, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
     "dictionaries": Part(dictionaries, 5, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
-    "large-records": Part(large_records, 10, 8,
+    "large-records": Part(large_records, 12, 8,
                           FULL_SETS | {"repeats": 1, "effort": 16, "megabytes": 1340},
                           TRIAL_SETS | {"megabytes": 3}),
-    "engine": Part(engine, 8, 4,
+    "engine": Part(engine, 15, 4,
                    {"repeats": 3, "entries": 2_000_000, "reads": 300_000, "syncs": 1000,
                     "memtable-mib": 64, "cache-mib": 2048},
                    {"repeats": 1, "entries": 5000, "reads": 300, "syncs": 10, "memtable-mib": 1}),
@@ -182,11 +182,11 @@ PARTS = {
     "cluster": Part(cluster, 4, 4,
                     {"repeats": 3, "rounds": 2, "keys": 10_000, "seconds": 2, "warm-up": 0.5},
                     {"repeats": 1, "rounds": 1, "keys": 200, "seconds": 0.5, "warm-up": 0.1}),
-    "pods": Part(pods, 7, 12,
+    "pods": Part(pods, 9, 12,
                  {"runs": 3, "pods": 200_000, "in-flight": 256, "rate": 2000, "garbage": 1000,
                   "duration": 15, "compact-every": 10, "quiet": 2},
                  {"runs": 2, "pods": 600, "in-flight": 8, "rate": 100, "garbage": 50,
                   "duration": 0.5, "compact-every": 0.2, "quiet": 0.3}),
-    "kubernetes": Part(kubernetes, 9, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
+    "kubernetes": Part(kubernetes, 7, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
                        {"runs": 1, "nodes": 5, "pods": 10}),
 }

@@ -57,6 +57,14 @@ def losing_rows(files):
     return re.findall(r"(?m)^\| \[.*", files["performance.md"])
 
 
+def test_the_pages_show_the_committed_results():
+    results = read_results(ROOT / command.RESULTS)
+    assert {name: result.sizes for name, result in results.items()} == {
+        name: part.full for name, part in PARTS.items()}, "measure them with ./dev figures"
+    for path, content in pages.render(ROOT, results).items():
+        assert path.read_text("utf-8") == content
+
+
 def test_ratios_favor_the_lower_cost_and_the_higher_rate(tmp_path, results):
     files = rendered(tmp_path, results)
     for line in ("| put, synced to disk, µs | 10 | 20 | 2.0 | 20% |",
@@ -82,6 +90,15 @@ def test_every_ratio_below_the_threshold_is_listed_even_if_its_mean_is_above(tmp
         "| [Many pods](#many-pods) | etcd 3.7.1 | peak: events a second | | 0.25 |"]
 
 
+def test_a_gain_within_the_noise_is_listed(tmp_path, results):
+    runs = results["pods"].runs["fast disk"]
+    runs["on disk, MB"]["etcd"] = [11, 20, 20]
+    runs["events a second"]["firn"] = [20, 10, 20]
+    assert losing_rows(rendered(tmp_path, results)) == [
+        "| [Many pods](#many-pods) | etcd 3.7.1 | disk, MB | | 2.0 |",
+        "| [Many pods](#many-pods) | etcd 3.7.1 | peak: events a second | | 2.0 |"]
+
+
 def test_the_chart_adds_the_worst_row_and_cuts_nothing_off(tmp_path, results):
     results["cluster"].runs["restart"]["restart_ms"]["firn"] = [2000]
     chart = ElementTree.fromstring(rendered(tmp_path, results)["performance.svg"])
@@ -100,6 +117,10 @@ def test_failed_requests_are_stated(tmp_path, results):
     (0, "0"), (0.009123, "0.00912"), (1.5, "1.50"), (3, "3"), (99.96, "100"), (40770.3, "40,800")])
 def test_numbers_have_three_digits(value, text):
     assert markdown.number(value) == text
+
+
+def test_no_ratio_is_rounded_to_zero():
+    assert markdown.ratio(0.00314) == "0.003"
 
 
 def test_only_the_text_between_markers_changes(tmp_path):
