@@ -107,6 +107,10 @@ FOR_MAINTAINERS = [
      "move this path to docs/testing.md or docs/internals"),
     (INVARIANT, "state the rule instead of its number"),
 ]
+# Only these users' pages name earlier releases. The first one lists them, below the current one.
+RELEASE_PAGES = ("docs/releases.md", "docs/server/upgrade.md")
+VERSION = re.compile(r"(?<![\w.])\d+\.\d+\.\d+(?:-pre)?(?!\.?\d)")
+COMMIT = re.compile(r"\b(?=\d*[a-f])(?=[a-f]*\d)(?:[\da-f]{7,12}|[\da-f]{40})\b")
 FIGURE = r"\d[\d,.]*(?: ?[^\s\d,;/()]{1,3})?"  # With a short unit.
 TWO_FIGURES = re.compile(rf"{FIGURE}(?:(?: and |, | ?/ ?){FIGURE})+|{FIGURE} \([\d.]+-[\d.]+\)"
                          rf"|{FIGURE}[^;.]*; {FIGURE}.*")
@@ -160,6 +164,8 @@ class Tree:
                       for path in self.paths if path.endswith("CMakeLists.txt")
                       for name in self.matches(path, r"[\w./]+\.cc")}
         self.dev_commands = self.matches("dev", r"(?m)^cmd_(\w+)\(")
+        releases = "\n".join(self.lines(RELEASE_PAGES[0])) if RELEASE_PAGES[0] in self.paths else ""
+        self.earlier_releases = re.findall(r"(?m)^\| (\d\S+) \|", releases)[1:]
         self.identifiers = {name for path in self.paths if path.endswith((".cc", ".h", ".rs"))
                             for name in self.matches(path, r"\w+")}
 
@@ -295,6 +301,16 @@ def check_user_page(tree: Tree, path: str) -> None:
                 tree.report(path, number, "audience", remedy)
 
 
+def check_history(tree: Tree, path: str) -> None:
+    for number, line in enumerate(tree.lines(path), 1):
+        for commit in COMMIT.findall(line):
+            tree.report(path, number, "history", f"{commit}: name a version or a cluster level")
+        for version in VERSION.findall(line):
+            if version in tree.earlier_releases and path not in RELEASE_PAGES:
+                tree.report(path, number, "history",
+                            f"{version}: move this to {' or '.join(RELEASE_PAGES)}")
+
+
 def check_cells(tree: Tree, path: str) -> None:
     for number, line in enumerate(tree.lines(path), 1):
         for cell in map(str.strip, line.split("|") if line.startswith("|") else ()):
@@ -306,6 +322,7 @@ def check_document(tree: Tree, path: str) -> None:
     is_for_users = USER_PAGE.fullmatch(path) and not path.startswith(MAINTAINER_PAGES)
     if is_for_users:
         check_user_page(tree, path)
+        check_history(tree, path)
     if is_for_users or path.startswith("bench/"):
         check_cells(tree, path)
     fenced = False
