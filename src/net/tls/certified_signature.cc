@@ -44,6 +44,7 @@ Error CannotVerify(const std::string& why) {
   return {ErrorCode::kUnavailable, "cannot verify a certificate: " + why};
 }
 
+// Returns none if one is malformed.
 std::vector<Certificate> ReadCertificates(const std::string& pem) {
   std::vector<Certificate> found;
   const Bio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
@@ -54,7 +55,10 @@ std::vector<Certificate> ReadCertificates(const std::string& pem) {
     }
     found.push_back(std::move(next));
   }
-  ERR_clear_error();  // Reaching EOF always sets an error.
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {  // The error for EOF.
+    found.clear();
+  }
+  ERR_clear_error();
   return found;
 }
 
@@ -96,7 +100,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
   }
   const std::vector<Certificate> issuers = ReadCertificates(authorities);
   if (issuers.empty()) {
-    return CannotVerify("the authority's file has no certificate");
+    return CannotVerify("the authority's file is empty or malformed");
   }
   PrepareAuthorities(*trusted);
   for (const Certificate& authority : issuers) {
@@ -129,6 +133,9 @@ Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::strin
   for (const Certificate& each : ReadCertificates(signer.certificate)) {
     FIRN_TRY_ASSIGN(std::string der, ToDer(*each));
     made.chain.push_back(std::move(der));
+  }
+  if (made.chain.empty()) {
+    return InvalidInput("the certificate's file is malformed");
   }
   return made;
 }

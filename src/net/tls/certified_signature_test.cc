@@ -36,6 +36,9 @@ TEST(CertifiedSignature, IsNotInvalidIfTheVerifierLacksItsFiles) {
       SignWithCertificate(IssueNodeCertificate(TestAuthority(), {3}, {}).value(), "text").value();
   const std::string authority = TestAuthority().certificate;
   EXPECT_EQ(CheckSignature("", made, "text").error().code, ErrorCode::kUnavailable);
+  const std::string truncated = authority + authority.substr(0, authority.size() / 2);
+  EXPECT_EQ(CheckSignature(truncated, made, "other").error().code, ErrorCode::kUnavailable);
+  EXPECT_TRUE(CheckSignature("# Before\n" + authority + "\n# After", made, "text"));
   EXPECT_EQ(CheckSignature(authority, made, "text", {.crl = "missing.crl"}).error().code,
             ErrorCode::kUnavailable);
   EXPECT_EQ(CheckSignature(authority, made, "other").error().code, ErrorCode::kInvalidArgument);
