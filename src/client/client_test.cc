@@ -222,6 +222,8 @@ TEST(ClientOverGrpc, ExplainsGrpcErrorMessages) {
             unconnected + "Socket closed; the node may require TLS or a client certificate");
   EXPECT_EQ(text(rpc::RpcCode::kUnavailable, unconnected + "wrong version number"),
             unconnected + "wrong version number; the node does not use TLS");
+  EXPECT_TRUE(text(rpc::RpcCode::kUnavailable, unconnected + "Endpoint read failed")
+                  .ends_with("from another authority"));
 }
 
 TEST(ClientOverGrpc, ACallThatGetsNoAnswerMayHaveBeenSent) {

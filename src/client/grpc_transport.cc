@@ -33,7 +33,6 @@
 #include "base/mutex.h"
 #include "client/transport.h"
 #include "client/wire_cause.h"
-#include "net/log.h"
 #include "rpc/library_log.h"
 
 #if defined(__SANITIZE_THREAD__)
@@ -123,6 +122,8 @@ void Explain(const rpc::RpcStatus& status, Attempt& attempt) {
     attempt.text += "; the node may require TLS or a client certificate";
   } else if (!attempt.was_sent && has(WireCause::kPeerLacksTls)) {
     attempt.text += "; the node does not use TLS";
+  } else if (!attempt.was_sent && has(WireCause::kTlsFailed)) {
+    attempt.text += "; a certificate may be missing, expired, revoked, or from another authority";
   }
 }
 
@@ -580,9 +581,7 @@ Attempt AttemptOf(const rpc::RpcStatus& status) {
 void CaptureGrpcLog() {
 #if GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 65
   gpr_set_log_function([](gpr_log_func_args* line) {
-    net::Log(
-        line->severity == GPR_LOG_SEVERITY_ERROR ? net::LogLevel::kWarning : net::LogLevel::kInfo,
-        "grpc", {{"what", line->message}});
+    rpc::LogGrpcMessage(line->message, line->severity == GPR_LOG_SEVERITY_ERROR);
   });
 #else
   rpc::CaptureLibraryLog();  // Later releases log through Abseil.
