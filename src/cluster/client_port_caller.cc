@@ -13,6 +13,7 @@
 #include "client/grpc_transport.h"
 #include "client/metadata.h"
 #include "client/retry_policy.h"
+#include "client/wire_cause.h"
 #include "cluster/member/node_proof.h"
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.pb.h"
@@ -97,8 +98,12 @@ Result<PeerReply> ProbeClientPort(const client::TlsOptions& tls, const std::stri
                         .may_forward = true},
                        response);
   if (!status.ok()) {
-    return Error{IsUnreachable(status.code) ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
-                 endpoint + ": " + status.message};
+    const bool has_tls_failed =
+        tls.is_on && client::HasCause(status.message, client::WireCause::kTlsFailed);
+    return Error{!IsUnreachable(status.code) ? ErrorCode::kInvalidArgument
+                 : has_tls_failed            ? ErrorCode::kUnavailable
+                                             : ErrorCode::kIo,
+                 endpoint + ": " + client::AttemptOf(status).text};
   }
   PeerReply view = ViewIn(response);
   view.supported_level = response.supported_level();

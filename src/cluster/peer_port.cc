@@ -131,9 +131,11 @@ bool AnswerPeerCall(MembershipRunner& runner, const std::function<std::string()>
 
 Result<void> WaitingPeerPort::Open(PeerTransportConfig config, const action::OpenPort& port,
                                    MembershipRunner& runner) {
-  PeerEvents events{.receive = [](NodeId, PeerMessageKind, const std::string&) {},
-                    .unreachable = [](NodeId) {},
-                    .claimed = [&runner](const std::string& by) { runner.NoteClaim(by); }};
+  PeerEvents events{
+      .receive = [](NodeId, PeerMessageKind, const std::string&) {},
+      .unreachable = [](NodeId) {},
+      .claimed = [&runner](const std::string& by) { runner.NoteClaim(by); },
+      .tls_failed = [&runner](const std::string& with) { runner.NoteTlsFailure(with); }};
   if (port.reply) {
     events.call = [this](const PeerCall& call) {
       const MutexLock lock(mutex_);

@@ -29,7 +29,7 @@ enum class HandshakeError : std::uint8_t {
   kTooMany = 8,          // No room for another connection.
   // Local errors, never sent.
   kNotAPeer = 9,     // The other side does not speak this protocol.
-  kTls = 10,         // TLS failed: no certificate, or one from another CA.
+  kTls = 10,         // A certificate is missing or invalid, or only one side uses TLS.
   kTimeout = 11,     // The handshake did not finish in time.
   kUnreachable = 12  // The connection failed or was closed.
 };

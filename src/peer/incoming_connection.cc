@@ -200,6 +200,9 @@ void IncomingConnection::Refuse(HandshakeError why, const std::string& text) {
     --all.incoming_handshakes;
   });
   acceptor_.Report(why, from_ + " refused: " + text);
+  if (why == HandshakeError::kTls) {
+    core_.events.tls_failed(from_ + " (" + text + ")");
+  }
   End();
 }
 

@@ -170,7 +170,9 @@ void PeerStream::ReadPreamble(std::function<void(const Preamble&)> next) {
   ReadHandshake(kPreambleBytes, [this, next = std::move(next)] {
     const Result<Preamble> preamble = DecodePreamble(input_);
     if (!preamble) {
-      return Refuse(HandshakeError::kNotAPeer, preamble.error().context);
+      const bool is_tls_hello = input_.starts_with("\x16\x03");
+      return Refuse(is_tls_hello ? HandshakeError::kTls : HandshakeError::kNotAPeer,
+                    preamble.error().context);
     }
     next(*preamble);
   });

@@ -82,6 +82,8 @@ struct PeerEvents {
   // A member of another cluster has dialled this node as one of its own. The text identifies the
   // dialler. May be null.
   std::function<void(const std::string&)> claimed = nullptr;
+  // TLS failed before a dialler could say who it is. The text has its address and the cause.
+  std::function<void(const std::string&)> tls_failed = [](const std::string&) {};
   // Returns false if the request is malformed. If null, calls are refused.
   std::function<bool(const PeerCall&)> call = nullptr;
 };

@@ -28,6 +28,7 @@ std::string Describe(const std::vector<ProbeResult>& probes) {
   std::string text;
   for (const ProbeResult& other : probes) {
     const char* what = other.kind == ProbeResult::Kind::kUnreachable ? " is unreachable"
+                       : other.kind == ProbeResult::Kind::kTlsFailed ? " is up, but TLS fails"
                        : other.kind == ProbeResult::Kind::kSelf      ? " is this node"
                                                                      : " is also waiting";
     text += (text.empty() ? "" : ", ") + other.address + what;
@@ -40,8 +41,11 @@ ProbeResult Classify(const std::string& address, const Result<PeerReply>& reply,
                      const std::string& own_directory) {
   using enum ProbeResult::Kind;
   if (!reply) {
+    const ErrorCode code = reply.error().code;
     return {.address = address,
-            .kind = reply.error().code == ErrorCode::kIo ? kUnreachable : kMember,
+            .kind = code == ErrorCode::kIo            ? kUnreachable
+                    : code == ErrorCode::kUnavailable ? kTlsFailed
+                                                      : kMember,
             .error = reply.error().context};
   }
   if (reply->cluster != 0) {
@@ -120,7 +124,7 @@ void Bootstrapper::SaveAttempt(const NextStep& next) {
 
 action::OpenPort Bootstrapper::PeerPort() const {
   action::OpenPort port{Port::kPeer, {0, kFirstNode, attempt_.directory}};
-  if (initial_ && !is_alone()) {
+  if (needs_majority()) {
     port.reply = initial_->WaitingReply(attempt_);
     port.identity.node = port.reply->node;
   }
@@ -173,9 +177,11 @@ void Bootstrapper::AssessJoinList() {
     probes.push_back(address == attempt_.client_address
                          ? ProbeResult{address, ProbeResult::Kind::kSelf}
                          : Classify(address, *reply++, directory));
+    has_tls_failed_ |= probes.back().kind == ProbeResult::Kind::kTlsFailed;
   }
-  const BootstrapDecision decision =
-      Decide(probes, directory, context_.seen.now >= started_at_ + kDiscoveryTimeout);
+  const bool has_timed_out =
+      !has_tls_failed_ && context_.seen.now >= started_at_ + kDiscoveryTimeout;
+  const BootstrapDecision decision = Decide(probes, directory, has_timed_out);
   if (decision == BootstrapDecision::kJoin) {
     has_seen_cluster_ = true;
     const auto member =
@@ -187,7 +193,11 @@ void Bootstrapper::AssessJoinList() {
   if (decision == BootstrapDecision::kCreate && !has_seen_cluster_) {
     return Found({});
   }
-  context_.WarnOfWait("no cluster member found yet: check --join", {"met", Describe(probes)});
+  context_.WarnOfWait(
+      has_tls_failed_
+          ? "no cluster member found yet: check the certificates and start all nodes of --join"
+          : "no cluster member found yet: check --join",
+      {"met", Describe(probes)});
   ProbeLater("waiting for a cluster member at " + attempt_.join_list);
 }
 

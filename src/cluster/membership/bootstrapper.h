@@ -28,6 +28,7 @@ class Bootstrapper {
   // Leads to Phase::kOpening, kRefusing or kFailed.
   void Start();
   void OnClaim(const std::string& by);
+  bool needs_majority() const { return initial_ && !is_alone(); }
 
  private:
   Result<void> ReadSettings();
@@ -59,7 +60,8 @@ class Bootstrapper {
   std::vector<Result<PeerReply>> replies_;  // To the current round of probes.
   std::chrono::nanoseconds started_at_{0};
   bool has_seen_cluster_ = false;  // It then never founds one, or helps to.
-  bool has_listened_ = false;      // Right before the current round.
+  bool has_tls_failed_ = false;  // With a listed node, which may be a member. All must then answer.
+  bool has_listened_ = false;    // Right before the current round.
   std::string former_peer_;
   std::optional<EtcdPosition> origin_;  // A leader that joined without etcd's files reports none.
 };

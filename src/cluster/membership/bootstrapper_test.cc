@@ -198,6 +198,45 @@ TEST_F(FoundingTest, NodeThatAFormerPeerDialsFoundsNothing) {
   EXPECT_EQ(node.progress.phase, Phase::kRefusing);
 }
 
+TEST_F(FoundingTest, DiallerThatFailsTlsCountsAsAFormerPeerOnlyWhileTheNodeListens) {
+  for (const int rounds : {1, 12}) {
+    ScriptedNode& node = Prepare('a');
+    node.settings.uses_peer_urls = false;
+    node.Start();
+    Run(rounds);
+    node.Deliver(event::TlsFailed{"b:9 (expired)"});
+    Run();
+    EXPECT_EQ(node.progress.phase == Phase::kRefusing, rounds == 1);
+    EXPECT_EQ(Says('a', "b:9 (expired)"), rounds == 1);
+    EXPECT_EQ(node.progress.claimed_by, "");
+  }
+}
+
+TEST_F(FoundingTest, MajorityFoundsDespiteADiallerThatFailsTls) {
+  Start("abc");
+  for (int round = 0; round < 12; ++round) {
+    Run(1);
+    nodes_['a'].Deliver(event::TlsFailed{"d:9 (expired)"});
+  }
+  EXPECT_EQ(Those(StartKind::kFounded), "a");
+}
+
+TEST_F(FoundingTest, FirstListedNodeAwaitsEveryAnswerOnceTlsHasFailed) {
+  ScriptedNode& node = Prepare('a');
+  node.settings.uses_peer_urls = false;
+  node.settings.join = "a:2,b:2";
+  Result<PeerReply> reply = Error{ErrorCode::kUnavailable, "expired"};
+  node.answer = [&reply](const Call&) { return reply; };
+  node.Start();
+  Run(400);
+  reply = Error{ErrorCode::kIo, "no answer"};
+  Run(400);
+  EXPECT_EQ(Those(StartKind::kFounded), "");
+  reply = PeerReply{};
+  Run(400);
+  EXPECT_EQ(Those(StartKind::kFounded), "a");
+}
+
 TEST_F(FoundingTest, FormerPeerCountsUntilTheLastProbeHasEnded) {
   Start("abc");
   ScriptedNode& founder = nodes_['a'];

@@ -43,8 +43,8 @@ struct PeerReply {
   std::vector<std::string> awaited_addresses{};
 };
 
-// One attempt, which ends within seconds. It fails with kIo if no node answers. Any other error
-// means that a retry would fail too.
+// One attempt, which ends within seconds. It fails with kIo if no node answers, and a probe of a
+// client port with kUnavailable if TLS fails. Any other error means that a retry would fail too.
 struct Call {
   Port port = Port::kPeer;
   // Tried in turn. A change on the client port also follows redirects to the leader.

@@ -53,6 +53,11 @@ struct Claimed {
   std::string by;
 };
 
+// A dialler of a waiting node's peer port has failed TLS, which may hide a claim.
+struct TlsFailed {
+  std::string with;
+};
+
 // Asks a member for a change. It gets exactly one action::Reply.
 struct Requested {
   std::uint64_t id = 0;
@@ -64,6 +69,6 @@ struct Requested {
 }  // namespace event
 
 using MembershipEvent = std::variant<event::Timeout, event::Completed, event::ReplicaStarted,
-                                     event::Claimed, event::Requested>;
+                                     event::Claimed, event::TlsFailed, event::Requested>;
 
 }  // namespace firn::cluster

@@ -33,8 +33,9 @@ BootstrapDecision Decide(const std::vector<ProbeResult>& probes, const std::stri
       })) {
     return BootstrapDecision::kWait;
   }
-  const bool all_wait =
-      !any([](const ProbeResult& other) { return other.kind == Kind::kUnreachable; });
+  const bool all_wait = !any([](const ProbeResult& other) {
+    return other.kind != Kind::kSelf && other.kind != Kind::kWaiting;
+  });
   return all_wait || has_timed_out ? BootstrapDecision::kCreate : BootstrapDecision::kWait;
 }
 

@@ -15,6 +15,7 @@ namespace firn::cluster {
 struct ProbeResult {
   enum class Kind {
     kUnreachable,  // No response.
+    kTlsFailed,    // A server is there, but one side has refused the other.
     kSelf,         // The probing node itself.
     kWaiting,      // Another node with a new directory.
     kMember,       // A member of any cluster, or a server that rejects the probe.

@@ -48,6 +48,7 @@ struct MembershipMachine::Parts {
   void operator()(const event::Completed& completed) { context.Complete(completed); }
   void operator()(const event::ReplicaStarted& started);
   void operator()(const event::Claimed& claim);
+  void operator()(const event::TlsFailed& failure);
   void operator()(const event::Requested& request);
 
   void Restart();
@@ -81,6 +82,14 @@ void MembershipMachine::Parts::Restart() {
           : open();
     });
   });
+}
+
+// Anyone can fail TLS, so this never stops a node that serves. It only counts while the node
+// listens for claims. The nodes of an initial cluster dial each other, and need a majority anyway.
+void MembershipMachine::Parts::operator()(const event::TlsFailed& failure) {
+  if (context.progress.phase == Phase::kListening && !bootstrapper.needs_majority()) {
+    (*this)(event::Claimed{"a node that failed TLS from " + failure.with + " probably"});
+  }
 }
 
 // A single node with a claim on it most likely lost its disk, and founded a cluster while its peers

@@ -191,6 +191,8 @@ void MembershipRunner::Request(event::Requested request, ChangeCallback done) {
 
 void MembershipRunner::NoteClaim(const std::string& by) { Post(event::Claimed{by}); }
 
+void MembershipRunner::NoteTlsFailure(const std::string& with) { Post(event::TlsFailed{with}); }
+
 void MembershipRunner::Attach(Replica& replica, const std::string& peer_address) {
   replica_ = &replica;
   peer_address_ = peer_address;

@@ -66,6 +66,7 @@ class MembershipRunner {
   void Stop() FIRN_EXCLUDES(mutex_);
 
   void NoteClaim(const std::string& by);
+  void NoteTlsFailure(const std::string& with);
   // Call once, in Phase::kOpening and between turns. Stop the replica before destroying the runner.
   void Attach(Replica& replica, const std::string& peer_address);
 
