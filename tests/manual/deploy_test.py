@@ -55,7 +55,7 @@ def install(shell: Shell, host: str) -> None:
 def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: Shell) -> None:
     for host in HOSTS:
         install(shell, host)
-    *set_up, try_user, fail_over, renew = sections(CLUSTER).values()
+    *set_up, try_user, fail_over, renew, replace_ca = sections(CLUSTER).values()
     shell.run("".join(set_up) + CREATE_USERS + try_user)
     assert "permission denied" in failure(shell, "firn get --tls-cert app.pem --tls-key app.key a")
     assert '"firn-node" is not a user' in failure(
@@ -71,8 +71,17 @@ def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: 
     assert sorted(roles.values()) == ["follower", "follower", "leader"]
     assert roles[shell.run("echo -n $leader")] == "follower"
 
+    check_new_certificates_serve(shell, renew)
+    shell.run("cp app.pem old.pem; cp app.key old.key")
+    check_new_certificates_serve(shell, replace_ca)
+    for host in HOSTS:
+        shell.await_success(f"if {version.replace('db1', host)} --cert old.pem --key old.key; then false; fi")
+    assert "hello" in shell.run(fail_over).splitlines()  # The nodes connect anew.
+
+
+def check_new_certificates_serve(shell: Shell, commands: str) -> None:
     expiring = shell.run("cat db1/node.pem")
-    shell.run(renew)
+    shell.run(commands)
     assert shell.run("cat db1/node.pem") != expiring
     for host in HOSTS:
         for port in (7101, 2379, 7201):
