@@ -96,13 +96,15 @@ def captions(results: Results) -> dict[str, str]:
         results[name].sizes for name in ("engine", "load", "node", "cluster", "pods", "kubernetes"))
     return {
         "engine": f"There are {engine['entries']:,} keys, and the open replays "
-                  f"{engine['memtable-mib']} MiB of log. Figures are {runs_of(engine['repeats'])}.",
+                  f"{engine['memtable-mib']} MiB of log. Figures are {runs_of(engine['repeats'])}; "
+                  "the synced put has more runs.",
         "load": f"The file has {load['input']} MiB in rows of {load['row-bytes']:,} bytes, and the "
                 f"memory budget is {load['memory']} MiB. Figures are {runs_of(load['runs'])}.",
         "node": f"Figures are {runs_of(node['rounds'])} of {node['seconds']} s.",
         "cluster": f"There are {cluster['keys']:,} keys. Both servers use Firn's default heartbeat "
                    f"of {DEFAULT_TICK_MS} ms. Figures are {runs_of(cluster['repeats'])} of "
-                   f"{cluster['seconds']} s.{failed_requests(results['cluster'])}",
+                   f"{cluster['seconds']} s; failover and restart have more runs."
+                   f"{failed_requests(results['cluster'])}",
         "pods": f"Both servers hold {pods['pods']:,} pods, and Firn has its default budget of "
                 f"{DEFAULT_MEMORY_MIB} MiB. The peak is the rate of {pods['in-flight']} writers.\n"
                 f"Each load runs for {pods['duration']} s, with a Compact every "
@@ -133,8 +135,11 @@ def readme_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
                   "64 in flight: puts a second", "speed"),
              line(f"one member with {results['pods'].sizes['pods']:,} pods", "pods",
                   "peak RSS, MiB", "peak RSS")]
+    public = statistics.geometric_mean(
+        pair.ratio for name, pair in tables["lz4"].row("space").pairs.items() if name != "kubernetes")
     return {"headline": markdown.table(["measured", "beside", "Firn"], lines, 2) + (
         f"\n\nFirn {results['records'].version} at its default options, on "
         f"{machine_of(results['records'])}.\n"
         f"Figures for real records are geometric means of {len(SETS)} sets. "
+        f"Without the one of generated objects, the space is {1 / public:.0%}.\n"
         "etcd's RSS includes its mapped file.")}

@@ -24,7 +24,9 @@ def median(values: Sequence[float]) -> str:
 def ratio(value: float) -> str:
     if value < 0.01:
         return f"{value:.1g}"
-    return f"{value:.{2 if value < NOT_FASTER_BELOW else 1 if value < 9.95 else 0}f}"
+    if value < NOT_FASTER_BELOW:
+        return f"{min(value, NOT_FASTER_BELOW - 0.01):.2f}"  # Never rounded up to the threshold.
+    return f"{value:.{1 if value < 9.95 else 0}f}"
 
 
 def percent(share: float | None) -> str:

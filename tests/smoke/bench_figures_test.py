@@ -121,6 +121,7 @@ def test_numbers_have_three_digits(value, text):
 
 def test_no_ratio_is_rounded_to_zero():
     assert markdown.ratio(0.00314) == "0.003"
+    assert markdown.ratio(1.099) == "1.09"
 
 
 def test_only_the_text_between_markers_changes(tmp_path):
