@@ -118,12 +118,15 @@ void Explain(const rpc::RpcStatus& status, Attempt& attempt) {
     attempt.text = "the request exceeds the node's size limit: " + attempt.text;
   } else if (attempt.code == rpc::RpcCode::kDeadlineExceeded && has(WireCause::kDeadlinePassed)) {
     attempt.text = "timed out waiting for a response";
-  } else if (!attempt.was_sent && has(WireCause::kConnectionClosed)) {
+  } else if (!attempt.was_sent &&
+             (has(WireCause::kConnectionClosed) || has(WireCause::kPeerNeedsTls))) {
     attempt.text += "; the node may require TLS or a client certificate";
   } else if (!attempt.was_sent && has(WireCause::kPeerLacksTls)) {
     attempt.text += "; the node does not use TLS";
   } else if (!attempt.was_sent && has(WireCause::kTlsFailed)) {
-    attempt.text += "; a certificate may be missing, expired, revoked, or from another authority";
+    attempt.text +=
+        "; a certificate may be missing, expired, revoked, for another host or from another "
+        "authority";
   }
 }
 

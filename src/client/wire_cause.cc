@@ -29,6 +29,7 @@ constexpr WireText kWireTexts[] = {
     {WireCause::kConnectionClosed, "Socket closed"},
     {WireCause::kConnectionClosed, "Connection reset"},
     {WireCause::kPeerLacksTls, "wrong version number"},
+    {WireCause::kPeerNeedsTls, "Trying to connect an http1.x server"},
     {WireCause::kTlsFailed, "handshake failed"},
     {WireCause::kTlsFailed, "is not in peer certificate"},
     // In TLS 1.3, a server refuses a certificate after the client's handshake has ended.

@@ -14,6 +14,7 @@ enum class WireCause : std::uint8_t {
   kNeverConnected,
   kConnectionClosed,
   kPeerLacksTls,
+  kPeerNeedsTls,
   kTlsFailed,
   kDeadlinePassed,
   kMessageTooLarge,

@@ -99,7 +99,8 @@ Result<PeerReply> ProbeClientPort(const client::TlsOptions& tls, const std::stri
                        response);
   if (!status.ok()) {
     const bool has_tls_failed =
-        tls.is_on && client::HasCause(status.message, client::WireCause::kTlsFailed);
+        client::HasCause(status.message, tls.is_on ? client::WireCause::kTlsFailed
+                                                   : client::WireCause::kPeerNeedsTls);
     return Error{!IsUnreachable(status.code) ? ErrorCode::kInvalidArgument
                  : has_tls_failed            ? ErrorCode::kUnavailable
                                              : ErrorCode::kIo,

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <openssl/x509_vfy.h>
@@ -240,6 +241,9 @@ std::string PeerStream::Describe(const asio::error_code& error) {
 
 void PeerStream::FailHandshake(const std::string& step, const asio::error_code& error) {
   const bool is_tls = error.category() == asio::error::get_ssl_category();
+  const int reason = is_tls ? ERR_GET_REASON(static_cast<unsigned>(error.value())) : 0;
+  is_stranger_ = reason == SSL_R_HTTP_REQUEST || reason == SSL_R_HTTPS_PROXY_REQUEST ||
+                 reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE;
   Refuse(is_tls ? HandshakeError::kTls : HandshakeError::kUnreachable,
          step + ": " + Describe(error));
 }

@@ -2,6 +2,7 @@
 """A node that has lost its disk creates no second cluster while TLS fails with its former peers."""
 import shutil
 import socketserver
+import subprocess
 import threading
 
 import pytest
@@ -78,13 +79,31 @@ def test_a_listed_node_that_fails_tls_may_be_a_member(survivors, folder, trusted
 
 
 def test_a_dialler_that_fails_tls_may_be_a_member(survivors, folder):
-    survivors.start_first(**tls(folder, "others", "others"), join=survivors.before["client"])
+    survivors.start_first(**tls(folder, "others", "others"), join="")
     survivors.check_first_waits_and_rejoins("a node that failed TLS")
 
 
-def test_the_tls_settings_are_lost_too(survivors):
+def test_a_node_without_tls_notices_listed_nodes_with_it(survivors):
     survivors.start_first()
+    survivors.check_first_waits_and_rejoins("check the certificates")
+
+
+def test_a_node_without_tls_notices_diallers_with_it(survivors):
+    survivors.start_first(join=survivors.before["client"])
     survivors.check_first_waits_and_rejoins("a node that failed TLS")
+
+
+@pytest.mark.parametrize("scheme", ["http", "https"])
+def test_health_checks_of_the_peer_port_do_not_block_a_new_cluster(folder, scheme):
+    peer = f"127.0.0.1:{free_port()}"
+    with FirnServer() as node:
+        def check():
+            subprocess.run(["curl", "-sk", "--noproxy", "*", f"{scheme}://{peer}"], check=False)
+            assert "refusing" not in node.log()
+            return node.ready_file.exists() and "refused: TLS" in node.log()
+
+        node.serve({**tls(folder), "peer_listen": peer})
+        node.await_condition(check)
 
 
 def test_a_proxy_without_its_node_does_not_block_a_new_cluster(folder):

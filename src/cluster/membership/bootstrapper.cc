@@ -198,7 +198,8 @@ void Bootstrapper::AssessJoinList() {
           ? "no cluster member found yet: check the certificates and start all nodes of --join"
           : "no cluster member found yet: check --join",
       {"met", Describe(probes)});
-  ProbeLater("waiting for a cluster member at " + attempt_.join_list);
+  ProbeLater("waiting for a cluster member at " + attempt_.join_list +
+             (refusal_.empty() ? "" : "; " + refusal_));
 }
 
 void Bootstrapper::AssessInitialMembers() {
@@ -221,7 +222,7 @@ void Bootstrapper::AssessInitialMembers() {
 }
 
 void Bootstrapper::Found(std::map<NodeId, Member> members) {
-  if (!former_peer_.empty()) {  // It has dialled during the last probes.
+  if (!refusal_.empty()) {  // A former peer has dialled during the last probes.
     return RefuseToFound();
   }
   // After a restore, members of the lost cluster may still run.
@@ -255,23 +256,17 @@ void Bootstrapper::Found(std::map<NodeId, Member> members) {
 void Bootstrapper::Listen() {
   context_.Enter(Phase::kListening, "listening for members of an existing cluster");
   context_.Require(PeerPort(), [this] {
-    context_.After(join_list_.empty() ? kShortListen : kLongListen, [this] {
+    // No claim can stop the node later while TLS fails.
+    const bool is_long = !join_list_.empty() || (is_alone() && settings_.peer_port_has_tls);
+    context_.After(is_long ? kLongListen : kShortListen, [this] {
       has_listened_ = true;
-      former_peer_.empty() ? Probe() : RefuseToFound();
+      refusal_.empty() ? Probe() : RefuseToFound();
     });
   });
 }
 
 void Bootstrapper::OnClaim(const std::string& by) {
-  if (context_.progress.phase == Phase::kListening && former_peer_.empty()) {
-    former_peer_ = by;
-  }
-}
-
-void Bootstrapper::RefuseToFound() {
-  has_seen_cluster_ = true;
-  context_.Emit(action::ClosePeerPort{});
-  std::string why = former_peer_ + " considers this node a member";
+  std::string why = by + " considers this node a member";
   if (join_list_.empty()) {
     why += ", but " + settings_.data +
            " is empty: mount the disk and restart, or if the data is lost, ";
@@ -279,13 +274,37 @@ void Bootstrapper::RefuseToFound() {
                ? "remove the member, add it again and restart with --initial-cluster-state existing"
                : "restart with --join and a member's client address";
     why += settings_.etcd ? " and without etcd's outdated files" : "";
-    context_.Enter(Phase::kRefusing, why);
-    context_.Require(ClientPort(), [] {});
   } else {
     why += ": its disk is lost or not mounted";
-    ProbeLater(why);
   }
-  context_.Log(net::LogLevel::kError, "refusing to create a new cluster", {{"why", why}});
+  NoteRefusal(why);
+}
+
+// The nodes of an initial cluster dial each other, and one bad certificate must not stop the rest.
+void Bootstrapper::OnTlsFailure(const std::string& with) {
+  if (!needs_majority()) {
+    NoteRefusal("a node that failed TLS from " + with +
+                " may belong to this node's former cluster: repair the certificates or, if the "
+                "cluster is new, stop that node; then restart this one");
+  }
+}
+
+void Bootstrapper::NoteRefusal(const std::string& why) {
+  if (context_.progress.phase == Phase::kListening && refusal_.empty()) {
+    refusal_ = why;
+  }
+}
+
+void Bootstrapper::RefuseToFound() {
+  has_seen_cluster_ = true;
+  context_.Emit(action::ClosePeerPort{});
+  if (join_list_.empty()) {
+    context_.Enter(Phase::kRefusing, refusal_);
+    context_.Require(ClientPort(), [] {});
+  } else {
+    ProbeLater(refusal_);
+  }
+  context_.Log(net::LogLevel::kError, "refusing to create a new cluster", {{"why", refusal_}});
 }
 
 void Bootstrapper::TakePlace(const PeerReply& seen, const std::vector<std::string>& addresses) {

@@ -17,7 +17,8 @@
 namespace firn::cluster {
 
 // How long a node listens for former peers. The short time covers two connect intervals and a
-// handshake; the long one also covers older releases, which redial once a second.
+// handshake; the long one also covers TLS on a busy machine, and older releases, which redial once
+// a second.
 inline constexpr std::chrono::milliseconds kShortListen{150};
 inline constexpr std::chrono::milliseconds kLongListen{1'500};
 
@@ -28,11 +29,12 @@ class Bootstrapper {
   // Leads to Phase::kOpening, kRefusing or kFailed.
   void Start();
   void OnClaim(const std::string& by);
-  bool needs_majority() const { return initial_ && !is_alone(); }
+  void OnTlsFailure(const std::string& with);
 
  private:
   Result<void> ReadSettings();
   bool is_alone() const;
+  bool needs_majority() const { return initial_ && !is_alone(); }
   void SaveAttempt(const NextStep& next);
   action::OpenPort PeerPort() const;
   action::OpenPort ClientPort() const;
@@ -44,6 +46,7 @@ class Bootstrapper {
 
   void Found(std::map<NodeId, Member> members);
   void Listen();
+  void NoteRefusal(const std::string& why);
   void RefuseToFound();
 
   void TakePlace(const PeerReply& seen, const std::vector<std::string>& addresses);
@@ -62,7 +65,7 @@ class Bootstrapper {
   bool has_seen_cluster_ = false;  // It then never founds one, or helps to.
   bool has_tls_failed_ = false;  // With a listed node, which may be a member. All must then answer.
   bool has_listened_ = false;    // Right before the current round.
-  std::string former_peer_;
+  std::string refusal_;          // Why it must not found, from what it has heard while listening.
   std::optional<EtcdPosition> origin_;  // A leader that joined without etcd's files reports none.
 };
 

@@ -199,15 +199,16 @@ TEST_F(FoundingTest, NodeThatAFormerPeerDialsFoundsNothing) {
 }
 
 TEST_F(FoundingTest, DiallerThatFailsTlsCountsAsAFormerPeerOnlyWhileTheNodeListens) {
-  for (const int rounds : {1, 12}) {
+  for (const int rounds : {20, 40}) {
     ScriptedNode& node = Prepare('a');
+    node.settings.peer_port_has_tls = true;
     node.settings.uses_peer_urls = false;
     node.Start();
     Run(rounds);
     node.Deliver(event::TlsFailed{"b:9 (expired)"});
     Run();
-    EXPECT_EQ(node.progress.phase == Phase::kRefusing, rounds == 1);
-    EXPECT_EQ(Says('a', "b:9 (expired)"), rounds == 1);
+    EXPECT_EQ(node.progress.phase == Phase::kRefusing, rounds == 20);
+    EXPECT_EQ(Says('a', "b:9 (expired)"), rounds == 20);
     EXPECT_EQ(node.progress.claimed_by, "");
   }
 }

@@ -84,10 +84,12 @@ void MembershipMachine::Parts::Restart() {
   });
 }
 
-// Anyone can fail TLS, so this never stops a node that serves. It only counts while the node
-// listens for claims. The nodes of an initial cluster dial each other, and need a majority anyway.
+// Anyone can fail TLS, so this never stops a node that serves. It only keeps an earlier claim
+// alive.
 void MembershipMachine::Parts::operator()(const event::TlsFailed& failure) {
-  if (context.progress.phase == Phase::kListening && !bootstrapper.needs_majority()) {
+  if (context.self() == Identity()) {
+    bootstrapper.OnTlsFailure(failure.with);
+  } else if (context.progress.phase == Phase::kListening) {
     (*this)(event::Claimed{"a node that failed TLS from " + failure.with + " probably"});
   }
 }
