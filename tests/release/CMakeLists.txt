@@ -6,7 +6,7 @@ file(GLOB files CONFIGURE_DEPENDS *_test.py)
 firn_python_test(release.files release PYTEST ${files} ENVIRONMENT FIRN_DIST=${work}
   FIRN_PROGRAM=${work}/program/bin/firn
   FIRN_RELEASE=${work}/firn-${PROJECT_VERSION}
-  PYTHONPATH=${tests}/harness:${tests}/install:${tests}/manual)
+  PYTHONPATH=${FIRN_PYTHON_PATH}:${tests}/install:${tests}/manual)
 set_tests_properties(release.files PROPERTIES RESOURCE_LOCK nspawn)
 
 # The release's program has other builds of its libraries, so it runs the suites that use them.
