@@ -38,7 +38,7 @@ def conda(folder: pathlib.Path, *packages: str, platform: str = "linux-64") -> p
                 raise Failure("a release needs micromamba, for conda-forge's compiler and Pythons")
             say(f"installing {' '.join(packages)}")
             shutil.rmtree(folder, ignore_errors=True)
-            run("micromamba", "create", "--yes", "--quiet", "--prefix", folder, "--platform",
+            run("micromamba", "create", "--yes", "--prefix", folder, "--platform",
                 platform, "--override-channels", "--channel", "conda-forge", *packages)
     return folder
 

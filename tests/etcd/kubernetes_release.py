@@ -18,7 +18,7 @@ def find_kubernetes(*programs: str) -> pathlib.Path:
     if not (prefix / "bin" / programs[0]).exists():
         if not shutil.which("micromamba"):
             pytest.skip(f"needs {' and '.join(programs)} on PATH or in FIRN_KUBERNETES, or micromamba")
-        done = subprocess.run(["micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge",
+        done = subprocess.run(["micromamba", "create", "-y", "-p", prefix, "-c", "conda-forge",
                                "kubernetes-server", "kubernetes-client"],
                               capture_output=True, text=True, check=False)
         assert done.returncode == 0, f"cannot install kubernetes-server: {done.stderr[-3000:]}"

@@ -22,7 +22,7 @@ def test_the_server_builds_and_serves(tmp_path):
     if not shutil.which("micromamba"):
         pytest.skip("needs micromamba")
     prefix, build = tmp_path / "prefix", tmp_path / "build"
-    run("micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge", *PACKAGES)
+    run("micromamba", "create", "-y", "-p", prefix, "-c", "conda-forge", *PACKAGES)
     cmake = ("micromamba", "run", "-p", prefix, "cmake")
     run(*cmake, "-S", ROOT, "-B", build, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={prefix}",
         "-DFIRN_TESTS=OFF", "-DCMAKE_BUILD_TYPE=Release",

@@ -12,7 +12,7 @@ import pytest
 def test_the_transport_works_with_the_current_nghttp2(tmp_path: pathlib.Path) -> None:
     if not shutil.which("micromamba"):
         pytest.skip("needs micromamba")
-    subprocess.run(["micromamba", "create", "-qy", "--no-deps", "-p", tmp_path / "prefix",
+    subprocess.run(["micromamba", "create", "-y", "--no-deps", "-p", tmp_path / "prefix",
                     "-c", "conda-forge", "libnghttp2>=1.67"], check=True)
     program = os.environ["FIRN_RPC_TEST"]
     environment = {**os.environ, "LD_LIBRARY_PATH": str(tmp_path / "prefix/lib")}

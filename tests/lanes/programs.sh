@@ -109,7 +109,7 @@ provide_patroni() {
 provide_from_conda() { # NAME PACKAGE: installs it in build/NAME
   compgen -G "build/$1/conda-meta/${2%=*}-*.json" >/dev/null && return 0
   say "installing $2"
-  micromamba create -qy -p "$PWD/build/$1" -c conda-forge "$2"
+  micromamba create -y -p "$PWD/build/$1" -c conda-forge "$2" >/dev/null # --quiet would hide errors too.
 }
 
 # Debian has neither MinIO nor SeaweedFS. Without micromamba, their tests skip.
