@@ -200,7 +200,7 @@ void IncomingConnection::Refuse(HandshakeError why, const std::string& text) {
     --all.incoming_handshakes;
   });
   acceptor_.Report(why, from_ + " refused: " + text);
-  if (why == HandshakeError::kTls && !is_stranger()) {
+  if (has_tls_mismatch()) {
     core_.events.tls_failed(from_ + " (" + text + ")");
   }
   End();

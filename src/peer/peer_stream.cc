@@ -171,8 +171,8 @@ void PeerStream::ReadPreamble(std::function<void(const Preamble&)> next) {
   ReadHandshake(kPreambleBytes, [this, next = std::move(next)] {
     const Result<Preamble> preamble = DecodePreamble(input_);
     if (!preamble) {
-      const bool is_tls_hello = input_.starts_with("\x16\x03");
-      return Refuse(is_tls_hello ? HandshakeError::kTls : HandshakeError::kNotAPeer,
+      has_tls_mismatch_ = input_.starts_with("\x16\x03");  // The hello of TLS.
+      return Refuse(has_tls_mismatch_ ? HandshakeError::kTls : HandshakeError::kNotAPeer,
                     preamble.error().context);
     }
     next(*preamble);
@@ -242,8 +242,12 @@ std::string PeerStream::Describe(const asio::error_code& error) {
 void PeerStream::FailHandshake(const std::string& step, const asio::error_code& error) {
   const bool is_tls = error.category() == asio::error::get_ssl_category();
   const int reason = is_tls ? ERR_GET_REASON(static_cast<unsigned>(error.value())) : 0;
-  is_stranger_ = reason == SSL_R_HTTP_REQUEST || reason == SSL_R_HTTPS_PROXY_REQUEST ||
-                 reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE;
+  const bool is_stranger = reason == SSL_R_HTTP_REQUEST || reason == SSL_R_HTTPS_PROXY_REQUEST ||
+                           reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE;
+  // A node that rejects the name in a certificate hangs up, with no alert and no TLS shutdown.
+  const bool has_hung_up = tls_ && error != asio::error::eof &&
+                           SSL_get0_peer_certificate(tls_->native_handle()) != nullptr;
+  has_tls_mismatch_ = is_tls ? !is_stranger : has_hung_up;
   Refuse(is_tls ? HandshakeError::kTls : HandshakeError::kUnreachable,
          step + ": " + Describe(error));
 }

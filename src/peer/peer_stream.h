@@ -76,8 +76,8 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   void WriteSome(const std::vector<asio::const_buffer>& buffers, IoHandler done);
   void Shutdown();
 
-  // Whether TLS has failed in a way that no node causes: on HTTP, or for lack of a certificate.
-  bool is_stranger() const { return is_stranger_; }
+  // Whether the handshake has failed as it does between nodes whose TLS settings do not match.
+  bool has_tls_mismatch() const { return has_tls_mismatch_; }
   // Always true without TLS. Node 0 stands for any node.
   bool CertificateNames(NodeId node, const std::string& address);
   // Returns the error message, including any certificate verification failure.
@@ -106,7 +106,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
 
   std::optional<asio::ssl::stream<PeerSocket&>> tls_;
   bool is_in_tls_handshake_ = false;  // Another thread may be using socket_ and tls_.
-  bool is_stranger_ = false;
+  bool has_tls_mismatch_ = false;
   asio::steady_timer timer_;
   std::optional<net::NameResolver::Request> lookup_;
   std::vector<std::shared_ptr<PeerSocket>> attempts_;  // The first and the latest.

@@ -83,6 +83,15 @@ def test_a_dialler_that_fails_tls_may_be_a_member(survivors, folder):
     survivors.check_first_waits_and_rejoins("a node that failed TLS")
 
 
+def test_a_dialler_that_rejects_the_certificates_name_may_be_a_member(survivors, folder):
+    subprocess.run("openssl req -x509 -key node-1.key -CA ca.pem -CAkey ca.key -subj /CN=renamed -out renamed.pem "
+                   "-addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:localhost".split(),
+                   cwd=folder / "ours", check=True)
+    survivors.start_first(**{**tls(folder), "peer_tls_certificate": folder / "ours/renamed.pem"}, join="",
+                          peer_advertise=survivors.before["peer"].replace("127.0.0.1", "localhost"))
+    survivors.check_first_waits_and_rejoins("a node that failed TLS")
+
+
 def test_a_node_without_tls_notices_listed_nodes_with_it(survivors):
     survivors.start_first()
     survivors.check_first_waits_and_rejoins("check the certificates")

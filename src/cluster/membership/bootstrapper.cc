@@ -285,7 +285,7 @@ void Bootstrapper::OnTlsFailure(const std::string& with) {
   if (!needs_majority()) {
     NoteRefusal("a node that failed TLS from " + with +
                 " may belong to this node's former cluster: repair the certificates or, if the "
-                "cluster is new, stop that node; then restart this one");
+                "cluster is new, stop that node or health check; then restart this one");
   }
 }
 
