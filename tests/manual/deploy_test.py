@@ -72,6 +72,13 @@ def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: 
     assert roles[shell.run("echo -n $leader")] == "follower"
 
     check_new_certificates_serve(shell, renew)
+    files = "cat root.* db1/*; on db1 cat /etc/firn/tls/node.key"
+    before = shell.run(files)
+    shell.run("mv ca.key vault")
+    failure(shell, "renew_all")
+    assert shell.run(files) == before
+    shell.run("mv vault ca.key")
+
     shell.run("cp app.pem old.pem; cp app.key old.key")
     check_new_certificates_serve(shell, replace_ca)
     for host in HOSTS:
