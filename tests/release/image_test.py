@@ -6,6 +6,7 @@ import pty
 import shutil
 import subprocess
 import tarfile
+import termios
 
 import pytest
 
@@ -84,15 +85,16 @@ def test_the_shell_keeps_what_is_typed(image, has_locale):
     firn = ["/usr/sbin/chroot", image.system.root, "/usr/bin/firn"]
     terminal, its_side = pty.openpty()
     with subprocess.Popen([*firn, "open", "--create", "/tmp/db"], stdin=its_side, stdout=its_side,
-                          env={}) as shell:
+                          env={}) as shell, open(terminal, "rb"):  # Closing it ends the shell.
         os.close(its_side)
         for typed in "put café 日本\n", "\N{END OF TRANSMISSION}":
             shown = b""
             while not shown.endswith(b"> "):
                 shown += os.read(terminal, 1000)
+            if has_locale:  # libedit prompts before it leaves line mode, which swallows a Ctrl-D.
+                until(lambda: not termios.tcgetattr(terminal)[3] & termios.ICANON, "the line editor")
             os.write(terminal, typed.encode())
         assert shell.wait(60) == 0
-    os.close(terminal)
     assert run(*firn, "get", "--data", "/tmp/db", "café", env={}) == "日本\n"
 
 
