@@ -17,7 +17,8 @@ from history import Workload
 from waiting import SECONDS_MAX, until_async
 
 MIB = 1 << 20
-DISK_BYTES, FREE_BYTES = 24 * MIB, 12 * MIB
+# Without its ballast, the disk holds what the others wrote meanwhile twice: as log and as tables.
+DISK_BYTES, FREE_BYTES = 96 * MIB, 12 * MIB
 VALUE_BYTES = 10_000
 VALUES = 20  # Per batch.
 FILLING_SECONDS_MAX = 180  # Setup timeout, for the disk to fill and its node to fall behind.
