@@ -264,6 +264,7 @@ TEST(ChunkPool, KeepsAllChunksOfLargeRecords) {
 // Otherwise, one in twenty 100 KB records would stall on a huge page fault.
 TEST(Arena, PrefaultsOnlyThePagesOfALargeRecord) {
   FIRN_SKIP_IF_PORTABLE("does not prefault");
+  FIRN_SKIP_IF_EMULATED("ignores MADV_POPULATE_WRITE");
   constexpr std::size_t kRecord = 100'000;
   constexpr long kPages = kRecord / kPageBytes;
   Arena arena(8);
