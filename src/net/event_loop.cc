@@ -79,25 +79,23 @@ Result<std::unique_ptr<EventLoop>> EventLoop::Start(std::string_view name, Sched
       ::epoll_ctl(epoll.get(), EPOLL_CTL_ADD, wake.get(), &event) != 0) {
     return posix::SystemError("create an event loop for", "connections", errno);
   }
-  std::unique_ptr<EventLoop> loop(new EventLoop(scheduler, clock, std::move(epoll),
+  std::unique_ptr<EventLoop> loop(new EventLoop(name, scheduler, clock, std::move(epoll),
                                                 std::make_shared<LoopMailbox>(std::move(wake))));
-  loop->lane_.emplace(scheduler, LaneOptions{.name = name}).Submit([&started = *loop] {
-    started.Run();
-  });
+  loop->lane_.Submit([&started = *loop] { started.Run(); });
   return loop;
 }
 
-EventLoop::EventLoop(Scheduler& scheduler, const Clock& clock, posix::Descriptor epoll,
-                     std::shared_ptr<LoopMailbox> mailbox)
+EventLoop::EventLoop(std::string_view name, Scheduler& scheduler, const Clock& clock,
+                     posix::Descriptor epoll, std::shared_ptr<LoopMailbox> mailbox)
     : scheduler_(scheduler),
       clock_(clock),
       epoll_(std::move(epoll)),
       mailbox_(std::move(mailbox)),
-      now_(clock.Now()) {}
+      now_(clock.Now()),
+      lane_(scheduler, {.name = name}) {}
 
 EventLoop::~EventLoop() {
   Post([this] { is_ending_ = true; });
-  lane_.reset();
 }
 
 void EventLoop::PostAndWait(const std::function<void()>& task) {

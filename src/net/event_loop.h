@@ -12,7 +12,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <set>
 #include <span>
 #include <string_view>
@@ -109,8 +108,8 @@ class EventLoop {
   std::span<char> buffer() { return buffer_; }
 
  private:
-  EventLoop(Scheduler& scheduler, const Clock& clock, posix::Descriptor epoll,
-            std::shared_ptr<LoopMailbox> mailbox);
+  EventLoop(std::string_view name, Scheduler& scheduler, const Clock& clock,
+            posix::Descriptor epoll, std::shared_ptr<LoopMailbox> mailbox);
   void Run();
   int SleepMs() const;
   void FireDeadlines();
@@ -126,7 +125,7 @@ class EventLoop {
   std::chrono::nanoseconds now_;
   std::array<char, std::size_t{64} << 10> buffer_;
   bool is_ending_ = false;
-  std::optional<OwnedLane> lane_;  // Its only task is Run.
+  OwnedLane lane_;  // Last: its only task, Run, uses the rest.
 };
 
 }  // namespace firn::net

@@ -399,11 +399,11 @@ void DefaultFromEnvironment(const char* variable, std::string& value) {
 }
 
 // The help lists both forms, and must not call each of them required.
-const std::string& DirectoryArgument(const Command& command, const std::string& help,
-                                     bool is_required) {
+const std::string& DirectoryArgument(const Command& command, const char* help, bool is_required) {
   auto& directory = command.New<std::string>();
   const Argument argument =
-      command.Bind("DIR,--data", directory, help + " (DIR or --data)").Placeholder("TEXT");
+      command.Bind("DIR,--data", directory, std::string(help) + " (DIR or --data)")
+          .Placeholder("TEXT");
   if (is_required) {
     argument.Required();
   }

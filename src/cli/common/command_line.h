@@ -170,7 +170,7 @@ class CommandLine {
 
 // Declares a directory that is given either as the word DIR or with --data. Command::Has takes
 // both names.
-const std::string& DirectoryArgument(const Command& command, const std::string& help,
+const std::string& DirectoryArgument(const Command& command, const char* help,
                                      bool is_required = true);
 
 // Declares an option that rejects negative numbers. CLI11 would parse -1 as the largest value.
