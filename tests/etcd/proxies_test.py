@@ -77,7 +77,6 @@ defaults
  timeout client 60s
  timeout server 60s
  timeout check 30s
- default-server inter 100ms
 frontend clients
  bind 127.0.0.1:{port}
  default_backend both
