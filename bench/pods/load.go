@@ -127,7 +127,7 @@ func (l load) write(c *client, start time.Time) ([]update, error) {
 // run waits for late events as long as the load took. One that is still missing counts as if it
 // arrived then, so its lag is too low.
 func (l load) run(s *server) (result loadResult, err error) {
-	w, err := startWatcher(s.address, l.objects.prefix)
+	w, err := startWatcher(s.addresses.etcd, l.objects.prefix)
 	if err != nil {
 		return result, err
 	}

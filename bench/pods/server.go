@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,11 +26,11 @@ type server struct {
 	isSlowDisk bool
 	joins      string // The native address of the member that this one joins as a learner, if any.
 
-	address string
-	client  *client
-	process *os.Process
-	exited  chan struct{}
-	peakRSS float64 // Of the processes that have ended.
+	addresses addresses
+	client    *client
+	process   *os.Process
+	exited    chan struct{}
+	peakRSS   float64 // Of the processes that have ended.
 }
 
 func (s *server) isEtcd() bool { return filepath.Base(s.program) == "etcd" }
@@ -47,34 +46,18 @@ func (s *server) directory() string {
 	return filepath.Join(s.options.data, "firn")
 }
 
-func (s *server) nativeAddress() (string, error) {
-	text, err := os.ReadFile(filepath.Join(s.directory(), "ADDRESSES"))
-	first, _, _ := strings.Cut(string(text), "\n")
-	return strings.TrimPrefix(first, "client "), err
-}
-
-func freeAddresses(count int) (addresses []string, err error) {
-	for range count {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer listener.Close()
-		addresses = append(addresses, listener.Addr().String())
-	}
-	return addresses, nil
-}
-
-func (s *server) command(peer string) *exec.Cmd {
+func (s *server) command() *exec.Cmd {
 	if s.isEtcd() {
 		return exec.Command(s.program, "--data-dir="+s.directory(),
-			"--listen-client-urls=http://"+s.address, "--advertise-client-urls=http://"+s.address,
-			"--listen-peer-urls=http://"+peer, "--quota-backend-bytes=1000000000000",
+			"--listen-client-urls=http://"+s.addresses.etcd,
+			"--advertise-client-urls=http://"+s.addresses.etcd,
+			"--listen-peer-urls=http://"+s.addresses.peer, "--quota-backend-bytes=1000000000000",
 			"--logger=zap", "--log-level=error")
 	}
 	command := exec.Command(s.program, append([]string{"serve", "--data=" + s.directory(),
-		"--etcd-listen=" + s.address, "--listen=127.0.0.1:0", "--peer-listen=127.0.0.1:0",
-		"--http-listen", "", "--memory=" + s.options.memory}, s.options.firnArguments...)...)
+		"--etcd-listen=" + s.addresses.etcd, "--listen=" + s.addresses.native,
+		"--peer-listen=" + s.addresses.peer, "--http-listen", "",
+		"--memory=" + s.options.memory}, s.options.firnArguments...)...)
 	if s.joins != "" {
 		command.Args = append(command.Args, "--join="+s.joins, "--learner")
 	}
@@ -108,24 +91,24 @@ func (s *server) launch(command *exec.Cmd) error {
 
 // start returns the time until the server has answered a linearizable read.
 func (s *server) start() (time.Duration, error) {
-	addresses, err := freeAddresses(2)
+	addresses, err := addressesOf(s.directory())
 	if err != nil {
 		return 0, err
 	}
-	s.address = addresses[0]
+	s.addresses = addresses
 	log, err := os.OpenFile(s.directory()+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return 0, err
 	}
 	defer log.Close()
-	command := s.command(addresses[1])
+	command := s.command()
 	command.Stdout, command.Stderr = log, log
 	began := time.Now()
 	if err := s.launch(command); err != nil {
 		return 0, err
 	}
 	for time.Since(began) < startTimeout {
-		if s.client, err = dial(s.address); err == nil {
+		if s.client, err = dial(s.addresses.etcd); err == nil {
 			if _, err = s.revision(); err == nil {
 				return time.Since(began), nil
 			}
@@ -133,11 +116,20 @@ func (s *server) start() (time.Duration, error) {
 		}
 		select {
 		case <-s.exited:
-			return 0, fmt.Errorf("the server exited; run with --data and see %s", log.Name())
+			return 0, fmt.Errorf("the server exited. Its log ends with:\n%s", lastLines(log.Name()))
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
 	return 0, fmt.Errorf("the server did not start within %v: %w", startTimeout, err)
+}
+
+func lastLines(path string) string {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err.Error()
+	}
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	return strings.Join(lines[max(0, len(lines)-5):], "\n")
 }
 
 func (s *server) kill() {

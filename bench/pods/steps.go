@@ -176,7 +176,7 @@ func (b *benchmark) lease() error {
 // snapshot hangs up after the first message.
 func (b *benchmark) snapshot() error {
 	const row = "first byte of a snapshot, s"
-	connection, err := dial(b.server.address)
+	connection, err := dial(b.server.addresses.etcd)
 	if err != nil {
 		return err
 	}
@@ -210,18 +210,14 @@ func (b *benchmark) join() error {
 	if b.server.isEtcd() {
 		return nil
 	}
-	address, err := b.server.nativeAddress()
-	if err != nil {
-		return err
-	}
 	learner := &server{options: b.options, program: b.server.program,
-		isSlowDisk: b.server.isSlowDisk, joins: address}
+		isSlowDisk: b.server.isSlowDisk, joins: b.server.addresses.native}
 	defer os.RemoveAll(learner.directory())
 	defer learner.kill()
 	var stop atomic.Bool
 	var took time.Duration
 	var paced loadResult
-	err = inParallel(2, func(worker int) (err error) {
+	err := inParallel(2, func(worker int) (err error) {
 		defer stop.Store(true)
 		if worker == 0 {
 			took, err = learner.start()

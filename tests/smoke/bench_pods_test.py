@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """bench/pods: it reports every figure, reuses a store, and rejects wrong flags."""
 import pathlib
+import socket
 import subprocess
 
 import pytest
@@ -48,6 +49,20 @@ def test_a_member_joins_and_leaves_the_store_as_it_was(pods, tmp_path):
     assert done.returncode == 0, done.stderr
     assert done.stderr.count("join: time to catch up") == 2
     assert not (tmp_path / "firn-learner").exists()
+
+
+def test_a_kept_store_does_not_need_its_former_ports(pods, tmp_path):
+    assert pods("--pods=100", "--steps=list", f"--data={tmp_path}").returncode == 0
+    former = (tmp_path / "firn/ADDRESSES").read_text().splitlines()[0]
+    with socket.create_server(("127.0.0.1", int(former.rpartition(":")[2]))):
+        done = pods("--pods=100", "--steps=join", "--rate=100", f"--data={tmp_path}")
+    assert done.returncode == 0, done.stderr
+
+
+def test_says_why_a_server_exited(pods, tmp_path):
+    (tmp_path / "firn").touch()
+    done = pods("--pods=100", f"--data={tmp_path}")
+    assert done.returncode == 1 and "firn serve:" in done.stderr
 
 
 @pytest.mark.parametrize("flag", ["--steps=dance", "--disks=wet", "--pods=3", "--duration=0s"])
