@@ -116,7 +116,7 @@ func (s *server) start() (time.Duration, error) {
 		}
 		select {
 		case <-s.exited:
-			return 0, fmt.Errorf("the server exited. Its log ends with:\n%s", lastLines(log.Name()))
+			return 0, fmt.Errorf("the server exited. %s ends with:\n%s", log.Name(), lastLines(log.Name()))
 		case <-time.After(10 * time.Millisecond):
 		}
 	}

@@ -212,6 +212,9 @@ func (b *benchmark) join() error {
 	}
 	learner := &server{options: b.options, program: b.server.program,
 		isSlowDisk: b.server.isSlowDisk, joins: b.server.addresses.native}
+	if _, err := os.Stat(learner.directory()); err == nil { // It would restart, and not join.
+		return fmt.Errorf("an interrupted run left %s: use another --data", learner.directory())
+	}
 	defer os.RemoveAll(learner.directory())
 	defer learner.kill()
 	var stop atomic.Bool

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """bench/pods: it reports every figure, reuses a store, and rejects wrong flags."""
+import contextlib
 import pathlib
 import socket
 import subprocess
@@ -54,9 +55,17 @@ def test_a_member_joins_and_leaves_the_store_as_it_was(pods, tmp_path):
 def test_a_kept_store_does_not_need_its_former_ports(pods, tmp_path):
     assert pods("--pods=100", "--steps=list", f"--data={tmp_path}").returncode == 0
     former = (tmp_path / "firn/ADDRESSES").read_text().splitlines()[0]
-    with socket.create_server(("127.0.0.1", int(former.rpartition(":")[2]))):
+    with contextlib.ExitStack() as stack:
+        with contextlib.suppress(OSError):  # Another test has taken it already.
+            stack.enter_context(socket.create_server(("127.0.0.1", int(former.rpartition(":")[2]))))
         done = pods("--pods=100", "--steps=join", "--rate=100", f"--data={tmp_path}")
     assert done.returncode == 0, done.stderr
+
+
+def test_does_not_time_the_restart_of_a_leftover_member_as_a_join(pods, tmp_path):
+    (tmp_path / "firn-learner").mkdir()
+    done = pods("--pods=100", "--steps=join", f"--data={tmp_path}")
+    assert done.returncode == 1 and "an interrupted run left" in done.stderr
 
 
 def test_says_why_a_server_exited(pods, tmp_path):
