@@ -107,6 +107,9 @@ Result<void> Driver::StartRaft() {
   const RecoveredState recovered{hard, state.index, state.membership, durable_vote_.loss,
                                  node_.interrupted};
   FIRN_TRY_ASSIGN(raft_, Raft::Start(raft, recovered, storage_, *this));
+  if (const std::string* reason = doubt()) {
+    doubts_ = {.count = doubts_.count + 1, .last_damage = *reason};
+  }
   if (state.membership.IsSoleVoter(config_.id)) {
     raft_->ScheduleElection(1);
   }

@@ -133,10 +133,11 @@ class Driver final : private RaftHost {
   }
   // Damage that awaits repair, if any: it names the file.
   const std::optional<Error>& store_damage() const { return repair_.store_damage(); }
-  const StoreRepairs& store_repairs() const { return repair_.store_repairs(); }
+  const RepairHistory& store_repairs() const { return repair_.store_repairs(); }
   const std::optional<Error>& log_damage() const { return repair_.log_damage(); }
   // Why the node is in doubt about its log or its vote (I-R32), or null.
   const std::string* doubt() const { return raft_->is_in_doubt() ? &node_.loss_reason : nullptr; }
+  const RepairHistory& doubts() const { return doubts_; }
   // Whether the node knows of committed entries and has applied none for a long time, whatever the
   // cause: its disk, its store, or its connection to the leader.
   bool is_stale() const;
@@ -239,6 +240,7 @@ class Driver final : private RaftHost {
   LogReadAhead storage_{context_, node_};
   std::unique_ptr<Raft> raft_;
   RaftState state_;
+  RepairHistory doubts_;
   std::map<NodeId, std::uint64_t> last_heard_;  // Tick of each peer's last Raft message.
   std::uint64_t leader_heard_at_ = 0;           // Tick of the last append, heartbeat or snapshot.
   std::uint64_t ticks_ = 0;

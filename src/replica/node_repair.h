@@ -87,7 +87,7 @@ class NodeRepair {
   // These name the file.
   const std::optional<Error>& store_damage() const { return store_.damage; }
   const std::optional<Error>& log_damage() const { return log_.damage; }
-  const StoreRepairs& store_repairs() const { return store_repairs_; }
+  const RepairHistory& store_repairs() const { return store_repairs_; }
 
  private:
   struct Part {
@@ -106,7 +106,7 @@ class NodeRepair {
   Part log_;
   std::optional<Error> lost_table_;
   StoreRepair offers_{setup_.context};
-  StoreRepairs store_repairs_;
+  RepairHistory store_repairs_;
   std::uint64_t ticks_ = 0;
   std::uint64_t next_reopen_ = 0;    // A tick.
   std::uint64_t log_bytes_max_ = 0;  // While NeedsAllEntries.

@@ -139,6 +139,18 @@ TEST_F(RepairTest, TheLeaderRefillsALogWithoutAnElection) {
   EXPECT_EQ(b_.installs(), 0u);
 }
 
+TEST_F(RepairTest, ARefilledLogIsRemembered) {
+  Put("precious", kPrecious);
+  cluster_.Steps(20);
+  b_.Kill();
+  DamagePrecious(b_, ".wal");
+  b_.Start();
+  ASSERT_TRUE(cluster_.StepUntil([&] { return b_.driver().doubt() == nullptr; }));
+  EXPECT_EQ(b_.driver().doubts().count, 1u);
+  EXPECT_TRUE(Mentions(b_.driver().doubts().last_damage, ".wal"));
+  EXPECT_EQ(a_.driver().doubts().count, 0u);
+}
+
 TEST_F(RepairTest, OneIntactLogRepairsTwoDamagedOnes) {
   Put("precious", kPrecious);
   cluster_.Steps(20);

@@ -363,6 +363,7 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.behind_for = driver_->behind_for();
   status_.awaits_cold_row = driver_->awaits_cold_row();
   status_.store_repairs = driver_->store_repairs();
+  status_.doubts = driver_->doubts();
   status_.doubt = driver_->doubt() != nullptr ? std::string_view(*driver_->doubt()) : "";
   status_.is_catching_up =
       catch_up_ != CatchUp::kDone || (status_.is_stale && driver_->is_fetching());

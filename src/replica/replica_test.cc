@@ -198,6 +198,7 @@ TEST_F(ProcessDurabilityTest, VoterWithPeersIsInDoubtAfterAReboot) {
     const bool is_first = durability == Durability::kProcess;
     EXPECT_NE((*started)->Status().doubt.find(is_first ? "the machine rebooted" : "were lost"),
               std::string::npos);
+    EXPECT_EQ((*started)->Status().doubts.last_damage, (*started)->Status().doubt);
   }
 }
 

@@ -25,8 +25,8 @@ struct MemberStatus {
   bool gets_snapshot = false;
 };
 
-// How many damaged stores have been replaced, and what was wrong with the last one.
-struct StoreRepairs {
+// Shows a repair to a reader who missed it: one can begin and end between two looks at the status.
+struct RepairHistory {
   std::uint64_t count = 0;
   std::string last_damage{};
 };
@@ -51,7 +51,8 @@ struct ReplicaStatus {
   bool is_stale = false;     // See Driver.
   bool is_apply_stuck = false;
   bool is_unfit = false;
-  StoreRepairs store_repairs{};
+  RepairHistory store_repairs{};  // Counts a store once it is replaced.
+  RepairHistory doubts{};         // Counts a doubt when it begins.
   // Only with an archive: for how long the node may have missed the cluster's writes.
   std::chrono::milliseconds behind_for{0};
   bool awaits_cold_row = false;  // The next entry waits for the archive's store.

@@ -103,10 +103,15 @@ ConditionChanges ConditionDetector::NoteStatus(const ReplicaStatus& status) {
     disk_full_at_ = clock_.Now();
   }
   ConditionChanges changes;
-  // A small store can be found damaged and be replaced between two calls.
-  if (std::exchange(store_repairs_, status.store_repairs.count) != status.store_repairs.count) {
+  // A log or a small store can be repaired between two calls, or before the first.
+  if (store_repairs_ != status.store_repairs.count || doubts_ != status.doubts.count) {
     ReplicaStatus before = status;
-    before.store_damage = status.store_repairs.last_damage;
+    if (std::exchange(store_repairs_, status.store_repairs.count) != status.store_repairs.count) {
+      before.store_damage = status.store_repairs.last_damage;
+    }
+    if (std::exchange(doubts_, status.doubts.count) != status.doubts.count) {
+      before.doubt = status.doubts.last_damage;
+    }
     UpdateConditions(from_status_, ConditionsIn(before), changes);
   }
   UpdateConditions(from_status_, ConditionsIn(status), changes);

@@ -67,6 +67,7 @@ class ConditionDetector {
   std::vector<NodeCondition> from_report_;
   std::optional<std::chrono::nanoseconds> disk_full_at_;  // When it was last seen full.
   std::uint64_t store_repairs_ = 0;
+  std::uint64_t doubts_ = 0;
 };
 
 }  // namespace firn::server

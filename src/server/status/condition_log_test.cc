@@ -30,6 +30,19 @@ TEST(ConditionLog, LogsEachRepairOnceEvenIfNoPollSawTheDamage) {
   lines = poll();
   EXPECT_EQ(lines.find("repair needed"), std::string::npos) << lines;
   EXPECT_NE(lines.find("repair finished"), std::string::npos) << lines;
+
+  status.doubts = {.count = 1, .last_damage = "000008.wal"};
+  lines = poll();
+  EXPECT_NE(lines.find("repair finished", lines.find("000008.wal")), std::string::npos) << lines;
+  EXPECT_EQ(poll().find("repair"), std::string::npos);
+
+  status.doubt = "000009.wal";
+  status.doubts = {.count = 2, .last_damage = status.doubt};
+  lines = poll();
+  EXPECT_NE(lines.find("000009.wal"), std::string::npos) << lines;
+  EXPECT_EQ(lines.find('\n'), lines.size() - 1) << lines;
+  status.doubt.clear();
+  EXPECT_NE(poll().find("repair finished"), std::string::npos);
 }
 
 }  // namespace
