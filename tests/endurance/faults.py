@@ -9,7 +9,7 @@ import signal
 import time
 
 from archiving import moment
-from damaging import delete, flip, truncate
+from damaging import delete, flip, synced_writes, truncate
 from program import try_run
 
 # A moment to restore later. Only a kill of all members may leave a gap in the archive.
@@ -154,7 +154,7 @@ class Faults:
         with self._killed(member):
             self._await_absence(member)
             segments = [path for each in self._others(member) for path in each.data.glob("raft/*.wal")
-                        if _has_content(path)]
+                        if _is_in_use(path)]
             self._load.until(lambda: not any(path.exists() for path in segments), "truncated logs")
         self._load.until(lambda: not stores & set(member.data.glob("store-*")), "a new store")
 
@@ -208,10 +208,13 @@ class Faults:
         member = self._random.choice(self._others(self.survivor))
         logged = len(member.log())
         with self._killed(member):
-            self._damage(member, max(filter(_has_content, member.data.glob("raft/*.wal"))), self._random)
+            segment = max(filter(_is_in_use, member.data.glob("raft/*.wal")))
+            self._damage(member, segment, self._random)
             self._await_absence(member)
-        self._load.until(lambda: member.check_alive() or re.search(
-            r"(?s)repair needed.*repair finished", member.log()[logged:]), f"the repair of {member.name}")
+        # No repair is needed if the kill came right after a flush of all entries.
+        report = rf"(?s:repair needed.*repair finished)|{re.escape(segment.name)}.*no entry is lost"
+        self._load.until(lambda: member.check_alive() or re.search(report, member.log()[logged:]),
+                         f"the repair of {member.name}")
 
     def _outage(self, begin, end, meanwhile=lambda: None):
         begin()
@@ -224,8 +227,9 @@ class Faults:
         end()
 
 
-def _has_content(segment):
-    """Whether it has a record after its header. The next segment is allocated ahead of its use."""
+def _is_in_use(segment):
+    """Whether the member must miss it. A segment is allocated ahead of its use, and VOTE names it
+    only after its first write."""
     with contextlib.suppress(FileNotFoundError):
-        return len(segment.read_bytes().rstrip(b"\0")) > 4096
+        return len(synced_writes(segment.read_bytes())) > 1
     return False
