@@ -140,7 +140,8 @@ def test_a_healthy_cluster_raises_no_alert(nodes: list[Firn]) -> None:
         before = scrapes(nodes)
         for node in nodes:
             write(node, 20)
-        await_increase(nodes[1], "etcd_network_peer_round_trip_time_seconds_count", To="3")
+        for node, peer in zip(nodes, "231", strict=True):  # Each measures on its own timer.
+            await_increase(node, "etcd_network_peer_round_trip_time_seconds_count", To=peer)
         return not firing(before, scrapes(nodes))
 
     until(is_silent, "no alert fires")  # On a busy machine, a latency alert may rightly fire.
