@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
+#include "format/mapped_allocator.h"
 #include "format/range_layer.h"
 #include "format/range_tombstone.h"
 
@@ -44,7 +45,7 @@ class RangeHistory {
   RangeCover At(std::string_view key, SequenceNumber as_of) const;
 
   // Oldest first. The keys live as long as the history.
-  std::vector<RangeTombstone> All() const { return tombstones_; }
+  MappedVector<RangeTombstone> All() const { return tombstones_; }
   // The tail of All(), without a copy. Valid until the next Add.
   std::span<const RangeTombstone> NewerThan(SequenceNumber sequence) const;
   std::size_t memory_bytes() const { return memory_bytes_.load(std::memory_order_relaxed); }
@@ -75,7 +76,7 @@ class RangeHistory {
   // Used only by the writer.
   const Allocator allocator_;
   std::vector<std::unique_ptr<char[]>> heap_;
-  std::vector<RangeTombstone> tombstones_;
+  MappedVector<RangeTombstone> tombstones_;
 };
 
 }  // namespace firn

@@ -100,7 +100,7 @@ class Fragmenter {
 
 }  // namespace
 
-RangeSet RangeSet::Of(std::vector<RangeTombstone> tombstones, LiveSnapshots readers) {
+RangeSet RangeSet::Of(MappedVector<RangeTombstone> tombstones, LiveSnapshots readers) {
   std::erase_if(tombstones, [](const RangeTombstone& tombstone) {
     return tombstone.IsEmpty() || tombstone.sequence.value == 0;
   });

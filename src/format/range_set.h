@@ -13,9 +13,9 @@
 #include <functional>
 #include <span>
 #include <string_view>
-#include <vector>
 
 #include "base/strong_id.h"
+#include "format/mapped_allocator.h"
 #include "format/range_fragments.h"
 #include "format/range_tombstone.h"
 
@@ -34,7 +34,7 @@ class RangeSet {
 
   RangeSet() = default;
   // Accepts any order. Copies the keys.
-  static RangeSet Of(std::vector<RangeTombstone> tombstones, LiveSnapshots readers);
+  static RangeSet Of(MappedVector<RangeTombstone> tombstones, LiveSnapshots readers);
 
   // Adds tombstones that are newer than those they overlap, and drops what no reader sees. Of the
   // fragments that this creates, keeps those that satisfy `keep`.

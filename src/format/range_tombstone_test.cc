@@ -144,7 +144,7 @@ TEST(RangeSet, MatchesModelForLiveReadersAfterEveryChange) {
       if (readers.empty() || readers.back().value != sequence) {
         readers.push_back({sequence});  // The latest state.
       }
-      std::vector<RangeTombstone> added;
+      MappedVector<RangeTombstone> added;
       for (std::size_t i = first; i < model.ranges.size(); ++i) {
         added.push_back(model.At(i));
       }
@@ -189,7 +189,7 @@ TEST(RangeSet, MatchesModelAcrossPagesAndSnapshots) {
     for (std::size_t i = 0; i < readers.size(); i += 7) {
       ExpectLike(model, set, readers[i]);
     }
-    std::vector<RangeTombstone> fragments;
+    MappedVector<RangeTombstone> fragments;
     set.ForEach([&fragments](const RangeTombstone& range) { fragments.push_back(range); });
     EXPECT_LE(fragments.size(), 3 * model.ranges.size());
     const SequenceNumber latest = readers.back();
@@ -210,7 +210,7 @@ class NumberedRanges {
     }
   }
 
-  std::vector<RangeTombstone> all;
+  MappedVector<RangeTombstone> all;
   std::vector<SequenceNumber> readers;
 
  private:
@@ -260,8 +260,8 @@ TEST(RangeSet, AChangeCopiesAndExaminesOnlyNearbyFragments) {
 }
 
 TEST(RangeSet, IgnoresEmptyRanges) {
-  const std::vector<RangeTombstone> nothing = {{.lower = "b", .upper = "b", .sequence = {1}},
-                                               {.lower = "c", .upper = "a", .sequence = {2}}};
+  const MappedVector<RangeTombstone> nothing = {{.lower = "b", .upper = "b", .sequence = {1}},
+                                                {.lower = "c", .upper = "a", .sequence = {2}}};
   EXPECT_TRUE(RangeSet::Of(nothing, {}).empty());
 }
 

@@ -154,7 +154,7 @@ Result<void> DecodeDense(Decoder& in, VersionEdit& edit) {
   return {};
 }
 
-Result<void> DecodeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombstone>& ranges) {
+Result<void> DecodeField(Decoder& in, VersionEdit& edit, MappedVector<RangeTombstone>& ranges) {
   const auto field = in.Little<std::uint8_t>();
   switch (static_cast<Field>(field)) {
     case Field::kRemoved: {
@@ -265,7 +265,7 @@ Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
   VersionEdit sum;
   std::unordered_map<TableNumber, std::size_t> live;
   sum.readers = {kSequenceMax};
-  std::vector<RangeTombstone> ranges;
+  MappedVector<RangeTombstone> ranges;
   for (const VersionEdit& edit : edits) {
     edit.range_tombstones.ForEach([&ranges](const auto& range) { ranges.push_back(range); });
   }
@@ -376,7 +376,7 @@ Result<VersionEdit> DecodeVersionEdit(std::string_view bytes) {
   constexpr std::size_t kBytesOfTable = 64;  // An estimate for short keys.
   VersionEdit edit;
   edit.added.reserve(bytes.size() / kBytesOfTable);
-  std::vector<RangeTombstone> ranges;
+  MappedVector<RangeTombstone> ranges;
   Decoder in(bytes);
   while (!in.done()) {
     FIRN_TRY(DecodeField(in, edit, ranges));
