@@ -64,7 +64,7 @@ bool MemoryBudget::IsFull(const Memtable& active) const {
     return false;
   }
   if (limit >= kMemtableMemoryMin) {
-    return active.Fills(limit);
+    return active.Fills(limit - BytesCededToRanges(limit));
   }
   // The filter may still be sized for a higher limit.
   return active.data_bytes() >= limit ||
@@ -76,12 +76,35 @@ std::size_t MemoryBudget::MemtableMemory() const {
   return std::max(memtable_bytes(), kMemtableMemoryMin);
 }
 
+std::size_t MemoryBudget::MemtablesShare() const {
+  const std::size_t all = budget();
+  return std::min(all / 4 * 3, all - ReservedBytes(all) - CacheMin(all));
+}
+
+// There are never fewer than two memtables, so those two make room by filling early. A reader
+// cannot flush them, and would gain nothing.
+std::size_t MemoryBudget::BytesCededToRanges(std::size_t limit) const {
+  const std::size_t ranges = range_tombstone_bytes();
+  if (ranges == 0 || is_read_only_) [[likely]] {
+    return 0;
+  }
+  const std::size_t spare = std::max(MemtablesShare(), 2 * limit) - 2 * limit;
+  const std::size_t lacking = ranges - std::min(ranges, spare);
+  return std::min({lacking / 2, limit / 2, limit - kMemtableMemoryMin});
+}
+
 std::size_t MemoryBudget::MemtablesMax() const {
-  const std::size_t share =
-      std::min(budget() / 4 * 3, budget() - ReservedBytes(budget()) - CacheMin(budget()));
+  const std::size_t share = MemtablesShare();
   const std::size_t resident =
       std::min(cache_->resident_bytes() + range_tombstone_bytes() + lent_bytes_, share / 2);
   return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
+}
+
+void MemoryBudget::NoteRangeTombstones(const RangeSet& tombstones) {
+  tombstones.ChargeTo(range_bytes_);
+  if (BytesCededToRanges(MemtableMemory()) > 0) {  // The pool would keep what the memtables cede.
+    ReleaseSpareChunks();
+  }
 }
 
 void MemoryBudget::NoteFrozen(const std::shared_ptr<const Memtable>& frozen) {

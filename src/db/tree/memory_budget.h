@@ -4,10 +4,11 @@
 // readahead gets a sixteenth, and fixed overhead 18 MiB. Compactions beyond two borrow up to a
 // quarter. Memtables have first claim on the rest, up to three quarters of the budget, and leave an
 // eighth for the cache. Range tombstones, and the indexes and filters of open tables
-// (BlockCache::AddResident), come next. Cached blocks get the remainder, also what memtables do not
-// use yet. Untracked memory must fit in the extra quarter that options.h allows: a sixth for
-// block fragmentation, plus iterators, tables being written, and freed memory that the allocator
-// retains. Thread-safe.
+// (BlockCache::AddResident), come next. They lower the number of memtables, and tombstones then
+// their size, by up to half. Cached blocks get the remainder, also what memtables do not use yet.
+// Untracked memory must fit in the extra quarter that options.h allows: a sixth for block
+// fragmentation, plus iterators, tables being written, and freed memory that the allocator retains.
+// Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -52,7 +53,7 @@ class MemoryBudget {
   // The memory of all memtables but `active`: those that await a flush, and flushed ones that a
   // reader still pins.
   std::size_t FrozenBytes(const Memtable* active = nullptr);
-  // The size at which the active memtable is full.
+  // The size at which the active memtable is full, unless range tombstones need its room.
   std::size_t memtable_bytes() const { return memtable_bytes_.load(std::memory_order_relaxed); }
   // Capped at a quarter of the budget.
   void SetMemtableBytes(std::size_t bytes);
@@ -75,7 +76,7 @@ class MemoryBudget {
     return tombstones.memory_bytes() > 2 * RangeTombstoneBytesMax();
   }
   // They are charged until their last reader releases them. Call for each new version, in order.
-  void NoteRangeTombstones(const RangeSet& tombstones) { tombstones.ChargeTo(range_bytes_); }
+  void NoteRangeTombstones(const RangeSet& tombstones);
   std::size_t range_tombstone_bytes() const {
     return range_bytes_->load(std::memory_order_relaxed);
   }
@@ -113,6 +114,8 @@ class MemoryBudget {
 
  private:
   std::size_t MemtableMemory() const;
+  std::size_t MemtablesShare() const;
+  std::size_t BytesCededToRanges(std::size_t limit) const;
   std::size_t FrozenBytesLocked(const Memtable* active) FIRN_REQUIRES(mutex_);
   // Returns what the cache must leave to memtables, and sets active_bytes_max_ to match.
   std::size_t ClaimForMemtables(std::size_t incoming_bytes);
