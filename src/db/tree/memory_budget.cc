@@ -58,13 +58,18 @@ void MemoryBudget::Resize(std::size_t budget_bytes, std::size_t memtable_bytes) 
   SizeCache();
 }
 
+std::size_t MemoryBudget::MemtableLimit() const {
+  const std::size_t bytes = memtable_bytes();
+  return bytes - BytesCededToRanges(std::max(bytes, kMemtableMemoryMin));
+}
+
 bool MemoryBudget::IsFull(const Memtable& active) const {
-  const std::size_t limit = memtable_bytes();
+  const std::size_t limit = MemtableLimit();
   if (active.empty()) {
     return false;
   }
   if (limit >= kMemtableMemoryMin) {
-    return active.Fills(limit - BytesCededToRanges(limit));
+    return active.Fills(limit);
   }
   // The filter may still be sized for a higher limit.
   return active.data_bytes() >= limit ||

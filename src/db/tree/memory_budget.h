@@ -57,6 +57,8 @@ class MemoryBudget {
   std::size_t memtable_bytes() const { return memtable_bytes_.load(std::memory_order_relaxed); }
   // Capped at a quarter of the budget.
   void SetMemtableBytes(std::size_t bytes);
+  // memtable_bytes() minus the room that range tombstones need.
+  std::size_t MemtableLimit() const;
   bool IsFull(const Memtable& active) const;
   // Includes the active memtable. At least two.
   std::size_t MemtablesMax() const;

@@ -545,7 +545,7 @@ std::size_t WritePath::FreeMemtables() const {
 // Whether a large write would take the memtable far beyond its limit.
 bool WritePath::WouldOverflow(std::size_t bytes) const {
   return bytes > kRecordBytesSoft && !active_->empty() &&
-         active_->memory_bytes() + bytes > uses_.memory.memtable_bytes();
+         active_->memory_bytes() + bytes > uses_.memory.MemtableLimit();
 }
 
 Result<void> WritePath::SwitchMemtable() {
