@@ -19,6 +19,7 @@ import pytest
 
 from browser import BROWSER, Browser
 from firn.v1 import cluster_pb2, kv_pb2
+from firn_process import write_level0
 from program import run
 from servers import ANY_PORT, FirnWithStubs
 from waiting import SECONDS_MAX
@@ -82,9 +83,9 @@ class TestPages:
         join = ("--join", first.addresses["client"], *arguments)
         return [first, *(self.servers.enter_context(self.launch(*join)) for _ in range(2))]
 
-    def open_levels(self, lines: str, *options: str) -> None:
+    def open_levels(self, *tables: dict[str, str]) -> None:
         database, file = self.folder / "db", self.folder / "levels.html"
-        run("open", database, "--create", *options, given=lines)
+        write_level0(database, *tables)
         run("levels", database, "--html", file)
         self.browser.call("Page.navigate", url=file.as_uri())
         self.browser.expect(".lane", "Level 0")
@@ -274,8 +275,7 @@ class TestPages:
         assert page.each("#panels", "e.hidden") == [True]
 
     def test_levels_are_drawn_to_scale(self) -> None:
-        lines = "".join(f"put k{i:03} v\n" for i in range(999)) + "flush\nput <b> 2\nflush\n"
-        self.open_levels(lines)
+        self.open_levels({f"k{i:03}": "v" for i in range(999)}, {"<b>": "2"})
         page = self.browser
         page.expect(".lane", r"Level 0\s+2 tables,")
         small, large = page.widths(".table")
@@ -288,16 +288,15 @@ class TestPages:
         page.expect(".lane", r"Level 0\s+1 table,")
 
     def test_levels_show_size_and_keys_of_tables_with_one_range(self) -> None:
-        self.open_levels("".join(
-            "".join(f"put </script>\u202e{i:02} {random.randbytes(size).hex()}\n" for i in range(99))
-            + "flush\n" for size in (900, 90)))
+        self.open_levels(*({f"</script>\u202e{i:02}": random.randbytes(size).hex() for i in range(99)}
+                           for size in (900, 90)))
         page = self.browser
         flat, tall = sorted(page.each(".table", "e.getBoundingClientRect().height"))
         assert tall / flat == pytest.approx(10, rel=0.3)
         page.expect(".label", r"^[\d.]+ KiB\s+</script>\\xe2\\x80\\xae00\s+to\s+</script>.*98$")
 
     def test_levels_stay_readable_with_thousands_of_tables(self) -> None:
-        self.open_levels("put a 1\nflush\n")
+        self.open_levels({"a": "1"})
         file, page = self.folder / "levels.html", self.browser
         # Puts 5,000 sorted and 200 overlapping tables into the page, and signs its script again.
         head, script, tail = re.split(r'(?<=<script type="module">)|(?=</script>)', file.read_text())

@@ -72,3 +72,15 @@ class Node:
         """What the node has written to standard error so far."""
         self.reports.seek(0)
         return self.reports.read().decode()
+
+
+def write_level0(directory, *tables):
+    """Adds a level 0 table for each dict. `firn open` would compact them as soon as it is idle,
+    whereas a node waits for the fourth."""
+    with Node(directory) as node:
+        node.init()
+        for table in tables:
+            for key, value in table.items():
+                node.ask(type="memtable_put", key=key, value=value)
+            assert node.ask(type="sstable_flush")["entries"] == len(table)
+        assert node.finish() == 0, node.report()

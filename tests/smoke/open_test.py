@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from firn_process import write_level0
 from program import PROGRAM, run, try_run
 
 LINES = r"""put user:1 "Alice \"A.\" Brown"
@@ -41,7 +42,9 @@ def test_runs_commands_from_a_pipe(database):
     done = try_run("open", database, "--create", given=LINES)
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout.startswith(EXPECTED), done.stdout
-    assert re.search(r"L0_\d+\.sst +\d.* +\d +a key +user:2", done.stdout)
+    # An idle compaction may drop the tombstone before `levels` runs.
+    assert (re.search(r"L0_\d+\.sst +\d.* +\d +a key +user:2", done.stdout)
+            or re.search(r"L1_\d+\.sst +\d.* +2 +a key +user:1", done.stdout)), done.stdout
     again = try_run("open", database, "--read-only", given="get 'x'\nget user:1\nput a b\n")
     assert (again.returncode, again.stdout) == (1, "Alice \"A.\" Brown\n")
     assert len(again.stderr.splitlines()) == 3, again.stderr
@@ -145,15 +148,15 @@ def test_a_terminal_has_completion_and_history(database, directory):
 
 
 def test_levels_draws_tables_by_their_share_of_entries(database):
-    lines = "".join(f"put k{i:03} v\n" for i in range(999)) + "flush\ncompact\nput z v\nflush\n"
+    lines = "".join(f"put k{i:03} v\n" for i in range(999)) + "flush\ncompact\n"
     run("open", database, "--create", given=lines)
+    write_level0(database, {"z": "v"})
     assert re.search(r"\n +0 +1 .* #{1,3}\.+  \.{39}#\n +\d +1 .* #{13,}\.*  #{40}\n",
                      try_run("levels", database).stdout)
 
 
 def test_levels_renders_a_local_database(database, directory):
-    lines = "put a 1\nflush\nput </script> x\nflush\n"
-    run("open", database, "--create", given=lines)
+    write_level0(database, {"a": "1"}, {"</script>": "x"})
     drawn = try_run("levels", database).stdout
     assert re.search(r"(?m)^ +0 +2 +\d.* +#+\.*#+$", drawn)
     assert re.search(r"(?m)^ +0 +L0_\d+\.sst .* 1 +0 +1 to 1 +a to a$", drawn)
