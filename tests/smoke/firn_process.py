@@ -76,7 +76,7 @@ class Node:
 
 def write_level0(directory, *tables):
     """Adds a level 0 table for each dict. `firn open` would compact them as soon as it is idle,
-    whereas a node waits for the fourth."""
+    whereas `firn node` waits for the fourth."""
     with Node(directory) as node:
         node.init()
         for table in tables:
