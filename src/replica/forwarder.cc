@@ -13,10 +13,6 @@
 namespace firn {
 namespace {
 
-// Limits on the numbers remembered per window, and on the number of windows.
-constexpr std::size_t kAcceptedMax = 16 << 10;
-constexpr std::size_t kWindowsMax = 64;
-
 // Commands beyond these limits are rejected, because the transport would drop them silently.
 constexpr std::uint64_t kInFlightMax = 10'000;
 constexpr std::uint64_t kInFlightBytesMax = std::uint64_t{8} << 20;
@@ -156,12 +152,22 @@ std::optional<Forwarder::Accepted> Forwarder::Receive(NodeId from, std::string_v
                                                       Term leading) {
   Result<ForwardedCommand> decoded = DecodeForwardedCommand(bytes);
   if (!decoded) {
+    Decoder in(bytes);
+    if (const ForwardId id = DecodeId(in); in.ok()) {
+      SendReply(from, id, {.status = CommandStatus::kUnknown});
+    }
     return std::nullopt;
   }
   const ForwardId id = decoded->id;
   const Term term = decoded->term;
-  if (term == accepted_term_ && WasAccepted(id)) {
+  using Verdict = AcceptedCommands::Verdict;
+  const Verdict verdict = term == accepted_term_ ? accepted_.Classify(id) : Verdict::kNew;
+  if (verdict == Verdict::kAccepted) {
     return std::nullopt;  // The original gets the reply.
+  }
+  if (verdict == Verdict::kTooOld) {
+    SendReply(from, id, {.status = CommandStatus::kUnknown});
+    return std::nullopt;
   }
   if (leading == Term{} || term != leading) {
     // It may be a delayed duplicate from a term of which this run has no record.
@@ -170,35 +176,13 @@ std::optional<Forwarder::Accepted> Forwarder::Receive(NodeId from, std::string_v
     return std::nullopt;
   }
   if (std::exchange(accepted_term_, leading) != leading) {
-    windows_.clear();
+    accepted_ = {};
   }
-  if (!RecordAccepted(id)) {
-    return std::nullopt;
-  }
+  accepted_.RecordAccepted(id);
   const auto group = std::make_shared<const std::string>(std::move(decoded->group));
   return Accepted{*OnlyCommand(*group), [this, from, id, group](const CommandReply& reply) {
                     SendReply(from, id, reply);
                   }};
-}
-
-// Returns false if there is no room for another window.
-bool Forwarder::RecordAccepted(const ForwardId& id) {
-  if (!windows_.contains(id.boot) && windows_.size() >= kWindowsMax) {
-    return false;
-  }
-  Window& window = windows_[id.boot];
-  window.accepted.insert(id.number);
-  if (window.accepted.size() > kAcceptedMax) {
-    window.floor = *window.accepted.begin() + 1;
-    window.accepted.erase(window.accepted.begin());
-  }
-  return true;
-}
-
-bool Forwarder::WasAccepted(const ForwardId& id) const {
-  const auto window = windows_.find(id.boot);
-  return window != windows_.end() &&
-         (id.number < window->second.floor || window->second.accepted.contains(id.number));
 }
 
 void Forwarder::SendReply(NodeId to, const ForwardId& id, const CommandReply& reply) {

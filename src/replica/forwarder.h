@@ -7,29 +7,20 @@
 // Runs on the driver's thread.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
 #include "raft/types.h"
+#include "replica/accepted_commands.h"
 #include "replica/types/command.h"
 #include "replica/types/peer_message.h"
 #include "replica/types/requests.h"
 
 namespace firn {
-
-// Identifies a forwarded command. Never reused.
-struct ForwardId {
-  std::uint64_t boot = 0;    // Identifies the sender's run.
-  std::uint64_t number = 0;  // Increases within that run.
-
-  friend auto operator<=>(const ForwardId&, const ForwardId&) = default;
-};
 
 struct ForwardedCommand {
   ForwardId id;
@@ -74,7 +65,8 @@ class Forwarder {
     Command command;
     CommandCallback reply;  // Keeps the command's views alive.
   };
-  // Returns the command to submit, if it is new and this node leads in its term.
+  // Returns the command to submit, if it is new and this node leads in its term. Otherwise it
+  // replies, unless the command duplicates one that gets its own reply.
   std::optional<Accepted> Receive(NodeId from, std::string_view bytes, Term leading);
   void ReceiveReply(std::string_view bytes);
   void Tick();
@@ -90,15 +82,7 @@ class Forwarder {
 
   void Complete(std::uint64_t number, const CommandReply& reply);
 
-  // The numbers accepted from one run of a sender. All below `floor` count as accepted.
-  struct Window {
-    std::uint64_t floor = 0;
-    std::set<std::uint64_t> accepted;
-  };
-
   bool HasRoomFor(std::uint64_t bytes) const;
-  bool RecordAccepted(const ForwardId& id);
-  bool WasAccepted(const ForwardId& id) const;
   void SendReply(NodeId to, const ForwardId& id, const CommandReply& reply);
 
   PeerSender& peers_;
@@ -110,7 +94,7 @@ class Forwarder {
   std::uint64_t oversized_bytes_ = 0;  // Of the one command that exceeds the limit by itself.
   // Commands accepted as leader of this term. Kept until the node leads in another.
   Term accepted_term_;
-  std::map<std::uint64_t, Window> windows_;  // By boot.
+  AcceptedCommands accepted_;
   std::deque<PeerMessage> recent_replies_;
   std::size_t recent_reply_bytes_ = 0;
 };

@@ -146,6 +146,45 @@ TEST(Forwarding, DelayedDuplicateNeverReportsAnAcceptedCommandAsRejected) {
   EXPECT_EQ(answers.LastStatus(), CommandStatus::kNotLeader);
 }
 
+std::string Forwarded(ForwardId id) {
+  GroupBuilder group({});
+  group.Add({.kind = Command::Kind::kOpenSession});
+  return Encode(ForwardedCommand{.id = id, .term = Term{2}, .group = group.Take()});
+}
+
+TEST(Forwarding, LeaderAcceptsCommandsAfterAnyNumberOfRestarts) {
+  SentMessages replies;
+  Forwarder leader(replies, 2, Term{1});
+  ASSERT_TRUE(leader.Receive({3}, Forwarded({0, 1}), Term{2}));
+  for (std::uint64_t boot = 1; boot <= 4'200; ++boot) {
+    ASSERT_TRUE(leader.Receive({1}, Forwarded({boot, 1}), Term{2})) << boot;
+    ASSERT_TRUE(leader.Receive({3}, Forwarded({0, 1 + boot}), Term{2})) << boot;
+  }
+  EXPECT_FALSE(leader.Receive({3}, Forwarded({0, 1}), Term{2})) << "a busy sender is remembered";
+  EXPECT_EQ(replies.LastStatus(), std::nullopt);
+}
+
+TEST(Forwarding, RetiredSenderGoesOnButRepeatsNoCommand) {
+  SentMessages replies;
+  Forwarder leader(replies, 2, Term{1});
+  ASSERT_TRUE(leader.Receive({3}, Forwarded({0, 2}), Term{2}));
+  for (std::uint64_t boot = 1; boot <= 100; ++boot) {
+    ASSERT_TRUE(leader.Receive({1}, Forwarded({boot, 1}), Term{2}));
+  }
+  EXPECT_TRUE(leader.Receive({3}, Forwarded({0, 3}), Term{2}));
+  for (const ForwardId old : {ForwardId{0, 1}, ForwardId{0, 2}}) {
+    EXPECT_FALSE(leader.Receive({3}, Forwarded(old), Term{2}));
+    EXPECT_EQ(replies.LastStatus(), CommandStatus::kUnknown);
+  }
+}
+
+TEST(Forwarding, UnreadableCommandGetsAReply) {
+  SentMessages replies;
+  Forwarder leader(replies, 2, Term{1});
+  EXPECT_FALSE(leader.Receive({1}, Forwarded({1, 1}).substr(0, 17), Term{2}));
+  EXPECT_EQ(replies.LastStatus(), CommandStatus::kUnknown);
+}
+
 }  // namespace
 
 }  // namespace firn::forwarder_test
