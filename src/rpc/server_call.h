@@ -79,6 +79,7 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Returns the first value of a request header, or an empty string.
   std::string_view FindMetadata(std::string_view name) const;
   const ConnectionState& connection() const { return *connection_; }
+  std::weak_ptr<const ConnectionState> weak_connection() const { return connection_; }
   void PostToLoop(std::function<void()> task) const;
   // Answers a unary call, once. The response is ignored unless the status is OK.
   void Respond(RpcStatus status, const google::protobuf::MessageLite& response);

@@ -72,19 +72,22 @@ class FirnStore final : public Store {
     return TakeValue(response);
   }
 
-  // Page tokens are valid only on the node that started the scan, and the requests must be
-  // otherwise identical.
+  // Page tokens are valid only on the node that started the scan.
   Reply<Done> Scan(const StoreScan& scan, const Visitor& visit) override {
     v1::ScanRequest request;
     request.set_start(scan.keys.start);
     request.set_end(scan.keys.end);
-    request.set_limit(static_cast<std::uint32_t>(std::min(scan.limit, kFirnPageKeys)));
     request.set_reverse(scan.reverse);
     request.set_keys_only(scan.keys_only);
     SetStaleness(request, scan.staleness);
     client::CallOptions options = options_;
     std::uint64_t visited = 0;
     do {
+      if (scan.limit != 0) {
+        const std::uint64_t wanted = scan.limit - visited;
+        request.set_limit(static_cast<std::uint32_t>(std::min(wanted, kFirnPageKeys)));
+        request.set_stop_at_limit(wanted <= kFirnPageKeys);
+      }
       std::string endpoint;
       FIRN_TRY_ASSIGN(const auto page, client_.Call(request, options, &endpoint));
       for (const v1::KeyValue& entry : page.entries()) {

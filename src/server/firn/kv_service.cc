@@ -313,9 +313,14 @@ void ReadPage(PendingScan& scan) {
     scan.state.reset();
     return scan.call.RetryWithMemory();
   }
-  if (*has_more) {
+  const bool has_enough = scan.request.stop_at_limit() &&
+                          std::cmp_equal(scan.response.entries_size(), scan.request.limit());
+  if (*has_more && !has_enough) {
+    if (scan.pin == 0) {
+      scan.pin = service.pins.Add(*scan.state, scan.call.IdentifyConnection());
+    }
     const PageToken token{.node = service.replica.identity().node,
-                          .pin = scan.pin != 0 ? scan.pin : service.pins.Add(*scan.state),
+                          .pin = scan.pin,
                           .revision = scan.state->snapshot.sequence(),
                           .query = QueryHash(scan.request),
                           .last_key = scan.response.entries().rbegin()->key()};
@@ -393,8 +398,9 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
     if (const auto* error = std::get_if<RpcError>(&plan)) {
       return Refuse(*error);
     }
-    if (!request.page_token().empty()) {
-      return Refuse(InvalidRequest("ScanStream does not accept a page token: use Scan"));
+    if (!request.page_token().empty() || request.stop_at_limit()) {
+      return Refuse(
+          InvalidRequest("ScanStream does not accept a page token or stop_at_limit: use Scan"));
     }
     if (!RegisterWith(service_.streams)) {
       return Refuse(Overloaded("too many streaming scans", kScanRetryMs));

@@ -6,6 +6,7 @@
 #include "server/firn/scan_pins.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -17,18 +18,32 @@ constexpr std::chrono::nanoseconds kFinishedPinLinger = std::chrono::seconds(5);
 
 }  // namespace
 
-std::uint64_t ScanPins::Add(const PinnedState& state) {
+// Closed connections count as one, because short programs abandon one scan each.
+std::uint64_t ScanPins::PickPinToEvict() const {
+  const auto owner_of = [](const Pin& pin) {
+    return pin.connection.expired() ? Connection() : pin.connection;
+  };
+  std::map<Connection, std::size_t, std::owner_less<>> counts;
+  for (const auto& [id, pin] : pins_) {
+    ++counts[owner_of(pin)];
+  }
+  return std::ranges::max_element(pins_, {},
+                                  [&](const auto& entry) {
+                                    const Pin& pin = entry.second;
+                                    return std::tuple(pin.is_finished, counts[owner_of(pin)],
+                                                      -pin.due);
+                                  })
+      ->first;
+}
+
+std::uint64_t ScanPins::Add(const PinnedState& state, const Connection& connection) {
   std::optional<Pin> displaced;
   const std::chrono::nanoseconds due = clock_.Now() + bounds_.idle_max;
   MutexLock lock(mutex_);
   if (pins_.size() >= bounds_.count_max && !pins_.empty()) {
-    const auto oldest =
-        std::min_element(pins_.begin(), pins_.end(),
-                         [](const auto& a, const auto& b) { return a.second.due < b.second.due; });
-    displaced = std::move(oldest->second);
-    pins_.erase(oldest);
+    displaced = std::move(pins_.extract(PickPinToEvict()).mapped());
   }
-  pins_.emplace(++last_pin_, Pin{.state = state, .due = due});
+  pins_.emplace(++last_pin_, Pin{.state = state, .due = due, .connection = connection});
   return last_pin_;
 }
 
@@ -40,6 +55,7 @@ std::optional<PinnedState> ScanPins::Use(std::uint64_t pin) {
     return std::nullopt;
   }
   found->second.due = now + bounds_.idle_max;
+  found->second.is_finished = false;
   return found->second.state;
 }
 
@@ -48,6 +64,7 @@ void ScanPins::Finish(std::uint64_t pin) {
   MutexLock lock(mutex_);
   if (const auto found = pins_.find(pin); found != pins_.end()) {
     found->second.due = std::min(found->second.due, due);
+    found->second.is_finished = true;
   }
 }
 

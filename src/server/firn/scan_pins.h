@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Pins one snapshot per open scan, so its pages are consistent. Pins keep compaction from dropping
-// old versions, so their number and idle time are bounded. At the limit, the least recently used
-// pin is evicted and its scan must restart. Thread-safe.
+// old versions, so their number and idle time are bounded. At the limit, a pin is evicted and its
+// scan must restart. The connection with the most pins loses its least recently used one, so a
+// client that abandons scans does not end those of others. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -35,8 +36,11 @@ class ScanPins {
   // `clock` outlives the pins.
   ScanPins(const Clock& clock, const Bounds& bounds) : clock_(clock), bounds_(bounds) {}
 
+  using Connection = std::weak_ptr<const void>;
+
   // Returns the pin's id, which is never 0.
-  std::uint64_t Add(const PinnedState& state) FIRN_EXCLUDES(mutex_);
+  std::uint64_t Add(const PinnedState& state, const Connection& connection = {})
+      FIRN_EXCLUDES(mutex_);
   // Resets the pin's idle timeout. Returns nullopt if the pin is gone.
   std::optional<PinnedState> Use(std::uint64_t pin) FIRN_EXCLUDES(mutex_);
   // Call after the last page. The pin lingers briefly in case the client retries.
@@ -51,7 +55,11 @@ class ScanPins {
   struct Pin {
     PinnedState state;
     std::chrono::nanoseconds due{0};  // Expiry time, extended by Use.
+    Connection connection;
+    bool is_finished = false;
   };
+
+  std::uint64_t PickPinToEvict() const FIRN_REQUIRES(mutex_);
 
   const Clock& clock_;
   const Bounds bounds_;

@@ -52,6 +52,19 @@ TEST_F(ScanPinsTest, EvictsLeastRecentlyUsedPin) {
   EXPECT_TRUE(pins_.Use(third).has_value());
 }
 
+TEST_F(ScanPinsTest, AbandonedScansEvictNoPinOfAnotherConnection) {
+  ScanPins pins(clock_, {.count_max = 4, .idle_max = std::chrono::minutes(10)});
+  const auto exporter = std::make_shared<int>();
+  const auto poller = std::make_shared<int>();
+  const std::uint64_t pin = pins.Add(State(), exporter);
+  for (int i = 0; i < 20; ++i) {
+    clock_.Advance(milliseconds(1));
+    pins.Add(State(), i < 10 ? poller : std::make_shared<int>());
+  }
+  EXPECT_TRUE(pins.Use(pin).has_value());
+  EXPECT_EQ(pins.size(), 4U);
+}
+
 TEST_F(ScanPinsTest, FinishedPinExpiresEarly) {
   ScanPins pins(clock_, {.count_max = 2, .idle_max = std::chrono::minutes(10)});
   const std::uint64_t pin = pins.Add(State());

@@ -211,6 +211,24 @@ TEST_F(ScanServiceTest, ScanExpiresWhenPinIsEvicted) {
   EXPECT_EQ(reason_, "SCAN_EXPIRED");
 }
 
+TEST_F(ScanServiceTest, ScanThatStopsAtItsLimitPinsNothing) {
+  config_.limits.scans_max = 1;
+  Start();
+  Fill(10);
+  v1::ScanRequest request;
+  request.set_limit(4);
+  v1::ScanResponse page;
+  ASSERT_TRUE(Scan(request, page).ok());
+  const std::string token = page.next_page_token();
+  request.set_stop_at_limit(true);
+  for (const std::string& from : {std::string(), token}) {
+    request.set_page_token(from);
+    ASSERT_TRUE(Scan(request, page).ok());
+    EXPECT_EQ(page.entries_size(), 4);
+    EXPECT_EQ(page.next_page_token(), "");
+  }
+}
+
 TEST_F(ScanServiceTest, RestartExpiresPageTokens) {
   Start();
   Fill(10);

@@ -59,6 +59,8 @@ class CallContext : public IncomingCall, public TaskRunner {
   // Like End, for a handler that has not reserved its response and may run again.
   void EndRead(const rpc::RpcStatus& status);
 
+  // Tells the calls of one connection from those of others, if the transport can.
+  virtual std::weak_ptr<const void> IdentifyConnection() const { return {}; }
   // The caller's permissions; unrestricted if auth is disabled.
   const Access& access() const { return access_; }
   // Whether the store is known to have every write acknowledged before the call.

@@ -29,6 +29,7 @@ class GrpcUnaryCall : public rpc::ServerCall, public CallContext {
   Credentials GetCredentials() const final;
   void Post(std::function<void()> task) final;
   bool IsAbandoned() const final { return is_abandoned_.load(std::memory_order_relaxed); }
+  std::weak_ptr<const void> IdentifyConnection() const final { return weak_connection(); }
   void PostRead(OwnedLane& workers, std::function<void()> task) final;
   void End(const rpc::RpcStatus& status) final;
 
