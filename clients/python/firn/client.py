@@ -31,7 +31,7 @@ _Self = typing.TypeVar("_Self", bound="Client")
 
 
 class ScanFields(typing.TypedDict, total=False):
-    """The keyword arguments that describe a scan. `prefix` replaces `start` and `end`."""
+    """The keyword arguments that describe a scan. `start` and `end` narrow a `prefix`."""
     start: Text
     end: Text
     prefix: Text | None
@@ -89,8 +89,8 @@ def _scan_request(*, start: Text = b"", end: Text = b"", prefix: Text | None = N
                   reverse: bool = False, keys_only: bool = False, page_token: bytes = b"",
                   stale_ms: int | None = None) -> kv_pb2.ScanRequest:
     if prefix is not None:
-        start = _bytes(prefix)
-        end = _prefix_end(start)
+        start = max(_bytes(start or b""), _bytes(prefix))
+        end = min(filter(None, (_bytes(end or b""), _prefix_end(_bytes(prefix)))), default=b"")
     return kv_pb2.ScanRequest(start=_bytes(start), end=_bytes(end), limit=limit, reverse=reverse,
                               keys_only=keys_only, page_token=page_token,
                               consistency=_consistency(stale_ms))
@@ -224,7 +224,7 @@ class Client:
 
     async def Scan(self, *, endpoint: str = "", timeout: float | None = None,
                    **scan: Unpack[ScanFields]) -> kv_pb2.ScanResponse:
-        """Returns one page. Takes start, end or prefix, limit, reverse, keys_only, page_token and
+        """Returns one page. Takes start, end, prefix, limit, reverse, keys_only, page_token and
         stale_ms. Later pages must be requested from the same node; `scan` does that for you."""
         return (await self._scan_page(_scan_request(**scan), endpoint, timeout))[0]
 

@@ -108,6 +108,13 @@ def test_scans_and_streams_are_generators(client, tmp_path):
     assert keys_of(client) == []
 
 
+def test_bounds_narrow_a_prefix(client):
+    client.BatchWrite(operations=[("put", key, "") for key in ("a", "b1", "b2", "b3", "c")])
+    for bounds, keys in [({"end": "b3"}, b"b1 b2"), ({"start": "b2"}, b"b2 b3"),
+                         ({"start": "a", "end": "d"}, b"b1 b2 b3"), ({"end": "a"}, b"")]:
+        assert [entry.key for entry in client.scan(prefix="b", **bounds)] == keys.split()
+
+
 def test_threads_share_a_client(client):
     def increment(_):
         while True:
