@@ -244,6 +244,7 @@ class Client:
                           **scan: Unpack[ScanFields]
                           ) -> AsyncGenerator[Sequence[kv_pb2.KeyValue], None]:
         request = _scan_request(**scan)
+        request.stop_at_limit = True
         remaining = request.limit or None
         while True:
             page, endpoint = await self._scan_page(request, endpoint, timeout)
@@ -253,6 +254,7 @@ class Client:
             if not page.next_page_token or remaining == 0:
                 return
             request.page_token = page.next_page_token
+            request.limit = remaining or 0
 
     async def ScanStream(self, *, endpoint: str = "", timeout: float | None = None,
                          **scan: Unpack[ScanFields]) -> AsyncGenerator[kv_pb2.ScanResponse, None]:

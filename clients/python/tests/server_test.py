@@ -115,6 +115,17 @@ def test_bounds_narrow_a_prefix(client):
         assert [entry.key for entry in client.scan(prefix="b", **bounds)] == keys.split()
 
 
+def test_short_scans_do_not_end_a_long_one(client, address):
+    client.BatchWrite(operations=[("put", b"%04d" % number, "v" * 100) for number in range(200)])
+    rows = client.scan()
+    next(rows)
+    with firn.SyncClient(address, timeout=SECONDS_MAX) as other:
+        for _ in range(300):
+            assert len(list(client.scan(limit=1))) == 1
+            next(other.scan())  # Abandoned.
+    assert len(list(rows)) == 199
+
+
 def test_threads_share_a_client(client):
     def increment(_):
         while True:
