@@ -9,7 +9,7 @@ import dataclasses
 import functools
 import time
 import typing
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable
 from random import random as fraction
 
 import grpc
@@ -165,6 +165,32 @@ class Caller:
                     await self._handle_failure(call, failed)
         finally:
             self._release(call)
+
+    async def stream(self, name: str, request: Message, endpoint: str,
+                     timeout: float | None) -> AsyncGenerator[Message, None]:
+        """Yields each response within `timeout`. Unless it is pinned to `endpoint`, a stream fails
+        over like any call until its first response. After that, another node would send another
+        snapshot, so a failure is final."""
+        self.waits.enter()
+        timeout = timeout or self.options.timeout
+        started = self.world.clock()
+        call = Progress(METHODS[name], request, endpoint, started, started + timeout)
+        may_retry = not endpoint
+        while True:
+            # A first response may take long, so a quick call finds a node that is alive.
+            call.target = endpoint
+            if not endpoint:
+                _, call.target = await self.call("GetStatus", METHODS["GetStatus"].request())
+            try:
+                async for response in self.world.transport.stream(call.target, call.method, request,
+                                                                  timeout=timeout):
+                    may_retry = False
+                    yield response
+                return
+            except AttemptFailed as failed:
+                if not may_retry:
+                    raise diagnose(failed).failure(failed.text) from failed
+                await self._handle_failure(call, failed)
 
     def _release(self, call: Progress) -> None:
         if call.session is not None:

@@ -14,7 +14,6 @@ from google.protobuf.message import Message
 
 from firn import failures
 from firn.caller import Caller, World
-from firn.diagnosis import AttemptFailed, diagnose
 from firn.endpoint_text import read_endpoint
 from firn.methods import METHODS
 from firn.options import CallOptions, Options, Overrides
@@ -260,22 +259,9 @@ class Client:
                          **scan: Unpack[ScanFields]) -> AsyncGenerator[kv_pb2.ScanResponse, None]:
         """Yields pages as fast as they are consumed, each within `timeout`. A broken stream is not
         restarted, because it would read a different snapshot."""
-        async for page in self._stream("ScanStream", _scan_request(**scan), endpoint, timeout):
+        request = _scan_request(**scan)
+        async for page in self._caller.stream("ScanStream", request, endpoint, timeout):
             yield typing.cast(kv_pb2.ScanResponse, page)
-
-    async def _stream(self, name: str, request: Message, endpoint: str,
-                      timeout: float | None) -> AsyncGenerator[Message, None]:
-        self._caller.waits.enter()
-        endpoint = endpoint or self.leader
-        if not endpoint:  # Finds a node that answers.
-            _, endpoint = await self._caller.call("GetStatus", cluster_pb2.GetStatusRequest())
-        stream = self._world.transport.stream(endpoint, METHODS[name], request,
-                                              timeout=timeout or self.options.timeout)
-        try:
-            async for response in stream:
-                yield response
-        except AttemptFailed as failed:
-            raise diagnose(failed).failure(failed.text) from failed
 
     # Storage of one node: the leader, or `endpoint` if given.
 
@@ -310,8 +296,8 @@ class Client:
                      timeout: float | None = 120) -> AsyncGenerator[bytes, None]:
         """Yields a backup of all acknowledged writes in chunks, each within `timeout`. The backup
         is complete if no exception is raised."""
-        async for response in self._stream("Backup", storage_pb2.BackupRequest(), endpoint,
-                                           timeout):
+        async for response in self._caller.stream("Backup", storage_pb2.BackupRequest(), endpoint,
+                                                  timeout):
             if part := typing.cast(storage_pb2.BackupResponse, response).part:
                 yield part
 

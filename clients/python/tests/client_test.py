@@ -224,6 +224,18 @@ async def test_scan_stays_on_one_node_and_stops_at_its_limit():
     assert world.asked[-1] == "c:3"
 
 
+async def test_streams_fail_over_until_their_first_response():
+    alive, page = cluster_pb2.GetStatusResponse(), kv_pb2.ScanResponse()
+    world = ScriptedWorld(alive, [page], LOST, alive, [NO_LEADER], alive, [page, LOST])
+    client = client_in(world)
+    assert [each async for each in client.ScanStream()] == [page]
+    pages = client.ScanStream()
+    assert await anext(pages) == page
+    with pytest.raises(firn.Unavailable):
+        await anext(pages)
+    assert world.asked == ["a:1"] * 3 + ["b:2"] * 2 + ["c:3"] * 2
+
+
 async def test_prefix_end_handles_trailing_ff_bytes():
     world = ScriptedWorld(kv_pb2.ScanResponse(), kv_pb2.ScanResponse())
     client = client_in(world)

@@ -43,6 +43,13 @@ class ScriptedWorld(World):
             raise answer
         return answer
 
+    async def stream(self, endpoint, method, request, *, timeout):
+        """The script has a list of responses, which may end with a failure."""
+        for answer in await self.send(endpoint, method, request, timeout=timeout, may_forward=False):
+            if isinstance(answer, Exception):
+                raise answer
+            yield answer
+
     async def close(self):
         pass
 
