@@ -4,8 +4,6 @@ import contextlib
 import dataclasses
 import functools
 import os
-import pathlib
-import tempfile
 import typing
 from collections.abc import AsyncGenerator, Iterable, Sequence
 from typing import Unpack
@@ -13,6 +11,7 @@ from typing import Unpack
 from google.protobuf.message import Message
 
 from firn import failures
+from firn.backup_file import BackupFile
 from firn.caller import Caller, World
 from firn.endpoint_text import read_endpoint
 from firn.methods import METHODS
@@ -93,23 +92,6 @@ def _scan_request(*, start: Text = b"", end: Text = b"", prefix: Text | None = N
     return kv_pb2.ScanRequest(start=_bytes(start), end=_bytes(end), limit=limit, reverse=reverse,
                               keys_only=keys_only, page_token=page_token,
                               consistency=_consistency(stale_ms))
-
-
-def _check_target(path: pathlib.Path, replace: bool) -> None:
-    if path.exists() and not replace:
-        raise FileExistsError(f"{path} already exists: pass replace=True to overwrite it")
-
-
-def _rename_durably(file: typing.IO[bytes], path: pathlib.Path, replace: bool) -> None:
-    file.flush()
-    os.fsync(file.fileno())
-    _check_target(path, replace)
-    os.rename(file.name, path)
-    directory = os.open(path.parent, os.O_RDONLY)
-    try:
-        os.fsync(directory)
-    finally:
-        os.close(directory)
 
 
 class Client:
@@ -305,18 +287,12 @@ class Client:
                      **kwargs: Unpack[CallOptions]) -> None:
         """Writes a backup file for `firn restore`. The file is renamed into place once it is
         complete. An existing file is overwritten only if `replace` is set."""
-        path = pathlib.Path(path)
-        _check_target(path, replace)
         run_blocking = self._caller.waits.run_blocking
-        with tempfile.NamedTemporaryFile(dir=path.parent, prefix=f"{path.name}.", suffix=".part",
-                                         delete=False) as file:
-            try:
-                async with contextlib.aclosing(self.Backup(**kwargs)) as parts:
-                    async for part in parts:
-                        await run_blocking(functools.partial(file.write, part))
-                await run_blocking(functools.partial(_rename_durably, file, path, replace))
-            finally:
-                pathlib.Path(file.name).unlink(missing_ok=True)
+        with contextlib.closing(BackupFile(path, replace)) as file:
+            async with contextlib.aclosing(self.Backup(**kwargs)) as parts:
+                async for part in parts:
+                    await run_blocking(functools.partial(file.write, part))
+            await run_blocking(file.finish)
 
     # The cluster.
 

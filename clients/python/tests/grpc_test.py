@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests the client over real gRPC against a scripted in-process service."""
 import asyncio
+import os
 
 import grpc
 import grpc.aio
@@ -214,3 +215,19 @@ async def test_backup_file_appears_only_when_complete(node, tmp_path):
             await client.backup(path, endpoint=node.address)
         await client.backup(path, replace=True, endpoint=node.address)
     assert list(tmp_path.iterdir()) == [path]
+
+
+async def test_backup_follows_links_keeps_the_mode_and_fills_pipes(node, tmp_path):
+    target, link = tmp_path / "monday", tmp_path / "latest"
+    target.touch()
+    target.chmod(0o640)
+    link.symlink_to(target.name)
+    reading, writing = os.pipe()
+    node.store.breaks = False
+    async with firn.Client(node.address) as client:
+        await client.backup(link, replace=True, endpoint=node.address)
+        await client.backup(f"/dev/fd/{writing}", endpoint=node.address)
+    os.close(writing)
+    with open(reading, "rb") as pipe:
+        assert pipe.read() == target.read_bytes() == b"onetwo"
+    assert link.is_symlink() and target.stat().st_mode & 0o777 == 0o640

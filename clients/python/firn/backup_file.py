@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The file that the cluster client writes a backup to."""
+import contextlib
+import os
+import pathlib
+import stat
+import tempfile
+import typing
+
+
+class BackupFile:
+    """A private file that is renamed into place once it is complete. Symbolic links are followed,
+    and a replaced file keeps its owner and mode. A pipe or a device is written directly."""
+
+    def __init__(self, path: str | os.PathLike[str], replace: bool) -> None:
+        self._path = pathlib.Path(path)
+        self._replace = replace
+        self._is_stream = self._path.exists() and not (self._path.is_file() or self._path.is_dir())
+        self._file: typing.IO[bytes] | None = None
+        if not self._is_stream:
+            self._check_target()
+            self._path = self._path.resolve()
+            self._file = tempfile.NamedTemporaryFile(
+                dir=self._path.parent, prefix=f"{self._path.name}.", suffix=".part", delete=False)
+
+    def _check_target(self) -> None:
+        if self._path.exists() and not self._replace:
+            raise FileExistsError(f"{self._path} already exists: pass replace=True to overwrite it")
+
+    def _opened(self) -> typing.IO[bytes]:
+        """Opening a pipe waits for its reader, which the constructor must not."""
+        self._file = self._file or self._path.open("wb")
+        return self._file
+
+    def write(self, part: bytes) -> None:
+        self._opened().write(part)
+
+    def finish(self) -> None:
+        file = self._opened()
+        file.flush()
+        if self._is_stream:
+            return
+        # If the owner cannot be kept, the mode might admit other users, so the file stays private.
+        with contextlib.suppress(OSError):
+            replaced = self._path.stat()
+            os.fchown(file.fileno(), replaced.st_uid, replaced.st_gid)
+            os.fchmod(file.fileno(), stat.S_IMODE(replaced.st_mode))
+        os.fsync(file.fileno())
+        self._check_target()
+        os.rename(file.name, self._path)
+        directory = os.open(self._path.parent, os.O_RDONLY)
+        try:
+            os.fsync(directory)
+        finally:
+            os.close(directory)
+
+    def close(self) -> None:
+        """Discards an unfinished file."""
+        if self._file is not None:
+            with self._file:
+                if not self._is_stream:
+                    pathlib.Path(self._file.name).unlink(missing_ok=True)
