@@ -228,13 +228,16 @@ class TestStored:
                 assert lease["keys"] == [base64.b64encode(b"held").decode()]
                 assert ask(server, "kv/put", key="AA==")["header"]["revision"] == "40"
 
-    def test_a_directory_of_0_3_0_reads_as_in_that_release(self):
+    @pytest.mark.parametrize("name, digest, lease_id", [
+        ("server-0.3.0", "74cf28f50c41a43a", 5433581548984312715),
+        ("server-0.4.0", "c9e12650fa38b6d6", 4642295297595532011)])
+    def test_a_directory_with_a_blob_file_reads_as_in_its_release(self, name, digest, lease_id):
         """The program of that release gave these answers."""
         with tempfile.TemporaryDirectory() as directory:
-            unpack("server-0.3.0", directory)
-            assert digest_after_a_start(directory) == "74cf28f50c41a43a"
+            unpack(name, directory)
+            assert digest_after_a_start(directory) == digest
             with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
                 assert server.get(b"own/11").value == b'{"pod":11,"round":3}' * 1068
-                lease = ask(server, "lease/timetolive", ID=5433581548984312715, keys=True)
+                lease = ask(server, "lease/timetolive", ID=lease_id, keys=True)
                 assert lease["keys"] == [base64.b64encode(b"held").decode()]
                 assert ask(server, "kv/put", key="AA==")["header"]["revision"] == "40"

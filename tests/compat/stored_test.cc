@@ -200,7 +200,7 @@ TEST(StoredBy010, BecomesDenseAsItIsCompacted) {
 
 class StoredArchiveFormat : public ::testing::TestWithParam<const char*> {};
 INSTANTIATE_TEST_SUITE_P(Each, StoredArchiveFormat,
-                         ::testing::Values("archive-7614ebb", "archive-format-2"));
+                         ::testing::Values("archive-7614ebb", "archive-format-2", "engine-0.4.0"));
 
 TEST_P(StoredArchiveFormat, RestoresItsMomentsAndGoesOn) {
   const TemporaryDirectory directory;
@@ -330,6 +330,18 @@ TEST(StoredBy030, ArchiveIsContinuedAndKeepsItsMoments) {
     EXPECT_EQ(Digest(root + "first", false), "580 15326829320723616346");
     EXPECT_EQ(Digest(root + "second", false), "570 14646411871564823354");
   }
+}
+
+TEST(StoredBy040, OpensWholeAndGoesOn) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("engine-0.4.0", directory.path()));
+  const std::string root = directory.path() + "/";
+  Database::Restore(root + "backups/000001", root + "restored").value();
+  for (const char* name : {"dense", "zstd", "restored"}) {
+    SCOPED_TRACE(name);
+    GoOn(root + name, SampleOfDense());
+  }
+  GoOn(root + "killed", Sample());
 }
 
 TEST(StoredToday, HoldsTheSameSample) {
