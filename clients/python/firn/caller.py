@@ -15,7 +15,7 @@ from random import random as fraction
 import grpc
 from google.protobuf.message import Message
 
-from firn import failures
+from firn import failures, waits
 from firn.diagnosis import AttemptFailed, Diagnosis, Remedy, diagnose
 from firn.methods import METHODS, Method, Repeat
 from firn.options import Options
@@ -34,6 +34,7 @@ WINDOW = 768  # In sequences; a session keeps the results of the last 1024.
 # The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 BYTES_PER_SECOND = 1_000_000
 DOUBLINGS_MAX = 10
+ATTEMPTS_AT_ONCE_MAX = waits.ATTEMPTS_AT_ONCE_MAX  # Released programs import it from here.
 
 _Write = typing.Union[kv_pb2.PutRequest, kv_pb2.DeleteRequest, kv_pb2.DeleteRangeRequest,
                       kv_pb2.BatchWriteRequest, kv_pb2.CompareAndSetRequest]
