@@ -88,6 +88,9 @@ if(FIRN_SERVER)
   set_target_properties(firn_messages firn_proto firn_etcd_messages
     PROPERTIES COMPILE_WARNING_AS_ERROR OFF)
 endif()
+if(FIRN_TESTS AND FIRN_SERVER)
+  add_subdirectory(tests/released)  # After the packages that it tests.
+endif()
 if(FIRN_BENCH)
   add_subdirectory(bench)
 endif()

@@ -32,6 +32,7 @@ set(environment
   CARGO_TARGET_DIR=${CMAKE_CURRENT_BINARY_DIR}/target CARGO_INCREMENTAL=0
   CARGO_PROFILE_DEV_DEBUG=line-tables-only "RUSTFLAGS=${flags}" "RUSTDOCFLAGS=${flags}"
   RUST_BACKTRACE=0 RUSTC_BOOTSTRAP=1)  # Only then does rustdoc check the codes of compile_fail.
+set_property(GLOBAL PROPERTY FIRN_RUST_ENVIRONMENT ${environment})  # For tests/released.
 firn_python_test(rust_client quick PYTEST tests/crate_test.py ENVIRONMENT ${environment})
 firn_python_test(compat.rust extended PYTEST ../../tests/compat/rust_programs_test.py
   ENVIRONMENT ${environment})

@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs one suite of a release's tests, unchanged, against this build.
+
+Each function takes a checkout of the release, replaces the product in it, and returns whether each
+test has passed, by its name. A skipped test has no entry, and its runner's output reports it."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable
+from xml.etree import ElementTree
+
+from clone import ROOT
+
+Outcomes = dict[str, bool]
+
+# These test the benchmarks and the web pages, which have no promise about their output.
+NO_COMMANDS = ("--ignore-glob=bench_*", "--ignore=browser_test.py")
+# What takes long is split off, as it is in tests/smoke/CMakeLists.txt.
+SLOW = ("demo_test or hostile_input_test or joining_test or kill_test or lost_disk_test or "
+        "monitoring_test or stream_test or users_test or real_etcd or (keys_test and many) or "
+        "(watch_test and member) or memory_does or midway or "
+        "(foreign_paths_test and refuse and not rocksdb)")
+
+
+def run(*command: str | pathlib.Path, cwd: pathlib.Path, **environment: str) -> tuple[int, str]:
+    done = subprocess.run(command, cwd=cwd, env=os.environ | environment, check=False, text=True,
+                          errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    print(re.sub(r"(?m)^ok \d+ (?!.*# SKIP).*\n", "", done.stdout), flush=True)
+    return done.returncode, done.stdout
+
+
+def run_pytest(checkout: pathlib.Path, folder: str, *arguments: str) -> Outcomes:
+    shutil.rmtree(checkout / "clients/python/firn")
+    path = os.environ["PYTHONPATH"].replace(f"{ROOT}/tests/harness", f"{checkout}/tests/harness")
+    report = checkout / "report.xml"
+    code, _ = run(sys.executable, "-m", "pytest", "-q", "-rs", "--tb=short", f"--junitxml={report}",
+                  *arguments, cwd=checkout / folder, PYTHONPATH=path)
+    outcomes = {"(pytest ends)": code in (0, 1)}
+    for case in ElementTree.parse(report).iter("testcase"):
+        if case.find("skipped") is None:
+            file = re.findall(r"\w+_test\b|$", case.attrib["classname"])[0]
+            name = f"{file}.py {case.attrib['name']}"
+            has_passed = case.find("failure") is None and case.find("error") is None
+            outcomes[name] = outcomes.get(name, True) and has_passed
+    return outcomes
+
+
+def commands(checkout: pathlib.Path) -> Outcomes:
+    return run_pytest(checkout, "tests/smoke", *NO_COMMANDS, "-k", f"not ({SLOW})")
+
+
+def slow_commands(checkout: pathlib.Path) -> Outcomes:
+    return run_pytest(checkout, "tests/smoke", *NO_COMMANDS, "-k", SLOW)
+
+
+def python(checkout: pathlib.Path) -> Outcomes:
+    return run_pytest(checkout, "clients/python", "tests")
+
+
+def replace_package(released: pathlib.Path, current: pathlib.Path, tests: str) -> None:
+    """Keeps only the folder `tests` of the released package."""
+    kept = (released / tests).rename(released.with_name("kept"))
+    shutil.rmtree(released)
+    shutil.copytree(current, released, symlinks=True, ignore=shutil.ignore_patterns(tests, "target"))
+    kept.rename(released / tests)
+
+
+def read_tap(file: str, output: str) -> Outcomes:
+    outcomes = {f"{file} (ends)": bool(re.search(r"(?m)^1\.\.[1-9]", output))}
+    name = file
+    for line in output.splitlines():
+        if line.startswith("# "):
+            name = f"{file} {line[2:]}"
+        elif line.startswith(("ok ", "not ok ")):
+            outcomes[name] = outcomes.get(name, True) and line.startswith("ok ")
+    return outcomes
+
+
+def node(checkout: pathlib.Path) -> Outcomes:
+    package = checkout / "clients/node"
+    replace_package(package, pathlib.Path(os.environ["FIRN_NODE_PACKAGE"]), "test")
+    shutil.copy(ROOT / "clients/node/index.d.ts", package)
+    code, _ = run("node", "node_modules/.bin/tsc", "--noEmit", "--strict", "--types", "node",
+                  "test/types.ts", cwd=package)
+    outcomes = {"types.ts": code == 0}
+    for file in sorted(package.glob("test/*-test.js")):
+        code, output = run("node", file, cwd=package, FIRN_PYTHON=sys.executable)
+        found = read_tap(file.name, output)
+        outcomes |= found | {f"{file.name} (exit code)": code == int(not all(found.values()))}
+    return outcomes
+
+
+def rust(checkout: pathlib.Path) -> Outcomes:
+    crate = checkout / "clients/rust"
+    replace_package(crate, ROOT / "clients/rust", "tests")
+    for folder in ("include", "src"):  # The crate has links to them.
+        shutil.rmtree(checkout / folder)
+        shutil.copytree(ROOT / folder, checkout / folder)
+    _, output = run("cargo", "test", "--locked", "--test=api", "--no-default-features",
+                    f"--features={os.environ['FIRN_FEATURES']}", cwd=crate,
+                    CARGO_TARGET_DIR=os.environ["CARGO_TARGET_DIR"] + "-released")
+    results = re.findall(r"(?m)^test (\S+).* \.\.\. (ok|FAILED)$", output)
+    outcomes = {name: result == "ok" for name, result in results}
+    return outcomes | {"(cargo ends)": bool(results) and "\ntest result: " in output}
+
+
+def c(checkout: pathlib.Path) -> Outcomes:
+    """The program has the header of its release, like one that is not compiled again."""
+    build = os.environ["FIRN_LIB_DIR"]
+    has_s3 = "s3" in os.environ["FIRN_FEATURES"]
+    code, _ = run("gcc", "-std=c99", "-Iinclude", f"-DFIRN_HAS_S3={has_s3:d}",
+                  "src/bindings/c/c_test.c", f"-L{build}", *["-lfirn_s3"] * has_s3, "-lfirn",
+                  "-o", "c_test", cwd=checkout)
+    (checkout / "tmp").mkdir()
+    return {"c_test.c": code == 0 and run("./c_test", checkout / "tmp/db", cwd=checkout)[0] == 0}
+
+
+SUITES: dict[str, Callable[[pathlib.Path], Outcomes]] = {
+    suite.__name__: suite for suite in (commands, slow_commands, python, node, rust, c)}
