@@ -5,6 +5,7 @@ const { AbstractIterator } = require('abstract-level')
 const { TRANSACTION } = require('./internal')
 
 const BATCH_SIZE_MAX = 1024
+const FETCH_SIZE_MAX = 2 ** 32 - 1 // The native scan counts in 32 bits.
 
 // Prefetches in growing batches when next() is called repeatedly.
 class FirnIterator extends AbstractIterator {
@@ -12,6 +13,7 @@ class FirnIterator extends AbstractIterator {
   #fetched = []
   #next = 0
   #batchSize
+  #failure
 
   constructor (db, options, scan) {
     super(db, options)
@@ -30,11 +32,9 @@ class FirnIterator extends AbstractIterator {
 
   async _nextv (size, options) {
     const entries = this.#take(size)
-    if (entries.length < size) {
-      await this.#fetch(size - entries.length)
-      entries.push(...this.#take(size))
-    }
-    return entries
+    if (entries.length === size) return entries
+    await this.#fetch(size - entries.length)
+    return entries.concat(this.#take(size))
   }
 
   async _all (options) {
@@ -51,6 +51,7 @@ class FirnIterator extends AbstractIterator {
   _seek (target, options) {
     this.#fetched = []
     this.#next = 0
+    this.#failure = undefined
     this.#scan.seek(target)
   }
 
@@ -64,8 +65,15 @@ class FirnIterator extends AbstractIterator {
     return entries
   }
 
+  // A failed fetch has moved past entries that the caller never got, so only a seek can continue.
   async #fetch (size) {
-    this.#fetched = await this.#scan.next(size)
+    if (this.#failure) throw this.#failure
+    try {
+      this.#fetched = await this.#scan.next(Math.min(size, FETCH_SIZE_MAX))
+    } catch (error) {
+      this.#failure = error
+      throw error
+    }
     this.#next = 0
   }
 }
