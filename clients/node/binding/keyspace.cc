@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,7 +26,7 @@ Snapshot SnapshotOf(const Napi::Value& value, const Database& database) {
   return held != nullptr ? held->snapshot() : database.TakeSnapshot();
 }
 
-// Deletes the first `limit` keys that the scan's snapshot has in the range, or all if negative.
+// Deletes the first `limit` keys of the scan, or all if negative.
 Result<void> ClearSome(Database& database, const ScanOptions& scan, std::int64_t limit,
                        const WriteOptions& options) {
   WriteBatch batch;
@@ -172,14 +173,19 @@ Napi::Value HeldKeyspace::Clear(const Napi::CallbackInfo& info) {  // options, s
   if (IsEmptyRange(range)) {
     return AddWrite([](Database&) { return Result<void>(); });
   }
-  if (limit < 0 && !info[1].IsObject()) {
+  const HeldSnapshot* const held = HeldSnapshot::Of(info[1]);
+  if (limit < 0 && held == nullptr) {
     return AddWrite([range, options](Database& keyspace) {
       return keyspace.DeleteRange(range.lower, range.upper, options);
     });
   }
-  return AddWrite([range, limit, options,
-                   snapshot = SnapshotOf(info[1], *keyspace())](Database& keyspace) mutable {
-    range.snapshot = &snapshot;
+  // A snapshot taken here would lack the earlier writes that are still queued.
+  std::optional<Snapshot> snapshot;
+  if (held != nullptr) {
+    snapshot.emplace(held->snapshot());
+  }
+  return AddWrite([range, limit, options, snapshot](Database& keyspace) mutable {
+    range.snapshot = snapshot ? &*snapshot : nullptr;
     return ClearSome(keyspace, range, limit, options);
   });
 }

@@ -15,7 +15,7 @@ const { PLACES, checkNames } = require('./option-names')
 const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
 const { recordOriginals } = require('./overrides')
 const { FirnSnapshot, snapshotOf } = require('./snapshot')
-const { transact } = require('./transact')
+const { transact, hasWriteHold } = require('./transact')
 const { Transaction } = require('./transaction')
 
 const isText = options => options.valueEncoding === 'utf8'
@@ -178,7 +178,11 @@ class FirnKeyspace extends BaseKeyspace {
     const database = this[kDatabase]
     database[kOptionChecker].check(options, PLACES.keyspace, this)
     const nativeOptions = toKeyspaceOptions(options)
-    this[kNative] = await whenOpen(database, () => database[kNativeDatabase].openKeyspace(this.#name, nativeOptions))
+    const open = () => database[kNativeDatabase].openKeyspace(this.#name, nativeOptions)
+    // A new default expiry must not apply to earlier puts. Under a hold, though, the caller may be the
+    // transaction that those puts wait for.
+    const followsWrites = nativeOptions.expireAfter !== undefined && !hasWriteHold(database)
+    this[kNative] = await (followsWrites ? database[kAfterWrites](open) : whenOpen(database, open))
     if (database.status !== 'open') await this[kNative].close()
     checkOpen(database)
     database.attachResource(this)

@@ -16,20 +16,25 @@ const ATTEMPTS_DEFAULT = 32
 const HOLD_TIMEOUTS_MAX = 3
 const HOLD_LIMIT_MIN = 1000
 
+const holdCounts = new WeakMap() // By database: the holds that are queued or in effect.
+
+const hasWriteHold = database => holdCounts.get(database) > 0
+
 // Keeps the database's writes waiting until it is released or times out.
 class WriteHold {
   hasTimedOut = false
-  #native
+  #database
   #timer
 
   // Waits for the earlier writes and holds.
   static async take (database, limit) {
+    holdCounts.set(database, (holdCounts.get(database) ?? 0) + 1)
     await database[kNativeDatabase].holdWrites()
-    return new WriteHold(database[kNativeDatabase], limit)
+    return new WriteHold(database, limit)
   }
 
-  constructor (native, limit) {
-    this.#native = native
+  constructor (database, limit) {
+    this.#database = database
     this.#timer = setTimeout(() => {
       this.hasTimedOut = true
       this.release()
@@ -37,9 +42,11 @@ class WriteHold {
   }
 
   release () {
+    if (this.#database === undefined) return
     clearTimeout(this.#timer)
-    this.#native?.resumeWrites()
-    this.#native = undefined
+    holdCounts.set(this.#database, holdCounts.get(this.#database) - 1)
+    this.#database[kNativeDatabase].resumeWrites()
+    this.#database = undefined
   }
 }
 
@@ -91,4 +98,4 @@ function transact (keyspace, body, options) {
   return whenOpen(keyspace, () => retry(keyspace, body, options?.sync, attempts))
 }
 
-module.exports = { transact }
+module.exports = { transact, hasWriteHold }

@@ -3,7 +3,7 @@
 
 const test = require('tape')
 const { FirnLevel } = require('..')
-const { newPath, newDatabase, codeOf, contents } = require('./helpers')
+const { newPath, newDatabase, codeOf, contents, expiry } = require('./helpers')
 
 const COUNT = 1000 // More than a worker takes at once.
 
@@ -92,4 +92,40 @@ test('maintenance follows earlier writes, and close waits for it', async functio
     const isWritten = startWrites(users)
     t.ok((await Promise.all([maintain(users).then(isWritten), db.close()]))[0], String(maintain))
   }
+})
+
+test('a limited clear sees earlier writes, unless it has a snapshot', async function (t) {
+  const db = newDatabase(t)
+  for (const level of [db, db.sublevel('a'), await db.keyspace('a')]) {
+    await level.open()
+    startWrites(level)
+    await Promise.all([level.clear({ limit: COUNT - 1 }), level.put('0', '')])
+    t.same(await level.keys().all(), ['0', 'last'])
+    const snapshot = level.snapshot()
+    await Promise.all([level.put('z', ''), level.clear({ limit: 1, reverse: true, snapshot })])
+    t.same(await level.keys().all(), ['0', 'z'])
+  }
+})
+
+test("a keyspace's new expiry does not apply to earlier puts", async function (t) {
+  const db = newDatabase(t)
+  const sessions = await db.keyspace('sessions')
+  startWrites(sessions)
+  await db.keyspace('sessions', { expireAfter: 1 })
+  await sessions.put('later', '')
+  await expiry(sessions, 'later')
+  t.is((await sessions.keys().all()).length, COUNT)
+})
+
+test('a transaction that holds writes back can open a keyspace with an expiry', async function (t) {
+  const db = newDatabase(t)
+  const { setTimeout } = globalThis
+  globalThis.setTimeout = () => {} // The hold never times out.
+  t.teardown(() => { globalThis.setTimeout = setTimeout })
+  let runs = 0
+  await db.transact(async (transaction) => {
+    await transaction.put('k', await transaction.get('k') ?? '')
+    await (++runs < 5 ? db.put('k', String(runs)) : db.keyspace('sessions', { expireAfter: 1 }))
+  })
+  t.same([runs, await db.keyspaces()], [5, ['sessions']])
 })
