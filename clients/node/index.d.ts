@@ -301,6 +301,8 @@ export interface OpenOptions extends AbstractOpenOptions {
   at?: Moment | undefined
   /** Names of options to accept on every call, although Firn does not use them. */
   userlandOptions?: readonly string[] | undefined
+  /** Refuse an option that has no effect, on this call and on all calls of the database, instead of warning. */
+  strict?: boolean | undefined
 }
 
 /** A time or a sequence. With neither, the newest state. */
@@ -309,7 +311,7 @@ export interface Moment {
   sequence?: number | undefined
 }
 
-export type ArchiveKeyOptions = Pick<OpenOptions, 'archiveKey' | 'archiveKeyFile'>
+export type ArchiveKeyOptions = Pick<OpenOptions, 'archiveKey' | 'archiveKeyFile' | 'strict'>
 
 export interface ArchivePoint {
   time: Date

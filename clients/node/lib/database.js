@@ -11,21 +11,15 @@ const {
 } = require('./internal')
 const { BaseKeyspace, FirnKeyspace } = require('./keyspace')
 const native = require('./native')
-const { PLACES, OptionChecker, checkNames } = require('./option-names')
+const { OptionChecker, checkStaticCall } = require('./option-checker')
+const { PLACES } = require('./option-names')
 const {
   checkText, checkCounts, checkArchive, toKeyspaceName, fromKeyspaceName, toMoment, fromClassicOptions, toDatabaseOptions
 } = require('./option-values')
 
-function toTimeout (options, otherwise) {
-  checkNames(options, PLACES.wait)
-  const timeout = options?.timeout
-  checkCounts({ timeout })
-  return timeout ?? otherwise
-}
-
 function checkArchiveCall (archive, options) {
   checkArchive(archive)
-  checkNames(options, PLACES.archive)
+  return checkStaticCall(options, PLACES.archive)
 }
 
 class FirnLevel extends BaseKeyspace {
@@ -35,8 +29,7 @@ class FirnLevel extends BaseKeyspace {
 
   constructor (location, options) {
     checkText(location, 'location')
-    const checker = new OptionChecker()
-    checker.declare(options?.userlandOptions) // Sublevels and iterators need them before the open.
+    const checker = new OptionChecker(options) // Sublevels and iterators need it before the open.
     super(options)
     this.#location = location
     this[kNativeDatabase] = new native.Database()
@@ -57,9 +50,9 @@ class FirnLevel extends BaseKeyspace {
   }
 
   async [kOpen] (options) {
-    this[kOptionChecker].declare(options.userlandOptions)
+    this[kOptionChecker].configure(options)
     this[kOptionChecker].check(options, PLACES.database)
-    const nativeOptions = toDatabaseOptions(this.#location, options)
+    const nativeOptions = toDatabaseOptions(this.#location, options, this[kOptionChecker])
     const writesFiles = !options.reader && !options.readOnly && !options.inMemory
     if (options.at || (options.createIfMissing && writesFiles)) await mkdir(this.#location, { recursive: true })
     if (options.at) this.#scratch = await mkdtemp(path.join(this.#location, 'scratch-'))
@@ -91,14 +84,14 @@ class FirnLevel extends BaseKeyspace {
   }
 
   async keyspaces (options) {
-    checkNames(options, PLACES.keyspaces)
+    this[kOptionChecker].checkUnobserved(options, PLACES.keyspaces)
     await this.#dropped
     return (await whenOpen(this, () => this[kNativeDatabase].keyspaces())).map(fromKeyspaceName)
   }
 
   async dropKeyspace (name, options) {
     name = toKeyspaceName(name)
-    checkNames(options, PLACES.dropKeyspace)
+    this[kOptionChecker].checkUnobserved(options, PLACES.dropKeyspace)
     const dropped = whenOpen(this, () => this[kNativeDatabase].dropKeyspace(name))
     this.#dropped = dropped.catch(() => {})
     return dropped
@@ -106,26 +99,26 @@ class FirnLevel extends BaseKeyspace {
 
   async checkpoint (location, options) {
     checkText(location, 'location')
-    checkNames(options, PLACES.checkpoint)
+    this[kOptionChecker].checkUnobserved(options, PLACES.checkpoint)
     return this[kAfterWrites](() => this[kNativeDatabase].checkpoint(location))
   }
 
   // Resolves to the new backup's directory.
   async backup (folder, options) {
     checkText(folder, 'folder')
-    checkNames(options, PLACES.backup)
+    this[kOptionChecker].checkUnobserved(options, PLACES.backup)
     return this[kAfterWrites](() => this[kNativeDatabase].backup(folder))
   }
 
   // Resolves to the number of bytes read.
   async verify (options) {
-    checkNames(options, PLACES.verify)
+    this[kOptionChecker].checkUnobserved(options, PLACES.verify)
     return this[kAfterWrites](() => this[kNativeDatabase].verify())
   }
 
   // Starts or changes the background search for damage. A rate of 0 stops it.
   setScrub (options) {
-    checkNames(options, PLACES.scrub)
+    this[kOptionChecker].checkUnobserved(options, PLACES.scrub)
     const { bytesPerSecond, pause } = options ?? {}
     checkCounts({ bytesPerSecond, pause })
     this.#native.setScrub(bytesPerSecond, pause)
@@ -137,7 +130,7 @@ class FirnLevel extends BaseKeyspace {
 
   // In a reader, resolves once reads see every write that was acknowledged before this call.
   async catchUp (options) {
-    const timeout = toTimeout(options, 30_000)
+    const timeout = this.#toTimeout(options, 30_000)
     return whenOpen(this, () => this[kNativeDatabase].catchUp(timeout))
   }
 
@@ -147,7 +140,7 @@ class FirnLevel extends BaseKeyspace {
 
   // Resolves once a restore from the archive has every write that was called before it.
   async syncArchive (options) {
-    const timeout = toTimeout(options, 60_000)
+    const timeout = this.#toTimeout(options, 60_000)
     return this[kAfterWrites](() => this[kNativeDatabase].syncArchive(timeout))
   }
 
@@ -163,6 +156,13 @@ class FirnLevel extends BaseKeyspace {
     return this.#native.describe()
   }
 
+  #toTimeout (options, otherwise) {
+    this[kOptionChecker].checkUnobserved(options, PLACES.wait)
+    const timeout = options?.timeout
+    checkCounts({ timeout })
+    return timeout ?? otherwise
+  }
+
   get #native () {
     checkOpen(this)
     return this[kNativeDatabase]
@@ -176,7 +176,7 @@ class FirnLevel extends BaseKeyspace {
   static async restore (backup, location, options) {
     checkText(backup, 'backup')
     checkText(location, 'location', 'second')
-    checkNames(options, PLACES.restore)
+    checkStaticCall(options, PLACES.restore)
     return native.restore(backup, location)
   }
 
@@ -190,10 +190,10 @@ class FirnLevel extends BaseKeyspace {
     return native.verifyArchive(archive, { ...options })
   }
 
-  static async restoreArchive (archive, location, moment = {}, options = {}) {
-    checkArchiveCall(archive, options)
+  static async restoreArchive (archive, location, moment = {}, options) {
+    const checker = checkArchiveCall(archive, options)
     checkText(location, 'location', 'second')
-    return native.restoreArchive(archive, location, toMoment(moment), fromClassicOptions(options))
+    return native.restoreArchive(archive, location, toMoment(moment), fromClassicOptions(options ?? {}, checker))
   }
 }
 

@@ -42,10 +42,6 @@ function invalidArgument (message) {
   return Object.assign(new TypeError(message), { code: 'FIRN_INVALID_ARGUMENT' })
 }
 
-function warnIgnored (message) {
-  process.emitWarning(message, { code: 'FIRN_IGNORED_OPTION' })
-}
-
 module.exports = {
   kDatabase,
   kNative,
@@ -59,6 +55,5 @@ module.exports = {
   keyspaceOf,
   checkOpen,
   whenOpen,
-  invalidArgument,
-  warnIgnored
+  invalidArgument
 }

@@ -11,7 +11,7 @@ const {
 } = require('./internal')
 const { FirnIterator } = require('./iterator')
 const { firnLevel } = require('./level')
-const { PLACES, checkNames } = require('./option-names')
+const { PLACES } = require('./option-names')
 const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
 const { recordOriginals } = require('./overrides')
 const { FirnSnapshot, snapshotOf } = require('./snapshot')
@@ -123,7 +123,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   }
 
   async transaction (options) {
-    checkNames(options, PLACES.transaction)
+    this[kDatabase][kOptionChecker].checkUnobserved(options, PLACES.transaction)
     return whenOpen(this, () => new Transaction(this))
   }
 

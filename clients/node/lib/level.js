@@ -6,7 +6,7 @@
 const { AbstractLevel, AbstractSublevel } = require('abstract-level')
 const { FirnChainedBatch, ownOperations } = require('./batch')
 const { kDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, keyspaceOf } = require('./internal')
-const { PLACES, hasSettings, checkSettingsInEffect } = require('./option-names')
+const { PLACES, SETTINGS } = require('./option-names')
 const { recordOriginals } = require('./overrides')
 const { snapshotOf } = require('./snapshot')
 
@@ -14,15 +14,19 @@ const kOpenFailure = Symbol('openFailure')
 
 const withoutTransaction = ({ [TRANSACTION]: transaction, ...options }) => options
 
+// A program may use the options of its batches in a call on the sublevel that they name. The parent
+// must not see that option, because it refuses a call that names another level.
+const withoutSublevel = (options, level) => options?.sublevel === level ? { ...options, sublevel: undefined } : options
+
 // A subclass defines kDatabase, and kOpen in place of _open.
 const firnLevel = Base => class extends Base {
   #openOptions
 
   open (options) {
     const opened = super.open(options)
-    if (!hasSettings(options)) return opened
+    if (SETTINGS.every(name => options?.[name] == null)) return opened
     const given = { ...options }
-    return opened.then(() => checkSettingsInEffect(given, this.#openOptions ?? given))
+    return opened.then(() => this[kDatabase][kOptionChecker].checkSettingsInEffect(given, this.#openOptions ?? given))
   }
 
   async _open (options) {
@@ -45,6 +49,13 @@ const firnLevel = Base => class extends Base {
     })
   }
 
+  // abstract-level replaces any limit that is not an integer with "none".
+  async clear (options) {
+    const limit = options?.limit
+    if (!Number.isInteger(limit) && limit !== Infinity) this[kDatabase][kOptionChecker].ignoreValue('limit', limit, 'an integer')
+    return super.clear(options)
+  }
+
   iterator (options) {
     return super.iterator(this.#checkIterator(options))
   }
@@ -59,7 +70,7 @@ const firnLevel = Base => class extends Base {
 
   // _iterator is too late: if the iterator was deferred, an exception there makes open() fail.
   #checkIterator (options) {
-    this[kDatabase][kOptionChecker].check(options, PLACES.iterator, this)
+    this[kDatabase][kOptionChecker].check(withoutSublevel(options, this), PLACES.iterator, this)
     snapshotOf(options, this[kDatabase])
     return options
   }
@@ -112,6 +123,24 @@ class FirnSublevel extends firnLevel(AbstractSublevel) {
   async [kOpen] (options) {
     this[kDatabase][kOptionChecker].check(options, PLACES.sublevel, this)
     return AbstractSublevel.prototype._open.call(this, options)
+  }
+
+  _get (key, options) { return super._get(key, withoutSublevel(options, this)) }
+  _getSync (key, options) { return super._getSync(key, withoutSublevel(options, this)) }
+  _getMany (keys, options) { return super._getMany(keys, withoutSublevel(options, this)) }
+  _has (key, options) { return super._has(key, withoutSublevel(options, this)) }
+  _hasMany (keys, options) { return super._hasMany(keys, withoutSublevel(options, this)) }
+  _put (key, value, options) { return super._put(key, value, withoutSublevel(options, this)) }
+  _del (key, options) { return super._del(key, withoutSublevel(options, this)) }
+  _iterator (options) { return super._iterator(withoutSublevel(options, this)) }
+  _keys (options) { return super._keys(withoutSublevel(options, this)) }
+  _values (options) { return super._values(withoutSublevel(options, this)) }
+
+  // The database cannot tell the sublevel's bounds from the caller's.
+  async _clear (options) {
+    options = withoutSublevel(options, this)
+    this[kDatabase][kOptionChecker].check(options, PLACES.clear)
+    return super._clear(options)
   }
 
   // The caller's operations already have the batch's expireAfter. The parent would also give it to

@@ -1,24 +1,21 @@
 'use strict'
 // SPDX-License-Identifier: Apache-2.0
 //
-// Refuses the options that nothing would read.
-//
-// abstract-level passes unknown ("userland") options on to hooks, listeners and subclasses. They are
-// therefore accepted if the database has one of those, or declares them in userlandOptions.
+// Which options each call accepts, and what another name there probably means.
 
-const { isDeepStrictEqual } = require('util')
 const native = require('./native')
-const { kDatabase, kPackageClass, TRANSACTION, invalidArgument, warnIgnored } = require('./internal')
+const { kDatabase, TRANSACTION } = require('./internal')
 
 const ENCODINGS = ['keyEncoding', 'valueEncoding']
 const ABSTRACT_OPEN = [...ENCODINGS, 'createIfMissing', 'errorIfExists', 'passive']
 // Those of classic-level and level. Only the first two have an effect.
 const CLASSIC_OPEN = ['compression', 'writeBufferSize', 'cacheSize', 'blockSize', 'maxOpenFiles',
   'blockRestartInterval', 'maxFileSize', 'multithreading', 'prefix', 'version']
-const FIRN_OPEN = [...native.optionNames, 'reader', 'archive', 'archiveKey', 'archiveKeyFile', 'userlandOptions']
-const FIRN_NAMES = new Set([...FIRN_OPEN, 'expireAfter'].filter(name => !ABSTRACT_OPEN.includes(name)))
+const FIRN_OPEN = [...native.optionNames, 'reader', 'archive', 'archiveKey', 'archiveKeyFile', 'userlandOptions', 'strict']
+// No hook or plugin explains these. One may well have a 'strict' of its own.
+const FIRN_NAMES = new Set([...FIRN_OPEN, 'expireAfter'].filter(name => !ABSTRACT_OPEN.includes(name) && name !== 'strict'))
 // They take effect only when a level opens.
-const SETTINGS = [...FIRN_NAMES, 'at', 'writeBufferSize']
+const SETTINGS = [...FIRN_NAMES, 'at', 'writeBufferSize', 'strict']
 // Programs share one object among reads and writes, so all of them accept these.
 const OPERATION = [...ENCODINGS, 'snapshot', 'signal', 'sync', 'fillCache', TRANSACTION]
 const RANGE = [...OPERATION, 'gt', 'gte', 'lt', 'lte', 'reverse', 'limit', 'keys', 'values', 'highWaterMarkBytes', 'highWaterMark']
@@ -47,7 +44,7 @@ const PLACES = {
   dropKeyspace: place('dropKeyspace()', []),
   checkpoint: place('checkpoint()', []),
   backup: place('backup()', []),
-  restore: place('restore()', []),
+  restore: place('restore()', ['strict']),
   verify: place('verify()', []),
   scrub: place('setScrub()', ['bytesPerSecond', 'pause']),
   wait: place('catchUp() or syncArchive()', ['timeout'])
@@ -69,110 +66,46 @@ const spellingOf = (name, { names }) => [...names].find(known => normalize(known
 // Other spellings of short names, such as 'Type', are more likely the caller's own.
 const FIRN_SPELLINGS = new Set([...FIRN_NAMES].filter(name => /[A-Z]/.test(name)).map(normalize))
 
-// Whether the option is meant for Firn, so that no hook or plugin explains it.
-function isMistake (name, value, place) {
-  if (['sublevel', 'keyspace', 'transaction'].includes(name)) return value[kDatabase] !== undefined
+// Whether the option is probably meant for Firn, even if a hook or a plugin could read it.
+function isLikelyMistake (name, value, place) {
   if (name === 'at') return value.time !== undefined || value.sequence !== undefined
-  return FIRN_NAMES.has(name) || FIRN_SPELLINGS.has(normalize(name)) || /[A-Z]/.test(spellingOf(name, place) ?? '')
+  return ADVICE.has(name) || FIRN_NAMES.has(name) || FIRN_SPELLINGS.has(normalize(name)) ||
+    /[A-Z]/.test(spellingOf(name, place) ?? '')
 }
 
-// Whether code outside this package may see the options of a level.
-function isObserved (level) {
-  return Object.values(level.hooks).some(hook => !hook.noop) ||
-    level.listenerCount('write') + level.listenerCount('clear') > 0 ||
-    !Object.hasOwn(Object.getPrototypeOf(level), kPackageClass) ||
-    Object.values(level).some(member => typeof member === 'function')
+// The names that other APIs have for a range, and the bounds that each stands for.
+const RANGE_NAMES = new Map([
+  ...['prefix', 'range', 'key'].map(name => [name, ['gt', 'lt']]),
+  ...['start', 'from', 'min', 'lower', 'gt', 'gte'].map(name => [name, ['gt']]),
+  ...['end', 'to', 'max', 'upper', 'lt', 'lte'].map(name => [name, ['lt']])
+])
+
+// Whether clear() lacks a bound that the option stands for, and so would delete other keys too.
+function lacksBound (name, options) {
+  const bounds = RANGE_NAMES.get(normalize(name)) ?? []
+  return options[name].length !== 0 && bounds.some(bound => (options[bound] ?? options[`${bound}e`]) === undefined)
 }
 
-function refusal (name, place, otherwise = "remove it, or list it in the database's 'userlandOptions'") {
+// Whether the option is a misspelled key, without which the archive would be written in plaintext.
+function lacksArchiveKey (name, { archive, archiveKey, archiveKeyFile }) {
+  return /^archivekey(file)?$/.test(normalize(name)) && archive != null && (archiveKey ?? archiveKeyFile) == null
+}
+
+// Whether a call that ignores the option certainly has a wrong result.
+function mustNotIgnore (name, options, place) {
+  if (place === PLACES.database) return lacksArchiveKey(name, options)
+  if (place === PLACES.sublevel || place === PLACES.keyspace) return false
+  if (place === PLACES.chainedWrite && name === 'sublevel') return false // Each operation may have it too.
+  // The operation would use the keys of another level, or bypass the transaction.
+  if (name === 'sublevel' || name === 'keyspace' || name === 'transaction') return options[name][kDatabase] !== undefined
+  return place === PLACES.clear && lacksBound(name, options)
+}
+
+function adviceOn (name, place) {
   const spelling = spellingOf(name, place)
-  const advice = spelling === undefined ? ADVICE.get(name) ?? otherwise : `use '${spelling}'`
-  return invalidArgument(`The option '${name}' has no effect on ${place.description}: ${advice}`)
+  if (spelling !== undefined) return `use '${spelling}'`
+  if (ADVICE.has(name)) return ADVICE.get(name)
+  return place.names.has('gte') && RANGE_NAMES.has(normalize(name)) ? "use 'gte' and 'lt'" : 'remove it'
 }
 
-// One for each database.
-class OptionChecker {
-  #levels = new Set() // The database, and its open keyspaces and sublevels.
-  #declared = new Set()
-  #warned = new Set()
-  #observed = new Set() // Saves searching the levels again.
-
-  addLevel (level) {
-    this.#levels.add(level)
-  }
-
-  deleteLevel (level) {
-    this.#levels.delete(level)
-  }
-
-  declare (names) {
-    if (names == null) return
-    if (!Array.isArray(names) || names.some(name => typeof name !== 'string')) {
-      throw invalidArgument("The option 'userlandOptions' must be an array of names")
-    }
-    for (const name of names) this.#declared.add(name)
-  }
-
-  // `level` is the receiver of the call, if that may not be open yet.
-  check (options, place, level) {
-    if (typeof options !== 'object') return // As in abstract-level.
-    for (const name in options) {
-      if (place.names.has(name) || options[name] == null || this.#declared.has(name)) continue
-      if (isMistake(name, options[name], place) || !this.#isObserved(name, level)) throw refusal(name, place)
-      if (ADVICE.has(name)) this.#warn(name, place, ADVICE.get(name))
-    }
-  }
-
-  // Refuses only mistakes, because the caller has had no chance to add hooks.
-  checkNewSublevel (options) {
-    const place = PLACES.sublevel
-    for (const [name, value] of Object.entries(options)) {
-      if (value == null || this.#declared.has(name)) continue
-      // 0.3.0 and classic-level accept the database's options here.
-      if (name === 'compression') this.#warn(name, place, 'set it on the database or on a keyspace')
-      if (name === 'writeBufferSize') this.#warn(name, place, 'set it on the database')
-      if (!place.names.has(name) && isMistake(name, value, place)) throw refusal(name, place)
-    }
-  }
-
-  #warn (name, { description }, advice) {
-    if (this.#warned.has(name)) return
-    this.#warned.add(name)
-    warnIgnored(`firn-level ignores the option '${name}' on ${description}: ${advice}. ` +
-      "If your own code reads it, list it in the database's 'userlandOptions'")
-  }
-
-  #isObserved (name, level) {
-    if (this.#observed.has(name)) return true
-    if (![...this.#levels, ...(level ? [level] : [])].some(isObserved)) return false
-    this.#observed.add(name)
-    return true
-  }
-}
-
-// For the methods that abstract-level does not have, whose options reach no hook.
-function checkNames (options, place) {
-  if (options != null && typeof options !== 'object') {
-    throw invalidArgument(`The options of ${place.description} must be an object`)
-  }
-  for (const name in options) {
-    if (!place.names.has(name) && options[name] != null) throw refusal(name, place, 'remove it')
-  }
-}
-
-const hasSettings = options => SETTINGS.some(name => options?.[name] != null)
-
-// open() does nothing if the level is already open. Only readOnly is refused then: 0.3.0 accepts
-// the other options, but ignoring this one would allow writes.
-function checkSettingsInEffect (given, inEffect) {
-  const advice = 'close it first'
-  if (given.readOnly && !(inEffect.readOnly || inEffect.reader || inEffect.at)) {
-    throw invalidArgument(`The option 'readOnly' has no effect on a database that is already open: ${advice}`)
-  }
-  for (const name of SETTINGS) {
-    if (given[name] == null || isDeepStrictEqual(given[name], inEffect[name])) continue
-    warnIgnored(`firn-level ignores the option '${name}' on a database that is already open: ${advice}`)
-  }
-}
-
-module.exports = { PLACES, OptionChecker, checkNames, hasSettings, checkSettingsInEffect }
+module.exports = { PLACES, SETTINGS, isLikelyMistake, mustNotIgnore, adviceOn }

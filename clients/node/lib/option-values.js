@@ -4,7 +4,7 @@
 // Checks the values of arguments and options, and converts them for the native module.
 
 const native = require('./native')
-const { invalidArgument, warnIgnored } = require('./internal')
+const { invalidArgument } = require('./internal')
 
 // The engine's clock has no room for much more.
 const EXPIRE_AFTER_MAX = 100 * 365.25 * 86_400_000
@@ -62,50 +62,43 @@ function toMoment (moment) {
   return { time, sequence: moment.sequence }
 }
 
-// For a value that 0.3.0 accepts, and that therefore cannot be refused.
-function ignore (name, value, expected) {
-  if (value == null) return
-  warnIgnored(`firn-level ignores the option '${name}', which must be ${expected}`)
-}
-
-function toCodec (compression) {
+function toCodec (compression, checker) {
   if (typeof compression === 'boolean') return compression ? undefined : 'none'
   try {
     native.checkOptions({ compression })
     return compression
   } catch {
-    return ignore('compression', compression, "a boolean or a codec, such as 'zstd'")
+    return checker.ignoreValue('compression', compression, "a boolean or a codec, such as 'zstd'")
   }
 }
 
 // These options are as lenient as classic-level's: an unknown kind of value is ignored, and a size
 // loses its fraction.
-function fromClassicOptions (options) {
+function fromClassicOptions (options, checker) {
   const toNumber = name => ['number', 'bigint'].includes(typeof options[name])
     ? options[name]
-    : ignore(name, options[name], 'a number')
+    : checker.ignoreValue(name, options[name], 'a number')
   const toSize = name => typeof options[name] === 'number'
     ? BigInt.asUintN(64, BigInt(Number.isFinite(options[name]) ? Math.trunc(options[name]) : 0))
     : toNumber(name)
   return {
     ...options,
-    compression: toCodec(options.compression),
+    compression: toCodec(options.compression, checker),
     memoryBudgetBytes: toSize('memoryBudgetBytes'),
     memtableBytes: options.memtableBytes ?? toSize('writeBufferSize'),
     backgroundThreads: toNumber('backgroundThreads')
   }
 }
 
-function toDatabaseOptions (location, given) {
-  const options = fromClassicOptions(given)
+function toDatabaseOptions (location, given, checker) {
+  const options = fromClassicOptions(given, checker)
   const { archive, at } = options
+  for (const name of archive && options.reader ? [] : ['cacheDirectory', 'cacheBytes']) {
+    if (options[name] != null) checker.warnOrThrow(`The option '${name}' has no effect without 'archive' and 'reader': remove it`)
+    options[name] = undefined
+  }
   const needsArchive = native.checkOptions(options)
   if (needsArchive || archive !== undefined || at !== undefined) checkArchive(archive)
-  for (const name of ['cacheDirectory', 'cacheBytes']) {
-    if (options[name] !== undefined && !(archive && options.reader)) {
-      throw invalidArgument(`The option '${name}' has no effect without 'archive' and 'reader': remove it`)
-    }
-  }
   options.cacheDirectory ??= location
   options.cacheBytes ??= options.localBytesMax
   if (at === undefined) return options

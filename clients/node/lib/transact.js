@@ -5,8 +5,8 @@
 // asynchronous body: after a few conflicts, other writes wait, so that the transaction commits.
 
 const ModuleError = require('module-error')
-const { kDatabase, kNativeDatabase, checkOpen, whenOpen, invalidArgument } = require('./internal')
-const { PLACES, checkNames } = require('./option-names')
+const { kDatabase, kNativeDatabase, kOptionChecker, checkOpen, whenOpen, invalidArgument } = require('./internal')
+const { PLACES } = require('./option-names')
 const { TransactionView, kState } = require('./transaction')
 const { TransactionState } = require('./transaction-state')
 
@@ -90,7 +90,7 @@ async function retry (keyspace, body, sync, attempts) {
 
 function transact (keyspace, body, options) {
   if (typeof body !== 'function') throw invalidArgument("The first argument 'body' must be a function")
-  checkNames(options, PLACES.transact)
+  keyspace[kDatabase][kOptionChecker].checkUnobserved(options, PLACES.transact)
   const attempts = options?.attempts ?? ATTEMPTS_DEFAULT
   if (!Number.isSafeInteger(attempts) || attempts < 1) {
     throw invalidArgument("The option 'attempts' must be a positive integer")

@@ -4,8 +4,8 @@
 // The methods of a transaction. Each calls the level's own method with an option that names the
 // transaction, so encodings, prefixes and hooks apply as usual.
 
-const { kDatabase, TRANSACTION, keyspaceOf, invalidArgument } = require('./internal')
-const { PLACES, checkNames } = require('./option-names')
+const { kDatabase, kOptionChecker, TRANSACTION, keyspaceOf, invalidArgument } = require('./internal')
+const { PLACES } = require('./option-names')
 const { checkNoOverrides } = require('./overrides')
 const { TransactionState } = require('./transaction-state')
 
@@ -27,7 +27,7 @@ class TransactionView {
   }
 
   keyspace (level, options) {
-    checkNames(options, PLACES.view)
+    this[kDatabase][kOptionChecker].checkUnobserved(options, PLACES.view)
     if (typeof level?.iterator !== 'function' || keyspaceOf(level)[kDatabase] !== this[kDatabase]) {
       throw invalidArgument("The first argument must be the transaction's database, or one of its keyspaces or sublevels")
     }
@@ -99,7 +99,7 @@ class Transaction extends TransactionView {
   }
 
   async commit (options) {
-    checkNames(options, PLACES.commit)
+    this[kDatabase][kOptionChecker].checkUnobserved(options, PLACES.commit)
     return this[kState].commit(options?.sync)
   }
 

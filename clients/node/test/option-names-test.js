@@ -1,10 +1,12 @@
 'use strict'
-// Options that nothing would read are refused, and all others keep working.
+// Options that nothing would read get a warning, or are refused if the database is strict.
 
 const { once } = require('events')
 const test = require('tape')
 const { FirnLevel } = require('..')
 const { newPath, newDatabase, failure, contents } = require('./helpers')
+
+const strict = true
 
 const OPERATIONS = [
   (level, options) => level.get('k', options),
@@ -28,9 +30,18 @@ async function messageOf (work) {
   return (error.cause ?? error).message ?? ''
 }
 
-test('each call refuses an unknown option by name', async function (t) {
-  const db = newDatabase(t)
-  const options = { colour: 1 }
+// Resolves to the names of the options that the work is warned of.
+async function warningsOf (work) {
+  const { emitWarning } = process
+  const names = []
+  process.emitWarning = message => names.push(/'(\w+)'/.exec(message)?.[1])
+  await work().finally(() => { process.emitWarning = emitWarning })
+  return names
+}
+
+test('with strict, each call refuses an unknown option by name', async function (t) {
+  const db = newDatabase(t, { strict })
+  const options = { strict, colour: 1 }
   t.throws(() => db.iterator(options), { code: 'FIRN_INVALID_ARGUMENT' }, 'while opening')
   const sublevel = db.sublevel('a')
   const levels = [db, sublevel, await db.keyspace('a')]
@@ -47,16 +58,19 @@ test('each call refuses an unknown option by name', async function (t) {
   t.same([await contents(db), await db.keyspaces()], [{}, ['a']])
 })
 
-test('mistakes are refused with advice, even if a hook could read them', async function (t) {
-  const db = newDatabase(t)
+test('with strict, mistakes are refused with advice, even if a hook could read them', async function (t) {
+  const db = newDatabase(t, { strict })
   t.match(await messageOf(db.put('k', 'v', { ttl: 5 })), /'ttl' has no effect on put\(\): use 'expireAfter'/)
   t.match(await messageOf(db.clear({ prefix: 'a' })), /'prefix'.*use 'gte' and 'lt'/)
-  t.match(await messageOf(newDatabase(t, { cacheBytes: 1 << 30 }).open()), /'cacheBytes' has no effect without/)
+  t.match(await messageOf(newDatabase(t, { strict, cacheBytes: 1 << 30 }).open()), /'cacheBytes' has no effect without/)
   db.on('write', () => {})
   const users = await db.keyspace('users')
   const transaction = await db.transaction()
   for (const [call, message] of [
-    [() => newDatabase(t, { read_only: true }).on('write', () => {}).open(), /'read_only'.*use 'readOnly'/],
+    [() => newDatabase(t, { strict, read_only: true }).on('write', () => {}).open(), /'read_only'.*use 'readOnly'/],
+    [() => newDatabase(t, { strict, compression: 'snappy' }).open(), /'compression'.*a codec/],
+    [() => db.open({ readOnly: true }), /'readOnly'.*already open/],
+    [() => db.clear({ limit: '5' }), /'limit'.*an integer/],
     [() => db.put('k', 'v', { expire_after: 1 }), /use 'expireAfter'/],
     [() => db.put('k', 'v', { sublevel: users }), /'sublevel'.*in a batch/],
     [() => db.put('k', 'v', { transaction }), /call the transaction/],
@@ -70,7 +84,7 @@ test('mistakes are refused with advice, even if a hook could read them', async f
 
 test('the options of classic-level, and unset ones, keep working', async function (t) {
   const options = { cacheSize: 1, blockSize: 1, maxOpenFiles: 1, blockRestartInterval: 1, maxFileSize: 1, multithreading: true }
-  const db = newDatabase(t, { ...options, prefix: 'level-js-', version: 1, colour: undefined })
+  const db = newDatabase(t, { ...options, strict, prefix: 'level-js-', version: 1, colour: undefined })
   await db.sublevel('a', options).open()
   for (const operation of OPERATIONS) await operation(db, { sync: true, fillCache: false, valueEncoding: 'utf8', colour: null })
   t.same(await db.keys({ highWaterMarkBytes: 1 }).all(), [])
@@ -83,7 +97,7 @@ test('a value that 0.3.0 ignores gets a warning', async function (t) {
 })
 
 test('hooks, listeners, plugins, subclasses and wrappers get their own options', async function (t) {
-  const options = { tenant: 'a', ttl: 5, version: 2, transaction: 17 }
+  const options = { strict, tenant: 'a', version: 2 }
   const extended = extend => () => {
     const db = new FirnLevel(newPath(), options)
     extend(db)
@@ -101,36 +115,27 @@ test('hooks, listeners, plugins, subclasses and wrappers get their own options',
     for (const operation of OPERATIONS) t.is(await messageOf(() => operation(db, options)), '')
     await db.close()
   }
-  const nested = newDatabase(t).sublevel('a').sublevel('b')
+  const nested = newDatabase(t, { strict }).sublevel('a').sublevel('b')
   nested.hooks.prewrite.add((operation) => { operation.added = operation.tenant })
   t.is(await messageOf(nested.put('k', 'v', options)), '', "the sublevel's parents accept them too")
 })
 
 test('the operations of a write event can be written to another database', async function (t) {
-  const [db, copy] = [newDatabase(t), newDatabase(t)]
+  const [db, copy] = [newDatabase(t), newDatabase(t, { strict })]
   const [[operations]] = await Promise.all([once(db, 'write'), db.transact(transaction => transaction.put('k', 'v'))])
   await copy.batch(operations)
   t.same(await contents(copy), { k: 'v' })
 })
 
-// Resolves to the names of the options that the work is warned of.
-async function warningsOf (work) {
-  const { emitWarning } = process
-  const names = []
-  process.emitWarning = message => names.push(/'(\w+)'/.exec(message)[1])
-  await work().finally(() => { process.emitWarning = emitWarning })
-  return names
-}
-
 test("a listener does not excuse Firn's own options in the wrong place", async function (t) {
-  const db = newDatabase(t).on('write', () => {})
+  const db = newDatabase(t, { strict }).on('write', () => {})
   await db.open()
   const misplaced = { durability: 'disk', reader: true, archive: 'a', inMemory: true, read_only: true, at: { sequence: 1 } }
   for (const [name, value] of Object.entries(misplaced)) {
     const calls = [...OPERATIONS, (db, options) => db.keyspace('a', options), (db, options) => db.sublevel('a', options)]
     for (const call of calls) t.match(await messageOf(() => call(db, { [name]: value })), new RegExp(`'${name}' has no effect`))
   }
-  await newDatabase(t, { userlandOptions: ['archive'] }).put('k', 'v', { archive: true })
+  await newDatabase(t, { strict, userlandOptions: ['archive'] }).put('k', 'v', { archive: true })
 })
 
 test('an option that is probably meant for Firn gets one warning', async function (t) {
@@ -143,9 +148,9 @@ test('an option that is probably meant for Firn gets one warning', async functio
   }), ['ttl', 'prefix', 'compression', 'writeBufferSize'])
 })
 
-test('a method without options refuses them', async function (t) {
-  const db = newDatabase(t)
-  const options = { keep: 3 }
+test('with strict, a method without options refuses them', async function (t) {
+  const db = newDatabase(t, { strict })
+  const options = { strict, keep: 3 }
   for (const call of [() => db.backup(newPath(), options), () => db.checkpoint(newPath(), options), () => db.verify(options),
     () => db.keyspaces(options), () => db.dropKeyspace('a', options), () => FirnLevel.restore(newPath(), newPath(), options),
     () => db.transact(transaction => transaction.keyspace(db, options))]) {
@@ -156,9 +161,93 @@ test('a method without options refuses them', async function (t) {
 test('opening an open database reports the options that are not in effect', async function (t) {
   const db = newDatabase(t, { compression: 'zstd' })
   await db.open()
-  t.match(await messageOf(db.open({ readOnly: true })), /'readOnly'.*already open/)
+  t.same(await warningsOf(() => db.open({ readOnly: true })), ['readOnly'])
   t.same(await warningsOf(() => db.open({ compression: 'zstd', createIfMissing: false, durability: 'disk' })), ['durability'])
   await db.close()
   t.same(await warningsOf(() => Promise.all([db.open({ readOnly: true }), db.open({ readOnly: true })])), [])
   t.is((await failure(db.put('k', 'v'))).code, 'LEVEL_READONLY')
+})
+
+test('an option without effect gets one warning, and the call goes on', async function (t) {
+  const options = { updatedAt: 5, ttl: 5, transaction: 17, memoryBudgetBytes: 1, at: { time: 1 } }
+  for (const operation of OPERATIONS) {
+    const db = newDatabase(t, { inMemory: true })
+    const levels = [db, await db.keyspace('a'), db]
+    t.same(await warningsOf(async () => {
+      for (const level of levels) await operation(level, options)
+    }), Object.keys(options), String(operation))
+    await db.close()
+  }
+})
+
+test("an application's configuration works for every call", async function (t) {
+  const config = { location: newPath(), archive: newPath(), cacheDirectory: false, valueEncoding: 'json', strict: 'no' }
+  const warned = await warningsOf(async () => {
+    const db = new FirnLevel(config.location, config)
+    await db.sublevel('users', config).put('k', [1], config)
+    await (await db.keyspace('users', config)).transact(transaction => transaction.put('k', [2], config), config)
+    db.setScrub(config)
+    await db.syncArchive(config)
+    await FirnLevel.restore(await db.backup(newPath(), config), newPath(), config)
+    t.same(await contents(db), { '!users!k': [1] })
+    await db.close()
+    t.same((await FirnLevel.verifyArchive(config.archive, config)).damage, [])
+    t.is((await Promise.all([config.archive].map(FirnLevel.listArchive))).length, 1)
+  })
+  for (const name of ['location', 'cacheDirectory', 'strict']) t.ok(warned.includes(name), name)
+})
+
+test('a warning names the cause and both switches', async function (t) {
+  const [[warning]] = await Promise.all([once(process, 'warning'), newDatabase(t).put('k', 'v', { ttl: 1 })])
+  t.match(warning.message, /'ttl' has no effect on put\(\): use 'expireAfter'.*'userlandOptions'.*'strict: true'/)
+})
+
+test('records with ever new properties neither flood the log nor hide a mistake', async function (t) {
+  const records = Array.from({ length: 100 }, (_, i) => ({ type: 'del', key: 'k', [i < 99 ? `day${i}` : 'ttl']: 1 }))
+  const warned = await warningsOf(() => newDatabase(t).batch(records))
+  t.same([warned.length, warned.at(-1)], [33, 'ttl'])
+})
+
+test('open() can make a database strict', async function (t) {
+  const db = newDatabase(t)
+  t.same(await warningsOf(() => db.get('k', { colour: 1 })), ['colour'])
+  await db.close()
+  await db.open({ strict })
+  t.match(await messageOf(db.get('k', { colour: 1 })), /'colour'/)
+})
+
+test('clear() refuses a range that it would ignore, even with a listener', async function (t) {
+  const db = newDatabase(t).on('write', () => {})
+  for (const level of [db, db.sublevel('a').sublevel('b'), await db.keyspace('a')]) {
+    await level.batch(['a', 'b', 'c'].map(key => ({ type: 'put', key, value: '' })))
+    await warningsOf(() => level.clear({ prefix: 'b', gte: 'b', lt: 'c' }))
+    for (const options of [{ prefix: 'a' }, { prefix: 'a', gte: 'a' }, { start: 'c' }, { gt: '', end: 'b' }, { GTE: 'c' }]) {
+      t.match(await messageOf(level.clear(options)), /has no effect on clear\(\): use 'gte'/, JSON.stringify(options))
+      t.match(await messageOf(db.transact(transaction => transaction.keyspace(level).clear(options))), /has no effect on clear/)
+    }
+    t.same(await level.keys().all(), ['a', 'c'])
+    await warningsOf(() => level.clear({ prefix: '', reason: 'reset' }))
+    t.same(await contents(level), {})
+  }
+})
+
+test('a call that would miss its level, transaction or encryption fails without strict', async function (t) {
+  const db = newDatabase(t)
+  const [sublevel, keyspace, transaction] = [db.sublevel('a'), await db.keyspace('a'), await db.transaction()]
+  for (const options of [{ sublevel }, { keyspace }, { transaction }]) {
+    for (const call of [() => db.put('k', 'v', options), () => db.get('k', options), () => db.sublevel('b').clear(options)]) {
+      t.match(await messageOf(call), /has no effect/, String(call))
+    }
+  }
+  t.match(await messageOf(newDatabase(t, { archive: newPath(), archive_key: Buffer.alloc(32) }).open()), /use 'archiveKey'/)
+})
+
+test('a call on a sublevel may name that sublevel', async function (t) {
+  const db = newDatabase(t)
+  const sublevel = db.sublevel('a')
+  await sublevel.put('k', 'v', { sublevel })
+  t.same([await contents(db), await sublevel.hasMany(['k'], { sublevel })], [{ '!a!k': 'v' }, [true]])
+  await warningsOf(async () => {
+    for (const operation of OPERATIONS) t.is(await messageOf(() => operation(sublevel, { sublevel })), '', String(operation))
+  })
 })

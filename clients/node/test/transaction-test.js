@@ -45,7 +45,7 @@ test('a commit conflicts with changes to what was read, and only with those', as
 })
 
 test('a commit waits for unawaited writes, fails with them, and keeps the call order', async function (t) {
-  const db = newDatabase(t)
+  const db = newDatabase(t, { strict: true })
   await db.transact((transaction) => { transaction.keyspace(db.sublevel('opening')).put('k', '1') })
   for (const write of [view => view.put('k', null), view => view.put('k', '', { ttl: 1 }), view => view.clear({ limit: 1 }),
     view => view.put('k'.repeat(70_000), ''), view => view.del('k', { snapshot: db.snapshot() }), view => view.del('k', { sublevel: db })]) {

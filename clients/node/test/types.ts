@@ -64,7 +64,7 @@ export async function useTransactions (db: FirnLevel, users: Keyspace<string, Us
 export async function useBackups (db: FirnLevel): Promise<number> {
   await db.checkpoint('copy')
   await FirnLevel.restore(await db.backup('backups'), 'restored')
-  return await new FirnLevel('restored', { readOnly: true, userlandOptions: ['tenant'] }).verify()
+  return await new FirnLevel('restored', { readOnly: true, strict: true, userlandOptions: ['tenant'] }).verify()
 }
 
 // Code that is written for abstract-level's types keeps compiling.

@@ -1,0 +1,146 @@
+'use strict'
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reports the options that nothing would read. Each gets one warning, because the call may still be
+// right. The call fails if its result would certainly be wrong, or if the database is strict.
+//
+// abstract-level passes unknown ("userland") options on to hooks, listeners and subclasses. They are
+// therefore accepted if the database has one of those, or declares them in userlandOptions.
+
+const { isDeepStrictEqual } = require('util')
+const { kPackageClass, invalidArgument } = require('./internal')
+const { PLACES, SETTINGS, isLikelyMistake, mustNotIgnore, adviceOn } = require('./option-names')
+
+// Records that are spread into a batch can have any number of names.
+const NAMES_PER_PLACE_MAX = 32
+
+// Whether code outside this package may see the options of a level.
+function isObserved (level) {
+  return Object.values(level.hooks).some(hook => !hook.noop) ||
+    level.listenerCount('write') + level.listenerCount('clear') > 0 ||
+    !Object.hasOwn(Object.getPrototypeOf(level), kPackageClass) ||
+    Object.values(level).some(member => typeof member === 'function')
+}
+
+function noEffect (name, place, advice = adviceOn(name, place)) {
+  return `The option '${name}' has no effect on ${place.description}: ${advice}`
+}
+
+const orDeclare = message => `${message}. If it is your own, list it in the database's 'userlandOptions'`
+
+// One for each database.
+class OptionChecker {
+  #isStrict = false
+  #levels = new Set() // The database, and its open keyspaces and sublevels.
+  #declared = new Set()
+  #observed = new Set() // Saves searching the levels again.
+  #reported = new Map() // The names for each place. Saves judging them again.
+  #warnings
+
+  constructor (options, warnings = new Set()) {
+    this.#warnings = warnings
+    this.configure(options)
+  }
+
+  configure (options) {
+    const names = options?.userlandOptions ?? []
+    if (!Array.isArray(names) || names.some(name => typeof name !== 'string')) {
+      throw invalidArgument("The option 'userlandOptions' must be an array of names")
+    }
+    for (const name of names) this.#declared.add(name)
+    this.#reported.clear()
+    this.#isStrict = options?.strict === true
+    if (typeof options?.strict !== 'boolean') this.ignoreValue('strict', options?.strict, 'a boolean')
+  }
+
+  addLevel (level) {
+    this.#levels.add(level)
+  }
+
+  deleteLevel (level) {
+    this.#levels.delete(level)
+  }
+
+  // The message must read well as a warning and as an error.
+  warnOrThrow (message) {
+    if (this.#isStrict) throw invalidArgument(message)
+    if (this.#warnings.has(message)) return
+    this.#warnings.add(message)
+    process.emitWarning(`${message}. With 'strict: true', firn-level refuses such a call.`, { code: 'FIRN_IGNORED_OPTION' })
+  }
+
+  ignoreValue (name, value, expected) {
+    if (value != null) this.warnOrThrow(`The option '${name}' has no effect unless it is ${expected}`)
+  }
+
+  // For abstract-level's methods. `level` is the receiver of the call, if that may not be open yet.
+  check (options, place, level) {
+    if (typeof options !== 'object') return // As in abstract-level.
+    for (const name in options) {
+      if (this.#accepts(name, options, place)) continue
+      if (mustNotIgnore(name, options, place)) throw invalidArgument(orDeclare(noEffect(name, place)))
+      const reported = this.#reported.get(place) ?? new Set()
+      if (reported.has(name)) continue
+      if (isLikelyMistake(name, options[name], place) || (reported.size < NAMES_PER_PLACE_MAX && !this.#isObserved(name, level))) {
+        this.warnOrThrow(orDeclare(noEffect(name, place)))
+        this.#reported.set(place, reported.add(name))
+      }
+    }
+  }
+
+  // For the methods that abstract-level does not have, whose options reach no hook.
+  checkUnobserved (options, place) {
+    if (options != null && typeof options !== 'object') {
+      return this.warnOrThrow(`The options of ${place.description} must be an object`)
+    }
+    for (const name in options) {
+      if (!this.#accepts(name, options, place)) this.warnOrThrow(noEffect(name, place))
+    }
+  }
+
+  // Reports only likely mistakes, because the caller has had no chance to add hooks.
+  checkNewSublevel (options) {
+    const place = PLACES.sublevel
+    const report = (name, advice) => this.warnOrThrow(orDeclare(noEffect(name, place, advice)))
+    for (const [name, value] of Object.entries(options)) {
+      if (value == null || this.#declared.has(name)) continue
+      if (name === 'compression') report(name, 'set it on the database or on a keyspace')
+      if (name === 'writeBufferSize') report(name, 'set it on the database')
+      if (!place.names.has(name) && isLikelyMistake(name, value, place)) report(name)
+    }
+  }
+
+  // open() does nothing if the level is already open.
+  checkSettingsInEffect (given, inEffect) {
+    const readOnly = Boolean(inEffect.readOnly || inEffect.reader || inEffect.at)
+    for (const name of SETTINGS) {
+      if (given[name] == null || isDeepStrictEqual(given[name], inEffect[name])) continue
+      if (name === 'readOnly' && given.readOnly === readOnly) continue
+      this.warnOrThrow(`The option '${name}' has no effect on a database that is already open: close it first`)
+    }
+  }
+
+  // Programs share the database's options with its sublevels, so 'strict' must not refuse itself.
+  #accepts (name, options, place) {
+    return place.names.has(name) || options[name] == null || this.#declared.has(name) ||
+      (name === 'strict' && options.strict === this.#isStrict)
+  }
+
+  #isObserved (name, level) {
+    if (this.#observed.has(name)) return true
+    if (![...this.#levels, ...(level ? [level] : [])].some(isObserved)) return false
+    this.#observed.add(name)
+    return true
+  }
+}
+
+const staticWarnings = new Set()
+
+// Checks the options of a static method, which has its own 'strict'. Returns the checker.
+function checkStaticCall (options, place) {
+  const checker = new OptionChecker(options, staticWarnings)
+  checker.checkUnobserved(options, place)
+  return checker
+}
+
+module.exports = { OptionChecker, checkStaticCall }
