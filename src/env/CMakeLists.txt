@@ -3,7 +3,8 @@ firn_part(env
   SOURCES cgroup.cc descriptor_table.cc directory_watch.cc file_calls.cc file_system.cc parallel.cc
     posix_descriptor.cc posix_direct_file.cc
     posix_file_system.cc posix_log_file.cc posix_readable_file.cc thread_calls.cc
-    thread_group.cc thread_scheduler.cc two_slot_file.cc usable_cpus.cc volatile_file_system.cc
+    thread_group.cc thread_scheduler.cc two_slot_file.cc url.cc usable_cpus.cc
+    volatile_file_system.cc
   USES base
   LINKS Threads::Threads)
 target_compile_definitions(firn_env PRIVATE $<$<BOOL:${FIRN_PORTABLE}>:FIRN_PORTABLE>)

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/directory/location.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "db/directory/directory_format.h"
+#include "db/version/superblock.h"
+#include "env/posix_file_system.h"
+#include "env/url.h"
+
+namespace firn {
+namespace {
+
+// The entries of a node's directory (docs/format/raft-log.md).
+constexpr std::string_view kNodeIdentityName = "IDENTITY";
+constexpr std::string_view kNodeLogName = "raft";
+constexpr std::string_view kNodeStorePrefix = "store-";
+// Where `firn etcd serve` keeps its node below etcd's data directory.
+constexpr std::string_view kEtcdNodePath = "member/firn";
+
+std::vector<std::string> NamesIn(FileSystem& files, const std::string& directory) {
+  return files.List(directory).value_or(std::vector<std::string>());
+}
+
+bool HasNodeIdentity(FileSystem& files, const std::string& directory) {
+  return FileStartsWith(files, JoinPath(directory, kNodeIdentityName), "FIRNNODE");
+}
+
+bool IsNodeStoreName(std::string_view name) {
+  return name.size() > kNodeStorePrefix.size() && name.starts_with(kNodeStorePrefix) &&
+         name.find_first_not_of("0123456789", kNodeStorePrefix.size()) == std::string_view::npos;
+}
+
+}  // namespace
+
+// RocksDB has a file named IDENTITY too, so the name alone is not evidence enough.
+bool IsNodeDirectory(FileSystem& files, const std::string& directory,
+                     const std::vector<std::string>& names) {
+  const auto has = [&names](std::string_view name) { return std::ranges::count(names, name) > 0; };
+  const auto is_firns = [&](std::string_view name) {
+    const std::string path = JoinPath(directory, name);
+    return FormatOf(files, path, NamesIn(files, path)) == DirectoryFormat::kFirn;
+  };
+  const bool has_log = has(kNodeLogName) && is_firns(kNodeLogName);
+  const bool has_store = std::ranges::any_of(
+      names, [&](const std::string& name) { return IsNodeStoreName(name) && is_firns(name); });
+  return has(kNodeIdentityName) ? has_log || has_store || HasNodeIdentity(files, directory)
+                                : has_log && has_store;
+}
+
+Result<std::optional<std::string>> CheckDatabaseLocation(const std::string& location,
+                                                         bool may_create) {
+  FileSystem& files = *PosixFileSystem();
+  if (const Result<void> local = RequireLocalPath(files, location); !local) {
+    return Error{may_create ? local.error().code : ErrorCode::kNotFound, local.error().context};
+  }
+  std::optional<std::string> warning;
+  if (const std::optional<UrlParts> url = SplitAtScheme(location)) {
+    warning = url->scheme + "://...: opens an existing local directory, not a server or a " +
+              "bucket; if that is intended, put ./ before the location";
+  }
+  // Listing the tables of a large database would be slow.
+  const bool has_database = files.OpenReadable(JoinPath(location, kSuperFileName)).has_value();
+  const auto is_node = [&](const std::string& path) {
+    return has_database ? HasNodeIdentity(files, path)
+                        : IsNodeDirectory(files, path, NamesIn(files, path));
+  };
+  if (!is_node(location) && !is_node(JoinPath(location, kEtcdNodePath))) {
+    return warning;
+  }
+  if (has_database) {
+    return std::optional(location +
+                         ": opens a separate database among a node's files, which has none of the "
+                         "node's keys; move it elsewhere with a checkpoint");
+  }
+  return Error{may_create ? ErrorCode::kAlreadyExists : ErrorCode::kNotFound,
+               location +
+                   ": no database found: it is a node's data directory; run the node, and "
+                   "reach its keys through a client, or copy them with 'firn dump'"};
+}
+
+}  // namespace firn
