@@ -5,6 +5,7 @@
 // abstract-level then encodes its key and value for that level, but adds no prefix.
 
 const { AbstractChainedBatch } = require('abstract-level')
+const { copyBytes } = require('./copies')
 const { kDatabase, kNative, kOptionChecker, keyspaceOf, checkOpen, invalidArgument } = require('./internal')
 const { PLACES } = require('./option-names')
 const { toExpireAfter } = require('./option-values')
@@ -44,16 +45,25 @@ function isWithin (level, ancestor) {
   return level === ancestor
 }
 
-// abstract-level 3.1 takes the sublevel of a chained del() for a descendant, and so would delete the
-// wrong key.
+// Unlike copyBytes, it uses Node's pool, which is faster for small buffers.
+const copyEncoded = data => data instanceof Uint8Array ? Buffer.from(data) : copyBytes(data)
+
 class FirnChainedBatch extends AbstractChainedBatch {
   #operations = []
+  #isObserved // If so, abstract-level keeps the arguments, for the event and in a hook's operations.
 
   constructor (db) {
     super(db, { add: true })
+    this.#isObserved = db.listenerCount('write') > 0 || !db.hooks.prewrite.noop
   }
 
+  put (key, value, options) {
+    return this.#isObserved ? super.put(copyBytes(key), copyBytes(value), options) : super.put(key, value, options)
+  }
+
+  // abstract-level 3.1 takes any sublevel for a descendant here, and so would delete the wrong key.
   del (key, options) {
+    if (this.#isObserved) key = copyBytes(key)
     const target = options?.sublevel ?? this.db
     return super.del(key, isWithin(target, this.db) ? options : { ...options, [kOutsideTarget]: target })
   }
@@ -67,6 +77,9 @@ class FirnChainedBatch extends AbstractChainedBatch {
         operation.key = operation.key.slice(this.db.prefixKey(target.prefix ?? '', 'utf8', true).length)
       }
     }
+    // The caller, or its encoding, may reuse a buffer for the next operation.
+    operation.key = copyEncoded(operation.key)
+    if (operation.type === 'put') operation.value = copyEncoded(operation.value)
     this.#operations.push(operation)
   }
 

@@ -5,11 +5,13 @@
 
 const { mkdir, mkdtemp, rm } = require('fs/promises')
 const path = require('path')
+const { saveArguments } = require('./copies')
 const {
   kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kWaiting,
   checkOpen, whenOpen, invalidArgument
 } = require('./internal')
 const { BaseKeyspace, FirnKeyspace } = require('./keyspace')
+const { copySettings } = require('./level')
 const native = require('./native')
 const { OptionChecker, checkStaticCall } = require('./option-checker')
 const { PLACES } = require('./option-names')
@@ -30,7 +32,7 @@ class FirnLevel extends BaseKeyspace {
   constructor (location, options) {
     checkText(location, 'location')
     const checker = new OptionChecker(options) // Sublevels and iterators need it before the open.
-    super(options)
+    super(copySettings(options))
     this.#location = location
     this[kNativeDatabase] = new native.Database()
     this[kOptionChecker] = checker
@@ -77,8 +79,9 @@ class FirnLevel extends BaseKeyspace {
 
   async keyspace (name, options) {
     name = toKeyspaceName(name)
+    const saved = saveArguments([name, options])
     await this.#dropped
-    const keyspace = new FirnKeyspace(this, name, options)
+    const keyspace = new FirnKeyspace(this, ...saved())
     await keyspace.open().catch((error) => { throw error.cause ?? error })
     return keyspace
   }

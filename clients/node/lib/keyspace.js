@@ -145,11 +145,10 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
     if (start === undefined || end === undefined) {
       throw invalidArgument("The arguments 'start' and 'end' are required")
     }
-    return whenOpen(this, () => {
-      this.#check(options ?? {}, PLACES.range)
-      const encoding = this.keyEncoding(options?.keyEncoding)
-      return work([start, end].map(key => Buffer.from(encoding.encode(key)))) // The caller may reuse its buffers.
-    })
+    this.#check(options ?? {}, PLACES.range)
+    const encoding = this.keyEncoding(options?.keyEncoding)
+    const range = [start, end].map(key => Buffer.from(encoding.encode(key))) // The caller may reuse its buffers.
+    return whenOpen(this, () => work(range))
   }
 }
 

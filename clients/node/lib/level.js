@@ -5,6 +5,7 @@
 
 const { AbstractLevel, AbstractSublevel } = require('abstract-level')
 const { FirnChainedBatch, ownOperations } = require('./batch')
+const { copyBytes, copyData, copyProperties, copyBounds, copyEntry, saveArguments } = require('./copies')
 const { kDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, keyspaceOf } = require('./internal')
 const { PLACES, SETTINGS } = require('./option-names')
 const { recordOriginals } = require('./overrides')
@@ -18,11 +19,15 @@ const withoutTransaction = ({ [TRANSACTION]: transaction, ...options }) => optio
 // must not see that option, because it refuses a call that names another level.
 const withoutSublevel = (options, level) => options?.sublevel === level ? { ...options, sublevel: undefined } : options
 
+// A level opens later, and the caller may have wiped the archive's key by then.
+const copySettings = options => copyProperties(options, SETTINGS, copyData)
+
 // A subclass defines kDatabase, and kOpen in place of _open.
 const firnLevel = Base => class extends Base {
   #openOptions
 
   open (options) {
+    options = copySettings(options)
     const opened = super.open(options)
     if (SETTINGS.every(name => options?.[name] == null)) return opened
     const given = { ...options }
@@ -49,30 +54,87 @@ const firnLevel = Base => class extends Base {
     })
   }
 
-  // abstract-level replaces any limit that is not an integer with "none".
+  // abstract-level would defer the call too, but with arguments that the caller can still change.
+  async #callWhenOpen (args, call) {
+    const saved = saveArguments(args)
+    return this.deferAsync(() => call(...saved()))
+  }
+
+  #defer (method, ...args) {
+    return this.#callWhenOpen(args, (...saved) => this[method](...saved))
+  }
+
+  // The event follows the write, or its transaction's commit.
+  #forEvent (value) {
+    return ArrayBuffer.isView(value) && this.listenerCount('write') > 0 ? copyBytes(value) : value
+  }
+
+  // With a hook, put() and del() call batch() at once.
+  get #defersWrites () {
+    return this.status === 'opening' && this.hooks.prewrite.noop
+  }
+
+  get (key, options) {
+    return this.status === 'opening' ? this.#defer('get', key, options) : super.get(key, options)
+  }
+
+  getMany (keys, options) {
+    return this.status === 'opening' ? this.#defer('getMany', keys, options) : super.getMany(keys, options)
+  }
+
+  has (key, options) {
+    return this.status === 'opening' ? this.#defer('has', key, options) : super.has(key, options)
+  }
+
+  hasMany (keys, options) {
+    return this.status === 'opening' ? this.#defer('hasMany', keys, options) : super.hasMany(keys, options)
+  }
+
+  put (key, value, options) {
+    if (this.#defersWrites) return this.#defer('put', key, value, options)
+    return super.put(this.#forEvent(key), this.#forEvent(value), options)
+  }
+
+  del (key, options) {
+    return this.#defersWrites ? this.#defer('del', key, options) : super.del(this.#forEvent(key), options)
+  }
+
+  batch (...args) {
+    if (!Array.isArray(args[0])) return super.batch(...args)
+    const write = (operations, options) => super.batch(this.listenerCount('write') > 0 ? operations.map(copyEntry) : operations, options)
+    return this.status === 'opening' ? this.#callWhenOpen(args, write) : write(...args)
+  }
+
   async clear (options) {
+    if (this.status === 'opening') return this.#defer('clear', options)
+    // abstract-level replaces any limit that is not an integer with "none".
     const limit = options?.limit
     if (!Number.isInteger(limit) && limit !== Infinity) this[kDatabase][kOptionChecker].ignoreValue('limit', limit, 'an integer')
-    return super.clear(options)
+    return super.clear(copyBounds(options))
   }
 
   iterator (options) {
-    return super.iterator(this.#checkIterator(options))
+    return this.#newIterator(super.iterator, options)
   }
 
   keys (options) {
-    return super.keys(this.#checkIterator(options))
+    return this.#newIterator(super.keys, options)
   }
 
   values (options) {
-    return super.values(this.#checkIterator(options))
+    return this.#newIterator(super.values, options)
   }
 
-  // _iterator is too late: if the iterator was deferred, an exception there makes open() fail.
-  #checkIterator (options) {
+  #newIterator (create, options) {
+    // _iterator is too late: if the iterator was deferred, an exception there makes open() fail.
     this[kDatabase][kOptionChecker].check(withoutSublevel(options, this), PLACES.iterator, this)
     snapshotOf(options, this[kDatabase])
-    return options
+    if (this.status !== 'opening') return create.call(this, options)
+    // A deferred iterator keeps its encoded bounds and targets until the level is open.
+    const iterator = create.call(this, copyBounds(options))
+    const seek = iterator._seek
+    iterator._seek = (target, seekOptions) => seek.call(iterator, copyBytes(target), seekOptions)
+    return iterator
   }
 
   _chainedBatch () {
@@ -152,4 +214,4 @@ class FirnSublevel extends firnLevel(AbstractSublevel) {
 
 recordOriginals(FirnSublevel)
 
-module.exports = { firnLevel }
+module.exports = { firnLevel, copySettings }

@@ -95,7 +95,8 @@ function transact (keyspace, body, options) {
   if (!Number.isSafeInteger(attempts) || attempts < 1) {
     throw invalidArgument("The option 'attempts' must be a positive integer")
   }
-  return whenOpen(keyspace, () => retry(keyspace, body, options?.sync, attempts))
+  const sync = options?.sync
+  return whenOpen(keyspace, () => retry(keyspace, body, sync, attempts))
 }
 
 module.exports = { transact, hasWriteHold }

@@ -197,3 +197,21 @@ test('two copies of the library work in one process', (t) => run(t, `
     console.log('right')
   }
   main()`))
+
+test('writes through temporary handles reach the keyspaces that they name', (t) => run(t, `
+  async function main () {
+    const db = new FirnLevel(location)
+    const transaction = await db.transaction()
+    const batch = db.batch()
+    const names = ['a', 'b', 'c']
+    for (const name of names) {
+      batch.put('batch', name, { sublevel: await db.keyspace(name) })
+      await db.keyspace(name).then((keyspace) => transaction.keyspace(keyspace).put('transaction', name).then(() => keyspace.close()))
+      global.gc()
+      await new Promise(setImmediate)
+    }
+    await Promise.all([batch.write(), transaction.commit()])
+    const seen = await Promise.all(names.map(async (name) => (await db.keyspace(name)).values().all()))
+    console.log(seen.join(' ') === 'a,a b,b c,c' ? 'right' : seen)
+  }
+  main()`))
