@@ -50,6 +50,16 @@ Napi::Value SpanOf(Napi::Env env, const ArchiveSpan& span) {
   return object;
 }
 
+// Resolves to a handle for TakeStore.
+Napi::Value NewStoreHandle(const Napi::CallbackInfo& info) {  // URL, options
+  return WithStore(
+      info, [](const Store& store) { return Result<Store>(store); },
+      [](Napi::Env env, Store& store) {
+        return Napi::External<Store>::New(env, std::make_unique<Store>(std::move(store)).release(),
+                                          [](Napi::Env, Store* held) { delete held; });
+      });
+}
+
 Napi::Value ListSpans(const Napi::CallbackInfo& info) {  // URL, options
   return WithStore(info, &ListArchive, [](Napi::Env env, const std::vector<ArchiveSpan>& spans) {
     return ArrayOf(env, spans, SpanOf);
@@ -78,6 +88,10 @@ Napi::Value RestoreMoment(const Napi::CallbackInfo& info) {  // URL, directory, 
 }
 
 }  // namespace
+
+std::shared_ptr<ObjectStore> TakeStore(const Napi::Value& handle) {
+  return handle.IsExternal() ? std::move(*handle.As<Napi::External<Store>>().Data()) : nullptr;
+}
 
 Moment MomentOf(const Napi::Object& given) {
   Moment moment;
@@ -110,6 +124,7 @@ Napi::Object ReportOf(Napi::Env env, const ArchiveStatus& status) {
 }
 
 void DefineArchive(Napi::Env env, Napi::Object& exports) {
+  exports.Set("openStore", Napi::Function::New(env, NewStoreHandle));
   exports.Set("listArchive", Napi::Function::New(env, ListSpans));
   exports.Set("verifyArchive", Napi::Function::New(env, VerifyObjects));
   exports.Set("restoreArchive", Napi::Function::New(env, RestoreMoment));

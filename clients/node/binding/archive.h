@@ -6,15 +6,22 @@
 
 #include <napi.h>
 
+#include <memory>
+
 #include "firn/archive.h"
+#include "firn/object_store.h"
 
 namespace firn::node {
+
+// Empties a handle from `openStore`, so that the store does not wait for garbage collection.
+// Returns null for undefined.
+std::shared_ptr<ObjectStore> TakeStore(const Napi::Value& handle);
 
 // Converts { time, sequence }, with the time in milliseconds since 1970.
 Moment MomentOf(const Napi::Object& given);
 Napi::Object ReportOf(Napi::Env env, const ArchiveStatus& status);
 
-// Adds listArchive, verifyArchive and restoreArchive.
+// Adds openStore, listArchive, verifyArchive and restoreArchive.
 void DefineArchive(Napi::Env env, Napi::Object& exports);
 
 }  // namespace firn::node

@@ -3,12 +3,30 @@
 
 #include <memory>
 
+#include "db/directory/location.h"
+#include "env/posix_file_system.h"
+#include "env/url.h"
 #include "firn/database.h"
 #include "values.h"
 #include "work_queue.h"
 
 namespace firn::node {
 namespace {
+
+// Resolves to a warning, or to undefined.
+Napi::Value CheckLocation(const Napi::CallbackInfo& info) {  // location, whether it may be created
+  return std::make_shared<WorkQueue>(1)->AddWithValue(
+      info.Env(),
+      [location = BytesOf(info[0]), may_create = info[1].ToBoolean().Value()] {
+        return CheckDatabaseLocation(location, may_create);
+      },
+      ValueConverter(true));
+}
+
+Napi::Value CheckLocalPath(const Napi::CallbackInfo& info) {  // path
+  return std::make_shared<WorkQueue>(1)->Add(
+      info.Env(), [path = BytesOf(info[0])] { return RequireLocalPath(*PosixFileSystem(), path); });
+}
 
 // As in classic-level, destroying a missing database succeeds.
 Napi::Value Destroy(const Napi::CallbackInfo& info) {  // directory
@@ -28,6 +46,8 @@ Napi::Value RestoreBackup(const Napi::CallbackInfo& info) {  // backup, director
 }  // namespace
 
 void DefineDirectory(Napi::Env env, Napi::Object& exports) {
+  exports.Set("checkLocation", Napi::Function::New(env, CheckLocation));
+  exports.Set("checkLocalPath", Napi::Function::New(env, CheckLocalPath));
   exports.Set("destroy", Napi::Function::New(env, Destroy));
   exports.Set("restore", Napi::Function::New(env, RestoreBackup));
 }

@@ -7,7 +7,7 @@
 
 namespace firn::node {
 
-// Adds restore and destroy.
+// Adds restore, destroy, and the checks of a path.
 void DefineDirectory(Napi::Env env, Napi::Object& exports);
 
 }  // namespace firn::node

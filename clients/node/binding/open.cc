@@ -7,7 +7,6 @@
 
 #include "archive.h"
 #include "firn/open_options.h"
-#include "open_store.h"
 #include "options.h"
 #include "values.h"
 
@@ -47,25 +46,21 @@ Result<void> CheckExistence(const Database& database, const std::string& name, b
 std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given) {
   const OpenOptions options = OpenOptionsOf(given);
   const bool is_reader = given.Get("reader").ToBoolean();
-  if (!given.Get("archive").IsString()) {
+  const std::shared_ptr<ObjectStore> store = TakeStore(given.Get("archive"));
+  if (store == nullptr) {
     return [=] {
       return is_reader ? OpenedOf(options.OpenReader(location)) : OpenedOf(options.Open(location));
     };
   }
-  const StoreAddress address = StoreAddressOf(given.Get("archive"), given);
   if (is_reader) {
-    return [=] {
-      const auto store = OpenStore(address);
-      return store ? OpenedOf(options.OpenArchiveReader(*store)) : store.error();
-    };
+    return [=] { return OpenedOf(options.OpenArchiveReader(store)); };
   }
   if (given.Get("at").IsObject()) {
     return [=, moment = MomentOf(given.Get("at").As<Napi::Object>())] {
-      const auto store = OpenStore(address);
-      return store ? OpenedOf(options.OpenArchiveAt(*store, moment, location)) : store.error();
+      return OpenedOf(options.OpenArchiveAt(store, moment, location));
     };
   }
-  return [=] { return OpenedOf(OpenArchived(location, options, address)); };
+  return [=] { return OpenedOf(OpenOptions(options).SetArchiveStore(store).Open(location)); };
 }
 
 std::function<Result<Database>(const Database&)> KeyspaceOpenerOf(const std::string& name,

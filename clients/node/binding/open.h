@@ -20,7 +20,8 @@ struct Opened {
   std::shared_ptr<Reader> reader{};  // Set if the database follows a writer.
 };
 
-// Returns a function that opens the database on any thread.
+// Returns a function that opens the database on any thread. The option `archive` is a handle from
+// `openStore`.
 std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given);
 
 // Likewise for a keyspace of an open database. Throws if an option cannot hold its value.

@@ -55,8 +55,11 @@ class FirnLevel extends BaseKeyspace {
     this[kOptionChecker].configure(options)
     this[kOptionChecker].check(options, PLACES.database)
     const nativeOptions = toDatabaseOptions(this.#location, options, this[kOptionChecker])
-    const writesFiles = !options.reader && !options.readOnly && !options.inMemory
-    if (options.at || (options.createIfMissing && writesFiles)) await mkdir(this.#location, { recursive: true })
+    const mayCreate = options.createIfMissing && !options.reader && !options.readOnly && !options.inMemory
+    // The library judges the location and the archive before any folder is created.
+    await this.#checkLocation(options, mayCreate)
+    if (options.archive) nativeOptions.archive = await native.openStore(options.archive, nativeOptions)
+    if (options.at || mayCreate) await mkdir(this.#location, { recursive: true })
     if (options.at) this.#scratch = await mkdtemp(path.join(this.#location, 'scratch-'))
     try {
       this[kNative] = await this[kNativeDatabase].open(this.#scratch ?? this.#location, nativeOptions)
@@ -64,6 +67,13 @@ class FirnLevel extends BaseKeyspace {
       await this.#deleteScratch()
       throw error
     }
+  }
+
+  async #checkLocation ({ at, archive, reader, inMemory }, mayCreate) {
+    if (at) return native.checkLocalPath(this.#location)
+    if (inMemory || (archive && reader)) return // The location holds no database.
+    const warning = await native.checkLocation(this.#location, mayCreate)
+    if (warning !== undefined) this[kOptionChecker].warnOrThrow(warning, 'FIRN_AMBIGUOUS_LOCATION')
   }
 
   async _close () {

@@ -62,11 +62,11 @@ class OptionChecker {
   }
 
   // The message must read well as a warning and as an error.
-  warnOrThrow (message) {
+  warnOrThrow (message, code = 'FIRN_IGNORED_OPTION') {
     if (this.#isStrict) throw invalidArgument(message)
     if (this.#warnings.has(message)) return
     this.#warnings.add(message)
-    process.emitWarning(`${message}. With 'strict: true', firn-level refuses such a call.`, { code: 'FIRN_IGNORED_OPTION' })
+    process.emitWarning(`${message}. With 'strict: true', firn-level refuses such a call.`, { code })
   }
 
   ignoreValue (name, value, expected) {

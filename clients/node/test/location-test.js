@@ -1,0 +1,68 @@
+'use strict'
+// The library judges each path before anything is created.
+
+const { once } = require('events')
+const fs = require('fs')
+const test = require('tape')
+const { FirnLevel } = require('..')
+const { newPath, newDatabase, failure } = require('./helpers')
+
+const URL = 'unknown://name/app'
+
+// A URL that is taken for a path would appear in the working directory.
+function enterEmptyFolder (t) {
+  const [previous, folder] = [process.cwd(), newPath()]
+  fs.mkdirSync(folder)
+  process.chdir(folder)
+  t.teardown(() => process.chdir(previous))
+}
+
+async function open (location, options) {
+  const db = new FirnLevel(location, options)
+  await db.open().catch((error) => { throw error.cause })
+  await db.close()
+}
+
+test('no call takes a URL for a folder', async function (t) {
+  enterEmptyFolder(t)
+  const archive = newPath()
+  const db = newDatabase(t, { archive })
+  await db.put('k', 'v')
+  await db.syncArchive()
+  const backup = await db.backup(newPath())
+  for (const call of [() => open(URL), () => open(URL, { readOnly: true }), () => open(URL, { reader: true }),
+    () => open(URL, { archive: 'archive' }), () => open(URL, { archive, at: {} }), () => open('new/db', { archive: URL }),
+    () => FirnLevel.listArchive(URL), () => FirnLevel.verifyArchive(URL), () => FirnLevel.restoreArchive(URL, 'db'),
+    () => db.backup(URL), () => db.checkpoint(URL), () => FirnLevel.restore(backup, URL), () => FirnLevel.restore(URL, 'db'),
+    () => FirnLevel.restoreArchive(archive, URL), () => open(URL, { archive, reader: true })]) {
+    t.match((await failure(call)).message ?? '', /unknown:\/\/|URL|scheme/, String(call))
+    t.same(fs.readdirSync('.'), [])
+  }
+  await failure(FirnLevel.destroy(URL))
+  await open(URL, { inMemory: true })
+  t.same(fs.readdirSync('.'), [])
+})
+
+test("a node's data directory is refused and stays as it is", async function (t) {
+  enterEmptyFolder(t)
+  fs.writeFileSync('IDENTITY', 'FIRNNODE')
+  for (const options of [{}, { readOnly: true }, { archive: 'archive' }]) {
+    t.match((await failure(open('.', options))).message, /a node's data directory/)
+  }
+  t.same(fs.readdirSync('.'), ['IDENTITY'])
+})
+
+test('missing parents are created', async function (t) {
+  enterEmptyFolder(t)
+  await open('a:b/c/db')
+  t.ok(fs.existsSync('a:b/c/db/SUPER'))
+  t.is((await failure(open('a:b/c/db/SUPER/below'))).code, 'ENOTDIR')
+})
+
+test('a database that is already at a URL opens with a warning, unless it is strict', async function (t) {
+  enterEmptyFolder(t)
+  await open(`./${URL}`, { strict: true })
+  const [[warning]] = await Promise.all([once(process, 'warning'), open(URL)])
+  t.is(warning.code, 'FIRN_AMBIGUOUS_LOCATION')
+  t.match((await failure(open(URL, { strict: true }))).message, /existing local directory/)
+})
