@@ -205,10 +205,11 @@ class FirnSublevel extends firnLevel(AbstractSublevel) {
     return super._clear(options)
   }
 
-  // The caller's operations already have the batch's expireAfter. The parent would also give it to
-  // those that a hook has added.
+  // The caller's operations already have an array batch's expireAfter and sublevel. The parent would
+  // also give them to the operations of a hook or of a chained batch.
   async _batch (operations, options) {
-    return super._batch(operations, options.expireAfter == null ? options : { ...options, expireAfter: undefined })
+    const { expireAfter, sublevel, ...forwarded } = options
+    return super._batch(operations, expireAfter == null && sublevel == null ? options : forwarded)
   }
 }
 

@@ -160,3 +160,11 @@ test('a keyspace stores its default expiry', async function (t) {
   await expiry(sessions, 'clock')
   t.is(await sessions.get('k'), '2')
 })
+
+test("a put that a hook adds does not inherit the batch's sublevel", async function (t) {
+  const db = newDatabase(t)
+  const writer = db.sublevel('a')
+  writer.hooks.prewrite.add((operation, batch) => batch.add({ type: 'put', key: 'last', value: operation.key }))
+  await writer.batch([{ type: 'put', key: 'k', value: 'v' }], { sublevel: db.sublevel('b') })
+  t.same(await contents(db), { '!a!last': 'k', '!b!k': 'v' })
+})
