@@ -8,6 +8,7 @@ foreach(name bench_cluster demo hostile_input joining kill monitoring stream use
 endforeach()
 firn_python_test(smoke.sample_conversation quick SCRIPT sample_conversation.py $<TARGET_FILE:firn_cli>)
 firn_python_test(smoke.bench_cluster.rows quick PYTEST bench_cluster_test.py -k every_row)
+firn_python_test(smoke.output quick PYTEST output_test.py)
 firn_python_test(smoke.lost_disk processes PYTEST lost_disk_test.py)
 firn_python_test(smoke.kill.timed timed PYTEST kill_test.py)
 firn_python_test(smoke.bench_pods outside PYTEST bench_pods_test.py)

@@ -15,8 +15,7 @@
 #include "cli/archive/archive_location.h"
 #include "cli/archive/key_flag.h"
 #include "cli/archive/moment_flags.h"
-#include "cli/common/atomic_file.h"
-#include "cli/common/file_owner.h"
+#include "cli/common/command_output.h"
 #include "cli/common/paths.h"
 #include "cli/common/private_files.h"
 #include "env/posix_file_system.h"
@@ -69,19 +68,18 @@ Result<void> RotateArchives(const std::vector<FoundArchive>& archives, const Rot
 // Copies the file, because a torn write in place would lose its key.
 Result<void> RotateBackupFile(const std::string& name, const Rotation& rotation) {
   const std::string path = ResolvePath(name).string();
-  const auto owner = IntendedOwner(path, path);
   FIRN_TRY_ASSIGN(const auto file, PosixFileSystem()->OpenReadable(path));
   std::string buffer(std::size_t{1} << 20, '\0');
   FIRN_TRY_ASSIGN(std::size_t count, file->Read(0, {buffer.data(), kStreamHeadBytes}));
   FIRN_TRY_ASSIGN(const std::string head, rotation.NewHead(name, {buffer.data(), count}));
-  FIRN_TRY_ASSIGN(AtomicFile copy, AtomicFile::Begin(path, /*may_replace=*/true));
+  const OutputOptions options{.may_replace = true, .creation = {.is_rewrite = true}};
+  FIRN_TRY_ASSIGN(CommandOutput copy, CommandOutput::Open(path, options));
   FIRN_TRY(copy.Append(head));
   for (std::uint64_t offset = count; count > 0; offset += count) {
     FIRN_TRY_ASSIGN(count, file->Read(offset, buffer));
     FIRN_TRY(copy.Append({buffer.data(), count}));
   }
   FIRN_TRY(copy.Finish());
-  FIRN_TRY(TransferOwnership(path, owner));
   rotation.PrintDone(name);
   return {};
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn backup` saves a backup of a cluster or a database, verifying it on the way.
-#include <unistd.h>
-
-#include <cerrno>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -16,7 +13,7 @@
 #include "cli/archive/archive_location.h"
 #include "cli/archive/key_flag.h"
 #include "cli/commands/commands.h"
-#include "cli/common/atomic_file.h"
+#include "cli/common/command_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
@@ -30,18 +27,6 @@
 namespace firn::cli {
 
 namespace {
-
-struct BackupPipe {
-  Result<void> Append(std::string_view bytes) const {
-    if (std::fwrite(bytes.data(), bytes.size(), 1, out) != 1 || std::fflush(out) != 0) {
-      return posix::SyncError("write", "standard output", errno);
-    }
-    return {};
-  }
-  static Result<void> Finish() { return {}; }
-
-  std::FILE* out;
-};
 
 // Encrypts what it passes to the output, if there is a key.
 template <typename Output>
@@ -131,8 +116,8 @@ Outcome CopyBackup(const ClientContext& context, const DirectoryCommand& command
   return kOk;
 }
 
-int PrintBackup(const ClientContext& context, const std::string& name, const BackupReader& reader,
-                bool is_encrypted) {
+std::string BackupSummary(const ClientContext& context, const std::string& name,
+                          const BackupReader& reader, bool is_encrypted) {
   const std::uint64_t bytes =
       is_encrypted ? encryption::kStreamHeadBytes + encryption::SealedBytes(reader.offset())
                    : reader.offset();
@@ -141,17 +126,18 @@ int PrintBackup(const ClientContext& context, const std::string& name, const Bac
       name + ": " + text::RoundedSize(bytes) + (is_encrypted ? ", encrypted" : "");
   const std::string up_to = " up to revision " + std::to_string(head.revision) + "\n";
   if (head.is_database) {
-    return context.PrintResult({{"file", name}, {"size_bytes", bytes}, {"revision", head.revision}},
-                               saved + ", database" + up_to);
+    return context.FormatResult(
+        {{"file", name}, {"size_bytes", bytes}, {"revision", head.revision}},
+        saved + ", database" + up_to);
   }
   const std::string cluster = ClusterName(head.cluster);
-  return context.PrintResult({{"file", name},
-                              {"size_bytes", bytes},
-                              {"cluster_id", cluster},
-                              {"index", head.index},
-                              {"term", head.term},
-                              {"revision", head.revision}},
-                             saved + ", cluster " + cluster + up_to);
+  return context.FormatResult({{"file", name},
+                               {"size_bytes", bytes},
+                               {"cluster_id", cluster},
+                               {"index", head.index},
+                               {"term", head.term},
+                               {"revision", head.revision}},
+                              saved + ", cluster " + cluster + up_to);
 }
 
 }  // namespace
@@ -183,10 +169,6 @@ void AddBackupCommand(const ClientRoot& root) {
       FIRN_TRY(encrypted.Begin(key, object));
       return CopyBackup(context, command, encrypted, reader, progress);
     };
-    const auto save = [&](auto& output, const std::string& name, std::string_view object) {
-      const int exit_code = context.Report(download(output, object));
-      return exit_code == kOk ? PrintBackup(context, name, reader, key.has_value()) : exit_code;
-    };
     if (IsStoreUrl(path)) {
       FIRN_TRY_ASSIGN(const BackupPlace place, OpenBackupPlace(path));
       if (const auto warning = s3::PlainHttpWarning(path, s3::ProcessEnvironment())) {
@@ -194,19 +176,21 @@ void AddBackupCommand(const ClientRoot& root) {
       }
       BackupUpload upload(place);
       FIRN_TRY(upload.Begin());
-      return save(upload, place.Url(), place.name);
+      const int exit_code = context.Report(download(upload, place.name));
+      if (exit_code == kOk) {
+        context.Print(BackupSummary(context, place.Url(), reader, key.has_value()));
+      }
+      return exit_code;
     }
-    if (path != "-") {
-      FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(path, force));
-      return save(file, path, "");
-    }
-    if (::isatty(::fileno(context.streams.out)) == 1) {
-      return Error{ErrorCode::kInvalidArgument,
-                   "standard output is a terminal: specify a file or use a pipe"};
-    }
-    const BackupPipe pipe{context.streams.out};
-    const int exit_code = context.Report(download(pipe, ""));
-    if (exit_code != kOk && reader.offset() > 0) {
+    const OutputOptions options{.may_replace = force,
+                                .is_binary = true,
+                                .out = context.streams.out,
+                                .err = context.streams.err};
+    FIRN_TRY_ASSIGN(CommandOutput output, CommandOutput::Open(path, options));
+    const int exit_code = context.Report(download(output, ""));
+    if (exit_code == kOk) {
+      output.PrintSummary(BackupSummary(context, path, reader, key.has_value()));
+    } else if (output.is_truncated()) {
       context.Warn("the output is truncated, and 'firn restore' will reject it");
     }
     return exit_code;

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
+#include "cli/common/command_output.h"
 #include "cli/common/path_kind.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
@@ -36,6 +37,18 @@ Result<net::PemPair> LoadOrCreateCa(const std::string& directory) {
   FIRN_TRY_ASSIGN(authority.certificate, ReadWholeFile(*files, stem + ".pem"));
   FIRN_TRY_ASSIGN(authority.key, ReadWholeFile(*files, stem + ".key"));
   return authority;
+}
+
+// Writes both files before it names either, so that a full disk leaves no half of a pair.
+Result<void> SavePemPair(const std::string& stem, const net::PemPair& pair) {
+  if (Exists(stem + ".key")) {
+    return Error{ErrorCode::kAlreadyExists,
+                 stem + ".key has no certificate; delete it to reissue both"};
+  }
+  FIRN_TRY_ASSIGN(CommandOutput certificate, CommandOutput::Open(stem + ".pem", {}));
+  FIRN_TRY(certificate.Append(pair.certificate));
+  FIRN_TRY(CommandOutput::WriteWhole(stem + ".key", pair.key, {.creation = {.mode = 0600}}));
+  return certificate.Finish();
 }
 
 // Creates the missing NAME.pem and NAME.key files, and returns a list of their names.
@@ -70,7 +83,7 @@ Result<std::string> IssueMissing(const std::string& directory, std::uint64_t nod
   }
   std::string names;
   for (const auto& [name, pair] : issued) {
-    FIRN_TRY(net::WritePem(JoinPath(directory, name), pair));
+    FIRN_TRY(SavePemPair(JoinPath(directory, name), pair));
     names += (names.empty() ? "" : ", ") + name;
   }
   return names;

@@ -2,14 +2,13 @@
 //
 // `firn dump` writes one snapshot of the keys as JSON Lines, CSV or TSV.
 #include <algorithm>
-#include <cerrno>
 #include <map>
 #include <optional>
 
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/common/atomic_file.h"
+#include "cli/common/command_output.h"
 #include "cli/common/json_output.h"
 #include "cli/common/prefix_end.h"
 #include "cli/common/private_files.h"
@@ -218,7 +217,7 @@ class DumpJob {
 
   int Run() {
     const int exit_code = context_.Report(Dump());
-    if (exit_code != kOk && flags_.path == "-" && bytes_ > 0) {
+    if (exit_code != kOk && output_ && output_->is_truncated()) {
       context_.Warn(flags_.writes_table() || flags_.lists_values
                         ? "the output is truncated"
                         : "the output is truncated, and 'firn load' will reject it");
@@ -239,10 +238,11 @@ class DumpJob {
     if (Outcome checked = CheckOtherApi(*store, keys); !std::holds_alternative<int>(checked)) {
       return checked;
     }
-    if (flags_.path != "-") {
-      FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(flags_.path, flags_.may_replace));
-      file_.emplace(std::move(file));
-    }
+    const OutputOptions destination{.may_replace = flags_.may_replace,
+                                    .out = context_.streams.out,
+                                    .err = context_.streams.err};
+    FIRN_TRY_ASSIGN(CommandOutput output, CommandOutput::Open(flags_.path, destination));
+    output_.emplace(std::move(output));
     return Write(*store, keys, options);
   }
 
@@ -273,20 +273,20 @@ class DumpJob {
   Outcome Write(Store& store, const KeySpan& keys, const transfer::DumpOptions& options) {
     ProgressLine progress(context_.streams.err, flags_.shows_progress);
     // On a terminal, progress would mix with the keys.
-    const bool has_progress = file_ || ::isatty(::fileno(context_.streams.out)) != 1;
+    const bool has_progress = !output_->is_terminal();
     const Database* database = store.database();
     const std::uint64_t all =
         database != nullptr ? transfer::EstimateKeys(*database, ScopeOf(keys)) : 0;
     std::unique_ptr<transfer::RecordWriter> writer;
     const auto show_progress = [&] {
       if (has_progress) {
-        progress.ShowStep("dumping", writer->keys(), all, text::RoundedSize(bytes_));
+        progress.ShowStep("dumping", writer->keys(), all, text::RoundedSize(output_->bytes()));
       }
     };
     writer = flags_.NewWriter(options, [&](std::string_view bytes) {
-      bytes_ += bytes.size();
+      Result<void> appended = output_->Append(bytes);
       show_progress();
-      return Append(bytes);
+      return appended;
     });
     ObservedSink sink(*writer, show_progress);
     if (Outcome read = ReadKeys(store, keys, sink); !std::holds_alternative<int>(read)) {
@@ -294,25 +294,19 @@ class DumpJob {
     }
     FIRN_TRY(writer->Finish());
     // A load refuses empty input, because a dump that fails at its start leaves the same.
-    if (flags_.marks_empty && bytes_ == 0) {
-      constexpr std::string_view kEmptyArray = "[]\n";
-      bytes_ = kEmptyArray.size();
-      FIRN_TRY(Append(kEmptyArray));
+    if (flags_.marks_empty && output_->bytes() == 0) {
+      FIRN_TRY(output_->Append("[]\n"));
     }
-    if (file_) {
-      FIRN_TRY(file_->Finish());
-    }
+    FIRN_TRY(output_->Finish());
     progress.Clear();
     if (const std::string note = writer->Note(); !note.empty()) {
       context_.Warn(note);
     }
-    if (!file_) {
-      return kOk;
-    }
-    return context_.PrintResult(
-        {{"file", flags_.path}, {"keys", writer->keys()}, {"size_bytes", bytes_}},
+    output_->PrintSummary(context_.FormatResult(
+        {{"file", flags_.path}, {"keys", writer->keys()}, {"size_bytes", output_->bytes()}},
         flags_.path + ": " + transfer::Counted(writer->keys(), "key") + ", " +
-            text::RoundedSize(bytes_) + "\n");
+            text::RoundedSize(output_->bytes()) + "\n"));
+    return kOk;
   }
 
   Outcome ReadKeys(Store& store, const KeySpan& keys, transfer::RecordSink& sink) const {
@@ -334,23 +328,10 @@ class DumpJob {
     return scope;
   }
 
-  Result<void> Append(std::string_view bytes) {
-    if (file_) {
-      return file_->Append(bytes);
-    }
-    std::FILE* out = context_.streams.out;
-    if (std::fwrite(bytes.data(), bytes.size(), 1, out) != 1 || std::fflush(out) != 0) {
-      std::clearerr(out);
-      return posix::SystemError("write", "standard output", errno);
-    }
-    return {};
-  }
-
   const StoreCommand& command_;
   const DumpFlags& flags_;
   const ClientContext& context_;
-  std::optional<AtomicFile> file_;
-  std::uint64_t bytes_ = 0;
+  std::optional<CommandOutput> output_;
 };
 
 }  // namespace

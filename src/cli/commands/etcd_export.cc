@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn etcd export` saves a snapshot that etcd can restore.
-#include <cstdio>
+#include <string>
 
 #include "base/check.h"
 #include "cli/commands/commands.h"
-#include "cli/common/atomic_file.h"
 #include "cli/common/command_line.h"
+#include "cli/common/command_output.h"
 #include "cli/store/etcd_command.h"
 #include "etcd/rpc.pb.h"
 #include "firn/result.h"
@@ -15,10 +15,11 @@ namespace firn::cli {
 
 void AddEtcdExportCommand(const Command& parent) {
   const Command command = parent.Add("export", "Save a snapshot that etcd can restore");
-  const auto& path = command.Required("FILE", "Output file");
+  const auto& path = command.Required("FILE", "Output file, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
   RunLoggedIn(command, std::chrono::hours(1), [&](EtcdConnection& connection) -> Result<int> {
-    FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(path, force));
+    FIRN_TRY_ASSIGN(CommandOutput file,
+                    CommandOutput::Open(path, {.may_replace = force, .is_binary = true}));
     etcdserverpb::SnapshotResponse response;
     Result<void> appended;
     const Reply<Done> read = connection.ReadStream("/etcdserverpb.Maintenance/Snapshot",
@@ -28,8 +29,7 @@ void AddEtcdExportCommand(const Command& parent) {
                                                    });
     FIRN_TRY(read ? appended : AsError(read.error()));
     FIRN_TRY(file.Finish());
-    std::printf("%s: revision %lld\n", path.c_str(),
-                static_cast<long long>(response.header().revision()));
+    file.PrintSummary(path + ": revision " + std::to_string(response.header().revision()) + "\n");
     return kOk;
   });
 }

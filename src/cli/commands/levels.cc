@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cmath>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <memory>
 #include <vector>
@@ -15,6 +14,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/dense_output.h"
 #include "cli/common/blob_file_table.h"
+#include "cli/common/command_output.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/text_table.h"
@@ -283,15 +283,13 @@ JsonArray StepsOf(const Edits& edits, const Savings& savings) {
 
 Result<void> WritePage(const std::string& path, const JsonArray& steps) {
   std::error_code missing;
-  if (std::filesystem::file_size(path, missing) > 0 && !missing &&
-      !FileStartsWith(*PosixFileSystem(), path, server::LevelsPageStart())) {
+  if (!CommandOutput::NamesDescriptor(path) && std::filesystem::file_size(path, missing) > 0 &&
+      !missing && !FileStartsWith(*PosixFileSystem(), path, server::LevelsPageStart())) {
     return Error{ErrorCode::kAlreadyExists,
                  path + " is not a page of 'firn levels'; choose another file"};
   }
-  std::ofstream file(path, std::ios::binary | std::ios::trunc);
-  file << server::LevelsPage(steps.Text());
-  file.close();
-  return file ? Result<void>() : Error{ErrorCode::kIo, "cannot write " + path};
+  return CommandOutput::WriteWhole(path, server::LevelsPage(steps.Text()),
+                                   {.overwrites_in_place = true, .creation = {.mode = 0666}});
 }
 
 Result<void> DrawLevels(const ClientContext& context, const std::string& path,

@@ -20,12 +20,12 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/setting_flags.h"
 #include "cli/common/command_line.h"
+#include "cli/common/command_output.h"
 #include "cli/common/error_report.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/private_files.h"
 #include "cluster/membership/start_kind.h"
-#include "env/posix_file_system.h"
 #include "env/scheduler.h"
 #include "env/thread_scheduler.h"
 #include "net/bound_socket.h"
@@ -149,7 +149,10 @@ Result<void> WriteReadyFile(const server::Server& node, const std::string& path,
                          {"node", node.identity().node.value},
                          {"peer", addresses.peer},
                          {"process", ::getpid()}};
-  return ReplaceFile(path, JsonLine(ready), mode);
+  return CommandOutput::WriteWhole(
+      path, JsonLine(ready),
+      {.may_replace = true,
+       .creation = {.mode = mode, .ignores_umask = true, .handles_signals = false}});
 }
 
 // Earlier releases left the data world-readable.

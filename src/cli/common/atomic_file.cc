@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,7 +14,6 @@
 #include <cerrno>
 #include <climits>
 #include <csignal>
-#include <cstdint>
 #include <cstdio>
 #include <utility>
 
@@ -50,17 +50,32 @@ void RemoveOnSignals(const std::string& temp_path) {
   }
 }
 
-enum class Kind : std::uint8_t { kNone, kFile, kStream, kOther };
+// Returns whether `file` now has the ACL of `path`, or none if that has none.
+bool CopyAcl(const std::string& path, int file) {
+  constexpr const char* kAcl = "system.posix_acl_access";
+  std::string acl(XATTR_SIZE_MAX, '\0');
+  const ssize_t size = ::lgetxattr(path.c_str(), kAcl, acl.data(), acl.size());
+  if (size >= 0) {
+    return ::fsetxattr(file, kAcl, acl.data(), static_cast<std::size_t>(size), 0) == 0;
+  }
+  const auto has_none = [] { return errno == ENODATA || errno == ENOTSUP; };
+  return has_none() && (::fremovexattr(file, kAcl) == 0 || has_none());
+}
 
-Kind KindOf(const std::string& path) {
-  struct stat status{};
-  if (::stat(path.c_str(), &status) != 0) {
-    return Kind::kNone;
+// Only root may give a file away, and some file systems have no permissions, so failures are
+// expected. Each leaves the file more private: the group's bits are meant for that group and ACL.
+void InheritAccess(const std::string& path, const struct stat& replaced, int file) {
+  struct stat created{};
+  if (::fstat(file, &created) != 0) {
+    return;
   }
-  if (S_ISREG(status.st_mode)) {
-    return Kind::kFile;
+  const bool has_group =
+      created.st_gid == replaced.st_gid || ::fchown(file, created.st_uid, replaced.st_gid) == 0;
+  const mode_t kept = has_group && CopyAcl(path, file) ? S_IRWXU | S_IRWXG : S_IRWXU;
+  ::fchmod(file, (replaced.st_mode & kept) | (created.st_mode & S_IRWXO));
+  if (created.st_uid != replaced.st_uid) {
+    [[maybe_unused]] const int ignored = ::fchown(file, replaced.st_uid, static_cast<gid_t>(-1));
   }
-  return S_ISFIFO(status.st_mode) || S_ISCHR(status.st_mode) ? Kind::kStream : Kind::kOther;
 }
 
 // The path through which an unnamed file can be linked without privileges.
@@ -75,37 +90,58 @@ Error AlreadyExists(const std::string& path) {
 
 }  // namespace
 
-Result<AtomicFile> AtomicFile::Begin(const std::string& path, bool may_replace) {
+bool IsPlantedEntry(const std::string& path, const struct stat& status) {
+  constexpr mode_t kShared = S_ISVTX | S_IWOTH;
+  struct stat parent{};
+  return status.st_uid != ::geteuid() && ::stat(posix::ParentOf(path).c_str(), &parent) == 0 &&
+         (parent.st_mode & kShared) == kShared && status.st_uid != parent.st_uid;
+}
+
+Result<AtomicFile> AtomicFile::Begin(const std::string& path, bool may_replace,
+                                     const FileCreation& creation) {
   if (path.empty()) {
     return Error{ErrorCode::kInvalidArgument, "the file name is empty"};
   }
   AtomicFile file(path, may_replace);
-  const Kind kind = KindOf(path);
-  if (kind == Kind::kOther) {
-    return Error{ErrorCode::kInvalidArgument, path + " is a directory or device; specify a file"};
+  if (struct stat status{}; ::lstat(path.c_str(), &status) == 0) {
+    if (!S_ISREG(status.st_mode)) {
+      return Error{ErrorCode::kInvalidArgument, path + " is a directory or device; specify a file"};
+    }
+    if (!may_replace) {
+      return AlreadyExists(path);
+    }
+    if (creation.is_rewrite || !IsPlantedEntry(path, status)) {
+      file.replaced_ = status;
+    }
   }
-  if (kind == Kind::kStream) {
-    FIRN_TRY_ASSIGN(file.file_, posix::OpenDescriptor("open", path, O_WRONLY));
-    return file;
-  }
-  if (kind == Kind::kFile && !may_replace) {
-    return AlreadyExists(path);
-  }
-  const std::string temp_path =
-      path + "." + text::HexNumber(EntropySeed() & 0xffffffff, 8) + ".part";
-  RemoveOnSignals(temp_path);
-  Result<posix::Descriptor> created =
-      posix::OpenDescriptor("create", posix::ParentOf(path), O_WRONLY | O_TMPFILE);
-  // A name that is too long fails below, before anything is written.
-  file.is_unnamed_ = created && ::access(ProcPathOf(*created).c_str(), F_OK) == 0 &&
-                     ::access(temp_path.c_str(), F_OK) != 0 && errno == ENOENT;
-  if (!file.is_unnamed_) {
-    // The temporary path means nothing to the user.
-    created = posix::OpenDescriptorAs("create", temp_path, path, O_WRONLY | O_CREAT | O_EXCL);
-  }
-  FIRN_TRY_ASSIGN(file.file_, std::move(created));
-  file.temp_path_ = temp_path;
+  FIRN_TRY(file.Create(creation));
   return file;
+}
+
+Result<void> AtomicFile::Create(const FileCreation& creation) {
+  const std::string temp_path =
+      path_ + "." + text::HexNumber(EntropySeed() & 0xffffffff, 8) + ".part";
+  if (creation.handles_signals) {
+    RemoveOnSignals(temp_path);
+  }
+  const mode_t mode =
+      replaced_ ? creation.mode & (S_IRWXU | (replaced_->st_mode & S_IRWXO)) : creation.mode;
+  Result<posix::Descriptor> created =
+      posix::OpenDescriptor("create", posix::ParentOf(path_), O_WRONLY | O_TMPFILE, mode);
+  // A name that is too long fails below, before anything is written.
+  is_unnamed_ = created && ::access(ProcPathOf(*created).c_str(), F_OK) == 0 &&
+                ::access(temp_path.c_str(), F_OK) != 0 && errno == ENOENT;
+  if (!is_unnamed_) {
+    // The temporary path means nothing to the user.
+    created =
+        posix::OpenDescriptorAs("create", temp_path, path_, O_WRONLY | O_CREAT | O_EXCL, mode);
+  }
+  FIRN_TRY_ASSIGN(file_, std::move(created));
+  temp_path_ = temp_path;
+  if (creation.ignores_umask) {
+    ::fchmod(file_.get(), mode);  // Fails where files have no modes.
+  }
+  return {};
 }
 
 AtomicFile::~AtomicFile() {
@@ -124,24 +160,35 @@ Result<void> AtomicFile::Append(std::string_view bytes) {
   return {};
 }
 
-Result<void> AtomicFile::Finish() {
-  if (temp_path_.empty()) {
-    return file_.Close() == 0 ? Result<void>() : posix::SystemError("close", path_, errno);
+Result<void> AtomicFile::Rename() const {
+  if (!may_replace_) {
+    if (::renameat2(AT_FDCWD, temp_path_.c_str(), AT_FDCWD, path_.c_str(), RENAME_NOREPLACE) == 0) {
+      return {};
+    }
+    // Some file systems lack that flag.
+    if (struct stat status{}; ::lstat(path_.c_str(), &status) == 0) {
+      return AlreadyExists(path_);
+    }
   }
+  if (std::rename(temp_path_.c_str(), path_.c_str()) != 0) {
+    return posix::SystemError("rename to", path_, errno);
+  }
+  return {};
+}
+
+Result<void> AtomicFile::Finish() {
   FIRN_TRY(posix::SyncData(file_.get(), path_));
   if (is_unnamed_ && ::linkat(AT_FDCWD, ProcPathOf(file_).c_str(), AT_FDCWD, temp_path_.c_str(),
                               AT_SYMLINK_FOLLOW) != 0) {
     return posix::SystemError("create", path_, errno);
   }
+  if (replaced_) {  // Only now, because linking a file may require owning it.
+    InheritAccess(path_, *replaced_, file_.get());
+  }
   if (file_.Close() != 0) {
     return posix::SystemError("close", path_, errno);
   }
-  if (!may_replace_ && KindOf(path_) != Kind::kNone) {
-    return AlreadyExists(path_);
-  }
-  if (std::rename(temp_path_.c_str(), path_.c_str()) != 0) {
-    return posix::SystemError("rename to", path_, errno);
-  }
+  FIRN_TRY(Rename());
   temp_path_.clear();
   return posix::SyncDirectoryAt(posix::ParentOf(path_));
 }

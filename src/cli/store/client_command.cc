@@ -124,7 +124,7 @@ void ClientContext::Print(const std::string& text) const {
 }
 
 int ClientContext::PrintResult(const JsonObject& json, const std::string& text) const {
-  Print(is_json ? JsonLine(json) : text);
+  Print(FormatResult(json, text));
   return kOk;
 }
 

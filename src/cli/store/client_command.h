@@ -52,7 +52,11 @@ struct ClientContext {
   void Warn(const std::string& text) const;
   // Writes to standard output.
   void Print(const std::string& text) const;
-  // Prints `json` with --json and `text` otherwise. Returns kOk.
+  // Returns `json` with --json and `text` otherwise.
+  std::string FormatResult(const JsonObject& json, const std::string& text) const {
+    return is_json ? JsonLine(json) : text;
+  }
+  // Prints that, and returns kOk.
   int PrintResult(const JsonObject& json, const std::string& text) const;
   // Encode output and decode arguments in the selected notation.
   std::string Encode(std::string_view bytes) const { return Write(notation, bytes); }
