@@ -52,22 +52,25 @@ def test_a_refused_table_writes_nothing():
         "other,n\n,1\ntext,\n")
 
 
-def test_a_dump_of_the_whole_cluster_does_not_leave_out_etcds_keys(cluster):
+def test_a_dump_of_the_whole_cluster_warns_of_etcds_keys(cluster):
     run("put", "greeting", "hello", *cluster)
     whole = run("dump", *cluster)
     assert whole.stderr == ""
     run("put", "--etcd", "/app/password", "secret", *cluster)
-    for words in (("all.jsonl",), ("--json",), ("--prefix", "")):
-        done = run("dump", *words, *cluster, exit_code=2)
+    for words in (("all.jsonl",), ("--json",), ("--prefix", ""), ("--prefix", "/app/")):
+        done = run("dump", "--strict", *words, *cluster, exit_code=2)
         assert "--etcd" in done.stderr and "--no-etcd" in done.stderr and done.stdout == ""
     assert os.listdir() == []
-    for words in (("--no-etcd",), ("--prefix", "g")):
+    for words in ((), ("--json",)):
+        done = run("dump", *words, *cluster)
+        assert done.stdout == whole.stdout and "warning" in done.stderr and "--no-etcd" in done.stderr
+    for words in (("--no-etcd", "--strict"), ("--prefix", "g"), ("--prefix", "g", "--strict")):
         done = run("dump", *words, *cluster)
         assert (done.stdout, done.stderr) == (whole.stdout, "")
     patient = (*cluster, "--timeout", "60")  # Otherwise the hint waits only briefly.
     assert "pass --etcd" in run("dump", "--prefix", "/app/", *patient).stderr
-    done = run("dump", "--etcd", *patient)
-    assert "/app/password" in done.stdout and "omit --etcd" in done.stderr
+    done = run("dump", "--etcd", "--strict", *patient)
+    assert "/app/password" in done.stdout and "omit --etcd in a second dump" in done.stderr
 
 
 def test_etcds_keys_count_also_on_a_node_that_does_not_serve_them():
@@ -76,5 +79,5 @@ def test_etcds_keys_count_also_on_a_node_that_does_not_serve_them():
         node.stop()
         node.serve({"tick": "10ms"})
         node.await_ready()
-        done = run("dump", "--endpoints", node.addresses["client"], exit_code=2)
+        done = run("dump", "--endpoints", node.addresses["client"])
     assert "--no-etcd" in done.stderr

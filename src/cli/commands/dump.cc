@@ -13,6 +13,7 @@
 #include "cli/common/prefix_end.h"
 #include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
+#include "cli/common/strict_flag.h"
 #include "cli/store/store_command.h"
 #include "cli/store/stores.h"
 #include "cli/transfer/directory_dump.h"
@@ -48,7 +49,7 @@ struct DumpFlags {
         .Excludes({"--start", "--end"});
     command.Bind("--no-keyspaces", omits_keyspaces, "Dump only the keys outside of keyspaces")
         .Excludes({"--keyspace"});
-    command.Bind("--no-etcd", omits_etcd, "Dump firn.v1 although etcd's API has keys too")
+    command.Bind("--no-etcd", omits_etcd, "Dump firn.v1 without a warning about etcd's keys")
         .Excludes({"--etcd", "--etcd-endpoint", "--data"});
     command.Bind("--no-expiry", options.drops_expiry, "Omit expiry times and leases");
     DeclareLayouts(command);
@@ -168,7 +169,7 @@ Outcome DumpCluster(Store& store, const KeySpan& keys, bool drops_leases,
 }
 
 // Unlike a hint, this waits for the answer as long as for any other request.
-Reply<bool> HasEtcdKeys(const ClientContext& context) {
+Reply<bool> HasEtcdKeys(const ClientContext& context, const KeySpan& keys) {
   FIRN_TRY_ASSIGN(const auto status, context.Call(v1::GetStatusRequest()));
   if (status.etcd_urls().empty()) {  // Another member may serve them, or this one did.
     v1::GetSpaceUsageRequest request;
@@ -181,7 +182,7 @@ Reply<bool> HasEtcdKeys(const ClientContext& context) {
   FIRN_TRY_ASSIGN(auto connection, EtcdConnection::Discover(context, context.client_options));
   bool has_keys = false;
   FIRN_TRY(NewEtcdStore(std::move(connection))
-               ->Scan({.limit = 1, .keys_only = true},
+               ->Scan({.keys = keys, .limit = 1, .keys_only = true},
                       [&](const StoreEntry&) { return has_keys = true; }));
   return has_keys;
 }
@@ -212,8 +213,9 @@ class ObservedSink final : public transfer::RecordSink {
 
 class DumpJob {
  public:
-  DumpJob(const StoreCommand& command, const DumpFlags& flags, const ClientContext& context)
-      : command_(command), flags_(flags), context_(context) {}
+  DumpJob(const StoreCommand& command, const DumpFlags& flags, const StrictFlag& strict,
+          const ClientContext& context)
+      : command_(command), flags_(flags), strict_(strict), context_(context) {}
 
   int Run() {
     const int exit_code = context_.Report(Dump());
@@ -246,7 +248,8 @@ class DumpJob {
     return Write(*store, keys, options);
   }
 
-  // Only a dump of the whole cluster claims to hold every key.
+  // Only a dump of the whole cluster claims to hold every key, so a range gets just a hint.
+  // With --etcd, the user has chosen an API, and there is no doubt.
   Outcome CheckOtherApi(Store& store, const KeySpan& keys) const {
     if (store.kind() == StoreKind::kDirectory || flags_.omits_etcd) {
       return kOk;
@@ -254,18 +257,22 @@ class DumpJob {
     // If the cluster is down, only this request waits for it.
     FIRN_TRY(store.Scan({.keys = keys, .limit = 1, .keys_only = true},
                         [](const StoreEntry&) { return false; }));
-    if (store.kind() == StoreKind::kEtcd || !keys.start.empty() || !keys.end.empty()) {
-      command_.PointToOtherApi(context_, keys);
+    const bool is_range = !keys.start.empty() || !keys.end.empty();
+    if (store.kind() == StoreKind::kEtcd || (is_range && !strict_.is_set())) {
+      command_.PointToOtherApi(context_, keys, " in a second dump, if you need both APIs");
       return kOk;
     }
-    const Reply<bool> has_keys = HasEtcdKeys(context_);
+    const Reply<bool> has_keys = HasEtcdKeys(context_, keys);
     if (!has_keys) {
-      context_.Warn("cannot tell whether etcd's API has keys, which only --etcd dumps: " +
-                    has_keys.error().context + "; --no-etcd skips this check");
+      FIRN_TRY(
+          strict_.WarnOrStop("cannot tell whether etcd's API has keys, which only --etcd dumps: " +
+                                 has_keys.error().context + "; --no-etcd skips this check",
+                             context_.streams.err));
     } else if (*has_keys) {
-      return transfer::BadInput(
-          "etcd's API has keys, which a dump of firn.v1 would leave out: dump them with --etcd, "
-          "and those of firn.v1 with --no-etcd");
+      FIRN_TRY(strict_.WarnOrStop(
+          "etcd's API has keys, which a dump of firn.v1 leaves out: dump them with --etcd, "
+          "and those of firn.v1 with --no-etcd",
+          context_.streams.err));
     }
     return kOk;
   }
@@ -330,6 +337,7 @@ class DumpJob {
 
   const StoreCommand& command_;
   const DumpFlags& flags_;
+  const StrictFlag& strict_;
   const ClientContext& context_;
   std::optional<CommandOutput> output_;
 };
@@ -345,8 +353,9 @@ void AddDumpCommand(const ClientRoot& root) {
   }
   auto& flags = command.New<DumpFlags>();
   flags.Declare(command);
-  command.Run([command, &flags](const ClientContext& context) -> Outcome {
-    return DumpJob(command, flags, context).Run();
+  const StrictFlag strict(command);
+  command.Run([command, &flags, strict](const ClientContext& context) -> Outcome {
+    return DumpJob(command, flags, strict, context).Run();
   });
 }
 

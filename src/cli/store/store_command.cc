@@ -62,7 +62,8 @@ Outcome StoreCommand::WithStore(const ClientContext& context,
 }
 
 // The requests carry the caller's credentials, so they reveal nothing that it may not read.
-void StoreCommand::PointToOtherApi(const ClientContext& context, const KeySpan& keys) const {
+void StoreCommand::PointToOtherApi(const ClientContext& context, const KeySpan& keys,
+                                   const std::string& purpose) const {
   if (kind() == StoreKind::kDirectory || Has("--etcd-endpoint") || context.is_json) {
     return;
   }
@@ -80,8 +81,8 @@ void StoreCommand::PointToOtherApi(const ClientContext& context, const KeySpan& 
   }
   const std::string what = keys.end == keys.start + '\0' ? "this key" : "keys in this range";
   static_cast<void>(other->Scan({.keys = keys, .limit = 1, .keys_only = true}, [&](const auto&) {
-    context.Warn(kind() == StoreKind::kEtcd ? "firn.v1 has " + what + ": omit --etcd"
-                                            : "etcd's API has " + what + ": pass --etcd");
+    context.Warn(kind() == StoreKind::kEtcd ? "firn.v1 has " + what + ": omit --etcd" + purpose
+                                            : "etcd's API has " + what + ": pass --etcd" + purpose);
     return false;
   }));
 }

@@ -37,8 +37,9 @@ class StoreCommand : public DirectoryCommand {
   Outcome WithStore(const ClientContext& context,
                     const std::function<Outcome(Store&)>& action) const;
   // For a command that may have missed its keys: warns if the cluster's other API has keys in this
-  // span.
-  void PointToOtherApi(const ClientContext& context, const KeySpan& keys) const;
+  // span. `purpose` ends the advice.
+  void PointToOtherApi(const ClientContext& context, const KeySpan& keys,
+                       const std::string& purpose = "") const;
 };
 
 }  // namespace firn::cli
