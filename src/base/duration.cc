@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "base/duration.h"
 
+#include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstddef>
+#include <limits>
 #include <locale>
 #include <sstream>
 #include <system_error>
+
+#include "base/text/time_scanner.h"
 
 namespace firn {
 namespace {
@@ -13,96 +18,113 @@ namespace {
 struct TimeUnit {
   std::string_view name;
   double milliseconds;
+  std::array<std::string_view, 2> words{};  // Each may have a plural.
 
   // 0 for the units below a millisecond.
   std::uint64_t whole_milliseconds() const { return static_cast<std::uint64_t>(milliseconds); }
+  bool counts_days() const { return milliseconds >= 86'400e3; }
 };
 
 // Largest first.
-constexpr TimeUnit kTimeUnits[] = {{"h", 3600e3}, {"m", 60e3},  {"s", 1e3},  {"ms", 1},
-                                   {"us", 1e-3},  {"µs", 1e-3}, {"ns", 1e-6}};
+constexpr TimeUnit kTimeUnits[] = {{"w", 604'800e3, {"week"}},
+                                   {"d", 86'400e3, {"day"}},
+                                   {"h", 3600e3, {"hr", "hour"}},
+                                   {"m", 60e3, {"min", "minute"}},
+                                   {"s", 1e3, {"sec", "second"}},
+                                   {"ms", 1},
+                                   {"us", 1e-3},
+                                   {"µs", 1e-3},
+                                   {"ns", 1e-6}};
 
-// Removes a whole number from the start of `text`.
-std::optional<std::uint64_t> TakeCount(std::string_view& text) {
-  std::uint64_t count = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-  return error == std::errc() ? std::optional(count) : std::nullopt;
-}
-
-// Removes a number that consists of `characters` from the start of `text`. Uses a stream, because
-// std::from_chars reads doubles only from macOS 26 on.
-std::optional<double> TakeReal(std::string_view& text, std::string_view characters) {
-  const std::string_view digits = text.substr(0, text.find_first_not_of(characters));
-  text.remove_prefix(digits.size());
-  std::istringstream stream{std::string(digits)};
-  stream.imbue(std::locale::classic());
-  double real = 0;
-  const bool is_valid = !digits.starts_with('+') && stream >> real && stream.eof();
-  return is_valid ? std::optional(real) : std::nullopt;
-}
-
-// Removes a unit from the start of `text`. Returns null if there is none.
-const TimeUnit* TakeTimeUnit(std::string_view& text) {
-  const TimeUnit* found = nullptr;
-  for (const TimeUnit& unit : kTimeUnits) {  // The last match wins, so "ms" is not minutes.
-    found = text.starts_with(unit.name) ? &unit : found;
+// Returns null for an unknown unit.
+const TimeUnit* FindTimeUnit(std::string_view name, bool is_go) {
+  const std::string_view singular = name.substr(0, name.size() - (name.ends_with('s') ? 1 : 0));
+  for (const TimeUnit& unit : kTimeUnits) {
+    const bool is_word = !singular.empty() && std::ranges::count(unit.words, singular) > 0;
+    if (is_go ? name == unit.name && !unit.counts_days() : name == unit.name || is_word) {
+      return &unit;
+    }
   }
-  text.remove_prefix(found == nullptr ? 0 : found->name.size());
-  return found;
+  return nullptr;
 }
 
-// Uses integers, because a double cannot hold every count of milliseconds.
-std::optional<std::chrono::milliseconds> ParseOneUnit(std::string_view text,
-                                                      std::chrono::milliseconds max) {
-  const auto amount = TakeCount(text);
-  const TimeUnit* unit = TakeTimeUnit(text);
-  const std::uint64_t factor = unit == nullptr ? 0 : unit->whole_milliseconds();
-  if (!amount || factor == 0 || !text.empty() ||
-      *amount > static_cast<std::uint64_t>(max.count()) / factor) {
-    return std::nullopt;
+// Sums whole numbers as integers, because a double cannot hold every count of milliseconds.
+class DurationSum {
+ public:
+  explicit DurationSum(std::chrono::milliseconds max)
+      : max_(static_cast<std::uint64_t>(max.count())) {}
+
+  // Returns false if the number is malformed, negative or too large.
+  bool AddTerm(std::string_view number, const TimeUnit& unit) {
+    const std::uint64_t factor = unit.whole_milliseconds();
+    std::uint64_t count = 0;
+    const auto [end, error] = std::from_chars(number.data(), number.data() + number.size(), count);
+    if (factor != 0 && error == std::errc() && end == number.data() + number.size()) {
+      const bool fits = count <= (max_ - whole_) / factor;
+      whole_ += fits ? count * factor : 0;
+      return fits;
+    }
+    // std::from_chars reads doubles only from macOS 26 on.
+    std::istringstream stream{std::string(number)};
+    stream.imbue(std::locale::classic());
+    double real = 0;
+    const bool is_valid = !number.starts_with('+') && stream >> real && stream.eof() && real >= 0;
+    rest_ += real * unit.milliseconds;
+    return is_valid;
   }
-  return std::chrono::milliseconds(static_cast<std::int64_t>(*amount * factor));
-}
 
-// This and the next function return milliseconds.
-std::optional<double> SumGoTerms(std::string_view text) {
-  double total = 0;
-  for (std::string_view rest = text == "0" ? std::string_view() : text; !rest.empty();) {
-    const auto amount = TakeReal(rest, "-.0123456789");
-    const TimeUnit* unit = TakeTimeUnit(rest);
-    if (!amount || *amount < 0 || unit == nullptr) {
+  std::optional<std::chrono::milliseconds> Total(bool may_round_to_zero) const {
+    // In binary, 1.001 * 1000 is slightly less than 1001.
+    double rest = rest_ * (1 + 2 * std::numeric_limits<double>::epsilon());
+    if (!may_round_to_zero && whole_ == 0 && rest > 0) {
+      rest = std::max(rest, 1.0);
+    }
+    if (rest >= 0x1p63 || static_cast<std::uint64_t>(rest) > max_ - whole_) {
       return std::nullopt;
     }
-    total += *amount * unit->milliseconds;
+    return std::chrono::milliseconds(static_cast<std::int64_t>(whole_) +
+                                     static_cast<std::int64_t>(rest));
   }
-  return total;
-}
 
-std::optional<double> ScaleSeconds(std::string_view text) {
-  const auto seconds = TakeReal(text, "+-.0123456789Ee");
-  return seconds && text.empty() ? std::optional(*seconds * 1000) : std::nullopt;
-}
+ private:
+  const std::uint64_t max_;
+  std::uint64_t whole_ = 0;
+  double rest_ = 0;
+};
 
 }  // namespace
 
 std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text, DurationSyntax syntax,
                                                        std::chrono::milliseconds max) {
-  if (syntax == DurationSyntax::kOneUnit) {
-    return ParseOneUnit(text, max);
+  const bool is_go = syntax == DurationSyntax::kGo;
+  if (is_go && (text.empty() || text == "0")) {
+    return std::chrono::milliseconds(0);
   }
-  const auto total = syntax == DurationSyntax::kGo ? SumGoTerms(text) : ScaleSeconds(text);
-  if (total && *total >= 0 && *total < static_cast<double>(max.count()) + 1) {
-    return std::chrono::milliseconds(static_cast<std::int64_t>(*total));
-  }
-  return std::nullopt;
+  const std::string_view digits = is_go ? "-.0123456789" : "+-.0123456789Ee";
+  const std::string_view blanks = is_go ? "" : " ";
+  text::TimeScanner in(text);
+  DurationSum sum(max);
+  bool allows_days = true;
+  do {
+    const std::string_view number = in.TakeAll(digits);
+    in.TakeAll(blanks);
+    const bool is_seconds = syntax == DurationSyntax::kSeconds && number == text;
+    const TimeUnit* unit =
+        FindTimeUnit(is_seconds ? "s" : in.TakeAll("abcdefghijklmnopqrstuvwxyzµ"), is_go);
+    in.TakeAll(blanks);
+    if (unit == nullptr || (unit->counts_days() && !allows_days) || !sum.AddTerm(number, *unit)) {
+      return std::nullopt;
+    }
+    allows_days = unit->counts_days() || syntax == DurationSyntax::kAnyOrder;
+  } while (!in.is_complete());
+  return sum.Total(/*may_round_to_zero=*/is_go);
 }
 
 std::string FormatDuration(std::chrono::milliseconds duration) {
   const auto count = static_cast<std::uint64_t>(duration.count());
   for (const TimeUnit& unit : kTimeUnits) {
     const std::uint64_t factor = unit.whole_milliseconds();
-    if (factor != 0 && count >= factor && count % factor == 0) {
+    if (factor != 0 && !unit.counts_days() && count >= factor && count % factor == 0) {
       return std::to_string(count / factor) + std::string(unit.name);
     }
   }

@@ -11,19 +11,26 @@
 
 namespace firn {
 
+// A duration is a sum of terms, each a number and a unit: "250ms", "1.5h", "1h30m", "2 days 3h".
+// Weeks and days stand before the smaller units.
 enum class DurationSyntax : std::uint8_t {
-  kOneUnit,  // A whole number of ms, s, m or h: "250ms".
-  kGo,       // Any number of terms, with fractions, also in ns or us: "1h30m", "1.5s", "0".
-  kSeconds,  // A number without a unit: "2.5".
+  kStandard,
+  kSeconds,   // Also a number without a unit: "2.5".
+  kAnyOrder,  // Also days after smaller units, which released commands accept in an age.
+  kGo,        // What etcd accepts: no spaces, words, days or weeks, but also "0".
 };
 
-// Rounds down to milliseconds. Returns nullopt if the text is malformed, negative or above `max`;
-// the caller knows what to advise.
+// Completes "'x' is not ".
+inline constexpr const char* kDurationAdvice =
+    "a duration: use a value like 250ms, 10s, 5m, 1h30m or 7d";
+
+// Rounds down to milliseconds, but only kGo rounds to 0, which often disables a feature. Returns
+// nullopt if the text is malformed, negative or above `max`.
 std::optional<std::chrono::milliseconds> ParseDuration(
-    std::string_view text, DurationSyntax syntax,
+    std::string_view text, DurationSyntax syntax = DurationSyntax::kStandard,
     std::chrono::milliseconds max = std::chrono::milliseconds::max());
 
-// Writes kOneUnit with the largest unit that is exact. The duration must not be negative.
+// Writes one term, in the largest exact unit up to hours. The duration must not be negative.
 std::string FormatDuration(std::chrono::milliseconds duration);
 
 }  // namespace firn

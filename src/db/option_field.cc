@@ -6,6 +6,8 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/duration.h"
+
 namespace firn {
 namespace {
 
@@ -50,6 +52,10 @@ bool OptionField::Set(const OptionValue& value) const {
     return SetReal(*number);
   }
   if (const auto* text = std::get_if<std::string>(&value)) {
+    if (type_ == OptionType::kDuration) {
+      const auto duration = ParseDuration(*text);
+      return duration && StoreIf(true, *duration);
+    }
     const auto index = std::ranges::find(enumerators_, *text) - enumerators_.begin();
     return type_ == OptionType::kEnum ? SetUnsigned(static_cast<std::uint64_t>(index))
                                       : StoreIf(type_ == OptionType::kString, value);

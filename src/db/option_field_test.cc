@@ -57,6 +57,11 @@ TEST(OptionField, DurationsRoundUp) {
   EXPECT_TRUE(After<std::chrono::seconds>(1ms) == 1s);
 }
 
+TEST(OptionField, ADurationMayBeTextWithAUnit) {
+  EXPECT_TRUE(After<std::chrono::seconds>("1d12h"s) == 36h);
+  EXPECT_FALSE(After<std::chrono::seconds>("90"s) || After<std::chrono::seconds>(""s));
+}
+
 TEST(OptionField, AnEnumerationNeedsOnlyItsNames) {
   EXPECT_TRUE(After<Shape>("square"s) == Shape::kSquare);
   EXPECT_TRUE(After<Shape>(std::uint64_t{1}) == Shape::kSquare);

@@ -51,6 +51,18 @@ def test_unknown_command_suggests_a_similar_one():
         assert f"did you mean '{meant}'" in try_run(other, "a").stderr
 
 
+def test_flags_and_settings_share_one_grammar_for_durations(directory: str) -> None:
+    for text, shown in (("1h30m", "90m"), ("0.5d", "12h"), ("2 minutes", "2m"), ("1 month", None)):
+        for words in ("put k v --create --ttl", "flush --keep-changes", "get k --stale", "get k --timeout"):
+            done = try_run(*words.split(), text, "--data", directory)
+            assert done.returncode == 0 if shown else "1h30m or 7d" in done.stderr, (words, done.stderr)
+        for name in ("archive-retention", "etcd-retention", "drain"):
+            done = try_run("config", "show", "--etcd-listen", "127.0.0.1:0", "--archive",
+                           f"file://{directory}/archive", f"--{name}", text)
+            assert re.search(rf"{name}\W+{shown}", done.stdout) if shown else "1h30m or 7d" in done.stderr
+    assert "Value 60 not in range" in try_run("top", "--interval", "1m").stderr
+
+
 def test_every_command_has_help_with_an_example():
     for arguments in ([], ["node"], ["inspect"], ["inspect", "wal"], ["verify"], ["repair"],
                       ["recover"], ["cert"], ["cert", "dev"]):

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/list_items.h"
+#include "base/duration.h"
 #include "base/saved_text.h"
 #include "base/text/ascii.h"
 #include "base/text/time_scanner.h"
@@ -39,38 +39,11 @@ std::string NormalizeTime(std::string_view saved) {
   return text::LowerCase(text::Trim(text, " \r\n'\""));
 }
 
-// Returns 0 for an unknown unit.
-std::int64_t SecondsPer(std::string_view unit) {
-  constexpr std::pair<std::string_view, std::int64_t> kUnits[] = {{"s,sec,secs,second,seconds", 1},
-                                                                  {"m,min,mins,minute,minutes", 60},
-                                                                  {"h,hr,hrs,hour,hours", 3'600},
-                                                                  {"d,day,days", 86'400},
-                                                                  {"w,week,weeks", 604'800}};
-  for (const auto& [names, seconds] : kUnits) {
-    if (const auto items = ListItems(names); std::ranges::count(items, unit) > 0) {
-      return seconds;
-    }
-  }
-  return 0;
-}
-
 std::optional<milliseconds> ReadAge(std::string_view text) {
-  constexpr int kTermsMax = 5;
-  TimeScanner in(text.ends_with("ago") ? text.substr(0, text.size() - 3) : text);
-  in.Skip("-");
-  milliseconds age{0};
-  int terms = 0;
-  do {
-    const std::int64_t whole = in.TakeNumber(1, 7);
-    in.Require(!in.Skip(","));  // It may separate thousands.
-    const std::int64_t thousandths = whole * 1000 + in.TakeFraction();
-    in.Skip(" ");
-    const std::int64_t unit = SecondsPer(in.TakeAll("abcdefghijklmnopqrstuvwxyz"));
-    in.Require(unit != 0);
-    in.Skip(" ");
-    age += milliseconds(thousandths * unit);
-  } while (in.digits_ahead() > 0 && ++terms < kTermsMax);
-  return in.is_complete() ? std::optional(age) : std::nullopt;
+  constexpr milliseconds kAgeMax{9'000'000'000'000'000};  // Fits in 64 bits as microseconds.
+  text.remove_suffix(text.ends_with("ago") ? 3 : 0);
+  text.remove_prefix(text.starts_with('-') ? 1 : 0);
+  return ParseDuration(text, DurationSyntax::kAnyOrder, kAgeMax);
 }
 
 std::chrono::seconds LocalOffsetAt(ArchiveTime time) {

@@ -37,6 +37,8 @@ TEST(TimeText, ReadsOneMomentInManySpellings) {
                            "-90m",
                            "1 hour 30 Minutes ago",
                            "5400s ago",
+                           "5400000ms ago",
+                           "90m 0d ago",
                            " '90m ago'\r\n",
                            "\xef\xbb\xbf"
                            "11:30",

@@ -490,6 +490,7 @@ Ctrl-C stops all nodes.)");
   const auto& script = command.Option("--script", "Fault injection steps, separated by semicolons");
   const double& seconds =
       command.Option<double>("--seconds", "Duration [until the script ends or you quit]");
+  command.argument("--seconds").Duration();
   command.Run([&]() -> Result<int> {
     const auto steps = seconds >= 0
                            ? ParseDemoScript(script, nodes)

@@ -392,6 +392,7 @@ void AddTopCommand(const ClientRoot& root) {
       .Check(OneOf({"client", "user", "prefix", "method"}));
   const double& interval = command.Option<double>("--interval", "Seconds to measure for each table",
                                                   2, InRange(0.1, 30.0));
+  command.argument("--interval").Duration();
   const std::uint64_t& count =
       UnsignedOption(command, "--count",
                      "Number of refreshes, where 0 is no limit [0 on a terminal, otherwise 1]");

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/duration.h"
 #include "base/edit_distance.h"
 #include "cli/common/error_report.h"
 
@@ -245,6 +246,20 @@ Argument Argument::Excludes(std::initializer_list<const char*> names) const {
 
 Argument Argument::CommaSeparated() const {
   option_->delimiter(',');
+  return *this;
+}
+
+Argument Argument::Duration(std::chrono::milliseconds unit) const {
+  const auto to_number = [unit](std::string& text) -> std::string {
+    if (const auto duration = ParseDuration(text)) {
+      text = (*duration % unit).count() == 0
+                 ? std::to_string(*duration / unit)
+                 : std::to_string(std::chrono::duration<double>(*duration) / unit);
+    }
+    const bool is_number = text.empty() || CLI::Number(text).empty();
+    return is_number ? "" : "'" + text + "' is not " + kDurationAdvice;
+  };
+  option_->transform(CLI::Validator(to_number, ""))->type_name("TIME");
   return *this;
 }
 

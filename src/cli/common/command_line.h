@@ -9,6 +9,7 @@
 //   verify.Run([&] { return Verify(directory); });
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
@@ -54,6 +55,8 @@ class Argument {
   // The others must have been declared.
   Argument Excludes(std::initializer_list<const char*> names) const;
   Argument CommaSeparated() const;
+  // The option counts `unit`s, and also accepts a duration such as "1h30m".
+  Argument Duration(std::chrono::milliseconds unit = std::chrono::seconds(1)) const;
   // The option may be given without a value, which then is `value`.
   Argument ImplicitValue(const std::string& value) const;
 

@@ -9,13 +9,8 @@ namespace firn::cli {
 
 Result<std::chrono::seconds> ParseLifetime(const std::string& flag, std::string_view text) {
   constexpr std::chrono::hours kLifetimeMax{100 * 365 * 24};
-  constexpr int kSecondsPerDay = 86'400;
-  const bool is_days = text.ends_with('d');
-  const int factor = is_days ? kSecondsPerDay : 1;
-  std::optional<std::chrono::milliseconds> parsed =
-      ParseDuration(text.substr(0, text.size() - (is_days ? 1 : 0)), DurationSyntax::kSeconds,
-                    std::chrono::milliseconds(kLifetimeMax) / factor);
-  parsed = parsed ? *parsed * factor : ParseDuration(text, DurationSyntax::kGo, kLifetimeMax);
+  const std::optional<std::chrono::milliseconds> parsed =
+      ParseDuration(text.empty() ? "0" : text, DurationSyntax::kSeconds, kLifetimeMax);
   if (!parsed || (*parsed % std::chrono::seconds(1)).count() != 0) {
     return Error{ErrorCode::kInvalidArgument,
                  flag + " is '" + std::string(text) +

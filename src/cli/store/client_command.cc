@@ -137,8 +137,10 @@ void ConnectionFlags::Declare(const Command& command) {
   add("--endpoints", "FIRN_ENDPOINTS", endpoints_, "Comma-separated host:port of any nodes")
       .ShowDefault();
   command.Bind("--node", node_, "Send requests only to this node (host:port)");
-  command.Bind("--timeout", timeout_seconds_,
-               "Timeout in seconds, including retries [10, or 1 if no node is reachable]");
+  command
+      .Bind("--timeout", timeout_seconds_,
+            "Timeout in seconds, including retries [10, or 1 if no node is reachable]")
+      .Duration();
   client::TlsOptions& tls = options_.tls;
   command.Bind("--tls", tls.is_on, "Use TLS with the system's trust store");
   add("--tls-ca", "FIRN_CLIENT_TLS_CA", tls.authorities, "Use TLS with this CA bundle (PEM)");

@@ -78,7 +78,9 @@ class TtlFlag {
 class StaleFlag {
  public:
   explicit StaleFlag(const Command& command)
-      : command_(command), age_ms_(UnsignedOption(command, "--stale", kStaleHelp)) {}
+      : command_(command), age_ms_(UnsignedOption(command, "--stale", kStaleHelp)) {
+    command.argument("--stale").Duration(std::chrono::milliseconds(1));
+  }
   Staleness Read() const { return command_.Has("--stale") ? Staleness(age_ms_) : std::nullopt; }
 
  private:

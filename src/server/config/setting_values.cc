@@ -39,10 +39,10 @@ Result<std::size_t> ParseBytes(std::string_view text) {
 }
 
 Result<std::chrono::milliseconds> ParseTime(std::string_view text) {
-  if (const auto duration = ParseDuration(text, DurationSyntax::kOneUnit)) {
+  if (const auto duration = ParseDuration(text)) {
     return *duration;
   }
-  return InvalidInput(text, "a duration: use a value like 250ms, 10s, 5m or 1h");
+  return InvalidInput(text, kDurationAdvice);
 }
 
 Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max) {

@@ -94,15 +94,6 @@ Result<std::string> ParseOptionalUrl(std::string_view text) {
   return std::string(text);
 }
 
-Result<std::chrono::milliseconds> ParsePeriod(std::string_view text) {
-  constexpr std::uint64_t kDaysMax = 36'500;
-  if (!text.ends_with('d')) {
-    return ParseTime(text);
-  }
-  FIRN_TRY_ASSIGN(const std::uint64_t days, ParseCount(text.substr(0, text.size() - 1), kDaysMax));
-  return std::chrono::milliseconds(std::chrono::days(days));
-}
-
 std::string FormatPeriod(std::chrono::milliseconds period) {
   const auto days = std::chrono::floor<std::chrono::days>(period);
   return days == period ? std::to_string(days.count()) + "d" : FormatDuration(period);
@@ -132,7 +123,7 @@ constexpr ValueType<std::string> kNameList{"NAME,…", ParseText, FormatText};
 constexpr ValueType<std::string> kMetricsUrls{"URL,…", ParseMetricsUrls, FormatText};
 constexpr ValueType<std::size_t> kBytes{"BYTES", ParseBytes, text::ExactSize};
 constexpr ValueType<std::chrono::milliseconds> kDuration{"TIME", ParseTime, FormatDuration};
-constexpr ValueType<std::chrono::milliseconds> kPeriod{"TIME", ParsePeriod, FormatPeriod};
+constexpr ValueType<std::chrono::milliseconds> kPeriod{"TIME", ParseTime, FormatPeriod};
 constexpr ValueType<std::string> kStoreUrl{"URL", ParseOptionalUrl, FormatText};
 constexpr ValueType<EtcdRetention> kRetention{"AMOUNT", ParseRetention, FormatRetention};
 constexpr ValueType<bool> kSwitch{"", ParseBoolean, FormatBoolean};
