@@ -25,6 +25,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/key_presses.h"
 #include "cli/common/path_kind.h"
+#include "cli/common/terminal_size.h"
 #include "cli/common/text_table.h"
 #include "env/posix_descriptor.h"
 
@@ -87,25 +88,31 @@ class DemoTerminal {
  public:
   bool draws() const { return draws_; }
 
-  // Replaces the previous panel.
-  void Draw(const std::string& panel) {
-    if (drawn_lines_ > 0) {
-      std::printf("\x1b[%dA\x1b[J", drawn_lines_);
-    }
-    std::fwrite(panel.data(), 1, panel.size(), stdout);
-    std::fflush(stdout);
-    drawn_lines_ = static_cast<int>(std::count(panel.begin(), panel.end(), '\n'));
+  // Replaces the previous panel. A short terminal omits the table, to keep the last events in view.
+  void Draw(const std::string& table, const std::string& status) {
+    constexpr std::size_t kEventRows = 3;
+    const TerminalSize size = TerminalSize::Of(stdout);
+    const std::string whole = "\n" + table + "\n" + status;
+    const std::string panel =
+        size.Fit(size.RowsOf(whole) + kEventRows < size.rows ? whole : status);
+    ReplacePanel(panel);
+    drawn_rows_ = size.RowsOf(panel);
   }
 
   // Prints a permanent line.
-  void Print(const std::string& line) {
-    Draw(line + "\n");
-    drawn_lines_ = 0;
-  }
+  void Print(const std::string& line) { ReplacePanel(line + "\n"); }
 
  private:
+  void ReplacePanel(const std::string& text) {
+    if (drawn_rows_ > 0) {
+      std::printf("\x1b[%zuA\x1b[J", std::exchange(drawn_rows_, 0));
+    }
+    std::fwrite(text.data(), 1, text.size(), stdout);
+    std::fflush(stdout);
+  }
+
   bool draws_ = ::isatty(STDOUT_FILENO) != 0;
-  int drawn_lines_ = 0;
+  std::size_t drawn_rows_ = 0;
 };
 
 // A `firn serve` process with its own directory. It keeps its client address and its page
@@ -295,10 +302,6 @@ class Demo {
     FIRN_TRY_ASSIGN(load_, DemoLoad::Make(endpoints, writers));
     terminal_.Print("the live page: http://" + nodes_.back().page + "/");
     terminal_.Print("from another terminal: firn status --endpoints " + joined);
-    if (script_.empty() && terminal_.draws()) {
-      terminal_.Print("press 1 to " + std::to_string(nodes_.size()) +
-                      " to kill a node, p to pause the leader, r to restart all, q to quit");
-    }
     load_->Start();
     return {};
   }
@@ -406,9 +409,9 @@ class Demo {
           (totals.acknowledged - std::exchange(reported_writes_, totals.acknowledged)) * 1000 /
           static_cast<std::uint64_t>(window.count());
     }
-    const std::string summary =
-        Seconds(Elapsed()) + "  " + Describe(totals) + ", " +
-        (has_quorum_ ? std::to_string(writes_per_second_) + " writes/s" : "no quorum");
+    const std::string time = Seconds(Elapsed()) + "  ";
+    const std::string rate =
+        has_quorum_ ? std::to_string(writes_per_second_) + " writes/s" : "no quorum";
     if (terminal_.draws()) {
       std::vector<TextRow> rows{{"NODE", "ADDRESS", "PAGE", "STATE", "TERM", "APPLIED"}};
       for (const DemoNode& node : nodes_) {
@@ -416,9 +419,13 @@ class Demo {
                         node.Role(), node.status ? std::to_string(node.status->term()) : "",
                         node.status ? std::to_string(node.status->applied_index()) : ""});
       }
-      terminal_.Draw("\n" + TextTable(rows) + "\n" + summary + "\n");
+      const std::string keys =
+          "press 1 to " + std::to_string(nodes_.size()) +
+          " to kill a node, p to pause the leader, r to restart all, q to quit\n";
+      terminal_.Draw(TextTable(rows),
+                     time + rate + "\n" + Describe(totals) + "\n" + (script_.empty() ? keys : ""));
     } else if (is_due) {
-      terminal_.Print(summary);
+      terminal_.Print(time + Describe(totals) + ", " + rate);
     }
   }
 

@@ -22,6 +22,7 @@
 #include "cli/commands/usage_output.h"
 #include "cli/common/json_output.h"
 #include "cli/common/key_presses.h"
+#include "cli/common/terminal_size.h"
 #include "cli/store/client_command.h"
 #include "env/thread_scheduler.h"
 
@@ -260,6 +261,19 @@ std::string LoadText(const ClientContext& context, const std::vector<WatchedMemb
   return text + FigureTable(std::move(rows));
 }
 
+// Shortens all tables alike, so that the total and the heaviest rows of each stay in view.
+std::string LoadScreen(const ClientContext& context, const std::vector<WatchedMember>& members,
+                       LoadView view) {
+  const TerminalSize size = TerminalSize::Of(context.streams.out);
+  std::string text = LoadText(context, members, view);
+  while (size.RowsOf(text) >= size.rows && view.limit > 1) {
+    view.limit =
+        static_cast<decltype(view.limit)>(std::min<std::size_t>(view.limit - 1, size.rows));
+    text = LoadText(context, members, view);
+  }
+  return size.Fit(text);
+}
+
 JsonObject WithRates(JsonObject json, const LoadRates& rates) {
   const auto rounded = [](double rate) { return std::round(100 * rate) / 100; };
   json.Add("requests_per_second", rounded(rates.requests));
@@ -362,8 +376,11 @@ Outcome WatchLoad(const ClientContext& context, const LoadView& view, const Refr
       context.Print(JsonLine(LoadJson(context, members, view)));
     } else {
       const char* separator = shown == 0 ? "" : "\n";
-      context.Print((refreshes.clears_screen ? "\x1b[H\x1b[2J" : separator) +
-                    LoadText(context, members, view));
+      // The last table stays, so the user can scroll through it.
+      const bool is_redrawn = refreshes.clears_screen && shown + 1 != refreshes.count;
+      context.Print(
+          (refreshes.clears_screen ? "\x1b[H\x1b[2J" : separator) +
+          (is_redrawn ? LoadScreen(context, members, view) : LoadText(context, members, view)));
     }
     if (std::fflush(context.streams.out) != 0) {
       break;  // ClientCommand reports it.

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/text/byte_size.h"
+#include "cli/common/terminal_size.h"
 
 namespace firn::cli {
 
@@ -26,9 +27,7 @@ class ProgressLine {
       return;
     }
     next_ = done + all / (is_terminal_ ? kTerminalSteps : kSteps) + 1;
-    std::fprintf(err_, is_terminal_ ? "\r%s of %s \033[K" : "%s of %s\n",
-                 text::RoundedSize(done).c_str(), text::RoundedSize(all).c_str());
-    std::fflush(err_);
+    Print(text::RoundedSize(done) + " of " + text::RoundedSize(all));
   }
 
   // Shows one step of a job, such as "reading [=====     ] 50%, 1.5 GiB". If `all` is unknown, pass
@@ -52,8 +51,7 @@ class ProgressLine {
                   : "";
       line += std::to_string(percent) + "%, ";
     }
-    std::fprintf(err_, is_terminal_ ? "\r%s%s \033[K" : "%s%s\n", line.c_str(), amount.c_str());
-    std::fflush(err_);
+    Print(line + amount);
   }
 
   // Clears the line for subsequent output.
@@ -65,6 +63,13 @@ class ProgressLine {
   ~ProgressLine() { Clear(); }
 
  private:
+  // A carriage return cannot undo a line that has wrapped.
+  void Print(const std::string& line) const {
+    const std::size_t columns = std::max<std::size_t>(TerminalSize::Of(err_).columns, 2);
+    std::fprintf(err_, is_terminal_ ? "\r%s \033[K" : "%s\n", line.substr(0, columns - 2).c_str());
+    std::fflush(err_);
+  }
+
   static constexpr std::size_t kBarWidth = 30;
   static constexpr std::uint64_t kTerminalSteps = 200;
   static constexpr std::uint64_t kSteps = 10;
