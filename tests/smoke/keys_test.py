@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The commands on keys: one scenario for every kind of store, and what is particular to each."""
 import contextlib
+import datetime
 import json
 import os
 import re
@@ -99,6 +100,14 @@ def test_a_key_with_a_time_to_live_expires_wherever_the_store_can(store):
         assert store("count") == "0\n"
         return
     store("put", "long", "1", "--ttl", "7d")
+    found = json.loads(store.run("get", "long", "--json").stdout)
+    if store.kind == "directory":
+        assert list(found) == ["found", "value", "expires"]
+        expires = datetime.datetime.fromisoformat(found["expires"]).timestamp()
+        assert round(expires * 1000) == json.loads(store("dump"))["expires_at_ms"]
+    else:
+        assert list(found) == ["found", "value", "revision", "lease", "lease_ttl"]
+        assert round(found["lease_ttl"] / 86400) == 7
     store("put", "put", "1", "--ttl", "1")
     store("cas", "cas", "--if-absent", "1", "--ttl", "1s")
     store("shell", lines='put shell {"a": 1} --ttl 1s\n')

@@ -11,8 +11,6 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/text/hex.h"
-#include "base/text/timestamp.h"
 #include "cli/commands/commands.h"
 #include "cli/store/change_feed.h"
 #include "cli/store/etcd_connection.h"
@@ -42,13 +40,7 @@ std::string ChangeLine(const ClientContext& context, const KeyChange& change) {
   if (last) {
     AddBytes(json, is_range ? "end" : "value", *last, context.notation);
   }
-  if (entry.expires) {
-    json.Add("expires", text::Timestamp(std::chrono::floor<std::chrono::milliseconds>(
-                            entry.expires->time_since_epoch())));
-  }
-  if (change.lease != 0) {  // As a number, it would overflow some JSON parsers.
-    json.Add("lease", text::HexNumber(static_cast<std::uint64_t>(change.lease), 16));
-  }
+  AddExpiry(json, entry.expires, change.lease);
   return JsonLine(json);
 }
 

@@ -66,7 +66,9 @@ std::optional<StoredValue> FirstValue(const RangeResponse& response) {
     return std::nullopt;
   }
   const mvccpb::KeyValue& found = response.kvs(0);
-  return StoredValue{found.value(), static_cast<std::uint64_t>(found.mod_revision())};
+  return StoredValue{.value = found.value(),
+                     .revision = static_cast<std::uint64_t>(found.mod_revision()),
+                     .lease = found.lease()};
 }
 
 class EtcdStore final : public Store {

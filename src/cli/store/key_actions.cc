@@ -6,6 +6,8 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/text/hex.h"
+#include "base/text/timestamp.h"
 #include "cli/common/json_output.h"
 #include "cli/common/lifetime_text.h"
 #include "cli/common/prefix_end.h"
@@ -43,6 +45,27 @@ bool BreaksRawLine(const StoreEntry& entry) {
          entry.value.find('\n') != std::string_view::npos;
 }
 
+// A directory tells the expiry only in a scan, which may need a table that a point read skips.
+Reply<std::optional<StoredValue>> GetWithExpiry(const KeyActions& actions, std::string_view key) {
+  Reply<StoredValues> scanned = actions.store.GetEach({&key, 1});
+  if (scanned && scanned->front()) {
+    return std::move(scanned->front());
+  }
+  Reply<std::optional<StoredValue>> found = actions.store.Get(key, {});
+  if (!scanned && found && found->has_value()) {
+    actions.context.Warn("cannot read the key's expiry: " + scanned.error().context);
+  }
+  return found;
+}
+
+void AddLeaseTtl(const KeyActions& actions, JsonObject& json, std::int64_t lease) {
+  if (const Reply<Ttl> ttl = actions.store.LeaseTtl(lease)) {
+    json.Add("lease_ttl", ttl->value_or(std::chrono::seconds(0)).count());
+  } else {
+    actions.context.Warn("cannot read the key's lease: " + ttl.error().context);
+  }
+}
+
 }  // namespace
 
 Result<Ttl> ParseTtl(std::string_view text) {
@@ -62,15 +85,33 @@ Reply<StoreEntry> WithTtl(Store& store, StoreEntry entry, Ttl ttl) {
   return entry;
 }
 
+void AddExpiry(JsonObject& json, std::optional<std::chrono::system_clock::time_point> expires,
+               std::int64_t lease) {
+  if (expires) {
+    json.Add("expires", text::Timestamp(std::chrono::floor<std::chrono::milliseconds>(
+                            expires->time_since_epoch())));
+  }
+  if (lease != 0) {  // As a number, it would overflow some JSON parsers.
+    json.Add("lease", text::HexNumber(static_cast<std::uint64_t>(lease), 16));
+  }
+}
+
 Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness) const {
-  FIRN_TRY_ASSIGN(const std::optional<StoredValue> found, store.Get(key, staleness));
+  const bool is_directory = store.kind() == StoreKind::kDirectory;
+  FIRN_TRY_ASSIGN(const std::optional<StoredValue> found, context.is_json&& is_directory
+                                                              ? GetWithExpiry(*this, key)
+                                                              : store.Get(key, staleness));
   if (context.is_json) {
     JsonObject json{{"found", found.has_value()}};
     if (found) {
       AddBytes(json, "value", found->value, context.notation);
-    }
-    if (found && store.kind() != StoreKind::kDirectory) {
-      json.Add("revision", found->revision);
+      if (!is_directory) {
+        json.Add("revision", found->revision);
+      }
+      AddExpiry(json, found->expires, found->lease);
+      if (found->lease != 0 && !staleness) {  // A stale read must not wait for the leader.
+        AddLeaseTtl(*this, json, found->lease);
+      }
     }
     context.Print(JsonLine(json));
   } else if (found) {

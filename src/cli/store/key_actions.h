@@ -23,6 +23,9 @@ using Ttl = std::optional<std::chrono::seconds>;
 Result<Ttl> ParseTtl(std::string_view text);
 // Makes a put expire in the way of its store. For etcd's API, this grants a lease.
 Reply<StoreEntry> WithTtl(Store& store, StoreEntry entry, Ttl ttl);
+// Adds the fields "expires" and "lease", if the key has them.
+void AddExpiry(JsonObject& json, std::optional<std::chrono::system_clock::time_point> expires,
+               std::int64_t lease);
 
 struct KeyActions {
   // Returns whether the key exists. As text, a miss prints nothing.

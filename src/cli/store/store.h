@@ -50,7 +50,8 @@ struct StoredValue {
   std::string value;
   std::uint64_t revision = 0;  // Of the key's last write. A directory has none.
   std::optional<std::chrono::system_clock::time_point>
-      expires{};  // Only from a directory's GetEach.
+      expires{};           // Only from a directory's GetEach.
+  std::int64_t lease = 0;  // Only in etcd's API.
 };
 
 using StoredValues = std::vector<std::optional<StoredValue>>;
