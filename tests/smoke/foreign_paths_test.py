@@ -25,6 +25,7 @@ COMMANDS = {
     "open PATH --read-only": {"database"},
     "open PATH --create": {"database", "empty"},
     "get k --data PATH": {"database"},
+    "keyspace drop a --yes --data PATH": {"database"},
     "du --data PATH": {"database"},
     "compact --data PATH": {"database"},
     "backup NEW --data PATH": {"database"},

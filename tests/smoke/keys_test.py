@@ -125,6 +125,19 @@ def test_a_failed_comparison_leaves_no_lease():
             assert len(json.load(response)["leases"]) == 1
 
 
+def test_dropping_a_keyspace_needs_confirmation_and_leaves_the_others(directory: str) -> None:
+    data = ("--data", directory)
+    for name in ("a", "b"):
+        run("put", "k", name, "--keyspace", name, "--create", *data)
+    assert "--yes" in run("keyspace", "drop", "a", *data, exit_code=2).stderr
+    assert run("keyspace", "list", *data).stdout == "a\nb\n"
+    assert run("keyspace", "drop", "a", "--yes", *data).stdout == "keyspace a dropped\n"
+    for missing in ("a", ""):
+        assert "not found" in run("keyspace", "drop", missing, "--yes", *data, exit_code=2).stderr
+    assert run("keyspace", "list", "--json", *data).stdout == '{"keyspace":"b"}\n'
+    assert run("dump", *data).stdout == '{"keyspace":"b"}\n{"keyspace":"b","key":"k","value":"b"}\n'
+
+
 def test_a_raw_scan_keeps_backslashes_and_warns_of_ambiguous_lines(tmp_path):
     store = Store("--data", tmp_path)
     store("put", "--create", "a", r'{"name":"\"Bud\""}')

@@ -18,6 +18,7 @@ void AddClientCommands(const ClientRoot& root) {
   AddCountCommand(root);
   AddBatchCommand(root);
   AddWatchCommand(root);
+  AddKeyspaceCommand(root);
   AddUserCommand(root);
   AddRoleCommand(root);
   AddAuthCommand(root);

@@ -63,6 +63,7 @@ void AddDuCommand(const ClientRoot& root);
 void AddDumpCommand(const ClientRoot& root);
 void AddFlushCommand(const ClientRoot& root);
 void AddGetCommand(const ClientRoot& root);
+void AddKeyspaceCommand(const ClientRoot& root);
 void AddLevelsCommand(const ClientRoot& root);
 void AddLoadCommand(const ClientRoot& root);
 void AddMembersCommand(const ClientRoot& root);

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn keyspace` lists and drops keyspaces.
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/commands/commands.h"
+#include "cli/common/json_output.h"
+#include "cli/store/directory_command.h"
+
+namespace firn::cli {
+namespace {
+
+Outcome WithKeyspaces(const DirectoryCommand& command,
+                      const std::function<Outcome(Store&)>& action) {
+  if (!command.has_directory()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "a cluster has no keyspaces: name a database with --data"};
+  }
+  return RunAndClose(command.OpenDirectory(), action);
+}
+
+JsonObject KeyspaceJson(const ClientContext& context, const std::string& name) {
+  JsonObject json;
+  AddBytes(json, "keyspace", name, context.notation);
+  return json;
+}
+
+void AddKeyspaceListCommand(const ClientRoot& parent) {
+  const DirectoryCommand command(parent, "list", "List the keyspaces",
+                                 "  firn keyspace list --data app.db\n", StoreAccess::kRead);
+  command.Run([command](const ClientContext& context) {
+    return WithKeyspaces(command, [&](Store& store) -> Outcome {
+      FIRN_TRY_ASSIGN(const std::vector<std::string> names, AsReply(store.database()->Keyspaces()));
+      for (const std::string& name : names) {
+        context.PrintResult(KeyspaceJson(context, name), context.Encode(name) + "\n");
+      }
+      return kOk;
+    });
+  });
+}
+
+void AddKeyspaceDropCommand(const ClientRoot& parent) {
+  const DirectoryCommand command(parent, "drop", "Delete a keyspace with its keys and options",
+                                 "  firn keyspace drop cache --yes --data app.db\n",
+                                 StoreAccess::kWrite);
+  const auto& name_text = command.Required("NAME", "Keyspace to drop");
+  const bool& is_confirmed = command.Flag("--yes", "Confirm that its keys are deleted");
+  command.Run([&, command](const ClientContext& context) -> Outcome {
+    FIRN_TRY_ASSIGN(const std::string name, context.Decode(name_text));
+    if (!is_confirmed) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "this deletes every key of the keyspace; add --yes to confirm"};
+    }
+    return WithKeyspaces(command, [&](Store& store) -> Outcome {
+      FIRN_TRY(AsReply(store.database()->DropKeyspace(name)));
+      return context.PrintResult(KeyspaceJson(context, name),
+                                 "keyspace " + context.Encode(name) + " dropped\n");
+    });
+  });
+}
+
+}  // namespace
+
+void AddKeyspaceCommand(const ClientRoot& root) {
+  const Command keyspace = root.firn.Add("keyspace", "List or drop keyspaces", R"(Examples:
+  firn keyspace list --data app.db
+  firn keyspace drop cache --yes --data app.db
+
+A write with --keyspace NAME --create creates one.)");
+  AddKeyspaceListCommand({keyspace, root.environment});
+  AddKeyspaceDropCommand({keyspace, root.environment});
+}
+
+}  // namespace firn::cli
