@@ -47,8 +47,14 @@ def test_lost_output_is_a_failure():
 
 
 def test_unknown_command_suggests_a_similar_one():
-    for other, meant in (("delete", "del"), ("set", "put"), ("stauts", "status")):
+    for other, meant in (("delete", "del"), ("set", "put"), ("stauts", "status"), ("export", "dump")):
         assert f"did you mean '{meant}'" in try_run(other, "a").stderr
+
+
+def test_a_missing_subcommand_lists_the_choices() -> None:
+    assert re.search("leveldb, rocksdb; .*'firn load'", try_run("import", "data.csv", "--key", "id").stderr)
+    assert "one of list, drop\n" in try_run("keyspace").stderr
+    assert try_run("etcd", "import").stderr.splitlines()[0].endswith("is required")
 
 
 def test_flags_and_settings_share_one_grammar_for_durations(directory: str) -> None:

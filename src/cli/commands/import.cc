@@ -9,7 +9,9 @@ namespace firn::cli {
 void AddImportCommand(const Command& firn) {
   const Command parent = firn.Add("import", "Migrate a database from another engine", R"(Examples:
   firn import leveldb /var/lib/app/db
-  firn import rocksdb /var/lib/app/db --to /var/lib/app/new)");
+  firn import rocksdb /var/lib/app/db --to /var/lib/app/new
+
+For a CSV, TSV or JSON file, use 'firn load'.)");
   AddImportLevelDBCommand(parent);
   AddImportRocksDBCommand(parent);
 }

@@ -27,9 +27,10 @@ constexpr std::array<std::string_view, 7> kKeyCommands = {"get",  "put",   "del"
 
 // Names that other tools use for our commands.
 constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {
-    {"delete", "del"}, {"remove", "del"}, {"rm", "del"},   {"unset", "del"},
-    {"set", "put"},    {"write", "put"},  {"read", "get"}, {"cat", "get"},
-    {"list", "scan"},  {"ls", "scan"},    {"keys", "scan"}};
+    {"delete", "del"},        {"remove", "del"}, {"rm", "del"},    {"unset", "del"},
+    {"set", "put"},           {"write", "put"},  {"read", "get"},  {"cat", "get"},
+    {"list", "scan"},         {"ls", "scan"},    {"keys", "scan"}, {"export", "dump"},
+    {"drop", "keyspace drop"}};
 
 Error UsageError(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 
@@ -173,6 +174,25 @@ Result<const CLI::App*> FindCommand(const CLI::App& app, const std::string& word
                     (nearest.empty() ? "" : "; did you mean '" + nearest + "'?"));
 }
 
+// Continues CLI11's "A subcommand is required" with the choices, if the line ends at a group.
+std::string SuggestSubcommands(const CLI::App& app) {
+  const CLI::App* command = &app;
+  while (!command->get_subcommands().empty()) {
+    command = command->get_subcommands().front();
+  }
+  if (command == &app) {
+    return "";
+  }
+  std::string text;
+  for (const CLI::App* choice : command->get_subcommands({})) {
+    text.append(text.empty() ? ": one of " : ", ").append(choice->get_name());
+  }
+  if (!text.empty() && command->get_name() == "import") {
+    text += "; for a CSV, TSV or JSON file, use 'firn load'";
+  }
+  return text;
+}
+
 class GroupingFormatter final : public CLI::Formatter {
  public:
   explicit GroupingFormatter(std::span<const CommandGroup> groups) : groups_(groups) {}
@@ -312,6 +332,8 @@ Result<int> CommandLine::Run(std::vector<std::string> arguments) {
     app.parse(std::move(arguments));
   } catch (const CLI::Success& request) {  // --help or --version.
     return app.exit(request);
+  } catch (const CLI::RequiredError& error) {
+    return UsageError(error.what() + SuggestSubcommands(app));
   } catch (const CLI::ParseError& error) {
     return UsageError(error.what());
   }
