@@ -93,7 +93,7 @@ def test_a_store_without_changes_names_those_that_have_them(node, tmp_path):
     assert "(--etcd)" in said and "(--data)" in said
     run("put", "--data", tmp_path, "--create", "k", "v")
     said = run("watch", "--data", tmp_path, exit_code=4).stderr
-    assert "change_retention" in said and "--keep-changes" in said
+    assert "keep_changes_for" in said and "change_retention" in said and "--keep-changes" in said
 
 
 def test_a_directory_is_followed_through_flushes_loads_and_a_pause(database):

@@ -113,8 +113,8 @@ Reply<std::unique_ptr<ChangeFeed>> OpenDirectoryFeed(const StoreFlags& flags,
     return client::Failure{
         client::FailureKind::kRefused,
         flags.directory +
-            " keeps no changes: set the option change_retention in the program that writes it, or "
-            "if only commands do, run 'firn flush --data " +
+            " keeps no changes: set the option keep_changes_for (also named change_retention) in "
+            "the program that writes it, or if only commands do, run 'firn flush --data " +
             flags.directory + " --keep-changes 1h'"};
   }
   std::unique_ptr<ChangeFeed> feed = std::make_unique<DirectoryFeed>(flags, request);
