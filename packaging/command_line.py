@@ -84,8 +84,9 @@ def read_help(text: str, words: list[str]) -> Verb:
     """Parses one --help page."""
     lines = text.splitlines()
     usage = next(i for i, line in enumerate(lines) if line.startswith("Usage: "))
-    verb = Verb(words=words, about=" ".join(lines[:usage]), usage=lines[usage][len("Usage: "):],
-                footer=[])
+    examples = lines.index("Examples:") if "Examples:" in lines[:usage] else usage
+    verb = Verb(words=words, about=" ".join(lines[:examples]).strip(), usage=lines[usage][len("Usage: "):],
+                footer=lines[examples:usage])
     sections = {"Positionals:": verb.arguments, "Options:": verb.options,
                 "Subcommands:": verb.subcommands}
     rest = lines[usage + 1:]
@@ -96,7 +97,7 @@ def read_help(text: str, words: list[str]) -> Verb:
             sections.get(title, verb.subcommands).extend(read_entries(rest[:end]))
             rest = rest[end:]
         elif title:
-            verb.footer = [title, *rest]
+            verb.footer += [title, *rest]
             break
     return verb
 

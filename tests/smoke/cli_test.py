@@ -79,6 +79,13 @@ def test_every_command_has_help_with_an_example():
     assert "Exit codes" in try_run("--help").stdout
 
 
+def test_help_begins_with_the_examples_and_the_commands_own_options() -> None:
+    for command, own in (("load", "--key"), ("dump", "--format")):
+        text = try_run(command, "--help").stdout
+        parts = ["Examples:", "Usage:", f"  {own} ", "  --data ", "  --endpoints ", "Exit codes:"]
+        assert re.findall("(?m)^(" + "|".join(parts) + ")", text) == parts
+
+
 def test_every_command_is_in_a_group():
     text = try_run("help").stdout
     assert text == try_run("--help").stdout

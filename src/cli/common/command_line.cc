@@ -6,6 +6,7 @@
 #include <array>
 #include <cctype>
 #include <cstdlib>
+#include <map>
 #include <optional>
 #include <sstream>
 #include <string_view>
@@ -193,6 +194,49 @@ std::string SuggestSubcommands(const CLI::App& app) {
   return text;
 }
 
+// Begins with what is particular to a command: the examples of its footer, and its own options.
+class CommandFormatter final : public CLI::Formatter {
+ public:
+  void ListOptionsLast(const CLI::App& command) {
+    const std::vector<const CLI::Option*> options = command.get_options();
+    for (const CLI::Option* option : options) {
+      layers_.emplace(option, options.size());
+    }
+  }
+
+  void ForgetOption(const CLI::Option* option) { layers_.erase(option); }
+
+  std::string make_description(const CLI::App* app) const override {
+    const std::string examples = ExamplesOf(*app);
+    return Formatter::make_description(app) + (examples.empty() ? "" : "\n" + examples + "\n\n");
+  }
+
+  std::string make_footer(const CLI::App* app) const override {
+    std::string footer = Formatter::make_footer(app);
+    footer.erase(0, footer.find_first_not_of('\n', ExamplesOf(*app).size()));
+    return footer;
+  }
+
+  std::string make_group(std::string group, bool is_positional,
+                         std::vector<const CLI::Option*> options) const override {
+    if (!is_positional) {
+      std::ranges::stable_sort(options, std::greater(), [this](const CLI::Option* option) {
+        return layers_.contains(option) ? layers_.at(option) : SIZE_MAX;
+      });
+    }
+    return Formatter::make_group(std::move(group), is_positional, std::move(options));
+  }
+
+ private:
+  static std::string ExamplesOf(const CLI::App& command) {
+    const std::string footer = command.get_footer();
+    return footer.starts_with("Examples:") ? footer.substr(0, footer.find("\n\n")) : "";
+  }
+
+  // How many options its command had when a shared option was moved to the end.
+  std::map<const CLI::Option*, std::size_t> layers_;
+};
+
 class GroupingFormatter final : public CLI::Formatter {
  public:
   explicit GroupingFormatter(std::span<const CommandGroup> groups) : groups_(groups) {}
@@ -310,10 +354,13 @@ void Argument::Forget() const { option_->clear(); }
 struct CommandLineState {
   CLI::App app{"Firn, an ordered key-value store", "firn"};
   std::vector<std::unique_ptr<void, void (*)(void*)>> values;
+  std::shared_ptr<CommandFormatter> formatter = std::make_shared<CommandFormatter>();
   int exit_code = kOk;
 };
 
-CommandLine::CommandLine() : state_(std::make_unique<CommandLineState>()) {}
+CommandLine::CommandLine() : state_(std::make_unique<CommandLineState>()) {
+  state_->app.formatter(state_->formatter);
+}
 
 CommandLine::~CommandLine() = default;
 
@@ -397,6 +444,7 @@ Argument Command::argument(const std::string& name) const {
 }
 
 void Command::RemoveArgument(const std::string& name) const {
+  line_->formatter->ForgetOption(app_->get_option(name));
   app_->remove_option(app_->get_option(name));
 }
 
@@ -409,6 +457,8 @@ void Command::AddVersionFlag(const std::string& version) const {
 }
 
 void Command::SetFooter(const std::string& footer) const { app_->footer(footer); }
+
+void Command::ListOptionsLast() const { line_->formatter->ListOptionsLast(*app_); }
 
 // Later subcommands would inherit the formatter.
 void Command::GroupSubcommands(std::span<const CommandGroup> groups) const {

@@ -137,6 +137,8 @@ class Command {
 
   void AddVersionFlag(const std::string& version) const;
   void SetFooter(const std::string& footer) const;
+  // Makes the help list the options declared so far after all later ones, which are more specific.
+  void ListOptionsLast() const;
   // Must follow the last Add. `groups` must outlive the CommandLine.
   void GroupSubcommands(std::span<const CommandGroup> groups) const;
   std::string HelpText() const;

@@ -217,6 +217,7 @@ ClientCommand::ClientCommand(const ClientRoot& root, const std::string& name,
   Bind("--hex", flags_.is_hex, "Hex-encode keys and values").Excludes({"--escaped"});
   Bind("--base64", flags_.is_base64, "Base64-encode keys and values")
       .Excludes({"--hex", "--escaped"});
+  ListOptionsLast();
 }
 
 void ClientCommand::WorkLocallyWith(const std::string& option) const {

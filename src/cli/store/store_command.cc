@@ -27,6 +27,7 @@ StoreCommand::StoreCommand(const ClientRoot& root, const std::string& name,
        std::string("Implies --etcd. ") + kEtcdEndpointHelp);
   ExcludeDataFor("--etcd");
   ExcludeDataFor("--etcd-endpoint");
+  ListOptionsLast();
 }
 
 // An empty value, as from an unset shell variable, must not select another store.
