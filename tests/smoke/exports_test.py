@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Loads what common programs export, as a user does who adds the flags that errors name.
+"""Loads what common programs export, as a user does who adds the flags that --strict names.
 
 exports/README.md says which program wrote each file."""
 import json
@@ -22,12 +22,15 @@ NEEDS = {
     "clickhouse.csv": (COLUMNS, "--null \\N"),
     "clickhouse.json": ("--array data",),
     "clickhouse.tsv": (COLUMNS, TAB, "--unescape", "--no-quotes"),
+    "duckdb.tsv": ("--keep-backslashes",),
     "excel-legacy.csv": ("--encoding windows-1252",),
+    "excel-unicode.txt": ("--keep-backslashes",),
     "mysql-batch.tsv": ("--unescape", "--no-quotes"),
     "mysql-outfile.csv": (COLUMNS, "--unescape"),
     "mysql-outfile.txt": (COLUMNS, TAB, "--unescape", "--no-quotes"),
     "mysql-table.txt": ("--trim", "--no-quotes"),
     "pandas.json": ("--transpose",),
+    "pandas.tsv": ("--keep-backslashes",),
     "postgres-copy.txt": (COLUMNS, TAB, "--unescape", "--no-quotes"),
     "psql-unaligned.txt": ("--no-quotes",),
     "psql.txt": ("--trim", "--no-quotes"),
@@ -52,7 +55,8 @@ REFUSED = {"duckdb-box.txt": "line 1: this table is drawn for a screen",
 
 def load(name, flags, database):
     words = [word for flag in flags for word in flag.split(" ", 1)]
-    return try_run("load", str(EXPORTS / name), "--key", "id", "--data", str(database), *words)
+    return try_run("load", str(EXPORTS / name), "--key", "id", "--strict", "--data", str(database),
+                   *words)
 
 
 @pytest.mark.parametrize(

@@ -130,6 +130,32 @@ def test_bad_rows_are_set_aside_with_their_origin_and_text():
     assert json.loads(firn(*load, "--force", "--json"))["bad_rows"] == 4
 
 
+@pytest.mark.parametrize("table, value, flag", [
+    ("id\tv\n1\tC:\\temp\n", "C:\\temp", "--keep-backslashes"),
+    ("id,v\n1,\\N\n", "\\N", "--keep-backslashes"),
+    ('id\tv\n1\t"Heroes!"\n', "Heroes!", "--quotes"),
+    ('id,v\n1,"12 High St\nLeeds,UK"\n', "12 High St\nLeeds,UK", "--quotes"),
+    ("id,v\n1,'007\n", "'007", "--apostrophes keep")])
+def test_a_doubtful_cell_loads_with_a_warning_unless_the_load_is_strict(table, value, flag):
+    load = ("load", "-", "--key", "id", "--value", "v", "--data", "db")
+    said = firn(*load, "--strict", "--bad-rows", "bad", given=table, exit_code=2)
+    assert flag in said and "every row" not in said and os.listdir() == []
+    said = run(*load, given=table).stderr
+    assert "warning: standard input, line 2" in said and flag in said
+    assert values_of("--data", "db") == {"1": value}
+    assert run(*load, "--strict", *flag.split(), given=table).stderr == ""
+    assert values_of("--data", "db") == {"1": value}
+
+
+def test_a_table_for_spreadsheets_loads_back_to_the_same_cells():
+    firn("load", "-", "--key", "id", "--pad-rows", "--data", "db",
+         given="id,2024-01,note\n007,16.99,=1+1\n-2,2024-01-02,'007\n3\n")
+    table = firn("dump", "--table", "--data", "db")
+    assert "'=1+1" in table
+    firn("load", "-", "--key", "id", "--apostrophes", "remove", "--data", "copy", given=table)
+    assert values_of("--data", "copy") == values_of("--data", "db")
+
+
 def test_an_empty_dump_loads_if_it_is_marked_and_a_failed_one_never(node):
     firn("load", "-", "--data", "db", given=numbered(1, 4))
     assert firn("dump", "--data", "db", "--mark-empty") == numbered(1, 4)

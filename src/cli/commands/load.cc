@@ -38,8 +38,9 @@ Reads JSON, JSON Lines, CSV or TSV, also from gzip or zstd. With --key or --numb
 is the whole row as a JSON object, or the field that --value names. Otherwise FILE must be written
 by 'firn dump'. Existing keys are replaced. --data creates a missing database or keyspace.
 
-All files are checked and sorted first, so a bad file writes nothing. Where a file can be read in
-two ways, the error names the flags that decide. Any other failure says which keys were written.
+All files are checked and sorted first, so a bad file writes nothing. Where a cell may be meant
+otherwise, a warning names the flags that decide, and --strict stops instead. A failure says which
+keys were written.
 
 Exit codes: 0 success, 2 usage error or bad file, 3 unavailable, 4 refused, 5 outcome unknown,
 6 other failure.)";

@@ -18,17 +18,20 @@ void DeclareLoadTableFlags(const Command& command, LoadFlags& flags) {
       .Check(InRange<std::uint32_t>(1, 1'000).Unlisted())
       .Excludes({"--columns"});
   command.Bind("--no-quotes", flags.ignores_quotes, "CSV: quotes are ordinary characters");
-  command.Bind("--quotes", flags.has_quotes, "CSV: quotes enclose cells, even where in doubt")
+  command.Bind("--quotes", flags.has_quotes, "CSV: quotes enclose cells; do not warn")
       .Excludes({"--no-quotes"});
   command.Bind("--unescape", flags.unescapes, "CSV: backslashes begin escapes, and \\N is null");
   command.Bind("--unescape-quotes", flags.unescapes_quotes, "CSV: backslashes escape only quotes")
       .Excludes({"--unescape", "--no-quotes"});
   command
-      .Bind("--keep-backslashes", flags.keeps_backslashes,
-            "CSV: backslashes are text, even where in doubt")
+      .Bind("--keep-backslashes", flags.keeps_backslashes, "CSV: backslashes are text; do not warn")
       .Excludes({"--unescape", "--unescape-quotes"});
   command.Bind("--null", flags.null_text, "CSV: this text without quotes is null");
   command.Bind("--trim", flags.input.trims, "CSV: remove the spaces around cells");
+  command.Bind("--pad-rows", flags.input.pads_rows, "CSV: rows may omit their empty last cells");
+  command
+      .Bind("--apostrophes", flags.apostrophes, "CSV: those that 'firn dump' adds for spreadsheets")
+      .Check(OneOf({"keep", "remove"}));
 }
 
 Result<void> ReadLoadTableFlags(const Command& command, const LoadFlags& flags,
@@ -37,6 +40,9 @@ Result<void> ReadLoadTableFlags(const Command& command, const LoadFlags& flags,
   options.header_rows = flags.header_rows;
   if (command.Has("--null")) {
     options.null_text = flags.null_text;
+  }
+  if (!flags.apostrophes.empty()) {
+    options.has_guards = flags.apostrophes == "remove";
   }
   if (flags.has_quotes || flags.ignores_quotes) {
     options.has_quotes = flags.has_quotes;
@@ -76,6 +82,7 @@ void LoadFlags::Declare(const Command& command) {
   command.Bind("--duplicates", duplicates, "If rows share a key: fail, or keep the first or last")
       .Check(OneOf({"fail", "first", "last"}))
       .ShowDefault();
+  strict.emplace(command);
   command.Bind("--bad-rows", bad_rows_path, "Set bad rows aside in this file, and load the others");
   command.Bind("--force", may_replace, "Overwrite the file of --bad-rows");
   command.Bind("--no-expiry", drops_expiry, "Ignore the expiry times and leases of a dump");

@@ -4,10 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cli/common/command_line.h"
+#include "cli/common/strict_flag.h"
 #include "cli/store/client_command.h"
 #include "cli/transfer/input_options.h"
 
@@ -21,6 +23,7 @@ struct LoadFlags {
 
   std::vector<std::string> paths;
   transfer::InputOptions input;
+  std::optional<StrictFlag> strict;  // Set by Declare.
   std::string key_fields;
   std::string key_prefix;
   std::string duplicates = "fail";
@@ -31,6 +34,7 @@ struct LoadFlags {
   std::string separator;
   std::string columns;
   std::string null_text;
+  std::string apostrophes;
   std::string memory = "256MiB";
   std::string temp_directory;
   std::string resume_from;

@@ -23,6 +23,7 @@ Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLo
     progress_.Clear();
     context_.Warn(note);
   };
+  options.warn = [this](const std::string& doubt) { return WarnOrStop(doubt); };
   if (!flags_.bad_rows_path.empty()) {
     FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(flags_.bad_rows_path, flags_.may_replace));
     bad_file_.emplace(std::move(file));
@@ -37,6 +38,11 @@ Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLo
     return transfer::BadInput("every row is bad, starting with " + first_cause_);
   }
   return bad_file_ ? bad_file_->Append(unwritten_) : Result<void>();
+}
+
+Result<void> LoadInput::WarnOrStop(const std::string& doubt) {
+  progress_.Clear();
+  return flags_.strict->WarnOrStop(doubt, context_.streams.err);
 }
 
 // Also finds a missing file before the others are read.

@@ -32,6 +32,8 @@ const char* GivenTableFlag(const InputOptions& options) {
       {options.escapes == Escapes::kQuotes, "--unescape-quotes"},
       {options.escapes == Escapes::kNone, "--keep-backslashes"},
       {options.null_text.has_value(), "--null"},
+      {options.has_guards.has_value(), "--apostrophes"},
+      {options.pads_rows, "--pad-rows"},
       {options.trims, "--trim"}};
   const auto* given = std::ranges::find(flags, true, &std::pair<bool, const char*>::first);
   return given == std::end(flags) ? nullptr : given->second;

@@ -46,7 +46,8 @@ InputOptions OptionsOf(const golden::Command& command) {
                        .transposes = command.Get("transpose") == "yes",
                        .columns = ListItems(command.Get("columns")),
                        .header_rows = std::stoull(command.Get("header-rows", "0")),
-                       .trims = command.Get("trim") == "yes"};
+                       .trims = command.Get("trim") == "yes",
+                       .pads_rows = command.Get("pad") == "yes"};
   for (const auto& [name, text] :
        {std::pair("value", &options.value_field), std::pair("array", &options.array_field),
         std::pair("null", &options.null_text)}) {
@@ -56,6 +57,9 @@ InputOptions OptionsOf(const golden::Command& command) {
   }
   if (command.named.contains("separator")) {
     options.separator = command.Get("separator").front();
+  }
+  if (command.named.contains("apostrophes")) {
+    options.has_guards = command.Get("apostrophes") == "remove";
   }
   if (command.named.contains("quotes")) {
     options.has_quotes = command.Get("quotes") == "yes";
@@ -89,8 +93,40 @@ TEST(FileReader, ReadsJsonDocumentsOrNamesLineAndCause) {
   golden::RunFile("src/cli/transfer/testdata/json_documents.golden", Read);
 }
 
-TEST(FileReader, StopsWhereATableHasTwoReadings) {
+TEST(FileReader, WarnsWhereATableHasTwoReadings) {
   golden::RunFile("src/cli/transfer/testdata/dialects.golden", Read);
+}
+
+// The records of a table, and whether it gets a warning.
+std::pair<std::string, bool> ReadBelowHeader(const std::string& rows, char separator) {
+  std::string file = "id~name\n" + rows;
+  std::ranges::replace(file, '~', separator);
+  bool has_warning = false;
+  InputOptions options = kById;
+  options.warn = [&has_warning](const std::string& /*doubt*/) {
+    has_warning = true;
+    return Result<void>();
+  };
+  ListingSink sink;
+  EXPECT_TRUE(ReadRecords("f", SourceOfBytes(file), options, sink).has_value()) << file;
+  return {sink.text, has_warning};
+}
+
+TEST(FileReader, OtherRowsChangeNeitherACellNorWhetherItGetsAWarning) {
+  const std::string rows[] = {"1~Low\n",         "1~C:\\temp\n",  "1~D:\\Users\n",
+                              "1~\\N\n",         "1~a\\\n",       "1~\"Heroes\"\n",
+                              "1~\"Heroes!\"\n", "1~12\" disk\n", "1~\"a\"\"b\"\n",
+                              "1~\"a\n2~b\"\n",  "1~'007\n"};
+  for (const char separator : {',', '\t', '|'}) {
+    for (const std::string& first : rows) {
+      for (const std::string& second : rows) {
+        const auto [one, one_warns] = ReadBelowHeader(first, separator);
+        const auto [other, other_warns] = ReadBelowHeader(second, separator);
+        EXPECT_EQ(ReadBelowHeader(first + second, separator),
+                  std::pair(one + other, one_warns || other_warns));
+      }
+    }
+  }
 }
 
 TEST(FileReader, SetsBadRowsAsideButNeverHidesMissingOnes) {

@@ -55,10 +55,12 @@ struct InputOptions {
   std::optional<char> separator{};     // If unset, the header decides.
   std::vector<std::string> columns{};  // For a file without a header.
   std::uint64_t header_rows = 0;       // 0 is one row, which the user has not confirmed.
-  std::optional<bool> has_quotes{};    // If unset, it has, unless a DialectCheck doubts that.
-  std::optional<Escapes> escapes{};    // If unset, it has none, with the same proviso.
+  std::optional<bool> has_quotes{};    // If unset, it has, and a DialectCheck may warn.
+  std::optional<Escapes> escapes{};    // If unset, it has none, likewise.
+  std::optional<bool> has_guards{};    // If unset, only a dump has, likewise.
   std::optional<std::string> null_text{};
   bool trims = false;
+  bool pads_rows = false;
 
   // For the window of zstd, and for transposing.
   std::size_t memory_bytes = std::size_t{64} << 20;
@@ -66,6 +68,10 @@ struct InputOptions {
 
   // Receives what the user should know, but is no error.
   std::function<void(const std::string& note)> note = [](const std::string& /*note*/) {};
+  // Receives what may be a mistake, with the flag that settles it. An error ends the reading.
+  std::function<Result<void>(const std::string& doubt)> warn = [](const std::string& /*doubt*/) {
+    return Result<void>();
+  };
   // If unset, a bad row ends the reading.
   std::function<Result<void>(const BadRow& row)> set_aside{};
 };

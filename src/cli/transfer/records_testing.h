@@ -53,10 +53,14 @@ class ListingSink final : public RecordSink {
   std::string text;
 };
 
-// The records, notes and bad rows of a file called "f", or else its error.
+// The records, notes, warnings and bad rows of a file called "f", or else its error.
 inline std::string ListFile(ByteSource source, InputOptions options = {}, bool sets_aside = false) {
   ListingSink sink;
   options.note = [&sink](const std::string& note) { sink.text += "note: " + note + "\n"; };
+  options.warn = [&sink](const std::string& doubt) {
+    sink.text += "warning: " + doubt + "\n";
+    return Result<void>();
+  };
   if (sets_aside) {
     options.set_aside = [&sink](const BadRow& row) {
       sink.text.append("bad: " + row.origin.Describe() + ": ").append(row.cause);

@@ -25,8 +25,9 @@ std::vector<std::size_t> OffsetsOfRule(std::string_view start) {
 Result<bool> TableFrame::Observe(std::string_view row, bool is_ragged) {
   const std::string_view line = text::TrimRight(row, "\r\n");
   if (has_footer_) {
-    return BadInput("the row " + Quoted(line) +
-                    " follows the footer of a table: export each table to a file of its own");
+    return input_.Locate(
+        BadInput("the row " + Quoted(line) +
+                 " follows the footer of a table: export each table to a file of its own"));
   }
   if (rule_.starts_with('+') && line == rule_) {  // The border of a box.
     return true;
@@ -45,7 +46,8 @@ Result<bool> TableFrame::Observe(std::string_view row, bool is_ragged) {
   if (is_padded_ && header_.dialect.offsets.empty() &&
       (line.find("+|") != std::string_view::npos ||
        (line.ends_with('+') && line.size() >= rule_.size()))) {
-    return BadInput("a cell is wrapped onto the next line: export the table as CSV or JSON");
+    return input_.Locate(
+        BadInput("a cell is wrapped onto the next line: export the table as CSV or JSON"));
   }
   ++rows_;
   return false;
@@ -54,15 +56,12 @@ Result<bool> TableFrame::Observe(std::string_view row, bool is_ragged) {
 // Shells that draw a frame do not quote. --header-rows and --quotes say that the line is data.
 Result<void> TableFrame::DoubtRow(std::string_view line, const char* part,
                                   const char* remedy) const {
-  const std::string doubt = Quoted(line) + " may be the " + part + " of an SQL shell: ";
   if (options_.has_quotes == true || options_.header_rows == 1) {
     return {};
   }
-  if (options_.has_quotes == false && options_.header_rows == 0) {
-    return BadInput(doubt + "if so, " + remedy + "; if it is data, add --header-rows 1");
-  }
-  options_.note(input_.Where(input_.line()) + doubt + "it counts as data, unless you " + remedy);
-  return {};
+  return options_.warn(input_.Where(input_.line()) + Quoted(line) + " may be the " + part +
+                       " of an SQL shell: if so, " + remedy +
+                       "; if it is data, add --header-rows 1");
 }
 
 // A rule has a dash for each character of the names, and more if the cells are padded.
@@ -71,10 +70,9 @@ Result<bool> TableFrame::ObserveRule(std::string_view line, bool is_ragged) {
     return false;
   }
   std::ptrdiff_t name_characters = 0;
-  for (const std::string& name : header_.names) {
+  for (const std::string& name : header_.written_names) {
     name_characters += std::ranges::count_if(name, [](char c) { return (c & 0xC0) != 0x80; });
   }
-  name_characters -= header_.has_index ? std::ssize(header_.names.front()) : 0;
   const std::ptrdiff_t dashes = std::ranges::count(line, '-');
   if (dashes < std::max<std::ptrdiff_t>(name_characters, 4)) {
     return false;
@@ -83,13 +81,14 @@ Result<bool> TableFrame::ObserveRule(std::string_view line, bool is_ragged) {
   const bool is_drawn = !dialect.offsets.empty() ||
                         (dialect.trims && (dialect.separator == '|' || header_.names.size() == 1));
   if (!is_ragged && (!is_drawn || options_.header_rows > 0)) {
-    FIRN_TRY(options_.header_rows > 1 ? Result<void>()
-                                      : DoubtRow(line, "rule", "add --header-rows 2"));
+    const char* remedy =
+        dialect.separator == '|' && dashes > name_characters ? "add --trim" : "add --header-rows 2";
+    FIRN_TRY(options_.header_rows > 1 ? Result<void>() : DoubtRow(line, "rule", remedy));
     return false;
   }
   is_padded_ = dashes > name_characters;
   if (is_padded_ && !header_.dialect.trims) {
-    return BadInput(kPaddedCells);
+    return input_.Locate(BadInput(kPaddedCells));
   }
   rule_ = line;
   return true;
@@ -107,10 +106,10 @@ Result<bool> TableFrame::ObserveFooter(std::string_view line, bool is_ragged) {
     return false;
   }
   if (stated != rows_ && (is_ragged || !rule_.empty())) {
-    return BadInput("the footer says " + Quoted(line) + ", but the table has " +
-                    Counted(rows_, "row") +
-                    ": add --header-rows 2 if it has a rule; if cells have line breaks, export it "
-                    "as CSV or JSON");
+    return input_.Locate(BadInput(
+        "the footer says " + Quoted(line) + ", but the table has " + Counted(rows_, "row") +
+        ": add --header-rows 2 if it has a rule; if cells have line breaks, export it "
+        "as CSV or JSON"));
   }
   has_footer_ = is_ragged || !rule_.empty() || (options_.header_rows > 1 && stated == rows_);
   if (!has_footer_ && stated == rows_) {

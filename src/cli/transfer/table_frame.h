@@ -36,7 +36,7 @@ class TableFrame {
  private:
   Result<bool> ObserveRule(std::string_view line, bool is_ragged);
   Result<bool> ObserveFooter(std::string_view line, bool is_ragged);
-  // For a line that is a valid row, and looks like that part of a frame. Fails, or says so.
+  // Warns of a line that is a valid row, and looks like that part of a frame.
   Result<void> DoubtRow(std::string_view line, const char* part, const char* remedy) const;
 
   const TextInput& input_;

@@ -2,6 +2,7 @@
 #include "cli/transfer/table_header.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "cli/transfer/dialect_check.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/record.h"
+#include "cli/transfer/spreadsheet_guard.h"
 #include "cli/transfer/table_frame.h"
 
 namespace firn::transfer {
@@ -23,6 +25,8 @@ using Names = std::vector<std::string>;
 
 // A row that may be the header, if split at a certain separator.
 struct HeaderCandidate {
+  bool may_be_title() const { return filled == 1 && !header.names.front().empty(); }
+
   TableHeader header;
   std::size_t filled = 0;
   std::uint64_t lines_above = 0;
@@ -118,8 +122,7 @@ Result<void> AddCandidates(const TextInput& input, const InputOptions& options,
   HeaderCandidate next;
   TableRow row;
   const bool has_header = options.columns.empty();
-  const std::size_t rows = has_header && !WantedColumns(options).empty() ? kSearchedRows : 1;
-  for (std::size_t added = 0; added < rows;) {
+  for (std::size_t added = 0; added < kSearchedRows;) {
     const std::string_view text = input.text().substr(next.bytes_above);
     Dialect dialect = tried;
     FIRN_TRY_ASSIGN(bool is_whole, row.Parse(text, input.reaches_end(), dialect));
@@ -132,7 +135,8 @@ Result<void> AddCandidates(const TextInput& input, const InputOptions& options,
     }
     next.header = {.dialect = dialect, .is_quoted = row.cells().front().is_quoted};
     for (const Cell& cell : row.cells()) {
-      next.header.names.emplace_back(text::Trim(cell.text));
+      next.header.names.emplace_back(
+          text::Trim(options.has_guards == true ? WithoutGuard(cell.text) : cell.text));
     }
     next.filled = row.CountFilled();
     next.lines = row.lines();
@@ -149,23 +153,50 @@ Result<void> AddCandidates(const TextInput& input, const InputOptions& options,
   return {};
 }
 
+// An empty name becomes "column_2" by its position, and a repeated one "country_2" by its count.
+// No new name equals another in any case, so --key finds the same column with or without them.
+void MakeNamesDistinct(Names& names) {
+  std::set<std::string> taken;
+  for (const std::string& name : names) {
+    taken.insert(text::LowerCase(name));
+  }
+  std::map<std::string, std::size_t> counts;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (!names[i].empty() && ++counts[names[i]] == 1) {
+      continue;
+    }
+    names[i] = names[i].empty() ? "column_" + std::to_string(i + 1)
+                                : names[i] + "_" + std::to_string(counts[names[i]]);
+    while (!taken.insert(text::LowerCase(names[i])).second) {
+      names[i] += '_';
+    }
+  }
+}
+
 // The first column of a data frame holds the labels of its rows. pandas and R's write.csv leave its
 // name empty, and R's write.table omits it. `below` is the text after the header.
-void NameIndex(TableHeader& header, std::string_view below, const InputOptions& options) {
+void NameColumns(TableHeader& header, std::string_view below, const InputOptions& options) {
   Names& names = header.names;
-  if (options.is_dump() || !options.columns.empty() || header.has_index) {
-    return;
-  }
+  const bool may_have_index = !options.is_dump() && options.columns.empty();
   const char separator = header.dialect.separator;
-  if (TableRow row; header.is_quoted && (separator == ' ' || separator == '\t') &&
+  if (TableRow row; may_have_index && header.is_quoted && (separator == ' ' || separator == '\t') &&
                     row.Parse(below, true, header.dialect) && row.cells().front().is_quoted &&
                     row.cells().size() == names.size() + 1) {
     names.insert(names.begin(), "");
   }
-  header.has_index = names.front().empty();
-  if (header.has_index) {
+  header.written_names = names;
+  if (may_have_index && names.front().empty()) {
     names.front() = IndexName(!ColumnsNamed(names, "index").empty());
   }
+  if (!options.is_dump()) {
+    MakeNamesDistinct(names);
+  }
+}
+
+// A short row of one cell does not show the separator.
+bool FitsColumns(std::size_t cells, const InputOptions& options) {
+  return cells == options.columns.size() ||
+         (options.pads_rows && cells < options.columns.size() && (cells > 1 || options.separator));
 }
 
 std::vector<HeaderCandidate> FittingCandidates(const std::vector<HeaderCandidate>& candidates,
@@ -177,7 +208,7 @@ std::vector<HeaderCandidate> FittingCandidates(const std::vector<HeaderCandidate
   std::vector<HeaderCandidate> fitting;
   std::ranges::copy_if(candidates, std::back_inserter(fitting), [&](const HeaderCandidate& row) {
     const Names& names = row.header.names;
-    return !options.columns.empty()         ? names.size() == options.columns.size()
+    return !options.columns.empty()         ? FitsColumns(names.size(), options)
            : WantedColumns(options).empty() ? names.size() > 1 || widest == 1
                                             : !MissingColumn(names, options);
   });
@@ -199,7 +230,10 @@ Error NoHeader(TextInput& input, const InputOptions& options,
                                              likely.header.dialect.separator, options);
   return BadInput("--columns has " + Counted(options.columns.size(), "name") +
                   ", but the row has " + Counted(likely.header.names.size(), "cell") +
-                  (advice.empty() ? "" : ", and " + advice));
+                  (advice.empty() ? "" : ", and " + advice) +
+                  (likely.header.names.size() < options.columns.size()
+                       ? "; if rows omit their empty last cells, add --pad-rows and --separator"
+                       : ""));
 }
 
 Result<std::vector<Dialect>> DialectsToTry(TextInput& input, const InputOptions& options) {
@@ -212,16 +246,20 @@ Result<std::vector<Dialect>> DialectsToTry(TextInput& input, const InputOptions&
   const std::vector<std::size_t> offsets = options.is_dump() || options.separator
                                                ? std::vector<std::size_t>()
                                                : OffsetsOfRule(input.text());
-  if (!offsets.empty() && !options.trims) {
-    return input.Locate(BadInput(kPaddedCells));
-  }
   std::vector<Dialect> dialects;
-  for (const char separator : offsets.empty() ? separators : " ") {
+  const auto add = [&](char separator) {
     dialects.push_back({.separator = separator,
                         .has_quotes = options.has_quotes.value_or(true),
                         .escapes = options.escapes.value_or(Escapes::kNone),
-                        .trims = options.trims,
-                        .offsets = offsets});
+                        .trims = options.trims});
+  };
+  // The names show whether a rule is only a row of dashes, or underlines a title.
+  if (offsets.empty() || !WantedColumns(options).empty()) {
+    std::ranges::for_each(separators, add);
+  }
+  if (!offsets.empty()) {
+    add(' ');
+    dialects.back().offsets = offsets;
   }
   return dialects;
 }
@@ -230,9 +268,14 @@ Result<std::vector<HeaderCandidate>> FindCandidates(TextInput& input, const Inpu
   FIRN_TRY_ASSIGN(const std::vector<Dialect> dialects, DialectsToTry(input, options));
   std::vector<HeaderCandidate> candidates;
   std::optional<Error> malformed;
+  const bool searches_names = options.columns.empty() && !WantedColumns(options).empty();
   while (true) {
     for (const Dialect& dialect : dialects) {
-      if (const Result<void> added = AddCandidates(input, options, dialect, candidates); !added) {
+      const std::size_t before = candidates.size();
+      const Result<void> added = AddCandidates(input, options, dialect, candidates);
+      if (!searches_names && candidates.size() > before) {
+        candidates.resize(before + 1);
+      } else if (!added) {
         malformed = malformed.value_or(added.error());
       }
     }
@@ -259,10 +302,10 @@ Result<std::vector<HeaderCandidate>> FindCandidates(TextInput& input, const Inpu
 Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options) {
   FIRN_TRY_ASSIGN(std::vector<HeaderCandidate> candidates, FindCandidates(input, options));
   std::vector<HeaderCandidate> fitting = FittingCandidates(candidates, options);
-  if (fitting.empty()) {  // The key may be the index.
+  if (fitting.empty()) {  // The key may be a column that the load names.
     for (HeaderCandidate& row : candidates) {
-      if (row.lines_above == 0) {
-        NameIndex(row.header, input.text().substr(row.bytes), options);
+      if (!row.has_table && (!row.may_be_title() || row.header.names.size() == 1)) {
+        NameColumns(row.header, input.text().substr(row.bytes_above + row.bytes), options);
       }
     }
     fitting = FittingCandidates(candidates, options);
@@ -278,12 +321,53 @@ Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options
       }) > 1) {
     return input.Locate(BadInput("several separators fit this row: choose one with --separator"));
   }
+  if (!first.header.dialect.offsets.empty() && !options.trims) {
+    return input.Locate(BadInput(kPaddedCells));
+  }
   return first;
 }
 
-Error NamedTwice(const std::string& name) {
-  return BadInput("two columns are called " + Quoted(name) +
-                  ": rename one, or replace the header with --skip and --columns");
+// The first row with several filled cells, if it has such a row below it too. A space after the
+// separator suggests prose in a single column instead.
+std::optional<HeaderCandidate> HeaderBelowTitle(const TextInput& input, const InputOptions& options,
+                                                const Dialect& dialect) {
+  std::vector<HeaderCandidate> rows;
+  static_cast<void>(AddCandidates(input, options, dialect, rows).has_value());
+  const auto found = std::ranges::find_if_not(rows, &HeaderCandidate::may_be_title);
+  const bool is_header =
+      rows.end() - found > 1 && found->has_title && found[1].filled > 1 &&
+      (!found->header.dialect.skips_spaces || rows.front().header.names.size() > 1);
+  return is_header ? std::optional(*found) : std::nullopt;
+}
+
+// For a load that needs no name, whose `first` row may be a title. That row remains the header if
+// the rows below can load as its single column: with another separator, or as bad rows.
+Result<void> SkipTitle(TextInput& input, const InputOptions& options, HeaderCandidate& first) {
+  const bool is_bare = first.header.names.size() == 1;
+  const char own = first.header.dialect.separator;
+  Dialect dialect = first.header.dialect;
+  for (const char separator : own + std::string(is_bare && !options.separator ? ",;\t|" : "")) {
+    dialect.separator = separator;
+    const std::optional<HeaderCandidate> below = HeaderBelowTitle(input, options, dialect);
+    if (!below) {
+      continue;
+    }
+    if (separator != own || (is_bare && options.set_aside)) {
+      return options.header_rows > 0
+                 ? Result<void>()
+                 : options.warn(input.Where(input.line()) + Quoted(first.header.names.front()) +
+                                " may be a title: add --skip " +
+                                std::to_string(input.line() - 1 + below->lines_above) +
+                                " if it is, or --header-rows 1 if it is the header");
+    }
+    input.Consume(below->bytes_above, below->lines_above);
+    first = *below;
+    return options.warn(
+        input.Where(input.line()) +
+        "the text above this row looks like a title, and is not loaded: add --skip " +
+        std::to_string(input.line() - 1) + " if it is one, or name the columns with --columns");
+  }
+  return {};
 }
 
 Result<void> AssignColumns(TableHeader& header, const InputOptions& options) {
@@ -296,22 +380,33 @@ Result<void> AssignColumns(TableHeader& header, const InputOptions& options) {
   for (const std::string& wanted : WantedColumns(options)) {
     const std::vector<std::size_t> columns = ColumnsNamed(names, wanted);
     if (columns.size() > 1) {
-      return NamedTwice(wanted);
+      return BadInput("two columns are called " + Quoted(wanted) +
+                      ": rename one, or replace the header with --skip and --columns");
     }
     header.key_columns.push_back(columns.front());
   }
   if (options.is_dump() || options.value_field) {
     header.value_column = header.key_columns.back();
     header.key_columns.pop_back();
-    return {};
-  }
-  std::set<std::string_view> seen;
-  for (const std::string& name : names) {
-    if (!name.empty() && !seen.insert(name).second) {
-      return NamedTwice(name);
-    }
   }
   return {};
+}
+
+void NoteRepeatedNames(const TextInput& input, const TableHeader& header,
+                       const InputOptions& options) {
+  const Names wanted = WantedColumns(options);
+  Names renamed;
+  for (std::size_t i = 0; i < header.names.size(); ++i) {
+    const std::string& written = header.written_names[i];
+    if (!written.empty() && header.names[i] != written &&
+        (header.IsLoaded(i) || !ColumnsNamed(wanted, written).empty())) {
+      renamed.push_back(header.names[i]);
+    }
+  }
+  if (!renamed.empty()) {
+    options.note(input.Where(input.line()) + "columns that repeat a name are called " +
+                 ColumnNames(renamed));
+  }
 }
 
 // Nothing confirms a header that the load needs no name from, and it must not be a row of data.
@@ -349,13 +444,21 @@ Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& option
     found.header.names = options.columns;
     found.bytes = found.lines = 0;
   }
-  NameIndex(found.header, input.text().substr(found.bytes), options);
-  if (options.columns.empty() && options.header_rows == 0 && WantedColumns(options).empty()) {
+  const bool is_unconfirmed = options.columns.empty() && WantedColumns(options).empty();
+  if (is_unconfirmed && found.may_be_title()) {
+    FIRN_TRY(SkipTitle(input, options, found));
+  }
+  if (found.header.written_names.empty()) {
+    NameColumns(found.header, input.text().substr(found.bytes), options);
+  }
+  if (is_unconfirmed && options.header_rows == 0) {
     FIRN_TRY(CheckUnconfirmedHeader(input, found.header.names, options));
   }
   if (const Result<void> assigned = AssignColumns(found.header, options); !assigned) {
     return input.Locate(assigned.error());
   }
+  found.header.line = input.line();
+  NoteRepeatedNames(input, found.header, options);
   input.Consume(found.bytes, found.lines);
   return std::move(found.header);
 }

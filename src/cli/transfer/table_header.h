@@ -2,11 +2,12 @@
 //
 // Finds the header of a CSV or TSV file, and with it the separator. The header is the first row
 // that names the columns which the load needs, so the rows below it never influence the choice.
-// If the load needs none, it is the first row.
+// If the load needs none, it is the first row that is no title.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,9 +25,10 @@ struct TableHeader {
   }
 
   Dialect dialect{};
-  std::vector<std::string> names{};  // Trimmed. Some may be empty.
-  bool is_quoted = false;            // Its first cell.
-  bool has_index = false;            // The first column has no name in the file.
+  std::uint64_t line = 0;
+  std::vector<std::string> written_names{};  // Trimmed. Some may be empty or repeated.
+  std::vector<std::string> names{};          // Distinct and not empty, except in a dump.
+  bool is_quoted = false;                    // Its first cell.
   std::vector<std::size_t> key_columns{};
   std::optional<std::size_t> value_column{};
 };

@@ -25,6 +25,7 @@ class TableReader {
         sink_(sink),
         check_(input, header_, options),
         frame_(input, header_, options),
+        has_guards_(options.has_guards.value_or(options.is_dump())),
         header_rows_left_(std::max<std::uint64_t>(options.header_rows, 1) - 1) {
     for (const std::string& name : header_.names) {
       AppendJsonString(json_names_.emplace_back(), name);
@@ -33,6 +34,7 @@ class TableReader {
   }
 
   Result<void> Run() {
+    FIRN_TRY(check_.ObserveHeader());
     while (!input_.text().empty() || !input_.reaches_end()) {
       const Result<bool> is_whole =
           row_.Parse(input_.text(), input_.reaches_end(), header_.dialect);
@@ -43,7 +45,6 @@ class TableReader {
       FIRN_TRY(is_whole ? ReadRow() : RejectUnparsed(is_whole.error()));
       input_.Consume(row_.bytes(), row_.lines());
     }
-    FIRN_TRY(check_.Finish());
     if (frame_.may_wrap() && options_.key_fields.empty()) {
       return BadInput(std::string(input_.origin().file) +
                       " is padded for a screen, so a line may be the rest of a wrapped cell: add "
@@ -59,6 +60,7 @@ class TableReader {
   static constexpr std::size_t kLabelBytes = 15;
 
   std::string_view row_text() const { return input_.text().substr(0, row_.bytes()); }
+  bool HasLineEnd() const { return row_text().ends_with('\n') || row_text().ends_with('\r'); }
   bool IsEmptyLine() const { return row_.cells().size() == 1 && text::Trim(row_text()).empty(); }
 
   Result<void> ReadRow() {
@@ -69,12 +71,16 @@ class TableReader {
     FIRN_TRY(CheckFollowsOpenCell());
     const bool is_ragged = row_.cells().size() != header_.names.size();
     FIRN_TRY_ASSIGN(const bool is_frame, IsFrame(is_ragged));
+    const bool is_short =
+        options_.pads_rows && row_.cells().size() < header_.names.size() && !frame_.is_padded();
     // A numbered row needs no text to be a row.
-    const bool may_be_blank = options_.numbers_rows && !is_ragged && !IsEmptyLine();
+    const bool may_be_blank = options_.numbers_rows && (!is_ragged || is_short) && !IsEmptyLine();
     if (is_frame || (IsBlank() && !may_be_blank)) {
       return {};
     }
-    if (is_ragged) {
+    if (is_short) {
+      FIRN_TRY(PadRow());
+    } else if (is_ragged) {
       return RejectRagged();
     }
     if (!IsValidUtf8(row_text())) {
@@ -84,7 +90,7 @@ class TableReader {
       options_.note(input_.Where(input_.line()) +
                     "rows such as this have no text, but count as data");
     }
-    if (options_.is_stream && !row_text().ends_with('\n') && !row_text().ends_with('\r')) {
+    if (options_.is_stream && !is_ragged && !HasLineEnd()) {
       options_.note(input_.Where(input_.line()) +
                     "the last row has no line end, and may be truncated");
     }
@@ -94,11 +100,15 @@ class TableReader {
   }
 
   Result<bool> IsFrame(bool is_ragged) {
-    if (options_.is_dump() || IsEmptyLine()) {
-      return false;
-    }
-    const Result<bool> is_frame = frame_.Observe(row_text(), is_ragged);
-    return is_frame ? is_frame : input_.Locate(is_frame.error());
+    return options_.is_dump() || IsEmptyLine() ? false : frame_.Observe(row_text(), is_ragged);
+  }
+
+  Result<void> PadRow() {
+    row_.PadTo(header_.names.size());
+    return HasLineEnd() ? Result<void>()
+                        : options_.warn(input_.Where(input_.line()) +
+                                        "the last row is short and has no line end, so the file "
+                                        "may be truncated: end the line if it is complete");
   }
 
   Result<void> AddRecord() {
@@ -139,25 +149,26 @@ class TableReader {
   }
 
   Result<void> RejectUnparsed(const Error& error) {
-    const bool has_end = row_.bytes() > 0;
-    FIRN_TRY(check_.ObserveMalformed(has_end ? row_text()
-                                             : input_.text().substr(0, input_.text().find('\n'))));
     frame_.CountMalformedRow();
-    if (!has_end) {
-      return input_.Locate(error);
-    }
     open_cell_line_ = header_.dialect.has_quotes ? input_.line() : 0;
-    return RejectMalformed(error);
+    return RejectMalformed(error, row_.bytes() > 0);
   }
 
-  // With several lines, a stray quote may have swallowed good rows.
-  Result<void> RejectMalformed(const Error& error) const {
-    return row_.lines() > 1 && header_.dialect.has_quotes ? input_.Locate(error) : Reject(error);
+  // Only a row whose end is certain can be set aside. With several lines, a stray quote may have
+  // swallowed good rows.
+  Result<void> RejectMalformed(const Error& error, bool has_end) {
+    const std::string_view text =
+        row_.bytes() > 0 ? row_text() : input_.text().substr(0, input_.text().find('\n'));
+    if (options_.set_aside && has_end && (row_.lines() == 1 || !header_.dialect.has_quotes)) {
+      FIRN_TRY(check_.ObserveMalformed(text));
+      return Reject(error);
+    }
+    const std::string advice = AdviceOnEscapes(text, header_.dialect.separator, options_);
+    return input_.Locate(advice.empty() ? error : BadInput("the row is malformed, and " + advice));
   }
 
-  Result<void> RejectRagged() const {
+  Result<void> RejectRagged() {
     const std::string_view text = row_text();
-    FIRN_TRY(check_.ObserveMalformed(text));
     const std::size_t count = row_.cells().size();
     std::string cause = "expected " + Counted(header_.names.size(), "cell") + ", but the row has " +
                         std::to_string(count) + ": " + Quoted(text::Trim(text));
@@ -165,11 +176,15 @@ class TableReader {
       cause += "; quote cells that contain the separator, or add --skip for lines above the header";
     } else if (count > header_.names.size()) {
       cause += "; quote cells that contain the separator";
-    } else if (!text.ends_with('\n') && !text.ends_with('\r')) {
-      // A truncated file lacks more than this row, so setting the row aside would hide the loss.
-      return input_.Locate(BadInput(cause + "; the file may be truncated"));
+    } else {
+      cause += HasLineEnd() ? "" : "; the file may be truncated";
+      if (!options_.is_dump() && !frame_.is_padded()) {
+        cause += "; if rows omit their empty last cells, add --pad-rows";
+      }
     }
-    return RejectMalformed(BadInput(IsValidUtf8(text) ? cause : kNotUtf8));
+    // A truncated file lacks more than this row, so setting the row aside would hide the loss.
+    return RejectMalformed(BadInput(IsValidUtf8(text) ? cause : kNotUtf8),
+                           count > header_.names.size() || HasLineEnd());
   }
 
   // A row of totals cannot be told from data for certain, so it is loaded.
@@ -192,10 +207,9 @@ class TableReader {
   bool RepeatsHeader() const {
     const std::vector<Cell>& cells = row_.cells();
     for (std::size_t i = 0; i < cells.size(); ++i) {
-      std::string_view text = cells[i].text;
+      std::string_view text = TextOf(cells[i]);
       text.remove_prefix(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
-      if (text::Trim(text) !=
-          (i == 0 && header_.has_index ? std::string_view() : header_.names[i])) {
+      if (text::Trim(text) != header_.written_names[i]) {
         return false;
       }
     }
@@ -203,11 +217,11 @@ class TableReader {
   }
 
   bool IsNull(const Cell& cell) const {
-    return cell.is_null || (!cell.is_quoted && options_.null_text == cell.text);
+    return cell.is_null || (!cell.is_quoted && options_.null_text == TextOf(cell));
   }
 
   std::string_view TextOf(const Cell& cell) const {
-    return options_.is_dump() ? WithoutGuard(cell.text) : cell.text;
+    return has_guards_ ? WithoutGuard(cell.text) : cell.text;
   }
 
   Result<void> BuildKey() {
@@ -242,21 +256,37 @@ class TableReader {
     const std::vector<Cell>& cells = row_.cells();
     if (options_.value_field) {
       const Cell& cell = cells[*header_.value_column];
-      return IsNull(cell) ? "null" : cell.text;
+      return IsNull(cell) ? "null" : TextOf(cell);
     }
     object_ = "{";
     for (std::size_t i = 0; i < cells.size(); ++i) {
-      if (header_.names[i].empty() && !text::Trim(cells[i].text).empty()) {
-        return BadInput("column " + std::to_string(i + 1) + " has " + Quoted(cells[i].text) +
-                        " but no name: name it, or replace the header with --skip and --columns");
+      if (header_.written_names[i].empty()) {
+        if (text::Trim(cells[i].text).empty()) {  // A margin, or a separator that ends each line.
+          continue;
+        }
+        FIRN_TRY(AcceptUnnamed(i));
       }
-      const bool is_margin = i == 0 && header_.has_index && text::Trim(cells[i].text).empty();
-      if (!header_.names[i].empty() && !is_margin && !options_.is_dump()) {
+      if (!options_.is_dump()) {
         AppendField(json_names_[i], cells[i]);
       }
     }
+    object_.resize(std::max<std::size_t>(object_.size(), 2));
     object_.back() = '}';
     return options_.is_dump() ? TextOf(cells[*header_.value_column]) : std::string_view(object_);
+  }
+
+  Result<void> AcceptUnnamed(std::size_t column) {
+    if (options_.is_dump()) {
+      return BadInput("column " + std::to_string(column + 1) + " has " +
+                      Quoted(row_.cells()[column].text) +
+                      " but no name: name it, or replace the header with --skip and --columns");
+    }
+    if (column > 0 && !std::exchange(has_unnamed_cell_, true)) {
+      options_.note(input_.Where(input_.line()) +
+                    "columns without a name are called by their position, such as " +
+                    Quoted(header_.names[column]));
+    }
+    return {};
   }
 
   void AppendField(const std::string& json_name, const Cell& cell) {
@@ -264,7 +294,7 @@ class TableReader {
     if (IsNull(cell)) {
       object_ += "null";
     } else {
-      AppendJsonString(object_, cell.text);
+      AppendJsonString(object_, TextOf(cell));
     }
     object_ += ',';
   }
@@ -275,6 +305,7 @@ class TableReader {
   RecordSink& sink_;
   DialectCheck check_;
   TableFrame frame_;
+  const bool has_guards_;
   std::uint64_t header_rows_left_;
   std::vector<std::string> json_names_;
   TableRow row_;
@@ -284,6 +315,7 @@ class TableReader {
   std::uint64_t last_line_ = 0;
   std::uint64_t open_cell_line_ = 0;  // Of the last row that was set aside for its quotes.
   bool has_blank_row_ = false;
+  bool has_unnamed_cell_ = false;
 };
 
 }  // namespace

@@ -47,6 +47,9 @@ class TableRow {
   // lines() describe the malformed row, or are 0 if its end is unknown.
   Result<bool> Parse(std::string_view text, bool reaches_end, const Dialect& dialect);
 
+  // Appends empty cells. Requires that the row has at most `count`.
+  void PadTo(std::size_t count) { cells_.resize(count, {.text = ""}); }
+
   const std::vector<Cell>& cells() const { return cells_; }
   std::size_t bytes() const { return at_; }  // With the line end.
   std::uint64_t lines() const { return lines_; }

@@ -193,7 +193,7 @@ std::string TableWriter::Note() const {
   return guards_ == 0 ? ""
                       : "put an apostrophe before " + Counted(guards_, "cell") +
                             " that a spreadsheet would run or convert; for other programs and "
-                            "for 'firn load', add --plain";
+                            "for 'firn load', add --plain, or load with --apostrophes remove";
 }
 
 }  // namespace firn::transfer

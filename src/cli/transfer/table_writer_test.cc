@@ -58,7 +58,7 @@ TEST(TableWriter, GuardsTextAndLongNumbersAndSaysSo) {
                   {.format = FileFormat::kTsv}),
             "\xef\xbb\xbf'=h\tz\tn\tid\tb\n'=1\t'007\t-9.5\t'675127116845989888\ttrue\n"
             "put an apostrophe before 4 cells that a spreadsheet would run or convert; for other "
-            "programs and for 'firn load', add --plain");
+            "programs and for 'firn load', add --plain, or load with --apostrophes remove");
 }
 
 TEST(TableWriter, NeverMixesKeysWithFields) {
@@ -92,7 +92,7 @@ TEST(TableWriter, RefusesBeforeItWritesWhatATableCannotHold) {
   EXPECT_FALSE(writer.AddKeyspace("s", {}).has_value());
 }
 
-TEST(TableWriter, APlainTableLoadsBackToTheSameValues) {
+TEST(TableWriter, ATableLoadsBackToTheSameValues) {
   constexpr std::string_view kPieces[] = {"\"", "'",  ",", ";", "|", "\t",
                                           "\r", "\n", " ", "=", "0", "é"};
   Random random(1);
@@ -100,7 +100,7 @@ TEST(TableWriter, APlainTableLoadsBackToTheSameValues) {
   ListingSink expected;
   for (int row = 0; row < 3000; ++row) {
     std::string value = R"({"id":")" + std::to_string(row) + "\"";
-    for (const char* name : {",\"a\":", ",\"b\":"}) {
+    for (const char* name : {",\"a\":", ",\"=b\":"}) {
       std::string text(row == 7 ? 600'000 : 0, 'x');
       for (std::uint64_t count = random.Below(4); count > 0; --count) {
         text += kPieces[random.Below(std::size(kPieces))];
@@ -111,10 +111,15 @@ TEST(TableWriter, APlainTableLoadsBackToTheSameValues) {
   }
   InputOptions input;
   input.key_fields = {"id"};
+  input.has_quotes = true;
   for (const FileFormat format : {FileFormat::kCsv, FileFormat::kTsv}) {
-    const std::string loaded =
-        ListFile(SourceOfBytes(Table(values, {}, {.format = format, .is_plain = true})), input);
-    EXPECT_TRUE(loaded == expected.text) << loaded.substr(0, 200);
+    for (const bool is_plain : {true, false}) {
+      std::string file = Table(values, {}, {.format = format, .is_plain = is_plain});
+      file.resize(file.rfind('\n') + 1);  // Drops the note.
+      input.has_guards = !is_plain;
+      const std::string loaded = ListFile(SourceOfBytes(file), input);
+      EXPECT_TRUE(loaded == expected.text) << loaded.substr(0, 200);
+    }
   }
 }
 
