@@ -21,6 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         Options{.key_fields = {"id", "a.b"}, .value_field = "a"},
         Options{.numbers_rows = true, .trims = true},
         Options{.numbers_rows = true, .has_guards = true, .pads_rows = true},
+        Options{.reads_members = true}, Options{.key_fields = {"0"}, .value_field = "1.a"},
         Options{.key_fields = {"id"}, .array_field = "a.b"},
         Options{.key_fields = {"index"}, .transposes = true, .memory_bytes = 4 << 20},
         Options{.key_fields = {"id"}, .escapes = transfer::Escapes::kAll, .null_text = ""},

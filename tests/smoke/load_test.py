@@ -156,6 +156,13 @@ def test_a_table_for_spreadsheets_loads_back_to_the_same_cells():
     assert values_of("--data", "copy") == values_of("--data", "db")
 
 
+def test_the_members_of_an_object_load_as_keys():
+    load, given = ("load", "-", "--data", "db"), '{"a": "text", "b": {"n": 1}}'
+    assert "--members" in firn(*load, given=given, exit_code=2)
+    firn(*load, "--members", given=given)
+    assert values_of("--data", "db") == {"a": "text", "b": '{"n": 1}'}
+
+
 def test_an_empty_dump_loads_if_it_is_marked_and_a_failed_one_never(node):
     firn("load", "-", "--data", "db", given=numbered(1, 4))
     assert firn("dump", "--data", "db", "--mark-empty") == numbered(1, 4)

@@ -30,13 +30,15 @@ namespace {
 constexpr const char* kLoadHelp = R"(Examples:
   firn load users.csv --key id --key-prefix user: --data db
   firn load orders.jsonl.gz --key customer.id,order
+  firn load settings.json --members
   firn load places.geojson --array features --key properties.id
   firn load events-*.csv --number-rows --bad-rows bad.jsonl
   firn dump --data db | firn load - --data copy
 
 Reads JSON, JSON Lines, CSV or TSV, also from gzip or zstd. With --key or --number-rows, the value
-is the whole row as a JSON object, or the field that --value names. Otherwise FILE must be written
-by 'firn dump'. Existing keys are replaced. --data creates a missing database or keyspace.
+is the whole row as a JSON object, or the field that --value names. --members reads {"key": value}.
+Otherwise FILE must be written by 'firn dump'. Existing keys are replaced. --data creates a missing
+database or keyspace.
 
 All files are checked and sorted first, so a bad file writes nothing. Where a cell may be meant
 otherwise, a warning names the flags that decide, and --strict stops instead. A failure says which

@@ -90,10 +90,11 @@ void LoadFlags::Declare(const Command& command) {
       .Check(OneOf({"json", "jsonl", "csv", "tsv"}));
   command.Bind("--encoding", input.encoding, "Encoding, such as windows-1252 [UTF-8 or UTF-16]");
   command.Bind("--skip", skipped_lines, "Ignore this many lines at the start of each file");
-  command.Bind("--array", input.array_field,
-               "JSON: field whose array has the rows, as in data.items");
+  command.Bind("--array", input.array_field, "JSON: field that holds the rows, as in data.items");
   command.Bind("--transpose", input.transposes, "JSON: each field is a column, as pandas writes it")
       .Excludes({"--array"});
+  command.Bind("--members", input.reads_members, "JSON: each field is a key with its value")
+      .Excludes({"--transpose"});
   DeclareLoadTableFlags(command, *this);
   command.Bind("--memory", memory, "Memory for sorting and writing, at least 8MiB").ShowDefault();
   command

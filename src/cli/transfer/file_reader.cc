@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/text/ascii.h"
+#include "cli/transfer/json_cursor.h"
 #include "cli/transfer/json_reader.h"
 #include "cli/transfer/table_reader.h"
 #include "cli/transfer/text_input.h"
@@ -19,6 +20,26 @@ constexpr std::size_t kSniffedBytes = 4096;
 bool LooksLikeJson(std::string_view text) {
   const std::string_view inside = text.starts_with('[') ? text::Trim(text.substr(1)) : text;
   return inside.starts_with('{') || text.starts_with("[]") || inside == "]";
+}
+
+// Whether `text` begins like an array of scalars or arrays, and unlike the title "[2024] Sales".
+bool LooksLikeJsonValues(std::string_view text) {
+  const std::string_view inside = text::TrimLeft(text, "[ \t\r\n");
+  const std::size_t scalar = MeasureJsonValue(inside).value_or(0).value_or(0);
+  if (!text.starts_with('[') || scalar == 0 ||
+      !(inside.starts_with('{') || JsonObjectParser(false).ParseValue(inside.substr(0, scalar)))) {
+    return false;
+  }
+  const std::string_view rest = text::TrimLeft(
+      text.substr(MeasureJsonValue(text).value_or(0).value_or(text.size())), " \r\n");
+  return rest.empty() || rest.starts_with('[');
+}
+
+const char* GivenJsonFlag(const InputOptions& options) {
+  return options.transposes      ? "--transpose"
+         : options.array_field   ? "--array"
+         : options.reads_members ? "--members"
+                                 : nullptr;
 }
 
 const char* GivenTableFlag(const InputOptions& options) {
@@ -67,11 +88,13 @@ Result<void> ReadRecords(const std::string& name, ByteSource source, const Input
     }
     FIRN_TRY(input.SkipLine());
   }
-  const bool is_json = options.format ? options.format == FileFormat::kJsonLines
-                                      : LooksLikeJson(text::Trim(input.text()));
-  if (!is_json && (options.array_field || options.transposes)) {
-    return BadInput(name + " is read as CSV or TSV, but " +
-                    (options.transposes ? "--transpose" : "--array") +
+  const bool is_json =
+      options.format ? options.format == FileFormat::kJsonLines
+                     : LooksLikeJson(text::Trim(input.text())) ||
+                           (GivenTableFlag(options) == nullptr &&
+                            LooksLikeJsonValues(text::Trim(input.text().substr(0, kSniffedBytes))));
+  if (const char* flag = GivenJsonFlag(options); !is_json && flag != nullptr) {
+    return BadInput(name + " is read as CSV or TSV, but " + flag +
                     " is for JSON: remove it, or add --format json");
   }
   if (const char* flag = GivenTableFlag(options); is_json && flag != nullptr) {

@@ -44,6 +44,7 @@ InputOptions OptionsOf(const golden::Command& command) {
                        .numbers_rows = command.Get("number") == "yes",
                        .key_prefix = command.Get("prefix"),
                        .transposes = command.Get("transpose") == "yes",
+                       .reads_members = command.Get("members") == "yes",
                        .columns = ListItems(command.Get("columns")),
                        .header_rows = std::stoull(command.Get("header-rows", "0")),
                        .trims = command.Get("trim") == "yes",
@@ -251,7 +252,8 @@ TEST(FileReader, FindsTheRowsOfAnArrayWhereverTheWindowEnds) {
   options.format = FileFormat::kJsonLines;
   EXPECT_EQ(ListFile(source(R"({"id":0,"name":""}])"), options), expected + "0=\n");
   EXPECT_EQ(ListFile(source("7]"), options),
-            "error: f, line 601, item 301: expected a JSON object, but found \"7\"\n");
+            "error: f, line 601, item 301: expected a JSON object, but found \"7\"; load such rows "
+            "with --number-rows, or by position with --key 0\n");
 }
 
 TEST(FileReader, RejectsEveryTruncationOfADocument) {
@@ -261,7 +263,10 @@ TEST(FileReader, RejectsEveryTruncationOfADocument) {
   InputOptions columns = kById;
   columns.transposes = true;
   for (const auto& [file, options] :
-       {std::pair(rows, kById), std::pair(R"({"a":{"b":)" + rows + R"(},"next":10})", below),
+       {std::pair(rows, kById),
+        std::pair(R"({"1":"a","2":[1]})"s, InputOptions{.reads_members = true}),
+        std::pair(R"([[1,"a"],[2,[1]]])"s, InputOptions{.key_fields = {"0"}, .value_field = "1"}),
+        std::pair(R"({"a":{"b":)" + rows + R"(},"next":10})", below),
         std::pair(R"({"id":{"0":1,"1":2},"name":{"0":"a","1":[1]}})"s, columns)}) {
     EXPECT_EQ(ListFile(SourceOfBytes(file), options), "1=a\n2=[1]\n");
     for (std::size_t length = 0; length < file.size(); ++length) {

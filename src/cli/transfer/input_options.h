@@ -25,7 +25,9 @@ struct BadRow {
 
 struct InputOptions {
   // Unless the options make a key, the file is a dump: each row has a key and a value.
-  bool is_dump() const { return key_fields.empty() && !numbers_rows; }
+  bool is_dump() const { return !has_row_keys() && !numbers_rows; }
+  // Whether a part of each key comes from its row.
+  bool has_row_keys() const { return !key_fields.empty() || reads_members; }
 
   // Sets a row aside if its error is kInvalidArgument. Otherwise returns the error with its origin.
   Result<void> RejectRow(const Origin& origin, const Error& error, std::string_view text) const {
@@ -50,6 +52,7 @@ struct InputOptions {
   // For JSON.
   std::optional<std::string> array_field{};  // Holds the rows.
   bool transposes = false;                   // The file holds columns instead of rows.
+  bool reads_members = false;                // Each member is a row, whose name is the default key.
 
   // For CSV and TSV.
   std::optional<char> separator{};     // If unset, the header decides.

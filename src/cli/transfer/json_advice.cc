@@ -35,16 +35,16 @@ class ObjectSurvey {
                              first_labels_.count(*first_labels_.begin()) == fields_ &&
                              (fields_ > 1 || arrays_.empty());
     if (has_columns) {
-      return "if each field is a column, as pandas writes it, add --transpose; if each is a row, "
-             "export "
-             "the rows as an array";
+      return std::string("if each field is a column, as pandas writes it, add --transpose; ") +
+             kMembersAdvice;
     }
     std::string advice;
     for (const std::string& path : arrays_) {
       advice += (advice.empty() ? "if the rows are in an array, add --array " : " or --array ") +
                 Quoted(path);
     }
-    return advice;
+    return advice.empty() && fields_ > 1 && first_labels_.size() == fields_ ? kMembersAdvice
+                                                                            : advice;
   }
 
  private:

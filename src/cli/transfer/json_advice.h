@@ -10,6 +10,8 @@
 namespace firn::transfer {
 
 inline constexpr std::size_t kSurveyedJsonBytes = std::size_t{1} << 20;
+inline constexpr const char* kMembersAdvice =
+    "if each field is a key with its value, add --members";
 
 // Such as "if the rows are in an array, add --array features". Empty for an object like any other.
 // `object` may be incomplete or invalid, and only kSurveyedJsonBytes of it are read.

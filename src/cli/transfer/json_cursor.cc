@@ -114,10 +114,7 @@ Result<std::string_view> JsonCursor::TakeValue() {
 }
 
 Result<std::string> JsonCursor::Decode(std::string_view scalar) {
-  wrapped_.assign(R"({"":)").append(scalar) += '}';
-  const std::size_t length = wrapped_.size();
-  wrapped_.append(TextInput::kPaddingBytes, '\0');
-  const auto fields = parser_.Parse({wrapped_.data(), length});
+  const auto fields = parser_.ParseValue(scalar);
   if (!fields) {
     return input_.Locate(fields.error());
   }

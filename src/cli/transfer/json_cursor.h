@@ -51,7 +51,6 @@ class JsonCursor {
 
   TextInput& input_;
   JsonObjectParser parser_{false};
-  std::string wrapped_;
   int depth_ = 0;
   bool follows_return_ = false;
 };

@@ -2,6 +2,7 @@
 #include "cli/transfer/json_reader.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "base/saved_text.h"
@@ -24,7 +25,7 @@ class JsonReader {
     FIRN_TRY_ASSIGN(const char first, cursor_.Peek());
     const Origin start = input_.origin();
     bool has_lines = false;
-    if (first != '[' && !options_.array_field && !options_.transposes) {
+    if (first != '[' && !options_.array_field && !options_.transposes && !options_.reads_members) {
       FIRN_TRY_ASSIGN(const std::size_t length, BufferFirstLine());
       has_lines = IsJsonLines(length);
     }
@@ -127,17 +128,30 @@ class JsonReader {
     return ReadObject(line, input_.origin());
   }
 
+  // For an object that was loaded whole, or that is no dump. Any of those may map keys to values.
+  static std::string AdviceWithMembers(std::string_view object) {
+    const std::string advice = AdviceForWholeTable(object);
+    return advice.ends_with(kMembersAdvice)
+               ? advice
+               : advice + (advice.empty() ? "" : "; ") + kMembersAdvice;
+  }
+
   // Reads an object that is not within an array.
   Result<void> ReadObject(std::string_view object, const Origin& origin) {
     const bool is_first = ++objects_ == 1;
     Result<void> read = rows_.Read(object, origin);
     if (read) {
-      advice_ = is_first && options_.numbers_rows ? AdviceForWholeTable(object) : "";
+      if (is_first && options_.numbers_rows) {
+        const bool names_field = options_.has_row_keys() || options_.value_field;
+        advice_ = names_field ? AdviceForWholeTable(object) : AdviceWithMembers(object);
+      }
       return {};
     }
     Error error = std::move(read).error();
-    if (const std::string advice = is_first ? AdviceForWholeTable(object) : ""; !advice.empty()) {
-      error.context += "; " + advice;
+    if (is_first) {
+      const std::string advice = error.context.starts_with(kNotADump) ? AdviceWithMembers(object)
+                                                                      : AdviceForWholeTable(object);
+      error.context += advice.empty() ? "" : "; " + advice;
     }
     return options_.RejectRow(origin, error, object);
   }
@@ -159,6 +173,9 @@ class JsonReader {
     if (options_.array_field) {
       return ReadArrayField();
     }
+    if (options_.reads_members) {
+      return ReadMembers();
+    }
     FIRN_TRY_ASSIGN(const char first, cursor_.Peek());
     if (first != '{') {
       return first == '[' ? ReadArray() : cursor_.Expected("a JSON object or array");
@@ -179,14 +196,37 @@ class JsonReader {
   }
 
   Result<void> ReadArray() {
+    FIRN_TRY_ASSIGN(const char first, cursor_.Peek());
+    if (first == '{') {
+      return BadInput(cursor_.Expected("a JSON array").context + "; " + kMembersAdvice);
+    }
+    if (has_scalar_row_ && !options_.array_field && !std::exchange(has_warned_of_arrays_, true)) {
+      FIRN_TRY(options_.warn(input_.Where(input_.line()) +
+                             "another array begins, and each element counts as a row: if each "
+                             "array is a row, enclose them in one array, as 'jq -s .' does"));
+    }
     std::uint64_t items = 0;
-    return cursor_.ForEachElement([&]() -> Result<void> {
-      Origin origin = input_.origin();
-      origin.item = ++items;
-      FIRN_TRY_ASSIGN(const std::string_view element, cursor_.TakeValue());
-      const Result<void> read = rows_.Read(element, origin);
-      return read ? read : options_.RejectRow(origin, read.error(), element);
-    });
+    return cursor_.ForEachElement([&] { return ReadItem("", ++items); });
+  }
+
+  Result<void> ReadMembers() {
+    std::uint64_t items = 0;
+    return cursor_.ForEachMember([&](const std::string& name) { return ReadItem(name, ++items); });
+  }
+
+  // `name` has its quotes, and is empty for an element of an array.
+  Result<void> ReadItem(const std::string& name, std::uint64_t item) {
+    Origin origin = input_.origin();
+    origin.item = item;
+    FIRN_TRY_ASSIGN(const std::string_view value, cursor_.TakeValue());
+    const Result<void> read =
+        name.empty() ? rows_.ReadElement(value, origin) : rows_.ReadMember(name, value, origin);
+    if (!read) {
+      return options_.RejectRow(origin, read.error(),
+                                (name.empty() ? name : name + ":") + std::string(value));
+    }
+    has_scalar_row_ = has_scalar_row_ || (value.front() != '{' && value.front() != '[');
+    return {};
   }
 
   Result<void> ReadArrayField() {
@@ -211,7 +251,7 @@ class JsonReader {
       FIRN_TRY_ASSIGN(const std::string name, cursor_.Decode(quoted));
       if (name == path) {
         ++arrays_;
-        return ReadArray();
+        return options_.reads_members ? ReadMembers() : ReadArray();
       }
       FIRN_TRY_ASSIGN(const char first, cursor_.Peek());
       return first == '{' && path.starts_with(name + ".")
@@ -226,6 +266,8 @@ class JsonReader {
   JsonRowReader rows_;
   std::uint64_t objects_ = 0;
   std::uint64_t arrays_ = 0;
+  bool has_scalar_row_ = false;
+  bool has_warned_of_arrays_ = false;
   std::string advice_;  // For a first object that was loaded.
 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the rows of a JSON file: one object a line, a sequence of objects or of arrays of objects,
-// or an array below a field. Holds one row at a time.
+// Finds the rows of a JSON file: one object a line, a sequence of objects, the elements of
+// arrays, or the members of objects. Holds one row at a time.
 #pragma once
 
 #include "cli/transfer/input_options.h"

@@ -33,6 +33,15 @@ Result<const JsonField*> FieldNamed(JsonFields fields, std::string_view name) {
   return &*found;
 }
 
+Result<std::string_view> Utf8Text(const JsonField& field) {
+  if (field.has_lone_surrogate) {
+    return BadInput("the string " + Quoted(field.text) +
+                    " has half of a surrogate pair, which UTF-8 cannot hold: correct it, or set "
+                    "the row aside with --bad-rows");
+  }
+  return field.text;
+}
+
 Result<std::string_view> KeyText(const JsonField& field) {
   using Type = JsonField::Type;
   if (field.type == Type::kNull || field.type == Type::kArray || field.type == Type::kObject) {
@@ -40,7 +49,7 @@ Result<std::string_view> KeyText(const JsonField& field) {
                     ", but a key needs a string or a number" +
                     (field.type == Type::kObject ? ": select a field of it with a dot" : ""));
   }
-  return field.text;
+  return Utf8Text(field);
 }
 
 // The fields of one line of a dump.
@@ -50,10 +59,7 @@ class DumpLine {
     for (const JsonField& field : fields) {
       FIRN_TRY_ASSIGN(const bool is_known, ReadField(field));
       if (!is_known) {
-        return BadInput(
-            "not a dump, so name the field of the key with --key, or add --number-rows; the row "
-            "has " +
-            FieldNames(fields));
+        return BadInput(std::string(kNotADump) + "; the row has " + FieldNames(fields));
       }
     }
     return {};
@@ -105,6 +111,7 @@ class DumpLine {
     if (bytes.text) {
       return BadInput("the field " + Quoted(field.name) + " repeats an earlier one");
     }
+    FIRN_TRY(Utf8Text(field));
     if (is_base64) {
       FIRN_TRY_ASSIGN(bytes.decoded, text::ParseBase64(field.text));
     }
@@ -176,12 +183,41 @@ Result<void> JsonRowReader::Read(std::string_view object, const Origin& origin) 
     FIRN_TRY(dumped.Read(fields));
     return dumped.AddTo(sink_, origin, options_.key_prefix);
   }
+  return AddRow(object, fields, origin);
+}
+
+Result<void> JsonRowReader::ReadElement(std::string_view value, const Origin& origin) {
+  if (value.starts_with('{')) {
+    return Read(value, origin);
+  }
+  FIRN_TRY_ASSIGN(const JsonFields fields, parser_.ParseValue(value));
+  const auto is_name = [](const std::string& field) {
+    return field.find_first_of("0123456789") != 0;
+  };
+  if (options_.is_dump() || std::ranges::any_of(options_.key_fields, is_name)) {
+    return BadInput("expected a JSON object, but found " + Quoted(value) +
+                    "; load such rows with --number-rows, or by position with --key 0");
+  }
+  return AddRow(value, fields, origin);
+}
+
+Result<void> JsonRowReader::ReadMember(std::string_view name, std::string_view value,
+                                       const Origin& origin) {
+  FIRN_TRY_ASSIGN(const JsonFields decoded, parser_.ParseValue(name));
+  if (options_.key_fields.empty()) {
+    FIRN_TRY_ASSIGN(member_name_, Utf8Text(decoded.front()));
+  }
+  return ReadElement(value, origin);
+}
+
+Result<void> JsonRowReader::AddRow(std::string_view row, JsonFields fields, const Origin& origin) {
   FIRN_TRY(BuildKey(fields));
-  JsonField value{.text = object, .type = JsonField::Type::kObject};
+  JsonField value = row.starts_with('"') ? fields.front() : JsonField{.text = row};
   if (options_.value_field) {
     FIRN_TRY_ASSIGN(const JsonField* field, FieldNamed(fields, *options_.value_field));
     value = *field;
   }
+  FIRN_TRY(Utf8Text(value));
   const auto has = [&value](char c) { return value.text.find(c) != std::string_view::npos; };
   if (value.type != JsonField::Type::kString && (has('\n') || (!ignores_returns_ && has('\r')))) {
     CompactJson(value.text, compact_);
@@ -191,8 +227,8 @@ Result<void> JsonRowReader::Read(std::string_view object, const Origin& origin) 
 }
 
 Result<void> JsonRowReader::BuildKey(JsonFields fields) {
-  key_ = options_.key_prefix;
-  bool is_empty = !options_.numbers_rows;
+  key_.assign(options_.key_prefix) += member_name_;
+  bool is_empty = !options_.numbers_rows && !options_.key_fields.empty();
   for (const std::string& name : options_.key_fields) {
     FIRN_TRY_ASSIGN(const JsonField* field, FieldNamed(fields, name));
     FIRN_TRY_ASSIGN(const std::string_view text, KeyText(*field));

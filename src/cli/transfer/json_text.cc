@@ -16,6 +16,7 @@
 #include "base/text/base64.h"
 #include "base/text/hex.h"
 #include "cli/transfer/record.h"
+#include "cli/transfer/table_row.h"
 #include "cli/transfer/text_input.h"
 
 namespace firn::transfer {
@@ -55,12 +56,30 @@ bool IsNonFinite(std::string_view text) {
   return text == "NaN" || text == "Infinity" || text == "-Infinity";
 }
 
+// For a string that simdjson has found the end of, but cannot unescape. `start` follows its opening
+// quote. If all escapes are well formed, the cause is half of a surrogate pair.
+simdjson::error_code KeepEscapes(const char* start, std::string_view& text) {
+  const char* at = start;
+  for (; *at != '"'; ++at) {
+    if (*at != '\\') {
+      continue;
+    }
+    ++at;
+    const bool is_valid =
+        *at == 'u' ? std::string_view(at + 1, 4).find_first_not_of("0123456789abcdefABCDEF") ==
+                         std::string_view::npos
+                   : std::string_view("\"\\/bfnrt").find(*at) != std::string_view::npos;
+    if (!is_valid) {
+      return simdjson::STRING_ERROR;
+    }
+  }
+  text = {start, at};
+  return simdjson::SUCCESS;
+}
+
 std::string CauseOf(simdjson::error_code error, std::string_view line) {
   if (error == simdjson::UTF8_ERROR) {
     return kNotUtf8;
-  }
-  if (!line.starts_with('{')) {
-    return "expected a JSON object, but found " + Quoted(line);
   }
   if (line.ends_with("},")) {
     return "invalid JSON: remove the comma after the object";
@@ -70,8 +89,7 @@ std::string CauseOf(simdjson::error_code error, std::string_view line) {
     case simdjson::INCOMPLETE_ARRAY_OR_OBJECT: return kJsonLineEndsEarly;
     case simdjson::TRAILING_CONTENT: return "invalid JSON: more text follows the object";
     case simdjson::UNESCAPED_CHARS: return "invalid JSON: a string has a raw control character";
-    case simdjson::STRING_ERROR:
-      return "invalid JSON: a string has a bad escape or half of a surrogate pair";
+    case simdjson::STRING_ERROR: return "invalid JSON: a string has a bad escape";
     case simdjson::DEPTH_ERROR:
       return "the JSON is nested deeper than " + std::to_string(kJsonDepthMax) + " levels";
     default: return "invalid JSON";
@@ -131,7 +149,8 @@ class JsonObjectParser::Walker {
  public:
   explicit Walker(bool lists_nested) : lists_nested_(lists_nested) {}
 
-  Result<std::span<const JsonField>> Parse(std::string_view line) {
+  // `line` is an object or an array. If `is_wrapped`, its brackets are not in the file.
+  Result<std::span<const JsonField>> Parse(std::string_view line, bool is_wrapped = false) {
     fields_.clear();
     paths_.clear();
     ondemand::document document;
@@ -141,12 +160,13 @@ class JsonObjectParser::Walker {
     if (error != simdjson::SUCCESS) {
       return BadInput(CauseOf(error, line));
     }
-    error = WalkDocument(document);
+    error = WalkDocument(document, line.starts_with('['));
     if (error == simdjson::SUCCESS) {
       return std::span<const JsonField>(fields_);
     }
     std::string cause = CauseOf(error, line);
     if (cause == "invalid JSON" && last_value_ >= line.data()) {
+      line.remove_suffix(is_wrapped ? 1 : 0);
       cause += " near " + Quoted(line.substr(static_cast<std::size_t>(last_value_ - line.data())));
     }
     return BadInput(cause);
@@ -159,12 +179,18 @@ class JsonObjectParser::Walker {
     const std::string_view* path = nullptr;
   };
 
-  simdjson::error_code WalkDocument(ondemand::document& document) {
+  simdjson::error_code WalkDocument(ondemand::document& document, bool is_array) {
     last_value_ = nullptr;
-    ondemand::object object;
-    SIMDJSON_TRY(document.get_object().get(object));
     const std::string_view root;
-    SIMDJSON_TRY(WalkObject(object, {.path = &root}));
+    if (is_array) {
+      ondemand::array array;
+      SIMDJSON_TRY(document.get_array().get(array));
+      SIMDJSON_TRY(WalkArray(array, {.path = &root}));
+    } else {
+      ondemand::object object;
+      SIMDJSON_TRY(document.get_object().get(object));
+      SIMDJSON_TRY(WalkObject(object, {.path = &root}));
+    }
     return document.current_location().error() == simdjson::OUT_OF_BOUNDS
                ? simdjson::SUCCESS
                : simdjson::TRAILING_CONTENT;
@@ -175,18 +201,44 @@ class JsonObjectParser::Walker {
       ondemand::field member;
       SIMDJSON_TRY(std::move(next).get(member));
       JsonField field;
-      SIMDJSON_TRY(member.unescaped_key().get(field.name));
-      const bool is_listed = place.path != nullptr;
-      if (is_listed && place.depth > 0) {
+      const char* written_name = member.key().raw();
+      if (member.unescaped_key().get(field.name) != simdjson::SUCCESS) {
+        field.has_lone_surrogate = true;
+        SIMDJSON_TRY(KeepEscapes(written_name, field.name));
+      }
+      if (place.path != nullptr && place.depth > 0) {
         field.name = paths_.emplace_back(*place.path).append(".").append(field.name);
       }
-      const bool lists_inner = is_listed && lists_nested_;
-      SIMDJSON_TRY(
-          WalkValue(member.value(), field,
-                    {.depth = place.depth + 1, .path = lists_inner ? &field.name : nullptr}));
-      if (is_listed) {
-        fields_.push_back(field);
+      SIMDJSON_TRY(WalkField(member.value(), field, place));
+    }
+    return simdjson::SUCCESS;
+  }
+
+  simdjson::error_code WalkArray(ondemand::array& array, Place place) {
+    std::size_t position = 0;
+    for (auto next : array) {
+      ondemand::value element;
+      SIMDJSON_TRY(std::move(next).get(element));
+      JsonField field;
+      if (position == kCellsMax) {  // A field takes far more memory than its text.
+        place.path = nullptr;
       }
+      if (place.path != nullptr) {
+        field.name = paths_.emplace_back(std::to_string(position++));
+      }
+      SIMDJSON_TRY(WalkField(element, field, place));
+    }
+    return simdjson::SUCCESS;
+  }
+
+  // `place` is that of the field's container.
+  simdjson::error_code WalkField(ondemand::value& value, JsonField& field, Place place) {
+    const bool is_listed = place.path != nullptr;
+    SIMDJSON_TRY(WalkValue(
+        value, field,
+        {.depth = place.depth + 1, .path = is_listed && lists_nested_ ? &field.name : nullptr}));
+    if (is_listed) {
+      fields_.push_back(field);
     }
     return simdjson::SUCCESS;
   }
@@ -202,12 +254,7 @@ class JsonObjectParser::Walker {
     } else {
       ondemand::array array;
       SIMDJSON_TRY(value.get_array().get(array));
-      for (auto next : array) {
-        ondemand::value element;
-        SIMDJSON_TRY(std::move(next).get(element));
-        JsonField unlisted;
-        SIMDJSON_TRY(WalkValue(element, unlisted, {.depth = place.depth + 1}));
-      }
+      SIMDJSON_TRY(WalkArray(array, {.depth = place.depth}));
     }
     const char* end = nullptr;
     if (value.current_location().get(end) != simdjson::SUCCESS) {
@@ -224,7 +271,12 @@ class JsonObjectParser::Walker {
     const char first = *last_value_;
     if (first == '"') {
       field.type = Type::kString;
-      return value.get_string().get(field.text);
+      const simdjson::error_code error = value.get_string().get(field.text);
+      if (error != simdjson::STRING_ERROR) {
+        return error;
+      }
+      field.has_lone_surrogate = true;
+      return KeepEscapes(last_value_ + 1, field.text);
     }
     if (first == '{' || first == '[') {
       field.type = first == '{' ? Type::kObject : Type::kArray;
@@ -253,7 +305,19 @@ JsonObjectParser::JsonObjectParser(bool lists_nested)
 JsonObjectParser::~JsonObjectParser() = default;
 
 Result<std::span<const JsonField>> JsonObjectParser::Parse(std::string_view line) {
+  if (!line.starts_with('{')) {
+    return BadInput(IsValidUtf8(line) ? "expected a JSON object, but found " + Quoted(line)
+                                      : kNotUtf8);
+  }
   return walker_->Parse(line);
+}
+
+Result<std::span<const JsonField>> JsonObjectParser::ParseValue(std::string_view value) {
+  if (value.starts_with('{') || value.starts_with('[')) {
+    return walker_->Parse(value);
+  }
+  wrapped_.assign("[").append(value).append("]").append(TextInput::kPaddingBytes, '\0');
+  return walker_->Parse({wrapped_.data(), value.size() + 2}, true);
 }
 
 }  // namespace firn::transfer

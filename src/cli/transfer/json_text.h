@@ -34,6 +34,9 @@ struct JsonField {
   std::string_view name{};
   std::string_view text{};  // Unescaped for a string, and otherwise as it is written.
   Type type = Type::kNull;
+  // JSON allows half of a surrogate pair, but UTF-8 cannot hold it. A name or a string with one
+  // keeps all its escapes.
+  bool has_lone_surrogate = false;
 };
 
 class JsonObjectParser {
@@ -45,10 +48,14 @@ class JsonObjectParser {
   // Validates all of `line`, after which TextInput::kPaddingBytes must be readable. The fields are
   // valid until the next call.
   Result<std::span<const JsonField>> Parse(std::string_view line);
+  // The same for any one value. The elements of an array are the fields "0", "1" and so on. A
+  // scalar is the field "0", and needs no padding.
+  Result<std::span<const JsonField>> ParseValue(std::string_view value);
 
  private:
   class Walker;
   std::unique_ptr<Walker> walker_;
+  std::string wrapped_;
 };
 
 }  // namespace firn::transfer

@@ -29,7 +29,7 @@ class RowNumberer final : public RecordSink {
       return sink_.Add(record);
     }
     const std::string number = std::to_string(rows_ + 1);
-    key_.assign(record.key).append(options_.key_fields.empty() ? "" : options_.key_separator);
+    key_.assign(record.key).append(options_.has_row_keys() ? options_.key_separator : "");
     key_.append(kDigits - number.size(), '0').append(number);
     FIRN_TRY(sink_.Add({.key = key_, .value = record.value, .origin = record.origin}));
     ++rows_;

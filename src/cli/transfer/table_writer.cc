@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/transfer/table_writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -82,7 +83,8 @@ Result<void> TableWriter::BuildRow(const Record& record) {
     FIRN_TRY(AddCell(0, record.key, JsonField::Type::kString));
   }
   const auto fields = parser_.FieldsOf(record.value);
-  if (!fields) {
+  if (!fields ||
+      (layout_.value_column && std::ranges::any_of(*fields, &JsonField::has_lone_surrogate))) {
     if (!layout_.value_column) {
       return BadInput("has the value " + Quoted(record.value) +
                       ", which is no JSON object: name a column for such values with "
@@ -101,6 +103,10 @@ Result<void> TableWriter::AddField(const JsonField& field) {
   const bool is_listed = found != numbers_.end() && columns_[found->second].flag == nullptr;
   if (!is_listed && !layout_.fields.empty()) {
     return {};
+  }
+  if (field.has_lone_surrogate) {
+    return BadInput("has half of a surrogate pair in the field " + Quoted(field.name) +
+                    ": select other fields with --fields, or dump with --values");
   }
   if (found == numbers_.end()) {
     FIRN_TRY_ASSIGN(const std::size_t added, AddColumn(field.name, nullptr));

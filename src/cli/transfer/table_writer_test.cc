@@ -73,8 +73,9 @@ TEST(TableWriter, NeverMixesKeysWithFields) {
 }
 
 TEST(TableWriter, RefusesBeforeItWritesWhatATableCannotHold) {
-  for (const char* value : {"text", "", "[1]", "{\"a\":1", "{\"a\":1} x", R"({"a":1,"a":2})",
-                            R"({"a":"\u0000"})", R"({"\u0000":1})"}) {
+  for (const char* value :
+       {"text", "", "[1]", "{\"a\":1", "{\"a\":1} x", R"({"a":1,"a":2})", R"({"a":"\u0000"})",
+        R"({"\u0000":1})", R"({"a":"\ud83d"})", R"({"\ud83d":1})"}) {
     EXPECT_TRUE(Table({"{\"a\":\"" + std::string(300'000, 'x') + "\"}", value})
                     .starts_with("the key \"k1\" has "))
         << value;
