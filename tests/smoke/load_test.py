@@ -163,6 +163,46 @@ def test_the_members_of_an_object_load_as_keys():
     assert values_of("--data", "db") == {"a": "text", "b": '{"n": 1}'}
 
 
+NUMBER_ROWS = ("load", "-", "--number-rows", "--value", "n")
+
+
+def test_numbered_rows_are_appended_or_replaced_with_a_warning(node):
+    others = {"r/9": "x", "r/99999999999x": "x", "r/9999999999999": "x", "s/000000000009": "x"}
+    for store in (("--data", "db"), ("--data", "db", "--keyspace", "s"), node.flags,
+                  (*node.flags, "--etcd")):
+        load = (*NUMBER_ROWS, "--key-prefix", "r/", *store)
+        assert run(*load, "--append", given="n\na\nb\n").stderr == ""
+        firn("load", "-", "--members", *store, given=json.dumps(others))
+        assert run(*load, "--append", given="n\nc\n").stderr == ""
+        assert run(*load, "--first-number", "2", given="n\nB\n").stderr == ""
+        said = run(*load, given="n\nA\n").stderr
+        assert 'replaces stored rows such as "r/000000000001"' in said and "--append" in said
+        assert "nothing was written" in firn(*load, "--strict", given="n\nz\n", exit_code=2)
+        assert values_of(*store) == {
+            **others, **{f"r/{number:012}": value for number, value in enumerate("ABc", 1)}}
+
+
+def test_numbers_after_fields_continue_and_only_the_same_key_is_replaced():
+    load = (*NUMBER_ROWS, "--key", "n", "--strict", "--data", "db")
+    firn(*load, given="n\nz\n" + "b\n" * 600)
+    firn(*load, given="n\na\nz\n")
+    assert '"z:000000000002"' in firn(*load, given="n\nb\nz\n", exit_code=2)
+    firn(*load, "--append", given="n\nz\n")
+    assert list(values_of("--data", "db"))[-1] == "z:000000000602"
+    assert "12 digits" in firn(*load, "--first-number", "9" * 12, given="n\na\nb\n", exit_code=2)
+
+
+def test_an_append_stops_if_another_load_takes_its_numbers(node):
+    os.mkfifo("pipe")
+    for store in (("--data", "db"), node.flags):
+        with start("load", "pipe", *NUMBER_ROWS[2:], "--append", *store) as slow:
+            with open("pipe", "w", encoding="utf-8") as pipe:  # The load has chosen its numbers.
+                firn(*NUMBER_ROWS, "--append", *store, given="n\nquick\n")
+                pipe.write("n\nslow\n")
+            assert slow.wait(SECONDS_MAX) != 0 and b"another writer" in slow.stderr.read()
+        assert values_of(*store) == {"000000000001": "quick"}
+
+
 def test_an_empty_dump_loads_if_it_is_marked_and_a_failed_one_never(node):
     firn("load", "-", "--data", "db", given=numbered(1, 4))
     assert firn("dump", "--data", "db", "--mark-empty") == numbered(1, 4)
@@ -294,18 +334,39 @@ def check_report_and_resume(said, rows, flags):
     assert firn("dump", *flags) == "".join(rows)
 
 
-def test_a_refused_key_is_named_and_the_load_resumes(node):
-    def log_in(user):
-        token = firn("etcd", "token", *node.flags, "--user", user, given="password")
-        return "--token", token.strip()
+def log_in_ann_and_root(node, *grants):
+    """Returns the flags with the token of each user."""
     for line in ("user add root", "user grant root root", "user add ann", "role add some",
-                 "role grant some write --key k --end k000200", "user grant ann some", "auth enable"):
+                 *(f"role grant some {grant}" for grant in grants), "user grant ann some",
+                 "auth enable"):
         firn(*line.split(), *node.flags, given="password")
+    return [("--token", firn("etcd", "token", *node.flags, "--user", user, given="password").strip())
+            for user in ("ann", "root")]
+
+
+def test_a_failed_append_resumes_with_its_numbers_and_only_an_append_needs_to_read(node):
+    ann, root = log_in_ann_and_root(node, "read --key 0 --end :", "write --key w --end x",
+                                    "write --key 0 --end 000000000003")
+    flags = (*node.flags, "--etcd")
+    load, rows = (*NUMBER_ROWS, *flags), "n\nb\nc\n"
+    firn(*load, *ann, given="n\na\n")
+    said = firn(*load, *ann, "--append", given=rows, exit_code=4)
+    resume, first = (re.search(rf"--{flag} \w+", said)[0].split()
+                     for flag in ("resume-from", "first-number"))
+    assert "--first-number" in firn(*load, *root, "--append", *resume, exit_code=2)
+    firn(*load, *root, *first, *resume, given=rows)
+    assert values_of(*flags, *root) == {f"{n:012}": value for n, value in enumerate("abc", 1)}
+    assert "cannot check" in run(*load, *ann, "--key-prefix", "w", given=rows).stderr
+    firn(*load, *ann, "--key-prefix", "w", "--append", given=rows, exit_code=4)
+
+
+def test_a_refused_key_is_named_and_the_load_resumes(node):
+    ann, root = log_in_ann_and_root(node, "write --key k --end k000200")
     rows = numbered(300, 8).splitlines(keepends=True)
     flags = (*node.flags, "--etcd")
-    said = firn("load", "-", *flags, *log_in("ann"), given="".join(rows), exit_code=4)
+    said = firn("load", "-", *flags, *ann, given="".join(rows), exit_code=4)
     assert 'not written: 100 keys, from "k000200" (line 201) on' in said
-    check_report_and_resume(said, rows, (*flags, *log_in("root")))
+    check_report_and_resume(said, rows, (*flags, *root))
 
 
 def test_batches_shrink_to_the_limits_of_the_cluster():

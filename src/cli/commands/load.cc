@@ -3,6 +3,7 @@
 // `firn load` reads all its files into a StagedLoad, and only then writes to its target.
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/load_flags.h"
 #include "cli/commands/load_input.h"
+#include "cli/commands/load_numbers.h"
 #include "cli/common/file_owner.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
@@ -32,7 +34,7 @@ constexpr const char* kLoadHelp = R"(Examples:
   firn load orders.jsonl.gz --key customer.id,order
   firn load settings.json --members
   firn load places.geojson --array features --key properties.id
-  firn load events-*.csv --number-rows --bad-rows bad.jsonl
+  firn load events-*.csv --number-rows --append --bad-rows bad.jsonl
   firn dump --data db | firn load - --data copy
 
 Reads JSON, JSON Lines, CSV or TSV, also from gzip or zstd. With --key or --number-rows, the value
@@ -98,6 +100,12 @@ class LoadJob {
         error != nullptr && !is_interrupted && written_ == transfer::kNothingWritten) {
       error->context += "; " + std::exchange(written_, "");
     }
+    if (flags_.appends && !written_.empty() && written_ != transfer::kNothingWritten) {
+      written_ +=
+          "\nto repeat the load with the same numbers, before any other load adds rows, replace "
+          "--append with --first-number " +
+          std::to_string(options_.first_number);
+    }
     const int exit_code = is_interrupted ? kOtherFailure : context_.Report(outcome);
     if (is_interrupted) {
       context_.Warn("interrupted");
@@ -133,9 +141,60 @@ class LoadJob {
                : LoadCluster(staging);
   }
 
+  // Selects the keyspace of the load. Returns false if it does not exist yet.
+  static Reply<bool> SelectTarget(Store* store, const transfer::StagedLoad& staged) {
+    const std::string& keyspace = staged.keyspaces().front().name;
+    if (store == nullptr || keyspace.empty()) {
+      return store != nullptr;
+    }
+    FIRN_TRY_ASSIGN(const std::vector<std::string> names, AsReply(store->database()->Keyspaces()));
+    if (std::ranges::count(names, keyspace) == 0) {
+      return false;
+    }
+    FIRN_TRY(store->SelectKeyspace(keyspace));
+    return true;
+  }
+
+  // `store` is null if the database does not exist yet.
+  Reply<Done> ChooseFirstNumber(Store* store, const transfer::StagedLoad& staged) {
+    FIRN_TRY_ASSIGN(const bool continues, flags_.appends ? SelectTarget(store, staged) : false);
+    if (continues) {
+      FIRN_TRY_ASSIGN(const std::uint64_t highest, HighestRowNumber(*store, options_));
+      options_.first_number = highest + 1;
+    }
+    return Done{};
+  }
+
   Result<void> Stage(transfer::StagedLoad& staged, const std::string& temp_directory) {
     options_.temp_directory = temp_directory;
     return input_.Stage(options_, staged);
+  }
+
+  // A row's number does not identify it, so the row that it replaces is probably another one.
+  Result<void> CheckReplacedRows(Store* store, transfer::StagedLoad& staged) {
+    if (!options_.numbers_rows || command_.Has("--first-number") || !flags_.resume_from.empty()) {
+      return {};
+    }
+    const auto replaced = [&]() -> Reply<std::optional<std::string>> {
+      FIRN_TRY_ASSIGN(const bool exists, SelectTarget(store, staged));
+      return exists ? FirstReplacedKey(*store, options_, staged) : std::optional<std::string>();
+    }();
+    if (!replaced) {  // The user may only be allowed to write.
+      return input_.WarnOrStop("cannot check whether the load replaces stored rows (" +
+                               replaced.error().context +
+                               "): choose the numbers with --first-number");
+    }
+    if (!replaced->has_value()) {
+      return {};
+    }
+    const std::string key = transfer::Quoted(**replaced);
+    if (flags_.appends) {
+      return Error(ErrorCode::kConflict, "another writer has added " + key +
+                                             " since the load chose its numbers: repeat the load");
+    }
+    return input_.WarnOrStop(
+        "the numbers start at 1, so the load replaces stored rows such as " + key +
+        ": add --append to continue after them, or --first-number 1 to replace them");
   }
 
   std::function<Result<void>(std::uint64_t)> BeginWriting(const transfer::StagedLoad& staged) {
@@ -169,11 +228,13 @@ class LoadJob {
       staging.temp_directory = exists ? directory : posix::ParentOf(directory);
     }
     transfer::StagedLoad staged(staging);
+    FIRN_TRY(ChooseFirstNumber(store.get(), staged));
     FIRN_TRY(Stage(staged, staging.temp_directory));
     const auto progress = BeginWriting(staged);
     if (is_new) {
       FIRN_TRY_ASSIGN(store, command_.Open(context_, options));
     }
+    FIRN_TRY(CheckReplacedRows(store.get(), staged));
     Outcome outcome = WriteDirectory(staged, *store, progress);
     store.reset();
     if (!exists && written_ == transfer::kNothingWritten && Database::Destroy(directory)) {
@@ -211,7 +272,9 @@ class LoadJob {
       return probe.error();
     }
     transfer::StagedLoad staged(staging);
+    FIRN_TRY(ChooseFirstNumber(store.get(), staged));
     FIRN_TRY(Stage(staged, staging.temp_directory));
+    FIRN_TRY(CheckReplacedRows(store.get(), staged));
     ClusterLoad load(staged, *store);
     Outcome outcome = load.Run(first_key, BeginWriting(staged));
     if (std::holds_alternative<int>(outcome)) {

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/list_items.h"
 #include "base/text/ascii.h"
+#include "cli/transfer/row_numberer.h"
 
 namespace firn::cli {
 namespace {
@@ -75,6 +76,11 @@ void LoadFlags::Declare(const Command& command) {
   command.Bind("FILE", paths, "Input files, or - for standard input").Required();
   command.Bind("--key", key_fields, "Comma-separated fields that make the key");
   command.Bind("--number-rows", input.numbers_rows, "End each key with the number of its row");
+  command.Bind("--append", appends, "Continue after the highest number that is stored");
+  command
+      .Bind("--first-number", input.first_number, "Start at this number, and replace stored rows")
+      .Check(InRange<std::uint64_t>(0, transfer::RowNumberer::kNumberMax).Unlisted())
+      .Excludes({"--append"});
   command.Bind("--key-prefix", key_prefix, "Put this before every key");
   command.Bind("--key-separator", input.key_separator, "Put this between the fields of a key")
       .ShowDefault();
@@ -120,6 +126,14 @@ Result<transfer::InputOptions> LoadFlags::ReadInputOptions(const Command& comman
   }
   if (options.is_dump() && (command.Has("--null") || unescapes)) {
     return transfer::BadInput("--null and --unescape require --key or --number-rows");
+  }
+  if (!options.numbers_rows && (appends || command.Has("--first-number"))) {
+    return transfer::BadInput("--append and --first-number require --number-rows");
+  }
+  if (appends && !resume_from.empty()) {
+    return transfer::BadInput(
+        "--append would give the rows new numbers: replace it with the --first-number that the "
+        "failed load printed");
   }
   if (command.Has("--bad-rows") && (bad_rows_path.empty() || bad_rows_path == "-")) {
     return transfer::BadInput("--bad-rows must name a file");

@@ -38,6 +38,7 @@ struct LoadFlags {
   std::string memory = "256MiB";
   std::string temp_directory;
   std::string resume_from;
+  bool appends = false;
   bool drops_expiry = false;
   bool may_replace = false;
   bool has_quotes = false;

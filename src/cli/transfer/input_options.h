@@ -45,6 +45,7 @@ struct InputOptions {
 
   std::vector<std::string> key_fields{};
   bool numbers_rows = false;  // A RowNumberer completes the keys.
+  std::uint64_t first_number = 1;
   std::string key_prefix{};
   std::string key_separator = ":";
   std::optional<std::string> value_field{};  // If unset, the value is the row as a JSON object.

@@ -17,6 +17,9 @@ namespace firn::transfer {
 
 class RowNumberer final : public RecordSink {
  public:
+  static constexpr std::size_t kDigits = 12;
+  static constexpr std::uint64_t kNumberMax = 999'999'999'999;
+
   // Passes records on unchanged unless `options` numbers rows.
   RowNumberer(const InputOptions& options, RecordSink& sink) : options_(options), sink_(sink) {}
 
@@ -28,7 +31,11 @@ class RowNumberer final : public RecordSink {
     if (!options_.numbers_rows) {
       return sink_.Add(record);
     }
-    const std::string number = std::to_string(rows_ + 1);
+    const std::string number = std::to_string(options_.first_number + rows_);
+    if (number.size() > kDigits) {
+      return BadInput("the row's number " + number + " has more than " + Counted(kDigits, "digit") +
+                      ": start at 1 with another --key-prefix");
+    }
     key_.assign(record.key).append(options_.has_row_keys() ? options_.key_separator : "");
     key_.append(kDigits - number.size(), '0').append(number);
     FIRN_TRY(sink_.Add({.key = key_, .value = record.value, .origin = record.origin}));
@@ -37,8 +44,6 @@ class RowNumberer final : public RecordSink {
   }
 
  private:
-  static constexpr std::size_t kDigits = 12;
-
   const InputOptions& options_;
   RecordSink& sink_;
   std::string key_;
