@@ -203,6 +203,23 @@ def test_an_append_stops_if_another_load_takes_its_numbers(node):
         assert values_of(*store) == {"000000000001": "quick"}
 
 
+def test_a_dry_run_shows_the_first_keys_and_writes_nothing(node):
+    def files():
+        return {path: path.is_file() and path.read_bytes() for path in pathlib.Path("out").rglob("*")}
+    os.mkdir("out")
+    for store in (("--data", "out/db", "--keyspace", "s"), node.flags, (*node.flags, "--etcd")):
+        for stored in (0, 1):
+            before = files()
+            shown = firn(*NUMBER_ROWS, *store, "--append", "--dry-run", "--bad-rows", "out/bad",
+                         given="n\nx,y\n" + "b\n" * 11)
+            assert shown == "".join(f"{stored + n:012}\tb\n" for n in range(1, 11)) + (
+                "would load 11 keys, set 1 bad row aside in out/bad\n")
+            assert files() == before
+            firn(*NUMBER_ROWS, *store, given="n\na\n")
+        assert "replaces" in run(*NUMBER_ROWS, *store, "--dry-run", given="n\nb\n").stderr
+        assert values_of(*store) == {"000000000001": "a"}
+
+
 def test_an_empty_dump_loads_if_it_is_marked_and_a_failed_one_never(node):
     firn("load", "-", "--data", "db", given=numbered(1, 4))
     assert firn("dump", "--data", "db", "--mark-empty") == numbered(1, 4)

@@ -31,7 +31,7 @@ namespace {
 
 constexpr const char* kLoadHelp = R"(Examples:
   firn load users.csv --key id --key-prefix user: --data db
-  firn load orders.jsonl.gz --key customer.id,order
+  firn load orders.jsonl.gz --key customer.id,order --dry-run
   firn load settings.json --members
   firn load places.geojson --array features --key properties.id
   firn load events-*.csv --number-rows --append --bad-rows bad.jsonl
@@ -129,13 +129,17 @@ class LoadJob {
     }
     options_.memory_bytes = memory_bytes;
     using transfer::Duplicates;
-    const transfer::StagingOptions staging{
+    transfer::StagingOptions staging{
         .duplicates = flags_.duplicates == "first"  ? Duplicates::kKeepFirst
                       : flags_.duplicates == "last" ? Duplicates::kKeepLast
                                                     : Duplicates::kFail,
         .drops_expiry = flags_.drops_expiry,
         .memory_bytes = transfer::SortMemory(memory_bytes),
         .temp_directory = flags_.temp_directory};
+    if (staging.temp_directory.empty() && (flags_.is_dry_run || !command_.has_directory())) {
+      staging.temp_directory = "/var/tmp";  // Unlike /tmp, it is rarely in memory.
+      DefaultFromEnvironment("TMPDIR", staging.temp_directory);
+    }
     return command_.kind() == StoreKind::kDirectory
                ? LoadDirectory(staging, transfer::DatabaseOptionsWithin(memory_bytes))
                : LoadCluster(staging);
@@ -214,7 +218,8 @@ class LoadJob {
       staging.keyspace = std::exchange(target.keyspace, "");
       command_.argument("--keyspace").Forget();
     }
-    target.creates = true;
+    target.creates = !flags_.is_dry_run;
+    target.is_read_only = flags_.is_dry_run;
     const std::string directory = ResolvePath(target.directory).string();
     const bool is_new = RequireTarget(directory).has_value();
     const bool exists = ::access(directory.c_str(), F_OK) == 0;
@@ -230,6 +235,9 @@ class LoadJob {
     transfer::StagedLoad staged(staging);
     FIRN_TRY(ChooseFirstNumber(store.get(), staged));
     FIRN_TRY(Stage(staged, staging.temp_directory));
+    if (flags_.is_dry_run) {
+      return Preview(store.get(), staged);
+    }
     const auto progress = BeginWriting(staged);
     if (is_new) {
       FIRN_TRY_ASSIGN(store, command_.Open(context_, options));
@@ -260,10 +268,6 @@ class LoadJob {
     const bool is_etcd = command_.kind() == StoreKind::kEtcd;
     staging.target = is_etcd ? transfer::LoadTarget::kEtcd : transfer::LoadTarget::kFirn;
     staging.reserved_prefix = is_etcd ? "" : kReservedPrefix;
-    if (staging.temp_directory.empty()) {
-      staging.temp_directory = "/var/tmp";  // Unlike /tmp, it is rarely in memory.
-      DefaultFromEnvironment("TMPDIR", staging.temp_directory);
-    }
     FIRN_TRY_ASSIGN(const std::string first_key, Read(Notation::kHex, flags_.resume_from));
     FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store, command_.Open(context_));
     // Finds a wrong address before the input is consumed. The user need not be allowed to read.
@@ -274,6 +278,9 @@ class LoadJob {
     transfer::StagedLoad staged(staging);
     FIRN_TRY(ChooseFirstNumber(store.get(), staged));
     FIRN_TRY(Stage(staged, staging.temp_directory));
+    if (flags_.is_dry_run) {
+      return Preview(store.get(), staged);
+    }
     FIRN_TRY(CheckReplacedRows(store.get(), staged));
     ClusterLoad load(staged, *store);
     Outcome outcome = load.Run(first_key, BeginWriting(staged));
@@ -284,15 +291,33 @@ class LoadJob {
     return outcome;
   }
 
+  Outcome Preview(Store* store, transfer::StagedLoad& staged) {
+    constexpr std::size_t kShownKeys = 10;
+    constexpr std::size_t kShownBytes = 2'000;
+    FIRN_TRY(CheckReplacedRows(store, staged));
+    progress_.Clear();
+    std::size_t seen = 0;
+    FIRN_TRY(staged.ForEach([&](const transfer::Record& record) {
+      if (++seen <= kShownKeys && !context_.is_json) {
+        context_.Print(context_.Encode(record.key) + "\t" +
+                       context_.Encode(record.value.substr(0, kShownBytes)) +
+                       (record.value.size() > kShownBytes ? "…\n" : "\n"));
+      }
+      return Result<void>();
+    }));
+    return PrintLoaded(staged, staged.keys(), 0);
+  }
+
   Outcome PrintLoaded(const transfer::StagedLoad& staged, std::uint64_t keys,
                       std::uint64_t expired) {
     using transfer::Counted;
     written_ = "all keys were written";
     FIRN_TRY(input_.KeepBadRows());
     progress_.Clear();
-    std::string text = "loaded " + Counted(keys, "key");
+    std::string text = (flags_.is_dry_run ? "would load " : "loaded ") + Counted(keys, "key");
     if (staged.duplicates() > 0) {
-      text += ", ignored " + Counted(staged.duplicates(), "duplicate row");
+      text += (flags_.is_dry_run ? ", ignore " : ", ignored ") +
+              Counted(staged.duplicates(), "duplicate row");
     }
     if (expired > 0) {
       text += ", ignored " + Counted(expired, "key") + " whose lease ended";

@@ -88,6 +88,7 @@ void LoadFlags::Declare(const Command& command) {
   command.Bind("--duplicates", duplicates, "If rows share a key: fail, or keep the first or last")
       .Check(OneOf({"fail", "first", "last"}))
       .ShowDefault();
+  command.Bind("--dry-run", is_dry_run, "Check the files, show the first keys, and write nothing");
   strict.emplace(command);
   command.Bind("--bad-rows", bad_rows_path, "Set bad rows aside in this file, and load the others");
   command.Bind("--force", may_replace, "Overwrite the file of --bad-rows");
@@ -108,7 +109,7 @@ void LoadFlags::Declare(const Command& command) {
             "Where to sort what exceeds it [in --data, else $TMPDIR or /var/tmp]")
       .Check(ExistingDirectory().Unlisted());
   command.Bind("--resume-from", resume_from, "Continue a failed load into a cluster (hex key)")
-      .Excludes({"--data"});
+      .Excludes({"--data", "--dry-run"});
   command.Bind("--progress", shows_progress, "Show progress even without a terminal");
 }
 

@@ -39,6 +39,7 @@ struct LoadFlags {
   std::string temp_directory;
   std::string resume_from;
   bool appends = false;
+  bool is_dry_run = false;
   bool drops_expiry = false;
   bool may_replace = false;
   bool has_quotes = false;

@@ -24,9 +24,11 @@ Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLo
     context_.Warn(note);
   };
   options.warn = [this](const std::string& doubt) { return WarnOrStop(doubt); };
-  if (!flags_.bad_rows_path.empty()) {
+  if (!flags_.bad_rows_path.empty() && !flags_.is_dry_run) {
     FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(flags_.bad_rows_path, flags_.may_replace));
     bad_file_.emplace(std::move(file));
+  }
+  if (!flags_.bad_rows_path.empty()) {
     options.set_aside = [this](const transfer::BadRow& row) { return SetAside(row); };
   }
   transfer::RowNumberer numberer(options, staged);
@@ -98,6 +100,9 @@ Result<void> LoadInput::SetAside(const transfer::BadRow& row) {
   constexpr std::size_t kWrittenBytes = std::size_t{256} << 10;
   if (++bad_rows_ == 1) {
     first_cause_ = row.origin.Describe() + ": " + std::string(row.cause);
+  }
+  if (flags_.is_dry_run) {
+    return {};
   }
   transfer::AppendBytesField(unwritten_ += '{', "file", row.origin.file);
   unwritten_ += "\"line\":" + std::to_string(row.origin.line) + ",";
