@@ -192,3 +192,9 @@ def test_the_ready_file_may_be_a_link_to_standard_output(directory: str) -> None
         line = server.stdout.readline()
         server.terminate()
         assert (json.loads(line)["process"], server.wait(COMMAND_SECONDS_MAX)) == (server.pid, 0)
+
+
+def test_bad_rows_on_standard_output_get_no_summary() -> None:
+    done = run("load", "-", "--format", "jsonl", "--key", "id", "--data", "db", "--bad-rows", "/dev/fd/1",
+               given='{"id":1}\n{"other":2}\n')
+    assert json.loads(done.stdout)["line"] == 2 and "loaded 1 key" in done.stderr

@@ -326,11 +326,12 @@ class LoadJob {
       text +=
           ", set " + Counted(input_.bad_rows(), "bad row") + " aside in " + flags_.bad_rows_path;
     }
-    return context_.PrintResult({{"keys", keys},
-                                 {"duplicates", staged.duplicates()},
-                                 {"expired", expired},
-                                 {"bad_rows", input_.bad_rows()}},
-                                text + "\n");
+    input_.PrintSummary(context_.FormatResult({{"keys", keys},
+                                               {"duplicates", staged.duplicates()},
+                                               {"expired", expired},
+                                               {"bad_rows", input_.bad_rows()}},
+                                              text + "\n"));
+    return kOk;
   }
 
   const StoreCommand& command_;

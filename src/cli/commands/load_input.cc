@@ -25,7 +25,8 @@ Result<void> LoadInput::Stage(transfer::InputOptions options, transfer::StagedLo
   };
   options.warn = [this](const std::string& doubt) { return WarnOrStop(doubt); };
   if (!flags_.bad_rows_path.empty() && !flags_.is_dry_run) {
-    FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(flags_.bad_rows_path, flags_.may_replace));
+    FIRN_TRY_ASSIGN(CommandOutput file,
+                    CommandOutput::Open(flags_.bad_rows_path, {.may_replace = flags_.may_replace}));
     bad_file_.emplace(std::move(file));
   }
   if (!flags_.bad_rows_path.empty()) {

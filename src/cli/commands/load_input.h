@@ -9,7 +9,7 @@
 #include <string>
 
 #include "cli/commands/load_flags.h"
-#include "cli/common/atomic_file.h"
+#include "cli/common/command_output.h"
 #include "cli/common/progress_line.h"
 #include "cli/transfer/staged_load.h"
 
@@ -26,6 +26,10 @@ class LoadInput {
   // The file of bad rows gets its name only if the load succeeds, so a failed one can be repeated.
   Result<void> KeepBadRows() { return bad_file_ ? bad_file_->Finish() : Result<void>(); }
   void DiscardBadRows() { bad_file_.reset(); }
+  // The bad rows may be going to standard output.
+  void PrintSummary(const std::string& summary) const {
+    bad_file_ ? bad_file_->PrintSummary(summary) : context_.Print(summary);
+  }
 
   std::uint64_t bad_rows() const { return bad_rows_; }
 
@@ -40,7 +44,7 @@ class LoadInput {
   ProgressLine& progress_;
   std::uint64_t all_bytes_ = 0;  // 0 if unknown.
   std::uint64_t read_bytes_ = 0;
-  std::optional<AtomicFile> bad_file_;
+  std::optional<CommandOutput> bad_file_;
   std::string unwritten_;  // For bad_file_.
   std::uint64_t bad_rows_ = 0;
   std::string first_cause_;
