@@ -104,7 +104,6 @@ std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text, Du
   const std::string_view blanks = is_go ? "" : " ";
   text::TimeScanner in(text);
   DurationSum sum(max);
-  bool allows_days = true;
   do {
     const std::string_view number = in.TakeAll(digits);
     in.TakeAll(blanks);
@@ -112,10 +111,9 @@ std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text, Du
     const TimeUnit* unit =
         FindTimeUnit(is_seconds ? "s" : in.TakeAll("abcdefghijklmnopqrstuvwxyzµ"), is_go);
     in.TakeAll(blanks);
-    if (unit == nullptr || (unit->counts_days() && !allows_days) || !sum.AddTerm(number, *unit)) {
+    if (unit == nullptr || !sum.AddTerm(number, *unit)) {
       return std::nullopt;
     }
-    allows_days = unit->counts_days() || syntax == DurationSyntax::kAnyOrder;
   } while (!in.is_complete());
   return sum.Total(/*may_round_to_zero=*/is_go);
 }

@@ -12,12 +12,10 @@
 namespace firn {
 
 // A duration is a sum of terms, each a number and a unit: "250ms", "1.5h", "1h30m", "2 days 3h".
-// Weeks and days stand before the smaller units.
 enum class DurationSyntax : std::uint8_t {
   kStandard,
-  kSeconds,   // Also a number without a unit: "2.5".
-  kAnyOrder,  // Also days after smaller units, which released commands accept in an age.
-  kGo,        // What etcd accepts: no spaces, words, days or weeks, but also "0".
+  kSeconds,  // Also a number without a unit: "2.5".
+  kGo,       // What etcd accepts: no spaces, words, days or weeks, but also "0".
 };
 
 // Completes "'x' is not ".

@@ -27,7 +27,7 @@ void ExpectRejected(DurationSyntax syntax, std::initializer_list<const char*> te
 }
 
 TEST(Duration, HasOneGrammarOutsideOfEtcdsFlags) {
-  for (const DurationSyntax syntax : {kStandard, kSeconds, kAnyOrder}) {
+  for (const DurationSyntax syntax : {kStandard, kSeconds}) {
     ExpectValues(syntax, {{"0s", 0},
                           {"250ms", 250},
                           {"010s", 10'000},
@@ -45,8 +45,8 @@ TEST(Duration, HasOneGrammarOutsideOfEtcdsFlags) {
     ExpectRejected(syntax, {"", "s", " 5m", "-1s", "+1s", "2s-1s", "1h30", "1M", "1mss", "1hs",
                             "1 month", "1y", "1,000s", "1 000s", "1..5s", "1e308w"});
   }
-  ExpectRejected(kStandard, {"0", "10", "1h1d"});
-  ExpectValues(kAnyOrder, {{"1h1d", 90'000'000}});
+  ExpectRejected(kStandard, {"0", "10"});
+  ExpectValues(kStandard, {{"1h1d", 90'000'000}});
 }
 
 TEST(Duration, DecimalFractionsAreExact) {

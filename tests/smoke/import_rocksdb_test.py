@@ -235,7 +235,7 @@ def test_each_column_family_keeps_its_lifetime(source):
     imported(source, "--ttl", "0")
     assert lifetimes(source, written) == {"s": None, "a": None, "c": None}
     assert 'no column family "cart"' in refusal(source, "--family-ttl", "cart=1")
-    for pair in ("carts", "carts=", "carts=1h", "carts=-1", "carts=99999999999"):
+    for pair in ("carts", "carts=", "carts=1.5s", "carts=-1", "carts=99999999999"):
         assert "NAME=SECONDS" in refusal(source, "--family-ttl", pair)
 
 

@@ -111,7 +111,7 @@ def test_a_key_with_a_time_to_live_expires_wherever_the_store_can(store):
     store("put", "put", "1", "--ttl", "1")
     store("cas", "cas", "--if-absent", "1", "--ttl", "1s")
     store("shell", lines='put shell {"a": 1} --ttl 1s\n')
-    for wrong in ("0", "", "1.5s", "-1", "soon", "101y", "36501d", "1h1d"):
+    for wrong in ("0", "", "1.5s", "-1", "soon", "101y", "36501d", "1h1"):
         assert "--ttl" in store.run("put", "wrong", "1", f"--ttl={wrong}", exit_code=2).stderr
     until(lambda: store("scan", "--keys-only") == "long\n", "the expiry", interval=0.2)
 

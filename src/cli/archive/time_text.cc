@@ -43,7 +43,7 @@ std::optional<milliseconds> ReadAge(std::string_view text) {
   constexpr milliseconds kAgeMax{9'000'000'000'000'000};  // Fits in 64 bits as microseconds.
   text.remove_suffix(text.ends_with("ago") ? 3 : 0);
   text.remove_prefix(text.starts_with('-') ? 1 : 0);
-  return ParseDuration(text, DurationSyntax::kAnyOrder, kAgeMax);
+  return ParseDuration(text, DurationSyntax::kStandard, kAgeMax);
 }
 
 std::chrono::seconds LocalOffsetAt(ArchiveTime time) {

@@ -2,13 +2,13 @@
 //
 // `firn import rocksdb` copies a RocksDB database into a new Firn database, each column family into
 // a keyspace.
-#include <charconv>
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
 #include <vector>
 
 #include "base/check.h"
+#include "base/duration.h"
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
 #include "cli/common/path_kind.h"
@@ -27,7 +27,8 @@ struct RocksDBFlags {
     command
         .Bind("--ttl", ttl,
               "For DBWithTTL: seconds after which values expire (0: never) [as recorded]")
-        .Check(NonNegative());
+        .Check(NonNegative())
+        .Duration();
     command.Bind("--family-ttl", family_ttls,
                  "The same for one column family, as NAME=SECONDS; repeatable");
     command.Bind("--no-ttl", choices.ignores_ttl, "Copy the stored bytes, even those of DBWithTTL")
@@ -54,15 +55,15 @@ struct RocksDBFlags {
     }
     for (const std::string_view pair : family_ttls) {
       const std::size_t equals = pair.rfind('=');
-      const std::string_view number = pair.substr(equals + 1);
-      std::int32_t seconds = -1;
-      if (equals == std::string_view::npos ||
-          std::from_chars(number.begin(), number.end(), seconds).ptr != number.end() ||
-          seconds < 0) {
+      const auto lifetime = ParseDuration(pair.substr(equals + 1), DurationSyntax::kSeconds,
+                                          std::chrono::seconds(INT32_MAX));
+      if (equals == std::string_view::npos || !lifetime || lifetime->count() % 1000 != 0) {
         return Error{ErrorCode::kInvalidArgument,
-                     "--family-ttl " + std::string(pair) + ": expected NAME=SECONDS"};
+                     "--family-ttl " + std::string(pair) +
+                         ": expected NAME=SECONDS, or a duration of whole seconds such as NAME=7d"};
       }
-      result.family_ttls[std::string(pair.substr(0, equals))] = std::chrono::seconds(seconds);
+      result.family_ttls[std::string(pair.substr(0, equals))] =
+          std::chrono::floor<std::chrono::seconds>(*lifetime);
     }
     result.wide_columns = wide_columns == "json"      ? kJson
                           : wide_columns == "base64"  ? kBase64
