@@ -11,7 +11,7 @@
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
-#include "net/tls/certificate_authority.h"
+#include "net/tls/certificates_testing.h"
 #include "peer/peer_transport.h"
 #include "replica/node/node_directory.h"
 #include "replica/replica.h"

@@ -9,7 +9,7 @@
 
 #include "env/testing/temporary_directory.h"
 #include "net/socket_testing.h"
-#include "net/tls/certificate_authority.h"
+#include "net/tls/certificates_testing.h"
 #include "peer/peer_testing.h"
 
 namespace firn::peer_tls_test {

@@ -6,6 +6,8 @@
 #include <openssl/bio.h>
 #include <openssl/pem.h>
 
+#include <filesystem>
+#include <fstream>
 #include <string>
 
 #include "net/tls/certificate_authority.h"
@@ -16,6 +18,18 @@ namespace firn::net {
 inline const PemPair& TestAuthority() {
   static const PemPair authority = MakeCertificateAuthority("firn test authority").value();
   return authority;
+}
+
+// Writes STEM.pem and the owner-only STEM.key, unless that exists.
+inline Result<void> WritePem(const std::string& stem, const PemPair& pair) {
+  if (std::filesystem::exists(stem + ".key")) {
+    return Error{ErrorCode::kAlreadyExists, stem};
+  }
+  std::ofstream(stem + ".pem") << pair.certificate;
+  std::ofstream(stem + ".key") << pair.key;
+  using enum std::filesystem::perms;
+  std::filesystem::permissions(stem + ".key", owner_read | owner_write);
+  return {};
 }
 
 inline openssl::Certificate ParseCertificate(const std::string& pem) {

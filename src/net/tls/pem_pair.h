@@ -17,8 +17,4 @@ struct PemPair {
 // Whether the key matches the certificate, or the first one in a chain.
 bool KeyMatchesCertificate(const PemPair& pair);
 
-// Writes STEM.pem and the owner-only STEM.key. If either exists, returns kAlreadyExists and changes
-// nothing.
-Result<void> WritePem(const std::string& stem, const PemPair& pair);
-
 }  // namespace firn::net
