@@ -3,7 +3,7 @@
 firn_part(s3
   SOURCES answers.cc bucket_client.cc bucket_store.cc command_output.cc credential_cache.cc
     credential_source.cc http_client.cc profile.cc settings.cc store_url.cc text.cc upload.cc xml.cc
-  USES stores env base
+  USES encryption stores env base
   LINKS PkgConfig::curl PkgConfig::expat)
 target_link_libraries(firn_s3 PRIVATE nlohmann_json::nlohmann_json)
 # The installed static library must hold machine code, and this one gains nothing from LTO.

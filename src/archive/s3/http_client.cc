@@ -11,6 +11,7 @@
 #include <optional>
 #include <utility>
 
+#include "archive/encryption/cipher.h"
 #include "base/clock.h"
 #include "base/text/ascii.h"
 #include "env/descriptor_table.h"
@@ -34,6 +35,18 @@ const char* SystemAuthorities() {
   const auto* const found =
       std::ranges::find_if(kFiles, [](const char* file) { return ::access(file, F_OK) == 0; });
   return found == kFiles.end() ? kFiles.front() : *found;  // The error then names that file.
+}
+
+void InitializeCurl() {
+  [[maybe_unused]] static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
+}
+
+// libcurl may use OpenSSL even if Firn was built without it. Starting libcurl this early then makes
+// the exit handler run after the program's destructors.
+[[gnu::constructor(encryption::kBeforeProgramInitializers)]] void KeepTlsDuringExit() {
+  if (!encryption::KeepOpenSslDuringExit()) {
+    InitializeCurl();
+  }
 }
 
 // The state of one exchange, and libcurl's callbacks.
@@ -274,9 +287,7 @@ struct HttpClient::Connection {
   std::chrono::nanoseconds idle_since{};
 };
 
-HttpClient::HttpClient(HttpOptions options) : options_(std::move(options)) {
-  [[maybe_unused]] static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
-}
+HttpClient::HttpClient(HttpOptions options) : options_(std::move(options)) { InitializeCurl(); }
 
 HttpClient::~HttpClient() = default;
 
