@@ -6,5 +6,5 @@ firn_part(archive
     log_reader.cc log_uploader.cc read_ahead.cc replay.cc restore.cc restore_directory.cc
     history_end.cc log_search.cc restore_plan.cc restore_planner.cc rewind.cc run_chain.cc
     archived_tables.cc object_file.cc placed_table.cc table_object.cc verification.cc
-    archive_proof.cc duty_failures.cc saved_pieces.cc shortfall.cc survey.cc
+    archive_proof.cc duty_failures.cc missing_manifests.cc saved_pieces.cc shortfall.cc survey.cc
   USES stores db version sstable wal format env base)

@@ -6,6 +6,7 @@
 
 #include "archive/archiver.h"
 #include "archive/encryption_mark.h"
+#include "archive/missing_manifests.h"
 #include "archive/restore.h"
 #include "archive/restore_directory.h"
 #include "archive/stores/archive_marks.h"
@@ -80,7 +81,7 @@ class Attachment {
   bool Has(std::string_view name) const { return std::ranges::binary_search(names_, name); }
 
   Result<void> AskStore() {
-    FIRN_TRY_ASSIGN(const std::optional<ArchiveManifest> newest, ReadNewestManifest(store()));
+    FIRN_TRY_ASSIGN(const std::optional<ArchiveManifest> newest, ReadManifestUnlessUnused(store()));
     FIRN_TRY(store().CheckConditionalPuts());
     if (!newest) {
       return Start(Mix64(result_.writer, 1));

@@ -7,6 +7,7 @@
 
 #include "archive/history_end.h"
 #include "archive/log_reader.h"
+#include "archive/missing_manifests.h"
 #include "archive/run_chain.h"
 #include "base/check.h"
 
@@ -89,8 +90,24 @@ Result<std::optional<Shortfall>> Claim::SurveyAsReplica() {
                                   : std::nullopt;
 }
 
+// A record of 0.3.0 names no writers, and neither does the store that repairs a damaged member.
+bool Claim::IsNewToArchive() const {
+  const bool has_base = opened_.IsOf(store_.url(), claimant_.database_id) && opened_.manifest > 0;
+  const bool is_repaired =
+      claimant_.is_replica && opened_.lineage.shared == Lineage::OfLostLog().shared;
+  return opened_.lineage.writers.empty() && !has_base && !is_repaired;
+}
+
 Result<std::optional<Shortfall>> Claim::Survey() {
   FIRN_TRY_ASSIGN(survey_, SurveyArchive(store_, AuthorshipFrom(opened_.lineage.log_end)));
+  // Only the archive's own writer replaces missing manifests. Any other would delete the old
+  // objects after the retention, although it may lack their data.
+  if (survey_.newest_manifest == 0 && IsNewToArchive() && !claimant_.takes_over) {
+    FIRN_TRY_ASSIGN(const auto arrived, ReadManifestUnlessUnused(store_));
+    if (arrived) {
+      return Outrun(store_);
+    }
+  }
   if (claimant_.is_replica) {
     return SurveyAsReplica();
   }

@@ -76,6 +76,7 @@ class Claim {
   Result<std::optional<Shortfall>> Survey();
   Result<std::optional<Shortfall>> SurveyAsReplica();
   ArchiveManifest SurveyedManifest() const { return survey_.manifest.value_or(ArchiveManifest{}); }
+  bool IsNewToArchive() const;
   bool HasPeers() const;
   Result<StampTime> FindAbandonedEnd();
   Result<void> UploadSavedPieces();

@@ -12,11 +12,6 @@
 namespace firn {
 namespace {
 
-// The seal of a failed claim may be of any history.
-bool IsOnlySeal(const PieceHeader& last) {
-  return last.number == last.run && last.frames_bytes == 0;
-}
-
 // Returns the last intact piece, and removes its run from `pieces`.
 Result<std::optional<PieceHeader>> PopRun(ArchiveStore& store, PieceNumbers& pieces) {
   FIRN_TRY_ASSIGN(std::optional<PieceHeader> last,
@@ -75,7 +70,8 @@ Result<StatePoint> FindHistoryEnd(ArchiveStore& store, const ArchiveManifest& ma
     }
     const bool is_listed =
         std::ranges::count(manifest.runs, piece->run, &ArchiveManifest::Run::id) > 0;
-    if ((is_listed || !IsOnlySeal(*piece)) && progress(piece->last) > progress(end)) {
+    // The seal of a failed claim may be of any history.
+    if ((is_listed || !piece->IsOnlySeal()) && progress(piece->last) > progress(end)) {
       end = piece->last;
     }
   }
@@ -90,7 +86,7 @@ Result<std::vector<Rewind>> FindLostRewinds(ArchiveStore& store, const ArchiveMa
       break;
     }
     const bool is_recorded = last->writer == newest.writer || last->run <= newest.epoch;
-    if (is_recorded || !IsOnlySeal(*last)) {
+    if (is_recorded || !last->IsOnlySeal()) {
       runs.push_back(*last);
     }
     if (is_recorded) {

@@ -19,6 +19,9 @@ namespace firn {
 inline constexpr std::string_view kLogPrefix = "log/";
 
 struct PieceHeader {
+  // Whether it starts a run and has no records. A claim that fails leaves such a piece.
+  bool IsOnlySeal() const { return number == run && frames_bytes == 0; }
+
   std::uint64_t number = 0;
   std::uint64_t writer = 0;  // As in the manifest.
   std::uint64_t run = 0;

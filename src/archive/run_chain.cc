@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "archive/history_end.h"
+#include "archive/missing_manifests.h"
 #include "base/check.h"
 
 namespace firn {
@@ -54,6 +55,8 @@ Result<std::vector<RunChain>> RunChain::ReadAll(ArchiveStore& store) {
   std::uint64_t damaged = 0;
   if (HasDamage(newest)) {
     FIRN_TRY_ASSIGN(damaged, FindNewestManifest(store));
+  }
+  if (damaged > 0) {
     newest = NewestIntactManifest(store, 1, damaged);
   }
   FIRN_TRY(newest);
@@ -132,7 +135,7 @@ void RunChain::Release() {
 }
 
 Result<ArchiveManifest> ReadRestorableManifest(ArchiveStore& store) {
-  FIRN_TRY_ASSIGN(std::optional<ArchiveManifest> newest, ReadNewestManifest(store));
+  FIRN_TRY_ASSIGN(std::optional<ArchiveManifest> newest, ReadManifestUnlessUnused(store));
   if (!newest) {
     return Error{ErrorCode::kNotFound, store.url() + ": no archive found"};
   }

@@ -70,7 +70,8 @@ class RunChain {
   std::optional<Result<RunEnd>> end_;
 };
 
-// The newest manifest, which has a base. kNotFound if there is none.
+// The newest manifest, which has a base. kNotFound if nothing was archived, and kCorruption if the
+// manifests are missing.
 Result<ArchiveManifest> ReadRestorableManifest(ArchiveStore& store);
 
 }  // namespace firn

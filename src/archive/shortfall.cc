@@ -98,6 +98,16 @@ Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const Ar
                                                    const LocalRecord& record,
                                                    SequenceNumber sequence) {
   const Lineage& lineage = record.lineage;
+  if (const std::optional<PieceHeader>& last = survey.last_piece;
+      !survey.manifest && last && last->writer == lineage.followed &&
+      last->last.sequence > *lineage.shared) {
+    return std::optional(Shortfall{
+        .refusal = BehindItsArchive(
+            store,
+            "it is an older copy, and the manifests that could bring it up to date are missing"),
+        .end = last->last,
+        .is_only_unflushed = true});
+  }
   FIRN_TRY_ASSIGN(std::optional<RunEnd> end, FindFollowedEnd(store, survey, lineage));
   if (!end) {
     return std::optional<Shortfall>();

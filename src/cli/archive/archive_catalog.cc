@@ -6,6 +6,8 @@
 #include "archive/archive_manifest.h"
 #include "archive/encryption/encrypted_store.h"
 #include "archive/exact_moment.h"
+#include "archive/missing_manifests.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "cli/archive/archive_location.h"
 #include "firn/s3.h"
@@ -26,6 +28,17 @@ Result<void> AddIfArchive(FoundArchive archive, std::vector<FoundArchive>& found
   }
   found.push_back(std::move(archive));
   return {};
+}
+
+// The caller reports the missing manifests when it reads the archive, with its key.
+Result<void> AddIfManifestsAreMissing(FoundArchive archive, std::vector<FoundArchive>& found) {
+  ArchiveStore store(archive.store);
+  const Result<std::optional<ArchiveManifest>> newest = ReadManifestUnlessUnused(store);
+  if (HasDamage(newest) || (!newest && newest.error().context.ends_with(kKeyIsNeeded))) {
+    found.push_back(std::move(archive));
+    return {};
+  }
+  return newest ? Result<void>() : newest.error();
 }
 
 }  // namespace
@@ -57,6 +70,10 @@ Result<std::vector<FoundArchive>> FindArchivesIn(const std::shared_ptr<ObjectSto
     if (const auto member = MemberFolder::Parse(name); member && name.starts_with(from)) {
       FIRN_TRY(AddIfArchive({url, member, OpenFolder(store, name), name == from}, found));
     }
+  }
+  if (const auto named = MemberFolder::Parse(from); found.empty() && (named || from.empty())) {
+    FIRN_TRY(AddIfManifestsAreMissing(
+        {url, named, named ? OpenFolder(store, from) : store, named.has_value()}, found));
   }
   if (found.empty()) {
     return Error{ErrorCode::kNotFound,

@@ -5,7 +5,8 @@ firn_test(archive_test SHARDS 2
   EXTENDED ManySeeds/ArchiveModel.* ArchiveOnABadDay.ManySeeds*
   TIMED ArchiveOnABadDay.Soak)
 firn_test(archive_writer_test
-  SOURCES outage_test.cc proof_test.cc restart_test.cc threads_test.cc writers_test.cc
+  SOURCES missing_manifests_test.cc outage_test.cc proof_test.cc restart_test.cc threads_test.cc
+    writers_test.cc
   LINKS firn_archive firn_stores_testing
   CONCURRENT ArchiveOnThreads.*)
 firn_test(archive_history_test
