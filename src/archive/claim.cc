@@ -173,6 +173,41 @@ Result<StampTime> Claim::FindAbandonedEnd() {
   return end.time;
 }
 
+// Whether the newest restorable state is the one that this directory had when its writer stopped.
+Result<bool> Claim::IsEveryWriteArchived() {
+  const Lineage& lineage = opened_.lineage;
+  const ArchiveBase& base = *survey_.base();
+  const std::optional<PieceHeader>& last = survey_.last_piece;
+  if (!last || (last->run != base.run && !last->IsOnlySeal())) {
+    return false;
+  }
+  FIRN_TRY_ASSIGN(const RunEnd end, FindRunEnd(store_, base, survey_.log_end));
+  if (end.damage || !end.piece) {
+    return false;
+  }
+  const bool is_own = lineage.writers.empty()  // As in a record of 0.3.0.
+                          ? opened_.manifest >= base.manifest
+                          : std::ranges::count(lineage.writers, end.piece->writer) > 0;
+  if (claimant_.is_replica) {
+    return is_own && lineage.shared == SequenceNumber{end.point.applied.index};
+  }
+  return is_own && lineage.shared == end.point.sequence &&
+         lineage.unchanged_at == claimant_.state.sequence;
+}
+
+// An open after a crash always starts a run, but that alone is no reason for an alert.
+Result<void> Claim::NoteUnloggedWrites() {
+  if (is_successor_) {
+    gap_ = "a state snapshot has replaced the store";
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const bool is_complete, IsEveryWriteArchived());
+  if (!is_complete) {
+    gap_ = "this open does not continue the log, as after a crash, a restore or a takeover";
+  }
+  return {};
+}
+
 // The record names the writer before any object does, so that no crash makes it look like another.
 Result<void> Claim::PrepareSeal() {
   const std::optional<CommonState>& common = opened_.common;
@@ -216,9 +251,7 @@ Result<void> Claim::PrepareSeal() {
     next.unarchived_since = {};
   } else if (gap_.empty() && survey_.base() != nullptr &&
              (!last || last->last.sequence.value > 0)) {
-    gap_ = is_successor_
-               ? "a state snapshot has replaced the store"
-               : "this open does not continue the log, as after a crash, a restore or a takeover";
+    FIRN_TRY(NoteUnloggedWrites());
   }
   FIRN_TRY(record_.Replace(std::move(next)));
   seal_ = FirstPiece(survey_.log_end, continues ? common->run : survey_.log_end);

@@ -80,6 +80,8 @@ class Claim {
   bool HasPeers() const;
   Result<StampTime> FindAbandonedEnd();
   Result<void> UploadSavedPieces();
+  Result<bool> IsEveryWriteArchived();
+  Result<void> NoteUnloggedWrites();
   Result<void> PrepareSeal();
   Result<Shortfall> Fence();
   Result<ArchiveManifest> WriteManifest();

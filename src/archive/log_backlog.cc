@@ -99,8 +99,11 @@ void LogBacklog::Break(RunCause cause) {
     EndBlock();
     StartRun(cause);
     broken_at_ = clock_.Now();
-    ++gaps_;
-    gap_cause_ = cause;
+    if (cause !=
+        RunCause::kBulkLoad) {  // The next base has the load, and the lag grows until then.
+      ++gaps_;
+      gap_cause_ = cause;
+    }
   }
 }
 

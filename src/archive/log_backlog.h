@@ -60,7 +60,7 @@ class LogBacklog {
     bool is_dropping = false;
     SequenceNumber last_sequence;
     Stamp last_stamp;
-    std::uint64_t gaps = 0;                // How often a run has ended.
+    std::uint64_t gaps = 0;                // How often a failure has ended a run.
     RunCause gap_cause = RunCause::kOpen;  // Of the last.
     std::uint64_t overflows = 0;
     std::uint64_t committed_bytes = 0;  // Since the open.

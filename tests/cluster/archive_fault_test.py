@@ -103,6 +103,16 @@ def test_a_node_serves_without_its_key_file_until_that_is_back(tmp_path: pathlib
     assert restored(tmp_path / "new", archive, "--archive-key-file", key) == ({"k": "v"}, {})
 
 
+def test_a_kill_after_the_last_upload_counts_no_gap(tmp_path: pathlib.Path) -> None:
+    with Member(tmp_path / "node", tmp_path / "archive") as node:
+        node.start().await_archived()
+        node.put({"k": "v"})
+        node.await_archived()
+        node.kill()
+        node.start().await_archived()
+        assert node.archive()["gaps"] == 0
+
+
 def test_lost_objects_are_reported_and_uploaded_again(tmp_path: pathlib.Path) -> None:
     archive = tmp_path / "archive"
     with Member(tmp_path / "node", archive) as node:

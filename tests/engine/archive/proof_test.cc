@@ -322,16 +322,32 @@ TEST_F(ArchiveProofs, HistoryThatIsDeletedEarlyCountsAsOneGap) {
   EXPECT_EQ(machine_.Status().gaps, 0U);
 }
 
-TEST_F(ArchiveProofs, CrashesAndBulkLoadsCountAsGaps) {
+TEST_F(ArchiveProofs, ACrashCountsAsAGapOnlyIfTheLogLacksAWrite) {
+  Start();
+  for (const bool is_synced : {true, false, true}) {
+    Write(machine_);
+    machine_.database.Put("last", "write").value();
+    if (is_synced) {
+      machine_.database.SyncArchive().value();
+    }
+    machine_.Kill();
+    Start();
+    EXPECT_EQ(machine_.Status().gaps, is_synced ? 0U : 1U);
+  }
+}
+
+TEST_F(ArchiveProofs, ABulkLoadCountsAsAGapOnlyIfACrashPrecedesItsUpload) {
   Start();
   Write(machine_);
-  machine_.Kill();
-  Start();
-  EXPECT_EQ(machine_.Status().gaps, 1U);
+  store().Deny(StoreRequest::kPut, "tables/");
   BulkLoad load = machine_.database.BeginBulkLoad().value();
   ASSERT_TRUE(load.Put("loaded", "1") && load.Finish());
-  EXPECT_EQ(machine_.Status().gaps, 2U);
-  EXPECT_EQ(Health().last_gap, "bulk load");
+  EXPECT_EQ(machine_.Status().gaps, 0U);
+  EXPECT_GT(machine_.Status().lag, 0ms);
+  machine_.Kill();
+  store().ClearFaults();
+  Start();
+  EXPECT_EQ(machine_.Status().gaps, 1U);
 }
 
 TEST_F(ArchiveProofs, NoBulkLoadIsInstalledOnceCloseHasBegun) {
