@@ -123,7 +123,8 @@ Result<ExactPoint> RestoreExactMoment(OpenOptions options,
   FIRN_TRY_ASSIGN(const Environment environment, EnvironmentForRestore(used));
   FIRN_TRY_ASSIGN(const StatePoint point,
                   RestoreFromArchive(environment, {.options = {.store = store}}, directory,
-                                     {.moment = moment}, RestoredTables::kDownloaded));
+                                     {.moment = moment, .awaits_time_mark = true},
+                                     RestoredTables::kDownloaded));
   return ExactPointOf(point);
 }
 
@@ -132,8 +133,8 @@ Result<Database> OpenExactMoment(OpenOptions options, const std::shared_ptr<Obje
   FIRN_TRY_ASSIGN(const ArchiveSetup setup, SetupFor(store));
   OptionValues& used = options.values();
   FIRN_TRY_ASSIGN(Environment environment, EnvironmentForRestore(used));
-  FIRN_TRY(RestoreFromArchive(environment, setup, scratch_directory, {.moment = moment},
-                              RestoredTables::kCold));
+  FIRN_TRY(RestoreFromArchive(environment, setup, scratch_directory,
+                              {.moment = moment, .awaits_time_mark = true}, RestoredTables::kCold));
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   OpenColdEngine(std::move(environment), scratch_directory, used.options, setup));
   return DatabaseOf(std::move(engine));

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/restore.h"
 
+#include <algorithm>
+#include <chrono>
+#include <optional>
 #include <utility>
 
 #include "archive/archived_tables.h"
@@ -71,6 +74,39 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
   return point;
 }
 
+// How long a running writer may still take to log a time after `wanted`. Not positive if its mark
+// is overdue, or will not reach that far.
+std::chrono::nanoseconds TimeUntilMark(const ArchiveSetup& setup, StampTime log_end,
+                                       StampTime wanted) {
+  constexpr std::chrono::seconds kUploadAndClockSkew{10};
+  const StampTime longest = setup.pace.mark_interval + kUploadAndClockSkew;
+  const StampTime now = setup.scheduler->clock().ExactUnixNow();
+  return wanted > now + kUploadAndClockSkew ? StampTime(0)
+                                            : std::min(longest, log_end + longest - now);
+}
+
+// Only a later piece tells an idle writer from one that cannot reach the store.
+Result<RestorePlan> PlanAfterTimeMark(const ArchiveSetup& setup, const RestoreTarget& target) {
+  constexpr std::chrono::seconds kPollInterval{1};
+  ArchiveStore store(setup.options.store);
+  const Clock& clock = setup.scheduler->clock();
+  for (std::optional<std::chrono::nanoseconds> deadline;; setup.scheduler->Pause(kPollInterval)) {
+    TimeEvidence evidence;
+    Result<RestorePlan> plan = PlanRestore(store, target, &evidence);
+    if (plan || plan.error().code != ErrorCode::kNotFound || !target.awaits_time_mark ||
+        !evidence.is_after_end) {
+      return plan;
+    }
+    if (!deadline) {
+      deadline =
+          clock.Now() + TimeUntilMark(setup, evidence.last_before->time, target.moment.time->first);
+    }
+    if (clock.Now() >= *deadline) {
+      return plan;
+    }
+  }
+}
+
 }  // namespace
 
 Result<StatePoint> RestoreFromArchive(const Environment& environment, const ArchiveSetup& setup,
@@ -78,8 +114,7 @@ Result<StatePoint> RestoreFromArchive(const Environment& environment, const Arch
                                       RestoredTables tables) {
   ArchiveSetup complete = setup;
   FIRN_TRY(CompleteSetup(complete));
-  ArchiveStore store(setup.options.store);
-  FIRN_TRY_ASSIGN(const RestorePlan plan, PlanRestore(store, target));
+  FIRN_TRY_ASSIGN(const RestorePlan plan, PlanAfterTimeMark(complete, target));
   return RestorePlanned(environment, complete, directory, plan, tables);
 }
 

@@ -34,6 +34,8 @@ struct RestoreTarget {
   std::function<void(const Error& refusal)> on_older_run{};
   // Of the other members' rewinds. The log of one that missed a whole history only looks idle.
   std::vector<StampTime> abandoned_at{};
+  // Lets RestoreFromArchive wait for a running writer's next mark, if the log ends before the time.
+  bool awaits_time_mark = false;
 };
 
 // Why no write up to the moment is missing.

@@ -33,7 +33,9 @@ class RestorePlanner {
   Result<RestorePlan> PlanNewest();
   Result<RestorePlan> PlanSequence();
   Result<RestorePlan> PlanTime();
-  TimeEvidence evidence() const { return {is_ambiguous_, before_}; }
+  TimeEvidence evidence() const {
+    return {is_ambiguous_, before_, before_ && !after_ && !is_ambiguous_};
+  }
   Error WarnOfRewind(Error refusal) const;
 
  private:
@@ -85,10 +87,12 @@ Error RestorePlanner::NoSuchMoment() const {
   if (after_) {
     return target_.CannotRestore(store_, ": the history starts at " + target_.Describe(*after_));
   }
-  return target_.CannotRestore(store_,
-                               ": the history ends at " + target_.Describe(*before_) +
-                                   ", and later writes may be missing: name no moment to get the "
-                                   "newest archived state");
+  return target_.CannotRestore(
+      store_,
+      ": the history ends at " + target_.Describe(*before_) +
+          ", and later writes may be missing: name no moment to get the newest archived state" +
+          (target_.moment.time ? ", or wait, because an idle writer marks the time once a minute"
+                               : ""));
 }
 
 Result<RestorePlan> RestorePlanner::PlanEnd(RunChain& chain) {

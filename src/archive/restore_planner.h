@@ -15,6 +15,7 @@ namespace firn {
 struct TimeEvidence {
   bool is_ambiguous = false;                // The clock has passed the time more than once.
   std::optional<StatePoint> last_before{};  // The latest end of a span before it.
+  bool is_after_end = false;                // Every span ends before it.
 };
 
 // kNotFound if the moment is missing, unproved or ambiguous; the error names the nearest states.

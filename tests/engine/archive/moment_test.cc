@@ -179,6 +179,29 @@ TEST_F(ArchiveMoment, ATimeNeedsALaterRecordAMarkOrAClose) {
   ExpectRefusal({.time = time + 24h}, "the history ends at");
 }
 
+TEST_F(ArchiveMoment, ARestoreWaitsForTheMarkOfAWriterThatMayBeRunning) {
+  const auto restore = [this](ArchiveTime time) {
+    TestArchive other = machine_.Beside();
+    return RestoreFromArchive(other.environment(), other.CurrentSetup(), kTestDirectory,
+                              {.moment = {.time = ClockTick::Of(time)}, .awaits_time_mark = true},
+                              RestoredTables::kDownloaded);
+  };
+  Write("idle");
+  machine_.Run(10s);
+  EXPECT_EQ(restore(machine_.Now() - 3s).value().sequence.value, 1U);
+  ArchiveTime start = machine_.Now();
+  EXPECT_FALSE(restore(ArchiveTime::max()));
+  EXPECT_EQ(machine_.Now(), start);
+
+  machine_.store->Deny(StoreRequest::kPut, "log/");
+  machine_.database.Put("key", "unarchived").value();
+  machine_.Run(5s);
+  EXPECT_TRUE(Mentions(restore(machine_.Now()).error(), "the history ends at"));
+  start = machine_.Now();
+  EXPECT_FALSE(restore(start));
+  EXPECT_EQ(machine_.Now(), start) << "the mark is overdue";
+}
+
 TEST_F(ArchiveMoment, TheNewestStateIsNeverTheEndOfAnOlderRun) {
   Write("old");
   machine_.store->Deny(StoreRequest::kPut, "tables/");
