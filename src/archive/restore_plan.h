@@ -42,7 +42,7 @@ struct RestoreTarget {
 enum class MomentProof : std::uint8_t {
   kLog,    // The log reaches the moment.
   kClose,  // The sole writer had closed the database by then.
-  kNone,   // The log ends earlier, in format 1, which has neither marks nor closes.
+  kNone,   // The log ends earlier. Format 1 has neither marks nor closes to prove more.
 };
 
 struct RestorePlan {

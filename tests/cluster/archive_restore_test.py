@@ -71,6 +71,16 @@ def test_a_machine_that_is_lost_right_after_a_restart_loses_no_archived_write(no
     assert restored(tmp_path / "newest", archive)[0] == {"unflushed": "1"}
 
 
+def test_a_time_after_the_last_write_restores_with_a_warning(node, archive, tmp_path):
+    node.put({"a": "1"})
+    node.await_archived()
+    node.kill()
+    command = ("restore", archive, "--at", moment(), "--data", tmp_path / "new")
+    assert "once a minute" in run(*command, "--strict", exit_code=1).stderr
+    assert "warning: the archive has no write after that time" in run(*command).stderr
+    assert restored(tmp_path / "again", *command[1:4]) == ({"a": "1"}, {})
+
+
 def test_moments_outside_the_archive_are_refused(node, archive, tmp_path):
     revision = node.put({"a": "1"})
     node.await_archived()
@@ -169,8 +179,9 @@ def test_a_removed_member_does_not_pass_for_the_newest(tmp_path, archive):
         until(lambda: any(removed.glob("FIRN-REMOVED*")), "the mark of the removal", third)
     for folder in set(archive.glob("*/")) - {removed}:
         shutil.rmtree(folder)
-    said = run("restore", archive, "--data", tmp_path / "new", exit_code=1).stderr
-    assert f"--from {removed.name}" in said
+    for flags, exit_code in ((["--strict"], 1), ([], 0)):
+        said = run("restore", archive, *flags, "--data", tmp_path / "new", exit_code=exit_code).stderr
+        assert "was removed" in said and f"--from {removed.name}" in said
     run("archive", "verify", archive)
     assert restored(tmp_path / "named", archive, "--from", removed.name)[0] == {"early": "1"}
 

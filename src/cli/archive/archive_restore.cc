@@ -28,7 +28,10 @@ Environment VolatileEnvironment() {
 }
 
 Result<std::shared_ptr<Engine>> OpenPastDirectory(const Environment& environment,
-                                                  const FoundArchive& archive) {
+                                                  const FoundMoment& moment) {
+  const FoundArchive& archive = moment.archive;
+  FIRN_TRY(RestorePlanned(environment, ReadingSetup(archive), kPastDirectory, moment.plan,
+                          RestoredTables::kCold));
   Options options;
   options.memory_budget_bytes = 2 * kColdCacheBytes;
   options.memtable_bytes = options.memory_budget_bytes / 4;
@@ -58,19 +61,11 @@ Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, Restor
 Result<std::shared_ptr<Engine>> OpenPastStore(const FoundMoment& moment) {
   NodeSetup setup;
   setup.environment = VolatileEnvironment();
-  const Environment environment = StoreEnvironment(setup);
-  FIRN_TRY(RestorePlanned(environment, ReadingSetup(moment.archive), kPastDirectory, moment.plan,
-                          RestoredTables::kCold));
-  return OpenPastDirectory(environment, moment.archive);
+  return OpenPastDirectory(StoreEnvironment(setup), moment);
 }
 
-Result<PastDatabase> OpenPastDatabase(const FoundArchive& archive, const ExactMoment& moment) {
-  const Environment environment = VolatileEnvironment();
-  PastDatabase past;
-  FIRN_TRY_ASSIGN(past.point, RestoreFromArchive(environment, ReadingSetup(archive), kPastDirectory,
-                                                 {.moment = moment}, RestoredTables::kCold));
-  FIRN_TRY_ASSIGN(past.engine, OpenPastDirectory(environment, archive));
-  return past;
+Result<std::shared_ptr<Engine>> OpenPastDatabase(const FoundMoment& moment) {
+  return OpenPastDirectory(VolatileEnvironment(), moment);
 }
 
 }  // namespace firn::cli

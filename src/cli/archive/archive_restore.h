@@ -24,12 +24,7 @@ Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, Restor
 // memory, so no data is left behind on this machine.
 Result<std::shared_ptr<Engine>> OpenPastStore(const FoundMoment& moment);
 
-struct PastDatabase {
-  std::shared_ptr<Engine> engine;
-  StatePoint point;
-};
-
-// Likewise, for an archive of the library. Fails like RestoreFromArchive.
-Result<PastDatabase> OpenPastDatabase(const FoundArchive& archive, const ExactMoment& moment);
+// Likewise, for an archive of the library.
+Result<std::shared_ptr<Engine>> OpenPastDatabase(const FoundMoment& moment);
 
 }  // namespace firn::cli

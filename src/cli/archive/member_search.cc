@@ -46,6 +46,9 @@ Result<void> ReadToRevision(ArchiveStore& store, Scheduler& scheduler, const Wan
                             FoundMoment& found) {
   RestorePlan& plan = found.plan;
   const ArchiveBase& base = *plan.manifest.base;
+  if (wanted.revision == base.point.sequence.value) {
+    return {};  // It needs no log, which may be lost.
+  }
   bool is_split = false;
   const auto visit = [&](const ArchivedRecord& record) -> Result<bool> {
     if (record.last <= base.point.sequence) {
@@ -124,6 +127,13 @@ std::uint64_t EtcdRevisionOf(std::string_view applied_state) {
   return state ? state->etcd.revision : 0;
 }
 
+std::string DoubtAboutEnd(const StatePoint& end) {
+  return "the archive has no write after that time, so this is its newest state, of " +
+         DescribePoint(end) +
+         ". Later writes are missing if the writer lags or has failed: wait for its next time "
+         "mark, which comes within a minute, or name the state with --revision";
+}
+
 Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive) {
   ArchiveStore store(archive.store);
   FIRN_TRY_ASSIGN(const SurveyedLog log, SurveyLog(store, archive.member.has_value()));
@@ -182,8 +192,7 @@ Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment
                                            ": this member had not received the cluster's data yet");
   }
   if (found.plan.proof == MomentProof::kNone) {
-    found.notes.emplace_back(
-        "the archive has no write after that time, so this is its newest state");
+    found.doubts.push_back(DoubtAboutEnd(found.plan.end));
   }
   return found;
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -15,6 +16,9 @@
 namespace firn::cli {
 
 std::uint64_t EtcdRevisionOf(std::string_view applied_state);
+
+// For a time after the end of the log.
+std::string DoubtAboutEnd(const StatePoint& end);
 
 // The newest state in the log, whether or not it can be restored. kNotFound without a log.
 Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive);

@@ -7,8 +7,10 @@
 
 namespace firn::cli {
 
-MomentFlags::MomentFlags(const Command& command, const std::string& time_flag)
+MomentFlags::MomentFlags(const Command& command, const std::string& time_flag,
+                         const StrictFlag& strict)
     : command_(command),
+      strict_(strict),
       time_flag_(time_flag),
       time_(command.Option(time_flag, "Time of the state: '10m ago', 11:42, 2026-12-26T11:42:43Z")),
       revision_(UnsignedOption(command, "--revision", "Last firn.v1 revision of the state")),
@@ -24,7 +26,7 @@ bool MomentFlags::has_any() const {
 }
 
 Result<WantedMoment> MomentFlags::Read() const {
-  WantedMoment wanted;
+  WantedMoment wanted{.accepts_doubts = !strict_.is_set()};
   if (command_.Has(time_flag_)) {
     FIRN_TRY_ASSIGN(
         wanted.time,
@@ -35,6 +37,13 @@ Result<WantedMoment> MomentFlags::Read() const {
     wanted.etcd_revision = etcd_revision_;
   }
   return wanted;
+}
+
+Result<void> MomentFlags::WarnOrStop(const FoundMoment& found, std::FILE* warnings) const {
+  for (const std::string& doubt : found.doubts) {
+    FIRN_TRY(strict_.WarnOrStop(doubt, warnings));
+  }
+  return {};
 }
 
 const std::string& FromOption(const Command& command) {

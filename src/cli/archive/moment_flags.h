@@ -4,25 +4,29 @@
 #pragma once
 
 #include <cstdint>
+#include <cstdio>
 #include <string>
 
 #include "cli/archive/moment_search.h"
 #include "cli/common/command_line.h"
+#include "cli/common/strict_flag.h"
 
 namespace firn::cli {
 
 class MomentFlags {
  public:
   // `time_flag` names the one that takes a time.
-  MomentFlags(const Command& command, const std::string& time_flag);
+  MomentFlags(const Command& command, const std::string& time_flag, const StrictFlag& strict);
 
   // These are for the command's action.
   bool has_any() const;
   Result<WantedMoment> Read() const;  // kInvalidArgument.
   const std::string& from() const { return from_; }
+  Result<void> WarnOrStop(const FoundMoment& found, std::FILE* warnings = stderr) const;
 
  private:
   const Command command_;
+  const StrictFlag strict_;
   const std::string time_flag_;
   const std::string& time_;
   const std::uint64_t& revision_;

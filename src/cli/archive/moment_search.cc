@@ -2,6 +2,7 @@
 #include "cli/archive/moment_search.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <iterator>
 #include <map>
@@ -16,6 +17,7 @@
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "cli/archive/member_search.h"
+#include "env/thread_scheduler.h"
 #include "replica/types/identity.h"
 
 namespace firn::cli {
@@ -170,6 +172,16 @@ Error WithAlternative(Error error, const FoundMoment& other) {
   return error;
 }
 
+Result<void> DoubtOrRefuse(Error cause, const WantedMoment& wanted, FoundMoment& found) {
+  if (!wanted.accepts_doubts) {
+    return WithAlternative(std::move(cause), found);
+  }
+  found.doubts.push_back(cause.context + "; the state of " + DescribePoint(found.point) +
+                         " may lack writes, and --from " + found.archive.member->name() +
+                         " confirms it");
+  return {};
+}
+
 Result<void> CheckAgreement(const FoundMoment& best, const FoundMoment& other) {
   if (other.plan.era == 0 || other.plan.era == best.plan.era ||
       other.point.sequence == best.point.sequence) {
@@ -182,16 +194,16 @@ Result<void> CheckAgreement(const FoundMoment& best, const FoundMoment& other) {
 
 // For a state that rests only on where a log ends. The cluster may have gone on without the member.
 Result<void> CheckStillMember(std::span<const MemberAnswer> members, const MemberAnswer& chosen,
-                              FoundMoment& found) {
+                              const WantedMoment& wanted, FoundMoment& found) {
   const std::optional<ReplicaState> state = ReplicaStateAt(found.point);
   if (!found.archive.member || found.archive.is_named || !state) {
     return {};
   }
   if (chosen.is_removed) {
-    return WithAlternative({ErrorCode::kNotFound, LocationOf(*found.archive.store) +
-                                                      ": this member was removed from the cluster, "
-                                                      "and no other has archived the later writes"},
-                           found);
+    return DoubtOrRefuse({ErrorCode::kNotFound, LocationOf(*found.archive.store) +
+                                                    ": this member was removed from the cluster, "
+                                                    "and no other has archived the later writes"},
+                         wanted, found);
   }
   std::vector<NodeId> unseen = state->membership.voters;
   for (const MemberAnswer& member : members) {
@@ -200,10 +212,11 @@ Result<void> CheckStillMember(std::span<const MemberAnswer> members, const Membe
     }
   }
   if (2 * unseen.size() >= state->membership.voters.size()) {
-    found.notes.push_back("the archive has no log of " + std::to_string(unseen.size()) +
-                          " of the " + std::to_string(state->membership.voters.size()) +
-                          " voters: if the cluster went on after " +
-                          DescribeTime(found.point.time) + ", those writes are missing");
+    found.doubts.push_back("the archive has no log of " + std::to_string(unseen.size()) +
+                           " of the " + std::to_string(state->membership.voters.size()) +
+                           " voters: if the cluster went on after " +
+                           DescribeTime(found.point.time) + ", those writes are missing; --from " +
+                           found.archive.member->name() + " confirms that state");
   }
   return {};
 }
@@ -237,13 +250,17 @@ Result<FoundMoment> ChooseMember(std::span<const MemberAnswer> members,
     if (member.found) {
       FIRN_TRY(CheckAgreement(best, *member.found));
     } else if (Contests(member, best, wanted)) {
-      return WithAlternative(member.found.error(), best);
+      // Only a member whose log is too damaged to show its end may still be the one that is behind.
+      if (member.log_end || wanted.time) {
+        return WithAlternative(member.found.error(), best);
+      }
+      FIRN_TRY(DoubtOrRefuse(member.found.error(), wanted, best));
     } else if (HasDamage(member.found)) {
       best.notes.push_back("skipping a member: " + member.found.error().Describe());
     }
   }
   if (wanted.is_newest() || best.plan.proof != MomentProof::kLog) {
-    FIRN_TRY(CheckStillMember(members, *chosen, best));
+    FIRN_TRY(CheckStillMember(members, *chosen, wanted, best));
   }
   return best;
 }
@@ -303,6 +320,42 @@ const ClusterAnswer& NearestCluster(std::span<const ClusterAnswer> clusters,
   });
 }
 
+Result<FoundMoment> SearchClusters(std::span<const FoundArchive> archives,
+                                   const WantedMoment& wanted, bool& is_ambiguous) {
+  std::map<std::uint64_t, std::vector<MemberAnswer>> members;
+  std::vector<std::vector<StampTime>> abandoned_at(archives.size());
+  if (wanted.time && archives.size() > 1) {
+    FIRN_TRY_ASSIGN(abandoned_at, ReadPeersAbandonedEnds(archives));
+  }
+  for (std::size_t index = 0; index < archives.size(); ++index) {
+    FIRN_TRY_ASSIGN(MemberAnswer answer, AskMember(archives[index], wanted, abandoned_at[index]));
+    is_ambiguous |= answer.evidence.is_ambiguous;
+    members[ClusterOf(archives[index])].push_back(std::move(answer));
+  }
+  std::vector<ClusterAnswer> candidates;
+  std::vector<ClusterAnswer> others;
+  for (auto& [id, answers] : members) {
+    for (MemberAnswer& member : answers) {
+      RefuseIfAbandoned(member, answers, wanted);
+    }
+    ClusterAnswer cluster = AskCluster(id, answers, wanted);
+    std::vector<ClusterAnswer>& list = IsCandidate(cluster, wanted) ? candidates : others;
+    list.push_back(std::move(cluster));
+  }
+  if (candidates.size() > 1) {
+    return SeveralClusters(candidates);
+  }
+  return (candidates.empty() ? NearestCluster(others, wanted) : candidates.front()).found;
+}
+
+// Gives a healthy writer the time to upload the writes before a very recent moment.
+void AwaitUploads(const WantedMoment& wanted) {
+  constexpr StampTime kUploadDelay = std::chrono::seconds(3);
+  const auto scheduler = wanted.scheduler != nullptr ? wanted.scheduler : MakeThreadScheduler();
+  const StampTime age = scheduler->clock().ExactUnixNow() - wanted.time->last;
+  scheduler->Pause(kUploadDelay - std::clamp(age, StampTime(0), kUploadDelay));
+}
+
 }  // namespace
 
 Result<bool> Reaches(std::span<const FoundArchive> archives, const WantedMoment& wanted) {
@@ -324,29 +377,24 @@ Result<bool> Reaches(std::span<const FoundArchive> archives, const WantedMoment&
 }
 
 Result<FoundMoment> FindMoment(std::span<const FoundArchive> archives, const WantedMoment& wanted) {
-  std::map<std::uint64_t, std::vector<MemberAnswer>> members;
-  std::vector<std::vector<StampTime>> abandoned_at(archives.size());
-  if (wanted.time && archives.size() > 1) {
-    FIRN_TRY_ASSIGN(abandoned_at, ReadPeersAbandonedEnds(archives));
+  bool is_ambiguous = false;
+  Result<FoundMoment> found = SearchClusters(archives, wanted, is_ambiguous);
+  if (found || found.error().code != ErrorCode::kNotFound || !wanted.accepts_doubts ||
+      !wanted.time || is_ambiguous) {
+    return found;
   }
-  for (std::size_t index = 0; index < archives.size(); ++index) {
-    FIRN_TRY_ASSIGN(MemberAnswer answer, AskMember(archives[index], wanted, abandoned_at[index]));
-    members[ClusterOf(archives[index])].push_back(std::move(answer));
+  AwaitUploads(wanted);
+  // A live log grows, so the newest state is read before the check that it precedes the time.
+  Result<FoundMoment> newest = SearchClusters(
+      archives, {.scheduler = wanted.scheduler, .accepts_doubts = true}, is_ambiguous);
+  FIRN_TRY_ASSIGN(const bool is_reached, Reaches(archives, wanted));
+  if (is_reached || !newest || newest->point.time >= wanted.time->first) {
+    return SearchClusters(archives, wanted, is_ambiguous);
   }
-  std::vector<ClusterAnswer> candidates;
-  std::vector<ClusterAnswer> others;
-  for (auto& [id, answers] : members) {
-    for (MemberAnswer& member : answers) {
-      RefuseIfAbandoned(member, answers, wanted);
-    }
-    ClusterAnswer cluster = AskCluster(id, answers, wanted);
-    std::vector<ClusterAnswer>& list = IsCandidate(cluster, wanted) ? candidates : others;
-    list.push_back(std::move(cluster));
-  }
-  if (candidates.size() > 1) {
-    return SeveralClusters(candidates);
-  }
-  return (candidates.empty() ? NearestCluster(others, wanted) : candidates.front()).found;
+  newest->plan.is_newest = false;  // The restored directory must not catch up.
+  newest->plan.proof = MomentProof::kNone;
+  newest->doubts.insert(newest->doubts.begin(), DoubtAboutEnd(newest->point));
+  return newest;
 }
 
 }  // namespace firn::cli

@@ -25,13 +25,17 @@ struct WantedMoment {
   std::optional<std::uint64_t> revision{};  // Of firn.v1, or the library's sequence.
   std::optional<std::uint64_t> etcd_revision{};
   std::shared_ptr<Scheduler> scheduler{};  // For the downloads. If null, the search starts threads.
+  // Takes a state that may be the wanted one, although the archive cannot prove it. A state that is
+  // known to lack writes is still refused.
+  bool accepts_doubts = false;
 };
 
 struct FoundMoment {
   FoundArchive archive;
   RestorePlan plan{};
-  StatePoint point{};                // What the plan restores.
-  std::vector<std::string> notes{};  // What the operator should know about it.
+  StatePoint point{};                 // What the plan restores.
+  std::vector<std::string> notes{};   // What the operator should know about it.
+  std::vector<std::string> doubts{};  // Why it may be the wrong state. See StrictFlag.
 };
 
 // Returns false while the logs end before the moment, so that waiting may help.

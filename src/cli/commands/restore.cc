@@ -12,6 +12,7 @@
 #include "cli/common/command_line.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/private_files.h"
+#include "cli/common/strict_flag.h"
 #include "server/stop_signals.h"
 
 namespace firn::cli {
@@ -52,7 +53,8 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
   DefaultFromEnvironment("FIRN_DATA", directory);
   const bool& check = command.Flag("--check", "Only verify the backup");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");
-  const ArchiveRestoreFlags archive(command);
+  const StrictFlag strict(command);
+  const ArchiveRestoreFlags archive(command, strict);
   const KeyFlag key_flag(command);
   command.Run([&, archive, key_flag]() -> Result<int> {
     KeepNewFilesPrivate();

@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "archive/exact_archive.h"
 #include "archive/run_chain.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
@@ -18,20 +17,23 @@
 #include "cli/common/notation.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
+#include "db/database_handle.h"
+#include "db/option_values.h"
 
 namespace firn::cli {
 
 namespace {
 
-Result<int> RestoreLibraryMoment(const FoundArchive& archive, const ExactMoment& moment,
-                                 const std::string& directory) {
+Result<int> RestoreLibraryMoment(const FoundMoment& moment, const std::string& directory) {
   FIRN_TRY(RejectNodeDirectory(directory));
   const std::string target = ResolvePath(directory).string();
   const auto owner = IntendedOwner(target);
-  FIRN_TRY_ASSIGN(const ExactPoint point,
-                  RestoreExactMoment(OpenOptions(), archive.store, target, moment));
+  OptionValues defaults;
+  FIRN_TRY_ASSIGN(
+      const StatePoint state,
+      RestorePlanned(SystemEnvironment(defaults), {.options = {.store = moment.archive.store}},
+                     target, moment.plan, RestoredTables::kDownloaded));
   FIRN_TRY(TransferOwnership(target, owner));
-  const StatePoint state{.time = point.time, .sequence = {point.sequence}};
   std::printf("%s: a database with the state of %s\n", directory.c_str(),
               DescribePoint(state).c_str());
   return kOk;
@@ -69,33 +71,33 @@ Result<bool> IsOfLibrary(const FoundArchive& archive) {
   return newest.base->point.applied.state.empty();
 }
 
-Result<int> RestoreMoment(const std::vector<FoundArchive>& archives, const WantedMoment& wanted,
-                          const std::string& directory, bool is_cold) {
+}  // namespace
+
+Result<int> ArchiveRestoreFlags::RestoreMoment(const std::vector<FoundArchive>& archives,
+                                               const WantedMoment& wanted,
+                                               const std::string& directory) const {
   const FoundArchive& first = archives.front();
   FIRN_TRY_ASSIGN(const bool is_library, IsOfLibrary(first));
   if (is_library && wanted.etcd_revision) {
     return Error{ErrorCode::kInvalidArgument, "an archive of the library has no etcd revisions"};
   }
-  if (is_cold && !first.member) {
+  if (is_cold_ && !first.member) {
     return Error{
         ErrorCode::kInvalidArgument,
         "--cold needs a member's folder; a program opens the library's archive in an empty "
         "directory, with local_bytes_max"};
   }
-  if (is_library) {
-    return RestoreLibraryMoment(first, {wanted.time, wanted.revision}, directory);
-  }
   FIRN_TRY_ASSIGN(const FoundMoment moment, FindMoment(archives, wanted));
   for (const std::string& note : moment.notes) {
     std::fprintf(stderr, "firn restore: %s\n", note.c_str());
   }
-  return RestoreMemberMoment(moment, directory, is_cold);
+  FIRN_TRY(moment_.WarnOrStop(moment));
+  return is_library ? RestoreLibraryMoment(moment, directory)
+                    : RestoreMemberMoment(moment, directory, is_cold_);
 }
 
-}  // namespace
-
-ArchiveRestoreFlags::ArchiveRestoreFlags(const Command& command)
-    : moment_(command, "--at"),
+ArchiveRestoreFlags::ArchiveRestoreFlags(const Command& command, const StrictFlag& strict)
+    : moment_(command, "--at", strict),
       is_cold_(
           command.Flag("--cold", "Leave the tables in the archive, for --archive-local-limit")) {}
 
@@ -126,7 +128,7 @@ Result<std::optional<int>> ArchiveRestoreFlags::RestoreIfArchive(
     std::fputs("firn restore: this is an archive, which 'firn archive verify' checks\n", stderr);
     return ExitCode(kUsage);
   }
-  Result<int> restored = RestoreMoment(*archives, *wanted, directory, is_cold_);
+  Result<int> restored = RestoreMoment(*archives, *wanted, directory);
   if (HasDamage(restored) || (!restored && restored.error().code == ErrorCode::kNotFound)) {
     std::fprintf(stderr, "firn restore: %s\nfirn restore: nothing was restored; %s\n",
                  EscapeMessage(restored.error().Describe()).c_str(),

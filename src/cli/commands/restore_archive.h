@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "archive/encryption/key.h"
 #include "cli/archive/moment_flags.h"
@@ -17,7 +18,7 @@ namespace firn::cli {
 
 class ArchiveRestoreFlags {
  public:
-  explicit ArchiveRestoreFlags(const Command& command);
+  ArchiveRestoreFlags(const Command& command, const StrictFlag& strict);
 
   // Creates a node from a member's archive, or a database from the library's, and returns the exit
   // code. Returns nothing if `source` may be a backup instead. `directory` is empty for --check.
@@ -26,6 +27,9 @@ class ArchiveRestoreFlags {
                                               const encryption::OptionalKey& key) const;
 
  private:
+  Result<int> RestoreMoment(const std::vector<FoundArchive>& archives, const WantedMoment& wanted,
+                            const std::string& directory) const;
+
   const MomentFlags moment_;
   const bool& is_cold_;
 };

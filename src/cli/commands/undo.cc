@@ -43,6 +43,7 @@ struct UndoCluster {
 };
 
 struct UndoRequest {
+  const MomentFlags& moment_flags;
   UndoOptions options{};
   WantedMoment wanted{};
   std::string api{};  // These may be empty.
@@ -207,8 +208,9 @@ void PrintUndoResult(const ClientContext& context, const FoundMoment& moment,
   context.PrintResult(json, text);
 }
 
-void AnnounceMoment(const ClientContext& context, const UndoRequest& request,
-                    const FoundMoment& moment) {
+Result<void> AnnounceMoment(const ClientContext& context, const UndoRequest& request,
+                            const FoundMoment& moment) {
+  FIRN_TRY(request.moment_flags.WarnOrStop(moment, context.streams.err));
   context.Warn("reading the state of " + DescribePoint(moment.point) + " from " +
                LocationOf(*moment.archive.store));
   for (const std::string& note : moment.notes) {
@@ -217,6 +219,7 @@ void AnnounceMoment(const ClientContext& context, const UndoRequest& request,
   if (request.wanted.time) {  // An age would name a later moment the next time.
     context.Warn("to repeat this undo, use --to " + request.wanted.time->Describe());
   }
+  return {};
 }
 
 template <typename Past>
@@ -248,7 +251,7 @@ int RunUndos(const ClientContext& context, const UndoRequest& request, const Fou
 Outcome UndoInCluster(const ClientContext& context, const UndoRequest& request) {
   FIRN_TRY_ASSIGN(const UndoCluster cluster, DiscoverCluster(context, request));
   FIRN_TRY_ASSIGN(const FoundMoment moment, AwaitMoment(cluster, request));
-  AnnounceMoment(context, request, moment);
+  FIRN_TRY(AnnounceMoment(context, request, moment));
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store, OpenPastStore(moment));
   return RunUndos(context, request, moment, HistoricalReader(store, store->TakeSnapshot()),
                   PlanUndos(context, cluster, request));
@@ -262,13 +265,12 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
     return InvalidRequest(flags.directory + " belongs to a node: name the node with --endpoints");
   }
   FIRN_TRY(AsReply(RequireSource(flags.directory, PathKind::kDatabase)));
-  FoundMoment moment{.archive = {.url = request.archive_url, .member = {}, .store = {}}};
-  FIRN_TRY_ASSIGN(moment.archive.store, flags.opener->OpenArchive(flags.directory));
-  FIRN_TRY_ASSIGN(const PastDatabase past,
-                  OpenPastDatabase(moment.archive, {request.wanted.time, request.wanted.revision}));
-  moment.point = past.point;
-  AnnounceMoment(context, request, moment);
-  const std::unique_ptr<Store> keys = NewDirectoryStore(DatabaseOf(past.engine));
+  FoundArchive archive{.url = request.archive_url, .member = {}, .store = {}};
+  FIRN_TRY_ASSIGN(archive.store, flags.opener->OpenArchive(flags.directory));
+  FIRN_TRY_ASSIGN(const FoundMoment moment, FindMoment({&archive, 1}, request.wanted));
+  FIRN_TRY(AnnounceMoment(context, request, moment));
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> past, OpenPastDatabase(moment));
+  const std::unique_ptr<Store> keys = NewDirectoryStore(DatabaseOf(past));
   if (!flags.keyspace.empty()) {
     FIRN_TRY(keys->SelectKeyspace(flags.keyspace));
   }
@@ -296,7 +298,7 @@ void AddUndoCommand(const ClientRoot& root) {
       StoreAccess::kWrite);
   command.AddKeyspaceFlag();
   const auto& prefix = command.Required("--prefix", "Prefix of the keys; '' means all keys");
-  const MomentFlags moment(command, "--to");
+  const MomentFlags moment(command, "--to", StrictFlag(command));
   const bool& is_dry_run = command.Flag("--dry-run", "List what would change, and write nothing");
   const bool& overwrites =
       command.Flag("--overwrite", "Also revert keys that have another value now");
@@ -314,7 +316,8 @@ void AddUndoCommand(const ClientRoot& root) {
   }
   command.Run([&, command, moment](const ClientContext& context) -> Outcome {
     const DirectoryOpener& opener = *command.store_flags().opener;
-    UndoRequest request{.options = {.prefix = "",
+    UndoRequest request{.moment_flags = moment,
+                        .options = {.prefix = "",
                                     .overwrites = overwrites,
                                     .includes_expired = includes_expired,
                                     .is_dry_run = is_dry_run},
