@@ -3,15 +3,19 @@
 
 #include <algorithm>
 #include <charconv>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/backup_magic.h"
 #include "base/check.h"
 #include "db/checkpoint.h"
 #include "db/directory/directory.h"
+#include "db/directory/directory_format.h"
 #include "db/directory/file_jobs.h"
+#include "db/tree/engine_state.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
@@ -131,7 +135,36 @@ Result<void> CopyBackup(FileSystem& files, Scheduler& scheduler, const std::stri
   return files.SyncDirectory(to);
 }
 
+Error NotABackup(FileSystem& files, const std::string& path) {
+  std::string advice;
+  if (const Result<std::string> newest = FindNewestBackup(files, path)) {
+    advice = ": it is a folder of backups, so name one of them; the newest is " + *newest;
+  } else if (FileStartsWith(files, path, kBackupMagic)) {
+    advice = ": it is a file of 'firn backup', which 'firn restore FILE --data DIR' restores";
+  } else if (FileStartsWith(files, path, kEncryptedMagic)) {
+    advice =
+        ": it is an encrypted file of 'firn backup', which 'firn restore FILE --data DIR "
+        "--archive-key-file KEY' restores";
+  }
+  return {ErrorCode::kNotFound, path + ": no backup found" + advice};
+}
+
 }  // namespace
+
+Result<std::string> FindNewestBackup(FileSystem& files, const std::string& folder) {
+  FIRN_TRY_ASSIGN(std::vector<std::string> names, files.List(folder));
+  std::erase_if(names, [](const std::string& name) { return !NumberIn(name); });
+  std::ranges::sort(names, std::greater(), NumberIn);
+  for (const std::string& name : names) {
+    std::string directory = JoinPath(folder, name);
+    FIRN_TRY_ASSIGN(std::vector<std::string> content, files.List(directory));
+    std::erase(content, kLockFileName);
+    if (!content.empty() && !IsPartialBackup(files, directory)) {
+      return directory;
+    }
+  }
+  return Error{ErrorCode::kNotFound, folder + ": holds no complete backup"};
+}
 
 Result<BackupInfo> MakeBackup(const EngineState& state, const Version& version,
                               const std::string& folder) {
@@ -181,7 +214,7 @@ Result<void> RestoreBackup(FileSystem& files, Scheduler& scheduler, const std::s
   const std::string from = files.CanonicalPath(backup);
   const std::string to = files.CanonicalPath(directory);
   if (!files.OpenReadable(JoinPath(from, kSuperFileName))) {
-    return Error{ErrorCode::kNotFound, from + ": no backup found"};
+    return NotABackup(files, from);
   }
   FIRN_TRY(Superblock::Read(files, from));
   if (const auto names = files.List(to); names && !names->empty()) {

@@ -6,7 +6,6 @@
 
 #include <string>
 
-#include "db/tree/engine_state.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
 #include "firn/database.h"
@@ -14,9 +13,16 @@
 
 namespace firn {
 
+struct EngineState;
+class Version;
+
 // See Database::Backup.
 Result<BackupInfo> MakeBackup(const EngineState& state, const Version& version,
                               const std::string& folder);
+
+// Returns the path of the newest backup in a folder of Database::Backup, or kNotFound. Skips those
+// that are still running or were killed, but not a damaged one.
+Result<std::string> FindNewestBackup(FileSystem& files, const std::string& folder);
 
 // Like Database::Restore, in the given environment.
 Result<void> RestoreBackup(FileSystem& files, Scheduler& scheduler, const std::string& backup,

@@ -43,7 +43,8 @@ save', preserving values and revisions. The data directory must be missing or em
 verified while it is read.
 
 From the URL or directory of an archive, it restores the newest state or an earlier moment. An
-archive of the library, or the output of 'firn backup --data', becomes a database.
+archive of the library, or the output of 'firn backup --data', becomes a database. So does a
+backup or checkpoint of the library. Of a folder of such backups, it restores the newest.
 
 Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
   const auto& path =
@@ -56,7 +57,7 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
   const StrictFlag strict(command);
   const ArchiveRestoreFlags archive(command, strict);
   const KeyFlag key_flag(command);
-  command.Run([&, archive, key_flag]() -> Result<int> {
+  command.Run([&, archive, key_flag, strict]() -> Result<int> {
     KeepNewFilesPrivate();
     if (!check && directory.empty()) {
       std::fputs("firn restore: specify --data DIR, or --check to verify the backup\n", stderr);
@@ -73,6 +74,7 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
                       .directory = check ? "" : directory,
                       .shows_progress = progress,
                       .signals = signals,
+                      .strict = strict,
                       .key = key}));
     return kOk;
   });

@@ -142,21 +142,4 @@ Result<std::optional<int>> ArchiveRestoreFlags::RestoreIfArchive(
   return ExitCode(exit_code);
 }
 
-Result<void> CopyStoredBackup(const BackupPlace& place, const server::StopSignals& signals,
-                              const std::function<Result<void>(std::string_view)>& take) {
-  BackupDownload download(place);
-  while (!signals.HasReason()) {
-    const Result<std::string> bytes = download.Next();
-    if (!bytes && bytes.error().code == ErrorCode::kNotFound) {
-      return Error{ErrorCode::kNotFound, place.Url() + ": holds neither a backup nor an archive"};
-    }
-    FIRN_TRY(bytes);
-    if (bytes->empty()) {
-      return {};
-    }
-    FIRN_TRY(take(*bytes));
-  }
-  return Error{ErrorCode::kClosed, "interrupted; nothing was restored"};
-}
-
 }  // namespace firn::cli

@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The parts of `firn restore` that read an object store.
+// The part of `firn restore` that reads an archive.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "archive/encryption/key.h"
 #include "cli/archive/moment_flags.h"
-#include "replica/backup/stored_backup.h"
-#include "server/stop_signals.h"
 
 namespace firn::cli {
 
@@ -33,9 +29,5 @@ class ArchiveRestoreFlags {
   const MomentFlags moment_;
   const bool& is_cold_;
 };
-
-// Passes the backup to `take`, piece by piece. A signal aborts it with kClosed.
-Result<void> CopyStoredBackup(const BackupPlace& place, const server::StopSignals& signals,
-                              const std::function<Result<void>(std::string_view)>& take);
 
 }  // namespace firn::cli

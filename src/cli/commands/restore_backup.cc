@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
+#include <cstdint>
 #include <cstdio>
+#include <filesystem>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
+#include <utility>
 #include <vector>
 
 #include "archive/encryption/encrypted_stream.h"
@@ -16,16 +21,22 @@
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/archive/archive_location.h"
-#include "cli/commands/restore_archive.h"
 #include "cli/commands/restore_sources.h"
 #include "cli/common/file_owner.h"
 #include "cli/common/new_cluster.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
 #include "cli/common/progress_line.h"
+#include "cli/store/directory_opener.h"
+#include "db/backup.h"
+#include "db/database_handle.h"
+#include "db/engine.h"
+#include "db/option_values.h"
 #include "env/posix_file_system.h"
 #include "replica/backup/backup_reader.h"
+#include "replica/backup/backup_source.h"
 #include "replica/backup/restoration.h"
+#include "server/process_limits.h"
 #include "server/stop_signals.h"
 
 namespace firn::cli {
@@ -43,13 +54,7 @@ Result<posix::Descriptor> OpenBackup(const std::string& path) {
     }
     return posix::Descriptor();
   }
-  FIRN_TRY_ASSIGN(posix::Descriptor file, posix::OpenDescriptor("open", path, O_RDONLY));
-  struct stat status{};
-  if (::fstat(file.get(), &status) == 0 && S_ISDIR(status.st_mode)) {
-    return Error{ErrorCode::kInvalidArgument,
-                 path + " is a directory; expected a backup file, an etcd snapshot or an archive"};
-  }
-  return file;
+  return posix::OpenDescriptor("open", path, O_RDONLY);
 }
 
 struct BackupInput {
@@ -57,7 +62,7 @@ struct BackupInput {
   // partial output is removed as after any other failure.
   template <typename Sink>
   Result<void> CopyTo(Sink& sink, const BackupReader& reader) const {
-    ProgressLine progress(stderr, show_progress);
+    ProgressLine progress(stderr, request.shows_progress);
     const auto take = [&](std::string_view bytes) -> Result<void> {
       FIRN_TRY(sink.Take(bytes));
       if (reader.head()) {
@@ -71,43 +76,30 @@ struct BackupInput {
     const auto take_text = [&](const Result<std::string>& text) {
       return text ? take(*text) : Error{text.error().code, name + ": " + text.error().context};
     };
-    encryption::StreamDecryptor decryptor(*key, stored ? stored->name : "");
+    encryption::StreamDecryptor decryptor(*key, object);
     FIRN_TRY(ReadAll([&](std::string_view bytes) { return take_text(decryptor.Update(bytes)); }));
     return take_text(decryptor.Finish());
   }
 
   Result<void> ReadAll(const std::function<Result<void>(std::string_view)>& take) const {
-    if (stored) {
-      return CopyStoredBackup(*stored, signals, take);
-    }
-    std::vector<char> buffer(kReadBytes);
-    for (bool is_first = true;; is_first = false) {
-      pollfd polled[] = {{.fd = descriptor, .events = POLLIN, .revents = 0},
-                         {.fd = signals.descriptor(), .events = POLLIN, .revents = 0}};
-      posix::RetryOnEintr([&] { return ::poll(polled, std::size(polled), -1); });
-      if (signals.HasReason()) {
+    while (true) {
+      const Result<std::string> bytes = next();
+      if (request.signals.HasReason()) {
         return Error{ErrorCode::kClosed, "interrupted; nothing was restored"};
       }
-      const ssize_t count =
-          posix::RetryOnEintr([&] { return ::read(descriptor, buffer.data(), buffer.size()); });
-      if (count <= 0) {
-        return count == 0 ? Result<void>() : posix::SystemError("read", name, errno);
+      FIRN_TRY(bytes);
+      if (bytes->empty()) {
+        return {};
       }
-      const std::string_view bytes(buffer.data(), static_cast<std::size_t>(count));
-      if (is_first && !key && IsEtcdSnapshot(bytes)) {
-        return Error{ErrorCode::kInvalidArgument,
-                     name + " is an etcd snapshot, which cannot be streamed: save it to a file"};
-      }
-      FIRN_TRY(take(bytes));
+      FIRN_TRY(take(*bytes));
     }
   }
 
+  const RestoreRequest& request;
   std::string name;
-  int descriptor;
-  const server::StopSignals& signals;
-  bool show_progress;
-  const encryption::OptionalKey& key;
-  std::optional<BackupPlace> stored{};  // Replaces the descriptor.
+  std::function<Result<std::string>()> next;  // Returns no bytes at the end.
+  encryption::OptionalKey key{};
+  std::string object{};  // The name in a store, to which the encryption binds a backup.
 };
 
 // "5.2 MiB of cluster 000000000000004d up to revision 655359"
@@ -156,23 +148,122 @@ Result<void> RestoreBackupTo(const BackupInput& input, const std::string& direct
   return {};
 }
 
+Result<void> CheckOrRestore(const BackupInput& input) {
+  const std::string& directory = input.request.directory;
+  return directory.empty() ? CheckBackup(input) : RestoreBackupTo(input, directory);
+}
+
+Result<void> RestoreStream(const RestoreRequest& request) {
+  FIRN_TRY_ASSIGN(const posix::Descriptor file, OpenBackup(request.source));
+  const std::string name = file.valid() ? request.source : "standard input";
+  const int descriptor = file.valid() ? file.get() : STDIN_FILENO;
+  std::vector<char> buffer(kReadBytes);
+  bool is_first = true;
+  const auto next = [&]() -> Result<std::string> {
+    pollfd polled[] = {{.fd = descriptor, .events = POLLIN, .revents = 0},
+                       {.fd = request.signals.descriptor(), .events = POLLIN, .revents = 0}};
+    posix::RetryOnEintr([&] { return ::poll(polled, std::size(polled), -1); });
+    if (request.signals.HasReason()) {
+      return std::string();
+    }
+    const ssize_t count =
+        posix::RetryOnEintr([&] { return ::read(descriptor, buffer.data(), buffer.size()); });
+    if (count < 0) {
+      return posix::SystemError("read", name, errno);
+    }
+    std::string bytes(buffer.data(), static_cast<std::size_t>(count));
+    if (std::exchange(is_first, false) && !request.key && IsEtcdSnapshot(bytes)) {
+      return Error{ErrorCode::kInvalidArgument,
+                   name + " is an etcd snapshot, which cannot be streamed: save it to a file"};
+    }
+    return bytes;
+  };
+  return CheckOrRestore({request, name, next, request.key});
+}
+
+Result<void> RestoreStored(const RestoreRequest& request, const BackupPlace& place) {
+  BackupDownload download(place);
+  const auto next = [&]() -> Result<std::string> {
+    Result<std::string> bytes = download.Next();
+    if (!bytes && bytes.error().code == ErrorCode::kNotFound) {
+      return Error{ErrorCode::kNotFound, place.Url() + ": holds neither a backup nor an archive"};
+    }
+    return bytes;
+  };
+  return CheckOrRestore({request, place.Url(), next, request.key, place.name});
+}
+
+// Reads it as `firn backup --data` does. Unlike Database::Restore, that verifies every block, and
+// shares no file whose owner the restore might change.
+Result<void> RestoreLibraryBackup(const RestoreRequest& request, const std::string& path) {
+  if (!RejectNodeDirectory(path)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 path +
+                     " belongs to a node, and is no backup: run 'firn backup' on the running node, "
+                     "or 'firn recover' on its data directory"};
+  }
+  if (request.key) {
+    FIRN_TRY(request.strict.WarnOrStop(
+        path + " is not encrypted, so the key does not authenticate it: omit --archive-key-file"));
+  }
+  server::RaiseDescriptorLimit();  // All tables are open at once.
+  OptionValues values;
+  values.options.create_if_missing = false;
+  values.options.read_only = true;
+  const Environment environment = SystemEnvironment(values);
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> engine,
+                  Engine::Open(environment, path, values.options));
+  FIRN_TRY_ASSIGN(const std::chrono::seconds retention, ReadChangeRetention(path));
+  FIRN_TRY_ASSIGN(const auto source, BackupSource::BeginUnflushed(*engine, retention));
+  return CheckOrRestore({request, path, [&source] { return source->Next(); }});
+}
+
+Result<void> RestoreFromDirectory(const RestoreRequest& request, const std::string& path) {
+  FIRN_TRY_ASSIGN(const PathKind kind, RecognizePath(path));
+  if (kind == PathKind::kBackupFolder) {
+    FIRN_TRY_ASSIGN(const std::string newest, FindNewestBackup(*PosixFileSystem(), path));
+    std::fprintf(stderr, "firn restore: the newest complete backup is %s\n", newest.c_str());
+    return RestoreLibraryBackup(request, newest);
+  }
+  if (kind == PathKind::kDatabase) {
+    return RestoreLibraryBackup(request, path);
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               path +
+                   " is a directory; expected a backup file, an etcd snapshot or an archive, or a "
+                   "backup or checkpoint of the library"};
+}
+
+// Whether the file is the first of several pieces, as at a file URL or in the copy of a bucket.
+bool IsFirstBackupPiece(const std::string& path) {
+  std::error_code ignored;
+  const std::uintmax_t bytes = std::filesystem::file_size(path, ignored);
+  return (bytes == BackupUpload::kPieceBytes || bytes == encryption::kStreamHeadBytes) &&
+         std::filesystem::exists(path + ".000001", ignored);
+}
+
 }  // namespace
 
 Result<void> RestoreBackup(const RestoreRequest& request) {
-  if (IsStoreUrl(request.source)) {
-    FIRN_TRY_ASSIGN(const BackupPlace place, OpenBackupPlace(request.source));
-    const BackupInput input{place.Url(), -1,   request.signals, request.shows_progress,
-                            request.key, place};
-    return request.directory.empty() ? CheckBackup(input)
-                                     : RestoreBackupTo(input, request.directory);
+  const std::string& source = request.source;
+  std::error_code ignored;
+  if (source == "-") {
+    return RestoreStream(request);
   }
-  FIRN_TRY_ASSIGN(const posix::Descriptor file, OpenBackup(request.source));
-  const BackupInput input{.name = file.valid() ? request.source : "standard input",
-                          .descriptor = file.valid() ? file.get() : STDIN_FILENO,
-                          .signals = request.signals,
-                          .show_progress = request.shows_progress,
-                          .key = request.key};
-  return request.directory.empty() ? CheckBackup(input) : RestoreBackupTo(input, request.directory);
+  if (IsStoreUrl(source)) {
+    FIRN_TRY_ASSIGN(const BackupPlace place, OpenBackupPlace(source));
+    const std::string path = place.Url();
+    return path.starts_with('/') && std::filesystem::is_directory(path, ignored)
+               ? RestoreFromDirectory(request, path)
+               : RestoreStored(request, place);
+  }
+  if (IsFirstBackupPiece(source)) {
+    const std::filesystem::path path = ResolvePath(source);
+    FIRN_TRY_ASSIGN(const auto store, OpenDirectoryStore(path.parent_path().string()));
+    return RestoreStored(request, {store, path.filename().string()});
+  }
+  return std::filesystem::is_directory(source, ignored) ? RestoreFromDirectory(request, source)
+                                                        : RestoreStream(request);
 }
 
 }  // namespace firn::cli

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "archive/encryption/key.h"
+#include "cli/common/strict_flag.h"
 #include "firn/result.h"
 #include "server/stop_signals.h"
 
@@ -17,10 +18,11 @@ struct RestoreRequest {
   std::string directory;  // Empty to verify the source only.
   bool shows_progress = false;
   const server::StopSignals& signals;  // A signal aborts the restore with kClosed.
+  const StrictFlag& strict;
   encryption::OptionalKey key{};
 };
 
-// From a file, a URL or, for "-", from standard input.
+// From a file, the library's backup or checkpoint, a URL or, for "-", from standard input.
 Result<void> RestoreBackup(const RestoreRequest& request);
 Result<void> RestoreEtcdSnapshot(const RestoreRequest& request);
 

@@ -6,11 +6,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
+
+#include "base/backup_magic.h"
 
 namespace firn {
 
-inline constexpr std::string_view kBackupMagic = "FIRNBACK";
 inline constexpr std::uint32_t kBackupVersion = 1;
 // The same grammar. A release that would make a node of an embedded database refuses it.
 inline constexpr std::uint32_t kDatabaseBackupVersion = 2;
