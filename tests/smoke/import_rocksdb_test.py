@@ -379,6 +379,23 @@ def test_reports_damage_instead_of_skipping_it(source, damaged):
     assert "checksum mismatch" in refusal(source)
 
 
+@pytest.mark.parametrize("options", [
+    "best_efforts_recovery=true", "verify_sst_unique_id_in_manifest=false",
+    "paranoid_checks=false;skip_stats_update_on_db_open=true"])
+def test_inherits_no_option_that_hides_a_loss(source, options):
+    with RocksDB(source, options) as rocks:
+        for key in (b"a", b"b", b"c"):
+            rocks.flush()
+            rocks.write("put", key, b"v")
+    imported(source)
+    assert list(scan(source)) == [b"a", b"b", b"c"]
+    first, second = sorted(source.glob("*.sst"))
+    shutil.copy(first, second)
+    assert "A file is damaged or missing" in refusal(source)
+    second.unlink()
+    assert second.stem in refusal(source)
+
+
 def test_refuses_a_database_that_is_open(source):
     with RocksDB(source) as rocks:
         rocks.write("put", b"k", b"v")

@@ -45,13 +45,12 @@ Result<void> BindRocksDB(void* handle, RocksDBLibrary& api) {
   bind(api.cache_destroy, "cache_destroy");
   bind(api.load_latest_options, "load_latest_options");
   bind(api.load_latest_options_destroy, "load_latest_options_destroy");
+  bind(api.get_options_from_string, "get_options_from_string");
   bind(api.options_create, "options_create");
   bind(api.options_destroy, "options_destroy");
   bind(api.options_set_max_open_files, "options_set_max_open_files");
   bind(api.options_set_merge_operator, "options_set_merge_operator");
-  bind(api.options_set_paranoid_checks, "options_set_paranoid_checks");
   bind(api.options_set_wal_dir, "options_set_wal_dir");
-  bind(api.options_set_wal_recovery_mode, "options_set_wal_recovery_mode");
   bind(api.list_column_families, "list_column_families");
   bind(api.list_column_families_destroy, "list_column_families_destroy");
   bind(api.open_for_read_only_column_families, "open_for_read_only_column_families");

@@ -35,13 +35,13 @@ struct RocksDBLibrary {
                               void*** family_options, char** error) = nullptr;
   void (*load_latest_options_destroy)(void* options, char** names, void** family_options,
                                       std::size_t families) = nullptr;
+  void (*get_options_from_string)(const void* base, const char* text, void* result,
+                                  char** error) = nullptr;
   void* (*options_create)() = nullptr;
   void (*options_destroy)(void* options) = nullptr;
   void (*options_set_max_open_files)(void* options, int files) = nullptr;
   void (*options_set_merge_operator)(void* options, void* merge_operator) = nullptr;
-  void (*options_set_paranoid_checks)(void* options, unsigned char is_on) = nullptr;
   void (*options_set_wal_dir)(void* options, const char* directory) = nullptr;
-  void (*options_set_wal_recovery_mode)(void* options, int mode) = nullptr;
 
   char** (*list_column_families)(const void* options, const char* directory, std::size_t* families,
                                  char** error) = nullptr;

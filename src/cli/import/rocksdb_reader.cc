@@ -159,16 +159,19 @@ Result<void> RocksDBReader::OpenFamilies(void* options,
                                          const std::vector<const void*>& family_options) {
   constexpr int kOpenFilesMax = 256;
   api_.options_set_max_open_files(options, kOpenFilesMax);
-  api_.options_set_paranoid_checks(options, 1);
-  // The default mode would silently drop the rest of the log after a damaged record.
-  constexpr int kTolerateCorruptedTailRecords = 0;
-  api_.options_set_wal_recovery_mode(options, kTolerateCorruptedTailRecords);
+  // With the application's values, RocksDB might pass over a missing or replaced table, or drop the
+  // rest of the log after a damaged record.
+  constexpr const char* kReportEveryLoss =
+      "paranoid_checks=true;best_efforts_recovery=false;verify_sst_unique_id_in_manifest=true;"
+      "wal_recovery_mode=kTolerateCorruptedTailRecords";
+  char* error = nullptr;
+  api_.get_options_from_string(options, kReportEveryLoss, options, &error);
+  FIRN_TRY(Check(error, directory_));
   api_.options_set_wal_dir(options, log_directory_.c_str());
 
   std::vector<const char*> names(names_.size());
   std::ranges::transform(names_, names.begin(), [](const std::string& n) { return n.c_str(); });
   std::vector<void*> handles(names.size());
-  char* error = nullptr;
   database_ = {api_.open_for_read_only_column_families(
                    options, directory_.c_str(), static_cast<int>(names.size()), names.data(),
                    family_options.data(), handles.data(), 0, &error),
@@ -246,7 +249,8 @@ Result<void> RocksDBReader::Check(char* error, const std::string& where) const {
                                           api_.name + " cannot load the OPTIONS file (" +
                                           options_error_ + "): " + kNewerRocksDBAdvice)};
   }
-  if (mentions("checksum mismatch") || mentions("no such file")) {
+  if (mentions("checksum mismatch") || mentions("mismatch in unique id") ||
+      mentions("no such file")) {
     return Error{ErrorCode::kIo, text + "A file is damaged or missing: import a complete copy"};
   }
   return Error{ErrorCode::kIo, said.starts_with("IO error")
