@@ -132,6 +132,12 @@ def refusal(source, *flags):
     return done.stderr
 
 
+def doubted(source, *flags, cause):
+    """The import stops with --strict, and otherwise warns."""
+    assert cause in refusal(source, *flags, "--strict")
+    imported(source, *flags, warning=cause)
+
+
 def scan(source, *keyspace):
     """Returns the imported keys and values."""
     flags = ["--keyspace", *keyspace] if keyspace else []
@@ -189,12 +195,21 @@ def test_applies_built_in_merge_operators(source, flushes):
 
 
 @pytest.mark.parametrize("flushes, name", [
-    (False, "OfTheApplication"), (True, "OfTheApplication"),
-    (True, "max"), (False, "StringAppendOperator")])  # RocksDB would load its own for these.
+    (False, "OfTheApplication"), (True, "OfTheApplication")])
 def test_refuses_operands_of_an_applications_merge_operator(source, flushes, name):
     count_to_three(source, flushes)
     edit_options(source, "UInt64AddOperator", name)
     assert "merge operands needs code of your application" in refusal(source)
+
+
+@pytest.mark.parametrize("name, merged", [("max", b"b"), ("StringAppendOperator", b"a,b")])
+def test_warns_of_an_operator_that_only_has_the_name_of_a_built_in_one(source, name, merged):
+    with RocksDB(source, "merge_operator=uint64add") as rocks:
+        for operand in (b"a", b"b"):
+            rocks.write("merge", b"k", operand)
+    edit_options(source, "UInt64AddOperator", name)
+    doubted(source, cause="merge operands")
+    assert scan(source) == {b"k": merged}
 
 
 def test_refuses_another_key_order(source):
@@ -229,7 +244,8 @@ def test_each_column_family_keeps_its_lifetime(source):
         imported(source, *flags, warning="values never expire")
         assert lifetimes(source, written) == {"s": 10, "a": None, "c": 20}
     assert scan(source, "carts") == {b"c": b"v"}
-    assert "different lifetimes" in refusal(source, "--ttl", "5")
+    doubted(source, "--ttl", "18000", cause="different lifetimes")
+    assert lifetimes(source, written) == {"s": 5, "a": 5, "c": 5}
     imported(source, "--family-ttl", "carts=0", "--family-ttl", "default=108000", warning="108000")
     assert lifetimes(source, written) == {"s": 30, "a": None, "c": None}
     imported(source, "--ttl", "0")
@@ -255,6 +271,15 @@ def test_asks_for_a_lifetime_that_is_not_recorded(source):
     for file in source.glob("OPTIONS-*"):
         file.unlink()
     imported(source, warning="four bytes that look like a time")
+
+
+def test_copies_plain_values_of_a_database_that_once_had_a_lifetime(source):
+    with RocksDB(source, ttl=1_000):
+        pass
+    with RocksDB(source) as rocks:
+        rocks.write("put", b"k", b"v")
+    doubted(source, cause="--no-ttl")
+    assert scan(source) == {b"k": b"v"}
 
 
 def test_refuses_a_ttl_for_plain_values(source):
@@ -285,6 +310,13 @@ def test_wide_columns_need_a_choice(source, flushes):
     assert scan(source)[b"ann"] == b'{"photo":"/w=="}'
 
 
+def test_copies_the_default_columns_if_every_entity_has_one(source):
+    with RocksDB(source) as rocks:
+        rocks.put_entity(b"bob", {b"": b"main", b"age": b"7"})
+    doubted(source, cause="--wide-columns default")
+    assert scan(source) == {b"bob": b"main"}
+
+
 def test_timestamps_are_dropped_only_on_request(source):
     with RocksDB(source, "comparator=leveldb.BytewiseComparator.u64ts") as rocks:
         for time in (1, 2):
@@ -296,7 +328,7 @@ def test_timestamps_are_dropped_only_on_request(source):
 
 @pytest.mark.parametrize("options", ["", "recycle_log_file_num=2;wal_recovery_mode=kPointInTimeRecovery"])
 @pytest.mark.parametrize("is_pending", [False, True])
-def test_a_prepared_transaction_stops_the_import(source, is_pending, options):
+def test_warns_of_a_prepared_transaction(source, is_pending, options):
     large = b"v" * 100_000  # It spans blocks of the log.
     with TransactionDB(source, options) as rocks:
         rocks.check("transaction_rollback", rocks.prepare(b"undone", b"v"))
@@ -307,7 +339,7 @@ def test_a_prepared_transaction_stops_the_import(source, is_pending, options):
             rocks.check("transaction_rollback", pending)
         copy = shutil.copytree(source, source.parent / "crashed")
     if is_pending:
-        assert '"pending" is prepared but not committed (1 in all)' in refusal(copy)
+        doubted(copy, cause='"pending" is prepared but not committed (1 in all)')
     imported(copy, *["--drop-prepared"] * is_pending)
     assert scan(copy) == {b"done": large}
 
@@ -322,7 +354,7 @@ def test_warns_of_a_torn_or_missing_log(source):
         imported(source, warning=f"{log.name} ends within a write")
         assert scan(source) == {b"a": b"v"}
     log.unlink()
-    imported(source, warning="no write-ahead log")
+    doubted(source, cause="no write-ahead log")
 
 
 def test_warns_that_nothing_deletes_old_keys_any_more(source):
@@ -352,7 +384,8 @@ def test_finds_logs_in_another_directory_and_prefers_those_of_a_copy(source):
     imported(source, warning=f"log in {logs}")
     assert scan(source) == {b"k": b"v"}
     (source / "LOCK").rename(source / "lock")  # As in a checkpoint.
-    assert "may belong to another database" in refusal(source)
+    doubted(source, cause="may belong to another database")
+    assert scan(source) == {b"k": b"v"}
     imported(source, "--wal-dir", source)
     assert scan(source) == {}
     imported(source, "--wal-dir", logs)
@@ -416,7 +449,7 @@ def test_names_the_keys_that_firn_cannot_hold(source):
     assert said.startswith('column family "default": 2 keys\ncolumn family "other": 2 keys\n')
 
 
-def test_refuses_a_disk_without_room_before_it_writes(source):
+def test_warns_of_a_disk_without_room_and_leaves_nothing_on_it(source):
     if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
         pytest.skip("mounting needs root")
     with RocksDB(source) as rocks:

@@ -47,7 +47,7 @@ Result<std::uint64_t> Copy(LevelDBReader& old, const ImportFlags& flags, const s
   FIRN_TRY(RequireTarget(to));
   FIRN_TRY_ASSIGN(const SourceLogs logs, InspectSourceLogs(from, from));
   for (const std::string& warning : logs.warnings) {
-    flags.Warn(warning);
+    FIRN_TRY(flags.strict.WarnOrStop(warning));
   }
   LevelDBSource source(old);
   ImportJob job(source, flags);

@@ -68,7 +68,7 @@ struct RocksDBFlags {
     result.wide_columns = wide_columns == "json"      ? kJson
                           : wide_columns == "base64"  ? kBase64
                           : wide_columns == "default" ? kDefault
-                                                      : kRefuse;
+                                                      : kUnchosen;
     return result;
   }
 
@@ -107,8 +107,8 @@ void AddImportRocksDBCommand(const Command& parent) {
 
 Copies each column family into a keyspace, and the default one into the database itself. DIR does
 not change. Stop the application first, or import a checkpoint. Needs RocksDB's shared library, in
-a release that can read the database. Reads all of DIR before it writes, and stops if a copy would
-lose anything that no flag accepts.)");
+a release that can read the database. Reads all of DIR before it writes, and names what a copy would
+lose and the flag that accepts it.)");
   const auto& from = command.Required("DIR", "RocksDB directory");
   const auto& to = command.Required("--to", "Directory for the new database");
   const auto& library = command.Option("--library", "Path of librocksdb.so [the newest installed]");
@@ -123,14 +123,14 @@ lose anything that no flag accepts.)");
       return Error{ErrorCode::kInvalidArgument, to + ": the target must be outside " + from};
     }
     FIRN_TRY_ASSIGN(RocksDBLibrary api, RocksDBLibrary::Load(library));
-    RocksDBReader reader(std::move(api));
+    RocksDBReader reader(std::move(api), flags.strict);
     FIRN_TRY(reader.Open(from, choices.log_directory));
     RocksDBSource source(reader, std::move(choices), flags);
     FIRN_TRY(source.Prepare());
     ImportJob import(source, flags);
     FIRN_TRY(import.Check(from, to));
+    FIRN_TRY(source.CheckUnrecordedTtl());
     FIRN_TRY(ImportInto(import, from, to));
-    source.NoteUnrecordedTtl();
     std::printf("%s%llu keys are in %s\n", import.report().c_str(), import.keys(), to.c_str());
     return kOk;
   });

@@ -52,9 +52,9 @@ std::uint64_t BytesOfDataFiles(const std::string& directory) {
 }  // namespace
 
 const ImportFlags& ImportFlags::AddTo(const Command& command) {
-  auto& flags = command.New(ImportFlags{.command = command.name()});
+  auto& flags = command.New(ImportFlags{.command = command.name(), .strict = StrictFlag(command)});
   command.Bind("--skip-unfit", flags.skips_unfit, "Leave out and list keys beyond Firn's limits");
-  command.Bind("--no-space-check", flags.ignores_space, "Try even if the disk seems too small");
+  command.Bind("--no-space-check", flags.ignores_space, "Do not warn if the disk seems too small");
   return flags;
 }
 
@@ -66,15 +66,23 @@ Result<void> ImportJob::Check(const std::string& from, const std::string& to) {
   for (std::size_t family = 0; family < families_.size(); ++family) {
     FIRN_TRY(CheckFamily(family));
   }
-  if (losses_.empty()) {
-    return flags_.ignores_space ? Result<void>() : CheckSpace(from, to);
-  }
+  const bool stops =
+      std::ranges::any_of(losses_, [](const auto& it) { return !it.second.may_be_intended; });
   for (const auto& [cause, loss] : losses_) {
-    flags_.Warn(loss.first_place + ": " + std::string(cause) +
-                (loss.is_unfit ? "; --skip-unfit leaves such keys out" : "") +
-                (loss.keys > 1 ? " (" + std::to_string(loss.keys) + " keys in all)" : ""));
+    const std::string text =
+        loss.first_place + ": " + std::string(cause) +
+        (loss.is_unfit ? "; --skip-unfit leaves such keys out" : "") +
+        (loss.keys > 1 ? " (" + std::to_string(loss.keys) + " keys in all)" : "");
+    if (stops) {
+      flags_.Warn(text);
+    } else {
+      FIRN_TRY(flags_.strict.WarnOrStop(text));
+    }
   }
-  return Error{ErrorCode::kInvalidArgument, "a copy would lose data, so nothing was written"};
+  if (stops) {
+    return Error{ErrorCode::kInvalidArgument, "a copy would lose data, so nothing was written"};
+  }
+  return flags_.ignores_space ? Result<void>() : CheckSpace(from, to);
 }
 
 Result<void> ImportJob::CheckFamily(std::size_t family) {
@@ -84,20 +92,22 @@ Result<void> ImportJob::CheckFamily(std::size_t family) {
     return Error{ErrorCode::kUnsupported,
                  target.label + ": the name of a keyspace must have 1 to 65,524 bytes"};
   }
-  const auto count = [&](std::string_view cause, std::string_view key, bool is_unfit) {
-    if (Loss& loss = losses_[cause]; loss.keys++ == 0) {
-      loss.first_place = PlaceOf(family, key);
+  const auto count = [&](std::string_view cause, const SourceEntry& entry, bool is_unfit) {
+    Loss& loss = losses_[cause];
+    loss.may_be_intended &= entry.may_be_intended && !is_unfit;
+    if (loss.keys++ == 0) {
+      loss.first_place = PlaceOf(family, entry.key);
       loss.is_unfit = is_unfit;
     }
   };
   return source_.ForEach(family, [&](const SourceEntry& entry) -> Result<void> {
     if (!entry.loss.empty()) {
-      count(entry.loss, entry.key, false);
+      count(entry.loss, entry, false);
     }
     if (const std::string_view unfit = WhyUnfit(entry, target); unfit.empty()) {
       bytes_ += entry.key.size() + entry.value.size();
     } else if (!flags_.skips_unfit) {
-      count(unfit, entry.key, true);
+      count(unfit, entry, true);
     }
     return {};
   });
@@ -115,11 +125,11 @@ Result<void> ImportJob::CheckSpace(const std::string& from, const std::string& t
   if (free >= needed) {
     return {};
   }
-  return Error{ErrorCode::kNoSpace,
-               "the copy needs about " + text::RoundedSize(needed) + ", and " + place.string() +
-                   " has " + text::RoundedSize(free) +
-                   " free: choose another disk with --to, or add --no-space-check if the data "
-                   "compresses better than in its source"};
+  return flags_.strict.WarnOrStop(
+      "the copy needs about " + text::RoundedSize(needed) + ", and " + place.string() + " has " +
+      text::RoundedSize(free) +
+      " free: choose another disk with --to, or add --no-space-check if the data "
+      "compresses better than in its source");
 }
 
 Result<void> ImportJob::Fill(Database& database) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cli/common/command_line.h"
+#include "cli/common/strict_flag.h"
 #include "cli/import/import_source.h"
 #include "firn/database.h"
 
@@ -24,6 +25,7 @@ struct ImportFlags {
   void Warn(const std::string& text) const;
 
   std::string command;
+  StrictFlag strict;
   bool skips_unfit = false;
   bool ignores_space = false;
 };
@@ -33,7 +35,8 @@ class ImportJob {
   ImportJob(ImportSource& source, const ImportFlags& flags)
       : source_(source), flags_(flags), families_(source.Families()) {}
 
-  // Fails if an entry cannot be copied, or if the disk of `to` has no room. Writes nothing.
+  // Fails if an entry cannot be copied, and warns if the disk of `to` seems too small. Writes
+  // nothing.
   Result<void> Check(const std::string& from, const std::string& to);
   // Requires Check. Closes the database.
   Result<void> Fill(Database& database);
@@ -46,7 +49,8 @@ class ImportJob {
   struct Loss {
     std::string first_place;
     std::uint64_t keys = 0;
-    bool is_unfit = false;  // Beyond the limits of Firn.
+    bool is_unfit = false;        // Beyond the limits of Firn.
+    bool may_be_intended = true;  // For all of those keys.
   };
 
   Result<void> CheckFamily(std::size_t family);

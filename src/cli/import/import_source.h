@@ -23,6 +23,7 @@ struct SourceEntry {
   std::optional<std::chrono::sys_seconds> expires{};
   // What a copy would lose, and the flag that accepts it. A constant, or empty.
   std::string_view loss{};
+  bool may_be_intended = false;  // The loss is only a doubt (StrictFlag).
 };
 
 struct SourceFamily {

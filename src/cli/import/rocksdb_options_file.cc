@@ -38,7 +38,8 @@ Result<RocksDBOptionsFile> RocksDBOptionsFile::Read(const std::string& directory
   RocksDBOptionsFile file;
   for (const std::string& name : names) {
     FIRN_TRY_ASSIGN(file.text_, ReadWholeFile(*PosixFileSystem(), JoinPath(directory, name)));
-    file.has_ttl_ = file.has_ttl_ || file.text_.find(kTtlFilter) != std::string::npos;
+    file.has_ttl_ = file.text_.find(kTtlFilter) != std::string::npos;
+    file.ever_had_ttl_ |= file.has_ttl_;
   }
   return file;
 }

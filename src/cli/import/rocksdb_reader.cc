@@ -92,12 +92,27 @@ Result<void> RocksDBReader::Open(const std::string& directory, const std::string
   family_options.reserve(names_.size());
   for (const std::string& name : names_) {
     void* const options = saved.OfFamily(name, defaults.get());
-    if (IsAmbiguousMergeOperator(options_.OfFamily(name, "merge_operator"))) {
-      api_.options_set_merge_operator(options, nullptr);
-    }
+    FIRN_TRY(CheckMergeOperator(name, options));
     family_options.push_back(options);
   }
   return OpenFamilies(saved.OfDatabase(defaults.get()), family_options);
+}
+
+// Without an operator, reading fails only if the family has operands.
+Result<void> RocksDBReader::CheckMergeOperator(const std::string& family, void* options) const {
+  const std::string_view name = options_.OfFamily(family, "merge_operator");
+  if (!IsAmbiguousMergeOperator(name)) {
+    return {};
+  }
+  if (strict_.is_set()) {
+    api_.options_set_merge_operator(options, nullptr);
+    return {};
+  }
+  return strict_.WarnOrStop(FamilyLabel(family) +
+                            ": merge operands are applied with RocksDB's own operator " +
+                            QuoteSourceText(name) +
+                            " and its default settings. If your application's differs, run a full "
+                            "compaction there first; --strict stops at any operand");
 }
 
 // The options of a copy or a checkpoint still name the directory of the original's logs.
@@ -107,15 +122,19 @@ Result<std::string> RocksDBReader::FindLogDirectory() const {
   if (!logs.empty() || saved.empty()) {
     return directory_;
   }
-  if (lock_.valid() && ListSourceLogs(saved)) {
-    return saved;
+  const auto describe = [&](const char* fault) {
+    return directory_ + " has no write-ahead log, and its options name " + saved + ", which " +
+           fault +
+           ": name the directory of its logs with --wal-dir, or for a checkpoint add --wal-dir " +
+           directory_;
+  };
+  if (!ListSourceLogs(saved)) {
+    return Error{ErrorCode::kInvalidArgument, describe("cannot be read")};
   }
-  return Error{ErrorCode::kInvalidArgument,
-               directory_ + " has no write-ahead log, and its options name " + saved + ", which " +
-                   (lock_.valid() ? "cannot be read" : "may belong to another database") +
-                   ": name the directory of its logs with --wal-dir, or for a checkpoint add "
-                   "--wal-dir " +
-                   directory_};
+  if (!lock_.valid()) {
+    FIRN_TRY(strict_.WarnOrStop(describe("may belong to another database")));
+  }
+  return saved;
 }
 
 // A read-only open takes no lock. A shared one excludes RocksDB's, and needs no write permission.

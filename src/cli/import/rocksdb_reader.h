@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/common/strict_flag.h"
 #include "cli/import/rocksdb_columns.h"
 #include "cli/import/rocksdb_library.h"
 #include "cli/import/rocksdb_options_file.h"
@@ -26,7 +27,8 @@ class RocksDBReader {
   using Visitor =
       std::function<Result<void>(std::string_view key, std::span<const RocksDBColumn> columns)>;
 
-  explicit RocksDBReader(RocksDBLibrary library) : api_(std::move(library)), columns_(api_) {}
+  RocksDBReader(RocksDBLibrary library, const StrictFlag& strict)
+      : strict_(strict), api_(std::move(library)), columns_(api_) {}
 
   // Call once. Returns kBusy if a program has the database open for writing. Unless it is empty,
   // `log_directory` overrides the option wal_dir.
@@ -48,12 +50,14 @@ class RocksDBReader {
 
   Result<void> Lock();
   Result<std::string> FindLogDirectory() const;
+  Result<void> CheckMergeOperator(const std::string& family, void* options) const;
   Result<void> ListFamilies(const void* options);
   Result<void> OpenFamilies(void* options, const std::vector<const void*>& family_options);
   // Frees RocksDB's message, and returns it with advice.
   Result<void> Check(char* error, const std::string& where) const;
   std::string ComparatorAdvice() const;
 
+  const StrictFlag& strict_;
   const RocksDBLibrary api_;
   const RocksDBColumns columns_;
   std::string directory_;

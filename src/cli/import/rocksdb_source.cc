@@ -25,6 +25,11 @@ std::optional<std::uint32_t> WriteTimeOf(std::string_view value) {
   return written < kWriteTimeMin ? std::nullopt : std::optional(written);
 }
 
+constexpr const char* kUnrecordedLifetime =
+    " has been opened through DBWithTTL, but the latest OPTIONS file does not record its "
+    "lifetime: --no-ttl copies the stored bytes. Only if DBWithTTL wrote every value, remove "
+    "their last four bytes with --ttl SECONDS or --family-ttl NAME=SECONDS, where 0 is for ever";
+
 Error RefuseImport(std::string text) { return {ErrorCode::kInvalidArgument, std::move(text)}; }
 
 }  // namespace
@@ -45,21 +50,22 @@ Result<void> RocksDBSource::CheckLogs() const {
                 ", which the options name; if it belongs to another database, add --wal-dir");
   }
   for (const std::string& warning : logs.warnings) {
-    flags_.Warn(warning);
+    FIRN_TRY(flags_.strict.WarnOrStop(warning));
   }
   if (choices_.drops_prepared) {
     return {};
   }
   if (logs.is_opaque && reader_.options().OfDatabase("allow_2pc") == "true") {
-    return RefuseImport(
+    return flags_.strict.WarnOrStop(
         "the write-ahead log is compressed or too new to tell whether it holds prepared "
-        "transactions, which a copy would lose: add --drop-prepared if none is pending");
+        "transactions, which a copy leaves out: add --drop-prepared if none is pending");
   }
   if (!logs.is_opaque && !logs.prepared.empty()) {
-    return RefuseImport("the transaction " + QuoteSourceText(*logs.prepared.begin()) +
-                        " is prepared but not committed (" + std::to_string(logs.prepared.size()) +
-                        " in all), and a copy would lose its writes: let the application commit "
-                        "it or roll it back, or add --drop-prepared");
+    return flags_.strict.WarnOrStop(
+        "the transaction " + QuoteSourceText(*logs.prepared.begin()) +
+        " is prepared but not committed (" + std::to_string(logs.prepared.size()) +
+        " in all), and a copy leaves out its writes: let the application commit "
+        "it or roll it back, or add --drop-prepared");
   }
   return {};
 }
@@ -102,13 +108,13 @@ Result<void> RocksDBSource::ChooseLifetimes() {
       recorded.insert(*ttl);
     }
   }
-  // One --ttl cannot stand for several lifetimes, except that 0 asks to keep everything.
-  const bool differ =
-      recorded.size() > 1 && choices_.ttl.value_or(std::chrono::seconds()).count() > 0;
-  if (differ && !recorded.contains(choices_.ttl.value_or(std::chrono::seconds()))) {
-    return RefuseImport(
-        "the column families have different lifetimes: omit --ttl to keep them, or change them "
-        "with --family-ttl NAME=SECONDS");
+  // A --ttl that repeats one of several lifetimes changes none. Any other applies to all families.
+  bool differ = recorded.size() > 1 && choices_.ttl.value_or(std::chrono::seconds()).count() > 0;
+  if (differ && !recorded.contains(*choices_.ttl)) {
+    FIRN_TRY(flags_.strict.WarnOrStop(
+        "the column families have different lifetimes, and --ttl replaces them all: omit --ttl to "
+        "keep them, or change them with --family-ttl NAME=SECONDS"));
+    differ = false;
   }
   for (const std::string& family : families) {
     FIRN_TRY_ASSIGN(const std::chrono::seconds ttl, LifetimeOf(family, differ));
@@ -131,22 +137,26 @@ Result<std::chrono::seconds> RocksDBSource::LifetimeOf(const std::string& family
   const std::optional<std::chrono::seconds> recorded = reader_.options().TtlOf(family);
   const auto ttl = choices_.ttl && !lifetimes_differ ? choices_.ttl : recorded;
   if (!ttl) {
-    return RefuseImport(
-        FamilyLabel(family) +
-        " has been opened through DBWithTTL, but the latest OPTIONS file does not record its "
-        "lifetime: --no-ttl copies the stored bytes. Only if DBWithTTL wrote every value, remove "
-        "their last four bytes with --ttl SECONDS or --family-ttl NAME=SECONDS, where 0 is for "
-        "ever");
+    return RefuseImport(FamilyLabel(family) + kUnrecordedLifetime);
   }
   return *ttl;
 }
 
-void RocksDBSource::NoteUnrecordedTtl() const {
-  if (lifetimes_.empty() && !choices_.ignores_ttl && all_end_in_times_ && has_binary_end_) {
-    flags_.Warn(
-        "every value ends in four bytes that look like a time, and was copied with them; if "
-        "DBWithTTL wrote the database, import it again with --ttl SECONDS");
+Result<void> RocksDBSource::CheckUnrecordedTtl() const {
+  if (!lifetimes_.empty() || choices_.ignores_ttl) {
+    return {};
   }
+  const bool has_times = all_end_in_times_ && has_binary_end_;
+  if (reader_.options().ever_had_ttl()) {
+    const std::string text = reader_.directory() + kUnrecordedLifetime;
+    return has_times ? RefuseImport(text) : flags_.strict.WarnOrStop(text);
+  }
+  if (!has_times) {
+    return {};
+  }
+  return flags_.strict.WarnOrStop(
+      "every value ends in four bytes that look like a time, which a copy keeps: add --ttl SECONDS "
+      "if DBWithTTL wrote the database, and otherwise --no-ttl");
 }
 
 std::vector<SourceFamily> RocksDBSource::Families() const {
@@ -200,14 +210,15 @@ void RocksDBSource::TranslateValue(std::size_t family, SourceEntry& entry) {
 // DBWithTTL appends no time to an entity, and never expires it.
 void RocksDBSource::TranslateEntity(std::span<const RocksDBColumn> columns, SourceEntry& entry) {
   using enum RocksDBChoices::WideColumns;
-  if (choices_.wide_columns == kRefuse) {
+  const bool has_default = !columns.empty() && columns.front().name.size == 0;
+  if (choices_.wide_columns == kUnchosen) {
     entry.loss =
-        "a wide-column entity has several values, and Firn keeps one; '--wide-columns json' "
-        "stores the columns as a JSON object, and '--wide-columns default' drops the named ones";
-    return;
+        "a wide-column entity has several values, and Firn keeps one, that of the default column; "
+        "'--wide-columns json' stores the columns as a JSON object, and '--wide-columns default' "
+        "drops the named ones";
+    entry.may_be_intended = has_default;  // Otherwise nothing of the entity would be left.
   }
-  if (choices_.wide_columns == kDefault) {
-    const bool has_default = !columns.empty() && columns.front().name.size == 0;
+  if (choices_.wide_columns == kUnchosen || choices_.wide_columns == kDefault) {
     entry.value = has_default ? columns.front().value.view() : "";
     return;
   }

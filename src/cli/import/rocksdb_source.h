@@ -19,13 +19,13 @@
 namespace firn::cli {
 
 struct RocksDBChoices {
-  enum class WideColumns : std::uint8_t { kRefuse, kJson, kBase64, kDefault };
+  enum class WideColumns : std::uint8_t { kUnchosen, kJson, kBase64, kDefault };
 
   std::optional<std::chrono::seconds> ttl{};
   std::map<std::string, std::chrono::seconds> family_ttls{};
   std::string log_directory{};
   bool ignores_ttl = false;
-  WideColumns wide_columns = WideColumns::kRefuse;
+  WideColumns wide_columns = WideColumns::kUnchosen;
   bool reorders = false;
   bool drops_timestamps = false;
   bool drops_prepared = false;
@@ -37,10 +37,10 @@ class RocksDBSource final : public ImportSource {
   RocksDBSource(RocksDBReader& reader, RocksDBChoices choices, const ImportFlags& flags)
       : reader_(reader), choices_(std::move(choices)), flags_(flags) {}
 
-  // Call first. Refuses losses that concern more than single keys.
+  // Call first. Reports losses that concern more than single keys.
   Result<void> Prepare();
-  // Call after all families have been read. Warns if the values look like those of DBWithTTL.
-  void NoteUnrecordedTtl() const;
+  // Call after all families have been read. Reports values that may be those of DBWithTTL.
+  Result<void> CheckUnrecordedTtl() const;
 
   std::vector<SourceFamily> Families() const override;
   Result<void> ForEach(std::size_t family, const Visitor& visit) override;
