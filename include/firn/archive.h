@@ -62,7 +62,7 @@ struct ArchiveStatus {
   std::uint64_t archived_sequence = 0;  // A restore has all writes up to this one.
   std::optional<Error> error{};         // The most urgent failure; it is retried unless stopped.
   bool is_stopped = false;              // For good: another writer has taken the archive over.
-  std::uint64_t gaps = 0;               // Gaps in the history since Open, whatever their cause.
+  std::uint64_t gaps = 0;               // Gaps that failures have left in the history since Open.
   std::uint64_t backlog_bytes = 0;      // Writes that await their upload, compressed.
   std::uint64_t local_bytes = 0;        // What local_bytes_max limits.
   std::uint64_t cold_bytes = 0;         // Tables that are only in the store.
@@ -110,7 +110,7 @@ Result<ArchiveReport> VerifyArchive(const std::shared_ptr<ObjectStore>& store);
 
 // Creates a database in `directory`, which must be new or empty, and returns the state that it has.
 // The database does not depend on the store. An interrupted restore leaves none, and may be
-// repeated.
+// repeated. For a time after an idle writer's last mark, it waits up to 70 seconds for the next.
 Result<ArchivePoint> RestoreArchive(const std::shared_ptr<ObjectStore>& store,
                                     const std::string& directory, const Moment& moment = {});
 

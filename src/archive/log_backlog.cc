@@ -99,8 +99,8 @@ void LogBacklog::Break(RunCause cause) {
     EndBlock();
     StartRun(cause);
     broken_at_ = clock_.Now();
-    if (cause !=
-        RunCause::kBulkLoad) {  // The next base has the load, and the lag grows until then.
+    // The next base has a bulk load, and the lag grows until then.
+    if (cause != RunCause::kBulkLoad) {
       ++gaps_;
       gap_cause_ = cause;
     }

@@ -163,7 +163,7 @@ void AddArchive(MetricsText& out, const ArchiveHealth& health) {
       .Add(health.losses);
   out.Gauge("firn_archive_stopped", "1 if another writer has taken the archive over.")
       .Add(archive.is_stopped ? 1 : 0);
-  out.Counter("firn_archive_gaps_total", "Gaps in the history, whatever their cause.")
+  out.Counter("firn_archive_gaps_total", "Gaps that failures have left in the history.")
       .Add(archive.gaps);
   out.Gauge("firn_archive_backlog_bytes", "Size of the writes that await their upload.")
       .Add(archive.backlog_bytes);
