@@ -39,22 +39,22 @@ class internal::OpenBulkLoad {
       FIRN_TRY(CheckRoomForLoad(target_));
     }
     std::string stored = (keyspace_ != nullptr ? keyspace_->prefix : "") + std::string(key);
-    if (!tables_ || (std::exchange(has_key_, true) && stored <= key_) ||
-        stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
-        (keyspace_ == nullptr && IsKeyspaceKey(key))) {
+    if (!tables_ || (last_key_ && stored <= *last_key_) || stored.size() > kKeyBytesMax ||
+        value.size() > kValueBytesMax || (keyspace_ == nullptr && IsKeyspaceKey(key))) {
       return Error{ErrorCode::kInvalidArgument,
                    "bulk load keys must be ascending, valid for Put, and added before Finish"};
     }
-    key_ = std::move(stored);
     const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
     if (!expires && after.count() > 0) {
       expires = EndAfter(target_.engine->UnixNow(), after);
     }
     const std::string expiring = expires ? WithExpiry(*expires, value) : std::string();
-    return tables_->Add({.key = key_,
-                         .sequence = {},
-                         .kind = expires ? Kind::kPutWithExpiry : Kind::kPut,
-                         .value = expires ? expiring : value});
+    FIRN_TRY(tables_->Add({.key = stored,
+                           .sequence = {},
+                           .kind = expires ? Kind::kPutWithExpiry : Kind::kPut,
+                           .value = expires ? expiring : value}));
+    last_key_ = std::move(stored);
+    return {};
   }
 
   Result<void> Finish() {
@@ -80,8 +80,7 @@ class internal::OpenBulkLoad {
   // The next open of the directory would use the names of this load's files again.
   std::shared_ptr<const FileLock> lock_;
   std::optional<LoadTables> tables_;  // Empty once the load has ended.
-  std::string key_;                   // The last key added.
-  bool has_key_ = false;
+  std::optional<std::string> last_key_;
 };
 
 Result<BulkLoad> StartBulkLoad(BulkLoadTarget target, Keyspaces::Reference keyspace) {

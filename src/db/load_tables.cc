@@ -26,6 +26,7 @@ LoadTables::~LoadTables() {
 }
 
 Result<void> LoadTables::Add(Entry entry) {
+  FIRN_TRY(status_);
   // No table spans the change log, whose rows may join the load in the same level.
   const bool passes_changes = !is_past_changes_ && entry.key > changes_prefix_;
   is_past_changes_ = is_past_changes_ || passes_changes;
@@ -36,15 +37,26 @@ Result<void> LoadTables::Add(Entry entry) {
     FIRN_TRY(output_.Begin(1, 0));
   }
   entry.sequence = sequence_;
-  return output_.Add(entry);
+  const Result<void> added = output_.Add(entry);
+  return added ? added : Fail(added.error());
 }
 
 Result<void> LoadTables::EndTable() {
+  FIRN_TRY(status_);
   if (output_.begun()) {
-    FIRN_TRY_ASSIGN(std::vector<TableMeta> files, output_.Finish());
-    Adopt(std::move(files));
+    Result<std::vector<TableMeta>> files = output_.Finish();
+    if (!files) {
+      return Fail(files.error());
+    }
+    Adopt(*std::move(files));
   }
   return {};
+}
+
+Result<void> LoadTables::Fail(Error error) {
+  error.context += "; the bulk load cannot continue: start a new one";
+  status_ = std::move(error);
+  return status_;
 }
 
 void LoadTables::Adopt(std::vector<TableMeta> files) {

@@ -27,7 +27,8 @@ class LoadTables {
   LoadTables(const LoadTables&) = delete;
   LoadTables& operator=(const LoadTables&) = delete;
 
-  // Keys must ascend. Ignores the entry's sequence.
+  // Keys must ascend. Ignores the entry's sequence. A failure within a table loses its entries, so
+  // every later Add and EndTable returns that error.
   Result<void> Add(Entry entry);
   // Call after the last Add, and before anything below.
   Result<void> EndTable();
@@ -45,6 +46,7 @@ class LoadTables {
   std::vector<TableMeta> Release() { return std::exchange(files_, {}); }
 
  private:
+  Result<void> Fail(Error error);
   Result<void> ForEachStored(const TableName& table, const Visitor& visit) const;
 
   const EngineState& state_;
@@ -53,6 +55,7 @@ class LoadTables {
   std::vector<TableMeta> files_;
   const std::string changes_prefix_;
   bool is_past_changes_ = false;
+  Result<void> status_;
 };
 
 }  // namespace firn

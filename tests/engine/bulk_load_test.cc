@@ -241,5 +241,41 @@ TEST(BulkLoad, ThatOutlivesItsDatabaseCannotTouchTheNextOnesFiles) {
   EXPECT_EQ(database.Get("b").value(), std::nullopt);
 }
 
+// Retries a failed put once, and goes on in any case. Returns whether the fault was hit.
+bool LoadDespite(const Fault& fault) {
+  constexpr std::uint64_t kKeys = 200;
+  TestEngine engine;
+  Options options = SmallOptions();
+  options.compression = Compression::kNone;
+  engine.Open(options).value();
+  Database database = engine.Handle();
+  BulkLoad load = database.BeginBulkLoad().value();
+  engine.files().Plant(fault);
+  for (std::uint64_t number = 0; number < kKeys; ++number) {
+    const auto put = [&] { return load.Put(std::to_string(1000 + number), std::string(200, 'v')); };
+    if (!put()) {
+      const Result<void> retried = put();
+      EXPECT_TRUE(retried || retried.error().code == fault.code);
+    }
+  }
+  const bool was_hit = engine.files().faults_hit() > 0;
+  engine.files().ClearFaults();
+  const bool has_finished = load.Finish().has_value();
+  EXPECT_EQ(has_finished, !was_hit || fault.kind == OperationKind::kCreate);
+  EXPECT_EQ(database.Count().value(), has_finished ? kKeys : 0);
+  return was_hit;
+}
+
+TEST(BulkLoad, HasEveryKeyOrFailsAfterAFailedPut) {
+  for (const auto kind : {OperationKind::kCreate, OperationKind::kWrite, OperationKind::kSync}) {
+    SCOPED_TRACE(Name(kind));
+    Fault fault{.kind = kind, .name_part = ".sst", .code = ErrorCode::kNoSpace};
+    while (LoadDespite(fault)) {
+      ++fault.nth;
+    }
+    EXPECT_GT(fault.nth, 2u);
+  }
+}
+
 }  // namespace
 }  // namespace firn::bulk_load_test
