@@ -166,7 +166,8 @@ Result<void> Database::Write(const WriteBatch& batch, const WriteOptions& option
     return Error{ErrorCode::kInvalidArgument,
                  "write option expire_after does not apply to batches: set the expiry on each put"};
   }
-  return batch.empty() ? Result<void>() : handle().Write(batch, options);
+  // A moved-from batch has a count, but no operations.
+  return batch.bytes() == 0 ? Result<void>() : handle().Write(batch, options);
 }
 
 Result<BackupInfo> Database::Backup(const std::string& folder) {
@@ -284,7 +285,7 @@ WriteBatch& WriteBatch::For(const Database& keyspace) {
   sections_.push_back({.begin = operations_.size(),
                        .is_for_writer = false,
                        .keyspace = keyspace.handle().keyspace(),
-                       .engine = &keyspace.handle().engine()});
+                       .engine = keyspace.handle().engine().core().identity});
   return *this;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/engine_core.h"
 #include "format/entry.h"
 #include "format/operand.h"
 #include "wal/operations.h"
@@ -161,7 +162,7 @@ Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch,
   FIRN_TRY(add(0, sections.empty() ? operations.size() : sections.front().begin, keyspace_));
   for (std::size_t i = 0; i < sections.size(); ++i) {
     const std::size_t end = i + 1 < sections.size() ? sections[i + 1].begin : operations.size();
-    if (!sections[i].is_for_writer && sections[i].engine != engine_.get()) {
+    if (!sections[i].is_for_writer && sections[i].engine != engine_->core().identity) {
       return OtherDatabase();
     }
     FIRN_TRY(

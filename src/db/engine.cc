@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/engine.h"
 
+#include <atomic>
+#include <cstdint>
 #include <utility>
 
 #include "base/check.h"
@@ -13,15 +15,28 @@
 
 namespace firn {
 
+namespace {
+
+// A serial number, as a pointer because the released layout of WriteBatch stores one.
+const void* NewEngineIdentity() {
+  static constinit std::atomic<std::uintptr_t> last{0};
+  return reinterpret_cast<const void*>(++last);
+}
+
+}  // namespace
+
 EngineCore::EngineCore(Engine& engine, EngineState::Start start,
                        EngineState::AfterInstall after_install)
     : state(std::move(start), std::move(after_install)),
-      keyspaces(state, reads, [&engine](std::string_view operations) {
-        CommitRequest request;
-        request.operations = operations;
-        request.bypasses_gate = true;  // Keyspaces holds a mutex that a transaction may need.
-        return engine.Write(request, {});
-      }) {}
+      keyspaces(state, reads,
+                [&engine](std::string_view operations) {
+                  CommitRequest request;
+                  request.operations = operations;
+                  // Keyspaces holds a mutex that a transaction may need.
+                  request.bypasses_gate = true;
+                  return engine.Write(request, {});
+                }),
+      identity(NewEngineIdentity()) {}
 
 Engine::Engine(std::unique_ptr<EngineCore> core) : core_(std::move(core)) {}
 Engine::~Engine() = default;

@@ -21,6 +21,8 @@ struct EngineCore {
   alignas(64) ReadPath reads{state};  // Shares no cache line with what writers change.
   Keyspaces keyspaces;
   EngineForReplica* for_replica = nullptr;  // A reader has none.
+  // Only for comparisons. Unlike the engine's address, no later engine gets the same.
+  const void* const identity;
 };
 
 // A forked child does not delete an engine: its threads are missing, its mutexes may be locked

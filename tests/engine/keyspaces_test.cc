@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -114,6 +115,28 @@ TEST_F(KeyspacesTest, RejectHandlesFromAnotherDatabase) {
     EXPECT_EQ(transaction.Commit().error().code, ErrorCode::kInvalidArgument);
   }
   EXPECT_EQ(ReadAll(ours), (Content{{"k", "v"}}));
+  EXPECT_EQ(ReadAll(*database_), Content());
+}
+
+// The allocator soon gives a database the address of an earlier one.
+TEST_F(KeyspacesTest, RejectABatchForADestroyedDatabase) {
+  std::vector<WriteBatch> batches;
+  for (int round = 0; round < 50; ++round) {
+    Open({.in_memory = true});
+    const Database keyspace = database_->Keyspace(std::to_string(round)).value();
+    for (const WriteBatch& batch : batches) {
+      ASSERT_FALSE(database_->Write(batch));
+    }
+    batches.emplace_back().For(keyspace).Put("k", "wrong");
+  }
+}
+
+TEST_F(KeyspacesTest, AMovedFromBatchWritesNothing) {
+  Open();
+  WriteBatch batch;
+  batch.Put("k", "v");
+  const WriteBatch taken = std::move(batch);
+  database_->Write(batch).value();
   EXPECT_EQ(ReadAll(*database_), Content());
 }
 
