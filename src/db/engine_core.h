@@ -13,6 +13,8 @@
 
 namespace firn {
 
+class EventLog;
+
 struct EngineCore {
   // `engine` is the owner, which may still be under construction.
   EngineCore(Engine& engine, EngineState::Start start, EngineState::AfterInstall after_install);
@@ -21,6 +23,7 @@ struct EngineCore {
   alignas(64) ReadPath reads{state};  // Shares no cache line with what writers change.
   Keyspaces keyspaces;
   EngineForReplica* for_replica = nullptr;  // A reader has none.
+  EventLog* events = nullptr;               // Likewise.
   // Only for comparisons. Unlike the engine's address, no later engine gets the same.
   const void* const identity;
 };

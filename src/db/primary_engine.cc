@@ -60,6 +60,7 @@ PrimaryEngine::PrimaryEngine(EngineState::Start start)
                              .counters = write_counters_,
                              .events = events_}) {
   core().for_replica = this;
+  core().events = &events_;
 }
 
 // NOLINTNEXTLINE(bugprone-exception-escape): Close returns its failures; a throw is fatal.

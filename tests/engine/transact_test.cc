@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Database::Transact ends, and nothing deadlocks while it holds other writers back. The threads of
-// the simulated tests take turns. A writer that waits there runs the pending tasks, and then the
+// Database::Transact commits, and nothing deadlocks while it holds other writers back. The threads
+// of the simulated tests take turns. A writer that waits there runs the pending tasks, and then the
 // clock jumps to its deadline.
 #include <gtest/gtest.h>
 
@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "db/transact.h"
 #include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
 
@@ -45,7 +46,9 @@ std::function<Result<void>(Transaction&)> Starving(
 class Transact : public testing::Test {
  protected:
   Transact() {
-    test_.Open({}).value();
+    Options options;
+    options.callbacks.event = [this](const Event& event) { events_ += event.text; };
+    test_.Open(options).value();
     database_ = test_.Handle();
     test_.scheduler().RunUntilIdle();
   }
@@ -75,6 +78,7 @@ class Transact : public testing::Test {
     return writer_.get();
   }
 
+  std::string events_;
   TestEngine test_;
   Database database_;
   std::promise<void> is_waiting_;
@@ -113,13 +117,50 @@ TEST_F(Transact, CommitsIfItsBodyWaitsForAWriterOfOtherKeys) {
   EXPECT_EQ(database_.Get("copy of n").value(), "4");
 }
 
-TEST_F(Transact, GivesUpIfItsBodyWaitsForAConflictingWriter) {
+TEST_F(Transact, RetriesWithoutHoldsIfItsBodyWaitsForAConflictingWriter) {
+  std::vector<std::chrono::nanoseconds> expected{seconds(1), seconds(2), seconds(4)};
+  expected.resize(70);
   std::vector<std::chrono::nanoseconds> waits;
-  const Result<void> result = database_.Transact(
-      Starving(database_, "n", [&](Transaction&) { waits.push_back(AddOnAnotherThread("n")); }));
-  EXPECT_EQ(result.error().code, ErrorCode::kConflict);
-  EXPECT_EQ(waits, (std::vector<std::chrono::nanoseconds>{seconds(1), seconds(2), seconds(4)}));
-  EXPECT_FALSE(database_.Contains("copy of n").value());
+  const auto body = [&](Transaction&) {
+    if (waits.size() < expected.size()) {
+      waits.push_back(AddOnAnotherThread("n"));
+    }
+  };
+  database_.Transact(Starving(database_, "n", body)).value();
+  EXPECT_EQ(waits, expected);
+  EXPECT_EQ(database_.Get("copy of n").value(), "74");
+  EXPECT_NE(events_.find("waits for another thread"), std::string::npos);
+}
+
+TEST_F(Transact, RetriesWhileWhatItReadsExpires) {
+  for (int number = 1; number <= 40; ++number) {
+    database_.Put(std::to_string(number), "", {.expire_after = seconds(number)}).value();
+  }
+  const auto body = [&](Transaction& transaction) -> Result<void> {
+    transaction.Put("count", std::to_string(transaction.Count().value()));
+    test_.scheduler().Advance(seconds(1));
+    return {};
+  };
+  database_.Transact(body).value();
+  EXPECT_EQ(database_.Get("count").value(), "0");
+  EXPECT_NE(events_.find("values that expire"), std::string::npos);
+}
+
+TEST_F(Transact, RetriesWithRareHoldsWhileAnotherFiberWrites) {
+  int attempt = kFirstHeldAttempt - 1;
+  std::vector<int> late_holds;
+  const auto body = [&](Transaction&) {
+    if (++attempt > 32 && AddOnAnotherThread("other") > seconds(0)) {
+      late_holds.push_back(attempt);
+    }
+    if (attempt < 130) {
+      NoteRunningFiber(&attempt);
+      database_.Add("n", 1).value();
+    }
+  };
+  NoteRunningFiber(nullptr);
+  database_.Transact(Starving(database_, "n", body)).value();
+  EXPECT_EQ(late_holds, (std::vector{64, 128}));
 }
 
 TEST_F(Transact, HoldsWritersBackForLongerThanASlowBodyTakes) {

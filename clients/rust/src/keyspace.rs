@@ -194,8 +194,8 @@ impl Keyspace {
     /// side effects in it. If `body` returns an error or panics, nothing is written.
     ///
     /// After four conflicts, the writes of other threads wait while `body` runs, so that it commits.
-    /// It fails with [`Conflict`](crate::ErrorKind::Conflict) only if what `body` reads keeps
-    /// expiring, or if `body` changes it outside the transaction or through another thread.
+    /// It fails with [`Conflict`](crate::ErrorKind::Conflict) only if `body` keeps changing what
+    /// it reads outside the transaction.
     ///
     /// Each write has the [options](Self::with) of the handle that names its keyspace, as in
     /// [`Transaction::commit`].
