@@ -17,6 +17,7 @@
 #include "firn/bulk_load.h"
 #include "firn/change_stream.h"
 #include "gil.h"
+#include "greenlet_tracker.h"
 #include "options.h"
 #include "values.h"
 
@@ -66,7 +67,7 @@ class Batch {
     const std::shared_ptr<OpenDatabase> writer = state_->writer->Use();
     const WriteBatch batch = std::exchange(state_->batch, {});
     state_->target = nullptr;
-    writer->AwaitNextStamp();
+    writer->BeforeWrite();
     Value(WithoutGil([&] { return (*writer)->Write(batch, options); }));
   }
   void Discard() {
@@ -135,7 +136,7 @@ class HeldTransaction final : public Reader {
     const auto state = state_->Use();
     state_->End();
     if (!keyspace_->released()) {
-      keyspace_->Use()->AwaitNextStamp();
+      keyspace_->Use()->BeforeWrite();
     }
     return state->Do([](std::optional<Transaction>& transaction) {
       return Result(*std::exchange(transaction, std::nullopt));
@@ -177,6 +178,7 @@ bool RunBody(const Database& database, const py::function& body, Transaction& tr
 // The engine's loop runs without the GIL, because it may wait for the body of another thread.
 py::object Transact(const Database& self, const py::function& body) {
   const std::shared_ptr<OpenDatabase> database = self.held()->Use();
+  const GreenletTracker tracker;
   py::object result;
   bool is_open = true;
   Result<void> committed;

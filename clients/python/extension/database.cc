@@ -170,7 +170,7 @@ void Update(const Database& self, const py::args& arguments, const py::kwargs& n
   }
   for (const auto& [name, value] : named) {
     // Accept the former keyword `entries`. This is unambiguous: values are never mappings or lists.
-    if (name.cast<std::string_view>() == "entries" && !py::isinstance<py::str>(value) &&
+    if (name.cast<std::string>() == "entries" && !py::isinstance<py::str>(value) &&
         PyObject_CheckBuffer(value.ptr()) == 0) {
       put_all(value);
     } else {

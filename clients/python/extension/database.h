@@ -20,6 +20,7 @@
 #include "firn/database.h"
 #include "firn/reader.h"
 #include "gil.h"
+#include "greenlet_tracker.h"
 #include "values.h"
 
 namespace firn::python {
@@ -145,9 +146,10 @@ class OpenDatabase {
   const std::shared_ptr<firn::Database>& shared() const { return database_; }
   // Null unless this is a reader or one of its keyspaces.
   const std::shared_ptr<firn::Reader>& reader() const { return reader_; }
-  // Call before a write. It is fast enough to get the stamp of a datetime that the program has just
-  // noted, and a restore of that time would have it.
-  void AwaitNextStamp() const {
+  void BeforeWrite() const {
+    GreenletTracker::NoteWrite();
+    // A write is fast enough to get the stamp of a datetime that the program has just noted, and a
+    // restore of that time would have it.
     if (is_archived_) {
       const MonotonicClock clock;
       constexpr int kReadingsMax = 200;  // A test may have frozen the clock.
@@ -182,7 +184,7 @@ class Database final : public Reader {
   template <typename Work>
   auto Do(const Work& work) const {
     const std::shared_ptr<OpenDatabase> database = held_->Use();
-    database->AwaitNextStamp();
+    database->BeforeWrite();
     return Value(WithoutGil([&] { return work(**database); }));
   }
   // Like Do, for slow work that Ctrl-C can interrupt. `work` must own everything it uses.

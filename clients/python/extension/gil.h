@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cxxabi.h>
-#include <pybind11/pybind11.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -16,6 +15,7 @@
 #include <utility>
 
 #include "failure.h"
+#include "pybind.h"
 
 namespace firn::python {
 

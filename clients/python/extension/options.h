@@ -4,8 +4,6 @@
 // are seconds or a timedelta, and enumerations are strings.
 #pragma once
 
-#include <pybind11/pybind11.h>
-
 #include <chrono>
 #include <initializer_list>
 
@@ -13,6 +11,7 @@
 #include "firn/open_options.h"
 #include "firn/options.h"
 #include "open_store.h"
+#include "pybind.h"
 
 namespace firn::python {
 

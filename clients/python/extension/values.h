@@ -3,15 +3,13 @@
 // Converts keys and values between Python objects and bytes.
 #pragma once
 
-#include <pybind11/pybind11.h>
-#include <pybind11/stl.h>
-
 #include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "gil.h"
+#include "pybind.h"
 
 namespace firn::python {
 
