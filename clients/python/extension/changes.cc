@@ -45,11 +45,20 @@ class Synchronized {
   T value_;
 };
 
+// Leaves `from` empty.
+void MoveOperations(WriteBatch& from, WriteBatch& to) {
+  WriteBatch moved = std::exchange(from, {});
+  if (to.empty()) {
+    to = std::move(moved);
+  } else if (!moved.empty()) {
+    to.Append(moved);
+  }
+}
+
 class Batch {
  public:
   explicit Batch(const Database& database)
-      : state_(std::make_shared<State>(
-            State{.batch = {}, .target = nullptr, .writer = database.held()})),
+      : state_(std::make_shared<State>(State{.writer = database.held()})),
         keyspace_(database.held()) {}
   Batch(const Batch& other, const Database& keyspace)
       : state_(other.state_), keyspace_(keyspace.held()) {}
@@ -58,31 +67,53 @@ class Batch {
   template <typename Write>
   void Add(const Write& write) {
     const std::shared_ptr<OpenDatabase> keyspace = keyspace_->Use();
-    if (std::exchange(state_->target, keyspace.get()) != keyspace.get()) {
+    DropFailed();
+    if (state_->batch.empty() || state_->target.lock() != keyspace_) {
       state_->batch.For(**keyspace);
+      state_->target = keyspace_;
     }
     write(state_->batch);
   }
   void Commit(const WriteOptions& options = {}) {
     const std::shared_ptr<OpenDatabase> writer = state_->writer->Use();
-    const WriteBatch batch = std::exchange(state_->batch, {});
-    state_->target = nullptr;
     writer->BeforeWrite();
-    Value(WithoutGil([&] { return (*writer)->Write(batch, options); }));
+    WriteBatch batch;  // Other threads may use the state during the write.
+    MoveOperations(state_->failed, batch);
+    MoveOperations(state_->batch, batch);
+    const Result<void> written = WithoutGil([&] { return (*writer)->Write(batch, options); });
+    if (!written) {
+      MoveOperations(batch, state_->failed);
+    }
+    Value(written);
+  }
+  void EndBlock() {
+    DropFailed();
+    Commit();
   }
   void Discard() {
+    std::exchange(state_->failed, {});
     std::exchange(state_->batch, {});
-    state_->target = nullptr;
   }
-  static bool has_ended() { return false; }  // A batch is reusable after a commit.
-  std::size_t size() const { return state_->batch.count(); }
+  std::size_t size() const { return state_->failed.count() + state_->batch.count(); }
 
  private:
   struct State {
-    WriteBatch batch;
-    const OpenDatabase* target;  // Keyspace of the last operation.
     HeldDatabase writer;
+    WriteBatch failed{};  // The operations of a commit that raised.
+    WriteBatch batch{};
+    std::weak_ptr<Held<OpenDatabase>> target{};  // Keyspace of the last operation.
   };
+
+  // Only commit() retries. A program that goes on otherwise may add the same operations again, or
+  // skip an invalid one.
+  void DropFailed() {
+    if (!state_->failed.empty()) {
+      Warn(
+          "the batch drops the writes of its failed commit: first call commit() again to write "
+          "them, or discard() to drop them without this warning");
+      std::exchange(state_->failed, {});
+    }
+  }
 
   std::shared_ptr<State> state_;
   HeldDatabase keyspace_;
@@ -141,6 +172,11 @@ class HeldTransaction final : public Reader {
     return state->Do([](std::optional<Transaction>& transaction) {
       return Result(*std::exchange(transaction, std::nullopt));
     });
+  }
+  void EndBlock() {
+    if (!has_ended()) {
+      Commit();
+    }
   }
   void Discard() { state_->End(); }
   bool has_ended() const { return state_->has_ended(); }
@@ -211,7 +247,11 @@ class HeldBulkLoad {
     state->Do([](BulkLoad& load) { return load.Finish(); });
   }
   void Discard() { load_->End(); }
-  bool has_ended() const { return load_->has_ended(); }
+  void EndBlock() {
+    if (!load_->has_ended()) {
+      Commit();
+    }
+  }
 
  private:
   std::shared_ptr<Held<Synchronized<BulkLoad>>> load_;
@@ -289,8 +329,8 @@ auto DefineContextManager(py::module_& module, const char* name) {
       .def("__exit__", [](Changes& self, py::handle exception_type, py::handle, py::handle) {
         if (!exception_type.is_none()) {
           self.Discard();
-        } else if (!self.has_ended()) {
-          self.Commit();
+        } else {
+          self.EndBlock();
         }
       });
 }

@@ -59,6 +59,13 @@ inline void CheckSignals() {
   }
 }
 
+// Issues a RuntimeWarning. Throws if the program has made those errors.
+inline void Warn(const char* text) {
+  if (SurviveExit([text] { return PyErr_WarnEx(PyExc_RuntimeWarning, text, 1); }) != 0) {
+    throw py::error_already_set();
+  }
+}
+
 class ReleasedGil {
  public:
   ReleasedGil() : thread_(PyEval_SaveThread()) {}

@@ -1,0 +1,87 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests batches and transactions with temporary handles, reused buffers and failures."""
+import pytest
+
+import firn
+from misuse_test import run
+
+pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
+each_kind = pytest.mark.parametrize("kind", ["batch", "transaction"])
+OVERSIZED_KEY = "k" * 70_000
+
+
+@pytest.fixture(name="database")
+def open_in_memory():
+    with firn.open("db", in_memory=True) as database:
+        yield database
+
+
+@each_kind
+def test_writes_go_to_the_keyspaces_of_temporary_handles(kind, database):
+    with getattr(database, kind)() as whole:
+        for name in "abcabc":
+            whole.keyspace(database.keyspace(name)).append("k", name)
+    assert [database.keyspace(name).get("k") for name in "abc"] == [b"aa", b"bb", b"cc"]
+
+
+@pytest.mark.parametrize("kind", ["batch", "transaction", "bulk_load"])
+def test_writes_copy_a_reused_buffer(kind, database):
+    buffer = bytearray(1)
+    with getattr(database, kind)() as whole:
+        for buffer[0] in b"ab":
+            whole[buffer] = memoryview(buffer)
+    assert database == {b"a": b"a", b"b": b"b"}
+
+
+def test_a_retried_commit_writes_the_batch_once(tmp_path):
+    run("""
+        import resource
+        from waiting import until
+        small = firn.open(sys.argv[1] + "-small", memtable_bytes=1 << 16)
+        counts, batch = small.keyspace("counts"), small.batch()
+        def commits():
+            try:
+                return batch.commit() is None
+            except firn.NoSpace:
+                return False
+        limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (0, limits[1]))
+        for count in range(1, 1000):
+            batch.keyspace(counts).add("n", 1)
+            batch[str(count)] = "v" * 50_000
+            if not commits():
+                break
+        resource.setrlimit(resource.RLIMIT_NOFILE, limits)
+        assert len(batch) == 2
+        until(commits, "a commit")
+        batch.commit()
+        assert int(counts["n"]) == len(small) == count
+    """, tmp_path / "a.db")
+
+
+@each_kind
+def test_a_commit_that_cannot_succeed_raises_each_time(kind, database):
+    whole = getattr(database, kind)()
+    whole["a"] = whole[OVERSIZED_KEY] = "1"
+    for _ in range(3):
+        with pytest.raises(firn.DatabaseError):
+            whole.commit()
+    assert not database
+
+
+def test_a_batch_that_goes_on_after_a_failure_starts_empty(database):
+    def fail(batch):
+        batch.add("n", 1)
+        batch[OVERSIZED_KEY] = ""
+        with pytest.raises(firn.InvalidArgument):
+            batch.commit()
+
+    with database.batch() as batch:
+        fail(batch)
+        batch.discard()
+        fail(batch)
+        with pytest.warns(RuntimeWarning, match="failed commit"):
+            batch.add("n", 1)
+    with pytest.warns(RuntimeWarning, match="failed commit"), batch:
+        fail(batch)
+    assert database == {b"n": b"1"}
