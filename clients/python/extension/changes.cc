@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "block_nesting.h"
 #include "database.h"
 #include "failure.h"
 #include "firn/bulk_load.h"
@@ -45,6 +46,10 @@ class Synchronized {
   T value_;
 };
 
+constexpr const char* kDiscardedByInnerBlock =
+    "an exception in the block of a keyspace's view has also discarded any writes before it: "
+    "catch it inside the view's block to keep them, or outside the outer block to write nothing";
+
 // Leaves `from` empty.
 void MoveOperations(WriteBatch& from, WriteBatch& to) {
   WriteBatch moved = std::exchange(from, {});
@@ -61,7 +66,7 @@ class Batch {
       : state_(std::make_shared<State>(State{.writer = database.held()})),
         keyspace_(database.held()) {}
   Batch(const Batch& other, const Database& keyspace)
-      : state_(other.state_), keyspace_(keyspace.held()) {}
+      : state_(other.state_), keyspace_(keyspace.held()), nesting_(other.nesting_.ForView()) {}
 
   // Calls `write` on the batch, targeting this object's keyspace.
   template <typename Write>
@@ -76,9 +81,13 @@ class Batch {
   }
   void Commit(const WriteOptions& options = {}) {
     const std::shared_ptr<OpenDatabase> writer = state_->writer->Use();
+    if (std::exchange(state_->has_lost_writes, false)) {
+      Warn(kDiscardedByInnerBlock);
+    }
     writer->BeforeWrite();
     WriteBatch batch;  // Other threads may use the state during the write.
     MoveOperations(state_->failed, batch);
+    MoveOperations(state_->completed, batch);
     MoveOperations(state_->batch, batch);
     const Result<void> written = WithoutGil([&] { return (*writer)->Write(batch, options); });
     if (!written) {
@@ -86,23 +95,43 @@ class Batch {
     }
     Value(written);
   }
-  void EndBlock() {
-    DropFailed();
-    Commit();
+  void Discard() { nesting_.is_inner() ? DiscardInner() : DiscardAll(); }
+  void Enter() {
+    nesting_.Enter();
+    follows_writes_ = !state_->batch.empty();
   }
-  void Discard() {
-    std::exchange(state_->failed, {});
-    std::exchange(state_->batch, {});
+  void Exit(bool has_raised) {
+    const bool is_inner = nesting_.Exit();
+    if (has_raised) {
+      state_->has_lost_writes = state_->has_lost_writes || follows_writes_;
+      is_inner ? DiscardInner() : DiscardAll();
+    } else if (is_inner) {
+      MoveOperations(state_->batch, state_->completed);
+    } else {
+      DropFailed();
+      Commit();
+    }
   }
-  std::size_t size() const { return state_->failed.count() + state_->batch.count(); }
+  std::size_t size() const {
+    return state_->failed.count() + state_->completed.count() + state_->batch.count();
+  }
 
  private:
   struct State {
     HeldDatabase writer;
-    WriteBatch failed{};  // The operations of a commit that raised.
-    WriteBatch batch{};
+    WriteBatch failed{};                         // The operations of a commit that raised.
+    WriteBatch completed{};                      // Those up to the end of the last inner block.
+    WriteBatch batch{};                          // Those since.
     std::weak_ptr<Held<OpenDatabase>> target{};  // Keyspace of the last operation.
+    bool has_lost_writes = false;                // See kDiscardedByInnerBlock.
   };
+
+  // A loop of inner blocks can skip one, and keep the others.
+  void DiscardInner() {
+    std::exchange(state_->failed, {});
+    std::exchange(state_->batch, {});
+  }
+  void DiscardAll() { std::exchange(*state_, {.writer = state_->writer}); }
 
   // Only commit() retries. A program that goes on otherwise may add the same operations again, or
   // skip an invalid one.
@@ -117,6 +146,8 @@ class Batch {
 
   std::shared_ptr<State> state_;
   HeldDatabase keyspace_;
+  BlockNesting nesting_;
+  bool follows_writes_ = false;  // This object's block began after other writes.
 };
 
 class HeldTransaction final : public Reader {
@@ -126,7 +157,11 @@ class HeldTransaction final : public Reader {
         state_(dependents()->Add(State(std::move(transaction)), "transaction")),
         keyspace_(database.held()) {}
   HeldTransaction(const HeldTransaction& other, const Database& keyspace)
-      : Reader(other), state_(other.state_), keyspace_(keyspace.held()) {}
+      : Reader(other),
+        state_(other.state_),
+        keyspace_(keyspace.held()),
+        nesting_(other.nesting_.ForView()),
+        has_inner_failure_(other.has_inner_failure_) {}
 
   // Calls `work` on the transaction, targeting this object's keyspace.
   template <typename Work>
@@ -173,10 +208,22 @@ class HeldTransaction final : public Reader {
       return Result(*std::exchange(transaction, std::nullopt));
     });
   }
-  void EndBlock() {
-    if (!has_ended()) {
+  void Enter() { nesting_.Enter(); }
+  void Exit(bool has_raised) {
+    const bool is_inner = nesting_.Exit();
+    if (has_raised) {
+      *has_inner_failure_ = *has_inner_failure_ || (is_inner && !has_ended());
+      Discard();
+    } else if (!is_inner && NeedsCommit()) {
       Commit();
     }
+  }
+  // For the end of the outer block or the body, which the program may take for a commit.
+  bool NeedsCommit() {
+    if (std::exchange(*has_inner_failure_, false)) {
+      Warn(kDiscardedByInnerBlock);
+    }
+    return !has_ended();
   }
   void Discard() { state_->End(); }
   bool has_ended() const { return state_->has_ended(); }
@@ -186,6 +233,8 @@ class HeldTransaction final : public Reader {
 
   std::shared_ptr<Held<State>> state_;
   HeldDatabase keyspace_;
+  BlockNesting nesting_;
+  std::shared_ptr<bool> has_inner_failure_ = std::make_shared<bool>(false);
 };
 
 // Lends `transaction` to `body`. The Python object ends on return, even if the application keeps a
@@ -203,8 +252,9 @@ bool RunBody(const Database& database, const py::function& body, Transaction& tr
       py::cast(std::make_unique<HeldTransaction>(database, std::move(transaction)));
   auto& lent = object.cast<HeldTransaction&>();
   const DiscardGuard ended{lent};
+  lent.Enter();  // The body is the outer block.
   result = Call(body, object);
-  if (lent.has_ended()) {
+  if (!lent.NeedsCommit()) {
     return false;
   }
   transaction = lent.TakeForCommit();
@@ -247,8 +297,11 @@ class HeldBulkLoad {
     state->Do([](BulkLoad& load) { return load.Finish(); });
   }
   void Discard() { load_->End(); }
-  void EndBlock() {
-    if (!load_->has_ended()) {
+  static void Enter() {}  // A load has no views.
+  void Exit(bool has_raised) {
+    if (has_raised) {
+      Discard();
+    } else if (!load_->has_ended()) {
       Commit();
     }
   }
@@ -325,13 +378,13 @@ template <typename Changes, typename... Bases>
 auto DefineContextManager(py::module_& module, const char* name) {
   return py::class_<Changes, Bases...>(module, name, py::module_local())
       .def("discard", &Changes::Discard)
-      .def("__enter__", [](py::object self) { return self; })
+      .def("__enter__",
+           [](py::object self) {
+             self.cast<Changes&>().Enter();
+             return self;
+           })
       .def("__exit__", [](Changes& self, py::handle exception_type, py::handle, py::handle) {
-        if (!exception_type.is_none()) {
-          self.Discard();
-        } else {
-          self.EndBlock();
-        }
+        self.Exit(!exception_type.is_none());
       });
 }
 

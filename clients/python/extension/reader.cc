@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "block_nesting.h"
 #include "database.h"
 #include "failure.h"
 #include "gil.h"
@@ -125,7 +126,10 @@ class HeldSnapshot final : public Reader {
         snapshot_(dependents()->Add((*database.held()->Use())->TakeSnapshot(), "snapshot")),
         database_(database.held()) {}
   HeldSnapshot(const HeldSnapshot& other, const Database& keyspace)
-      : Reader(other), snapshot_(other.snapshot_), database_(keyspace.held()) {}
+      : Reader(other),
+        snapshot_(other.snapshot_),
+        database_(keyspace.held()),
+        nesting_(other.nesting_.ForView()) {}
 
   py::object Get(std::string_view key) const override {
     const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
@@ -142,10 +146,17 @@ class HeldSnapshot final : public Reader {
     return (*database_->Use())->NewIterator(with_snapshot);
   }
   void Close() { snapshot_->Release(); }
+  void Enter() { nesting_.Enter(); }
+  void Exit() {
+    if (!nesting_.Exit()) {
+      Close();
+    }
+  }
 
  private:
   std::shared_ptr<Held<Snapshot>> snapshot_;
   HeldDatabase database_;
+  BlockNesting nesting_;
 };
 
 using Bound = std::optional<Text>;
@@ -279,8 +290,12 @@ void DefineSnapshot(py::module_& module, DatabaseClass& database) {
           },
           py::arg("keyspace"))
       .def("close", &HeldSnapshot::Close)
-      .def("__enter__", [](py::object self) { return self; })
-      .def("__exit__", [](HeldSnapshot& self, const py::args&) { self.Close(); });
+      .def("__enter__",
+           [](py::object self) {
+             self.cast<HeldSnapshot&>().Enter();
+             return self;
+           })
+      .def("__exit__", [](HeldSnapshot& self, const py::args&) { self.Exit(); });
   database.def("snapshot", [](const Database& self) { return HeldSnapshot(self); });
 }
 

@@ -85,3 +85,77 @@ def test_a_batch_that_goes_on_after_a_failure_starts_empty(database):
     with pytest.warns(RuntimeWarning, match="failed commit"), batch:
         fail(batch)
     assert database == {b"n": b"1"}
+
+
+@pytest.mark.parametrize("kind", ["batch", "transaction", "transact"])
+def test_only_the_outer_block_commits(kind, database):
+    accounts = database.keyspace("accounts")
+
+    def transfer(payee):
+        def body(whole):
+            for key in "alice", payee:
+                with whole.keyspace(accounts) as view:
+                    view.add(key, 1)
+                assert not accounts
+
+        if kind == "transact":
+            database.transact(body)
+        else:
+            with getattr(database, kind)() as whole:
+                body(whole)
+
+    with pytest.raises(TypeError):
+        transfer(None)
+    assert not accounts
+    transfer("bob")
+    assert accounts == {b"alice": b"1", b"bob": b"1"}
+
+
+@each_kind
+def test_the_block_of_a_view_commits_if_it_is_the_outermost(kind, database):
+    users = database.keyspace("users")
+    with getattr(database, kind)().keyspace(users) as outer:
+        with outer.keyspace(database) as inner:
+            outer["a"] = inner["b"] = "1"
+        assert not database
+    assert (list(users), list(database)) == ([b"a"], [b"b"])
+
+
+def test_each_block_of_the_batch_itself_commits(database):
+    with database.batch() as batch:
+        with batch:
+            batch["a"] = "1"
+        assert "a" in database
+
+
+def test_a_batch_skips_inner_blocks_that_fail_or_discard(database):
+    users = database.keyspace("users")
+    with database.batch() as batch:
+        for key in "ab":
+            with batch.keyspace(users) as view:
+                view[key] = "1"
+            with pytest.raises(TypeError), view:
+                view["failed"] = view[None] = "1"
+            with view:
+                view["discarded"] = "1"
+                view.discard()
+        assert len(batch) == 2
+    assert list(users) == [b"a", b"b"] and not database
+
+
+@each_kind
+def test_a_swallowed_exception_of_an_inner_block_writes_no_half_and_warns(kind, database):
+    with pytest.warns(RuntimeWarning, match="discarded"), getattr(database, kind)() as whole:
+        whole["a"] = "1"
+        with pytest.raises(TypeError), whole.keyspace(database) as view:
+            view["b"] = view[None] = "1"
+    assert not database
+
+
+def test_only_the_outer_block_closes_a_snapshot(database):
+    with database.snapshot().keyspace(database) as outer:
+        with outer.keyspace(database.keyspace("users")) as inner:
+            assert not inner
+        assert not outer
+    with pytest.raises(firn.Closed):
+        inner.get("a")
