@@ -13,6 +13,7 @@
 
 #include "firn/statistics.h"
 #include "gil.h"
+#include "lifetime.h"
 #include "open_store.h"
 #include "options.h"
 #include "values.h"
@@ -410,6 +411,9 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
   if (!is_archived && (address.has_key() || HasOptionFor(arguments, OptionScope::kArchive))) {
     throw py::type_error("local_bytes_max and the archive_ options need the option archive");
   }
+  if (!options.options().in_memory) {
+    Lifetime::CloseAbandoned(path);
+  }
   firn::Database opened = Interruptible([=]() -> Result<firn::Database> {
     Result<firn::Database> database =
         is_archived ? OpenArchived(path, options, address) : options.Open(path);
@@ -423,12 +427,17 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
     }
     return database;
   });
-  return Adopt(OpenDatabase(std::move(opened)), path);
+  std::unique_ptr<Database> handle = Adopt(OpenDatabase(std::move(opened)), path);
+  if (!options.options().in_memory && !options.options().read_only) {
+    handle->dependents()->lifetime()->RegisterWriter(path, handle->held());
+  }
+  return handle;
 }
 
 std::unique_ptr<Database> Database::Adopt(OpenDatabase database, std::string name) {
-  return std::unique_ptr<Database>(
-      new Database(std::make_shared<Dependents>(), std::move(database), std::move(name), true));
+  const auto lifetime = std::make_shared<Lifetime>(database.shared());
+  return std::unique_ptr<Database>(new Database(std::make_shared<Dependents>(lifetime),
+                                                std::move(database), std::move(name), true));
 }
 
 std::unique_ptr<Database> Database::Keyspace(const std::string& name,
@@ -483,6 +492,7 @@ DatabaseClass DefineDatabase(py::module_& module) {
       "destroy",
       [](const py::object& directory) {
         const std::string path = PathOf(directory);
+        Lifetime::CloseAbandoned(path);
         Interruptible([path] { return firn::Database::Destroy(path); });
       },
       py::arg("directory"));

@@ -21,6 +21,7 @@
 #include "firn/reader.h"
 #include "gil.h"
 #include "greenlet_tracker.h"
+#include "lifetime.h"
 #include "values.h"
 
 namespace firn::python {
@@ -37,29 +38,39 @@ class Dependent {
 template <typename T>
 class Held final : public Dependent {
  public:
-  Held(std::shared_ptr<T> value, const char* name) : value_(std::move(value)), name_(name) {}
+  Held(std::shared_ptr<Lifetime> lifetime, T value, const char* name)
+      : owned_(std::make_shared<Owned>(Owned{std::move(lifetime), std::move(value)})),
+        name_(name) {}
 
-  // The returned pointer keeps the value alive across a concurrent Release.
+  // The returned pointer keeps the value and its database alive across a concurrent Release.
   std::shared_ptr<T> Use() const {
-    if (value_ == nullptr) {
+    if (released()) {
       throw Failure({ErrorCode::kClosed, std::string("the ") + name_ +
                                              (has_ended_ ? " has ended: use it before its function "
                                                            "returns or its block exits"
                                                          : " was closed")});
     }
-    return value_;
+    if (owned_->lifetime != nullptr) {
+      owned_->lifetime->NoteUse();
+    }
+    return {owned_, &owned_->value};
   }
-  bool released() const { return value_ == nullptr; }
+  bool released() const { return owned_ == nullptr; }
   // Releases the value because its user has finished, rather than because it was closed early.
   void End() {
     has_ended_ = true;
     Release();
   }
   bool has_ended() const { return has_ended_; }
-  void Release() override { value_.reset(); }
+  void Release() override { owned_.reset(); }
 
  private:
-  std::shared_ptr<T> value_;
+  struct Owned {
+    std::shared_ptr<Lifetime> lifetime;  // Null if another thread has just closed the database.
+    T value;
+  };
+
+  std::shared_ptr<Owned> owned_;
   const char* const name_;
   bool has_ended_ = false;
 };
@@ -67,13 +78,16 @@ class Held final : public Dependent {
 // The objects to release when one database closes.
 class Dependents {
  public:
+  explicit Dependents(std::weak_ptr<Lifetime> lifetime) : lifetime_(std::move(lifetime)) {}
+
+  std::shared_ptr<Lifetime> lifetime() const { return lifetime_.lock(); }
   template <typename T>
   std::shared_ptr<Held<T>> Add(T value, const char* name) {
     if (members_.size() >= prune_at_) {
       std::erase_if(members_, [](const auto& member) { return member.expired(); });
       prune_at_ = std::max<std::size_t>(kPruneAtMin, 2 * members_.size());
     }
-    auto held = std::make_shared<Held<T>>(std::make_shared<T>(std::move(value)), name);
+    auto held = std::make_shared<Held<T>>(lifetime(), std::move(value), name);
     members_.push_back(held);
     return held;
   }
@@ -88,6 +102,7 @@ class Dependents {
  private:
   static constexpr std::size_t kPruneAtMin = 64;
 
+  std::weak_ptr<Lifetime> lifetime_;
   std::vector<std::weak_ptr<Dependent>> members_;
   std::size_t prune_at_ = kPruneAtMin;
 };

@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests how long databases stay open, and what their objects keep."""
+import pytest
+
+import firn
+
+
+def write_in_block(changes):
+    with changes:
+        changes["b"] = "2"
+    return True
+
+
+# How to derive an object, and a use of it that returns a true value.
+DERIVED = {
+    "keyspace": (lambda handle: handle.keyspace("users"), lambda users: users["a"]),
+    "batch": (lambda handle: handle.batch(), write_in_block),
+    "transaction": (lambda handle: handle.transaction(), write_in_block),
+    "bulk load": (lambda handle: handle.bulk_load(), write_in_block),
+    "snapshot": (lambda handle: handle.snapshot().keyspace(handle.keyspace("users")), dict),
+    "changes": (lambda handle: handle.changes_since(), list),
+    "scan": (lambda handle: handle.scan(), next),
+    "view": (lambda handle: handle.keys(), list),
+}
+
+
+@pytest.fixture(name="path")
+def create_database(tmp_path):
+    with firn.open(tmp_path / "db", change_retention=3600) as database:
+        database["a"] = database.keyspace("users")["a"] = "1"
+    return tmp_path / "db"
+
+
+def is_closed(path):
+    return " closed: " in (path / "EVENTS.log").read_text().splitlines()[-1]
+
+
+@pytest.mark.parametrize("in_keyspace", [False, True])
+@pytest.mark.parametrize("name", DERIVED)
+def test_the_last_derived_object_closes_the_database(name, in_keyspace, path):
+    derive, use = DERIVED[name]
+    handle = firn.open(path, change_retention=3600)
+    derived = derive(handle.keyspace("users") if in_keyspace else handle)
+    del handle
+    assert not is_closed(path) and use(derived)
+    del derived
+    assert is_closed(path)
+
+
+def test_a_keyspace_keeps_a_temporary_writer_or_reader_open(path):
+    follower = firn.open_reader(path).keyspace("users")
+    with firn.open(path).keyspace("users") as users:
+        users["b"] = "2"
+        with pytest.raises(firn.Busy):
+            firn.open(path)
+        follower.catch_up()
+        assert follower == users
+    assert is_closed(path)
+
+
+@pytest.mark.parametrize("take_lock", ["open", "destroy"])
+def test_a_leftover_keyspace_does_not_keep_the_directory_locked(take_lock, path):
+    database = firn.open(path)
+    users = database.keyspace("users")
+    users["b"] = "2"
+    del database
+    getattr(firn, take_lock)(f"{path}/")
+    with pytest.raises(firn.Closed):
+        users.get("b")
