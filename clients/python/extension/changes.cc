@@ -339,9 +339,13 @@ py::object ObjectOf(const CopiedChange& change) {
   if (change.expires) {
     expires = std::chrono::duration<double>(change.expires->time_since_epoch()).count();
   }
+  // The stream has moved on, so an error for a name that is not UTF-8 would lose the change.
+  const py::object keyspace =
+      CallPython(PyUnicode_DecodeUTF8, change.keyspace.data(),
+                 static_cast<Py_ssize_t>(change.keyspace.size()), "surrogateescape");
   return Call(py::module_::import("firn.change").attr("Change"), change.sequence,
               kKinds.at(static_cast<std::size_t>(change.kind)), BytesOf(change.key),
-              BytesOf(change.value), BytesOrNone(change.upper), expires, py::str(change.keyspace),
+              BytesOf(change.value), BytesOrNone(change.upper), expires, keyspace,
               change.ends_batch);
 }
 

@@ -69,18 +69,19 @@ class Scan {
   void Fetch() {
     entries_.clear();
     next_ = begin_ = 0;
+    Value(status_);  // A retry must not take a failed scan for a complete one.
     if (iterator_ == nullptr) {
       return;
     }
     const std::shared_ptr<Iterator> iterator = iterator_->Use();
     is_fetching_ = true;
-    const Result<void> fetched = WithoutGil([&] { return FetchFrom(*iterator); });
+    status_ = WithoutGil([&] { return FetchFrom(*iterator); });
     is_fetching_ = false;
-    if (!fetched || entries_.empty()) {
+    if (!status_ || entries_.empty()) {
       iterator_ = nullptr;  // It pins obsolete tables.
       entries_.clear();
     }
-    Value(fetched);
+    Value(status_);
   }
 
   Result<void> FetchFrom(Iterator& iterator) {
@@ -107,6 +108,7 @@ class Scan {
   std::shared_ptr<Held<Iterator>> iterator_;
   const bool reverse_;
   const Yields yields_;
+  Result<void> status_;
   bool started_ = false;
   bool is_fetching_ = false;
   std::size_t fetch_size_;  // Entries per fetch. Starts small for short scans, then grows.

@@ -23,7 +23,7 @@ _Yielded = typing.TypeVar("_Yielded")
 _Result = typing.TypeVar("_Result")
 
 class Scan(Iterator[_Yielded]):
-    """Iterates over the data as of its creation."""
+    """Iterates over the data as of its creation. After an error, each step raises it again."""
     def __iter__(self) -> Scan[_Yielded]: ...
     def __next__(self) -> _Yielded: ...
 

@@ -20,6 +20,11 @@ def _bytes_of(text: object) -> bytes | None:
     return bytes(text) if isinstance(text, (bytes, bytearray, memoryview)) else None
 
 
+def _frozen(bound: Text | None) -> Text | None:
+    """Copies a buffer, which the caller may reuse before the view is read."""
+    return bound if bound is None or isinstance(bound, (str, bytes)) else bytes(memoryview(bound))
+
+
 class _View(typing.Generic[_Item]):
     """A range of keys, whose entries a subclass reads."""
     _method = "scan"
@@ -27,8 +32,8 @@ class _View(typing.Generic[_Item]):
     def __init__(self, reader: "Reader", lower: Text | None = None, upper: Text | None = None,
                  prefix: Text | None = None, reverse: bool = False) -> None:
         self._mapping = reader
-        self._range = (lower, upper)
-        self._prefix = prefix
+        self._range = (_frozen(lower), _frozen(upper))
+        self._prefix = _frozen(prefix)
         self._reverse = reverse
         self._iterator: "Scan[_Item] | None" = None
 

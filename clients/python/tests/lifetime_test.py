@@ -67,3 +67,24 @@ def test_a_leftover_keyspace_does_not_keep_the_directory_locked(take_lock, path)
     getattr(firn, take_lock)(f"{path}/")
     with pytest.raises(firn.Closed):
         users.get("b")
+
+
+def test_views_and_scans_copy_their_bounds(path):
+    database, lower, upper = firn.open(path), bytearray(b"a"), bytearray(b"b")
+    ranges = [database.keys(lower), database.items(upper=memoryview(upper)),
+              database.values(prefix=lower), database.scan(lower, upper)]
+    lower[0], upper[0] = b"za"
+    assert [len(list(each)) for each in ranges] == [1] * 4
+
+
+def test_a_failed_scan_keeps_its_error(path):
+    scan = firn.open(path).scan("a", prefix="b")
+    for _ in range(2):
+        with pytest.raises(firn.InvalidArgument):
+            next(scan)
+
+
+def test_a_change_keeps_a_keyspace_name_that_is_not_text(path):
+    with firn.open(path, change_retention=3600) as database:
+        database.keyspace(b"\xff")["k"] = "v"
+        assert list(database.changes_since())[-1].keyspace == "\udcff"
