@@ -40,7 +40,8 @@ class BulkLoad {
   BulkLoad& operator=(BulkLoad&&) noexcept;
   ~BulkLoad();
 
-  // Keys must be in ascending order; otherwise returns kInvalidArgument.
+  // Keys must be in ascending order; otherwise returns kInvalidArgument. A failed Put may be
+  // retried. If the failure has lost earlier keys, every later Put and Finish fails too.
   Result<void> Put(std::string_view key, std::string_view value);
   // Puts a value that becomes invisible at `expires`, regardless of the keyspace's default.
   Result<void> Put(std::string_view key, std::string_view value,

@@ -221,8 +221,8 @@ class Database {
   //
   // After four conflicts, the writes of other threads wait while `body` runs, so that it commits.
   // In case `body` waits for one of them, they go on after a second, or twice its longest run if
-  // that is more. Returns kConflict if that happens three times, or after 32 attempts: `body` then
-  // reads data that keeps expiring, or that it changes outside the transaction.
+  // that is more. If that happens three times, it retries without holding them back. It returns
+  // kConflict only after 32 attempts in which `body` itself kept writing outside the transaction.
   Result<void> Transact(const std::function<Result<void>(Transaction&)>& body,
                         const WriteOptions& options = {}) const;
 

@@ -64,7 +64,7 @@ class WriteBatch {
 
   // Directs subsequent operations to `keyspace`, which may be the database itself:
   // batch.For(users).Put(…). Operations before the first call go to the handle that writes the
-  // batch.
+  // batch. Another database, or a later open of this one, refuses the batch.
   WriteBatch& For(const Database& keyspace);
 
   // Appends all operations of `other` to this batch.
