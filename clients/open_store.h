@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "env/url.h"
 #include "firn/encryption.h"
 #include "firn/object_store.h"
 #include "firn/open_options.h"
@@ -42,7 +43,7 @@ inline Result<std::shared_ptr<ObjectStore>> OpenStore(const StoreAddress& addres
                  "this package was built without encryption: install libssl-dev, "
                  "libcurl4-openssl-dev, libexpat1-dev and nlohmann-json3-dev and build it again"};
   }
-  if (url.find("://") != std::string::npos) {
+  if (SplitAtScheme(url)) {
     return Error{ErrorCode::kUnsupported,
                  "this package was built without URLs for archives: name a directory, or install "
                  "libcurl4-openssl-dev, libexpat1-dev and nlohmann-json3-dev and build it again"};

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "db/database_handle.h"
+#include "db/directory/location.h"
 #include "db/engine.h"
 #include "db/engine_core.h"
 #include "db/open.h"
@@ -19,6 +20,7 @@
 #include "db/shared_resources.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
+#include "env/url.h"
 #include "env/volatile_file_system.h"
 #include "firn/open_options.h"
 #include "firn/resources.h"
@@ -42,6 +44,9 @@ std::uint64_t Snapshot::sequence() const { return handle().sequence().value; }
 
 Result<Database> OpenOptions::Open(const std::string& directory) const {
   FIRN_TRY(values_->status);
+  if (!options().in_memory) {
+    FIRN_TRY(CheckDatabaseLocation(directory, options().create_if_missing && !options().read_only));
+  }
   if (values_->open_archived != nullptr) {
     return values_->open_archived(directory, *values_);
   }
@@ -171,6 +176,7 @@ Result<void> Database::Write(const WriteBatch& batch, const WriteOptions& option
 }
 
 Result<BackupInfo> Database::Backup(const std::string& folder) {
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), folder));
   return handle().engine().Backup(folder);
 }
 
@@ -249,6 +255,7 @@ Result<CompactionResult> Database::CompactLevel(int level) {
 }
 
 Result<void> Database::Checkpoint(const std::string& directory) {
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), directory));
   FIRN_TRY(handle().engine().Checkpoint(directory));
   return {};
 }

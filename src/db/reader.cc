@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "db/database_handle.h"
+#include "db/directory/location.h"
 #include "db/follow/directory_source.h"
 #include "db/follow/follower.h"
 #include "db/open.h"
@@ -75,6 +76,7 @@ Result<Reader> OpenOptions::OpenReader(const std::string& directory) const {
       values_->merge_operators};
   const Options& options = values_->options;
   FIRN_TRY(CheckReaderOptions(options, reader_options));
+  FIRN_TRY(CheckDatabaseLocation(directory, /*may_create=*/false));
   const std::string path = PosixFileSystem()->CanonicalPath(directory);
   FIRN_TRY_ASSIGN(
       std::shared_ptr<Engine> engine,

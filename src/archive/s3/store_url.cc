@@ -5,12 +5,14 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
 #include "base/list_items.h"
 #include "base/text/ascii.h"
 #include "base/text/percent.h"
+#include "env/url.h"
 
 namespace firn::s3 {
 namespace {
@@ -113,19 +115,17 @@ std::string BucketUrl::Describe() const {
 }
 
 Result<StoreUrl> ParseStoreUrl(std::string_view url) {
+  const std::optional<UrlParts> parts = SplitAtScheme(url);
+  if (parts && parts->scheme == "s3") {
+    return ParseBucketUrl(parts->rest);
+  }
+  if (parts && parts->scheme == "file") {
+    return ParseFileUrl(parts->rest);
+  }
   // A misspelled URL must not become a local directory that is mistaken for a bucket.
-  const std::string_view trimmed = text::Trim(url);
-  const std::string scheme = text::LowerCase(trimmed.substr(0, trimmed.find(':')));
-  const std::string_view rest = trimmed.substr(scheme.size());
-  if (rest.starts_with("://") && scheme == "s3") {
-    return ParseBucketUrl(rest.substr(3));
-  }
-  if (rest.starts_with("://") && scheme == "file") {
-    return ParseFileUrl(rest.substr(3));
-  }
-  const bool has_scheme = rest.starts_with("://") && scheme.find('/') == scheme.npos;
-  const bool lacks_slashes = !rest.empty() && (scheme == "s3" || scheme == "file");
-  if (trimmed.empty() || has_scheme || lacks_slashes || scheme.starts_with("s3//")) {
+  const std::string path = text::LowerCase(text::Trim(url));
+  if (parts || path.empty() || path.starts_with("s3:") || path.starts_with("file:") ||
+      path.starts_with("s3//")) {
     return BadUrl("expected s3://BUCKET/PREFIX, file:///DIRECTORY or a path");
   }
   return StoreUrl(std::string(url));

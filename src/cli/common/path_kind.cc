@@ -12,9 +12,11 @@
 #include "cli/common/paths.h"
 #include "db/directory/directory.h"
 #include "db/directory/directory_format.h"
+#include "db/directory/location.h"
 #include "db/version/manifest.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
+#include "env/url.h"
 #include "replica/backup/backup_format.h"
 #include "replica/log/vote_file.h"
 #include "replica/node/node_directory.h"
@@ -63,7 +65,7 @@ class Listing {
     if (std::ranges::all_of(names_, [this](const auto& name) { return IsDemoNode(name); })) {
       return PathKind::kDemo;
     }
-    return HasDatabaseNamed("") ? PathKind::kBackupFolder : PathKind::kOtherDirectory;
+    return HasBackup() ? PathKind::kBackupFolder : PathKind::kOtherDirectory;
   }
 
   // Returns the first entry that is not left over from an unfinished node, or "".
@@ -78,17 +80,12 @@ class Listing {
   bool Has(std::string_view name) const { return std::ranges::count(names_, name) > 0; }
   bool IsDatabase() const { return FormatOf(files_, path_, names_) == DirectoryFormat::kFirn; }
 
-  bool HasDatabaseNamed(std::string_view prefix) const {
-    return std::ranges::any_of(names_, [&](const std::string& name) {
-      return IsNumbered(name, prefix) && Below(name).IsDatabase();
-    });
-  }
+  bool IsNode() const { return IsNodeDirectory(files_, path_, names_); }
 
-  // RocksDB has a file named IDENTITY too.
-  bool IsNode() const {
-    const bool has_log = Has("raft") && Below("raft").IsDatabase();
-    return FileStartsWith(files_, JoinPath(path_, kIdentityFileName), "FIRNNODE") ||
-           int{Has(kIdentityFileName)} + int{HasDatabaseNamed("store-")} + int{has_log} >= 2;
+  bool HasBackup() const {
+    return std::ranges::any_of(names_, [this](const std::string& name) {
+      return IsNumbered(name, "") && Below(name).IsDatabase();
+    });
   }
 
   // A crash may leave the file without content.
@@ -196,6 +193,7 @@ bool IsEtcdSnapshot(std::string_view head) {
 }
 
 Result<PathKind> RecognizePath(const std::string& path) {
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), path));
   std::error_code error;
   switch (std::filesystem::status(path, error).type()) {
     case std::filesystem::file_type::not_found: return PathKind::kMissing;

@@ -33,7 +33,8 @@ enum class PathKind : std::uint8_t {
 // Whether a file that begins with these bytes is one.
 bool IsEtcdSnapshot(std::string_view head);
 
-// Fails if the path cannot be read.
+// Fails if the path cannot be read, or is a URL. db/directory/location.h has the part of this
+// knowledge that the library shares.
 Result<PathKind> RecognizePath(const std::string& path);
 
 // For what a command reads. Unless the path is of the `wanted` kind, returns kNotFound, with what

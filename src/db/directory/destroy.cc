@@ -10,6 +10,7 @@
 #include "db/directory/directory_format.h"
 #include "db/directory/directory_lock.h"
 #include "db/directory/leveldb_guard.h"
+#include "db/directory/location.h"
 #include "db/version/manifest.h"
 #include "db/version/superblock.h"
 #include "env/posix_file_system.h"
@@ -20,6 +21,7 @@ namespace firn {
 
 // Deletes only the database's own files. SUPER goes last, so that a failed call can be retried.
 Result<void> Database::Destroy(const std::string& directory) {
+  FIRN_TRY(CheckDatabaseLocation(directory, /*may_create=*/false));
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
   const std::string path = files->CanonicalPath(directory);
   FIRN_TRY_ASSIGN(const std::vector<std::string> found, files->List(path));
