@@ -22,6 +22,7 @@
 #include "db/tree/lanes.h"
 #include "db/version/level_sizing.h"
 #include "db/version/manifest.h"
+#include "db/version/sync_mark.h"
 #include "db/write/change_log.h"
 #include "db/write/insert_operation.h"
 #include "memtable/memtable.h"
@@ -106,6 +107,7 @@ class Opener {
       last_sequence_ = SkipLostSequences(*active_, last_sequence_, setup_.UnixNow());
     }
     if (!setup_.options.read_only) {
+      FIRN_TRY(PrepareSyncMark(last_before_skip));
       FIRN_TRY(StartManifest());
       FIRN_TRY(DeleteOldManifests());
     }
@@ -117,7 +119,11 @@ class Opener {
                         .stored_change_retention = stored_retention,
                         .has_skipped_sequences = skips,
                         .last_before_skip = last_before_skip,
-                        .was_log_closed = was_log_closed};
+                        .was_log_closed = was_log_closed,
+                        .unmarked_write = last_replayed_.sequence > mark_.sequence
+                                              ? std::optional(last_replayed_)
+                                              : std::nullopt,
+                        .lost_writes = lost_writes_};
     auto engine = ShareEngine(std::make_unique<PrimaryEngine>(TakeState()));
     FIRN_TRY(engine->Start(std::move(recovered)));
     return std::shared_ptr<Engine>(std::move(engine));
@@ -238,7 +244,11 @@ class Opener {
     Result<ReplayReport> replay =
         ReplayLog(files(), setup_.directory,
                   {.min_live = versions_->min_wal(), .segments = listing_.segments},
-                  [this](const LogRecord& record) { return Replay(record.first, record.payload); });
+                  [this](const LogRecord& record) {
+                    Result<void> replayed = Replay(record.first, record.payload);
+                    last_replayed_ = {record.place.segment, last_sequence_};
+                    return replayed;
+                  });
     if (replay) {
       replay_ = *std::move(replay);
     } else if (setup_.options.read_only && (replay.error().code == ErrorCode::kCorruption ||
@@ -249,7 +259,7 @@ class Opener {
     }
     DrainReplayed();
     FIRN_TRY(versions_->RequireDurable(replay_.durable_manifest));
-    FIRN_TRY(CheckCleanEnd());
+    FIRN_TRY(CheckEndOfLog());
     first_new_segment_ = std::max(replay_.largest_segment, versions_->min_wal()).Next();
     const bool has_unflushed = !active_->empty() || !frozen_.empty();
     if (has_unflushed && !setup_.options.wal && !setup_.options.read_only) {
@@ -306,25 +316,54 @@ class Opener {
     return {};
   }
 
-  // Checks the log against the end recorded by Close. Nothing else detects a copy that lacks its
-  // newest segment.
-  Result<void> CheckCleanEnd() {
+  // The log itself cannot show that its newest segments are missing, but SUPER can.
+  Result<void> CheckEndOfLog() {
+    mark_ = is_new_ ? SyncMark{} : ReadSyncMark(files(), setup_.directory);
     const std::optional<CleanEnd>& end = versions_->clean_end();
-    if (!end || end->last_sequence <= last_sequence_ || unrecovered_writes_ != nullptr) {
+    const Result<void> complete =
+        end ? CheckCleanEnd(*end) : CheckSyncMark(files(), setup_.directory, mark_, last_sequence_);
+    if (complete || unrecovered_writes_ != nullptr) {
       return {};
     }
-    const bool exists = std::ranges::binary_search(replay_.segments, end->segment);
-    Error error = {ErrorCode::kCorruption,
-                   "log " + WalFileName(end->segment) + (exists ? ": truncated" : ": missing") +
-                       " after a clean shutdown: the last " +
-                       std::to_string(end->last_sequence.value - last_sequence_.value) +
-                       " writes are lost"};
+    Error error = complete.error();
+    if (!end && listing_.has_archive) {
+      if (setup_.environment.observer != nullptr) {  // The directory is behind, and catches up.
+        lost_writes_ = std::move(error);
+        return {};
+      }
+      error.context += "; opening the database with its archive brings back what that has";
+    }
     if (!setup_.options.read_only) {
       return error;
     }
     unrecovered_writes_ =
         std::make_shared<UnrecoveredWrites>(UnrecoveredWrites{.error = std::move(error)});
     return {};
+  }
+
+  Result<void> CheckCleanEnd(const CleanEnd& end) const {
+    if (end.last_sequence <= last_sequence_) {
+      return {};
+    }
+    const bool exists = std::ranges::binary_search(replay_.segments, end.segment);
+    return Error{ErrorCode::kCorruption,
+                 "log " + WalFileName(end.segment) + (exists ? ": truncated" : ": missing") +
+                     " after a clean shutdown: the last " +
+                     std::to_string(end.last_sequence.value - last_sequence_.value) +
+                     " writes are lost"};
+  }
+
+  // A mark beyond `recovered` belongs to a loss that this open or an earlier release has accepted.
+  // Without a WAL no mark needs room, but a damaged one must go.
+  Result<void> PrepareSyncMark(SequenceNumber recovered) {
+    const bool is_ready = mark_.sequence != SequenceNumber{}
+                              ? mark_.sequence <= recovered
+                              : !setup_.options.wal && VerifySyncMark(files(), setup_.directory);
+    if (is_ready) {
+      return {};
+    }
+    mark_ = {};
+    return ResetSyncMark(files(), setup_.directory);
   }
 
   static constexpr std::size_t kReplayedBytes = std::size_t{64} << 10;
@@ -490,6 +529,9 @@ class Opener {
   bool is_new_ = false;
   std::vector<TableName> orphans_;  // Tables on disk that are not live.
   ReplayReport replay_;
+  SyncMark mark_;
+  SyncMark last_replayed_;
+  std::optional<Error> lost_writes_;
   WalNumber first_new_segment_;
   std::shared_ptr<Memtable> active_;
   std::optional<InsertionQueue> insertions_;  // Pending insertions into active_.

@@ -4,7 +4,8 @@
 //   1. Take LOCK, unless read-only.
 //   2. Read SUPER and its manifest, or create both if the directory has no database files.
 //   3. Check that every live table exists.
-//   4. Replay the log into memtables. Nothing has been written yet.
+//   4. Replay the log into memtables, and check its end against SUPER. Nothing has been written
+//   yet.
 //   5. Start a new manifest, because a crash may have torn the old one.
 //   6. Start a new log segment, which records where its predecessor ended.
 //   7. Delete unreferenced files.

@@ -68,11 +68,22 @@ PrimaryEngine::~PrimaryEngine() { static_cast<void>(Close()); }
 
 Result<void> PrimaryEngine::Start(Recovered recovered) {
   const bool read_only = state_.setup.options.read_only;
+  if (recovered.lost_writes) {
+    events_.Report({.kind = Event::Kind::kDamaged,
+                    .text = std::string(kWarningPrefix) + recovered.lost_writes->context +
+                            " unless the archive has them"});
+  }
   std::unique_ptr<Log> log;
   if (state_.setup.options.wal && !read_only) {
     recovered.log.durable_manifest = [this] { return state_.tree.durable_position(); };
     recovered.log.on_progress = [this] { housekeeper_.NoteLogProgress(); };
+    recovered.log.on_first_sync = [this](WalNumber segment, SequenceNumber first) {
+      WriteSyncMark(state_.setup.files(), state_.setup.directory, {segment, first});
+    };
     FIRN_TRY_ASSIGN(log, Log::Create(std::move(recovered.log)));
+    if (recovered.unmarked_write) {  // Creating the log has synced it.
+      WriteSyncMark(state_.setup.files(), state_.setup.directory, *recovered.unmarked_write);
+    }
   }
   state_.memory->NoteRangeTombstones(state_.tree.version()->range_tombstones());
   writes_.Start(std::move(log), recovered.last_sequence, recovered.active_ticket);

@@ -32,6 +32,7 @@
 #include "db/tree/counters.h"
 #include "db/tree/event_log.h"
 #include "db/tree/space_reserve.h"
+#include "db/version/sync_mark.h"
 #include "db/write/flusher.h"
 #include "db/write/write_path.h"
 #include "wal/log.h"
@@ -49,6 +50,8 @@ struct Recovered {
   bool has_skipped_sequences = false;  // See SkipLostSequences.
   SequenceNumber last_before_skip{};
   bool was_log_closed = false;
+  std::optional<SyncMark> unmarked_write{};  // The last replayed one, if the mark is older.
+  std::optional<Error> lost_writes{};        // Left for the archive to bring back.
 };
 
 class PrimaryEngine final : public Engine, private EngineForReplica {

@@ -299,6 +299,10 @@ Result<void> Log::AppendRecord(RecordKind kind, SequenceNumber first,
   recorded_synced_ = synced;
   const std::uint64_t end = end_position();
   if (kind != RecordKind::kMarker) {
+    if (place.segment != last_place_.segment && length > 0) [[unlikely]] {
+      MutexLock lock(mutex_);
+      first_record_ = {place.segment, first};
+    }
     last_place_ = place;
     last_record_end_ = end;
   }
@@ -347,7 +351,11 @@ Result<void> Log::Sync() {
   }
   group_.AwaitOthers([] { std::this_thread::yield(); });
   const Round round = BeginRound();
-  Result<void> result = EndRound(round, SyncAll(round.segments));
+  Result<void> synced = SyncAll(round.segments);
+  if (synced && round.first_record && setup_.on_first_sync) {
+    setup_.on_first_sync(round.first_record->segment, round.first_record->first);
+  }
+  Result<void> result = EndRound(round, std::move(synced));
   sync_ended_.NotifyAll();  // Outside the mutex, which the waiters need.
   return result;
 }
@@ -392,7 +400,8 @@ Log::Round Log::BeginRound() {
   group_.Begin();
   // Load the position first: a segment is listed before any position in it is published.
   covering_ = appended_.load(std::memory_order_acquire);
-  return {covering_, Segments(unsynced_.begin(), unsynced_.end())};
+  return {covering_, Segments(unsynced_.begin(), unsynced_.end()),
+          std::exchange(first_record_, std::nullopt)};
 }
 
 Result<void> Log::Release(WalNumber min_live) {

@@ -99,10 +99,15 @@ class Log {
     bool name_synced = false;  // Accessed only by the sync leader.
   };
   using Segments = std::vector<std::shared_ptr<Segment>>;
+  struct FirstRecord {
+    WalNumber segment;
+    SequenceNumber first;
+  };
   // The data that one device sync covers.
   struct Round {
     std::uint64_t covers = 0;  // Position.
     Segments segments;
+    std::optional<FirstRecord> first_record;
   };
 
   explicit Log(LogSetup setup) : setup_(std::move(setup)), pool_(setup_) {}
@@ -154,6 +159,7 @@ class Log {
   bool syncing_ FIRN_GUARDED_BY(mutex_) = false;
   std::uint64_t covering_ FIRN_GUARDED_BY(mutex_) = 0;  // Position that the latest round covers.
   std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
+  std::optional<FirstRecord> first_record_ FIRN_GUARDED_BY(mutex_);  // Until a round covers it.
   // Segments that may hold unsynced bytes, ascending. The last is the current segment.
   std::deque<std::shared_ptr<Segment>> unsynced_ FIRN_GUARDED_BY(mutex_);
 };

@@ -35,6 +35,9 @@ struct LogSetup {
   std::function<ManifestPosition()> durable_manifest;  // Called per new segment. Thread-safe.
   // Append calls this whenever Prepare has work to do. Must not block. May be empty.
   std::function<void()> on_progress = nullptr;
+  // Sync calls this, one call at a time, when it has made a segment's first record durable. Of
+  // several such segments it names the newest. May be empty.
+  std::function<void(WalNumber segment, SequenceNumber first)> on_first_sync = nullptr;
 };
 
 }  // namespace firn

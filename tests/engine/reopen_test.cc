@@ -175,6 +175,7 @@ TEST_F(Reopened, TrustsTheLogAfterAnEarlierRelease) {
   slot.clean_end.reset();
   ++slot.generation;
   std::string super = ReadWholeFile(engine_.memory(), PathOf("SUPER")).value();
+  super.resize(2 * kSlotBytes);  // It writes no sync mark either.
   const std::size_t index = slot.generation % 2;
   super.replace(index * kSlotBytes, kSlotBytes, Encode(slot, index));
   engine_.memory().SetContent(PathOf("SUPER"), super);

@@ -20,6 +20,7 @@
 #include "db/repair/known_tables.h"
 #include "db/repair/log_tables.h"
 #include "db/version/level_sizing.h"
+#include "db/version/sync_mark.h"
 #include "db/version/version_edit.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
@@ -683,6 +684,14 @@ class Repairer {
       gaps.back().writes = known_.clean_end->last_sequence.value - last;
     } else if (known_.clean_end && known_.is_certain && !gaps.empty() && !gaps.back().writes) {
       gaps.pop_back();  // Close recorded no later write, so nothing was lost.
+    } else if (!known_.clean_end && (gaps.empty() || gaps.back().writes)) {
+      if (const SyncMark mark = ReadSyncMark(*original_, request_.from);
+          mark.sequence > last_sequence_) {
+        gaps.push_back({.segment = mark.segment,
+                        .offset = 0,
+                        .reason = "missing or truncated",
+                        .writes = std::nullopt});
+      }
     }
     for (const LogGap& gap : gaps) {
       ReportLoss(Describe(gap) + "; the affected keys are unknown and may have older values",

@@ -3,11 +3,16 @@
 // Reports events (firn/event.h) to the user's callback and to EVENTS.log. Thread-safe.
 #pragma once
 
+#include <string_view>
+
 #include "base/mutex.h"
 #include "db/tree/engine_setup.h"
 #include "firn/event.h"
 
 namespace firn {
+
+// Begins the text of an event about a call that succeeds, but may not do what its caller expects.
+inline constexpr std::string_view kWarningPrefix = "warning: ";
 
 class EventLog {
  public:

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "db/version/edit_checks.h"
+#include "db/version/sync_mark.h"
 
 namespace firn {
 
@@ -187,6 +188,9 @@ Result<std::uint64_t> VersionSet::VerifyFiles(FileSystem& files) const {
   if (Result<void> super = Superblock::Verify(files, directory_, position);
       !super && writes && writes == SettledSuperWrites()) {
     return std::move(super).error();
+  }
+  if (writes) {
+    FIRN_TRY(VerifySyncMark(files, directory_));
   }
   // Appends leave the durable edits alone, and a manifest is deleted only after durable_ has moved.
   Result<ManifestContent> content = ReadManifest(files, directory_, position);
