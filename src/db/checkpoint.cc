@@ -126,6 +126,7 @@ Result<std::uint64_t> CopyVersion(const EngineState& state, const std::string& d
   FIRN_TRY(files->SyncDirectory(directory));
   const auto versions = VersionSet::Fresh(
       files, directory, std::make_shared<TableDirectory>(files, directory, state.memory->cache()));
+  versions->set_recorded_options(state.setup.environment.recorded_options);
   FIRN_TRY(versions->StartManifestFrom(edit));
   return unlinked_bytes;
 }

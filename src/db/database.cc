@@ -17,6 +17,7 @@
 #include "db/option_values.h"
 #include "db/read/count_keys.h"
 #include "db/read/snapshot_handle.h"
+#include "db/recorded_options.h"
 #include "db/shared_resources.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
@@ -71,7 +72,8 @@ Environment SystemEnvironment(OptionValues& values) {
                                            : MakeThreadScheduler(used.background_threads),
                           .seed = EntropySeed(),
                           .merge_operators = values.merge_operators,
-                          .extended = values.extended};
+                          .extended = values.extended,
+                          .recorded_options = EncodeRecordedOptions(used)};
   if (used.in_memory) {
     environment.copies = std::exchange(environment.files, std::make_shared<VolatileFileSystem>());
     used.wal = false;

@@ -180,6 +180,12 @@ class Opener {
       versions_->NoteExisting(manifest);
     }
     versions_->StartClock(setup_.scheduler().clock());
+    if (std::string& recorded = setup_.environment.recorded_options;
+        recorded.empty() || setup_.options.read_only) {
+      recorded = versions_->recorded_options();
+    } else {
+      versions_->set_recorded_options(recorded);
+    }
     versions_->set_roll_over_bytes(
         setup_.environment.manifest_bytes_max.value_or(VersionSet::kRollOverBytes));
     return {};

@@ -18,6 +18,7 @@ struct Followed {
   std::string directory;  // Where FollowSource::table_files has the tables. Errors name it.
   ExtendedOptions extended{};
   std::shared_ptr<TableTier> tier{};  // For the tables of an archive.
+  std::string recorded_options{};     // For copies of the reader's state.
 };
 
 // The reader takes `scheduler` for itself. Returns an engine for the constructor of Reader.

@@ -53,33 +53,43 @@ constexpr OptionRow kOptionTable[] = {
         .Range(1ULL << 10, 4ULL << 30)
         .Setting("memtable", "Memtable size that triggers a flush"),
     Option<&Options::block_bytes>("block_bytes")
+        .Recorded()
         .Range(1ULL << 10, 1ULL << 20)
         .Setting("block-size", "Uncompressed size of a data block"),
     Option<&Options::bloom_bits_per_key>("bloom_bits_per_key")
+        .Recorded()
         .Range(0, 32)
         .Setting("bloom-bits", "Bloom filter bits per key; 0 disables filters"),
     Option<&Options::table_bytes>("table_bytes")
+        .Recorded()
         .Range(4ULL << 10, 1ULL << 30)
         .Setting("table-size", "Target size of the tables that compactions write"),
     Option<&Options::level0_tables_max>("level0_tables_max")
+        .Recorded()
         .Range(1, 1000)
         .Setting("level0-tables", "Number of level 0 tables that triggers a compaction"),
     Option<&Options::level0_bytes_max>("level0_bytes_max")
+        .Recorded()
         .Setting("level0-size", "Size of level 0 that triggers a compaction; 0 follows --memtable"),
     Option<&Options::level1_bytes_max>("level1_bytes_max")
+        .Recorded()
         .Setting("level1-size", "Size above which level 1 is compacted; 0 follows the data"),
     Option<&Options::level_ratio>("level_ratio")
+        .Recorded()
         .Range(2, 100)
         .Setting("level-ratio", "Largest size ratio between adjacent deeper levels"),
     Option<&Options::durability>("durability"),
-    Option<&Options::wal>("wal"),
-    Option<&Options::wal_append>("wal_append"),
+    Option<&Options::wal>("wal").Recorded(),
+    Option<&Options::wal_append>("wal_append").Recorded(),
     Option<&Options::compression>("compression")
+        .Recorded()
         .Setting("compression", "Block compression: dense, none, lz4 or zstd", "CODEC"),
     Option<&Options::sync_interval>("sync_interval").Range(0, 3'600'000),
     Option<&Options::auto_compaction>("auto_compaction")
+        .Recorded()
         .Setting("auto-compaction", "Compact tables automatically"),
     Option<&Options::compact_when_idle>("compact_when_idle")
+        .Recorded()
         .Setting("compact-when-idle",
                  "Compact before a level is full if that frees space or speeds up reads"),
     Option<&Options::background_bytes_per_second>("background_bytes_per_second")

@@ -62,6 +62,13 @@ struct OptionRow {
     row.is_secret = true;
     return row;
   }
+  // A directory records the option, and commands adopt it (recorded_options.h). Only for a
+  // boolean, an unsigned number or an enumeration that decides how the files are written.
+  constexpr OptionRow Recorded() const {
+    OptionRow row = *this;
+    row.is_recorded = true;
+    return row;
+  }
 
   std::string_view name;
   OptionField (*field)(OptionValues& values) = nullptr;
@@ -72,6 +79,7 @@ struct OptionRow {
   std::string_view about{};
   std::string_view placeholder{};
   bool is_secret = false;
+  bool is_recorded = false;
 };
 
 std::span<const OptionRow> OptionTable();

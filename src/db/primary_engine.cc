@@ -241,7 +241,8 @@ Result<void> PrimaryEngine::Stop() {
 // loses nothing. Waits for running and scheduled flushes, which release their log segments.
 Result<void> PrimaryEngine::FlushBeforeClosing() {
   const bool wal = state_.setup.options.wal;
-  const bool is_worth_it = !wal || UnflushedBytes(*state_.view()) > kLeftInLogMax;
+  const bool is_worth_it = !wal || state_.setup.environment.empties_log ||
+                           UnflushedBytes(*state_.view()) > kLeftInLogMax;
   if (state_.background_error.stopped() || state_.setup.options.in_memory) {
     return {};
   }

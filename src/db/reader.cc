@@ -61,7 +61,8 @@ Result<std::shared_ptr<Engine>> OpenReader(Followed followed, std::shared_ptr<Sc
                                                .copies = files,
                                                .merge_operators = reader_options.merge_operators,
                                                .extended = followed.extended,
-                                               .tier = followed.tier},
+                                               .tier = followed.tier,
+                                               .recorded_options = followed.recorded_options},
                                               followed.directory, options);
   auto engine =
       ShareEngine(std::make_unique<ReaderEngine>(std::move(state), std::move(followed.source)));

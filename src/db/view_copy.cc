@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "db/compaction/version_filter.h"
 #include "db/engine_core.h"
+#include "db/recorded_options.h"
 #include "db/version/table_output.h"
 #include "env/volatile_file_system.h"
 #include "format/value_source.h"
@@ -74,6 +75,7 @@ Result<ViewCopy> CopyView(const Engine& engine, std::chrono::seconds change_rete
   const auto tables =
       std::make_shared<TableDirectory>(copy.memory, copy.directory, state.memory->cache());
   const auto versions = VersionSet::Fresh(copy.memory, copy.directory, tables);
+  versions->set_recorded_options(state.setup.environment.recorded_options);
   FIRN_TRY(versions->StartManifestFrom(flushed));
 
   std::vector<const Memtable*> memtables{view->active.get()};
@@ -81,12 +83,14 @@ Result<ViewCopy> CopyView(const Engine& engine, std::chrono::seconds change_rete
     memtables.push_back(frozen.memtable.get());
   }
   std::ranges::reverse(memtables);
+  const Options options =
+      ApplyRecordedOptions(versions->recorded_options(), {}).value_or(state.setup.options);
   for (const Memtable* memtable : memtables) {
     FIRN_TRY_ASSIGN(const VersionEdit edit, WriteMemtableCopy(*memtable, copy.sequence,
                                                               {.files = *copy.memory,
                                                                .tables = *tables,
                                                                .versions = *versions,
-                                                               .options = state.setup.options,
+                                                               .options = options,
                                                                .seed = EntropySeed(),
                                                                .now = state.setup.UnixNow()}));
     FIRN_TRY(versions->Log(edit));

@@ -16,6 +16,7 @@
 #include "db/database_handle.h"
 #include "db/engine.h"
 #include "db/engine_core.h"
+#include "db/recorded_options.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"
 #include "env/testing/stepped_scheduler.h"
@@ -94,6 +95,7 @@ class TestEngine {
          .merge_operators = merge_operators,
          .holds_reserve = true,
          .format_level = format_level_,
+         .recorded_options = EncodeRecordedOptions(options),
          .always_dense = always_dense_},
         kTestDirectory, options);
     if (!engine) {

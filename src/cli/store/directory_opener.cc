@@ -20,6 +20,8 @@
 #include "db/follow/directory_source.h"
 #include "db/open_reader.h"
 #include "db/option_values.h"
+#include "db/recorded_options.h"
+#include "db/tree/event_log.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "firn/s3.h"
@@ -128,13 +130,41 @@ Result<encryption::OptionalKey> DirectoryOpener::ReadKey() const {
   return key_;
 }
 
-// The open itself reports a database that cannot be read.
-Result<std::chrono::seconds> DirectoryOpener::ChangeRetentionFor(
-    const std::string& directory) const {
-  if (keep_changes_ != nullptr && command_.Has("--keep-changes")) {
-    return ParseLifetime("--keep-changes", *keep_changes_);
+const DirectoryOpener& DirectoryOpener::ForCompaction(
+    std::optional<Compression> compression) const {
+  DirectoryOpener& opener = command_.New(DirectoryOpener(*this));
+  opener.compacts_ = true;
+  opener.compression_ = compression;
+  return opener;
+}
+
+Result<void> DirectoryOpener::AdoptForWriting(const std::string& directory,
+                                              Environment& environment, Options& options) const {
+  const Result<AdoptedOptions> found = AdoptOptions(environment.files, directory, options);
+  const bool is_new = !found && found.error().code == ErrorCode::kNotFound;
+  // The open itself reports a database that cannot be read.
+  const AdoptedOptions adopted = found ? *found : AdoptedOptions{.options = options};
+  options = adopted.options;
+  environment.recorded_options = is_new ? EncodeRecordedOptions({}) : "";
+  environment.empties_log = adopted.empties_log;
+  if (compression_) {
+    options.compression = *compression_;
+  } else if (adopted.format_level < environment.format_level) {
+    environment.format_level = adopted.format_level;
+    if (compacts_) {
+      Warn(directory +
+           " does not record its program's compression, so the tables stay readable by "
+           "release 0.3.0; pass --compression dense to make them smaller");
+    }
   }
-  return ReadChangeRetention(directory).value_or(std::chrono::seconds(0));
+  if (keep_changes_ != nullptr && command_.Has("--keep-changes")) {
+    FIRN_TRY_ASSIGN(options.keep_changes_for, ParseLifetime("--keep-changes", *keep_changes_));
+  }
+  return {};
+}
+
+void DirectoryOpener::Warn(const std::string& text) const {
+  std::fprintf(stderr, "firn %s: %s\n", command_.name().c_str(), EscapeMessage(text).c_str());
 }
 
 // The directory may be a copy or a past moment, which must not take the archive over unasked.
@@ -146,7 +176,7 @@ void DirectoryOpener::WarnIfArchived(const std::string& directory) const {
                              (continues_archive_ ? "; if this directory is its writer, pass "
                                                    "--archive to upload them at once"
                                                  : "");
-    std::fprintf(stderr, "firn %s: %s\n", command_.name().c_str(), EscapeMessage(text).c_str());
+    Warn(text);
   }
 }
 
@@ -188,11 +218,11 @@ Result<DirectoryOpener::Archive> DirectoryOpener::FindArchive(const std::string&
   return archive;
 }
 
-Result<std::shared_ptr<Engine>> DirectoryOpener::OpenEngine(const Environment& environment,
+Result<std::shared_ptr<Engine>> DirectoryOpener::OpenEngine(Environment environment,
                                                             const std::string& directory,
                                                             Options options) const {
   if (!options.read_only) {
-    FIRN_TRY_ASSIGN(options.keep_changes_for, ChangeRetentionFor(directory));
+    FIRN_TRY(AdoptForWriting(directory, environment, options));
   }
   if (url_.empty() || !continues_archive_) {
     Result<std::shared_ptr<Engine>> engine = Engine::Open(environment, directory, options);
@@ -207,9 +237,8 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::OpenEngine(const Environment& e
   if (!options.read_only) {
     return OpenArchivedEngine(environment, directory, options, archive.setup);
   }
-  Environment with_tier = environment;
-  with_tier.tier = archive.tables;
-  return Engine::Open(std::move(with_tier), directory, options);
+  environment.tier = archive.tables;
+  return Engine::Open(std::move(environment), directory, options);
 }
 
 Result<Database> DirectoryOpener::Open(const std::string& directory, const Options& options) const {
@@ -225,7 +254,8 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::FollowOnce(const std::string& p
   const auto open = [&](std::shared_ptr<TableTier> tier, ColdTableFinder find_cold) {
     return OpenReader({.source = MakeDirectorySource(PosixFileSystem(), path, std::move(find_cold)),
                        .directory = path,
-                       .tier = std::move(tier)},
+                       .tier = std::move(tier),
+                       .recorded_options = ReadRecordedOptions(*PosixFileSystem(), path)},
                       MakeThreadScheduler(options.background_threads), options,
                       {.poll_interval = {}});
   };
@@ -273,11 +303,8 @@ Result<std::shared_ptr<ObjectStore>> DirectoryOpener::OpenArchive(
 }
 
 Result<std::chrono::seconds> ReadChangeRetention(const std::string& directory) {
-  const std::unique_ptr<FollowSource> source =
-      MakeDirectorySource(PosixFileSystem(), PosixFileSystem()->CanonicalPath(directory));
-  FIRN_TRY(source->Refresh());
-  FIRN_TRY_ASSIGN(const std::shared_ptr<const VersionEdit> tree, source->ReadTree());
-  return tree->change_retention.value_or(std::chrono::seconds(0));
+  FIRN_TRY_ASSIGN(const AdoptedOptions adopted, AdoptOptions(PosixFileSystem(), directory, {}));
+  return adopted.options.keep_changes_for;
 }
 
 Result<std::string> ReadArchiveUrl(const std::string& directory) {

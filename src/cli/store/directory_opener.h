@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "cli/archive/key_flag.h"
@@ -26,11 +27,11 @@ class DirectoryOpener {
   static const DirectoryOpener& AddToWriter(const Command& command);
 
   // Unless it is read-only, a database that is opened with its archive continues it, and one that
-  // is opened without warns. Either keeps changes for as long as the last writer did, or as
-  // --keep-changes says.
+  // is opened without warns. Either takes the recorded options of the database's program in place
+  // of the defaults in `options`, and leaves that record as it is.
   Result<Database> Open(const std::string& directory, const Options& options) const;
-  Result<std::shared_ptr<Engine>> OpenEngine(const Environment& environment,
-                                             const std::string& directory, Options options) const;
+  Result<std::shared_ptr<Engine>> OpenEngine(Environment environment, const std::string& directory,
+                                             Options options) const;
   // Returns the engine of a Reader that advances only with CatchUp. Takes no lock, and changes no
   // file.
   Result<std::shared_ptr<Engine>> Follow(const std::string& directory, Options options) const;
@@ -44,6 +45,9 @@ class DirectoryOpener {
   // it from its writer, which a command must not do if the flag names what it reads.
   const DirectoryOpener& ForReadingArchive() const;
 
+  // Returns an opener for a command that rewrites tables, with the value of its --compression.
+  const DirectoryOpener& ForCompaction(std::optional<Compression> compression) const;
+
   // The values of --archive and --archive-key-file.
   const std::string& archive_flag() const { return url_; }
   Result<encryption::OptionalKey> ReadKey() const;
@@ -53,7 +57,9 @@ class DirectoryOpener {
   explicit DirectoryOpener(const Command& command);
   Result<Archive> FindArchive(const std::string& directory, const Options& options) const;
   Result<std::shared_ptr<Engine>> FollowOnce(const std::string& path, const Options& options) const;
-  Result<std::chrono::seconds> ChangeRetentionFor(const std::string& directory) const;
+  Result<void> AdoptForWriting(const std::string& directory, Environment& environment,
+                               Options& options) const;
+  void Warn(const std::string& text) const;
   void WarnIfArchived(const std::string& directory) const;
 
   const Command command_;
@@ -61,6 +67,8 @@ class DirectoryOpener {
   const std::string& url_;
   const KeyFlag key_flag_;
   bool continues_archive_ = true;
+  bool compacts_ = false;
+  std::optional<Compression> compression_;
   mutable encryption::OptionalKey key_;  // Once it has been read.
 };
 

@@ -22,6 +22,7 @@ struct KnownTables {
   bool is_certain = false;
   std::string damage;  // Empty if SUPER and the manifest are intact.
   std::optional<CleanEnd> clean_end;
+  std::string recorded_options;
   std::unordered_set<TableNumber> removed;  // Removed by a recovered edit.
 };
 

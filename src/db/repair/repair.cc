@@ -228,6 +228,7 @@ class Repairer {
       report_.entries += added.table.properties.entry_count;
     }
     FIRN_TRY(blobs_.Finish(edit_));
+    versions_->set_recorded_options(known_.recorded_options);
     FIRN_TRY(directory_.Commit(*versions_, edit_));
     return std::move(report_);
   }
@@ -237,7 +238,7 @@ class Repairer {
     return {.files = *request_.files,
             .tables = *tables_,
             .versions = *versions_,
-            .options = options_,
+            .options = request_.options,
             .seed = request_.seed};
   }
 
@@ -707,7 +708,6 @@ class Repairer {
   SequenceNumber last_sequence_;
   std::uint64_t total_bytes_ = 0;
   std::uint64_t bytes_read_ = 0;
-  const Options options_{};
   RepairDirectory directory_{request_};  // Destroyed after the files in it are closed.
   const std::shared_ptr<TableDirectory> tables_;
   const std::unique_ptr<VersionSet> versions_;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "env/file_system.h"
+#include "firn/options.h"
 #include "firn/result.h"
 
 namespace firn {
@@ -27,6 +28,7 @@ struct RepairRequest {
   std::uint64_t seed = 0;  // Random seed for table IDs.
   // Called every few MiB with the table bytes read and the total. An error aborts the repair.
   std::function<Result<void>(std::uint64_t read, std::uint64_t all)> on_progress = nullptr;
+  Options options{};  // For the tables that are rewritten.
 };
 
 struct RepairReport {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "db/tree/extended_options.h"
 #include "db/version/applied_point.h"
@@ -45,6 +46,10 @@ struct Environment {
   FormatLevel format_level = kNewestFormat;    // What the store may write until it is raised.
   std::shared_ptr<EngineObserver> observer{};  // Not for a read-only database.
   std::shared_ptr<TableTier> tier{};           // Null without an archive.
+  // What the directory and its copies record (db/recorded_options.h). If this is empty, or the
+  // database is read-only, the open replaces it with the directory's record.
+  std::string recorded_options{};
+  bool empties_log = false;  // Close flushes everything, so that the next open needs no WAL.
   // For tests: compactions write dense tables however small they are, and whatever that saves.
   bool always_dense = false;
 };

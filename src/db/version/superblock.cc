@@ -17,6 +17,7 @@ constexpr SlotFormat kFormat{
     .name = kSuperFileName, .magic = "FIRNSUPR", .version = 1, .field_bytes = 8 + 8};
 constexpr std::size_t kCleanEndOffset = 48;
 constexpr std::size_t kClockOffset = 72;
+constexpr std::size_t kOptionsOffset = 96;
 
 // An optional record in a slot's padding. Zeros mean absent.
 using Extension = std::pair<std::uint64_t, std::uint64_t>;
@@ -39,6 +40,23 @@ Extension LoadExtension(std::string_view slot, std::size_t offset, std::uint32_t
   return {LoadLittle<std::uint64_t>(fields.data()), LoadLittle<std::uint64_t>(fields.data() + 8)};
 }
 
+void StoreOptionsText(std::string& slot, std::string_view text, std::uint32_t slot_checksum) {
+  std::string record;
+  PutLittle(record, static_cast<std::uint32_t>(text.size()));
+  PutLittle(record, Crc32c(text, slot_checksum));
+  record += text;
+  FIRN_CHECK(kOptionsOffset + record.size() <= slot.size(), text.size());
+  slot.replace(kOptionsOffset, record.size(), record);
+}
+
+std::string_view LoadOptionsText(std::string_view slot, std::uint32_t slot_checksum) {
+  Decoder in(slot.substr(std::min(slot.size(), kOptionsOffset), kSlotBytes - kOptionsOffset));
+  const auto length = in.Little<std::uint32_t>();
+  const auto checksum = in.Little<std::uint32_t>();
+  const std::string_view text = in.Bytes(length);
+  return in.ok() && checksum == Crc32c(text, slot_checksum) ? text : std::string_view();
+}
+
 }  // namespace
 
 std::string Encode(const SuperSlot& slot, std::size_t slot_index) {
@@ -58,6 +76,9 @@ std::string Encode(const SuperSlot& slot, std::size_t slot_index) {
                     static_cast<std::uint64_t>(slot.clock.unconfirmed.count())},
                    checksum);
   }
+  if (!slot.recorded_options.empty()) {
+    StoreOptionsText(out, slot.recorded_options, checksum);
+  }
   return out;
 }
 
@@ -76,7 +97,8 @@ Result<std::optional<SuperSlot>> DecodeSuperSlot(std::string_view bytes, std::si
   }
   const auto [confirmed, unconfirmed] = LoadExtension(bytes, kClockOffset, slot->checksum);
   super.clock = {.confirmed = UnixTime(confirmed), .unconfirmed = UnixTime(unconfirmed)};
-  return std::optional(super);
+  super.recorded_options = LoadOptionsText(bytes, slot->checksum);
+  return std::optional(std::move(super));
 }
 
 Result<SuperSlot> Superblock::Read(FileSystem& files, const std::string& directory) {
@@ -119,11 +141,14 @@ Result<std::unique_ptr<Superblock>> Superblock::Open(FileSystem& files,
 }
 
 Result<void> Superblock::Write(ManifestPosition durable, std::optional<CleanEnd> clean_end,
-                               const ClockRecord& clock) {
+                               const ClockRecord& clock, const std::string& recorded_options) {
   Result<void> written = file_->Write([&](std::uint64_t generation, std::size_t slot_index) {
-    return Encode(
-        {.generation = generation, .durable = durable, .clean_end = clean_end, .clock = clock},
-        slot_index);
+    return Encode({.generation = generation,
+                   .durable = durable,
+                   .clean_end = clean_end,
+                   .clock = clock,
+                   .recorded_options = recorded_options},
+                  slot_index);
   });
   file_->ReleaseDescriptor();
   return written;

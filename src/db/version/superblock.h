@@ -43,6 +43,7 @@ struct SuperSlot {
   ManifestPosition durable;  // The manifest must hold at least this many edits.
   std::optional<CleanEnd> clean_end{};
   ClockRecord clock{};
+  std::string recorded_options{};  // See db/recorded_options.h. Empty if absent or damaged.
 
   friend bool operator==(const SuperSlot&, const SuperSlot&) = default;
 };
@@ -69,7 +70,7 @@ class Superblock {
   // Persists `durable`. Blocks on disk I/O. Fails with kIo or kNoSpace; after kNoSpace either the
   // old or the new position applies until a later call succeeds. Not thread-safe.
   Result<void> Write(ManifestPosition durable, std::optional<CleanEnd> clean_end = std::nullopt,
-                     const ClockRecord& clock = {});
+                     const ClockRecord& clock = {}, const std::string& recorded_options = {});
 
  private:
   explicit Superblock(std::unique_ptr<TwoSlotFile> file) : file_(std::move(file)) {}

@@ -233,8 +233,8 @@ Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
     ++super_writes_;
     super_is_settled_ = false;
   }
-  FIRN_TRY(
-      super_->Write(position, clean_end, clock_ != nullptr ? clock_->Record() : ClockRecord{}));
+  FIRN_TRY(super_->Write(position, clean_end, clock_ != nullptr ? clock_->Record() : ClockRecord{},
+                         recorded_options()));
   if (other_manifest_) {  // Both slots now name the current manifest.
     static_cast<void>(files_->Delete(JoinPath(directory_, ManifestFileName(*other_manifest_))));
     other_manifest_.reset();

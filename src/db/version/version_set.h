@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -66,6 +67,10 @@ class VersionSet {
   Result<void> NoteCleanEnd(const CleanEnd& end);
   // Recorded by the previous run. Valid between Recover and StartManifest.
   const std::optional<CleanEnd>& clean_end() const { return last_super_.clean_end; }
+
+  // Every write of SUPER repeats these. Set them before StartManifest.
+  const std::string& recorded_options() const { return last_super_.recorded_options; }
+  void set_recorded_options(std::string text) { last_super_.recorded_options = std::move(text); }
 
   // Continues the clock that SUPER records, and stores it with each later write of SUPER. A Fresh
   // set has no data to protect, so it trusts the wall clock. Call before StartManifest.
