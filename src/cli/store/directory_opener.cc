@@ -22,6 +22,8 @@
 #include "db/option_values.h"
 #include "db/recorded_options.h"
 #include "db/tree/event_log.h"
+#include "db/version/superblock.h"
+#include "db/version/sync_mark.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "firn/s3.h"
@@ -81,6 +83,13 @@ Result<void> CheckIsArchiveOf(const LocalRecord& record, const std::shared_ptr<O
 std::uint64_t LimitFor(const LocalRecord& record) {
   constexpr std::uint64_t kNeverReached = std::uint64_t{1} << 60;
   return record.local_bytes_max > 0 ? record.local_bytes_max : kNeverReached;
+}
+
+SyncMark LastKnownWrite(const std::string& directory) {
+  const std::optional<CleanEnd> end =
+      Superblock::Read(*PosixFileSystem(), directory).value_or(SuperSlot{}).clean_end;
+  return end ? SyncMark{end->segment, end->last_sequence}
+             : ReadSyncMark(*PosixFileSystem(), directory);
 }
 
 }  // namespace
@@ -224,6 +233,11 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::OpenEngine(Environment environm
   if (!options.read_only) {
     FIRN_TRY(AdoptForWriting(directory, environment, options));
   }
+  options.callbacks.event = [this](const Event& event) {
+    if (event.text.starts_with(kWarningPrefix)) {
+      Warn(event.text);
+    }
+  };
   if (url_.empty() || !continues_archive_) {
     Result<std::shared_ptr<Engine>> engine = Engine::Open(environment, directory, options);
     if (engine && !options.read_only) {
@@ -270,16 +284,32 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::FollowOnce(const std::string& p
 }
 
 // A reader holds the writer's unflushed writes, so it may need a budget as large as the writer's.
-Result<std::shared_ptr<Engine>> DirectoryOpener::Follow(const std::string& directory,
-                                                        Options options) const {
+Result<std::shared_ptr<Engine>> DirectoryOpener::FollowAndCheck(const std::string& directory,
+                                                                Options options,
+                                                                Result<void>& complete) const {
   constexpr std::size_t kBudgetMax = std::size_t{16} << 30;
   const std::string path = PosixFileSystem()->CanonicalPath(directory);
   options.read_only = true;
+  // The mark is read first, because a running writer advances it.
+  const SyncMark mark = LastKnownWrite(path);
   Result<std::shared_ptr<Engine>> engine = FollowOnce(path, options);
   while (!engine && engine.error().code == ErrorCode::kNoSpace &&
          options.memory_budget_bytes < kBudgetMax) {
     options.memory_budget_bytes *= 4;
     engine = FollowOnce(path, options);
+  }
+  if (engine) {
+    complete = CheckSyncMark(*PosixFileSystem(), path, mark, (*engine)->LatestSequence());
+  }
+  return engine;
+}
+
+Result<std::shared_ptr<Engine>> DirectoryOpener::Follow(const std::string& directory,
+                                                        Options options) const {
+  Result<void> complete;
+  Result<std::shared_ptr<Engine>> engine = FollowAndCheck(directory, std::move(options), complete);
+  if (!complete) {
+    Warn(complete.error().context + "; run 'firn verify --data " + directory + "'");
   }
   return engine;
 }
@@ -290,7 +320,16 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::OpenUnchanged(const std::string
   values.options.read_only = true;
   const Environment environment = SystemEnvironment(values);
   Result<std::shared_ptr<Engine>> engine = OpenEngine(environment, directory, values.options);
-  return engine || engine.error().code != ErrorCode::kBusy ? engine : Follow(directory, {});
+  if (engine || engine.error().code != ErrorCode::kBusy) {
+    return engine;
+  }
+  Result<void> complete;
+  engine = FollowAndCheck(directory, {}, complete);
+  if (!complete) {
+    return Error{complete.error().code,
+                 complete.error().context + " unless the running program flushes them"};
+  }
+  return engine;
 }
 
 Result<std::shared_ptr<ObjectStore>> DirectoryOpener::OpenArchive(

@@ -33,9 +33,9 @@ class DirectoryOpener {
   Result<std::shared_ptr<Engine>> OpenEngine(Environment environment, const std::string& directory,
                                              Options options) const;
   // Returns the engine of a Reader that advances only with CatchUp. Takes no lock, and changes no
-  // file.
+  // file. Warns if the log lacks synced writes.
   Result<std::shared_ptr<Engine>> Follow(const std::string& directory, Options options) const;
-  // Opens read-only, which also checks that the log is complete, or follows a running writer.
+  // Opens read-only, or follows a running writer. Either checks that the log is complete.
   Result<std::shared_ptr<Engine>> OpenUnchanged(const std::string& directory) const;
 
   // Returns the database's archive, for reading, even if all tables are local.
@@ -59,6 +59,9 @@ class DirectoryOpener {
   Result<std::shared_ptr<Engine>> FollowOnce(const std::string& path, const Options& options) const;
   Result<void> AdoptForWriting(const std::string& directory, Environment& environment,
                                Options& options) const;
+  // Sets `complete` to an error if the log lacks synced writes.
+  Result<std::shared_ptr<Engine>> FollowAndCheck(const std::string& directory, Options options,
+                                                 Result<void>& complete) const;
   void Warn(const std::string& text) const;
   void WarnIfArchived(const std::string& directory) const;
 
