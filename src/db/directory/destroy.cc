@@ -21,7 +21,10 @@ namespace firn {
 
 // Deletes only the database's own files. SUPER goes last, so that a failed call can be retried.
 Result<void> Database::Destroy(const std::string& directory) {
-  FIRN_TRY(CheckDatabaseLocation(directory, /*may_create=*/false));
+  // Callers take kNotFound to mean that the data is gone.
+  if (const auto usable = CheckDatabaseLocation(directory, /*may_create=*/false); !usable) {
+    return Error{ErrorCode::kInvalidArgument, usable.error().context};
+  }
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
   const std::string path = files->CanonicalPath(directory);
   FIRN_TRY_ASSIGN(const std::vector<std::string> found, files->List(path));
