@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -19,6 +20,7 @@
 #include "db/compaction/salvager.h"
 #include "db/compaction/settling.h"
 #include "db/tree/engine_setup.h"
+#include "db/tree/event_log.h"
 #include "db/tree/tree.h"
 
 namespace firn {
@@ -150,7 +152,8 @@ class ManualCompaction {
     return {};
   }
 
-  // The files with the most garbage go first, and make room for the others. A damaged one stays.
+  // The files with the most garbage go first, and make room for the others. A damaged one stays,
+  // and so does one that does not fit.
   Result<void> RewriteBlobFiles(std::vector<BlobFileId> ids) {
     std::ranges::sort(ids, {}, [version = setup_.tree.version()](BlobFileId id) {
       return std::pair(-GarbageShareOf(*version, id), id);
@@ -167,7 +170,13 @@ class ManualCompaction {
       }
       all = result;
     }
-    return purges_ ? all : Result<void>();
+    if (purges_ && !all) {
+      setup_.events.Report({.kind = Event::Kind::kMerged,
+                            .text = std::string(kWarningPrefix) + all.error().context +
+                                    ", so deleted values or an old codec remain in blob files: "
+                                    "free disk space and compact again"});
+    }
+    return {};
   }
 
   // Whether the file has a damaged copy of its dictionary, or a format that is no longer wanted.

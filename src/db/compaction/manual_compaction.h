@@ -11,6 +11,7 @@
 
 namespace firn {
 
+class EventLog;
 class PlanRunner;
 class Salvager;
 class Tree;
@@ -23,6 +24,7 @@ struct ManualCompactionSetup {
   PlanRunner& runner;
   Salvager& salvager;
   const JobControl& control;
+  EventLog& events;
 };
 
 // No other compaction may run meanwhile. Fails like PlanRunner::Run; completed steps remain.
