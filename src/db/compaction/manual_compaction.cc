@@ -171,6 +171,10 @@ class ManualCompaction {
       all = result;
     }
     if (purges_ && !all) {
+      // The caller may rely on the erasure, so a warning must reach somebody.
+      if (!setup_.engine.environment.logs_events && !setup_.engine.options.callbacks.event) {
+        return all;
+      }
       setup_.events.Report({.kind = Event::Kind::kMerged,
                             .text = std::string(kWarningPrefix) + all.error().context +
                                     ", so deleted values or an old codec remain in blob files: "
