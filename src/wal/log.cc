@@ -412,6 +412,9 @@ Result<void> Log::Release(WalNumber min_live) {
       dropped.push_back(std::move(unsynced_.front()));
       unsynced_.pop_front();
     }
+    if (first_record_ && first_record_->segment < min_live) {
+      first_record_.reset();  // No sync will cover it.
+    }
   }
   dropped.clear();
   {
