@@ -9,11 +9,11 @@ firn_test(database_test SHARDS 4
   SOURCES blob_test.cc
     bulk_load_test.cc callbacks_test.cc changes_test.cc cold_tables_test.cc concurrent_test.cc
     cost_test.cc crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
-    ${differential_test} directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
+    deleted_log_test.cc ${differential_test} directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
     fork_test.cc full_disk_test.cc housekeeping_test.cc
     idle_test.cc keys_only_test.cc keyspaces_test.cc kill_test.cc large_merge_test.cc large_values_test.cc
     memory_budget_test.cc memory_cost_test.cc merge_test.cc model_test.cc overlapped_reads_test.cc
-    parallel_files_test.cc quota_test.cc range_deletes_test.cc
+    parallel_files_test.cc quota_test.cc range_deletes_test.cc recorded_options_test.cc
     reopen_test.cc repair_test.cc retention_test.cc scrub_test.cc side_by_side_test.cc space_test.cc
     thread_limit_test.cc transact_test.cc transaction_test.cc version_order_test.cc visibility_test.cc
   LINKS firn_db ${ROCKSDB_LIBRARY}

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests what commands make of a directory that a program has written."""
+import json
+import random
+import shutil
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import firn
+from program import run
+
+SLOT_BYTES, OPTIONS_OFFSET = 4096, 96
+
+
+@pytest.fixture(autouse=True)
+def _work_in(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def fill(**options: Any) -> None:
+    dice = random.Random(1)
+    with firn.open("db", **options) as database:
+        for row in range(15_000):
+            database[f"k{row:08}"] = json.dumps({
+                "name": f"user {dice.randrange(10**6)}", "city": dice.choice(["Amsterdam", "Berlin", "Copenhagen"]),
+                "status": dice.choice(["active subscriber", "cancelled account"])})
+
+
+def is_dense(directory: str) -> bool:
+    return "Dense storage" in run("du", "--data", directory).stdout
+
+
+def erase_record() -> None:
+    """Leaves SUPER as an earlier release writes it."""
+    slots = Path("db/SUPER").read_bytes()
+    Path("db/SUPER").write_bytes(b"".join(
+        slots[at:at + OPTIONS_OFFSET].ljust(SLOT_BYTES, b"\0") for at in (0, SLOT_BYTES)))
+
+
+def delete_log(directory: str) -> None:
+    for path in Path(directory).glob("*.wal"):
+        path.unlink()
+
+
+def test_commands_keep_the_compression_in_a_directory_and_its_copies() -> None:
+    fill(compression="lz4")
+    with firn.open("db", compression="lz4") as database:
+        database.checkpoint("checkpoint")
+        firn.restore(database.backup("backups"), "restored")
+        run("backup", "running.firn", "--data", "db")
+    run("put", "--data", "db", "key", "value")
+    run("backup", "closed.firn", "--data", "db")
+    for name in ("running", "closed"):
+        run("restore", f"{name}.firn", "--data", name)
+    run("repair", "db", "--to", "repaired")
+    for directory in ("db", "checkpoint", "restored", "running", "closed", "repaired"):
+        assert run("compact", "--data", directory).stderr == "", directory
+        assert not is_dense(directory), directory
+        assert Path(directory, "SUPER").read_bytes().count(b"compression=lz4") == 2, directory
+
+
+def test_a_database_that_a_command_creates_has_the_defaults() -> None:
+    fill(compression="lz4")
+    run("load", "-", "--data", "loaded", given=run("dump", "--data", "db").stdout)
+    run("compact", "--data", "loaded")
+    assert is_dense("loaded")
+
+
+def test_commands_introduce_no_format_without_a_record() -> None:
+    fill(compression="lz4")
+    erase_record()
+    run("put", "--data", "db", "key", "value")
+    run("compact", "--data", "db")
+    assert not is_dense("db")
+
+
+def test_a_program_without_a_wal_opens_after_a_command() -> None:
+    firn.open("db", wal=False).close()
+    run("put", "--data", "db", "key", "value")
+    with firn.open("db", wal=False) as database:
+        assert database["key"] == b"value"
+
+
+def test_commands_report_a_deleted_log() -> None:
+    with firn.open("db") as database:
+        database.put("key", "value", durability="disk")
+        delete_log("db")
+        shutil.copytree("db", "crashed")
+        for directory in ("db", "crashed"):
+            for words, code in ((["verify"], 1), (["backup", "monday"], 6)):
+                assert "000001.wal: missing" in run(*words, "--data", directory, exit_code=code).stderr
+            assert "000001.wal: missing" in run("dump", "--data", directory).stderr
+        database.flush()
+        run("verify", "--data", "db")
+
+
+def test_the_archive_brings_back_the_writes_of_a_deleted_log() -> None:
+    with firn.open("db", archive="archive") as database:
+        database["key"] = "value"
+        database.sync_archive()
+        shutil.copytree("db", "crashed")
+    delete_log("crashed")
+    with pytest.raises(firn.Corruption, match="with its archive"):
+        firn.open("crashed")
+    with firn.open("crashed", archive="archive") as database:
+        assert database["key"] == b"value"
+    assert "000001.wal: missing" in Path("crashed/EVENTS.log").read_text()
+    run("verify", "--data", "crashed")

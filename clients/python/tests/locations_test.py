@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests that no entry of the library takes a URL or a node's directory for a database."""
+import shutil
+from pathlib import Path
+
+import pytest
+
+import firn
+from program import run
+from servers import Firn
+
+URL = "firn://user:secret@127.0.0.1"
+
+
+@pytest.fixture(name="folder")
+def _folder_of_the_scheme(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """With this folder, the URL is a path that could be created."""
+    monkeypatch.chdir(tmp_path)
+    Path("firn:").mkdir()
+    return Path("firn:")
+
+
+def test_a_url_is_refused(folder: Path) -> None:
+    with firn.open(URL, in_memory=True) as database:
+        for call in (firn.open, firn.open_reader, firn.destroy, database.checkpoint, database.backup,
+                     lambda url: firn.open(url, archive="archive")):
+            with pytest.raises(firn.DatabaseError, match="not a URL") as refusal:
+                call(URL)
+            assert "secret" not in str(refusal.value)
+    for words, code in ((["put", "--create", "k", "v"], 2), (["get", "k"], 2), (["load", "-"], 2),
+                        (["verify"], 1), (["node"], 1)):
+        assert "not a URL" in run(*words, "--data", URL, given='{"key":"k","value":"v"}', exit_code=code).stderr
+    assert not list(folder.iterdir())
+
+
+@pytest.mark.filterwarnings("ignore:.*local directory")
+def test_a_database_that_a_release_made_at_a_url_stays_reachable(folder: Path) -> None:
+    firn.open("./" + URL).close()
+    with firn.open(URL) as database:
+        database["key"] = "value"
+    assert run("get", "key", "--data", URL).stdout.strip() == "value"
+    firn.destroy(URL)
+    assert not list(folder.iterdir())
+
+
+@pytest.mark.filterwarnings("ignore:.*among a node")
+def test_a_node_is_refused_unless_a_release_made_a_database_there(tmp_path: Path) -> None:
+    data = tmp_path / "etcd/member/firn"
+    with Firn(tick="10ms") as node:
+        assert node.stop() == 0
+        shutil.copytree(node.directory / "data", data)
+    before = set(tmp_path.rglob("*"))
+    for path in (data, tmp_path / "etcd"):
+        for call in (firn.open, firn.open_reader, firn.destroy):
+            with pytest.raises(firn.DatabaseError, match="a node's data directory"):
+                call(path)
+    assert set(tmp_path.rglob("*")) == before
+    with firn.open(tmp_path / "db") as database:
+        database["key"] = "value"
+    shutil.copytree(tmp_path / "db", data, dirs_exist_ok=True)
+    with firn.open(data) as database:
+        assert database["key"] == b"value"
