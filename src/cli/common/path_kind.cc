@@ -248,6 +248,7 @@ Result<void> RejectOtherProducts(const std::string& directory) {
 }
 
 Result<void> RejectNodeDirectory(const std::string& directory) {
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), directory));
   const std::filesystem::path resolved = ResolvePath(directory);
   for (const std::filesystem::path& path : {resolved, resolved.parent_path()}) {
     if (RecognizePath(path.string()).value_or(PathKind::kMissing) == PathKind::kNode) {
