@@ -108,3 +108,20 @@ def test_the_archive_brings_back_the_writes_of_a_deleted_log() -> None:
         assert database["key"] == b"value"
     assert "000001.wal: missing" in Path("crashed/EVENTS.log").read_text()
     run("verify", "--data", "crashed")
+
+
+def test_compact_names_and_obeys_its_flag() -> None:
+    fill(compression="lz4")
+    shutil.copytree("db", "recorded")
+    erase_record()
+    assert "--compression dense" in run("compact", "--data", "db").stderr
+    for directory in ("db", "recorded"):
+        run("compact", "--data", directory, "--compression", "dense")
+        assert is_dense(directory)
+
+
+def test_repair_writes_with_the_recorded_compression() -> None:
+    with firn.open("db", compression="none") as database:
+        database["key"] = "a" * 1000
+    run("repair", "db", "--to", "repaired")
+    assert any(b"a" * 1000 in table.read_bytes() for table in Path("repaired").glob("*.sst"))

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn compact` compacts the tables of a node or a database.
+#include <optional>
+
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
 #include "cli/store/directory_command.h"
+#include "cli/store/directory_opener.h"
 #include "db/option_field.h"
 
 namespace firn::cli {
@@ -37,12 +40,14 @@ Outcome CompactNode(const ClientContext& context, std::uint32_t level, bool all)
 
 Outcome CompactDirectory(const ClientContext& context, const DirectoryCommand& command,
                          std::uint32_t level, const std::string& compression) {
-  Options options;
-  const OptionField codec(&options.compression);
+  std::optional<Compression> chosen;
+  const OptionField codec(&chosen);
   if (command.Has("--compression") && !codec.Set(compression)) {
     return Error{ErrorCode::kInvalidArgument, "--compression must be " + codec.DescribeType()};
   }
-  return RunAndClose(command.OpenDirectory(options), [&](Store& store) -> Outcome {
+  StoreFlags& flags = command.store_flags();
+  flags.opener = &flags.opener->ForCompaction(chosen);
+  return RunAndClose(command.OpenDirectory(), [&](Store& store) -> Outcome {
     Database& keys = *store.keyspace();
     FIRN_TRY_ASSIGN(const CompactionResult result,
                     AsReply(command.Has("--level") ? keys.CompactLevel(static_cast<int>(level))
@@ -66,8 +71,8 @@ void AddCompactCommand(const ClientRoot& root) {
   const bool& all = command.Flag("--all", "Compact all levels");
   command.argument("--all").Excludes({"--level"});
   command.argument("--keyspace").Excludes({"--level"});
-  const auto& compression =
-      command.Option("--compression", "Codec for that database: dense, none, lz4 or zstd [dense]");
+  const auto& compression = command.Option(
+      "--compression", "Codec for that database: dense, none, lz4 or zstd [as recorded]");
   command.RequireDataFor("--compression");
   command.Run([&, command](const ClientContext& context) {
     return command.has_directory() ? CompactDirectory(context, command, level, compression)

@@ -19,6 +19,7 @@
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
 #include "cli/common/private_files.h"
+#include "db/recorded_options.h"
 #include "env/posix_file_system.h"
 #include "server/stop_signals.h"
 
@@ -116,12 +117,15 @@ int RunRepair(const std::string& from, const std::string& to) {
   }
   const std::string target = ResolvePath(to).string();
   const auto owner = IntendedOwner(to, from);
+  const Options options =
+      ApplyRecordedOptions(ReadRecordedOptions(*PosixFileSystem(), from), {}).value_or(Options{});
   Progress progress(*signals);
   const Result<RepairReport> report = Repair(RepairRequest{.files = PosixFileSystem(),
                                                            .from = original.string(),
                                                            .to = target,
                                                            .seed = EntropySeed(),
-                                                           .on_progress = std::ref(progress)});
+                                                           .on_progress = std::ref(progress),
+                                                           .options = options});
   progress.End();
   if (report) {
     const int exit_code = Report(to, *report);
