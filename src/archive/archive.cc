@@ -17,6 +17,7 @@
 #include "db/option_values.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
+#include "env/url.h"
 #include "firn/archive_reader.h"
 #include "firn/open_options.h"
 
@@ -119,6 +120,7 @@ Result<ArchiveReport> VerifyArchive(const std::shared_ptr<ObjectStore>& store) {
 Result<ExactPoint> RestoreExactMoment(OpenOptions options,
                                       const std::shared_ptr<ObjectStore>& store,
                                       const std::string& directory, const ExactMoment& moment) {
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), directory));
   OptionValues& used = options.values();
   FIRN_TRY_ASSIGN(const Environment environment, EnvironmentForRestore(used));
   FIRN_TRY_ASSIGN(const StatePoint point,
@@ -130,6 +132,7 @@ Result<ExactPoint> RestoreExactMoment(OpenOptions options,
 
 Result<Database> OpenExactMoment(OpenOptions options, const std::shared_ptr<ObjectStore>& store,
                                  const ExactMoment& moment, const std::string& scratch_directory) {
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), scratch_directory));
   FIRN_TRY_ASSIGN(const ArchiveSetup setup, SetupFor(store));
   OptionValues& used = options.values();
   FIRN_TRY_ASSIGN(Environment environment, EnvironmentForRestore(used));
@@ -157,6 +160,7 @@ Result<Database> OpenOptions::OpenArchiveAt(const std::shared_ptr<ObjectStore>& 
 Result<Reader> OpenOptions::OpenArchiveReader(const std::shared_ptr<ObjectStore>& store) const {
   FIRN_TRY(values_->status);
   const ExtendedOptions& extended = values_->extended;
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), extended.cache_directory));
   const ArchiveReaderOptions following{.cache_directory = extended.cache_directory,
                                        .cache_bytes = extended.cache_bytes};
   FIRN_TRY_ASSIGN(Followed followed, FollowArchive({.options = {.store = store}}, PosixFileSystem(),

@@ -19,6 +19,7 @@
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
+#include "env/url.h"
 #include "firn/database.h"
 
 namespace firn {
@@ -230,6 +231,8 @@ Result<void> RestoreBackup(FileSystem& files, Scheduler& scheduler, const std::s
 }
 
 Result<void> Database::Restore(const std::string& backup, const std::string& directory) {
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), backup));
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), directory));
   return RestoreBackup(*PosixFileSystem(), *MakeThreadScheduler(), backup, directory);
 }
 

@@ -60,3 +60,17 @@ def test_a_node_is_refused_unless_a_release_made_a_database_there(tmp_path: Path
     shutil.copytree(tmp_path / "db", data, dirs_exist_ok=True)
     with firn.open(data) as database:
         assert database["key"] == b"value"
+
+
+def test_restores_refuse_a_url(folder: Path) -> None:
+    with firn.open("db", archive="archive") as database:
+        backup = database.backup("backups")
+    for call in (lambda: firn.restore(backup, URL), lambda: firn.restore(URL, "new"),
+                 lambda: firn.restore_archive("archive", URL), lambda: firn.open_archive_at("archive", URL),
+                 lambda: firn.open_archive_reader("archive", cache_directory=URL)):
+        with pytest.raises(firn.InvalidArgument, match="not a URL"):
+            call()
+    run("backup", "monday", "--data", "db")
+    for source in ("monday", "archive"):
+        assert "not a URL" in run("restore", source, "--data", URL, exit_code=1).stderr
+    assert not list(folder.iterdir())

@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
+#include "env/url.h"
 
 namespace firn {
 namespace {
@@ -329,6 +330,7 @@ Result<std::string> DirectoryStoreUrl(const std::string& directory) {
 }
 
 Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& directory) {
+  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), directory));
   FIRN_TRY_ASSIGN(std::string path, DirectoryStoreUrl(directory));
   std::error_code failure;
   if (std::filesystem::exists(path, failure) && !std::filesystem::is_directory(path, failure)) {

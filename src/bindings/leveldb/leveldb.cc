@@ -20,6 +20,7 @@
 #include "db/directory/directory.h"
 #include "db/directory/directory_format.h"
 #include "db/directory/leveldb_guard.h"
+#include "db/directory/location.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
 #include "format/entry.h"
@@ -333,7 +334,8 @@ firn::Result<firn::Database> OpenGuarded(const std::string& name, const firn::Op
                                          firn::DirectoryFormat format) {
   const bool is_new = format == firn::DirectoryFormat::kNone;
   if (!options.in_memory && !name.empty() &&
-      (is_new ? options.create_if_missing : !options.error_if_exists)) {
+      (is_new ? options.create_if_missing : !options.error_if_exists) &&
+      firn::CheckDatabaseLocation(name, is_new)) {
     const std::shared_ptr<firn::FileSystem> files = firn::PosixFileSystem();
     static_cast<void>(files->CreateDirectory(name));
     static_cast<void>(files->CreateDirectory(firn::JoinPath(name, firn::kGuardDirectoryName)));

@@ -8,6 +8,8 @@
 #include "cli/common/path_kind.h"
 #include "cli/store/directory_opener.h"
 #include "cli/store/stores.h"
+#include "env/posix_file_system.h"
+#include "env/url.h"
 
 namespace firn::cli {
 
@@ -131,7 +133,7 @@ Result<void> DirectoryCommand::CheckFlags() const {
   if (has_directory() && store_flags_.directory.empty()) {
     return Error{ErrorCode::kInvalidArgument, "--data must not be empty"};
   }
-  return {};
+  return RequireLocalPath(*PosixFileSystem(), store_flags_.directory);
 }
 
 Reply<std::unique_ptr<Store>> DirectoryCommand::OpenDirectory(const Options& options) const {
