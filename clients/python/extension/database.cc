@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "db/directory/location.h"
 #include "firn/statistics.h"
 #include "gil.h"
 #include "lifetime.h"
@@ -413,6 +414,12 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
   }
   if (!options.options().in_memory) {
     Lifetime::CloseAbandoned(path);
+    // The open itself reports a location that is refused.
+    const auto warning = WithoutGil(
+        [&] { return CheckDatabaseLocation(path, /*may_create=*/false).value_or(std::nullopt); });
+    if (warning) {
+      Warn(warning->c_str());
+    }
   }
   firn::Database opened = Interruptible([=]() -> Result<firn::Database> {
     Result<firn::Database> database =

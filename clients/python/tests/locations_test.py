@@ -58,7 +58,7 @@ def test_a_node_is_refused_unless_a_release_made_a_database_there(tmp_path: Path
     with firn.open(tmp_path / "db") as database:
         database["key"] = "value"
     shutil.copytree(tmp_path / "db", data, dirs_exist_ok=True)
-    with firn.open(data) as database:
+    with pytest.warns(RuntimeWarning, match="among a node"), firn.open(data) as database:
         assert database["key"] == b"value"
 
 
