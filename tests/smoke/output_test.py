@@ -3,6 +3,8 @@
 import json
 import os
 import pty
+import select
+import signal
 import socket
 import struct
 import subprocess
@@ -132,12 +134,14 @@ def test_unfit_outputs_are_refused() -> None:
         assert b"is a terminal" in backup("/dev/fd/1", stdout=terminal, exit_code=2).stderr
 
 
-def test_a_backup_does_not_become_readable_by_all() -> None:
+def test_a_backup_over_a_public_file_is_private() -> None:
     for _ in range(2):
         dump("file", "--force")
         assert mode_of("file") == 0o644
-    backup("file", "--force")
-    assert mode_of("file") == 0o640
+    for mode in (0o644, 0o664, 0o666):
+        os.chmod("file", mode)
+        backup("file", "--force")
+        assert mode_of("file") == 0o600
 
 
 def test_a_replaced_file_keeps_its_acl() -> None:
@@ -183,15 +187,32 @@ def test_a_private_key_follows_its_link_and_is_never_replaced() -> None:
     assert "has no certificate" in run("cert", "dev", "--nodes", "1", exit_code=1).stderr
 
 
-def test_the_ready_file_may_be_a_link_to_standard_output(directory: str) -> None:
+def serve_once(directory: str, ready_file: str) -> tuple[int, bytes]:
+    """Stops a node at its first line of output. Returns its process ID and all of its output."""
+    words = "serve --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 --http-listen= --ready-file"
+    with subprocess.Popen([PROGRAM, *words.split(), ready_file, "--data", directory],
+                          stdout=subprocess.PIPE, env=clean_environment(), umask=0o022) as server:
+        has_output = select.select([server.stdout], [], [], COMMAND_SECONDS_MAX)[0]
+        server.send_signal(signal.SIGTERM if has_output else signal.SIGKILL)
+        output = server.communicate(timeout=COMMAND_SECONDS_MAX)[0]
+    assert server.returncode == 0
+    return server.pid, output
+
+
+def test_the_ready_file_has_standard_output_to_itself(directory: str) -> None:
     os.symlink("/proc/self/fd/1", "stdout")
-    words = "serve --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 --http-listen= --ready-file stdout"
-    with subprocess.Popen([PROGRAM, *words.split(), "--data", directory], stdout=subprocess.PIPE,
-                          env=clean_environment()) as server:
-        assert server.stdout
-        line = server.stdout.readline()
-        server.terminate()
-        assert (json.loads(line)["process"], server.wait(COMMAND_SECONDS_MAX)) == (server.pid, 0)
+    for name in ("-", "stdout"):
+        process, output = serve_once(directory, name)
+        assert json.loads(output)["process"] == process
+
+
+def test_the_ready_file_replaces_what_has_its_name_and_is_readable(directory: str) -> None:
+    Path("private").touch(0o600)
+    os.mkfifo("pipe")
+    os.symlink("missing/file", "link")
+    for name in ("private", "pipe", "link"):
+        process, _ = serve_once(directory, name)
+        assert (json.loads(Path(name).read_bytes())["process"], mode_of(name)) == (process, 0o644)
 
 
 def test_bad_rows_on_standard_output_get_no_summary() -> None:

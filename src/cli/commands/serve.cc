@@ -26,6 +26,7 @@
 #include "cli/common/path_kind.h"
 #include "cli/common/private_files.h"
 #include "cluster/membership/start_kind.h"
+#include "env/posix_file_system.h"
 #include "env/scheduler.h"
 #include "env/thread_scheduler.h"
 #include "net/bound_socket.h"
@@ -136,10 +137,12 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
   std::fflush(stdout);
 }
 
-// The file holds no secrets, and is read by processes that wait for the node.
-Result<void> WriteReadyFile(const server::Server& node, const std::string& path, mode_t mode) {
+// The file holds no secrets, and is read by processes that wait for the node. So it replaces what
+// has its name, which could otherwise hide it or hold up the node. Returns whether it went to
+// standard output.
+Result<bool> WriteReadyFile(const server::Server& node, const std::string& path, mode_t mode) {
   if (path.empty()) {
-    return {};
+    return false;
   }
   const cluster::ServerAddresses& addresses = node.addresses();
   const JsonObject ready{{"client", addresses.client},
@@ -149,10 +152,17 @@ Result<void> WriteReadyFile(const server::Server& node, const std::string& path,
                          {"node", node.identity().node.value},
                          {"peer", addresses.peer},
                          {"process", ::getpid()}};
-  return CommandOutput::WriteWhole(
-      path, JsonLine(ready),
-      {.may_replace = true,
-       .creation = {.mode = mode, .ignores_umask = true, .handles_signals = false}});
+  struct stat status{};
+  const bool is_device = ::stat(path.c_str(), &status) == 0 && S_ISCHR(status.st_mode);
+  if (!is_device && !CommandOutput::NamesDescriptor(path)) {
+    FIRN_TRY(ReplaceFile(path, JsonLine(ready), mode));
+    return false;
+  }
+  FIRN_TRY_ASSIGN(CommandOutput output, CommandOutput::Open(path, {}));
+  const bool uses_stdout = output.SharesFileWith(stdout);
+  FIRN_TRY(output.Append(JsonLine(ready)));
+  FIRN_TRY(output.Finish());
+  return uses_stdout;
 }
 
 // Earlier releases left the data world-readable.
@@ -276,8 +286,9 @@ Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSource
     return signals.Await().signal;  // Stopped while waiting for the other members.
   }
   FIRN_TRY_ASSIGN(std::unique_ptr<server::Server> node, std::move(started));
-  FIRN_TRY(WriteReadyFile(*node, config.ready_file, ready_file_mode));
-  if (!config.acts_as_etcd) {
+  FIRN_TRY_ASSIGN(const bool uses_stdout,
+                  WriteReadyFile(*node, config.ready_file, ready_file_mode));
+  if (!config.acts_as_etcd && !uses_stdout) {
     PrintBanner(*node, config);
   }
   net::Log(net::LogLevel::kInfo, "serving",

@@ -71,7 +71,9 @@ void InheritAccess(const std::string& path, const struct stat& replaced, int fil
   }
   const bool has_group =
       created.st_gid == replaced.st_gid || ::fchown(file, created.st_uid, replaced.st_gid) == 0;
-  const mode_t kept = has_group && CopyAcl(path, file) ? S_IRWXU | S_IRWXG : S_IRWXU;
+  const bool turns_private = (replaced.st_mode & S_IROTH) != 0 && (created.st_mode & S_IRGRP) == 0;
+  const mode_t kept =
+      has_group && !turns_private && CopyAcl(path, file) ? S_IRWXU | S_IRWXG : S_IRWXU;
   ::fchmod(file, (replaced.st_mode & kept) | (created.st_mode & S_IRWXO));
   if (created.st_uid != replaced.st_uid) {
     [[maybe_unused]] const int ignored = ::fchown(file, replaced.st_uid, static_cast<gid_t>(-1));
@@ -121,11 +123,12 @@ Result<AtomicFile> AtomicFile::Begin(const std::string& path, bool may_replace,
 Result<void> AtomicFile::Create(const FileCreation& creation) {
   const std::string temp_path =
       path_ + "." + text::HexNumber(EntropySeed() & 0xffffffff, 8) + ".part";
-  if (creation.handles_signals) {
-    RemoveOnSignals(temp_path);
+  RemoveOnSignals(temp_path);
+  mode_t mode = creation.mode;
+  if (replaced_) {  // InheritAccess sees what the umask leaves of these bits.
+    const mode_t others = replaced_->st_mode & S_IRWXO;
+    mode &= others | ((others & S_IROTH) != 0 ? mode_t{S_IRWXU | S_IRGRP} : mode_t{S_IRWXU});
   }
-  const mode_t mode =
-      replaced_ ? creation.mode & (S_IRWXU | (replaced_->st_mode & S_IRWXO)) : creation.mode;
   Result<posix::Descriptor> created =
       posix::OpenDescriptor("create", posix::ParentOf(path_), O_WRONLY | O_TMPFILE, mode);
   // A name that is too long fails below, before anything is written.
@@ -138,9 +141,6 @@ Result<void> AtomicFile::Create(const FileCreation& creation) {
   }
   FIRN_TRY_ASSIGN(file_, std::move(created));
   temp_path_ = temp_path;
-  if (creation.ignores_umask) {
-    ::fchmod(file_.get(), mode);  // Fails where files have no modes.
-  }
   return {};
 }
 

@@ -20,9 +20,7 @@ namespace firn::cli {
 
 struct FileCreation {
   mode_t mode = posix::kFileMode;
-  bool ignores_umask = false;
-  bool is_rewrite = false;      // The data comes from the replaced file, so its owner is trusted.
-  bool handles_signals = true;  // False leaves the process's own handlers in place.
+  bool is_rewrite = false;  // The data comes from the replaced file, so its owner is trusted.
 };
 
 // Whether another user has put this entry into a directory that all may write, such as /tmp. It
@@ -32,7 +30,8 @@ bool IsPlantedEntry(const std::string& path, const struct stat& status);
 class AtomicFile {
  public:
   // `path` must be missing or a regular file. A file that is replaced passes on its owner, group,
-  // ACL and mode, except that "others" get no more access than to a new file.
+  // ACL and mode, except that "others" get no more access than to a new file. If all could read
+  // it, nobody has chosen its group, which then gets no access to a private file.
   // Fails with kAlreadyExists (unless `may_replace`), kInvalidArgument, kNotFound, kIo or kNoSpace.
   static Result<AtomicFile> Begin(const std::string& path, bool may_replace,
                                   const FileCreation& creation = {});

@@ -52,6 +52,7 @@ class CommandOutput {
 
   std::uint64_t bytes() const { return bytes_; }
   bool is_terminal() const;
+  bool SharesFileWith(std::FILE* other) const;  // Only before Finish.
   // Whether a reader has received a part of the output, but not its end.
   bool is_truncated() const { return has_reader_ && bytes_ > 0 && stream_.valid(); }
 
@@ -60,7 +61,6 @@ class CommandOutput {
 
   Result<void> OpenPath(const OutputOptions& options);
   Result<void> ShareDescriptor(int number);
-  bool SharesFileWith(std::FILE* other) const;
 
   std::string name_;
   std::optional<AtomicFile> file_;
