@@ -22,12 +22,18 @@ bool LooksLikeJson(std::string_view text) {
   return inside.starts_with('{') || text.starts_with("[]") || inside == "]";
 }
 
+// The value may continue after `text`.
+bool MayBeginJsonValue(std::string_view text) {
+  if (text.empty() || text.starts_with('{') || text.starts_with('"')) {
+    return true;
+  }
+  const std::size_t bytes = MeasureJsonValue(text).value_or(0).value_or(text.size());
+  return bytes > 0 && JsonObjectParser(false).ParseValue(text.substr(0, bytes)).has_value();
+}
+
 // Whether `text` begins like an array of scalars or arrays, and unlike the title "[2024] Sales".
 bool LooksLikeJsonValues(std::string_view text) {
-  const std::string_view inside = text::TrimLeft(text, "[ \t\r\n");
-  const std::size_t scalar = MeasureJsonValue(inside).value_or(0).value_or(0);
-  if (!text.starts_with('[') || scalar == 0 ||
-      !(inside.starts_with('{') || JsonObjectParser(false).ParseValue(inside.substr(0, scalar)))) {
+  if (!text.starts_with('[') || !MayBeginJsonValue(text::TrimLeft(text, "[], \t\r\n"))) {
     return false;
   }
   const std::string_view rest = text::TrimLeft(

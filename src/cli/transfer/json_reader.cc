@@ -31,7 +31,8 @@ class JsonReader {
     }
     FIRN_TRY(has_lines ? ReadLines() : ReadSequence());
     if (objects_ == 1 && !advice_.empty()) {
-      options_.note(start.Describe() + ": the whole file is one row; " + advice_);
+      return options_.warn(start.Describe() + ": the whole file is one row; " + advice_ +
+                           "; if it is a row, enclose it in an array");
     }
     return {};
   }

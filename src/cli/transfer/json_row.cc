@@ -198,6 +198,11 @@ Result<void> JsonRowReader::ReadElement(std::string_view value, const Origin& or
     return BadInput("expected a JSON object, but found " + Quoted(value) +
                     "; load such rows with --number-rows, or by position with --key 0");
   }
+  // Later elements may be objects, among which this one is a bad row.
+  if (options_.set_aside && !options_.has_row_keys() && !options_.value_field) {
+    return BadInput("expected a JSON object, but found " + Quoted(value) +
+                    "; load such rows without --bad-rows, or by position with --value 0");
+  }
   return AddRow(value, fields, origin);
 }
 

@@ -25,8 +25,6 @@ using Names = std::vector<std::string>;
 
 // A row that may be the header, if split at a certain separator.
 struct HeaderCandidate {
-  bool may_be_title() const { return filled == 1 && !header.names.front().empty(); }
-
   TableHeader header;
   std::size_t filled = 0;
   std::uint64_t lines_above = 0;
@@ -304,7 +302,8 @@ Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options
   std::vector<HeaderCandidate> fitting = FittingCandidates(candidates, options);
   if (fitting.empty()) {  // The key may be a column that the load names.
     for (HeaderCandidate& row : candidates) {
-      if (!row.has_table && (!row.may_be_title() || row.header.names.size() == 1)) {
+      if (!row.has_table &&
+          (row.filled > 1 || row.header.names.front().empty() || row.header.names.size() == 1)) {
         NameColumns(row.header, input.text().substr(row.bytes_above + row.bytes), options);
       }
     }
@@ -327,45 +326,54 @@ Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options
   return first;
 }
 
-// The first row with several filled cells, if it has such a row below it too. A space after the
-// separator suggests prose in a single column instead.
-std::optional<HeaderCandidate> HeaderBelowTitle(const TextInput& input, const InputOptions& options,
-                                                const Dialect& dialect) {
-  std::vector<HeaderCandidate> rows;
-  static_cast<void>(AddCandidates(input, options, dialect, rows).has_value());
-  const auto found = std::ranges::find_if_not(rows, &HeaderCandidate::may_be_title);
-  const bool is_header =
-      rows.end() - found > 1 && found->has_title && found[1].filled > 1 &&
-      (!found->header.dialect.skips_spaces || rows.front().header.names.size() > 1);
-  return is_header ? std::optional(*found) : std::nullopt;
+// Whether `row` has text in a column, other than the index, that `header` does not name.
+bool ExceedsHeader(const HeaderCandidate& row, const TableHeader& header) {
+  const Names& named = header.written_names;
+  for (std::size_t i = 1; i < row.header.names.size(); ++i) {
+    if (!row.header.names[i].empty() && (i >= named.size() || named[i].empty())) {
+      return true;
+    }
+  }
+  return false;
 }
 
-// For a load that needs no name, whose `first` row may be a title. That row remains the header if
-// the rows below can load as its single column: with another separator, or as bad rows.
+// An unconfirmed `first` row with one name may be a title if the first row with several cells
+// exceeds it. It remains the header if that row can load with another separator, or be set aside.
+// Only a single line is skipped, because several may be a header and its data.
 Result<void> SkipTitle(TextInput& input, const InputOptions& options, HeaderCandidate& first) {
   const bool is_bare = first.header.names.size() == 1;
   const char own = first.header.dialect.separator;
   Dialect dialect = first.header.dialect;
   for (const char separator : own + std::string(is_bare && !options.separator ? ",;\t|" : "")) {
     dialect.separator = separator;
-    const std::optional<HeaderCandidate> below = HeaderBelowTitle(input, options, dialect);
-    if (!below) {
+    std::vector<HeaderCandidate> rows;
+    static_cast<void>(AddCandidates(input, options, dialect, rows).has_value());
+    const auto below = std::ranges::find_if(rows, [](const auto& row) { return row.filled > 1; });
+    // A space after the separator suggests prose in a single column.
+    if (below == rows.end() || !ExceedsHeader(*below, first.header) ||
+        (is_bare && below->header.dialect.skips_spaces)) {
       continue;
     }
-    if (separator != own || (is_bare && options.set_aside)) {
-      return options.header_rows > 0
-                 ? Result<void>()
-                 : options.warn(input.Where(input.line()) + Quoted(first.header.names.front()) +
-                                " may be a title: add --skip " +
-                                std::to_string(input.line() - 1 + below->lines_above) +
-                                " if it is, or --header-rows 1 if it is the header");
+    const bool has_rows = below + 1 != rows.end() && below[1].header.names.size() > 1;
+    if (separator != own && !has_rows) {
+      continue;
+    }
+    const std::string skip = "add --skip " + std::to_string(input.line() - 1 + below->lines_above);
+    const std::string doubt =
+        input.Where(input.line()) + Quoted(std::ranges::max(first.header.written_names)) +
+        " may be a title: " + skip + " if it is, or --header-rows 1 if it is the header";
+    if (separator != own || options.set_aside) {
+      return options.warn(doubt);
+    }
+    if (below != rows.begin() + 1 || !has_rows) {
+      return BadInput(doubt);
     }
     input.Consume(below->bytes_above, below->lines_above);
     first = *below;
-    return options.warn(
-        input.Where(input.line()) +
-        "the text above this row looks like a title, and is not loaded: add --skip " +
-        std::to_string(input.line() - 1) + " if it is one, or name the columns with --columns");
+    NameColumns(first.header, input.text().substr(first.bytes), options);
+    return options.warn(input.Where(input.line()) +
+                        "the text above this row looks like a title, and is not loaded: " + skip +
+                        " if it is one, or --header-rows 1 if it is the header");
   }
   return {};
 }
@@ -392,14 +400,21 @@ Result<void> AssignColumns(TableHeader& header, const InputOptions& options) {
   return {};
 }
 
-void NoteRepeatedNames(const TextInput& input, const TableHeader& header,
-                       const InputOptions& options) {
+Result<void> ReportRepeatedNames(const TextInput& input, const TableHeader& header,
+                                 const InputOptions& options) {
   const Names wanted = WantedColumns(options);
   Names renamed;
   for (std::size_t i = 0; i < header.names.size(); ++i) {
     const std::string& written = header.written_names[i];
-    if (!written.empty() && header.names[i] != written &&
-        (header.IsLoaded(i) || !ColumnsNamed(wanted, written).empty())) {
+    if (written.empty() || header.names[i] == written) {
+      continue;
+    }
+    if (!ColumnsNamed(wanted, written).empty() && ColumnsNamed(wanted, header.names[i]).empty()) {
+      FIRN_TRY(options.warn(input.Where(input.line()) + "two columns are called " +
+                            Quoted(written) + ", and that name selects the first: select " +
+                            Quoted(header.names[i]) +
+                            ", or replace the header with --skip and --columns"));
+    } else if (header.IsLoaded(i)) {
       renamed.push_back(header.names[i]);
     }
   }
@@ -407,6 +422,7 @@ void NoteRepeatedNames(const TextInput& input, const TableHeader& header,
     options.note(input.Where(input.line()) + "columns that repeat a name are called " +
                  ColumnNames(renamed));
   }
+  return {};
 }
 
 // Nothing confirms a header that the load needs no name from, and it must not be a row of data.
@@ -444,21 +460,18 @@ Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& option
     found.header.names = options.columns;
     found.bytes = found.lines = 0;
   }
-  const bool is_unconfirmed = options.columns.empty() && WantedColumns(options).empty();
-  if (is_unconfirmed && found.may_be_title()) {
-    FIRN_TRY(SkipTitle(input, options, found));
-  }
   if (found.header.written_names.empty()) {
     NameColumns(found.header, input.text().substr(found.bytes), options);
   }
-  if (is_unconfirmed && options.header_rows == 0) {
+  if (options.columns.empty() && options.header_rows == 0 && WantedColumns(options).empty()) {
+    FIRN_TRY(found.filled == 1 ? SkipTitle(input, options, found) : Result<void>());
     FIRN_TRY(CheckUnconfirmedHeader(input, found.header.names, options));
   }
   if (const Result<void> assigned = AssignColumns(found.header, options); !assigned) {
     return input.Locate(assigned.error());
   }
   found.header.line = input.line();
-  NoteRepeatedNames(input, found.header, options);
+  FIRN_TRY(ReportRepeatedNames(input, found.header, options));
   input.Consume(found.bytes, found.lines);
   return std::move(found.header);
 }

@@ -31,6 +31,13 @@ class TableReader {
       AppendJsonString(json_names_.emplace_back(), name);
       json_names_.back() += ':';
     }
+    const bool may_have_index = !options.is_dump() && options.columns.empty();
+    for (std::size_t i = may_have_index ? 1 : 0; i < header_.names.size(); ++i) {
+      if (header_.written_names[i].empty() && !options.value_field &&
+          std::ranges::count(header_.key_columns, i) == 0) {
+        unnamed_columns_.push_back(i);
+      }
+    }
   }
 
   Result<void> Run() {
@@ -50,10 +57,7 @@ class TableReader {
                       " is padded for a screen, so a line may be the rest of a wrapped cell: add "
                       "--key, or export it as CSV or JSON");
     }
-    if (!options_.is_dump()) {
-      NoteTotals();
-    }
-    return {};
+    return options_.is_dump() ? Result<void>() : WarnOfTotals();
   }
 
  private:
@@ -86,18 +90,36 @@ class TableReader {
     if (!IsValidUtf8(row_text())) {
       return Reject(BadInput(kNotUtf8));
     }
-    if (may_be_blank && IsBlank() && !std::exchange(has_blank_row_, true)) {
-      options_.note(input_.Where(input_.line()) +
-                    "rows such as this have no text, but count as data");
-    }
-    if (options_.is_stream && !is_ragged && !HasLineEnd()) {
-      options_.note(input_.Where(input_.line()) +
-                    "the last row has no line end, and may be truncated");
-    }
+    FIRN_TRY(WarnOfRow(is_ragged));
     FIRN_TRY(check_.Observe(row_));
     const Result<void> added = AddRecord();
     return added ? added : Reject(added.error());
   }
+
+  Result<void> WarnOfRow(bool is_ragged) {
+    const auto warn = [this](const std::string& doubt) {
+      return options_.warn(input_.Where(input_.line()) + doubt);
+    };
+    if (options_.numbers_rows && IsBlank() && !std::exchange(has_blank_row_, true)) {
+      FIRN_TRY(
+          warn("rows such as this have no text, but count as data: remove them if they are not"));
+    }
+    if (options_.is_stream && !is_ragged && !HasLineEnd()) {
+      FIRN_TRY(warn(
+          "the last row has no line end, and may be truncated: end the line if it is complete"));
+    }
+    for (const std::size_t column : unnamed_columns_) {
+      if (!RejectsUnnamed() && HasText(column) && !std::exchange(has_unnamed_cell_, true)) {
+        FIRN_TRY(warn(DescribeUnnamed(column) + "; otherwise it is called " +
+                      Quoted(header_.names[column])));
+      }
+    }
+    return {};
+  }
+
+  // Text in a column without a name may have been shifted there by a stray separator.
+  bool RejectsUnnamed() const { return options_.is_dump() || options_.set_aside; }
+  bool HasText(std::size_t column) const { return !text::Trim(row_.cells()[column].text).empty(); }
 
   Result<bool> IsFrame(bool is_ragged) {
     return options_.is_dump() || IsEmptyLine() ? false : frame_.Observe(row_text(), is_ragged);
@@ -188,13 +210,15 @@ class TableReader {
   }
 
   // A row of totals cannot be told from data for certain, so it is loaded.
-  void NoteTotals() const {
+  Result<void> WarnOfTotals() const {
     const std::string label = text::LowerCase(last_label_);
     if (label == "total" || label == "totals" || label == "total:" || label == "grand total" ||
         label == "sum") {
-      options_.note(input_.Where(last_line_) +
-                    "this looks like a row of totals, but counts as data");
+      return options_.warn(
+          input_.Where(last_line_) +
+          "this looks like a row of totals, but counts as data: remove it if it is one");
     }
+    return {};
   }
 
   // In a dump, quotes mark an empty key.
@@ -258,15 +282,15 @@ class TableReader {
       const Cell& cell = cells[*header_.value_column];
       return IsNull(cell) ? "null" : TextOf(cell);
     }
+    for (const std::size_t column : unnamed_columns_) {
+      if (RejectsUnnamed() && HasText(column)) {
+        return BadInput(DescribeUnnamed(column));
+      }
+    }
     object_ = "{";
     for (std::size_t i = 0; i < cells.size(); ++i) {
-      if (header_.written_names[i].empty()) {
-        if (text::Trim(cells[i].text).empty()) {  // A margin, or a separator that ends each line.
-          continue;
-        }
-        FIRN_TRY(AcceptUnnamed(i));
-      }
-      if (!options_.is_dump()) {
+      // Leaves out a margin, or a separator that ends each line.
+      if (!options_.is_dump() && (!header_.written_names[i].empty() || HasText(i))) {
         AppendField(json_names_[i], cells[i]);
       }
     }
@@ -275,18 +299,9 @@ class TableReader {
     return options_.is_dump() ? TextOf(cells[*header_.value_column]) : std::string_view(object_);
   }
 
-  Result<void> AcceptUnnamed(std::size_t column) {
-    if (options_.is_dump()) {
-      return BadInput("column " + std::to_string(column + 1) + " has " +
-                      Quoted(row_.cells()[column].text) +
-                      " but no name: name it, or replace the header with --skip and --columns");
-    }
-    if (column > 0 && !std::exchange(has_unnamed_cell_, true)) {
-      options_.note(input_.Where(input_.line()) +
-                    "columns without a name are called by their position, such as " +
-                    Quoted(header_.names[column]));
-    }
-    return {};
+  std::string DescribeUnnamed(std::size_t column) const {
+    return "column " + std::to_string(column + 1) + " has " + Quoted(row_.cells()[column].text) +
+           " but no name: name it, or replace the header with --skip and --columns";
   }
 
   void AppendField(const std::string& json_name, const Cell& cell) {
@@ -308,6 +323,7 @@ class TableReader {
   const bool has_guards_;
   std::uint64_t header_rows_left_;
   std::vector<std::string> json_names_;
+  std::vector<std::size_t> unnamed_columns_;  // Except an index, and those of the key.
   TableRow row_;
   std::string key_;
   std::string object_;
