@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`firn load` and `firn dump` as processes: pipes, signals, terminals, full disks and servers."""
 import base64
+import contextlib
 import fcntl
 import json
 import os
@@ -203,6 +204,59 @@ def test_an_append_stops_if_another_load_takes_its_numbers(node):
         assert values_of(*store) == {"000000000001": "quick"}
 
 
+@pytest.mark.parametrize("api", [(), ("--etcd",)])
+@pytest.mark.parametrize("key", [(), ("--key", "k")])
+def test_simultaneous_appends_replace_no_row_and_count_what_they_wrote(node, api, key):
+    store, loads, pipes = (*node.flags, *api), {}, []
+    with contextlib.ExitStack() as stack:
+        for name in "abc":  # With --key, only their first keys differ.
+            os.mkfifo(name)
+            loads[name] = stack.enter_context(
+                start("load", name, *NUMBER_ROWS[2:], "--append", *key, *store, text=True))
+            pipes.append(stack.enter_context(open(name, "w", encoding="utf-8")))
+            pipes[-1].write(f"k,n\n{name},{name}\n" + f"z,{name}\n" * 299)
+        for pipe in pipes:
+            pipe.close()
+        reports = {name: "".join(load.communicate(timeout=SECONDS_MAX)) for name, load in loads.items()}
+    stored = list(values_of(*store).values())
+    for name, said in reports.items():
+        written = re.search(r"(?:loaded|: written:) (\d+) key", said)
+        assert stored.count(name) == (int(written[1]) if written else 0), said
+        if loads[name].returncode != 0:
+            assert "another writer" in said and "--first-number" not in said
+    assert key or stored == [stored[0]] * 300
+
+
+def test_the_first_number_is_decimal_as_in_a_key():
+    load = (*NUMBER_ROWS, "--data", "db", "--first-number")
+    for number in ("000000000019", "000000000100"):
+        firn(*load, number, given="n\na\n")
+    for number in ("0x10", "-1", "1" * 13):
+        assert "decimal" in firn(*load, number, given="n\na\n", exit_code=2)
+    assert list(values_of("--data", "db")) == ["000000000019", "000000000100"]
+
+
+@pytest.mark.parametrize("given, doubt", [
+    ("id,n\n1,tru", "truncated"), ('{"a": 1, "b": 2}', "whole file"), ("id,n\nTotal,3\n", "totals"),
+    ("id,n\n,\n", "no text"), ("id,n,\n1,Lee, Bob\n", "no name"), (",Sales,\nid,n,x\n1,a,b\n", "title")])
+def test_a_doubtful_row_stops_only_a_strict_load(given, doubt):
+    load = ("load", "-", "--number-rows", "--data", "db")
+    assert doubt in firn(*load, "--strict", given=given, exit_code=2)
+    assert doubt in run(*load, given=given).stderr
+
+
+def test_an_array_is_json_whatever_its_first_element():
+    for first in ([], [[], []], "x" * 5000, [{"a": "x" * 5000}]):
+        assert firn("load", "-", "--number-rows", "--data", "db",
+                    given=json.dumps([first, [1, 2]])) == "loaded 2 keys\n"
+
+
+def test_a_dry_run_shows_the_causes_of_the_first_bad_rows():
+    said = run(*NUMBER_ROWS, "--dry-run", "--bad-rows", "bad", "--data", "db",
+               given="n\na\n" + "x,y\n" * 11).stderr
+    assert "line 3: expected 1 cell" in said and said.count("bad row") == 10
+
+
 def test_a_dry_run_shows_the_first_keys_and_writes_nothing(node):
     def files():
         return {path: path.is_file() and path.read_bytes() for path in pathlib.Path("out").rglob("*")}
@@ -213,7 +267,7 @@ def test_a_dry_run_shows_the_first_keys_and_writes_nothing(node):
             shown = firn(*NUMBER_ROWS, *store, "--append", "--dry-run", "--bad-rows", "out/bad",
                          given="n\nx,y\n" + "b\n" * 11)
             assert shown == "".join(f"{stored + n:012}\tb\n" for n in range(1, 11)) + (
-                "would load 11 keys, set 1 bad row aside in out/bad\n")
+                "would load 11 keys, and would set 1 bad row aside in out/bad\n")
             assert files() == before
             firn(*NUMBER_ROWS, *store, given="n\na\n")
         assert "replaces" in run(*NUMBER_ROWS, *store, "--dry-run", given="n\nb\n").stderr

@@ -9,8 +9,16 @@
 
 #include "base/check.h"
 #include "cli/common/notation.h"
+#include "cli/transfer/directory_load.h"
 
 namespace firn::cli {
+
+Error KeyTakenError(const std::string& key, bool has_written) {
+  return {ErrorCode::kConflict,
+          "another writer has added " + transfer::Quoted(key) +
+              " since the load chose its numbers: " +
+              (has_written ? "append the rows that are not written" : "repeat the load")};
+}
 
 ClusterLoad::Row ClusterLoad::RowOf(const transfer::Record& record) {
   return {.key = std::string(record.key),
@@ -73,10 +81,13 @@ Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress)
   constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
   BatchLimits limits = store_.batch_limits();
   limits.bytes = std::min(limits.bytes, kBatchBytes);
+  if (appends_) {  // Of the loads that begin with the same key, all but one then write nothing.
+    request_rows_max_ = 1;
+  }
   std::optional<client::Failure> failure;
   const auto write = [&]() -> Result<void> {
     FIRN_TRY(progress(skipped_ + written_ + expired_));
-    if (Reply<Done> written = WriteBatch(); !written) {
+    if (Reply<Done> written = appends_ ? AppendBatch() : WriteBatch(); !written) {
       failure = std::move(written).error();
       return Error{ErrorCode::kUnavailable};  // Only ends the iteration.
     }
@@ -158,17 +169,74 @@ Reply<Done> ClusterLoad::WriteBatch() {
   return Done{};
 }
 
+Reply<std::vector<PutOutcome>> ClusterLoad::PutMissingKeys() {
+  if (batch_.size() == 1) {
+    const StoreEntry entry{.key = batch_.front().key, .value = batch_.front().value};
+    FIRN_TRY_ASSIGN(const WriteOutcome written, store_.WriteIf({}, entry));
+    return std::vector{written.applied ? PutOutcome::kApplied : PutOutcome::kKeyChanged};
+  }
+  std::vector<GuardedPut> puts;
+  puts.reserve(batch_.size());
+  for (const Row& row : batch_) {
+    puts.push_back({.key = row.key, .value = row.value});
+  }
+  FIRN_TRY_ASSIGN(std::vector<PutOutcome> outcomes, store_.PutEach(puts));
+  if (std::ranges::count(outcomes, PutOutcome::kTooLarge) > 0) {
+    return InvalidRequest("a row with the condition of --append exceeds the cluster's limits");
+  }
+  return outcomes;
+}
+
+// Guarding only the first key would miss a load that chooses its numbers while this one writes.
+Reply<Done> ClusterLoad::AppendBatch() {
+  constexpr std::size_t kGuardedRowsMax =
+      120;  // etcd's limit of 128 also counts nested operations.
+  const Reply<std::vector<PutOutcome>> outcomes = PutMissingKeys();
+  if (!outcomes) {
+    rows_in_doubt_ = batch_.size();
+    return outcomes.error();
+  }
+  const Row* first_taken = nullptr;
+  for (std::size_t i = 0; i < batch_.size(); ++i) {
+    if ((*outcomes)[i] == PutOutcome::kApplied) {
+      ++written_;
+    } else {
+      first_taken = first_taken == nullptr ? &batch_[i] : first_taken;
+      taken_ += NameOf(batch_[i]) + ", ";
+    }
+  }
+  if (first_taken != nullptr) {
+    return AsFailure(KeyTakenError(first_taken->key, written_ > 0));
+  }
+  last_written_ = batch_.back().key;
+  batch_.clear();
+  batch_bytes_ = 0;
+  request_rows_max_ = kGuardedRowsMax;
+  return Done{};
+}
+
 std::string ClusterLoad::DescribeWritten() const {
   using transfer::Counted;
   using transfer::Quoted;
+  if (has_conflict() && written_ == 0) {
+    return transfer::kNothingWritten;
+  }
+  if (has_conflict()) {  // etcd's API does not recognize a request that is sent again.
+    return "written: " + Counted(written_, "key") + "\nnot written: " + taken_ +
+           "and any keys after " + NameOf(batch_.back()) +
+           (store_.kind() == StoreKind::kEtcd ? "\ncheck the values of the listed keys: if a "
+                                                "response was lost, they may be this load's own"
+                                              : "");
+  }
   std::string text = written_ == 0 ? "written: no keys\n"
                                    : "written: " + Counted(written_, "key") + ", up to " +
                                          Quoted(last_written_) + " in key order\n";
   std::uint64_t left = staged_.keys() - skipped_ - written_ - expired_;
   if (rows_in_doubt_ > 0) {
     left -= rows_in_doubt_;
-    text += "unknown: all or none of the " + Counted(rows_in_doubt_, "key") + " from " +
-            NameOf(batch_.front()) + " to " + NameOf(batch_[rows_in_doubt_ - 1]) + "\n";
+    text += (appends_ ? "unknown: each of the " : "unknown: all or none of the ") +
+            Counted(rows_in_doubt_, "key") + " from " + NameOf(batch_.front()) + " to " +
+            NameOf(batch_[rows_in_doubt_ - 1]) + "\n";
   }
   text += "not written: " + Counted(left, "key");
   if (batch_.empty()) {  // The load failed before the first key.

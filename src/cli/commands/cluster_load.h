@@ -2,6 +2,7 @@
 //
 // Writes a staged load into a cluster: in key order, one atomic batch at a time. So a failure
 // splits the keys into those that are written, one batch in doubt, and those that are not written.
+// An append puts each key only if it is missing, so its batches are not atomic.
 #pragma once
 
 #include <cstddef>
@@ -18,12 +19,16 @@
 
 namespace firn::cli {
 
+// Why an append stops.
+Error KeyTakenError(const std::string& key, bool has_written);
+
 class ClusterLoad {
  public:
   // Is called before each batch with the number of keys so far. An error stops the load.
   using Progress = std::function<Result<void>(std::uint64_t keys)>;
 
-  ClusterLoad(transfer::StagedLoad& staged, Store& store) : staged_(staged), store_(store) {}
+  ClusterLoad(transfer::StagedLoad& staged, Store& store, bool appends)
+      : staged_(staged), store_(store), appends_(appends) {}
 
   // Skips the keys before `first_key`. Writes nothing if a row is too large for the cluster, or the
   // rows are too large for its quota.
@@ -32,6 +37,8 @@ class ClusterLoad {
   std::uint64_t written_keys() const { return written_; }
   // Keys whose lease ended during the load, before they were written.
   std::uint64_t expired_keys() const { return expired_; }
+  // Whether an append has met the keys of another writer, which resuming it would replace.
+  bool has_conflict() const { return !taken_.empty(); }
   // After a failure, says what is written, what is in doubt and what is not written.
   std::string DescribeWritten() const;
 
@@ -49,12 +56,15 @@ class ClusterLoad {
   Result<std::vector<Row>> FindLargestRows(const std::string& first_key, const Progress& progress);
   Reply<Done> CheckSizes(const std::vector<Row>& rows);
   Reply<Done> WriteBatch();
+  Reply<Done> AppendBatch();
+  Reply<std::vector<PutOutcome>> PutMissingKeys();
   Reply<std::vector<StoreEntry>> EntriesOf(std::span<const Row> rows);
   // Returns whether it found any.
   Reply<bool> ForgetEndedLeases();
 
   transfer::StagedLoad& staged_;
   Store& store_;
+  const bool appends_;
   std::vector<Row> batch_;
   std::size_t batch_bytes_ = 0;
   std::size_t request_rows_max_ = SIZE_MAX;      // Shrinks if the cluster refuses a batch.
@@ -64,6 +74,7 @@ class ClusterLoad {
   std::uint64_t written_ = 0;
   std::uint64_t expired_ = 0;
   std::string last_written_;
+  std::string taken_;              // The rows whose keys another writer has added.
   std::string unchecked_;          // The row whose size check has failed.
   std::size_t rows_in_doubt_ = 0;  // At the start of batch_.
 };

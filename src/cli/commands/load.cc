@@ -100,7 +100,8 @@ class LoadJob {
         error != nullptr && !is_interrupted && written_ == transfer::kNothingWritten) {
       error->context += "; " + std::exchange(written_, "");
     }
-    if (flags_.appends && !written_.empty() && written_ != transfer::kNothingWritten) {
+    if (flags_.appends && !has_conflict_ && !written_.empty() &&
+        written_ != transfer::kNothingWritten) {
       written_ +=
           "\nto repeat the load with the same numbers, before any other load adds rows, replace "
           "--append with --first-number " +
@@ -191,13 +192,12 @@ class LoadJob {
     if (!replaced->has_value()) {
       return {};
     }
-    const std::string key = transfer::Quoted(**replaced);
     if (flags_.appends) {
-      return Error(ErrorCode::kConflict, "another writer has added " + key +
-                                             " since the load chose its numbers: repeat the load");
+      return KeyTakenError(**replaced, false);
     }
     return input_.WarnOrStop(
-        "the numbers start at 1, so the load replaces stored rows such as " + key +
+        "the numbers start at 1, so the load replaces stored rows such as " +
+        transfer::Quoted(**replaced) +
         ": add --append to continue after them, or --first-number 1 to replace them");
   }
 
@@ -282,12 +282,13 @@ class LoadJob {
       return Preview(store.get(), staged);
     }
     FIRN_TRY(CheckReplacedRows(store.get(), staged));
-    ClusterLoad load(staged, *store);
+    ClusterLoad load(staged, *store, flags_.appends);
     Outcome outcome = load.Run(first_key, BeginWriting(staged));
     if (std::holds_alternative<int>(outcome)) {
       return PrintLoaded(staged, load.written_keys(), load.expired_keys());
     }
     written_ = load.DescribeWritten();
+    has_conflict_ = load.has_conflict();
     return outcome;
   }
 
@@ -323,8 +324,8 @@ class LoadJob {
       text += ", ignored " + Counted(expired, "key") + " whose lease ended";
     }
     if (input_.bad_rows() > 0) {
-      text +=
-          ", set " + Counted(input_.bad_rows(), "bad row") + " aside in " + flags_.bad_rows_path;
+      text += (flags_.is_dry_run ? ", and would set " : ", set ") +
+              Counted(input_.bad_rows(), "bad row") + " aside in " + flags_.bad_rows_path;
     }
     input_.PrintSummary(context_.FormatResult({{"keys", keys},
                                                {"duplicates", staged.duplicates()},
@@ -341,6 +342,7 @@ class LoadJob {
   LoadInput input_;
   transfer::InputOptions options_;
   std::string written_ = transfer::kNothingWritten;  // What to say after a failure.
+  bool has_conflict_ = false;
 };
 
 }  // namespace

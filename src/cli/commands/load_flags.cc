@@ -77,9 +77,8 @@ void LoadFlags::Declare(const Command& command) {
   command.Bind("--key", key_fields, "Comma-separated fields that make the key");
   command.Bind("--number-rows", input.numbers_rows, "End each key with the number of its row");
   command.Bind("--append", appends, "Continue after the highest number that is stored");
-  command
-      .Bind("--first-number", input.first_number, "Start at this number, and replace stored rows")
-      .Check(InRange<std::uint64_t>(0, transfer::RowNumberer::kNumberMax).Unlisted())
+  command.Bind("--first-number", first_number, "Start at this number, and replace stored rows")
+      .Placeholder("UINT")
       .Excludes({"--append"});
   command.Bind("--key-prefix", key_prefix, "Put this before every key");
   command.Bind("--key-separator", input.key_separator, "Put this between the fields of a key")
@@ -131,6 +130,11 @@ Result<transfer::InputOptions> LoadFlags::ReadInputOptions(const Command& comman
   if (!options.numbers_rows && (appends || command.Has("--first-number"))) {
     return transfer::BadInput("--append and --first-number require --number-rows");
   }
+  if (first_number.empty() || first_number.size() > transfer::RowNumberer::kDigits ||
+      first_number.find_first_not_of("0123456789") != std::string::npos) {
+    return transfer::BadInput("--first-number must be a decimal number of at most 12 digits");
+  }
+  options.first_number = std::stoull(first_number);
   if (appends && !resume_from.empty()) {
     return transfer::BadInput(
         "--append would give the rows new numbers: replace it with the --first-number that the "

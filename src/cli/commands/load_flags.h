@@ -26,6 +26,7 @@ struct LoadFlags {
   std::optional<StrictFlag> strict;  // Set by Declare.
   std::string key_fields;
   std::string key_prefix;
+  std::string first_number = "1";  // As an integer flag, leading zeros would make it octal.
   std::string duplicates = "fail";
   std::string bad_rows_path;
   std::string format;

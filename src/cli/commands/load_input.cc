@@ -103,6 +103,11 @@ Result<void> LoadInput::SetAside(const transfer::BadRow& row) {
     first_cause_ = row.origin.Describe() + ": " + std::string(row.cause);
   }
   if (flags_.is_dry_run) {
+    constexpr std::uint64_t kShownRows = 10;
+    if (bad_rows_ <= kShownRows) {
+      progress_.Clear();
+      context_.Warn("bad row: " + row.origin.Describe() + ": " + std::string(row.cause));
+    }
     return {};
   }
   transfer::AppendBytesField(unwritten_ += '{', "file", row.origin.file);

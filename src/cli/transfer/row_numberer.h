@@ -18,7 +18,6 @@ namespace firn::transfer {
 class RowNumberer final : public RecordSink {
  public:
   static constexpr std::size_t kDigits = 12;
-  static constexpr std::uint64_t kNumberMax = 999'999'999'999;
 
   // Passes records on unchanged unless `options` numbers rows.
   RowNumberer(const InputOptions& options, RecordSink& sink) : options_(options), sink_(sink) {}
