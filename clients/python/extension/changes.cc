@@ -284,7 +284,7 @@ py::object Transact(const Database& self, const py::function& body) {
 class HeldBulkLoad {
  public:
   explicit HeldBulkLoad(const Database& database) {
-    auto load = database.Do([](firn::Database& opened) { return opened.BeginBulkLoad(); });
+    auto load = database.Derive([](firn::Database& opened) { return opened.BeginBulkLoad(); });
     load_ = database.dependents()->Add(Synchronized(std::move(load)), "bulk load");
   }
 
@@ -354,7 +354,7 @@ class HeldChangeStream {
  public:
   HeldChangeStream(const Database& database, std::uint64_t sequence) {
     auto stream =
-        database.Do([&](firn::Database& opened) { return opened.ChangesSince(sequence); });
+        database.Derive([&](firn::Database& opened) { return opened.ChangesSince(sequence); });
     stream_ = database.dependents()->Add(Synchronized(std::move(stream)), "change stream");
   }
 
@@ -450,7 +450,7 @@ void DefineChanges(py::module_& module, DatabaseClass& database) {
   database.def("batch", [](const Database& self) { return Batch(self); })
       .def("transaction",
            [](const Database& self) {
-             return HeldTransaction(self, (*self.held()->Use())->Begin());
+             return HeldTransaction(self, (*self.held()->UseToDerive())->Begin());
            })
       .def("transact", &Transact, py::arg("body"))
       .def("bulk_load", [](const Database& self) { return HeldBulkLoad(self); })

@@ -413,7 +413,6 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
     throw py::type_error("local_bytes_max and the archive_ options need the option archive");
   }
   if (!options.options().in_memory) {
-    Lifetime::CloseAbandoned(path);
     // The open itself reports a location that is refused.
     const auto warning = WithoutGil(
         [&] { return CheckDatabaseLocation(path, /*may_create=*/false).value_or(std::nullopt); });
@@ -434,11 +433,13 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
     }
     return database;
   });
-  std::unique_ptr<Database> handle = Adopt(OpenDatabase(std::move(opened)), path);
-  if (!options.options().in_memory && !options.options().read_only) {
-    handle->dependents()->lifetime()->RegisterWriter(path, handle->held());
+  return Adopt(OpenDatabase(std::move(opened)), path);
+}
+
+Database::~Database() {
+  if (is_root_ && !held_->released()) {
+    dependents()->lifetime()->OnHandleDropped();
   }
-  return handle;
 }
 
 std::unique_ptr<Database> Database::Adopt(OpenDatabase database, std::string name) {
@@ -449,8 +450,8 @@ std::unique_ptr<Database> Database::Adopt(OpenDatabase database, std::string nam
 
 std::unique_ptr<Database> Database::Keyspace(const std::string& name,
                                              const KeyspaceOptions* options) const {
-  const std::shared_ptr<OpenDatabase> parent = held_->Use();
-  firn::Database keyspace = Do([&](firn::Database& database) {
+  const std::shared_ptr<OpenDatabase> parent = held_->UseToDerive();
+  firn::Database keyspace = parent->Do([&](firn::Database& database) {
     return options == nullptr ? database.Keyspace(name) : database.Keyspace(name, *options);
   });
   return std::unique_ptr<Database>(new Database(dependents(),
@@ -499,7 +500,6 @@ DatabaseClass DefineDatabase(py::module_& module) {
       "destroy",
       [](const py::object& directory) {
         const std::string path = PathOf(directory);
-        Lifetime::CloseAbandoned(path);
         Interruptible([path] { return firn::Database::Destroy(path); });
       },
       py::arg("directory"));

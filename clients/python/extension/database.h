@@ -44,14 +44,18 @@ class Held final : public Dependent {
 
   // The returned pointer keeps the value and its database alive across a concurrent Release.
   std::shared_ptr<T> Use() const {
+    if (!released() && owned_->lifetime != nullptr) {
+      owned_->lifetime->NoteUse();
+    }
+    return UseToDerive();
+  }
+  // Like Use, for a call that only creates another object (lifetime.h).
+  std::shared_ptr<T> UseToDerive() const {
     if (released()) {
       throw Failure({ErrorCode::kClosed, std::string("the ") + name_ +
                                              (has_ended_ ? " has ended: use it before its function "
                                                            "returns or its block exits"
                                                          : " was closed")});
-    }
-    if (owned_->lifetime != nullptr) {
-      owned_->lifetime->NoteUse();
     }
     return {owned_, &owned_->value};
   }
@@ -81,6 +85,12 @@ class Dependents {
   explicit Dependents(std::weak_ptr<Lifetime> lifetime) : lifetime_(std::move(lifetime)) {}
 
   std::shared_ptr<Lifetime> lifetime() const { return lifetime_.lock(); }
+  // For a read that uses no Held.
+  void NoteUse() const {
+    if (const std::shared_ptr<Lifetime> alive = lifetime()) {
+      alive->NoteUse();
+    }
+  }
   template <typename T>
   std::shared_ptr<Held<T>> Add(T value, const char* name) {
     if (members_.size() >= prune_at_) {
@@ -173,6 +183,11 @@ class OpenDatabase {
       }
     }
   }
+  template <typename Work>
+  auto Do(const Work& work) const {
+    BeforeWrite();
+    return Value(WithoutGil([&] { return work(*database_); }));
+  }
 
  private:
   std::shared_ptr<firn::Database> database_;
@@ -188,19 +203,24 @@ class Database final : public Reader {
   static std::unique_ptr<Database> Open(const py::object& directory, const py::object& archive,
                                         const py::kwargs& arguments);
   static std::unique_ptr<Database> Adopt(OpenDatabase database, std::string name);
+  Database(const Database&) = delete;
+  Database& operator=(const Database&) = delete;
+  ~Database() override;
 
   py::object Get(std::string_view key) const override { return ReadOne(**held_->Use(), key, {}); }
   bool Contains(std::string_view key) const override { return ProbeOne(**held_->Use(), key, {}); }
   Iterator NewIterator(const ScanOptions& options) const override {
-    return (*held_->Use())->NewIterator(options);
+    return (*held_->UseToDerive())->NewIterator(options);
   }
 
   // Calls `work` with the database, without the GIL.
   template <typename Work>
   auto Do(const Work& work) const {
-    const std::shared_ptr<OpenDatabase> database = held_->Use();
-    database->BeforeWrite();
-    return Value(WithoutGil([&] { return work(**database); }));
+    return held_->Use()->Do(work);
+  }
+  template <typename Work>
+  auto Derive(const Work& work) const {
+    return held_->UseToDerive()->Do(work);
   }
   // Like Do, for slow work that Ctrl-C can interrupt. `work` must own everything it uses.
   template <typename Work>

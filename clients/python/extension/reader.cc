@@ -125,7 +125,7 @@ class HeldSnapshot final : public Reader {
  public:
   explicit HeldSnapshot(const Database& database)
       : Reader(database.dependents()),
-        snapshot_(dependents()->Add((*database.held()->Use())->TakeSnapshot(), "snapshot")),
+        snapshot_(dependents()->Add((*database.held()->UseToDerive())->TakeSnapshot(), "snapshot")),
         database_(database.held()) {}
   HeldSnapshot(const HeldSnapshot& other, const Database& keyspace)
       : Reader(other),
@@ -180,6 +180,7 @@ std::size_t Count(const Reader& reader, const ScanOptions& options) {
     std::shared_ptr<std::atomic<bool>> cancelled = std::make_shared<std::atomic<bool>>(false);
   };
   const Guard guard;
+  reader.dependents()->NoteUse();
   const auto iterator = std::make_shared<Iterator>(reader.NewKeyIterator(options));
   return Interruptible([iterator, cancelled = guard.cancelled]() -> Result<std::size_t> {
     std::size_t count = 0;
@@ -200,6 +201,7 @@ Iterator Reader::NewKeyIterator(const ScanOptions& options) const {
 }
 
 std::optional<std::string> Reader::FirstKey() const {
+  dependents_->NoteUse();
   Iterator iterator = NewKeyIterator({});
   WithoutGil([&] { iterator.SeekToFirst(); });
   Value(iterator.status());

@@ -58,15 +58,25 @@ def test_a_keyspace_keeps_a_temporary_writer_or_reader_open(path):
     assert is_closed(path)
 
 
-@pytest.mark.parametrize("take_lock", ["open", "destroy"])
-def test_a_leftover_keyspace_does_not_keep_the_directory_locked(take_lock, path):
-    database = firn.open(path)
+@pytest.mark.parametrize("in_keyspace", [False, True])
+@pytest.mark.parametrize("use", [
+    len, bool, lambda handle: handle.get("a"), lambda handle: handle.put("b", "2"),
+    *(lambda handle, pair=pair: pair[1](pair[0](handle)) for pair in DERIVED.values())])
+def test_dropping_a_used_handle_closes_the_database(use, in_keyspace, path):
+    database = firn.open(path, change_retention=3600)
     users = database.keyspace("users")
-    users["b"] = "2"
+    use(users if in_keyspace else database)
     del database
-    getattr(firn, take_lock)(f"{path}/")
-    with pytest.raises(firn.Closed):
+    assert is_closed(path)
+    with firn.open(path), pytest.raises(firn.Closed):
         users.get("b")
+
+
+def test_another_open_does_not_close_the_database_of_a_temporary_handle(path):
+    users = firn.open(path).keyspace("users")
+    with pytest.raises(firn.Busy):
+        firn.open(path)
+    assert users["a"] == b"1"
 
 
 def test_views_and_scans_copy_their_bounds(path):
