@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "block_nesting.h"
 #include "database.h"
@@ -87,7 +88,9 @@ class Batch {
     writer->BeforeWrite();
     WriteBatch batch;  // Other threads may use the state during the write.
     MoveOperations(state_->failed, batch);
-    MoveOperations(state_->completed, batch);
+    for (WriteBatch& completed : state_->completed) {
+      MoveOperations(completed, batch);
+    }
     MoveOperations(state_->batch, batch);
     const Result<void> written = WithoutGil([&] { return (*writer)->Write(batch, options); });
     if (!written) {
@@ -95,43 +98,62 @@ class Batch {
     }
     Value(written);
   }
-  void Discard() { nesting_.is_inner() ? DiscardInner() : DiscardAll(); }
+  void Discard() {
+    std::exchange(state_->failed, {});
+    DiscardPending(nesting_.is_inner());
+  }
   void Enter() {
+    state_->completed.emplace_back();
     nesting_.Enter();
     follows_writes_ = !state_->batch.empty();
   }
+  // An exception keeps the writes of a failed commit, which its handler may retry.
   void Exit(bool has_raised) {
     const bool is_inner = nesting_.Exit();
     if (has_raised) {
       state_->has_lost_writes = state_->has_lost_writes || follows_writes_;
-      is_inner ? DiscardInner() : DiscardAll();
-    } else if (is_inner) {
-      MoveOperations(state_->batch, state_->completed);
-    } else {
+      DiscardPending(is_inner);
+    }
+    std::vector<WriteBatch>& completed = state_->completed;
+    MoveOperations(state_->batch, completed.back());
+    if (completed.size() > 1) {  // ExitStack.push enters nothing.
+      MoveOperations(completed.back(), completed[completed.size() - 2]);
+      completed.pop_back();
+    }
+    if (!has_raised && !is_inner) {
       DropFailed();
       Commit();
     }
   }
   std::size_t size() const {
-    return state_->failed.count() + state_->completed.count() + state_->batch.count();
+    std::size_t count = state_->failed.count() + state_->batch.count();
+    for (const WriteBatch& completed : state_->completed) {
+      count += completed.count();
+    }
+    return count;
   }
 
  private:
   struct State {
     HeldDatabase writer;
-    WriteBatch failed{};                         // The operations of a commit that raised.
-    WriteBatch completed{};                      // Those up to the end of the last inner block.
+    WriteBatch failed{};  // The operations of a commit that raised.
+    // For the batch and then each open block, those up to the end of the last block within it.
+    std::vector<WriteBatch> completed = std::vector<WriteBatch>(1);
     WriteBatch batch{};                          // Those since.
     std::weak_ptr<Held<OpenDatabase>> target{};  // Keyspace of the last operation.
     bool has_lost_writes = false;                // See kDiscardedByInnerBlock.
   };
 
   // A loop of inner blocks can skip one, and keep the others.
-  void DiscardInner() {
-    std::exchange(state_->failed, {});
+  void DiscardPending(bool is_inner) {
     std::exchange(state_->batch, {});
+    if (is_inner) {
+      std::exchange(state_->completed.back(), {});
+    } else {
+      state_->completed = std::vector<WriteBatch>(state_->completed.size());
+      state_->has_lost_writes = false;
+    }
   }
-  void DiscardAll() { std::exchange(*state_, {.writer = state_->writer}); }
 
   // Only commit() retries. A program that goes on otherwise may add the same operations again, or
   // skip an invalid one.
@@ -261,17 +283,32 @@ bool RunBody(const Database& database, const py::function& body, Transaction& tr
   return true;
 }
 
+// The engine reports an event at the same point, which few Python programs would see.
+void WarnIfStarving(std::uint64_t conflicts) {
+  constexpr std::uint64_t kUsualConflictsMax = 32;
+  if (conflicts == kUsualConflictsMax) {
+    const std::string text = "the transaction has conflicted " + std::to_string(conflicts) +
+                             " times and keeps retrying: check whether its function waits for a "
+                             "thread or greenlet that writes, or reads values that expire";
+    Warn(text.c_str());
+  }
+}
+
 // The engine's loop runs without the GIL, because it may wait for the body of another thread.
 py::object Transact(const Database& self, const py::function& body) {
   const std::shared_ptr<OpenDatabase> database = self.held()->Use();
   const GreenletTracker tracker;
   py::object result;
   bool is_open = true;
+  std::uint64_t conflicts = 0;
   Result<void> committed;
   {
     const ReleasedGil released;
     committed = (*database)->Transact([&](Transaction& transaction) -> Result<void> {
-      is_open = released.WithGil([&] { return RunBody(self, body, transaction, result); });
+      is_open = released.WithGil([&] {
+        WarnIfStarving(conflicts++);
+        return RunBody(self, body, transaction, result);
+      });
       return is_open ? Result<void>() : Error{ErrorCode::kClosed, {}};
     });
   }

@@ -33,15 +33,17 @@ def test_writes_copy_a_reused_buffer(kind, database):
     assert database == {b"a": b"a", b"b": b"b"}
 
 
-def test_a_retried_commit_writes_the_batch_once(tmp_path):
-    run("""
-        import resource
+@pytest.mark.parametrize("blocks", ["contextlib.nullcontext()", "batch", "batch, batch.keyspace(counts)"])
+def test_a_retried_commit_writes_the_batch_once(blocks, tmp_path):
+    run(f"""
+        import contextlib, resource
         from waiting import until
         small = firn.open(sys.argv[1] + "-small", memtable_bytes=1 << 16)
         counts, batch = small.keyspace("counts"), small.batch()
         def commits():
             try:
-                return batch.commit() is None
+                with {blocks}:
+                    return batch.commit() is None
             except firn.NoSpace:
                 return False
         limits = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -150,6 +152,22 @@ def test_a_swallowed_exception_of_an_inner_block_writes_no_half_and_warns(kind, 
         with pytest.raises(TypeError), whole.keyspace(database) as view:
             view["b"] = view[None] = "1"
     assert not database
+
+
+def test_a_failed_inner_block_takes_the_blocks_within_it_along(database):
+    with database.batch() as batch:
+        with batch.keyspace(database):
+            with batch.keyspace(database) as innermost:
+                innermost["kept"] = "1"
+            with pytest.raises(TypeError), innermost:
+                innermost["skipped"] = innermost[None] = "1"
+        with pytest.raises(TypeError), batch.keyspace(database) as view:
+            view["half"] = "1"
+            with innermost:
+                innermost["log"] = "1"
+            assert len(batch) == 3
+            view[None] = "1"
+    assert list(database) == [b"kept"]
 
 
 def test_only_the_outer_block_closes_a_snapshot(database):

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests calls that switch greenlets, as under gevent. Each program has its own interpreter."""
+import os
+import pathlib
+
 import pytest
 
-from misuse_test import run
+import misuse_test
 
 SCHEDULER = """
-        import greenlet
+        import greenlet, warnings
         hub = greenlet.getcurrent()
         def pause(result=None):
             hub.switch()
@@ -33,6 +36,12 @@ CALLS = {
 }
 
 
+def run(program: str, path: pathlib.Path) -> None:
+    """Greenlets share and copy the stack, so ASan must keep all its guarded frames elsewhere."""
+    options = os.environ.get("ASAN_OPTIONS", "") + ":detect_stack_use_after_return=1:max_uar_stack_size_log=23"
+    misuse_test.run(program, path, ASAN_OPTIONS=options)
+
+
 @pytest.mark.parametrize("name", CALLS)
 def test_calls_may_end_out_of_order(name, tmp_path):
     run(SCHEDULER + f"""
@@ -45,6 +54,7 @@ def test_calls_may_end_out_of_order(name, tmp_path):
 
 def test_every_greenlet_commits_to_a_hot_key(tmp_path):
     run(SCHEDULER + """
+        warnings.filterwarnings("ignore", ".*keeps retrying")
         interleave(*[lambda: database.transact(increment)] * 70)
         assert database["n"] == b"70"
     """, tmp_path / "a.db")
@@ -52,8 +62,12 @@ def test_every_greenlet_commits_to_a_hot_key(tmp_path):
 
 def test_transact_tells_other_greenlets_writes_from_its_own(tmp_path):
     run(SCHEDULER + """
-        interleave(lambda: database.transact(increment),
-                   lambda: [pause(database.add("n", 1)) for _ in range(50)])
+        with warnings.catch_warnings(record=True) as warned:
+            warnings.simplefilter("always")
+            interleave(lambda: database.transact(increment),
+                       lambda: [pause(database.add("n", 1)) for _ in range(50)])
+        assert [each.category for each in warned] == [RuntimeWarning]
+        assert "32 times and keeps retrying" in str(warned[0].message)
         assert database["n"] == b"51"
         try:
             interleave(lambda: database.transact(lambda t: (increment(t), database.add("n", 1))))
@@ -65,8 +79,16 @@ def test_transact_tells_other_greenlets_writes_from_its_own(tmp_path):
 
 def test_a_killed_body_writes_nothing(tmp_path):
     run(SCHEDULER + """
-        first, second = (greenlet.greenlet(database.transact) for _ in range(2))
-        first.switch(lambda transaction: pause(transaction.put("a", "1")))
+        # After a C++ exception, ASan's next call frees all deeper frames, even another greenlet's.
+        def deep_in_the_stack(levels):
+            if levels > 0:
+                return list(map(deep_in_the_stack, [levels - 1]))
+            try:
+                database.transact(lambda transaction: pause(transaction.put("a", "1")))
+            finally:
+                assert "a" not in database
+        first, second = map(greenlet.greenlet, [deep_in_the_stack, database.transact])
+        first.switch(200)
         second.switch(increment)
         first.throw()
         second.switch()
