@@ -181,7 +181,8 @@ class Caller:
             # A first response may take long, so a quick call finds a node that is alive.
             call.target = endpoint
             if not endpoint:
-                _, call.target = await self.call("GetStatus", METHODS["GetStatus"].request())
+                _, call.target = await self.call("GetStatus", METHODS["GetStatus"].request(),
+                                                 timeout=self._time_left(call))
             try:
                 async for response in self.world.transport.stream(call.target, call.method, request,
                                                                   timeout=timeout):
@@ -192,6 +193,10 @@ class Caller:
                 if not may_retry:
                     raise diagnose(failed).failure(failed.text) from failed
                 await self._handle_failure(call, failed)
+
+    def _time_left(self, call: Progress) -> float:
+        """For a nested call, where 0 would mean the default timeout."""
+        return max(call.deadline - self.world.clock(), 0.001)
 
     def _release(self, call: Progress) -> None:
         if call.session is not None:
@@ -224,7 +229,7 @@ class Caller:
         """Uses a single attempt's timeout, so that a call with a short deadline is not stuck behind
         one with a long deadline."""
         if (session := self._session(call)) is None:
-            remaining = max(call.deadline - self.world.clock(), 0.001)
+            remaining = self._time_left(call)
             response, _ = await self.call("OpenSession", METHODS["OpenSession"].request(),
                                           timeout=min(remaining, self.options.attempt_timeout),
                                           endpoint=call.endpoint)

@@ -236,6 +236,13 @@ async def test_streams_fail_over_until_their_first_response():
     assert world.asked == ["a:1"] * 3 + ["b:2"] * 2 + ["c:3"] * 2
 
 
+async def test_a_stream_looks_for_a_node_only_within_its_timeout():
+    world = ScriptedWorld()
+    with pytest.raises(firn.Unavailable):
+        await anext(client_in(world).Backup(timeout=1))
+    assert 0.5 < world.now <= 1
+
+
 async def test_prefix_end_handles_trailing_ff_bytes():
     world = ScriptedWorld(kv_pb2.ScanResponse(), kv_pb2.ScanResponse())
     client = client_in(world)
