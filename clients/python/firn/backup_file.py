@@ -3,25 +3,39 @@
 import contextlib
 import os
 import pathlib
+import re
 import stat
 import tempfile
 import typing
 
 
+def _names_descriptor(path: pathlib.Path) -> bool:
+    """Whether an existing path leads to an open descriptor, as /dev/stdout does."""
+    while not re.fullmatch(r"/dev/fd|/proc/.+/fd", str(path.parent.resolve())):
+        if not path.is_symlink():
+            return False
+        path = path.parent / path.readlink()
+    return True
+
+
 class BackupFile:
     """A private file that is renamed into place once it is complete. Symbolic links are followed,
-    and a replaced file keeps its owner and mode. A pipe or a device is written directly."""
+    and a replaced file keeps its owner and mode. A pipe, a device or the file of a descriptor is
+    written directly."""
 
     def __init__(self, path: str | os.PathLike[str], replace: bool) -> None:
         self._path = pathlib.Path(path)
         self._replace = replace
-        self._is_stream = self._path.exists() and not (self._path.is_file() or self._path.is_dir())
+        self._is_stream = self._path.exists() and not self._path.is_dir() and (
+            not self._path.is_file() or _names_descriptor(self._path))
         self._file: typing.IO[bytes] | None = None
         if not self._is_stream:
             self._check_target()
             self._path = self._path.resolve()
             self._file = tempfile.NamedTemporaryFile(
                 dir=self._path.parent, prefix=f"{self._path.name}.", suffix=".part", delete=False)
+        elif self._path.is_file() and self._path.stat().st_size > 0:
+            self._check_target()
 
     def _check_target(self) -> None:
         if self._path.exists() and not self._replace:
@@ -39,6 +53,8 @@ class BackupFile:
         file = self._opened()
         file.flush()
         if self._is_stream:
+            if self._path.is_file():
+                os.fsync(file.fileno())
             return
         # If the owner cannot be kept, the mode might admit other users, so the file stays private.
         with contextlib.suppress(OSError):

@@ -231,3 +231,20 @@ async def test_backup_follows_links_keeps_the_mode_and_fills_pipes(node, tmp_pat
     with open(reading, "rb") as pipe:
         assert pipe.read() == target.read_bytes() == b"onetwo"
     assert link.is_symlink() and target.stat().st_mode & 0o777 == 0o640
+
+
+async def test_backup_fills_the_file_of_a_descriptor(node, tmp_path):
+    target, link = tmp_path / "redirected", tmp_path / "stdout"
+    node.store.breaks = False
+    async with firn.Client(node.address) as client:
+        with target.open("w+b") as file:
+            link.symlink_to(f"/proc/self/fd/{file.fileno()}")
+            await client.backup(link, endpoint=node.address)
+            assert file.read() == b"onetwo"
+            with pytest.raises(FileExistsError):
+                await client.backup(link, endpoint=node.address)
+            file.truncate(100)
+            target.unlink()
+            await client.backup(f"/dev/fd/{file.fileno()}", replace=True, endpoint=node.address)
+            assert os.pread(file.fileno(), 100, 0) == b"onetwo"
+    assert list(tmp_path.iterdir()) == [link]
