@@ -11,6 +11,7 @@ import pytest
 import firn
 from program import run
 
+pytestmark = pytest.mark.usefixtures("without_preload")
 SLOT_BYTES, OPTIONS_OFFSET = 4096, 96
 
 

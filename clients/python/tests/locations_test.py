@@ -9,6 +9,7 @@ import firn
 from program import run
 from servers import Firn
 
+pytestmark = pytest.mark.usefixtures("without_preload")
 URL = "firn://user:secret@127.0.0.1"
 
 
