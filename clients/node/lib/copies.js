@@ -3,8 +3,6 @@
 //
 // Copies arguments that are read after their call has returned, when the caller may have reused them.
 
-const { isDeepStrictEqual } = require('util')
-
 const BOUNDS = ['gt', 'gte', 'lt', 'lte']
 const ENTRY = ['key', 'value']
 
@@ -15,18 +13,11 @@ function copyBytes (value) {
   return Uint8Array.prototype.slice.call(value) // A Buffer's own slice() does not copy.
 }
 
-// Copies views, dates, arrays and plain objects deeply. Instances of other classes may have private
+// Copies a view, or one level of an array or a plain object. Instances of other classes may have private
 // state, so they are shared.
-function copyData (value, copies = new Map()) {
-  if (typeof value !== 'object' || value === null) return value
-  if (copies.has(value)) return copies.get(value)
-  const prototype = Object.getPrototypeOf(value)
-  if (prototype === Date.prototype) return new Date(value)
-  if (prototype !== Array.prototype && prototype !== Object.prototype) return copyBytes(value)
-  const copy = Array.isArray(value) ? Object.assign(value.slice(), value) : { ...value }
-  copies.set(value, copy)
-  for (const name of Object.keys(copy)) copy[name] = copyData(copy[name], copies)
-  return copy
+function copyShallow (value) {
+  if (Array.isArray(value)) return value.map(copyBytes)
+  return value != null && Object.getPrototypeOf(value) === Object.prototype ? { ...value } : copyBytes(value)
 }
 
 // Returns the object with copies of the named properties, or itself if none of them needs one.
@@ -42,12 +33,6 @@ function copyProperties (object, names, copy = copyBytes) {
 
 const copyBounds = options => copyProperties(options, BOUNDS)
 const copyEntry = operation => copyProperties(operation, ENTRY)
+const copyOperations = operations => operations.map(operation => copyEntry({ ...operation }))
 
-// Returns a function that gives the arguments as they are now. One that has not changed by then keeps
-// its identity, on which hooks and encodings may rely.
-function saveArguments (args) {
-  const copies = copyData(args)
-  return () => args.map((argument, i) => isDeepStrictEqual(argument, copies[i]) ? argument : copies[i])
-}
-
-module.exports = { copyBytes, copyData, copyProperties, copyBounds, copyEntry, saveArguments }
+module.exports = { BOUNDS, copyBytes, copyShallow, copyProperties, copyBounds, copyEntry, copyOperations }

@@ -5,7 +5,7 @@
 
 const { mkdir, mkdtemp, rm } = require('fs/promises')
 const path = require('path')
-const { saveArguments } = require('./copies')
+const { copyShallow } = require('./copies')
 const {
   kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kWaiting,
   checkOpen, whenOpen, invalidArgument
@@ -27,7 +27,7 @@ function checkArchiveCall (archive, options) {
 class FirnLevel extends BaseKeyspace {
   #location
   #scratch // The folder of a database that is open at a moment of its archive.
-  #dropped // Settles after the last dropKeyspace.
+  #keyspaceCalls = new Map() // By name: resolves after the last keyspace() or dropKeyspace() in progress.
 
   constructor (location, options) {
     checkText(location, 'location')
@@ -87,27 +87,38 @@ class FirnLevel extends BaseKeyspace {
     this.#scratch = undefined
   }
 
+  // Opens and drops use different queues, so each waits for the earlier ones of its keyspace.
+  #inTurn (name, work) {
+    const key = Buffer.from(name).toString('hex')
+    const result = this.#keyspaceCalls.get(key)?.then(work) ?? work()
+    const forget = () => {
+      if (this.#keyspaceCalls.get(key) === settled) this.#keyspaceCalls.delete(key)
+    }
+    const settled = result.then(forget, forget)
+    this.#keyspaceCalls.set(key, settled)
+    return result
+  }
+
   async keyspace (name, options) {
     name = toKeyspaceName(name)
-    const saved = saveArguments([name, options])
-    await this.#dropped
-    const keyspace = new FirnKeyspace(this, ...saved())
-    await keyspace.open().catch((error) => { throw error.cause ?? error })
-    return keyspace
+    options = copyShallow(options)
+    return this.#inTurn(name, async () => {
+      const keyspace = new FirnKeyspace(this, name, options)
+      await keyspace.open().catch((error) => { throw error.cause ?? error })
+      return keyspace
+    })
   }
 
   async keyspaces (options) {
     this[kOptionChecker].checkUnobserved(options, PLACES.keyspaces)
-    await this.#dropped
+    await Promise.all(this.#keyspaceCalls.values())
     return (await whenOpen(this, () => this[kNativeDatabase].keyspaces())).map(fromKeyspaceName)
   }
 
   async dropKeyspace (name, options) {
     name = toKeyspaceName(name)
     this[kOptionChecker].checkUnobserved(options, PLACES.dropKeyspace)
-    const dropped = whenOpen(this, () => this[kNativeDatabase].dropKeyspace(name))
-    this.#dropped = dropped.catch(() => {})
-    return dropped
+    return this.#inTurn(name, () => whenOpen(this, () => this[kNativeDatabase].dropKeyspace(name)))
   }
 
   async checkpoint (location, options) {

@@ -5,7 +5,7 @@
 
 const { AbstractLevel, AbstractSublevel } = require('abstract-level')
 const { FirnChainedBatch, ownOperations } = require('./batch')
-const { copyBytes, copyData, copyProperties, copyBounds, copyEntry, saveArguments } = require('./copies')
+const { copyBytes, copyShallow, copyProperties, copyBounds, copyEntry, copyOperations } = require('./copies')
 const { kDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, keyspaceOf } = require('./internal')
 const { PLACES, SETTINGS } = require('./option-names')
 const { recordOriginals } = require('./overrides')
@@ -20,7 +20,7 @@ const withoutTransaction = ({ [TRANSACTION]: transaction, ...options }) => optio
 const withoutSublevel = (options, level) => options?.sublevel === level ? { ...options, sublevel: undefined } : options
 
 // A level opens later, and the caller may have wiped the archive's key by then.
-const copySettings = options => copyProperties(options, SETTINGS, copyData)
+const copySettings = options => copyProperties(options, SETTINGS, copyShallow)
 
 // A subclass defines kDatabase, and kOpen in place of _open.
 const firnLevel = Base => class extends Base {
@@ -55,13 +55,14 @@ const firnLevel = Base => class extends Base {
   }
 
   // abstract-level would defer the call too, but with arguments that the caller can still change.
-  async #callWhenOpen (args, call) {
-    const saved = saveArguments(args)
-    return this.deferAsync(() => call(...saved()))
+  // Keys and values other than buffers stay as they are: only their encoding knows what matters in them.
+  async #callWhenOpen (call, data, options, copy) {
+    const args = [...data.map(copy), copyShallow(options)]
+    return this.deferAsync(async () => call(...args)) // An exception would drop the rest of the queue.
   }
 
-  #defer (method, ...args) {
-    return this.#callWhenOpen(args, (...saved) => this[method](...saved))
+  #defer (method, data, options, copy = copyBytes) {
+    return this.#callWhenOpen((...args) => this[method](...args), data, options, copy)
   }
 
   // The event follows the write, or its transaction's commit.
@@ -75,38 +76,38 @@ const firnLevel = Base => class extends Base {
   }
 
   get (key, options) {
-    return this.status === 'opening' ? this.#defer('get', key, options) : super.get(key, options)
+    return this.status === 'opening' ? this.#defer('get', [key], options) : super.get(key, options)
   }
 
   getMany (keys, options) {
-    return this.status === 'opening' ? this.#defer('getMany', keys, options) : super.getMany(keys, options)
+    return this.status === 'opening' ? this.#defer('getMany', [keys], options, copyShallow) : super.getMany(keys, options)
   }
 
   has (key, options) {
-    return this.status === 'opening' ? this.#defer('has', key, options) : super.has(key, options)
+    return this.status === 'opening' ? this.#defer('has', [key], options) : super.has(key, options)
   }
 
   hasMany (keys, options) {
-    return this.status === 'opening' ? this.#defer('hasMany', keys, options) : super.hasMany(keys, options)
+    return this.status === 'opening' ? this.#defer('hasMany', [keys], options, copyShallow) : super.hasMany(keys, options)
   }
 
   put (key, value, options) {
-    if (this.#defersWrites) return this.#defer('put', key, value, options)
+    if (this.#defersWrites) return this.#defer('put', [key, value], options)
     return super.put(this.#forEvent(key), this.#forEvent(value), options)
   }
 
   del (key, options) {
-    return this.#defersWrites ? this.#defer('del', key, options) : super.del(this.#forEvent(key), options)
+    return this.#defersWrites ? this.#defer('del', [key], options) : super.del(this.#forEvent(key), options)
   }
 
   batch (...args) {
     if (!Array.isArray(args[0])) return super.batch(...args)
     const write = (operations, options) => super.batch(this.listenerCount('write') > 0 ? operations.map(copyEntry) : operations, options)
-    return this.status === 'opening' ? this.#callWhenOpen(args, write) : write(...args)
+    return this.status === 'opening' ? this.#callWhenOpen(write, [args[0]], args[1], copyOperations) : write(...args)
   }
 
   async clear (options) {
-    if (this.status === 'opening') return this.#defer('clear', options)
+    if (this.status === 'opening') return this.#defer('clear', [], copyBounds(options))
     // abstract-level replaces any limit that is not an integer with "none".
     const limit = options?.limit
     if (!Number.isInteger(limit) && limit !== Infinity) this[kDatabase][kOptionChecker].ignoreValue('limit', limit, 'an integer')

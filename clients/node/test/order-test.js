@@ -129,3 +129,19 @@ test('a transaction that holds writes back can open a keyspace with an expiry', 
   })
   t.same([runs, await db.keyspaces()], [5, ['sessions']])
 })
+
+test('calls on a keyspace do not overtake an open that waits for writes', async function (t) {
+  const db = newDatabase(t)
+  await db.open()
+  const afterDelayedOpen = async (name, call) => {
+    let isOpen = false
+    startWrites(db)
+    db.keyspace(name, { expireAfter: 1 }).then(() => { isOpen = true })
+    const result = await call()
+    t.ok(isOpen, String(call))
+    return result
+  }
+  await afterDelayedOpen('a', () => db.keyspace('a'))
+  await afterDelayedOpen('b', () => db.dropKeyspace('b'))
+  t.same(await afterDelayedOpen('c', () => db.keyspaces()), ['a', 'c'])
+})

@@ -107,19 +107,22 @@ test('a chained batch copies views, and the buffer of an encoding', async functi
   t.is(await entries(db), 'a,a b,b')
 })
 
-test('a deferred write stores an object as it was, and hooks get an unchanged one itself', async function (t) {
-  const db = newDatabase(t, { valueEncoding: 'json' })
-  const seen = []
-  const row = { ids: [] }
-  const writes = ['a', 'b'].map((key) => {
-    row.ids.push(key)
-    return db.put(key, row)
-  })
-  db.hooks.prewrite.add(({ value }) => seen.push(value === row))
-  const cyclic = { toJSON: () => 1 }
-  cyclic.self = cyclic
-  await Promise.all([...writes, db.put('c', cyclic)])
-  t.same([await contents(db), seen], [{ a: { ids: ['a'] }, b: { ids: ['a', 'b'] }, c: 1 }, [false, true, false]])
+test('a deferred write gives its encoding the value itself, and keeps its options', async function (t) {
+  const db = newDatabase(t)
+  const row = Object.defineProperty({ password: 'secret', history: null }, 'toJSON', { value: () => 'public' })
+  for (let i = 0; i < 20_000; i++) row.history = { previous: row.history }
+  const options = { valueEncoding: 'json' }
+  const writes = [db.put('a', row, options), db.batch([{ type: 'put', key: 'b', value: row }], options)]
+  row.password = options.valueEncoding = 'changed'
+  await Promise.all(writes)
+  t.same(await db.values().all(), ['"public"', '"public"'])
+})
+
+test('a deferred call that throws does not affect the others', async function (t) {
+  const db = newDatabase(t)
+  const calls = [db.del('a'), db.put('b', ''), db.open()]
+  db.del = () => { throw Object.assign(new Error(), { code: 'PLUGIN' }) }
+  t.same([await Promise.all(calls.map(codeOf)), await contents(db)], [['PLUGIN', undefined, undefined], { b: '' }])
 })
 
 test('a deferred estimate keeps its range, and a keyspace its options', async function (t) {
