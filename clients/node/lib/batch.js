@@ -45,11 +45,14 @@ function isWithin (level, ancestor) {
   return level === ancestor
 }
 
+const haveSameKeys = (a, b) => keyspaceOf(a) === keyspaceOf(b) && a.prefix === b.prefix
+
 // Unlike copyBytes, it uses Node's pool, which is faster for small buffers.
 const copyEncoded = data => data instanceof Uint8Array ? Buffer.from(data) : copyBytes(data)
 
 class FirnChainedBatch extends AbstractChainedBatch {
   #operations = []
+  #targets = new Set() // The levels of the caller's operations.
   #isObserved // If so, abstract-level keeps the arguments, for the event and in a hook's operations.
 
   constructor (db) {
@@ -58,6 +61,7 @@ class FirnChainedBatch extends AbstractChainedBatch {
   }
 
   put (key, value, options) {
+    this.#targets.add(options?.sublevel ?? this.db)
     return this.#isObserved ? super.put(copyBytes(key), copyBytes(value), options) : super.put(key, value, options)
   }
 
@@ -65,6 +69,7 @@ class FirnChainedBatch extends AbstractChainedBatch {
   del (key, options) {
     if (this.#isObserved) key = copyBytes(key)
     const target = options?.sublevel ?? this.db
+    this.#targets.add(target)
     return super.del(key, isWithin(target, this.db) ? options : { ...options, [kOutsideTarget]: target })
   }
 
@@ -85,10 +90,13 @@ class FirnChainedBatch extends AbstractChainedBatch {
 
   _clear () {
     this.#operations = []
+    this.#targets.clear()
   }
 
   async _write (options) {
-    this.db[kDatabase][kOptionChecker].check(options, PLACES.chainedWrite)
+    const { sublevel } = options
+    const isRedundant = sublevel != null && [...this.#targets].every(target => haveSameKeys(target, sublevel))
+    this.db[kDatabase][kOptionChecker].check(isRedundant ? { ...options, sublevel: undefined } : options, PLACES.chainedWrite)
     return this.db._batch(this.#operations, options) // batch() would encode them again.
   }
 }

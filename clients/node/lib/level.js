@@ -108,9 +108,7 @@ const firnLevel = Base => class extends Base {
 
   async clear (options) {
     if (this.status === 'opening') return this.#defer('clear', [], copyBounds(options))
-    // abstract-level replaces any limit that is not an integer with "none".
-    const limit = options?.limit
-    if (!Number.isInteger(limit) && limit !== Infinity) this[kDatabase][kOptionChecker].ignoreValue('limit', limit, 'an integer')
+    this[kDatabase][kOptionChecker].checkClear(withoutSublevel(options, this))
     return super.clear(copyBounds(options))
   }
 

@@ -2,14 +2,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reports the options that nothing would read. Each gets one warning, because the call may still be
-// right. The call fails if its result would certainly be wrong, or if the database is strict.
+// right. The call fails if its result would certainly be wrong, if it would delete every key, or if the
+// database is strict.
 //
 // abstract-level passes unknown ("userland") options on to hooks, listeners and subclasses. They are
 // therefore accepted if the database has one of those, or declares them in userlandOptions.
 
 const { isDeepStrictEqual } = require('util')
-const { kPackageClass, invalidArgument } = require('./internal')
-const { PLACES, SETTINGS, isLikelyMistake, mustNotIgnore, adviceOn } = require('./option-names')
+const { BOUNDS } = require('./copies')
+const { kDatabase, kPackageClass, invalidArgument } = require('./internal')
+const { PLACES, SETTINGS, isMisplaced, isLikelyMistake, mustNotIgnore, adviceOn } = require('./option-names')
 
 // Records that are spread into a batch can have any number of names.
 const NAMES_PER_PLACE_MAX = 32
@@ -27,6 +29,17 @@ function noEffect (name, place, advice = adviceOn(name, place)) {
 }
 
 const orDeclare = message => `${message}. If it is your own, list it in the database's 'userlandOptions'`
+
+const wouldClearAll = message => invalidArgument(`${message}. The call would delete every key`)
+
+// Refuses a key, a list of keys, a pattern or a level in place of the options of clear().
+function checkClearArgument (argument) {
+  if (argument == null || argument === '') return
+  const isKeyOrList = ['number', 'bigint'].includes(typeof argument) || argument[Symbol.iterator] !== undefined
+  if (isKeyOrList || argument instanceof RegExp || argument[kDatabase] !== undefined) {
+    throw wouldClearAll("The argument of clear() must be an object of options: use 'gte' and 'lt', or del()")
+  }
+}
 
 // One for each database.
 class OptionChecker {
@@ -88,6 +101,34 @@ class OptionChecker {
     }
   }
 
+  // Precedes check(), with the caller's own options. In a call without bounds, an option that nothing
+  // reads may be what selects the keys, and a warning would come too late.
+  checkClear (options) {
+    checkClearArgument(options)
+    if (typeof options !== 'object' || options === null) return
+    // abstract-level replaces any limit that is not an integer with "none".
+    const { limit } = options
+    const isLimited = Number.isInteger(limit) && limit >= 0
+    if (!isLimited && BOUNDS.every(name => options[name] === undefined)) this.#checkClearOfAll(options)
+    if (!Number.isInteger(limit) && limit !== Infinity) this.ignoreValue('limit', limit, 'an integer')
+  }
+
+  #checkClearOfAll (options) {
+    const place = PLACES.clear
+    const { limit, keys } = options
+    const meansNoLimit = limit == null || limit === false || limit === '' || limit < 0 || Number(limit) === Infinity
+    if (!meansNoLimit) throw wouldClearAll("The option 'limit' has no effect unless it is an integer")
+    if (keys?.[Symbol.iterator] !== undefined && !this.#declared.has('keys')) {
+      throw wouldClearAll(orDeclare(noEffect('keys', place, 'delete them in a batch')))
+    }
+    for (const [name, value] of Object.entries(options)) {
+      if (this.#accepts(name, options, place)) continue
+      if (isMisplaced(name, value, place) || !this.#isObserved(name)) {
+        throw wouldClearAll(orDeclare(noEffect(name, place, adviceOn(name, place, "select keys with 'gte' and 'lt'"))))
+      }
+    }
+  }
+
   // For the methods that abstract-level does not have, whose options reach no hook.
   checkUnobserved (options, place) {
     if (options != null && typeof options !== 'object') {
@@ -143,4 +184,4 @@ function checkStaticCall (options, place) {
   return checker
 }
 
-module.exports = { OptionChecker, checkStaticCall }
+module.exports = { OptionChecker, checkClearArgument, checkStaticCall }

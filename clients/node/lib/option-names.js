@@ -66,12 +66,14 @@ const spellingOf = (name, { names }) => [...names].find(known => normalize(known
 // Other spellings of short names, such as 'Type', are more likely the caller's own.
 const FIRN_SPELLINGS = new Set([...FIRN_NAMES].filter(name => /[A-Z]/.test(name)).map(normalize))
 
-// Whether the option is probably meant for Firn, even if a hook or a plugin could read it.
-function isLikelyMistake (name, value, place) {
+// Whether the option is one of Firn's own, in the wrong place or spelling.
+function isMisplaced (name, value, place) {
   if (name === 'at') return value.time !== undefined || value.sequence !== undefined
-  return ADVICE.has(name) || FIRN_NAMES.has(name) || FIRN_SPELLINGS.has(normalize(name)) ||
-    /[A-Z]/.test(spellingOf(name, place) ?? '')
+  return FIRN_NAMES.has(name) || FIRN_SPELLINGS.has(normalize(name)) || /[A-Z]/.test(spellingOf(name, place) ?? '')
 }
+
+// Whether the option is probably meant for Firn, even if a hook or a plugin could read it.
+const isLikelyMistake = (name, value, place) => ADVICE.has(name) || isMisplaced(name, value, place)
 
 // The names that other APIs have for a range, and the bounds that each stands for.
 const RANGE_NAMES = new Map([
@@ -95,17 +97,17 @@ function lacksArchiveKey (name, { archive, archiveKey, archiveKeyFile }) {
 function mustNotIgnore (name, options, place) {
   if (place === PLACES.database) return lacksArchiveKey(name, options)
   if (place === PLACES.sublevel || place === PLACES.keyspace) return false
-  if (place === PLACES.chainedWrite && name === 'sublevel') return false // Each operation may have it too.
   // The operation would use the keys of another level, or bypass the transaction.
   if (name === 'sublevel' || name === 'keyspace' || name === 'transaction') return options[name][kDatabase] !== undefined
   return place === PLACES.clear && lacksBound(name, options)
 }
 
-function adviceOn (name, place) {
+function adviceOn (name, place, otherwise = 'remove it') {
   const spelling = spellingOf(name, place)
   if (spelling !== undefined) return `use '${spelling}'`
+  if (place === PLACES.chainedWrite && name === 'sublevel') return 'set it on each put() and del()'
   if (ADVICE.has(name)) return ADVICE.get(name)
-  return place.names.has('gte') && RANGE_NAMES.has(normalize(name)) ? "use 'gte' and 'lt'" : 'remove it'
+  return place.names.has('gte') && RANGE_NAMES.has(normalize(name)) ? "use 'gte' and 'lt'" : otherwise
 }
 
-module.exports = { PLACES, SETTINGS, isLikelyMistake, mustNotIgnore, adviceOn }
+module.exports = { PLACES, SETTINGS, isMisplaced, isLikelyMistake, mustNotIgnore, adviceOn }

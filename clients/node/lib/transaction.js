@@ -5,6 +5,7 @@
 // transaction, so encodings, prefixes and hooks apply as usual.
 
 const { kDatabase, kOptionChecker, TRANSACTION, keyspaceOf, invalidArgument } = require('./internal')
+const { checkClearArgument } = require('./option-checker')
 const { PLACES } = require('./option-names')
 const { checkNoOverrides } = require('./overrides')
 const { TransactionState } = require('./transaction-state')
@@ -84,6 +85,7 @@ class TransactionView {
 
   clear (options) {
     return this[kState].write(async () => {
+      checkClearArgument(options)
       if (Number.isInteger(options?.limit) && options.limit >= 0) {
         throw invalidArgument("A transaction's clear() has no option 'limit': read the keys, and delete each")
       }

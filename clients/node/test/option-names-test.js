@@ -19,7 +19,7 @@ const OPERATIONS = [
   (level, options) => level.batch([{ type: 'del', key: 'k', ...options }]),
   (level, options) => level.batch().put('k', 'v', options).write(),
   (level, options) => level.batch().del('k').write(options),
-  (level, options) => level.clear(options),
+  (level, options) => level.clear({ lt: 'z', ...options }),
   (level, options) => level.iterator(options).all(),
   (level, options) => level.keys(options).all(),
   (level, options) => level.values(options).all()
@@ -250,4 +250,40 @@ test('a call on a sublevel may name that sublevel', async function (t) {
   await warningsOf(async () => {
     for (const operation of OPERATIONS) t.is(await messageOf(() => operation(sublevel, { sublevel })), '', String(operation))
   })
+})
+
+test('clear() does not delete everything beside an argument that it would ignore', async function (t) {
+  const db = newDatabase(t, { userlandOptions: ['reason'] })
+  const keyspace = await db.keyspace('a')
+  const mistaken = ['a', 5, Buffer.from('a'), ['a'], /a/, keyspace, { keys: ['a'] }, { limit: '1' }, { limit: 1.5 }, { limit: 1n }, { expireAfter: 1 }]
+  const unknown = [{ sublevel: 'users' }, { keyspace: 'users' }, { startsWith: 'a' }, { before: 'b', limit: -1 }]
+  const check = async (refused, accepted) => {
+    for (const level of [() => db, () => db.sublevel('a'), () => keyspace]) {
+      await level().put('k', '')
+      await warningsOf(() => level().clear({ before: 'b', lt: 'b' }))
+      for (const argument of refused) {
+        t.match(await messageOf(level().clear(argument)), /would delete every key/)
+        t.is((await failure(db.transact(transaction => transaction.keyspace(level()).clear(argument)))).code, 'FIRN_INVALID_ARGUMENT')
+      }
+      t.ok(await level().has('k'))
+      await level().clear(accepted)
+      t.same(await contents(level()), {})
+    }
+  }
+  await check([...mistaken, ...unknown], { reason: 'reset', keys: true, limit: Infinity })
+  db.on('clear', () => {})
+  await check(mistaken, { tenant: 'a' })
+})
+
+test("a chained batch's write() may name only the level of all its operations", async function (t) {
+  const db = newDatabase(t)
+  for (const sublevel of [db.sublevel('a'), await db.keyspace('a')]) {
+    const named = () => db.batch().put('dropped', '').clear().put('k', '', { sublevel }).del('other', { sublevel })
+    for (const batch of [db.batch().put('k', ''), named().del('k')]) {
+      t.match(await messageOf(batch.write({ sublevel })), /'sublevel'.*set it on each/)
+    }
+    t.same([await db.has('k'), await sublevel.has('k')], [false, false])
+    t.same(await warningsOf(() => named().write({ sublevel })), [])
+    t.same(await contents(sublevel), { k: '' })
+  }
 })
