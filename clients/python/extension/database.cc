@@ -414,8 +414,9 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
   }
   if (!options.options().in_memory) {
     // The open itself reports a location that is refused.
-    const auto warning = WithoutGil(
-        [&] { return CheckDatabaseLocation(path, /*may_create=*/false).value_or(std::nullopt); });
+    const auto warning = Interruptible([path]() -> Result<std::optional<std::string>> {
+      return CheckDatabaseLocation(path, /*may_create=*/false).value_or(std::nullopt);
+    });
     if (warning) {
       Warn(warning->c_str());
     }
