@@ -40,9 +40,9 @@ bool Assign(const OptionField& field, const Napi::Value& value) {
     const std::uint64_t number = value.As<Napi::BigInt>().Uint64Value(&is_exact);
     return is_exact && field.Set(number);
   }
-  if (value.IsNumber() && field.type() == OptionType::kDuration) {
+  if (field.type() == OptionType::kDuration) {
     std::uint64_t count = 0;
-    return OptionField(&count).Set(value.ToNumber().DoubleValue()) &&
+    return value.IsNumber() && OptionField(&count).Set(value.ToNumber().DoubleValue()) &&
            field.Set(std::chrono::milliseconds(count));
   }
   if (value.IsNumber()) {
