@@ -160,24 +160,6 @@ TEST_F(Blobs, CompactRangeLeavesNoDeletedValue) {
   ExpectContent();
 }
 
-TEST_F(Blobs, CompactRangeWarnsOfAFileThatDoesNotFit) {
-  const auto warnings = std::make_shared<int>(0);
-  options_.callbacks.event = [warnings](const Event& event) {
-    *warnings += event.text.find("remain in blob files") != std::string::npos ? 1 : 0;
-  };
-  options_.compression = Compression::kNone;
-  options_.memtable_bytes = 64 << 20;
-  options_.table_bytes = 64 << 20;
-  Open();
-  PutAndFlush(1'000, 10'000);
-  Delete(30);
-  engine().Flush().value();
-  test_.files().LeaveFree(kTestDirectory, 1 << 20);
-  EXPECT_TRUE(engine().CompactRange({}).has_value());
-  EXPECT_EQ(*warnings, 1);
-  ExpectContent();
-}
-
 // The file ends up as if it had been written with the new codec, around a keyspace that keeps its
 // own.
 TEST_F(Blobs, CompactRangeLeavesNoOldCodec) {

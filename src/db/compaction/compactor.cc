@@ -515,7 +515,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
         .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); },
         .lacks_time = lacks_time};
     result = RunManualCompaction(*std::exchange(*planned, std::nullopt),
-                                 {setup_, tree_, runner_, salvager_, control, uses_.events});
+                                 {setup_, tree_, runner_, salvager_, control});
   }
   runner_.DeleteInputs();
   {

@@ -7,7 +7,6 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -20,7 +19,6 @@
 #include "db/compaction/salvager.h"
 #include "db/compaction/settling.h"
 #include "db/tree/engine_setup.h"
-#include "db/tree/event_log.h"
 #include "db/tree/tree.h"
 
 namespace firn {
@@ -152,8 +150,7 @@ class ManualCompaction {
     return {};
   }
 
-  // The files with the most garbage go first, and make room for the others. A damaged one stays,
-  // and so does one that does not fit.
+  // The files with the most garbage go first, and make room for the others. A damaged one stays.
   Result<void> RewriteBlobFiles(std::vector<BlobFileId> ids) {
     std::ranges::sort(ids, {}, [version = setup_.tree.version()](BlobFileId id) {
       return std::pair(-GarbageShareOf(*version, id), id);
@@ -170,17 +167,7 @@ class ManualCompaction {
       }
       all = result;
     }
-    if (purges_ && !all) {
-      // The caller may rely on the erasure, so a warning must reach somebody.
-      if (!setup_.engine.environment.logs_events && !setup_.engine.options.callbacks.event) {
-        return all;
-      }
-      setup_.events.Report({.kind = Event::Kind::kMerged,
-                            .text = std::string(kWarningPrefix) + all.error().context +
-                                    ", so deleted values or an old codec remain in blob files: "
-                                    "free disk space and compact again"});
-    }
-    return {};
+    return purges_ ? all : Result<void>();
   }
 
   // Whether the file has a damaged copy of its dictionary, or a format that is no longer wanted.

@@ -11,7 +11,6 @@
 
 namespace firn {
 
-class EventLog;
 class PlanRunner;
 class Salvager;
 class Tree;
@@ -24,7 +23,6 @@ struct ManualCompactionSetup {
   PlanRunner& runner;
   Salvager& salvager;
   const JobControl& control;
-  EventLog& events;
 };
 
 // No other compaction may run meanwhile. Fails like PlanRunner::Run; completed steps remain.
