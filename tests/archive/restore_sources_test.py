@@ -93,6 +93,9 @@ def test_a_time_after_the_end_of_the_log_warns() -> None:
     time = firn.list_archive("archive")[-1]["last"]["time"].isoformat(timespec="microseconds")
     assert "the history ends at" in refusal("idle", "--at", time, "--strict")
     assert restored("idle", "--at", time) == b"new"
-    done = run("undo", "--data", "app", "--archive", "idle", "--keyspace", "users", "--prefix", "k",
-               "--to", time)
-    assert "1 recreated" in done.stdout and "warning: the archive has no write" in done.stderr
+    undo = ("undo", "--archive", "idle", "--keyspace", "users", "--prefix", "k", "--data")
+    assert "warning: the archive has no write" in run(*undo, "restored", "--to", time).stderr
+    # This directory has a later write, which may have come before that time.
+    advice = run(*undo, "app", "--to", time, exit_code=1).stderr.split()[-2:]
+    assert advice[0] == "--revision"
+    assert "1 recreated" in run(*undo, "app", *advice).stdout

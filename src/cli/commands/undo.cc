@@ -257,6 +257,23 @@ Outcome UndoInCluster(const ClientContext& context, const UndoRequest& request) 
                   PlanUndos(context, cluster, request));
 }
 
+// The archive's newest state stands for a later time only if the directory has written nothing
+// since.
+Result<void> RefuseIfArchiveLags(const StoreFlags& flags, const FoundMoment& moment) {
+  if (moment.plan.proof != MomentProof::kNone) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> live, flags.opener->Follow(flags.directory, {}));
+  if (live->LatestSequence() <= moment.point.sequence) {
+    return {};
+  }
+  return Error{ErrorCode::kNotFound, "the history ends at " + DescribePoint(moment.point) +
+                                         ", before that time, and " + flags.directory +
+                                         " has later writes that the archive lacks: to go back to "
+                                         "that older state, pass --revision " +
+                                         std::to_string(moment.point.sequence.value)};
+}
+
 // The moment comes first, because opening a directory with cold tables continues its archive.
 Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& command,
                         const UndoRequest& request) {
@@ -268,6 +285,7 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
   FoundArchive archive{.url = request.archive_url, .member = {}, .store = {}};
   FIRN_TRY_ASSIGN(archive.store, flags.opener->OpenArchive(flags.directory));
   FIRN_TRY_ASSIGN(const FoundMoment moment, FindMoment({&archive, 1}, request.wanted));
+  FIRN_TRY(RefuseIfArchiveLags(flags, moment));
   FIRN_TRY(AnnounceMoment(context, request, moment));
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> past, OpenPastDatabase(moment));
   const std::unique_ptr<Store> keys = NewDirectoryStore(DatabaseOf(past));
