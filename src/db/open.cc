@@ -360,11 +360,11 @@ class Opener {
   }
 
   // A mark beyond `recovered` belongs to a loss that this open or an earlier release has accepted.
-  // Without a WAL no mark needs room, but a damaged one must go.
+  // Without a WAL no mark needs room, but a damaged or outdated one must go.
   Result<void> PrepareSyncMark(SequenceNumber recovered) {
     const bool is_ready = mark_.sequence != SequenceNumber{}
                               ? mark_.sequence <= recovered
-                              : !setup_.options.wal && VerifySyncMark(files(), setup_.directory);
+                              : !setup_.options.wal && !HasSyncMark(files(), setup_.directory);
     if (is_ready) {
       return {};
     }

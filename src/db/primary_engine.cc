@@ -77,12 +77,15 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
   if (state_.setup.options.wal && !read_only) {
     recovered.log.durable_manifest = [this] { return state_.tree.durable_position(); };
     recovered.log.on_progress = [this] { housekeeper_.NoteLogProgress(); };
-    recovered.log.on_first_sync = [this](WalNumber segment, SequenceNumber first) {
-      WriteSyncMark(state_.setup.files(), state_.setup.directory, {segment, first});
+    const SyncMarkWriter write_mark =
+        OpenSyncMark(state_.setup.files(), state_.setup.directory,
+                     !state_.setup.environment.recorded_options.empty());
+    recovered.log.on_first_sync = [write_mark](WalNumber segment, SequenceNumber first) {
+      write_mark({segment, first});
     };
     FIRN_TRY_ASSIGN(log, Log::Create(std::move(recovered.log)));
     if (recovered.unmarked_write) {  // Creating the log has synced it.
-      WriteSyncMark(state_.setup.files(), state_.setup.directory, *recovered.unmarked_write);
+      write_mark(*recovered.unmarked_write);
     }
   }
   state_.memory->NoteRangeTombstones(state_.tree.version()->range_tombstones());

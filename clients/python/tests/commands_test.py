@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests what commands make of a directory that a program has written."""
+import contextlib
 import json
 import random
 import shutil
@@ -37,7 +38,7 @@ def erase_record() -> None:
     """Leaves SUPER as an earlier release writes it."""
     slots = Path("db/SUPER").read_bytes()
     Path("db/SUPER").write_bytes(b"".join(
-        slots[at:at + OPTIONS_OFFSET].ljust(SLOT_BYTES, b"\0") for at in (0, SLOT_BYTES)))
+        slots[at:at + OPTIONS_OFFSET].ljust(SLOT_BYTES, b"\0") for at in (0, SLOT_BYTES)) + slots[2 * SLOT_BYTES:])
 
 
 def delete_log(directory: str) -> None:
@@ -126,3 +127,25 @@ def test_repair_writes_with_the_recorded_compression() -> None:
         database["key"] = "a" * 1000
     run("repair", "db", "--to", "repaired")
     assert any(b"a" * 1000 in table.read_bytes() for table in Path("repaired").glob("*.sst"))
+
+
+@pytest.mark.parametrize("wal", [True, False])
+def test_a_loss_that_an_earlier_release_has_accepted_is_not_reported(wal: bool) -> None:
+    with firn.open("running") as database:
+        database.put("key", "value", durability="disk")
+        shutil.copytree("running", "db")
+    delete_log("db")
+    erase_record()
+    with firn.open("db", wal=wal):
+        run("verify", "--data", "db")
+
+
+def test_a_moved_database_leaves_no_mark_in_its_successor() -> None:
+    moved = firn.open("db")
+    Path("db").rename("moved")
+    firn.open("db").close()
+    before = Path("db/SUPER").read_bytes()
+    moved.put("key", "value", durability="disk")
+    assert Path("db/SUPER").read_bytes() == before
+    with contextlib.suppress(firn.DatabaseError):
+        moved.close()

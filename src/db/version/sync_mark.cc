@@ -2,6 +2,7 @@
 #include "db/version/sync_mark.h"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -18,6 +19,7 @@ constexpr SlotFormat kSyncMarkFormat{
     .name = kSuperFileName, .magic = "FIRNSYNC", .version = 1, .field_bytes = 8 + 8};
 // In a page of its own, so that a torn write cannot harm a slot.
 constexpr std::uint64_t kSyncMarkOffset = 2 * kSlotBytes;
+constexpr std::uint64_t kMarkBesideOptions = 1;  // In the place of a slot's generation.
 
 // Returns nullopt unless SUPER has room for a mark.
 std::optional<std::string> ReadMarkBytes(FileSystem& files, const std::string& directory) {
@@ -29,10 +31,9 @@ std::optional<std::string> ReadMarkBytes(FileSystem& files, const std::string& d
   return bytes;
 }
 
-Result<void> WriteMarkBytes(FileSystem& files, const std::string& directory, std::string bytes) {
+Result<void> WriteMarkBytes(SlottedFile& file, std::string bytes) {
   bytes.resize(SlotHeadBytes(kSyncMarkFormat));
-  FIRN_TRY_ASSIGN(const auto file, files.OpenSlotted(JoinPath(directory, kSuperFileName)));
-  return file->Write(kSyncMarkOffset, bytes);
+  return file.Write(kSyncMarkOffset, bytes);
 }
 
 }  // namespace
@@ -42,6 +43,12 @@ SyncMark ReadSyncMark(FileSystem& files, const std::string& directory) {
   const std::optional<Slot> slot = DecodeSlot(kSyncMarkFormat, bytes, 0).value_or(std::nullopt);
   if (!slot) {
     return {};
+  }
+  if (slot->generation == kMarkBesideOptions) {
+    if (const auto super = Superblock::Read(files, directory);
+        super && super->recorded_options.empty()) {
+      return {};
+    }
   }
   Decoder fields(slot->fields);
   return {.segment = {fields.Little<std::uint64_t>()},
@@ -65,18 +72,34 @@ Result<void> VerifySyncMark(FileSystem& files, const std::string& directory) {
   }
 }
 
+bool HasSyncMark(FileSystem& files, const std::string& directory) {
+  return ReadMarkBytes(files, directory).value_or("").starts_with(kSyncMarkFormat.magic) ||
+         !VerifySyncMark(files, directory);
+}
+
 Result<void> ResetSyncMark(FileSystem& files, const std::string& directory) {
-  Result<void> written = WriteMarkBytes(files, directory, "");
+  const auto file = files.OpenSlotted(JoinPath(directory, kSuperFileName));
+  Result<void> written = file ? WriteMarkBytes(**file, "") : file.error();
   return !written && written.error().code != ErrorCode::kNoSpace ? written : Result<void>();
 }
 
-void WriteSyncMark(FileSystem& files, const std::string& directory, const SyncMark& mark) {
+SyncMarkWriter OpenSyncMark(FileSystem& files, const std::string& directory,
+                            bool has_recorded_options) {
+  std::shared_ptr<SlottedFile> file;
   if (ReadMarkBytes(files, directory)) {
+    file = files.OpenSlotted(JoinPath(directory, kSuperFileName)).value_or(nullptr);
+  }
+  if (file == nullptr) {
+    return [](const SyncMark&) {};
+  }
+  file->ReleaseDescriptor();
+  return [file, beside = has_recorded_options ? kMarkBesideOptions : 0](const SyncMark& mark) {
     std::string fields;
     PutLittle(fields, mark.segment.value);
     PutLittle(fields, mark.sequence.value);
-    static_cast<void>(WriteMarkBytes(files, directory, EncodeSlot(kSyncMarkFormat, 0, fields, 0)));
-  }
+    static_cast<void>(WriteMarkBytes(*file, EncodeSlot(kSyncMarkFormat, beside, fields, 0)));
+    file->ReleaseDescriptor();
+  };
 }
 
 Result<void> CheckSyncMark(FileSystem& files, const std::string& directory, const SyncMark& mark,
