@@ -164,10 +164,13 @@ Result<Archiver*> ArchiverOf(const Engine& engine) {
 
 Result<std::shared_ptr<Engine>> OpenWithArchiver(Environment environment,
                                                  const std::string& directory,
-                                                 const Options& options,
-                                                 const ArchiveSetup& setup) {
+                                                 const Options& options, const ArchiveSetup& setup,
+                                                 const std::optional<Error>& log_loss = {}) {
   FIRN_TRY_ASSIGN(Archiver::Setup attached,
                   Attachment(environment, directory, options, setup).Run());
+  if (log_loss) {  // The sync mark names one write, so nothing shows where the lost log ended.
+    attached.log_gap = log_loss->context + ", except for those that were archived";
+  }
   const std::shared_ptr<ArchivedTables> files = attached.files;
   environment.tier = files;
   environment.observer = std::make_shared<Archiver>(std::move(attached));
@@ -185,12 +188,17 @@ Result<std::shared_ptr<Engine>> OpenWithArchiver(Environment environment,
 Result<bool> BeginOrCatchUp(Engine& engine) {
   FIRN_TRY_ASSIGN(Archiver* const archiver, ArchiverOf(engine));
   std::optional<Shortfall> shortfall = archiver->BeginUnlessBehind();
+  const std::optional<Error> loss = archiver->log_loss();
+  if (!shortfall && loss) {
+    return Error{loss->code,
+                 loss->context + " unless the archive answers: open the database again"};
+  }
   if (!shortfall) {
     return true;
   }
   const Result<void> caught_up = shortfall->pieces ? archiver->CatchUp(engine) : shortfall->refusal;
   static_cast<void>(engine.Close());  // It repeats the refusal.
-  if (caught_up || (shortfall->is_only_unflushed && !engine.options().wal)) {
+  if (caught_up || (shortfall->is_only_unflushed && !engine.options().wal && !loss)) {
     return false;
   }
   return shortfall->pieces
@@ -219,11 +227,14 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
     return engine;
   }
   if (!setup.database_id) {
+    FIRN_TRY_ASSIGN(const Archiver* const archiver, ArchiverOf(*engine));
+    const std::optional<Error> log_loss = archiver->log_loss();
     FIRN_TRY_ASSIGN(const bool is_current, BeginOrCatchUp(*engine));
     if (!is_current) {
       engine.reset();
       environment.seed = Mix64(environment.seed, 1);
-      FIRN_TRY_ASSIGN(engine, OpenWithArchiver(std::move(environment), directory, options, setup));
+      FIRN_TRY_ASSIGN(
+          engine, OpenWithArchiver(std::move(environment), directory, options, setup, log_loss));
     }
   }
   BeginArchiving(*engine);

@@ -90,7 +90,7 @@ Result<void> Archiver::OpenRecord(const Start& start) {
     record.proof.cold_read_at = scheduler().clock().UnixNow();
   }
   const bool has_crashed = record.lineage.followed != 0 && !record.lineage.shared;
-  expects_shortfall_ = setup_.is_restored || (has_crashed && !setup_.has_wal);
+  expects_shortfall_ = setup_.is_restored || log_loss_ || (has_crashed && !setup_.has_wal);
   const std::uint64_t limit = setup_.archive.options.local_bytes_max;
   const bool has_new_limit = std::exchange(record.local_bytes_max, limit) != limit;
   const bool has_new_lineage = !is_replica() && NoteRecovery(record.lineage, start);
@@ -102,6 +102,16 @@ Result<void> Archiver::OpenRecord(const Start& start) {
     }
   }
   return saved_.Load(record.lineage.saved_end);
+}
+
+Result<void> Archiver::PromiseLostWrites(const LogLoss& loss) {
+  if (is_replica() || setup_.archive.is_deferred || setup_.takes_over) {
+    return Error{ErrorCode::kInvalidArgument, "this open takes the archive over"};
+  }
+  FIRN_TRY(scheduler().Start(std::array{kTransferLane}));
+  FIRN_TRY(CheckCanCatchUp(*setup_.store, scheduler(), record_.current, loss));
+  log_loss_ = loss.error;
+  return {};
 }
 
 Result<void> Archiver::OnStart(Start start) {
@@ -326,6 +336,8 @@ Result<void> Archiver::RunClaim() {
   claim_.reset();
   if (!claimed.gap.empty()) {
     NoteGap(setup_.restore_gap.empty() ? claimed.gap : setup_.restore_gap);
+  } else if (!setup_.log_gap.empty()) {
+    NoteGap(setup_.log_gap);
   }
   if (const auto kept = claimed.manifest.retention;
       kept != setup_.archive.options.retention &&

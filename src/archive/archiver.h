@@ -24,13 +24,14 @@
 #include "archive/garbage.h"
 #include "archive/log_backlog.h"
 #include "archive/log_uploader.h"
+#include "db/log_copy.h"
 #include "db/tree/engine_observer.h"
 #include "env/periodic_task.h"
 #include "env/repeating_task.h"
 
 namespace firn {
 
-class Archiver final : public EngineObserver {
+class Archiver final : public EngineObserver, public LogCopy {
  public:
   struct Setup {
     ArchiveSetup archive;  // With a scheduler.
@@ -44,6 +45,7 @@ class Archiver final : public EngineObserver {
     std::chrono::seconds change_retention{0};
     bool is_restored = false;  // By this open.
     std::string restore_gap;   // What that restore had to leave out.
+    std::string log_gap;       // What a catch-up after the loss of a WAL file may have left out.
     bool has_wal = true;
     bool has_filter = false;  // Compactions change the data, so no base may skip them.
     bool takes_over = false;  // Even if the directory is behind.
@@ -63,6 +65,9 @@ class Archiver final : public EngineObserver {
   std::optional<Shortfall> BeginUnlessBehind() FIRN_EXCLUDES(mutex_);
   // After that. See Claim::CatchUp.
   Result<void> CatchUp(Engine& engine) { return claim_->CatchUp(engine, scheduler()); }
+  Result<void> PromiseLostWrites(const LogLoss& loss) override;
+  // Set if the open has succeeded only on that promise.
+  const std::optional<Error>& log_loss() const { return log_loss_; }
   Result<void> Sync(std::chrono::milliseconds timeout) FIRN_EXCLUDES(mutex_);
   ArchiveHealth health() const FIRN_EXCLUDES(mutex_);
   Stamp last_stamp() const { return backlog_.summary().last_stamp; }  // Of the last commit.
@@ -140,6 +145,7 @@ class Archiver final : public EngineObserver {
   Progress captured_;                  // Likewise.
   std::optional<ArchiveProof> proof_;  // Likewise.
   GarbageCollector collector_;         // Likewise.
+  std::optional<Error> log_loss_;
   bool expects_shortfall_ = false;
   bool is_started_ = false;
   PeriodicTask tick_task_;

@@ -167,6 +167,27 @@ std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const Lo
              : std::nullopt;
 }
 
+Result<void> CheckCanCatchUp(ArchiveStore& store, Scheduler& scheduler, LocalRecord record,
+                             const LogLoss& loss) {
+  Lineage& lineage = record.lineage;
+  if (!lineage.shared) {
+    lineage.shared = lineage.unchanged_at = loss.recovered;
+  }
+  FIRN_TRY_ASSIGN(const ArchiveSurvey survey,
+                  SurveyOwnArchive(store, {record.database_id, lineage.writers, lineage.log_end}));
+  FIRN_TRY_ASSIGN(const std::optional<Shortfall> shortfall,
+                  ShortfallToOwnLog(store, survey, record, loss.recovered));
+  if (!shortfall || shortfall->end.sequence < loss.synced) {
+    return Error{ErrorCode::kNotFound, store.url() + " lacks them"};
+  }
+  if (!shortfall->pieces) {
+    return shortfall->refusal;
+  }
+  FIRN_TRY(ReadRun(store, scheduler, *shortfall->pieces,
+                   [](const ArchivedRecord&) -> Result<bool> { return true; }));
+  return {};
+}
+
 RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position) {
   return [&engine, &position](const ArchivedRecord& record) -> Result<bool> {
     if (record.last <= position) {

@@ -9,6 +9,7 @@
 #include "archive/log_reader.h"
 #include "archive/survey.h"
 #include "db/engine.h"
+#include "db/log_copy.h"
 
 namespace firn {
 
@@ -38,6 +39,10 @@ Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
 // For a replica's store that has never claimed the archive, whose log ends at `end`.
 std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const LocalRecord& record,
                                              const StatePoint& state, const StatePoint& end);
+
+// Succeeds if a catch-up can read its records, and reaches the synced write. Changes nothing.
+Result<void> CheckCanCatchUp(ArchiveStore& store, Scheduler& scheduler, LocalRecord record,
+                             const LogLoss& loss);
 
 // Writes the records after `position`, a sequence of the log, and advances it.
 RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position);

@@ -17,6 +17,7 @@
 #include "db/directory/read_only_file_system.h"
 #include "db/directory/reserve_files.h"
 #include "db/directory/unlocked_files.h"
+#include "db/log_copy.h"
 #include "db/option_table.h"
 #include "db/primary_engine.h"
 #include "db/tree/lanes.h"
@@ -326,17 +327,28 @@ class Opener {
   Result<void> CheckEndOfLog() {
     mark_ = is_new_ ? SyncMark{} : ReadSyncMark(files(), setup_.directory);
     const std::optional<CleanEnd>& end = versions_->clean_end();
-    const Result<void> complete =
-        end ? CheckCleanEnd(*end) : CheckSyncMark(files(), setup_.directory, mark_, last_sequence_);
+    Result<void> complete = end ? CheckCleanEnd(*end) : Result<void>();
+    // An open that fails to catch up with its archive still closes the log.
+    const bool checks_mark = complete && (!end || listing_.has_archive);
+    if (checks_mark) {
+      complete = CheckSyncMark(files(), setup_.directory, mark_, last_sequence_);
+    }
     if (complete || unrecovered_writes_ != nullptr) {
       return {};
     }
     Error error = complete.error();
-    if (!end && listing_.has_archive) {
-      if (setup_.environment.observer != nullptr) {  // The directory is behind, and catches up.
+    auto* const copy = dynamic_cast<LogCopy*>(setup_.environment.observer.get());
+    if (checks_mark && copy != nullptr) {
+      const Result<void> promised =
+          copy->PromiseLostWrites({error, last_sequence_, mark_.sequence});
+      if (promised) {
         lost_writes_ = std::move(error);
         return {};
       }
+      error.context +=
+          ", and the archive cannot bring them back (" + promised.error().context +
+          "). Put the file back, or open an empty directory to continue from what is archived";
+    } else if (checks_mark && listing_.has_archive) {
       error.context += "; opening the database with its archive brings back what that has";
     }
     if (!setup_.options.read_only) {
@@ -359,13 +371,14 @@ class Opener {
                      " writes are lost"};
   }
 
-  // A mark beyond `recovered` belongs to a loss that this open or an earlier release has accepted.
-  // Without a WAL no mark needs room, but a damaged or outdated one must go.
+  // A mark beyond `recovered` belongs to a loss that an earlier release has accepted, unless the
+  // archive is about to make it good. Without a WAL no mark needs room, but a damaged or outdated
+  // one must go.
   Result<void> PrepareSyncMark(SequenceNumber recovered) {
     const bool is_ready = mark_.sequence != SequenceNumber{}
                               ? mark_.sequence <= recovered
                               : !setup_.options.wal && !HasSyncMark(files(), setup_.directory);
-    if (is_ready) {
+    if (is_ready || lost_writes_) {
       return {};
     }
     mark_ = {};

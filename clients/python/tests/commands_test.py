@@ -108,6 +108,8 @@ def test_the_archive_brings_back_the_writes_of_a_deleted_log() -> None:
         firn.open("crashed")
     with firn.open("crashed", archive="archive") as database:
         assert database["key"] == b"value"
+        database.sync_archive()
+        assert database.archive_status()["gaps"] == 1
     assert "000001.wal: missing" in Path("crashed/EVENTS.log").read_text()
     run("verify", "--data", "crashed")
 
@@ -149,3 +151,25 @@ def test_a_moved_database_leaves_no_mark_in_its_successor() -> None:
     assert Path("db/SUPER").read_bytes() == before
     with contextlib.suppress(firn.DatabaseError):
         moved.close()
+
+
+@pytest.mark.parametrize("archive", ["lagging", "unreadable", "new"])
+def test_an_archive_without_the_writes_does_not_excuse_a_deleted_log(archive: str) -> None:
+    with firn.open("db", archive="archive") as database:
+        database.sync_archive()
+        shutil.copytree("archive", "lagging")
+        database.put("key", "value", durability="disk")
+        shutil.copytree("db", "crashed")
+    if archive == "unreadable":
+        archive = "archive"
+        shutil.rmtree("archive/manifest")
+        Path("archive/manifest").symlink_to("manifest")
+    log = {path: path.read_bytes() for path in Path("crashed").glob("*.wal")}
+    delete_log("crashed")
+    for _ in range(2):
+        with pytest.raises(firn.Corruption, match="wal: missing.*empty directory.*firn repair"):
+            firn.open("crashed", archive=archive)
+    for path, content in log.items():
+        path.write_bytes(content)
+    with firn.open("crashed") as database:
+        assert database["key"] == b"value"

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An EngineObserver that also has this interface may bring back writes that the WAL has lost.
+#pragma once
+
+#include "base/strong_id.h"
+#include "firn/result.h"
+
+namespace firn {
+
+struct LogLoss {
+  Error error;
+  SequenceNumber recovered;  // Where the log ends.
+  SequenceNumber synced;     // It has reached at least this far.
+};
+
+class LogCopy {
+ public:
+  virtual ~LogCopy() = default;
+
+  // Called with the directory locked and still unchanged. An error fails the open. After a success,
+  // the observer's owner must apply the writes before it hands out the database.
+  virtual Result<void> PromiseLostWrites(const LogLoss& loss) = 0;
+};
+
+}  // namespace firn
