@@ -91,7 +91,7 @@ def test_commands_report_a_deleted_log() -> None:
         delete_log("db")
         shutil.copytree("db", "crashed")
         for directory in ("db", "crashed"):
-            for words, code in ((["verify"], 1), (["backup", "monday"], 6)):
+            for words, code in ((["verify"], 1), (["backup", "monday"], 6), (["dump", "--strict"], 2)):
                 assert "000001.wal: missing" in run(*words, "--data", directory, exit_code=code).stderr
             assert "000001.wal: missing" in run("dump", "--data", directory).stderr
         database.flush()

@@ -14,6 +14,7 @@
 #include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
 #include "cli/common/strict_flag.h"
+#include "cli/store/directory_opener.h"
 #include "cli/store/store_command.h"
 #include "cli/store/stores.h"
 #include "cli/transfer/directory_dump.h"
@@ -232,7 +233,9 @@ class DumpJob {
     FIRN_TRY_ASSIGN(const transfer::DumpOptions options, flags_.ReadDumpOptions());
     FIRN_TRY_ASSIGN(const KeySpan keys, flags_.ReadSpan(context_));
     if (command_.kind() == StoreKind::kDirectory) {
-      KeepNewFilesAsPrivateAs(command_.store_flags().directory);
+      StoreFlags& source = command_.store_flags();
+      source.opener = &source.opener->With(strict_);
+      KeepNewFilesAsPrivateAs(source.directory);
     } else {
       KeepNewFilesPrivate();
     }

@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "cli/common/lifetime_text.h"
 #include "cli/common/notation.h"
+#include "cli/common/strict_flag.h"
 #include "db/database_handle.h"
 #include "db/follow/directory_source.h"
 #include "db/open_reader.h"
@@ -144,6 +145,12 @@ const DirectoryOpener& DirectoryOpener::ForCompaction(
   DirectoryOpener& opener = command_.New(DirectoryOpener(*this));
   opener.compacts_ = true;
   opener.compression_ = compression;
+  return opener;
+}
+
+const DirectoryOpener& DirectoryOpener::With(const StrictFlag& strict) const {
+  DirectoryOpener& opener = command_.New(DirectoryOpener(*this));
+  opener.strict_ = &strict;
   return opener;
 }
 
@@ -309,7 +316,13 @@ Result<std::shared_ptr<Engine>> DirectoryOpener::Follow(const std::string& direc
   Result<void> complete;
   Result<std::shared_ptr<Engine>> engine = FollowAndCheck(directory, std::move(options), complete);
   if (!complete) {
-    Warn(complete.error().context + "; run 'firn verify --data " + directory + "'");
+    const std::string doubt =
+        complete.error().context + "; run 'firn verify --data " + directory + "'";
+    if (strict_ != nullptr) {
+      FIRN_TRY(strict_->WarnOrStop(doubt));
+    } else {
+      Warn(doubt);
+    }
   }
   return engine;
 }

@@ -19,6 +19,8 @@
 
 namespace firn::cli {
 
+class StrictFlag;
+
 class DirectoryOpener {
  public:
   // Declares the flags for the archive. The result lives as long as the command.
@@ -48,6 +50,9 @@ class DirectoryOpener {
   // Returns an opener for a command that rewrites tables, with the value of its --compression.
   const DirectoryOpener& ForCompaction(std::optional<Compression> compression) const;
 
+  // Returns an opener whose Follow obeys `strict`, which must outlive its use.
+  const DirectoryOpener& With(const StrictFlag& strict) const;
+
   // The values of --archive and --archive-key-file.
   const std::string& archive_flag() const { return url_; }
   Result<encryption::OptionalKey> ReadKey() const;
@@ -67,6 +72,7 @@ class DirectoryOpener {
 
   const Command command_;
   const std::string* keep_changes_ = nullptr;  // Null without the flag.
+  const StrictFlag* strict_ = nullptr;         // Likewise.
   const std::string& url_;
   const KeyFlag key_flag_;
   bool continues_archive_ = true;
