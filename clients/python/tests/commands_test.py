@@ -74,7 +74,9 @@ def test_commands_introduce_no_format_without_a_record() -> None:
     fill(compression="lz4")
     erase_record()
     run("put", "--data", "db", "key", "value")
-    run("compact", "--data", "db")
+    run("flush", "--data", "db")
+    assert not is_dense("db")
+    assert run("compact", "--data", "db", "--compression", "lz4").stderr == ""
     assert not is_dense("db")
 
 
@@ -118,10 +120,9 @@ def test_compact_names_and_obeys_its_flag() -> None:
     fill(compression="lz4")
     shutil.copytree("db", "recorded")
     erase_record()
-    assert "--compression dense" in run("compact", "--data", "db").stderr
-    for directory in ("db", "recorded"):
-        run("compact", "--data", directory, "--compression", "dense")
-        assert is_dense(directory)
+    assert "--compression lz4" in run("compact", "--data", "db").stderr
+    run("compact", "--data", "recorded", "--compression", "dense")
+    assert is_dense("db") and is_dense("recorded")
 
 
 def test_repair_writes_with_the_recorded_compression() -> None:

@@ -166,11 +166,12 @@ Result<void> DirectoryOpener::AdoptForWriting(const std::string& directory,
   if (compression_) {
     options.compression = *compression_;
   } else if (adopted.format_level < environment.format_level) {
-    environment.format_level = adopted.format_level;
     if (compacts_) {
       Warn(directory +
-           " does not record its program's compression, so the tables stay readable by "
-           "release 0.3.0; pass --compression dense to make them smaller");
+           " does not record its program's compression, so this writes dense tables, which end "
+           "rollback to release 0.3.0; --compression lz4 avoids them");
+    } else {
+      environment.format_level = adopted.format_level;
     }
   }
   if (keep_changes_ != nullptr && command_.Has("--keep-changes")) {
