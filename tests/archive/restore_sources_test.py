@@ -54,6 +54,8 @@ def test_skips_an_unfinished_backup_but_not_a_damaged_one(tmp_path: pathlib.Path
         os.mkdir(f"backups/{name}")
     shutil.copy(table, "backups/000003")
     assert restored("backups") == b"new"
+    assert "warning: backups/000004 is newer" in run("restore", "backups", "--check").stderr
+    assert "backups/000003 is newer" in refusal("backups", "--strict")
     content = bytearray(table.read_bytes())
     content[5] ^= 1
     table.write_bytes(content)
@@ -61,6 +63,13 @@ def test_skips_an_unfinished_backup_but_not_a_damaged_one(tmp_path: pathlib.Path
     run("restore", "backups", "--check", exit_code=1)
     os.remove("backups/000002/SUPER")
     assert "000002" in refusal("backups")
+
+
+def test_asks_for_one_of_several_checkpoints() -> None:
+    for name in ("1", "2"):
+        shutil.copytree("checkpoint", f"folder/{name}")
+    assert "name the directory" in refusal("folder")
+    assert restored("folder/2") == b"new"
 
 
 def test_restores_a_backup_in_pieces_by_its_path(tmp_path: pathlib.Path) -> None:

@@ -218,12 +218,35 @@ Result<void> RestoreLibraryBackup(const RestoreRequest& request, const std::stri
   return CheckOrRestore({request, path, [&source] { return source->Next(); }});
 }
 
+// A backup that has lost its metadata looks like one that was never finished.
+Result<void> WarnOfSkippedBackups(const RestoreRequest& request, const std::string& folder,
+                                  const std::string& chosen) {
+  const std::string number = std::filesystem::path(chosen).filename().string();
+  FIRN_TRY_ASSIGN(const std::vector<std::string> names, PosixFileSystem()->List(folder));
+  for (const std::string& name : names) {
+    if (name.find_first_not_of("0123456789") == std::string::npos &&
+        std::pair(name.size(), name) > std::pair(number.size(), number)) {
+      FIRN_TRY(request.strict.WarnOrStop(
+          JoinPath(folder, name) +
+          " is newer, but unfinished or damaged: to confirm the older backup, name " + chosen));
+    }
+  }
+  return {};
+}
+
 Result<void> RestoreFromDirectory(const RestoreRequest& request, const std::string& path) {
   FIRN_TRY_ASSIGN(const PathKind kind, RecognizePath(path));
   if (kind == PathKind::kBackupFolder) {
-    FIRN_TRY_ASSIGN(const std::string newest, FindNewestBackup(*PosixFileSystem(), path));
-    std::fprintf(stderr, "firn restore: the newest complete backup is %s\n", newest.c_str());
-    return RestoreLibraryBackup(request, newest);
+    const Result<std::string> newest = FindNewestBackup(*PosixFileSystem(), path);
+    if (!newest && newest.error().code == ErrorCode::kNotFound) {
+      return Error{ErrorCode::kNotFound, path +
+                                             ": holds checkpoints or unfinished backups: name the "
+                                             "directory of the one to restore"};
+    }
+    FIRN_TRY(newest);
+    FIRN_TRY(WarnOfSkippedBackups(request, path, *newest));
+    std::fprintf(stderr, "firn restore: the newest complete backup is %s\n", newest->c_str());
+    return RestoreLibraryBackup(request, *newest);
   }
   if (kind == PathKind::kDatabase) {
     return RestoreLibraryBackup(request, path);
