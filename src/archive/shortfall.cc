@@ -2,9 +2,13 @@
 #include "archive/shortfall.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "archive/frames.h"
 #include "archive/log_search.h"
 #include "archive/run_chain.h"
 #include "base/check.h"
@@ -62,6 +66,25 @@ Result<std::optional<RunEnd>> FindFollowedEnd(ArchiveStore& store, const Archive
   return is_followed ? std::optional(std::move(end)) : std::nullopt;
 }
 
+// Whether another writer has put a table for a manifest that the directory has never seen.
+Result<bool> HasTableOfSuccessor(ArchiveStore& store, const LocalRecord& record) {
+  constexpr std::size_t kTablesMax = 1000;
+  const auto start_of = [](std::uint64_t manifest) {
+    return std::string(kTablesPrefix) + SortableNumber(manifest) + "-";
+  };
+  const std::uint64_t known = std::max(record.manifest, record.lineage.newest_manifest);
+  // The writer before this directory may have put tables for the very next one.
+  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> tables,
+                  store.List(kTablesPrefix, start_of(known + 2), kTablesMax));
+  return std::ranges::any_of(tables, [&](const ObjectInfo& table) {
+    const std::string start = start_of(NumberAfter(kTablesPrefix, table.name));
+    return table.name.starts_with(start) &&
+           std::ranges::none_of(record.lineage.writers, [&](std::uint64_t writer) {
+             return static_cast<std::uint32_t>(writer) == NumberAfter(start, table.name);
+           });
+  });
+}
+
 }  // namespace
 
 bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start) {
@@ -107,6 +130,13 @@ Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const Ar
             "it is an older copy, and the manifests that could bring it up to date are missing"),
         .end = last->last,
         .is_only_unflushed = true});
+  }
+  if (!survey.manifest) {
+    FIRN_TRY_ASSIGN(const bool has_successor, HasTableOfSuccessor(store, record));
+    if (has_successor) {
+      return std::optional(
+          Shortfall{.refusal = BehindItsArchive(store, "a later writer has put tables there")});
+    }
   }
   FIRN_TRY_ASSIGN(std::optional<RunEnd> end, FindFollowedEnd(store, survey, lineage));
   if (!end) {

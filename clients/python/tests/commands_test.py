@@ -174,3 +174,18 @@ def test_an_archive_without_the_writes_does_not_excuse_a_deleted_log(archive: st
         path.write_bytes(content)
     with firn.open("crashed") as database:
         assert database["key"] == b"value"
+
+
+def test_an_older_copy_does_not_take_over_the_tables_of_an_archive() -> None:
+    firn.open("db", archive="archive").close()
+    shutil.copytree("db", "copy")
+    with firn.open("db", archive="archive") as database:
+        with database.bulk_load() as load:
+            load["key"] = "value"
+        database.sync_archive()
+    for folder in ("log", "manifest"):
+        shutil.rmtree(f"archive/{folder}")
+    with pytest.raises(firn.DatabaseError, match="a later writer"), firn.open("copy", archive="archive") as copy:
+        copy.sync_archive()
+    with firn.open("db", archive="archive") as database:
+        database.sync_archive()
