@@ -19,6 +19,7 @@ SLOT_BYTES, OPTIONS_OFFSET = 4096, 96
 @pytest.fixture(autouse=True)
 def _work_in(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("LD_PRELOAD", raising=False)  # The program has its own sanitizer runtime.
 
 
 def fill(**options: Any) -> None:

@@ -13,6 +13,11 @@ pytestmark = pytest.mark.usefixtures("without_preload")
 URL = "firn://user:secret@127.0.0.1"
 
 
+@pytest.fixture(autouse=True)
+def _no_preload(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("LD_PRELOAD", raising=False)  # The program has its own sanitizer runtime.
+
+
 @pytest.fixture(name="folder")
 def _folder_of_the_scheme(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """With this folder, the URL is a path that could be created."""
