@@ -105,6 +105,6 @@ def test_a_time_after_the_end_of_the_log_warns() -> None:
     undo = ("undo", "--archive", "idle", "--keyspace", "users", "--prefix", "k", "--data")
     assert "warning: the archive has no write" in run(*undo, "restored", "--to", time).stderr
     # This directory has a later write, which may have come before that time.
-    advice = run(*undo, "app", "--to", time, exit_code=1).stderr.split()[-2:]
+    advice = run(*undo, "app", "--to", time, exit_code=6).stderr.split()[-2:]
     assert advice[0] == "--revision"
     assert "1 recreated" in run(*undo, "app", *advice).stdout
