@@ -29,6 +29,9 @@ pub struct Batch<'a> {
     handle: Handle<'static, ffi::firn_batch>,
     target: Option<Keyspace>, // Of the next operation; None is the keyspace that writes.
     selected: Option<Keyspace>, // The target that the library knows of.
+    // One keyspace of each database that was named. A shared library up to 0.4.0 tells databases
+    // apart by their addresses, which must not be reused.
+    databases: Vec<Keyspace>,
     named: Option<WriteSettings>, // Combined from the targets of all operations.
     // Not in the handle, whose destructor would make `'a` last until the batch is dropped.
     lifetime: PhantomData<&'a Keyspace>,
@@ -43,7 +46,14 @@ impl<'a> Batch<'a> {
     pub fn new() -> Self {
         // SAFETY: The batch is new.
         let handle = unsafe { Handle::new(ffi::firn_batch_new()) };
-        Self { handle, target: None, selected: None, named: None, lifetime: PhantomData }
+        Self {
+            handle,
+            target: None,
+            selected: None,
+            databases: Vec::new(),
+            named: None,
+            lifetime: PhantomData,
+        }
     }
 
     /// Directs the operations on the result to `keyspace`, instead of the one that writes the batch.
@@ -146,6 +156,7 @@ impl<'a> Batch<'a> {
         // SAFETY: The batch is live and borrowed exclusively.
         unsafe { ffi::firn_batch_clear(self.raw()) };
         (self.selected, self.named) = (None, None);
+        self.databases.clear();
     }
 
     #[inline]
@@ -188,6 +199,9 @@ impl<'a> Batch<'a> {
         if let Some(target) = &self.target {
             let settings = target.settings();
             self.named = Some(self.named.map_or(settings, |named| named.strengthened_by(settings)));
+            if !self.databases.iter().any(|known| known.is_same_database(target)) {
+                self.databases.push(target.clone());
+            }
         }
         let raw = |keyspace: &Option<_>| keyspace.as_ref().map_or(ptr::null_mut(), Keyspace::raw);
         if raw(&self.target) != raw(&self.selected) {
