@@ -20,8 +20,8 @@ def _names_descriptor(path: pathlib.Path) -> bool:
 
 class BackupFile:
     """A private file that is renamed into place once it is complete. Symbolic links are followed,
-    and a replaced file keeps its owner and mode. A pipe, a device or the file of a descriptor is
-    written directly."""
+    and a replaced file keeps its owner, and its mode unless all could read it. A pipe, a device or
+    the file of a descriptor is written directly."""
 
     def __init__(self, path: str | os.PathLike[str], replace: bool) -> None:
         self._path = pathlib.Path(path)
@@ -60,7 +60,8 @@ class BackupFile:
         with contextlib.suppress(OSError):
             replaced = self._path.stat()
             os.fchown(file.fileno(), replaced.st_uid, replaced.st_gid)
-            os.fchmod(file.fileno(), stat.S_IMODE(replaced.st_mode))
+            if not replaced.st_mode & stat.S_IROTH:  # That is only the default of the umask.
+                os.fchmod(file.fileno(), stat.S_IMODE(replaced.st_mode))
         os.fsync(file.fileno())
         self._check_target()
         os.rename(file.name, self._path)

@@ -248,3 +248,13 @@ async def test_backup_fills_the_file_of_a_descriptor(node, tmp_path):
             await client.backup(f"/dev/fd/{file.fileno()}", replace=True, endpoint=node.address)
             assert os.pread(file.fileno(), 100, 0) == b"onetwo"
     assert list(tmp_path.iterdir()) == [link]
+
+
+async def test_backup_over_a_file_that_all_can_read_is_private(node, tmp_path):
+    path = tmp_path / "monday"
+    path.touch()
+    path.chmod(0o664)
+    node.store.breaks = False
+    async with firn.Client(node.address) as client:
+        await client.backup(path, replace=True, endpoint=node.address)
+    assert path.stat().st_mode & 0o777 == 0o600
