@@ -56,6 +56,15 @@ def slow_commands(checkout: pathlib.Path) -> Outcomes:
     return run_pytest(checkout, "tests/smoke", *NO_COMMANDS, "-k", SLOW)
 
 
+def archive_commands(checkout: pathlib.Path) -> Outcomes:
+    return run_pytest(checkout, "tests/archive", "commands_test.py")
+
+
+def cluster_commands(checkout: pathlib.Path) -> Outcomes:
+    files = ("archive_restore", "backup", "command_line", "recover", "undo")
+    return run_pytest(checkout, "tests/cluster", *(f"{file}_test.py" for file in files))
+
+
 def python(checkout: pathlib.Path) -> Outcomes:
     return run_pytest(checkout, "clients/python", "tests")
 
@@ -119,4 +128,5 @@ def c(checkout: pathlib.Path) -> Outcomes:
 
 
 SUITES: dict[str, Callable[[pathlib.Path], Outcomes]] = {
-    suite.__name__: suite for suite in (commands, slow_commands, python, node, rust, c)}
+    suite.__name__: suite
+    for suite in (commands, slow_commands, archive_commands, cluster_commands, python, node, rust, c)}
