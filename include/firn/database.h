@@ -240,8 +240,8 @@ class Database {
   // any of them. Then rewrites each of their blob files that has a dead value or an old codec.
   // Without bounds, compacts everything. Deleted data then remains only for snapshots, iterators,
   // retained changes and an archive, and in damaged files. Works in steps if disk space is short,
-  // and returns kNoSpace if a table does not fit. A blob file that does not fit stays as it is, and
-  // an event warns of that. Blocks; may take minutes.
+  // and returns kNoSpace if a table or a blob file does not fit, because deleted data may then
+  // remain. Blocks; may take minutes.
   Result<CompactionResult> CompactRange(const ScanOptions& range = {});
   // As above, with explicit bounds.
   Result<CompactionResult> CompactRange(std::string_view lower,
