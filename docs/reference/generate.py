@@ -78,7 +78,8 @@ def option_table(struct: str = "Options") -> dict[str, tuple[str, str, bool]]:
         return f"{number} {' KMGT'[int(shift) // 10]}iB" if shift else f"{float(number):,.15g}"
 
     text = source("src/db/option_table.cc")
-    rows = re.findall(rf'Option<&{struct}::(\w+)>\("(\w+)"\)(?:\s*\.Range\((.+?),\s*(.+?)\))?', text)
+    rows = re.findall(rf'Option<&{struct}::(\w+)>\("(\w+)"\)(?:\s*\.Recorded\(\))?'
+                      r'(?:\s*\.Range\((.+?),\s*(.+?)\))?', text)
     return {name: (member, f"{limit(low)} to {limit(high)}" if low else "",
                    f'MutableOption("{name}"' in text) for member, name, low, high in rows}
 
