@@ -220,9 +220,13 @@ class CommandFormatter final : public CLI::Formatter {
   std::string make_group(std::string group, bool is_positional,
                          std::vector<const CLI::Option*> options) const override {
     if (!is_positional) {
-      std::ranges::stable_sort(options, std::greater(), [this](const CLI::Option* option) {
-        return layers_.contains(option) ? layers_.at(option) : SIZE_MAX;
-      });
+      std::multimap<std::size_t, const CLI::Option*, std::greater<>> by_layer;
+      for (const CLI::Option* option : std::exchange(options, {})) {
+        by_layer.emplace(layers_.contains(option) ? layers_.at(option) : SIZE_MAX, option);
+      }
+      for (const auto& [layer, option] : by_layer) {
+        options.push_back(option);
+      }
     }
     return Formatter::make_group(std::move(group), is_positional, std::move(options));
   }
