@@ -319,6 +319,15 @@ JsonObject LoadJson(const ClientContext& context, const std::vector<WatchedMembe
 }
 
 struct Refreshes {
+  const char* TextBefore(std::uint64_t table) const {
+    if (clears_screen) {
+      return "\x1b[H\x1b[2J";
+    }
+    return table == 0 ? "" : "\n";
+  }
+  // The last table stays, so the user can scroll through it.
+  bool IsRedrawn(std::uint64_t table) const { return clears_screen && table + 1 != count; }
+
   double interval_seconds = 0;
   std::uint64_t count = 0;  // 0 is no limit.
   bool clears_screen = false;
@@ -375,12 +384,9 @@ Outcome WatchLoad(const ClientContext& context, const LoadView& view, const Refr
     if (context.is_json) {
       context.Print(JsonLine(LoadJson(context, members, view)));
     } else {
-      const char* separator = shown == 0 ? "" : "\n";
-      // The last table stays, so the user can scroll through it.
-      const bool is_redrawn = refreshes.clears_screen && shown + 1 != refreshes.count;
-      context.Print(
-          (refreshes.clears_screen ? "\x1b[H\x1b[2J" : separator) +
-          (is_redrawn ? LoadScreen(context, members, view) : LoadText(context, members, view)));
+      context.Print(refreshes.TextBefore(shown) + (refreshes.IsRedrawn(shown)
+                                                       ? LoadScreen(context, members, view)
+                                                       : LoadText(context, members, view)));
     }
     if (std::fflush(context.streams.out) != 0) {
       break;  // ClientCommand reports it.
