@@ -21,6 +21,8 @@
 #include "compat/sample_of_dense.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
+#include "db/recorded_options.h"
+#include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 #include "golden/golden.h"
@@ -32,6 +34,7 @@ namespace {
 // One line for each version of a format, and its archive beside this file.
 constexpr const char* kStored[] = {
     "engine-0.1.0",
+    "super-640777a",
 };
 
 void Unpack(const std::string& name, const std::string& directory) {
@@ -320,6 +323,9 @@ TEST(StoredBy030, ArchiveIsContinuedAndKeepsItsMoments) {
       }
       database.SyncArchive().value();
       EXPECT_FALSE(database.GetArchiveStatus()->error);
+      if (writer == "db") {  // It was killed, but had archived every write.
+        EXPECT_EQ(database.GetArchiveStatus()->gaps, 0u);
+      }
       database.Close().value();
       RestoreArchive(archive.store, root + turn).value();
       ExpectHolds(Database::Open(root + turn).value(), expected);
@@ -342,6 +348,22 @@ TEST(StoredBy040, OpensWholeAndGoesOn) {
     GoOn(root + name, SampleOfDense());
   }
   GoOn(root + "killed", Sample());
+}
+
+TEST(StoredSuper, HasItsWritersOptionsAndShowsADeletedLog) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("super-640777a", directory.path()));
+  const Options adopted = AdoptOptions(PosixFileSystem(), directory.path(), {}).value().options;
+  EXPECT_EQ(adopted.compression, Compression::kLz4);
+  EXPECT_FALSE(adopted.auto_compaction);
+  for (const auto& entry : std::filesystem::directory_iterator(directory.path())) {
+    if (entry.path().extension() == ".wal") {
+      std::filesystem::remove(entry);
+    }
+  }
+  const Result<Database> opened = Database::Open(directory.path());
+  ASSERT_FALSE(opened);
+  EXPECT_EQ(opened.error().code, ErrorCode::kCorruption);
 }
 
 TEST(StoredToday, HoldsTheSameSample) {
