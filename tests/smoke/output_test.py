@@ -46,6 +46,8 @@ backup = Writer("backup", "--data", "db")
 def _database(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Writer("put", "--data", "db", "--create")("a", "1")
+    # Otherwise each backup writes a new table, whose size varies with its random sample of keys.
+    Writer("compact", "--data", "db")("--all")
 
 
 @pytest.fixture(name="node", scope="module")

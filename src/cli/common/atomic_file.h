@@ -31,7 +31,7 @@ class AtomicFile {
  public:
   // `path` must be missing or a regular file. A file that is replaced passes on its owner, group,
   // ACL and mode, except that "others" get no more access than to a new file. If all could read
-  // it, nobody has chosen its group, which then gets no access to a private file.
+  // it, its group was not chosen on purpose, and gets no access to a private file.
   // Fails with kAlreadyExists (unless `may_replace`), kInvalidArgument, kNotFound, kIo or kNoSpace.
   static Result<AtomicFile> Begin(const std::string& path, bool may_replace,
                                   const FileCreation& creation = {});
