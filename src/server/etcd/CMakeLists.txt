@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # etcd's API, version 3: proto/etcd over src/etcd.
+find_path(CRYPT_HEADERS crypt.h REQUIRED)  # Names the library before the build, if it is missing.
 firn_part(etcd_api
   SOURCES auth_service.cc auto_compaction.cc catch_up_gate.cc cluster_service.cc etcd_api.cc
     etcd_error.cc etcd_metrics.cc etcd_monitor.cc etcd_node.cc etcd_services.cc import_service.cc
