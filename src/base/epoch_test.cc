@@ -45,6 +45,7 @@ TEST(Epoch, ReadersNeverSeeADestroyedObject) {
   std::atomic<Object*> shared{new Object(1)};
   std::atomic<bool> stop{false};
   std::vector<std::thread> readers;
+  readers.reserve(3);
   for (int i = 0; i < 3; ++i) {
     readers.emplace_back([&] {
       while (!stop.load(std::memory_order_relaxed)) {

@@ -20,6 +20,7 @@ TEST(StripedCounters, KeepCountsOfExitedThreads) {
   StripedCounters<Event> counters;
   for (int round = 0; round < 20; ++round) {
     std::vector<std::thread> threads;
+    threads.reserve(4);
     for (int t = 0; t < 4; ++t) {
       threads.emplace_back([&counters] {
         for (int i = 0; i < 1000; ++i) {
@@ -41,6 +42,7 @@ TEST(StripedCounters, LoseNoCountsWithMoreThreadsThanStripes) {
   std::atomic<int> started{0};
   constexpr int kThreads = static_cast<int>(internal::kOwnStripes) + 20;
   std::vector<std::thread> threads;
+  threads.reserve(kThreads);
   for (int t = 0; t < kThreads; ++t) {
     threads.emplace_back([&] {
       counters.Add(Event::kOne);

@@ -124,6 +124,7 @@ TEST(ConcurrentClient, EachWriteOfEachThreadIsAppliedOnce) {
                                                      .seed = 1})
             .value();
     std::vector<std::thread> threads;
+    threads.reserve(kThreads);
     for (int i = 0; i < kThreads; ++i) {
       threads.emplace_back([&] {
         for (int write = 0; write < kWrites; ++write) {
@@ -148,6 +149,7 @@ TEST(ConcurrentClient, ClosesWhileOtherThreadsAreCalling) {
           {.transport = node, .alarms = node, .clock = std::make_shared<ManualClock>(), .seed = 1})
           .value();
   std::vector<std::thread> threads;
+  threads.reserve(3);
   for (int i = 0; i < 3; ++i) {
     threads.emplace_back([&] {
       while (client->Put("k", "v")) {

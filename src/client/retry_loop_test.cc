@@ -82,6 +82,7 @@ TEST_F(CallerTest, FollowsARedirectImmediatelyAndCachesTheLeader) {
 
 TEST_F(CallerTest, BacksOffInARedirectLoop) {
   std::vector<Attempt> script;
+  script.reserve(4);
   for (int i = 0; i < 4; ++i) {
     script.push_back(FailsBecause(Detail::NOT_LEADER, i % 2 == 0 ? "x:9" : "y:9"));
   }

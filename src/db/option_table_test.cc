@@ -59,10 +59,10 @@ TEST(OptionTable, AcceptsBothEndsOfEachReleasedRangeAndNothingBeyond) {
     EXPECT_EQ(ObjectionTo(name, min), "");
     EXPECT_EQ(ObjectionTo(name, max), "");
     EXPECT_EQ(ObjectionTo(name, max + 1),
-              "option " + name + " is " + std::to_string(max + 1) + range);
+              "option " + name + " is " + std::to_string(max + 1).append(range));
     if (min > 0) {
       EXPECT_EQ(ObjectionTo(name, min - 1),
-                "option " + name + " is " + std::to_string(min - 1) + range);
+                "option " + name + " is " + std::to_string(min - 1).append(range));
     }
   }
 }

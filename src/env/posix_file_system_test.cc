@@ -510,6 +510,7 @@ TEST_F(PosixFiles, MoreFilesCanBeOpenForReadingThanThereAreDescriptors) {
   }
   const FewDescriptors few(32);
   std::vector<std::unique_ptr<ReadableFile>> open;
+  open.reserve(kFiles);
   for (int i = 0; i < kFiles; ++i) {
     open.push_back(files_.OpenReadable(directory_ / std::to_string(i)).value());
   }
@@ -622,6 +623,7 @@ TEST_F(PosixFiles, DescriptorEvictionIsTransparentToReaders) {
   }
   std::atomic<bool> stop{false};
   std::vector<std::thread> readers;
+  readers.reserve(2);
   for (std::size_t reader = 0; reader < 2; ++reader) {
     readers.emplace_back([&, reader] {
       for (std::size_t i = reader; !stop; ++i) {

@@ -130,7 +130,8 @@ class MemoryHistory final : public History {
     for (const RowAt& wanted : rows) {
       EXPECT_TRUE(IsPinned(wanted.sequence));
       const std::optional<RowReader::Row> row = rows_.GetAt(wanted.name, wanted.sequence);
-      if (row && (bytes += row->value.size()) > bytes_max && !values.empty()) {
+      bytes += row ? row->value.size() : 0;
+      if (row && bytes > bytes_max && !values.empty()) {
         break;
       }
       values.push_back(row ? std::optional(row->value) : std::nullopt);
@@ -670,13 +671,14 @@ class RandomWatchTest : public WatchHubTest, public testing::WithParamInterface<
     const bool is_delete = !before.empty() && random_.OneIn(4);
     stored = is_delete ? "" : std::to_string(100 + random_.Below(900));
     is_delete ? Delete(key) : Put(key, stored + std::string(random_.Below(2) * 300, '.'));
+    const std::string change = is_delete ? "-" + key : key + "=" + stored;
     for (Expected& each : expected_) {
       const WatchRequest& request = each.watcher->request;
       if (key >= request.key && key < request.end) {
-        each.events[state_.revision] =
-            (is_delete ? "-" + key : key + "=" + stored) +
-            (request.wants_previous && !before.empty() ? "<" + before : "") + "@" +
-            std::to_string(state_.revision);
+        std::string& event = each.events[state_.revision];
+        event = change;
+        event += request.wants_previous && !before.empty() ? "<" + before : "";
+        event += "@" + std::to_string(state_.revision);
       }
     }
   }
@@ -718,6 +720,7 @@ class RandomWatchTest : public WatchHubTest, public testing::WithParamInterface<
   }
   void Ask() {
     std::vector<WatcherPointer> watchers;
+    watchers.reserve(expected_.size());
     for (const Expected& each : expected_) {
       watchers.push_back(each.watcher);
     }

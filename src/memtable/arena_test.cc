@@ -286,6 +286,7 @@ TEST(Arena, PrefaultsOnlyThePagesOfALargeRecord) {
 TEST(ChunkPool, IsThreadSafe) {
   ChunkPool pool(20 * kMebi);
   std::vector<std::thread> threads;
+  threads.reserve(3);
   for (int i = 0; i < 3; ++i) {
     threads.emplace_back([&pool] {
       for (int round = 0; round < 200; ++round) {

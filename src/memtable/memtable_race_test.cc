@@ -177,6 +177,21 @@ TEST(MemtableRace, ReadsOfAHotKeyAreMonotonic) {
   }
 }
 
+void CheckFront(const Memtable& memtable, std::uint64_t as_of, const std::string& front) {
+  Memtable::Cursor cursor(memtable, {as_of});
+  cursor.SeekToFirst();
+  while (cursor.valid() && cursor.state().kind == Kind::kDelete) {
+    cursor.NextOverTombstones(std::nullopt);
+  }
+  ASSERT_TRUE(cursor.valid());
+  ASSERT_EQ(cursor.key(), front) << as_of;
+  cursor.Prev();
+  while (cursor.valid() && cursor.state().kind == Kind::kDelete) {
+    cursor.PrevOverTombstones(std::nullopt);
+  }
+  ASSERT_FALSE(cursor.valid()) << as_of;
+}
+
 // Simulates a queue: keys are put at the back, deleted at the front and occasionally requeued.
 // Readers must find the front as of their sequence, however many tombstones precede it.
 TEST(MemtableRace, FindsTheFrontOfAQueuePastItsTombstones) {
@@ -208,6 +223,7 @@ TEST(MemtableRace, FindsTheFrontOfAQueuePastItsTombstones) {
   std::atomic<std::uint64_t> published{0};
   {
     std::vector<std::jthread> readers;
+    readers.reserve(2);
     for (int i = 0; i < 2; ++i) {
       readers.emplace_back([&] {
         for (std::uint64_t as_of = 0; as_of < steps.size();) {
@@ -215,18 +231,7 @@ TEST(MemtableRace, FindsTheFrontOfAQueuePastItsTombstones) {
           if (as_of == 0) {
             continue;
           }
-          Memtable::Cursor cursor(memtable, {as_of});
-          cursor.SeekToFirst();
-          while (cursor.valid() && cursor.state().kind == Kind::kDelete) {
-            cursor.NextOverTombstones(std::nullopt);
-          }
-          ASSERT_TRUE(cursor.valid());
-          ASSERT_EQ(cursor.key(), fronts[as_of - 1]) << as_of;
-          cursor.Prev();
-          while (cursor.valid() && cursor.state().kind == Kind::kDelete) {
-            cursor.PrevOverTombstones(std::nullopt);
-          }
-          ASSERT_FALSE(cursor.valid()) << as_of;
+          ASSERT_NO_FATAL_FAILURE(CheckFront(memtable, as_of, fronts[as_of - 1]));
         }
       });
     }

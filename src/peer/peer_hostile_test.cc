@@ -148,6 +148,7 @@ TEST(PeerHandshake, AdmitsPeersDuringAFloodOfIdleConnections) {
   config.handshakes_max = 4;
   TestNode one(config);
   std::vector<net::RawSocket> flood;
+  flood.reserve(60);
   for (int i = 0; i < 60; ++i) {
     flood.push_back(net::RawSocket::Connect(one.transport().address()));
   }

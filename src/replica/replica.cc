@@ -89,6 +89,7 @@ Replica::Replica(ReplicaSetup setup, NodeParts parts)
     : setup_(std::make_unique<const ReplicaSetup>(std::move(setup))),
       parts_(std::make_unique<NodeParts>(std::move(parts))) {}
 
+// NOLINTNEXTLINE(bugprone-exception-escape): the std::get in Dispatch cannot fail.
 Replica::~Replica() { Stop(); }
 
 const Identity& Replica::identity() const { return parts_->identity; }

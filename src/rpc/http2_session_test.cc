@@ -343,6 +343,7 @@ TEST_F(Http2, StopsReadingAStreamWithUnreadResponses) {
 
 TEST_F(Http2, UnreadResponsesDelayTheNextOnes) {
   std::vector<std::size_t> calls;
+  calls.reserve(40);
   for (int i = 0; i < 40; ++i) {
     calls.push_back(client_.Call("/t/Large"));
   }

@@ -28,7 +28,7 @@ TEST(ServiceManager, WaitsWhileManagerQueueIsFull) {
   while (::sendto(others.get(), "other", 5, 0, at, sizeof address) > 0) {
   }
   ASSERT_EQ(::setenv("NOTIFY_SOCKET", path.c_str(), 1), 0);
-  const auto notified =
+  auto notified =
       std::async(std::launch::async, [] { return NotifyServiceManager("READY=1").has_value(); });
   std::array<char, 16> text{};
   std::string last;
@@ -36,6 +36,7 @@ TEST(ServiceManager, WaitsWhileManagerQueueIsFull) {
     last.assign(text.data(),
                 static_cast<std::size_t>(::recv(manager.get(), text.data(), text.size(), 0)));
   }
+  EXPECT_TRUE(notified.get());
   ::unsetenv("NOTIFY_SOCKET");
 }
 

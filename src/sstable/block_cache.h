@@ -99,7 +99,9 @@ class CachedBlock final : public CacheEntry {
   static std::size_t ChargeFor(std::size_t bytes);
   Use use() const { return use_; }
   std::span<char> room() { return {bytes(), size_}; }
-  std::span<const char> room() const { return {reinterpret_cast<const char*>(this + 1), size_}; }
+  std::span<const char> room() const {
+    return {reinterpret_cast<const char*>(this) + sizeof(*this), size_};
+  }
   // Parses the first `size` bytes of room().
   Result<void> Parse(std::size_t size);
   // The same for a dense page (dense_page.h), which room() must hold with its trailer.
@@ -130,7 +132,7 @@ class CachedBlock final : public CacheEntry {
   static std::size_t TotalBytes(std::size_t size) {
     return sizeof(CachedBlock) + size + block_format::kSlackBytes;
   }
-  char* bytes() { return reinterpret_cast<char*>(this + 1); }
+  char* bytes() { return reinterpret_cast<char*>(this) + sizeof(*this); }
 
   std::uint32_t size_;
   Use use_;

@@ -14,6 +14,7 @@ namespace {
 
 std::vector<std::uint64_t> HashesOf(std::uint64_t first, std::size_t count) {
   std::vector<std::uint64_t> hashes;
+  hashes.reserve(count);
   for (std::size_t i = 0; i < count; ++i) {
     hashes.push_back(Hash64("user" + std::to_string(first + i)));
   }

@@ -470,6 +470,7 @@ TEST_F(DenseCache, ThreadsReadWhilePagesAreExpandedAndEvicted) {
   for (const Compression compression : {Compression::kDense, Compression::kZstd}) {
     OpenWith(250'000, false, compression);
     std::vector<std::jthread> threads;
+    threads.reserve(3);
     for (std::uint64_t seed = 0; seed < 3; ++seed) {
       threads.emplace_back([this, seed] {
         Random own(seed);

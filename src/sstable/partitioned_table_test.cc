@@ -212,6 +212,7 @@ void ReadOnThreads(const Case& about) {
   const Entries entries = RandomEntries(random, about.shape);
   const auto table = tables.Make(entries, about.making);
   std::vector<std::thread> threads;
+  threads.reserve(3);
   for (std::uint64_t seed = 0; seed < 3; ++seed) {
     threads.emplace_back([&, seed] {
       Random own(seed);

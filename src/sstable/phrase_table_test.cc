@@ -101,6 +101,7 @@ TEST(PhraseParser, TakesTheLongestPhraseAtEachPosition) {
   Random random(2);
   const std::string text = RandomBytes(random, 3000, 2);
   std::vector<std::string> phrases;
+  phrases.reserve(310);
   for (std::size_t i = 0; i < 310; ++i) {
     phrases.push_back(text.substr(random.Below(text.size() - kPhraseBytesMax), 2 + i % 31));
   }
@@ -217,6 +218,7 @@ TEST(PhraseRegistry, ThreadsMergeAndDecodeAtOnce) {
         is_held ? PhraseRegistry::Share(ListOf(std::vector<std::string>(all.size())), cache)
                 : nullptr;
     std::vector<std::jthread> threads;
+    threads.reserve(4);
     for (std::uint64_t seed = 0; seed < 4; ++seed) {
       threads.emplace_back([&, seed] {
         Random own(seed);

@@ -495,6 +495,7 @@ std::vector<table_format::BlockExtent> BlocksOf(const std::string& file) {
   const auto index =
       TableIndex::Parse(content(description.index), description.filter.offset).value();
   std::vector<table_format::BlockExtent> blocks;
+  blocks.reserve(index.block_count());
   for (std::uint32_t i = 0; i < index.block_count(); ++i) {
     blocks.push_back(index.extent(i));
   }

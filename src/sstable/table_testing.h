@@ -99,6 +99,7 @@ inline Entries RandomEntries(Random& random, const Shape& shape) {
   Entries entries;
   for (const auto& [key, versions] : keys) {
     std::vector<std::uint64_t> sequences;
+    sequences.reserve(versions);
     for (std::size_t i = 0; i < versions; ++i) {
       sequences.push_back(shape.sequences_all_zero ? 0 : 1 + random.Below(1000));
     }

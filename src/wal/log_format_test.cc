@@ -156,7 +156,7 @@ TEST(LogFormat, SegmentHeadersRoundTripAndDetectEveryBitFlip) {
   EXPECT_EQ(back.durable_manifest, header.durable_manifest);
   for (std::size_t bit = 0; bit < bytes.size() * 8; ++bit) {
     std::string flipped = bytes;
-    flipped[bit / 8] ^= static_cast<char>(1 << bit % 8);
+    flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << bit % 8));
     EXPECT_EQ(DecodeSegmentHeader(flipped).error().code, ErrorCode::kCorruption) << bit;
   }
   EXPECT_FALSE(DecodeSegmentHeader(bytes.substr(0, 95)).has_value());

@@ -338,7 +338,7 @@ TEST_F(ThreeSegments, AFlipAtAnyByteNeverAltersRecordsOrDropsSyncedOnes) {
     const std::string& name = NameOf(segment);
     for (std::size_t at = 0; at < 8192; ++at) {
       Contents damaged = contents_;
-      damaged[name][at] ^= static_cast<char>(1 << (at % 8));
+      damaged[name][at] = static_cast<char>(damaged[name][at] ^ (1 << (at % 8)));
       const auto replayed = Replay(*FilesOf(damaged), "/db");
       if (!replayed) {
         ++reported;

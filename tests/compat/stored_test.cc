@@ -245,8 +245,10 @@ std::string Digest(const std::string& directory, bool compacts) {
   const auto add = [&](const Database& keyspace, const std::string& name) {
     for (const auto& [key, value] : Everything(keyspace)) {
       ++count;
-      for (const char byte : name + '\0' + key + '\0' + value + '\0') {
-        hash = (hash ^ static_cast<std::uint8_t>(byte)) * 0x100000001B3;
+      for (const std::string& field : {name, key, value}) {
+        for (const char byte : field + '\0') {
+          hash = (hash ^ static_cast<std::uint8_t>(byte)) * 0x100000001B3;
+        }
       }
     }
   };

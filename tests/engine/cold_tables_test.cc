@@ -76,6 +76,7 @@ TEST_F(ColdTables, AnswerGets) {
     ASSERT_TRUE(!found || *found == expected->second) << key;
   }
   std::vector<std::string> keys;
+  keys.reserve(100);
   for (int i = 0; i < 100; ++i) {
     keys.push_back(KeyOf(random_.Below(kKeys)));
   }

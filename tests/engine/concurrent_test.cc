@@ -69,6 +69,7 @@ class Crowd {
     helpers.emplace_back([this] { ReadBySnapshot(); });
     helpers.emplace_back([this] { RunMaintenance(); });
     std::vector<std::thread> writers;
+    writers.reserve(kWriters);
     for (int writer = 0; writer < kWriters; ++writer) {
       writers.emplace_back([this, writer] { Write(writer); });
     }
@@ -145,6 +146,7 @@ class Crowd {
     while (!done_.load()) {
       const int group = static_cast<int>(random.Below(kGroups));
       std::vector<std::string> keys;
+      keys.reserve(kKeysPerGroup);
       for (int key = 0; key < kKeysPerGroup; ++key) {
         keys.push_back(Key(group, key));
       }
@@ -264,6 +266,7 @@ TEST(Concurrent, WritersReadTheirOwnWrites) {
   Database database = Database::Open(directory / "db", TinyOptions()).value();
   std::atomic<int> failures{0};
   std::vector<std::thread> writers;
+  writers.reserve(4);
   for (std::uint64_t writer = 0; writer < 4; ++writer) {
     writers.emplace_back([&, writer] {
       for (std::uint64_t i = 0; i < 1'000; ++i) {
@@ -292,6 +295,7 @@ TEST(Concurrent, CloseRejectsWritersAndKeepsAcknowledgedWrites) {
     std::array<std::atomic<std::uint64_t>, 2> acknowledged{};
     std::atomic<int> wrong{0};
     std::vector<std::thread> writers;
+    writers.reserve(2);
     for (std::size_t writer = 0; writer < 2; ++writer) {
       writers.emplace_back([&, writer] {
         for (std::uint64_t i = 1;; ++i) {

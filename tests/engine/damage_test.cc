@@ -288,7 +288,7 @@ Damage ZeroSector(const std::string& name, std::size_t offset, std::size_t bytes
 }
 
 // Replaces a file's contents.
-Damage Replace(std::string what, const std::string& name, std::string bytes) {
+Damage Replace(std::string what, const std::string& name, const std::string& bytes) {
   return {
       .what = name + " " + std::move(what), .files = {name}, .apply = [=](MemoryFileSystem& files) {
         files.SetContent(Specimen::PathOf(name), bytes);

@@ -214,6 +214,7 @@ TEST(Resources, AreSharedByManyDatabases) {
   const TemporaryDirectory directory;
   const auto resources = Resources::Make(32 << 20);
   std::vector<Database> databases;
+  databases.reserve(40);
   for (int i = 0; i < 40; ++i) {
     databases.push_back(Database::Open(directory.path() + "/" + std::to_string(i),
                                        {.memtable_bytes = 1 << 20, .resources = resources})
@@ -363,6 +364,7 @@ TEST(Backup, RunsConcurrentlyInTheSameFolder) {
   const TemporaryDirectory folder;
   Database database = Database::Open(folder.path() + "/database").value();
   std::vector<std::jthread> threads;
+  threads.reserve(4);
   for (int thread = 0; thread < 4; ++thread) {
     threads.emplace_back([&] {
       for (int i = 0; i < 5; ++i) {
@@ -396,6 +398,7 @@ TEST(EmptyHandle, BehavesAsAClosedDatabaseUntilItIsAssigned) {
   database = Database::Open("", {.in_memory = true}).value();
   const Database other = std::move(database);
   EXPECT_TRUE(other.is_open());
+  // NOLINTNEXTLINE(bugprone-use-after-move): tests the moved-from database.
   EXPECT_EQ(database.Get("k").error().code, ErrorCode::kClosed);
 }
 

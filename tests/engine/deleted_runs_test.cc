@@ -308,6 +308,7 @@ TEST(DeletedRunsOnThreads, EveryReaderFindsTheHeadOfTheQueue) {
     }
   };
   std::vector<std::jthread> readers;
+  readers.reserve(3);
   for (std::uint64_t seed = 0; seed < 3; ++seed) {
     readers.emplace_back(look, seed);
   }

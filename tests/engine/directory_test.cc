@@ -163,7 +163,7 @@ TEST_F(DatabaseDirectory, LeavesALevelDBDirectoryUntouched) {
   std::filesystem::create_directory(path);
   const std::vector<std::string> names = {"CURRENT", "MANIFEST-000002", "000003.log"};
   for (const std::string& name : names) {
-    std::ofstream(path + "/" + name) << name;
+    std::ofstream(std::filesystem::path(path) / name) << name;
   }
   EXPECT_EQ(Database::Open(path).error().code, ErrorCode::kAlreadyExists);
   std::vector<std::string> left;
@@ -287,6 +287,7 @@ TEST_F(DatabaseDirectory, TwoHundredFitInto1024DescriptorsAndLeaveRoomForTheProg
     ::setrlimit(RLIMIT_NOFILE, &limit);
     const auto before = open_descriptors();
     std::vector<Database> databases;
+    databases.reserve(200);
     for (int i = 0; i < 200; ++i) {
       databases.push_back(Database::Open(path_ + std::to_string(i)).value());
     }

@@ -184,14 +184,14 @@ class EngineDocument {
   }
 
   std::string Fail(const Command& command) {
-    static const std::map<std::string, OperationKind> kKinds = {
+    static const std::map<std::string, OperationKind> kinds = {
         {"open", OperationKind::kOpen},         {"create", OperationKind::kCreate},
         {"allocate", OperationKind::kAllocate}, {"read", OperationKind::kRead},
         {"write", OperationKind::kWrite},       {"commit", OperationKind::kCommit},
         {"sync", OperationKind::kSync},         {"sync-directory", OperationKind::kSyncDirectory},
         {"delete", OperationKind::kDelete}};
     engine_.files().Plant(
-        {.kind = kKinds.at(command.words.at(0)),
+        {.kind = kinds.at(command.words.at(0)),
          .name_part = command.Get("on"),
          .nth = std::stoull(command.Get("nth", "1")),
          .for_ever = command.named.contains("for-ever"),

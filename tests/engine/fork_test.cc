@@ -28,6 +28,7 @@
 
 // Disables leak checks in children, where memory owned by the parent's threads looks leaked.
 static const pid_t test_process = ::getpid();
+// NOLINTNEXTLINE(bugprone-reserved-identifier): the sanitizer's name.
 extern "C" int __lsan_is_turned_off() { return ::getpid() != test_process; }
 
 namespace firn::fork_test {
@@ -383,6 +384,7 @@ TEST_F(Forked, ThreadsForkAtTheSameTimeAndExecutePrograms) {
   InServer([](BusyDatabase& busy) {
     std::atomic<int> right{0};
     std::vector<std::thread> threads;
+    threads.reserve(3);
     for (int thread = 0; thread < 3; ++thread) {
       threads.emplace_back([&] {
         right += busy.Fork(10, [] { return ::execl("/bin/true", "true", nullptr) == 0; }) ? 1 : 0;

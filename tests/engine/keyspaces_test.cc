@@ -136,6 +136,7 @@ TEST_F(KeyspacesTest, AMovedFromBatchWritesNothing) {
   WriteBatch batch;
   batch.Put("k", "v");
   const WriteBatch taken = std::move(batch);
+  // NOLINTNEXTLINE(bugprone-use-after-move): tests the moved-from batch.
   database_->Write(batch).value();
   EXPECT_EQ(ReadAll(*database_), Content());
 }

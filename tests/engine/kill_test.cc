@@ -301,7 +301,7 @@ class KillTrial {
       const std::string here = show(found, key);
       const std::string wanted = show(expected, key);
       if (here != wanted && ++count <= 5) {
-        text += key + " is " + here + " want " + wanted + "; ";
+        text.append(key).append(" is ").append(here).append(" want ").append(wanted).append("; ");
       }
     }
     return text + std::to_string(count) + " keys differ";

@@ -154,6 +154,7 @@ TEST_F(LargeValues, StayWithinTheBudgetWhileOperandsFold) {
 TEST_F(LargeValues, StayWithinTheBudgetWithManyWriters) {
   constexpr std::uint64_t kWriters = 6;
   std::vector<std::thread> writers;
+  writers.reserve(kWriters);
   for (std::uint64_t writer = 0; writer < kWriters; ++writer) {
     writers.emplace_back([this, writer] {
       for (std::uint64_t key = writer; key < 3 * kWriters; key += kWriters) {

@@ -104,6 +104,7 @@ class Run {
   void Work() {
     std::vector<std::thread> workers;
     writers_left_ = load_.writers;
+    workers.reserve(static_cast<std::size_t>(load_.writers));
     for (int writer = 0; writer < load_.writers; ++writer) {
       workers.emplace_back([this, writer] { Write(static_cast<std::uint64_t>(writer)); });
     }

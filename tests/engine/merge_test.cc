@@ -197,7 +197,7 @@ TEST(Merge, ReadsFailWithoutTheMergeFunction) {
 
 // Adding to a one-minute counter keeps its expiry. Once expired, it restarts from zero.
 TEST(Expiry, ACounterKeepsItsExpiryAndThenRestarts) {
-  constexpr std::chrono::minutes minute(1);
+  constexpr std::chrono::minutes kMinute(1);
   for (const bool is_in_tables : {false, true}) {
     TestEngine engine;
     engine.Open(SmallOptions()).value();
@@ -213,13 +213,13 @@ TEST(Expiry, ACounterKeepsItsExpiryAndThenRestarts) {
     };
     WriteBatch batch;
     batch.Put("hits", "5",
-              std::chrono::system_clock::time_point(engine.engine().UnixNow() + minute));
+              std::chrono::system_clock::time_point(engine.engine().UnixNow() + kMinute));
     engine.Write(batch).value();
     settle();
     add(1);
     EXPECT_EQ(engine.Get("hits").value(), "6");
     settle();
-    engine.scheduler().Advance(2 * minute);
+    engine.scheduler().Advance(2 * kMinute);
     EXPECT_EQ(engine.Get("hits").value(), std::nullopt);
     add(2);
     EXPECT_EQ(engine.Get("hits").value(), "2");

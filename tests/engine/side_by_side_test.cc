@@ -243,6 +243,7 @@ TEST_F(SideBySideOnThreads, IdleDatabasesTakeFewDescriptorsAndNoThreadEach) {
   const auto threads_before = count("/proc/self/task");
   const auto resources = Resources::Make(256 << 20);
   std::vector<Database> databases;
+  databases.reserve(200);
   for (int i = 0; i < 200; ++i) {
     databases.push_back(
         Database::Open(directory_ / std::to_string(i), {.resources = resources}).value());

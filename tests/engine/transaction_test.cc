@@ -118,28 +118,33 @@ TEST_F(Transactions, ScansDoNotConflictWithOtherKeyspaces) {
   EXPECT_EQ(late.Commit().error().code, ErrorCode::kConflict);
 }
 
+// A doctor goes off call only if another one is on call.
+Result<void> ChangeShift(Transaction& transaction, int doctor) {
+  int on_call = 0;
+  ScanRange doctors = transaction.Scan({.prefix = "doctor"});
+  for (auto [key, value] : doctors) {
+    on_call += value == "on call" ? 1 : 0;
+  }
+  doctors.status().value();
+  const std::string own = "doctor" + std::to_string(doctor);
+  const bool is_on_call = transaction.Get(own).value() == "on call";
+  transaction.Put(own, is_on_call && on_call > 1 ? "off" : "on call");
+  transaction.Add("changes", 1);
+  return {};
+}
+
 // Each transaction reads all keys and writes one. Each is valid alone, but not all together.
 TEST_F(Transactions, WriteSkewIsImpossible) {
   constexpr int kThreads = 4;
   constexpr int kRounds = 200;
   std::vector<std::thread> threads;
+  threads.reserve(kThreads);
   for (int thread = 0; thread < kThreads; ++thread) {
     threads.emplace_back([this, thread] {
       for (int round = 0; round < kRounds; ++round) {
         database_
-            .Transact([thread](Transaction& transaction) -> Result<void> {
-              int on_call = 0;
-              ScanRange doctors = transaction.Scan({.prefix = "doctor"});
-              for (auto [key, value] : doctors) {
-                on_call += value == "on call" ? 1 : 0;
-              }
-              doctors.status().value();
-              const std::string own = "doctor" + std::to_string(thread);
-              const bool is_on_call = transaction.Get(own).value() == "on call";
-              transaction.Put(own, is_on_call && on_call > 1 ? "off" : "on call");
-              transaction.Add("changes", 1);
-              return {};
-            })
+            .Transact(
+                [thread](Transaction& transaction) { return ChangeShift(transaction, thread); })
             .value();
         int on_call = 0;
         for (const auto& [key, value] : ReadAll(database_.Scan({.prefix = "doctor"}))) {

@@ -160,22 +160,22 @@ std::string Show(const StateSnapshot& snapshot) {
 }
 
 std::string Show(const RaftMessage& message) {
-  static const std::map<RaftMessageKind, const char*> kNames = {{kAppend, "App"},
-                                                                {kAppendReply, "AppResp"},
-                                                                {kVote, "Vote"},
-                                                                {kVoteReply, "VoteResp"},
-                                                                {kSnapshot, "Snap"},
-                                                                {kHeartbeat, "Heartbeat"},
-                                                                {kHeartbeatReply, "HeartbeatResp"},
-                                                                {kTimeoutNow, "TimeoutNow"},
-                                                                {kPreVote, "PreVote"},
-                                                                {kPreVoteReply, "PreVoteResp"}};
+  static const std::map<RaftMessageKind, const char*> names = {{kAppend, "App"},
+                                                               {kAppendReply, "AppResp"},
+                                                               {kVote, "Vote"},
+                                                               {kVoteReply, "VoteResp"},
+                                                               {kSnapshot, "Snap"},
+                                                               {kHeartbeat, "Heartbeat"},
+                                                               {kHeartbeatReply, "HeartbeatResp"},
+                                                               {kTimeoutNow, "TimeoutNow"},
+                                                               {kPreVote, "PreVote"},
+                                                               {kPreVoteReply, "PreVoteResp"}};
   std::string entries;
   for (EntryReader reader(message); const auto entry = reader.Next();) {
     entries += Show(*entry);
   }
-  return Cat(message.from, "->", message.to, " Msg", kNames.at(message.kind),
-             " Term:", message.term, " Log:", message.log_term, "/", message.index,
+  return Cat(message.from, "->", message.to, " Msg", names.at(message.kind), " Term:", message.term,
+             " Log:", message.log_term, "/", message.index,
              If(message.is_rejection, Cat(" Rejected (Hint: ", message.hint, ")")),
              If(message.commit.value > 0, Cat(" Commit:", message.commit)), Bracketed(entries),
              "\n", message.kind == kSnapshot ? "  Snapshot: " + Show(SnapshotOf(message)) : "");

@@ -55,9 +55,9 @@ std::string Base64Crc(const std::string& bytes) {
 std::string UriDecode(const std::string& text) {
   std::string bytes;
   for (std::size_t at = 0; at < text.size(); at += text[at] == '%' ? 3U : 1U) {
-    const int plain = text[at] == '+' ? ' ' : text[at];
+    const char plain = text[at] == '+' ? ' ' : text[at];
     bytes +=
-        static_cast<char>(text[at] == '%' ? std::stoi(text.substr(at + 1, 2), nullptr, 16) : plain);
+        text[at] == '%' ? static_cast<char>(std::stoi(text.substr(at + 1, 2), nullptr, 16)) : plain;
   }
   return bytes;
 }

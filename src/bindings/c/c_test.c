@@ -222,7 +222,7 @@ static void TestTransactions(firn_database* database, firn_database* users) {
   OK(firn_transact(database, AddOne, &calls, NULL));
   CHECK(Holds(database, "n", "-2"));
   firn_error* made = NULL;
-  firn_error* const refused = firn_transact(database, Refuse, &made, NULL);
+  firn_error* const refused = firn_transact(database, Refuse, (void*)&made, NULL);
   CHECK(refused == made && strcmp(firn_error_text(refused), "sold out") == 0);
   FAILS(refused, FIRN_CONFLICT);
   FAILS(firn_transact(database, ChangeWhatItReads, database, NULL), FIRN_CONFLICT);

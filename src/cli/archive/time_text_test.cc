@@ -40,8 +40,7 @@ TEST(TimeText, ReadsOneMomentInManySpellings) {
                            "5400000ms ago",
                            "90m 0d ago",
                            " '90m ago'\r\n",
-                           "\xef\xbb\xbf"
-                           "11:30",
+                           "\uFEFF11:30",
                            "90\xc2\xa0min ago"}) {
     EXPECT_EQ(Parsed(text), "2026-12-26T10:30:00.000Z") << text;
   }

@@ -36,12 +36,12 @@ Result<Entries> ReadBack(std::string text, const LineFormat& format, int operati
 }
 
 std::string RandomBytes(Random& random) {
-  static const std::string kWords[] = {"put", "del", "#", " ", "\t", "\r",
-                                       "\n",  "\\",  "{", "ü", "a"};
+  static const std::string words[] = {"put", "del", "#", " ", "\t", "\r",
+                                      "\n",  "\\",  "{", "ü", "a"};
   std::string bytes;
   for (std::uint64_t left = random.Below(6); left > 0; --left) {
     bytes += random.OneIn(3) ? std::string(1, static_cast<char>(random.Below(256)))
-                             : kWords[random.Below(std::size(kWords))];
+                             : words[random.Below(std::size(words))];
   }
   return bytes;
 }

@@ -25,7 +25,7 @@ std::string FileOf(const golden::Command& command) {
     file += line + "\n";
   }
   file.resize(std::min(file.size(), file.find("<END>")));
-  const std::pair<std::string_view, std::string_view> kNames[] = {
+  constexpr std::pair<std::string_view, std::string_view> kNames[] = {
       {"<CR>", "\r"},   {"<TAB>", "\t"}, {"<SP>", " "}, {"<BOM>", kByteOrderMark},
       {"<E9>", "\xe9"}, {"<>", ""}};
   for (const auto& [name, bytes] : kNames) {
@@ -285,8 +285,8 @@ TEST(FileReader, TransposesMoreThanItsMemoryHolds) {
     const std::string number = std::to_string(i);
     const std::string label = (i == 0 ? "\"" : ",\"") + number + "\":";
     ids += label + number;
-    names += label + "-" + number;
-    expected += number + "=-" + number + "\n";
+    names.append(label).append("-").append(number);
+    expected.append(number).append("=-").append(number).append("\n");
   }
   InputOptions options = kById;
   options.transposes = true;

@@ -92,6 +92,7 @@ TEST_F(NodeKeysTest, ConcurrentFirstCallersShareOneKey) {
   const auto keys = Join(kOne);
   std::vector<std::string> signatures(8);
   std::vector<std::thread> callers;
+  callers.reserve(signatures.size());
   for (std::string& signature : signatures) {
     callers.emplace_back([&] { signature = keys->Sign("token", "bytes").value(); });
   }

@@ -52,7 +52,7 @@ class FoundingTest : public testing::Test {
 
   Result<PeerReply> Answer(const Call& call) {
     const char letter = call.addresses.front().front();
-    const Error silence{ErrorCode::kIo, "no answer"};
+    Error silence{ErrorCode::kIo, "no answer"};
     if (!nodes_.contains(letter) || random_.Below(100) < loss_percent_) {
       return silence;
     }

@@ -32,6 +32,7 @@ TEST(CurrentView, EveryThreadSeesCompletedChanges) {
   CurrentView current(MakeView(), std::make_shared<Lock>());
   std::atomic<std::uint64_t> changed{0};
   std::vector<std::thread> readers;
+  readers.reserve(20);
   for (int i = 0; i < 20; ++i) {  // More than there are stripes.
     readers.emplace_back([&] {
       std::uint64_t seen = 0;

@@ -28,6 +28,7 @@ TEST(CommitQueue, CommitsEveryRequestOnceAndOneGroupAtATime) {
     }
   };
   std::vector<std::thread> threads;
+  threads.reserve(kThreads);
   for (int t = 0; t < kThreads; ++t) {
     threads.emplace_back([&queue, &commit, t] {
       const std::string key(1, static_cast<char>('a' + t));

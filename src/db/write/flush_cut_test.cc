@@ -26,6 +26,7 @@ std::vector<std::uint64_t> CutsIn(const std::vector<std::uint64_t>& sequences) {
   FlushCut cut(sequences.size());
   std::vector<std::string> keys;
   std::vector<std::uint64_t> cuts;
+  keys.reserve(sequences.size());
   for (std::uint64_t i = 0; i < sequences.size(); ++i) {
     keys.push_back(Key(i));
   }
@@ -87,6 +88,7 @@ TEST(FlushCut, KeepsTheVersionsOfAKeyTogether) {
     EXPECT_FALSE(cut.Before("a", SequenceNumber{1'000 - i}));
   }
   std::vector<std::string> keys;
+  keys.reserve(50);
   for (std::uint64_t i = 0; i < 50; ++i) {
     keys.push_back(Key(i));
   }

@@ -41,7 +41,7 @@ class RecoveryTest : public testing::Test {
     std::map<std::string, std::string> content;
     for (const std::string folder : {"", "/store-1", "/raft"}) {
       for (const std::string& name : files_->List(kOld + folder).value()) {
-        const std::string path = kOld + folder + "/" + name;
+        const std::string path = JoinPath(kOld + folder, name);
         if (Result<std::string> bytes = ReadWholeFile(*files_, path)) {
           content[path] = *std::move(bytes);
         }

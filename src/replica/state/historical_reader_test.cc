@@ -70,6 +70,7 @@ class HistoryReads : public testing::TestWithParam<int> {
       encoded.push_back(etcd::Encode(etcd::Command(txn)));
     }
     std::vector<Command> commands;
+    commands.reserve(encoded.size());
     for (const std::string& bytes : encoded) {
       commands.push_back({.kind = Command::Kind::kEtcd, .operations = bytes});
     }

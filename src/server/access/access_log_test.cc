@@ -25,13 +25,13 @@ TEST_F(AccessLogTest, LogsUserAddressMethodAndReason) {
   log_.NoteChange("etcdserverpb.Auth/UserGrantRole", "root", "10.0.0.1", "ann: readers");
   EXPECT_EQ(lines_,
             (std::vector<std::string>{
-                "access refused user=ann address=10.0.0.7 method=etcdserverpb.KV/Range "
-                "reason=permission_denied",
-                "access refused user=\"\" address=10.0.0.8 method=firn.v1.KVService/Get "
-                "reason=no_identity",
+                ("access refused user=ann address=10.0.0.7 method=etcdserverpb.KV/Range "
+                 "reason=permission_denied"),
+                ("access refused user=\"\" address=10.0.0.8 method=firn.v1.KVService/Get "
+                 "reason=no_identity"),
                 "login failed user=ann address=10.0.0.7", "login user=ann address=10.0.0.7",
-                "users changed user=root address=10.0.0.1 method=etcdserverpb.Auth/UserGrantRole "
-                "what=\"ann: readers\""}));
+                ("users changed user=root address=10.0.0.1 method=etcdserverpb.Auth/UserGrantRole "
+                 "what=\"ann: readers\"")}));
 }
 
 TEST_F(AccessLogTest, EscapesAndTruncatesClientInput) {

@@ -20,7 +20,7 @@ TEST(AutoCompaction, KeepsConfiguredNumberOfRevisions) {
 TEST(AutoCompaction, KeepsWhatWasWrittenInTheLastHour) {
   AutoCompaction compaction({.time = minutes(60)});
   for (int minute = 0; minute < 60; ++minute) {
-    const auto revision = static_cast<std::uint64_t>(2 + minute);
+    const auto revision = 2 + static_cast<std::uint64_t>(minute);
     EXPECT_EQ(compaction.Next(minutes(minute), revision, -1), std::nullopt) << minute;
   }
   EXPECT_EQ(compaction.Next(minutes(60), 500, -1), 2u);

@@ -27,6 +27,7 @@ class LoginThrottleTest : public testing::Test {
 
 TEST_F(LoginThrottleTest, GuessesGetSlowerUpToALimit) {
   std::vector<std::int64_t> delays;
+  delays.reserve(9);
   for (int i = 0; i < 9; ++i) {
     delays.push_back(Guess("root", "10.0.0.9").count());
   }

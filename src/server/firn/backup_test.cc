@@ -55,6 +55,7 @@ class BackupCallTest : public ServerTest {
 TEST_F(BackupCallTest, RestoresAllAcknowledgedWritesIntoNewCluster) {
   Start();
   std::vector<std::uint64_t> revisions;
+  revisions.reserve(100);
   for (int i = 0; i < 100; ++i) {
     revisions.push_back(Put("key" + std::to_string(i), "value" + std::to_string(i)).revision());
   }

@@ -17,7 +17,9 @@ std::string Describe(const RpcError& refusal) {
   std::string text(Name(status.code));
   text += "\n  " + status.message;
   for (const auto& [name, value] : status.trailers) {
-    text += name.ends_with("-bin") ? "" : "\n  " + name + ": " + value;
+    if (!name.ends_with("-bin")) {
+      text.append("\n  ").append(name).append(": ").append(value);
+    }
   }
   return text + "\n";
 }

@@ -93,7 +93,7 @@ TEST_F(LoadSampling, FindsHeavyClientsAmongManyAtABoundedCost) {
     }
     const LoadSampler::Report report = sampler_.Read(since);
     EXPECT_LE(described_, LoadSampler::kEventsPerWindow) << count;
-    EXPECT_NEAR(ByClient(report)["busy"].requests, count / 4, count / 4 * 0.15);
+    EXPECT_NEAR(ByClient(report)["busy"].requests, count / 4.0, count / 4.0 * 0.15);
     EXPECT_EQ(ByClient(report)["scanner"].bytes_out, 5e6);
     EXPECT_EQ(ByClient(report)["scanner"].requests, 1);
   }

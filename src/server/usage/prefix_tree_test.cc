@@ -15,7 +15,7 @@ class PrefixTree : public testing::Test {
   // Adds keys of weight 1: the prefix, a number of four digits, and the suffix.
   void Add(const std::string& prefix, int count, const std::string& suffix = "") {
     for (int i = 0; i < count; ++i) {
-      weights_[prefix + std::to_string(10'000 + i).substr(1) + suffix] = 1;
+      weights_[prefix + std::to_string(10'000 + i).substr(1).append(suffix)] = 1;
     }
   }
 

@@ -178,7 +178,7 @@ TEST_F(SpaceUsage, MatchesTheTrueSizesInSeveralLevels) {
     EXPECT_NEAR(Of(keys.total).bytes, BytesOnDisk(), BytesOnDisk() * 0.02);
     EXPECT_EQ(keys.total.old_bytes, 0U);
     for (const Kind& kind : kinds) {
-      const double count = kCount / kind.every;
+      const int count = kCount / kind.every;
       EXPECT_NEAR(Of(keys, kind.prefix).bytes, kind.bytes, BytesOnDisk() * error) << kind.prefix;
       EXPECT_NEAR(Of(keys, kind.prefix).keys, count, count * error * 6) << kind.prefix;
     }

@@ -178,6 +178,7 @@ TEST_F(ColdArchive, AScanReadsAheadAndEachByteOnce) {
 
 TEST_F(ColdArchive, AMultiGetRequestsEachBlockOnce) {
   std::vector<std::string> keys;
+  keys.reserve(16);
   for (std::uint64_t i = 0; i < 16; ++i) {
     keys.push_back(KeyOf(i * 1202));
   }

@@ -30,6 +30,7 @@ TEST(ArchiveOnThreads, WritersAndReadersRunWhileTablesLeaveTheDisk) {
                         {.poll_interval = 20ms, .cache_directory = root.path() + "/cache"})
           .value();
   std::vector<std::jthread> threads;
+  threads.reserve(3);
   for (std::uint64_t thread = 0; thread < 3; ++thread) {
     threads.emplace_back([&database, thread] {
       Random random(thread);
