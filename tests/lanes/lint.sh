@@ -2,6 +2,8 @@
 # shellcheck shell=bash
 # Part of ./dev: the formatters and linters.
 
+readonly LINT_PACKAGES=(clang-19 clang-22 clang-format-19 clang-tidy-22 mypy pyflakes3 shellcheck)
+
 files() { # that match these patterns of git, committed or not
   local file
   git ls-files --cached --others --exclude-standard "$@" | while read -r file; do
@@ -21,6 +23,7 @@ readonly CRATES=(clients/rust bench/rust)
 format_sources() {
   local crate
   cmd_setup
+  install_packages "${LINT_PACKAGES[@]}"
   sources | xargs clang-format-19 -i
   provide_rust
   for crate in "${CRATES[@]}"; do (cd "$crate" && cargo fmt); done
@@ -46,15 +49,26 @@ lint_python() {
   python3 -m mypy --strict # The package and packaging/, as pyproject.toml configures it.
   mapfile -t programs < <(
     files '*.py' ':!tests' ':!clients/python' ':!packaging'
-    files tests/{coverage,defects,skips,tidy}/'*.py' | grep -v '_test\.py$'
+    files tests/{coverage,defects,skips,tidy}/'*.py' | grep -vE '(_|/conf)test\.py$'
   )
   MYPYPATH=tests/tidy python3 -m mypy --config-file= --cache-dir build/mypy/programs \
     --ignore-missing-imports --explicit-package-bases --namespace-packages "${programs[@]}"
 }
 
+build_lint_headers() { # the generated and the precompiled ones, without the libraries of their targets
+  local precompiled
+  # If a preset changes the compiler of an existing build, CMake drops the preset's other variables.
+  [ build/lint/build.ninja -nt CMakePresets.json ] || rm -rf build/lint
+  configure lint
+  mapfile -t precompiled < <(ninja -C build/lint -t targets all | grep -o '^[^:]*/firn_precompiled_[^:]*\.pch')
+  compile lint firn_proto_headers "${precompiled[@]}" >build/lint/headers.log ||
+    { cat build/lint/headers.log; fail "cannot build the headers for clang-tidy"; }
+}
+
 lint() { # [--all]
   [ -e .git ] || fail "the checks need a git clone, and this folder has no .git"
   cmd_setup
+  install_packages "${LINT_PACKAGES[@]}"
   say "format"
   sources | xargs clang-format-19 --dry-run -Werror
   say "glossary, dependencies and docs"
@@ -69,9 +83,10 @@ lint() { # [--all]
   clients/node/node_modules/.bin/standard src/server/status/page/*.js tests/install/rows/*.mjs
   say "Rust"
   lint_rust
-  compile lint firn_proto_headers >/dev/null
-  say "each file alone"
-  python3 tests/tidy/alone.py "$@" build/lint
   say "clang-tidy"
+  build_lint_headers
   python3 tests/tidy/clang_tidy.py "$@" build/lint
+  [ "${1:-}" = --all ] || return 0
+  say "each file alone"
+  python3 tests/tidy/alone.py --all build/lint
 }

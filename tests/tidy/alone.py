@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Compiles every source and header alone, if it changed since it last passed.
+"""Compiles every source and header alone, unless it has passed before (verdicts.py).
 
 Builds join the sources of a target into one unit, where a missing include goes unnoticed. A file
 counts as changed if its text has, or the set of headers that it reaches. What other changes of
@@ -20,10 +20,12 @@ import sys
 import tempfile
 import threading
 
-from record import Record
-from units import Units
+from last_release import Reader
+from units import Units, names_in
+from verdicts import Verdicts
 
-RECORD = "tests/tidy/alone_passed.txt"
+PROGRAM = "clang++-19"
+SCRIPTS = ("tests/tidy/alone.py", "tests/tidy/units.py")
 # The builds report all other warnings, but GCC has no analysis of locks.
 WARNINGS = ("-Wno-everything", "-Werror=thread-safety")
 
@@ -41,13 +43,17 @@ class Checker:
             if not any(file.endswith(".c") for file in files):  # A test of the C API.
                 self.commands.update(dict.fromkeys(files, self.units.commands[unit]))
         self.headers = {path: self.units.files_of(path) - {path} for path in self.commands}
-        self.included = {path: {name for each in (path, *headers) for name in self.units.names_in(each)}
-                         for path, headers in self.headers.items()}
+        self.included = {path: self.names_reached(path, self.units.text) for path in self.commands}
         self.followers: dict[str | None, set[str]] = collections.defaultdict(set)
-        self.passed: set[str] = set()
-        self.failed: set[str] = set()
+        self.verdicts = Verdicts(self.units, PROGRAM, self.inputs_of)
         self.compilers = threading.Semaphore(jobs)
         self.pool = concurrent.futures.ThreadPoolExecutor(4 * jobs)  # Some wait for followers.
+
+    def names_reached(self, path: str, read: Reader) -> set[str]:
+        return {name for each in (path, *self.headers[path]) for name in names_in(read(each))}
+
+    def inputs_of(self, path: str, read: Reader) -> list[bytes | None]:
+        return [*map(read, (path, *SCRIPTS)), "\n".join(sorted(self.names_reached(path, read))).encode()]
 
     def start_of(self, path: str) -> str | None:
         """The header that a file starts from. Headers in a circle do not start from each other."""
@@ -57,13 +63,13 @@ class Checker:
         return max(below, key=lambda header: (len(self.included[header]), header))
 
     def errors_of(self, path: str, *options: str) -> str | None:
-        program, *words = self.commands[path]
+        words = self.commands[path]
         flags = [word for previous, word in zip(["", *words], words) if previous == "-isystem"
                  or word.startswith(("-std=", "-D", "-I", "-isystem"))]
         language = "c++-header" if path.endswith(".h") else "c++"
         with self.compilers:
             # Without validation, a header serves targets with other definitions too.
-            done = subprocess.run([program, *flags, *options, *WARNINGS, "-Xclang", "-fno-validate-pch",
+            done = subprocess.run([PROGRAM, *flags, *options, *WARNINGS, "-Xclang", "-fno-validate-pch",
                                    "-ferror-limit=5", "-x", language, self.root / path],
                                   check=False, text=True, capture_output=True)
         return done.stderr if done.returncode != 0 else None
@@ -77,12 +83,11 @@ class Checker:
             errors = self.errors_of(path, *start, *action)
             if errors is not None and start:  # Clang crashes on some chains of precompiled headers.
                 errors = self.errors_of(path, *action)
+            self.verdicts.record({path}, has_passed=errors is None)
             if errors is None:
-                self.passed.add(path)
                 start = ["-include-pch", output]
             else:
                 print(f"{path} does not compile alone:\n{errors}", end="", flush=True)
-                self.failed.add(path)
             self.check_followers(path, start)
 
     def check_followers(self, path: str | None, start: list[str]) -> None:
@@ -97,11 +102,7 @@ class Checker:
 
     def run(self, check_all: bool) -> tuple[list[str], list[str]]:
         """Returns the files that had not passed before, and those that failed now."""
-        record = Record(self.root / RECORD, "The files that compile alone.", {
-            path: [self.units.text(path) or b"", *map(str.encode, sorted(names))]
-            for path, names in self.included.items()})
-        self.passed = set() if check_all else record.read()
-        changed = sorted(set(self.commands) - self.passed)
+        changed = sorted(self.verdicts.files_to_check(self.commands, check_all))
         ahead = list(changed)
         while ahead:
             path = ahead.pop()
@@ -113,8 +114,7 @@ class Checker:
             self.check_followers(None, [])
         finally:
             self.pool.shutdown(wait=False, cancel_futures=True)
-            record.write(self.passed - self.failed)  # An interrupted run keeps what passed.
-        return changed, sorted(self.failed)
+        return changed, sorted(self.verdicts.failed)
 
 
 def main() -> int:
@@ -125,8 +125,6 @@ def main() -> int:
     checker = Checker(pathlib.Path.cwd(), options.build.resolve(), len(os.sched_getaffinity(0)))
     checked, failed = checker.run(options.all)
     print(f"{len(checked)} files compiled alone, {len(failed)} with errors")
-    if checked:
-        print(f"commit {RECORD} with your change, or CI checks them again")
     return 1 if failed else 0
 
 

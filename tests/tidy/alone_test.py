@@ -20,64 +20,66 @@ STANDARD_HEADERS = {
 }
 
 
-class Project:
-    def __init__(self, root):
-        self.root = root
-
-    def write(self, path, text):
-        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
-        (self.root / path).write_text(text + "\n")
-
-    def check(self, check_all=False):
-        return alone.Checker(self.root, self.root / "build", jobs=2).run(check_all)
+def check(project, check_all=False):
+    return alone.Checker(project.root, project.root / "build", jobs=2).run(check_all)
 
 
 @pytest.fixture(name="project")
-def _project(tmp_path):
-    project = Project(tmp_path.resolve())
+def _project(repository):
+    project = repository
     unit = {"directory": str(project.root), "file": "build/unit.cxx",
             "command": f"clang++-19 -DDEFINED -std=c++11 -isystem {project.root}/system"
                        " -o unit.o -c build/unit.cxx"}
-    for path, text in {**FILES, **STANDARD_HEADERS, alone.RECORD: "",
+    for path, text in {**FILES, **STANDARD_HEADERS,
                        "build/compile_commands.json": json.dumps([unit]),
                        "build/unit.cxx": '#include "first.cc"\n#include "second.cc"'}.items():
         project.write(path, text)
-    assert project.check() == (sorted(FILES), [])
+    assert check(project) == (sorted(FILES), [])
     return project
 
 
 def test_what_passed_is_not_checked_again_unless_all_is(project):
-    assert project.check() == ([], [])
+    assert check(project) == ([], [])
     project.write("src/user.h", FILES["src/user.h"] + "  // Edited.")
-    assert project.check() == (["src/user.h"], [])
-    assert project.check(check_all=True) == (sorted(FILES), [])
+    assert check(project) == (["src/user.h"], [])
+    assert check(project, check_all=True) == (sorted(FILES), [])
 
 
 def test_a_source_that_relies_on_the_one_before_it_fails_until_it_is_fixed(project):
     project.write("src/second.cc", '#include "user.h"\nstd::vector<User> users;')
     for _ in range(2):
-        assert project.check() == (["src/second.cc"], ["src/second.cc"])
+        assert check(project) == (["src/second.cc"], ["src/second.cc"])
     project.write("src/second.cc", '#include <vector>\n#include "user.h"\nstd::vector<User> users;')
-    assert project.check() == (["src/second.cc"], [])
+    assert check(project) == (["src/second.cc"], [])
 
 
 def test_a_header_that_relies_on_its_source_fails(project):
     project.write("src/group.h", FILES["src/group.h"] + "\nusing Users = std::vector<User>;")
-    assert project.check() == (["src/group.h"], ["src/group.h"])
+    assert check(project) == (["src/group.h"], ["src/group.h"])
 
 
 def test_an_unchanged_file_fails_if_a_header_no_longer_includes_what_it_needs(project):
     project.write("src/user.h", "#pragma once\nstruct User {};")
-    assert project.check()[1] == ["src/second.cc"]
+    assert check(project)[1] == ["src/second.cc"]
+
+
+def test_a_released_file_is_checked_only_if_its_includes_or_the_check_change(project, monkeypatch, tmp_path):
+    project.release()
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "empty"))
+    assert check(project) == ([], [])
+    project.write("src/group.h", FILES["src/group.h"] + "\n#include <stddef.h>")
+    assert check(project) == (["src/first.cc", "src/group.h"], [])
+    project.write("tests/tidy/alone.py", "# Stricter.")
+    assert check(project) == (sorted(FILES), [])
 
 
 def test_tests_are_checked_too(project):
     project.write("src/user_test.cc", "User user;")
     project.write("build/unit.cxx", '#include "second.cc"\n#include "user_test.cc"')
-    assert project.check()[1] == ["src/user_test.cc"]
+    assert check(project)[1] == ["src/user_test.cc"]
 
 
 def test_a_guarded_variable_needs_its_lock(project):
     project.write("src/second.cc", 'struct __attribute__((capability("mutex"))) Mutex {} mutex;\n'
                   "int count __attribute__((guarded_by(mutex)));\nvoid Add() { ++count; }")
-    assert project.check()[1] == ["src/second.cc"]
+    assert check(project)[1] == ["src/second.cc"]

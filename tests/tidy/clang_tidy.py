@@ -1,9 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs clang-tidy on every file that changed since it last passed. Tests are not checked.
-
-RECORD is committed, so that a clean clone knows what passed. It has a digest for each source and
-header, of the file, the .clang-tidy files above it and the version of clang-tidy.
+"""Runs clang-tidy on every source and header, unless it has passed before (verdicts.py).
 
 Most of the time goes into other projects' headers, so the sources of a target are checked as the
 unit that CMake joins them into. A changed header is checked in one unit that includes it. What it
@@ -18,12 +15,22 @@ import re
 import subprocess
 import sys
 
-from record import Record
+from last_release import Reader
 from units import Units
+from verdicts import Verdicts
 
-RECORD = "tests/tidy/clang_tidy_passed.txt"
+# Unlike 19, this version skips system headers, which halves its time. The preset `lint`
+# must precompile its headers with the same version.
+PROGRAM = "clang-tidy-22"
+SCRIPTS = ("tests/tidy/clang_tidy.py", "tests/tidy/units.py")
 SETTINGS = ".clang-tidy"
-PROGRAM = "clang-tidy-19"
+ADVICE = "advice.txt"
+DIAGNOSTIC_START = re.compile(r"^(?=\S.*:\d+:\d+: (?:warning|error): )", re.MULTILINE)
+
+
+def inputs_of(path: str, read: Reader) -> list[bytes | None]:
+    settings = (str(folder / SETTINGS) for folder in pathlib.PurePath(path).parents)
+    return [read(each) for each in (path, *settings, *SCRIPTS)]
 
 
 class Checker:
@@ -33,35 +40,37 @@ class Checker:
         self.root = root
         self.build = build
         self.program = program
-        about = subprocess.run([program, "--version"], check=True, capture_output=True).stdout
-        self.version = re.findall(rb"version (\S+)", about)[0]  # The rest describes the machine.
-        units = Units(root, build)
-        self.units = {unit: files for unit, files in units.files.items() if not units.is_test(unit)}
-        self.text, self.sources_of = units.text, units.sources_of
+        self.units = Units(root, build)
+        self.files = self.units.files
+        self.files.update({source: self.units.files_of(source) for source in self.unbuilt_sources()})
+        self.errors: set[str] = set()
+        self.advice: set[str] = set()
 
-    def inputs_of(self, path: str) -> list[bytes]:
-        settings = (str(folder / SETTINGS) for folder in pathlib.PurePath(path).parents)
-        return [self.version, *filter(None, map(self.text, (path, *settings)))]
+    def unbuilt_sources(self) -> set[str]:
+        """The sources that no target has, such as the programs that tests build against an install."""
+        listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", "*.cc"],
+                                cwd=self.root, check=True, text=True, stdout=subprocess.PIPE).stdout
+        return set(filter(self.units.text, listed.split("\0"))).difference(*self.files.values())
 
     def choose_units(self, changed: set[str]) -> list[str]:
         """The units of the changed sources, and enough others to cover the changed headers."""
-        chosen = {unit for unit in self.units if self.sources_of(unit) & changed}
-        covered = {path for unit in chosen for path in self.units[unit]}
+        chosen = {unit for unit in self.files if self.units.sources_of(unit) & changed}
+        covered = {path for unit in chosen for path in self.files[unit]}
         for header in sorted(changed):
             if header not in covered:
                 unit = self.best_unit_for(header)
                 chosen.add(unit)
-                covered |= self.units[unit]
+                covered |= self.files[unit]
         # The largest start first, so that none of them runs alone at the end.
-        return sorted(chosen, key=lambda unit: (-len(self.units[unit]), unit))
+        return sorted(chosen, key=lambda unit: (-len(self.files[unit]), unit))
 
     def best_unit_for(self, header: str) -> str:
         """That of its own source, or else the smallest with any source. The header alone comes
         last, because nothing instantiates its templates there."""
         own_source = header.removesuffix(".h") + ".cc"
-        return min((unit for unit, files in self.units.items() if header in files),
-                   key=lambda unit: (own_source not in self.units[unit], not self.sources_of(unit),
-                                     len(self.units[unit]), unit))
+        return min((unit for unit, files in self.files.items() if header in files),
+                   key=lambda unit: (own_source not in self.files[unit], not self.units.sources_of(unit),
+                                     len(self.files[unit]), unit))
 
     def mirror_settings(self) -> None:
         """clang-tidy looks for its settings above the joined unit, which is in the build."""
@@ -72,38 +81,45 @@ class Checker:
             mirror.parent.mkdir(parents=True, exist_ok=True)
             mirror.write_bytes(path.read_bytes())
 
-    def passes(self, unit: str) -> bool:
-        done = subprocess.run([self.program, "-p", self.build, "--quiet", self.root / unit],
-                              check=False, text=True, capture_output=True)
-        # A unit that passes may still have advice.
-        print(done.stdout + (done.stderr if done.returncode else ""), end="", flush=True)
-        return done.returncode == 0
+    def check(self, unit: str) -> subprocess.CompletedProcess[str]:
+        flags = (["-p", str(self.build)] if unit in self.units.commands
+                 else ["--", "-std=c++20", f"-I{self.root}/include"])
+        return subprocess.run([self.program, "--quiet", self.root / unit, *flags],
+                              check=False, text=True, errors="replace", capture_output=True)
+
+    def report(self, unit: str, done: subprocess.CompletedProcess[str]) -> None:
+        """Collects the advice, and prints each error once, however many units include its header."""
+        for diagnostic in DIAGNOSTIC_START.split(done.stdout):
+            title = diagnostic.partition("\n")[0]
+            if ": warning: " in title:
+                self.advice.add(diagnostic)
+            elif title not in self.errors:
+                self.errors.add(title)
+                print(diagnostic, end="", flush=True)
+        if done.returncode != 0:
+            print(f"{done.stderr}{unit} failed", flush=True)
 
     def run(self, check_all: bool, jobs: int) -> tuple[list[str], list[str]]:
         """Returns the units that were checked, and those of them that failed."""
-        files: set[str] = set().union(*self.units.values())
-        record = Record(self.root / RECORD, "The files that clang-tidy has passed.",
-                        {path: self.inputs_of(path) for path in files})
-        passed = record.read()
-        units = self.choose_units(files if check_all else files - passed)
+        verdicts = Verdicts(self.units, self.program, inputs_of)
+        files: set[str] = set().union(*self.files.values())
+        units = self.choose_units(verdicts.files_to_check(files, check_all))
         failed: list[str] = []
-        rejected: set[str] = set()  # Leaving these out of the record brings their units back.
         self.mirror_settings()
-        record.write(passed)  # Drops files that are gone.
         pool = concurrent.futures.ThreadPoolExecutor(jobs)
         try:
-            checks = {pool.submit(self.passes, unit): unit for unit in units}
+            checks = {pool.submit(self.check, unit): unit for unit in units}
             for check in concurrent.futures.as_completed(checks):
-                unit = checks[check]
-                if check.result():
-                    passed |= self.units[unit]
-                else:
+                unit, done = checks[check], check.result()
+                self.report(unit, done)
+                if done.returncode == 0:
+                    verdicts.record(self.files[unit], has_passed=True)
+                else:  # Its sources are enough to bring the unit back.
+                    verdicts.record(self.units.sources_of(unit) or self.files[unit], has_passed=False)
                     failed.append(unit)
-                    rejected |= self.sources_of(unit) or self.units[unit]
-                # After each unit, so that an interrupted run keeps what passed.
-                record.write(passed - rejected)
         finally:
             pool.shutdown(cancel_futures=True)
+        (self.build / ADVICE).write_text("".join(sorted(self.advice)), encoding="utf-8")
         return sorted(units), sorted(failed)
 
 
@@ -117,8 +133,8 @@ def main() -> int:
     checker = Checker(options.root.resolve(), options.build.resolve(), options.program)
     checked, failed = checker.run(options.all, len(os.sched_getaffinity(0)))
     print(f"{len(checked)} units checked, {len(failed)} with findings")
-    if checked:
-        print(f"commit {RECORD} with your change, or CI checks them again")
+    if checker.advice:
+        print(f"{len(checker.advice)} warnings are only advice; they are in {options.build / ADVICE}")
     return 1 if failed else 0
 
 

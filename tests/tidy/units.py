@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The translation units of a build, and the project's files that each consists of."""
 
+import functools
 import json
 import os
 import pathlib
@@ -8,8 +9,14 @@ import re
 import shlex
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]', re.MULTILINE)
-INCLUDE_ROOTS = ("src", "include", "tests", "bench", "clients")
+INCLUDE_ROOTS = ("src", "include", "tests", "bench", "clients", "fuzz")
 SOURCE_SUFFIXES = (".cc", ".c")
+
+
+@functools.cache
+def names_in(text: bytes | None) -> list[str]:
+    """What a file's include directives name."""
+    return INCLUDE.findall((text or b"").decode(errors="replace"))
 
 
 class Units:
@@ -18,8 +25,9 @@ class Units:
     def __init__(self, root: pathlib.Path, build: pathlib.Path) -> None:
         self.root = root
         self.build = build
+        # The test of the fuzz corpora includes the targets through a generated file.
+        self.include_roots = (*INCLUDE_ROOTS, str(build / "fuzz"))
         self.texts: dict[str, bytes | None] = {}
-        self.names: dict[str, list[str]] = {}
         self.includes: dict[str, list[str]] = {}
         self.files: dict[str, set[str]] = {}
         self.commands: dict[str, list[str]] = {}
@@ -37,18 +45,12 @@ class Units:
             self.texts[path] = full.read_bytes() if full.is_file() else None
         return self.texts[path]
 
-    def names_in(self, path: str) -> list[str]:
-        """What a file's include directives name."""
-        if path not in self.names:
-            self.names[path] = INCLUDE.findall((self.text(path) or b"").decode(errors="replace"))
-        return self.names[path]
-
     def included_by(self, path: str) -> list[str]:
         """The files that a file includes directly, under any of the include roots."""
         if path not in self.includes:
             candidates = (os.path.relpath(self.root / place / name, self.root)
-                          for name in self.names_in(path)
-                          for place in (os.path.dirname(path), *INCLUDE_ROOTS))
+                          for name in names_in(self.text(path))
+                          for place in (os.path.dirname(path), *self.include_roots))
             self.includes[path] = [each for each in candidates if self.text(each) is not None]
         return self.includes[path]
 
