@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Injects transient and permanent file faults. For each script and kind of operation, it fails the
-// first call, then the second, and so on until the fault is no longer hit. Reads must return only
-// written data, errors must name their file, and the first failed write must stop all writes. A
-// full disk must be recoverable, and synced writes must survive power loss.
+// first call, then the second, and so on. Reads must return only written data, errors must name
+// their file, and the first failed write must stop all writes. A full disk must be recoverable, and
+// synced writes must survive power loss. Without a WAL, flushed writes must survive, and the
+// applied index must say exactly which writes have.
 #include <gtest/gtest.h>
 
 #include <cstdio>
+#include <map>
 
 #include "engine/run_testing.h"
 #include "engine/scripts.h"
@@ -22,15 +24,13 @@ class FaultTrial {
       : fault_(fault), runner_(script.OptionsFor(way)) {
     runner_.Plant(fault);
     script.run(runner_, 1);
-    hit_ = runner_.has_hit_fault();
-    if (hit_) {
-      Judge();
-    } else if (runner_.is_dense()) {
-      EXPECT_GT(runner_.engine().dense_files().Of(script.compression), 1u);
-    }
+    EXPECT_TRUE(runner_.has_hit_fault()) << "the script is not deterministic";
+    Judge();
+    runner_.Close();
   }
 
-  bool hit() const { return hit_; }
+  // Whether another operation of its kind followed the one that failed.
+  bool HasLaterOperation() { return runner_.CountOperations(fault_.kind) > fault_.nth; }
 
  private:
   void Judge() {
@@ -46,6 +46,9 @@ class FaultTrial {
     Random random(3);
     for (const unsigned percent : {0u, 60u}) {
       JudgeReopening(random, percent);
+    }
+    if (fault_.drops_unsynced) {
+      JudgeRestart(random);
     }
   }
 
@@ -84,39 +87,48 @@ class FaultTrial {
     const History::Bounds bounds = runner_.history().AfterPowerLoss();
     EXPECT_TRUE(runner_.history().PrefixThatGives(*content, bounds).has_value())
         << "not the content after " << bounds.least << " to " << bounds.most << " writes";
+    if (!runner_.options().wal) {
+      const std::uint64_t applied = after.engine().AppliedIndex();
+      EXPECT_TRUE(runner_.history().IsPrefix(*content, applied, bounds))
+          << "not the content at the applied index " << applied;
+    }
     const auto verified = after.engine().Verify();
     EXPECT_TRUE(verified.has_value()) << verified.error().Describe();
   }
 
+  // The page cache still shows what a failed sync has dropped. A restarted process must not build
+  // on those bytes without writing them again.
+  void JudgeRestart(Random& random) {
+    SCOPED_TRACE("after a restart, a sync and a power loss");
+    TestEngine after(7, runner_.engine().memory().CloneAfterKill());
+    const Result<void> restarted = after.Open(runner_.options());
+    ASSERT_TRUE(restarted.has_value()) << restarted.error().Describe();
+    ASSERT_TRUE(after.Put("restarted", "yes") && after.engine().Sync());
+    const History::Content content = ReadAll(after.engine()).value();
+    after.CrashByPowerLoss(random, 0);
+    const Result<void> opened = after.Open(runner_.options());
+    ASSERT_TRUE(opened.has_value()) << opened.error().Describe();
+    EXPECT_TRUE(ReadAll(after.engine()).value() == content);
+  }
+
   const Fault fault_;
   ScriptRunner runner_;
-  bool hit_ = false;
 };
 
+// A permanent fault is also tried as a transient one.
 std::vector<Fault> FaultsToTry() {
   std::vector<Fault> faults;
-  for (const OperationKind kind :
-       {OperationKind::kOpen, OperationKind::kCreate, OperationKind::kAllocate,
-        OperationKind::kRead, OperationKind::kWrite, OperationKind::kLend, OperationKind::kCommit,
-        OperationKind::kSync, OperationKind::kClose, OperationKind::kSyncDirectory,
-        OperationKind::kDelete, OperationKind::kLink, OperationKind::kRename,
-        OperationKind::kList}) {
-    for (const bool for_ever : {false, true}) {
-      faults.push_back({.kind = kind, .for_ever = for_ever});
-    }
+  for (const OperationKind kind : AllOperationKinds()) {
+    faults.push_back({.kind = kind, .for_ever = true});
   }
   for (const OperationKind kind :
        {OperationKind::kCreate, OperationKind::kAllocate, OperationKind::kWrite}) {
-    for (const bool for_ever : {false, true}) {
-      faults.push_back({.kind = kind, .for_ever = for_ever, .code = ErrorCode::kNoSpace});
-    }
+    faults.push_back({.kind = kind, .for_ever = true, .code = ErrorCode::kNoSpace});
   }
   // Simulates deletion of the directory.
   for (const OperationKind kind :
        {OperationKind::kCreate, OperationKind::kDelete, OperationKind::kRename}) {
-    for (const bool for_ever : {false, true}) {
-      faults.push_back({.kind = kind, .for_ever = for_ever, .code = ErrorCode::kNotFound});
-    }
+    faults.push_back({.kind = kind, .for_ever = true, .code = ErrorCode::kNotFound});
   }
   faults.push_back({.kind = OperationKind::kWrite, .half_done = true});
   faults.push_back({.kind = OperationKind::kWrite, .code = ErrorCode::kNoSpace, .half_done = true});
@@ -124,44 +136,110 @@ std::vector<Fault> FaultsToTry() {
   return faults;
 }
 
-std::vector<Script> ScriptsToTry() {
+using OperationCounts = std::map<OperationKind, std::uint64_t>;
+
+OperationCounts RunWithoutFault(const Script& script, WalAppend way) {
+  ScriptRunner runner(script.OptionsFor(way));
+  // This fault never hits, but it makes reads bypass the page cache as they do in their trials.
+  runner.Plant({.kind = OperationKind::kRead, .nth = UINT64_MAX});
+  script.run(runner, 1);
+  EXPECT_EQ(runner.wrong(), "");
+  if (runner.is_dense()) {
+    EXPECT_GT(runner.engine().dense_files().Of(script.compression), 1u);
+  }
+  OperationCounts counts;
+  for (const OperationKind kind : AllOperationKinds()) {
+    counts[kind] = runner.CountOperations(kind);
+  }
+  return counts;
+}
+
+// Returns the number of trials. If the engine never repeats the operation after a transient fault,
+// a permanent fault would give the very same run, and needs no trial.
+std::uint64_t TryFault(const Script& script, WalAppend way, const Fault& fault) {
+  SCOPED_TRACE(std::string(Name(fault.kind)) + " " + std::to_string(fault.nth) + " " +
+               std::string(Name(fault.code)) + (fault.half_done ? " half done" : "") +
+               (fault.drops_unsynced ? " drops" : "") +
+               (way == WalAppend::kWrite ? " written" : " mapped"));
+  Fault transient = fault;
+  transient.for_ever = false;
+  const bool has_later_operation = FaultTrial(script, way, transient).HasLaterOperation();
+  if (!fault.for_ever || !has_later_operation) {
+    return 1;
+  }
+  SCOPED_TRACE("for ever");
+  const FaultTrial permanent(script, way, fault);
+  return 2;
+}
+
+// After failing the nth operation of a kind, skips the next `skipped_after(nth)`.
+void TryAllFaults(const Script& script, std::uint64_t (*skipped_after)(std::uint64_t nth)) {
+  std::uint64_t trials = 0;
+  for (const WalAppend way : script.Ways()) {
+    const OperationCounts counts = RunWithoutFault(script, way);
+    for (Fault fault : FaultsToTry()) {
+      for (; fault.nth <= counts.at(fault.kind); fault.nth += 1 + skipped_after(fault.nth)) {
+        trials += TryFault(script, way, fault);
+        if (testing::Test::HasFailure()) {
+          return;
+        }
+      }
+    }
+  }
+  std::printf("%s: %llu faults\n", script.name.c_str(), static_cast<unsigned long long>(trials));
+}
+
+// EarlyRollOvers fails the same steps as ManifestRollOver, in a fraction of the time.
+std::vector<Script> ScriptsToSample() {
   std::vector<Script> scripts = AllScripts();
-  // Scripts without a log have other guarantees, and the roll-over is slow.
-  std::erase_if(scripts, [](const Script& script) {
-    return !script.wal || script.name == "ManifestRollOver";
-  });
+  std::erase_if(scripts, [](const Script& script) { return script.name == "ManifestRollOver"; });
   return scripts;
 }
 
 class FaultDuring : public testing::TestWithParam<Script> {};
 
 TEST_P(FaultDuring, KeepsSyncedWritesAndInventsNoData) {
-  std::uint64_t trials = 0;
-  for (Fault fault : FaultsToTry()) {
-    for (const WalAppend way : GetParam().Ways()) {
-      for (fault.nth = 1;; fault.nth += 1 + (kIsSanitized ? 3 * fault.nth : fault.nth / 30)) {
-        SCOPED_TRACE(std::string(Name(fault.kind)) + " " + std::to_string(fault.nth) +
-                     (fault.for_ever ? " for ever " : " once ") + std::string(Name(fault.code)) +
-                     (fault.half_done ? " half done" : "") +
-                     (fault.drops_unsynced ? " drops" : "") +
-                     (way == WalAppend::kWrite ? " written" : " mapped"));
-        const FaultTrial trial(GetParam(), way, fault);
-        ++trials;
-        if (!trial.hit() || HasFailure()) {
-          break;
-        }
-      }
-      if (HasFailure()) {
-        return;
-      }
-    }
-  }
-  std::printf("%s: %llu faults\n", GetParam().name.c_str(),
-              static_cast<unsigned long long>(trials));
+  TryAllFaults(GetParam(), [](std::uint64_t nth) { return kIsSanitized ? 3 * nth : nth / 30; });
 }
 
-INSTANTIATE_TEST_SUITE_P(Scripts, FaultDuring, testing::ValuesIn(ScriptsToTry()),
+INSTANTIATE_TEST_SUITE_P(Scripts, FaultDuring, testing::ValuesIn(ScriptsToSample()),
                          [](const auto& test) { return test.param.name; });
+
+class FaultInEveryOperation : public testing::TestWithParam<Script> {};
+
+TEST_P(FaultInEveryOperation, KeepsSyncedWritesAndInventsNoData) {
+  TryAllFaults(GetParam(), [](std::uint64_t) { return std::uint64_t{0}; });
+}
+
+INSTANTIATE_TEST_SUITE_P(Scripts, FaultInEveryOperation, testing::ValuesIn(AllScripts()),
+                         [](const auto& test) { return test.param.name; });
+
+TEST(Fault, TheScriptsReachEveryKindOfOperation) {
+  OperationCounts total;
+  for (const Script& script : ScriptsToSample()) {
+    for (const auto& [kind, count] : RunWithoutFault(script, WalAppend::kWrite)) {
+      total[kind] += count;
+    }
+  }
+  for (const OperationKind kind : AllOperationKinds()) {
+    EXPECT_GT(total[kind], 0u) << Name(kind);
+  }
+}
+
+TEST(Fault, TheManifestRollsOverTwiceBeforeSamplingBegins) {
+  ScriptRunner runner(SmallOptions());
+  int manifests = 0;
+  runner.Watch([&](const Operation& operation) {
+    if (operation.kind == OperationKind::kCreate && runner.is_open() &&
+        operation.path.find("MANIFEST") != std::string::npos &&
+        runner.CountOperations(OperationKind::kSync) < 30) {
+      ++manifests;
+    }
+  });
+  EarlyRollOvers(runner, 1);
+  runner.Watch(nullptr);
+  EXPECT_GE(manifests, 2);
+}
 
 // Otherwise the trials of a script would end at its first kill.
 TEST(Fault, StaysPlantedAndCountedAcrossKills) {

@@ -39,6 +39,11 @@ class History {
   void Begin(Write write) { writes_.push_back(std::move(write)); }
   // Removes the last write, which was rejected and had no effect.
   void TakeBack() { writes_.pop_back(); }
+  // Removes the writes after the first `count`, which a restart without a WAL has lost.
+  void Truncate(std::size_t count) {
+    writes_.resize(count);
+    acknowledged_ = count;
+  }
   // Marks all started writes as acknowledged.
   void Acknowledge() { acknowledged_ = writes_.size(); }
   // Records that the first `count` writes survive power loss.
@@ -87,6 +92,12 @@ class History {
     }
   }
 
+  // Whether `content` is the result of exactly `length` writes, which lies within `bounds`.
+  bool IsPrefix(const Content& content, std::size_t length, Bounds bounds) const {
+    return bounds.least <= length && length <= bounds.most &&
+           PrefixThatGives(content, {length, length}).has_value();
+  }
+
  private:
   static std::size_t Differs(const Content& a, const Content& b, const std::string& key) {
     const auto left = a.find(key);
@@ -122,6 +133,15 @@ inline Result<History::Content> ReadAll(const Engine& engine, const ReadOptions&
   return std::move(contents[0]);
 }
 
+inline std::vector<OperationKind> AllOperationKinds() {
+  std::vector<OperationKind> kinds;
+  kinds.reserve(kOperationKinds);
+  for (std::size_t kind = 0; kind < kOperationKinds; ++kind) {
+    kinds.push_back(static_cast<OperationKind>(kind));
+  }
+  return kinds;
+}
+
 class ScriptRunner {
  public:
   explicit ScriptRunner(Options options, std::uint64_t seed = 1)
@@ -140,6 +160,10 @@ class ScriptRunner {
     engine_.files().Plant(fault);
   }
   bool has_hit_fault() { return has_hit_before_kill_ || engine_.files().faults_hit() > 0; }
+  // The operations that a fault could have hit so far: those up to the kill that has removed it.
+  std::uint64_t CountOperations(OperationKind kind) {
+    return counts_before_kill_[kind] + (has_hit_before_kill_ ? 0 : engine_.files().Count(kind));
+  }
 
   // Makes the script keep its files across kills.
   void ExpectReaders() { has_readers_ = true; }
@@ -153,7 +177,12 @@ class ScriptRunner {
 
   // Script steps. All but Open do nothing while the database is not open.
   void Open() {
-    if (Note(engine_.Open(options_)) && write_failed_) {
+    if (!Note(engine_.Open(options_))) {
+      return;
+    }
+    if (!options_.wal) {
+      ResumeAtAppliedIndex();
+    } else if (write_failed_) {
       SettleFailedWrite();
     }
     Check();
@@ -228,7 +257,7 @@ class ScriptRunner {
   }
 
   void Sync() {
-    if (is_open() && Note(engine_.engine().Sync()) && options_.wal) {
+    if (is_open() && Note(engine_.engine().Sync())) {
       history_.NoteDurable(history_.acknowledged());
     }
   }
@@ -277,6 +306,9 @@ class ScriptRunner {
   }
   void KillAndReopen() {
     if (is_open()) {
+      for (const OperationKind kind : AllOperationKinds()) {
+        counts_before_kill_[kind] = CountOperations(kind);
+      }
       has_hit_before_kill_ = has_hit_fault();
       if (has_hit_before_kill_) {
         fault_.reset();
@@ -297,7 +329,7 @@ class ScriptRunner {
       return;
     }
     const Result<History::Content> content = ReadAll(engine_.engine());
-    if (Note(content) && options_.wal &&
+    if (Note(content) && wrong_.empty() &&
         !history_.PrefixThatGives(*content, history_.AfterKill())) {
       wrong_ = "the open database holds something that was never written";
     }
@@ -325,10 +357,24 @@ class ScriptRunner {
   const History& history() const { return history_; }
   const std::vector<Error>& errors() const { return errors_; }
   bool write_failed() const { return write_failed_; }
-  // Describes a mismatch with the history; empty if there is none.
+  // Describes the first mismatch with the history; empty if there is none.
   const std::string& wrong() const { return wrong_; }
 
  private:
+  // Like a replica, trusts the applied index to say which writes have survived. Check then compares
+  // the content with exactly those.
+  void ResumeAtAppliedIndex() {
+    write_failed_ = false;
+    const std::uint64_t applied = engine_.engine().AppliedIndex();
+    const History::Bounds bounds = history_.AfterPowerLoss();
+    if (applied < bounds.least || applied > bounds.most) {
+      wrong_ = "the applied index after a restart is " + std::to_string(applied) + ", not " +
+               std::to_string(bounds.least) + " to " + std::to_string(bounds.most);
+      return;
+    }
+    history_.Truncate(applied);
+  }
+
   // Determines after recovery whether the failed write took effect.
   void SettleFailedWrite() {
     write_failed_ = false;
@@ -356,6 +402,7 @@ class ScriptRunner {
   std::function<void(const Operation&)> hook_;
   std::optional<Fault> fault_;  // Counts from the last kill.
   bool has_hit_before_kill_ = false;
+  std::map<OperationKind, std::uint64_t> counts_before_kill_;
   TestEngine engine_;
   History history_;
   std::vector<Error> errors_;

@@ -135,6 +135,24 @@ inline void ManifestRollOver(ScriptRunner& runner, unsigned scale) {
   }
 }
 
+// The manifest rolls over whenever it has doubled, beginning with the first flush. Roll-overs thus
+// make up much of a short script, and the fault tests reach them before they begin to sample.
+inline void EarlyRollOvers(ScriptRunner& runner, unsigned scale) {
+  runner.engine().set_manifest_bytes_max(1);
+  runner.Open();
+  for (unsigned round = 0; round < scale; ++round) {
+    for (int flush = 0; flush < 2; ++flush) {
+      WriteSome(runner, 3, 40, 4);
+      runner.Flush();
+    }
+    runner.Compact();
+    WriteSome(runner, 2, 40, 4);
+    runner.KillAndReopen();
+    WriteSome(runner, 2, 40, 4);
+    runner.Sync();
+  }
+}
+
 inline void Checkpoints(ScriptRunner& runner, unsigned scale) {
   runner.Open();
   for (unsigned round = 0; round < 2 * scale; ++round) {
@@ -311,7 +329,9 @@ inline std::vector<Script> AllScripts() {
            .run = DenseTables,
            .compression = Compression::kZstd,
            .depends_on_wal_append = false},
-          {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false}};
+          {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false},
+          {.name = "EarlyRollOvers", .run = EarlyRollOvers, .depends_on_wal_append = false},
+          {.name = "EarlyRollOversWithoutWal", .run = EarlyRollOvers, .wal = false}};
 }
 
 }  // namespace firn
