@@ -38,6 +38,9 @@ TEST(ArchiveCrash, AnInterruptedRestoreLeavesNoPartialDatabaseAndCanBeRepeated) 
   ASSERT_ARCHIVE_OK(restore(target));
   target.files->SetHook(nullptr);
   EXPECT_GT(disks.size(), 50U);
+  disks.push_back(target.memory->CloneAfterPowerLoss(random, 0));
+  ASSERT_TRUE(disks.back()->OpenReadable(JoinPath(kTestDirectory, "SUPER")))
+      << "a power loss undoes a finished restore";
   for (const auto& disk : disks) {
     TestArchive after = source.Beside(disk);
     after.options.create_if_missing = false;
