@@ -3,16 +3,19 @@
 
 Each is a TOML file in a folder beside this one:
 
-    found_by    the check that must find it: an argument of run_seeds.cc
-    violation   a part of the message with which that check must fail
-    invariant   optional: the number of a FIRN_INVARIANT that must fail in the same run
-    first_seed  optional, for a rare defect: the seed that last showed it, to save time
-    [[edit]]    replaces `find`, which must occur once in `file`, by `replace`
+    found_by      the check that must find it: an argument of run_seeds.cc, or the path of a
+                  GoogleTest program in the build
+    gtest_filter  for a GoogleTest program: the cases to run
+    violation     a part of the message with which that check must fail
+    invariant     optional: the number of a FIRN_INVARIANT that must fail in the same run
+    first_seed    optional, for a rare defect: the seed that last showed it, to save time
+    [[edit]]      replaces `find`, which must occur once in `file`, by `replace`
 
 In a replacement, PLANTED is true in the runs that switch this defect on. So one build serves all
 defects, and behaves like the product while none is on.
 """
 import dataclasses
+import os
 import pathlib
 import tomllib
 
@@ -33,18 +36,18 @@ class Defect:
     edits: list[Edit]
     found_by: str
     violation: str
+    gtest_filter: str = ""
     first_seed: int = 1
     invariant: str = ""
+
+    @property
+    def program(self) -> pathlib.PurePath:
+        """The path in the build of the program that must find the defect."""
+        return pathlib.PurePath(self.found_by if self.gtest_filter else "tests/defects/run_seeds")
 
     def shows_in(self, violations: str) -> bool:
         return self.violation in violations and (
             not self.invariant or f"invariant {self.invariant}:" in violations)
-
-
-# An abort would hide whether the checks from outside still find a defect.
-RECORD_INVARIANTS = Defect("record_invariants", [Edit(
-    "src/base/check.h", 'internal::CheckFailed(__FILE__, __LINE__, "invariant "',
-    'NoteBrokenInvariant(__FILE__, __LINE__, "invariant "')], found_by="", violation="")
 
 
 class StaleDefect(Exception):
@@ -60,9 +63,16 @@ def read_defects() -> list[Defect]:
     return defects
 
 
+def include_switch(file: str) -> str:
+    """The path is relative, so that ccache finds the objects of another clone."""
+    return f'#include "{os.path.relpath("tests/defects/is_planted.h", os.path.dirname(file))}"\n'
+
+
 def plant(defects: list[Defect], root: pathlib.Path = ROOT) -> dict[str, str]:
-    """Returns the new text of each file under `root` that the defects change."""
-    texts: dict[str, str] = {}
+    """Returns the new text of each file under `root` that needs is_planted.h: those that the
+    defects change, and those that assert an invariant."""
+    texts = {str(path.relative_to(root)): text for path in root.glob("src/**/*.cc")
+             if "FIRN_INVARIANT(" in (text := path.read_text(encoding="utf-8"))}
     for defect in defects:
         for edit in defect.edits:
             path = root / edit.file
@@ -76,4 +86,4 @@ def plant(defects: list[Defect], root: pathlib.Path = ROOT) -> dict[str, str]:
                     f"`python3 tests/defects/run.py {defect.name}`")
             replacement = edit.replace.replace("PLANTED", f'::firn::IsPlanted("{defect.name}")')
             texts[edit.file] = texts[edit.file].replace(edit.find, replacement)
-    return {file: f'#include "{FOLDER / "is_planted.h"}"\n{text}' for file, text in texts.items()}
+    return {file: include_switch(file) + text for file, text in texts.items()}

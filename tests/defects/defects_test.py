@@ -2,17 +2,35 @@
 """Every planted defect still fits the source, so that no refactoring drops one unnoticed."""
 import pytest
 
-from defects import RECORD_INVARIANTS, Defect, Edit, StaleDefect, plant, read_defects
-from run import SEEDS_MAX
+from defects import ROOT, Defect, Edit, StaleDefect, plant, read_defects
+from run import SEEDS_MAX, check_with_gtest
 
 
 def test_every_defect_applies_and_has_a_switch():
     defects = read_defects()
-    patched = "".join(plant([*defects, RECORD_INVARIANTS]).values())
+    patched = "".join(plant(defects).values())
     assert defects
     for defect in defects:
         assert f'IsPlanted("{defect.name}")' in patched
-        assert defect.found_by in SEEDS_MAX and defect.violation
+        assert defect.violation
+        if defect.gtest_filter:
+            declared = (ROOT / defect.program.parent / "CMakeLists.txt").read_text()
+            assert f"firn_test({defect.program.name}" in declared
+        else:
+            assert defect.found_by in SEEDS_MAX
+
+
+@pytest.mark.parametrize("script, verdict", [
+    ('echo a lost write; test -z "$FIRN_DEFECT"', "found by Crash.*"),
+    ("echo a lost write", "does not fail with"),
+    ('echo something else; test -z "$FIRN_DEFECT"', "does not fail with"),
+    ("echo a lost write; false", "also fails without it")])
+def test_a_program_must_fail_with_the_message_and_only_with_the_defect(tmp_path, script, verdict):
+    program = tmp_path / "crash_test"
+    program.write_text(f"#!/bin/sh\n{script}\n")
+    program.chmod(0o755)
+    is_found, line = check_with_gtest(Defect("wal/a", [], str(program), "a lost write", "Crash.*"))
+    assert verdict in line and is_found == verdict.startswith("found")
 
 
 @pytest.mark.parametrize("file, find, count",

@@ -6,7 +6,10 @@
 
 #include <cstdlib>
 #include <set>
+#include <string>
 #include <string_view>
+
+#include "base/check.h"
 
 namespace firn {
 
@@ -20,14 +23,25 @@ inline bool IsPlanted(std::string_view defect) {
 }
 
 inline std::set<std::string_view>& BrokenInvariants() {
-  static std::set<std::string_view> broken;
+  thread_local std::set<std::string_view> broken;
   return broken;
 }
 
-// Replaces the abort of FIRN_INVARIANT, so that a run also shows what the checks from outside find.
-// Takes the arguments of CheckFailed.
-inline void NoteBrokenInvariant(const char*, int, const char* condition, std::string_view) {
+// Does not abort while a defect is on, so that the run shows what the checks from outside find.
+inline void NoteBrokenInvariant(const char* file, int line, const char* condition,
+                                const std::string& values) {
+  if (IsPlanted("")) {
+    internal::CheckFailed(file, line, condition, values);
+  }
   BrokenInvariants().insert(condition);
 }
 
 }  // namespace firn
+
+// Patching check.h instead would change every object, and ccache could share none.
+#undef FIRN_INVARIANT
+#define FIRN_INVARIANT(number, condition, ...)                                                \
+  (static_cast<bool>(condition)                                                               \
+       ? static_cast<void>(0)                                                                 \
+       : ::firn::NoteBrokenInvariant(__FILE__, __LINE__, "invariant " number ": " #condition, \
+                                     ::firn::internal::DescribeValues(__VA_ARGS__)))
