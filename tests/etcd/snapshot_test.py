@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Migration between etcd and Firn: each restores the other's snapshots."""
+import base64
+import concurrent.futures
 import itertools
 import os
 import pathlib
@@ -41,6 +43,13 @@ def fill(wire):
     return int(wire.call("KV/DeleteRange", {"key": b"key4"})["header"]["revision"])
 
 
+def read_all(wire):
+    """Returns the current revision, and the value of each key."""
+    answer = wire.call("KV/Range", ALL)
+    return int(answer["header"]["revision"]), {
+        base64.b64decode(row["key"]): base64.b64decode(row.get("value", "")) for row in answer["kvs"]}
+
+
 @pytest.fixture(name="etcdctl")
 def _etcdctl():
     if ETCD is None or shutil.which("etcdctl") is None:
@@ -76,27 +85,44 @@ def test_import_preserves_etcds_revisions(etcdctl, tmp_path):
 
 
 def test_export_succeeds_during_compactions(tmp_path):
-    with Firn() as server, Wire(server.address) as wire:
+    exports = {}  # For each file, a revision that was current before its export began.
+    puts = {}  # The key and value of each revision.
+    compactions = []
+    is_done = threading.Event()
+
+    def compact(wire):
+        while not is_done.is_set():
+            for number in range(10):
+                put = {"key": b"key%d" % number, "value": b"%d" % len(puts)}
+                revision = int(wire.call("KV/Put", put)["header"]["revision"])
+                puts[revision] = (put["key"], put["value"])
+            wire.call("KV/Compact", {"revision": revision - 5})
+            compactions.append(revision)
+
+    with (Firn() as server, Wire(server.address) as wire,
+          concurrent.futures.ThreadPoolExecutor(1) as pool):
         fill(wire)
-        is_done = threading.Event()
-
-        def compact():
-            with Wire(server.address) as other:
-                while not is_done.is_set():
-                    for number in range(10):
-                        answer = other.call("KV/Put", {"key": b"key%d" % number, "value": b"v"})
-                    revision = int(answer["header"]["revision"])
-                    other.call("KV/Compact", {"revision": revision - 5})
-
-        compactor = threading.Thread(target=compact)
-        compactor.start()
+        _, filled = read_all(wire)
+        compactor = pool.submit(compact, wire)
         try:
-            for _ in range(20):
-                firn("export", tmp_path / "firn.db", "--endpoint", server.address)
-                (tmp_path / "firn.db").unlink()
+            for number in range(20):
+                count = len(compactions)
+                until(lambda: len(compactions) > count or compactor.done(), "a compaction", server)
+                assert not compactor.done(), compactor.result()
+                path = tmp_path / f"{number}.db"
+                exports[path] = compactions[-1]
+                firn("export", path, "--endpoint", server.address)
         finally:
             is_done.set()
-            compactor.join()
+        compactor.result()
+        with pytest.raises(grpc.RpcError, match="has been compacted"):
+            wire.call("KV/Range", {**ALL, "revision": compactions[-1] - 6})
+    for path, earliest in exports.items():
+        with Firn() as server, Wire(server.address) as wire:
+            firn("import", path, "--endpoint", server.address)
+            revision, rows = read_all(wire)
+        assert revision >= earliest
+        assert rows == filled | dict(put for at, put in puts.items() if at <= revision)
 
 
 def test_stalled_download_ends_and_releases_its_history():
