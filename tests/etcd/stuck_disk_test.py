@@ -41,5 +41,6 @@ def test_it_renews_a_users_lease_while_its_reads_wait(site: Site, slow_files: pa
             assert post(stuck, "lease/keepalive", token, ID=7)["result"]["TTL"] == "600"
         assert not read.done()
         slow_files.with_suffix(".stuck").unlink()
+        assert read.result()["count"] == "1"
     with pytest.raises(urllib.error.HTTPError):
         post(stuck, "lease/keepalive", ID=7)

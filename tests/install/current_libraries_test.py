@@ -32,5 +32,5 @@ def test_the_server_builds_and_serves(tmp_path):
     assert any(name.startswith("libprotobuf") and (prefix / "lib" / name).exists()
                for name in dynamic(program, "NEEDED"))
     for path, *options in TESTS:
-        run(sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", ROOT / "tests" / path,
-            *options, env={**os.environ, "FIRN_PROGRAM": str(program)})
+        run(sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "thread_failures",
+            ROOT / "tests" / path, *options, env={**os.environ, "FIRN_PROGRAM": str(program)})

@@ -118,7 +118,7 @@ def test_threads_share_one_session_and_no_id(node: FakeNode, client: firn.SyncCl
 
 def test_a_full_window_holds_writes_back(node: FakeNode, client: firn.SyncClient) -> None:
     with concurrent.futures.ThreadPoolExecutor(2) as threads:
-        threads.submit(write, client, "stall")
+        stalled = threads.submit(write, client, "stall")
         assert node.stalled.wait(SECONDS_MAX)
         for _ in range(WINDOW - 1):
             write(client)
@@ -127,6 +127,7 @@ def test_a_full_window_holds_writes_back(node: FakeNode, client: firn.SyncClient
             client.Put(key="k", value="", timeout=0.01)
         assert len(node.ids) == WINDOW
         node.cancelled.set()
+        stalled.result(SECONDS_MAX)
         held.result(SECONDS_MAX)
 
 
