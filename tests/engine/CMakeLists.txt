@@ -21,7 +21,7 @@ firn_test(database_test SHARDS 4
     ParallelFiles.* ScrubOnThreads.* SharedThreads.* SideBySideOnThreads.* TransactionsWithExpiry.*
     Transact.* TransactOnThreads.* Backup.RunsConcurrently* BulkLoad.LargeLoadIsAtomic* DatabaseDirectory.ReportsThisProcess*
   EXTENDED LongCost.* LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
-    Specimens/Damaged.*
+    Specimens/Damaged.* */FaultInEveryOperation.*
   SLOW ColdTables.* Idle.AQueueIs* Queue.ALookDoesNot* Forked.ChildrenAndTheir*
     */FaultDuring.*/DenseTables */FaultDuring.*/ZstdDictionaries
   TIMED *Soak.*)
