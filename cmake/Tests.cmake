@@ -25,6 +25,7 @@ string(JOIN : FIRN_PYTHON_PATH ${PROJECT_SOURCE_DIR}/clients/python
   ${PROJECT_BINARY_DIR}/proto/python ${PROJECT_SOURCE_DIR}/tests/harness)
 set(FIRN_NODE_PACKAGE ${PROJECT_BINARY_DIR}/clients/node/package)
 
+add_custom_target(quick_tests)  # All that ./dev test runs.
 add_custom_target(concurrent_tests)
 add_custom_target(concurrent_engine_tests)
 set(FIRN_ENGINE_FOLDERS "^(src/(base|env|format|wal|memtable|sstable|db|archive)|tests/(engine|readers))")
@@ -52,6 +53,17 @@ function(firn_skipped_test name reason)
 endfunction()
 pkg_check_modules(test_crypto QUIET libcrypto)
 
+# firn_test_sources(NAME SOURCE…): adds a folder's tests to the program NAME, which a later folder
+# declares. The engine's headers cost each program about as much as five test files.
+function(firn_test_sources name)
+  if(TARGET ${name})
+    message(FATAL_ERROR "${name} is already declared: add this folder before its folder")
+  endif()
+  list(TRANSFORM ARGN PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ OUTPUT_VARIABLE sources)
+  set_property(GLOBAL APPEND PROPERTY FIRN_SOURCES_OF_${name} ${sources})
+  add_dependencies(quick_tests ${name})  # Fails if no folder declares it.
+endfunction()
+
 # firn_test(NAME SOURCES … LINKS … [SHARDS N] [SLOW | EXTENDED | TIMED | CONCURRENT PATTERN…]…): the
 # GoogleTest program of a folder. Its cases are quick and run in N processes, except for those that
 # match SLOW, EXTENDED or TIMED, which get a process each. The sources are compiled as one unit, so
@@ -62,7 +74,8 @@ function(firn_test name)
     firn_skipped_test(${name} "the target has no OpenSSL")
     return()
   endif()
-  add_executable(${name} ${TEST_SOURCES})
+  get_property(added GLOBAL PROPERTY FIRN_SOURCES_OF_${name})
+  add_executable(${name} ${TEST_SOURCES} ${added})
   if(CMAKE_CROSSCOMPILING_EMULATOR)
     target_compile_definitions(${name} PRIVATE FIRN_EMULATED)
   endif()

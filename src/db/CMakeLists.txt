@@ -17,6 +17,6 @@ if(FIRN_TESTS)
       write/flush_cut_test.cc write/flusher_test.cc write/publisher_test.cc
       write/write_path_test.cc
     LINKS firn_db
-    SLOW OpeningAhead.KeepsWholeOnly*
+    SLOW EndlessLoad.* OpeningAhead.KeepsWholeOnly*
     CONCURRENT BackpressureOnThreads.* BusyWritersOnThreads.* CommitQueue.* CurrentView.* Publisher.*)
 endif()

@@ -10,6 +10,7 @@ firn_part(replica
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
     SOURCES adaptive_batcher_test.cc bad_link_test.cc blank_voter_test.cc
+      archive_handover_test.cc cold_row_gate_test.cc cold_snapshot_test.cc entry_clock_test.cc
       consistency_checker_test.cc dense_tables_test.cc
       driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc
       driver_test.cc forwarder_test.cc full_disk_test.cc hand_over_test.cc
@@ -22,10 +23,7 @@ if(FIRN_TESTS)
       state/historical_reader_test.cc
       state/read_retry_test.cc state/replica_state_test.cc state/state_machine_etcd_test.cc
       state/state_machine_test.cc state/store_size_test.cc types/identity_test.cc
-    LINKS firn_replica
+    LINKS firn_replica firn_backup firn_stores_testing
     SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
     CONCURRENT ProcessDurabilityTest.* ReplicaTest.*)
-  firn_test(replica_archive_test
-    SOURCES archive_handover_test.cc cold_row_gate_test.cc cold_snapshot_test.cc entry_clock_test.cc
-    LINKS firn_replica firn_stores_testing)
 endif()

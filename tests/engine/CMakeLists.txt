@@ -10,13 +10,13 @@ firn_test(database_test SHARDS 4
     bulk_load_test.cc callbacks_test.cc changes_test.cc cold_tables_test.cc concurrent_test.cc
     cost_test.cc crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
     deleted_log_test.cc ${differential_test} directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
-    fork_test.cc full_disk_test.cc housekeeping_test.cc
+    dense_test.cc fork_test.cc full_disk_test.cc housekeeping_test.cc
     idle_test.cc keys_only_test.cc keyspaces_test.cc kill_test.cc large_merge_test.cc large_values_test.cc
     memory_budget_test.cc memory_cost_test.cc merge_test.cc model_test.cc overlapped_reads_test.cc
     parallel_files_test.cc quota_test.cc range_deletes_test.cc recorded_options_test.cc
     reopen_test.cc repair_test.cc retention_test.cc scrub_test.cc side_by_side_test.cc space_test.cc
     thread_limit_test.cc transact_test.cc transaction_test.cc version_order_test.cc visibility_test.cc
-  LINKS firn_db ${ROCKSDB_LIBRARY}
+  LINKS firn_archive firn_stores_testing ${ROCKSDB_LIBRARY}
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
     ParallelFiles.* ScrubOnThreads.* SharedThreads.* SideBySideOnThreads.* TransactionsWithExpiry.*
     Transact.* TransactOnThreads.* Backup.RunsConcurrently* BulkLoad.LargeLoadIsAtomic* DatabaseDirectory.ReportsThisProcess*
@@ -25,8 +25,6 @@ firn_test(database_test SHARDS 4
   SLOW ColdTables.* Idle.AQueueIs* Queue.ALookDoesNot* Forked.ChildrenAndTheir*
     */FaultDuring.*/DenseTables */FaultDuring.*/ZstdDictionaries
   TIMED *Soak.*)
-
-firn_test(dense_test SOURCES dense_test.cc LINKS firn_archive firn_stores_testing)
 
 include(CheckCXXSymbolExists)
 check_cxx_symbol_exists(__GLIBC__ unistd.h FIRN_HAS_GLIBC)

@@ -8,9 +8,7 @@ firn_part(compaction
     version_order.cc write_controller.cc
   USES db_read db_tree version sstable memtable env format base)
 if(FIRN_TESTS)
-  firn_test(compaction_test
-    SOURCES endless_load_test.cc job_test.cc picker_test.cc plan_checks_test.cc plan_fitter_test.cc
-      plan_test.cc version_filter_test.cc write_controller_test.cc
-    LINKS firn_compaction
-    SLOW EndlessLoad.*)
+  firn_test_sources(db_test
+    endless_load_test.cc job_test.cc picker_test.cc plan_checks_test.cc plan_fitter_test.cc
+    plan_test.cc version_filter_test.cc write_controller_test.cc)
 endif()

@@ -6,8 +6,7 @@ firn_part(version
     version_set.cc
   USES sstable wal env format base)
 if(FIRN_TESTS)
-  firn_test(version_test
-    SOURCES edit_checks_test.cc format_level_test.cc key_scale_test.cc manifest_test.cc
-      table_file_test.cc version_test.cc
-    LINKS firn_version)
+  firn_test_sources(db_test
+    edit_checks_test.cc format_level_test.cc key_scale_test.cc manifest_test.cc
+    table_file_test.cc version_test.cc)
 endif()

@@ -3,7 +3,6 @@ firn_part(member_archive
   SOURCES folder_store.cc member_archive.cc member_archive_status.cc
   USES replica_state archive db replica_types base)
 if(FIRN_TESTS)
-  firn_test(member_archive_test
-    SOURCES folder_store_test.cc handover_test.cc rewind_test.cc
-    LINKS firn_member_archive firn_stores_testing)
+  firn_test_sources(replica_test
+    folder_store_test.cc handover_test.cc rewind_test.cc)
 endif()

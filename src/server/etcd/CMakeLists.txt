@@ -12,9 +12,7 @@ firn_part(etcd_api
     db_read replica_types http rpc net etcd env base json
   LINKS firn_etcd_messages crypt PRECOMPILED rpc)
 if(FIRN_TESTS)
-  firn_test(etcd_api_test
-    SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc
-      password_workers_test.cc passwords_test.cc snapshot_export_test.cc
-    LINKS firn_etcd_api
-    CONCURRENT *)
+  firn_test_sources(server_test
+    auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc
+    password_workers_test.cc passwords_test.cc snapshot_export_test.cc)
 endif()

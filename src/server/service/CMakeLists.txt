@@ -8,16 +8,13 @@ firn_part(service
     env base
   LINKS firn_messages)
 if(FIRN_TESTS)
-  # One program for four folders: many of the cases need a whole server, which is slow to link.
-  firn_test(services_test
-    SOURCES method_table_test.cc outbox_test.cc request_key_test.cc standard_services_test.cc
-      stream_watch_test.cc ../../cluster/member/node_keys_test.cc
-      ../../cluster/member/node_proof_test.cc ../access/access_control_test.cc
-      ../access/access_log_test.cc ../access/user_token_test.cc
-      ../firn/backup_test.cc ../firn/kv_service_test.cc ../firn/member_authority_test.cc
-      ../firn/operator_validation_test.cc ../firn/page_token_test.cc ../firn/scan_pins_test.cc
-      ../firn/scan_test.cc ../firn/usage_test.cc ../firn/write_validation_test.cc
-      ../member/cluster_level_test.cc ../member/rpc_error_test.cc ../member/status_watch_test.cc
-    LINKS firn_server firn_proto
-    CONCURRENT *)
+  firn_test_sources(server_test
+    method_table_test.cc outbox_test.cc request_key_test.cc standard_services_test.cc
+    stream_watch_test.cc ../../cluster/member/node_keys_test.cc
+    ../../cluster/member/node_proof_test.cc ../access/access_control_test.cc
+    ../access/access_log_test.cc ../access/user_token_test.cc
+    ../firn/backup_test.cc ../firn/kv_service_test.cc ../firn/member_authority_test.cc
+    ../firn/operator_validation_test.cc ../firn/page_token_test.cc ../firn/scan_pins_test.cc
+    ../firn/scan_test.cc ../firn/usage_test.cc ../firn/write_validation_test.cc
+    ../member/cluster_level_test.cc ../member/rpc_error_test.cc ../member/status_watch_test.cc)
 endif()

@@ -8,10 +8,8 @@ firn_part(status
   USES access cluster_member replica usage member_archive db peer replica_types version http net
     etcd env base json page)
 if(FIRN_TESTS)
-  firn_test(status_test
-    SOURCES activity_tracker_test.cc cluster_page_test.cc condition_log_test.cc event_log_test.cc
-      health_diagnosis_test.cc keys_page_test.cc latency_diagnosis_test.cc member_survey_test.cc
-      metrics_page_test.cc metrics_text_test.cc node_pages_test.cc status_page_test.cc
-    LINKS firn_status
-    CONCURRENT *)
+  firn_test_sources(server_test
+    activity_tracker_test.cc cluster_page_test.cc condition_log_test.cc event_log_test.cc
+    health_diagnosis_test.cc keys_page_test.cc latency_diagnosis_test.cc member_survey_test.cc
+    metrics_page_test.cc metrics_text_test.cc node_pages_test.cc status_page_test.cc)
 endif()

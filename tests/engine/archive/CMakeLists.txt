@@ -4,20 +4,12 @@ firn_test(archive_test SHARDS 2
   LINKS firn_archive firn_encryption firn_stores_testing
   EXTENDED ManySeeds/ArchiveModel.* ArchiveOnABadDay.ManySeeds*
   TIMED ArchiveOnABadDay.Soak)
-firn_test(archive_writer_test
-  SOURCES missing_manifests_test.cc outage_test.cc proof_test.cc restart_test.cc threads_test.cc
-    writers_test.cc
+# These need no OpenSSL, which some platforms' builds lack.
+firn_test(plain_archive_test
+  SOURCES cold_test.cc commit_path_test.cc history_test.cc missing_manifests_test.cc moment_test.cc
+    outage_test.cc place_test.cc proof_test.cc reader_test.cc restart_test.cc threads_test.cc
+    transfer_cost_test.cc writers_test.cc
   LINKS firn_archive firn_stores_testing
-  CONCURRENT ArchiveOnThreads.*)
-firn_test(archive_history_test
-  SOURCES history_test.cc moment_test.cc reader_test.cc
-  LINKS firn_archive firn_stores_testing)
-firn_test(archive_cold_test
-  SOURCES cold_test.cc place_test.cc
-  LINKS firn_archive firn_stores_testing
-  CONCURRENT TableCopiesOnThreads.*)
-firn_test(archive_cost_test
-  SOURCES commit_path_test.cc transfer_cost_test.cc
-  LINKS firn_archive firn_stores_testing
+  CONCURRENT ArchiveOnThreads.* TableCopiesOnThreads.*
   EXTENDED Large/TransferCost.* Large/SteadyTransferCost.* MonthlyRequests.*)
-target_include_directories(archive_cost_test PRIVATE ${PROJECT_SOURCE_DIR}/bench)
+target_include_directories(plain_archive_test PRIVATE ${PROJECT_SOURCE_DIR}/bench)
