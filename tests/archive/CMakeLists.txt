@@ -26,4 +26,5 @@ target_include_directories(close_at_exit PRIVATE ${PROJECT_SOURCE_DIR}/src)
 set(closer FIRN_CLOSE_AT_EXIT=$<TARGET_FILE:close_at_exit>)
 firn_python_test(archive.exit quick PYTEST exit_test.py -k "not bucket" ENVIRONMENT ${closer})
 firn_python_test(archive.exit.bucket processes PYTEST exit_test.py -k bucket ENVIRONMENT ${closer})
-firn_python_test(archive.restore_sources quick PYTEST restore_sources_test.py)
+firn_python_test(archive.restore_sources quick PYTEST restore_sources_test.py
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})

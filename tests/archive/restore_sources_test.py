@@ -14,6 +14,7 @@ from program import run
 @pytest.fixture(autouse=True)
 def _backups(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("LD_PRELOAD", raising=False)  # The program has its own sanitizer runtime.
     pathlib.Path("key").write_bytes(base64.b64encode(os.urandom(32)))
     with firn.open("app") as database:
         for value in ("old", "new"):
