@@ -6,8 +6,12 @@
 find_package(Protobuf CONFIG QUIET)
 if(NOT Protobuf_FOUND)
   find_package(Protobuf MODULE REQUIRED)
+  find_program(Protobuf_PROTOC_EXECUTABLE protoc REQUIRED)  # The module does not insist on it.
 endif()
 find_package(gRPC CONFIG REQUIRED)  # pkg-config takes 40 s to resolve its dependencies.
+# On Debian, find_package succeeds with only gRPC's C library.
+get_property(grpc_includes TARGET gRPC::grpc++ PROPERTY INTERFACE_INCLUDE_DIRECTORIES)
+find_path(GRPCPP_HEADERS grpcpp/grpcpp.h HINTS ${grpc_includes} REQUIRED)
 # re2's redundant -pthread would prevent some targets from using the precompiled headers.
 set_property(TARGET re2::re2 PROPERTY INTERFACE_COMPILE_OPTIONS)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
