@@ -25,6 +25,7 @@ PROGRAM = "clang-tidy-22"
 SCRIPTS = ("tests/tidy/clang_tidy.py", "tests/tidy/units.py")
 SETTINGS = ".clang-tidy"
 ADVICE = "advice.txt"
+ERROR = re.compile(r"^(\S.*?):\d+:\d+: error: ", re.MULTILINE)
 DIAGNOSTIC_START = re.compile(r"^(?=\S.*:\d+:\d+: (?:warning|error): )", re.MULTILINE)
 
 
@@ -53,8 +54,10 @@ class Checker:
         return set(filter(self.units.text, listed.split("\0"))).difference(*self.files.values())
 
     def choose_units(self, changed: set[str]) -> list[str]:
-        """The units of the changed sources, and enough others to cover the changed headers."""
-        chosen = {unit for unit in self.files if self.units.sources_of(unit) & changed}
+        """The units of the changed sources and of the changed headers' own sources, and enough
+        others to cover the remaining headers."""
+        sources = {re.sub(r"\.h$", ".cc", path) for path in changed}
+        chosen = {unit for unit in self.files if self.units.sources_of(unit) & sources}
         covered = {path for unit in chosen for path in self.files[unit]}
         for header in sorted(changed):
             if header not in covered:
@@ -65,12 +68,16 @@ class Checker:
         return sorted(chosen, key=lambda unit: (-len(self.files[unit]), unit))
 
     def best_unit_for(self, header: str) -> str:
-        """That of its own source, or else the smallest with any source. The header alone comes
-        last, because nothing instantiates its templates there."""
-        own_source = header.removesuffix(".h") + ".cc"
+        """The smallest with any source. The header alone comes last, because nothing instantiates
+        its templates there."""
         return min((unit for unit, files in self.files.items() if header in files),
-                   key=lambda unit: (own_source not in self.files[unit], not self.units.sources_of(unit),
-                                     len(self.files[unit]), unit))
+                   key=lambda unit: (not self.units.sources_of(unit), len(self.files[unit]), unit))
+
+    def files_at_fault(self, unit: str, output: str) -> set[str]:
+        """The unit's sources bring it back in the next run. The headers with errors bring it back
+        even if those sources have since passed with other headers, on another branch."""
+        named = {os.path.relpath(self.root / path, self.root) for path in ERROR.findall(output)}
+        return (self.units.sources_of(unit) or self.files[unit]) | (named & self.files[unit])
 
     def mirror_settings(self) -> None:
         """clang-tidy looks for its settings above the joined unit, which is in the build."""
@@ -114,8 +121,8 @@ class Checker:
                 self.report(unit, done)
                 if done.returncode == 0:
                     verdicts.record(self.files[unit], has_passed=True)
-                else:  # Its sources are enough to bring the unit back.
-                    verdicts.record(self.units.sources_of(unit) or self.files[unit], has_passed=False)
+                else:
+                    verdicts.record(self.files_at_fault(unit, done.stdout), has_passed=False)
                     failed.append(unit)
         finally:
             pool.shutdown(cancel_futures=True)

@@ -107,6 +107,17 @@ def test_a_header_is_checked_with_its_own_source_and_alone_only_if_none_includes
     assert lint(project) == (["src/base/deep.cc"], [])
 
 
+def test_a_fault_in_a_header_is_found_again_after_a_visit_to_another_branch(project):
+    # Only the header's own source shows the fault, as with a template.
+    project.write("fake", FAKE.replace('! grep -q fault "$2"', """
+        case "$2" in */one.cc) ! sed -n 's|// Bad.|src/one.h:1:1: error: bad|p' "${2%cc}h" | grep . ;; esac"""))
+    project.write("src/one.cc", '#include "one.h"')
+    for text, failed in 2 * [("// Good.", []), ("// Bad.", ["src/one.cc"])]:
+        project.write("src/one.h", text)
+        project.write("src/two.cc", f'#include "one.h"\n{text}')
+        assert lint(project)[1] == failed
+
+
 def test_what_failed_is_checked_until_it_passes(project):
     project.write("src/two.cc", "// A fault.")
     assert lint(project) == (ALL, ["src/two.cc"])

@@ -45,7 +45,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
 
  private:
   const std::shared_ptr<Database>& database() const {
-    return CheckOpen(Env(), database_, "LEVEL_DATABASE_NOT_OPEN");
+    return CheckOpen(Env(), &database_, "LEVEL_DATABASE_NOT_OPEN");
   }
 
   // Resolves to the handle of the database's own keys.

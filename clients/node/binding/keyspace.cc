@@ -70,7 +70,7 @@ const std::shared_ptr<Database>& HeldKeyspace::Of(const Napi::Value& value) {
 }
 
 const std::shared_ptr<Database>& HeldKeyspace::keyspace() const {
-  return CheckOpen(Env(), keyspace_, "LEVEL_DATABASE_NOT_OPEN");
+  return CheckOpen(Env(), &keyspace_, "LEVEL_DATABASE_NOT_OPEN");
 }
 
 // Resolves after the pending writes.

@@ -80,7 +80,7 @@ Napi::Object Scan::New(Napi::Env env, std::shared_ptr<ScanState> state,
 }
 
 const std::shared_ptr<ScanState>& Scan::state() const {
-  return CheckOpen(Env(), state_, "LEVEL_ITERATOR_NOT_OPEN");
+  return CheckOpen(Env(), &state_, "LEVEL_ITERATOR_NOT_OPEN");
 }
 
 Napi::Value Scan::Next(const Napi::CallbackInfo& info) {  // count

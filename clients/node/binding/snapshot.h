@@ -31,7 +31,7 @@ class HeldSnapshot final : public Napi::ObjectWrap<HeldSnapshot> {
 
   bool is_open() const { return snapshot_.has_value(); }
   const Snapshot& snapshot() const {
-    return *CheckOpen(Env(), snapshot_, "LEVEL_SNAPSHOT_NOT_OPEN");
+    return *CheckOpen(Env(), &snapshot_, "LEVEL_SNAPSHOT_NOT_OPEN");
   }
 
  private:

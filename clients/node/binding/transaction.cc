@@ -35,7 +35,7 @@ Napi::Object HeldTransaction::New(Napi::Env env, const Database& database,
 }
 
 void HeldTransaction::CheckActive() const {
-  CheckOpen(Env(), transaction_, "FIRN_TRANSACTION_NOT_OPEN");
+  CheckOpen(Env(), &transaction_, "FIRN_TRANSACTION_NOT_OPEN");
 }
 
 template <typename Work>

@@ -102,15 +102,15 @@ inline Napi::Error ErrorOf(Napi::Env env, const Error& error) {
   return js_error;
 }
 
-// Returns `held`, or throws a JavaScript error if it is empty (not yet open, or closed).
+// Returns `*held`, or throws a JavaScript error if it is empty (not yet open, or closed).
 template <typename Held>
-const Held& CheckOpen(Napi::Env env, const Held& held, const char* code) {
-  if (!held) {
+const Held& CheckOpen(Napi::Env env, const Held* held, const char* code) {
+  if (!*held) {
     Napi::Error error = Napi::Error::New(env, "the handle is not open");
     error.Set("code", Napi::String::New(env, code));
     throw error;
   }
-  return held;
+  return *held;
 }
 
 // Converts abstract-level's range options: gt, gte, lt, lte and reverse. Appending a zero byte
