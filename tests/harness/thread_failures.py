@@ -19,7 +19,7 @@ _unread_futures = set()
 
 
 def _note_exception(arguments):
-    if arguments.exc_type is not SystemExit:
+    if arguments.exc_type is not SystemExit or arguments.exc_value.code:
         _raised.append(arguments.exc_value)
 
 

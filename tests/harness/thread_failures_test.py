@@ -5,13 +5,18 @@ import subprocess
 import sys
 
 CASES = """
-import concurrent.futures, threading, pytest
+import concurrent.futures, sys, threading, pytest
 
 def fail():
     raise ValueError("planted")
 
 def test_thread():
     thread = threading.Thread(target=fail)
+    thread.start()
+    thread.join()
+
+def test_exit():
+    thread = threading.Thread(target=sys.exit, args=["planted"])
     thread.start()
     thread.join()
 
@@ -47,7 +52,7 @@ def test_ctest_loads_the_plugin(pytestconfig):
 
 
 def test_a_thread_or_an_unread_future_fails_its_own_test(tmp_path):
-    assert run_failing(tmp_path, "not test_late") == {"test_thread", "test_unread_future"}
+    assert run_failing(tmp_path, "not test_late") == {"test_thread", "test_exit", "test_unread_future"}
 
 
 def test_a_thread_that_outlives_the_last_test_fails_the_run(tmp_path):
