@@ -78,17 +78,17 @@ if(FIRN_TESTS)
   add_test(NAME smoke.bench.reader COMMAND sh -c
     [[folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && "$0" "$folder/db" 1000 0.05]]
     $<TARGET_FILE:firn_bench_reader>)
-  set_tests_properties(smoke.bench.reader PROPERTIES LABELS quick
+  set_tests_properties(smoke.bench.reader PROPERTIES LABELS bench
     PASS_REGULAR_EXPRESSION "unpaced.*gets of the reader.*idle reader.*peak RSS")
   firn_python_test(smoke.bench.load extended SCRIPT load/measure.py ${PROJECT_BINARY_DIR}/bin
     --input 2 --runs 1)
-  firn_python_test(smoke.bench.records quick
+  firn_python_test(smoke.bench.records bench
     PYTEST ${PROJECT_SOURCE_DIR}/tests/smoke/bench_records_test.py
     ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench_records>)
-  firn_test(bench_test
+  firn_test(bench_test LABEL bench
     SOURCES documents_test.cc keys_test.cc options_test.cc report_test.cc stats_test.cc
     LINKS firn_bench_parts PkgConfig::lz4 PkgConfig::zstd)
-  firn_python_test(smoke.bench.repeats quick PYTEST ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
+  firn_python_test(smoke.bench.repeats bench PYTEST ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
     -k earlier_runs ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench>)
   firn_python_test(smoke.bench extended PYTEST ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
     ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench>)

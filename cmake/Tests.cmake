@@ -2,6 +2,9 @@
 # Test programs. Each CTest test has one label, which selects its lanes (docs/testing.md):
 #
 #   quick              ./dev test, and the lane asan
+#   full               all seeds of the sampled cases, long tests, and those that need the linters
+#   bench              the benchmarks run and report
+#   go                 comparisons with libraries of Go
 #   install            the manual's ways to install
 #   processes          what a release must survive on real processes
 #   slow               the lanes gcc and sanitizers
@@ -64,12 +67,27 @@ function(firn_test_sources name)
   add_dependencies(quick_tests ${name})  # Fails if no folder declares it.
 endfunction()
 
-# firn_test(NAME SOURCES … LINKS … [SHARDS N] [SLOW | EXTENDED | TIMED | CONCURRENT PATTERN…]…): the
-# GoogleTest program of a folder. Its cases are quick and run in N processes, except for those that
-# match SLOW, EXTENDED or TIMED, which get a process each. The sources are compiled as one unit, so
-# each has a namespace of its own.
+# firn_add_shards(TEST PROGRAM FILTER LABEL COUNT [VARIABLE=VALUE…]): the tests TEST.1 to TEST.COUNT.
+function(firn_add_shards test program filter label count)
+  foreach(shard RANGE 1 ${count})
+    math(EXPR index "${shard} - 1")
+    add_test(NAME ${test}.${shard} COMMAND ${program} "--gtest_filter=${filter}")
+    # CTest starts with the most costly tests, so that no long one runs alone at the end.
+    set_tests_properties(${test}.${shard} PROPERTIES LABELS ${label} COST ${count})
+    set_property(TEST ${test}.${shard} PROPERTY ENVIRONMENT
+      GTEST_TOTAL_SHARDS=${count} GTEST_SHARD_INDEX=${index} ${ARGN})
+  endforeach()
+endfunction()
+
+# firn_test(NAME SOURCES … LINKS … [SHARDS N] [LABEL LABEL]
+#           [SAMPLED | FULL | SLOW | EXTENDED | TIMED | CONCURRENT PATTERN…]…):
+# the GoogleTest program of a folder. Its cases have LABEL, by default quick, and run in N processes.
+# Those that match SAMPLED run twice: as a sample (IsSample), and with the label full. Those that
+# match FULL, SLOW, EXTENDED or TIMED get only that label, and a process each. The sources are
+# compiled as one unit, so each has a namespace of its own.
 function(firn_test name)
-  cmake_parse_arguments(TEST "" "SHARDS" "SOURCES;LINKS;SLOW;EXTENDED;CONCURRENT;TIMED" ${ARGN})
+  cmake_parse_arguments(TEST "" "SHARDS;LABEL"
+    "SOURCES;LINKS;SAMPLED;FULL;SLOW;EXTENDED;CONCURRENT;TIMED" ${ARGN})
   if(firn_encryption IN_LIST TEST_LINKS AND NOT test_crypto_FOUND)
     firn_skipped_test(${name} "the target has no OpenSSL")
     return()
@@ -105,18 +123,25 @@ function(firn_test name)
     return()
   endif()
 
-  string(JOIN ":" not_quick ${not_quick} ${TEST_SLOW})
+  string(JOIN ":" not_quick ${not_quick} ${TEST_FULL} ${TEST_SLOW})
   if(NOT TEST_SHARDS)
     set(TEST_SHARDS 1)
   endif()
-  foreach(shard RANGE 1 ${TEST_SHARDS})
-    math(EXPR index "${shard} - 1")
-    add_test(NAME ${name}.${shard} COMMAND ${name} "--gtest_filter=-${not_quick}")
-    # CTest starts with the most costly tests, so that no long one runs alone at the end.
-    set_tests_properties(${name}.${shard} PROPERTIES LABELS quick COST ${TEST_SHARDS}
-      ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${index}")
-  endforeach()
-  foreach(lane SLOW EXTENDED TIMED)
+  if(NOT TEST_LABEL)
+    set(TEST_LABEL quick)
+    add_dependencies(quick_tests ${name})
+  endif()
+  string(JOIN ":" others ${not_quick} ${TEST_SAMPLED})
+  firn_add_shards(${name} ${name} "-${others}" ${TEST_LABEL} ${TEST_SHARDS})
+  if(TEST_SAMPLED)
+    string(JOIN ":" filter ${TEST_SAMPLED})
+    firn_add_shards(${name}.sample ${name} "${filter}-${not_quick}" ${TEST_LABEL} ${TEST_SHARDS}
+      FIRN_SAMPLE=1)
+    if(NOT FIRN_SANITIZE)  # There every run is a sample.
+      firn_add_shards(${name}.full ${name} "${filter}-${not_quick}" full ${TEST_SHARDS})
+    endif()
+  endif()
+  foreach(lane FULL SLOW EXTENDED TIMED)
     if(TEST_${lane})
       string(JOIN ":" filter ${TEST_${lane}})
       string(TOLOWER ${lane} label)
@@ -137,6 +162,11 @@ function(firn_python_test name label)
     set(label concurrent)
     list(APPEND TEST_ENVIRONMENT ${FIRN_TSAN_ENVIRONMENT})
     add_dependencies(concurrent_tests firn_cli firn_proto_python history_check access_rules_json)
+  endif()
+  string(REGEX MATCHALL "TARGET_FILE:[a-z0-9_]+" programs "${ARGN}")
+  if(programs AND label STREQUAL quick)
+    list(TRANSFORM programs REPLACE TARGET_FILE: "")
+    add_dependencies(quick_tests ${programs})
   endif()
   add_test(NAME ${name} COMMAND ${FIRN_PYTHON} ${TEST_SCRIPT}
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

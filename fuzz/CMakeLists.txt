@@ -4,7 +4,10 @@
 if(FIRN_FUZZ)
   add_custom_target(fuzz_targets)
 else()
-  firn_test(fuzz_corpus_test SOURCES corpus_test.cc LINKS firn_server)
+  if(NOT FIRN_SANITIZE)  # Without a sanitizer, the corpora find too little for ./dev test.
+    set(only_in_full LABEL full)
+  endif()
+  firn_test(fuzz_corpus_test ${only_in_full} SOURCES corpus_test.cc LINKS firn_server)
   target_include_directories(fuzz_corpus_test PRIVATE . ${CMAKE_CURRENT_BINARY_DIR})
   file(GENERATE OUTPUT targets.inc CONTENT "$<TARGET_PROPERTY:fuzz_corpus_test,FIRN_INCLUDES>
 #define FIRN_TARGETS $<TARGET_PROPERTY:fuzz_corpus_test,FIRN_TARGETS>\n")

@@ -22,5 +22,5 @@ target_link_libraries(firn_bench_cluster_program PRIVATE firn_build_flags
 if(FIRN_TESTS)
   firn_cold_code(firn_bench_cluster_options)
   firn_cold_code(firn_bench_cluster_program)
-  firn_test(bench_cluster_test SOURCES options_test.cc LINKS firn_bench_cluster_options)
+  firn_test(bench_cluster_test LABEL bench SOURCES options_test.cc LINKS firn_bench_cluster_options)
 endif()

@@ -24,6 +24,7 @@ if(FIRN_TESTS)
       state/read_retry_test.cc state/replica_state_test.cc state/state_machine_etcd_test.cc
       state/state_machine_test.cc state/store_size_test.cc types/identity_test.cc
     LINKS firn_replica firn_backup firn_stores_testing
+    FULL SlowMembers.ALeaderHolds* SlowMembers.OneSnapshot*
     SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
     CONCURRENT ProcessDurabilityTest.* ReplicaTest.*)
 endif()

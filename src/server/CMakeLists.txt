@@ -16,5 +16,6 @@ if(FIRN_TESTS)
       config/config_loader_test.cc config/setting_options_test.cc config/setting_values_test.cc
       config/settings_test.cc
     LINKS firn_server firn_proto
+    FULL MetricsPage.PassesPromtoolCheck  # ./dev test does not install Prometheus.
     CONCURRENT *)
 endif()

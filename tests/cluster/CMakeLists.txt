@@ -22,7 +22,7 @@ firn_cluster_test(archive_rewind archive_rewind processes)
 firn_cluster_test(encryption encryption processes)
 firn_cluster_test(partition partition processes)
 firn_cluster_test(repair repair processes)
-firn_cluster_test(upgrade upgrade processes -k 0.3.0)
+firn_cluster_test(upgrade upgrade extended -k 0.3.0)
 set_tests_properties(cluster.upgrade PROPERTIES COST 3)  # It builds that release.
 firn_cluster_test(upgrade.older upgrade outside -k "not 0.3.0")
 firn_cluster_test(random_faults.timed random_faults timed)

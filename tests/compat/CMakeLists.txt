@@ -9,7 +9,7 @@ target_include_directories(write_sample PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(write_sample PRIVATE firn_build_flags firn_archive)
 firn_python_test(compat.c_api quick PYTEST c_api_test.py releases_test.py)
 if(FIRN_INSTALL)
-  firn_python_test(compat.built_for_releases quick PYTEST built_for_releases_test.py
+  firn_python_test(compat.built_for_releases full PYTEST built_for_releases_test.py
     ENVIRONMENT ${FIRN_CONSUMER_ENVIRONMENT})
 endif()
 

@@ -20,6 +20,9 @@ firn_test(database_test SHARDS 4
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
     ParallelFiles.* ScrubOnThreads.* SharedThreads.* SideBySideOnThreads.* TransactionsWithExpiry.*
     Transact.* TransactOnThreads.* Backup.RunsConcurrently* BulkLoad.LargeLoadIsAtomic* DatabaseDirectory.ReportsThisProcess*
+  SAMPLED */CrashDuring.* */Differential.* */FaultDuring.* */Repaired.* */Shortage.* *MatchTheModel
+    Concurrent.BatchesAre* DamagedMerge.OlderValues* Merge.MatchesTheModel SideBySide.AFailedSlice*
+  FULL */SpaceAtRest.* DatabaseDirectory.TwoHundredFit*
   EXTENDED LongCost.* LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
     Specimens/Damaged.* */FaultInEveryOperation.*
   SLOW ColdTables.* Idle.AQueueIs* Queue.ALookDoesNot* Forked.ChildrenAndTheir*
@@ -33,17 +36,16 @@ if(NOT FIRN_HAS_GLIBC)
 elseif(NOT FIRN_SANITIZE)  # Sanitizers map memory in their own way.
   foreach(kibibytes IN ITEMS 16 64)
     set(name large_pages_${kibibytes}k_test)
-    firn_test(${name} SOURCES large_pages_test.cc LINKS firn_db)
+    firn_test(${name} LABEL full SOURCES large_pages_test.cc LINKS firn_db)
     math(EXPR bytes "${kibibytes} * 1024")
     target_compile_definitions(${name} PRIVATE FIRN_SYSTEM_PAGE_BYTES=${bytes})
   endforeach()
 endif()
 
-# The child is a separate process, so that it can be killed.
+# The child is a separate process, so that it can be killed. No quick test needs it.
 add_executable(kill_child kill_child.cc)
 target_include_directories(kill_child PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(kill_child PRIVATE firn_build_flags firn_db GTest::gtest)
 firn_cold_code(kill_child)
-add_dependencies(database_test kill_child)
 
 add_subdirectory(archive)

@@ -18,8 +18,8 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "base/sanitizers.h"
 #include "base/wait_testing.h"
+#include "engine/sample_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 
@@ -29,7 +29,6 @@ namespace {
 constexpr int kGroups = 40;
 constexpr int kKeysPerGroup = 8;
 constexpr int kWriters = 2;
-constexpr std::uint64_t kBatchesPerWriter = kIsSanitized ? 3'000 : 8'000;
 
 Options TinyOptions() {
   Options options;
@@ -90,7 +89,8 @@ class Crowd {
     Random random(static_cast<std::uint64_t>(writer) + 1);
     const std::string padding(60, 'p');
     WriteBatch batch;
-    for (std::uint64_t number = 1; number <= kBatchesPerWriter && !HasFailed(); ++number) {
+    const std::uint64_t batches = IsSample() ? 3'000 : 8'000;
+    for (std::uint64_t number = 1; number <= batches && !HasFailed(); ++number) {
       const int group = static_cast<int>(random.Below(kGroups / kWriters)) * kWriters + writer;
       batch.Clear();
       for (int key = 0; key < kKeysPerGroup; ++key) {

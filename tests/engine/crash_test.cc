@@ -72,7 +72,7 @@ class CrashTrial {
       return;
     }
     ++points_;
-    if (kIsSanitized && !random_.OneIn(8)) {
+    if (IsSample() && !random_.OneIn(8)) {
       return;
     }
     const MemoryFileSystem& files = runner_.engine().memory();

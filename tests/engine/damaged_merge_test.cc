@@ -311,7 +311,7 @@ TEST(DamagedMerge, RetriesFailedTableDeletions) {
 }
 
 TEST(DamagedMerge, OlderValuesNeverReappear) {
-  ForSeeds(1, kIsSanitized ? 5 : 30, [](std::uint64_t seed) {
+  ForSeeds(1, IsSample() ? 5 : 30, [](std::uint64_t seed) {
     DamagedDatabase database(seed);
     database.WriteSome(1'500);
     for (int round = 0; round < 12 && !testing::Test::HasFailure(); ++round) {

@@ -199,7 +199,7 @@ std::vector<Script> ScriptsToSample() {
 class FaultDuring : public testing::TestWithParam<Script> {};
 
 TEST_P(FaultDuring, KeepsSyncedWritesAndInventsNoData) {
-  TryAllFaults(GetParam(), [](std::uint64_t nth) { return kIsSanitized ? 3 * nth : nth / 30; });
+  TryAllFaults(GetParam(), [](std::uint64_t nth) { return IsSample() ? 3 * nth : nth / 30; });
 }
 
 INSTANTIATE_TEST_SUITE_P(Scripts, FaultDuring, testing::ValuesIn(ScriptsToSample()),

@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/sanitizers.h"
 #include "db/tree/lanes.h"
 #include "engine/cost_meter.h"
 #include "engine/engine_testing.h"
+#include "engine/sample_testing.h"
 #include "engine/script_runner.h"
 #include "engine/similar_values.h"
 
@@ -239,7 +239,7 @@ TEST_P(FullDisk, OpensAndLosesNothingAfterAPowerLossWhileItIsFreed) {
     if (operation.kind != OperationKind::kSync && operation.kind != OperationKind::kDelete) {
       return;
     }
-    if (!random.OneIn(kIsSanitized ? 6 : 1)) {
+    if (!random.OneIn(IsSample() ? 6 : 1)) {
       return;
     }
     ++crashes;

@@ -112,7 +112,7 @@ TEST_P(Repaired, AFlippedBitLosesOneBlockOrRecordAndIsReported) {
   std::size_t whole = 0;
   for (const auto& [name, bytes] : specimen_.bytes()) {
     const std::size_t used = specimen_.UsedBytes(name);
-    for (int round = 0; round < (kIsSanitized ? 4 : 40) && used > 0; ++round) {
+    for (int round = 0; round < (IsSample() ? 4 : 40) && used > 0; ++round) {
       const std::size_t at = random.Below(used);
       SCOPED_TRACE(name + " @" + std::to_string(at));
       std::string damaged = bytes;
@@ -223,7 +223,7 @@ TEST_P(Repaired, AKilledRepairIsCompleteOrDoesNotOpen) {
   std::uint64_t refused = 0;
   std::uint64_t operations = 0;
   files->SetHook([&](const Operation&) {
-    if (++operations % (kIsSanitized ? 97 : 7) != 0) {
+    if (++operations % (IsSample() ? 97 : 7) != 0) {
       return;
     }
     const auto left =

@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/sanitizers.h"
+#include "engine/sample_testing.h"
 
 namespace firn {
 
@@ -34,13 +35,13 @@ inline std::string HowToReproduce(std::uint64_t seed) {
 }
 
 // Calls `run(seed)` for `count` seeds starting at `first`, or only for FIRN_SEED, until one fails.
-// A sanitized build runs a twelfth of them.
+// A sample is a twelfth of them.
 template <typename Run>
 void ForSeeds(std::uint64_t first, std::uint64_t count, Run&& run) {
   if (const auto seed = NumberFromEnvironment("FIRN_SEED")) {
     first = *seed;
     count = 1;
-  } else if (kIsSanitized) {
+  } else if (IsSample()) {
     count = (count + 11) / 12;
   }
   for (std::uint64_t seed = first; seed < first + count; ++seed) {

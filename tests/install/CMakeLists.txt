@@ -15,11 +15,11 @@ endfunction()
 foreach(way cmake fetch_content pip npm)
   firn_install_test(${way} install PYTEST ../manual/from_source_test.py -k test_${way})
 endforeach()
-firn_install_test(python_git install PYTEST python_package_test.py -k from_git)
+firn_install_test(python_git packages PYTEST python_package_test.py -k from_git)
 firn_install_test(cargo install PYTEST rust_crate_test.py)
-firn_install_test(debian install PYTEST bare_debian_test.py)
+firn_install_test(debian systems PYTEST bare_debian_test.py)
 set_tests_properties(install.debian PROPERTIES COST 3)
-firn_python_test(install.parent_flags install PYTEST parent_flags_test.py)
+firn_python_test(install.parent_flags packages PYTEST parent_flags_test.py)
 
 firn_install_test(library_only packages PYTEST library_only_test.py)
 firn_install_test(fetching packages PYTEST fetching_test.py)
@@ -36,6 +36,6 @@ firn_python_test(install.current_libraries systems PYTEST current_libraries_test
 firn_python_test(install.consumers extended
   PYTEST install_test.py ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 if(FIRN_SERVER)
-  firn_python_test(install.packages quick
+  firn_python_test(install.packages full
     PYTEST packages_test.py ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 endif()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """./dev and .ci/run report success only if everything ran and passed."""
 import os
+import re
 import shutil
 import subprocess
 
@@ -10,7 +11,7 @@ from clone import ROOT
 
 # Replaces all that installs, lints or builds. $CTEST is what the one test prints.
 STAND_INS = """
-for name in cmd_setup cmd_lint provide_test_programs build_targets; do eval "$name() { :; }"; done
+for name in cmd_setup provide_test_programs provide_lane_programs build_targets; do eval "$name() { :; }"; done
 for name in ${LANES[*]}; do eval "lane_$name() { :; }"; done
 lane_gcc() { run_ctest dev; }
 mkdir -p build/program
@@ -23,7 +24,8 @@ echo 'set_tests_properties(one PROPERTIES LABELS quick)' >>build/program/CTestTe
 def _dev(tmp_path):
     """Runs shell commands with the functions of a copy of ./dev."""
     for name in ("dev", ".ci/run", "cmake/compile.sh", "tests/skips/skips.py", "tests/lanes/lanes.sh",
-                 "tests/lanes/lint.sh", "tests/lanes/platforms.sh", "tests/lanes/programs.sh"):
+                 "tests/lanes/lint.sh", "tests/lanes/platforms.sh", "tests/lanes/programs.sh",
+                 "tests/lanes/runner.sh"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "tests/skips/expected.txt").write_text("# A comment.\n* one: runs elsewhere\n")
@@ -54,7 +56,7 @@ def test_skips_are_listed_after_a_failure_too(dev):
     assert code == 1 and "UNEXPECTED  test one: needs root" in output
 
 
-@pytest.mark.parametrize("step", ["cmd_lint", "build_targets"])
+@pytest.mark.parametrize("step", ["provide_test_programs", "build_targets"])
 def test_a_step_that_fails_ends_the_run(dev, step):
     code, output = dev(f"{step}() {{ false; true; }}; cmd_test")
     assert code == 1 and "quick tests" not in output
@@ -80,16 +82,49 @@ def test_soak_says_what_did_not_run(dev, commands, ctest, status, said):
     ("cmd_check", 0, "all lanes passed"),
     ("lane_install() { false; true; }; cmd_check", 1, "failed lanes: install"),
     ("lane_install() { skip 'needs root'; }; cmd_check", 1, "did not run in full: install"),
-    ("cmd_check fuzz", 1, "unknown lane 'fuzz': use install"),
+    ("lane_lint() { false; true; }; cmd_check", 1, "failed lanes: lint"),
+    ("lane_full() { kill -9 $BASHPID; }; cmd_check", 1, "failed lanes: full"),
+    ("cmd_check fuzz", 1, "unknown lane 'fuzz': use lint"),
 ])
 def test_the_release_check_says_what_did_not_pass(dev, commands, status, said):
     code, output = dev(commands)
     assert code == status and said in output
 
 
+@pytest.mark.parametrize("seconds, warns", [(100, False), (9000, True)])
+def test_the_release_check_prints_its_times_and_warns_over_its_budget(dev, seconds, warns):
+    # Once it is unset, SECONDS is a plain variable, which each lane advances by 7.
+    code, output = dev(f"""unset SECONDS; SECONDS=0 TEST_SECONDS={seconds}
+        list_skips() {{ ((SECONDS += 7)); }}; cmd_check lint full""")
+    assert re.findall(r"(?m)^(\w+) +(\d+) s$", output) == [
+        ("test", str(seconds)), ("lint", "7"), ("full", "7"), ("total", str(seconds + 14))]
+    assert code == 0 and ("over its budget" in output) == warns
+
+
+def test_the_quick_tests_install_no_linter_and_no_go(dev):
+    _, output = dev("provide_test_programs", stand_ins="""install_packages() { echo "$@"; }
+        use_recent_rust() { false; }
+        for name in provide_{llhttp,node_modules,go} unpack_etcd; do eval "$name() { echo $name; }"; done""")
+    assert "libgtest-dev" in output and "cargo-web" in output
+    assert not re.search("clang|clippy|rustfmt|mypy|shellcheck|matplotlib|provide_go", output)
+
+
+@pytest.mark.parametrize("library, status, said", [
+    ("liblz4", 0, "Linking CXX executable firn_cli"), ("libabsent", 1, "'libabsent'")])
+def test_without_apt_the_build_starts_and_names_a_missing_library(dev, tmp_path, library, status, said):
+    (tmp_path / "main.cc").write_text("int main() {}\n")
+    (tmp_path / "CMakeLists.txt").write_text(
+        f"project(p CXX)\nfind_package(PkgConfig)\npkg_check_modules(it REQUIRED {library})\n"
+        "add_executable(firn_cli main.cc)\n")
+    shutil.copy(ROOT / "CMakePresets.json", tmp_path)
+    code, output = dev("""mkdir tools; ln -s /usr/bin/* tools; rm tools/apt* tools/dpkg*
+        PATH=$PWD/tools; build_program""", stand_ins="")
+    assert code == status and said in output and "installing nothing" in output
+
+
 @pytest.mark.parametrize("lanes, failing, status, said", [
     ("", "none", 0, "true test\ntrue check\n"), ("", "test", 1, "true test\n"),
-    ("", "check", 1, "true test\ntrue check\n"), ("asan tsan", "none", 0, "true check asan tsan\n")])
+    ("", "check", 1, "true test\ntrue check\n"), ("lint full", "none", 0, "true check lint full\n")])
 def test_ci_runs_the_tests_and_then_the_release_check(dev, lanes, failing, status, said):
     script = f'#!/bin/sh\necho $CI "$@"; [ $1 != {failing} ]'
     assert dev(f"echo '{script}' >dev; .ci/run {lanes}") == (status, said)
@@ -124,7 +159,8 @@ def test_a_moved_or_copied_checkout_builds_its_own_sources(dev, tmp_path, comman
 
 
 def test_without_root_or_sudo_the_missing_packages_are_named(dev):
-    code, output = dev("""id() { echo 1000; }; dpkg-query() { :; }; grep() { false; }; PATH=
+    code, output = dev("""id() { echo 1000; }; dpkg-query() { :; }; apt-get() { :; }
+        grep() { false; }; PATH=
         install_packages one two""")
     assert code == 1 and "apt-get install one two" in output
 

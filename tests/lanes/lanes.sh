@@ -2,82 +2,30 @@
 # shellcheck shell=bash
 # Part of ./dev: the lanes of the release check and of the soak (docs/testing.md).
 
-# The most important comes first.
-declare -rA LANES=(
-  [check]='install asan tsan processes'
-  [soak]='gcc sanitizers threads defects fuzz timed endurance outside packages release systems portability portable arm64 musl macos coverage'
-)
+lane_lint() { cmd_lint; }
 
-# Each lane collects what its tests print, and what this script skips, in the file $LANE_LOG.
-start_lane() { # name
-  mkdir -p build/lanes
-  LANE_LOG=build/lanes/$1.log
-  : >"$LANE_LOG"
+lane_full() {
+  build_targets dev all
+  run_ctest dev -L '^full$' --timeout 900
 }
 
-skip() { # reason: notes that the lane goes on without something
-  printf '# SKIP %s\n' "$1" | tee -a "$LANE_LOG"
+lane_bench() {
+  build_targets dev all
+  run_ctest dev -L '^bench$' --timeout 900
 }
 
-list_skips() { # of these logs; fails if one is not expected
-  python3 tests/skips/skips.py "$@"
-}
-
-run_ctest() { # preset, then ctest arguments
-  # CTest has one log for each folder. With a folder of its own, a lane can run beside others.
-  local preset=$1 status=0 folder=${LANE_LOG%.log}
-  local log=$folder/Testing/Temporary/LastTest.log
-  shift
-  mkdir -p "$folder"
-  echo "subdirs([[$PWD/$(build_folder "$preset")]])" >"$folder/CTestTestfile.cmake"
-  rm -f "$log"
-  # Some tests wait for processes and disks: one more than there are processors.
-  ctest --test-dir "$folder" -j "$(($(jobs_count) + 1))" --output-on-failure --no-tests=error "$@" ||
-    status=1
-  cat "$log" >>"$LANE_LOG" || status=1
-  [ "$status" -eq 0 ] && return
-  say "what the failed tests of $preset said, in short"
-  grep -a -A 6 -E '^E  |^not ok |: Failure$|: FAIL|Sanitizer: ' "$log" | tail -n 60
-  return 1
-}
-
-run_lanes() { # check|soak [LANE...]
-  local kind=$1 all lanes=("${@:2}") lane status logs=() failed=() incomplete=() left_out=()
-  read -ra all <<<"${LANES[$kind]}"
-  [ "${#lanes[@]}" -gt 0 ] || lanes=("${all[@]}")
-  for lane in "${lanes[@]}"; do
-    [[ " ${all[*]} " == *" $lane "* ]] || fail "unknown lane '$lane': use ${all[*]}"
-  done
-  for lane in "${lanes[@]}"; do
-    say "$kind: $lane"
-    start_lane "$lane"
-    logs+=("$LANE_LOG")
-    set +e # A failure ends its lane, not the others.
-    (set -e; provide_test_programs; "lane_$lane")
-    status=$?
-    set -e
-    [ "$status" -eq 0 ] || failed+=("$lane")
-    list_skips "$LANE_LOG" >/dev/null || incomplete+=("$lane")
-  done
-  say "skipped"
-  list_skips "${logs[@]}" || printf 'dev: lanes that did not run in full: %s\n' "${incomplete[*]}" >&2
-  [ "${#failed[@]}" -eq 0 ] || fail "failed lanes: ${failed[*]}"
-  [ "${#incomplete[@]}" -eq 0 ] || exit 1
-  for lane in "${all[@]}"; do
-    [[ " ${lanes[*]} " == *" $lane "* ]] || left_out+=("$lane")
-  done
-  if [ "${#left_out[@]}" -eq 0 ]; then say "all lanes passed"
-  else say "passed: ${lanes[*]}; not run: ${left_out[*]}"; fi
+lane_go() {
+  build_targets dev all
+  run_ctest dev -L '^go$' --timeout 900
 }
 
 lane_install() {
-  cmd_setup debootstrap systemd-container
   build_targets dev all
   run_ctest dev -L '^install$' --timeout 3600
 }
 
 lane_asan() {
-  build_targets asan all
+  build_targets asan quick_tests
   # Short allocation stacks make the tests faster. Run a test program by hand to see long ones.
   ASAN_OPTIONS=malloc_context_size=4 run_ctest asan -L '^quick$' --timeout 900
 }
@@ -101,7 +49,7 @@ lane_gcc() {
 
 lane_sanitizers() {
   build_targets asan all
-  run_ctest asan -L '^slow$' --timeout 1800
+  run_ctest asan -L '^(full|bench|go|slow)$' --timeout 1800
 }
 
 lane_threads() {
@@ -164,9 +112,9 @@ lane_portability() {
   build_targets clang all
 }
 
-test_library() { # PRESET: the quick test programs of a build without the server
+test_library() { # PRESET: the GoogleTest programs of a build without the server
   build_targets "$1" all
-  run_ctest "$1" -L '^quick$' -R '^[a-z0-9_]+_test($|\.)' --timeout 7200
+  run_ctest "$1" -L '^(quick|full)$' -R '^[a-z0-9_]+_test($|\.)' --timeout 7200
 }
 
 lane_portable() { test_library portable; }
@@ -189,12 +137,12 @@ lane_macos() {
 }
 
 lane_coverage() {
-  provide_test_programs
+  provide_lane_programs
   cmd_setup gcovr
   build_targets coverage all
   find build/coverage -name '*.gcda' -delete
   # Outside programs cannot link a library that has counters.
-  run_ctest coverage -L '^(quick|slow|extended)$' -E '^install\.'
+  run_ctest coverage -L '^(quick|full|bench|go|slow|extended)$' -E '^install\.'
   # Not counted: branches that only an exception or a failing FIRN_CHECK takes, and the test seams.
   gcovr -r . build/coverage -j "$(jobs_count)" --filter src/ --filter include/ \
     --exclude '.*test.*' --exclude src/env/testing \

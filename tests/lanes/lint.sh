@@ -2,8 +2,6 @@
 # shellcheck shell=bash
 # Part of ./dev: the formatters and linters.
 
-readonly LINT_PACKAGES=(clang-19 clang-22 clang-format-19 clang-tidy-22 mypy pyflakes3 shellcheck)
-
 files() { # that match these patterns of git, committed or not
   local file
   git ls-files --cached --others --exclude-standard "$@" | while read -r file; do
@@ -23,14 +21,13 @@ readonly CRATES=(clients/rust bench/rust)
 format_sources() {
   local crate
   cmd_setup
-  install_packages "${LINT_PACKAGES[@]}"
   sources | xargs clang-format-19 -i
-  provide_rust
+  provide_rust linters
   for crate in "${CRATES[@]}"; do (cd "$crate" && cargo fmt); done
 }
 
 lint_rust() ( # without the bundled codecs and the benchmark's rivals, which are slow to compile
-  provide_rust
+  provide_rust linters
   export CARGO_TARGET_DIR=$PWD/build/rust/lint DOCS_RS=1 # With DOCS_RS, build.rs builds no library.
   for crate in "${CRATES[@]}"; do
     (cd "$crate" && cargo fmt --check &&
@@ -68,7 +65,6 @@ build_lint_headers() { # the generated and the precompiled ones, without the lib
 lint() { # [--all]
   [ -e .git ] || fail "the checks need a git clone, and this folder has no .git"
   cmd_setup
-  install_packages "${LINT_PACKAGES[@]}"
   say "format"
   sources | xargs clang-format-19 --dry-run -Werror
   say "glossary, dependencies and docs"
@@ -80,7 +76,7 @@ lint() { # [--all]
   say "JavaScript"
   provide_node_modules
   npm --prefix clients/node run --silent lint
-  clients/node/node_modules/.bin/standard src/server/status/page/*.js tests/install/rows/*.mjs
+  npx --yes standard@17 src/server/status/page/*.js tests/install/rows/*.mjs
   say "Rust"
   lint_rust
   say "clang-tidy"

@@ -3,7 +3,8 @@
 # Part of ./dev: gets the programs that tests need besides the packages of ./dev setup.
 
 readonly GO_VERSION=1.26.8
-readonly RUST_PROGRAMS=(cargo rustc rustdoc cargo-clippy clippy-driver cargo-fmt rustfmt)
+readonly RUST_PROGRAMS=(cargo rustc rustdoc)
+readonly RUST_LINTERS=(cargo-clippy clippy-driver cargo-fmt rustfmt)
 
 export PATH=$PATH:$PWD/build/etcd/usr/bin:$PWD/build/go/root/bin:$PWD/build/proxies/usr/sbin
 export PATH=$PATH:$PWD/build/minio/bin:$PWD/build/weed/bin
@@ -53,9 +54,9 @@ provide_go() {
   find build/go/root -name _go.mod -exec sh -c 'cp "$1" "${1%_go.mod}go.mod"' - {} \;
 }
 
-is_recent_rust() { # FOLDER: whether its programs all run, and can build the crate
+is_recent_rust() { # FOLDER PROGRAM...: whether they all run, and can build the crate
   local program oldest version
-  for program in "${RUST_PROGRAMS[@]}"; do
+  for program in "${@:2}"; do
     "$1/$program" --version &>/dev/null || return 1
   done
   oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' clients/rust/Cargo.toml)
@@ -63,23 +64,28 @@ is_recent_rust() { # FOLDER: whether its programs all run, and can build the cra
   printf '%s\n' "$oldest" "$version" | sort -CV
 }
 
-use_recent_rust() { # from anywhere on PATH, where Debian's older package cargo may come first
+use_recent_rust() { # PROGRAM...: from anywhere on PATH, where Debian's older package cargo may come first
   local cargo program links=$PWD/build/rust/bin
   while read -r cargo; do
-    is_recent_rust "${cargo%/*}" || continue
+    is_recent_rust "${cargo%/*}" "$@" || continue
     [ "$cargo" != "$(command -v cargo)" ] || return 0
     mkdir -p "$links"
-    for program in "${RUST_PROGRAMS[@]}"; do ln -sf "${cargo%/*}/$program" "$links"; done
+    for program; do ln -sf "${cargo%/*}/$program" "$links"; done
     PATH=$links:$PATH
     return 0
   done < <(which -a cargo)
   return 1
 }
 
-provide_rust() {
-  use_recent_rust && return
-  install_packages cargo-web rust-web-clippy rustfmt-web
-  use_recent_rust || fail "Debian's cargo-web is too old for clients/rust: upgrade it, or use rustup"
+provide_rust() { # [linters]
+  local programs=("${RUST_PROGRAMS[@]}") packages=(cargo-web)
+  if [ "${1:-}" = linters ]; then
+    programs+=("${RUST_LINTERS[@]}")
+    packages+=(rust-web-clippy rustfmt-web)
+  fi
+  use_recent_rust "${programs[@]}" && return
+  install_packages "${packages[@]}"
+  use_recent_rust "${programs[@]}" || fail "Debian's cargo-web is too old for clients/rust: upgrade it, or use rustup"
 }
 
 # Runs apt-get in a new folder, with lists of its own, to leave the host's alone.
@@ -119,16 +125,24 @@ provide_object_store() { # PROGRAM PACKAGE
   provide_from_conda "$@"
 }
 
-provide_node_modules() { # the headers for the Node.js module, and its linters
+provide_node_modules() { # the headers for the Node.js module, and its test runner
   provide_program npm npm
   [ clients/node/node_modules -nt clients/node/package.json ] && return
   (cd clients/node && npm install --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error)
   touch clients/node/node_modules
 }
 
-provide_test_programs() { # what the quick tests run besides Debian's packages
-  cmd_setup
+provide_test_programs() { # all that the quick tests need
+  install_packages "${TEST_PACKAGES[@]}"
+  provide_llhttp
   unpack_etcd
-  provide_go
+  provide_node_modules
   provide_rust
+}
+
+provide_lane_programs() { # what most lanes need besides
+  cmd_setup
+  provide_rust linters
+  provide_test_programs
+  provide_go
 }

@@ -13,7 +13,7 @@ firn_test(raft_test
   CONCURRENT RandomSchedules.*)
 
 set(program RAFT_TEST=$<TARGET_FILE:raft_test>)
-firn_python_test(raft.twin quick PYTEST etcd_module_test.py
+firn_python_test(raft.twin go PYTEST etcd_module_test.py
   ENVIRONMENT ${program} RAFT_TWIN_STEPS=25000)
 firn_python_test(raft.twin.long outside PYTEST etcd_module_test.py
   ENVIRONMENT ${program} RAFT_TWIN_STEPS=1000000)

@@ -59,13 +59,13 @@ void RunScript(const Script& script, std::uint64_t seed, unsigned scale) {
       return;
     }
     SCOPED_TRACE("before " + std::string(Name(operation.kind)) + " of " + operation.path);
-    if (!kIsSanitized || random.OneIn(3)) {
+    if (!IsSample() || random.OneIn(3)) {
       follow(eager);
     }
     if (random.OneIn(60)) {
       follow(late);
     }
-    if (random.OneIn(kIsSanitized ? 40 : 5)) {
+    if (random.OneIn(IsSample() ? 40 : 5)) {
       const MemoryFileSystem& files = runner.engine().memory();
       FollowRecovery(runner,
                      random.OneIn(3) ? files.CloneAfterKill() : files.CloneAfterPowerLoss(random));

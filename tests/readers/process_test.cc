@@ -106,7 +106,7 @@ TEST(ReaderProcess, FollowsAWriterThatIsKilledAgainAndAgain) {
           .value();
   Random random(1);
   std::uint64_t seen = 0;
-  for (int life = 0; life < (kIsSanitized ? 6 : 40) && !HasFailure(); ++life) {
+  for (int life = 0; life < (IsSample() ? 6 : 40) && !HasFailure(); ++life) {
     const pid_t writer = Spawn([&] {
       EXPECT_EQ(reader.CatchUp().error().code, ErrorCode::kClosed);
       const WalAppend way = life % 2 == 0 ? WalAppend::kWrite : WalAppend::kMapped;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The library's archive and Debian's packages. The lane `install` tests those in depth."""
+"""The library's archive and Debian's packages. The lane `systems` tests those in depth."""
 import shutil
 
 import rows

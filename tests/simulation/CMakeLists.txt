@@ -4,7 +4,8 @@ target_include_directories(firn_history PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(firn_history PRIVATE firn_build_flags)
 firn_test(simulation_test SHARDS 2
   SOURCES history_test.cc simulated_disk_test.cc simulation_test.cc
-  LINKS firn_history firn_simulation)
+  LINKS firn_history firn_simulation
+  SAMPLED Simulation.InvariantsHold*)
 # Runs the same checker on histories recorded against real servers.
 find_package(nlohmann_json REQUIRED)
 add_executable(history_check history_check.cc)

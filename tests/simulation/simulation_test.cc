@@ -73,11 +73,11 @@ void RunSeeds(const Seeds& seeds) {
 
 // The seeds are split across two tests to use two cores.
 TEST(Simulation, InvariantsHoldForTheFirstHalfOfTheSeeds) {
-  RunSeeds(SeedsOr({.first = 1, .last = kIsSanitized ? 5u : 180u}));
+  RunSeeds(SeedsOr({.first = 1, .last = IsSample() ? 5u : 180u}));
 }
 
 TEST(Simulation, InvariantsHoldForTheSecondHalfOfTheSeeds) {
-  RunSeeds(SeedsOr({.first = 181, .last = kIsSanitized ? 184u : 360u}));
+  RunSeeds(SeedsOr({.first = 181, .last = IsSample() ? 184u : 360u}));
 }
 
 TEST(Simulation, IsDeterministicForASeed) {

@@ -28,9 +28,15 @@ if(FIRN_TESTS)
   set(package ${FIRN_NODE_PACKAGE})
   file(CREATE_LINK ${packages} ${package}/node_modules SYMBOLIC)
   list(FILTER files INCLUDE REGEX "-test[.]js$")
-  add_test(NAME node_client COMMAND node node_modules/.bin/tape ${files} WORKING_DIRECTORY ${package})
-  set_tests_properties(node_client PROPERTIES LABELS quick COST 2 ENVIRONMENT "${FIRN_HOST_ENVIRONMENT}")
-  set_property(TEST node_client APPEND PROPERTY ENVIRONMENT FIRN_SOURCE=${PROJECT_SOURCE_DIR})
+  set(suite test/abstract-level-test.js)  # It takes longer than all others together.
+  list(REMOVE_ITEM files ${suite})
+  set(tape node node_modules/.bin/tape)
+  add_test(NAME node_client COMMAND ${tape} ${files} WORKING_DIRECTORY ${package})
+  add_test(NAME node_client.abstract_level COMMAND ${tape} ${suite} WORKING_DIRECTORY ${package})
+  set_tests_properties(node_client PROPERTIES LABELS quick COST 5)
+  set_tests_properties(node_client.abstract_level PROPERTIES LABELS full COST 5)
+  set_property(TEST node_client node_client.abstract_level PROPERTY ENVIRONMENT
+    ${FIRN_HOST_ENVIRONMENT} FIRN_SOURCE=${PROJECT_SOURCE_DIR})
   if(FIRN_SERVER)  # Only then is the Python package built.
     set_property(TEST node_client APPEND PROPERTY ENVIRONMENT
       FIRN_PYTHON=${FIRN_PYTHON} PYTHONPATH=${FIRN_PYTHON_PATH} PYTHONDONTWRITEBYTECODE=1)

@@ -2,6 +2,7 @@
 firn_test(archive_test SHARDS 2
   SOURCES bad_day_test.cc crash_test.cc fault_test.cc key_test.cc model_test.cc
   LINKS firn_archive firn_encryption firn_stores_testing
+  SAMPLED */ArchiveFault.* */ArchivePowerLoss.*
   EXTENDED ManySeeds/ArchiveModel.* ArchiveOnABadDay.ManySeeds*
   TIMED ArchiveOnABadDay.Soak)
 # These need no OpenSSL, which some platforms' builds lack.

@@ -157,7 +157,7 @@ class ArchivePowerLoss : public ::testing::TestWithParam<Variant> {
 
   void CheckAll() {
     machine_.Kill();
-    for (std::size_t index = 0; index < all_.size(); index += kPlaceStep) {
+    for (std::size_t index = 0; index < all_.size(); index += PlaceStep()) {
       SCOPED_TRACE(index);
       ASSERT_NO_FATAL_FAILURE(Check(all_[index], /*is_store_down=*/index % 3 == 2));
     }

@@ -59,7 +59,7 @@ class ArchiveFault : public ::testing::TestWithParam<Variant> {
 
 TEST_P(ArchiveFault, ARefusedRequestFailsTheRestoreWithTheErrorOfTheStore) {
   for (const auto& [moment, expected] : Moments()) {
-    for (std::size_t nth = 0;; nth += kPlaceStep) {
+    for (std::size_t nth = 0;; nth += PlaceStep()) {
       const auto store = source_.store->Clone();
       store->SetHook([nth, count = 0U](StoreRequest, std::string_view) mutable {
         const StoreFault fault = nth % 2 == 0 ? StoreFault::kThrottle : StoreFault::kDeny;
@@ -85,7 +85,7 @@ TEST_P(ArchiveFault, AHarmedObjectFailsOnlyRestoresThatReadIt) {
     });
     ASSERT_ARCHIVE_OK(source_.Restore(moment, RestoredTables::kDownloaded, intact));
     const std::vector<ObjectInfo> objects = intact->Objects();
-    for (std::size_t round = 0; round < 2 * objects.size(); round += kPlaceStep) {
+    for (std::size_t round = 0; round < 2 * objects.size(); round += PlaceStep()) {
       const ObjectInfo& object = objects[round / 2];
       const auto store = intact->Clone();
       Harm(*store, object, /*is_lost=*/round % 2 == 0);
@@ -98,7 +98,7 @@ TEST_P(ArchiveFault, AHarmedObjectFailsOnlyRestoresThatReadIt) {
 
 TEST_P(ArchiveFault, TheWriterRepairsOrReportsEachHarmedObject) {
   const std::vector<ObjectInfo> objects = source_.store->Objects();
-  for (std::size_t round = 0; round < 4 * objects.size(); round += kPlaceStep) {
+  for (std::size_t round = 0; round < 4 * objects.size(); round += PlaceStep()) {
     const ObjectInfo& object = objects[round / 4];
     const bool is_lost = round % 2 == 0;
     const bool is_running = round % 4 < 2;

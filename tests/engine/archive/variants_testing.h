@@ -18,6 +18,7 @@
 #include "archive/encryption/encryption_testing.h"
 #include "base/sanitizers.h"
 #include "engine/archive/archive_testing.h"
+#include "engine/sample_testing.h"
 
 namespace firn::archive_testing {
 
@@ -41,8 +42,8 @@ inline std::vector<Variant> Variants() {
   return all;
 }
 
-// A sanitized build tries only some of the places for a fault.
-inline constexpr std::size_t kPlaceStep = kIsSanitized ? 11 : 1;
+// The distance between the places at which a test tries a fault.
+inline std::size_t PlaceStep() { return IsSample() ? 11 : 1; }
 
 inline void UseKey(TestArchive& machine) {
   machine.wrap_store = [opens =
