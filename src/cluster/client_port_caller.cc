@@ -113,8 +113,12 @@ Result<PeerReply> ProbeClientPort(const client::TlsOptions& tls, const std::stri
   view.peer_address = response.peer_address();
   view.awaited_addresses.assign(response.awaited_addresses().begin(),
                                 response.awaited_addresses().end());
+  view.provisional_list = response.bootstrap().provisional_list();
   if (view.cluster == 0) {
     view.members[view.node] = {response.directory_id(), view.peer_address, endpoint};
+    view.members[view.node].wants_vote = response.bootstrap().wants_vote();
+    view.settings_hash = response.bootstrap().list_hash();
+    view.defers_to = response.bootstrap().defers_to();
   }
   return view;
 }

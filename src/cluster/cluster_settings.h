@@ -18,6 +18,7 @@ struct ClusterSettings {
   std::string name;
   std::string peer_listen;
   std::string join;
+  bool needs_majority = false;  // --bootstrap majority
   std::string join_token;
   std::string join_token_file;
   std::string initial_cluster;

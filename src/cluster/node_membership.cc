@@ -25,6 +25,7 @@ MembershipSettings SettingsOf(const ClusterSettings& config,
                               .join = config.join,
                               .initial_cluster = config.initial_cluster,
                               .initial_cluster_token = config.initial_cluster_token,
+                              .needs_majority = config.needs_majority,
                               .is_new_cluster = config.is_new_cluster,
                               .uses_peer_urls = config.uses_peer_urls(),
                               .stays_learner = config.learner,
@@ -33,7 +34,8 @@ MembershipSettings SettingsOf(const ClusterSettings& config,
                               .has_fixed_peer_port = !config.peer_listen.ends_with(":0"),
                               .advertised = advertised,
                               .new_cluster = NewId(),
-                              .new_directory = NewId()};
+                              .new_directory = NewId(),
+                              .process = NewId()};
   if (const EtcdDirectory* etcd = config.etcd_directory.get()) {
     settings.etcd = {etcd->self, etcd->members, etcd->position, etcd->fingerprint,
                      etcd->is_restored};
@@ -191,9 +193,8 @@ void NodeMembership::Send(const Call& call, std::function<void(Result<PeerReply>
 }
 
 Result<void> NodeMembership::OpenPort(const action::OpenPort& port) {
-  if (port.port == Port::kClient) {  // Its reply never changes.
-    const auto serve = std::exchange(setup_.serve_probes, nullptr);
-    return serve ? serve(*port.reply, CurrentProgress().why) : Result<void>();
+  if (port.port == Port::kClient) {
+    return setup_.serve_probes(*port.reply, CurrentProgress().why);
   }
   if (!waiting_port_) {
     waiting_port_.emplace();

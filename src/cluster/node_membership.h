@@ -32,7 +32,7 @@ class NodeMembership final : private MembershipHost {
     PeerTransportConfig peer_config;    // With no identity yet.
     std::function<bool()> is_stopping;  // Ends the waits of Bootstrap and Start with kClosed.
     std::function<void(const Progress&)> on_progress;  // Must be quick.
-    // Makes the client port answer probes. Called at most once, within Bootstrap.
+    // Makes the client port answer probes, or replaces its reply. Called within Bootstrap.
     std::function<Result<void>(const PeerReply&, const std::string& why)> serve_probes;
   };
   explicit NodeMembership(Setup setup);

@@ -62,6 +62,13 @@ Result<PeerReply> DecodePeerReply(std::string_view bytes) {
   if (in.ok() && !in.done()) {
     reply.summary = in.String();
   }
+  if (in.ok() && !in.done()) {
+    reply.provisional_list = in.String();
+    reply.process = in.Varint();
+    if (in.Little<std::uint8_t>() != 0) {
+      reply.holder = {in.Varint(), std::string(in.String())};
+    }
+  }
   if (!in.ok()) {
     return MalformedMessage("peer reply", bytes);
   }
@@ -93,6 +100,13 @@ std::string EncodeReply(const PeerReply& reply) {
     }
   }
   PutString(out, reply.summary);
+  PutString(out, reply.provisional_list);
+  PutVarint(out, reply.process);
+  out.push_back(reply.holder ? '\1' : '\0');
+  if (reply.holder) {
+    PutVarint(out, reply.holder->process);
+    PutString(out, reply.holder->address);
+  }
   return out;
 }
 
@@ -134,7 +148,7 @@ Result<void> WaitingPeerPort::Open(PeerTransportConfig config, const action::Ope
   PeerEvents events{
       .receive = [](NodeId, PeerMessageKind, const std::string&) {},
       .unreachable = [](NodeId) {},
-      .claimed = [&runner](const std::string& by) { runner.NoteClaim(by); },
+      .claimed = [&runner](const MemberClaim& claim) { runner.NoteClaim(claim); },
       .tls_failed = [&runner](const std::string& with) { runner.NoteTlsFailure(with); }};
   if (port.reply) {
     events.call = [this](const PeerCall& call) {

@@ -123,8 +123,7 @@ Answer IncomingConnection::AnswerTo(const Hello& hello) {
     answer.refused = acceptor_.Admit(*this);
   } else if (answer.refused->why == HandshakeError::kOtherCluster && hello.to_member &&
              core_.events.claimed && CertificateNames(hello.from, hello.address)) {
-    core_.events.claimed(NodeLabel(hello.from) + " at " + hello.address + " in cluster " +
-                         FormatId(hello.cluster));
+    core_.events.claimed({hello.cluster, hello.from, hello.address, hello.to});
   }
   is_open_ = !answer.refused;
   return answer;

@@ -56,18 +56,19 @@ class TestNode {
       Note([&] { log_ += (is_refusal ? "refusal: " : "") + line + "\n"; });
     };
     transport_ = PeerTransport::Listen(std::move(config)).value();
-    transport_->Start(
-        {.receive =
-             [this](NodeId from, PeerMessageKind kind, std::string bytes) {
-               Note([&] {
-                 received_.push_back({from, kind, std::move(bytes)});
-                 FIRN_CHECK(received_.size() < kReceivedMax, received_.size());
-               });
-             },
-         .unreachable = [this](NodeId peer) { Note([&] { ++unreachable_[peer]; }); },
-         .lost = [this](NodeId peer) { Note([&] { ++lost_[peer]; }); },
-         .claimed =
-             [this](const std::string& by) { Note([&] { log_ += "claimed by " + by + "\n"; }); }});
+    transport_->Start({.receive =
+                           [this](NodeId from, PeerMessageKind kind, std::string bytes) {
+                             Note([&] {
+                               received_.push_back({from, kind, std::move(bytes)});
+                               FIRN_CHECK(received_.size() < kReceivedMax, received_.size());
+                             });
+                           },
+                       .unreachable = [this](NodeId peer) { Note([&] { ++unreachable_[peer]; }); },
+                       .lost = [this](NodeId peer) { Note([&] { ++lost_[peer]; }); },
+                       .claimed =
+                           [this](const MemberClaim& claim) {
+                             Note([&] { log_ += "claimed by " + claim.Describe() + "\n"; });
+                           }});
   }
   explicit TestNode(std::uint64_t node) : TestNode(Config(node)) {}
   ~TestNode() { transport_ = nullptr; }

@@ -29,6 +29,7 @@
 #include "peer/peer_statistics.h"
 #include "raft/types.h"
 #include "replica/types/identity.h"
+#include "replica/types/member_claim.h"
 #include "replica/types/member_reach.h"
 #include "replica/types/peer_message.h"
 
@@ -79,9 +80,7 @@ struct PeerEvents {
   std::function<void(NodeId)> unreachable;
   // Recent messages to this peer may have been lost, to a reset or a full queue.
   std::function<void(NodeId)> lost = [](NodeId) {};
-  // A member of another cluster has dialled this node as one of its own. The text identifies the
-  // dialler. May be null.
-  std::function<void(const std::string&)> claimed = nullptr;
+  std::function<void(const MemberClaim&)> claimed = nullptr;  // May be null.
   // TLS failed before a dialler could say who it is. The text has its address and the cause.
   std::function<void(const std::string&)> tls_failed = [](const std::string&) {};
   // Returns false if the request is malformed. If null, calls are refused.

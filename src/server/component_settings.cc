@@ -49,6 +49,7 @@ cluster::ClusterSettings ClusterSettingsOf(const Config& config) {
           .name = config.name,
           .peer_listen = config.peer_listen,
           .join = config.join,
+          .needs_majority = config.bootstrap == Bootstrap::kMajority,
           .join_token = config.join_token,
           .join_token_file = config.join_token_file,
           .initial_cluster = config.initial_cluster,

@@ -14,19 +14,38 @@ namespace firn::server {
 
 namespace {
 
-// Ignores its request. The method map owns the reply and outlives all calls.
+// Ignores its request.
 class FixedReply final : public rpc::ServerCall {
  public:
-  FixedReply(const rpc::RpcStatus& outcome, const v1::GetStatusResponse& response)
-      : rpc::ServerCall(Shape::kUnary), outcome_(outcome), response_(response) {}
+  FixedReply(rpc::RpcStatus outcome, v1::GetStatusResponse response)
+      : rpc::ServerCall(Shape::kUnary),
+        outcome_(std::move(outcome)),
+        response_(std::move(response)) {}
 
  private:
   void OnMessage(std::string_view) override { Respond(outcome_, response_); }
   void OnLargeMessage() override { OnMessage({}); }
 
-  const rpc::RpcStatus& outcome_;
-  const v1::GetStatusResponse& response_;
+  const rpc::RpcStatus outcome_;
+  const v1::GetStatusResponse response_;
 };
+
+v1::GetStatusResponse StatusWhileWaiting(const WaitingNode::State& node) {
+  const Member& self = node.reply.members.at(node.reply.node);
+  v1::GetStatusResponse status;
+  status.set_directory_id(self.directory);
+  status.set_peer_address(node.reply.peer_address);
+  for (const std::string& address : node.reply.awaited_addresses) {
+    status.add_awaited_addresses(address);
+  }
+  status.set_version(FIRN_VERSION);
+  status.set_failure("not in a cluster yet: " + node.why);
+  v1::Bootstrap& bootstrap = *status.mutable_bootstrap();
+  bootstrap.set_list_hash(node.reply.settings_hash);
+  bootstrap.set_defers_to(node.reply.defers_to);
+  bootstrap.set_wants_vote(self.wants_vote);
+  return status;
+}
 
 }  // namespace
 
@@ -34,19 +53,14 @@ Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config,
                                                  rpc::RpcServer::Options server,
                                                  std::unique_ptr<net::ClientListener> listener,
                                                  const WaitingNode& node) {
-  v1::GetStatusResponse status;
-  status.set_directory_id(node.reply.members.at(node.reply.node).directory);
-  status.set_peer_address(node.reply.peer_address);
-  for (const std::string& address : node.reply.awaited_addresses) {
-    status.add_awaited_addresses(address);
-  }
-  status.set_version(FIRN_VERSION);
-  status.set_failure("not in a cluster yet: " + node.why);
-  const auto reply = [&status](const rpc::RpcStatus& outcome) {
-    return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
+  const auto describe = [&node] {
+    return std::make_shared<FixedReply>(rpc::RpcStatus(), StatusWhileWaiting(node.Get()));
   };
-  server.session.methods = {{kGetStatusPath, reply({})},
-                            {"", reply(StatusOf(NotJoinedYet(node.why)))}};
+  const auto refuse = [&node] {
+    return std::make_shared<FixedReply>(StatusOf(NotJoinedYet(node.Get().why)),
+                                        v1::GetStatusResponse());
+  };
+  server.session.methods = {{kGetStatusPath, describe}, {"", refuse}};
   FIRN_TRY_ASSIGN(std::unique_ptr<ClientPort> port,
                   ClientPort::Create({.listener = std::move(listener),
                                       .server = std::move(server),

@@ -6,7 +6,9 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
+#include "base/mutex.h"
 #include "cluster/membership/calls.h"
 #include "firn/result.h"
 #include "net/client_listener.h"
@@ -16,12 +18,29 @@
 
 namespace firn::server {
 
-struct WaitingNode {
-  cluster::PeerReply reply;
-  std::string why;  // What the node is waiting for.
+// Thread-safe.
+class WaitingNode {
+ public:
+  struct State {
+    cluster::PeerReply reply;
+    std::string why;  // What the node is waiting for.
+  };
+
+  void Set(State state) FIRN_EXCLUDES(mutex_) {
+    const MutexLock lock(mutex_);
+    state_ = std::move(state);
+  }
+  State Get() const FIRN_EXCLUDES(mutex_) {
+    const MutexLock lock(mutex_);
+    return state_;
+  }
+
+ private:
+  mutable Mutex mutex_;
+  State state_ FIRN_GUARDED_BY(mutex_);
 };
 
-// Serves on a bound listener until the port is destroyed.
+// Serves on a bound listener until the port is destroyed. `node` must outlive the port.
 Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config,
                                                  rpc::RpcServer::Options server,
                                                  std::unique_ptr<net::ClientListener> listener,

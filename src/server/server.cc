@@ -223,11 +223,15 @@ Result<void> RunningServer::BootstrapNode(const NodeSetup& setup, const std::str
       advertised_.peer = self->second.peer_address;
     }
   }
+  WaitingNode waiting;
   std::unique_ptr<ClientPort> pre_join_port;
   const auto serve_probes = [&](const cluster::PeerReply& reply,
                                 const std::string& why) -> Result<void> {
-    FIRN_TRY_ASSIGN(pre_join_port,
-                    ServePreJoin(config_, RpcOptions(), std::move(listener), {reply, why}));
+    waiting.Set({reply, why});
+    if (!pre_join_port) {
+      FIRN_TRY_ASSIGN(pre_join_port,
+                      ServePreJoin(config_, RpcOptions(), std::move(listener), waiting));
+    }
     return {};
   };
   membership_ = std::make_unique<cluster::NodeMembership>(cluster::NodeMembership::Setup{
@@ -342,7 +346,7 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
                          std::string bytes) { replica_->Receive(from, kind, std::move(bytes)); },
        .unreachable = [this](NodeId peer) { replica_->PeerUnreachable(peer); },
        .lost = [this](NodeId peer) { replica_->MessagesLost(peer); },
-       .claimed = [this](const std::string& by) { membership_->runner().NoteClaim(by); },
+       .claimed = [this](const MemberClaim& claim) { membership_->runner().NoteClaim(claim); },
        .call = std::bind_front(cluster::AnswerPeerCall, std::ref(membership_->runner()),
                                reporter_->observer().SummarySource())});
   return {};
@@ -453,6 +457,14 @@ void RunningServer::AwaitMemberRow() {
 void RunningServer::OnProgress(const cluster::Progress& progress) {
   if (!progress.claimed_by.empty()) {
     availability_.Claim(progress.claimed_by);
+  }
+  // A fenced node must not reach its peers while its ports wait for their calls.
+  if (progress.phase == cluster::Phase::kFailed && transport_) {
+    availability_.Drain();
+    transport_->Stop();
+    if (events_.on_failure) {
+      events_.on_failure(*progress.failure);
+    }
   }
   if (progress.phase < cluster::Phase::kServing) {
     availability_.SetStartupStatus(progress.why.empty() ? "the node is starting" : progress.why);

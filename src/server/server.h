@@ -19,7 +19,7 @@ namespace firn::server {
 class Server {
  public:
   struct Events {
-    // Called once, from any thread, if the node fails. The process should then exit.
+    // Called from any thread if the node fails. The process should then exit.
     std::function<void(const Error&)> on_failure;
     // Polled while the node waits to join a cluster. Returning true aborts the wait.
     std::function<bool()> is_stopping;

@@ -24,7 +24,7 @@ void RaiseClusterLevel(TestReplica& leader, const std::function<void()>& on_repl
 
 void Administrator::FoundCluster(RandomFaults& faults) {
   const std::uint64_t founders = deployment_.founders();
-  world_.quorums.founding_voters = deployment_.uses_peer_urls() ? founders : 1;
+  world_.quorums.founding_voters = deployment_.founding_voters();
   for (std::uint64_t early = founders - random_.Below(founders / 2 + 1); early > 0; --early) {
     machines_.Add();
   }

@@ -37,13 +37,15 @@ cluster::MembershipSettings Deployment::SettingsOf(const TestReplica& node) {
   cluster::MembershipSettings settings{
       .data = kNodeDirectory,
       .name = self.name,
+      .needs_majority = needs_majority_,
       .is_new_cluster = is_founder,
       .uses_peer_urls = uses_peer_urls(),
       .stays_learner = !uses_peer_urls() && !self.wants_vote,
       .acts_as_etcd = way_ == Way::kTakeover,
       .advertised = {.client = self.client_address, .peer = self.peer_address},
       .new_cluster = random_.Next(),
-      .new_directory = random_.Next()};
+      .new_directory = random_.Next(),
+      .process = random_.Next()};
   std::string& list = uses_peer_urls() ? settings.initial_cluster : settings.join;
   for (const auto& [host, place] : places_) {
     const Member listed = MemberOf(host);

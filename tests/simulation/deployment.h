@@ -14,12 +14,17 @@ namespace firn::simulation {
 
 class Deployment {
  public:
-  // The seed chooses among --join, --initial-cluster and the takeover of an etcd cluster.
+  // The seed chooses among --join with either --bootstrap, --initial-cluster and the takeover of an
+  // etcd cluster.
   explicit Deployment(std::uint64_t seed);
 
   // Hosts 1 to founders() are listed from the start.
   std::uint64_t founders() const { return founders_; }
   bool uses_peer_urls() const { return way_ != Way::kJoin; }
+  // The first entry has at least so many voters.
+  std::uint64_t founding_voters() const {
+    return uses_peer_urls() ? founders_ : needs_majority_ ? founders_ / 2 + 1 : 1;
+  }
 
   // With `reuses_address`, the host takes that of the last removed one, if it is still free.
   void Add(NodeId host, bool stays_learner, bool reuses_address);
@@ -44,6 +49,7 @@ class Deployment {
   const Way way_ = static_cast<Way>(random_.Below(3));
   const std::uint64_t founders_ = random_.OneIn(5) ? 5 : 3;
   const std::uint64_t etcd_seed_ = random_.Next();
+  const bool needs_majority_ = random_.OneIn(2);
   std::uint64_t addresses_ = 0;
   std::string free_address_;
   std::map<NodeId, Place> places_;  // By host.

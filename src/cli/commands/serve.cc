@@ -131,7 +131,7 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
       "  firn get --endpoints %s greeting\n"
       "Add nodes in pairs, because a cluster of two stops if either node fails:\n"
       "  firn serve --data firn-data-2 --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 "
-      "--http-listen '' --join %s%s\n"
+      "--http-listen '' --join %s%s --bootstrap majority\n"
       "Press Ctrl-C to stop this node.\n",
       client.c_str(), client.c_str(), endpoint.c_str(), NodeTlsFlags(config).c_str());
   std::fflush(stdout);
@@ -337,7 +337,7 @@ void AddServeCommand(const Command& firn) {
   firn serve                                  one node on this machine, data in ./firn-data
   firn serve --data /var/lib/firn --config /etc/firn/firn.toml
   firn serve --data n2 --listen 127.0.0.1:7102 --peer-listen 127.0.0.1:7202 \
-    --http-listen 127.0.0.1:7302 --join 127.0.0.1:7101
+    --http-listen 127.0.0.1:7302 --join 127.0.0.1:7101 --bootstrap majority
   FIRN_MEMORY=1GiB firn serve
 
 Flags override environment variables (FIRN_PEER_LISTEN for --peer-listen), which override the

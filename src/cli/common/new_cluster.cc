@@ -29,7 +29,8 @@ void PrintNewCluster(const std::string& directory, const Identity& identity,
         "'etcdctl member add'\n");
   } else {
     std::printf(
-        "start it with 'firn serve --data %s', then others with empty directories and --join\n",
+        "start it with 'firn serve --data %s', then others with empty directories and --join with "
+        "--bootstrap majority\n",
         directory.c_str());
   }
 }

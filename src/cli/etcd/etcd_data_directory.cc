@@ -20,6 +20,7 @@
 #include "cli/common/path_kind.h"
 #include "cli/common/private_files.h"
 #include "cluster/member/node_keys.h"
+#include "cluster/membership/standing_files.h"
 #include "cluster/takeover/bolt_file.h"
 #include "cluster/takeover/etcd_directory.h"
 #include "cluster/takeover/member_folder.h"
@@ -40,7 +41,9 @@ Result<void> RemoveNodeAmongOtherFiles(const std::string& directory) {
   FIRN_TRY_ASSIGN(const auto names, PosixFileSystem()->List(directory));
   for (const std::string& name : names) {
     if (IsStoreOrLog(name) || name == kRecoveredFileName || name == kJoinFileName ||
-        name == cluster::kNodeKeyFileName || name.starts_with(kUnsyncedMarkPrefix)) {
+        name == cluster::kProvisionalFileName || name == cluster::kClaimFileName ||
+        name == cluster::kFenceFileName || name == cluster::kNodeKeyFileName ||
+        name.starts_with(kUnsyncedMarkPrefix)) {
       FIRN_TRY(cluster::RemoveTree(JoinPath(directory, name)));
     }
   }

@@ -56,10 +56,11 @@ struct Suggest {
   std::string address;
 };
 
-// Ends an event::Requested.
+// Ends an event::Requested or an event::HolderRequested.
 struct Reply {
   std::uint64_t request = 0;
   MembershipReply reply;
+  std::optional<Holder> holder{};
 };
 
 struct Log {

@@ -6,18 +6,19 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "cluster/membership/founding_rules.h"
 #include "cluster/membership/founding_state.h"
+#include "cluster/membership/rival_detector.h"
 #include "cluster/takeover/origin_file.h"
 #include "net/endpoint.h"
 #include "replica/node/node_directory.h"
+#include "replica/types/member_addresses.h"
 
 namespace firn::cluster {
 
 namespace {
 
 constexpr NodeId kFirstNode{1};
-// How long the first listed node waits for unreachable nodes before founding without them.
+// How long a node waits for unreachable nodes before founding without them.
 constexpr std::chrono::seconds kDiscoveryTimeout{5};
 constexpr std::chrono::milliseconds kPeerProbeInterval{50};
 // These bits of an initial cluster's id come from its token. The others are random.
@@ -48,15 +49,11 @@ ProbeResult Classify(const std::string& address, const Result<PeerReply>& reply,
                                                       : kMember,
             .error = reply.error().context};
   }
-  if (reply->cluster != 0) {
-    return {.address = address, .kind = kMember, .cluster = reply->cluster};
+  ProbeResult result{.address = address, .kind = kMember, .reply = *reply};
+  if (reply->cluster == 0) {
+    result.kind = result.member().directory == own_directory ? kSelf : kWaiting;
   }
-  const std::string directory =
-      reply->members.empty() ? "" : reply->members.begin()->second.directory;
-  return {.address = address,
-          .kind = directory == own_directory ? kSelf : kWaiting,
-          .directory = directory,
-          .awaited_addresses = reply->awaited_addresses};
+  return result;
 }
 
 }  // namespace
@@ -69,6 +66,11 @@ void Bootstrapper::Start() {
   if (is_alone()) {
     context_.stored.join.reset();
     return Probe();
+  }
+  if (const std::optional<JoinAttempt>& earlier = context_.stored.join;
+      earlier && HashOfJoinList(SplitAddresses(earlier->join_list)) ==
+                     HashOfJoinList(SplitAddresses(attempt_.join_list))) {
+    attempt_.defers_to = earlier->defers_to;
   }
   SaveAttempt([this] {
     context_.Log(net::LogLevel::kInfo, "joining a cluster", {{"through", attempt_.join_list}});
@@ -106,9 +108,6 @@ Result<void> Bootstrapper::ReadSettings() {
                  settings_.data + " has begun to join " + earlier->join_list +
                      ": restore those settings, or empty it to create a new cluster"};
   }
-  if (earlier && earlier->join_list == attempt_.join_list) {
-    attempt_.defers_to = earlier->defers_to;
-  }
   return {};
 }
 
@@ -124,7 +123,7 @@ void Bootstrapper::SaveAttempt(const NextStep& next) {
 
 action::OpenPort Bootstrapper::PeerPort() const {
   action::OpenPort port{Port::kPeer, {0, kFirstNode, attempt_.directory}};
-  if (needs_majority()) {
+  if (has_initial_peers()) {
     port.reply = initial_->WaitingReply(attempt_);
     port.identity.node = port.reply->node;
   }
@@ -132,11 +131,15 @@ action::OpenPort Bootstrapper::PeerPort() const {
 }
 
 action::OpenPort Bootstrapper::ClientPort() const {
-  return {Port::kClient,
-          {0, {}, attempt_.directory},
-          PeerReply{.members = {{NodeId{}, attempt_.member()}},
-                    .peer_address = attempt_.peer_address,
-                    .awaited_addresses = join_list_}};
+  PeerReply reply{.members = {{NodeId{}, attempt_.member()}},
+                  .peer_address = attempt_.peer_address,
+                  .awaited_addresses = join_list_};
+  if (settings_.needs_majority && !has_seen_cluster_) {
+    reply.members.at({}).wants_vote = !settings_.stays_learner;
+    reply.settings_hash = HashOfJoinList(join_list_);
+    reply.defers_to = attempt_.defers_to;
+  }
+  return {Port::kClient, {0, {}, attempt_.directory}, std::move(reply)};
 }
 
 void Bootstrapper::Probe() {
@@ -168,38 +171,47 @@ void Bootstrapper::ProbeLater(const std::string& why) {
   context_.Require(ClientPort(), [this] { context_.After(kRetryInterval, [this] { Probe(); }); });
 }
 
-void Bootstrapper::AssessJoinList() {
-  const std::string directory = FormatId(attempt_.directory);
+std::vector<ProbeResult> Bootstrapper::ProbesOfJoinList() const {
+  const Result<PeerReply> own = *ClientPort().reply;
   std::vector<ProbeResult> probes;
   probes.reserve(join_list_.size());
   auto reply = replies_.begin();
   for (const std::string& address : join_list_) {
-    probes.push_back(address == attempt_.client_address
-                         ? ProbeResult{address, ProbeResult::Kind::kSelf}
-                         : Classify(address, *reply++, directory));
-    has_tls_failed_ |= probes.back().kind == ProbeResult::Kind::kTlsFailed;
+    probes.push_back(Classify(address, address == attempt_.client_address ? own : *reply++,
+                              FormatId(attempt_.directory)));
   }
+  return probes;
+}
+
+void Bootstrapper::AssessJoinList() {
+  const std::vector<ProbeResult> probes = ProbesOfJoinList();
+  has_tls_failed_ |=
+      std::ranges::count(probes, ProbeResult::Kind::kTlsFailed, &ProbeResult::kind) > 0;
   const bool has_timed_out =
       !has_tls_failed_ && context_.seen.now >= started_at_ + kDiscoveryTimeout;
-  const BootstrapDecision decision = Decide(probes, directory, has_timed_out);
+  const BootstrapDecision decision = Decide(probes, FormatId(attempt_.directory), has_timed_out);
   if (decision == BootstrapDecision::kJoin) {
     has_seen_cluster_ = true;
-    const auto member =
-        std::ranges::find_if(probes, [](const ProbeResult& other) { return other.cluster != 0; });
-    const Identity caller{member == probes.end() ? 0 : member->cluster, {}, attempt_.directory};
-    const MembershipRequest add{MembershipRequest::Kind::kAdd, {}, attempt_.member()};
-    return AskForAdmission({Port::kClient, join_list_, {}, {caller, add}});
+    return JoinListedCluster(probes);
   }
-  if (decision == BootstrapDecision::kCreate && !has_seen_cluster_) {
+  MajorityDecision majority{.why = refusal_};
+  if (settings_.needs_majority && !has_seen_cluster_) {
+    majority = DecideByMajority(probes, settings_, has_timed_out);
+  } else if (decision == BootstrapDecision::kCreate && !has_seen_cluster_) {
+    attempt_.provisional_list = join_list_.size() > 1 ? attempt_.join_list : "";
     return Found({});
   }
+  if (!majority.voters.empty()) {
+    return Found(std::move(majority.voters));
+  }
+  const std::string detail = majority.why.empty() ? "" : "; " + majority.why;
   context_.WarnOfWait(
       has_tls_failed_
           ? "no cluster member found yet: check the certificates and start all nodes of --join"
           : "no cluster member found yet: check --join",
-      {"met", Describe(probes)});
-  ProbeLater("waiting for a cluster member at " + attempt_.join_list +
-             (refusal_.empty() ? "" : "; " + refusal_));
+      {"met", Describe(probes) + detail});
+  const std::string why = "waiting for a cluster member at " + attempt_.join_list + detail;
+  majority.defers_to.empty() ? ProbeLater(why) : Defer(majority.defers_to, why);
 }
 
 void Bootstrapper::AssessInitialMembers() {
@@ -212,13 +224,17 @@ void Bootstrapper::AssessInitialMembers() {
   } else if (!has_seen_cluster_ && survey.may_found) {
     Found(survey.members);
   } else if (!has_seen_cluster_ && !survey.defers_to.empty()) {
-    attempt_.defers_to = survey.defers_to;
-    SaveAttempt([this, why = survey.why] {
-      context_.Require(PeerPort(), [this, why] { ProbeLater(why); });
-    });
+    Defer(survey.defers_to, survey.why);
   } else {
     ProbeLater(survey.why);
   }
+}
+
+void Bootstrapper::Defer(const std::string& to, const std::string& why) {
+  attempt_.defers_to = to;
+  SaveAttempt([this, why] {
+    context_.Require(initial_ ? PeerPort() : ClientPort(), [this, why] { ProbeLater(why); });
+  });
 }
 
 void Bootstrapper::Found(std::map<NodeId, Member> members) {
@@ -272,7 +288,7 @@ void Bootstrapper::OnClaim(const std::string& by) {
            " is empty: mount the disk and restart, or if the data is lost, ";
     why += initial_
                ? "remove the member, add it again and restart with --initial-cluster-state existing"
-               : "restart with --join and a member's client address";
+               : "restart with --join, the members' client addresses and --bootstrap majority";
     why += settings_.etcd ? " and without etcd's outdated files" : "";
   } else {
     why += ": its disk is lost or not mounted";
@@ -282,7 +298,7 @@ void Bootstrapper::OnClaim(const std::string& by) {
 
 // The nodes of an initial cluster dial each other, and one bad certificate must not stop the rest.
 void Bootstrapper::OnTlsFailure(const std::string& with) {
-  if (!needs_majority()) {
+  if (!has_initial_peers()) {
     NoteRefusal("a node that failed TLS from " + with +
                 " may belong to this node's former cluster: repair the certificates or, if the "
                 "cluster is new, stop that node or health check; then restart this one");
@@ -307,6 +323,32 @@ void Bootstrapper::RefuseToFound() {
   context_.Log(net::LogLevel::kError, "refusing to create a new cluster", {{"why", refusal_}});
 }
 
+void Bootstrapper::JoinListedCluster(const std::vector<ProbeResult>& probes) {
+  const PeerReply* chosen = ClusterToJoin(probes);
+  const std::uint64_t cluster = chosen == nullptr ? 0 : chosen->cluster;
+  attempt_.provisional_list = chosen == nullptr ? "" : chosen->provisional_list;
+  const Member self = attempt_.member();
+  const auto is_self = [&self](const auto& entry) {
+    return entry.second.directory == self.directory &&
+           (entry.second.peer_address == self.peer_address ||
+            entry.second.client_address == self.client_address);
+  };
+  std::vector<std::string> addresses;
+  for (const ProbeResult& other : probes) {
+    const PeerReply& view = other.reply;
+    // The first entry lists this node, and the first leader needs its vote.
+    if (const auto place = std::ranges::find_if(view.members, is_self);
+        view.cluster != 0 && view.leader == NodeId{} && place != view.members.end()) {
+      return Join(place->first, view);
+    }
+    if (other.kind == ProbeResult::Kind::kMember && view.cluster == cluster) {
+      addresses.push_back(other.address);
+    }
+  }
+  const MembershipRequest add{MembershipRequest::Kind::kAdd, {}, self};
+  AskForAdmission({Port::kClient, addresses, {}, {{cluster, {}, attempt_.directory}, add}});
+}
+
 void Bootstrapper::TakePlace(const PeerReply& seen, const std::vector<std::string>& addresses) {
   if (!settings_.etcd && settings_.is_new_cluster &&
       ((seen.cluster ^ Hash64(settings_.initial_cluster_token)) & kTokenBits) != 0) {
@@ -318,6 +360,7 @@ void Bootstrapper::TakePlace(const PeerReply& seen, const std::vector<std::strin
              "`etcdctl member add` and start with --initial-cluster-state existing"});
   }
   origin_ = seen.origin;
+  attempt_.provisional_list = seen.provisional_list;
   // A member lists only what is committed, so this needs no leader. The first one needs this vote.
   if (initial_->IsAdmitted(seen, attempt_)) {
     return Join(*initial_->PlaceAmong(seen.members), seen);
@@ -384,13 +427,22 @@ void Bootstrapper::Join(NodeId place, const PeerReply& view) {
 void Bootstrapper::Create(const action::Create& node, StartKind kind) {
   context_.Enter(Phase::kCreating,
                  node.converts_etcd ? "copying etcd's data" : "creating the data directory");
-  context_.Require(node, [this, identity = node.identity, kind] {
-    context_.stored.is_recovered = settings_.etcd && kind == StartKind::kFounded;
+  const NextStep open = [this, identity = node.identity, kind] {
     context_.stored.has_origin = settings_.etcd.has_value();
     context_.progress.identity = identity;
     context_.progress.start_kind = kind;
+    context_.progress.provisional_list = ProvisionalList(context_);
     context_.Enter(Phase::kOpening);
-  });
+  };
+  const NextStep mark = [this, open] {
+    MarkProvisional(context_, attempt_.provisional_list, open);
+  };
+  if (!attempt_.provisional_list.empty()) {
+    return SaveAttempt([this, node, mark] { context_.Require(node, mark); });
+  }
+  const bool founds_alone =
+      kind == StartKind::kFounded && node.initial.members.size() == 1 && !settings_.etcd;
+  context_.Require(node, founds_alone && settings_.has_fixed_peer_port ? mark : open);
 }
 
 }  // namespace firn::cluster

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/membership/founding_rules.h"
 #include "cluster/membership/initial_members.h"
 #include "cluster/membership/machine_context.h"
 
@@ -34,21 +35,24 @@ class Bootstrapper {
  private:
   Result<void> ReadSettings();
   bool is_alone() const;
-  bool needs_majority() const { return initial_ && !is_alone(); }
+  bool has_initial_peers() const { return initial_ && !is_alone(); }
   void SaveAttempt(const NextStep& next);
   action::OpenPort PeerPort() const;
   action::OpenPort ClientPort() const;
 
   void Probe();
   void ProbeLater(const std::string& why);
+  std::vector<ProbeResult> ProbesOfJoinList() const;
   void AssessJoinList();
   void AssessInitialMembers();
 
+  void Defer(const std::string& to, const std::string& why);
   void Found(std::map<NodeId, Member> members);
   void Listen();
   void NoteRefusal(const std::string& why);
   void RefuseToFound();
 
+  void JoinListedCluster(const std::vector<ProbeResult>& probes);
   void TakePlace(const PeerReply& seen, const std::vector<std::string>& addresses);
   void AskForPlace(const PeerReply& view, const std::vector<std::string>& addresses);
   void AskForAdmission(const Call& call);

@@ -36,6 +36,22 @@ class FoundingTest : public testing::Test {
       Prepare(letter).Start();
     }
   }
+  // Each node lists itself first.
+  ScriptedNode& PrepareListed(char letter) {
+    ScriptedNode& node = Prepare(letter);
+    node.settings.uses_peer_urls = false;
+    node.settings.needs_majority = true;
+    for (int offset = 0; offset < 5; ++offset) {
+      node.settings.join += static_cast<char>('a' + (letter - 'a' + offset) % 5);
+      node.settings.join += ":2,";
+    }
+    return node;
+  }
+  void StartListed(std::string_view letters) {
+    for (const char letter : letters) {
+      PrepareListed(letter).Start();
+    }
+  }
   // The member e is a learner.
   void TakeOver(char letter, std::uint64_t applied, std::uint64_t last_write) {
     ScriptedNode& node = Prepare(letter);
@@ -58,7 +74,9 @@ class FoundingTest : public testing::Test {
     }
     ScriptedNode& node = nodes_[letter];
     if (const auto& made = node.created) {
-      PeerReply view{.cluster = made->identity.cluster, .node = made->identity.node};
+      PeerReply view{.cluster = made->identity.cluster,
+                     .node = made->identity.node,
+                     .change = {CommandStatus::kNotLeader}};
       if (node.progress.start_kind == StartKind::kFounded) {
         view.members = made->initial.members;
       }
@@ -193,7 +211,7 @@ TEST_F(FoundingTest, NodeThatAFormerPeerDialsFoundsNothing) {
   node.settings.uses_peer_urls = false;
   node.Start();
   Run(1);
-  node.Deliver(event::Claimed{"node 2"});
+  node.Deliver(event::Claimed{.dialler = {2}});
   Run();
   EXPECT_EQ(node.progress.phase, Phase::kRefusing);
 }
@@ -243,7 +261,7 @@ TEST_F(FoundingTest, FormerPeerCountsUntilTheLastProbeHasEnded) {
   ScriptedNode& founder = nodes_['a'];
   founder.answer = [this, &founder](const Call& call) {
     if (founder.progress.phase == Phase::kListening) {
-      founder.Deliver(event::Claimed{"node 4"});
+      founder.Deliver(event::Claimed{.dialler = {4}});
     }
     return Answer(call);
   };
@@ -265,6 +283,73 @@ TEST_F(FoundingTest, TakeoverExplainsItsWaitEverywhereAndKeepsEtcdsVoters) {
   EXPECT_EQ(Those(StartKind::kJoined), "abce");
   EXPECT_EQ(nodes_['d'].created->initial.membership,
             (Membership{.voters = {{1}, {2}, {3}, {4}}, .learners = {{5}}}));
+}
+
+TEST_F(FoundingTest, MajorityOfAListFoundsWithoutItsFirstNodeAndVotesFromTheFirstEntry) {
+  StartListed("bd");
+  Run(2'000);
+  EXPECT_EQ(Those(StartKind::kFounded), "");
+  EXPECT_TRUE(Says('b', "needs 3 empty nodes, and has 2"));
+  StartListed("e");
+  Run(200);
+  ASSERT_EQ(Those(StartKind::kFounded), "b");
+  EXPECT_EQ(Those(StartKind::kJoined), "de");
+  EXPECT_EQ(nodes_['b'].created->initial.membership, (Membership{.voters = {{1}, {2}, {3}}}));
+  EXPECT_EQ(nodes_['b'].progress.provisional_list, "");
+}
+
+TEST_F(FoundingTest, MajoritiesOfAListThatOverlapYieldOneFounder) {
+  for (int trial = 0; trial < 30; ++trial) {
+    nodes_.clear();
+    loss_percent_ = 50;
+    StartListed("abcde");
+    Run(300);
+    loss_percent_ = 0;
+    Run(100);
+    ASSERT_EQ(Those(StartKind::kFounded).size(), 1U) << trial;
+  }
+}
+
+TEST_F(FoundingTest, OnlyDistinctNodesWithTheSameListAndRuleCountTowardAMajority) {
+  const std::vector<std::function<void(MembershipSettings&)>> mistakes = {
+      [](MembershipSettings& settings) { settings.join += "f:2"; },
+      [](MembershipSettings& settings) {
+        settings.join = "a:2,b:2,c:2,d:2,e:2";
+        settings.needs_majority = false;
+      },
+      [this](MembershipSettings& settings) {
+        settings.new_directory = nodes_['b'].settings.new_directory;
+      }};
+  for (const auto& mistake : mistakes) {
+    StartListed("ab");
+    mistake(PrepareListed('c').settings);
+    nodes_['c'].Start();
+    Run(400);
+    EXPECT_EQ(Those(StartKind::kFounded), "");
+    EXPECT_TRUE(Says('a', "and has 2; c:2 "));
+  }
+}
+
+TEST_F(FoundingTest, ListedLearnerCountsAsEmptyButNeitherFoundsNorVotes) {
+  PrepareListed('a').settings.stays_learner = true;
+  nodes_['a'].Start();
+  StartListed("bc");
+  Run(200);
+  ASSERT_EQ(Those(StartKind::kFounded), "b");
+  EXPECT_EQ(nodes_['b'].created->initial.members.size(), 2U);
+}
+
+TEST_F(FoundingTest, NewNodePassesOverAProvisionalCluster) {
+  ScriptedNode& node = PrepareListed('e');
+  node.answer = [](const Call& call) {
+    const bool is_old = call.addresses.front() == "d:2";
+    return PeerReply{.cluster = is_old ? 7U : 8U,
+                     .change = {CommandStatus::kDone, {9}},
+                     .provisional_list = is_old ? "" : "x:2,y:2"};
+  };
+  node.Start();
+  Run();
+  EXPECT_EQ(node.progress.identity.cluster, 7U);
 }
 
 TEST_F(FoundingTest, JoinRetriesALostRequestAndEndsAtARefusal) {

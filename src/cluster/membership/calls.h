@@ -19,8 +19,15 @@ namespace firn::cluster {
 enum class Port : std::uint8_t { kPeer, kClient };
 
 struct PeerRequest {
-  Identity caller{};                          // A starting node names the place that it wants.
+  // A starting node names the place that it wants. A probe with a caller asks for its holder.
+  Identity caller{};
   std::optional<MembershipRequest> change{};  // Without one, the request is a probe.
+};
+
+// The process that answers at a member's registered peer address (copy_detector.h).
+struct Holder {
+  std::uint64_t process = 0;
+  std::string address{};
 };
 
 struct PeerReply {
@@ -32,12 +39,17 @@ struct PeerReply {
   // A waiting node lists only itself. Up to 0.3.0 it lists nothing on the peer port.
   std::map<NodeId, Member> members{};
   MembershipReply change{};
-  // Set by a waiting node: a hash of its initial cluster and token, and see initial_cluster.h.
+  // Set by a waiting node: a hash of the list of which it needs a majority, and see
+  // founder_election.h.
   std::uint64_t settings_hash = 0;
   std::string defers_to{};
   // Set by a node that takes etcd's data over: its own files while it waits, then the founder's.
   std::optional<EtcdPosition> origin{};
-  std::string summary{};  // An encoded MemberSummary. Empty below supported level 3.
+  std::string summary{};           // An encoded MemberSummary. Empty below supported level 3.
+  std::string provisional_list{};  // See Progress.
+  // Only the peer port carries these. Releases up to 0.4.0 report process 0, and no holder.
+  std::uint64_t process = 0;
+  std::optional<Holder> holder{};
   // Only the client port carries these: the advertised address, and a waiting node's --join list.
   std::string peer_address{};
   std::vector<std::string> awaited_addresses{};

@@ -12,6 +12,7 @@
 
 #include "cluster/membership/calls.h"
 #include "firn/result.h"
+#include "replica/types/member_claim.h"
 #include "replica/types/member_reach.h"
 #include "replica/types/replica_status.h"
 
@@ -48,10 +49,7 @@ struct ReplicaStarted {
   std::string peer_address;  // As advertised. It may come from the replica's member list.
 };
 
-// A member of another cluster has dialled this node as one of its own.
-struct Claimed {
-  std::string by;
-};
+using Claimed = MemberClaim;
 
 // A dialler of a waiting node's peer port has failed TLS, which may hide a claim.
 struct TlsFailed {
@@ -66,9 +64,16 @@ struct Requested {
   bool may_forward = false;            // Otherwise only the leader accepts it.
 };
 
+// Asks which process holds a member's place. It gets exactly one action::Reply.
+struct HolderRequested {
+  std::uint64_t id = 0;
+  NodeId member{};
+};
+
 }  // namespace event
 
-using MembershipEvent = std::variant<event::Timeout, event::Completed, event::ReplicaStarted,
-                                     event::Claimed, event::TlsFailed, event::Requested>;
+using MembershipEvent =
+    std::variant<event::Timeout, event::Completed, event::ReplicaStarted, event::Claimed,
+                 event::TlsFailed, event::Requested, event::HolderRequested>;
 
 }  // namespace firn::cluster

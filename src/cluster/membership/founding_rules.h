@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Decides whether a new node founds a cluster, joins one or waits, after probing the --join list
-// (docs/decisions/0027-cluster-bootstrap.md). All nodes may share one list. Only its first node may
-// found, so there are never two clusters. It does not found while any listed node is in a cluster,
-// so a lost disk does not start a new one. Pure functions.
+// (docs/decisions/0027-cluster-bootstrap.md). No node founds while a listed node answers as a
+// member. Otherwise a majority of the list chooses the founder or, without --bootstrap majority,
+// the first listed node founds on its own. Pure functions.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
+
+#include "cluster/membership/calls.h"
+#include "cluster/membership/membership_settings.h"
 
 namespace firn::cluster {
 
@@ -23,10 +27,11 @@ struct ProbeResult {
 
   std::string address;
   Kind kind = Kind::kUnreachable;
-  std::uint64_t cluster = 0;  // Set if a member reports it.
-  std::string directory{};    // This and the join list below are set for kWaiting.
-  std::vector<std::string> awaited_addresses{};
+  PeerReply reply{};    // Set if the node has answered.
   std::string error{};  // Why the probe failed, if it did.
+
+  // What a waiting node says about itself. A learner lacks `wants_vote`.
+  Member member() const { return reply.members.empty() ? Member() : reply.members.begin()->second; }
 };
 
 enum class BootstrapDecision {
@@ -38,5 +43,24 @@ enum class BootstrapDecision {
 // `probes` is in list order. `has_timed_out` means the wait for unreachable nodes has timed out.
 BootstrapDecision Decide(const std::vector<ProbeResult>& probes, const std::string& directory,
                          bool has_timed_out);
+
+// For PeerReply::settings_hash. The order does not matter, and the result is never 0.
+std::uint64_t HashOfJoinList(std::vector<std::string> list);
+
+struct MajorityDecision {
+  std::map<NodeId, Member> voters{};  // Set if this node may found. It is the first.
+  std::string defers_to{};            // Set if it should now defer.
+  std::string why{};                  // What it waits for.
+};
+// With --bootstrap majority, if no listed node is a member.
+MajorityDecision DecideByMajority(const std::vector<ProbeResult>& probes,
+                                  const MembershipSettings& settings, bool has_timed_out);
+
+// If the list leads to several clusters, a new node joins one that is not provisional, and then the
+// one with the most answers. Returns one of those answers, or null if no node has named a cluster.
+const PeerReply* ClusterToJoin(const std::vector<ProbeResult>& probes);
+
+// The warning for a list without --bootstrap majority, or "".
+std::string RiskOfJoinList(const MembershipSettings& settings);
 
 }  // namespace firn::cluster

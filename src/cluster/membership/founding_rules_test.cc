@@ -18,8 +18,7 @@ ProbeResult Waiting(const std::string& address, const std::string& directory = "
                     const List& list = kList) {
   return {.address = address,
           .kind = Kind::kWaiting,
-          .directory = directory,
-          .awaited_addresses = list};
+          .reply = {.members = {{NodeId{}, {directory, "", ""}}}, .awaited_addresses = list}};
 }
 ProbeResult InCluster(const std::string& address) {
   return {.address = address, .kind = Kind::kMember};

@@ -2,7 +2,6 @@
 #include "cluster/membership/initial_cluster.h"
 
 #include <algorithm>
-#include <set>
 #include <vector>
 
 #include "base/printable.h"
@@ -42,16 +41,6 @@ Result<std::vector<Member>> ParseInitialCluster(const std::string& text) {
     }
   }
   return members;
-}
-
-bool MayFound(const std::string& name, const Deferrals& waiting, std::size_t cluster_size) {
-  std::set<std::string> supporters;
-  for (const auto& [other, defers_to] : waiting) {  // Smaller names come first.
-    if (other == name ? defers_to.empty() : supporters.contains(defers_to)) {
-      supporters.insert(other);
-    }
-  }
-  return 2 * supporters.size() > cluster_size;
 }
 
 }  // namespace firn::cluster

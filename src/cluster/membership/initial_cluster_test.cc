@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/membership/founder_election.h"
+
 namespace firn::cluster::initial_cluster_test {
 namespace {
 

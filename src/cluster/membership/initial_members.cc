@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "cluster/membership/founder_election.h"
 #include "cluster/membership/initial_cluster.h"
 #include "cluster/takeover/etcd_directory.h"
 #include "cluster/takeover/etcd_members.h"
@@ -220,14 +221,13 @@ void InitialMembers::NoteWaiting(const Entry& other, const PeerReply& reply,
   }
 }
 
-// A deferral is for good, so a node makes none before the cluster can be founded.
 void InitialMembers::Decide(const Waiting& waiting, Survey& survey) const {
   const auto voters = static_cast<std::size_t>(
       std::ranges::count_if(entries_, [](const Entry& entry) { return entry.member.wants_vote; }));
   survey.why = std::string("waiting for the members of ") +
                (etcd_ == nullptr ? "--initial-cluster" : "etcd's cluster to start Firn");
   // Nodes without data must not outvote one that was restored.
-  if (2 * waiting.deferrals.size() <= voters ||
+  if (!IsMajority(waiting.deferrals.size(), voters) ||
       (etcd_ == nullptr && (settings_hash_ == 0 || waiting.has_seen_data))) {
     return;
   }
@@ -241,11 +241,8 @@ void InitialMembers::Decide(const Waiting& waiting, Survey& survey) const {
       return;
     }
   }
-  const bool is_founder_silent = std::ranges::any_of(waiting.deferrals, [&](const auto& each) {
-    return !each.second.empty() && !waiting.deferrals.contains(each.second);
-  });
   survey.why = "waiting for the chosen member to create the cluster";
-  if (is_founder_silent) {
+  if (IsFounderSilent(waiting.deferrals)) {
     survey.why += ", but it does not respond: start it, or wait while it copies its data; " +
                   AdviceToStartOver(*config_);
   }
@@ -255,10 +252,7 @@ void InitialMembers::Decide(const Waiting& waiting, Survey& survey) const {
   survey.may_found =
       MayFound(own_name_, waiting.deferrals, voters) &&
       (etcd_ == nullptr || HasEveryCommittedWrite(etcd_->position, waiting.positions, voters));
-  const std::string& first = waiting.deferrals.begin()->first;
-  if (first != own_name_ && waiting.deferrals.at(own_name_).empty()) {
-    survey.defers_to = first;
-  }
+  survey.defers_to = NextDeferral(own_name_, waiting.deferrals);
 }
 
 bool InitialMembers::IsAdmitted(const PeerReply& view, const JoinAttempt& attempt) const {

@@ -25,7 +25,8 @@ Result<std::optional<JoinAttempt>> ReadJoinFile(FileSystem& files, const std::st
                       .join_list = values["through"],
                       .client_address = values["client"],
                       .peer_address = values["peer"],
-                      .defers_to = values["defers-to"]};
+                      .defers_to = values["defers-to"],
+                      .provisional_list = values["provisional"]};
   attempt.directory = text::ParseHexNumber(values["directory"]).value_or(0);
   if (attempt.directory == 0 || attempt.join_list.empty() || attempt.client_address.empty() ||
       attempt.peer_address.empty()) {
@@ -40,7 +41,9 @@ Member JoinAttempt::member() const { return {FormatId(directory), peer_address, 
 std::string Encode(const JoinAttempt& attempt) {
   return "directory " + FormatId(attempt.directory) + "\nthrough " + attempt.join_list +
          "\nclient " + attempt.client_address + "\npeer " + attempt.peer_address +
-         (attempt.defers_to.empty() ? "" : "\ndefers-to " + attempt.defers_to) + "\n";
+         (attempt.defers_to.empty() ? "" : "\ndefers-to " + attempt.defers_to) +
+         (attempt.provisional_list.empty() ? "" : "\nprovisional " + attempt.provisional_list) +
+         "\n";
 }
 
 }  // namespace firn::cluster

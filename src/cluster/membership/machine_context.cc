@@ -22,6 +22,16 @@ void MachineContext::Require(Action::What what, const NextStep& next) {
   });
 }
 
+void MachineContext::Record(const action::StoreFile& file, const NextStep& next) {
+  Await<Result<void>>(file, [this, name = file.name, next](const Result<void>& done) {
+    if (!done) {
+      Log(net::LogLevel::kWarning, "cannot write a file for the next startup",
+          {{"file", std::string(name)}, {"why", done.error().context}});
+    }
+    next();
+  });
+}
+
 void MachineContext::After(std::chrono::nanoseconds delay, NextStep next) {
   timers_.emplace(seen.now + delay, std::move(next));
 }
@@ -49,6 +59,13 @@ void MachineContext::Enter(Phase phase, const std::string& why) {
 void MachineContext::Fail(const Error& error) {
   progress.failure = error;
   Enter(Phase::kFailed, error.context);
+}
+
+void MachineContext::Fence(const std::string& why) {
+  if (!has_ended() && !std::exchange(stored.fence, why)) {
+    Record({kFenceFileName, why},
+           [this, why] { Fail(FenceError(why, settings.data, settings.uses_peer_urls)); });
+  }
 }
 
 void MachineContext::Log(net::LogLevel level, std::string_view event,

@@ -42,6 +42,8 @@ class MachineContext {
   }
   // For an action without which the node cannot start.
   void Require(Action::What what, const NextStep& next);
+  // For a file without which the node goes on all the same. A failure is logged.
+  void Record(const action::StoreFile& file, const NextStep& next);
   void After(std::chrono::nanoseconds delay, NextStep next);
 
   // Makes the calls one by one, for as long as `goes_on` returns true.
@@ -55,6 +57,8 @@ class MachineContext {
   // Both report the progress, unless its phase is final.
   void Enter(Phase phase, const std::string& why = "");
   void Fail(const Error& error);
+  // Stops the node for good: it fails now and at every later start.
+  void Fence(const std::string& why);
   void Log(net::LogLevel level, std::string_view event,
            std::initializer_list<net::LogField> fields = {});
   // Logs why a change is retried, unless the answer is empty or the same as before.

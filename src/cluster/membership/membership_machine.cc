@@ -11,12 +11,14 @@
 #include "cluster/membership/bootstrapper.h"
 #include "cluster/membership/change_decider.h"
 #include "cluster/membership/change_router.h"
+#include "cluster/membership/copy_detector.h"
+#include "cluster/membership/founding_rules.h"
 #include "cluster/membership/founding_state.h"
 #include "cluster/membership/initial_members.h"
 #include "cluster/membership/machine_context.h"
 #include "cluster/membership/member_finder.h"
 #include "cluster/membership/removal_detector.h"
-#include "cluster/takeover/member_folder.h"
+#include "cluster/membership/rival_detector.h"
 #include "replica/node/node_directory.h"
 
 namespace firn::cluster {
@@ -41,7 +43,7 @@ bool HasMajorityOfAnnouncedVoters(const ReplicaStatus& status) {
 struct MembershipMachine::Parts {
   Parts(MembershipSettings settings, StoredMembership stored)
       : context(std::move(settings), std::move(stored)) {
-    context.After({}, [this] { context.stored.identity ? Restart() : bootstrapper.Start(); });
+    context.After({}, [this] { Start(); });
   }
 
   void operator()(const event::Timeout&) { context.RunDueSteps(); }
@@ -50,7 +52,9 @@ struct MembershipMachine::Parts {
   void operator()(const event::Claimed& claim);
   void operator()(const event::TlsFailed& failure);
   void operator()(const event::Requested& request);
+  void operator()(const event::HolderRequested& request);
 
+  void Start();
   void Restart();
   void HastenFirstElection();
   void CatchUp();
@@ -65,11 +69,31 @@ struct MembershipMachine::Parts {
   AddressPublisher publisher{context};
   MemberFinder finder{context};
   RemovalDetector removal{context};
+  CopyDetector copies{context};
+  RivalDetector rivals{context};
 };
+
+void MembershipMachine::Parts::Start() {
+  const MembershipSettings& settings = context.settings;
+  const StoredMembership& stored = context.stored;
+  if (const std::string risk = RiskOfJoinList(settings); !risk.empty()) {
+    context.Log(net::LogLevel::kWarning, "settings", {{"what", risk}});
+  }
+  if (!stored.identity) {
+    bootstrapper.Start();
+  } else if (stored.fence) {
+    context.Fail(FenceError(*stored.fence, settings.data, settings.uses_peer_urls));
+  } else if (!stored.provisional && stored.join && !stored.join->provisional_list.empty()) {
+    MarkProvisional(context, stored.join->provisional_list, [this] { Restart(); });
+  } else {
+    Restart();
+  }
+}
 
 // A claim holds only as long as the other cluster keeps dialling.
 void MembershipMachine::Parts::Restart() {
   context.progress.identity = *context.stored.identity;
+  context.progress.provisional_list = ProvisionalList(context);
   const auto open = [this] { context.Enter(Phase::kOpening); };
   if (!context.stored.is_claimed) {
     return open();
@@ -90,36 +114,24 @@ void MembershipMachine::Parts::operator()(const event::TlsFailed& failure) {
   if (context.self() == Identity()) {
     bootstrapper.OnTlsFailure(failure.with);
   } else if (context.progress.phase == Phase::kListening) {
-    (*this)(event::Claimed{"a node that failed TLS from " + failure.with + " probably"});
+    rivals.Yield("a node that failed TLS from " + failure.with + " probably");
   }
 }
 
-// A single node with a claim on it most likely lost its disk, and founded a cluster while its peers
-// were down. One that was deliberately recovered from their cluster keeps serving.
 void MembershipMachine::Parts::operator()(const event::Claimed& claim) {
   if (context.self() == Identity()) {
-    return bootstrapper.OnClaim(claim.by);
+    bootstrapper.OnClaim(claim.Describe());
+  } else if (context.progress.phase == Phase::kListening) {
+    rivals.Yield(claim.Describe());
+  } else if (context.own() != nullptr) {
+    rivals.OnClaim(claim);
   }
-  const bool is_single =
-      context.progress.phase == Phase::kListening || context.seen.status.members.size() == 1;
-  if (!is_single || context.stored.is_recovered || !context.progress.claimed_by.empty()) {
-    return;
-  }
-  context.progress.claimed_by = claim.by;
-  context.Emit(context.progress);
-  const std::string why =
-      claim.by + " considers this node a member: if this node lost its disk, stop it, empty " +
-      FolderToDiscard(context.settings.data) +
-      (context.settings.acts_as_etcd ? " and add the member again" : " and start it with --join") +
-      "; otherwise remove it from that cluster and restart it";
-  context.Log(net::LogLevel::kError, "rejecting all requests", {{"why", why}});
-  context.Await<Result<void>>(
-      action::StoreFile{kClaimFileName, claim.by}, [this](const Result<void>& stored) {
-        if (!stored) {
-          context.Log(net::LogLevel::kWarning, "cannot persist the claim for the next startup",
-                      {{"why", stored.error().context}});
-        }
-      });
+}
+
+void MembershipMachine::Parts::operator()(const event::HolderRequested& request) {
+  copies.FindHolder(request.member, [this, id = request.id](const std::optional<Holder>& holder) {
+    context.Emit(action::Reply{id, {CommandStatus::kNotLeader}, holder});
+  });
 }
 
 void MembershipMachine::Parts::operator()(const event::Requested& request) {
@@ -132,6 +144,8 @@ void MembershipMachine::Parts::operator()(const event::Requested& request) {
 
 void MembershipMachine::Parts::operator()(const event::ReplicaStarted& started) {
   context.settings.advertised.peer = started.peer_address;
+  copies.Start();
+  rivals.Start();
   finder.Search();
   removal.Start();
   if (!context.stored.join) {
@@ -145,6 +159,7 @@ void MembershipMachine::Parts::operator()(const event::ReplicaStarted& started) 
   } else if (context.settings.stays_learner || context.is_sole_voter()) {
     FinishJoining();
   } else {  // With --join a learner serves, because its promotion may wait for a silent voter.
+    HastenFirstElection();
     Publish();
     CatchUp();
   }

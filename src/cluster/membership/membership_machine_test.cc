@@ -66,6 +66,7 @@ class MemberTest : public testing::Test {
 };
 
 TEST_F(MemberTest, UnchangedVoterServesAtOnceAndCallsNobody) {
+  node_.seen.reach[{2}].has_incoming = node_.seen.reach[{3}].has_incoming = true;
   Start();
   EXPECT_EQ(node_.progress.phase, Phase::kServing);
   node_.Run(10s);
@@ -191,14 +192,6 @@ TEST_F(MemberTest, RemovedNodeStopsServingAtOnceAndIsReleasedOnlyByTheLeader) {
   node_.history.clear();
   node_.Run(10s);
   EXPECT_TRUE(node_.history.empty());
-}
-
-TEST_F(MemberTest, OnlyASingleNodeYieldsToAClaim) {
-  Start();
-  node_.Deliver(event::Claimed{"first"});
-  status_.members.resize(1);
-  node_.Deliver(event::Claimed{"second"});
-  EXPECT_EQ(node_.progress.claimed_by, "second");
 }
 
 TEST_F(MemberTest, ForwardsOnTheClientPortWhileTheLeaderMayRunAnEarlierRelease) {

@@ -6,6 +6,8 @@
 
 #include "base/check.h"
 #include "cluster/member/status_queries.h"
+#include "cluster/membership/founding_rules.h"
+#include "cluster/membership/rival_detector.h"
 #include "cluster/takeover/origin_file.h"
 #include "env/scheduler.h"
 #include "replica/node/node_directory.h"
@@ -26,10 +28,15 @@ Result<StoredMembership> ReadStoredMembership(const MembershipSettings& settings
   };
   StoredMembership stored{.advertised = read(kAdvertisedFileName).value_or(std::string()),
                           .is_claimed = read(kClaimFileName).has_value(),
-                          .is_recovered = read(kRecoveredFileName).has_value(),
                           .has_origin = ReadOrigin(files, node.directory).has_value()};
   if (const Result<Identity> identity = IdentifyNode(node)) {
     stored.identity = *identity;
+    stored.provisional = DecodeProvisional(read(kProvisionalFileName).value_or(std::string()));
+    if (const Result<std::string> fence = read(kFenceFileName)) {
+      stored.fence = *fence;
+    } else if (fence.error().code != ErrorCode::kNotFound) {
+      return fence.error();
+    }
   } else if (identity.error().code != ErrorCode::kNotFound) {
     return identity.error();
   }
@@ -57,7 +64,13 @@ struct MembershipRunner::Performer {
   }
 
   void operator()(const Call& call) const { host.Send(call, Completion()); }
-  void operator()(const Progress& progress) const { host.OnProgress(progress); }
+  void operator()(const Progress& progress) const {
+    {
+      const MutexLock lock(runner.mutex_);
+      runner.provisional_list_ = progress.provisional_list;
+    }
+    host.OnProgress(progress);
+  }
   void operator()(const action::OpenPort& port) const { Completion()(host.OpenPort(port)); }
   void operator()(const action::ClosePeerPort&) const { host.ClosePeerPort(); }
   void operator()(const action::StoreFile& file) const { Completion()(runner.Store(file)); }
@@ -75,12 +88,12 @@ struct MembershipRunner::Performer {
   void operator()(const action::Suggest& found) const { host.Suggest(found.member, found.address); }
   void operator()(const action::Log& log) const { host.Log(log.level, log.line); }
   void operator()(const action::Reply& reply) const {
-    ChangeCallback done;
+    ReplyCallback done;
     {
       const MutexLock lock(runner.mutex_);
       done = std::move(runner.requests_.extract(reply.request).mapped());
     }
-    done(reply.reply);
+    done(reply);
   }
 
   MembershipRunner& runner;
@@ -98,7 +111,11 @@ Result<std::unique_ptr<MembershipRunner>> MembershipRunner::Open(MembershipSetti
 
 MembershipRunner::MembershipRunner(MembershipSettings settings, StoredMembership stored,
                                    NodeSetup node, MembershipHost& host)
-    : node_(std::move(node)), host_(host), machine_(std::move(settings), std::move(stored)) {}
+    : node_(std::move(node)),
+      host_(host),
+      process_(settings.process),
+      risk_(RiskOfJoinList(settings)),
+      machine_(std::move(settings), std::move(stored)) {}
 
 std::chrono::nanoseconds MembershipRunner::Turn() {
   if (machine_.deadline() <= node_.environment.scheduler->clock().Now()) {
@@ -153,14 +170,14 @@ Result<void> MembershipRunner::Store(const action::StoreFile& file) {
 }
 
 void MembershipRunner::Stop() {
-  std::map<std::uint64_t, ChangeCallback> pending;
+  std::map<std::uint64_t, ReplyCallback> pending;
   {
     const MutexLock lock(mutex_);
     is_stopped_ = true;
     std::swap(pending, requests_);
   }
   for (const auto& [id, done] : pending) {
-    done({CommandStatus::kUnknown});
+    done({id, {CommandStatus::kUnknown}});
   }
 }
 
@@ -175,7 +192,8 @@ void MembershipRunner::Post(MembershipEvent event) {
   host_.Wake();
 }
 
-void MembershipRunner::Request(event::Requested request, ChangeCallback done) {
+template <typename Event>
+void MembershipRunner::Request(Event request, ReplyCallback done) {
   MembershipReply refusal{CommandStatus::kNotLeader};
   {
     const MutexLock lock(mutex_);
@@ -186,10 +204,10 @@ void MembershipRunner::Request(event::Requested request, ChangeCallback done) {
       requests_[request.id] = std::exchange(done, nullptr);
     }
   }
-  done ? done(refusal) : Post(std::move(request));
+  done ? done({0, refusal}) : Post(std::move(request));
 }
 
-void MembershipRunner::NoteClaim(const std::string& by) { Post(event::Claimed{by}); }
+void MembershipRunner::NoteClaim(const MemberClaim& claim) { Post(claim); }
 
 void MembershipRunner::NoteTlsFailure(const std::string& with) { Post(event::TlsFailed{with}); }
 
@@ -210,17 +228,42 @@ PeerReply MembershipRunner::View() const {
                  .applied = status.applied,
                  .change = {CommandStatus::kNotLeader},
                  .origin = origin_,
+                 .process = process_,
                  .peer_address = peer_address_};
   for (const MemberStatus& member : status.members) {
     view.members[member.id] = member.member;
   }
+  const MutexLock lock(mutex_);
+  if (!HasMajorityOf(provisional_list_, status)) {  // The machine notices that a little later.
+    view.provisional_list = provisional_list_;
+  }
   return view;
+}
+
+std::vector<std::string> MembershipRunner::Warnings() const {
+  std::vector<std::string> warnings;
+  if (!risk_.empty()) {
+    warnings.push_back(risk_);
+  }
+  if (const std::string list = View().provisional_list; !list.empty()) {
+    warnings.push_back("the cluster has never had a majority of " + list +
+                       ", and stops for good if another cluster has one: start the other nodes");
+  }
+  return warnings;
 }
 
 void MembershipRunner::Answer(const PeerRequest& request, const CertificateCheck& is_from,
                               const std::function<void(PeerReply)>& done) {
+  const auto reply = [this, done](const action::Reply& outcome) {
+    PeerReply view = View();
+    view.change = outcome.reply;
+    view.holder = outcome.holder;
+    done(std::move(view));
+  };
   if (!request.change) {
-    return done(View());
+    return request.caller.cluster == replica_->identity().cluster
+               ? Request(event::HolderRequested{.member = request.caller.node}, reply)
+               : done(View());
   }
   PeerCaller caller{request.caller, std::nullopt};
   const ReplicaStatus status = replica_->Status();
@@ -230,20 +273,17 @@ void MembershipRunner::Answer(const PeerRequest& request, const CertificateCheck
     caller.is_certified =
         is_from(known->id, connected.empty() ? known->member.peer_address : connected);
   }
-  Request({.change = *request.change, .caller = caller},
-          [this, done](const MembershipReply& outcome) {
-            PeerReply reply = View();
-            reply.change = outcome;
-            done(std::move(reply));
-          });
+  Request(event::Requested{.change = *request.change, .caller = caller}, reply);
 }
 
 void MembershipRunner::Change(const MembershipRequest& change, ChangeCallback done) {
-  Request({.change = change}, std::move(done));
+  Request(event::Requested{.change = change},
+          [done = std::move(done)](const action::Reply& outcome) { done(outcome.reply); });
 }
 
 void MembershipRunner::ChangeAtLeader(const MembershipRequest& change, ChangeCallback done) {
-  Request({.change = change, .may_forward = true}, std::move(done));
+  Request(event::Requested{.change = change, .may_forward = true},
+          [done = std::move(done)](const action::Reply& outcome) { done(outcome.reply); });
 }
 
 }  // namespace firn::cluster

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/mutex.h"
 #include "cluster/membership/membership_machine.h"
@@ -65,7 +66,7 @@ class MembershipRunner {
   // Fails pending requests, and later ones at once. No Turn may follow.
   void Stop() FIRN_EXCLUDES(mutex_);
 
-  void NoteClaim(const std::string& by);
+  void NoteClaim(const MemberClaim& claim);
   void NoteTlsFailure(const std::string& with);
   // Call once, in Phase::kOpening and between turns. Stop the replica before destroying the runner.
   void Attach(Replica& replica, const std::string& peer_address);
@@ -73,7 +74,9 @@ class MembershipRunner {
   // The rest requires Attach. Callbacks run exactly once, on any thread, and must be quick.
 
   // The answer to a probe.
-  PeerReply View() const;
+  PeerReply View() const FIRN_EXCLUDES(mutex_);
+  // What an operator should know about how the cluster was or would be created.
+  std::vector<std::string> Warnings() const FIRN_EXCLUDES(mutex_);
   // Answers a call on the peer port. `is_from` is not used after the return.
   void Answer(const PeerRequest& request, const CertificateCheck& is_from,
               const std::function<void(PeerReply)>& done);
@@ -85,27 +88,32 @@ class MembershipRunner {
 
  private:
   struct Performer;
+  using ReplyCallback = std::function<void(const action::Reply&)>;
 
   MembershipRunner(MembershipSettings settings, StoredMembership stored, NodeSetup node,
                    MembershipHost& host);
 
   void Post(MembershipEvent event) FIRN_EXCLUDES(mutex_);
-  void Request(event::Requested request, ChangeCallback done) FIRN_EXCLUDES(mutex_);
+  template <typename Event>
+  void Request(Event request, ReplyCallback done) FIRN_EXCLUDES(mutex_);
   std::optional<MembershipEvent> NextEvent() FIRN_EXCLUDES(mutex_);
   Observation Observe() const;
   Result<void> Store(const action::StoreFile& file);
 
   const NodeSetup node_;
   MembershipHost& host_;
+  const std::uint64_t process_;
+  const std::string risk_;
   MembershipMachine machine_;
   // Set by Attach.
   Replica* replica_ = nullptr;
   std::string peer_address_;
   std::optional<EtcdPosition> origin_;
 
-  Mutex mutex_;
+  mutable Mutex mutex_;
+  std::string provisional_list_ FIRN_GUARDED_BY(mutex_);
   std::deque<MembershipEvent> events_ FIRN_GUARDED_BY(mutex_);
-  std::map<std::uint64_t, ChangeCallback> requests_ FIRN_GUARDED_BY(mutex_);
+  std::map<std::uint64_t, ReplyCallback> requests_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t last_request_ FIRN_GUARDED_BY(mutex_) = 0;
   bool is_stopped_ FIRN_GUARDED_BY(mutex_) = false;
 };

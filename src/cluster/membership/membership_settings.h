@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "cluster/membership/join_file.h"
+#include "cluster/membership/standing_files.h"
 #include "cluster/takeover/takeover_rules.h"
 #include "replica/types/identity.h"
 #include "replica/types/member.h"
@@ -37,6 +38,7 @@ struct MembershipSettings {
   std::string join{};
   std::string initial_cluster{};
   std::string initial_cluster_token{};
+  bool needs_majority = false;      // --bootstrap majority
   bool is_new_cluster = true;       // --initial-cluster-state
   bool uses_peer_urls = false;      // The node reaches the others through their peer ports alone.
   bool stays_learner = false;       // --learner
@@ -48,18 +50,19 @@ struct MembershipSettings {
   // Random ids as from NewId, in case the node needs them.
   std::uint64_t new_cluster = 0;
   std::uint64_t new_directory = 0;
+  std::uint64_t process = 0;  // Tells this run from that of a copy.
 };
 
 inline constexpr std::string_view kAdvertisedFileName = "ADVERTISED";
-inline constexpr std::string_view kClaimFileName = "CLAIMED";
 
 // See docs/format/raft-log.md.
 struct StoredMembership {
   std::optional<Identity> identity{};
   std::optional<JoinAttempt> join{};
   std::string advertised{};
+  std::optional<Provisional> provisional{};
+  std::optional<std::string> fence{};  // Why the node has stopped for good.
   bool is_claimed = false;
-  bool is_recovered = false;
   bool has_origin = false;
 };
 

@@ -25,7 +25,7 @@ enum class Phase : std::uint8_t {
   kPublishing,   // Registers its addresses, for a few seconds at most.
   kServing,
   kRemoved,  // Final.
-  kFailed,   // Final. The node must not start.
+  kFailed,   // Final. The node must not start, or must stop.
 };
 
 struct Progress {
@@ -36,6 +36,7 @@ struct Progress {
   std::string claimed_by{};        // A member of another cluster. The node must reject requests.
   std::optional<Error> failure{};  // Set in kFailed.
   bool is_released = false;  // In kRemoved: no restart of the others will need this node's vote.
+  std::string provisional_list{};  // The founder's --join, until the cluster has a majority of it.
 };
 
 }  // namespace firn::cluster

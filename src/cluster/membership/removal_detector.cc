@@ -110,7 +110,8 @@ void RemovalDetector::NoteRemoval() {
 void RemovalDetector::Release() {
   const std::string advice =
       "delete " + FolderToDiscard(context_.settings.data) +
-      (context_.settings.uses_peer_urls ? " and add the member again" : " and restart with --join");
+      (context_.settings.uses_peer_urls ? " and add the member again"
+                                        : " and restart with --join and --bootstrap majority");
   if (context_.progress.phase == Phase::kCatchingUp) {
     return context_.Fail(
         {ErrorCode::kInvalidArgument, "this member was removed from its cluster: " + advice});

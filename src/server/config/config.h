@@ -26,6 +26,7 @@ struct EtcdDirectory;
 
 namespace firn::server {
 
+enum class Bootstrap : std::uint8_t { kFirst, kMajority };
 enum class ClusterState : std::uint8_t { kNew, kExisting };
 
 // How the user writes each setting, if not by its name: "--data-dir", "ETCD_DATA_DIR".
@@ -61,6 +62,7 @@ struct Config {
   // Comma-separated node addresses, which may include this node's. If empty, a new directory founds
   // a cluster.
   std::string join;
+  Bootstrap bootstrap = Bootstrap::kFirst;
   std::string join_token;       // A root token.
   std::string join_token_file;  // Overrides join_token if set.
   bool learner = false;

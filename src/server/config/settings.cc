@@ -141,6 +141,8 @@ constexpr std::pair<std::string_view, net::LogLevel> kLogLevels[] = {
     {"info", net::LogLevel::kInfo},
     {"warning", net::LogLevel::kWarning},
     {"error", net::LogLevel::kError}};
+constexpr std::pair<std::string_view, Bootstrap> kBootstraps[] = {
+    {"first", Bootstrap::kFirst}, {"majority", Bootstrap::kMajority}};
 constexpr std::pair<std::string_view, ClusterState> kClusterStates[] = {
     {"new", ClusterState::kNew}, {"existing", ClusterState::kExisting}};
 constexpr std::pair<std::string_view, Durability> kDurabilities[] = {
@@ -240,9 +242,14 @@ std::span<const Setting> Settings() {
              "Interval between progress notifications on idle etcd watches",
              &Config::etcd_progress),
       Define("join", kAddressList,
-             "Client addresses of the cluster's nodes; all nodes can share one list, and the first "
-             "creates the cluster if none exists",
+             "Client addresses of the cluster's nodes; give all nodes the same list, and "
+             "--bootstrap majority",
              &Config::join),
+      Define(
+          "bootstrap", Choice<kBootstraps>("RULE"),
+          "Who may create a cluster: majority, for a majority of --join, or first, for its first "
+          "node, which risks a second cluster after a lost disk",
+          &Config::bootstrap),
       Define("join-token", kSecret,
              "Root token for joining, instead of --join-token-file; not allowed as a flag",
              &Config::join_token),

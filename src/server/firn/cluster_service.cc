@@ -297,6 +297,12 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
   for (const std::string& url : service.facts.etcd_urls) {
     response.add_etcd_urls(url);
   }
+  if (const std::string list = service.membership.View().provisional_list; !list.empty()) {
+    response.mutable_bootstrap()->set_provisional_list(list);
+  }
+  for (const std::string& warning : service.membership.Warnings()) {
+    response.add_warnings(warning);
+  }
   if (!service.availability.claimed_by().empty()) {
     response.set_failure(Claimed(service.availability.claimed_by()).text);
   }

@@ -68,10 +68,10 @@ std::optional<HealthProblem> ReadinessProblem(const NodeReport& report) {
   };
   if (const auto& members = report.replica.members;
       report.was_removed || (!members.empty() && std::ranges::none_of(members, is_this))) {
-    return HealthProblem{
-        "unavailable",
-        "the node was removed from its cluster: delete its data, and start it with --join",
-        "point clients at the remaining members"};
+    return HealthProblem{"unavailable",
+                         "the node was removed from its cluster: delete its data, and start it "
+                         "with --join and --bootstrap majority",
+                         "point clients at the remaining members"};
   }
   if (!report.claimed_by.empty()) {
     return HealthProblem{"unavailable",
