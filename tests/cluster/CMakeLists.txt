@@ -20,6 +20,7 @@ foreach(file archive_fault archive_limit archive_restore backup bad_link full_di
 endforeach()
 firn_cluster_test(archive_rewind archive_rewind processes)
 firn_cluster_test(encryption encryption processes)
+firn_cluster_test(identity identity processes)
 firn_cluster_test(partition partition processes)
 firn_cluster_test(repair repair processes)
 firn_cluster_test(upgrade upgrade extended -k 0.3.0)

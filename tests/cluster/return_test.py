@@ -12,23 +12,8 @@ import pytest
 
 import firn
 from cluster import Cluster, Loopback, Node
+from returning import free_addresses, lose_disk, readiness, write
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
-
-
-def free_addresses(count):
-    """Returns local addresses with ephemeral ports."""
-    sockets = [socket.socket() for _ in range(count)]
-    for one in sockets:
-        one.bind(("127.0.0.1", 0))
-    addresses = ["127.0.0.1:%d" % one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return addresses
-
-
-def lose_disk(node):
-    node.kill()
-    shutil.rmtree(node.directory / "data")
 
 
 def move(node):
@@ -44,23 +29,6 @@ def is_listening(address):
         return True
     except ConnectionRefusedError:
         return False
-
-
-def readiness(node):
-    """Returns the response of /readyz."""
-    try:
-        answer = urllib.request.urlopen(f"http://{node.addresses['http']}/readyz",
-                                        timeout=SECONDS_MAX)
-    except urllib.error.HTTPError as refused:
-        answer = refused
-    with answer:
-        return answer.read().decode()
-
-
-async def write(endpoints, key):
-    async with firn.Client(endpoints, timeout=SECONDS_MAX) as client:
-        await client.Put(key=key, value=b"value")
-        assert (await client.Get(key=key)).value == b"value"
 
 
 async def test_removed_node_reports_it_and_disconnects_etcd_clients(grown):

@@ -2,6 +2,8 @@
 //
 // `firn status` asks every member for its state.
 #include <algorithm>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "base/check.h"
@@ -64,6 +66,49 @@ std::vector<NodeStatus> QueryMembers(const ClientContext& context,
   return nodes;
 }
 
+// The endpoints that answer as members, by cluster.
+using ClusterEndpoints = std::map<std::uint64_t, std::vector<std::string>>;
+
+ClusterEndpoints QueryEndpoints(const ClientContext& context,
+                                const std::vector<NodeStatus>& nodes) {
+  ClusterEndpoints clusters;
+  for (const std::string& endpoint : context.client_options.endpoints) {
+    const auto known = std::ranges::find(nodes, endpoint, &NodeStatus::address);
+    const client::Reply<v1::GetStatusResponse> status =
+        known != nodes.end()
+            ? known->status
+            : context.client->Call(v1::GetStatusRequest(),
+                                   {.timeout = kStatusTimeout, .endpoint = endpoint});
+    if (status && status->cluster_id() != 0) {
+      clusters[status->cluster_id()].push_back(endpoint);
+    }
+  }
+  return clusters;
+}
+
+Error DifferentClusters(const ClusterEndpoints& clusters) {
+  std::string text = "the endpoints belong to different clusters: ";
+  for (const auto& [cluster, endpoints] : clusters) {
+    for (const std::string& endpoint : endpoints) {
+      text += endpoint + (&endpoint == &endpoints.back() ? "" : ", ");
+    }
+    text += " to " + ClusterName(cluster) + "; ";
+  }
+  return {ErrorCode::kConflict,
+          text + "correct --endpoints, or stop the nodes of the cluster with the wrong data"};
+}
+
+// A member is not reachable if a node of another cluster has its address.
+void DiscardStrangers(std::uint64_t cluster, std::vector<NodeStatus>& nodes) {
+  for (NodeStatus& node : nodes) {
+    if (node.status && node.status->cluster_id() != cluster && node.status->cluster_id() != 0) {
+      node.status = client::Failure{
+          client::FailureKind::kUnavailable,
+          node.address + " belongs to cluster " + ClusterName(node.status->cluster_id())};
+    }
+  }
+}
+
 TextRow RowOf(const NodeStatus& node) {
   TextRow row{std::to_string(node.node), node.address};
   if (!node.status) {
@@ -120,6 +165,11 @@ JsonObject ToJson(const NodeStatus& node) {
                         {"last_gap", archive.last_gap()},
                         {"losses", archive.losses()}});
   }
+  JsonArray warnings;
+  for (const std::string& warning : status.warnings()) {
+    warnings.Append(warning);
+  }
+  json.Add("warnings", std::move(warnings));
   return json;
 }
 
@@ -178,6 +228,24 @@ bool MayHaveStoppedArchiving(const std::vector<NodeStatus>& nodes) {
   return std::ranges::any_of(nodes, is_down) && std::ranges::none_of(nodes, archives);
 }
 
+// "warning from node 1, node 2: ..."
+std::string WarningsText(const std::vector<NodeStatus>& nodes) {
+  std::map<std::string, std::string> senders;
+  for (const NodeStatus& node : nodes) {
+    if (node.status) {
+      for (const std::string& warning : node.status->warnings()) {
+        std::string& names = senders[warning];
+        names += (names.empty() ? "" : ", ") + NodeName(node.node);
+      }
+    }
+  }
+  std::string text;
+  for (const auto& [warning, names] : senders) {
+    text.append("warning from ").append(names).append(": ").append(warning).append("\n");
+  }
+  return text;
+}
+
 std::string StatusText(const v1::GetStatusResponse& first, const std::vector<NodeStatus>& nodes) {
   std::string text = "cluster " + ClusterName(first.cluster_id()) + ", " +
                      (first.leader_id() == 0 ? std::string("no leader is known")
@@ -212,7 +280,10 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
   if (first.has_cluster_level()) {
     text += LevelText(first, nodes) + "\n";
   }
-  return text;
+  if (first.cluster_id() == 0) {
+    text += first.failure() + "\n";
+  }
+  return text + WarningsText(nodes);
 }
 
 }  // namespace
@@ -223,16 +294,19 @@ void AddStatusCommand(const ClientRoot& root) {
       "  firn status\n  firn status --json --endpoints 10.0.0.1:7101,10.0.0.2:7101\n");
   command.Run([&](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(const auto first, context.Call(v1::GetStatusRequest()));
-    const std::vector<NodeStatus> nodes = QueryMembers(context, first);
+    std::vector<NodeStatus> nodes = QueryMembers(context, first);
+    const ClusterEndpoints clusters = QueryEndpoints(context, nodes);
+    DiscardStrangers(first.cluster_id(), nodes);
     JsonArray list;
     for (const NodeStatus& node : nodes) {
       list.Append(ToJson(node));
     }
-    return context.PrintResult({{"cluster_id", ClusterName(first.cluster_id())},
-                                {"leader_id", first.leader_id()},
-                                {"leader_address", first.leader_address()},
-                                {"nodes", list}},
-                               StatusText(first, nodes));
+    const int printed = context.PrintResult({{"cluster_id", ClusterName(first.cluster_id())},
+                                             {"leader_id", first.leader_id()},
+                                             {"leader_address", first.leader_address()},
+                                             {"nodes", list}},
+                                            StatusText(first, nodes));
+    return clusters.size() > 1 ? Outcome(DifferentClusters(clusters)) : printed;
   });
 }
 
