@@ -92,7 +92,7 @@ class TestCluster {
         .host = host,
         .seed = random_.Next(),
         .log_bytes_kept = setup_.log_bytes_kept,
-        .on_start = [this](TestReplica& node) { Report(node, safety_.CheckStart(node)); }};
+        .on_start = [this](TestReplica& node) { Report(node, SafetyOf(node).CheckStart(node)); }};
     TestReplica& added = *(nodes_[host] = std::make_unique<TestReplica>(setup, *senders_[host]));
     added.configure = setup_.scrubs_often ? &ScrubOften : nullptr;
     added.PassTime(kStep * now_);
@@ -106,9 +106,11 @@ class TestCluster {
   // What a node can send in a step, to all peers together. Data queues for it in order, and control
   // messages overtake the queue.
   std::uint64_t link_bytes_per_step = kWideLink;
-  // Whether one of the two nodes knows where to dial the other. If null, they all do.
-  std::function<bool(const TestReplica&, const TestReplica&)> are_linked;
-  int tasks_per_step = 4;  // On each node.
+  // The machine that gets a node's messages for a member, if any. Find by default.
+  std::function<TestReplica*(const TestReplica&, NodeId)> route =
+      [this](const TestReplica&, NodeId member) { return Find(member); };
+  std::set<NodeId> copies;  // Hosts with cloned disks. Their history is not that of the cluster.
+  int tasks_per_step = 4;   // On each node.
 
   TestReplica& node(std::uint64_t id) { return *nodes_.at({id}); }
   const std::vector<TestReplica*>& hosts() const { return hosts_; }
@@ -214,7 +216,7 @@ class TestCluster {
       if (!turned.value()) {
         return;
       }
-      Report(node, safety_.CheckTurn(node));
+      Report(node, SafetyOf(node).CheckTurn(node));
       if (turns == kTurnsMax) {
         return Report(node, "never sleeps");
       }
@@ -227,7 +229,7 @@ class TestCluster {
     Sender(TestCluster& cluster, NodeId from) : cluster_(cluster), from_(from) {}
     void Send(const RaftMessage& message) override {
       if (node().is_running()) {
-        cluster_.safety_.NoteSent(node(), message);
+        cluster_.SafetyOf(node()).NoteSent(node(), message);
         cluster_.Enqueue(
             {from_, node().id(), {PeerMessageKind::kRaft, message.to, std::string(message.bytes)}},
             ClassOf(message.kind));
@@ -263,6 +265,9 @@ class TestCluster {
     added.Create(membership);
     added.Start();
     added.PassTime(kStep * (id.value % 5));  // Nodes tick in different steps.
+  }
+  ClusterSafety& SafetyOf(const TestReplica& node) {
+    return safety_[{node.identity().cluster, copies.contains(node.host())}];
   }
   void Report(const TestReplica& node, const std::string& violation) const {
     if (!violation.empty()) {
@@ -323,9 +328,8 @@ class TestCluster {
   void Deliver() {
     while (!wire_.empty() && wire_.begin()->first <= now_) {
       Letter letter = std::move(wire_.extract(wire_.begin()).mapped());
-      TestReplica* to = Find(letter.message.to);
-      if (to == nullptr || !to->is_up() || !IsConnected(letter.from, to->host()) ||
-          (are_linked && !are_linked(node(letter.from.value), *to))) {
+      TestReplica* to = route(node(letter.from.value), letter.message.to);
+      if (to == nullptr || !to->is_up() || !IsConnected(letter.from, to->host())) {
         NoteUnreachable(letter);
         continue;
       }
@@ -353,7 +357,7 @@ class TestCluster {
   std::map<NodeId, std::unique_ptr<Sender>> senders_;
   std::map<NodeId, Uplink> uplinks_;
   std::multimap<std::uint64_t, Letter> wire_;
-  ClusterSafety safety_;
+  std::map<std::pair<std::uint64_t, bool>, ClusterSafety> safety_;
   std::uint64_t now_ = 0;
   std::uint64_t chunks_ = 0;
   std::uint64_t data_bytes_ = 0;

@@ -12,15 +12,13 @@ namespace {
 constexpr std::uint64_t kDialSteps = 50;
 constexpr std::uint64_t kProbeSteps = 100;
 constexpr std::uint64_t kChangeSteps = 400;
+constexpr std::uint64_t kRedialSteps = 6;
 constexpr int kRedirectsMax = 2;
 
 }  // namespace
 
-// A node dials back whoever has dialled it. What a node has sent before it stopped still arrives.
 CallNetwork::CallNetwork(TestCluster& nodes, std::uint64_t seed) : cluster_(nodes), random_(seed) {
-  cluster_.are_linked = [this](const TestReplica& from, const TestReplica& to) {
-    return Dials(from, to) || Dials(to, from);
-  };
+  cluster_.route = std::bind_front(&CallNetwork::Route, this);
 }
 
 void CallNetwork::Add(ServerProcess& process) { processes_[process.node().host()] = &process; }
@@ -52,6 +50,25 @@ void CallNetwork::Send(const ServerProcess& from, cluster::Call call, Done done)
 void CallNetwork::Step() {
   while (!events_.empty() && events_.begin()->first <= cluster_.now()) {
     events_.extract(events_.begin()).mapped().run();
+  }
+  if (cluster_.now() % kRedialSteps == 0) {
+    DeliverClaims();
+  }
+}
+
+void CallNetwork::DeliverClaims() {
+  for (const auto& [host, process] : processes_) {
+    const TestReplica& from = process->node();
+    if (!from.is_up() || !from.can_run()) {
+      continue;
+    }
+    for (const auto& [id, peer] : cluster_.PeersOf(host)) {
+      ServerProcess* to = ListenerAt(peer.peer_address);
+      if (to != nullptr && id != from.id() && !peer.is_unstarted() &&
+          cluster_.IsConnected(host, to->node().host())) {
+        to->OnHello({from.identity().cluster, from.id(), process->addresses().peer, id});
+      }
+    }
   }
 }
 
@@ -139,8 +156,39 @@ ServerProcess* CallNetwork::ListenerAt(const std::string& address) const {
   return nullptr;
 }
 
-// Machines checks that all nodes are of one cluster, and that no two have the same id. So the
-// handshake would refuse none.
+// The handshake refuses a node while another with its id is connected (PeerAcceptor). What a node
+// has sent before it stopped still arrives.
+TestReplica* CallNetwork::Route(const TestReplica& from, NodeId member) const {
+  TestReplica* to = Dialled(from, member);
+  const TestReplica* twin =
+      to == nullptr || cluster_.copies.empty() ? nullptr : Dialled(*to, from.id());
+  const bool is_duplicate = twin != nullptr && twin != &from && Dialled(*twin, member) == to &&
+                            cluster_.IsConnected(twin->host(), to->host());
+  return is_duplicate ? nullptr : to;
+}
+
+// A node prefers the registered address, and otherwise dials back whoever has dialled it.
+TestReplica* CallNetwork::Dialled(const TestReplica& from, NodeId member) const {
+  const std::map<NodeId, Member>& peers = cluster_.PeersOf(from.host());
+  TestReplica* best = nullptr;
+  int best_rank = -1;
+  for (const auto& [host, process] : processes_) {
+    TestReplica& to = process->node();
+    if (to.id() != member || !to.is_up() || to.identity().cluster != from.identity().cluster ||
+        !(Dials(from, to) || Dials(to, from))) {
+      continue;
+    }
+    const bool is_registered =
+        peers.contains(member) && peers.at(member).peer_address == process->addresses().peer;
+    const int rank = !cluster_.IsConnected(from.host(), host) ? 0 : is_registered ? 2 : 1;
+    if (rank > best_rank) {
+      best = &to;
+      best_rank = rank;
+    }
+  }
+  return best;
+}
+
 bool CallNetwork::Dials(const TestReplica& from, const TestReplica& to) const {
   const auto listener = processes_.find(to.host());
   if (listener == processes_.end()) {
@@ -159,9 +207,8 @@ bool CallNetwork::Dials(const TestReplica& from, const TestReplica& to) const {
 }
 
 PeerReach CallNetwork::ReachOf(const TestReplica& from, NodeId member) const {
-  const TestReplica* to = cluster_.Find(member);
-  if (to == nullptr || to == &from || !from.is_up() || !to->is_up() ||
-      !cluster_.are_linked(from, *to)) {
+  const TestReplica* to = from.is_up() && member != from.id() ? Route(from, member) : nullptr;
+  if (to == nullptr) {
     return {};
   }
   const std::string& address = processes_.at(to->host())->addresses().peer;

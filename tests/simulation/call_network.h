@@ -57,6 +57,9 @@ class CallNetwork {
              const cluster::PeerReply& reply);
   static void Complete(Exchange& exchange, Result<cluster::PeerReply> outcome);
   ServerProcess* ListenerAt(const std::string& address) const;
+  void DeliverClaims();
+  TestReplica* Route(const TestReplica& from, NodeId member) const;
+  TestReplica* Dialled(const TestReplica& from, NodeId member) const;
   bool Dials(const TestReplica& from, const TestReplica& to) const;
 
   TestCluster& cluster_;

@@ -40,6 +40,13 @@ void ServerProcess::Stop() {
   }
 }
 
+void ServerProcess::OnHello(const MemberClaim& hello) {
+  if (hello.cluster != progress_.identity.cluster &&
+      (node_.is_up() || early_replies_.contains(cluster::Port::kPeer))) {
+    runner_->NoteClaim(hello);
+  }
+}
+
 std::optional<cluster::PeerReply> ServerProcess::ViewAt(cluster::Port port) const {
   if (node_.is_up()) {
     return runner_->View();

@@ -27,6 +27,8 @@ class ServerProcess final : private cluster::MembershipHost {
   // Call before the replica stops.
   void Stop();
 
+  // A member of some cluster dials the peer port.
+  void OnHello(const MemberClaim& hello);
   // What the port answers to a probe, if it is open.
   std::optional<cluster::PeerReply> ViewAt(cluster::Port port) const;
   // The address at which the membership machine has found the member, or an empty one.

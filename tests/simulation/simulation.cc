@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "simulation/administrator.h"
+#include "simulation/identity_trials.h"
 #include "simulation/liveness.h"
 #include "simulation/random_faults.h"
 #include "simulation/restore_trial.h"
@@ -108,6 +109,7 @@ SimulationReport Simulate(const SimulationSetup& setup) {
   }
   run(CheckHistories);
   run(CheckRestores);
+  RunIdentityTrial(Mix64(setup.seed, 2), world.report);
   return ReportOf(world);
 }
 

@@ -66,7 +66,8 @@ void RunSeeds(const Seeds& seeds) {
   for (const char* event :
        {"cold reads", "late founders", "lost disks", "moves", "hand-overs with idle leases",
         "restores", "refused restores", "restore trials with a removed member", "clock jumps",
-        "lost archive folders"}) {
+        "lost archive folders", "outages with lost disks", "fenced nodes of second clusters",
+        "trials with cloned disks", "reused addresses"}) {
     EXPECT_GE(sums[event], runs / 30) << event;
   }
 }
