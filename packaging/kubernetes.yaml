@@ -33,7 +33,7 @@ metadata:
 spec:
   serviceName: firn
   replicas: 3
-  # After a full outage, the first pod cannot become ready until a second one runs.
+  # The first pod cannot become ready until a second one runs.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
@@ -67,6 +67,7 @@ spec:
             - --data=/var/lib/firn/data
             - --memory=1GiB
             - --join=firn-0.$(DOMAIN):7101,firn-1.$(DOMAIN):7101,firn-2.$(DOMAIN):7101
+            - --bootstrap=majority
             # [::] stands for all IPv4 and IPv6 addresses, whichever the pod has.
             - --listen=[::]:7101
             - --advertise=$(POD).$(DOMAIN):7101

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the service's config file. It sets the data directory, and lists the other settings of
-`firn serve` with their defaults, commented out.
+"""Writes the service's config file. It sets the data directory and the safe way to create a
+cluster, and lists the other settings of `firn serve` with their defaults, commented out.
 
 usage: settings_file.py PROGRAM FILE
 """
@@ -15,7 +15,7 @@ HEAD = """\
 # Settings of the Firn service. Uncomment and edit a line to override its default, then restart:
 # systemctl restart firn. To see the effective values: firn config show --config /etc/firn/firn.toml
 """
-PLACES = {"data": "/var/lib/firn"}
+PRESET = {"data": "/var/lib/firn", "bootstrap": "majority"}
 NO_SETTINGS = ("help", "config")
 
 
@@ -29,8 +29,8 @@ def lines_of(option: command_line.Entry) -> list[str]:
     with_default = re.fullmatch(r"(.*?) \[([^]]*)\]", option.about)
     about, default = with_default.groups() if with_default else (option.about, "")
     comment = textwrap.wrap(about + ".", 96, initial_indent="# ", subsequent_indent="# ")
-    if name in PLACES:
-        return ["", *comment, assignment(name, PLACES[name], option.value)]
+    if name in PRESET:
+        return ["", *comment, assignment(name, PRESET[name], option.value)]
     return ["", *comment, "#" + assignment(name, default, option.value)]
 
 

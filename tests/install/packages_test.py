@@ -124,11 +124,11 @@ class TestPackages:
             offered = run("bash", "-c", COMPLETE, "bash", script, "firn", *words, "").split()
             assert offered == [verb for verb in verbs if verb != "bench"], f"{words}"
 
-    def test_config_file_has_the_defaults_except_for_the_data_directory(self):
+    def test_config_file_has_the_defaults_except_for_data_and_bootstrap(self):
         settings = self.files / "etc/firn/firn.toml"
         shown = run(self.program, "config", "show", "--config", settings, env=clean_environment())
         changed = [line.split()[0] for line in shown.splitlines() if "# default" not in line]
-        assert changed == ["data"]
+        assert changed == ["data", "bootstrap"]
         all_set = self.files / "all.toml"
         text = re.sub(r"(?m)^#([\w-]+ = )", r"\1", settings.read_text("utf-8"))
         all_set.write_text(text, "utf-8")

@@ -80,12 +80,12 @@ systemctl() {
   local host command
   host=$(hostname)
   case $* in
-    "start firn" | "enable --now firn")
+    "start firn" | "enable --now firn" | "enable --now --no-block firn")
       rm -f "/run/$host.ready"
       read -ra command < <(unit ExecStart)
       start_daemon "$host" "FIRN_READY_FILE=/run/$host.ready" \
         setpriv --reuid "$(unit User)" --regid "$(unit Group)" --clear-groups "${command[@]}"
-      until [ -e "/run/$host.ready" ]; do kill -0 $!; sleep 0.1; done
+      until [[ $* == *--no-block* || -e /run/$host.ready ]]; do kill -0 $!; sleep 0.1; done
       ;;
     "stop firn") stop_daemon "$host" TERM ;;
     "kill --signal=KILL firn") stop_daemon "$host" KILL ;;
