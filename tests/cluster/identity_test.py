@@ -95,7 +95,7 @@ async def test_second_cluster_stops_for_good_and_keeps_its_data(new_nodes):
     run("recover", nodes[0].directory / "data", "--to", rescue.directory / "data", "--yes")
     await start([rescue])
     assert ask([rescue], "get", "stray").stdout.strip() == "kept"
-    failed = ask([*nodes, rescue], "status", "--json", exit_code=1)
+    failed = ask([*nodes, rescue], "status", "--json", exit_code=6)
     assert f"{rescue.client_address} to {rescue.addresses['cluster']}" in failed.stderr
     assert json.loads(failed.stdout)["nodes"]
 
