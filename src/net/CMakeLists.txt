@@ -6,7 +6,7 @@ firn_part(net
   SOURCES bound_endpoints.cc bound_socket.cc client_listener.cc connection_limiter.cc
     descriptor_budget.cc endpoint.cc event_loop.cc log.cc name_resolver.cc network_address.cc
     service_records.cc socket_address.cc stream_socket.cc tls_acceptor.cc tls_reloader.cc
-  USES tls env base LINKS OpenSSL::SSL PkgConfig::spdlog resolv)
+  USES tls limits env base LINKS OpenSSL::SSL PkgConfig::spdlog resolv)
 if(FIRN_TESTS)
   firn_test(net_test
     SOURCES bound_endpoints_test.cc client_listener_test.cc connection_limiter_test.cc

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "net/connection_limiter.h"
 
+#include "limits/limit.h"
 #include "net/socket_address.h"
 
 namespace firn::net {
@@ -23,6 +24,7 @@ std::unique_ptr<ConnectionLimiter::Slot> ConnectionLimiter::Admit(Newcomer newco
 
 bool ConnectionLimiter::Place(Entry& entry, Evictions& evictions) {
   if (entry.newcomer.is_spare || !HasRoomFor(entry.network)) {
+    NoteLimitReached(entry.newcomer.is_spare ? Limit::kDescriptors : Limit::kConnections);
     const bool has_room = MakeRoomFor(entry, evictions);
     entry.is_beyond_limits = entry.newcomer.is_spare || !has_room;
   }
@@ -81,6 +83,7 @@ bool ConnectionLimiter::AcquireDescriptor(Entry& entry, Evictions& evictions) {
   if (pools.common == nullptr || acquire(pools.own) || acquire(pools.common)) {
     return true;
   }
+  NoteLimitReached(Limit::kDescriptors);
   MakeRoomFor(entry, evictions);
   return acquire(pools.spare);
 }

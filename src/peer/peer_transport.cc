@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/coding.h"
+#include "limits/limit.h"
 #include "peer/frame.h"
 #include "peer/peer_acceptor.h"
 #include "peer/peer_link.h"
@@ -125,6 +126,7 @@ void PeerTransport::Send(NodeId to, PeerMessageKind kind, SendClass send_class,
     return;
   }
   if (bytes.size() > core_->config.frame_bytes_max) {
+    NoteLimitReached(Limit::kPeerMessageSize);
     Drop(DropCause::kTooLarge);
     core_->Log("peer " + std::to_string(to.value) + ": a message of " +
                std::to_string(bytes.size()) + " bytes exceeds the frame limit of " +
@@ -137,6 +139,7 @@ void PeerTransport::Send(NodeId to, PeerMessageKind kind, SendClass send_class,
     case PeerQueues::Pushed::kTaken: break;
     case PeerQueues::Pushed::kUnknownPeer: Drop(DropCause::kUnknownPeer); break;
     case PeerQueues::Pushed::kFull:
+      NoteLimitReached(Limit::kPeerSendQueue);
       Drop(send_class == SendClass::kBulk ? DropCause::kBulkFull : DropCause::kUrgentFull);
       break;
   }

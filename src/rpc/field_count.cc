@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "limits/limit.h"
+
 namespace firn::rpc {
 namespace {
 
@@ -19,6 +21,7 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::internal::WireFormatLite;
 
 RpcStatus TooManyFields(std::size_t fields_max) {
+  NoteLimitReached(Limit::kRequestFields);
   return {RpcCode::kResourceExhausted,
           "the request has more than " + std::to_string(fields_max) + " fields: split it" +
               (fields_max < kRequestFieldsMax ? ", or raise --request-memory" : "")};
@@ -54,6 +57,7 @@ class FieldCounter {
       if (field != nullptr && field->is_repeated() &&
           ++lengths[static_cast<std::size_t>(field->index()) % lengths.size()] >
               limits_.list.length_max) {
+        NoteLimitReached(Limit::kOperations);
         count_.status = limits_.list.refusal;
         return false;
       }
@@ -146,6 +150,7 @@ FieldCount CountJsonFields(std::string_view json, const FieldLimits& limits) {
     } else if (c == ',') {
       ++fields;
       if (!lengths.empty() && lengths.back() > 0 && ++lengths.back() > limits.list.length_max) {
+        NoteLimitReached(Limit::kOperations);
         return {.status = limits.list.refusal};
       }
     }

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/printable.h"
+#include "limits/limit.h"
 
 // nghttp2 has this since 1.67. The library may be newer than the header was.
 // NOLINTNEXTLINE(readability-identifier-naming): nghttp2's name.
@@ -105,8 +106,11 @@ struct Http2Session::Callbacks {
                       std::uint8_t, void* session) {
     Http2Session& self = Self(session);
     self.AddHeader(ViewOf(name, name_size), ViewOf(value, value_size));
-    const bool is_bomb = self.head_.bytes / kHeaderBombFactor > self.options_.metadata_bytes_max;
-    return is_bomb ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
+    if (self.head_.bytes / kHeaderBombFactor > self.options_.metadata_bytes_max) {
+      NoteLimitReached(Limit::kHeaderSize);
+      return NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
+    return 0;
   }
 
   static int OnData(nghttp2_session* handle, std::uint8_t, std::int32_t stream_id,
@@ -319,12 +323,16 @@ void Http2Session::Receive(std::string_view bytes) {
   credited_at_ += earned * kCreditInterval;
   AddCredit(earned);
   ignored_frames_ = frames_.CountShorterThan(kFreeDataBytes, bytes);
-  has_failed_ =
-      nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(bytes.data()),
-                               bytes.size()) < 0;
+  const ssize_t parsed = nghttp2_session_mem_recv(
+      session_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+  has_failed_ = parsed < 0;
+  if (parsed == NGHTTP2_ERR_FLOODED || parsed == NGHTTP2_ERR_TOO_MANY_CONTINUATIONS) {
+    NoteLimitReached(Limit::kOverheadFrames);
+  }
   credit_ -= ignored_frames_;
   // Not from a callback, where nghttp2 would go on parsing the terminated session.
   if (credit_ < 0 && !has_failed_) {
+    NoteLimitReached(Limit::kOverheadFrames);
     is_terminating_ = true;
     nghttp2_session_terminate_session(session_, NGHTTP2_ENHANCE_YOUR_CALM);
   }
@@ -390,13 +398,14 @@ bool Http2Session::IsGrpcCall() const {
 
 RpcStatus Http2Session::CheckHead() {
   if (head_.bytes > options_.metadata_bytes_max) {
+    NoteLimitReached(Limit::kHeaderSize);
     credit_ -= kCostOfLargeHeaders;
     return {RpcCode::kResourceExhausted, "the request has " + std::to_string(head_.bytes) +
                                              " bytes of metadata, the limit is " +
                                              std::to_string(options_.metadata_bytes_max) +
                                              ": send less, or raise --metadata-max"};
   }
-  if (credit_ < 0 || !state_->budget.HasRoomFor(kCallStateBytes + head_.bytes)) {
+  if (credit_ < 0 || !state_->budget.Admits(kCallStateBytes + head_.bytes)) {
     return options_.overloaded;
   }
   if (!IsGrpcCall()) {
@@ -433,6 +442,9 @@ void Http2Session::StartCall(std::int32_t stream_id) {
   const bool is_refused_as_http =
       !is_grpc && (!is_too_large || (options_.http && head_.factory == nullptr));
   ServerCall& call = *calls_.emplace_back(NewCall(admission.ok()));
+  if (calls_.size() == options_.streams_max) {  // The client now queues its calls.
+    NoteLimitReached(Limit::kCallsPerConnection);
+  }
   const CallFactory* factory = is_grpc ? head_.factory : nullptr;
   call.AttachTo(*this, state_, factory != nullptr ? factory->metrics : nullptr);
   Http2Stream& stream = call.http2();
@@ -697,6 +709,7 @@ void Http2Session::CheckCall(ServerCall& call) {
   if (is_draining_ && call.has_pending_output() && stalled >= kStallTimeoutInDrain) {
     call.Abort({RpcCode::kUnavailable, "the node is stopping"});
   } else if ((awaits_reader || awaits_writer) && stalled >= kStallTimeout) {
+    NoteLimitReached(Limit::kStalledClient);
     call.Abort({RpcCode::kUnavailable, "the request did not arrive in time: send it again"});
   }
 }

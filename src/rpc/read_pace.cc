@@ -7,12 +7,14 @@
 
 #include <cstdint>
 
+#include "limits/limit.h"
 #include "net/log.h"
 #include "rpc/request_budget.h"
 
 namespace firn::rpc {
 
 void NoteEviction(RequestBudget& budget, const std::string& client, std::chrono::nanoseconds now) {
+  NoteLimitReached(Limit::kUnreadResponse);
   const std::uint64_t total = ++budget.evictions;
   const std::int64_t period = now / std::chrono::seconds(10);
   if (budget.eviction_log_period.exchange(period) < period) {

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "limits/limit.h"
 #include "rpc/response_queue.h"
 
 namespace firn::rpc {
@@ -56,6 +57,15 @@ class ConnectionBudget {
   bool HasRoomFor(std::size_t bytes) const {
     return used_ + bytes <= kGuaranteedBytes || bytes <= Room();
   }
+  // Like HasRoomFor, for a request that is otherwise refused.
+  bool Admits(std::size_t bytes) const {
+    if (HasRoomFor(bytes)) [[likely]] {
+      return true;
+    }
+    NoteRefusal();
+    return false;
+  }
+  void NoteRefusal() const { NoteLimitReached(Limit::kRequestMemory); }
   void Charge(std::size_t bytes) {
     used_ += bytes;
     total_.used += bytes;

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "limits/limit.h"
+
 namespace firn::rpc {
 namespace {
 
@@ -122,6 +124,9 @@ void ResponseAccount::Remove(std::size_t bytes) {
   }
   if (enters || has_freed) {
     budget_.queue.Dispatch();
+  }
+  if (enters && budget_.queue.has_waiters()) {
+    NoteLimitReached(Limit::kResponseMemory);
   }
 }
 

@@ -6,11 +6,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "limits/limit.h"
 #include "rpc/http2_session.h"
 
 namespace firn::rpc {
 
 RpcStatus AnonymousMessageTooLarge() {
+  NoteLimitReached(Limit::kAnonymousSize);
   return {RpcCode::kResourceExhausted, "the request is larger than " +
                                            std::to_string(kAnonymousMessageBytesMax) +
                                            " bytes, the limit for this method: send less"};
@@ -115,6 +117,7 @@ std::size_t ServerCall::DeliverMessages(std::string_view bytes) {
   while (WantsInput() && !IsInputPaused() && rest.size() >= kMessagePrefixBytes) {
     const std::size_t length = DecodeMessageLength(rest);
     if (const std::size_t limit = session_->options().message_bytes_max; length > limit) {
+      NoteLimitReached(Limit::kMessageSize);
       Finish({RpcCode::kResourceExhausted, "Received message larger than max (" +
                                                std::to_string(length) + " vs. " +
                                                std::to_string(limit) + ")"});
@@ -167,7 +170,10 @@ std::optional<std::string> ServerCall::Decompress(std::string_view message) {
     const std::size_t room = input_bytes_ + connection_->budget.Room();
     status = Inflate(message, std::min(limit, room), inflated);
     if (status.code == RpcCode::kResourceExhausted && room < limit) {
+      connection_->budget.NoteRefusal();
       status = session_->options().overloaded;
+    } else if (status.code == RpcCode::kResourceExhausted) {
+      NoteLimitReached(Limit::kMessageSize);
     }
   }
   if (!status.ok()) {
@@ -216,7 +222,7 @@ bool ServerCall::ReserveInput(std::size_t bytes) {
   if (bytes <= std::max(input_bytes_, kSmallBytes)) {
     return true;
   }
-  if (!connection_->budget.HasRoomFor(bytes - input_bytes_)) {
+  if (!connection_->budget.Admits(bytes - input_bytes_)) {
     Finish(session_->options().overloaded);
     return false;
   }
@@ -265,6 +271,7 @@ Rope ServerCall::Frame(const google::protobuf::MessageLite& message) const {
 
 void ServerCall::Respond(RpcStatus status, const google::protobuf::MessageLite& response) {
   if (status.ok() && response.ByteSizeLong() > INT32_MAX) [[unlikely]] {
+    NoteLimitReached(Limit::kResponseSize);
     status = {RpcCode::kResourceExhausted, "the response exceeds 2 GiB: ask for fewer keys"};
   }
   Rope framed = status.ok() ? Frame(response) : Rope();

@@ -40,7 +40,7 @@ class ServerCall;
 
 // A larger message is buffered, decompressed and parsed only for a caller whose identity is known.
 inline constexpr std::size_t kAnonymousMessageBytesMax = std::size_t{16} << 10;
-// The answer to a larger message for a method that needs no login.
+// Counts a larger message for a method that needs no login, and returns the answer.
 RpcStatus AnonymousMessageTooLarge();
 
 struct CallFactory : std::function<std::shared_ptr<ServerCall>()> {

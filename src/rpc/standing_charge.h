@@ -7,6 +7,7 @@
 
 #include <cstddef>
 
+#include "limits/limit.h"
 #include "rpc/request_budget.h"
 
 namespace firn::rpc {
@@ -24,6 +25,7 @@ class StandingCharge {
   bool TryAdd(std::size_t bytes) {
     const std::size_t own = bytes_ + bytes;
     if (budget_.standing + bytes + own / 8 > budget_.limit / 2) {
+      NoteLimitReached(Limit::kWatchMemory);
       return false;
     }
     bytes_ = own;

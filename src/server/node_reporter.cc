@@ -129,6 +129,7 @@ ActivitySample NodeReporter::ActivityTotals() const {
 
 NodeReport NodeReporter::Report() const {
   NodeReport report = ReportWithoutTables();
+  report.limits = CountsOfAllLimits();
   if (report.startup_status.empty()) {
     const std::shared_ptr<Engine> engine = runtime().replica.engine();
     report.levels = engine->Levels();

@@ -30,6 +30,10 @@ void Sweeper::Sweep() {
   services_.Sweep();
   runtime_.streams.Sweep();
   runtime_.measured.access_log.ReportOmitted();
+  for (const std::string& line :
+       limit_log_.TakeDueLines(CountsOfAllLimits(), runtime_.clock.Now())) {
+    net::Log(net::LogLevel::kWarning, line);
+  }
   if (runtime_.replica.cluster_level() >= kLevelOfPings) {
     runtime_.peers.Ping();
   }

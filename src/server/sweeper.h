@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A node's periodic chores: it ends idle scans and backups, reports omitted lines of the access
-// log, pings the peers, and reloads their certificates.
+// log and reached limits, pings the peers, and reloads their certificates.
 #pragma once
 
 #include "env/periodic_task.h"
 #include "server/firn/firn_services.h"
 #include "server/service/api_runtime.h"
+#include "server/status/limit_log.h"
 
 namespace firn::server {
 
@@ -22,6 +23,7 @@ class Sweeper {
 
   ApiRuntime& runtime_;
   FirnServices& services_;
+  LimitLog limit_log_;
   PeriodicTask sweep_;
   PeriodicTask reload_;
 };

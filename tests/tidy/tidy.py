@@ -35,8 +35,8 @@ FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
 SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 
 # The top-level folders of src, as docs/internals/README.md lists them. Each uses only earlier ones.
-LAYERS = ("base env format wal memtable sstable db archive bindings json net rpc raft etcd replica "
-          "peer client cluster server cli").split()
+LAYERS = ("base env format wal memtable sstable db archive bindings json limits net rpc raft etcd "
+          "replica peer client cluster server cli").split()
 SERVICES = ("src/cluster/", "src/server/")
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [

@@ -24,7 +24,7 @@ class BodyCharge {
     if (bytes < bytes_) {
       share_.Release(bytes_ - bytes);
     } else if (bytes > bytes_) {
-      if (!share_.HasRoomFor(bytes - bytes_)) {
+      if (!share_.Admits(bytes - bytes_)) {
         return false;
       }
       share_.Charge(bytes - bytes_);

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "limits/limit.h"
 #include "rpc/http/body_charge.h"
 #include "rpc/http/http_limits.h"
 
@@ -54,6 +55,7 @@ class Http2Request final : public ServerCall {
     std::string().swap(request_.body);
     request_.charge = nullptr;
     if (http2().is_half_closed || bytes / 2 > options_.body_bytes_max) {
+      NoteLimitReached(Limit::kMessageSize);
       RefuseHttp(413, "the request body is larger than " + std::to_string(options_.body_bytes_max) +
                           " bytes");
     }

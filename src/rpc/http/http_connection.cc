@@ -9,6 +9,7 @@
 
 #include "base/text/hex.h"
 #include "base/text/timestamp.h"
+#include "limits/limit.h"
 
 namespace firn::rpc {
 
@@ -101,9 +102,13 @@ void HttpConnection::OnDeadline() {
   }
   if (now >= read_deadline_ && now < send_deadline_ && phase_ == Phase::kReading &&
       parser_.has_begun()) {
+    NoteLimitReached(Limit::kStalledClient);
     return Refuse(408, parser_.state() == RequestParser::State::kBody
                            ? "timed out reading the request body"
                            : "timed out reading the request headers");
+  }
+  if (now >= send_deadline_) {
+    NoteLimitReached(Limit::kStalledClient);
   }
   is_finished_ = true;
 }

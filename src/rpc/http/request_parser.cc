@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/text/ascii.h"
+#include "limits/limit.h"
 
 namespace firn::rpc {
 
@@ -38,6 +39,7 @@ struct RequestParser::Callbacks {
     auto& headers = self.request_.headers;
     if (headers.empty() || std::exchange(self.is_in_value_, false)) {
       if (headers.size() == self.limits_.headers_max) {
+        NoteLimitReached(Limit::kHeaderSize);
         self.Refuse(431, "more than " + std::to_string(headers.size()) + " headers");
         return HPE_USER;
       }
@@ -146,6 +148,7 @@ std::size_t RequestParser::FeedHeaders(std::string_view bytes) {
       FeedBody({});  // The body may be empty.
     }
   } else if (header_bytes_ == limits_.header_bytes_max) {
+    NoteLimitReached(Limit::kHeaderSize);
     Refuse(431, "request line and headers exceed " + std::to_string(header_bytes_) + " bytes");
   }
   return taken;
@@ -201,6 +204,7 @@ void RequestParser::CheckHeaders() {
 // Checks the declared length of the body or its next chunk.
 void RequestParser::CheckLength() {
   if (parser_.content_length > limits_.body_bytes_max - request_.body.size()) {
+    NoteLimitReached(Limit::kMessageSize);
     Refuse(413, "request body exceeds " + std::to_string(limits_.body_bytes_max) + " bytes");
   }
 }

@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "limits/limit.h"
+
 namespace firn::server {
 
 void CatchUpGate::Enter(Then then) {
@@ -11,6 +13,9 @@ void CatchUpGate::Enter(Then then) {
   if (state_ == State::kHolding && waiting_.size() < kWaitingMax) {
     waiting_.push_back({.then = std::move(then), .deadline = clock_.Now() + kTimeout});
   } else {
+    if (state_ == State::kHolding) {
+      NoteLimitReached(Limit::kCatchUpQueue);
+    }
     then(state_ == State::kOpen);
   }
 }

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "env/periodic_task.h"
+#include "limits/limit.h"
 #include "rpc/http/http2_request.h"
 #include "server/etcd/etcd_error.h"
 #include "server/member/lanes.h"
@@ -27,6 +28,14 @@ constexpr std::size_t kFramingBytes = std::size_t{512} << 10;
 // with etcd's error message.
 constexpr std::size_t JsonBytesMax(std::size_t request) {
   return std::max(std::size_t{8} << 20, request / 3 * 4 + kFramingBytes);
+}
+
+bool AdmitsConnection(const rpc::RpcServer& server) {
+  if (server.connection_count() >= kConnectionsMax) {
+    NoteLimitReached(Limit::kConnections);
+    return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -107,7 +116,7 @@ Result<void> EtcdApi::Listen() {
 // A held connection gets no handshake, so a client with several endpoints uses the other members.
 void EtcdApi::ServeGrpc(std::shared_ptr<net::AcceptedSocket> socket) {
   gate_.Enter([&server = port_->server(), socket = std::move(socket)](bool is_admitted) {
-    if (is_admitted && server.connection_count() < kConnectionsMax) {
+    if (is_admitted && AdmitsConnection(server)) {
       server.Serve(socket);
     }
   });
@@ -116,8 +125,7 @@ void EtcdApi::ServeGrpc(std::shared_ptr<net::AcceptedSocket> socket) {
 // The gate must not hold a health probe, so `admit` refuses this connection's gRPC calls instead.
 void EtcdApi::ServeHttp2(std::shared_ptr<net::AcceptedSocket> socket) {
   rpc::RpcServer& server = port_->server();
-  server.connection_count() < kConnectionsMax ? server.Serve(std::move(socket))
-                                              : http_->Serve(std::move(socket));
+  AdmitsConnection(server) ? server.Serve(std::move(socket)) : http_->Serve(std::move(socket));
 }
 
 void EtcdApi::HandleHttp(rpc::HttpRequest request, std::shared_ptr<rpc::ResponseWriter> writer) {

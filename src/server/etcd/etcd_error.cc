@@ -5,6 +5,7 @@
 
 #include "base/descriptor_shortage.h"
 #include "env/descriptor_table.h"
+#include "limits/limit.h"
 
 namespace firn::server {
 
@@ -25,6 +26,7 @@ rpc::RpcStatus StatusOf(etcd::TxnError error) {
       return {rpc::RpcCode::kOutOfRange,
               "etcdserver: mvcc: required revision is a future revision"};
     case kTooManyKeys:
+      NoteLimitReached(Limit::kDeletedKeys);
       return {rpc::RpcCode::kInvalidArgument,
               "etcdserver: too many keys to delete at once: split the range into smaller ones"};
     case kAuthChanged:
@@ -42,7 +44,9 @@ rpc::RpcStatus StatusOf(etcd::TxnError error) {
     case kNoSpace: return kErrNoSpace;
     case kCorrupt: return {rpc::RpcCode::kDataLoss, "etcdserver: corrupt cluster"};
     case kAlarmNotActive: return rpc::RpcStatus{};  // Disarming is idempotent.
-    case kTooManyAlarms: return failed("etcdserver: too many active alarms: disarm some first");
+    case kTooManyAlarms:
+      NoteLimitReached(Limit::kAlarms);
+      return failed("etcdserver: too many active alarms: disarm some first");
     case kNoRootUser: return failed("etcdserver: root user does not exist");
     case kNoRootRole: return failed("etcdserver: root user does not have root role");
   }

@@ -10,6 +10,7 @@
 
 #include "cluster/member/status_queries.h"
 #include "json/json_value.h"
+#include "limits/limit.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_version.h"
 
@@ -136,6 +137,7 @@ void EtcdMonitor::Handle(rpc::HttpRequest request,
                         .query = std::move(request.query)};
   if (!lane.TrySubmit(kQueuedMax,
                       [this, line = std::move(line), writer] { Respond(line, writer); })) {
+    NoteLimitReached(Limit::kMonitoringQueue);
     writer->Send(PlainResponse(429, "too many monitoring requests are queued: retry later\n"));
   }
 }

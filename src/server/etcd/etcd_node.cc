@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cluster/member/status_queries.h"
+#include "limits/limit.h"
 #include "net/log.h"
 #include "server/etcd/etcd_error.h"
 
@@ -113,10 +114,12 @@ void EtcdNode::Submit(TaskRunner& runner, const etcd::Command& command, std::uin
     return then({.status = kErrStopped});
   }
   if (bytes.size() > setup_.limits.etcd_request_bytes_max) {
+    NoteLimitReached(Limit::kWriteSize);
     return then({.status = kErrRequestTooLarge});
   }
   if (const std::size_t longest = etcd::LongestStoredKey(command);
       longest > etcd::kEtcdKeyBytesMax) {
+    NoteLimitReached(Limit::kKeySize);
     return then({.status = {rpc::RpcCode::kInvalidArgument,
                             "etcdserver: a key or name of " + std::to_string(longest) +
                                 " bytes is too long: use at most " +

@@ -11,6 +11,7 @@
 
 #include "etcd/rpc.pb.h"
 #include "etcd/store.h"
+#include "limits/limit.h"
 #include "rpc/rpc_status.h"
 #include "server/etcd/etcd_error.h"
 
@@ -37,6 +38,7 @@ rpc::RpcStatus ValidateTxn(const TxnRequest& request, int operations_max) {
   const int count =
       std::max({request.compare_size(), request.success_size(), request.failure_size()});
   if (count > operations_max) {
+    NoteLimitReached(Limit::kOperations);
     return kErrTooManyOperations;
   }
   for (const etcdserverpb::Compare& compare : request.compare()) {

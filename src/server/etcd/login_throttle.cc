@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "base/random.h"
+#include "limits/limit.h"
 #include "net/socket_address.h"
 
 namespace firn::server {
@@ -58,6 +59,7 @@ LoginThrottle::Failures& LoginThrottle::Add(Table& table, std::uint64_t key) con
   if (table.size() >= kEntriesMax && !table.contains(key)) {
     std::erase_if(table, [this](const auto& entry) { return CountOf(entry.second) == 0; });
     if (table.size() >= kEntriesMax) {
+      NoteLimitReached(Limit::kLoginFailures);
       table.erase(table.begin());
     }
   }
@@ -81,6 +83,7 @@ std::optional<std::chrono::nanoseconds> LoginThrottle::Reserve(const std::string
   const std::chrono::nanoseconds now = clock_.Now();
   const std::chrono::nanoseconds at = std::max(now, queue.next_attempt);
   if (at - now > kWaitMax) {
+    NoteLimitReached(Limit::kLoginDelay);
     return std::nullopt;
   }
   queue.next_attempt =

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "limits/limit.h"
 #include "server/etcd/etcd_error.h"
 
 namespace firn::server {
@@ -28,6 +29,7 @@ void PasswordWorkers::Run(Task task) {
   const auto shared = std::make_shared<const Task>(std::move(task));
   const auto run = [this, shared] { (*shared)(is_stopping_ ? kErrStopped : rpc::RpcStatus{}); };
   if (!lane_.TrySubmit(kQueuedMax, run)) {
+    NoteLimitReached(Limit::kPasswordQueue);
     (*shared)(TooManyPasswords());
   }
 }
@@ -41,6 +43,8 @@ void PasswordWorkers::RunAfter(std::chrono::nanoseconds delay, Task task) {
     } else if (delayed_.size() < kDelayedMax) {
       delayed_.emplace(clock_.Now() + delay, std::move(task));
       return;
+    } else {
+      NoteLimitReached(Limit::kPasswordQueue);
     }
   }
   task(refusal);

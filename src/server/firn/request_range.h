@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "limits/limit.h"
 #include "replica/types/command.h"
 #include "server/member/rpc_error.h"
 
@@ -31,6 +32,7 @@ template <typename Request>
 std::optional<RpcError> CheckBoundSizes(const Request& request, std::size_t bytes_max,
                                         const char* what) {
   if (std::max(request.start().size(), request.end().size()) > bytes_max) {
+    NoteLimitReached(Limit::kKeySize);
     return InvalidRequest(std::string("a ") + what + " bound is too long: the limit is " +
                           std::to_string(bytes_max) + " bytes");
   }

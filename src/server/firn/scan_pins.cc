@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "limits/limit.h"
+
 namespace firn::server {
 
 namespace {
@@ -42,6 +44,9 @@ std::uint64_t ScanPins::Add(const PinnedState& state, const Connection& connecti
   MutexLock lock(mutex_);
   if (pins_.size() >= bounds_.count_max && !pins_.empty()) {
     displaced = std::move(pins_.extract(PickPinToEvict()).mapped());
+    if (!displaced->is_finished) {
+      NoteLimitReached(Limit::kPagedScans);
+    }
   }
   pins_.emplace(++last_pin_, Pin{.state = state, .due = due, .connection = connection});
   return last_pin_;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "db/engine.h"
+#include "limits/limit.h"
 #include "server/firn/request_range.h"
 #include "server/firn/write_validation.h"
 
@@ -22,6 +23,7 @@ RpcError TooManyKeys(const Limits& limits) {
 
 std::optional<RpcError> CheckRead(const v1::MultiGetRequest& request, const Limits& limits) {
   if (static_cast<std::size_t>(request.keys_size()) > limits.batch_operations_max) {
+    NoteLimitReached(Limit::kOperations);
     return TooManyKeys(limits);
   }
   for (int i = 0; i < request.keys_size(); ++i) {
@@ -60,6 +62,7 @@ std::optional<RpcError> ReadAt(const PinnedState& state, const v1::MultiGetReque
         result.set_value(*std::move(value));
       }
       if (bytes > bytes_max && done > 0) {
+        NoteLimitReached(Limit::kResponseSize);
         return InvalidRequest("the values exceed the limit of " + std::to_string(bytes_max) +
                               " bytes, and only the first " + std::to_string(done) + " of " +
                               std::to_string(keys.size()) + " fit; split the request");

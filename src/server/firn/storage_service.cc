@@ -11,6 +11,7 @@
 
 #include "db/tree/view.h"
 #include "firn/v1/storage.pb.h"
+#include "limits/limit.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_source.h"
 #include "server/access/prefix_access.h"
@@ -113,6 +114,7 @@ void RunMaintenance(StorageService& service, CallContext& call,
   }
   if (!service.maintenance.TrySubmit(service.limits.maintenance_max,
                                      [&call, task = std::move(task)] { call.End(task()); })) {
+    NoteLimitReached(Limit::kMaintenanceQueue);
     call.End(StatusOf(Overloaded("too many flushes and compactions are queued", kQueueRetryMs)));
   }
 }
@@ -325,6 +327,7 @@ void AnswerGetSpaceUsage(StorageService& service, CallContext& call,
           kWaitingMax, [&service, &call, &response, asked = std::get<SpaceQuery>(query)] {
             MeasureAndEnd(service, call, asked, response);
           })) {
+    NoteLimitReached(Limit::kEstimateQueue);
     call.End(StatusOf(Overloaded("too many estimates of space are queued", kMeasureRetryMs)));
   }
 }

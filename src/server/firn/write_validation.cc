@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "limits/limit.h"
 #include "replica/types/command.h"
 #include "server/firn/request_range.h"
 #include "wal/operations.h"
@@ -15,6 +16,7 @@ namespace {
 
 std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits) {
   if (value.size() > limits.value_bytes_max) {
+    NoteLimitReached(Limit::kWriteSize);
     return InvalidRequest("value of " + std::to_string(value.size()) +
                           " bytes exceeds the limit of " + std::to_string(limits.value_bytes_max) +
                           "; split it");
@@ -98,6 +100,7 @@ std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits) {
     return InvalidRequest("the key is empty: use at least one byte");
   }
   if (key.size() > limits.key_bytes_max) {
+    NoteLimitReached(Limit::kKeySize);
     return InvalidRequest("key of " + std::to_string(key.size()) + " bytes exceeds the limit of " +
                           std::to_string(limits.key_bytes_max));
   }
@@ -149,12 +152,14 @@ WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits
     return InvalidRequest("the batch is empty: add at least one operation");
   }
   if (count > limits.batch_operations_max) {
+    NoteLimitReached(Limit::kOperations);
     return InvalidRequest("batch of " + std::to_string(count) +
                           " operations exceeds the limit of " +
                           std::to_string(limits.batch_operations_max) + "; split it");
   }
   const std::size_t bytes = request.ByteSizeLong();
   if (bytes > limits.batch_bytes_max) {
+    NoteLimitReached(Limit::kWriteSize);
     return InvalidRequest("batch of " + std::to_string(bytes) + " bytes exceeds the limit of " +
                           std::to_string(limits.batch_bytes_max) + "; split it");
   }

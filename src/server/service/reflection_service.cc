@@ -7,6 +7,7 @@
 #include <atomic>
 
 #include "grpc/reflection/v1alpha/reflection.pb.h"
+#include "limits/limit.h"
 #include "server/service/handlers.h"
 
 namespace firn::server {
@@ -34,6 +35,7 @@ class ReflectionStream final
     }
     const auto admitted = outbox_->Admit(response.ByteSizeLong());
     if (!admitted) {
+      NoteLimitReached(Limit::kRequestMemory);
       return outbox_->End({rpc::RpcCode::kResourceExhausted,
                            "unread responses have used up --request-memory: try again"});
     }

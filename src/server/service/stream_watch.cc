@@ -7,12 +7,15 @@
 #include <optional>
 #include <utility>
 
+#include "limits/limit.h"
+
 namespace firn::server {
 
 std::optional<std::uint64_t> StreamWatch::Add(std::function<void()> cancel) {
   const std::chrono::nanoseconds due = clock_.Now() + bounds_.idle_max;
   MutexLock lock(mutex_);
   if (streams_.size() >= bounds_.count_max) {
+    NoteLimitReached(bounds_.limit);
     return std::nullopt;
   }
   streams_.emplace(++last_, Stream{.cancel = std::move(cancel), .due = due});
@@ -37,6 +40,7 @@ void StreamWatch::Sweep() {
   MutexLock lock(mutex_);
   for (auto& [id, stream] : streams_) {
     if (stream.due < now && stream.cancel) {
+      NoteLimitReached(Limit::kIdleStream);
       std::exchange(stream.cancel, nullptr)();
     }
   }

@@ -12,12 +12,14 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "limits/limit.h"
 
 namespace firn::server {
 
 class StreamWatch {
  public:
   struct Bounds {
+    Limit limit = Limit::kStreamedScans;  // What count_max is reported as.
     std::size_t count_max = 0;
     std::chrono::nanoseconds idle_max{0};
   };

@@ -3,13 +3,14 @@
 firn_part(status
   SOURCES activity_tracker.cc cluster_observer.cc cluster_page.cc condition_detector.cc
     condition_log.cc event_log.cc health_diagnosis.cc key_viewer.cc keys_page.cc
-    latency_diagnosis.cc level_spans.cc member_summary.cc member_survey.cc metrics_page.cc
-    metrics_text.cc node_pages.cc node_report.cc process_usage.cc status_page.cc
+    latency_diagnosis.cc level_spans.cc limit_log.cc member_summary.cc member_survey.cc
+    metrics_page.cc metrics_text.cc node_pages.cc node_report.cc process_usage.cc status_page.cc
   USES access cluster_member replica usage member_archive db peer replica_types version http net
     etcd env base json page)
 if(FIRN_TESTS)
   firn_test_sources(server_test
     activity_tracker_test.cc cluster_page_test.cc condition_log_test.cc event_log_test.cc
-    health_diagnosis_test.cc keys_page_test.cc latency_diagnosis_test.cc member_survey_test.cc
-    metrics_page_test.cc metrics_text_test.cc node_pages_test.cc status_page_test.cc)
+    health_diagnosis_test.cc keys_page_test.cc latency_diagnosis_test.cc limit_log_test.cc
+    member_survey_test.cc metrics_page_test.cc metrics_text_test.cc node_pages_test.cc
+    status_page_test.cc)
 endif()

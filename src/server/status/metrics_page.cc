@@ -241,6 +241,13 @@ void AddRpc(MetricsText& out, const RpcCounters& rpc) {
   }
 }
 
+void AddLimits(MetricsText& out, const std::vector<LimitCount>& limits) {
+  out.Counter("firn_limit_reached_total", "How often each limit refused, dropped or delayed work.");
+  for (const LimitCount& limit : limits) {
+    out.Add(limit.times_reached, MetricLabel("limit", limit.name));
+  }
+}
+
 }  // namespace
 
 std::string RenderMetrics(const NodeReport& report) {
@@ -259,6 +266,9 @@ std::string RenderMetrics(const NodeReport& report) {
     AddPeers(out, *report.peers);
   }
   AddRpc(out, report.rpc);
+  if (!report.limits.empty()) {
+    AddLimits(out, report.limits);
+  }
   return out.text();
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "limits/limit.h"
 #include "server/status/health_diagnosis.h"
 #include "server/status/metrics_page.h"
 #include "server/status/page/page_files.h"
@@ -83,6 +84,7 @@ void NodePages::Handle(const rpc::HttpRequest& request,
   } else if (request.path == "/api/v1/keys") {
     const auto respond = [this, request, writer] { writer->Send(setup_.keys(request)); };
     if (!key_reader_.TrySubmit(kPageLimits.connections_max, respond)) {
+      NoteLimitReached(Limit::kMonitoringQueue);
       writer->Send({.status = 503, .type = kText, .body = "too many requests are waiting\n"});
     }
   } else {

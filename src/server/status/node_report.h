@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "firn/statistics.h"
+#include "limits/limit.h"
 #include "peer/peer_statistics.h"
 #include "replica/archive/member_archive_status.h"
 #include "replica/replica.h"
@@ -68,6 +69,7 @@ struct NodeReport {
   RpcCounters rpc{};
   Measured times{};
   std::vector<std::string> slow_because{};  // See DiagnoseLatency.
+  std::vector<LimitCount> limits{};
 };
 
 }  // namespace firn::server
