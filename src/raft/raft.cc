@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "limits/limit.h"
 
 namespace firn {
 namespace {
@@ -250,6 +251,8 @@ void Raft::SendAfterWrite(const RaftMessage& message) {
   std::vector<RaftMessage>& held = log_.open_write().messages;
   if (message.to == id() || held.size() < kHeldMessagesMax) {
     held.push_back(message);
+  } else {
+    NoteLimitReached(Limit::kRaftReplies);
   }
 }
 
@@ -914,8 +917,11 @@ void Raft::ReadIndex(std::string_view context) {
 }
 
 void Raft::OnReadRequest(NodeId from, std::string_view context) {
-  if (!is_leader() || reads_.size() >= kPendingReadsMax) {
+  if (!is_leader()) {
     return;
+  }
+  if (reads_.size() >= kPendingReadsMax) {
+    return NoteLimitReached(Limit::kRaftReads);
   }
   if (membership_.IsSoleVoter(id())) {  // Its first entry may never be written on a full disk.
     return AnswerRead(from, std::max(commit(), Previous(term_start_)), context);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "limits/limit.h"
 #include "replica/types/peer_message.h"
 
 namespace firn {
@@ -33,6 +34,7 @@ void ColdRowGate::Add(const Command& command, CommandWaiter& waiter,
     return setup_.proposals.Add(command, waiter);
   }
   if (!held_.empty() && held_bytes_ + command.queued_bytes() > config_.waiting_bytes_max) {
+    NoteLimitReached(Limit::kWriteQueue);
     return waiter.OnReply({.status = CommandStatus::kOverloaded});
   }
   held_bytes_ += command.queued_bytes();

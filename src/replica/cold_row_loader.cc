@@ -8,6 +8,7 @@
 
 #include "db/version/local_read_scope.h"
 #include "firn/result.h"
+#include "limits/limit.h"
 
 namespace firn {
 namespace {
@@ -52,6 +53,7 @@ void ColdRowLoader::Load(const Ticket& ticket, NeededRows rows,
     return Finish(ticket, true);
   }
   if (loading_.size() > kRowLoadsMax) {
+    NoteLimitReached(Limit::kColdRowLoads);
     return Finish(ticket, false);
   }
   disk_lane_->Submit(

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "limits/limit.h"
 
 namespace firn {
 namespace {
@@ -105,6 +106,7 @@ bool Forwarder::HasRoomFor(std::uint64_t bytes) const {
 void Forwarder::Send(const Command& command, Term term, NodeId leader, CommandWaiter& waiter) {
   const std::uint64_t bytes = command.operations.size() + command.condition.value.size();
   if (!HasRoomFor(bytes)) {
+    NoteLimitReached(Limit::kForwardQueue);
     return waiter.OnReply({.status = CommandStatus::kOverloaded});
   }
   waiting_bytes_ += bytes;
@@ -166,6 +168,7 @@ std::optional<Forwarder::Accepted> Forwarder::Receive(NodeId from, std::string_v
     return std::nullopt;  // The original gets the reply.
   }
   if (verdict == Verdict::kTooOld) {
+    NoteLimitReached(Limit::kForwardWindow);
     SendReply(from, id, {.status = CommandStatus::kUnknown});
     return std::nullopt;
   }

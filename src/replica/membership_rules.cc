@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "limits/limit.h"
 #include "replica/types/member_addresses.h"
 #include "replica/types/requests.h"
 
@@ -237,6 +238,7 @@ CheckedChange CheckAnnouncement(const Member& announced, const ClusterView& view
                   MembershipError::kUnhealthy);
   }
   if (view.state.membership.learners.size() >= kLearnersMax) {
+    NoteLimitReached(Limit::kLearners);
     return Refuse({}, "too many learners: promote or remove one",
                   MembershipError::kTooManyLearners);
   }

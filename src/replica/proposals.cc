@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "etcd/command.h"
+#include "limits/limit.h"
 
 namespace firn {
 namespace {
@@ -37,6 +38,7 @@ void Proposals::Add(const Command& command, CommandWaiter& waiter) {
   const std::uint64_t room = is_large ? config_.waiting_bytes_max - config_.waiting_bytes_max / 4
                                       : config_.waiting_bytes_max;
   if (waiting_bytes_ + bytes > room && !queue.empty()) {
+    NoteLimitReached(Limit::kWriteQueue);
     return waiter.OnReply({.status = CommandStatus::kOverloaded});
   }
   waiting_bytes_ += bytes;

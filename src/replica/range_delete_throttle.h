@@ -11,6 +11,7 @@
 #include <cstddef>
 
 #include "db/engine.h"
+#include "limits/limit.h"
 #include "replica/types/command.h"
 
 namespace firn {
@@ -25,6 +26,7 @@ class RangeDeleteThrottle {
     }
     const std::chrono::nanoseconds now = clock.Now();
     if (now < next_) {
+      NoteLimitReached(Limit::kRangeDeletes);
       return false;
     }
     next_ = now + std::chrono::milliseconds(1 + command.operations.size() / kKeyBytesPerMs);

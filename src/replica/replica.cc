@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "etcd/watch_hub.h"
+#include "limits/limit.h"
 #include "replica/backup/backup_source.h"
 #include "replica/driver.h"
 #include "replica/node/node_opener.h"
@@ -270,7 +271,7 @@ void Replica::Receive(NodeId from, PeerMessageKind kind, std::string bytes) {
   {
     MutexLock lock(mutex_);
     if (received_bytes_ > kReceivedBytesMax) {
-      return;
+      return NoteLimitReached(Limit::kPeerReceiveQueue);
     }
     received_bytes_ += bytes.size();
   }

@@ -10,6 +10,7 @@
 #include "cluster/membership/rival_detector.h"
 #include "cluster/takeover/origin_file.h"
 #include "env/scheduler.h"
+#include "limits/limit.h"
 #include "replica/node/node_directory.h"
 #include "replica/replica.h"
 
@@ -198,6 +199,7 @@ void MembershipRunner::Request(Event request, ReplyCallback done) {
   {
     const MutexLock lock(mutex_);
     if (requests_.size() >= kRequestsMax) {
+      NoteLimitReached(Limit::kMembershipQueue);
       refusal = {CommandStatus::kOverloaded, {}, "too many membership changes are waiting"};
     } else if (!is_stopped_) {
       request.id = ++last_request_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "limits/limit.h"
 #include "replica/snapshot/checkpoint_transfer.h"
 #include "replica/snapshot/store_checkpoint.h"
 #include "replica/types/identity.h"
@@ -108,6 +109,8 @@ void CheckpointSource::Receive(NodeId from, const FetchRequest& request) {
   }
   if (requests_.size() < kQueuedRequestsMax) {
     requests_.push_back({.from = from, .request = request});
+  } else {
+    NoteLimitReached(Limit::kSnapshotRequests);
   }
 }
 

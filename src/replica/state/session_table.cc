@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "db/engine.h"
+#include "limits/limit.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -104,6 +105,7 @@ Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const 
     return std::optional<Outcome>();
   }
   if (tag.sequence + kResultsMax <= session->second.last_sequence) {
+    NoteLimitReached(Limit::kSessionResults);
     return std::optional(Outcome{.code = Outcome::Code::kForgotten});
   }
   if (session->second.overtaken[tag.sequence % kResultsMax]) {
@@ -196,8 +198,11 @@ std::uint64_t SessionTable::Expire(std::uint64_t now_ms, std::string& operations
   std::uint64_t count = 0;
   for (int closed = 0; closed < kClosedAtOnce && !by_use_.empty(); ++closed) {
     const auto [used_ms, id] = *by_use_.begin();
-    if (used_ms + kExpiryMs > now_ms && sessions_.size() <= kSessionsMax) {
-      break;
+    if (used_ms + kExpiryMs > now_ms) {
+      if (sessions_.size() <= kSessionsMax) {
+        break;
+      }
+      NoteLimitReached(Limit::kSessions);
     }
     count += Close(id, operations);
   }
