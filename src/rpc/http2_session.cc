@@ -473,8 +473,8 @@ ServerCall* Http2Session::FindCall(std::int32_t stream_id) const {
 
 void Http2Session::FeedCall(ServerCall& call, std::string_view bytes) {
   if (call.WantsInput()) {
-    if (!call.has_pending_input() && !bytes.empty()) {
-      call.http2().progress_at = now();  // A message begins.
+    if (call.http2().is_grpc && !call.has_pending_input() && !bytes.empty()) {
+      call.http2().input_began_at = call.http2().progress_at = now();  // A message begins.
     }
     NoteProgress(call, bytes.size());
     call.ReceiveData(bytes);
@@ -649,8 +649,10 @@ void Http2Session::SubmitTrailers(const ServerCall& call) {
 
 void Http2Session::OnTimer() {
   next_timer_ = now() + (is_draining_ || !parked_.empty() ? kUrgentCheckInterval : kCheckInterval);
+  const std::uint64_t shortages = state_->budget.total().shortages;
+  const bool is_memory_wanted = std::exchange(shortages_seen_, shortages) != shortages;
   for (const std::shared_ptr<ServerCall>& call : calls_) {
-    CheckCall(*call);
+    CheckCall(*call, is_memory_wanted);
   }
   if (now() >= pace_check_at_) {
     CheckPace();
@@ -678,24 +680,30 @@ void Http2Session::CheckPace() {
   const bool connection_lags = pace_.Check();
   if (is_full && connection_lags && unsent_.bytes() > 0) {
     has_failed_ = true;
-    return NoteEviction(state_->budget.total(), state_->address, now());
+    return NoteEviction(Limit::kUnreadResponse, state_->budget.total(), state_->address, now());
   }
   for (const std::shared_ptr<ServerCall>& call : calls_) {
     Http2Stream& stream = call->http2();
     if (call->has_pending_output() && stream.pace.Check() && call->IsOutputContended() &&
         (connection_lags ||
          nghttp2_session_get_stream_remote_window_size(session_, stream.id) <= 0)) {
-      stream.is_evicted = true;
-      NoteEviction(state_->budget.total(), state_->address, now());
-      pace_.ForgetReads();
-      state_->is_reader = false;
-      call->Abort({RpcCode::kUnavailable,
-                   "the response was not read while --request-memory was short: read faster"});
+      Evict(*call, Limit::kUnreadResponse);
+    } else if (call->has_pending_output() && call->CheckOverrun()) {
+      Evict(*call, Limit::kSlowResponse);
     }
   }
 }
 
-void Http2Session::CheckCall(ServerCall& call) {
+void Http2Session::Evict(ServerCall& call, Limit limit) {
+  call.http2().is_evicted = true;
+  NoteEviction(limit, state_->budget.total(), state_->address, now());
+  pace_.ForgetReads();
+  state_->is_reader = false;
+  call.Abort({RpcCode::kUnavailable,
+              "the response was not read while --request-memory was short: read faster"});
+}
+
+void Http2Session::CheckCall(ServerCall& call, bool is_memory_wanted) {
   if (call.http2().deadline <= now()) {
     return call.Abort({RpcCode::kDeadlineExceeded, "Deadline Exceeded"});
   }
@@ -711,6 +719,11 @@ void Http2Session::CheckCall(ServerCall& call) {
   } else if ((awaits_reader || awaits_writer) && stalled >= kStallTimeout) {
     NoteLimitReached(Limit::kStalledClient);
     call.Abort({RpcCode::kUnavailable, "the request did not arrive in time: send it again"});
+  } else if (const std::size_t bytes = call.reserved_input_bytes();
+             awaits_writer && is_memory_wanted && bytes > ConnectionBudget::kGuaranteedBytes &&
+             now() - call.http2().input_began_at > TransferTimeOf(bytes)) {
+    NoteLimitReached(Limit::kSlowRequest);
+    call.Abort(options_.overloaded);
   }
 }
 

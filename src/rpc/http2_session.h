@@ -139,9 +139,10 @@ class Http2Session {
 
   void AddCredit(std::int64_t frames);
   void Refund() { AddCredit(std::exchange(frame_cost_, 0)); }
-  void CheckCall(ServerCall& call);
+  void CheckCall(ServerCall& call, bool is_memory_wanted);
   void SchedulePaceCheck();
   void CheckPace();
+  void Evict(ServerCall& call, Limit limit);
   void CheckLiveness();
 
   const SessionOptions& options_;
@@ -160,6 +161,7 @@ class Http2Session {
 
   std::string* output_ = nullptr;  // Set while nghttp2 produces a frame.
   ResponseCharge unsent_;
+  std::uint64_t shortages_seen_ = state_->budget.total().shortages;  // At the last timer.
   ReadPace pace_;
   std::chrono::nanoseconds pace_check_at_ = net::EventLoop::kNever;
 

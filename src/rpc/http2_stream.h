@@ -20,6 +20,7 @@ struct Http2Stream {
   std::size_t index = 0;  // In the session's list of calls.
   std::chrono::nanoseconds deadline = net::EventLoop::kNever;
   std::chrono::nanoseconds progress_at{0};
+  std::chrono::nanoseconds input_began_at{0};  // For the current message, or after a pause.
   std::size_t bytes_since_progress = 0;
   ReadPace pace{};
 

@@ -13,8 +13,9 @@
 
 namespace firn::rpc {
 
-void NoteEviction(RequestBudget& budget, const std::string& client, std::chrono::nanoseconds now) {
-  NoteLimitReached(Limit::kUnreadResponse);
+void NoteEviction(Limit limit, RequestBudget& budget, const std::string& client,
+                  std::chrono::nanoseconds now) {
+  NoteLimitReached(limit);
   const std::uint64_t total = ++budget.evictions;
   const std::int64_t period = now / std::chrono::seconds(10);
   if (budget.eviction_log_period.exchange(period) < period) {

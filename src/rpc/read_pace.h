@@ -10,6 +10,8 @@
 #include <cstddef>
 #include <string>
 
+#include "limits/limit.h"
+
 namespace firn::rpc {
 
 struct RequestBudget;
@@ -53,8 +55,15 @@ class ReadPace {
   int checks_ = 0;
 };
 
+// How long a message of this size may stay in transit while other calls need its memory.
+constexpr std::chrono::seconds TransferTimeOf(std::size_t bytes) {
+  constexpr std::size_t kBytesPerSecond = std::size_t{8} << 20;
+  return std::chrono::seconds(5 + bytes / kBytesPerSecond);
+}
+
 // Counts the eviction of a response or connection, and logs one every ten seconds. Thread-safe.
-void NoteEviction(RequestBudget& budget, const std::string& client, std::chrono::nanoseconds now);
+void NoteEviction(Limit limit, RequestBudget& budget, const std::string& client,
+                  std::chrono::nanoseconds now);
 
 // Otherwise the kernel keeps megabytes for each client that does not read, outside the budget but
 // within a container's memory limit. Does not limit the bytes in flight.

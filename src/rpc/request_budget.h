@@ -26,9 +26,11 @@ struct RequestBudget {
 
   const std::size_t limit;
   std::atomic<std::size_t> used{0};
-  std::atomic<std::size_t> responses{0};  // The part of `used` in response accounts.
-  std::atomic<std::size_t> standing{0};   // The part of `used` in standing charges.
-  std::atomic<bool> is_overdrawn{false};  // An account has the overdraft.
+  std::atomic<std::size_t> responses{0};    // The part of `used` in response accounts.
+  std::atomic<std::size_t> standing{0};     // The part of `used` in standing charges.
+  std::atomic<bool> is_overdrawn{false};    // An account has the overdraft.
+  std::atomic<int> overruns{0};             // Its consecutive holders that ran out of time.
+  std::atomic<std::uint64_t> shortages{0};  // Refusals because of other connections.
   std::atomic<std::uint64_t> evictions{0};
   std::atomic<std::int64_t> eviction_log_period{-1};  // The last one with a log line.
   ResponseQueue queue{};
@@ -65,7 +67,12 @@ class ConnectionBudget {
     NoteRefusal();
     return false;
   }
-  void NoteRefusal() const { NoteLimitReached(Limit::kRequestMemory); }
+  void NoteRefusal() const {
+    NoteLimitReached(Limit::kRequestMemory);
+    if (total_.used > used_ + total_.limit / 2) {  // Otherwise its own half was the limit.
+      ++total_.shortages;
+    }
+  }
   void Charge(std::size_t bytes) {
     used_ += bytes;
     total_.used += bytes;

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "limits/limit.h"
+#include "rpc/read_pace.h"
 
 namespace firn::rpc {
 namespace {
@@ -53,8 +54,8 @@ bool ResponseAccount::TryHold(std::size_t held) {
     counted_ += more;
     budget_.responses += more;
   }
-  if (std::exchange(has_overdraft_, false)) {
-    budget_.is_overdrawn = false;
+  if (has_overdraft_) {
+    ReturnOverdraft();
   }
   return true;
 }
@@ -72,6 +73,25 @@ bool ResponseAccount::IsContended() {
 bool ResponseAccount::TakeOverdraft() {
   has_overdraft_ = has_overdraft_ || !budget_.is_overdrawn.exchange(true);
   return has_overdraft_;
+}
+
+void ResponseAccount::ReturnOverdraft() {
+  constexpr int kDoublingsMax = 6;  // Enough for the slowest client that ReadPace tolerates.
+  budget_.overruns = checks_left_ == 0 ? std::min(budget_.overruns + 1, kDoublingsMax) : 0;
+  checks_left_.reset();
+  has_overdraft_ = false;
+  budget_.is_overdrawn = false;
+}
+
+bool ResponseAccount::CheckOverrun() {
+  MutexLock lock(mutex_);
+  if (!has_overdraft_ || !budget_.queue.has_waiters()) {
+    return false;
+  }
+  const std::int64_t allowed = (TransferTimeOf(held_) / ReadPace::kCheckInterval)
+                               << budget_.overruns;
+  checks_left_ = std::max<std::int64_t>(checks_left_.value_or(allowed) - 1, 0);
+  return checks_left_ == 0;
 }
 
 void ResponseAccount::Hold(std::size_t held) {

@@ -7,6 +7,10 @@
 // One account at a time has the overdraft: a single response of any size, outside the budget. A
 // producer that is refused drops what it has built, and waits. It holds nothing meanwhile, so
 // producers cannot deadlock.
+//
+// Every waiting call gets the overdraft in turn, so limiting the time of its holder bounds every
+// wait. That time runs only while a call waits. It doubles after each holder that has overrun it,
+// or slow clients that retry would evict each other for ever.
 #pragma once
 
 #include <atomic>
@@ -14,6 +18,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/mutex.h"
@@ -90,6 +95,9 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
 
   // Whether others need this account's memory, so that its client has to read or be evicted.
   bool IsContended() FIRN_EXCLUDES(mutex_);
+  // Call at each ReadPace::kCheckInterval while output waits. Returns whether the account has kept
+  // the overdraft from others for too long, and has to be evicted.
+  bool CheckOverrun() FIRN_EXCLUDES(mutex_);
   // The client has shown that it reads large responses.
   void NoteReader() { has_reader_.store(true, std::memory_order_relaxed); }
   bool has_reader() const { return has_reader_.load(std::memory_order_relaxed); }
@@ -110,6 +118,7 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
   // Holds `held` within the budget if it fits, and then returns the overdraft.
   bool TryHold(std::size_t held) FIRN_REQUIRES(mutex_);
   bool TakeOverdraft() FIRN_REQUIRES(mutex_);
+  void ReturnOverdraft() FIRN_REQUIRES(mutex_);
   void Hold(std::size_t held) FIRN_REQUIRES(mutex_);
   void PostGrant() FIRN_REQUIRES(mutex_);
   void EndWait(bool only_if_granted);
@@ -124,6 +133,8 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
   std::size_t held_ FIRN_GUARDED_BY(mutex_) = 0;
   std::size_t counted_ FIRN_GUARDED_BY(mutex_) = 0;  // In the budget.
   bool has_overdraft_ FIRN_GUARDED_BY(mutex_) = false;
+  // For the overdraft. Set once another call waits for it.
+  std::optional<std::int64_t> checks_left_ FIRN_GUARDED_BY(mutex_);
   bool enters_when_empty_ FIRN_GUARDED_BY(mutex_) = false;
 };
 

@@ -29,7 +29,7 @@ void ServerCall::AttachTo(Http2Session& session, std::shared_ptr<ConnectionState
   session_ = &session;
   connection_ = std::move(state);
   metrics_ = metrics;
-  started_at_ = http2_.progress_at = session.now();
+  started_at_ = http2_.input_began_at = http2_.progress_at = session.now();
   if (metrics_ != nullptr) {
     metrics_->NoteStarted();
   }
@@ -186,7 +186,7 @@ std::optional<std::string> ServerCall::Decompress(std::string_view message) {
 // A stream stays charged for the input behind the message.
 void ServerCall::Deliver(std::string_view message, std::size_t bytes_behind) {
   has_all_input_ = shape_ != Shape::kBidirectional;
-  http2_.progress_at = session_->now();
+  http2_.input_began_at = http2_.progress_at = session_->now();
   if (metrics_ != nullptr) {
     metrics_->NoteReceived(message.size());
   }
@@ -211,7 +211,8 @@ void ServerCall::NoteQueue(std::size_t bytes, bool is_full) {
 
 void ServerCall::ResumeInput() {
   if (WantsInput()) {
-    http2_.progress_at = session_->now();  // The pause was not the client's fault.
+    // The pause was not the client's fault.
+    http2_.input_began_at = http2_.progress_at = session_->now();
     session_->Resume(*this);
   }
 }

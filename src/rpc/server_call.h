@@ -136,6 +136,14 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   bool has_pending_output() const { return !output_.empty(); }
   // See ResponseAccount::IsContended. Requires pending output, so that no worker opens the account.
   bool IsOutputContended() const;
+  // See ResponseAccount::CheckOverrun. Requires pending output too.
+  bool CheckOverrun() const {
+    return output_charge_.account() != nullptr && output_charge_.account()->CheckOverrun();
+  }
+  // The memory that the request which is arriving holds.
+  std::size_t reserved_input_bytes() const {
+    return http2_.is_grpc ? input_bytes_ : http2_.received_bytes;
+  }
   const std::optional<RpcStatus>& final_status() const { return status_; }
 
  protected:

@@ -93,12 +93,7 @@ void HttpConnection::OnReady(std::uint32_t events) {
 void HttpConnection::OnDeadline() {
   const std::chrono::nanoseconds now = loop_.now();
   if (now < std::min(read_deadline_, send_deadline_)) {
-    pace_check_at_ = net::EventLoop::kNever;
-    if (pace_.Check() && output_charge_.account()->IsContended()) {
-      is_finished_ = true;
-      NoteEviction(output_charge_.account()->budget(), socket_.address(), now);
-    }
-    return;
+    return CheckPace();
   }
   if (now >= read_deadline_ && now < send_deadline_ && phase_ == Phase::kReading &&
       parser_.has_begun()) {
@@ -111,6 +106,20 @@ void HttpConnection::OnDeadline() {
     NoteLimitReached(Limit::kStalledClient);
   }
   is_finished_ = true;
+}
+
+void HttpConnection::CheckPace() {
+  pace_check_at_ = net::EventLoop::kNever;
+  if (output_.empty()) {
+    return;
+  }
+  ResponseAccount& account = *output_charge_.account();
+  const bool is_unread = pace_.Check() && account.IsContended();
+  if (is_unread || account.CheckOverrun()) {
+    is_finished_ = true;
+    NoteEviction(is_unread ? Limit::kUnreadResponse : Limit::kSlowResponse, account.budget(),
+                 socket_.address(), loop_.now());
+  }
 }
 
 // Reading pauses until the previous response is sent.
@@ -355,11 +364,13 @@ void HttpConnection::WriteOutput() {
   if (pace_.is_reader()) {
     output_charge_.account()->NoteReader();
   }
-  pace_check_at_ = std::min(pace_check_at_, loop_.now() + ReadPace::kCheckInterval);
-  if (output_.empty()) {
+  if (output_.empty()) {  // The check stays due, or a stream of short parts would escape it.
     pace_.NoteProgress();
-    send_deadline_ = pace_check_at_ = net::EventLoop::kNever;
-  } else if (send_deadline_ == net::EventLoop::kNever || sent_ >= limits_.send_bytes_min) {
+    send_deadline_ = net::EventLoop::kNever;
+    return;
+  }
+  pace_check_at_ = std::min(pace_check_at_, loop_.now() + ReadPace::kCheckInterval);
+  if (send_deadline_ == net::EventLoop::kNever || sent_ >= limits_.send_bytes_min) {
     send_deadline_ = loop_.now() + limits_.send_time;
     sent_ = 0;
   }

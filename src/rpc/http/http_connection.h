@@ -62,6 +62,7 @@ class HttpConnection final : public net::EventLoop::Connection {
   // Returns a task for the loop that flushes this connection, if it still exists by then.
   std::function<void()> Waker() const;
   std::shared_ptr<ResponseAccount> NewAccount() const;
+  void CheckPace();
   bool MayRead() const;
   void Read();
   void Parse(std::string_view bytes);
