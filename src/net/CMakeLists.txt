@@ -5,7 +5,8 @@ pkg_check_modules(spdlog REQUIRED IMPORTED_TARGET spdlog)
 firn_part(net
   SOURCES bound_endpoints.cc bound_socket.cc client_listener.cc connection_limiter.cc
     descriptor_budget.cc endpoint.cc event_loop.cc log.cc name_resolver.cc network_address.cc
-    service_records.cc socket_address.cc stream_socket.cc tls_acceptor.cc tls_reloader.cc
+    revocation_watch.cc service_records.cc socket_address.cc stream_socket.cc tls_acceptor.cc
+    tls_reloader.cc
   USES tls limits env base LINKS OpenSSL::SSL PkgConfig::spdlog resolv)
 if(FIRN_TESTS)
   firn_test(net_test

@@ -40,7 +40,10 @@ Result<std::unique_ptr<TlsAcceptor>> TlsAcceptor::Start(const Setup& setup) {
     return std::unique_ptr<TlsAcceptor>();
   }
   FIRN_TRY_ASSIGN(std::unique_ptr<TlsReloader> contexts, TlsReloader::Load(setup.tls));
-  return std::unique_ptr<TlsAcceptor>(new TlsAcceptor(std::move(contexts), setup));
+  std::unique_ptr<TlsAcceptor> acceptor(new TlsAcceptor(std::move(contexts), setup));
+  FIRN_TRY_ASSIGN(acceptor->revocations_,
+                  RevocationWatch::Start(setup.tls.files.policy.crl, setup.scheduler));
+  return acceptor;
 }
 
 void TlsAcceptor::Continue(std::weak_ptr<Session> session, std::function<void(Progress)> done) {
@@ -52,6 +55,8 @@ void TlsAcceptor::Continue(std::weak_ptr<Session> session, std::function<void(Pr
     const Progress progress = Step(*alive);
     if (progress == Progress::kFailed) {
       ::shutdown(alive->socket->descriptor(), SHUT_WR);
+    } else if (progress == Progress::kEstablished && revocations_ != nullptr) {
+      alive->registration = revocations_->Register(*alive->tls, alive->socket->descriptor());
     }
     alive = nullptr;
     done(progress);

@@ -19,6 +19,7 @@
 #include "env/owned_lane.h"
 #include "firn/result.h"
 #include "net/accepted_socket.h"
+#include "net/revocation_watch.h"
 #include "net/tls_reloader.h"
 
 namespace firn::net {
@@ -31,6 +32,7 @@ class TlsAcceptor {
   struct Session {
     std::shared_ptr<AcceptedSocket> socket;
     std::unique_ptr<SSL, void (*)(SSL*)> tls{nullptr, SSL_free};  // The first step creates it.
+    RevocationWatch::Registration registration{};
   };
 
   struct Setup {
@@ -59,6 +61,7 @@ class TlsAcceptor {
   void LogFailure(const AcceptedSocket& socket, const std::string& why);
 
   const std::unique_ptr<TlsReloader> contexts_;
+  std::unique_ptr<RevocationWatch> revocations_;  // Null without a revocation list.
   const Clock& clock_;
   const char* const log_event_;
   std::atomic<std::chrono::nanoseconds> next_log_at_{};

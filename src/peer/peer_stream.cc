@@ -160,6 +160,10 @@ void PeerStream::ShakeHands(asio::ssl::stream_base::handshake_type side,
   auto finish = [this, done = std::move(done)](const asio::error_code& error) mutable {
     asio::post(core_.io, [this, done = std::exchange(done, nullptr), error] {
       is_in_tls_handshake_ = false;
+      if (!error && !is_closed_ && core_.revocations != nullptr) {
+        registration_ =
+            core_.revocations->Register(*tls_->native_handle(), socket_.native_handle());
+      }
       done(error);
     });
   };
@@ -208,6 +212,7 @@ void PeerStream::Shutdown() {
   is_closed_ = true;
   timer_.cancel();
   lookup_.reset();
+  registration_.reset();
   CloseAttempts(0);
   if (is_in_tls_handshake_) {  // This ends the handshake, and the destructor closes the socket.
     ::shutdown(socket_.native_handle(), SHUT_RDWR);

@@ -105,6 +105,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   }
 
   std::optional<asio::ssl::stream<PeerSocket&>> tls_;
+  net::RevocationWatch::Registration registration_;
   bool is_in_tls_handshake_ = false;  // Another thread may be using socket_ and tls_.
   bool has_tls_mismatch_ = false;
   asio::steady_timer timer_;

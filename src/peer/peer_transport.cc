@@ -73,6 +73,8 @@ Result<std::unique_ptr<PeerTransport>> PeerTransport::Listen(PeerTransportConfig
     const bool is_named = core.listens_with_tls() && !core.config.advertises_membership;
     const std::string named = is_named ? core.advertised : "";
     FIRN_TRY_ASSIGN(core.tls, LoadPeerTls(core.config.tls, core.config.identity, named));
+    FIRN_TRY_ASSIGN(core.revocations, net::RevocationWatch::Start(core.config.tls.policy.crl,
+                                                                  *core.config.scheduler));
     return transport;
   } catch (const std::exception& error) {  // Asio throws if it cannot get a file descriptor.
     return Error{ErrorCode::kIo, std::string("peer transport: ") + error.what()};

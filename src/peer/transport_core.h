@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "env/owned_lane.h"
+#include "net/revocation_watch.h"
 #include "net/tls_reloader.h"
 #include "peer/peer_queues.h"
 #include "peer/peer_transport.h"
@@ -87,8 +88,9 @@ struct TransportCore {
   // Addresses that members advertised or Suggest supplied. Tried only if the registered address
   // fails, and verified in the same way.
   std::map<NodeId, std::string> fallback_addresses;
-  std::set<NodeId> plaintext_peers;       // By their latest hellos.
-  std::unique_ptr<net::TlsReloader> tls;  // Set before the first connection.
+  std::set<NodeId> plaintext_peers;                   // By their latest hellos.
+  std::unique_ptr<net::TlsReloader> tls;              // Set before the first connection.
+  std::unique_ptr<net::RevocationWatch> revocations;  // May be null.
   asio::io_context io{1};  // Destroying its pending handlers may use everything above.
   // Its tasks use `io`.
   OwnedLane handshakes{*config.scheduler, {.name = "firn-peer-tls", .starts_on_demand = true}};
