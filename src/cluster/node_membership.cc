@@ -8,6 +8,7 @@
 #include "cluster/srv_discovery.h"
 #include "cluster/takeover/etcd_conversion.h"
 #include "env/posix_file_system.h"
+#include "net/tls/tls_context.h"
 #include "replica/node/node_directory.h"
 #include "replica/replica.h"
 
@@ -39,6 +40,12 @@ MembershipSettings SettingsOf(const ClusterSettings& config,
   if (const EtcdDirectory* etcd = config.etcd_directory.get()) {
     settings.etcd = {etcd->self, etcd->members, etcd->position, etcd->fingerprint,
                      etcd->is_restored};
+  }
+  if (const Result<void> usable = net::CheckPeerKeyUsage(config.peer_tls);
+      !usable && config.peer_port_has_tls) {
+    settings.certificate_error = usable.error();
+    net::Log(net::LogLevel::kWarning, "this node cannot work with other members",
+             {{"why", usable.error().context}});
   }
   return settings;
 }

@@ -102,6 +102,9 @@ Result<void> Bootstrapper::ReadSettings() {
                      : "--join lists no address: add the client address of a member"};
   }
   FIRN_TRY_ASSIGN(initial_, InitialMembers::Of(settings_));
+  if (!is_alone() && settings_.certificate_error) {
+    return *settings_.certificate_error;
+  }
   attempt_.join_list = initial_->list();
   if (is_alone() && earlier && !settings_.etcd) {
     return Error{ErrorCode::kInvalidArgument,
@@ -394,6 +397,9 @@ void Bootstrapper::AskForPlace(const PeerReply& view, const std::vector<std::str
 }
 
 void Bootstrapper::AskForAdmission(const Call& call) {
+  if (settings_.certificate_error) {
+    return context_.Fail(*settings_.certificate_error);
+  }
   context_.Enter(Phase::kDiscovering, "waiting for the leader to admit this node");
   context_.Await<Result<PeerReply>>(call, [this](const Result<PeerReply>& reply) {
     if (reply && reply->change.status == CommandStatus::kDone) {

@@ -12,6 +12,7 @@
 #include "cluster/membership/join_file.h"
 #include "cluster/membership/standing_files.h"
 #include "cluster/takeover/takeover_rules.h"
+#include "firn/result.h"
 #include "replica/types/identity.h"
 #include "replica/types/member.h"
 
@@ -47,6 +48,8 @@ struct MembershipSettings {
   bool has_fixed_peer_port = true;  // Otherwise no former peer can know it.
   AdvertisedAddresses advertised{};
   std::optional<EtcdMember> etcd{};  // Set if a new node takes etcd's data over.
+  // Set if other members would reject the peer certificate. The node can then only run alone.
+  std::optional<Error> certificate_error{};
   // Random ids as from NewId, in case the node needs them.
   std::uint64_t new_cluster = 0;
   std::uint64_t new_directory = 0;

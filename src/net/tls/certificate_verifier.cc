@@ -112,13 +112,11 @@ bool VerifyChain(X509_STORE_CTX& store, CertificateUse use, CertificateRules rul
       return false;
     }
   }
-  const std::uint32_t wanted =
-      XKU_ANYEKU | (use == CertificateUse::kClient ? XKU_SSL_CLIENT : XKU_SSL_SERVER);
   for (int i = 0; i < sk_X509_num(chain); ++i) {
     X509& each = *sk_X509_value(chain, i);
     const bool is_trusted = i >= X509_STORE_CTX_get_num_untrusted(&store);
     int verdict = X509_V_OK;
-    if ((X509_get_extended_key_usage(&each) & wanted) == 0) {
+    if (!AllowsUse(each, use)) {
       verdict = X509_V_ERR_INVALID_PURPOSE;
     } else if (rules == CertificateRules::kEtcd) {
       verdict = CheckCertificateFeatures(each, is_trusted);
@@ -155,6 +153,12 @@ bool IsAllowed(const X509& certificate, const TlsPolicy& policy) {
 }
 
 }  // namespace
+
+bool AllowsUse(X509& certificate, CertificateUse use) {
+  const std::uint32_t wanted =
+      XKU_ANYEKU | (use == CertificateUse::kClient ? XKU_SSL_CLIENT : XKU_SSL_SERVER);
+  return (X509_get_extended_key_usage(&certificate) & wanted) != 0;
+}
 
 void PrepareAuthorities(X509_STORE& authorities) {
   X509_STORE_set_check_issued(&authorities, IsIssuedBy);

@@ -10,12 +10,16 @@
 #include "firn/result.h"
 #include "net/tls/tls_settings.h"
 
+struct x509_st;            // OpenSSL's X509.
 struct x509_store_ctx_st;  // OpenSSL's X509_STORE_CTX.
 struct x509_store_st;      // OpenSSL's X509_STORE.
 
 namespace firn::net {
 
 enum class CertificateUse : std::uint8_t { kClient, kServer };
+
+// Whether its extended key usage allows that.
+bool AllowsUse(x509_st& certificate, CertificateUse use);
 
 // Call once for the authorities against which chains are verified.
 void PrepareAuthorities(x509_store_st& authorities);

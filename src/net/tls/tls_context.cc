@@ -216,4 +216,20 @@ Result<void> CheckTlsFiles(const TlsFiles& tls) {
   return {};
 }
 
+Result<void> CheckPeerKeyUsage(const TlsFiles& tls) {
+  if (!tls.is_on() || tls.policy.trusts_any_issuer) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const TlsContext context, MakeTlsContext({.role = TlsRole::kPeer, .files = tls}));
+  for (const CertificateUse use : {CertificateUse::kServer, CertificateUse::kClient}) {
+    if (!AllowsUse(*SSL_CTX_get0_certificate(context.get()), use)) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "peer certificate " + tls.certificate + " lacks the extended key usage " +
+                       (use == CertificateUse::kServer ? "serverAuth" : "clientAuth") +
+                       ", so other members reject it: issue it with serverAuth and clientAuth"};
+    }
+  }
+  return {};
+}
+
 }  // namespace firn::net

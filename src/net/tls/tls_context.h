@@ -41,4 +41,8 @@ const TlsPolicy& TlsPolicyOf(const ssl_ctx_st& context);
 // Checks that a node could start with the files. The error names the one that is unusable.
 Result<void> CheckTlsFiles(const TlsFiles& tls);
 
+// A peer dials and accepts with one certificate. Fails with kInvalidArgument if its extended key
+// usage excludes either, unless peers are not verified.
+Result<void> CheckPeerKeyUsage(const TlsFiles& tls);
+
 }  // namespace firn::net
