@@ -76,6 +76,8 @@ LimitCount DescribeLimit(Limit limit) {
     case kRaftReplies: return {"raft_replies", "check this node's disk"};
     case kRaftReads: return {"raft_reads", "check the links between the members"};
     case kSnapshotRequests: return {"snapshot_requests", "add fewer members at once"};
+    case kSnapshotCreation:
+      return {"snapshot_creation", "check the disk, its free space and the number of files"};
     case kCount: break;
   }
   return {};

@@ -60,6 +60,7 @@ enum class Limit : std::uint8_t {
   kRaftReplies,
   kRaftReads,
   kSnapshotRequests,
+  kSnapshotCreation,
   kCount,
 };
 

@@ -174,6 +174,7 @@ void CheckpointSource::Turn() {
       current_ = **std::move(made);
       unused_ticks_ = 0;
     } else {
+      NoteLimitReached(Limit::kSnapshotCreation);
       context_.RemoveInBackground(PathOf(ids_));
     }
   }
