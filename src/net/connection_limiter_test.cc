@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "limits/limit_testing.h"
+
 namespace firn::net::connection_limiter_test {
 namespace {
 
@@ -39,6 +41,7 @@ struct Port {
 };
 
 TEST(ConnectionLimiter, LeavesRoomForOtherClients) {
+  const ExpectedLimit limit(Limit::kConnections);
   Port port({.total = 2, .per_client = 1});
   EXPECT_TRUE(port.AdmitBusy(1, "a"));
   EXPECT_FALSE(port.AdmitBusy(2, "a"));
@@ -110,6 +113,7 @@ TEST(ConnectionLimiter, EvictsAllWhoseGraceHasEnded) {
 }
 
 TEST(ConnectionLimiter, TakesOwnThenCommonThenSpareDescriptors) {
+  const ExpectedLimit limit(Limit::kDescriptors);
   const auto one = [] { return std::make_shared<DescriptorPool>(1); };
   const auto common = one();
   Port monitored({.total = 9, .descriptors = {one(), common, one()}});

@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/crc.h"
 #include "base/wait_testing.h"
+#include "limits/limit_testing.h"
 #include "peer/frame.h"
 #include "peer/peer_testing.h"
 
@@ -304,6 +305,7 @@ TEST(PeerFrames, SilentConnectionTimesOut) {
 // The stalled peer's queue stays bounded, other peers are served, and the connection eventually
 // times out.
 TEST(PeerFrames, AreDroppedForAStalledPeer) {
+  const ExpectedLimit limit(Limit::kPeerSendQueue);
   auto config = TestNode::Config(1);
   config.urgent_bytes_max = std::size_t{4} << 20;
   config.bulk_bytes_max = std::size_t{1} << 20;

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "base/wait_testing.h"
+#include "limits/limit_testing.h"
 #include "net/name_resolver_testing.h"
 #include "peer/peer_testing.h"
 
@@ -226,6 +227,7 @@ TEST(PeerTransport, CanReplyToUnknownNodes) {
 }
 
 TEST(PeerTransport, DropsOversizedMessages) {
+  const ExpectedLimit limit(Limit::kPeerMessageSize);
   auto config = TestNode::Config(1);
   config.frame_bytes_max = 100;
   TestNode one(config);

@@ -14,7 +14,7 @@ if(FIRN_TESTS)
       consistency_checker_test.cc dense_tables_test.cc
       driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc
       driver_test.cc forwarder_test.cc full_disk_test.cc hand_over_test.cc
-      interrupted_write_test.cc membership_change_test.cc
+      interrupted_write_test.cc limits_test.cc membership_change_test.cc
       membership_rules_test.cc proposals_test.cc range_delete_test.cc read_index_queue_test.cc
       repair_test.cc replica_test.cc state_snapshot_test.cc unfit_member_test.cc
       backup/restoration_test.cc
@@ -25,6 +25,7 @@ if(FIRN_TESTS)
       state/state_machine_test.cc state/store_size_test.cc types/identity_test.cc
     LINKS firn_replica firn_backup firn_stores_testing
     FULL SlowMembers.ALeaderHolds* SlowMembers.OneSnapshot*
+      ColdRowGateTest.RecoversFromTooMany*
     SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
     CONCURRENT ProcessDurabilityTest.* ReplicaTest.*)
 endif()

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "limits/limit_testing.h"
 #include "replica/archived_cluster_testing.h"
 #include "replica/state/session_table.h"
 
@@ -149,6 +150,22 @@ TEST_F(ColdRowGateTest, MissingObjectsAreNoDamageAndAreAskedForAgain) {
   }
   EXPECT_EQ(Submit(leader(), PutOf("m")), CommandStatus::kDone);
   ExpectAllApply();
+}
+
+TEST_F(ColdRowGateTest, RecoversFromTooManyRequestsToLoadRows) {
+  const ExpectedLimit limit(Limit::kColdRowLoads);
+  const std::string put = etcd::Encode(PutOf("m"));
+  NeededRows rows;
+  rows.Add({.kind = Command::Kind::kEtcd, .operations = put});
+  for (std::uint64_t id = 1; id <= 50'001; ++id) {
+    std::string request;
+    PutLittle(request, id);
+    PutNeededRows(request, rows);
+    follower().replica().Receive(leader().id(), PeerMessageKind::kLoadRows, request);
+  }
+  follower().Poll().value();
+  follower().scheduler().RunUntilIdle();
+  EXPECT_EQ(Submit(follower(), PutOf("m")), CommandStatus::kDone);
 }
 
 TEST_F(ColdRowGateTest, MalformedMessagesAreIgnored) {

@@ -2,6 +2,7 @@
 // Leader changes as clients and operators see them.
 #include <gtest/gtest.h>
 
+#include "limits/limit_testing.h"
 #include "replica/client_testing.h"
 #include "replica/elected_cluster_testing.h"
 
@@ -64,6 +65,7 @@ TEST(Leadership, WriteFailsFastWhenTheLeaderIsUnreachable) {
 }
 
 TEST(Leadership, LimitsForwardedBytesInFlight) {
+  const ExpectedLimit limit(Limit::kForwardQueue);
   TestCluster cluster(3, 5);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "limits/limit_testing.h"
 #include "replica/client_testing.h"
 
 namespace firn::driver_test {
@@ -112,6 +113,7 @@ TEST(Driver, DoesNotRewriteCommittedEntriesWhenLaterOnesAreReplaced) {
 }
 
 TEST(Driver, RejectsCommandsWhenTheQueueIsFull) {
+  const ExpectedLimit limit(Limit::kWriteQueue);
   TestCluster cluster(3, 3);
   TestReplica& leader = ElectLeader(cluster);
   Client client;

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "limits/limit_testing.h"
 #include "replica/client_testing.h"
 #include "replica/elected_cluster_testing.h"
 
@@ -165,6 +166,7 @@ TEST(Forwarding, LeaderAcceptsCommandsAfterAnyNumberOfRestarts) {
 }
 
 TEST(Forwarding, RetiredSenderGoesOnButRepeatsNoCommand) {
+  const ExpectedLimit limit(Limit::kForwardWindow);
   SentMessages replies;
   Forwarder leader(replies, 2, Term{1});
   ASSERT_TRUE(leader.Receive({3}, Forwarded({0, 2}), Term{2}));

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "limits/limit_testing.h"
 #include "replica/types/member_addresses.h"
 
 namespace firn::membership_rules_test {
@@ -45,6 +46,18 @@ class MembershipRulesTest : public testing::Test {
   ReplicaState state_;
   std::vector<PeerProgress> peers_;
 };
+
+TEST_F(MembershipRulesTest, RejectsTheSeventeenthLearner) {
+  const ExpectedLimit limit(Limit::kLearners);
+  Member newcomer;
+  newcomer.peer_urls = "http://new:1";
+  while (state_.membership.learners.size() < 16) {
+    EXPECT_EQ(ReasonAgainst(MembershipRequest::Kind::kAnnounce, {}, newcomer), "");
+    state_.membership.learners.push_back({++state_.largest_node.value});
+  }
+  EXPECT_EQ(ReasonAgainst(MembershipRequest::Kind::kAnnounce, {}, newcomer),
+            "too many learners: promote or remove one");
+}
 
 TEST_F(MembershipRulesTest, RejectsANewNodeAtAMembersAddress) {
   const Member newcomer{.directory = "new", .peer_address = "n3:1", .client_address = "n3:2"};

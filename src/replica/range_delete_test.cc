@@ -7,6 +7,7 @@
 #include <map>
 
 #include "db/engine_core.h"
+#include "limits/limit_testing.h"
 #include "replica/elected_cluster_testing.h"
 #include "replica/state/state_machine_testing.h"
 
@@ -221,6 +222,7 @@ TEST(ReplicatedRangeDelete, StateSnapshotCarriesTheTombstone) {
 }
 
 TEST(ReplicatedRangeDelete, LeaderThrottlesOnlyRangeDeletesWhileTombstonesPileUp) {
+  const ExpectedLimit limit(Limit::kRangeDeletes);
   ElectedCluster cluster(1);
   cluster.Put("a", "first");
   cluster.Put("z", "last");

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "limits/limit_testing.h"
 #include "rpc/library_log.h"
 
 namespace firn::rpc::field_count_test {
@@ -44,6 +45,7 @@ ListValue ListOf(int length, const ListValue* inner = nullptr) {
 }
 
 TEST(CountFields, LimitsEachListAtAnyDepth) {
+  const ExpectedLimit limit(Limit::kOperations);
   const ListValue three = ListOf(3);
   const ListValue four = ListOf(4);
   EXPECT_EQ(Count(""), "0");
@@ -102,6 +104,8 @@ TEST(CountFields, AcceptsWhateverTheParserAcceptsAndCountsEveryElement) {
 }
 
 TEST(CountJsonFields, LimitsListsAndTheTotal) {
+  const ExpectedLimit operations(Limit::kOperations);
+  const ExpectedLimit request_fields(Limit::kRequestFields);
   EXPECT_EQ(CountJson(R"({"a":1,"b":2,"c":3,"d":[1,[1,2,3],3]})"), "10");
   EXPECT_EQ(CountJson(R"({"a":[{"b":[1,2,3,4]}]})"), "long list");
   EXPECT_EQ(CountJson(R"({"a":[{},[],{},{}]})"), "long list");

@@ -8,6 +8,7 @@
 
 #include <map>
 
+#include "limits/limit_testing.h"
 #include "rpc/http2_testing.h"
 
 namespace firn::rpc::http2_session_test {
@@ -165,6 +166,7 @@ TEST_F(Http2, MessagesMayBeSplitAnywhere) {
 }
 
 TEST_F(Http2, ABadRequestEndsOnlyItsCall) {
+  const ExpectedLimit limit(Limit::kMessageSize);
   const std::string gzip = Field("grpc-encoding", "gzip");
   const auto code = [this](const std::string& body, const std::string& fields = "") {
     return client_.Code(client_.Call("/t/Echo", body, fields));
@@ -272,6 +274,7 @@ TEST_F(Http2, ALargeMessageIsNeitherReservedNorExpandedUntilItsCallerIsKnown) {
 }
 
 TEST_F(Http2, ParsedFieldsCountAgainstTheBudgetUntilTheCallEnds) {
+  const ExpectedLimit limit(Limit::kRequestFields);
   RequestBudget budget{1'000 * 4 * kParsedFieldBytes};
   Client client(budget);
   std::string fields;
@@ -355,6 +358,7 @@ TEST_F(Http2, UnreadResponsesDelayTheNextOnes) {
 }
 
 TEST_F(Http2, RejectsNewCallsOverBudgetButCompletesAcceptedOnes) {
+  const ExpectedLimit limit(Limit::kRequestMemory);
   RequestBudget budget{1'000'000};
   Client first(budget);
   Client second(budget);
@@ -375,6 +379,7 @@ TEST_F(Http2, RejectsNewCallsOverBudgetButCompletesAcceptedOnes) {
 }
 
 TEST_F(Http2, SlowReadersAndWritersLoseTheirCallsAfterAMinute) {
+  const ExpectedLimit limit(Limit::kStalledClient);
   const std::size_t reader = client_.Call("/t/Large");
   const std::size_t writer = client_.Open("/t/Echo");
   const std::size_t idle_stream = client_.Open("/t/Chat");
@@ -397,6 +402,7 @@ TEST_F(Http2, AResponseCountsInFullUntilItsLastByteIsRead) {
 }
 
 TEST_F(Http2, EvictsOnlyUnreadResponsesAndOnlyWhileMemoryIsShort) {
+  const ExpectedLimit limit(Limit::kUnreadResponse);
   const std::size_t unary = client_.Call("/t/Large");
   const std::size_t stalled = client_.Call("/t/Endless");
   const std::size_t read = client_.Call("/t/Endless");
@@ -414,6 +420,78 @@ TEST_F(Http2, EvictsOnlyUnreadResponsesAndOnlyWhileMemoryIsShort) {
   EXPECT_EQ(client_.streams[unary].reset, NGHTTP2_CANCEL);
   EXPECT_EQ(client_.streams[stalled].reset, NGHTTP2_REFUSED_STREAM);
   EXPECT_FALSE(client_.streams[read].reset || client_.streams[idle].reset || client_.IsOver());
+}
+
+TEST_F(Http2, ASteadyButSlowReaderLosesTheOverdraftOnlyIfAnotherCallWaits) {
+  const ExpectedLimit limit(Limit::kSlowResponse);
+  RequestBudget budget{1'000'000};
+  Client slow(budget);
+  const auto read = [&slow](std::size_t stream, int checks) {
+    for (; checks > 0; --checks) {
+      slow.Grant(stream, 150'000);
+      slow.Wait(ReadPace::kCheckInterval);
+    }
+  };
+  const std::size_t alone = slow.Call("/t/List");
+  read(alone, 30);
+  EXPECT_EQ(slow.Code(alone), RpcCode::kOk);
+
+  const std::size_t awaited = slow.Call("/t/List");
+  const auto other = std::make_shared<ResponseAccount>(
+      budget, std::make_shared<net::LoopMailbox>(posix::Descriptor()));
+  std::uint64_t ticket = 0;
+  other->Await(TestSession::kListBytes, ticket, [](const ResponseCharge&) {});
+  read(awaited, 9);
+  EXPECT_TRUE(budget.queue.has_waiters());
+  read(awaited, 1);
+  EXPECT_FALSE(budget.queue.has_waiters());
+  EXPECT_EQ(slow.streams[awaited].reset, NGHTTP2_CANCEL);
+  EXPECT_EQ(slow.Code(slow.Call("/t/Echo")), RpcCode::kOk);
+}
+
+TEST_F(Http2, ASteadyButSlowSenderLosesItsReservationOnlyIfOthersAreRefused) {
+  const ExpectedLimit limit(Limit::kSlowRequest);
+  RequestBudget budget{1'000'000};
+  Client slow(budget);
+  Client busy(budget);
+  Client other(budget);
+  const std::string body = Message(std::string(490'000, 'x'));
+  const std::size_t stream = slow.Open("/t/Hold");
+  slow.Write(stream, body.substr(0, 10));
+  const std::size_t complete = busy.Call("/t/Hold", body);
+  for (int i = 0; i < 20; ++i) {
+    slow.Write(stream, std::string(16'384, 'x'));
+    EXPECT_EQ(slow.Code(slow.Call("/t/Hold", body)), RpcCode::kResourceExhausted) << "its own half";
+    slow.Wait(5s);
+  }
+  EXPECT_EQ(slow.Code(stream), std::nullopt);
+  EXPECT_EQ(other.Code(other.Call("/t/Hold", body)), RpcCode::kResourceExhausted);
+  slow.Wait(5s);
+  busy.Wait(30s);
+  EXPECT_EQ(slow.Code(stream), RpcCode::kResourceExhausted);
+  EXPECT_EQ(busy.Code(complete), std::nullopt);
+  EXPECT_EQ(other.Code(other.Call("/t/Hold", body)), std::nullopt);
+}
+
+TEST_F(Http2, APlainRequestNeedsTheMinimumRateToo) {
+  client_.Send(Frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, 1,
+                     "\x83\x86" + Field(":authority", "a") + Field(":path", "/json")));
+  for (int i = 0; i < 12; ++i) {
+    EXPECT_EQ(client_.streams[1].reset, std::nullopt);
+    client_.Write(1, "x");
+    client_.Wait(5s);
+  }
+  EXPECT_EQ(client_.streams[1].reset, NGHTTP2_CANCEL);
+}
+
+TEST_F(Http2, ReportsAConnectionThatUsesAllItsStreams) {
+  const ExpectedLimit limit(Limit::kCallsPerConnection);
+  Client client(budget_, {.streams_max = 2});
+  client.Call("/t/Hold");
+  EXPECT_FALSE(limit.is_reached());
+  client.Call("/t/Hold");
+  client.Call("/t/Hold");
+  EXPECT_EQ(client.server.handled(), 2U);
 }
 
 TEST_F(Http2, AFullSocketEndsTheConnectionWhileMemoryIsShort) {
@@ -445,6 +523,7 @@ TEST_F(Http2, StalledReaderDoesNotBlockShutdown) {
 }
 
 TEST_F(Http2, RapidResetEndsTheConnection) {
+  const ExpectedLimit limit(Limit::kOverheadFrames);
   EXPECT_LE(client_.Flood([this] { client_.Cancel(client_.Call("/t/Hold")); }), 10'000U);
   EXPECT_EQ(client_.goaway, NGHTTP2_ENHANCE_YOUR_CALM);
 }
@@ -503,11 +582,13 @@ TEST_F(Http2, FloodsOfIdleFramesEndTheConnection) {
 }
 
 TEST_F(Http2, AFloodOfContinuationsEndsTheConnection) {
+  const ExpectedLimit limit(Limit::kOverheadFrames);
   client_.Send(Frame(NGHTTP2_HEADERS, 0, 1, Head("/t/Echo")));
   EXPECT_EQ(client_.Flood([this] { client_.Send(Frame(NGHTTP2_CONTINUATION, 0, 1)); }), 9U);
 }
 
 TEST_F(Http2, LargeMetadataEndsTheCallAndAHeaderBombTheConnection) {
+  const ExpectedLimit limit(Limit::kHeaderSize);
   const std::string field = Field("a", std::string(120, 'x'), true);
   constexpr char kRepeatLastIndexed = '\xbe';
   EXPECT_EQ(client_.Code(

@@ -19,6 +19,7 @@ namespace firn::rpc {
 class TestSession final : public Http2Session::Transport {
  public:
   static constexpr std::size_t kLargeBytes = std::size_t{1} << 20;
+  static constexpr std::size_t kListBytes = 4 * kLargeBytes;
 
   explicit TestSession(RequestBudget& budget, SessionOptions options = {})
       : options_(std::move(options)),
@@ -26,7 +27,7 @@ class TestSession final : public Http2Session::Transport {
             .budget = ConnectionBudget(budget),
             .mailbox = std::make_shared<net::LoopMailbox>(posix::Descriptor())}) {
     for (const char* path : {"/t/Echo", "/t/Chat", "/t/Hold", "/t/Large", "/t/Endless",
-                             "/t/Guarded", "/t/Parse", "/t/Queue"}) {
+                             "/t/Guarded", "/t/Parse", "/t/Queue", "/t/List"}) {
       options_.methods[path] = [this, path] { return std::make_shared<Call>(*this, path); };
     }
     session_.emplace(options_, state_, *this);
@@ -102,6 +103,13 @@ class TestSession final : public Http2Session::Transport {
       }
       if (google::protobuf::ListValue list; path_ == "/t/Parse" && !Parse(bytes, list)) {
         return;
+      }
+      if (path_ == "/t/List") {
+        ResponseCharge admitted(OpenAccount());
+        if (admitted.TryGrowTo(kListBytes)) {
+          SendSerialized(Rope(std::string(kListBytes, 'x')));
+        }
+        return Finish({});
       }
       RunWhenWritable([this, self = shared_from_this(), request = std::string(bytes)] {
         ++test_.handled_;

@@ -10,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "limits/limit_testing.h"
 #include "rpc/standing_charge.h"
 
 namespace firn::rpc::response_account_test {
@@ -69,6 +70,7 @@ TEST_F(ResponseAccountTest, TheOverdraftCoversOneResponse) {
 }
 
 TEST_F(ResponseAccountTest, TheOverdraftAlternatesBetweenOldestAndNewest) {
+  const ExpectedLimit limit(Limit::kResponseMemory);
   ASSERT_TRUE(Of('o').TryGrowTo(100 * kMiB));
   for (const char name : {'a', 'b', 'c'}) {
     Await(name, 100 * kMiB);
@@ -77,6 +79,28 @@ TEST_F(ResponseAccountTest, TheOverdraftAlternatesBetweenOldestAndNewest) {
   EXPECT_EQ(Free('o'), "a");
   EXPECT_EQ(Free('a'), "c");
   EXPECT_EQ(Free('c'), "b");
+}
+
+TEST_F(ResponseAccountTest, SlowReadersThatRetryGetMoreTimeUntilOneFinishes) {
+  const auto checks_until_overrun = [this](char holder, char next) {
+    Await(next, 40 * kMiB);
+    int checks = 1;
+    while (!Of(holder).account()->CheckOverrun()) {
+      ++checks;
+    }
+    Free(holder);
+    return checks;
+  };
+  ASSERT_TRUE(Of('a').TryGrowTo(40 * kMiB));
+  char holder = 'a';
+  char next = 'b';
+  for (const int expected : {20, 40, 80, 160, 320, 640, 1'280, 1'280}) {
+    EXPECT_EQ(checks_until_overrun(holder, next), expected);
+    std::swap(holder, next);
+  }
+  Free(holder);
+  ASSERT_TRUE(Of('a').TryGrowTo(40 * kMiB));
+  EXPECT_EQ(checks_until_overrun('a', 'b'), 20);
 }
 
 TEST_F(ResponseAccountTest, FreeMemoryGoesToReadersAndThenToTheNewest) {
@@ -172,6 +196,7 @@ TEST_F(ResponseAccountTest, ThreadsWaitCancelAndAreEvicted) {
 }
 
 TEST_F(ResponseAccountTest, OneStreamCannotTakeAllStandingMemory) {
+  const ExpectedLimit limit(Limit::kWatchMemory);
   StandingCharge greedy(budget_);
   while (greedy.TryAdd(1'024)) {
   }

@@ -21,7 +21,7 @@ set_tests_properties(etcd.release PROPERTIES RUN_SERIAL ON)  # Some of its tests
 set_tests_properties(etcd.disk_space PROPERTIES RUN_SERIAL ON)
 firn_python_test(etcd.takeover.release outside PYTEST takeover_test.py recovery_pages_test.py
   ENVIRONMENT FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go FIRN_ETCD=release)
-firn_etcd_tests(processes parity certificate_rules)
+firn_etcd_tests(processes parity certificate_rules certificate_use reached_limits)
 firn_python_test(etcd.parity.release outside PYTEST parity_test.py
   ENVIRONMENT FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go FIRN_ETCD=release FIRN_PARITY_SCALE=3)
 firn_python_test(etcd.twin.long outside PYTEST twin_test.py

@@ -12,6 +12,7 @@ import subprocess
 import grpc
 import pytest
 
+from pki import revoke
 from program import run, try_run
 from servers import FirnAsEtcd, free_port
 from waiting import until
@@ -72,11 +73,7 @@ def _pki(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A CA with the certificates client, node-1 and node-2; the list `crl` revokes node-2."""
     pki = tmp_path_factory.mktemp("pki")
     run("cert", "dev", "--directory", pki, "--nodes", "2")
-    (pki / "index").touch()
-    (pki / "conf").write_text("[ca]\ndefault_ca=ca\ndatabase=index\ndefault_md=sha256\n")
-    for action in ("-revoke node-2.pem", "-gencrl -crldays 1 -out crl"):
-        subprocess.run(f"openssl ca -config conf -cert ca.pem -keyfile ca.key {action}".split(),
-                       cwd=pki, check=True)
+    revoke(pki, "node-2")
     return pki
 
 

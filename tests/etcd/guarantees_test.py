@@ -11,6 +11,7 @@ import grpc
 import pytest
 
 from program import run
+from scrape import expected_limit
 from servers import Firn
 from waiting import until
 from wire import Wire
@@ -69,7 +70,7 @@ def test_events_carry_values_of_every_size() -> None:
 def test_a_delete_too_large_for_the_engine_is_refused() -> None:
     with Firn() as server, Wire(server.address) as wire:
         put_keys(server, [(b"%04d" % number).ljust(60_000) for number in range(1_130)], 20)
-        with pytest.raises(grpc.RpcError, match="too many keys"):
+        with expected_limit(server, "deleted_keys"), pytest.raises(grpc.RpcError, match="too many keys"):
             wire.call("KV/DeleteRange", ALL)
         assert wire.call("KV/DeleteRange", {"key": b"0", "range_end": b"0830"})["deleted"] == "830"
 
@@ -78,7 +79,7 @@ def test_a_key_too_long_for_the_engine_is_refused() -> None:
     longest = b"k" * 65_522
     with Firn() as server, Wire(server.address) as wire:
         wire.call("Lease/LeaseGrant", {"ID": 7, "TTL": 600})
-        with pytest.raises(grpc.RpcError, match="too long"):
+        with expected_limit(server, "key_size"), pytest.raises(grpc.RpcError, match="too long"):
             wire.call("KV/Put", {"key": longest + b"k", "lease": 7})
         wire.call("KV/Txn", {"compare": [{"key": longest * 2, "version": 0}],
                              "success": [{"request_delete_range": {"key": longest * 2}}]})

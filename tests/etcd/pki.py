@@ -6,7 +6,8 @@ import subprocess
 EC_KEY = "ec -pkeyopt ec_paramgen_curve:P-256"
 
 
-def issue(folder: pathlib.Path, name: str, hosts: str, key: str = EC_KEY) -> pathlib.Path:
+def issue(folder: pathlib.Path, name: str, hosts: str, key: str = EC_KEY,
+          usages: str = "serverAuth,clientAuth") -> pathlib.Path:
     """Writes NAME.pem and NAME.key, signed by the folder's CA. Returns their stem."""
     def request(stem: str, kind: str, more: str) -> None:
         subprocess.run(f"openssl req -config /dev/null -x509 -newkey {kind} -nodes -days 2 "
@@ -16,8 +17,18 @@ def issue(folder: pathlib.Path, name: str, hosts: str, key: str = EC_KEY) -> pat
     if not (folder / "ca.pem").exists():
         request("ca", EC_KEY, "-addext basicConstraints=critical,CA:TRUE")
     request(name, key, f"-CA ca.pem -CAkey ca.key -addext subjectAltName={hosts} "
-            "-addext extendedKeyUsage=serverAuth,clientAuth")
+            f"-addext extendedKeyUsage={usages}")
     return folder / name
+
+
+def revoke(folder: pathlib.Path, *names: str) -> None:
+    """Adds the certificates to the folder's list `crl`, which it creates or replaces atomically."""
+    (folder / "index").touch()
+    (folder / "conf").write_text("[ca]\ndefault_ca=ca\ndatabase=index\ndefault_md=sha256\n")
+    for action in (*(f"-revoke {name}.pem" for name in names), "-gencrl -crldays 1 -out crl.new"):
+        subprocess.run(f"openssl ca -config conf -cert ca.pem -keyfile ca.key {action}".split(),
+                       cwd=folder, check=True)
+    (folder / "crl.new").replace(folder / "crl")
 
 
 def certificate(folder: pathlib.Path, host: str) -> dict[str, object]:

@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import re
+from collections.abc import Iterator
 
 from servers import Server
 
@@ -29,3 +30,15 @@ class Scrape:
                   and all(f'{label}="{wanted}"' in text for label, wanted in labels.items())]
         assert values, (metric, labels)
         return sum(values)
+
+
+def times_reached(server: Server, limit: str) -> float:
+    return Scrape(server).sum("firn_limit_reached_total", limit=limit)
+
+
+@contextlib.contextmanager
+def expected_limit(server: Server, limit: str) -> Iterator[None]:
+    """Fails unless the block reaches the limit. tests/tidy looks for this name."""
+    before = times_reached(server, limit)
+    yield
+    assert times_reached(server, limit) > before, f"{limit} was not reached"

@@ -8,6 +8,7 @@
 
 #include <functional>
 
+#include "limits/limit_testing.h"
 #include "raft/node_testing.h"
 
 // NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming): the sanitizers' name.
@@ -249,7 +250,21 @@ TEST_F(RaftTest, SendsNoSnapshotForEntriesThatAFollowerIsStillWriting) {
   EXPECT_EQ(third.entries.size(), 13U);
 }
 
+TEST_F(RaftTest, BoundsTheRepliesThatWaitForTheDisk) {
+  const ExpectedLimit limit(Limit::kRaftReplies);
+  HoldAppendsToThird();
+  Write(1, 10);
+  for (int copy = 0; copy < 1'100; ++copy) {
+    third.Step(held.at(0));
+  }
+  HoldNothing();
+  Write(1, 10);
+  Tick(1);
+  EXPECT_EQ(third.raft->commit(), leader.commit());
+}
+
 TEST_F(RaftTest, BoundsTheReadsThatWait) {
+  const ExpectedLimit limit(Limit::kRaftReads);
   for (int read = 0; read < 1'100; ++read) {
     leader.ReadIndex(Cat(read));
   }

@@ -114,6 +114,9 @@ COMMIT = re.compile(r"\b(?=\d*[a-f])(?=[a-f]*\d)(?:[\da-f]{7,12}|[\da-f]{40})\b"
 FIGURE = r"\d[\d,.]*(?: ?[^\s\d,;/()]{1,3})?"  # With a short unit.
 TWO_FIGURES = re.compile(rf"{FIGURE}(?:(?: and |, | ?/ ?){FIGURE})+|{FIGURE} \([\d.]+-[\d.]+\)"
                          rf"|{FIGURE}[^;.]*; {FIGURE}.*")
+LIMITS_SOURCE, LIMITS_PAGE = "src/limits/limit.cc", "docs/server/limits.md"
+LIMIT_CASE = r'case (k\w+):\s+return \{\s*"(\w+)"'
+EXPECTED_LIMIT = r'(?:ExpectedLimit \w+\(Limit::|expected_limit\(\w+, ")(\w+)'
 HOME_FOLDER = re.compile(r"""["'](~|/home|/root)/|Path\.home\(|expanduser\(|homedir\(""")
 
 
@@ -344,6 +347,23 @@ def check_document(tree: Tree, path: str) -> None:
                 check_link(tree, path, number, target, anchor)
 
 
+def check_limits(tree: Tree) -> None:
+    """Each limit has a row in the manual, and a test that exceeds it."""
+    if LIMITS_SOURCE not in tree.paths:
+        return
+    documented = tree.matches(LIMITS_PAGE, r"(?m)^\| `(\w+)` \|")
+    tested = {name for path in tree.paths if path.endswith(("_test.cc", "_test.py"))
+              for name in tree.matches(path, EXPECTED_LIMIT)}
+    for constant, name in re.findall(LIMIT_CASE, "\n".join(tree.lines(LIMITS_SOURCE))):
+        if name not in documented:
+            tree.report(LIMITS_SOURCE, 1, "limit", f"add {name} to {LIMITS_PAGE}")
+        if not tested & {constant, name}:
+            tree.report(LIMITS_SOURCE, 1, "limit", f"exceed {name} in a test, with ExpectedLimit")
+        documented.discard(name)
+    for name in documented:
+        tree.report(LIMITS_PAGE, 1, "limit", f"{name} is not in {LIMITS_SOURCE}")
+
+
 def check(root: str) -> list[tuple[str, int, str, str]]:
     tree = Tree(root)
     for path in tree.paths:
@@ -369,6 +389,7 @@ def check(root: str) -> list[tuple[str, int, str, str]]:
             check_document(tree, path)
     check_circles(tree)
     check_fronts(tree)
+    check_limits(tree)
     return sorted(tree.findings)
 
 

@@ -9,6 +9,6 @@ firn_part(membership
 if(FIRN_TESTS)
   firn_test(membership_test
     SOURCES bootstrapper_test.cc founding_rules_test.cc initial_cluster_test.cc
-      membership_machine_test.cc standing_test.cc
+      membership_machine_test.cc membership_runner_test.cc standing_test.cc
     LINKS firn_membership)
 endif()

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "golden/golden.h"
+#include "limits/limit_testing.h"
 #include "replica/state/state_machine_testing.h"
 
 namespace firn::state_machine_test {
@@ -94,6 +95,7 @@ TEST_F(StateMachineTest, RetryReturnsTheRecordedResultWithoutApplying) {
 }
 
 TEST_F(StateMachineTest, SessionRequestsMayArriveOutOfOrder) {
+  const ExpectedLimit limit(Limit::kSessionResults);
   const std::uint64_t session = OpenSession();
   const std::string a = PutOf("k", "a");
   EXPECT_EQ(ApplyOne(WriteOf(a, {session, 7})).code, Outcome::Code::kApplied);
@@ -102,6 +104,19 @@ TEST_F(StateMachineTest, SessionRequestsMayArriveOutOfOrder) {
   EXPECT_EQ(ApplyOne(WriteOf(a, {session, 3})), late);
   ApplyOne(WriteOf(a, {session, 7 + SessionTable::kResultsMax}));
   EXPECT_EQ(ApplyOne(WriteOf(a, {session, 4})).code, Outcome::Code::kForgotten);
+}
+
+TEST_F(StateMachineTest, EvictsTheOldestSessionAtTheLimit) {
+  const ExpectedLimit limit(Limit::kSessions);
+  const std::uint64_t oldest = OpenSession();
+  const std::vector<Command> opens(100, {.kind = Command::Kind::kOpenSession});
+  for (std::uint64_t count = 0; count < SessionTable::kSessionsMax; count += opens.size()) {
+    replica_.Apply(log_.Group(opens));
+  }
+  const std::uint64_t newest = OpenSession();
+  const std::string a = PutOf("k", "a");
+  EXPECT_EQ(ApplyOne(WriteOf(a, {oldest, 1})).code, Outcome::Code::kUnknownSession);
+  EXPECT_EQ(ApplyOne(WriteOf(a, {newest, 1})).code, Outcome::Code::kApplied);
 }
 
 TEST_F(StateMachineTest, RejectsUnknownClosedAndExpiredSessions) {

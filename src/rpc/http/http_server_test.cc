@@ -6,7 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "limits/limit_testing.h"
 #include "rpc/http/http_testing.h"
+#include "rpc/read_pace.h"
 
 namespace firn::rpc::http_server_test {
 namespace {
@@ -169,7 +171,33 @@ TEST(HttpServer, Returns500WhenWriterIsDropped) {
   client.AwaitEnd();
 }
 
+TEST(HttpServer, ASteadyButSlowReaderLosesTheOverdraftToAWaitingCall) {
+  constexpr std::size_t kPartBytes = std::size_t{1} << 20;
+  constexpr std::size_t kParts = 39;
+  const ExpectedLimit limit(Limit::kSlowResponse);
+  TestHttpServer server;
+  const net::RawSocket client = server.Connect();
+  const int buffer_bytes = 64 << 10;  // So that the server sees each read.
+  ::setsockopt(client.descriptor(), SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof buffer_bytes);
+  ASSERT_TRUE(client.Write(kLater));
+  {
+    const std::shared_ptr<ResponseWriter> writer = server.Take().writer;
+    ResponseCharge admitted(writer->account());
+    ASSERT_TRUE(admitted.TryGrowTo(kParts * kPartBytes));
+    writer->Send({.body = std::string(kParts * kPartBytes, 'x')});
+  }
+  const auto other = std::make_shared<ResponseAccount>(
+      server.budget, std::make_shared<net::LoopMailbox>(posix::Descriptor()));
+  std::uint64_t ticket = 0;
+  other->Await(server.budget.limit, ticket, [](const ResponseCharge&) {});
+  for (std::size_t part = 0; part < kParts && server.budget.queue.has_waiters(); ++part) {
+    client.Read(kPartBytes);
+    server.Advance(ReadPace::kCheckInterval);
+  }
+}
+
 TEST(HttpServer, CancelsStreamOfStalledReader) {
+  const ExpectedLimit limit(Limit::kStalledClient);
   // More than the kernel buffers, so that only the client's reads count as progress.
   const HttpLimits limits{.send_bytes_min = std::size_t{4} << 20};
   Signal cancelled;
@@ -188,6 +216,7 @@ TEST(HttpServer, CancelsStreamOfStalledReader) {
 }
 
 TEST(HttpServer, TimesOutSlowRequestsDespiteProgress) {
+  const ExpectedLimit limit(Limit::kStalledClient);
   const HttpLimits limits;
   TestHttpServer server(limits);
   const net::RawSocket header = server.Connect();
@@ -233,6 +262,7 @@ TEST(HttpServer, RejectsOversizedRequests) {
 }
 
 TEST(HttpServer, BodiesUseTheRequestBudgetUntilTheHandlerDropsThem) {
+  const ExpectedLimit limit(Limit::kRequestMemory);
   TestHttpServer server;
   const std::string body(100'000, 'x');
   const auto status = [&](const std::string& sent) {

@@ -5,6 +5,8 @@
 
 #include <string>
 
+#include "limits/limit_testing.h"
+
 namespace firn::rpc::request_parser_test {
 namespace {
 
@@ -104,6 +106,8 @@ TEST(RequestParser, AcceptsOnlySupportedVersions) {
 }
 
 TEST(RequestParser, EnforcesSizeLimits) {
+  const ExpectedLimit header_size(Limit::kHeaderSize);
+  const ExpectedLimit message_size(Limit::kMessageSize);
   const std::string most(kSmall.header_bytes_max - Get("A: \r\n").size(), 'x');
   EXPECT_EQ(Parse(Get("A: " + most + "\r\n")), "GET /a [] / end");
   EXPECT_EQ(Parse(Get("A: " + most + "x\r\n")), "431");

@@ -5,6 +5,8 @@
 
 #include <string>
 
+#include "limits/limit_testing.h"
+
 namespace firn::server::catch_up_gate_test {
 namespace {
 
@@ -33,6 +35,7 @@ TEST_F(CatchUpGateTest, HoldsClientsUntilTheyTimeOutOrTheMemberHasCaughtUp) {
 }
 
 TEST_F(CatchUpGateTest, RejectsClientsWhenTooManyWaitOrTheMemberStops) {
+  const ExpectedLimit limit(Limit::kCatchUpQueue);
   for (std::size_t i = 0; i <= CatchUpGate::kWaitingMax; ++i) {
     Enter();
   }

@@ -5,6 +5,8 @@
 
 #include <vector>
 
+#include "limits/limit_testing.h"
+
 namespace firn::server::login_throttle_test {
 namespace {
 
@@ -52,6 +54,7 @@ TEST_F(LoginThrottleTest, AnAddressThatTriesManyUsersIsSlowedDownToo) {
 }
 
 TEST_F(LoginThrottleTest, QueuesConcurrentAttemptsAndRejectsExcess) {
+  const ExpectedLimit limit(Limit::kLoginDelay);
   for (int i = 0; i < 10; ++i) {
     Guess("root", "10.0.0.9");
   }
@@ -114,6 +117,7 @@ TEST_F(LoginThrottleTest, CountsIpv6NetworkAsOneAddress) {
 }
 
 TEST_F(LoginThrottleTest, MemoryIsBounded) {
+  const ExpectedLimit limit(Limit::kLoginFailures);
   for (std::size_t i = 0; i < LoginThrottle::kEntriesMax + 100; ++i) {
     throttle_.NoteFailure("user" + std::to_string(i), "host" + std::to_string(i));
     throttle_.NoteSuccess("user" + std::to_string(i), "host");

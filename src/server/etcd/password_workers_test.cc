@@ -10,6 +10,7 @@
 
 #include "base/wait_testing.h"
 #include "env/thread_scheduler.h"
+#include "limits/limit_testing.h"
 
 namespace firn::server::password_workers_test {
 namespace {
@@ -33,6 +34,7 @@ class PasswordWorkTest : public testing::Test {
 };
 
 TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {
+  const ExpectedLimit limit(Limit::kPasswordQueue);
   Occupy();
   std::atomic<std::size_t> done = 0;
   for (std::size_t i = 0; i < PasswordWorkers::kQueuedMax; ++i) {

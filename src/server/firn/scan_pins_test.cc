@@ -7,6 +7,7 @@
 
 #include "env/testing/memory_file_system.h"
 #include "env/testing/stepped_scheduler.h"
+#include "limits/limit_testing.h"
 
 namespace firn::server::scan_pins_test {
 namespace {
@@ -40,6 +41,7 @@ TEST_F(ScanPinsTest, UseKeepsPinAlive) {
 }
 
 TEST_F(ScanPinsTest, EvictsLeastRecentlyUsedPin) {
+  const ExpectedLimit limit(Limit::kPagedScans);
   const std::uint64_t first = pins_.Add(State());
   clock_.Advance(milliseconds(1));
   const std::uint64_t second = pins_.Add(State());

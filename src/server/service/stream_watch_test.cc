@@ -4,12 +4,16 @@
 
 #include <gtest/gtest.h>
 
+#include "limits/limit_testing.h"
+
 namespace firn::server::stream_watch_test {
 namespace {
 
 using std::chrono::milliseconds;
 
 TEST(StreamWatch, CancelsStalledStreamOnce) {
+  const ExpectedLimit streamed_scans(Limit::kStreamedScans);
+  const ExpectedLimit idle_stream(Limit::kIdleStream);
   ManualClock clock;
   StreamWatch watch(clock, {.count_max = 2, .idle_max = milliseconds(100)});
   int cancelled = 0;
