@@ -14,7 +14,7 @@ if(FIRN_TESTS)
       consistency_checker_test.cc dense_tables_test.cc
       driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc
       driver_test.cc forwarder_test.cc full_disk_test.cc hand_over_test.cc
-      interrupted_write_test.cc limits_test.cc membership_change_test.cc
+      interrupted_write_test.cc lease_keeper_test.cc limits_test.cc membership_change_test.cc
       membership_rules_test.cc proposals_test.cc range_delete_test.cc read_index_queue_test.cc
       repair_test.cc replica_test.cc state_snapshot_test.cc unfit_member_test.cc
       backup/restoration_test.cc

@@ -139,7 +139,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   proposals_.Tick(elapsed_ms);
   gate_.Tick();
   entry_clock_.Tick(engine()->LatestSequence());
-  leases_.AdvanceClock();
+  leases_.Tick();
   reads_.Tick();
   forwarder_.Tick();
   storage_.Tick();

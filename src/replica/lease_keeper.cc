@@ -15,6 +15,9 @@ namespace {
 
 // Expired leases per log entry: few enough to apply in a millisecond or two.
 constexpr std::size_t kRevokedAtOnce = 100;
+// Together they limit how much of a sudden outage counts against a TTL.
+constexpr std::chrono::milliseconds kProbeInterval{200};
+constexpr std::chrono::milliseconds kRenewalLatencyMax{300};
 
 CommandReply ReplyWith(const etcd::LeaseAnswer& answer) {
   CommandReply reply{.status = CommandStatus::kDone};
@@ -24,24 +27,69 @@ CommandReply ReplyWith(const etcd::LeaseAnswer& answer) {
 
 }  // namespace
 
+void LeaseKeeper::BeginToLead(LogIndex term_start) {
+  term_start_ = term_start;
+  has_taken_over_ = false;
+  unconfirmed_since_.reset();
+}
+
+void LeaseKeeper::Tick() {
+  AdvanceClock();
+  if (setup_.raft.role == RaftRole::kLeader && lessor().size() > 0) {
+    ProbeIfDue();
+  }
+}
+
+void LeaseKeeper::ProbeIfDue() {
+  const std::chrono::nanoseconds now = setup_.clock.Now();
+  if (now < probe_due_) {
+    return;
+  }
+  unconfirmed_since_ = unconfirmed_since_.value_or(now);
+  if (std::exchange(is_probing_, true)) {
+    return;
+  }
+  probe_due_ = now + kProbeInterval;
+  setup_.reads.Add([this](CommandStatus status) {
+    if (status == CommandStatus::kStopped) {  // The keeper is destroyed before the queue.
+      return;
+    }
+    is_probing_ = false;
+    if (status == CommandStatus::kDone) {
+      unconfirmed_since_.reset();
+    }
+  });
+}
+
 // An entry that is not applied yet may be a renewal.
 bool LeaseKeeper::TakeOver() {
-  if (awaited_ && setup_.applier.state().index >= *awaited_) {
-    awaited_.reset();
+  if (!has_taken_over_ && setup_.applier.state().index.Next() >= term_start_) {
+    has_taken_over_ = true;
     AdvanceClock();
     lessor().BeginToLead(setup_.applier.cluster_level() >= kLevelOfLeaseAges);
   }
-  return !awaited_;
+  return has_taken_over_;
 }
 
 // A longer step means that the process was paused, and clients could not renew.
 void LeaseKeeper::AdvanceClock() {
   constexpr std::chrono::nanoseconds kStepMax = std::chrono::milliseconds(kElapsedMax);
   const std::chrono::nanoseconds now = setup_.clock.Now();
-  const std::chrono::nanoseconds passed = now - std::exchange(counted_to_, now);
-  if (!is_paused_) {
-    lessor().Pass(std::min(passed, kStepMax));
+  const std::chrono::nanoseconds passed = RenewableUntil(now) - counted_to_;
+  counted_to_ = now;
+  lessor().Pass(std::clamp(passed, {}, kStepMax));
+}
+
+// Voters that still fetch their data elect a leader long before it can commit.
+std::chrono::nanoseconds LeaseKeeper::RenewableUntil(std::chrono::nanoseconds now) const {
+  if (is_paused_ || has_refused_renewal_ || setup_.applier.state().index < term_start_) {
+    return counted_to_;
   }
+  std::chrono::nanoseconds waits_since = unconfirmed_since_.value_or(now);
+  if (!pending_renewals_.empty()) {
+    waits_since = std::min(waits_since, pending_renewals_.begin()->second);
+  }
+  return std::min(now, waits_since + kRenewalLatencyMax);
 }
 
 void LeaseKeeper::NoteApplied(std::span<const etcd::LeaseChange> changes) {
@@ -71,18 +119,25 @@ void LeaseKeeper::Answer(const etcd::AskLease& question, CommandWaiter& waiter) 
   setup_.reads.Add(answer);
 }
 
+// A renewal that waits for the archive's store does not keep other leases from expiring.
 void LeaseKeeper::LogRenewal(std::uint64_t lease, CommandWaiter& waiter) {
   if (is_disk_full_) {
+    has_refused_renewal_ = true;
     return waiter.OnReply({.status = CommandStatus::kFull});
   }
-  Propose(etcd::Renew{lease}, [this, lease, &waiter](const CommandReply& reply) {
+  const std::uint64_t number = ++renewals_proposed_;
+  pending_renewals_[number] = setup_.clock.Now();
+  const auto on_reply = [this, lease, number, &waiter](const CommandReply& reply) {
+    pending_renewals_.erase(number);
     waiter.OnReply(reply.status == CommandStatus::kDone
                        ? ReplyWith(lessor().Answer({.lease = lease, .renews = true}))
                        : reply);
-  });
+  };
+  Propose(etcd::Renew{lease}, on_reply, [this, number] { pending_renewals_.erase(number); });
 }
 
 void LeaseKeeper::Turn(bool is_disk_full) {
+  has_refused_renewal_ = has_refused_renewal_ && is_disk_full;
   is_disk_full_ = is_disk_full;
   if (!TakeOver() || is_disk_full) {
     return;
