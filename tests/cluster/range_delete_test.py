@@ -28,19 +28,22 @@ async def delete_through(node, key):
         return await until_async(response, "the cluster level is raised")
 
 
-async def test_only_the_first_range_deletes_need_every_member(grown):
+@pytest.mark.parametrize("restarts", [False, True])
+async def test_the_first_range_deletes_need_only_a_majority(grown, restarts):
     async with grown(Cluster(), 3) as cluster, cluster.client(timeout=SECONDS_MAX) as client:
         await client.BatchWrite(operations=[("put", key, "") for key in "abcdefgh"])
+        await cluster.levels_recorded()
+        down = await cluster.leader()
+        down.kill()
+        others = [node for node in cluster.nodes if node is not down]
+        for node in others if restarts else ():
+            node.kill()
+            node.start()
+            await node.ready()
+        await client.Put(key="h", value="")
         leader = await cluster.leader()
-        down, follower = (node for node in cluster.nodes if node is not leader)
-        down.kill()
-        with pytest.raises(firn.Refused, match=f"member {down.addresses['node']} is unreachable"):
-            await client.delete_range("a", None)
-        down.start()
-        await down.ready()
-        # The leader repeats its refusal for a few seconds, but a follower asks anew.
+        [follower] = (node for node in others if node is not leader)
         await asyncio.gather(*(delete_through(follower, key) for key in (b"a", b"b", b"c", b"d")))
-        down.kill()
         await client.delete_range("e", "h")
         down.start()
         await down.ready()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/member/cluster_level.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -16,6 +17,8 @@ namespace {
 constexpr std::chrono::seconds kRetryDelay{5};
 // Timeout for the leader's reply: about two elections.
 constexpr std::chrono::seconds kReplyTimeout{3};
+// Members that are started together get this long to take their places and report their levels.
+constexpr std::chrono::seconds kFirstStartTimeout{10};
 
 void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
   const auto is_new = [&](std::uint64_t needed) {
@@ -58,6 +61,11 @@ void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
 
 }  // namespace
 
+ClusterLevel::ClusterLevel(Setup setup)
+    : setup_(std::move(setup)),
+      blocking_{setup_.replica, setup_.scheduler, kReplyTimeout, setup_.is_stopping},
+      member_levels_({blocking_, setup_.clock, setup_.workers, setup_.ask, setup_.connections}) {}
+
 std::optional<ClusterLevel::Obstacle> ClusterLevel::RaiseFor(Trigger trigger,
                                                              std::uint64_t wanted) {
   if (setup_.replica.cluster_level() >= wanted) {
@@ -73,7 +81,7 @@ std::optional<ClusterLevel::Obstacle> ClusterLevel::RaiseFor(Trigger trigger,
       return Obstacle{};
     }
   }
-  std::optional<Obstacle> obstacle = TryToRaise(wanted);
+  std::optional<Obstacle> obstacle = TryToRaise(trigger, wanted);
   bool has_changed = false;
   {
     MutexLock lock(mutex_);
@@ -96,6 +104,7 @@ void ClusterLevel::MaybeRaiseInBackground() {
   if (setup_.replica.cluster_level() >= kClusterLevel) {
     return;
   }
+  member_levels_.MaybeRecordInBackground();
   const EtcdNow now = setup_.replica.etcd();
   const bool is_wanted =
       setup_.serves_etcd || now.state != etcd::StoreState{} ||
@@ -106,25 +115,24 @@ void ClusterLevel::MaybeRaiseInBackground() {
   }
 }
 
-std::optional<ClusterLevel::Obstacle> ClusterLevel::TryToRaise(std::uint64_t wanted) {
-  const cluster::BlockingReplica replica{setup_.replica, setup_.scheduler, kReplyTimeout,
-                                         setup_.is_stopping};
-  if (replica.CatchUp() != CommandStatus::kDone) {
+std::optional<ClusterLevel::Obstacle> ClusterLevel::TryToRaise(Trigger trigger,
+                                                               std::uint64_t wanted) {
+  if (blocking_.CatchUp() != CommandStatus::kDone) {
     return Obstacle{};
   }
   const std::uint64_t before = setup_.replica.cluster_level();
   if (before >= wanted) {
     return std::nullopt;
   }
-  const Support support = AskMembers(wanted);
+  const Support support = AskMembers(trigger, wanted);
   if (support.level > before) {
     std::string row;
     PutVarint(row, before);
     const CommandReply reply =
-        replica.Write(EncodeClusterLevel(support.level),
-                      {.kind = before == 0 ? Condition::Kind::kAbsent : Condition::Kind::kValue,
-                       .key = kClusterLevelKey,
-                       .value = before == 0 ? std::string_view() : row});
+        blocking_.Write(EncodeClusterLevel(support.level),
+                        {.kind = before == 0 ? Condition::Kind::kAbsent : Condition::Kind::kValue,
+                         .key = kClusterLevelKey,
+                         .value = before == 0 ? std::string_view() : row});
     if (reply.status != CommandStatus::kDone || setup_.replica.cluster_level() == before) {
       return Obstacle{};
     }
@@ -136,28 +144,49 @@ std::optional<ClusterLevel::Obstacle> ClusterLevel::TryToRaise(std::uint64_t wan
   return support.obstacle;
 }
 
-ClusterLevel::Support ClusterLevel::AskMembers(std::uint64_t wanted) const {
+ClusterLevel::Support ClusterLevel::AskMembers(Trigger trigger, std::uint64_t wanted) {
   Support support;
   for (const MemberStatus& member : setup_.replica.Status().members) {
     if (member.id == setup_.replica.identity().node) {
       continue;
     }
-    // Only a release with this level takes an announced place, which may still be empty.
-    const std::uint64_t known = member.member.peer_urls.empty() ? 0 : kLevelOfPeerUrls;
-    const Result<std::uint64_t> reported =
-        known >= wanted ? Result<std::uint64_t>(known) : setup_.ask(member);
-    if (const std::uint64_t level = reported ? *reported : known; level < support.level) {
-      support = {.level = level,
-                 .obstacle = {.member = "member " + std::to_string(member.id.value) +
-                                        (reported ? " runs an older release"
-                                                  : " is unreachable: " + reported.error().context),
-                              .needs_upgrade = reported.has_value()}};
+    if (Support own = AskMember(member, trigger, wanted); own.level < support.level) {
+      support = std::move(own);
     }
     if (support.level <= setup_.replica.cluster_level()) {
       break;
     }
   }
   return support;
+}
+
+ClusterLevel::Support ClusterLevel::AskMember(const MemberStatus& member, Trigger trigger,
+                                              std::uint64_t wanted) {
+  const std::string label = "member " + std::to_string(member.id.value);
+  // Only a release with this level takes an announced place, which may still be empty.
+  const std::uint64_t known = member.member.peer_urls.empty() ? 0 : kLevelOfPeerUrls;
+  if (known >= wanted) {
+    return {.level = known};
+  }
+  // It has no release yet. Like any node that joins later, it must support the level that it finds.
+  if (member.member.is_unstarted()) {
+    return {.level = trigger == Trigger::kRequest || IsStartOverdue() ? wanted : known,
+            .obstacle = {.member = label + " has not started"}};
+  }
+  const Result<std::uint64_t> reported = setup_.ask(member);
+  if (reported) {
+    return {.level = *reported,
+            .obstacle = {.member = label + " runs an older release", .needs_upgrade = true}};
+  }
+  return {.level = std::max(known, member_levels_.RecordedLevelOf(member.id)),
+          .obstacle = {.member = label + " is unreachable: " + reported.error().context}};
+}
+
+bool ClusterLevel::IsStartOverdue() {
+  const std::chrono::nanoseconds now = setup_.clock.Now();
+  const MutexLock lock(mutex_);
+  starts_due_ = starts_due_.value_or(now + kFirstStartTimeout);
+  return now >= *starts_due_;
 }
 
 }  // namespace firn::server

@@ -3,7 +3,8 @@
 // Gates features that need every member's support, such as command authors (level 1), range deletes
 // (3) and dense tables (6). During a rolling upgrade, older members would stop at an unknown entry,
 // or at a snapshot that they cannot read. The level is therefore a row in the replicated store,
-// raised to the highest that all members report. It never decreases. Thread-safe.
+// raised to the highest that all members support. It never decreases. A member that is down
+// counts with its recorded level (MemberLevels). Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -18,6 +19,7 @@
 #include "env/owned_lane.h"
 #include "env/scheduler.h"
 #include "replica/replica.h"
+#include "server/member/member_levels.h"
 
 namespace firn::server {
 
@@ -29,14 +31,13 @@ class ClusterLevel {
     Scheduler& scheduler;  // For waiting.
     const Clock& clock;
     OwnedLane& workers;
-    // Returns the level that the member reports, or an error if it does not respond within about a
-    // second.
-    std::function<Result<std::uint64_t>(const MemberStatus& member)> ask;
+    MemberLevels::AskForLevel ask;
+    std::function<MemberLevels::Connections()> connections;
     std::function<bool()> is_stopping;
     bool serves_etcd = false;
     bool has_archive = false;
   };
-  explicit ClusterLevel(Setup setup) : setup_(std::move(setup)) {}
+  explicit ClusterLevel(Setup setup);
 
   // Whether the level is at least 1, which some requests need. Reflects locally applied state, so
   // later proposals follow the row in the log. Cheap.
@@ -62,7 +63,7 @@ class ClusterLevel {
 
   // Call periodically. The leader raises the level in the background if the etcd API, including
   // auth, is in use, or if the store has data for a newer file format. So does any member with an
-  // archive.
+  // archive. Until then, every member keeps the record of the members' levels current.
   void MaybeRaiseInBackground();
 
  private:
@@ -77,15 +78,21 @@ class ClusterLevel {
   };
 
   std::optional<Obstacle> RaiseFor(Trigger trigger, std::uint64_t wanted) FIRN_EXCLUDES(mutex_);
-  std::optional<Obstacle> TryToRaise(std::uint64_t wanted);
+  std::optional<Obstacle> TryToRaise(Trigger trigger, std::uint64_t wanted);
   struct Support {
     std::uint64_t level = kClusterLevel;
     Obstacle obstacle{};  // The member that supports no more.
   };
-  Support AskMembers(std::uint64_t wanted) const;
+  Support AskMembers(Trigger trigger, std::uint64_t wanted);
+  Support AskMember(const MemberStatus& member, Trigger trigger, std::uint64_t wanted);
+  bool IsStartOverdue() FIRN_EXCLUDES(mutex_);
 
   const Setup setup_;
+  const cluster::BlockingReplica blocking_;
+  MemberLevels member_levels_;
   Mutex mutex_;
+  // When the timer stops waiting for members that have never started.
+  std::optional<std::chrono::nanoseconds> starts_due_ FIRN_GUARDED_BY(mutex_);
   bool is_busy_ FIRN_GUARDED_BY(mutex_) = false;
   // The last one of each trigger and wanted level.
   std::map<std::pair<Trigger, std::uint64_t>, Failure> failures_ FIRN_GUARDED_BY(mutex_);

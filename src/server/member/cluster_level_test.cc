@@ -41,10 +41,12 @@ class ClusterLevelTest : public testing::Test {
     initial.members[{1}] = {.directory = "one", .peer_address = "p:1", .client_address = "c:1"};
     CreateNode(SetupNow().node, {.cluster = 7, .node = {1}, .directory = 1}, initial).value();
     Start();
-    const MembershipRequest add{
-        .kind = MembershipRequest::Kind::kAdd,
-        .node = {2},
-        .member = {.directory = "two", .peer_address = "p:2", .client_address = "c:2"}};
+    ChangeMembers({.kind = MembershipRequest::Kind::kAdd,
+                   .node = {2},
+                   .member = {.directory = "two", .peer_address = "p:2", .client_address = "c:2"}});
+  }
+
+  void ChangeMembers(const MembershipRequest& add) {
     for (bool is_added = false; !is_added;) {  // Retry until the node is leader.
       std::promise<bool> done;
       replica_->ChangeMembership(add, [&done](const MembershipReply& reply) {
@@ -78,6 +80,7 @@ class ClusterLevelTest : public testing::Test {
                                              asked_.push_back(member.id);
                                              return answer_;
                                            },
+                                       .connections = [this] { return connections_; },
                                        .is_stopping = [] { return false; }});
   }
 
@@ -85,6 +88,25 @@ class ClusterLevelTest : public testing::Test {
     clock_.Advance(std::chrono::minutes(1));
     level_->MaybeRaiseInBackground();
     workers_.Drain();
+  }
+  void Connect(const Result<std::uint64_t>& answer) {
+    answer_ = answer;
+    connections_[{2}] = ++connection_count_;
+    for (asked_.clear(); asked_.empty();) {  // Retry until the node has caught up.
+      RaiseInBackground();
+    }
+  }
+  void Disconnect() {
+    answer_ = silence_;
+    connections_.clear();
+  }
+  void AnnounceAMember() {
+    answer_ = kLevelOfPeerUrls;
+    ASSERT_TRUE(level_->Raise());
+    ChangeMembers({.kind = MembershipRequest::Kind::kAnnounce,
+                   .node = {},
+                   .member = {"", "p:3", "", "http://p:3"}});
+    answer_ = kClusterLevel;
   }
   void FlushLargeValue() {
     std::string put;
@@ -116,7 +138,50 @@ class ClusterLevelTest : public testing::Test {
   OwnedLane workers_{*scheduler_, {.name = "test"}};
   Result<std::uint64_t> answer_ = std::uint64_t{0};
   std::vector<NodeId> asked_;
+  const Error silence_{ErrorCode::kIo, "nobody answers"};
+  MemberLevels::Connections connections_;
+  std::uint64_t connection_count_ = 0;
 };
+
+TEST_F(ClusterLevelTest, RisesAfterARestartWhileARecordedMemberIsDown) {
+  Connect(kClusterLevel);
+  RaiseInBackground();
+  EXPECT_EQ(asked_.size(), 1U) << "once for each connection";
+  EXPECT_FALSE(level_->is_raised()) << "a record does not end rollback";
+  Disconnect();
+  Start();
+  EXPECT_EQ(level_->RaiseTo(kClusterLevel), std::nullopt);
+}
+
+TEST_F(ClusterLevelTest, RecordsARollbackAndNoLevelThatOnlyOneMemberHas) {
+  Connect(kClusterLevel);
+  Connect(kLevelOfBlobFiles);
+  const std::string key = std::string(kReservedPrefix) + "m";
+  EXPECT_EQ(replica_->engine()->Get(key, {}).value().value, "\1\2\2\2");
+  Disconnect();
+  EXPECT_NE(level_->RaiseTo(kClusterLevel), std::nullopt);
+  EXPECT_EQ(replica_->cluster_level(), kLevelOfBlobFiles);
+}
+
+TEST_F(ClusterLevelTest, WaitsForTheAnswerOfAMemberThatHasReconnected) {
+  Connect(kClusterLevel);
+  Connect(silence_);
+  EXPECT_FALSE(level_->Raise());
+  answer_ = std::uint64_t{0};
+  RaiseInBackground();
+  Disconnect();
+  EXPECT_FALSE(level_->Raise());
+}
+
+TEST_F(ClusterLevelTest, RisesWithoutAMemberThatHasNeverStarted) {
+  AnnounceAMember();
+  EXPECT_EQ(level_->RaiseTo(kLevelOfRangeDeletes), std::nullopt);
+  CompactSimilarValues();
+  RaiseInBackground();
+  EXPECT_EQ(replica_->cluster_level(), kLevelOfRangeDeletes) << "it may be starting";
+  RaiseInBackground();
+  EXPECT_EQ(replica_->cluster_level(), kClusterLevel);
+}
 
 TEST_F(ClusterLevelTest, RisesOnceEveryMemberSupportsIt) {
   EXPECT_FALSE(level_->Raise());

@@ -3,6 +3,20 @@
 
 namespace firn::server {
 
+namespace {
+
+MemberLevels::Connections IncomingConnectionsOf(const PeerTransport& peers) {
+  MemberLevels::Connections connections;
+  for (const auto& [peer, traffic] : peers.Statistics().by_peer) {
+    if (peers.ReachOf(peer).has_incoming) {
+      connections[peer] = traffic.receive_failures;  // Counts the connections before this one.
+    }
+  }
+  return connections;
+}
+
+}  // namespace
+
 ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
     : ServedNode(node),
       copying(scheduler, {.name = "firn-backup"}),
@@ -18,6 +32,7 @@ ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
              .clock = clock,
              .workers = workers,
              .ask = options.probe_level,
+             .connections = [this] { return IncomingConnectionsOf(peers); },
              .is_stopping = [this] { return availability.is_stopping(); },
              .serves_etcd = options.serves_etcd,
              .has_archive = options.has_archive}),
