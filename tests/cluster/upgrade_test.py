@@ -21,7 +21,9 @@ from program import PROGRAM
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
 
 SOURCE = pathlib.Path(__file__).parents[2]
-RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5", "0.3.0": "a904aa1b"}
+RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5", "0.3.0": "a904aa1b",
+            "0.4.0": "54f98ebd"}
+BUILT_IN_DEV = ("0.1.0", "0.2.0-pre", "0.2.0", "0.3.0")  # Later presets use build/program.
 WITHOUT_DELETE_RANGE = ("0.1.0", "0.2.0-pre", "0.2.0")
 WITH_USERS = "0.2.0-pre"  # The first of these releases with authentication.
 USERS = ("root", "ann")
@@ -39,14 +41,16 @@ def build(release):
         if archive.returncode != 0:
             pytest.skip(f"this clone does not have the commit {RELEASES[release]}")
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-    # Unoptimised, which builds twice as fast. These releases took reflection.proto from the system.
+    # Releases up to 0.3.0 are built unoptimised, which is twice as fast, and took reflection.proto
+    # from the system. The preset of later ones builds quickly by itself.
     subprocess.run(["cmake", "--preset", "dev", "-DFIRN_TESTS=OFF", "-DFIRN_BENCH=OFF",
                     f"-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG -fmacro-prefix-map={folder}/=",
                     "-DCMAKE_COMPILE_WARNING_AS_ERROR=OFF", f"-DGRPC_PROTO_DIR={SOURCE}/proto"],
                    cwd=folder, check=True)
-    subprocess.run(["cmake", "--build", "build/dev", f"-j{len(os.sched_getaffinity(0))}", "--target",
+    built = folder / ("build/dev" if release in BUILT_IN_DEV else "build/program")
+    subprocess.run(["cmake", "--build", built, f"-j{len(os.sched_getaffinity(0))}", "--target",
                     "bin/firn"], cwd=folder, check=True)
-    return folder / "build/dev/bin/firn"
+    return built / "bin/firn"
 
 
 class Writer:
@@ -97,6 +101,13 @@ async def await_members_on_page(node):
 def store(node):
     """Returns the store directories. Installing a snapshot creates a new one."""
     return {path.name for path in (node.directory / "data").glob("store-*")}
+
+
+async def install(node, program=PROGRAM):
+    assert await asyncio.to_thread(node.stop) == 0, node.log()
+    node.program = program
+    node.start()
+    await node.ready()
 
 
 async def restart(node, program, writer):
@@ -150,25 +161,19 @@ async def test_rolling_upgrade_while_clients_write(grown, release):
 
 @pytest.mark.parametrize("release", WITHOUT_DELETE_RANGE)
 async def test_delete_range_is_refused_until_the_last_node_is_upgraded(grown, release):
-    async def upgrade(node):
-        assert await asyncio.to_thread(node.stop) == 0, node.log()
-        node.program = PROGRAM
-        node.start()
-        await node.ready()
-
     old = await asyncio.to_thread(build, release)
     async with (grown(Cluster(program=old), 3) as cluster,
                 cluster.client(timeout=SECONDS_MAX) as client):
         await client.Put(key="k", value="v")
         first, second, last = cluster.nodes
-        await upgrade(first)
-        await upgrade(second)
+        await install(first)
+        await install(second)
         # Without a session, an upgraded node answers even if the old one leads.
         async with cluster.client(timeout=SECONDS_MAX, request_ids=False) as direct:
             with pytest.raises(firn.Refused, match="level 3, but member 3 runs an older release"):
                 await direct.delete_range("a", "z", endpoint=first.client_address)
         assert (await client.Get(key="k", endpoint=last.client_address)).found
-        await upgrade(last)
+        await install(last)
         await all_agree(cluster)
 
         async def deletes():
@@ -179,7 +184,26 @@ async def test_delete_range_is_refused_until_the_last_node_is_upgraded(grown, re
         await until_async(deletes, "DeleteRange is allowed")
 
 
-@pytest.mark.parametrize("release", ["0.3.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0"])
+async def test_an_old_member_that_is_down_counts_with_its_recorded_level(grown, release):
+    old = await asyncio.to_thread(build, release)
+    async with grown(Cluster(program=old), 3) as cluster:
+        first, second, down = cluster.nodes
+        await install(second)
+        await cluster.levels_recorded()
+        await install(second, old)  # The record does not end rollback.
+        await install(second)
+        await install(first)
+        down.kill()
+        async with cluster.client(timeout=SECONDS_MAX) as client:
+            await client.Put(key="k", value="v")
+            await client.delete_range("a", "z")
+        down.start()
+        await down.ready()
+        await all_agree(cluster)
+
+
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0"])
 async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp_path, release):
     old = await asyncio.to_thread(build, release)
     archive = tmp_path / "archive"
@@ -192,10 +216,7 @@ async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp
             moments[value] = moment()
 
         for number, node in enumerate(cluster.nodes):
-            assert await asyncio.to_thread(node.stop) == 0, node.log()
-            node.program = PROGRAM
-            node.start()
-            await node.ready()
+            await install(node)
             await write(f"upgraded {number}")
         await await_in_any_log(cluster, "every member supports entries with the leader's time")
         await await_in_any_log(cluster, "every member supports dense tables")
@@ -204,6 +225,20 @@ async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp
             assert await asyncio.to_thread(node.stop) == 0, node.log()
     for value, time in moments.items():
         assert restored(tmp_path / value, archive, "--at", time) == ({"k": value}, {})
+
+
+async def test_a_rollback_lowers_the_recorded_level(grown):
+    old = await asyncio.to_thread(build, "0.3.0")
+    async with grown(Cluster(), 3) as cluster, cluster.client(timeout=SECONDS_MAX) as client:
+        await cluster.levels_recorded()
+        last = cluster.nodes[2]
+        await install(last, old)
+        await await_in_any_log(cluster, ",3:3")
+        last.kill()
+        await client.delete_range("a", "z")
+        last.start()
+        await last.ready()
+        await all_agree(cluster)
 
 
 def post(node, path, fields):
@@ -250,11 +285,7 @@ async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
     async with grown(nodes, 3) as cluster:
         root, ann = await asyncio.to_thread(enable_users, cluster.nodes[0])
         await replace_nodes(cluster, old, root)
-        last = cluster.nodes[0]
-        assert await asyncio.to_thread(last.stop) == 0, last.log()
-        last.program = PROGRAM
-        last.start()
-        await last.ready()
+        await install(cluster.nodes[0])
         await await_in_any_log(cluster, "every member supports")
         leader = await cluster.leader()
         root, ann = await asyncio.to_thread(log_in, leader)
@@ -262,7 +293,7 @@ async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
         await all_agree(cluster)
 
 
-@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0"])
 @pytest.mark.parametrize("has_peer_urls", [False, True])
 @pytest.mark.parametrize("released", ["a", "b", "c"])
 async def test_releases_form_a_cluster_together(tmp_path, release, has_peer_urls, released):
