@@ -17,6 +17,9 @@ namespace firn::cluster {
 
 namespace {
 
+// A leader of a lower level sends nothing to a member that is listed as unstarted.
+constexpr std::uint64_t kLevelOfUnstartedVoters = 6;
+
 void AppendToList(std::string& list, const std::string& name, const Member& member) {
   std::vector<std::string> urls = SplitAddresses(member.peer_urls);
   std::ranges::sort(urls);
@@ -190,12 +193,40 @@ InitialMembers::Survey InitialMembers::Assess(const std::vector<Result<PeerReply
       survey.addresses = target.addresses;
     }
   }
+  if (const PeerReply* view =
+          survey.cluster ? FindVacantPlace(replies, survey.cluster->cluster) : nullptr) {
+    survey.cluster = *view;
+    survey.may_join_unadmitted = true;
+  }
   Decide(waiting, survey);
   for (const auto& [id, problem] : waiting.problems) {
     survey.why += problem;
   }
   survey.members = std::move(waiting.members);
   return survey;
+}
+
+// etcd's files show that this node is the member, and the absence of a mark that it has never voted
+// in this cluster. Restored files show neither, because a restore can be repeated on an empty disk.
+const PeerReply* InitialMembers::FindVacantPlace(const std::vector<Result<PeerReply>>& replies,
+                                                 std::uint64_t cluster) const {
+  if (etcd_ == nullptr || etcd_->is_restored || etcd_->joined_clusters.contains(cluster) ||
+      !own().member.wants_vote) {
+    return nullptr;
+  }
+  const PeerReply* found = nullptr;
+  for (const Result<PeerReply>& reply : replies) {
+    if (!reply || reply->cluster != cluster || reply->members.empty()) {
+      continue;
+    }
+    const auto place = reply->members.find(own_id());
+    if (place == reply->members.end() || !place->second.is_unstarted() ||
+        reply->leader == reply->node || reply->supported_level < kLevelOfUnstartedVoters) {
+      return nullptr;
+    }
+    found = reply->leader == NodeId{} && reply->origin ? &*reply : found;
+  }
+  return found;
 }
 
 void InitialMembers::NoteWaiting(const Entry& other, const PeerReply& reply,

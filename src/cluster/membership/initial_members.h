@@ -43,7 +43,8 @@ class InitialMembers {
     std::map<NodeId, Member> members;    // With the directories of those that wait.
     std::string defers_to;               // Set if this node should now defer.
     bool may_found = false;
-    std::string why;  // What this node waits for otherwise.
+    bool may_join_unadmitted = false;  // `cluster` has no leader, and may need this node's vote.
+    std::string why;                   // What this node waits for otherwise.
   };
   // Whether the reply to that probe makes the later probes unnecessary.
   bool IsDecisive(std::size_t probe, const Result<PeerReply>& reply,
@@ -77,6 +78,9 @@ class InitialMembers {
   // Says why this node has nothing to do with the one that replied, or returns "".
   std::string WhyUnrelated(const Entry& other, const PeerReply& reply) const;
   void NoteWaiting(const Entry& other, const PeerReply& reply, Waiting& waiting) const;
+  // Returns the view with which this node may join before a leader has admitted it, or null.
+  const PeerReply* FindVacantPlace(const std::vector<Result<PeerReply>>& replies,
+                                   std::uint64_t cluster) const;
   void Decide(const Waiting& waiting, Survey& survey) const;
 
   const MembershipSettings* config_;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -30,6 +31,7 @@ struct EtcdMember {
   EtcdPosition position{};
   std::string fingerprint{};
   bool is_restored = false;
+  std::set<std::uint64_t> joined_clusters{};
 };
 
 // A field without a comment holds the server's setting of that name.

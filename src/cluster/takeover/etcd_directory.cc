@@ -157,6 +157,7 @@ Result<EtcdDirectory> ReadDirectory(const EtcdDirectory::Source& source) {
                           "etcd and run `etcdctl alarm disarm`, or " +
                               DatabaseAloneAdvice(source));
   }
+  FIRN_TRY_ASSIGN(etcd.joined_clusters, ReadJoinedClusters(source.member_folder));
   etcd.members = std::move(members.by_id);
   FIRN_TRY(SettleMembers(source, wal, etcd));
   return etcd;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "cluster/takeover/snapshot_import.h"
@@ -45,6 +46,7 @@ struct EtcdDirectory {
   bool is_restored = false;  // And etcd has not run on it.
   bool is_forced = false;
   bool drops_members = false;
+  std::set<std::uint64_t> joined_clusters{};  // See MarkAsJoined.
 };
 
 }  // namespace firn::cluster

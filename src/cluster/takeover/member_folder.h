@@ -7,8 +7,11 @@
 //   member/firn               the node's directory
 //   member/firn.tmp           a node that is being built; discarded at the next start
 //   member/firn.new           a complete node that replaces the current one
+//   member/joined-ID          empty; etcd's files have served to join the cluster with this id
 #pragma once
 
+#include <cstdint>
+#include <set>
 #include <string>
 
 #include "firn/result.h"
@@ -21,6 +24,11 @@ std::string EtcdDatabaseIn(const std::string& member_folder);
 std::string DraftOf(const std::string& node_directory);
 // What an operator deletes to discard a node. etcd's outdated files must go with it.
 std::string FolderToDiscard(const std::string& node_directory);
+
+// The marks lie beside etcd's files, so that they outlast the node's directory. A mark is durable
+// once MarkAsJoined returns.
+Result<void> MarkAsJoined(const std::string& node_directory, std::uint64_t cluster);
+Result<std::set<std::uint64_t>> ReadJoinedClusters(const std::string& member_folder);
 
 // These are durable once they return. A missing tree counts as removed.
 Result<void> RemoveTree(const std::string& path);
