@@ -7,6 +7,8 @@
 #include "base/check.h"
 #include "cluster/srv_discovery.h"
 #include "cluster/takeover/etcd_conversion.h"
+#include "cluster/takeover/member_folder.h"
+#include "cluster/takeover/origin_file.h"
 #include "env/posix_file_system.h"
 #include "net/tls/tls_context.h"
 #include "replica/node/node_directory.h"
@@ -38,8 +40,8 @@ MembershipSettings SettingsOf(const ClusterSettings& config,
                               .new_directory = NewId(),
                               .process = NewId()};
   if (const EtcdDirectory* etcd = config.etcd_directory.get()) {
-    settings.etcd = {etcd->self, etcd->members, etcd->position, etcd->fingerprint,
-                     etcd->is_restored};
+    settings.etcd = {etcd->self,        etcd->members,     etcd->position,
+                     etcd->fingerprint, etcd->is_restored, etcd->joined_clusters};
   }
   if (const Result<void> usable = net::CheckPeerKeyUsage(config.peer_tls);
       !usable && config.peer_port_has_tls) {
@@ -48,6 +50,16 @@ MembershipSettings SettingsOf(const ClusterSettings& config,
              {{"why", usable.error().context}});
   }
   return settings;
+}
+
+// Precedes the start of the replica, and so its first vote. JOIN exists until then.
+Result<void> MarkEtcdFilesIfJoining(const NodeSetup& node, const Identity& identity) {
+  FileSystem& files = *node.environment.files;
+  const auto join = ReadJoinFile(files, node.directory);
+  const bool is_joining = !join || join->has_value();
+  return is_joining && ReadOrigin(files, node.directory)
+             ? MarkAsJoined(node.directory, identity.cluster)
+             : Result<void>();
 }
 
 Error StoppedIn(const Progress& progress) {
@@ -77,7 +89,9 @@ Result<Progress> NodeMembership::Bootstrap() {
     const Progress progress = CurrentProgress();
     if (progress.phase >= Phase::kOpening) {
       waiting_port_.reset();
-      return progress.failure ? Result<Progress>(*progress.failure) : progress;
+      FIRN_TRY(progress.failure ? *progress.failure
+                                : MarkEtcdFilesIfJoining(setup_.node, progress.identity));
+      return progress;
     }
     if (progress.phase != Phase::kListening && setup_.is_stopping()) {  // That one ends by itself.
       return StoppedIn(progress);

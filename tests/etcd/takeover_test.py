@@ -198,6 +198,45 @@ def test_voters_count_before_they_have_started(site: Site, source: str) -> None:
     until(lambda: d.try_ctl("put", "k", "v").returncode == 0, "a quorum with d", b, c, d)
 
 
+def take_over_without_the_third(site: Site) -> list[Host]:
+    hosts = site.cluster("abc")
+    start_etcd(hosts)
+    hosts[0].put("before")
+    assert hosts[1].keys() == hosts[2].keys()
+    stop(hosts)
+    start_firn(hosts[:2])
+    hosts[0].put("since")
+    return hosts
+
+
+@pytest.mark.parametrize("has_tls", [False, True])
+def test_a_late_member_completes_the_quorum(site: Site, tmp_path: pathlib.Path,
+                                            has_tls: bool) -> None:
+    site.authority = tmp_path if has_tls else None
+    a, b, late = take_over_without_the_third(site)
+    keys = b.keys()
+    a.kill()
+    late.listed = [late]  # As for the first member that kubeadm creates.
+    assert late.firn().ready().keys() == keys
+    late.put("after")
+    b.kill()
+    assert a.firn().ready().keys() == late.keys() != keys
+
+
+def test_a_late_member_does_not_vote_again_after_losing_its_data(site: Site) -> None:
+    a, b, late = take_over_without_the_third(site)
+    a.kill()
+    late.firn().ready().put("unknown to a")
+    keys = b.keys()
+    b.kill()
+    late.kill()
+    shutil.rmtree(late.data / "member/firn")
+    a.firn()
+    late.firn().await_log("no leader to admit this node")
+    assert b.firn().ready().keys() == keys
+    until(lambda: "already been bootstrapped" in late.log(), "a refusal")
+
+
 def test_damage_after_a_takeover_is_repaired_or_named(site: Site) -> None:
     [host] = site.cluster("a")
     host.etcd().ready().put("before")

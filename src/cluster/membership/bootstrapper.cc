@@ -223,6 +223,10 @@ void Bootstrapper::AssessInitialMembers() {
     if (!std::exchange(has_seen_cluster_, true)) {
       context_.Emit(action::ClosePeerPort{});
     }
+    if (survey.may_join_unadmitted) {
+      origin_ = survey.cluster->origin;
+      return Join(initial_->own_id(), *survey.cluster);
+    }
     TakePlace(*survey.cluster, survey.addresses);
   } else if (!has_seen_cluster_ && survey.may_found) {
     Found(survey.members);

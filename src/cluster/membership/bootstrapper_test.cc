@@ -352,6 +352,27 @@ TEST_F(FoundingTest, NewNodePassesOverAProvisionalCluster) {
   EXPECT_EQ(node.progress.identity.cluster, 7U);
 }
 
+TEST_F(FoundingTest, LateMemberOfATakeoverNeedsNoLeaderIfItHasNeverVoted) {
+  for (const char letter : {'a', 'b', 'c'}) {
+    TakeOver(letter, 10, 10);
+  }
+  Run();
+  const std::uint64_t cluster = nodes_['a'].progress.identity.cluster;
+  const auto joins = [this](char letter, bool is_restored, std::uint64_t joined) {
+    TakeOver(letter, 10, 10);
+    ScriptedNode& node = nodes_[letter];
+    node.settings.etcd->is_restored = is_restored;
+    node.settings.etcd->joined_clusters = {joined};
+    node.Start();
+    Run();
+    return node.created.has_value();
+  };
+  EXPECT_FALSE(joins('d', false, cluster)) << "it has lost Firn's directory";
+  EXPECT_FALSE(joins('d', true, 0)) << "the restore may have been repeated";
+  EXPECT_FALSE(joins('c', false, 0)) << "another directory has its place";
+  EXPECT_TRUE(joins('d', false, cluster + 1)) << "its mark is of an earlier takeover";
+}
+
 TEST_F(FoundingTest, JoinRetriesALostRequestAndEndsAtARefusal) {
   for (const CommandStatus verdict : {CommandStatus::kDone, CommandStatus::kRefused}) {
     ScriptedNode& node = Prepare('b');

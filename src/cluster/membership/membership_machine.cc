@@ -17,6 +17,7 @@
 #include "cluster/membership/initial_members.h"
 #include "cluster/membership/machine_context.h"
 #include "cluster/membership/member_finder.h"
+#include "cluster/membership/place_registrar.h"
 #include "cluster/membership/removal_detector.h"
 #include "cluster/membership/rival_detector.h"
 #include "replica/node/node_directory.h"
@@ -68,6 +69,7 @@ struct MembershipMachine::Parts {
   Bootstrapper bootstrapper{context};
   AddressPublisher publisher{context};
   MemberFinder finder{context};
+  PlaceRegistrar registrar{context};
   RemovalDetector removal{context};
   CopyDetector copies{context};
   RivalDetector rivals{context};
@@ -155,6 +157,7 @@ void MembershipMachine::Parts::operator()(const event::ReplicaStarted& started) 
     context.Log(net::LogLevel::kInfo, "catching up with the other members");
     context.Enter(Phase::kCatchingUp, "catching up with the other members");
     HastenFirstElection();
+    registrar.Register();
     CatchUp();
   } else if (context.settings.stays_learner || context.is_sole_voter()) {
     FinishJoining();
@@ -184,7 +187,7 @@ void MembershipMachine::Parts::CatchUp() {
   if (status.failure && is_announced) {
     return context.Fail(*status.failure);
   }
-  if (context.is_caught_up()) {
+  if (context.is_caught_up() && !context.own()->member.is_unstarted()) {
     if (context.own()->is_learner && (context.own()->member.wants_vote || !is_announced)) {
       return RequestPromotion([this] { CatchUp(); });
     }

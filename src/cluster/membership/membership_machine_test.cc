@@ -73,6 +73,21 @@ TEST_F(MemberTest, UnchangedVoterServesAtOnceAndCallsNobody) {
   EXPECT_TRUE(node_.All<Call>().empty());
 }
 
+TEST_F(MemberTest, UnadmittedMemberFindsTheLeaderAndServesOnlyOnceAdmitted) {
+  node_.stored.has_origin = true;
+  node_.stored.join = JoinAttempt{1, "1=http://n1:1,2=http://n2:1", "n1:2", "n1:1"};
+  status_.members[0].member = view_.members[{1}] = {"", "n1:1", "", "http://n1:1"};
+  view_.change = {kOverloaded};
+  const ReplicaStatus with_data = std::exchange(status_, {});
+  Start();
+  ASSERT_EQ(changes_.size(), 1U);
+  EXPECT_EQ(changes_[0].request.change->kind, ChangeKind::kStart);
+  status_ = with_data;
+  EXPECT_EQ(PhaseAfter(1s), Phase::kCatchingUp);
+  view_.change = {kRefused, {1}, "another directory has the place"};
+  EXPECT_EQ(PhaseAfter(1s), Phase::kFailed);
+}
+
 TEST_F(MemberTest, MovedFollowerRegistersBeforeItServes) {
   node_.settings.advertised.peer = "new:1";
   view_.change = {kOverloaded};
