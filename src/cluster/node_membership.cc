@@ -231,6 +231,10 @@ void NodeMembership::Suggest(NodeId member, const std::string& address) {
   transport_->Suggest(member, address);
 }
 
+void NodeMembership::Approve(NodeId node, const std::string& address) {
+  transport_->Approve(node, address);
+}
+
 PeerReach NodeMembership::ReachOf(NodeId member) const { return transport_->ReachOf(member); }
 
 Result<void> NodeMembership::ReplaceFile(const std::string& path, std::string_view content) {

@@ -66,6 +66,7 @@ class NodeMembership final : private MembershipHost {
   Result<void> OpenPort(const action::OpenPort& port) override;
   void ClosePeerPort() override;
   void Suggest(NodeId member, const std::string& address) override;
+  void Approve(NodeId node, const std::string& address) override;
   PeerReach ReachOf(NodeId member) const override;
   Result<void> ReplaceFile(const std::string& path, std::string_view content) override;
   Result<void> ConvertEtcd(const Identity& identity, const ReplicaState& initial) override;

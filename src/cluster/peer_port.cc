@@ -64,6 +64,7 @@ Result<PeerReply> DecodePeerReply(std::string_view bytes) {
   }
   if (in.ok() && !in.done()) {
     reply.provisional_list = in.String();
+    reply.peer_address = in.String();
     reply.process = in.Varint();
     if (in.Little<std::uint8_t>() != 0) {
       reply.holder = {in.Varint(), std::string(in.String())};
@@ -101,6 +102,7 @@ std::string EncodeReply(const PeerReply& reply) {
   }
   PutString(out, reply.summary);
   PutString(out, reply.provisional_list);
+  PutString(out, reply.peer_address);
   PutVarint(out, reply.process);
   out.push_back(reply.holder ? '\1' : '\0');
   if (reply.holder) {

@@ -116,11 +116,15 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
 
 std::optional<Refused> PeerAcceptor::AdmitData(const Connection& connection) {
   const NodeId peer = connection->hello().from;
-  if (const auto older = open_.find(peer); older != open_.end()) {
-    const Connection replaced = older->second.connection;
-    if (std::optional<Refused> duplicate = CheckDuplicate(connection->hello(), replaced->hello())) {
-      return duplicate;
-    }
+  const Connection replaced = IsOpen(peer) ? open_.at(peer).connection : nullptr;
+  if (auto refused =
+          replaced ? CheckDuplicate(connection->hello(), replaced->hello()) : std::nullopt) {
+    return refused;
+  }
+  if (std::optional<Refused> refused = CheckAddress(connection->hello())) {
+    return refused;
+  }
+  if (replaced) {
     replaced->Disconnect(LossCause::kReplaced, "the peer reconnected");
   }
   auto slot = open_limiter_->Admit({.evict = EvictionOf(connection),
@@ -189,6 +193,22 @@ std::optional<Refused> PeerAcceptor::CheckDuplicate(const Hello& hello, const He
                  NodeLabel(hello.from) + " is at " + older.address + ", but a node at " +
                      hello.address +
                      " has the same id: two nodes have a copy of the same directory; stop one"};
+}
+
+// Every release redials after this refusal, and takes it for a transient one.
+std::optional<Refused> PeerAcceptor::CheckAddress(const Hello& hello) {
+  const auto member = core_.members.find(hello.from);
+  if (member != core_.members.end() && member->second.peer_address == hello.address) {
+    approved_.erase(hello.from);
+    return std::nullopt;
+  }
+  if (!core_.events.unregistered || core_.members.empty() ||
+      (approved_.contains(hello.from) && approved_.at(hello.from) == hello.address)) {
+    return std::nullopt;
+  }
+  core_.events.unregistered(hello.from, hello.address);
+  return Refused{HandshakeError::kTooMany, NodeLabel(hello.from) + " is not registered at " +
+                                               hello.address + ": checking that it is not a copy"};
 }
 
 void PeerAcceptor::ProtectIfMember(NodeId peer) {

@@ -44,6 +44,7 @@ class PeerAcceptor {
   // advertised an address.
   std::map<NodeId, PeerToDial> UnknownPeers() const;
   bool IsOpen(NodeId peer) const { return open_.contains(peer); }
+  void Approve(NodeId peer, const std::string& address) { approved_[peer] = address; }
   void Close();
 
   // For its connections.
@@ -75,6 +76,7 @@ class PeerAcceptor {
   Refused TooMany() const;
   void CloseControl(NodeId peer, LossCause cause, const std::string& text);
   std::optional<Refused> CheckDuplicate(const Hello& hello, const Hello& older) const;
+  std::optional<Refused> CheckAddress(const Hello& hello);
   void ProtectIfMember(NodeId peer);
   void AnnounceChange(NodeId peer);
 
@@ -88,6 +90,7 @@ class PeerAcceptor {
   std::list<Admitted> handshakes_;
   std::map<NodeId, Admitted> open_;  // Data connections.
   std::map<NodeId, Admitted> controls_;
+  std::map<NodeId, std::string> approved_;
 };
 
 }  // namespace firn

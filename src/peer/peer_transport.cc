@@ -249,6 +249,12 @@ void PeerTransport::Suggest(NodeId member, const std::string& address) {
   });
 }
 
+void PeerTransport::Approve(NodeId node, const std::string& address) {
+  if (!has_stopped_.load(std::memory_order_relaxed)) {
+    asio::post(core_->io, [this, node, address] { acceptor_->Approve(node, address); });
+  }
+}
+
 void PeerTransport::OnPeer(NodeId peer) {
   ReconcileLinks();
   const auto link = links_.find(peer);

@@ -81,6 +81,9 @@ struct PeerEvents {
   // Recent messages to this peer may have been lost, to a reset or a full queue.
   std::function<void(NodeId)> lost = [](NodeId) {};
   std::function<void(const MemberClaim&)> claimed = nullptr;  // May be null.
+  // A node has dialled from an address that the member list does not have for it. It is refused
+  // until Approve, unless this is null.
+  std::function<void(NodeId, const std::string& address)> unregistered = nullptr;
   // TLS failed before a dialler could say who it is. The text has its address and the cause.
   std::function<void(const std::string&)> tls_failed = [](const std::string&) {};
   // Returns false if the request is malformed. If null, calls are refused.
@@ -124,6 +127,9 @@ class PeerTransport final : public PeerSender {
   // Sets a fallback address for a member. The handshake still verifies its identity. One that
   // is not listed is dialled until the next SetMembers, so that it learns this node's address.
   void Suggest(NodeId member, const std::string& address);
+
+  // See PeerEvents::unregistered. Holds until that node connects from its registered address.
+  void Approve(NodeId node, const std::string& address);
 
   // Measures the round-trip time to each connected peer. Requires kLevelOfPings.
   void Ping();

@@ -347,6 +347,8 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
        .unreachable = [this](NodeId peer) { replica_->PeerUnreachable(peer); },
        .lost = [this](NodeId peer) { replica_->MessagesLost(peer); },
        .claimed = [this](const MemberClaim& claim) { membership_->runner().NoteClaim(claim); },
+       .unregistered = std::bind_front(&cluster::MembershipRunner::NoteUnregisteredDialler,
+                                       &membership_->runner()),
        .call = std::bind_front(cluster::AnswerPeerCall, std::ref(membership_->runner()),
                                reporter_->observer().SummarySource())});
   return {};

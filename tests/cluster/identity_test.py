@@ -118,6 +118,37 @@ async def test_copy_of_a_running_member_stops_for_good(grown, new_nodes, keeps_a
         check_stopped_for_good(copy, f"was running at {original.addresses['peer']}")
 
 
+async def test_staging_that_has_run_alone_cannot_take_a_member_that_restarts(new_nodes):
+    nodes = new_nodes(3, bootstrap="majority")
+    copies = new_nodes(2)
+    await found(nodes)
+    for node in nodes:
+        node.kill()
+    for node, copy in zip(nodes, copies):
+        shutil.copytree(node.directory / "data", copy.directory / "data")
+    await start(copies)
+    until(lambda: all("member addresses updated" in copy.log() for copy in copies), "moves", *copies)
+    for copy in copies:
+        ask([copy], "put", "old", "staging")
+    await start(nodes[1:2])
+    await start(nodes[2:])
+    nodes[2].await_log("refusing a node that seems to run on a copied disk")
+    await start(nodes[:1])
+    for copy in copies:
+        check_stopped_for_good(copy, "is a copy")
+    assert all(ask([node], "get", "old").stdout.strip() == "value" for node in nodes)
+
+
+async def test_copy_of_a_single_node_runs_and_status_tells_it_from_the_original(new_nodes):
+    original, copy = nodes = new_nodes(1) + new_nodes(1)
+    await found([original])
+    original.stop()
+    shutil.copytree(original.directory / "data", copy.directory / "data")
+    await start([original])
+    await found([copy])
+    assert "node 1 runs twice" in ask(nodes, "status", exit_code=6).stderr
+
+
 async def test_single_node_serves_at_the_addresses_of_a_dead_member(grown, new_nodes):
     async with grown(Cluster(), 3) as cluster:
         [single] = new_nodes(1)

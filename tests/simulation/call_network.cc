@@ -53,6 +53,7 @@ void CallNetwork::Step() {
   }
   if (cluster_.now() % kRedialSteps == 0) {
     DeliverClaims();
+    ReportUnregisteredDiallers();
   }
 }
 
@@ -70,6 +71,32 @@ void CallNetwork::DeliverClaims() {
       }
     }
   }
+}
+
+void CallNetwork::ReportUnregisteredDiallers() {
+  for (const auto& [host, dialler] : processes_) {
+    for (const auto& [other, acceptor] : processes_) {
+      const TestReplica& from = dialler->node();
+      const TestReplica& to = acceptor->node();
+      if (from.is_up() && to.id() != from.id() && !AcceptsAddress(to, from) &&
+          cluster_.IsConnected(host, other) && Dialled(from, to.id()) == &to) {
+        acceptor->runner().NoteUnregisteredDialler(from.id(), dialler->addresses().peer);
+      }
+    }
+  }
+}
+
+bool CallNetwork::AcceptsAddress(const TestReplica& acceptor, const TestReplica& dialler) const {
+  const std::map<NodeId, Member>& peers = cluster_.PeersOf(acceptor.host());
+  if (!acceptor.is_up() || peers.empty()) {
+    return true;
+  }
+  if (!dialler.is_up()) {
+    return !cluster_.copies.contains(dialler.host());
+  }
+  const std::string& address = processes_.at(dialler.host())->addresses().peer;
+  return (peers.contains(dialler.id()) && peers.at(dialler.id()).peer_address == address) ||
+         processes_.at(acceptor.host())->HasApproved(dialler.id(), address);
 }
 
 void CallNetwork::After(std::uint64_t steps, const ExchangePtr& exchange,
@@ -164,7 +191,7 @@ TestReplica* CallNetwork::Route(const TestReplica& from, NodeId member) const {
       to == nullptr || cluster_.copies.empty() ? nullptr : Dialled(*to, from.id());
   const bool is_duplicate = twin != nullptr && twin != &from && Dialled(*twin, member) == to &&
                             cluster_.IsConnected(twin->host(), to->host());
-  return is_duplicate ? nullptr : to;
+  return to == nullptr || is_duplicate || !AcceptsAddress(*to, from) ? nullptr : to;
 }
 
 // A node prefers the registered address, and otherwise dials back whoever has dialled it.
@@ -175,7 +202,7 @@ TestReplica* CallNetwork::Dialled(const TestReplica& from, NodeId member) const 
   for (const auto& [host, process] : processes_) {
     TestReplica& to = process->node();
     if (to.id() != member || !to.is_up() || to.identity().cluster != from.identity().cluster ||
-        !(Dials(from, to) || Dials(to, from))) {
+        !(Dials(from, to) || (Dials(to, from) && AcceptsAddress(from, to)))) {
       continue;
     }
     const bool is_registered =

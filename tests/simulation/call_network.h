@@ -58,6 +58,8 @@ class CallNetwork {
   static void Complete(Exchange& exchange, Result<cluster::PeerReply> outcome);
   ServerProcess* ListenerAt(const std::string& address) const;
   void DeliverClaims();
+  void ReportUnregisteredDiallers();
+  bool AcceptsAddress(const TestReplica& acceptor, const TestReplica& dialler) const;
   TestReplica* Route(const TestReplica& from, NodeId member) const;
   TestReplica* Dialled(const TestReplica& from, NodeId member) const;
   bool Dials(const TestReplica& from, const TestReplica& to) const;

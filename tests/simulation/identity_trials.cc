@@ -32,10 +32,11 @@ class IdentityTrial {
       return;
     }
     cluster_id_ = members_.front()->node.identity().cluster;
-    switch (random_.Below(5)) {
+    switch (random_.Below(6)) {
       case 0: ReuseAddress(); break;
       case 1:
       case 2: LoseDisksInOutage(); break;
+      case 3: ConnectStagingLater(); break;
       default: CloneDisks();
     }
   }
@@ -158,23 +159,60 @@ class IdentityTrial {
     }
   }
 
+  SiteHosts CopiesOf(const SiteHosts& originals) {
+    SiteHosts copies;
+    for (SiteHost* original : originals) {
+      SiteHost& copy = *copies.emplace_back(&site_.Add("copy-" + original->settings.name));
+      copy.node.SetDisk(original->node.disk().CloneAfterKill());
+      site_.cluster.copies.insert(copy.node.host());
+    }
+    ShareList(copies);
+    return copies;
+  }
+
+  void Separate(const SiteHosts& one_side, const SiteHosts& other_side) {
+    for (const SiteHost* one : one_side) {
+      for (const SiteHost* other : other_side) {
+        site_.cluster.cut.insert({one->node.host(), other->node.host()});
+        site_.cluster.cut.insert({other->node.host(), one->node.host()});
+      }
+    }
+  }
+
+  // Copies of a majority run on their own, so they register their addresses and reach a higher
+  // term. They first get through to the members while one of those restarts.
+  void ConnectStagingLater() {
+    ++report_.counts["trials with a staging cluster"];
+    const SiteHosts copies = CopiesOf(Split(members_.size() / 2 + 1, false).first);
+    Separate(copies, members_);
+    for (int starts = 0; starts < 3; ++starts) {
+      site_.Start(copies);
+      if (!site_.Put(*copies.front(), "staging", kPutStepsMax)) {
+        site_.Violation("a majority that has moved commits no write");
+      }
+      site_.Steps(300);
+    }
+    Write(*members_.front());
+    const SiteHosts restarted = Split(1, false).first;
+    site_.LosePower(restarted);
+    site_.cluster.cut.clear();
+    site_.Steps(300);
+    site_.Start(restarted);
+    site_.Await([&] { return std::ranges::all_of(copies, &SiteHost::is_fenced); },
+                "a copy keeps running");
+    AwaitWholeCluster();
+  }
+
   // Staging starts from some disks, with addresses and a list of its own. A firewall may hide the
   // originals from it. Later they restart, one by one.
   void CloneDisks() {
     ++report_.counts["trials with cloned disks"];
     const auto [originals, others] = Split(1 + random_.Below(members_.size()), false);
     const bool has_firewall = !others.empty() && random_.OneIn(2);
-    SiteHosts copies;
-    for (SiteHost* original : originals) {
-      SiteHost& copy = *copies.emplace_back(&site_.Add("copy-" + original->settings.name));
-      copy.node.SetDisk(original->node.disk().CloneAfterKill());
-      site_.cluster.copies.insert(copy.node.host());
-      for (const SiteHost* hidden : has_firewall ? originals : SiteHosts()) {
-        site_.cluster.cut.insert({copy.node.host(), hidden->node.host()});
-        site_.cluster.cut.insert({hidden->node.host(), copy.node.host()});
-      }
+    const SiteHosts copies = CopiesOf(originals);
+    if (has_firewall) {
+      Separate(copies, originals);
     }
-    ShareList(copies);
     for (int starts = 0; starts < 3; ++starts) {
       site_.LosePower(copies);
       site_.Start(copies);

@@ -33,6 +33,9 @@ class ServerProcess final : private cluster::MembershipHost {
   std::optional<cluster::PeerReply> ViewAt(cluster::Port port) const;
   // The address at which the membership machine has found the member, or an empty one.
   std::string SuggestionFor(NodeId member) const;
+  bool HasApproved(NodeId node, const std::string& address) const {
+    return approved_.contains(node) && approved_.at(node) == address;
+  }
 
   TestReplica& node() const { return node_; }
   cluster::MembershipRunner& runner() const { return *runner_; }  // While the node is up.
@@ -49,6 +52,7 @@ class ServerProcess final : private cluster::MembershipHost {
   Result<void> OpenPort(const cluster::action::OpenPort& port) override;
   void ClosePeerPort() override { early_replies_.erase(cluster::Port::kPeer); }
   void Suggest(NodeId member, const std::string& address) override;
+  void Approve(NodeId node, const std::string& address) override { approved_[node] = address; }
   PeerReach ReachOf(NodeId member) const override;
   Result<void> ReplaceFile(const std::string& path, std::string_view content) override;
   Result<void> ConvertEtcd(const Identity& identity, const ReplicaState& initial) override;
@@ -62,6 +66,7 @@ class ServerProcess final : private cluster::MembershipHost {
   std::string last_log_line_;
   std::map<cluster::Port, std::optional<cluster::PeerReply>> early_replies_;
   std::map<NodeId, std::string> suggestions_;
+  std::map<NodeId, std::string> approved_;
 };
 
 }  // namespace firn::simulation

@@ -63,7 +63,7 @@ void Site::LosePower(const SiteHosts& hosts) {
 
 void Site::Run(SiteHost& host) {
   if (const Result<void> ran = host.process->Run(); !ran) {
-    host.is_fenced = ran.error().code == ErrorCode::kConflict;
+    host.is_fenced = ran.error().context.starts_with("this node has stopped for good");
     if (!host.is_fenced) {
       Violation(host.settings.name + " does not start: " + ran.error().Describe());
     }

@@ -69,23 +69,6 @@ std::vector<NodeStatus> QueryMembers(const ClientContext& context,
 // The endpoints that answer as members, by cluster.
 using ClusterEndpoints = std::map<std::uint64_t, std::vector<std::string>>;
 
-ClusterEndpoints QueryEndpoints(const ClientContext& context,
-                                const std::vector<NodeStatus>& nodes) {
-  ClusterEndpoints clusters;
-  for (const std::string& endpoint : context.client_options.endpoints) {
-    const auto known = std::ranges::find(nodes, endpoint, &NodeStatus::address);
-    const client::Reply<v1::GetStatusResponse> status =
-        known != nodes.end()
-            ? known->status
-            : context.client->Call(v1::GetStatusRequest(),
-                                   {.timeout = kStatusTimeout, .endpoint = endpoint});
-    if (status && status->cluster_id() != 0) {
-      clusters[status->cluster_id()].push_back(endpoint);
-    }
-  }
-  return clusters;
-}
-
 Error DifferentClusters(const ClusterEndpoints& clusters) {
   std::string text = "the endpoints belong to different clusters: ";
   for (const auto& [cluster, endpoints] : clusters) {
@@ -96,6 +79,34 @@ Error DifferentClusters(const ClusterEndpoints& clusters) {
   }
   return {ErrorCode::kConflict,
           text + "correct --endpoints, or stop the nodes of the cluster with the wrong data"};
+}
+
+// The copy of a cluster's only member keeps the cluster's id, so the nodes' ids are compared too.
+Result<void> CheckEndpoints(const ClientContext& context, const std::vector<NodeStatus>& nodes) {
+  ClusterEndpoints clusters;
+  std::map<std::uint64_t, std::string> peer_addresses;
+  Result<void> copies;
+  for (const std::string& endpoint : context.client_options.endpoints) {
+    const auto known = std::ranges::find(nodes, endpoint, &NodeStatus::address);
+    const client::Reply<v1::GetStatusResponse> status =
+        known != nodes.end()
+            ? known->status
+            : context.client->Call(v1::GetStatusRequest(),
+                                   {.timeout = kStatusTimeout, .endpoint = endpoint});
+    if (!status || status->cluster_id() == 0) {
+      continue;
+    }
+    clusters[status->cluster_id()].push_back(endpoint);
+    if (const std::string& first =
+            peer_addresses.try_emplace(status->node_id(), status->peer_address()).first->second;
+        first != status->peer_address()) {
+      copies = Error{ErrorCode::kConflict,
+                     NodeName(status->node_id()) + " runs twice, with the peer addresses " + first +
+                         " and " + status->peer_address() +
+                         ": correct --endpoints, or stop the node on the copied disk"};
+    }
+  }
+  return clusters.size() > 1 ? DifferentClusters(clusters) : copies;
 }
 
 // A member is not reachable if a node of another cluster has its address.
@@ -295,7 +306,7 @@ void AddStatusCommand(const ClientRoot& root) {
   command.Run([&](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(const auto first, context.Call(v1::GetStatusRequest()));
     std::vector<NodeStatus> nodes = QueryMembers(context, first);
-    const ClusterEndpoints clusters = QueryEndpoints(context, nodes);
+    const Result<void> checked = CheckEndpoints(context, nodes);
     DiscardStrangers(first.cluster_id(), nodes);
     JsonArray list;
     for (const NodeStatus& node : nodes) {
@@ -306,7 +317,7 @@ void AddStatusCommand(const ClientRoot& root) {
                                              {"leader_address", first.leader_address()},
                                              {"nodes", list}},
                                             StatusText(first, nodes));
-    return clusters.size() > 1 ? Outcome(DifferentClusters(clusters)) : printed;
+    return checked ? printed : Outcome(checked.error());
   });
 }
 

@@ -41,7 +41,7 @@ Result<void> RemoveNodeAmongOtherFiles(const std::string& directory) {
   FIRN_TRY_ASSIGN(const auto names, PosixFileSystem()->List(directory));
   for (const std::string& name : names) {
     if (IsStoreOrLog(name) || name == kRecoveredFileName || name == kJoinFileName ||
-        name == cluster::kProvisionalFileName || name == cluster::kClaimFileName ||
+        name == cluster::kFirstStartFileName || name == cluster::kClaimFileName ||
         name == cluster::kFenceFileName || name == cluster::kNodeKeyFileName ||
         name.starts_with(kUnsyncedMarkPrefix)) {
       FIRN_TRY(cluster::RemoveTree(JoinPath(directory, name)));

@@ -56,6 +56,12 @@ struct Suggest {
   std::string address;
 };
 
+// Lets the transport accept an event::UnregisteredDialler.
+struct Approve {
+  NodeId node;
+  std::string address;
+};
+
 // Ends an event::Requested or an event::HolderRequested.
 struct Reply {
   std::uint64_t request = 0;
@@ -72,9 +78,10 @@ struct Log {
 
 struct Action {
   // The outcome of a Call is a Result<PeerReply>. Progress is a report to the owner.
-  using What = std::variant<Call, Progress, action::OpenPort, action::ClosePeerPort,
-                            action::StoreFile, action::Create, action::ReadBarrier, action::Propose,
-                            action::Campaign, action::Suggest, action::Reply, action::Log>;
+  using What =
+      std::variant<Call, Progress, action::OpenPort, action::ClosePeerPort, action::StoreFile,
+                   action::Create, action::ReadBarrier, action::Propose, action::Campaign,
+                   action::Suggest, action::Approve, action::Reply, action::Log>;
 
   What what;
   std::uint64_t id = 0;

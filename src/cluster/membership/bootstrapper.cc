@@ -91,6 +91,9 @@ Result<void> Bootstrapper::ReadSettings() {
               .peer_address = settings_.advertised.peer};
   if (!settings_.uses_peer_urls) {
     join_list_ = context_.JoinList();
+    if (settings_.needs_majority && join_list_.size() > 1 && settings_.certificate_error) {
+      return *settings_.certificate_error;
+    }
     if (!join_list_.empty() || attempt_.join_list.empty()) {
       return {};
     }
@@ -445,14 +448,14 @@ void Bootstrapper::Create(const action::Create& node, StartKind kind) {
     context_.Enter(Phase::kOpening);
   };
   const NextStep mark = [this, open] {
-    MarkProvisional(context_, attempt_.provisional_list, open);
+    RecordFirstStart(context_, attempt_.provisional_list, open);
   };
   if (!attempt_.provisional_list.empty()) {
     return SaveAttempt([this, node, mark] { context_.Require(node, mark); });
   }
-  const bool founds_alone =
-      kind == StartKind::kFounded && node.initial.members.size() == 1 && !settings_.etcd;
-  context_.Require(node, founds_alone && settings_.has_fixed_peer_port ? mark : open);
+  // A majority of an initial cluster and the data of etcd prove the cluster's identity.
+  const bool may_be_second = !has_initial_peers() && !settings_.etcd;
+  context_.Require(node, may_be_second && settings_.has_fixed_peer_port ? mark : open);
 }
 
 }  // namespace firn::cluster

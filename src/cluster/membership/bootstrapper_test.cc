@@ -313,6 +313,7 @@ TEST_F(FoundingTest, MajoritiesOfAListThatOverlapYieldOneFounder) {
 TEST_F(FoundingTest, OnlyDistinctNodesWithTheSameListAndRuleCountTowardAMajority) {
   const std::vector<std::function<void(MembershipSettings&)>> mistakes = {
       [](MembershipSettings& settings) { settings.join += "f:2"; },
+      [](MembershipSettings& settings) { settings.advertised.peer = "b:1"; },
       [](MembershipSettings& settings) {
         settings.join = "a:2,b:2,c:2,d:2,e:2";
         settings.needs_majority = false;

@@ -50,9 +50,8 @@ struct PeerReply {
   // Only the peer port carries these. Releases up to 0.4.0 report process 0, and no holder.
   std::uint64_t process = 0;
   std::optional<Holder> holder{};
-  // Only the client port carries these: the advertised address, and a waiting node's --join list.
-  std::string peer_address{};
-  std::vector<std::string> awaited_addresses{};
+  std::string peer_address{};  // As advertised. Up to 0.4.0, only the client port carries it.
+  std::vector<std::string> awaited_addresses{};  // A waiting node's --join, on the client port.
 };
 
 // One attempt, which ends within seconds. It fails with kIo if no node answers, and a probe of a

@@ -15,44 +15,55 @@ constexpr std::chrono::seconds kCopyCheckInterval{1};
 
 }  // namespace
 
-void CopyDetector::Start() { AwaitReplay(context_.seen.status.raft.hard.commit); }
-
-// Until then the member list may have an address that this node has left, where its old directory
-// may have been started by mistake.
-void CopyDetector::AwaitReplay(LogIndex commit) {
-  if (context_.seen.status.applied >= commit) {
-    Check();
-  } else if (!context_.has_ended()) {
-    context_.After(kStatusInterval, [this, commit] { AwaitReplay(commit); });
-  }
+void CopyDetector::Start() {
+  commit_at_start_ = context_.seen.status.raft.hard.commit;
+  Check();
 }
 
-// The copy of a cluster's only member dials nobody, and is a cluster of its own. One that
-// advertises the original's address is found through the other members, most of which connect
-// meanwhile.
-void CopyDetector::Check() {
-  const OnHolder note = [this](const std::optional<Holder>& holder) {
-    NoteHolder(holder);
-    context_.After(kRetryInterval, [this] { AskUnconnectedMembers(); });
-  };
+void CopyDetector::CheckBeforeMove(const NextStep& next) {
   const MemberStatus* own = context_.own();
-  if (own == nullptr || context_.seen.status.members.size() == 1 ||
-      own->member.peer_address == context_.settings.advertised.peer ||
-      own->member.peer_address == own_address_) {
-    return note(std::nullopt);
-  }
-  ProbeHolder(own->id, note);
+  const AdvertisedAddresses& advertised = context_.settings.advertised;
+  const bool moves = own != nullptr && (own->member.peer_address != advertised.peer ||
+                                        own->member.client_address != advertised.client);
+  moves ? ProbeOwnAddress(next) : next();
 }
 
-// A member that is connected to the holder does not dial a copy.
-void CopyDetector::AskUnconnectedMembers() {
+// Until the log is replayed, the member list may have an address that this node has left, where its
+// old directory may have been started by mistake. The copy of a cluster's only member is a cluster
+// of its own, unless it has been told to join others.
+void CopyDetector::ProbeOwnAddress(const NextStep& next) {
+  const MemberStatus* own = context_.own();
+  if (context_.has_ended() || own == nullptr || own->member.peer_address == own_address_ ||
+      (context_.seen.status.members.size() == 1 && context_.JoinList().empty())) {
+    return next();
+  }
+  if (context_.seen.status.applied < commit_at_start_) {
+    return context_.After(kStatusInterval, [this, next] { ProbeOwnAddress(next); });
+  }
+  ProbeHolder(own->id, [this, next](const std::optional<Holder>& holder) {
+    NoteHolder(holder);
+    if (!context_.stored.fence) {
+      next();
+    }
+  });
+}
+
+// A node that a leader has accepted may have acknowledged entries, so its original is now the stale
+// one. The delay lets the members connect.
+void CopyDetector::Check() {
+  const NextStep ask = [this] { context_.After(kRetryInterval, [this] { AskMembers(); }); };
+  context_.knows_leader() ? ask() : ProbeOwnAddress(ask);
+}
+
+// A copy has no leader, or it lacks the connections of the members that its original has.
+void CopyDetector::AskMembers() {
   if (context_.has_ended()) {
     return;
   }
   std::vector<Call> calls;
   for (const MemberStatus& each : context_.seen.status.members) {
     if (each.id != context_.self().node && !each.member.is_unstarted() &&
-        !context_.seen.reach[each.id].has_incoming) {
+        (!context_.seen.reach[each.id].has_incoming || !context_.is_caught_up())) {
       calls.push_back({Port::kPeer, PeerAddressesOf(each.member), each.id, {context_.self()}});
     }
   }
@@ -87,7 +98,9 @@ void CopyDetector::ProbeHolder(NodeId member, const OnHolder& done) {
   }
   const auto note = [this, member, done,
                      address = listed->member.peer_address](const Result<PeerReply>& view) {
-    const bool is_there = view && view->cluster == context_.self().cluster && view->node == member;
+    const MemberStatus* now = FindMember(context_.seen.status, member);  // It may have just moved.
+    const bool is_there = now != nullptr && now->member.peer_address == address && view &&
+                          view->cluster == context_.self().cluster && view->node == member;
     done(is_there ? std::optional(Holder{view->process, address}) : std::nullopt);
   };
   context_.Await<Result<PeerReply>>(Call{Port::kPeer, PeerAddressesOf(listed->member)}, note);

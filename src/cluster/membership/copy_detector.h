@@ -23,17 +23,20 @@ class CopyDetector {
 
   // Call once the replica runs.
   void Start();
+  // Runs `next` at once, unless the node has new addresses, which a copy must not publish.
+  void CheckBeforeMove(const NextStep& next);
   // Answers another node, which may be unable to reach that address or may have an outdated one.
   void FindHolder(NodeId member, const OnHolder& done);
 
  private:
-  void AwaitReplay(LogIndex commit);
+  void ProbeOwnAddress(const NextStep& next);
   void Check();
-  void AskUnconnectedMembers();
+  void AskMembers();
   void ProbeHolder(NodeId member, const OnHolder& done);
   void NoteHolder(const std::optional<Holder>& holder);
 
   MachineContext& context_;
+  LogIndex commit_at_start_;
   std::string own_address_;  // The last registered address that led to this process.
   std::set<NodeId> sought_;  // By FindHolder.
 };

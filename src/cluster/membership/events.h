@@ -56,6 +56,12 @@ struct TlsFailed {
   std::string with;
 };
 
+// A node of this cluster dials from an address that the member list does not have for it.
+struct UnregisteredDialler {
+  NodeId node{};
+  std::string address{};  // As it advertises it.
+};
+
 // Asks a member for a change. It gets exactly one action::Reply.
 struct Requested {
   std::uint64_t id = 0;
@@ -72,8 +78,8 @@ struct HolderRequested {
 
 }  // namespace event
 
-using MembershipEvent =
-    std::variant<event::Timeout, event::Completed, event::ReplicaStarted, event::Claimed,
-                 event::TlsFailed, event::Requested, event::HolderRequested>;
+using MembershipEvent = std::variant<event::Timeout, event::Completed, event::ReplicaStarted,
+                                     event::Claimed, event::TlsFailed, event::Requested,
+                                     event::HolderRequested, event::UnregisteredDialler>;
 
 }  // namespace firn::cluster

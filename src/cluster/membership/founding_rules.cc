@@ -39,6 +39,7 @@ std::map<std::string, const ProbeResult*> Electorate(const std::vector<ProbeResu
                                                      std::string& problems) {
   std::map<std::string, const ProbeResult*> nodes{{ElectionName(self), &self}};
   std::set<std::string> directories{self.member().directory};
+  std::set<std::string> peer_addresses{self.member().peer_address};
   for (const ProbeResult& other : probes) {
     if (!IsEmpty(other) || other.address == self.address) {
       continue;
@@ -49,6 +50,8 @@ std::map<std::string, const ProbeResult*> Electorate(const std::vector<ProbeResu
     } else if (!directories.insert(other.member().directory).second) {
       problems += "; " + other.address +
                   " is listed twice, or has a copy of another node's file JOIN: delete that";
+    } else if (!peer_addresses.insert(other.member().peer_address).second) {
+      problems += "; " + other.address + " has another node's peer address: set --peer-advertise";
     } else {
       nodes[ElectionName(other)] = &other;
     }
@@ -152,8 +155,13 @@ const PeerReply* ClusterToJoin(const std::vector<ProbeResult>& probes) {
   return best;
 }
 
-std::string RiskOfJoinList(const MembershipSettings& settings) {
-  if (settings.needs_majority || SplitAddresses(settings.join).size() < 2) {
+std::string RiskOfJoinList(const MembershipSettings& settings, std::size_t voters) {
+  const std::size_t listed = SplitAddresses(settings.join).size();
+  if (settings.needs_majority && !settings.uses_peer_urls && 2 * (listed / 2 + 1) < voters) {
+    return "join lists too few of the " + std::to_string(voters) +
+           " voters, so a minority with empty disks could create a second cluster: list them all";
+  }
+  if (settings.needs_majority || listed < 2) {
     return "";
   }
   return "join is set without bootstrap = majority: if the first listed node starts with an empty "

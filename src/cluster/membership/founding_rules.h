@@ -60,7 +60,8 @@ MajorityDecision DecideByMajority(const std::vector<ProbeResult>& probes,
 // one with the most answers. Returns one of those answers, or null if no node has named a cluster.
 const PeerReply* ClusterToJoin(const std::vector<ProbeResult>& probes);
 
-// The warning for a list without --bootstrap majority, or "".
-std::string RiskOfJoinList(const MembershipSettings& settings);
+// Says how a minority of lost disks could create a second cluster, or returns "". `voters` is 0
+// if it is not known.
+std::string RiskOfJoinList(const MembershipSettings& settings, std::size_t voters);
 
 }  // namespace firn::cluster

@@ -62,6 +62,12 @@ TEST(FoundingRules, SmallerDirectoryIdFoundsWhenListsDiffer) {
   EXPECT_EQ(Decide({Self("a:1"), other}, "6", true), BootstrapDecision::kWait);
 }
 
+TEST(FoundingRules, WarnsOfAListWhoseMajorityIsAMinorityOfTheVoters) {
+  const MembershipSettings settings{.join = "a:1,b:1,c:1", .needs_majority = true};
+  EXPECT_EQ(RiskOfJoinList(settings, 4), "");
+  EXPECT_TRUE(RiskOfJoinList(settings, 5).starts_with("join lists too few of the 5 voters"));
+}
+
 TEST(FoundingRules, SplitsCommaSeparatedList) {
   EXPECT_EQ(SplitAddresses("a:1, b:1,,c:1 "), kList);
   EXPECT_EQ(SplitAddresses("a:1"), List{"a:1"});

@@ -21,7 +21,7 @@ struct JoinAttempt {
   std::string client_address;  // As advertised.
   std::string peer_address;
   std::string defers_to{};
-  std::string provisional_list{};  // For PROVISIONAL, which is written after IDENTITY.
+  std::string provisional_list{};  // For FIRST_START, which is written after IDENTITY.
 
   // Whether the list is an initial cluster instead of client addresses.
   bool has_peer_urls() const { return join_list.find('=') != std::string::npos; }

@@ -71,16 +71,22 @@ void MemberFinder::NoteReply(const Call& probe, const PeerReply& reply) {
   if (reply.cluster == context_.self().cluster) {
     NoteMember(probe, reply);
   } else if (probe.port == Port::kClient && in_other_clusters_.insert(address).second) {
-    context_.Log(net::LogLevel::kWarning, "--join lists a node in another cluster",
-                 {{"address", address},
-                  {"advice", "to join it, stop this node, empty " + context_.settings.data +
-                                 " and start it again"}});
+    context_.Log(
+        net::LogLevel::kWarning, "--join lists a node in another cluster",
+        {{"address", address},
+         {"advice",
+          "find out which cluster has the right data; if it is that one, stop this node, empty " +
+              context_.settings.data + " and start it again"}});
   }
 }
 
-// A node that this one does not list may have been removed, unless it leads.
+// A node that this one does not list may have been removed, unless it leads. A cluster's only
+// member has nobody to find: it is an old copy if others answer.
 void MemberFinder::NoteMember(const Call& probe, const PeerReply& view) {
   const ReplicaStatus& status = context_.seen.status;
+  if (status.members.size() == 1 && context_.is_sole_voter()) {
+    return;
+  }
   const bool is_peer_port = probe.port == Port::kPeer;
   const std::string& address = is_peer_port ? probe.addresses.front() : view.peer_address;
   const bool is_needed = status.members.empty() || view.leader == view.node ||

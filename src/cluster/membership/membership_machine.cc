@@ -12,6 +12,7 @@
 #include "cluster/membership/change_decider.h"
 #include "cluster/membership/change_router.h"
 #include "cluster/membership/copy_detector.h"
+#include "cluster/membership/dialler_check.h"
 #include "cluster/membership/founding_rules.h"
 #include "cluster/membership/founding_state.h"
 #include "cluster/membership/initial_members.h"
@@ -54,6 +55,7 @@ struct MembershipMachine::Parts {
   void operator()(const event::TlsFailed& failure);
   void operator()(const event::Requested& request);
   void operator()(const event::HolderRequested& request);
+  void operator()(const event::UnregisteredDialler& dialler) { diallers.Check(dialler); }
 
   void Start();
   void Restart();
@@ -72,21 +74,22 @@ struct MembershipMachine::Parts {
   PlaceRegistrar registrar{context};
   RemovalDetector removal{context};
   CopyDetector copies{context};
+  DiallerCheck diallers{context};
   RivalDetector rivals{context};
 };
 
 void MembershipMachine::Parts::Start() {
   const MembershipSettings& settings = context.settings;
   const StoredMembership& stored = context.stored;
-  if (const std::string risk = RiskOfJoinList(settings); !risk.empty()) {
+  if (const std::string risk = RiskOfJoinList(settings, 0); !risk.empty()) {
     context.Log(net::LogLevel::kWarning, "settings", {{"what", risk}});
   }
   if (!stored.identity) {
     bootstrapper.Start();
   } else if (stored.fence) {
     context.Fail(FenceError(*stored.fence, settings.data, settings.uses_peer_urls));
-  } else if (!stored.provisional && stored.join && !stored.join->provisional_list.empty()) {
-    MarkProvisional(context, stored.join->provisional_list, [this] { Restart(); });
+  } else if (!stored.first_start && stored.join && !stored.join->provisional_list.empty()) {
+    RecordFirstStart(context, stored.join->provisional_list, [this] { Restart(); });
   } else {
     Restart();
   }
@@ -241,11 +244,13 @@ void MembershipMachine::Parts::FinishJoining() {
 // Clients and new members take addresses from the member list, so it should be right first.
 void MembershipMachine::Parts::Publish() {
   context.Enter(Phase::kPublishing, "publishing this member's addresses");
-  publisher.Publish([this, was_caught_up = context.is_caught_up()] {
-    context.Enter(Phase::kServing);
-    if (!was_caught_up) {
-      PublishOnceCaughtUp();
-    }
+  copies.CheckBeforeMove([this] {
+    publisher.Publish([this, was_caught_up = context.is_caught_up()] {
+      context.Enter(Phase::kServing);
+      if (!was_caught_up) {
+        PublishOnceCaughtUp();
+      }
+    });
   });
   context.After(kLeaderlessPublishingMax, [this] {
     if (!context.knows_leader() && !context.is_sole_voter()) {
@@ -258,7 +263,7 @@ void MembershipMachine::Parts::Publish() {
 // The member list that the node started with may be outdated.
 void MembershipMachine::Parts::PublishOnceCaughtUp() {
   if (context.is_caught_up()) {
-    publisher.Publish([] {});
+    copies.CheckBeforeMove([this] { publisher.Publish([] {}); });
   } else if (!context.has_ended()) {
     context.After(kRetryInterval, [this] { PublishOnceCaughtUp(); });
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cluster/membership/membership_runner.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -32,7 +33,7 @@ Result<StoredMembership> ReadStoredMembership(const MembershipSettings& settings
                           .has_origin = ReadOrigin(files, node.directory).has_value()};
   if (const Result<Identity> identity = IdentifyNode(node)) {
     stored.identity = *identity;
-    stored.provisional = DecodeProvisional(read(kProvisionalFileName).value_or(std::string()));
+    stored.first_start = DecodeFirstStart(read(kFirstStartFileName).value_or(std::string()));
     if (const Result<std::string> fence = read(kFenceFileName)) {
       stored.fence = *fence;
     } else if (fence.error().code != ErrorCode::kNotFound) {
@@ -87,6 +88,7 @@ struct MembershipRunner::Performer {
     runner.replica_->TransferLeadership(runner.replica_->identity().node);
   }
   void operator()(const action::Suggest& found) const { host.Suggest(found.member, found.address); }
+  void operator()(const action::Approve& peer) const { host.Approve(peer.node, peer.address); }
   void operator()(const action::Log& log) const { host.Log(log.level, log.line); }
   void operator()(const action::Reply& reply) const {
     ReplyCallback done;
@@ -114,8 +116,7 @@ MembershipRunner::MembershipRunner(MembershipSettings settings, StoredMembership
                                    NodeSetup node, MembershipHost& host)
     : node_(std::move(node)),
       host_(host),
-      process_(settings.process),
-      risk_(RiskOfJoinList(settings)),
+      settings_(settings),
       machine_(std::move(settings), std::move(stored)) {}
 
 std::chrono::nanoseconds MembershipRunner::Turn() {
@@ -213,6 +214,10 @@ void MembershipRunner::NoteClaim(const MemberClaim& claim) { Post(claim); }
 
 void MembershipRunner::NoteTlsFailure(const std::string& with) { Post(event::TlsFailed{with}); }
 
+void MembershipRunner::NoteUnregisteredDialler(NodeId node, const std::string& address) {
+  Post(event::UnregisteredDialler{node, address});
+}
+
 void MembershipRunner::Attach(Replica& replica, const std::string& peer_address) {
   replica_ = &replica;
   peer_address_ = peer_address;
@@ -230,7 +235,7 @@ PeerReply MembershipRunner::View() const {
                  .applied = status.applied,
                  .change = {CommandStatus::kNotLeader},
                  .origin = origin_,
-                 .process = process_,
+                 .process = settings_.process,
                  .peer_address = peer_address_};
   for (const MemberStatus& member : status.members) {
     view.members[member.id] = member.member;
@@ -244,8 +249,10 @@ PeerReply MembershipRunner::View() const {
 
 std::vector<std::string> MembershipRunner::Warnings() const {
   std::vector<std::string> warnings;
-  if (!risk_.empty()) {
-    warnings.push_back(risk_);
+  const auto voters = static_cast<std::size_t>(
+      std::ranges::count(replica_->Status().members, false, &MemberStatus::is_learner));
+  if (std::string risk = RiskOfJoinList(settings_, voters); !risk.empty()) {
+    warnings.push_back(std::move(risk));
   }
   if (const std::string list = View().provisional_list; !list.empty()) {
     warnings.push_back("the cluster has never had a majority of " + list +

@@ -42,6 +42,7 @@ class MembershipHost {
   virtual void ClosePeerPort() = 0;
   // As in PeerTransport. Called only after Attach.
   virtual void Suggest(NodeId member, const std::string& address) = 0;
+  virtual void Approve(NodeId node, const std::string& address) = 0;
   virtual PeerReach ReachOf(NodeId member) const = 0;
 
   // These two need a rename, which a FileSystem does not have. Both are atomic and durable.
@@ -73,6 +74,7 @@ class MembershipRunner {
 
   // The rest requires Attach. Callbacks run exactly once, on any thread, and must be quick.
 
+  void NoteUnregisteredDialler(NodeId node, const std::string& address);
   // The answer to a probe.
   PeerReply View() const FIRN_EXCLUDES(mutex_);
   // What an operator should know about how the cluster was or would be created.
@@ -102,8 +104,7 @@ class MembershipRunner {
 
   const NodeSetup node_;
   MembershipHost& host_;
-  const std::uint64_t process_;
-  const std::string risk_;
+  const MembershipSettings settings_;
   MembershipMachine machine_;
   // Set by Attach.
   Replica* replica_ = nullptr;

@@ -22,6 +22,7 @@ class StalledHost final : public MembershipHost {
   Result<void> OpenPort(const action::OpenPort&) override { return {}; }
   void ClosePeerPort() override {}
   void Suggest(NodeId, const std::string&) override {}
+  void Approve(NodeId, const std::string&) override {}
   PeerReach ReachOf(NodeId) const override { return {}; }
   Result<void> ReplaceFile(const std::string&, std::string_view) override { return {}; }
   Result<void> ConvertEtcd(const Identity&, const ReplicaState&) override { return {}; }

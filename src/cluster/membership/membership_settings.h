@@ -65,7 +65,7 @@ struct StoredMembership {
   std::optional<Identity> identity{};
   std::optional<JoinAttempt> join{};
   std::string advertised{};
-  std::optional<Provisional> provisional{};
+  std::optional<FirstStart> first_start{};
   std::optional<std::string> fence{};  // Why the node has stopped for good.
   bool is_claimed = false;
   bool has_origin = false;

@@ -15,16 +15,27 @@ namespace {
 constexpr std::chrono::seconds kSurveyInterval{1};
 constexpr std::size_t kClaimantsMax = 64;  // Beyond that, all are checked again.
 
+// Whether most members have addresses of the rival's members, but not most of those.
+bool IsMinorityOf(const PeerReply& rival, const ReplicaStatus& status) {
+  const auto is_rivals = [&rival](const MemberStatus& own) {
+    return std::ranges::any_of(rival.members, [&own](const auto& other) {
+      return other.second.peer_address == own.member.peer_address;
+    });
+  };
+  const auto shared = static_cast<std::size_t>(std::ranges::count_if(status.members, is_rivals));
+  return IsMajority(shared, status.members.size()) && !IsMajority(shared, rival.members.size());
+}
+
 }  // namespace
 
-void MarkProvisional(MachineContext& context, const std::string& list, const NextStep& next) {
-  context.stored.provisional = {list, context.settings.join, context.settings.advertised.peer};
-  context.Record({kProvisionalFileName, Encode(*context.stored.provisional)}, next);
+void RecordFirstStart(MachineContext& context, const std::string& list, const NextStep& next) {
+  context.stored.first_start = {list, context.settings.join, context.settings.advertised.peer};
+  context.Record({kFirstStartFileName, Encode(*context.stored.first_start)}, next);
 }
 
 // An operator who has changed --join since may have given the old addresses to another cluster.
 std::string ProvisionalList(const MachineContext& context) {
-  const std::optional<Provisional>& record = context.stored.provisional;
+  const std::optional<FirstStart>& record = context.stored.first_start;
   if (!record || record->list.empty()) {
     return "";
   }
@@ -89,11 +100,11 @@ void RivalDetector::Conclude() {
   }
   if (IsMajority(listed_[own].size(), list_.size()) ||
       HasMajorityOf(context_.progress.provisional_list, context_.seen.status)) {
-    context_.stored.provisional.reset();
+    list_.clear();
+    context_.stored.first_start->list.clear();
     context_.progress.provisional_list.clear();
     context_.Emit(context_.progress);
-    return context_.Await<Result<void>>(action::StoreFile{kProvisionalFileName, std::nullopt},
-                                        [](const Result<void>&) {});  // Or the next start does it.
+    return context_.Record({kFirstStartFileName, Encode(*context_.stored.first_start)}, [] {});
   }
   for (const auto& [rival, addresses] : listed_) {
     if (IsMajority(addresses.size(), list_.size())) {
@@ -107,7 +118,7 @@ void RivalDetector::Conclude() {
 
 // A node that has moved since its first start cannot have lost a disk at this address.
 void RivalDetector::OnClaim(const MemberClaim& claim) {
-  const std::optional<Provisional>& record = context_.stored.provisional;
+  const std::optional<FirstStart>& record = context_.stored.first_start;
   if (!record || record->peer_address != context_.settings.advertised.peer ||
       !context_.progress.claimed_by.empty() || claimants_.contains(claim.cluster)) {
     return;
@@ -121,27 +132,23 @@ void RivalDetector::OnClaim(const MemberClaim& claim) {
       [this, claim](const Result<PeerReply>& view) { AssessClaim(claim, view); });
 }
 
-// A dialler that answers no probe may run the first release, so its claim stands.
 void RivalDetector::AssessClaim(const MemberClaim& claim, const Result<PeerReply>& view) {
-  const bool has_view = view && view->cluster == claim.cluster;
-  if (!context_.stored.provisional || context_.has_ended()) {
-    return;
-  }
-  if (has_view && !(view->members.contains(claim.claimed) &&
-                    DescribesThisNode(view->members.at(claim.claimed)))) {
-    return context_.Log(net::LogLevel::kWarning, "another cluster dials this node's address",
-                        {{"from", claim.Describe()},
-                         {"advice", "remove " + NodeLabel(claim.claimed) + " from that cluster"}});
-  }
-  const std::size_t size = context_.seen.status.members.size();
-  if (size == 1 || !list_.empty()) {
-    return Yield(claim.Describe());
-  }
-  // The others have joined through this node, and cannot tell. They lose its vote.
-  if (has_view && view->leader != NodeId{} && !IsMajority(size, view->members.size())) {
-    return context_.Fence("it created cluster " + FormatId(context_.self().cluster) +
-                          " at the addresses of " + NodeLabel(claim.claimed) + " of cluster " +
-                          FormatId(claim.cluster) + ", which has a majority");
+  if (view && view->cluster == claim.cluster && !context_.has_ended()) {
+    if (!view->members.contains(claim.claimed) ||
+        !DescribesThisNode(view->members.at(claim.claimed))) {
+      return context_.Log(
+          net::LogLevel::kWarning, "another cluster dials this node's address",
+          {{"from", claim.Describe()},
+           {"advice", "remove " + NodeLabel(claim.claimed) + " from that cluster"}});
+    }
+    if (context_.seen.status.members.size() == 1 || !list_.empty()) {
+      return Yield(claim.Describe());
+    }
+    if (view->leader != NodeId{} && IsMinorityOf(*view, context_.seen.status)) {
+      return context_.Fence("its cluster " + FormatId(context_.self().cluster) +
+                            " was created at the addresses of a minority of cluster " +
+                            FormatId(claim.cluster));
+    }
   }
   context_.After(kSurveyInterval, [this, claim] { claimants_.erase(claim.cluster); });
 }

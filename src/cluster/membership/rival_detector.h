@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Stops a cluster that was created by mistake, after nodes had lost their disks and while their
-// peers were down (docs/decisions/0027-cluster-bootstrap.md). Only a provisional cluster can be
-// such a one. Its rival is the cluster that its nodes had belonged to.
+// peers were down (docs/decisions/0027-cluster-bootstrap.md). Its rival is the cluster that
+// its nodes had belonged to.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +15,8 @@
 
 namespace firn::cluster {
 
-// Writes PROVISIONAL for a new member.
-void MarkProvisional(MachineContext& context, const std::string& list, const NextStep& next);
+// Writes FIRST_START for a new member.
+void RecordFirstStart(MachineContext& context, const std::string& list, const NextStep& next);
 // The value of Progress::provisional_list at a start.
 std::string ProvisionalList(const MachineContext& context);
 // Whether the members advertise a majority of the client addresses in `list`.

@@ -6,24 +6,25 @@
 
 namespace firn::cluster {
 
-std::string Encode(const Provisional& provisional) {
-  return "list " + provisional.list + "\njoin " + provisional.join + "\npeer " +
-         provisional.peer_address + "\n";
+std::string Encode(const FirstStart& start) {
+  return "list " + start.list + "\njoin " + start.join + "\npeer " + start.peer_address + "\n";
 }
 
-std::optional<Provisional> DecodeProvisional(std::string_view text) {
+std::optional<FirstStart> DecodeFirstStart(std::string_view text) {
   auto values = ParseNameValueLines(text);
   if (!values.contains("list") || !values.contains("join") || !values.contains("peer")) {
     return std::nullopt;
   }
-  return Provisional{values["list"], values["join"], values["peer"]};
+  return FirstStart{values["list"], values["join"], values["peer"]};
 }
 
 Error FenceError(const std::string& why, const std::string& data, bool uses_peer_urls) {
-  return {ErrorCode::kConflict,
+  return {ErrorCode::kInvalidArgument,
           "this node has stopped for good: " + why + "; its data is intact: to read it, run " +
-              "`firn recover " + data + " --to NEW` and serve NEW at other addresses; to make " +
-              "this host a new member, move the contents of " + FolderToDiscard(data) + " away" +
+              "`firn recover " + data +
+              " --to NEW` and serve NEW at other addresses; if the other nodes have the right "
+              "data, make " +
+              "this host a new member: move the contents of " + FolderToDiscard(data) + " away" +
               (uses_peer_urls ? " and add the member again"
                               : " and start it with --join and --bootstrap majority")};
 }

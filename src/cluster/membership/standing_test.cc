@@ -47,9 +47,9 @@ class StandingTest : public testing::Test {
     node_.Run(0ms);
     node_.Deliver(event::ReplicaStarted{node_.settings.advertised.peer});
   }
-  void BeProvisional(const std::string& list) {
+  void RecordList(const std::string& list) {
     node_.settings.join = list;
-    node_.stored.provisional = {list, list, "a:1"};
+    node_.stored.first_start = {list, list, "a:1"};
   }
   bool YieldsToClaim() {
     node_.Deliver(event::Claimed{kOther, {3}, "c:1", {1}});
@@ -65,7 +65,7 @@ class StandingTest : public testing::Test {
 };
 
 TEST_F(StandingTest, MembersOutsideTheListDoNotSaveAProvisionalCluster) {
-  BeProvisional(kList);
+  RecordList(kList);
   StartWith("abwxyz");
   views_["c:2"] = ViewOf(kOther, "cdv");
   EXPECT_FALSE(IsFenced());
@@ -76,25 +76,25 @@ TEST_F(StandingTest, MembersOutsideTheListDoNotSaveAProvisionalCluster) {
 }
 
 TEST_F(StandingTest, RivalCountsUnderOtherNamesAndAlsoStopsANodeWithAFullDisk) {
-  BeProvisional(kList);
+  RecordList(kList);
   node_.storing = Error{ErrorCode::kNoSpace, "full"};
   views_["c:2"] = views_["d:2"] = views_["e:2"] = ViewOf(kOther, "xyz");
   StartWith("ab");
   EXPECT_TRUE(IsFenced());
 }
 
-TEST_F(StandingTest, ClusterThatHasHadAMajorityIsNeverStopped) {
-  BeProvisional(kList);
+TEST_F(StandingTest, ClusterThatHasHadAMajorityIsNotStopped) {
+  RecordList(kList);
   views_["c:1"] = views_["d:2"] = ViewOf(kOther, "abcde");
   StartWith("abc");
-  EXPECT_EQ(node_.All<action::StoreFile>().at(0).content, std::nullopt);
-  node_.seen.status.members.resize(1);
+  EXPECT_TRUE(node_.All<action::StoreFile>().at(0).content.value().starts_with("list \n"));
+  views_["c:1"].leader = {3};
   EXPECT_FALSE(YieldsToClaim());
   EXPECT_FALSE(IsFenced());
 }
 
 TEST_F(StandingTest, ChangedListReplacesTheFounders) {
-  BeProvisional(kList);
+  RecordList(kList);
   node_.settings.join = "a:2,x:2,y:2";
   views_["c:2"] = ViewOf(kOther, "cde");
   StartWith("a");
@@ -109,32 +109,32 @@ TEST_F(StandingTest, NodeThatCrashedRightAfterItsCreationIsStillProvisional) {
 }
 
 TEST_F(StandingTest, SingleNodeYieldsOnlyWhereItWasCreatedAndToAClusterThatDescribesIt) {
-  BeProvisional("");
+  RecordList("");
   StartWith("a");
-  EXPECT_TRUE(YieldsToClaim());  // The dialler answers no probe.
+  EXPECT_FALSE(YieldsToClaim());  // The dialler answers no probe.
   views_["c:1"] = ViewOf(kOther, "abc");
   StartWith("a");
   EXPECT_TRUE(YieldsToClaim());
 
-  node_.stored.provisional->peer_address = "z:1";
+  node_.stored.first_start->peer_address = "z:1";
   StartWith("a");
   EXPECT_FALSE(YieldsToClaim());
 
-  BeProvisional("");
+  RecordList("");
   views_["c:1"].members[{1}].client_address = "a:3";
   StartWith("a");
   EXPECT_FALSE(YieldsToClaim());
 }
 
-TEST_F(StandingTest, FounderWithoutAListButWithMembersStopsOnlyForALargerClusterWithALeader) {
-  BeProvisional("");
+TEST_F(StandingTest, ClusterAtTheAddressesOfAMinorityStopsOnceTheMajorityHasALeader) {
+  RecordList("");
   views_["c:1"] = ViewOf(kOther, "abcde");
   StartWith("ab");
   EXPECT_FALSE(YieldsToClaim() || IsFenced());
   views_["c:1"].leader = {3};
   YieldsToClaim();
   EXPECT_TRUE(IsFenced());
-  StartWith("abx");
+  StartWith("axy");
   EXPECT_FALSE(YieldsToClaim() || IsFenced());
 }
 
@@ -151,6 +151,9 @@ TEST_F(StandingTest, OnlyAnotherProcessWithItsIdProvesThatANodeIsACopy) {
 
   StartWith("z");  // The only member.
   EXPECT_FALSE(IsFenced());
+  node_.settings.join = kList;
+  StartWith("z");
+  EXPECT_TRUE(IsFenced());
   views_["z:1"].process = node_.settings.process;  // Another name of this node.
   StartWith("zbc");
   EXPECT_FALSE(IsFenced());
@@ -164,6 +167,63 @@ TEST_F(StandingTest, MovedNodeReplaysItsLogBeforeItLooksForAnOriginal) {
   node_.seen.status.members.front().member.peer_address = "a:1";
   node_.seen.status.applied = {7};
   EXPECT_FALSE(IsFenced());
+}
+
+TEST_F(StandingTest, CopyWithTheOriginalsPeerAddressPublishesNothing) {
+  node_.settings.advertised.client = "copy:2";
+  node_.seen.status.raft.leader = {2};
+  views_["a:1"] = ViewOf(kOwn, "abc");
+  StartWith("abc");
+  EXPECT_TRUE(IsFenced());
+  for (const Call& call : node_.All<Call>()) {
+    EXPECT_FALSE(call.request.change);
+  }
+}
+
+TEST_F(StandingTest, AnswerFromAnAddressThatTheNodeHasJustLeftProvesNothing) {
+  node_.answer = [this](const Call& call) -> Result<PeerReply> {
+    node_.seen.status.members.front().member.peer_address = "a:1";
+    return ViewOf(call.addresses.front() == "z:1" ? kOwn : kOther, "zbc");
+  };
+  StartWith("zbc");
+  EXPECT_FALSE(IsFenced());
+}
+
+TEST_F(StandingTest, CopyWithConnectionsButNoLeaderAsksTheMembers) {
+  node_.seen.reach[{2}].has_incoming = node_.seen.reach[{3}].has_incoming = true;
+  views_["c:1"] = ViewOf(kOwn, "zbc");
+  views_["c:1"].holder = {6, "z:1"};
+  StartWith("abc");
+  EXPECT_TRUE(IsFenced());
+}
+
+TEST_F(StandingTest, UnregisteredDiallerIsApprovedUnlessAnOriginalContradictsIt) {
+  const auto run = [this](const std::string& address, std::uint64_t id, std::string_view hosts) {
+    views_[address] = ViewOf(kOwn, hosts);
+    views_[address].node = {id};
+    views_[address].peer_address = address;
+  };
+  const auto approves = [this](std::uint64_t id) {
+    node_.Run(2s);
+    node_.history.clear();
+    node_.Deliver(event::UnregisteredDialler{{id}, "x:1"});
+    return !node_.All<action::Approve>().empty();
+  };
+  StartWith("abc");
+  run("b:1", 2, "abc");
+  EXPECT_FALSE(approves(2)) << "its original runs";
+  views_["b:1"].peer_address = "x:1";
+  EXPECT_TRUE(approves(2)) << "it has two names";
+  views_.erase("b:1");
+  run("c:1", 3, "abc");
+  run("x:1", 2, "aby");
+  EXPECT_TRUE(approves(2)) << "it has moved, and has missed a move of node 3";
+  run("x:1", 2, "axy");
+  EXPECT_FALSE(approves(2)) << "it has run with a copy of node 3";
+  run("x:1", 4, "awyx");
+  EXPECT_FALSE(approves(4)) << "it has joined such copies";
+  views_.erase("c:1");
+  EXPECT_TRUE(approves(4)) << "this node has missed the moves";
 }
 
 TEST_F(StandingTest, MemberNamesAHolderOnlyIfAMajorityConfirmsItsList) {
