@@ -175,9 +175,8 @@ void Driver::TickRaft() {
     vote_ticks_ = 0;
     raft_->Tick();
   }
-  // A campaign does this sooner. A voter that cannot campaign would never ask if it was removed.
-  if (state_.leader != NodeId{} && raft_->membership().HasVoter(config_.id) &&
-      ticks_ - leader_heard_at_ > kSilentLeaderTimeout * config_.election_ticks) {
+  // A campaign does this sooner, but learners and some voters never campaign.
+  if (ticks_ - leader_heard_at_ > kSilentLeaderTimeout * config_.election_ticks) {
     raft_->ForgetLeader();
   }
 }
