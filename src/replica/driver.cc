@@ -347,11 +347,16 @@ void Driver::ChangeMembership(const MembershipRequest& request,
   for (PeerProgress& peer : peers) {  // A member in doubt may not be able to vote.
     peer.recently_active = peer.recently_active && peer.doubt.id == 0;
   }
+  const LogIndex caught_up_at =
+      std::max(lags_.applied_recently(),
+               std::min(applied(), log().TrimPoint(config_.promotion_lag_bytes_max)));
   const auto checked = CheckMembershipChange(request, {.state = replica_state(),
                                                        .self = config_.id,
                                                        .commit = state_.hard.commit,
                                                        .peers = peers,
-                                                       .cluster_level = applier_.cluster_level()});
+                                                       .cluster_level = applier_.cluster_level(),
+                                                       .caught_up_at = caught_up_at,
+                                                       .is_term_new = lags_.is_term_new()});
   if (const auto* settled = std::get_if<MembershipReply>(&checked)) {
     reply(*settled);
     if (settled->status == CommandStatus::kNotLeader) {
@@ -391,7 +396,7 @@ void Driver::NoteState() {
   if (begins) {
     inherited_change_ = raft_->LastChangeUpTo(raft_->log().LastIndex());
     leases_.BeginToLead(raft_->log().LastIndex());
-    lags_.Reset(raft_->log().LastIndex());
+    lags_.Reset(raft_->log().LastIndex(), applied());
     NoteProgress();
   }
 }

@@ -24,11 +24,12 @@ constexpr std::size_t kSamplesMax = 1'200;
 
 }  // namespace
 
-void MemberLags::Reset(LogIndex term_start) {
+void MemberLags::Reset(LogIndex term_start, LogIndex applied) {
   ticks_ = 0;
   term_start_ = term_start;
   samples_.clear();
   peaks_.clear();
+  applied_history_ = {applied};
   leader_lag_ = 0;
   is_leader_behind_ = false;
 }
@@ -40,6 +41,10 @@ void MemberLags::Tick(const Leader& leader, std::span<const PeerProgress> member
   }
   if (samples_.size() > kSamplesMax) {
     samples_.pop_front();
+  }
+  applied_history_.push_back(leader.applied);
+  if (!is_term_new()) {
+    applied_history_.pop_front();
   }
   for (const PeerProgress& member : members) {
     const std::uint64_t write_lag = AgeOfEntryAfter(member.match);
@@ -57,6 +62,8 @@ void MemberLags::Tick(const Leader& leader, std::span<const PeerProgress> member
     peak = std::max(lag, std::min(peak, remembered_max) - kPeakDecayPerTick);
   }
 }
+
+bool MemberLags::is_term_new() const { return ticks_ <= kWriteLagMax * election_ticks_; }
 
 std::uint64_t MemberLags::AgeOfEntryAfter(LogIndex index) const {
   const auto sample = std::ranges::upper_bound(samples_, index, {}, &Sample::last);

@@ -30,8 +30,13 @@ class MemberLags {
   };
   // Call at each tick of a leader. `members` includes it.
   void Tick(const Leader& leader, std::span<const PeerProgress> members);
-  // Call when this node begins to lead, with the first entry of its term.
-  void Reset(LogIndex term_start);
+  // Call when this node begins to lead, with the first entry of its term and its applied index.
+  void Reset(LogIndex term_start, LogIndex applied);
+
+  // What the leader had applied two election timeouts ago, or at its election if that was later.
+  LogIndex applied_recently() const { return applied_history_.front(); }
+  // Whether the term is so young that a running member may not have answered yet.
+  bool is_term_new() const;
 
   // Whether the leader is so far behind that a better member should take over.
   bool is_leader_behind() const { return is_leader_behind_; }
@@ -56,6 +61,7 @@ class MemberLags {
   LogIndex term_start_;
   std::deque<Sample> samples_;      // The end of the log at each tick at which it had grown.
   std::map<NodeId, double> peaks_;  // The highest recent lag of each member.
+  std::deque<LogIndex> applied_history_{LogIndex{}};  // At each of the last ticks.
   std::uint64_t leader_lag_ = 0;
   bool is_leader_behind_ = false;
 };

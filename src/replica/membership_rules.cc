@@ -131,6 +131,26 @@ CheckedChange CheckReplacement(NodeId node, NodeId old, const ClusterView& view)
       .transition = MembershipChange::Transition::kJoint};
 }
 
+// Returns "" if the learner has caught up.
+std::string WhyNotCaughtUp(NodeId learner, const ClusterView& view) {
+  const auto progress = std::ranges::find(view.peers, learner, &PeerProgress::id);
+  if (progress == view.peers.end() || !progress->recently_active) {
+    return NodeLabel(learner) + " is not responding; start it, then retry";
+  }
+  if (progress->state == ReplicationState::kSnapshot) {
+    return NodeLabel(learner) + " is receiving a snapshot and must catch up first; retry later";
+  }
+  // Earlier releases do not report what they have applied.
+  const LogIndex reached = progress->applied == LogIndex{}
+                               ? progress->match
+                               : std::min(progress->match, progress->applied);
+  if (reached == LogIndex{} || reached < view.caught_up_at) {
+    return NodeLabel(learner) + " has entries up to " + std::to_string(reached.value) + " of " +
+           std::to_string(view.commit.value) + " and must catch up first; retry later";
+  }
+  return "";
+}
+
 CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView& view) {
   const NodeId node = request.node;
   if (view.state.membership.HasVoter(node)) {
@@ -143,22 +163,11 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
   if (!view.state.membership.HasMember(node)) {
     return NotAMember(node);
   }
-  // Raft counts a node as active as soon as it is added.
-  const auto progress = std::ranges::find(view.peers, node, &PeerProgress::id);
-  if (progress == view.peers.end() || !progress->recently_active || progress->match == LogIndex{}) {
+  if (std::string reason = WhyNotCaughtUp(node, view); !reason.empty()) {
     // Clients retry a replacement, which may have just made this node the leader.
-    return MembershipReply{.status = request.replaces == NodeId{} ? CommandStatus::kRefused
-                                                                  : CommandStatus::kOverloaded,
-                           .node = node,
-                           .reason = NodeLabel(node) + " is not responding; start it, then retry",
-                           .error = MembershipError::kNotCaughtUp};
-  }
-  if (progress->match.value + view.lag_max < view.commit.value) {
-    return Refuse(node,
-                  NodeLabel(node) + " has entries up to " + std::to_string(progress->match.value) +
-                      " of " + std::to_string(view.commit.value) +
-                      " and must catch up first; retry later",
-                  MembershipError::kNotCaughtUp);
+    const bool may_pass_soon = request.replaces != NodeId{} && view.is_term_new;
+    return MembershipReply{may_pass_soon ? CommandStatus::kOverloaded : CommandStatus::kRefused,
+                           node, std::move(reason), MembershipError::kNotCaughtUp};
   }
   if (request.replaces != NodeId{}) {
     return CheckReplacement(node, request.replaces, view);

@@ -23,7 +23,8 @@ struct ClusterView {
   LogIndex commit;
   const std::vector<PeerProgress>& peers;
   std::uint64_t cluster_level = 0;
-  std::uint64_t lag_max = 1'000;  // How many entries a learner may lag and still be promoted.
+  LogIndex caught_up_at{};   // A learner is promoted once it has written and applied this entry.
+  bool is_term_new = false;  // Running members may not have answered this leader yet.
 };
 
 // Returns the change to propose, or an immediate reply. Removing the leader yields kNotLeader,

@@ -23,6 +23,8 @@ struct DriverConfig {
   std::uint64_t log_bytes_kept = std::uint64_t{64} << 20;     // Retained for peers to catch up.
   // A follower drops appends while more committed bytes than this wait to be applied.
   std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
+  // A learner that has more of the log than this to write or apply is not promoted.
+  std::uint64_t promotion_lag_bytes_max = std::uint64_t{16} << 20;
   // Under load, delay commands and reads to batch them. The owner bounds the delay (StopBatching).
   bool delays_batches = false;
   std::uint64_t disk_timeout_ticks = 600;           // A write that takes longer stops the node.
