@@ -93,10 +93,13 @@ std::pair<rpc::RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
 
 RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
                     std::string_view reason) {
+  const auto reason_or = [reason](std::string_view usual) {
+    return std::string(reason.empty() ? usual : reason);
+  };
   switch (status) {
     case CommandStatus::kNotLeader: return NotLeader(leader);
     case CommandStatus::kOverloaded:
-      return Overloaded("too many requests are waiting for the disk or for a quorum",
+      return Overloaded(reason_or("too many requests are waiting for the disk or for a quorum"),
                         kOverloadRetryMs);
     case CommandStatus::kStopped:
       return {.code = rpc::RpcCode::kUnavailable,
@@ -124,7 +127,7 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
     case CommandStatus::kRefused:
       return {.code = rpc::RpcCode::kFailedPrecondition,
               .reason = Reason::REFUSED,
-              .text = std::string(reason)};
+              .text = reason_or("the write has too many operations for one log entry; split it")};
     case CommandStatus::kColdRows:
       return Overloaded(
           "the write reads cold data, and the archive's store is unavailable: `firn status` shows "
@@ -137,7 +140,11 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
     case CommandStatus::kUnknown:
     case CommandStatus::kDone: break;
   }
-  return Unknown(kind, leader);
+  RpcError unknown = Unknown(kind, leader);
+  if (!reason.empty()) {
+    unknown.text = std::string(reason) + "; " + unknown.text;
+  }
+  return unknown;
 }
 
 std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {

@@ -37,7 +37,7 @@ struct LeaderHint {
   std::string address{};
 };
 
-// `status` must not be kDone. `reason` is only used for kRefused.
+// `status` must not be kDone. `reason` is that of a MembershipReply; commands have none.
 RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
                     std::string_view reason = {});
 // Returns nullopt if the command was applied or its condition failed.

@@ -25,13 +25,13 @@ std::string Describe(const RpcError& refusal) {
 }
 
 std::string DescribeStatuses(RequestKind kind, const LeaderHint& leader) {
+  const char* reason = kind == RequestKind::kMembership ? "node 4 must catch up first" : "";
   std::string text;
   for (const CommandStatus status :
        {CommandStatus::kNotLeader, CommandStatus::kOverloaded, CommandStatus::kUnknown,
         CommandStatus::kStopped, CommandStatus::kTooStale, CommandStatus::kRefused,
         CommandStatus::kFull, CommandStatus::kUnfit, CommandStatus::kColdRows}) {
-    text += std::string(Name(status)) + ": " +
-            Describe(RpcErrorOf(status, kind, leader, "node 4 must catch up first; retry later"));
+    text += std::string(Name(status)) + ": " + Describe(RpcErrorOf(status, kind, leader, reason));
   }
   return text;
 }
