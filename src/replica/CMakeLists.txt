@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(replica
   SOURCES accepted_commands.cc applier.cc cold_row_gate.cc cold_row_loader.cc consistency_checker.cc
-    disk_health.cc driver.cc entry_clock.cc forwarder.cc lease_keeper.cc
+    disk_health.cc driver.cc entry_clock.cc forwarder.cc lease_keeper.cc link_monitor.cc
     log_read_ahead.cc log_scrubber.cc log_trimmer.cc member_lags.cc membership_rules.cc
     hand_over.cc node_repair.cc
     proposals.cc read_index_queue.cc replica.cc row_prefetcher.cc store_replacer.cc

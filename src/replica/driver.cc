@@ -43,6 +43,14 @@ constexpr std::uint64_t kHandOverInterval = 6;
 // Election timeouts by which even a voter that campaigns last has given up on its leader.
 constexpr std::uint64_t kSilentLeaderTimeout = 4;
 
+// Election timeouts for which a leader may commit nothing before it is unhealthy, as for a hung
+// disk. Large entries get more time.
+constexpr std::uint64_t kCommitStallTimeout = 10;
+constexpr std::uint64_t kCommittedBytesPerTickMin = 64 << 10;
+// Election timeouts for which a leader that has given way leaves the election to the others. It
+// campaigns in the end, because it may have the only log that can win.
+constexpr std::uint64_t kGiveWayTimeout = 20;
+
 // Half of an entry's revisions are reserved for session rows.
 Result<bool> FitsOneEntry(const Command& command) {
   if (command.kind == Command::Kind::kEtcd ||  // Its size is checked when it is applied.
@@ -88,7 +96,7 @@ std::optional<etcd::AskLease> LeaseQuestionOf(const Command& command) {
 Result<std::unique_ptr<Driver>> Driver::Start(const DriverContext& context, NodeParts& node) {
   std::unique_ptr<Driver> driver(new Driver(context, node));
   FIRN_TRY(driver->StartRaft());
-  context.peers.SetMembers(driver->replica_state().members);
+  driver->links_.SetMembers(driver->replica_state().members);
   return driver;
 }
 
@@ -133,6 +141,8 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
                   disk_.Tick({.is_leader = is_leader(), .is_writing = write_.is_in_flight()}));
   raft_->ReportDisk(disk.is_stalled);
   WatchApplying();
+  WatchCommitting();
+  WatchLinks(disk.is_stalled);
   HandOverIfUnfit(disk.should_hand_over);
   StepDownWithoutSnapshot();
   NoteState();
@@ -164,7 +174,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
 // The election timer waits for this node's vote, or a slow disk would lose every election. A
 // candidate then waits as long again, because the disks of the voters may be as slow as its own.
 void Driver::TickRaft() {
-  raft_->SetCampaignsLast(!repair_.is_intact() || disk_.IsFull() ||
+  raft_->SetCampaignsLast(!repair_.is_intact() || disk_.IsFull() || links_.is_cut_off() ||
                           apply_stall_ticks_ >= kCandidateStallTimeout * config_.election_ticks);
   if (state_.hard.vote != NodeId{} &&
       (state_.hard.term != durable_vote_.term || state_.hard.vote != durable_vote_.vote)) {
@@ -210,6 +220,8 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
       }
       return;
     case PeerMessageKind::kPing: return;
+    case PeerMessageKind::kLinkProbe: links_.ReceiveProbe(from, bytes); return;
+    case PeerMessageKind::kLinkReport: links_.ReceiveReport(from, bytes); return;
     case PeerMessageKind::kColdTables: gate_.ReceiveAnnouncement(from, bytes); return;
     case PeerMessageKind::kLoadRows: gate_.ReceiveRequests(from, bytes); return;
     case PeerMessageKind::kRowsLoaded: gate_.ReceiveAnswers(from, bytes); return;
@@ -344,8 +356,9 @@ void Driver::ChangeMembership(const MembershipRequest& request,
   }
   NoteProgress();
   std::vector<PeerProgress> peers = progress_;
-  for (PeerProgress& peer : peers) {  // A member in doubt may not be able to vote.
-    peer.recently_active = peer.recently_active && peer.doubt.id == 0;
+  for (PeerProgress& peer : peers) {
+    // A member in doubt may not be able to vote, and one on a broken link cannot help to commit.
+    peer.recently_active = peer.recently_active && peer.doubt.id == 0 && !links_.IsBroken(peer.id);
   }
   const LogIndex caught_up_at =
       std::max(lags_.applied_recently(),
@@ -433,7 +446,8 @@ LeaderStatus Driver::DescribeLeader() const {
                       .has_tried_recently = ticks_ < next_hand_over_,
                       .predecessor = predecessor_};
   for (const PeerProgress& peer : raft_->peers()) {
-    if (!peer.is_learner && peer.id != config_.id && IsActive(peer.id) && peer.doubt.id == 0) {
+    if (!peer.is_learner && peer.id != config_.id && IsActive(peer.id) && peer.doubt.id == 0 &&
+        !links_.IsBroken(peer.id)) {
       status.candidates.push_back({.id = peer.id,
                                    .match = peer.match,
                                    .is_store_damaged = repair_.IsDamaged(peer.id),
@@ -882,6 +896,52 @@ void Driver::WatchApplying() {
   apply_stall_ticks_ =
       has_applied || applied() >= raft_->known_commit() ? 0 : apply_stall_ticks_ + 1;
   leases_.SetPaused(apply_stall_ticks_ > 0);
+}
+
+// A leader with a full disk steps down, or is alone and must stay reachable for reads and deletes.
+void Driver::WatchCommitting() {
+  const LogIndex commit = raft_->commit();
+  const bool is_waiting = std::exchange(commit_at_tick_, commit) == commit && is_leader() &&
+                          commit < raft_->log().LastIndex() && !disk_.IsFull();
+  commit_stall_ticks_ = is_waiting ? commit_stall_ticks_ + 1 : 0;
+  const std::uint64_t bytes = log().BytesOf(commit.Next(), commit.Next().Next());
+  is_commit_overdue_ = commit_stall_ticks_ >= kCommitStallTimeout * config_.election_ticks +
+                                                  bytes / kCommittedBytesPerTickMin;
+}
+
+// The leader steps down, because a transfer would have to bring the successor's log up to date.
+void Driver::WatchLinks(bool is_disk_stalled) {
+  if (ticks_ % config_.election_ticks == 0) {
+    // By then a leader that cannot apply has handed over, if any member can take over.
+    const bool cannot_apply =
+        is_apply_stuck() && apply_stall_ticks_ >= 2 * kApplyStallTimeout * config_.election_ticks;
+    links_.RunRound({.membership = raft_->membership(),
+                     .leader = state_.leader,
+                     .is_active = [this](NodeId peer) { return IsActive(peer); },
+                     .is_disk_stalled = is_disk_stalled,
+                     .is_intact = repair_.is_intact() && !raft_->is_in_doubt(),
+                     .is_stuck_leader = is_leader() && (cannot_apply ||
+                                                        write_obstacle() != WriteObstacle::kNone)});
+  }
+  if (raft_->is_leader() && links_.ShouldGiveWay()) {
+    raft_->StepDown();
+    gives_way_until_ = ticks_ + kGiveWayTimeout * config_.election_ticks;
+  }
+  if (raft_->state().leader != NodeId{}) {
+    gives_way_until_ = 0;
+  } else if (ticks_ < gives_way_until_) {
+    raft_->ScheduleElection(config_.election_ticks);
+  }
+}
+
+WriteObstacle Driver::write_obstacle() const {
+  using enum WriteObstacle;
+  if (is_leader()) {
+    return links_.is_cut_off() ? kCutOff : is_commit_overdue_ ? kNoCommits : kNone;
+  }
+  return links_.IsBroken(state_.leader)        ? kBrokenLink
+         : links_.IsStuckLeader(state_.leader) ? kStuckLeader
+                                               : kNone;
 }
 
 bool Driver::is_stale() const {

@@ -9,8 +9,8 @@
 //   apply  One batch of committed entries at a time runs on the apply lane, while the memtables
 //          have room. Whatever else changes the state machine happens between two batches.
 //
-// Leases, log trimming, store replacement, repair and the health of the disk each have a class of
-// their own. Only the driver changes Raft's state.
+// Leases, log trimming, store replacement, repair and the health of the disk and of the links each
+// have a class of their own. Only the driver changes Raft's state.
 //
 // A command is answered once its entry is applied here, a read once its read index is.
 //
@@ -40,6 +40,7 @@
 #include "replica/forwarder.h"
 #include "replica/hand_over.h"
 #include "replica/lease_keeper.h"
+#include "replica/link_monitor.h"
 #include "replica/log_read_ahead.h"
 #include "replica/log_scrubber.h"
 #include "replica/log_trimmer.h"
@@ -97,6 +98,8 @@ class Driver final : private RaftHost {
   void MessagesLost(NodeId peer);
   // The peer is probably down.
   void PeerUnreachable(NodeId peer);
+  // See kLinkProgressBytes.
+  void LinkProgressed(NodeId peer) { links_.NoteProgress(peer); }
 
   // Does all pending work without waiting. Errors are fatal: the node must stop.
   Result<void> Turn();
@@ -148,6 +151,7 @@ class Driver final : private RaftHost {
   // them. A leader that is only stale lets them wait: it hands over if there is such a member.
   bool is_unfit() const;
   // See ReplicaStatus.
+  WriteObstacle write_obstacle() const;
   std::chrono::milliseconds behind_for() const { return entry_clock_.BehindFor(); }
   bool awaits_cold_row() const { return applier_.awaits_cold_row(); }
 
@@ -159,7 +163,10 @@ class Driver final : private RaftHost {
     std::uint64_t ticks = 0;
   };
 
-  Driver(const DriverContext& context, NodeParts& node) : context_(context), node_(node) {}
+  Driver(const DriverContext& context, NodeParts& node)
+      : links_(context.config.id, context.peers),
+        context_{context.config, context.node, links_, context.host},
+        node_(node) {}
 
   StateMachine& machine() const {
     FIRN_CHECK(!applier_.is_busy());
@@ -190,6 +197,8 @@ class Driver final : private RaftHost {
 
   void TickRaft();
   void WatchApplying();
+  void WatchCommitting();
+  void WatchLinks(bool is_disk_stalled);
   void HandOverIfUnfit(bool lacks_space);
   void HandOver(NodeId successor);
   void StepDownWithoutSnapshot();
@@ -233,6 +242,7 @@ class Driver final : private RaftHost {
   Result<void> SyncLogPeriodically();
   void NoteProgress();
 
+  LinkMonitor links_;  // All messages leave through it.
   const DriverContext context_;
   const DriverConfig& config_ = context_.config;
   const Clock& clock_ = context_.scheduler.clock();
@@ -258,6 +268,10 @@ class Driver final : private RaftHost {
   LogIndex inherited_change_;  // The last one in the log when this node became the leader.
   std::optional<PendingChange> change_;
 
+  LogIndex commit_at_tick_;
+  std::uint64_t commit_stall_ticks_ = 0;  // Since this leader last committed a waiting entry.
+  bool is_commit_overdue_ = false;
+  std::uint64_t gives_way_until_ = 0;  // A tick. See WatchLinks.
   LogIndex applied_at_tick_;
   std::uint64_t apply_stall_ticks_ = 0;   // Since committed entries were last applied.
   std::uint64_t next_hand_over_ = 0;      // A tick.

@@ -152,6 +152,10 @@ void Replica::Dispatch() {
     missing_ = {};
     received_bytes_ = 0;
     std::swap(dispatching_, inputs_);
+    for (const NodeId peer : progressed_links_) {
+      driver_->LinkProgressed(peer);
+    }
+    progressed_links_.clear();
   }
   for (Input& input : dispatching_) {
     if (const auto* queued = std::get_if<QueuedCommand>(&input)) {
@@ -286,6 +290,14 @@ void Replica::PeerUnreachable(NodeId peer) {
   Enqueue([this, peer] { driver_->PeerUnreachable(peer); });
 }
 
+// This is frequent and can wait for the next tick, so it does not wake the task.
+void Replica::LinkProgressed(NodeId peer) {
+  MutexLock lock(mutex_);
+  if (std::ranges::count(progressed_links_, peer) == 0) {
+    progressed_links_.push_back(peer);
+  }
+}
+
 void Replica::GiveUpWaiting() {
   Enqueue([this] { driver_->GiveUpWaiting(); });
 }
@@ -359,6 +371,7 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.checksum = state.checksum;
   status_.is_stale = driver_->is_stale();
   status_.is_apply_stuck = driver_->is_apply_stuck();
+  status_.write_obstacle = driver_->write_obstacle();
   status_.is_unfit = driver_->is_unfit();
   const std::optional<Error>& damage = driver_->store_damage();
   status_.store_damage = damage ? std::string_view(damage->context) : "";

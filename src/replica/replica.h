@@ -87,6 +87,8 @@ class Replica final : private DriverHost {
   void Receive(NodeId from, PeerMessageKind kind, std::string bytes);
   void MessagesLost(NodeId peer);
   void PeerUnreachable(NodeId peer);
+  // See kLinkProgressBytes.
+  void LinkProgressed(NodeId peer) FIRN_EXCLUDES(mutex_);
   // Call before shutdown to fail commands that are blocked, for example on a full disk.
   void GiveUpWaiting();
   // Sets the hub to notify of new revisions, or null. The old one is unused once this returns.
@@ -179,6 +181,7 @@ class Replica final : private DriverHost {
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;    // Inputs are refused.
   bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;  // The task has exited.
   std::vector<Input> inputs_ FIRN_GUARDED_BY(mutex_);
+  std::vector<NodeId> progressed_links_ FIRN_GUARDED_BY(mutex_);
   std::vector<Task> retries_ FIRN_GUARDED_BY(mutex_);
   std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Peer messages in inputs_.
   ReplicaStatus status_ FIRN_GUARDED_BY(mutex_);

@@ -28,7 +28,12 @@ enum class PeerMessageKind : std::uint8_t {
   kColdTables = 9,    // The sender has cold tables (cold_row_gate.h).
   kLoadRows = 10,     // The rows that commands will read.
   kRowsLoaded = 11,   // Whether they could be fetched.
+  kLinkProbe = 12,    // Tests the data connection (link_monitor.h).
+  kLinkReport = 13,   // What has arrived on it.
 };
+
+// A transport reports progress each time that this much has arrived on one data connection.
+inline constexpr std::uint64_t kLinkProgressBytes = 16 << 10;
 
 // In order of priority. Control messages travel apart from the others, and overtake them.
 enum class SendClass : std::uint8_t {
@@ -43,7 +48,9 @@ constexpr SendClass ClassOf(PeerMessageKind kind) {
     case PeerMessageKind::kInstalled:
     case PeerMessageKind::kPing:
     case PeerMessageKind::kColdTables:
+    case PeerMessageKind::kLinkReport:
     case PeerMessageKind::kChecksum: return SendClass::kControl;
+    case PeerMessageKind::kLinkProbe:
     case PeerMessageKind::kRaft: return SendClass::kEntries;
     case PeerMessageKind::kForward:
     case PeerMessageKind::kForwardReply:

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "firn/result.h"
@@ -30,6 +31,17 @@ struct RepairHistory {
   std::uint64_t count = 0;
   std::string last_damage{};
 };
+
+// Why writes through a member cannot commit, although it knows a leader.
+enum class WriteObstacle : std::uint8_t {
+  kNone,
+  kCutOff,       // It leads, and its data reaches no quorum.
+  kNoCommits,    // It leads, and no quorum writes its entries.
+  kBrokenLink,   // Data is stalled between it and the leader.
+  kStuckLeader,  // The leader reports that it cannot commit or apply.
+};
+// Empty for kNone.
+std::string_view Describe(WriteObstacle obstacle);
 
 // May be slightly stale.
 struct ReplicaStatus {
@@ -56,6 +68,11 @@ struct ReplicaStatus {
   // Only with an archive: for how long the node may have missed the cluster's writes.
   std::chrono::milliseconds behind_for{0};
   bool awaits_cold_row = false;  // The next entry waits for the archive's store.
+  WriteObstacle write_obstacle = WriteObstacle::kNone;
 };
+
+// Empty if a write through this running member can commit, given the disk space. No health check
+// may pass otherwise.
+std::string_view WhyWritesFail(const ReplicaStatus& status);
 
 }  // namespace firn
