@@ -15,6 +15,21 @@ namespace {
 constexpr std::size_t kChecksumAt = 5;  // After the length and kind, which it covers.
 constexpr auto kKindMax = static_cast<std::uint8_t>(PeerMessageKind::kRowsLoaded);
 
+// Earlier releases close the connection at an unknown kind, but ignore an unknown checksum message.
+// So these kinds travel as the first byte of one.
+bool IsWrapped(PeerMessageKind kind) {
+  return kind == PeerMessageKind::kLinkProbe || kind == PeerMessageKind::kLinkReport;
+}
+
+void Unwrap(PeerMessageKind kind, std::string payload, const FrameDecoder::Take& take) {
+  if (kind == PeerMessageKind::kChecksum && !payload.empty() &&
+      IsWrapped(static_cast<PeerMessageKind>(payload.front()))) {
+    kind = static_cast<PeerMessageKind>(payload.front());
+    payload.erase(0, 1);
+  }
+  take(kind, std::move(payload));
+}
+
 std::string Encode(std::uint8_t kind, std::string_view payload) {
   std::string frame;
   frame.reserve(kFrameHeaderBytes + payload.size());
@@ -28,6 +43,10 @@ std::string Encode(std::uint8_t kind, std::string_view payload) {
 }  // namespace
 
 std::string EncodeFrame(PeerMessageKind kind, std::string_view payload) {
+  if (IsWrapped(kind)) {
+    return Encode(static_cast<std::uint8_t>(PeerMessageKind::kChecksum),
+                  std::string(1, static_cast<char>(kind)).append(payload));
+  }
   return Encode(static_cast<std::uint8_t>(kind), payload);
 }
 
@@ -83,7 +102,7 @@ Result<void> FrameDecoder::Feed(std::string_view bytes, const Take& take) {
     FIRN_TRY(CheckPayload());
     header_have_ = 0;
     if (kind() != kHeartbeatFrame) {
-      take(static_cast<PeerMessageKind>(kind()), std::exchange(payload_, {}));
+      Unwrap(static_cast<PeerMessageKind>(kind()), std::exchange(payload_, {}), take);
     }
   }
   return {};

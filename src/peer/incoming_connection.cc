@@ -176,6 +176,11 @@ void IncomingConnection::Read() {
 // Event handlers at most queue messages, so they cannot close this connection.
 void IncomingConnection::OnRead(std::string_view bytes) {
   has_read_ = true;
+  unreported_bytes_ += bytes.size();
+  if (hello_.channel == PeerChannel::kData && unreported_bytes_ >= kLinkProgressBytes) {
+    unreported_bytes_ = 0;
+    core_.events.progressed(hello_.from);
+  }
   std::uint64_t messages = 0;
   const Result<void> fed = decoder_.Feed(bytes, [&](PeerMessageKind kind, std::string payload) {
     ++messages;

@@ -45,6 +45,7 @@ class IncomingConnection final : public PeerStream {
   bool has_read_ = false;    // Data arrived since the timer was last set.
   Hello hello_;
   FrameDecoder decoder_;
+  std::size_t unreported_bytes_ = 0;  // See PeerEvents::progressed.
 };
 
 }  // namespace firn

@@ -80,6 +80,8 @@ struct PeerEvents {
   std::function<void(NodeId)> unreachable;
   // Recent messages to this peer may have been lost, to a reset or a full queue.
   std::function<void(NodeId)> lost = [](NodeId) {};
+  // Another kLinkProgressBytes have arrived from this peer, perhaps within one message.
+  std::function<void(NodeId)> progressed = [](NodeId) {};
   std::function<void(const MemberClaim&)> claimed = nullptr;  // May be null.
   // A node has dialled from an address that the member list does not have for it. It is refused
   // until Approve, unless this is null.

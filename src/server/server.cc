@@ -346,6 +346,7 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
                          std::string bytes) { replica_->Receive(from, kind, std::move(bytes)); },
        .unreachable = [this](NodeId peer) { replica_->PeerUnreachable(peer); },
        .lost = [this](NodeId peer) { replica_->MessagesLost(peer); },
+       .progressed = [this](NodeId peer) { replica_->LinkProgressed(peer); },
        .claimed = [this](const MemberClaim& claim) { membership_->runner().NoteClaim(claim); },
        .unregistered = std::bind_front(&cluster::MembershipRunner::NoteUnregisteredDialler,
                                        &membership_->runner()),
