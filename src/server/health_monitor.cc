@@ -38,8 +38,7 @@ void HealthMonitor::Poll() {
   const MutexLock lock(mutex_);
   const ReplicaStatus status = runtime_.replica.Status();
   const bool serves = !runtime_.availability.is_stopping() && runtime_.availability.is_open() &&
-                      status.raft.leader.value != 0 && !status.failure && !status.is_catching_up &&
-                      !status.is_apply_stuck;
+                      !status.failure && WhyWritesFail(status).empty();
   if (std::exchange(serves_, serves) != serves) {
     health_.SetServing(serves);
   }

@@ -33,7 +33,8 @@ bool HasQueryParameter(const rpc::HttpRequest& request, const std::string& param
   return false;
 }
 
-// Passes `then` the reason why a quorum read fails, or "". It may run after the monitor is gone.
+// Passes `then` the reason why a write or a quorum read would fail, or "". It may run after the
+// monitor is gone.
 void ProbeQuorum(const EtcdMonitor::Setup& setup,
                  const std::function<void(const std::string&)>& then) {
   const ReplicaStatus status = setup.replica.Status();
@@ -46,6 +47,8 @@ void ProbeQuorum(const EtcdMonitor::Setup& setup,
     then("RAFT NO LEADER");
   } else if (status.is_catching_up) {
     then("CATCHING UP");
+  } else if (const std::string_view reason = WhyWritesFail(status); !reason.empty()) {
+    then("CANNOT COMMIT: " + std::string(reason));
   } else {
     setup.replica.Read(reply);
   }

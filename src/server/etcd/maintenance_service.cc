@@ -109,6 +109,9 @@ void AnswerStatus(EtcdMaintenanceService& service, CallContext& call,
     if (status.raft.leader.value == 0) {
       response.add_errors("etcdserver: no leader");
     }
+    if (status.write_obstacle != WriteObstacle::kNone) {
+      response.add_errors(std::string(Describe(status.write_obstacle)));
+    }
     if (status.needs_space) {
       response.add_errors(cluster::IsDiskFull(status) ? "the disk is full" : kDescriptorShortage);
     }

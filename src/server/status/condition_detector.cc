@@ -95,6 +95,10 @@ std::vector<NodeCondition> ConditionDetector::ConditionsIn(const ReplicaStatus& 
   if (const std::optional<HealthProblem> problem = RepairProblem(status)) {
     conditions.push_back({.kind = kRepair, .cause = problem->reason, .advice = problem->next_step});
   }
+  if (status.write_obstacle != WriteObstacle::kNone) {
+    conditions.push_back(
+        {.kind = kWriteObstacle, .cause = std::string(Describe(status.write_obstacle))});
+  }
   return conditions;
 }
 

@@ -26,6 +26,7 @@ struct NodeCondition {
     kMemberLag,
     kWriteStall,
     kLogStall,
+    kWriteObstacle,
     kAlarm,
     kArchiveFailure,
     kNodeFailure,
@@ -51,7 +52,7 @@ class ConditionDetector {
   // `clock` outlives the detector.
   explicit ConditionDetector(const Clock& clock) : clock_(clock) {}
 
-  // Checks the disk, descriptors and repairs. Call every few tens of milliseconds.
+  // Checks the disk, descriptors, repairs and commits. Call every few tens of milliseconds.
   ConditionChanges NoteStatus(const ReplicaStatus& status);
   // Checks the other conditions. Misses one that begins and ends between two reports.
   ConditionChanges NoteReport(const NodeReport& report);

@@ -9,6 +9,41 @@
 #include "server/status/node_report.h"
 
 namespace firn::server {
+namespace {
+
+std::optional<HealthProblem> WriteProblem(const ReplicaStatus& status) {
+  const std::string reason(WhyWritesFail(status));
+  if (reason.empty()) {
+    return std::nullopt;
+  }
+  if (status.write_obstacle == WriteObstacle::kBrokenLink ||
+      status.write_obstacle == WriteObstacle::kCutOff) {
+    return HealthProblem{"unavailable", reason,
+                         "check the MTU and the firewalls between the members' peer addresses"};
+  }
+  if (status.is_apply_stuck && status.awaits_cold_row) {
+    return HealthProblem{"unavailable", reason + ": one needs cold data",
+                         "check the object store, and point clients at the other members"};
+  }
+  if (status.is_apply_stuck) {
+    return HealthProblem{
+        "unavailable", reason,
+        "check its disk, its log and its connection to the leader, and point clients "
+        "at the other members"};
+  }
+  if (status.raft.leader == NodeId{}) {
+    return HealthProblem{"no_quorum", reason,
+                         "run `firn status`, and restart or reconnect members until a majority is "
+                         "up; if a majority is permanently lost, use `firn recover`"};
+  }
+  if (status.write_obstacle != WriteObstacle::kNone) {
+    return HealthProblem{"unavailable", reason,
+                         "run `firn status`, and check the voters' disks and network"};
+  }
+  return HealthProblem{"starting", reason, "follow its progress with `firn members`"};
+}
+
+}  // namespace
 
 std::optional<HealthProblem> ReplicationProblem(const MemberStatus& member, Replication state) {
   const auto problem = [&member](const char* reason, const std::string& next_step) {
@@ -81,27 +116,7 @@ std::optional<HealthProblem> ReadinessProblem(const NodeReport& report) {
   if (report.is_draining) {
     return HealthProblem{"draining", "the node is draining", "point clients at the other members"};
   }
-  if (report.replica.is_apply_stuck && report.replica.awaits_cold_row) {
-    return HealthProblem{"unavailable",
-                         "the node cannot apply writes to its store: one needs cold data",
-                         "check the object store, and point clients at the other members"};
-  }
-  if (report.replica.is_apply_stuck) {
-    return HealthProblem{
-        "unavailable", "the node cannot apply writes to its store",
-        "check its disk, its log and its connection to the leader, and point clients "
-        "at the other members"};
-  }
-  if (report.replica.raft.leader == NodeId{}) {
-    return HealthProblem{"no_quorum", "no leader is known",
-                         "run `firn status`, and restart or reconnect members until a majority is "
-                         "up; if a majority is permanently lost, use `firn recover`"};
-  }
-  if (report.replica.is_catching_up) {
-    return HealthProblem{"starting", "the node is catching up with its cluster",
-                         "follow its progress with `firn members`"};
-  }
-  return std::nullopt;
+  return WriteProblem(report.replica);
 }
 
 namespace {
