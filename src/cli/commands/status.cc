@@ -176,6 +176,9 @@ JsonObject ToJson(const NodeStatus& node) {
                         {"last_gap", archive.last_gap()},
                         {"losses", archive.losses()}});
   }
+  if (!status.write_problem().empty()) {
+    json.Add("write_problem", status.write_problem());
+  }
   JsonArray warnings;
   for (const std::string& warning : status.warnings()) {
     warnings.Append(warning);
@@ -290,6 +293,11 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
   }
   if (first.has_cluster_level()) {
     text += LevelText(first, nodes) + "\n";
+  }
+  for (const NodeStatus& node : nodes) {
+    if (node.status && !node.status->write_problem().empty()) {
+      text += NodeName(node.node) + " cannot commit writes: " + node.status->write_problem() + "\n";
+    }
   }
   if (first.cluster_id() == 0) {
     text += first.failure() + "\n";

@@ -284,6 +284,8 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
   }
   if (status.failure) {
     response.set_failure(status.failure->Describe());
+  } else {
+    response.set_write_problem(std::string(WhyWritesFail(status)));
   }
   response.set_version(service.facts.version);
   response.set_durability(service.facts.durability);
