@@ -30,7 +30,8 @@ bool DiskHealth::IsLowOnSpace() const {
 Result<DiskHealth::Verdict> DiskHealth::Tick(const Activity& activity) {
   ++ticks_;
   write_ticks_ = activity.is_writing ? write_ticks_ + 1 : 0;
-  if (write_ticks_ > context_.config.disk_timeout_ticks) {
+  left_behind_ticks_ += activity.is_writing && activity.others_serve ? 1 : 0;
+  if (left_behind_ticks_ > context_.config.disk_timeout_ticks) {
     return Error{ErrorCode::kIo, context_.node.directory + ": a log write has been stalled for " +
                                      std::to_string(write_ticks_) + " ticks"};
   }

@@ -2,7 +2,8 @@
 //
 // Judges a node's disk: hung, full, or low on space. A leader with a hung or full disk prevents the
 // election of a healthy one, so it steps down if no member has taken over. A lasting hang stops the
-// node; a full disk does not, since space may be freed. MemberLags judges disks that are only slow.
+// node only while the cluster serves without it: a pause of shared storage must not stop them all.
+// A full disk never does, since space may be freed. MemberLags judges disks that are only slow.
 //
 // Runs on the driver's thread.
 #pragma once
@@ -22,16 +23,18 @@ class DiskHealth {
 
   struct Activity {
     bool is_leader = false;
-    bool is_writing = false;  // A write to the log is in flight.
+    bool is_writing = false;    // A write to the log is in flight.
+    bool others_serve = false;  // Another member leads, and can commit.
   };
   struct Verdict {
     bool is_stalled = false;        // For Raft::ReportDisk.
     bool should_hand_over = false;  // For lack of space.
   };
-  // kIo once a write has been in flight for DriverConfig::disk_timeout_ticks.
+  // kIo once a write has been in flight for DriverConfig::disk_timeout_ticks while others served.
   Result<Verdict> Tick(const Activity& activity);
   void NoteWriteEnded(bool found_disk_full) {
     write_ticks_ = 0;
+    left_behind_ticks_ = 0;
     is_log_full_ = found_disk_full;
   }
 
@@ -47,6 +50,7 @@ class DiskHealth {
   const NodeParts& node_;
   std::uint64_t ticks_ = 0;
   std::uint64_t write_ticks_ = 0;
+  std::uint64_t left_behind_ticks_ = 0;         // Those of write_ticks_ in which others served.
   std::uint64_t full_ticks_ = 0;                // How long the disk has been full.
   std::uint64_t low_ticks_ = 0;                 // As a leader that is low on space; wraps.
   std::uint64_t next_low_space_hand_over_ = 0;  // A tick.

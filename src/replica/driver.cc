@@ -137,8 +137,11 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   ++ticks_;
   FIRN_TRY(repair_.Tick(*raft_));
   TickRaft();
-  FIRN_TRY_ASSIGN(const DiskHealth::Verdict disk,
-                  disk_.Tick({.is_leader = is_leader(), .is_writing = write_.is_in_flight()}));
+  const bool others_serve =
+      !is_leader() && state_.leader != NodeId{} && !links_.IsStuckLeader(state_.leader);
+  FIRN_TRY_ASSIGN(const DiskHealth::Verdict disk, disk_.Tick({.is_leader = is_leader(),
+                                                              .is_writing = write_.is_in_flight(),
+                                                              .others_serve = others_serve}));
   raft_->ReportDisk(disk.is_stalled);
   WatchApplying();
   WatchCommitting();

@@ -27,7 +27,7 @@ struct DriverConfig {
   std::uint64_t promotion_lag_bytes_max = std::uint64_t{16} << 20;
   // Under load, delay commands and reads to batch them. The owner bounds the delay (StopBatching).
   bool delays_batches = false;
-  std::uint64_t disk_timeout_ticks = 600;           // A write that takes longer stops the node.
+  std::uint64_t disk_timeout_ticks = 600;           // See DiskHealth::Tick.
   std::uint64_t history_checksum_interval = 1'024;  // Entries between checksum comparisons.
   std::uint64_t row_checksum_interval = std::uint64_t{1} << 20;  // See RowHashInterval.
   std::uint64_t scrub_round_ticks = 200;                         // See LogScrubber.
