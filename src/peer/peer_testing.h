@@ -65,6 +65,7 @@ class TestNode {
                            },
                        .unreachable = [this](NodeId peer) { Note([&] { ++unreachable_[peer]; }); },
                        .lost = [this](NodeId peer) { Note([&] { ++lost_[peer]; }); },
+                       .progressed = [this](NodeId) { Note([&] { ++progress_reports_; }); },
                        .claimed =
                            [this](const MemberClaim& claim) {
                              Note([&] { log_ += "claimed by " + claim.Describe() + "\n"; });
@@ -108,6 +109,10 @@ class TestNode {
     MutexLock lock(mutex_);
     return unreachable_[peer] > 0;
   }
+  int progress_reports() {
+    MutexLock lock(mutex_);
+    return progress_reports_;
+  }
   void AwaitLosses(NodeId peer, int count) {
     Await([&]() FIRN_REQUIRES(mutex_) { return lost_[peer] >= count; });
   }
@@ -134,6 +139,7 @@ class TestNode {
   std::string log_;
   std::map<NodeId, int> unreachable_;
   std::map<NodeId, int> lost_;
+  int progress_reports_ = 0;
   std::unique_ptr<PeerTransport> transport_;
 };
 

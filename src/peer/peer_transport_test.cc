@@ -32,6 +32,16 @@ TEST(PeerTransport, CarriesMessagesBothWays) {
   EXPECT_EQ(two.Take(), (Received{kOne, PeerMessageKind::kRaft, "vote"}));
 }
 
+TEST(PeerTransport, CarriesLinkProbesAndReports) {
+  TestNode one(1);
+  TestNode two(2);
+  Introduce({&one, &two});
+  for (const PeerMessageKind kind : {PeerMessageKind::kLinkProbe, PeerMessageKind::kLinkReport}) {
+    one.Send(kTwo, kind, "bytes");
+    EXPECT_EQ(two.Take(), (Received{kOne, kind, "bytes"}));
+  }
+}
+
 TEST(PeerTransport, PreservesOrderWithinAPriority) {
   TestNode one(1);
   TestNode two(2);
@@ -56,6 +66,7 @@ TEST(PeerTransport, CarriesLargeMessagesAmongSmallOnes) {
   }
   one.Send(kTwo, PeerMessageKind::kRaft, large);
   EXPECT_EQ(two.Take().bytes, large);
+  EXPECT_GT(two.progress_reports(), 100);
   one.Send(kTwo, PeerMessageKind::kRaft, "small");
   EXPECT_EQ(two.Take().bytes, "small");
 }

@@ -17,6 +17,7 @@ if(FIRN_TESTS)
       interrupted_write_test.cc lease_keeper_test.cc limits_test.cc membership_change_test.cc
       membership_rules_test.cc proposals_test.cc range_delete_test.cc read_index_queue_test.cc
       repair_test.cc replica_test.cc state_snapshot_test.cc unfit_member_test.cc
+      write_health_test.cc
       backup/restoration_test.cc
       log/raft_log_test.cc log/vote_file_test.cc node/recovery_test.cc state/author_test.cc
       state/count_cost_test.cc state/etcd_rows_test.cc state/group_reader_test.cc

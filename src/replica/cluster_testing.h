@@ -36,6 +36,7 @@ struct FaultRates {
 };
 
 inline constexpr std::uint64_t kWideLink = UINT64_MAX;
+inline constexpr std::uint64_t kSmallMtuBytes = 1'000;
 
 struct ClusterSetup {
   std::uint64_t nodes = 1;
@@ -103,8 +104,11 @@ class TestCluster {
   FaultRates fault_rates;
   std::vector<NodeId> isolated;
   std::set<std::pair<NodeId, NodeId>> cut;  // Blocked (from, to) links.
-  // What a node can send in a step, to all peers together. Data queues for it in order, and control
-  // messages overtake the queue.
+  // Links (from, to) that lose data messages above kSmallMtuBytes. As with TCP, such a message
+  // blocks all later data until the connection is reset. Control messages still pass.
+  std::set<std::pair<NodeId, NodeId>> small_mtu;
+  // What a node can send in a step. Its peers share that equally. Data queues for it in order, and
+  // control messages overtake the queue.
   std::uint64_t link_bytes_per_step = kWideLink;
   // The machine that gets a node's messages for a member, if any. Find by default.
   std::function<TestReplica*(const TestReplica&, NodeId)> route =
@@ -134,6 +138,13 @@ class TestCluster {
 
   std::uint64_t chunks() const { return chunks_; }          // Checkpoint chunks delivered.
   std::uint64_t data_bytes() const { return data_bytes_; }  // Sent, without control messages.
+
+  // Adds all links from and to the host to `small_mtu`.
+  void ShrinkMtu(NodeId host) {
+    for (const TestReplica* other : hosts_) {
+      small_mtu.insert({{host, other->host()}, {other->host(), host}});
+    }
+  }
 
   // Resets all connections. What is on its way is lost, and the redials succeed at once.
   void ResetConnections() {
@@ -255,10 +266,13 @@ class TestCluster {
     NodeId sender;  // Its member.
     PeerMessage message;
   };
-  struct Uplink {
+  struct DataConnection {
     std::deque<Letter> queue;
-    std::uint64_t sent = 0;  // Bytes of the first letter.
+    std::uint64_t sent = 0;              // Bytes of the first letter.
+    std::uint64_t unreported_bytes = 0;  // See kLinkProgressBytes.
+    std::uint64_t blocked_until = 0;     // A step, or 0. See small_mtu.
   };
+  using Uplink = std::map<NodeId, DataConnection>;  // By the receiving member.
 
   void Add(NodeId id, const Membership& membership) {
     TestReplica& added = AddHost(id);
@@ -290,28 +304,78 @@ class TestCluster {
   }
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }
 
+  bool HasSmallMtu(NodeId host, NodeId member) const {
+    const TestReplica* to = Find(member);
+    return to != nullptr && small_mtu.contains({host, to->host()});
+  }
+
   void Enqueue(Letter letter, SendClass send_class) {
-    const bool is_data = send_class != SendClass::kControl;
-    data_bytes_ += is_data ? letter.message.bytes.size() : 0;
-    if (is_data && link_bytes_per_step != kWideLink) {
-      uplinks_[letter.from].queue.push_back(std::move(letter));
+    constexpr std::uint64_t kReadTimeoutSteps = 400;  // The transport's, which may take twice that.
+    if (send_class == SendClass::kControl) {
+      return Post(letter);
+    }
+    const std::uint64_t bytes = letter.message.bytes.size();
+    data_bytes_ += bytes;
+    DataConnection& connection = uplinks_[letter.from][letter.message.to];
+    if (connection.blocked_until != 0) {
+      return;
+    }
+    if (bytes > kSmallMtuBytes && HasSmallMtu(letter.from, letter.message.to)) {
+      connection.blocked_until = now_ + kReadTimeoutSteps + random_.Below(kReadTimeoutSteps);
+    } else if (link_bytes_per_step != kWideLink) {
+      connection.queue.push_back(std::move(letter));
     } else {
+      ReportProgress(connection, letter, bytes);
       Post(letter);
     }
   }
 
-  void Transmit() {
-    for (auto& [from, link] : uplinks_) {
-      for (std::uint64_t room = link_bytes_per_step; !link.queue.empty(); link.queue.pop_front()) {
-        const std::uint64_t rest = link.queue.front().message.bytes.size() - link.sent;
-        if (rest > room) {
-          link.sent += room;
-          break;
-        }
-        room -= rest;
-        link.sent = 0;
-        Post(link.queue.front());
+  void ReportProgress(DataConnection& connection, const Letter& letter, std::uint64_t bytes) const {
+    connection.unreported_bytes += bytes;
+    if (connection.unreported_bytes >= kLinkProgressBytes) {
+      connection.unreported_bytes = 0;
+      if (TestReplica* to = ReceiverOf(letter)) {
+        to->replica().LinkProgressed(letter.sender);
       }
+    }
+  }
+
+  // Null if the letter cannot arrive now.
+  TestReplica* ReceiverOf(const Letter& letter) const {
+    TestReplica* to = route(*nodes_.at(letter.from), letter.message.to);
+    const bool is_reachable = to != nullptr && to->is_up() && IsConnected(letter.from, to->host());
+    return is_reachable ? to : nullptr;
+  }
+
+  void Transmit() {
+    for (auto& [from, uplink] : uplinks_) {
+      const auto busy = static_cast<std::uint64_t>(std::ranges::count_if(
+          uplink, [](const auto& each) { return !each.second.queue.empty(); }));
+      for (auto& [to, connection] : uplink) {
+        TransmitOn(connection, link_bytes_per_step / std::max<std::uint64_t>(busy, 1));
+        if (connection.blocked_until != 0 &&
+            (now_ >= connection.blocked_until || !HasSmallMtu(from, to))) {
+          connection = {};
+          if (node(from.value).is_up()) {
+            node(from.value).replica().MessagesLost(to);
+          }
+        }
+      }
+    }
+  }
+
+  void TransmitOn(DataConnection& connection, std::uint64_t room) {
+    for (; !connection.queue.empty(); connection.queue.pop_front()) {
+      const Letter& letter = connection.queue.front();
+      const std::uint64_t rest = letter.message.bytes.size() - connection.sent;
+      ReportProgress(connection, letter, std::min(rest, room));
+      if (rest > room) {
+        connection.sent += room;
+        return;
+      }
+      room -= rest;
+      connection.sent = 0;
+      Post(letter);
     }
   }
 
@@ -328,8 +392,8 @@ class TestCluster {
   void Deliver() {
     while (!wire_.empty() && wire_.begin()->first <= now_) {
       Letter letter = std::move(wire_.extract(wire_.begin()).mapped());
-      TestReplica* to = route(node(letter.from.value), letter.message.to);
-      if (to == nullptr || !to->is_up() || !IsConnected(letter.from, to->host())) {
+      TestReplica* to = ReceiverOf(letter);
+      if (to == nullptr) {
         NoteUnreachable(letter);
         continue;
       }

@@ -99,6 +99,11 @@ class Host:
         """Drops incoming peer traffic only."""
         _run("tc", "qdisc", "add", "dev", self.link(PEERS), *DROP_ALL)
 
+    def set_switch_mtu(self, size):
+        """Larger packets of this host vanish on their way to its peers, and no sender is told."""
+        self._inside("ip", "link", "set", PEERS, "gso_max_segs", "1")  # Batches would pass.
+        _run("ip", "link", "set", self.link(PEERS), "mtu", str(size), "gso_max_segs", "1")
+
     def throttle(self, megabits):
         """Limits outgoing peer traffic, to all peers together."""
         self._inside("tc", "qdisc", "add", "dev", PEERS, "root", "tbf", "rate", f"{megabits}mbit",

@@ -60,9 +60,11 @@ class LivenessTrial {
     cluster.fault_rates = {};
     cluster.link_bytes_per_step = kWideLink;
     std::erase_if(cluster.isolated, is_inside);
-    std::erase_if(cluster.cut, [&](const auto& link) {
-      return is_inside(link.first) && is_inside(link.second);
-    });
+    for (auto* links : {&cluster.cut, &cluster.small_mtu}) {
+      std::erase_if(*links, [&](const auto& link) {
+        return is_inside(link.first) && is_inside(link.second);
+      });
+    }
     for (TestReplica* node : cluster.hosts()) {
       if (is_inside(node->host())) {
         world_.machines.Heal(*node);

@@ -63,6 +63,12 @@ void RandomFaults::ChangeNetwork() {
   cluster_.link_bytes_per_step = has_bad_links_ && random_.OneIn(3) ? kNarrowLinkBytes : kWideLink;
   cluster_.isolated.clear();
   cluster_.cut.clear();
+  if (has_bad_links_ && random_.OneIn(5)) {  // It takes seconds to notice, so it changes rarely.
+    cluster_.small_mtu.clear();
+    if (const TestReplica* leader = cluster_.Leader(); leader != nullptr && random_.OneIn(2)) {
+      cluster_.ShrinkMtu(random_.OneIn(2) ? leader->host() : world_.AnyNode().host());
+    }
+  }
   if (random_.Below(8) < calmness_) {
     return;
   }

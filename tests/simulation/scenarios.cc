@@ -32,6 +32,12 @@ bool CommitsWithin(World& world, WriteProbe probe, const std::vector<TestReplica
   return probe.commits() > 0;
 }
 
+std::vector<TestReplica*> Followers(World& world) {
+  std::vector<TestReplica*> followers = world.Members();
+  std::erase(followers, world.cluster.Leader());
+  return followers;
+}
+
 // Checks that a fault changes no leader.
 class Tenure {
  public:
@@ -118,12 +124,52 @@ void EndureHangingLeader(World& world) {
   EndScenario(world);
 }
 
+void LoseLargeMessages(World& world) {
+  constexpr int kFailoverStepsMax = 1'500;
+  TestReplica& struck = *world.cluster.Leader();
+  const std::vector<TestReplica*> followers = Followers(world);
+  if (!world.quorums.IsQuorum(followers)) {
+    return;
+  }
+  world.cluster.ShrinkMtu(struck.host());
+  if (world.random.OneIn(2)) {  // Otherwise only the writes of one follower are lost.
+    WriteProbe().Send(struck);
+  }
+  if (!CommitsWithin(world, WriteProbe(), {followers.front()}, kFailoverStepsMax)) {
+    return world.Violation("a leader that loses large messages keeps a majority from serving");
+  }
+  Tenure tenure(world);
+  WriteProbe().Send(*world.cluster.Leader());
+  RunClients(world, 300);
+  tenure.Check("the links of a former leader", 1);
+  if (struck.is_up() && WhyWritesFail(struck.replica().Status()).empty()) {
+    world.Violation("a member that loses large messages is healthy");
+  }
+  EndScenario(world);
+}
+
+void RestartFollowersOften(World& world) {
+  constexpr int kRestarts = 200;
+  constexpr int kWriteStepsMax = 500;
+  const std::vector<TestReplica*> followers = Followers(world);
+  Tenure tenure(world);
+  for (int restart = 0; restart < kRestarts && !world.has_failed(); ++restart) {
+    TestReplica& follower = *followers[world.random.Below(followers.size())];
+    world.machines.Crash(follower, CrashKind::kKill);
+    world.machines.Start(follower);
+    if (!CommitsWithin(world, WriteProbe(WriteProbe::Kind::kDelete), {&follower}, kWriteStepsMax)) {
+      world.Violation("a follower takes no write after " + std::to_string(restart) + " restarts");
+    }
+  }
+  tenure.Check("restarts of followers", kRestarts);
+  EndScenario(world);
+}
+
 void FailOverBesideStuckMember(World& world) {
   constexpr int kNoticeSteps = 450;
   constexpr int kFailoverStepsMax = 300;
   TestReplica& leader = *world.cluster.Leader();
-  std::vector<TestReplica*> followers = world.Members();
-  std::erase(followers, &leader);
+  std::vector<TestReplica*> followers = Followers(world);
   if (!world.quorums.IsQuorum(followers)) {
     return;
   }

@@ -15,6 +15,10 @@ void EndureBadLinks(World& world);
 void EndureSlowSyncs(World& world);
 // The members that can apply take over from a leader that cannot.
 void EndureHangingLeader(World& world);
+// They also take over from one whose links lose large messages, which then is not healthy.
+void LoseLargeMessages(World& world);
+// A follower takes writes after each of hundreds of restarts under one leader.
+void RestartFollowersOften(World& world);
 // A follower that knows that it cannot apply does not delay a failover.
 void FailOverBesideStuckMember(World& world);
 // With all disks full, the members restart and commit a delete.

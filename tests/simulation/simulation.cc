@@ -17,7 +17,7 @@ namespace {
 
 using Phase = void (*)(World&);
 
-constexpr std::array<Phase, 10> kScenarios = {EndureBadLinks,
+constexpr std::array<Phase, 12> kScenarios = {EndureBadLinks,
                                               EndureSlowSyncs,
                                               FailOverBesideStuckMember,
                                               EndureFullDisks,
@@ -26,7 +26,9 @@ constexpr std::array<Phase, 10> kScenarios = {EndureBadLinks,
                                               ResumeDeposedLeaders,
                                               RepeatOldMessages,
                                               LoseAcknowledgedEntries,
-                                              EndLeasesWhileLeadersChange};
+                                              EndLeasesWhileLeadersChange,
+                                              LoseLargeMessages,
+                                              RestartFollowersOften};
 
 // Decides what is under way when the faults begin.
 void BeginFirstChange(World& world, Administrator& administrator, bool is_joint) {

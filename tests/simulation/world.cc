@@ -65,6 +65,7 @@ void World::Heal() {
   cluster.link_bytes_per_step = kWideLink;
   cluster.isolated.clear();
   cluster.cut.clear();
+  cluster.small_mtu.clear();
   for (TestReplica* node : cluster.hosts()) {
     machines.Heal(*node);
   }
@@ -98,6 +99,9 @@ std::string World::Unrest() {
     if (!node->is_up() || !node->can_run() || node->inspect().state().leader != leader->id() ||
         node->inspect().applied() != leader->inspect().raft().log().LastIndex()) {
       return "a member is behind";
+    }
+    if (node->inspect().write_obstacle() != WriteObstacle::kNone) {
+      return "a member says that writes cannot commit";
     }
     if (node->inspect().needs_space()) {
       return "a member lacks space on a disk that has enough";
