@@ -10,6 +10,8 @@ for argument; do
   [ "$previous" != -o ] || warnings=$argument.warnings
   previous=$argument
 done
+# ccache would hash an outdated precompiled header instead of its sources, and return a wrong one.
+case $warnings in *.gch.warnings) rm -f "${warnings%.warnings}" ;; esac
 if command -v ccache >/dev/null; then set -- ccache "$@"; fi
 "$@" 2>"$warnings"
 status=$?

@@ -147,6 +147,18 @@ def test_a_warning_fails_the_tests_but_not_the_program_that_they_share(dev, tmp_
     assert code == 0 and "no work to do" in output
 
 
+def test_a_precompiled_header_follows_each_edit_of_its_source(dev, tmp_path):
+    (tmp_path / "all.h").write_text('#include "part.h"\n')
+    (tmp_path / "empty.cc").touch()
+    for edited in ("first_edit", "second_edit"):
+        (tmp_path / "all.h.gch").unlink(missing_ok=True)
+        for name in ("original", edited):
+            (tmp_path / "part.h").write_text(f"int {name};\n")
+            assert dev("CCACHE_DIR=$PWD/cache cmake/compile.sh g++ -x c++-header -include all.h "
+                       "-o all.h.gch -c empty.cc")[0] == 0
+            assert name.encode() in (tmp_path / "all.h.gch").read_bytes()
+
+
 @pytest.mark.parametrize("command", ["mv", "cp -a"])
 def test_a_moved_or_copied_checkout_builds_its_own_sources(dev, tmp_path, command):
     (tmp_path / "old").mkdir()
