@@ -132,8 +132,7 @@ bool Machines::IsExpectedExit(const TestReplica& node, const Error& error) const
     case ErrorCode::kIo: return state.has_sync_fault;
     case ErrorCode::kNoSpace: return state.free_bytes.has_value();
     case ErrorCode::kUnavailable: return setup_.has_archives;
-    case ErrorCode::kInvalidArgument:
-      return state.may_be_rejected && !error.context.starts_with("this node has stopped for good");
+    case ErrorCode::kInvalidArgument: return state.may_be_rejected;
     default: return false;
   }
 }

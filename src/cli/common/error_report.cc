@@ -44,7 +44,7 @@ const char* AdviceForCode(const std::string& command, ErrorCode code) {
     return "if the cluster has other voters, remove this member ('firn remove-member') and rejoin "
            "with an empty data directory; if not, keep the directory";
   }
-  if (code == ErrorCode::kConflict && command == "etcd serve") {
+  if (code == ErrorCode::kConflict && (command == "serve" || command == "etcd serve")) {
     return "resolve the problem above, then start the member again";
   }
   switch (code) {

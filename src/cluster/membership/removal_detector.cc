@@ -22,7 +22,6 @@ void RemovalDetector::Start() {
   context_.After(kRetryInterval, [this] { Check(); });
 }
 
-// Only a voter forgets a silent leader.
 void RemovalDetector::Check() {
   const ReplicaStatus& status = context_.seen.status;
   if (is_finished()) {

@@ -19,7 +19,7 @@ std::optional<FirstStart> DecodeFirstStart(std::string_view text) {
 }
 
 Error FenceError(const std::string& why, const std::string& data, bool uses_peer_urls) {
-  return {ErrorCode::kInvalidArgument,
+  return {ErrorCode::kConflict,
           "this node has stopped for good: " + why + "; its data is intact: to read it, run " +
               "`firn recover " + data +
               " --to NEW` and serve NEW at other addresses; if the other nodes have the right "
