@@ -83,6 +83,9 @@ Error DifferentClusters(const ClusterEndpoints& clusters) {
 
 // The copy of a cluster's only member keeps the cluster's id, so the nodes' ids are compared too.
 Result<void> CheckEndpoints(const ClientContext& context, const std::vector<NodeStatus>& nodes) {
+  if (context.client_options.endpoints.size() == 1 || !context.options.endpoint.empty()) {
+    return {};
+  }
   ClusterEndpoints clusters;
   std::map<std::uint64_t, std::string> peer_addresses;
   Result<void> copies;
@@ -183,7 +186,9 @@ JsonObject ToJson(const NodeStatus& node) {
   for (const std::string& warning : status.warnings()) {
     warnings.Append(warning);
   }
-  json.Add("warnings", std::move(warnings));
+  if (!status.warnings().empty()) {
+    json.Add("warnings", std::move(warnings));
+  }
   return json;
 }
 
@@ -299,7 +304,7 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
       text += NodeName(node.node) + " cannot commit writes: " + node.status->write_problem() + "\n";
     }
   }
-  if (first.cluster_id() == 0) {
+  if (nodes.empty() && !first.failure().empty()) {  // It waits for a cluster.
     text += first.failure() + "\n";
   }
   return text + WarningsText(nodes);
