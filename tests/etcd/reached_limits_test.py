@@ -102,10 +102,19 @@ def test_probes(node: Firn) -> None:
     def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
         return len(payload).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + payload
 
-    get = b"\x82\x86\x01\x01h\x04\x07/health"  # In HPACK.
+    def overflows() -> bool:
+        """Rendering the metrics is much slower than reading a request, but only usually."""
+        with socket.create_connection((host, int(port)), SECONDS_MAX) as scraper:
+            scraper.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, b"")
+                            + b"".join(frame(1, 5, stream, get) for stream in range(1, 4_000, 2))
+                            + frame(6, 0, 0, b"pingping"))
+            received = b""
+            while b"pingping" not in received and (more := scraper.recv(65_536)):
+                received += more
+        until(lambda: fetch(node.address, "/metrics")[0] == 200, "an answered scrape", node)
+        return times_reached(node, "monitoring_queue") > 0
+
+    get = b"\x82\x86\x01\x01h\x04\x08/metrics"  # In HPACK.
     host, port = node.address.split(":")
-    with expected_limit(node, "monitoring_queue"), socket.create_connection((host, int(port))) as prober:
-        prober.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, b"")
-                       + b"".join(frame(1, 5, stream, get) for stream in range(1, 20_000, 2)))
-        until(lambda: times_reached(node, "monitoring_queue"), "a refused probe", node)
-    until(lambda: fetch(node.address, "/health")[0] == 200, "an answered probe", node)
+    with expected_limit(node, "monitoring_queue"):
+        until(overflows, "a refused scrape", node)
