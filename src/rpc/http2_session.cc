@@ -688,7 +688,7 @@ void Http2Session::CheckPace() {
         (connection_lags ||
          nghttp2_session_get_stream_remote_window_size(session_, stream.id) <= 0)) {
       Evict(*call, Limit::kUnreadResponse);
-    } else if (call->has_pending_output() && call->CheckOverrun()) {
+    } else if (call->has_pending_output() && call->CheckOverrun(now())) {
       Evict(*call, Limit::kSlowResponse);
     }
   }

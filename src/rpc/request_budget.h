@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -26,11 +27,12 @@ struct RequestBudget {
 
   const std::size_t limit;
   std::atomic<std::size_t> used{0};
-  std::atomic<std::size_t> responses{0};    // The part of `used` in response accounts.
-  std::atomic<std::size_t> standing{0};     // The part of `used` in standing charges.
-  std::atomic<bool> is_overdrawn{false};    // An account has the overdraft.
-  std::atomic<int> overruns{0};             // Its consecutive holders that ran out of time.
-  std::atomic<std::uint64_t> shortages{0};  // Refusals because of other connections.
+  std::atomic<std::size_t> responses{0};  // The part of `used` in response accounts.
+  std::atomic<std::size_t> standing{0};   // The part of `used` in standing charges.
+  std::atomic<bool> is_overdrawn{false};  // An account has the overdraft.
+  std::atomic<int> overruns{0};           // Its holders that have run out of time lately.
+  std::atomic<std::chrono::nanoseconds> overrun_at{};  // When the last one did.
+  std::atomic<std::uint64_t> shortages{0};             // Refusals because of other connections.
   std::atomic<std::uint64_t> evictions{0};
   std::atomic<std::int64_t> eviction_log_period{-1};  // The last one with a log line.
   ResponseQueue queue{};

@@ -76,22 +76,29 @@ bool ResponseAccount::TakeOverdraft() {
 }
 
 void ResponseAccount::ReturnOverdraft() {
-  constexpr int kDoublingsMax = 6;  // Enough for the slowest client that ReadPace tolerates.
-  budget_.overruns = checks_left_ == 0 ? std::min(budget_.overruns + 1, kDoublingsMax) : 0;
   checks_left_.reset();
   has_overdraft_ = false;
   budget_.is_overdrawn = false;
 }
 
-bool ResponseAccount::CheckOverrun() {
+bool ResponseAccount::CheckOverrun(std::chrono::nanoseconds now) {
+  constexpr int kDoublingsMax = 6;  // Enough for the slowest client that ReadPace tolerates.
+  constexpr std::chrono::minutes kOverrunMemory{10};
   MutexLock lock(mutex_);
   if (!has_overdraft_ || !budget_.queue.has_waiters()) {
     return false;
   }
-  const std::int64_t allowed = (TransferTimeOf(held_) / ReadPace::kCheckInterval)
-                               << budget_.overruns;
-  checks_left_ = std::max<std::int64_t>(checks_left_.value_or(allowed) - 1, 0);
-  return checks_left_ == 0;
+  if (!checks_left_) {
+    if (now - budget_.overrun_at.load() >= kOverrunMemory) {
+      budget_.overruns = 0;
+    }
+    checks_left_ = (TransferTimeOf(held_) / ReadPace::kCheckInterval) << budget_.overruns;
+  }
+  if (--*checks_left_ == 0) {
+    budget_.overruns = std::min(budget_.overruns + 1, kDoublingsMax);
+    budget_.overrun_at = now;
+  }
+  return *checks_left_ <= 0;
 }
 
 void ResponseAccount::Hold(std::size_t held) {

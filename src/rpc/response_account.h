@@ -10,10 +10,11 @@
 //
 // Every waiting call gets the overdraft in turn, so limiting the time of its holder bounds every
 // wait. That time runs only while a call waits. It doubles after each holder that has overrun it,
-// or slow clients that retry would evict each other for ever.
+// or a slow client that retries would never finish.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -97,7 +98,7 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
   bool IsContended() FIRN_EXCLUDES(mutex_);
   // Call at each ReadPace::kCheckInterval while output waits. Returns whether the account has kept
   // the overdraft from others for too long, and has to be evicted.
-  bool CheckOverrun() FIRN_EXCLUDES(mutex_);
+  bool CheckOverrun(std::chrono::nanoseconds now) FIRN_EXCLUDES(mutex_);
   // The client has shown that it reads large responses.
   void NoteReader() { has_reader_.store(true, std::memory_order_relaxed); }
   bool has_reader() const { return has_reader_.load(std::memory_order_relaxed); }

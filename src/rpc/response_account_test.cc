@@ -81,11 +81,12 @@ TEST_F(ResponseAccountTest, TheOverdraftAlternatesBetweenOldestAndNewest) {
   EXPECT_EQ(Free('c'), "b");
 }
 
-TEST_F(ResponseAccountTest, SlowReadersThatRetryGetMoreTimeUntilOneFinishes) {
-  const auto checks_until_overrun = [this](char holder, char next) {
+TEST_F(ResponseAccountTest, SlowReadersThatRetryGetMoreTimeAlsoBesideFastOnes) {
+  std::chrono::minutes now{0};
+  const auto checks_until_overrun = [this, &now](char holder, char next) {
     Await(next, 40 * kMiB);
     int checks = 1;
-    while (!Of(holder).account()->CheckOverrun()) {
+    while (!Of(holder).account()->CheckOverrun(now)) {
       ++checks;
     }
     Free(holder);
@@ -100,7 +101,9 @@ TEST_F(ResponseAccountTest, SlowReadersThatRetryGetMoreTimeUntilOneFinishes) {
   }
   Free(holder);
   ASSERT_TRUE(Of('a').TryGrowTo(40 * kMiB));
-  EXPECT_EQ(checks_until_overrun('a', 'b'), 20);
+  EXPECT_EQ(checks_until_overrun('a', 'b'), 1'280);
+  now += std::chrono::minutes(10);
+  EXPECT_EQ(checks_until_overrun('b', 'a'), 20);
 }
 
 TEST_F(ResponseAccountTest, FreeMemoryGoesToReadersAndThenToTheNewest) {

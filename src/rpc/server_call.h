@@ -137,8 +137,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // See ResponseAccount::IsContended. Requires pending output, so that no worker opens the account.
   bool IsOutputContended() const;
   // See ResponseAccount::CheckOverrun. Requires pending output too.
-  bool CheckOverrun() const {
-    return output_charge_.account() != nullptr && output_charge_.account()->CheckOverrun();
+  bool CheckOverrun(std::chrono::nanoseconds now) const {
+    return output_charge_.account() != nullptr && output_charge_.account()->CheckOverrun(now);
   }
   // The memory that the request which is arriving holds.
   std::size_t reserved_input_bytes() const {

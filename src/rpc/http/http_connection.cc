@@ -115,7 +115,7 @@ void HttpConnection::CheckPace() {
   }
   ResponseAccount& account = *output_charge_.account();
   const bool is_unread = pace_.Check() && account.IsContended();
-  if (is_unread || account.CheckOverrun()) {
+  if (is_unread || account.CheckOverrun(loop_.now())) {
     is_finished_ = true;
     NoteEviction(is_unread ? Limit::kUnreadResponse : Limit::kSlowResponse, account.budget(),
                  socket_.address(), loop_.now());
