@@ -114,6 +114,7 @@ Result<PeerReply> ProbeClientPort(const client::TlsOptions& tls, const std::stri
   view.awaited_addresses.assign(response.awaited_addresses().begin(),
                                 response.awaited_addresses().end());
   view.provisional_list = response.bootstrap().provisional_list();
+  view.may_be_second = response.bootstrap().may_be_second();
   if (view.cluster == 0) {
     view.members[view.node] = {response.directory_id(), view.peer_address, endpoint};
     view.members[view.node].wants_vote = response.bootstrap().wants_vote();

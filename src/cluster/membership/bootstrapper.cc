@@ -256,6 +256,8 @@ void Bootstrapper::Found(std::map<NodeId, Member> members) {
   if (!has_listened_ && settings_.has_fixed_peer_port && !is_restored) {
     return Listen();
   }
+  // A majority of an initial cluster and the data of etcd prove the cluster's identity.
+  may_be_second_ = !has_initial_peers() && !settings_.etcd;
   const std::uint64_t fixed = initial_ ? kTokenBits : 0;
   const Identity identity{.cluster = (settings_.new_cluster & ~fixed) |
                                      (Hash64(settings_.initial_cluster_token) & fixed),
@@ -337,6 +339,7 @@ void Bootstrapper::JoinListedCluster(const std::vector<ProbeResult>& probes) {
   const PeerReply* chosen = ClusterToJoin(probes);
   const std::uint64_t cluster = chosen == nullptr ? 0 : chosen->cluster;
   attempt_.provisional_list = chosen == nullptr ? "" : chosen->provisional_list;
+  may_be_second_ = chosen != nullptr && chosen->may_be_second;
   const Member self = attempt_.member();
   const auto is_self = [&self](const auto& entry) {
     return entry.second.directory == self.directory &&
@@ -444,7 +447,7 @@ void Bootstrapper::Create(const action::Create& node, StartKind kind) {
     context_.stored.has_origin = settings_.etcd.has_value();
     context_.progress.identity = identity;
     context_.progress.start_kind = kind;
-    context_.progress.provisional_list = ProvisionalList(context_);
+    ReportFirstStart(context_);
     context_.Enter(Phase::kOpening);
   };
   const NextStep mark = [this, open] {
@@ -453,9 +456,7 @@ void Bootstrapper::Create(const action::Create& node, StartKind kind) {
   if (!attempt_.provisional_list.empty()) {
     return SaveAttempt([this, node, mark] { context_.Require(node, mark); });
   }
-  // A majority of an initial cluster and the data of etcd prove the cluster's identity.
-  const bool may_be_second = !has_initial_peers() && !settings_.etcd;
-  context_.Require(node, may_be_second && settings_.has_fixed_peer_port ? mark : open);
+  context_.Require(node, may_be_second_ && settings_.has_fixed_peer_port ? mark : open);
 }
 
 }  // namespace firn::cluster

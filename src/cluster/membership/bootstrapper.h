@@ -68,6 +68,7 @@ class Bootstrapper {
   std::chrono::nanoseconds started_at_{0};
   bool has_seen_cluster_ = false;  // It then never founds one, or helps to.
   bool has_tls_failed_ = false;  // With a listed node, which may be a member. All must then answer.
+  bool may_be_second_ = false;   // See Progress. A recovered cluster is never a second one.
   bool has_listened_ = false;    // Right before the current round.
   std::string refusal_;          // Why it must not found, from what it has heard while listening.
   std::optional<EtcdPosition> origin_;  // A leader that joined without etcd's files reports none.

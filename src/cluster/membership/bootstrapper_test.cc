@@ -340,6 +340,20 @@ TEST_F(FoundingTest, ListedLearnerCountsAsEmptyButNeitherFoundsNorVotes) {
   EXPECT_EQ(nodes_['b'].created->initial.members.size(), 2U);
 }
 
+TEST_F(FoundingTest, NodeThatJoinsARecoveredClusterNeverYieldsToTheOldOne) {
+  for (const bool may_be_second : {false, true}) {
+    ScriptedNode& node = PrepareListed('e');
+    node.answer = [may_be_second](const Call&) {
+      return PeerReply{
+          .cluster = 7, .change = {CommandStatus::kDone, {9}}, .may_be_second = may_be_second};
+    };
+    node.Start();
+    Run();
+    EXPECT_EQ(node.All<action::StoreFile>().back().name, may_be_second ? "FIRST_START" : "JOIN");
+    EXPECT_EQ(node.progress.may_be_second, may_be_second);
+  }
+}
+
 TEST_F(FoundingTest, NewNodePassesOverAProvisionalCluster) {
   ScriptedNode& node = PrepareListed('e');
   node.answer = [](const Call& call) {

@@ -47,6 +47,7 @@ struct PeerReply {
   std::optional<EtcdPosition> origin{};
   std::string summary{};           // An encoded MemberSummary. Empty below supported level 3.
   std::string provisional_list{};  // See Progress.
+  bool may_be_second = false;      // This member has FIRST_START. Only the client port carries it.
   // Only the peer port carries these. Releases up to 0.4.0 report process 0, and no holder.
   std::uint64_t process = 0;
   std::optional<Holder> holder{};

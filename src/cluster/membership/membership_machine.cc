@@ -98,7 +98,7 @@ void MembershipMachine::Parts::Start() {
 // A claim holds only as long as the other cluster keeps dialling.
 void MembershipMachine::Parts::Restart() {
   context.progress.identity = *context.stored.identity;
-  context.progress.provisional_list = ProvisionalList(context);
+  ReportFirstStart(context);
   const auto open = [this] { context.Enter(Phase::kOpening); };
   if (!context.stored.is_claimed) {
     return open();

@@ -69,7 +69,7 @@ struct MembershipRunner::Performer {
   void operator()(const Progress& progress) const {
     {
       const MutexLock lock(runner.mutex_);
-      runner.provisional_list_ = progress.provisional_list;
+      runner.progress_ = progress;
     }
     host.OnProgress(progress);
   }
@@ -241,8 +241,9 @@ PeerReply MembershipRunner::View() const {
     view.members[member.id] = member.member;
   }
   const MutexLock lock(mutex_);
-  if (!HasMajorityOf(provisional_list_, status)) {  // The machine notices that a little later.
-    view.provisional_list = provisional_list_;
+  view.may_be_second = progress_.may_be_second;
+  if (!HasMajorityOf(progress_.provisional_list, status)) {  // The machine notices it later.
+    view.provisional_list = progress_.provisional_list;
   }
   return view;
 }

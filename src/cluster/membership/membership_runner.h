@@ -112,7 +112,7 @@ class MembershipRunner {
   std::optional<EtcdPosition> origin_;
 
   mutable Mutex mutex_;
-  std::string provisional_list_ FIRN_GUARDED_BY(mutex_);
+  Progress progress_ FIRN_GUARDED_BY(mutex_);
   std::deque<MembershipEvent> events_ FIRN_GUARDED_BY(mutex_);
   std::map<std::uint64_t, ReplyCallback> requests_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t last_request_ FIRN_GUARDED_BY(mutex_) = 0;

@@ -15,15 +15,15 @@ namespace {
 constexpr std::chrono::seconds kSurveyInterval{1};
 constexpr std::size_t kClaimantsMax = 64;  // Beyond that, all are checked again.
 
-// Whether most members have addresses of the rival's members, but not most of those.
+// Whether all members have addresses of the rival's members, but not most of those.
 bool IsMinorityOf(const PeerReply& rival, const ReplicaStatus& status) {
   const auto is_rivals = [&rival](const MemberStatus& own) {
     return std::ranges::any_of(rival.members, [&own](const auto& other) {
       return other.second.peer_address == own.member.peer_address;
     });
   };
-  const auto shared = static_cast<std::size_t>(std::ranges::count_if(status.members, is_rivals));
-  return IsMajority(shared, status.members.size()) && !IsMajority(shared, rival.members.size());
+  return std::ranges::all_of(status.members, is_rivals) &&
+         !IsMajority(status.members.size(), rival.members.size());
 }
 
 }  // namespace
@@ -34,14 +34,14 @@ void RecordFirstStart(MachineContext& context, const std::string& list, const Ne
 }
 
 // An operator who has changed --join since may have given the old addresses to another cluster.
-std::string ProvisionalList(const MachineContext& context) {
+void ReportFirstStart(MachineContext& context) {
   const std::optional<FirstStart>& record = context.stored.first_start;
-  if (!record || record->list.empty()) {
-    return "";
+  context.progress.may_be_second = record.has_value();
+  if (record && !record->list.empty()) {
+    const std::string& join = context.settings.join;
+    const std::string& list = join == record->join ? record->list : join;
+    context.progress.provisional_list = SplitAddresses(list).size() > 1 ? list : "";
   }
-  const std::string& join = context.settings.join;
-  const std::string& list = join == record->join ? record->list : join;
-  return SplitAddresses(list).size() > 1 ? list : "";
 }
 
 bool HasMajorityOf(const std::string& list, const ReplicaStatus& status) {

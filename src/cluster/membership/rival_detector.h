@@ -17,8 +17,8 @@ namespace firn::cluster {
 
 // Writes FIRST_START for a new member.
 void RecordFirstStart(MachineContext& context, const std::string& list, const NextStep& next);
-// The value of Progress::provisional_list at a start.
-std::string ProvisionalList(const MachineContext& context);
+// Fills in what the progress says about FIRST_START. Call before Phase::kOpening.
+void ReportFirstStart(MachineContext& context);
 // Whether the members advertise a majority of the client addresses in `list`.
 bool HasMajorityOf(const std::string& list, const ReplicaStatus& status);
 

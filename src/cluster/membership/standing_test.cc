@@ -134,7 +134,7 @@ TEST_F(StandingTest, ClusterAtTheAddressesOfAMinorityStopsOnceTheMajorityHasALea
   views_["c:1"].leader = {3};
   YieldsToClaim();
   EXPECT_TRUE(IsFenced());
-  StartWith("axy");
+  StartWith("abx");
   EXPECT_FALSE(YieldsToClaim() || IsFenced());
 }
 

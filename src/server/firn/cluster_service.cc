@@ -299,8 +299,9 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
   for (const std::string& url : service.facts.etcd_urls) {
     response.add_etcd_urls(url);
   }
-  if (const std::string list = service.membership.View().provisional_list; !list.empty()) {
-    response.mutable_bootstrap()->set_provisional_list(list);
+  if (const cluster::PeerReply view = service.membership.View(); view.may_be_second) {
+    response.mutable_bootstrap()->set_provisional_list(view.provisional_list);
+    response.mutable_bootstrap()->set_may_be_second(true);
   }
   for (const std::string& warning : service.membership.Warnings()) {
     response.add_warnings(warning);
