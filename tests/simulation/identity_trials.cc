@@ -93,7 +93,7 @@ class IdentityTrial {
                 "a member lacks acknowledged writes");
   }
 
-  // A restart must fail even while no other node can be asked.
+  // A restart must fail at once, before any node can have answered.
   void CheckStayOut(const SiteHosts& hosts) {
     for (SiteHost* host : hosts) {
       site_.Start({host});

@@ -6,6 +6,7 @@
 // So the node is refused while an original answers at its registered address.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -23,9 +24,19 @@ class DiallerCheck {
   void Check(const event::UnregisteredDialler& dialler);
 
  private:
-  std::vector<MemberStatus> DisputedMembers(NodeId dialler, const Result<PeerReply>& view) const;
-  void ProbeNext(const event::UnregisteredDialler& dialler, std::vector<MemberStatus> disputed);
+  // A member for which the dialler has another address than this node.
+  struct Dispute {
+    MemberStatus member;
+    std::string claimed_address;
+  };
+  using OnView = std::function<void(const PeerReply*)>;
+
+  // The view is null unless that node answers.
+  void Probe(NodeId node, Call call, const OnView& next);
+  std::vector<Dispute> DisputesWith(const PeerReply& view) const;
+  void Settle(const event::UnregisteredDialler& dialler, std::vector<Dispute> disputes);
   void Refuse(const event::UnregisteredDialler& dialler, const MemberStatus& original);
+  void CheckLater(NodeId dialler);
 
   MachineContext& context_;
   std::set<NodeId> busy_;                  // Being checked, or refused a moment ago.

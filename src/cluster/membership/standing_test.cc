@@ -216,12 +216,17 @@ TEST_F(StandingTest, UnregisteredDiallerIsApprovedUnlessAnOriginalContradictsIt)
   EXPECT_TRUE(approves(2)) << "it has two names";
   views_.erase("b:1");
   run("c:1", 3, "abc");
+  EXPECT_FALSE(approves(2)) << "it cannot be probed";
   run("x:1", 2, "aby");
   EXPECT_TRUE(approves(2)) << "it has moved, and has missed a move of node 3";
   run("x:1", 2, "axy");
   EXPECT_FALSE(approves(2)) << "it has run with a copy of node 3";
   run("x:1", 4, "awyx");
   EXPECT_FALSE(approves(4)) << "it has joined such copies";
+  run("y:1", 3, "abc");
+  EXPECT_TRUE(approves(4)) << "node 3 has got another name";
+  views_["y:1"].process = 6;
+  EXPECT_FALSE(approves(4));
   views_.erase("c:1");
   EXPECT_TRUE(approves(4)) << "this node has missed the moves";
 }
