@@ -88,10 +88,11 @@ class Hosts:
 
     def configure(self, host: int, **overrides: str) -> None:
         address = f"127.0.1.{host}"
-        settings = {"data": "/var/lib/firn", "join": ENDPOINTS, "bootstrap": "majority",
-                    "listen": f"{address}:7101",
+        settings = {"data": "/var/lib/firn", "join": ENDPOINTS, "listen": f"{address}:7101",
                     "peer_listen": f"{address}:7201", "http_listen": f"{address}:7301",
                     "etcd_listen": f"{address}:2379", **overrides}
+        if self.programs[host] == PROGRAM:  # Earlier releases do not know the setting.
+            settings["bootstrap"] = "majority"
         (self.shell.directory / f"db{host}/etc/firn/firn.toml").write_text("".join(
             f'{name.replace("_", "-")} = "{value}"\n' for name, value in settings.items()))
 

@@ -187,7 +187,7 @@ JsonObject ToJson(const NodeStatus& node) {
     warnings.Append(warning);
   }
   if (!status.warnings().empty()) {
-    json.Add("warnings", std::move(warnings));
+    json.Add("warnings", warnings);
   }
   return json;
 }
