@@ -464,6 +464,7 @@ LeaderStatus Driver::DescribeLeader() const {
 // The snapshot message may have been lost, so Raft must resend it. A peer that is already fetching
 // the same checkpoint simply continues.
 void Driver::MessagesLost(NodeId peer) {
+  links_.NoteReset(peer);
   raft_->ReportUnreachable(peer);
   forwarder_.Resend(peer);
   if (source_.IsAwaitedBy(peer)) {

@@ -2,6 +2,7 @@
 #include "replica/link_monitor.h"
 
 #include <algorithm>
+#include <bit>
 #include <string>
 #include <utility>
 
@@ -19,6 +20,14 @@ constexpr std::uint64_t kStallRounds = 6;
 constexpr std::uint64_t kEvidenceRounds = 4;
 // Members learn of a recovery in different rounds, which must not cost an election.
 constexpr std::uint64_t kGiveWayRounds = 3;
+// Long enough to collect proofs, find the leader's other links stalled, and give way.
+constexpr std::uint64_t kSearchRounds = 20;
+// The search is repeated at this round of a lasting fault, and at each further power of two.
+constexpr std::uint64_t kSecondSearchRound = 64;
+
+bool IsSearchRound(std::uint64_t round) {
+  return round - (round < kSecondSearchRound ? 0 : std::bit_floor(round)) < kSearchRounds;
+}
 
 }  // namespace
 
@@ -64,6 +73,16 @@ void LinkMonitor::Send(const PeerMessage& message) {
 void LinkMonitor::NoteSent(NodeId to, SendClass send_class, std::uint64_t bytes) {
   if (Link* link = send_class == SendClass::kControl ? nullptr : FindLink(to)) {
     link->largest_sent = std::max(link->largest_sent, bytes);
+    if (link->IsStalled()) {  // A smaller probe that is ahead of this message shows no recovery.
+      link->unconfirmed_bytes = std::max(link->unconfirmed_bytes, std::min(bytes, kFullProbeBytes));
+    }
+  }
+}
+
+void LinkMonitor::NoteReset(NodeId to) {
+  if (Link* link = FindLink(to)) {
+    link->largest_sent = 0;
+    link->unconfirmed_bytes = std::min<std::uint64_t>(link->unconfirmed_bytes, 1);
   }
 }
 
@@ -119,21 +138,44 @@ void LinkMonitor::RunRound(const NodeState& node) {
     link.Age();
   }
   std::uint64_t flags = JudgeQuorums(node);
-  // One broken link of a leader may be the first sign that all are. A successor needs proofs also
-  // from members that do not hear the leader.
-  const bool doubts_links =
-      node.leader == self_ &&
-      std::ranges::any_of(links_, [](const auto& link) { return link.second.IsBroken(); });
-  if (doubts_links || (flags & kSeeksSuccessor) != 0 || AnyPeerReports(kSeeksSuccessor)) {
+  if (AdvanceSearch(node.leader == self_)) {
+    flags |= kSeeksSuccessor;
+  }
+  // A successor needs proofs also from members that do not hear the leader.
+  if ((flags & kSeeksSuccessor) != 0 || AnyPeerReports(kSeeksSuccessor)) {
     flags |= kWantsProof;
   }
   for (auto& [id, link] : links_) {
     SendReport(id, link, flags);
     if (std::exchange(link.has_reported, false)) {
-      SendProbe(id, link,
-                (flags & kWantsProof) != 0 || link.Reports(kWantsProof) || link.IsStalled());
+      SendProbe(id, link, NeedsProof(node, id, flags));
     }
   }
+}
+
+// One broken link of a leader may be the first sign that all are.
+bool LinkMonitor::AdvanceSearch(bool is_leader) {
+  const auto is_searching = [this] {
+    return doubted_rounds_ > 0 && IsSearchRound(doubted_rounds_);
+  };
+  const bool has_broken_link =
+      std::ranges::any_of(links_, [](const auto& link) { return link.second.IsBroken(); });
+  doubted_rounds_ = is_leader && (has_broken_link || is_searching()) ? doubted_rounds_ + 1 : 0;
+  return is_searching();
+}
+
+// No write travels between followers. A follower risks its connection to the leader only if it
+// could take over, or if a full probe has passed the other way. A leader that commits risks none:
+// the entries that pile up behind a lost probe would be too large for the next connection too.
+bool LinkMonitor::NeedsProof(const NodeState& node, NodeId peer, std::uint64_t flags) const {
+  const Link& link = LinkTo(peer);
+  if (node.leader == self_) {
+    return node.is_stuck_leader && link.IsUsable() && !HasQuorum(node, &Link::IsUsable);
+  }
+  if (link.Reports(kSeeksSuccessor)) {
+    return (flags & kCanLead) != 0 || link.inbound_proof_rounds_left > 0;
+  }
+  return peer != node.leader && ((flags & kWantsProof) != 0 || link.Reports(kWantsProof));
 }
 
 bool LinkMonitor::HasQuorum(const NodeState& node,

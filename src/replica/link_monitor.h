@@ -9,9 +9,9 @@
 // large message, so a slow disk or a narrow link stalls nothing. A peer that sends no reports is
 // down or runs an earlier release, and is not judged.
 //
-// A probe is only as large as the messages before it. That keeps an idle cluster quiet, and never
-// blocks a faulty connection that has been good enough so far. Probes have their full size on a
-// stalled link, on all links of a leader that has one, and everywhere while it seeks a successor.
+// A lost probe blocks its connection, which may have been good enough for small writes. So a probe
+// is only as large as the messages before it on the same connection, except while a leader seeks a
+// successor. Even then, the leader's connections are spared as far as possible: see NeedsProof.
 //
 // Runs on the driver's thread.
 #pragma once
@@ -39,6 +39,8 @@ class LinkMonitor final : public PeerSender {
   void ReceiveReport(NodeId from, std::string_view bytes);
   // See kLinkProgressBytes.
   void NoteProgress(NodeId from);
+  // Call when the data connection to the peer has ended, before repeating any message.
+  void NoteReset(NodeId to);
 
   struct NodeState {
     const Membership& membership;
@@ -105,6 +107,10 @@ class LinkMonitor final : public PeerSender {
   bool HasQuorum(const NodeState& node, const std::function<bool(const Link&)>& counts) const;
   // Returns the flags that describe this node.
   std::uint64_t JudgeQuorums(const NodeState& node);
+  // Returns whether a leader that still has a working quorum seeks a successor in this round.
+  bool AdvanceSearch(bool is_leader);
+  // Whether the peer gets a probe of full size. `flags` describe this node.
+  bool NeedsProof(const NodeState& node, NodeId peer, std::uint64_t flags) const;
   void SendProbe(NodeId to, Link& link, bool needs_proof);
   void SendReport(NodeId to, Link& link, std::uint64_t flags);
 
@@ -112,6 +118,7 @@ class LinkMonitor final : public PeerSender {
   PeerSender& transport_;
   std::map<NodeId, Link> links_;
   bool is_cut_off_ = false;
+  std::uint64_t doubted_rounds_ = 0;    // Since this leader noticed a broken link.
   std::uint64_t outranked_rounds_ = 0;  // In a row. See ShouldGiveWay.
 };
 

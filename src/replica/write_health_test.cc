@@ -46,6 +46,21 @@ class WriteHealth : public testing::Test {
   bool AllBecomeHealthy() {
     return world_.StepUntil([&] { return std::ranges::all_of(world_.hosts(), IsHealthy); });
   }
+  void ShrinkAllMtus() {
+    for (const TestReplica* node : world_.hosts()) {
+      world_.ShrinkMtu(node->host());
+    }
+  }
+  bool CommitsSmallWritesFor(int seconds, TestReplica& node) {
+    for (int second = 0; second < seconds; ++second) {
+      const Write& write = Put(node, 10);
+      world_.Steps(kSecond);
+      if (!write.reply || !Commits(write)) {
+        return false;
+      }
+    }
+    return true;
+  }
   std::uint64_t Elections() {
     return cluster_.leader().inspect().state().hard.term.value - term_.value;
   }
@@ -123,8 +138,13 @@ TEST_F(WriteHealth, AFollowerWhoseForwardedWritesAreLostRecoversWithoutAWrite) {
   const LogIndex last = first_.durable_last();
   world_.small_mtu = {{Follower().host(), first_.host()}};
   EXPECT_FALSE(Commits(Put(Follower())));
-  world_.Steps(2 * kSecond);
-  EXPECT_FALSE(world_.StepUntil([&] { return IsHealthy(&Follower()); }));
+  for (int second = 0; second < 30; ++second) {
+    Put(Follower());
+    const bool was_healthy =
+        world_.StepUntil([&] { return second >= 2 && IsHealthy(&Follower()); }, kSecond);
+    ASSERT_FALSE(was_healthy) << second;
+  }
+  EXPECT_FALSE(Commits(Put(Follower())));
   EXPECT_TRUE(IsHealthy(&first_) && IsHealthy(&Follower(1)));
   world_.small_mtu.clear();
   EXPECT_TRUE(AllBecomeHealthy());
@@ -137,6 +157,36 @@ TEST_F(WriteHealth, ProbesDoNotBlockALinkThatCarriesOnlySmallWrites) {
   world_.Steps(10 * kSecond);
   EXPECT_LT(world_.data_bytes() - before, 1'000u);
   EXPECT_TRUE(Commits(Put(Follower(), 10)));
+}
+
+TEST_F(WriteHealth, SmallWritesOutliveLargeOnesThatNoLinkCarries) {
+  ShrinkAllMtus();
+  Put(Follower(0));
+  EXPECT_TRUE(CommitsSmallWritesFor(12, Follower(1)));
+  Put(Follower(0));
+  Put(Follower(1));
+  EXPECT_TRUE(CommitsSmallWritesFor(10, first_));
+  EXPECT_TRUE(CommitsSmallWritesFor(10, Follower(0)));
+  EXPECT_TRUE(AllBecomeHealthy());
+  EXPECT_EQ(Elections(), 0u);
+}
+
+TEST_F(WriteHealth, SmallWritesOutliveAFollowerThatNoLinkLetsCatchUp) {
+  ShrinkAllMtus();
+  world_.isolated = {Follower(1).host()};
+  for (int write = 0; write < 10; ++write) {
+    ASSERT_TRUE(Commits(Put(first_, 300)));
+  }
+  world_.isolated.clear();
+  EXPECT_TRUE(CommitsSmallWritesFor(45, Follower(0)));
+  EXPECT_FALSE(IsHealthy(&Follower(1)));
+}
+
+TEST_F(WriteHealth, ProbesDoNotKeepTheOnlyBadLinkBlocked) {
+  world_.small_mtu = {{Follower().host(), first_.host()}, {first_.host(), Follower().host()}};
+  Put(Follower());
+  EXPECT_TRUE(CommitsSmallWritesFor(24, Follower(1)));
+  EXPECT_TRUE(CommitsSmallWritesFor(20, Follower()));
 }
 
 TEST_F(WriteHealth, AnEntryThatTakesManyTimeoutsBreaksNoLink) {
