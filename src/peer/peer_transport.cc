@@ -119,7 +119,7 @@ void PeerTransport::Send(const RaftMessage& message) {
 }
 
 void PeerTransport::Send(const PeerMessage& message) {
-  Send(message.to, message.kind, ClassOf(message.kind), message.bytes);
+  Send(message.to, message.kind, ClassOf(message), message.bytes);
 }
 
 void PeerTransport::Send(NodeId to, PeerMessageKind kind, SendClass send_class,

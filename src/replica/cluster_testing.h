@@ -248,7 +248,7 @@ class TestCluster {
     }
     void Send(const PeerMessage& message) override {
       if (node().is_running()) {
-        cluster_.Enqueue({from_, node().id(), message}, ClassOf(message.kind));
+        cluster_.Enqueue({from_, node().id(), message}, ClassOf(message));
       }
     }
     void SetMembers(const std::map<NodeId, Member>& members) override { peers = members; }

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "etcd/command.h"
 #include "limits/limit.h"
 
 namespace firn {
@@ -43,6 +44,11 @@ Result<Command> OnlyCommand(std::string_view group) {
     return MalformedMessage("forwarded command", group);
   }
   return commands.front();
+}
+
+// The leader counts down a TTL while its control connections work, so renewals must use those.
+bool IsUrgent(const Command& command) {
+  return command.kind == Command::Kind::kEtcd && etcd::AskLeaseOf(command.operations).has_value();
 }
 
 }  // namespace
@@ -118,7 +124,7 @@ void Forwarder::Send(const Command& command, Term term, NodeId leader, CommandWa
   Waiting& waiting = waiting_[forwarded.id.number];
   waiting = {.waiter = &waiter,
              .term = term,
-             .message = {PeerMessageKind::kForward, leader, Encode(forwarded)},
+             .message = {PeerMessageKind::kForward, leader, Encode(forwarded), IsUrgent(command)},
              .bytes = bytes,
              .ticks_left = kForwardTimeoutTicks + waiting_bytes_ / kForwardedBytesPerTick};
   peers_.Send(waiting.message);
@@ -183,18 +189,22 @@ std::optional<Forwarder::Accepted> Forwarder::Receive(NodeId from, std::string_v
   }
   accepted_.RecordAccepted(id);
   const auto group = std::make_shared<const std::string>(std::move(decoded->group));
-  return Accepted{*OnlyCommand(*group), [this, from, id, group](const CommandReply& reply) {
-                    SendReply(from, id, reply);
-                  }};
+  const Command command = *OnlyCommand(*group);
+  return Accepted{
+      command, [this, from, id, group, is_urgent = IsUrgent(command)](const CommandReply& reply) {
+        SendReply(from, id, reply, is_urgent);
+      }};
 }
 
-void Forwarder::SendReply(NodeId to, const ForwardId& id, const CommandReply& reply) {
+void Forwarder::SendReply(NodeId to, const ForwardId& id, const CommandReply& reply,
+                          bool is_urgent) {
   ForwardedReply sent{id, reply};
   if (reply.status == CommandStatus::kUnfit) {  // The sender retries with this leader's successor.
     sent.reply.status = CommandStatus::kNotLeader;
   }
-  recent_replies_.push_back({PeerMessageKind::kForwardReply, to, Encode(sent)});
+  recent_replies_.push_back({PeerMessageKind::kForwardReply, to, Encode(sent), is_urgent});
   peers_.Send(recent_replies_.back());
+  recent_replies_.back().is_urgent = false;  // Resend repeats thousands at once.
   recent_reply_bytes_ += recent_replies_.back().bytes.size();
   for (; recent_reply_bytes_ > kRecentReplyBytesMax; recent_replies_.pop_front()) {
     recent_reply_bytes_ -= recent_replies_.front().bytes.size();

@@ -83,7 +83,7 @@ class Forwarder {
   void Complete(std::uint64_t number, const CommandReply& reply);
 
   bool HasRoomFor(std::uint64_t bytes) const;
-  void SendReply(NodeId to, const ForwardId& id, const CommandReply& reply);
+  void SendReply(NodeId to, const ForwardId& id, const CommandReply& reply, bool is_urgent = false);
 
   PeerSender& peers_;
   const std::uint64_t boot_;

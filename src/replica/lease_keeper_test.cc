@@ -2,6 +2,8 @@
 // A TTL runs only while a client could renew it.
 #include <gtest/gtest.h>
 
+#include <memory>
+
 #include "replica/client_testing.h"
 
 namespace firn::lease_keeper_test {
@@ -70,6 +72,20 @@ TEST_F(LeaseInAnOutage, SurvivesARenewalThatCannotCommit) {
   });
   cluster_.Steps(10);
   first_.disk_is_stuck = false;
+  ExpectRenewalAndThenExpiry();
+}
+
+TEST_F(LeaseInAnOutage, IsRenewedThroughAFollowerWhoseDataConnectionsAreBlocked) {
+  cluster_.link_bytes_per_step = 0;
+  const auto renewals = std::make_shared<int>(0);
+  for (int sent = 1; sent <= 6; ++sent) {
+    second_.Submit(Renewal(), true, [renewals](const CommandReply& reply) {
+      *renewals += reply.status == CommandStatus::kDone ? 1 : 0;
+    });
+    cluster_.Steps(kOutageSteps / 6);
+    ASSERT_EQ(*renewals, sent);
+  }
+  cluster_.link_bytes_per_step = kWideLink - 1;
   ExpectRenewalAndThenExpiry();
 }
 

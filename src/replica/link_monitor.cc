@@ -66,7 +66,7 @@ void LinkMonitor::Send(const RaftMessage& message) {
 }
 
 void LinkMonitor::Send(const PeerMessage& message) {
-  NoteSent(message.to, ClassOf(message.kind), message.bytes.size());
+  NoteSent(message.to, ClassOf(message), message.bytes.size());
   transport_.Send(message);
 }
 

@@ -71,7 +71,12 @@ struct PeerMessage {
   PeerMessageKind kind = PeerMessageKind::kRaft;
   NodeId to;
   std::string bytes;
+  bool is_urgent = false;  // It is small, and must not wait behind data, whatever its kind.
 };
+
+inline SendClass ClassOf(const PeerMessage& message) {
+  return message.is_urgent ? SendClass::kControl : ClassOf(message.kind);
+}
 
 inline Error MalformedMessage(std::string_view what, std::string_view bytes) {
   return {ErrorCode::kCorruption,
