@@ -18,6 +18,10 @@ constexpr std::uint64_t kHungWriteTimeout = 10;
 
 }  // namespace
 
+bool DiskHealth::IsHung() const {
+  return write_ticks_ >= kHungWriteTimeout * context_.config.election_ticks;
+}
+
 bool DiskHealth::IsFull() const {
   return is_log_full_ ||
          (!node_.machine->HasRoom() && node_.machine->engine().for_replica().lacks_space());
@@ -52,9 +56,8 @@ Result<DiskHealth::Verdict> DiskHealth::Tick(const Activity& activity) {
     low_space_hand_overs_ = 0;
   }
   low_ticks_ %= timeout;
-  return Verdict{
-      .is_stalled = write_ticks_ >= kHungWriteTimeout * timeout || full_ticks_ >= 2 * timeout,
-      .should_hand_over = should_hand_over};
+  return Verdict{.is_stalled = IsHung() || full_ticks_ >= 2 * timeout,
+                 .should_hand_over = should_hand_over};
 }
 
 }  // namespace firn

@@ -38,6 +38,8 @@ class DiskHealth {
     is_log_full_ = found_disk_full;
   }
 
+  // Whether the write in flight is more than slow.
+  bool IsHung() const;
   // Whether a full disk blocks writing or applying.
   bool IsFull() const;
   // Whether the node lives on its reserve, which is for deletes.

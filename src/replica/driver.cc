@@ -899,6 +899,7 @@ void Driver::WatchApplying() {
   const bool has_applied = std::exchange(applied_at_tick_, applied()) != applied();
   apply_stall_ticks_ =
       has_applied || applied() >= raft_->known_commit() ? 0 : apply_stall_ticks_ + 1;
+  apply_lag_.Tick({.commit = raft_->known_commit(), .applied = applied()});
   leases_.SetPaused(apply_stall_ticks_ > 0);
 }
 
@@ -940,12 +941,23 @@ void Driver::WatchLinks(bool is_disk_stalled) {
 
 WriteObstacle Driver::write_obstacle() const {
   using enum WriteObstacle;
+  if (disk_.IsHung() && (!is_leader() || is_commit_overdue_)) {
+    return kHungDisk;
+  }
   if (is_leader()) {
     return links_.is_cut_off() ? kCutOff : is_commit_overdue_ ? kNoCommits : kNone;
   }
-  return links_.IsBroken(state_.leader)        ? kBrokenLink
-         : links_.IsStuckLeader(state_.leader) ? kStuckLeader
-                                               : kNone;
+  if (is_unfit() && disk_.IsFull()) {
+    return kFullDisk;
+  }
+  if (links_.IsBroken(state_.leader)) {
+    return kBrokenLink;
+  }
+  if (links_.IsStuckLeader(state_.leader)) {
+    return kStuckLeader;
+  }
+  return apply_lag_.is_excessive() && state_.leader != NodeId{} && !is_fetching() ? kLagging
+                                                                                  : kNone;
 }
 
 bool Driver::is_stale() const {

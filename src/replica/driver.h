@@ -33,6 +33,7 @@
 #include "firn/result.h"
 #include "raft/raft.h"
 #include "replica/applier.h"
+#include "replica/apply_lag.h"
 #include "replica/cold_row_gate.h"
 #include "replica/consistency_checker.h"
 #include "replica/disk_health.h"
@@ -311,6 +312,7 @@ class Driver final : private RaftHost {
   StoreReplacer replacer_{context_, node_, scrubber_};
   NodeRepair repair_{{context_, node_, scrubber_, storage_, replacer_, source_, applier_}};
   MemberLags lags_{config_.id, config_.election_ticks};
+  ApplyLag apply_lag_{config_.election_ticks};
   DiskHealth disk_{context_, node_};
   LogTrimmer trimmer_{context_, node_};
   // Declared last: their destructors wait for tasks that use the members above.

@@ -46,6 +46,14 @@ TEST_F(FullDisk, RetainsTheLogForAResponsiveFollower) {
   EXPECT_EQ(full.installs(), 0u);
 }
 
+TEST_F(FullDisk, AFollowerIsUnhealthyUntilItHasSpace) {
+  Write(300);
+  ASSERT_TRUE(cluster.StepUntil([&] { return full.replica().Status().is_unfit; }));
+  EXPECT_EQ(WhyWritesFail(full.replica().Status()), Describe(WriteObstacle::kFullDisk));
+  full.files().ClearFaults();
+  EXPECT_TRUE(cluster.StepUntil([&] { return WhyWritesFail(full.replica().Status()).empty(); }));
+}
+
 TEST_F(FullDisk, DoesNotFetchASnapshotThatDoesNotFit) {
   full.files().ClearFaults();
   full.disk().SetFreeBytes(100 << 10);

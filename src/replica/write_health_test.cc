@@ -210,6 +210,27 @@ TEST_F(WriteHealth, NoMemberIsHealthyOrExitsWhileTheDisksOfAMajorityHang) {
   }
 }
 
+TEST_F(WriteHealth, AMemberThatTheQuorumNeedsNamesItsOwnHungDisk) {
+  Follower(1).Kill();
+  Follower().sync_ms = 40'000;
+  Put(first_);
+  world_.Steps(8 * kSecond);
+  EXPECT_EQ(WhyWritesFail(Follower().replica().Status()), Describe(kHungDisk));
+}
+
+TEST_F(WriteHealth, AFollowerIsUnhealthyForAsLongAsItAppliesTooLate) {
+  for (const unsigned sync_ms : {1'000U, 2'500U, 4'000U, 0U}) {
+    Follower().sync_ms = sync_ms;
+    for (int step = 0; step < 16 * kSecond; step += 20) {
+      Put(first_, 10);
+      world_.Steps(20);
+      if (step >= 8 * kSecond) {
+        ASSERT_EQ(IsHealthy(&Follower()), sync_ms <= 1'000) << sync_ms << " ms, step " << step;
+      }
+    }
+  }
+}
+
 TEST_F(WriteHealth, AMemberExitsIfOnlyItsDiskHangs) {
   std::string failure;
   world_.on_error = [&](TestReplica&, const Error& error) { failure = error.context; };

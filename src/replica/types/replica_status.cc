@@ -12,22 +12,29 @@ std::string_view Describe(WriteObstacle obstacle) {
     case WriteObstacle::kBrokenLink:
       return "the link to the leader passes heartbeats, but loses data";
     case WriteObstacle::kStuckLeader: return "the leader cannot complete writes";
+    case WriteObstacle::kHungDisk: return "a write to this node's disk hangs";
+    case WriteObstacle::kFullDisk: return "this node has no room to store writes";
+    case WriteObstacle::kLagging: return "this node applies writes too slowly";
   }
   return "";
 }
 
 std::string_view WhyWritesFail(const ReplicaStatus& status) {
-  // A broken link is the reason why the node has nothing to apply.
-  if (status.is_apply_stuck && status.write_obstacle != WriteObstacle::kBrokenLink) {
+  using enum WriteObstacle;
+  const WriteObstacle obstacle = status.write_obstacle;
+  if (obstacle == kHungDisk || obstacle == kBrokenLink) {  // These cause the symptoms below.
+    return Describe(obstacle);
+  }
+  if (status.is_apply_stuck) {
     return "the node cannot apply writes to its store";
   }
   if (status.raft.leader == NodeId{}) {
     return "no leader is known";
   }
-  if (status.is_catching_up && status.write_obstacle == WriteObstacle::kNone) {
+  if (status.is_catching_up && (obstacle == kNone || obstacle == kLagging)) {
     return "the node is catching up with its cluster";
   }
-  return Describe(status.write_obstacle);
+  return Describe(obstacle);
 }
 
 }  // namespace firn

@@ -32,13 +32,16 @@ struct RepairHistory {
   std::string last_damage{};
 };
 
-// Why writes through a member cannot commit, although it knows a leader.
+// Why writes through a member cannot commit, other than the lack of a leader.
 enum class WriteObstacle : std::uint8_t {
   kNone,
   kCutOff,       // It leads, and its data reaches no quorum.
   kNoCommits,    // It leads, and no quorum writes its entries.
   kBrokenLink,   // Data is stalled between it and the leader.
   kStuckLeader,  // The leader reports that it cannot commit or apply.
+  kHungDisk,     // Its own log write does not return.
+  kFullDisk,     // It follows, and has become unfit for lack of space.
+  kLagging,      // It follows, and applies entries too late.
 };
 // Empty for kNone.
 std::string_view Describe(WriteObstacle obstacle);
@@ -71,8 +74,8 @@ struct ReplicaStatus {
   WriteObstacle write_obstacle = WriteObstacle::kNone;
 };
 
-// Empty if a write through this running member can commit, given the disk space. No health check
-// may pass otherwise.
+// Empty if a write through this running member can commit, or if it leads and only lacks disk
+// space. No health check may pass otherwise.
 std::string_view WhyWritesFail(const ReplicaStatus& status);
 
 }  // namespace firn

@@ -21,11 +21,17 @@ std::optional<HealthProblem> WriteProblem(const ReplicaStatus& status) {
     return HealthProblem{"unavailable", reason,
                          "check the MTU and the firewalls between the members' peer addresses"};
   }
+  if (status.write_obstacle == WriteObstacle::kHungDisk ||
+      status.write_obstacle == WriteObstacle::kFullDisk) {
+    return HealthProblem{"unavailable", reason,
+                         "check its disk, and point clients at the other members"};
+  }
   if (status.is_apply_stuck && status.awaits_cold_row) {
     return HealthProblem{"unavailable", reason + ": one needs cold data",
                          "check the object store, and point clients at the other members"};
   }
-  if (status.is_apply_stuck) {
+  const bool is_lagging = status.write_obstacle == WriteObstacle::kLagging;
+  if (status.is_apply_stuck || (is_lagging && !status.is_catching_up)) {
     return HealthProblem{
         "unavailable", reason,
         "check its disk, its log and its connection to the leader, and point clients "
@@ -36,7 +42,7 @@ std::optional<HealthProblem> WriteProblem(const ReplicaStatus& status) {
                          "run `firn status`, and restart or reconnect members until a majority is "
                          "up; if a majority is permanently lost, use `firn recover`"};
   }
-  if (status.write_obstacle != WriteObstacle::kNone) {
+  if (status.write_obstacle != WriteObstacle::kNone && !is_lagging) {
     return HealthProblem{"unavailable", reason,
                          "run `firn status`, and check the voters' disks and network"};
   }
