@@ -95,9 +95,8 @@ std::vector<NodeCondition> ConditionDetector::ConditionsIn(const ReplicaStatus& 
   if (const std::optional<HealthProblem> problem = RepairProblem(status)) {
     conditions.push_back({.kind = kRepair, .cause = problem->reason, .advice = problem->next_step});
   }
-  if (status.write_obstacle != WriteObstacle::kNone) {
-    conditions.push_back(
-        {.kind = kWriteObstacle, .cause = std::string(Describe(status.write_obstacle))});
+  if (obstacle_ != WriteObstacle::kNone) {
+    conditions.push_back({.kind = kWriteObstacle, .cause = std::string(Describe(obstacle_))});
   }
   return conditions;
 }
@@ -105,6 +104,14 @@ std::vector<NodeCondition> ConditionDetector::ConditionsIn(const ReplicaStatus& 
 ConditionChanges ConditionDetector::NoteStatus(const ReplicaStatus& status) {
   if (cluster::IsDiskFull(status)) {
     disk_full_at_ = clock_.Now();
+  }
+  if (status.write_obstacle != WriteObstacle::kNone) {
+    obstacle_ = status.write_obstacle;
+  }
+  if (!WhyWritesFail(status).empty()) {
+    writes_failed_at_ = clock_.Now();
+  } else if (clock_.Now() - writes_failed_at_ >= kWriteRecoveryDelay) {
+    obstacle_ = WriteObstacle::kNone;
   }
   ConditionChanges changes;
   // A log or a small store can be repaired between two calls, or before the first.

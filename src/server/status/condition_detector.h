@@ -59,6 +59,8 @@ class ConditionDetector {
 
   // A full disk intermittently has free space, until a compaction fills it again.
   static constexpr std::chrono::seconds kDiskRecoveryDelay{10};
+  // A member with a bad link keeps losing and finding its leader.
+  static constexpr std::chrono::seconds kWriteRecoveryDelay{5};
 
  private:
   std::vector<NodeCondition> ConditionsIn(const ReplicaStatus& status) const;
@@ -67,6 +69,8 @@ class ConditionDetector {
   std::vector<NodeCondition> from_status_;
   std::vector<NodeCondition> from_report_;
   std::optional<std::chrono::nanoseconds> disk_full_at_;  // When it was last seen full.
+  WriteObstacle obstacle_ = WriteObstacle::kNone;  // The latest, until writes have recovered.
+  std::chrono::nanoseconds writes_failed_at_{0};
   std::uint64_t store_repairs_ = 0;
   std::uint64_t doubts_ = 0;
 };

@@ -26,7 +26,8 @@ ConditionTexts TextsOf(const NodeCondition& condition) {
       return {"stall", "writes began to stall behind flushes or compactions",
               "write stalls have ended"};
     case kLogStall: return {"stall", "a Raft log write stalled", "Raft log writes have resumed"};
-    case kWriteObstacle: return {"member", "writes cannot commit: " + condition.cause, ""};
+    case kWriteObstacle:
+      return {"member", "writes cannot commit: " + condition.cause, "writes can commit again"};
     case kAlarm:
       return {"alarm", "the " + subject + " alarm was raised",
               "the " + subject + " alarm was cleared"};

@@ -84,6 +84,19 @@ TEST_F(EventLogTest, SeesTheSameDiskAndRepairsAsTheLog) {
   EXPECT_EQ(Note(), "the store is damaged: L0_006.sst; the repair has finished");
 }
 
+TEST_F(EventLogTest, RecordsAnIntermittentWriteObstacleOnceAndThenItsEnd) {
+  Note();
+  for (int round = 0; round < 10; ++round) {
+    report_.replica.write_obstacle = WriteObstacle::kStuckLeader;
+    EXPECT_EQ(Note(), round == 0 ? "writes cannot commit: the leader cannot complete writes" : "");
+    report_.replica.write_obstacle = WriteObstacle::kNone;
+    clock_.Advance(std::chrono::seconds(1));
+    EXPECT_EQ(Note(), "");
+  }
+  clock_.Advance(ConditionDetector::kWriteRecoveryDelay);
+  EXPECT_EQ(Note(), "writes can commit again");
+}
+
 TEST_F(EventLogTest, KeepsOnlyTheLatestEvents) {
   for (std::uint64_t term = 1; term <= 10 * EventLog::kEventsMax; ++term) {
     report_.replica.raft.hard.term = {term};
