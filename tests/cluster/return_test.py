@@ -19,6 +19,8 @@ from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
 def move(node):
     """Makes the next start use different ports."""
     (node.directory / "data" / "ADDRESSES").unlink()
+    # A node that has only just got its vote has them here too.
+    (node.directory / "data" / "JOIN").unlink(missing_ok=True)
     node.addresses = dict(node.place.addresses)
 
 
