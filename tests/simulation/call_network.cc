@@ -194,7 +194,7 @@ TestReplica* CallNetwork::Route(const TestReplica& from, NodeId member) const {
   return to == nullptr || is_duplicate || !AcceptsAddress(*to, from) ? nullptr : to;
 }
 
-// A node prefers the registered address, and otherwise dials back whoever has dialled it.
+// A node prefers the registered address, and otherwise dials back the peer that dialled it.
 TestReplica* CallNetwork::Dialled(const TestReplica& from, NodeId member) const {
   const std::map<NodeId, Member>& peers = cluster_.PeersOf(from.host());
   TestReplica* best = nullptr;

@@ -81,7 +81,7 @@ void MemberFinder::NoteReply(const Call& probe, const PeerReply& reply) {
 }
 
 // A node that this one does not list may have been removed, unless it leads. A cluster's only
-// member has nobody to find: it is an old copy if others answer.
+// member has no peer to find: it is an old copy if others answer.
 void MemberFinder::NoteMember(const Call& probe, const PeerReply& view) {
   const ReplicaStatus& status = context_.seen.status;
   if (status.members.size() == 1 && context_.is_sole_voter()) {

@@ -30,7 +30,7 @@ class RivalDetector {
   void Start();
   // Rejects clients if the dialler proves to take this node for the member that it replaces.
   void OnClaim(const MemberClaim& claim);
-  // Rejects clients until a start at which nobody dials.
+  // Rejects clients until a start at which no peer dials.
   void Yield(const std::string& to);
 
  private:
