@@ -219,10 +219,12 @@ class Database {
   // Runs `body` in a transaction and commits it, retrying on conflict. If `body` returns an error
   // or throws, nothing is written.
   //
-  // After four conflicts, the writes of other threads wait while `body` runs, so that it commits.
+  // After four conflicts, other threads' writes to the keys and scan bounds that `body` has read
+  // wait while it runs, so that it commits. If it keeps using other keys, all their writes wait.
   // In case `body` waits for one of them, they go on after a second, or twice its longest run if
   // that is more. If that happens three times, it retries without holding them back. It returns
-  // kConflict only after 32 attempts in which `body` itself kept writing outside the transaction.
+  // kConflict only after 32 attempts in which `body` kept changing what it read, outside the
+  // transaction.
   Result<void> Transact(const std::function<Result<void>(Transaction&)>& body,
                         const WriteOptions& options = {}) const;
 

@@ -3,7 +3,7 @@
 // Optimistic, serializable transactions. A transaction sees the database as of its start, plus its
 // own writes. It commits atomically, provided that nothing it read has changed, including absent
 // keys and scanned ranges. It takes no locks: on a conflict, Commit returns kConflict and the
-// caller must start over. Database::Transact retries, and holds other writers back if it must.
+// caller must start over. Database::Transact retries, and delays conflicting writes if it must.
 //
 //   database.Transact([&](firn::Transaction& transaction) -> firn::Result<void> {
 //     const auto seats = transaction.Get("seats");  // …
@@ -69,6 +69,9 @@ class Transaction {
 
   // Must be the last call, even if it fails. On kConflict, nothing was written.
   Result<void> Commit(const WriteOptions& options = {});
+
+  // For internal use.
+  internal::OpenTransaction& handle() { return *implementation_; }
 
  private:
   std::unique_ptr<internal::OpenTransaction> implementation_;

@@ -11,7 +11,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -83,10 +82,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   // A reader fails these with kReadOnly.
   virtual Result<void> Write(CommitRequest& request, const WriteOptions& options) = 0;
-  // Runs `action` once all earlier writes are visible, and holds the writes of other threads back
-  // meanwhile. Returns false if they waited for `limit` and then went on.
-  virtual Result<bool> RunAsOnlyWriter(std::chrono::nanoseconds limit,
-                                       const std::function<void()>& action) = 0;
   virtual Result<void> Sync() = 0;
   virtual Result<BulkLoad> BeginBulkLoad(std::shared_ptr<internal::Keyspace> keyspace) = 0;
   virtual Result<FlushResult> Flush() = 0;

@@ -14,6 +14,7 @@
 namespace firn {
 
 class EventLog;
+class WritePath;
 
 struct EngineCore {
   // `engine` is the owner, which may still be under construction.
@@ -24,6 +25,7 @@ struct EngineCore {
   Keyspaces keyspaces;
   EngineForReplica* for_replica = nullptr;  // A reader has none.
   EventLog* events = nullptr;               // Likewise.
+  WritePath* writes = nullptr;              // Likewise.
   // Only for comparisons. Unlike the engine's address, no later engine gets the same.
   const void* const identity;
 };

@@ -61,6 +61,7 @@ PrimaryEngine::PrimaryEngine(EngineState::Start start)
                              .events = events_}) {
   core().for_replica = this;
   core().events = &events_;
+  core().writes = &writes_;
 }
 
 // NOLINTNEXTLINE(bugprone-exception-escape): Close returns its failures; a throw is fatal.
@@ -262,11 +263,6 @@ Result<void> PrimaryEngine::FlushBeforeClosing() {
 
 Result<void> PrimaryEngine::Write(CommitRequest& request, const WriteOptions& options) {
   return state_.IsOpen() ? writes_.Write(request, options) : state_.ClosedError();
-}
-
-Result<bool> PrimaryEngine::RunAsOnlyWriter(std::chrono::nanoseconds limit,
-                                            const std::function<void()>& action) {
-  return state_.IsOpen() ? writes_.RunAsOnlyWriter(limit, action) : state_.ClosedError();
 }
 
 Result<void> PrimaryEngine::Sync() {

@@ -62,8 +62,6 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   Result<void> Start(Recovered recovered);
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options) override;
-  Result<bool> RunAsOnlyWriter(std::chrono::nanoseconds limit,
-                               const std::function<void()>& action) override;
   Result<void> Sync() override;
   Result<BulkLoad> BeginBulkLoad(Keyspaces::Reference keyspace) override;
   Result<FlushResult> Flush() override;

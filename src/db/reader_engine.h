@@ -5,7 +5,6 @@
 #pragma once
 
 #include <chrono>
-#include <functional>
 #include <memory>
 #include <string>
 
@@ -32,9 +31,6 @@ class ReaderEngine final : public Engine {
   ScrubStatus GetScrubStatus() const override { return {.damage = damage()}; }
 
   Result<void> Write(CommitRequest&, const WriteOptions&) override { return CannotWrite(); }
-  Result<bool> RunAsOnlyWriter(std::chrono::nanoseconds, const std::function<void()>&) override {
-    return CannotWrite();
-  }
   Result<void> Sync() override { return CannotWrite(); }
   Result<BulkLoad> BeginBulkLoad(Keyspaces::Reference) override { return CannotWrite(); }
   Result<FlushResult> Flush() override { return CannotWrite(); }

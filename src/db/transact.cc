@@ -17,6 +17,7 @@
 #include "db/database_handle.h"
 #include "db/engine_core.h"
 #include "db/tree/event_log.h"
+#include "db/write/write_path.h"
 #include "firn/database.h"
 
 namespace firn {
@@ -98,7 +99,9 @@ Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>&
   };
   for (std::uint64_t attempt = 1;; ++attempt) {
     if (HoldsWritersBack(attempt, timeouts)) {
-      FIRN_TRY_ASSIGN(const bool has_lasted, engine->RunAsOnlyWriter(hold_limit, run_held));
+      FIRN_TRY(engine->CheckOpen());
+      FIRN_TRY_ASSIGN(const bool has_lasted,
+                      engine->core().writes->RunAsOnlyWriter(hold_limit, run_held));
       timeouts += has_lasted ? 0 : 1;
     } else {
       run();

@@ -2,6 +2,7 @@
 #include "db/read/read_set.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -197,6 +198,22 @@ Result<void> ReadSet::Validate(const View& view, SequenceNumber snapshot, UnixTi
     FIRN_TRY(checker.CheckRange(bounds, ignores_deletes));
   }
   return {};
+}
+
+std::vector<ScanBounds> ReadSet::ToRanges() const {
+  MutexLock lock(mutex_);
+  std::vector<ScanBounds> ranges;
+  ranges.reserve(keys_.size() + ranges_.size());
+  for (const std::string& key : keys_) {
+    ranges.push_back({key, key + '\0'});
+  }
+  for (const Range& range : ranges_) {
+    if (range.lower) {
+      std::ranges::move(RangesInScope({*range.lower, range.upper}, range.scope),
+                        std::back_inserter(ranges));
+    }
+  }
+  return ranges;
 }
 
 }  // namespace firn

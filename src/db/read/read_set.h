@@ -42,6 +42,9 @@ class ReadSet {
   // `validated`, an earlier View or null.
   bool NeedsTables(const View& view, SequenceNumber snapshot, const View* validated) const;
 
+  // Returns the stored keys and ranges that Validate checks.
+  std::vector<ScanBounds> ToRanges() const;
+
  private:
   struct Range {
     std::optional<std::string> lower;  // Empty means past the last key, as for `upper`.

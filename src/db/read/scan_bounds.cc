@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/read/scan_bounds.h"
+#include <algorithm>
+#include "format/keyspace.h"
 
 namespace firn {
 
@@ -28,6 +30,14 @@ Result<ScanBounds> BoundsOf(const ScanOptions& options) {
                  "scan option prefix cannot be combined with lower or upper"};
   }
   return ScanBounds{.lower = options.prefix, .upper = EndOfPrefix(options.prefix)};
+}
+
+std::vector<ScanBounds> RangesInScope(const ScanBounds& bounds, ScanScope scope) {
+  if (scope == ScanScope::kOneKeyspace || (bounds.upper && *bounds.upper <= kKeyspaceMark)) {
+    return {bounds};
+  }
+  return {{bounds.lower, std::string(kKeyspaceMark)},
+          {std::max(bounds.lower, std::string(kKeyspacesEnd)), bounds.upper}};
 }
 
 }  // namespace firn

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "firn/options.h"
 #include "firn/result.h"
@@ -27,5 +28,8 @@ enum class ScanScope : std::uint8_t {
 
 // Fails with kInvalidArgument if a prefix is combined with a bound.
 Result<ScanBounds> BoundsOf(const ScanOptions& options);
+
+// Returns the ranges of stored keys that a scan covers. Some may be empty.
+std::vector<ScanBounds> RangesInScope(const ScanBounds& bounds, ScanScope scope);
 
 }  // namespace firn

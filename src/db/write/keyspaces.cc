@@ -206,20 +206,25 @@ Result<void> Keyspaces::SetOptions(std::string_view name, const KeyspaceOptions&
   return {};
 }
 
-Result<void> Keyspaces::Drop(std::string_view name) {
-  FIRN_TRY(state_.CheckOpen());
-  MutexLock lock(mutex_);
+Result<std::string> Keyspaces::DropOperations(std::string_view name) const {
   FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(reads_, name));
   if (!row || name.empty()) {
     return NoSuchKeyspace(name);
   }
+  std::string operations;
+  EncodeDelete(operations, RowKey(name));
+  EncodeRangeDelete(operations, KeyspacePrefix(row->number), KeyspacePrefix(row->number + 1));
+  return operations;
+}
+
+Result<void> Keyspaces::Drop(std::string_view name) {
+  FIRN_TRY(state_.CheckOpen());
+  MutexLock lock(mutex_);
+  FIRN_TRY_ASSIGN(const std::string operations, DropOperations(name));
   const auto opened = opened_.find(name);
   if (opened != opened_.end()) {
     opened->second->is_dropped.store(true, std::memory_order_seq_cst);
   }
-  std::string operations;
-  EncodeDelete(operations, RowKey(name));
-  EncodeRangeDelete(operations, KeyspacePrefix(row->number), KeyspacePrefix(row->number + 1));
   if (Result<void> written = write_(operations); !written) {
     if (opened != opened_.end()) {
       opened->second->is_dropped.store(false, std::memory_order_seq_cst);

@@ -42,6 +42,8 @@ class Keyspaces {
   Result<std::optional<KeyspaceOptions>> GetOptions(std::string_view name) const;
   // Deletes the keyspace and its keys, or fails with kNotFound. Its handles then return kNotFound.
   Result<void> Drop(std::string_view name);
+  // Returns the encoded operations that Drop would write.
+  Result<std::string> DropOperations(std::string_view name) const;
   // For a reader: makes the handles of keyspaces that the writer has dropped return kNotFound.
   Result<void> NoteDropped();
   // Call once at open, before creating any handle. If the rows are only in the archive, the first
