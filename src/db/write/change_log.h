@@ -13,11 +13,10 @@
 #include <string_view>
 
 #include "format/expiry.h"
+#include "format/keyspace_row.h"
 #include "memtable/memtable.h"
 
 namespace firn {
-
-inline constexpr std::uint32_t kChangesNumber = 0xFFFFFFF0;  // The keyspace number.
 
 // Only a row with a single operation is larger.
 inline constexpr std::size_t kChangeRowBytesSoft = std::size_t{1} << 20;

@@ -5,75 +5,19 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/coding.h"
 #include "base/printable.h"
 #include "db/read/read_path.h"
 #include "db/tree/engine_state.h"
 #include "db/version/local_read_scope.h"
-#include "db/write/change_log.h"
+#include "format/keyspace_row.h"
 #include "wal/operations.h"
 
 namespace firn {
 namespace {
 
-// The row with the empty name stores the next number, starting from this one.
-constexpr std::uint32_t kFirstNumber = 1;
-
-std::string RowKey(std::string_view name) { return KeyspacePrefix(0).append(name); }
-
-// A keyspace's stored metadata (docs/format/keyspaces.md).
-struct Row {
-  std::uint32_t number = 0;
-  std::int64_t expire_after_ms = 0;
-  std::optional<Compression> compression{};
-};
-
-enum class Field : std::uint8_t { kExpireAfter = 1, kCompression = 2 };
-
-std::string Encode(const Row& row) {
-  std::string value;
-  PutVarint(value, row.number);
-  if (row.expire_after_ms > 0) {
-    value.push_back(static_cast<char>(Field::kExpireAfter));
-    PutVarint(value, static_cast<std::uint64_t>(row.expire_after_ms));
-  }
-  if (row.compression) {
-    value.push_back(static_cast<char>(Field::kCompression));
-    PutVarint(value, static_cast<std::uint64_t>(*row.compression));
-  }
-  return value;
-}
-
-Result<std::optional<Row>> ReadRow(const ReadPath& reads, std::string_view name) {
-  FIRN_TRY_ASSIGN(const TracedRead read, reads.Get(RowKey(name), {}));
-  if (!read.value) {
-    return std::optional<Row>();
-  }
-  Error wrong{ErrorCode::kCorruption,
-              "keyspace \"" + Printable(name, 64) + "\": malformed metadata"};
-  Decoder in(*read.value);
-  const std::uint64_t number = in.Varint();
-  if (!in.ok() || number == 0 || number >= kChangesNumber) {
-    return wrong;
-  }
-  Row row{.number = static_cast<std::uint32_t>(number)};
-  while (!in.done()) {
-    const auto field = static_cast<Field>(in.Little<std::uint8_t>());
-    const std::uint64_t value = in.Varint();
-    if (!in.ok()) {
-      return wrong;
-    }
-    if (field == Field::kExpireAfter) {
-      row.expire_after_ms = static_cast<std::int64_t>(value);
-    } else if (field == Field::kCompression &&
-               value <= static_cast<std::uint64_t>(Compression::kDense)) {
-      row.compression = static_cast<Compression>(value);
-    } else {
-      return Error{ErrorCode::kUnsupported,
-                   "keyspace \"" + Printable(name, 64) + "\": needs a newer version"};
-    }
-  }
-  return std::optional(row);
+Result<std::optional<KeyspaceRow>> ReadRow(const ReadPath& reads, std::string_view name) {
+  FIRN_TRY_ASSIGN(const TracedRead read, reads.Get(KeyspaceRowKey(name), {}));
+  return DecodeKeyspaceRow(name, read.value);
 }
 
 Error NoSuchKeyspace(std::string_view name) {
@@ -94,7 +38,7 @@ Keyspaces::Keyspaces(const EngineState& state, ReadPath& reads, Writer write)
       merges_(state.setup.merges.get()) {}
 
 Result<std::optional<KeyspaceOptions>> Keyspaces::GetOptions(std::string_view name) const {
-  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(reads_, name));
+  FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, ReadRow(reads_, name));
   if (!row || name.empty()) {
     return std::optional<KeyspaceOptions>();
   }
@@ -148,7 +92,7 @@ Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
   if (const auto found = opened_.find(name); found != opened_.end()) {
     return found->second;
   }
-  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(reads_, name));
+  FIRN_TRY_ASSIGN(std::optional<KeyspaceRow> row, ReadRow(reads_, name));
   if (is_load_deferred_ && BindAll()) {
     is_load_deferred_ = false;
   }
@@ -157,7 +101,7 @@ Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
       return NoSuchKeyspace(name);
     }
     FIRN_TRY_ASSIGN(const std::uint32_t number, Create(name));
-    row = Row{.number = number};
+    row = KeyspaceRow{.number = number};
   }
   if (merges_ != nullptr) {
     merges_->BindKeyspace(row->number, name);
@@ -169,15 +113,15 @@ Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
 }
 
 Result<std::uint32_t> Keyspaces::Create(std::string_view name) {
-  FIRN_TRY_ASSIGN(const std::optional<Row> next, ReadRow(reads_, ""));
-  const std::uint32_t number = next ? next->number : kFirstNumber;
+  FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> next, ReadRow(reads_, ""));
+  const std::uint32_t number = next ? next->number : kFirstKeyspaceNumber;
   if (number + 1 >= kChangesNumber) {
     return Error{ErrorCode::kUnsupported, "cannot create a keyspace: all keyspace IDs are used"};
   }
   reads_.ExpectKeyspaces();
   std::string operations;
-  EncodePut(operations, RowKey(""), Encode(Row{.number = number + 1}));
-  EncodePut(operations, RowKey(name), Encode(Row{.number = number}));
+  EncodePut(operations, KeyspaceRowKey(""), Encode(KeyspaceRow{.number = number + 1}));
+  EncodePut(operations, KeyspaceRowKey(name), Encode(KeyspaceRow{.number = number}));
   FIRN_TRY(write_(operations));
   return number;
 }
@@ -185,18 +129,15 @@ Result<std::uint32_t> Keyspaces::Create(std::string_view name) {
 Result<void> Keyspaces::SetOptions(std::string_view name, const KeyspaceOptions& options) {
   FIRN_TRY_ASSIGN(const Reference keyspace, Open(name));
   MutexLock lock(mutex_);
-  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(reads_, name));
+  FIRN_TRY_ASSIGN(std::optional<KeyspaceRow> row, ReadRow(reads_, name));
   if (!row) {
     return NoSuchKeyspace(name);
   }
   const std::string before = Encode(*row);
-  if (options.expire_after) {
-    row->expire_after_ms = options.expire_after->count();
-  }
-  row->compression = options.compression ? options.compression : row->compression;
+  row = row->With(options);
   if (Encode(*row) != before) {
     std::string operations;
-    EncodePut(operations, RowKey(name), Encode(*row));
+    EncodePut(operations, KeyspaceRowKey(name), Encode(*row));
     FIRN_TRY(write_(operations));
   }
   keyspace->expire_after_ms = row->expire_after_ms;
@@ -207,12 +148,12 @@ Result<void> Keyspaces::SetOptions(std::string_view name, const KeyspaceOptions&
 }
 
 Result<std::string> Keyspaces::DropOperations(std::string_view name) const {
-  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(reads_, name));
+  FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, ReadRow(reads_, name));
   if (!row || name.empty()) {
     return NoSuchKeyspace(name);
   }
   std::string operations;
-  EncodeDelete(operations, RowKey(name));
+  EncodeDelete(operations, KeyspaceRowKey(name));
   EncodeRangeDelete(operations, KeyspacePrefix(row->number), KeyspacePrefix(row->number + 1));
   return operations;
 }
@@ -240,7 +181,7 @@ Result<void> Keyspaces::Drop(std::string_view name) {
 Result<void> Keyspaces::NoteDropped() {
   MutexLock lock(mutex_);
   for (auto entry = opened_.begin(); entry != opened_.end();) {
-    FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(reads_, entry->first));
+    FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, ReadRow(reads_, entry->first));
     if (row && row->number == entry->second->number) {
       ++entry;
     } else {
