@@ -15,11 +15,13 @@
 #include "db/version/format_level.h"
 #include "db/version/live_snapshots.h"
 #include "db/version/store_size.h"
+#include "firn/options.h"
 #include "firn/result.h"
 
 namespace firn {
 
 class ReserveFiles;
+class Snapshot;
 
 class EngineForReplica {
  public:
@@ -45,6 +47,15 @@ class EngineForReplica {
   virtual void NoteHistoryTrimmed(Retention retention) = 0;
   // Reads no file.
   virtual StoreSize store_size() const = 0;
+
+  // Sets the time of reads (db/tree/replicated_time.h). Call before the writes of that time.
+  virtual void SetTime(UnixTime now) = 0;
+  // Takes a snapshot that has a SnapshotTime.
+  virtual Snapshot TakeTimedSnapshot() const = 0;
+  // Compactions have more to drop once the floor of the flushed state reaches this time.
+  virtual UnixTime next_expiry() const = 0;
+  // Call when a keyspace's row gets a codec. The next open reads it from there.
+  virtual void BindCodec(std::uint32_t keyspace, Compression compression) = 0;
 
   // Starts at Environment::format_level.
   virtual FormatGate& format() = 0;

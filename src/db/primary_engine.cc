@@ -8,6 +8,7 @@
 #include "db/backup.h"
 #include "db/bulk_load.h"
 #include "db/checkpoint.h"
+#include "db/read/snapshot_handle.h"
 #include "db/repair/verify.h"
 #include "db/statistics.h"
 
@@ -103,6 +104,8 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
   }
   if (state_.setup.environment.retention) {
     FIRN_TRY_ASSIGN(Retention retention, state_.setup.environment.retention(Applied()));
+    SetTime(retention.time);
+    state_.setup.replicated_time->SetFloor(retention.time_floor);
     state_.snapshots.SetRetention(std::move(retention));
   }
   if (observer() != nullptr) {
@@ -201,12 +204,16 @@ void PrimaryEngine::UpdateBackpressure() {
 }
 
 // After a crash, a replica resumes from its tables and may read history that it had since
-// discarded. So history is dropped only once the state that discards it is flushed.
+// discarded. So history is dropped only once the state that discards it is flushed. The same
+// holds for expired rows.
 void PrimaryEngine::FollowReplica(const AppliedPoint& applied) {
   Result<Retention> retention = state_.setup.environment.retention(applied);
   if (!retention) {
     state_.background_error.NoteFailure(retention.error());
-  } else if (!retention->prefix.empty()) {  // Retention may have been enabled after this state.
+    return;
+  }
+  state_.setup.replicated_time->SetFloor(retention->time_floor);
+  if (!retention->prefix.empty()) {  // Retention may have been enabled after this state.
     state_.snapshots.SetRetention(*std::move(retention));
   }
 }
@@ -366,6 +373,15 @@ Result<void> PrimaryEngine::CheckInvariants() const {
 
 Snapshot PrimaryEngine::TakeSnapshot() const {
   return SnapshotOf(state_.snapshots.Take(), nullptr);
+}
+
+Snapshot PrimaryEngine::TakeTimedSnapshot() const {
+  FIRN_CHECK(state_.setup.replicated_time != nullptr);
+  auto time = std::make_unique<SnapshotTime>(state_.setup.replicated_time, state_.snapshots);
+  const SequenceNumber taken = time->sequence();
+  return Snapshot(std::make_shared<internal::SnapshotHandle>(
+      shared_from_this(), state_.snapshots, taken,
+      ViewHold{.lock = state_.tree.view().Hold().lock, .view = nullptr}, std::move(time)));
 }
 
 // A reader in another process sees a durable write before its sync has made it visible here.

@@ -92,6 +92,12 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   void SetRetention(Retention retention) override;
   void NoteHistoryTrimmed(Retention retention) override;
   StoreSize store_size() const override { return compactor_.store_size(); }
+  void SetTime(UnixTime now) override { state_.setup.replicated_time->Set(now, LatestSequence()); }
+  Snapshot TakeTimedSnapshot() const override;
+  UnixTime next_expiry() const override { return compactor_.next_expiry(); }
+  void BindCodec(std::uint32_t keyspace, Compression compression) override {
+    state_.setup.codecs->Set(keyspace, compression);
+  }
   FormatGate& format() override { return state_.tree.format(); }
   bool lacks_space() const override { return state_.background_error.no_space().has_value(); }
   bool is_low_on_space() const override { return reserve_.is_low(); }

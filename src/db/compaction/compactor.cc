@@ -142,7 +142,7 @@ bool Compactor::ObserveLoad(const Version& version, bool is_at_rest) {
 
 AccountingFacts Compactor::CurrentFacts() const {
   return {.readers = uses_.snapshots.CurrentSnapshots(),
-          .confirmed_now = tree_.ConfirmedNow(),
+          .confirmed_now = tree_.DroppableUpTo(),
           .wall_now = setup_.UnixNow()};
 }
 

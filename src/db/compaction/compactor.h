@@ -81,6 +81,11 @@ class Compactor {
 
   // See EngineForReplica::NoteHistoryTrimmed.
   void NoteHistoryTrimmed(Retention retention);
+  // See EngineForReplica::next_expiry.
+  UnixTime next_expiry() const {
+    const MutexLock lock(mutex_);
+    return horizon_.confirmed;
+  }
   // Reads no file.
   StoreSize store_size() const;
 

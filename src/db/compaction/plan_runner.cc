@@ -182,7 +182,7 @@ Result<CompactionPlan> PlanRunner::MakeRoomFor(CompactionPlan plan) {
 Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobControl& control,
                                              std::shared_ptr<JobPhrases> phrases) {
   const auto start = setup_.Now();
-  const UnixTime now = tree_.ConfirmedNow();
+  const UnixTime now = tree_.DroppableUpTo();
   const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
   TableOutput::Setup output = DenseOutputFor(plan, control, std::move(phrases));

@@ -96,6 +96,9 @@ Result<bool> DatabaseIterator::LoadOwnValue(bool forward) {
     own_value_.remove_prefix(expires ? kExpiryBytes : 0);
   }
   own_expiry_ = expires;
+  if (setup_->snapshot_time != nullptr && expires) {
+    setup_->snapshot_time->NoteExpiry(*expires);
+  }
   if (reads_ != nullptr && expires) {
     reads_->AddExpiry(state, *expires);
   }

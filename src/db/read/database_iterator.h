@@ -22,6 +22,7 @@
 #include "db/read/point_read.h"
 #include "db/read/range_deletions.h"
 #include "db/read/read_set.h"
+#include "db/tree/replicated_time.h"
 #include "db/tree/view.h"
 #include "firn/database.h"
 #include "format/keyspace.h"
@@ -42,6 +43,7 @@ class DatabaseIterator {
     ScanScope scope = ScanScope::kAll;
     std::shared_ptr<const MergeRegistry> merges{};  // May be null.
     UnixTime now{0};
+    SnapshotTime* snapshot_time = nullptr;
   };
 
   // If `usable` is an error, the iterator is empty and reports it as its status.

@@ -18,7 +18,9 @@ constexpr std::size_t kSuspendedMax = 128;
 }  // namespace
 
 Result<ReadPath::MultiGetCall::Values> ReadPath::MultiGetCall::Run(
-    std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences) && {
+    std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
+    const Snapshot* snapshot) && {
+  snapshot_ = snapshot;
   values_.resize(keys.size());
   end_ = keys.size();
   std::vector<PointRead> reads;
@@ -127,19 +129,19 @@ Result<bool> ReadPath::MultiGetCall::ReadVersion(const PointRead& newest, Progre
 
 // Suspends only to load a separated value.
 Result<Found> ReadPath::MultiGetCall::ValueOf(const PointRead& read, const Found& version,
-                                              const Progress& progress,
-                                              ReadContext& read_context) const {
+                                              Progress& progress, ReadContext& read_context) const {
+  const ValueRead value_read{mode_, snapshot_, progress.trace};
   if (progress.operands == nullptr) {
     if (caching_ == ReadCaching::kKeys) {
       read_context.CacheOnlyMetadata();
     }
-    return path_.ValueOf(view_, read.lookup(), version, mode_, read_context);
+    return path_.ValueOf(view_, read.lookup(), version, value_read, read_context);
   }
   FIRN_TRY_ASSIGN(const Found base, WithLoadedValue(view_, version, mode_, read_context));
   read_context.LeaveEpoch();
   const ValueContext context = path_.ValueContextFor(mode_);
   FIRN_TRY_ASSIGN(MergeResult merged, progress.operands->chain.ApplyTo(base, context));
-  if (!merged.IsLive(context.now)) {
+  if (!merged.bytes || path_.HasExpired(merged.expires, value_read)) {
     return Found{};
   }
   return Found({.sequence = {},

@@ -36,7 +36,8 @@ class ReadPath::MultiGetCall {
   // `bytes_max`. Fails with the error of the first key, in the order of `keys`, that cannot be
   // read.
   Result<Values> Run(std::span<const std::string_view> keys,
-                     std::span<const SequenceNumber> sequences) &&;
+                     std::span<const SequenceNumber> sequences,
+                     const Snapshot* snapshot = nullptr) &&;
 
  private:
   // The search below a key's newest version, if that is an operand.
@@ -64,7 +65,7 @@ class ReadPath::MultiGetCall {
   bool Advance(const PointRead& read, Progress& progress);
   // Reads one version. Returns false if it is an operand, so that an older one must follow.
   Result<bool> ReadVersion(const PointRead& newest, Progress& progress, ReadContext& read_context);
-  Result<Found> ValueOf(const PointRead& read, const Found& version, const Progress& progress,
+  Result<Found> ValueOf(const PointRead& read, const Found& version, Progress& progress,
                         ReadContext& read_context) const;
   void ResumeOldest();
   void Store(std::size_t index, std::string value);
@@ -74,6 +75,7 @@ class ReadPath::MultiGetCall {
   const ReadMode mode_;
   const ReadCaching caching_;
   const std::size_t bytes_max_;
+  const Snapshot* snapshot_ = nullptr;
   Values values_;
   std::size_t bytes_ = 0;               // In `values_`.
   std::list<SuspendedRead> suspended_;  // Oldest request first.

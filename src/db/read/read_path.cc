@@ -44,6 +44,10 @@ internal::Pin PinOf(ReadContext& read_context, const ReadTrace& trace) {
           }};
 }
 
+SnapshotTime* TimeOf(const Snapshot* snapshot) {
+  return snapshot != nullptr ? snapshot->handle().time() : nullptr;
+}
+
 }  // namespace
 
 Result<void> ReadPath::CheckReadable(const Snapshot* snapshot) const {
@@ -84,7 +88,7 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, R
   Result<Found> found = FindNewest(*view, lookup, read_context, trace);
   bool exists = found.has_value() && found->has_value();
   if (exists && (**found).kind != Kind::kPut) [[unlikely]] {
-    found = ValueOf(*view, lookup, *found, mode, read_context);
+    found = ValueOf(*view, lookup, *found, {mode, options.snapshot, trace}, read_context);
     exists = found.has_value() && found->has_value();
   }
   if (!read_context.has_given_up()) [[likely]] {
@@ -94,25 +98,27 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, R
 }
 
 [[gnu::cold, gnu::noinline]] Result<Found> ReadPath::ValueOf(const View& view, const Lookup& lookup,
-                                                             const Found& newest, ReadMode mode,
+                                                             const Found& newest,
+                                                             const ValueRead& read,
                                                              ReadContext& read_context) const {
   if (!newest || newest->kind == Kind::kPut) {
     return newest;
   }
   KeyState value{.sequence = newest->sequence, .kind = Kind::kPut, .value = {}};
-  if (HasExpiry(newest->kind) && IsExpired(newest->value, state_.setup.UnixNow())) {
+  if (HasExpiry(newest->kind) &&
+      (newest->value.size() < kExpiryBytes || HasExpired(ExpiryOf(newest->value), read))) {
     return Found{};
   }
   if (HasExpiry(newest->kind) || IsBlobReference(newest->kind)) {
-    FIRN_TRY_ASSIGN(const Found loaded, WithLoadedValue(view, newest, mode, read_context));
+    FIRN_TRY_ASSIGN(const Found loaded, WithLoadedValue(view, newest, read.mode, read_context));
     value.value = HasExpiry(loaded->kind) ? WithoutExpiry(loaded->value) : loaded->value;
     return Found(value);
   }
   if (newest->kind == Kind::kMerge) {
-    const ValueContext context = ValueContextFor(mode);
+    const ValueContext context = ValueContextFor(read.mode);
     FIRN_TRY_ASSIGN(MergeResult merged,
                     MergedValue(view, {lookup, *newest}, context, read_context));
-    if (!merged.IsLive(context.now)) {
+    if (!merged.bytes || HasExpired(merged.expires, read)) {
       return Found{};
     }
     value.value = read_context.KeepValue(*std::move(merged.bytes));
@@ -121,8 +127,23 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, R
   return Found{};
 }
 
+bool ReadPath::HasExpired(std::optional<UnixTime> expires, const ValueRead& read) const {
+  if (!expires || *expires < UnixTime{0}) {  // The stored time is unsigned.
+    return false;
+  }
+  read.trace.expires = *expires;
+  SnapshotTime* const time = TimeOf(read.snapshot);
+  if (*expires <= (time != nullptr ? time->now() : state_.setup.ReadTime())) {
+    return true;
+  }
+  if (time != nullptr) {
+    time->NoteExpiry(*expires);
+  }
+  return false;
+}
+
 ValueContext ReadPath::ValueContextFor(ReadMode mode) const {
-  return {.merges = state_.setup.merges, .now = state_.setup.UnixNow(), .mode = mode};
+  return {.merges = state_.setup.merges, .now = state_.setup.ReadTime(), .mode = mode};
 }
 
 void ReadPath::CountRead(const ReadTrace& trace, bool found) const {
@@ -192,7 +213,7 @@ Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
   const ViewHold hold = HoldForRead(options.snapshot, sequence);
   using enum ReadCaching;
   return MultiGetCall(*this, *hold.view, mode, options.fill_cache ? kAll : kNothing)
-      .Run(keys, {&sequence, 1});
+      .Run(keys, {&sequence, 1}, options.snapshot);
 }
 
 Result<std::vector<std::optional<std::string>>> ReadPath::MultiGetAt(
@@ -257,6 +278,7 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(
   if (usable && !bounds) {
     usable = bounds.error();
   }
+  SnapshotTime* const time = TimeOf(snapshot);
   return std::make_unique<internal::DatabaseIterator>(
       internal::DatabaseIterator::Setup{
           .hold = std::move(hold),
@@ -267,7 +289,8 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(
           .fill_cache = options.fill_cache,
           .scope = scope,
           .merges = state_.setup.merges,
-          .now = state_.setup.UnixNow()},
+          .now = time != nullptr ? time->now() : state_.setup.ReadTime(),
+          .snapshot_time = time},
       std::move(usable));
 }
 

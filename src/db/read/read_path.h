@@ -69,9 +69,16 @@ class ReadPath {
   ViewHold HoldForRead(const Snapshot* snapshot, SequenceNumber& sequence) const;
   Result<Found> Find(std::string_view key, const ReadOptions& options, ReadMode mode,
                      ReadContext& read_context, ReadTrace& trace) const;
+  struct ValueRead {
+    ReadMode mode;
+    const Snapshot* snapshot;  // May be null.
+    ReadTrace& trace;
+  };
   // Resolves the newest version to a value, or nullopt if it is deleted or expired.
-  Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest, ReadMode mode,
-                        ReadContext& read_context) const;
+  Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest,
+                        const ValueRead& read, ReadContext& read_context) const;
+  // Also notes the expiry in the trace and the snapshot.
+  bool HasExpired(std::optional<UnixTime> expires, const ValueRead& read) const;
   ValueContext ValueContextFor(ReadMode mode) const;
   void CountRead(const ReadTrace& trace, bool found) const;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -19,6 +20,8 @@ struct ReadTrace {
   // The last ones searched, counted from the newest.
   std::size_t memtable = 0;
   std::size_t level0_table = 0;
+  // When the newest value expires or has expired, in milliseconds since 1970. 0: never.
+  std::chrono::milliseconds expires{0};
 };
 
 // The result of a point read, with its trace.

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/fork.h"
+#include "db/tree/replicated_time.h"
 #include "db/tree/snapshot_list.h"
 #include "db/tree/view.h"
 
@@ -24,13 +25,14 @@ class SnapshotHandle {
   // Adopts a sequence that is already registered in the list, which `engine` keeps alive. If `hold`
   // has no View, reads use the current one.
   SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list, SequenceNumber taken,
-                 ViewHold hold)
+                 ViewHold hold, std::unique_ptr<SnapshotTime> time = nullptr)
       : engine_(std::move(engine)),
         lock_(std::move(hold.lock)),
         list_(list),
         taken_(taken),
         view_(std::move(hold.view)),
-        sequence_(*view_ != nullptr ? std::max(taken, (*view_)->oldest_readable) : taken) {}
+        sequence_(*view_ != nullptr ? std::max(taken, (*view_)->oldest_readable) : taken),
+        time_(std::move(time)) {}
   ~SnapshotHandle() { list_.Release(taken_); }
   SnapshotHandle(const SnapshotHandle&) = delete;
   SnapshotHandle& operator=(const SnapshotHandle&) = delete;
@@ -38,6 +40,8 @@ class SnapshotHandle {
   SequenceNumber sequence() const { return sequence_; }
   // Null unless the engine is a reader.
   const std::shared_ptr<const View>& view() const { return *view_; }
+  // Null if values expire while the snapshot is open.
+  SnapshotTime* time() const { return time_.get(); }
   const Engine* engine() const { return engine_.get(); }
   bool IsIn(const SnapshotList& list) const { return &list == &list_; }
 
@@ -48,6 +52,7 @@ class SnapshotHandle {
   const SequenceNumber taken_;
   const ForkSafe<std::shared_ptr<const View>> view_;
   const SequenceNumber sequence_;
+  const std::unique_ptr<SnapshotTime> time_;
 };
 
 }  // namespace firn::internal

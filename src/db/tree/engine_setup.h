@@ -12,6 +12,7 @@
 
 #include "db/tree/engine_observer.h"
 #include "db/tree/environment.h"
+#include "db/tree/replicated_time.h"
 #include "db/version/levels.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
@@ -39,6 +40,9 @@ struct EngineSetup {
   // Null if the program has no merge function.
   std::shared_ptr<MergeRegistry> merges =
       MergeRegistry::Create(options.callbacks.merge, environment.merge_operators);
+  // Null unless this is a replica's store.
+  std::shared_ptr<ReplicatedTime> replicated_time =
+      environment.retention ? std::make_shared<ReplicatedTime>() : nullptr;
 
   bool Uses(Compression compression) const {
     return options.compression == compression || codecs->HasAny(compression);
@@ -48,6 +52,8 @@ struct EngineSetup {
   Scheduler& scheduler() const { return *environment.scheduler; }
   std::chrono::nanoseconds Now() const { return scheduler().clock().Now(); }
   std::chrono::milliseconds UnixNow() const { return scheduler().clock().UnixNow(); }
+  // Reads do not see what has expired by this time.
+  UnixTime ReadTime() const { return replicated_time ? replicated_time->now() : UnixNow(); }
   // For Backoff. Returns 0 if the file system cannot report it.
   std::uint64_t FreeBytes() const { return files().FreeBytes(directory).value_or(0); }
 };

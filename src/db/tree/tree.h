@@ -103,8 +103,12 @@ class Tree {
     return versions_->VerifyFiles(files);
   }
 
-  // Data that expired by this time may be removed for good (confirmed_clock.h).
+  // See confirmed_clock.h.
   UnixTime ConfirmedNow() const { return versions_->ConfirmedNow(); }
+  // Data that expired by this time may be removed for good.
+  UnixTime DroppableUpTo() const {
+    return setup_.replicated_time ? setup_.replicated_time->DroppableUpTo() : ConfirmedNow();
+  }
 
   // Which manifest edits are durable.
   ManifestPosition durable_position() const { return versions_->durable_position(); }

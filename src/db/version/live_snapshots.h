@@ -20,6 +20,9 @@ struct Retention {
   // prefix, were written once, and are no longer read.
   std::string forgotten_from;
   std::string forgotten_to;
+  // The replica's time and its floor (db/tree/replicated_time.h).
+  UnixTime time{0};
+  UnixTime time_floor{0};
 
   bool Keeps(std::string_view key) const { return !prefix.empty() && key.starts_with(prefix); }
   bool KeepsAnyOf(const TableMeta& table) const {
