@@ -23,7 +23,7 @@ set(PROTO_CPP ${CMAKE_CURRENT_BINARY_DIR}/cpp)
 set(PROTO_PYTHON ${CMAKE_CURRENT_BINARY_DIR}/python)
 file(MAKE_DIRECTORY ${PROTO_CPP} ${PROTO_PYTHON})
 
-foreach(name firn/v1/kv firn/v1/storage firn/v1/cluster grpc/health/v1/health)
+foreach(name firn/v1/kv firn/v1/database firn/v1/storage firn/v1/cluster grpc/health/v1/health)
   set(source ${name}.proto)
   set(cpp ${PROTO_CPP}/${name})
   add_custom_command(
@@ -34,7 +34,7 @@ foreach(name firn/v1/kv firn/v1/storage firn/v1/cluster grpc/health/v1/health)
   list(APPEND PROTO_MESSAGES ${cpp}.pb.cc)
   list(APPEND PROTO_SERVICES ${cpp}.grpc.pb.cc)
 endforeach()
-foreach(name kv storage cluster)
+foreach(name kv database storage cluster)
   set(source firn/v1/${name}.proto)
   set(python ${PROTO_PYTHON}/firn/v1/${name})
   add_custom_command(
