@@ -78,6 +78,11 @@ LimitCount DescribeLimit(Limit limit) {
     case kSnapshotRequests: return {"snapshot_requests", "add fewer members at once"};
     case kSnapshotCreation:
       return {"snapshot_creation", "check the disk, its free space and the number of files"};
+    case kCheckedKeys: return {"checked_keys", "read fewer keys in a transaction that writes"};
+    case kSnapshots: return {"snapshots", "release snapshots sooner, or use more members"};
+    case kChangePolls: return {"change_polls", "follow wider ranges with fewer calls"};
+    case kHolds: return {"holds", "run fewer contended transactions at once"};
+    case kHeldWrites: return {"held_writes", "shorten the transactions on contended keys"};
     case kCount: break;
   }
   return {};

@@ -61,6 +61,11 @@ enum class Limit : std::uint8_t {
   kRaftReads,
   kSnapshotRequests,
   kSnapshotCreation,
+  kCheckedKeys,
+  kSnapshots,
+  kChangePolls,
+  kHolds,
+  kHeldWrites,
   kCount,
 };
 

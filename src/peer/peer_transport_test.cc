@@ -36,7 +36,8 @@ TEST(PeerTransport, CarriesLinkProbesAndReports) {
   TestNode one(1);
   TestNode two(2);
   Introduce({&one, &two});
-  for (const PeerMessageKind kind : {PeerMessageKind::kLinkProbe, PeerMessageKind::kLinkReport}) {
+  for (const PeerMessageKind kind : {PeerMessageKind::kLinkProbe, PeerMessageKind::kLinkReport,
+                                     PeerMessageKind::kClockProbe, PeerMessageKind::kClockReport}) {
     one.Send(kTwo, kind, "bytes");
     EXPECT_EQ(two.Take(), (Received{kOne, kind, "bytes"}));
   }

@@ -3,7 +3,7 @@ firn_part(replica
   SOURCES accepted_commands.cc applier.cc cold_row_gate.cc cold_row_loader.cc consistency_checker.cc
     disk_health.cc driver.cc entry_clock.cc forwarder.cc lease_keeper.cc link_monitor.cc
     log_read_ahead.cc log_scrubber.cc log_trimmer.cc member_lags.cc membership_rules.cc
-    hand_over.cc node_repair.cc
+    cluster_clock.cc hand_over.cc node_repair.cc time_marker.cc
     proposals.cc read_index_queue.cc replica.cc row_prefetcher.cc store_replacer.cc
   USES backup replica_snapshot replica_node replica_state member_archive db db_read replica_log
     replica_types wal etcd env raft base)

@@ -57,6 +57,9 @@ std::function<Result<std::uint64_t>()> PrepareRowHash(const Engine& engine, Rete
       sum = Mix64(sum, Hash64(rows->key()));
       sum = Mix64(sum, Hash64(rows->value()));
       sum = Mix64(sum, rows->sequence().value);
+      if (const std::optional<UnixTime> expires = rows->expires()) {
+        sum = Mix64(sum, static_cast<std::uint64_t>(expires->count()));
+      }
     }
     FIRN_TRY(rows->status());
     return sum;

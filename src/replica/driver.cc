@@ -53,6 +53,12 @@ constexpr std::uint64_t kGiveWayTimeout = 20;
 
 // Half of an entry's revisions are reserved for session rows.
 Result<bool> FitsOneEntry(const Command& command) {
+  if (IsDatabaseCommand(command)) {
+    FIRN_TRY(CheckDatabaseCommand(command));
+    constexpr std::size_t kGrowthMax = std::size_t{8} << 20;  // By prefixes and times.
+    return EstimateWrites(command).operations <= kGroupOperationsMax &&
+           command.operations.size() <= kBatchBytesMax - kGrowthMax;
+  }
   if (command.kind == Command::Kind::kEtcd ||  // Its size is checked when it is applied.
       command.operations.size() / 2 <= kGroupOperationsMax / 2) {
     return true;
@@ -70,6 +76,9 @@ bool ConsumesSpace(const Command& command) {
   if (command.kind == Command::Kind::kEtcd) {
     const Result<etcd::Request> request = etcd::DecodeRequest(command.operations);
     return request && etcd::ConsumesSpace(request->command);
+  }
+  if (IsDatabaseCommand(command)) {
+    return EstimateWrites(command).consumes_space;
   }
   bool has_puts = false;
   static_cast<void>(VisitOperations(command.operations, [&](const BatchOperation& operation) {
@@ -152,6 +161,9 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   proposals_.Tick(elapsed_ms);
   gate_.Tick();
   entry_clock_.Tick(engine()->LatestSequence());
+  if (applier_.cluster_level() >= kLevelOfTransactions) {
+    cluster_clock_.Tick(replica_state().term == state_.hard.term);
+  }
   leases_.Tick();
   reads_.Tick();
   forwarder_.Tick();
@@ -225,6 +237,8 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
     case PeerMessageKind::kPing: return;
     case PeerMessageKind::kLinkProbe: links_.ReceiveProbe(from, bytes); return;
     case PeerMessageKind::kLinkReport: links_.ReceiveReport(from, bytes); return;
+    case PeerMessageKind::kClockProbe: cluster_clock_.ReceiveProbe(from, bytes); return;
+    case PeerMessageKind::kClockReport: cluster_clock_.ReceiveReport(from, bytes); return;
     case PeerMessageKind::kColdTables: gate_.ReceiveAnnouncement(from, bytes); return;
     case PeerMessageKind::kLoadRows: gate_.ReceiveRequests(from, bytes); return;
     case PeerMessageKind::kRowsLoaded: gate_.ReceiveAnswers(from, bytes); return;
@@ -302,6 +316,10 @@ void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& 
     waiter.OnReply({.status = CommandStatus::kUnfit});
   } else if (const std::optional<etcd::AskLease> question = LeaseQuestionOf(command)) {
     leases_.Answer(*question, waiter);
+  } else if (IsDatabaseCommand(command) && applier_.cluster_level() < kLevelOfTransactions) {
+    waiter.OnReply({.status = CommandStatus::kOverloaded});  // The sender has applied more.
+  } else if (command.kind == Command::Kind::kHold) {
+    waiter.OnReply({.status = CommandStatus::kDone});
   } else if (disk_.IsFull() || (disk_.IsLowOnSpace() && ConsumesSpace(command))) {
     const bool lacks_descriptors = route == Route::kForwarded && posix::LacksDescriptors();
     waiter.OnReply(
@@ -309,6 +327,7 @@ void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& 
   } else if (!range_deletes_.Admit(command, *engine(), clock_)) {
     waiter.OnReply({.status = CommandStatus::kOverloaded});
   } else {
+    has_database_commands_ = has_database_commands_ || IsDatabaseCommand(command);
     gate_.Add(command, waiter);
   }
 }
@@ -541,6 +560,7 @@ Result<void> Driver::Turn() {
     NoteState();
   }
   BeginWrite();  // The disk works while entries are applied.
+  time_marker_.Turn();
   if (const auto context = reads_.StartRound(state_.hard.term, state_.leader)) {
     raft_->ReadIndex(*context);
   }
@@ -574,11 +594,15 @@ void Driver::ProposeGroup() {
       (is_waiting && proposals_.waiting_bytes() < kGroupBytesEager)) {
     return;
   }
-  if (IsThrottled()) {
+  // A cluster that has never had a transaction depends on no clock, and keeps its formats.
+  const bool needs_time = applier_.cluster_level() >= kLevelOfTransactions &&
+                          (has_database_commands_ || replica_state().time != UnixTime{0});
+  const std::optional<ClusterTime> time = needs_time ? cluster_clock_.Read() : std::nullopt;
+  if (IsThrottled() || (needs_time && !time)) {
     return;
   }
   std::string group =
-      proposals_.BuildGroup(applier_.allows_wide_groups(), entry_clock_.ReadForGroup());
+      proposals_.BuildGroup(applier_.allows_wide_groups(), entry_clock_.ReadForGroup(), time);
   const std::size_t bytes = group.size();
   const ProposalStatus status = raft_->Propose(std::move(group));
   if (status == ProposalStatus::kAppended) {
@@ -870,6 +894,7 @@ Result<void> Driver::MaintainLog() {
   }
   FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
   FIRN_INVARIANT("I-R4", flushed.index <= applied(), flushed.index, applied());
+  time_marker_.Maintain(engine()->for_replica(), flushed);
   FIRN_TRY(repair_.ScrubLog(flushed.min_log_segment));
   return repair_.CheckStore(TrimLog(flushed), *raft_);
 }

@@ -34,6 +34,7 @@
 #include "raft/raft.h"
 #include "replica/applier.h"
 #include "replica/apply_lag.h"
+#include "replica/cluster_clock.h"
 #include "replica/cold_row_gate.h"
 #include "replica/consistency_checker.h"
 #include "replica/disk_health.h"
@@ -58,6 +59,7 @@
 #include "replica/snapshot/checkpoint_source.h"
 #include "replica/snapshot/checkpoint_transfer.h"
 #include "replica/store_replacer.h"
+#include "replica/time_marker.h"
 #include "replica/types/lanes.h"
 #include "replica/types/replica_status.h"
 #include "replica/types/requests.h"
@@ -88,6 +90,8 @@ class Driver final : private RaftHost {
   void ReadStale(std::uint64_t age_ms_max, const ReadCallback& reply) {
     reads_.AddStale(age_ms_max, applied(), reply);
   }
+  // See TimeMarker::Advance.
+  void AdvanceTime(ReadCallback reply) { time_marker_.Advance(std::move(reply)); }
   // One change at a time. Replies once it is applied.
   void ChangeMembership(const MembershipRequest& request,
                         std::function<void(const MembershipReply&)> reply);
@@ -154,6 +158,7 @@ class Driver final : private RaftHost {
   // See ReplicaStatus.
   WriteObstacle write_obstacle() const;
   std::chrono::milliseconds behind_for() const { return entry_clock_.BehindFor(); }
+  const ClusterClock& cluster_clock() const { return cluster_clock_; }
   bool awaits_cold_row() const { return applier_.awaits_cold_row(); }
 
  private:
@@ -279,10 +284,16 @@ class Driver final : private RaftHost {
   NodeId predecessor_;                    // See LeaderStatus.
   std::uint64_t snapshotless_ticks_ = 0;  // See StepDownWithoutSnapshot.
   bool is_maintenance_due_ = false;
+  bool has_database_commands_ = false;  // This node has accepted one as the leader.
 
   Applier applier_{context_, node_};
   RowPrefetcher prefetcher_{context_};
-  // These two outlive the queues, whose destructors reply to their requests.
+  ClusterClock cluster_clock_{{.config = config_,
+                               .clock = clock_,
+                               .peers = links_,
+                               .applied = applier_.state(),
+                               .is_active = [this](NodeId peer) { return IsActive(peer); }}};
+  // These three outlive the queues, whose destructors reply to their requests.
   EntryClock entry_clock_{
       {.context = context_,
        .raft = state_,
@@ -290,6 +301,12 @@ class Driver final : private RaftHost {
        .read = [this](ReadCallback reply) { Read(std::move(reply)); },
        .submit = [this](const Command& command,
                         CommandWaiter& waiter) { Submit(command, Route::kForwardable, waiter); }}};
+  TimeMarker time_marker_{
+      {.context = context_,
+       .applied = applier_.state(),
+       .clock = cluster_clock_,
+       .mark = [this](CommandCallback reply) { entry_clock_.Mark(std::move(reply)); },
+       .read = [this](ReadCallback reply) { Read(std::move(reply)); }}};
   Forwarder forwarder_{context_.peers, config_.boot, durable_vote_.term};
   Proposals proposals_{config_};
   ColdRowGate gate_{{.context = context_,

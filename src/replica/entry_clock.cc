@@ -74,7 +74,7 @@ void EntryClock::Tick(SequenceNumber latest) {
   if ((LacksStampSinceStart() || now - written_at_ >= setup_.context.config.mark_interval) &&
       now >= may_mark_at_ && IsCurrent()) {
     may_mark_at_ = now + kMarkRetryDelay;
-    Mark();
+    Mark([](const CommandReply&) {});
   }
 }
 
@@ -93,11 +93,11 @@ void EntryClock::Confirm() {
   });
 }
 
-void EntryClock::Mark() {
+void EntryClock::Mark(CommandCallback reply) {
   const etcd::StoreState& etcd = setup_.applier.state().etcd;
   setup_.submit({.operations = mark_,
                  .author = {.auth_revision = etcd.auth_enabled ? etcd.auth_revision : 0}},
-                NewWaiter([](const CommandReply&) {}));
+                NewWaiter(std::move(reply)));
 }
 
 }  // namespace firn

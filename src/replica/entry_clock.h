@@ -49,6 +49,9 @@ class EntryClock {
   // for a missing stamp. Empty if that is unknown or not needed.
   std::optional<Term> LiveSince() const;
 
+  // Submits a time mark.
+  void Mark(CommandCallback reply);
+
   // `latest` is the store's last sequence.
   void Tick(SequenceNumber latest);
   // See ReplicaStatus.
@@ -59,7 +62,6 @@ class EntryClock {
   bool IsCurrent() const;
   bool LacksStampSinceStart() const;
   void Confirm();
-  void Mark();
 
   const Setup setup_;
   const Clock& clock_ = setup_.context.scheduler.clock();

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "etcd/command.h"
 #include "limits/limit.h"
+#include "replica/types/database_commands.h"
 
 namespace firn {
 namespace {
@@ -24,8 +25,10 @@ std::uint64_t OperationsOf(const Command& command, bool is_wide) {
       !(is_wide && etcd::IsRevoke(command.operations))) {
     return kGroupOperationsMax;
   }
-  // Estimated from the encoded size, plus up to two operations to record the result.
-  return command.operations.size() / 3 + 3;
+  // Up to three operations record the result and the changes. A large command has more rows of
+  // changes, which fit into the revisions beyond kGroupOperationsMax.
+  return 3 + (IsDatabaseCommand(command) ? EstimateWrites(command).operations
+                                         : command.operations.size() / 3);
 }
 
 }  // namespace
@@ -57,10 +60,12 @@ std::size_t Proposals::missing_from_batch() const {
   return IsGroupDue() ? 0 : batcher_.Missing(waiting_.size(), proposed_count_);
 }
 
-std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now) {
+std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now,
+                                  std::optional<ClusterTime> time) {
   GroupBuilder group({.proposal = config_.boot + ++groups_,
                       .elapsed_ms = std::min(elapsed_ms_, kElapsedMax),
-                      .proposed_at = now});
+                      .proposed_at = now,
+                      .time = time});
   const bool is_turn_of_large = !large_.empty() && (waiting_.empty() || !had_large_);
   std::deque<Waiting>& queue = is_turn_of_large ? large_ : waiting_;
   std::uint64_t operations = 0;

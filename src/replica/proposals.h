@@ -40,7 +40,8 @@ class Proposals {
 
   // Dequeues the commands that fit into one entry and encodes them. `allow_wide`: every member can
   // apply wide groups (GroupHeader::is_wide). Call OnProposed next, with Raft's verdict.
-  std::string BuildGroup(bool allow_wide, std::optional<LeaderTime> now = std::nullopt);
+  std::string BuildGroup(bool allow_wide, std::optional<LeaderTime> now = std::nullopt,
+                         std::optional<ClusterTime> time = std::nullopt);
   void OnProposed(ProposalStatus status);
   // Call after applying any entry.
   void NoteApplied() { is_throttled_ = false; }

@@ -12,7 +12,7 @@
 
 #include "db/engine.h"
 #include "limits/limit.h"
-#include "replica/types/command.h"
+#include "replica/types/database_commands.h"
 
 namespace firn {
 
@@ -21,7 +21,13 @@ class RangeDeleteThrottle {
   // Admits all other commands.
   bool Admit(const Command& command, const Engine& engine, const Clock& clock) {
     constexpr std::size_t kKeyBytesPerMs = 128;
-    if (command.kind != Command::Kind::kDeleteRange || !engine.for_replica().has_range_debt()) {
+    const bool is_range = command.kind == Command::Kind::kDeleteRange;
+    if ((!is_range && !IsDatabaseCommand(command)) || !engine.for_replica().has_range_debt()) {
+      return true;
+    }
+    const std::size_t bytes =
+        is_range ? command.operations.size() : EstimateWrites(command).range_delete_bytes;
+    if (bytes == 0) {
       return true;
     }
     const std::chrono::nanoseconds now = clock.Now();
@@ -29,7 +35,7 @@ class RangeDeleteThrottle {
       NoteLimitReached(Limit::kRangeDeletes);
       return false;
     }
-    next_ = now + std::chrono::milliseconds(1 + command.operations.size() / kKeyBytesPerMs);
+    next_ = now + std::chrono::milliseconds(1 + bytes / kKeyBytesPerMs);
     return true;
   }
 

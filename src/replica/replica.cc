@@ -14,6 +14,7 @@
 #include "replica/driver.h"
 #include "replica/node/node_opener.h"
 #include "replica/replica_setup.h"
+#include "replica/state/store_view.h"
 #include "replica/types/lanes.h"
 
 namespace firn {
@@ -233,6 +234,51 @@ void Replica::CheckCatchUp() {
   }
 }
 
+std::chrono::milliseconds Replica::ClusterNow() const {
+  const nanoseconds monotonic = setup_->node.environment.scheduler->clock().Now();
+  return std::chrono::floor<UnixTime>(std::chrono::floor<std::chrono::microseconds>(monotonic) +
+                                      clock_offset_.load(std::memory_order_relaxed));
+}
+
+StoreView Replica::OpenView() const { return StoreView(engine(), ClusterNow()); }
+
+// A leader with a full disk commits no mark, but no write that could contradict the read either.
+void Replica::Refresh(const StoreView& view, ViewUse use,
+                      const std::function<void(CommandStatus, const StoreView&)>& reply) {
+  if (use == ViewUse::kStaleRead) {
+    view.CatchUpWithClock();
+    return reply(CommandStatus::kDone, view);
+  }
+  const auto finish = [this, view, use, reply](CommandStatus status) {
+    if (status == CommandStatus::kFull) {
+      return Refresh(view, ViewUse::kStaleRead, reply);
+    }
+    if (status == CommandStatus::kDone && use == ViewUse::kFirstRead) {
+      return reply(status, StoreView(engine()));
+    }
+    if (status == CommandStatus::kDone) {
+      view.CatchUpWithLog();
+    }
+    reply(status, view);
+  };
+  if (!Enqueue(Task([this, finish] { driver_->AdvanceTime(finish); }))) {
+    reply(CommandStatus::kStopped, view);
+  }
+}
+
+void Replica::AwaitWrite(std::uint64_t revision, const std::function<void()>& wake) {
+  if (!Enqueue(Task([this, revision, wake] { write_waiters_.emplace(revision, wake); }))) {
+    wake();
+  }
+}
+
+void Replica::WakeWriteWaiters(std::uint64_t latest) {
+  while (!write_waiters_.empty() &&
+         (write_waiters_.begin()->first < latest || latest == UINT64_MAX)) {
+    write_waiters_.extract(write_waiters_.begin()).mapped()();
+  }
+}
+
 void Replica::RetryLater(std::function<void()> retry) {
   {
     MutexLock lock(mutex_);
@@ -252,6 +298,7 @@ void Replica::RunRetries() {
   for (const Task& retry : retries) {
     retry();
   }
+  WakeWriteWaiters(UINT64_MAX);
 }
 
 void Replica::ChangeMembership(const MembershipRequest& request,
@@ -378,6 +425,8 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.behind_for = driver_->behind_for();
   status_.awaits_cold_row = driver_->awaits_cold_row();
   status_.store_repairs = driver_->store_repairs();
+  status_.clock = driver_->cluster_clock().status();
+  clock_offset_.store(driver_->cluster_clock().offset(), std::memory_order_relaxed);
   status_.doubts = driver_->doubts();
   status_.doubt = driver_->doubt() != nullptr ? std::string_view(*driver_->doubt()) : "";
   status_.is_catching_up =
@@ -454,6 +503,9 @@ Result<void> Replica::Turn() {
   const NodeId leader = driver_->state().leader;
   if (is_tick || (leader != leader_before && leader != NodeId{})) {
     RunRetries();
+  }
+  if (!write_waiters_.empty()) {
+    WakeWriteWaiters(engine()->LatestSequence().value);
   }
   if (!driver_->missing().any()) {
     batch_deadline_ = nanoseconds::max();

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +37,7 @@ class WatchHub;
 class BackupSource;
 class Driver;
 class Engine;
+class StoreView;
 struct NodeParts;
 struct ReplicaSetup;
 
@@ -76,6 +78,21 @@ class Replica final : private DriverHost {
   // kDone: the store is at most `age_ms_max` stale. 0 accepts any age, but a member that has just
   // started catches up first, unless it has data and finds no leader.
   void ReadStale(std::uint64_t age_ms_max, const ReadCallback& reply);
+  // The applied state, to be read after Read or ReadStale.
+  StoreView OpenView() const FIRN_EXCLUDES(mutex_);
+  // Call if the view must be read again. With kDone, the reply has a view that need not be. It may
+  // come at once, on the calling thread.
+  enum class ViewUse : std::uint8_t {
+    kFirstRead,  // No client has seen the view, so it may be replaced.
+    kLaterRead,
+    kStaleRead,  // Any read of a view that was opened after ReadStale. It needs no quorum.
+  };
+  void Refresh(const StoreView& view, ViewUse use,
+               const std::function<void(CommandStatus, const StoreView&)>& reply);
+  // This member's estimate of the cluster's time, since 1970. Cheap.
+  std::chrono::milliseconds ClusterNow() const;
+  // Calls `wake` as soon as the store has a write after `revision`, and otherwise like RetryLater.
+  void AwaitWrite(std::uint64_t revision, const std::function<void()>& wake);
   // Calls `retry` as soon as a leader becomes known, and otherwise at the next tick or stop.
   void RetryLater(std::function<void()> retry) FIRN_EXCLUDES(mutex_);
   // Leader only. Replies once the change is applied and visible in Status.
@@ -151,6 +168,7 @@ class Replica final : private DriverHost {
   // Answers all requests, and closes the node unless it has failed.
   void Finish() FIRN_EXCLUDES(mutex_);
   void RunRetries() FIRN_EXCLUDES(mutex_);
+  void WakeWriteWaiters(std::uint64_t latest);
   void CheckCatchUp();
   void ReadWhileCatchingUp(const ReadCallback& reply);
   void Publish(std::optional<Error> failure) FIRN_EXCLUDES(mutex_);
@@ -161,6 +179,7 @@ class Replica final : private DriverHost {
   // Used only by the task.
   std::unique_ptr<Driver> driver_;
   std::vector<Input> dispatching_;
+  std::multimap<std::uint64_t, Task> write_waiters_;  // By revision.
   Result<void> last_turn_;
   std::chrono::nanoseconds reported_until_{0};  // Time reported to the driver.
   std::chrono::nanoseconds tick_due_{0};
@@ -193,6 +212,7 @@ class Replica final : private DriverHost {
   std::atomic<bool> is_sole_member_{false};
   std::atomic<bool> is_auth_enabled_{false};
   std::atomic<std::uint64_t> cluster_level_{0};
+  std::atomic<std::chrono::microseconds> clock_offset_{};  // See ClusterClock::offset.
 };
 
 }  // namespace firn

@@ -30,6 +30,7 @@ class GroupReader {
   // Loads the rows that the commands name into the cache. Errors are left to the reads themselves.
   void Prefetch() const;
 
+  const Engine& engine() const { return engine_; }
   const ReadRetry& retry() const { return retry_; }
   bool has_read_disk() const { return has_read_disk_; }
 

@@ -9,14 +9,22 @@ namespace firn {
 void GroupWrites::Record(const BatchOperation& operation, std::uint64_t revision) {
   if (operation.kind == Kind::kRangeDelete) {
     RecordRangeDelete(operation.key, operation.value);
-  } else if (operation.kind == Kind::kPut) {
-    keys_[operation.key] = {.value = operation.value, .revision = revision};
+  } else if (operation.kind == Kind::kMerge) {
+    if (!keys_.contains(operation.key)) {
+      keys_.emplace(operation.key, Find(operation.key).value_or(Written{}));
+    }
+    Written& written = keys_[operation.key];
+    written.operands.push_back(operation.value);
+    written.revision = revision;
   } else {
-    keys_[operation.key] = {};
+    keys_[operation.key] = {.kind = operation.kind, .value = operation.value, .revision = revision};
   }
 }
 
 void GroupWrites::RecordRangeDelete(std::string_view lower, std::string_view upper) {
+  if (lower == upper) {
+    return;
+  }
   keys_.erase(keys_.lower_bound(lower), keys_.lower_bound(upper));
   // Absorbs the ranges that it touches, from the last to the first.
   auto after = deleted_ranges_.upper_bound(upper);
@@ -35,9 +43,16 @@ std::optional<GroupWrites::Written> GroupWrites::Find(std::string_view key) cons
   }
   const auto after = deleted_ranges_.upper_bound(key);
   if (after != deleted_ranges_.begin() && key < std::prev(after)->second) {
-    return Written{};
+    return Written{.kind = Kind::kDelete};
   }
   return std::nullopt;
+}
+
+bool GroupWrites::Overlaps(std::string_view lower, std::string_view upper) const {
+  const auto key = keys_.lower_bound(lower);
+  const auto after = deleted_ranges_.lower_bound(upper);
+  return (key != keys_.end() && key->first < upper) ||
+         (after != deleted_ranges_.begin() && lower < std::prev(after)->second);
 }
 
 }  // namespace firn

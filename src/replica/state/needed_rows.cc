@@ -9,7 +9,9 @@
 #include "db/engine.h"
 #include "etcd/auth.h"
 #include "etcd/command.h"
+#include "format/keyspace_row.h"
 #include "replica/state/historical_reader.h"
+#include "replica/state/read_checks.h"
 
 namespace firn {
 namespace {
@@ -85,6 +87,45 @@ Result<void> LoadKeysOfLease(const Engine& engine, std::uint64_t lease) {
   return attached->status();
 }
 
+void AddRowsOf(CommitCommand commit, NeededRows& rows) {
+  for (const auto& [number, name] : commit.keyspaces) {
+    rows.names.push_back(KeyspaceRowKey(name));
+  }
+  for (const Mutation& mutation : std::exchange(commit.mutations, {})) {
+    if (mutation.kind == Mutation::Kind::kAppend) {
+      rows.names.push_back(StoredKeyOf(mutation.span.keyspace, mutation.span.start));
+    }
+  }
+  for (const ReadCheck& check : std::exchange(commit.checks, {})) {
+    if (check.span.is_range) {
+      commit.checks.push_back(check);
+    } else {
+      rows.probed_names.push_back(StoredKeyOf(check.span.keyspace, check.span.start));
+    }
+  }
+  if (!commit.checks.empty()) {
+    rows.checks.push_back(Encode(commit));
+  }
+}
+
+void AddRowsOf(const KeyspaceCommand& command, NeededRows& rows) {
+  if (!command.name.empty()) {
+    rows.names.push_back(KeyspaceRowKey(command.name));
+  }
+  if (command.kind == KeyspaceCommand::Kind::kCreate) {
+    rows.names.push_back(KeyspaceRowKey(""));
+    AddRowsOf(CommitCommand{.checks = {{kKeysUnderMark}}}, rows);
+  }
+}
+
+Result<void> LoadCheckedRanges(const Engine& engine, std::string_view encoded) {
+  FIRN_TRY_ASSIGN(const CommitCommand commit, DecodeCommit(encoded));
+  for (const ReadCheck& check : commit.checks) {
+    FIRN_TRY(HoldsInStore(check, engine, std::nullopt));
+  }
+  return {};
+}
+
 }  // namespace
 
 void NeededRows::Add(const Command& command) {
@@ -92,6 +133,11 @@ void NeededRows::Add(const Command& command) {
   if (command.condition.kind != Condition::Kind::kNone) {
     const bool is_probed = ReadModeOf(command.condition) == ReadMode::kKeysOnly;
     (is_probed ? probed_names : names).emplace_back(command.condition.key);
+  }
+  if (command.kind == Command::Kind::kCommit) {
+    AddRowsOf(DecodeCommit(command.operations).value(), *this);
+  } else if (command.kind == Command::Kind::kKeyspace) {
+    AddRowsOf(DecodeKeyspaceCommand(command.operations).value(), *this);
   }
   if (command.kind != Command::Kind::kEtcd) {
     return;
@@ -121,6 +167,9 @@ Result<void> NeededRows::Load(const Engine& engine) const {
   for (const std::uint64_t lease : leases) {
     FIRN_TRY(LoadKeysOfLease(engine, lease));
   }
+  for (const std::string& commit : checks) {
+    FIRN_TRY(LoadCheckedRanges(engine, commit));
+  }
   return {};
 }
 
@@ -131,10 +180,14 @@ void PutNeededRows(std::string& out, const NeededRows& rows) {
       PutString(out, name);
     }
   }
-  PutVarint(out, rows.ranges.size());
+  PutVarint(out, rows.ranges.size() + rows.checks.size());
   for (const etcd::RowRange& range : rows.ranges) {
     PutString(out, range.from);
     PutString(out, range.to);
+  }
+  for (const std::string& commit : rows.checks) {  // No range has an empty end.
+    PutString(out, commit);
+    PutString(out, {});
   }
   PutVarint(out, rows.leases.size());
   for (const std::uint64_t lease : rows.leases) {
@@ -148,7 +201,9 @@ NeededRows TakeNeededRows(Decoder& in) {
     rows.names.emplace_back(in.String());
   }
   for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
-    rows.ranges.push_back({.from = std::string(in.String()), .to = std::string(in.String())});
+    etcd::RowRange range{.from = std::string(in.String()), .to = std::string(in.String())};
+    range.to.empty() ? rows.checks.push_back(std::move(range.from))
+                     : rows.ranges.push_back(std::move(range));
   }
   for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
     rows.leases.push_back(in.Varint());

@@ -23,7 +23,7 @@ inline ReadMode ReadModeOf(const Condition& condition) {
 
 struct NeededRows {
   void Add(const Command& command);
-  bool has_scans() const { return !ranges.empty() || !leases.empty(); }
+  bool has_scans() const { return !ranges.empty() || !leases.empty() || !checks.empty(); }
   bool empty() const { return names.empty() && probed_names.empty() && !has_scans(); }
 
   // These read rows, so that a second read waits for no disk or store. The named ones are read with
@@ -35,6 +35,7 @@ struct NeededRows {
   std::vector<std::string> probed_names{};  // Rows whose values are not needed.
   std::vector<etcd::RowRange> ranges{};
   std::vector<std::uint64_t> leases{};  // Each stands for the rows of its keys.
+  std::vector<std::string> checks{};    // Encoded commits that have only checks of ranges.
 };
 
 // See docs/protocol/peer.md, "Cold rows". The encoding does not tell probed names from others.

@@ -4,7 +4,7 @@
 // Version 2 adds the etcd fields and is written only once the etcd API was used, so that earlier
 // releases can read other clusters. Version 3 is written only while there is a revision floor, and
 // version 4 only during a joint membership change. Version 5 is written while a member has peer
-// URLs, and version 6 once there is a stamp.
+// URLs, version 6 once there is a stamp, and version 7 once there is a time.
 
 #include "replica/state/replica_state.h"
 
@@ -23,6 +23,7 @@ constexpr std::uint8_t kStateVersionWithFloor = 3;
 constexpr std::uint8_t kStateVersionJoint = 4;
 constexpr std::uint8_t kStateVersionWithUrls = 5;
 constexpr std::uint8_t kStateVersionWithStamp = 6;
+constexpr std::uint8_t kStateVersionWithTime = 7;
 
 void PutIds(std::string& out, const std::vector<NodeId>& ids) {
   PutVarint(out, ids.size());
@@ -41,6 +42,9 @@ std::vector<NodeId> TakeIds(Decoder& in) {
 
 // The oldest version that can hold the state.
 std::uint8_t VersionOf(const ReplicaState& state) {
+  if (state.time != UnixTime{0}) {
+    return kStateVersionWithTime;
+  }
   if (state.stamp != Stamp{}) {
     return kStateVersionWithStamp;
   }
@@ -95,16 +99,20 @@ std::string Encode(const ReplicaState& state) {
     PutVarint(out, state.stamp.era);
     PutVarint(out, static_cast<std::uint64_t>(state.stamp.time.count()));
   }
+  if (version >= kStateVersionWithTime) {
+    PutVarint(out, static_cast<std::uint64_t>(state.time.count()));
+    PutVarint(out, static_cast<std::uint64_t>(state.time_floor.count()));
+  }
   return out;
 }
 
 Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   Decoder in(bytes);
   const auto version = in.Little<std::uint8_t>();
-  if (in.ok() && (version < kStateVersion || version > kStateVersionWithStamp)) {
+  if (in.ok() && (version < kStateVersion || version > kStateVersionWithTime)) {
     return Error{ErrorCode::kUnsupported, "replica state: version " + std::to_string(version) +
                                               ", this program reads version " +
-                                              std::to_string(kStateVersionWithStamp)};
+                                              std::to_string(kStateVersionWithTime)};
   }
   ReplicaState state;
   state.index = {in.Varint()};
@@ -141,6 +149,10 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   if (version >= kStateVersionWithStamp) {
     state.stamp = {.era = in.Varint(), .time = StampTime(in.Varint())};
   }
+  if (version >= kStateVersionWithTime) {
+    state.time = UnixTime(in.Varint());
+    state.time_floor = UnixTime(in.Varint());
+  }
   if (!in.ok() || !in.done()) {
     return Error{ErrorCode::kCorruption, "replica state: truncated or has trailing bytes"};
   }
@@ -152,15 +164,18 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
 }
 
 Retention RetentionOf(const ReplicaState& state) {
-  if (state.etcd == etcd::StoreState{}) {
-    return {};
+  Retention retention;
+  if (state.etcd != etcd::StoreState{}) {
+    const auto compacted =
+        static_cast<std::uint64_t>(std::max<std::int64_t>(state.etcd.compacted, 0));
+    retention = {.prefix = std::string(etcd::kRowPrefix),
+                 .since = {state.etcd.compacted_sequence},
+                 .forgotten_from = etcd::HistoryRowName(0),
+                 .forgotten_to = etcd::HistoryRowName(compacted)};
   }
-  const auto compacted =
-      static_cast<std::uint64_t>(std::max<std::int64_t>(state.etcd.compacted, 0));
-  return {.prefix = std::string(etcd::kRowPrefix),
-          .since = {state.etcd.compacted_sequence},
-          .forgotten_from = etcd::HistoryRowName(0),
-          .forgotten_to = etcd::HistoryRowName(compacted)};
+  retention.time = state.time;
+  retention.time_floor = state.time_floor;
+  return retention;
 }
 
 std::uint64_t FirstRevisionAfter(const ReplicaState& state) {

@@ -13,6 +13,7 @@
 #include "base/strong_id.h"
 #include "etcd/store.h"
 #include "firn/result.h"
+#include "format/expiry.h"
 #include "raft/types.h"
 #include "replica/types/member.h"
 
@@ -34,6 +35,10 @@ struct ReplicaState {
   // The first unused revision while revisions run ahead of the index; otherwise 0.
   std::uint64_t revision_floor = 0;
   Stamp stamp{};  // Of the last group that had its leader's time. In era 0 before the first.
+  // Rows expire by `time`, which never returns to before its floor. 0 until a group has a
+  // ClusterTime.
+  UnixTime time{0};
+  UnixTime time_floor{0};
 
   friend bool operator==(const ReplicaState&, const ReplicaState&) = default;
 };
@@ -41,7 +46,7 @@ std::string Encode(const ReplicaState& state);
 // kCorruption, kUnsupported.
 Result<ReplicaState> DecodeReplicaState(std::string_view bytes);
 
-// How much history of the etcd rows the engine must retain.
+// How much history of the etcd rows, and which expired rows, the engine must retain.
 Retention RetentionOf(const ReplicaState& state);
 
 inline constexpr int kOrdinalBits = 16;

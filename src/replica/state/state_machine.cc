@@ -12,12 +12,10 @@
 #include "base/stamp.h"
 #include "etcd/command.h"
 #include "raft/message.h"
+#include "replica/state/database_writer.h"
 #include "replica/state/etcd_rows.h"
-#include "replica/state/group_reader.h"
-#include "replica/state/group_writes.h"
+#include "replica/state/group_batch.h"
 #include "replica/state/historical_reader.h"
-#include "replica/state/needed_rows.h"
-#include "wal/operations.h"
 
 namespace firn {
 namespace {
@@ -33,31 +31,32 @@ Stamp StampAfter(const Stamp& last, const LeaderTime& now) {
 
 }  // namespace
 
-struct StateMachine::Group {
-  std::uint64_t NextRevision() const { return first_revision + count; }
-  std::uint64_t LastRevision() const { return first_revision + count - 1; }
+struct StateMachine::Group : GroupBatch {
   // Call for every command before the first one runs.
   void Reserve(const Command& command) {
-    has_conditions = has_conditions || command.condition.kind != Condition::Kind::kNone;
+    if (command.condition.kind != Condition::Kind::kNone || IsDatabaseCommand(command)) {
+      last_reader = &command;
+    }
     if (command.kind != Command::Kind::kEtcd) {
       // An operation is at least two bytes; recording a result adds two operations.
       etcd_count_max -= std::min<std::uint64_t>(etcd_count_max, command.operations.size() / 2 + 2);
     }
   }
 
-  std::uint64_t first_revision = 0;
-  std::uint64_t count = 0;  // Operations so far.
-  std::string operations;
   std::optional<Stamp> stamp;
-  bool has_conditions = false;
+  const Command* last_reader = nullptr;
   bool is_wide = false;
   bool trims_history = false;
   std::uint64_t etcd_count_max = kGroupOperationsMax;  // What the other commands leave.
-  std::optional<GroupReader> stored;
-  std::optional<EtcdRows> etcd_rows;  // Set if the group has etcd commands.
+  std::optional<EtcdRows> etcd_rows;                   // Set if the group has etcd commands.
   std::vector<etcd::LeaseChange> lease_changes;
-  GroupWrites written;  // Only kept for a group that has conditions.
 };
+
+StateMachine::StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions,
+                           ReplicaState state)
+    : engine_(std::move(engine)), sessions_(std::move(sessions)), state_(std::move(state)) {}
+
+StateMachine::~StateMachine() = default;
 
 Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine> engine,
                                                          const ReplicaState& initial) {
@@ -81,8 +80,11 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
                   etcd::ReadLeaseAges(HistoricalReader(engine, engine->TakeSnapshot())));
   FIRN_TRY_ASSIGN(SessionTable sessions, SessionTable::Load(*engine));
   FIRN_TRY_ASSIGN(const TracedRead level, engine->Get(kClusterLevelKey, {}));
+  FIRN_TRY_ASSIGN(const DatabaseRow database,
+                  state.time == UnixTime{0} ? DatabaseRow{} : ReadDatabaseRow(*engine));
   std::unique_ptr<StateMachine> machine(
       new StateMachine(std::move(engine), std::move(sessions), std::move(state)));
+  machine->database_ = std::make_unique<DatabaseWriter>(machine->engine(), database);
   machine->SetClusterLevel(level.value.value_or(""));
   const auto rows = OpenRows(machine->engine(), etcd::LeaseRows());
   for (; rows->valid(); rows->Next()) {
@@ -136,10 +138,13 @@ Result<StateMachine::Applied> StateMachine::Apply(
     } else if (local_time && state_.stamp.era == 0) {
       group.stamp = Stamp{.time = *local_time};
     }
+    SetTime(header, group);
     applied.outcomes.resize(commands.size());
     for (std::size_t i = 0; i < commands.size(); ++i) {
+      group.has_later_reader = group.last_reader != nullptr && &commands[i] < group.last_reader;
       FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
     }
+    database_->FinishGroup(group);
     group.count += sessions_.Expire(state_.clock_ms, group.operations);
     applied.lease_changes = std::move(group.lease_changes);
     applied.has_read_disk = group.stored->has_read_disk();
@@ -158,6 +163,27 @@ Result<StateMachine::Applied> StateMachine::Apply(
   return applied;
 }
 
+void StateMachine::SetTime(const GroupHeader& header, Group& group) {
+  if (const std::optional<ClusterTime>& time = header.time) {
+    const UnixTime latest = time->now + time->uncertainty;
+    state_.time_floor = std::max(state_.time_floor, time->floor);
+    state_.time = time->TurnsBack(state_.time) ? std::max(latest, state_.time_floor)
+                                               : std::max(state_.time, time->now);
+    group.uncertainty = std::max(latest, state_.time) - state_.time;
+    engine_->for_replica().SetTime(state_.time);
+  }
+  group.time = state_.time;
+}
+
+Result<void> StateMachine::StartNewHistory(ReplicaState state) {
+  state_ = std::move(state);
+  Group group;
+  group.first_revision = state_.index.value << kOrdinalBits;
+  database_->RestartChanges(group);
+  database_->FinishGroup(group);
+  return Commit(group);
+}
+
 // Hands the group's writes and the resulting state to the engine.
 Result<void> StateMachine::Commit(const Group& group) {
   if (group.count == 0) {
@@ -170,6 +196,7 @@ Result<void> StateMachine::Commit(const Group& group) {
   request.operations = group.operations;
   request.replica = &replica;
   request.may_wait = false;
+  request.is_replayed = true;
   WriteOptions options;
   options.applied_index = state_.index.value;
   FIRN_TRY(engine_->Write(request, options));
@@ -220,10 +247,10 @@ Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
       return *known;
     }
   }
-  FIRN_TRY_ASSIGN(const bool holds, Holds(command.condition, group));
-  const Outcome outcome =
-      holds ? Write(command, group)
-            : Outcome{.code = Outcome::Code::kConditionFailed, .revision = group.LastRevision()};
+  FIRN_TRY_ASSIGN(const Outcome outcome, database_->Run(command, group));
+  if (const auto level = std::exchange(group.cluster_level_row, std::nullopt)) {
+    SetClusterLevel(*level);
+  }
   if (command.tag.session != 0) {
     group.count +=
         sessions_.Remember(command.tag, outcome, UseBy(command.author), group.operations);
@@ -265,49 +292,9 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
                  .details = etcd::Encode(result)};
 }
 
-Result<bool> StateMachine::Holds(const Condition& condition, Group& group) {
-  if (condition.kind == Condition::Kind::kNone) {
-    return true;
-  }
-  std::optional<std::string> value;
-  std::uint64_t revision = 0;
-  if (const auto written = group.written.Find(condition.key)) {
-    value = written->value;
-    revision = written->revision;
-  } else {
-    FIRN_TRY_ASSIGN(TracedRead read, group.stored->Get(condition.key, ReadModeOf(condition)));
-    value = std::move(read.value);
-    revision = read.sequence.value;
-  }
-  switch (condition.kind) {
-    case Condition::Kind::kAbsent: return !value.has_value();
-    case Condition::Kind::kValue: return value == condition.value;
-    case Condition::Kind::kRevision: return value && revision == condition.revision;
-    case Condition::Kind::kNone: break;
-  }
-  return true;
-}
-
 void StateMachine::SetClusterLevel(std::string_view row) {
   cluster_level_ = DecodeClusterLevel(row);
   engine_->for_replica().format().Allow(FormatLevelAt(cluster_level_));
-}
-
-Outcome StateMachine::Write(const Command& command, Group& group) {
-  const Result<void> visited =
-      VisitOperations(command.operations, [&](const BatchOperation& operation) -> Result<void> {
-        if (group.has_conditions) {
-          group.written.Record(operation, group.NextRevision());
-        }
-        if (operation.key == kClusterLevelKey) {
-          SetClusterLevel(operation.value);
-        }
-        ++group.count;
-        return {};
-      });
-  FIRN_CHECK(visited.has_value());  // Decoding the group has checked them.
-  group.operations += command.operations;
-  return {.code = Outcome::Code::kApplied, .revision = group.LastRevision()};
 }
 
 Result<void> StateMachine::ApplyChange(const LogEntry& entry, const MembershipChange& change) {

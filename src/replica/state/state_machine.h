@@ -29,12 +29,15 @@
 
 namespace firn {
 
+class DatabaseWriter;
+
 class StateMachine {
  public:
   // Resumes from the engine's flushed state, or persists `initial` if there is none. The engine
   // must have its WAL off and no other writer.
   static Result<std::unique_ptr<StateMachine>> Open(std::shared_ptr<Engine> engine,
                                                     const ReplicaState& initial);
+  ~StateMachine();
 
   struct Applied {
     std::uint64_t proposal = 0;                      // 0: the entry carries no group.
@@ -53,6 +56,9 @@ class StateMachine {
   // After a failed Apply, makes the etcd state match the engine again. Reads remain possible, but
   // nothing may be applied any more.
   void AbandonEntry(const etcd::StoreState& before) { state_.etcd = before; }
+
+  // Continues as a new cluster with this state, whose index is far ahead. Does not flush.
+  Result<void> StartNewHistory(ReplicaState state);
 
   // False while the memtables are full. Entries then wait in the log for a flush.
   bool HasRoom() const { return engine_->for_replica().HasRoom(); }
@@ -80,10 +86,10 @@ class StateMachine {
  private:
   struct Group;
 
-  StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions, ReplicaState state)
-      : engine_(std::move(engine)), sessions_(std::move(sessions)), state_(std::move(state)) {}
+  StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions, ReplicaState state);
 
   void SetClusterLevel(std::string_view row);
+  void SetTime(const GroupHeader& header, Group& group);
 
   Result<Outcome> Run(const Command& command, Group& group);
   Result<Outcome> RunWrite(const Command& command, Group& group);
@@ -91,8 +97,6 @@ class StateMachine {
   SessionTable::Use UseBy(const Author& author) const {
     return {.user = author.user, .now_ms = state_.clock_ms};
   }
-  static Result<bool> Holds(const Condition& condition, Group& group);
-  Outcome Write(const Command& command, Group& group);
   Result<Outcome> RunEtcd(const Command& command, Group& group);
   Result<void> Commit(const Group& group);
   void Advance(const LogEntry& entry, const Applied& applied);
@@ -101,6 +105,7 @@ class StateMachine {
 
   std::shared_ptr<Engine> engine_;
   SessionTable sessions_;
+  std::unique_ptr<DatabaseWriter> database_;
   etcd::Lessor lessor_;
   ReplicaTimings* timings_ = nullptr;
   ReplicaState state_;

@@ -1,27 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/types/command.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"
 #include "etcd/command.h"
+#include "replica/types/database_commands.h"
 #include "wal/operations.h"
 
 namespace firn {
 namespace {
 
+// The wide form of each has the next number.
 constexpr std::uint8_t kGroupVersion = 1;
-constexpr std::uint8_t kWideGroupVersion = 2;
 constexpr std::uint8_t kTimedGroupVersion = 3;
-constexpr std::uint8_t kTimedWideGroupVersion = 4;
+constexpr std::uint8_t kClusterTimeGroupVersion = 5;
+constexpr std::uint8_t kGroupVersionMax = kClusterTimeGroupVersion + 1;
 constexpr std::uint8_t kAuthorKind = 5;  // Prefixes a command; numbered like Command::Kind.
 
-char GroupVersionOf(bool has_time, bool is_wide) {
-  if (has_time) {
-    return static_cast<char>(is_wide ? kTimedWideGroupVersion : kTimedGroupVersion);
-  }
-  return static_cast<char>(is_wide ? kWideGroupVersion : kGroupVersion);
+char GroupVersionOf(const GroupHeader& header, bool is_wide) {
+  const std::uint8_t narrow = header.time          ? kClusterTimeGroupVersion
+                              : header.proposed_at ? kTimedGroupVersion
+                                                   : kGroupVersion;
+  return static_cast<char>(narrow + (is_wide ? 1 : 0));
+}
+
+// The limit keeps sums of times from overflowing.
+std::chrono::milliseconds TakeMilliseconds(Decoder& in) {
+  return std::chrono::milliseconds(std::min(in.Varint(), std::uint64_t{1} << 60));
 }
 
 Error Corrupt(std::string_view what) {
@@ -101,8 +109,7 @@ Result<Command> DecodeCommand(Decoder& in) {
     }
     kind = in.Little<std::uint8_t>();
   }
-  if (kind == 0 || kind == kAuthorKind ||
-      kind > static_cast<std::uint8_t>(Command::Kind::kDeleteRange)) {
+  if (kind == 0 || kind == kAuthorKind || kind > static_cast<std::uint8_t>(Command::Kind::kHold)) {
     return in.ok() ? Error{ErrorCode::kUnsupported,
                            "group: command " + std::to_string(kind) + " needs a newer version"}
                    : Corrupt("truncated command");
@@ -117,6 +124,10 @@ Result<Command> DecodeCommand(Decoder& in) {
   if (command.kind == Command::Kind::kDeleteRange) {
     command.operations = in.String();
     FIRN_TRY(CheckRangeDelete(command.operations));
+  }
+  if (IsDatabaseCommand(command)) {
+    command.operations = in.String();
+    FIRN_TRY(CheckDatabaseCommand(command));
   }
   if (command.kind == Command::Kind::kWrite) {
     FIRN_TRY_ASSIGN(command.condition, DecodeCondition(in));
@@ -155,17 +166,24 @@ std::string EncodeTimeMark() {
   return operations;
 }
 
-GroupBuilder::GroupBuilder(const GroupHeader& header) : has_time_(header.proposed_at.has_value()) {
-  bytes_.push_back(GroupVersionOf(has_time_, header.is_wide));
+GroupBuilder::GroupBuilder(const GroupHeader& header)
+    : wide_version_(GroupVersionOf(header, true)) {
+  bytes_.push_back(GroupVersionOf(header, header.is_wide));
   PutLittle(bytes_, header.proposal);
   PutVarint(bytes_, header.elapsed_ms);
   if (const std::optional<LeaderTime>& at = header.proposed_at) {
     PutVarint(bytes_,
               static_cast<std::uint64_t>(at->time.count()) << 1 | (at->has_stepped ? 1 : 0));
   }
+  if (const std::optional<ClusterTime>& time = header.time) {
+    FIRN_CHECK(header.proposed_at && time->floor <= time->now);
+    for (const auto field : {time->now, time->uncertainty, time->now - time->floor}) {
+      PutVarint(bytes_, static_cast<std::uint64_t>(field.count()));
+    }
+  }
 }
 
-void GroupBuilder::MakeWide() { bytes_.front() = GroupVersionOf(has_time_, true); }
+void GroupBuilder::MakeWide() { bytes_.front() = wide_version_; }
 
 std::size_t GroupBuilder::BytesOf(const Command& command) {
   std::size_t bytes = 1 + VarintBytes(command.tag.session) + VarintBytes(command.tag.sequence);
@@ -201,19 +219,23 @@ Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& co
   GroupHeader header;
   header.proposal = in.Little<std::uint64_t>();
   header.elapsed_ms = in.Varint();
-  if (version == kTimedGroupVersion || version == kTimedWideGroupVersion) {
+  if (version >= kTimedGroupVersion && version <= kGroupVersionMax) {
     const std::uint64_t time = in.Varint();
     header.proposed_at = {.time = std::chrono::microseconds(time >> 1),
                           .has_stepped = (time & 1) != 0};
   }
+  if (version >= kClusterTimeGroupVersion && version <= kGroupVersionMax) {
+    header.time = {.now = TakeMilliseconds(in), .uncertainty = TakeMilliseconds(in)};
+    header.time->floor = header.time->now - TakeMilliseconds(in);
+  }
   if (!in.ok()) {
     return Corrupt("truncated header");
   }
-  header.is_wide = version == kWideGroupVersion || version == kTimedWideGroupVersion;
-  if (version < kGroupVersion || version > kTimedWideGroupVersion) {
+  header.is_wide = version % 2 == 0;
+  if (version < kGroupVersion || version > kGroupVersionMax) {
     return Error{ErrorCode::kUnsupported, "group: version " + std::to_string(version) +
                                               ", this program reads version " +
-                                              std::to_string(kTimedWideGroupVersion)};
+                                              std::to_string(kGroupVersionMax)};
   }
   if (in.done()) {
     return Corrupt("no commands");

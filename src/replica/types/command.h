@@ -57,13 +57,18 @@ struct Command {
     kCloseSession = 3,
     kEtcd = 4,
     kDeleteRange = 6,  // Requires kLevelOfRangeDeletes. 5 marks an author.
+    // These require kLevelOfTransactions.
+    kCommit = 7,
+    kKeyspace = 8,
+    kHold = 9,  // The leader answers it without an entry.
   };
 
   Kind kind = Kind::kWrite;
   RequestTag tag{};
   Condition condition{};
   // kWrite: one or more puts and deletes (docs/format/wal.md). kDeleteRange: one range delete that
-  // ends at or before the reserved rows. kEtcd: an etcd command (etcd/command.h).
+  // ends at or before the reserved rows. kEtcd: an etcd command (etcd/command.h). The last three
+  // kinds: see database_commands.h.
   std::string_view operations{};
   Author author{};
 
@@ -78,12 +83,18 @@ struct Command {
 struct Outcome {
   enum class Code : std::uint8_t {
     kApplied = 0,
-    kConditionFailed = 1,  // Nothing was written.
+    kConditionFailed = 1,  // Or a commit conflicted. Nothing was written.
     kUnknownSession = 2,   // Never opened, closed or expired: the client must open another.
     kForgotten = 3,        // So old that its result is no longer remembered.
     // Users or roles changed after the command was authorized. Nothing was written or recorded in
     // the session. Authorize it again against up-to-date state.
     kAuthChanged = 4,
+    // These write nothing either, and a session remembers them.
+    kNoKeyspace = 5,     // It does not exist, or has another number.
+    kReservedKey = 6,    // The key starts with kKeyspaceMark, and there have been keyspaces.
+    kKeysUnderMark = 7,  // Such keys exist, so the first keyspace cannot be created.
+    kValueTooLarge = 8,  // After an append.
+    kTooManyKeyspaces = 9,
   };
 
   Code code = Code::kApplied;
@@ -101,18 +112,33 @@ struct LeaderTime {
   friend bool operator==(const LeaderTime&, const LeaderTime&) = default;
 };
 
+// The time that a majority of the clocks showed when a group was proposed (cluster_clock.h).
+struct ClusterTime {
+  std::chrono::milliseconds now{0};          // Since 1970. Keys expire by it.
+  std::chrono::milliseconds uncertainty{0};  // It may be this much later. Added to lifetimes.
+  std::chrono::milliseconds floor{0};        // The part of `now` that is confirmed.
+
+  // Smaller steps back are ignored, and the applied time stands still until they are made up.
+  bool TurnsBack(std::chrono::milliseconds applied) const {
+    return now + uncertainty + std::chrono::seconds(2) < applied;
+  }
+  friend bool operator==(const ClusterTime&, const ClusterTime&) = default;
+};
+
 struct GroupHeader {
   std::uint64_t proposal = 0;    // Never reused, so the leader recognizes its own proposals.
   std::uint64_t elapsed_ms = 0;  // Leader time since its previous group; capped.
   // Lets etcd commands write more rows than the entry's own revision range allows.
   bool is_wide = false;
   std::optional<LeaderTime> proposed_at{};  // Requires kLevelOfStamps.
+  // Requires `proposed_at` and kLevelOfTransactions. Commits and keyspace commands need it.
+  std::optional<ClusterTime> time{};
 };
 
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
 // features (docs/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 6;  // The highest that this release supports.
+inline constexpr std::uint64_t kClusterLevel = 7;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
@@ -125,6 +151,7 @@ inline constexpr std::uint64_t kLevelOfUndonePuts = 4;  // Imports may set `mark
 inline constexpr std::uint64_t kLevelOfStamps = 5;
 inline constexpr std::uint64_t kLevelOfRowLoads = 5;  // See ColdRowGate.
 inline constexpr std::uint64_t kLevelOfDenseTables = ClusterLevelOf(FormatLevel::kDenseTables);
+inline constexpr std::uint64_t kLevelOfTransactions = 7;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";
@@ -154,7 +181,7 @@ class GroupBuilder {
 
  private:
   std::string bytes_;
-  bool has_time_;
+  char wide_version_;
 };
 
 // Appends the commands of a group; their views point into `bytes`. kCorruption if the group is

@@ -30,6 +30,8 @@ enum class PeerMessageKind : std::uint8_t {
   kRowsLoaded = 11,   // Whether they could be fetched.
   kLinkProbe = 12,    // Tests the data connection (link_monitor.h).
   kLinkReport = 13,   // What has arrived on it.
+  kClockProbe = 14,   // Asks for the wall clock (cluster_clock.h).
+  kClockReport = 15,  // Its reading.
 };
 
 // A transport reports progress each time that this much has arrived on one data connection.
@@ -49,6 +51,8 @@ constexpr SendClass ClassOf(PeerMessageKind kind) {
     case PeerMessageKind::kPing:
     case PeerMessageKind::kColdTables:
     case PeerMessageKind::kLinkReport:
+    case PeerMessageKind::kClockProbe:
+    case PeerMessageKind::kClockReport:
     case PeerMessageKind::kChecksum: return SendClass::kControl;
     case PeerMessageKind::kLinkProbe:
     case PeerMessageKind::kRaft: return SendClass::kEntries;

@@ -46,6 +46,22 @@ enum class WriteObstacle : std::uint8_t {
 // Empty for kNone.
 std::string_view Describe(WriteObstacle obstacle);
 
+// How the members' clocks relate to the cluster's time (cluster_clock.h). All 0 if they agree.
+struct ClockStatus {
+  std::chrono::milliseconds own_error{0};  // This member's clock, less that of the majority.
+  // No majority of the reachable clocks agrees, so keys may expire this much too late.
+  std::chrono::milliseconds uncertainty{0};
+  // A majority of the clocks was set back, and the cluster's time is still this far ahead.
+  std::chrono::milliseconds time_ahead{0};
+};
+
+// Only the leader has holds.
+struct HoldStatus {
+  std::uint64_t granted = 0;
+  std::uint64_t waiting = 0;
+  std::uint64_t waiting_writes = 0;
+};
+
 // May be slightly stale.
 struct ReplicaStatus {
   RaftState raft;
@@ -72,6 +88,8 @@ struct ReplicaStatus {
   std::chrono::milliseconds behind_for{0};
   bool awaits_cold_row = false;  // The next entry waits for the archive's store.
   WriteObstacle write_obstacle = WriteObstacle::kNone;
+  ClockStatus clock{};
+  HoldStatus holds{};
 };
 
 // Empty if a write through this running member can commit, or if it leads and only lacks disk

@@ -43,6 +43,9 @@ void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
   if (is_new(kLevelOfDenseTables)) {
     net::Log(net::LogLevel::kInfo, "every member supports dense tables");
   }
+  if (is_new(kLevelOfTransactions)) {
+    net::Log(net::LogLevel::kInfo, "every member supports transactions, keyspaces and expiry");
+  }
 }
 
 void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
@@ -52,7 +55,8 @@ void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
       : level < kLevelOfRangeDeletes ? "DeleteRange is refused"
       : level < kLevelOfLeaseAges    ? "each new leader restarts all leases"
       : level < kLevelOfStamps       ? "archives lack the times at which their member was away"
-                                     : "tables are not dense, and take more space";
+      : level < kLevelOfDenseTables  ? "tables are not dense, and take more space"
+                                     : "transactions, keyspaces and expiry are refused";
   net::Log(net::LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
            {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
             {"advice", obstacle.needs_upgrade ? "upgrade every member"

@@ -167,6 +167,32 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
       return RpcError{
           .code = rpc::RpcCode::kUnavailable,
           .text = "users or roles changed concurrently; the request had no effect, retry"};
+    case Outcome::Code::kNoKeyspace:
+      return RpcError{.code = rpc::RpcCode::kNotFound,
+                      .reason = Reason::KEYSPACE_NOT_FOUND,
+                      .text = "a keyspace does not exist or was dropped; nothing was written"};
+    case Outcome::Code::kReservedKey:
+      return RpcError{.code = rpc::RpcCode::kInvalidArgument,
+                      .text =
+                          "keys that start with ff f1 52 4e a7 3c 9b e4 are reserved for "
+                          "keyspaces; use another key"};
+    case Outcome::Code::kKeysUnderMark:
+      return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .reason = Reason::REFUSED,
+                      .text =
+                          "cannot create a keyspace while keys start with ff f1 52 4e a7 3c 9b e4; "
+                          "move or delete them"};
+    case Outcome::Code::kValueTooLarge:
+      return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .reason = Reason::REFUSED,
+                      .text =
+                          "an append would exceed the size limit of values; nothing was written: "
+                          "continue in another key"};
+    case Outcome::Code::kTooManyKeyspaces:
+      return RpcError{
+          .code = rpc::RpcCode::kFailedPrecondition,
+          .reason = Reason::REFUSED,
+          .text = "cannot create a keyspace: all numbers are used; reuse an existing one"};
   }
   return std::nullopt;
 }

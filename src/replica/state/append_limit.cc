@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/state/append_limit.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "format/operand.h"
+
+namespace firn {
+namespace {
+
+constexpr std::size_t kBoundedValueBytesMin = 512;
+constexpr std::size_t kBoundsMemoryBytesMax = std::size_t{8} << 20;
+constexpr std::size_t kBytesPerBound = 96;
+constexpr std::uint64_t kCounterBytesMax = 20;
+
+// What the mutations of one commit do to the length of a value.
+struct Growth {
+  std::uint64_t bytes = 0;
+  bool keeps_old_value = true;
+  bool ends_with_append = false;
+};
+
+std::map<std::string, Growth> GrowthOf(const CommitCommand& commit) {
+  std::map<std::string, Growth> keys;
+  for (const Mutation& mutation : commit.mutations) {
+    if (mutation.span.is_range) {
+      continue;
+    }
+    Growth& growth = keys[StoredKeyOf(mutation.span.keyspace, mutation.span.start)];
+    if (mutation.kind == Mutation::Kind::kAppend) {
+      growth.bytes += mutation.value.size();
+      growth.ends_with_append = true;
+    } else {
+      const bool adds = mutation.kind == Mutation::Kind::kAdd;
+      growth = {.bytes = adds ? kCounterBytesMax : mutation.value.size(), .keeps_old_value = false};
+    }
+  }
+  return keys;
+}
+
+}  // namespace
+
+Result<bool> AppendLimit::Allows(const CommitCommand& commit, GroupBatch& batch) {
+  if (std::ranges::count(commit.mutations, Mutation::Kind::kAppend, &Mutation::kind) == 0) {
+    return true;
+  }
+  for (const auto& [key, growth] : GrowthOf(commit)) {
+    bool fits = !growth.ends_with_append || growth.bytes <= commit.value_bytes_max;
+    if (fits && growth.keeps_old_value) {
+      FIRN_TRY_ASSIGN(fits, IsAtMost(key, commit.value_bytes_max - growth.bytes, batch));
+    }
+    if (!fits) {
+      return false;
+    }
+  }
+  return true;
+}
+
+Result<bool> AppendLimit::IsAtMost(const std::string& key, std::uint64_t bytes_max,
+                                   GroupBatch& batch) {
+  const auto bound = bounds_.find(key);
+  if (bound != bounds_.end() && bound->second <= bytes_max) {
+    return true;
+  }
+  FIRN_TRY_ASSIGN(const TracedRead read, batch.Read(key));
+  const std::size_t bytes = read.value ? read.value->size() : 0;
+  // An expired value keeps its bound, because the time may be turned back.
+  if (bound != bounds_.end() && read.value) {
+    bound->second = bytes;
+  } else if (bytes >= kBoundedValueBytesMin) {
+    if (memory_bytes_ > kBoundsMemoryBytesMax) {
+      *this = {};
+    }
+    bounds_.emplace(key, bytes);
+    memory_bytes_ += key.size() + kBytesPerBound;
+  }
+  return bytes <= bytes_max;
+}
+
+void AppendLimit::UpdateBound(const BatchOperation& operation) {
+  const auto bound = bounds_.find(operation.key);
+  if (bound == bounds_.end()) {
+    return;
+  }
+  if (operation.kind == Kind::kMerge &&
+      WithoutTimes(operation.value).kind == OperandKind::kAppend) {
+    bound->second += WithoutTimes(operation.value).bytes.size();
+  } else {
+    memory_bytes_ -= bound->first.size() + kBytesPerBound;
+    bounds_.erase(bound);
+  }
+}
+
+}  // namespace firn

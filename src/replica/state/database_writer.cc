@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/state/database_writer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "format/operand.h"
+#include "replica/state/change_rows.h"
+#include "replica/state/needed_rows.h"
+#include "replica/state/read_checks.h"
+
+namespace firn {
+namespace {
+
+// Decoding the group has checked the operations.
+template <typename Visit>
+void ForEachOperation(const Command& command, const Visit& visit) {
+  FIRN_CHECK(VisitOperations(command.operations, [&](const BatchOperation& operation) {
+               visit(operation);
+               return Result<void>();
+             }).has_value());
+}
+
+Result<bool> ConditionHolds(const Condition& condition, GroupBatch& batch) {
+  if (condition.kind == Condition::Kind::kNone) {
+    return true;
+  }
+  FIRN_TRY_ASSIGN(const TracedRead read, batch.Read(condition.key, ReadModeOf(condition)));
+  switch (condition.kind) {
+    case Condition::Kind::kAbsent: return !read.value.has_value();
+    case Condition::Kind::kValue: return read.value == condition.value;
+    case Condition::Kind::kRevision: return read.value && read.sequence.value == condition.revision;
+    case Condition::Kind::kNone: break;
+  }
+  return true;
+}
+
+bool HasKeyUnderMark(const Command& write) {
+  bool has_key = IsKeyspaceKey(write.condition.key);
+  ForEachOperation(write, [&has_key](const BatchOperation& operation) {
+    has_key = has_key || IsKeyspaceKey(operation.key);
+  });
+  return has_key;
+}
+
+Mutation MutationOf(const BatchOperation& operation) {
+  const bool is_put = operation.kind == Kind::kPut;
+  return {.kind = is_put ? Mutation::Kind::kPut : Mutation::Kind::kDelete,
+          .span = operation.kind == Kind::kRangeDelete
+                      ? Span::Range(kDefaultKeyspace, operation.key, operation.value)
+                      : Span::Key(kDefaultKeyspace, operation.key),
+          .value = is_put ? operation.value : std::string_view(),
+          .expiry = Mutation::Expiry::kNever};
+}
+
+// A put gets its time of expiry, and an operand a lifetime that counts from the group's time.
+void ResolveExpiry(Mutation& mutation, std::chrono::milliseconds of_keyspace,
+                   const GroupBatch& batch) {
+  using enum Mutation::Expiry;
+  if (mutation.kind == Mutation::Kind::kDelete) {
+    mutation.expiry = kNever;
+  } else if (mutation.expiry == kOfKeyspace) {
+    mutation.expiry = of_keyspace.count() > 0 ? kAfter : kNever;
+    mutation.time = of_keyspace;
+  }
+  if (mutation.expiry == kAfter) {
+    mutation.time = EndAfter(batch.uncertainty, mutation.time);
+    if (mutation.kind == Mutation::Kind::kPut) {
+      mutation.expiry = kAt;
+      mutation.time = EndAfter(batch.time, mutation.time);
+    }
+  }
+}
+
+std::string OperandOf(const Mutation& mutation, UnixTime now) {
+  const bool adds = mutation.kind == Mutation::Kind::kAdd;
+  std::string operand =
+      EncodeOperand(adds ? OperandKind::kAdd : OperandKind::kAppend, mutation.value);
+  if (mutation.expiry == Mutation::Expiry::kAfter) {
+    operand = WithLifetime(operand, mutation.time);
+  }
+  return WithWriteTime(operand, now);
+}
+
+}  // namespace
+
+Result<Outcome> DatabaseWriter::Run(const Command& command, GroupBatch& batch) {
+  if (command.kind == Command::Kind::kWrite) {
+    return RunWrite(command, batch);
+  }
+  if (command.kind == Command::Kind::kDeleteRange) {
+    std::string_view range = command.operations;
+    FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(range));
+    return WriteMutations({.commit = {.mutations = {MutationOf(operation)}}}, batch);
+  }
+  if (command.kind == Command::Kind::kHold || batch.time == UnixTime{0}) {
+    return Error{ErrorCode::kCorruption, "group: a hold, or a transaction without a time"};
+  }
+  if (command.kind == Command::Kind::kCommit) {
+    FIRN_TRY_ASSIGN(CommitCommand commit, DecodeCommit(command.operations));
+    return RunCommit(std::move(commit), batch);
+  }
+  FIRN_TRY_ASSIGN(const KeyspaceCommand decoded, DecodeKeyspaceCommand(command.operations));
+  return RunKeyspaceCommand(decoded, batch);
+}
+
+// Its operations are in the engine's encoding already.
+Result<Outcome> DatabaseWriter::RunWrite(const Command& command, GroupBatch& batch) {
+  if (row_.has_keyspaces && HasKeyUnderMark(command)) {
+    return batch.OutcomeOf(Outcome::Code::kReservedKey);
+  }
+  FIRN_TRY_ASSIGN(const bool holds, ConditionHolds(command.condition, batch));
+  if (!holds) {
+    return batch.OutcomeOf(Outcome::Code::kConditionFailed);
+  }
+  ChangeRow changes;
+  ForEachOperation(command, [&](const BatchOperation& operation) {
+    if (batch.has_later_reader) {
+      batch.written.Record(operation, batch.NextRevision());
+    }
+    if (operation.key == kClusterLevelKey) {
+      batch.cluster_level_row = operation.value;
+    } else if (row_.keeps_changes() && !operation.key.starts_with(kReservedPrefix)) {
+      changes.commit.mutations.push_back(MutationOf(operation));
+      changes.revisions.push_back(batch.NextRevision());
+    }
+    append_limit_.NoteWrite(operation);
+    ++batch.count;
+  });
+  batch.operations += command.operations;
+  Outcome outcome = batch.OutcomeOf(Outcome::Code::kApplied);
+  WriteChanges(changes, row_, batch);
+  return outcome;
+}
+
+Result<Outcome> DatabaseWriter::RunCommit(CommitCommand commit, GroupBatch& batch) {
+  std::map<std::uint32_t, std::chrono::milliseconds> lifetimes;
+  for (const auto& [number, name] : commit.keyspaces) {
+    FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, FindKeyspace(name, batch));
+    if (!row || row->number != number) {
+      return batch.OutcomeOf(Outcome::Code::kNoKeyspace);
+    }
+    lifetimes.emplace(number, row->expire_after_ms);
+  }
+  if (row_.has_keyspaces &&
+      (std::ranges::any_of(commit.checks, IsKeyUnderMark, &ReadCheck::span) ||
+       std::ranges::any_of(commit.mutations, IsKeyUnderMark, &Mutation::span))) {
+    return batch.OutcomeOf(Outcome::Code::kReservedKey);
+  }
+  FIRN_TRY_ASSIGN(const bool is_current, AreReadsCurrent(commit, batch, row_.has_keyspaces));
+  if (!is_current) {
+    return batch.OutcomeOf(Outcome::Code::kConditionFailed);
+  }
+  FIRN_TRY_ASSIGN(const bool fits, append_limit_.Allows(commit, batch));
+  if (!fits) {
+    return batch.OutcomeOf(Outcome::Code::kValueTooLarge);
+  }
+  if (commit.mutations.empty()) {  // The store must reach the revision that a client gets.
+    batch.operations += EncodeTimeMark();
+    ++batch.count;
+  }
+  for (Mutation& mutation : commit.mutations) {
+    ResolveExpiry(mutation, lifetimes[mutation.span.keyspace], batch);
+  }
+  return WriteMutations({.commit = std::move(commit)}, batch);
+}
+
+Outcome DatabaseWriter::WriteMutations(ChangeRow changes, GroupBatch& batch) {
+  changes.revisions.reserve(changes.commit.mutations.size());
+  for (const Mutation& mutation : changes.commit.mutations) {
+    WriteMutation(mutation, batch);
+    changes.revisions.push_back(batch.LastRevision());
+  }
+  Outcome outcome = batch.OutcomeOf(Outcome::Code::kApplied);
+  if (row_.keeps_changes()) {
+    WriteChanges(changes, row_, batch);
+  }
+  return outcome;
+}
+
+void DatabaseWriter::WriteMutation(const Mutation& mutation, GroupBatch& batch) {
+  if (mutation.span.is_range) {
+    std::vector<StoredRange> ranges = StoredRangesOf(mutation.span, row_.has_keyspaces);
+    if (ranges.empty()) {  // It still takes a revision.
+      ranges.emplace_back();
+    }
+    for (const StoredRange& range : ranges) {
+      batch.Write({.kind = Kind::kRangeDelete, .key = range.lower, .value = range.upper});
+    }
+    return;
+  }
+  const std::string key = StoredKeyOf(mutation.span.keyspace, mutation.span.start);
+  std::string stored;
+  BatchOperation operation{.kind = Kind::kPut, .key = key, .value = mutation.value};
+  if (mutation.kind == Mutation::Kind::kDelete) {
+    operation.kind = Kind::kDelete;
+  } else if (mutation.kind != Mutation::Kind::kPut) {
+    operation.kind = Kind::kMerge;
+    operation.value = stored = OperandOf(mutation, batch.time);
+  } else if (mutation.expiry == Mutation::Expiry::kAt) {
+    operation.kind = Kind::kPutWithExpiry;
+    operation.value = stored = WithExpiry(mutation.time, mutation.value);
+  }
+  append_limit_.NoteWrite(operation);
+  batch.Write(operation);
+}
+
+Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& command,
+                                                   GroupBatch& batch) {
+  using enum KeyspaceCommand::Kind;
+  if (command.kind == kKeepChanges || command.kind == kKeepChangesAtLeast) {
+    const bool has_kept = row_.keeps_changes();
+    if (command.kind == kKeepChanges || command.keep_changes_for > row_.keep_changes_for) {
+      row_.keep_changes_for = command.keep_changes_for;
+    }
+    if (!has_kept) {
+      RestartChanges(batch);
+    }
+    return batch.OutcomeOf(Outcome::Code::kApplied);
+  }
+  FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, FindKeyspace(command.name, batch));
+  if (!row && command.kind == kCreate) {
+    return CreateKeyspace(command, batch);
+  }
+  if (!row || (command.kind == kDrop && row->number != command.number)) {
+    return batch.OutcomeOf(Outcome::Code::kNoKeyspace);
+  }
+  if (command.kind != kDrop) {
+    return WriteKeyspace(command.name, row->With(command.options), batch);
+  }
+  batch.Write({.kind = Kind::kDelete, .key = KeyspaceRowKey(command.name), .value = {}});
+  const Mutation all{.kind = Mutation::Kind::kDelete,
+                     .span = Span::Range(row->number, {}, std::nullopt),
+                     .expiry = Mutation::Expiry::kNever};
+  return WriteMutations(
+      {.drops_keyspace = true,
+       .commit = {.keyspaces = {{row->number, command.name}}, .mutations = {all}}},
+      batch);
+}
+
+Result<std::optional<KeyspaceRow>> DatabaseWriter::FindKeyspace(std::string_view name,
+                                                                GroupBatch& batch) const {
+  if (!row_.has_keyspaces) {
+    return std::optional<KeyspaceRow>();
+  }
+  FIRN_TRY_ASSIGN(const TracedRead read, batch.Read(KeyspaceRowKey(name)));
+  return DecodeKeyspaceRow(name, read.value);
+}
+
+Result<Outcome> DatabaseWriter::CreateKeyspace(const KeyspaceCommand& command, GroupBatch& batch) {
+  FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> next, FindKeyspace("", batch));
+  const std::uint32_t number = next ? next->number : kFirstKeyspaceNumber;
+  if (number + 1 >= kChangesNumber) {
+    return batch.OutcomeOf(Outcome::Code::kTooManyKeyspaces);
+  }
+  if (!row_.has_keyspaces) {
+    FIRN_TRY_ASSIGN(const bool is_free,
+                    AreReadsCurrent({.checks = {{kKeysUnderMark}}}, batch, false));
+    if (!is_free) {
+      return batch.OutcomeOf(Outcome::Code::kKeysUnderMark);
+    }
+    // Expired keys would return if the time were turned back.
+    batch.Write({.kind = Kind::kRangeDelete, .key = kKeyspaceMark, .value = kKeyspacesEnd});
+    row_.has_keyspaces = true;
+  }
+  WriteKeyspace("", {.number = number + 1}, batch);
+  return WriteKeyspace(command.name, KeyspaceRow{.number = number}.With(command.options), batch);
+}
+
+Outcome DatabaseWriter::WriteKeyspace(std::string_view name, const KeyspaceRow& row,
+                                      GroupBatch& batch) {
+  batch.Write({.kind = Kind::kPut, .key = KeyspaceRowKey(name), .value = Encode(row)});
+  if (row.compression) {
+    engine_.for_replica().BindCodec(row.number, *row.compression);
+  }
+  return batch.OutcomeOf(Outcome::Code::kApplied);
+}
+
+void DatabaseWriter::RestartChanges(const GroupBatch& batch) {
+  if (row_.keeps_changes()) {
+    row_.last_change = batch.LastRevision();
+  }
+}
+
+void DatabaseWriter::FinishGroup(GroupBatch& batch) {
+  if (std::exchange(stored_row_, row_) != row_) {
+    batch.Write({.kind = Kind::kPut, .key = kDatabaseRowKey, .value = Encode(row_)});
+  }
+}
+
+}  // namespace firn

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Applies the commands that write firn.v1's keys: plain writes, commits and keyspace commands. A
+// command that is refused writes nothing. Errors are fatal, as for StateMachine::Apply. Not
+// thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "db/engine.h"
+#include "format/keyspace_row.h"
+#include "replica/state/append_limit.h"
+#include "replica/state/database_row.h"
+#include "replica/state/group_batch.h"
+#include "replica/types/database_commands.h"
+
+namespace firn {
+
+struct ChangeRow;
+
+class DatabaseWriter {
+ public:
+  // `row` is the engine's. The engine must outlive the writer.
+  DatabaseWriter(Engine& engine, const DatabaseRow& row)
+      : engine_(engine), row_(row), stored_row_(row) {}
+
+  Result<Outcome> Run(const Command& command, GroupBatch& batch);
+  // Makes all followers of changes start again.
+  void RestartChanges(const GroupBatch& batch);
+  // Call after the last command.
+  void FinishGroup(GroupBatch& batch);
+
+ private:
+  Result<Outcome> RunWrite(const Command& command, GroupBatch& batch);
+  Result<Outcome> RunCommit(CommitCommand commit, GroupBatch& batch);
+  // The mutations' expiries are resolved.
+  Outcome WriteMutations(ChangeRow changes, GroupBatch& batch);
+  void WriteMutation(const Mutation& mutation, GroupBatch& batch);
+
+  Result<Outcome> RunKeyspaceCommand(const KeyspaceCommand& command, GroupBatch& batch);
+  Result<std::optional<KeyspaceRow>> FindKeyspace(std::string_view name, GroupBatch& batch) const;
+  Result<Outcome> CreateKeyspace(const KeyspaceCommand& command, GroupBatch& batch);
+  Outcome WriteKeyspace(std::string_view name, const KeyspaceRow& row, GroupBatch& batch);
+
+  Engine& engine_;
+  DatabaseRow row_;
+  DatabaseRow stored_row_;
+  AppendLimit append_limit_;
+};
+
+}  // namespace firn

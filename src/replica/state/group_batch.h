@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The batch that the commands of one group build. The engine sees it only at the end, so commands
+// read through it to see each other's writes. Not thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <forward_list>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "replica/state/group_reader.h"
+#include "replica/state/group_writes.h"
+#include "replica/types/span.h"
+
+namespace firn {
+
+struct GroupBatch {
+  std::uint64_t NextRevision() const { return first_revision + count; }
+  std::uint64_t LastRevision() const { return first_revision + count - 1; }
+  Outcome OutcomeOf(Outcome::Code code) const { return {.code = code, .revision = LastRevision()}; }
+
+  // Appends an operation that later commands may read.
+  void Write(const BatchOperation& operation);
+  // Returns the live value and its revision.
+  Result<TracedRead> Read(std::string_view key, ReadMode mode = ReadMode::kValues);
+
+  std::uint64_t first_revision = 0;
+  std::uint64_t count = 0;  // Operations so far.
+  std::string operations;
+  UnixTime time{0};
+  std::chrono::milliseconds uncertainty{0};  // See ClusterTime.
+  std::optional<GroupReader> stored;
+  std::optional<std::string_view> cluster_level_row;  // If the last command wrote it.
+  bool has_later_reader = false;                      // Otherwise `written` is not kept up.
+  GroupWrites written;
+  std::forward_list<std::string> copies;  // `written` points into these.
+};
+
+}  // namespace firn

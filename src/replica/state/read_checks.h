@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Validates what a transaction has read. Only live rows count, so the verdict does not depend on
+// which tombstones and old versions a replica still has (I-R44, decision 45).
+#pragma once
+
+#include <optional>
+
+#include "db/engine.h"
+#include "replica/state/group_batch.h"
+#include "replica/types/database_commands.h"
+
+namespace firn {
+
+// Reads at most one row more than the check counts. See SpanScan for `has_keyspaces`.
+Result<bool> HoldsInStore(const ReadCheck& check, const Engine& engine,
+                          std::optional<bool> has_keyspaces);
+
+// Whether all checks hold after the earlier commands of the group.
+Result<bool> AreReadsCurrent(const CommitCommand& commit, GroupBatch& batch, bool has_keyspaces);
+
+}  // namespace firn

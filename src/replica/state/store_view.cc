@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/state/store_view.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "db/read/snapshot_handle.h"
+
+namespace firn {
+
+StoreView::StoreView(std::shared_ptr<const Engine> engine, UnixTime now)
+    : engine_(std::move(engine)),
+      snapshot_(engine_->for_replica().TakeTimedSnapshot()),
+      due_(std::make_shared<std::atomic<UnixTime>>(now)) {}
+
+UnixTime StoreView::time() const { return snapshot_.handle().time()->now(); }
+
+// Another thread's catching up changes the time before it clears `due_`.
+bool StoreView::MustReadAgain(UnixTime time_before) const {
+  return snapshot_.handle().time()->earliest_expiry() <= due_->load() || time() != time_before;
+}
+
+void StoreView::CatchUpWithLog() const {
+  SnapshotTime& time = *snapshot_.handle().time();
+  time.AdvanceTo(std::min(due_->load(), time.current_until()));
+  *due_ = UnixTime{0};
+}
+
+void StoreView::CatchUpWithClock() const {
+  snapshot_.handle().time()->AdvanceTo(*due_);
+  *due_ = UnixTime{0};
+}
+
+Result<TracedRead> StoreView::Get(std::uint32_t keyspace, std::string_view key,
+                                  ReadMode mode) const {
+  if (IsKeyUnderMark(Span::Key(keyspace, key))) {
+    FIRN_TRY_ASSIGN(const DatabaseRow database, ReadDatabase());
+    if (database.has_keyspaces) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "keys that start with ff f1 52 4e a7 3c 9b e4 are reserved for keyspaces"};
+    }
+  }
+  return engine_->Get(StoredKeyOf(keyspace, key), {.snapshot = &snapshot_}, mode);
+}
+
+SpanCursor StoreView::Scan(const Span& span, SpanScan scan) const {
+  scan.snapshot = &snapshot_;
+  if (time() == UnixTime{0}) {
+    scan.has_keyspaces = false;
+  }
+  return {*engine_, span, scan};
+}
+
+// A store without a time has never had the row.
+Result<DatabaseRow> StoreView::ReadDatabase() const {
+  return time() == UnixTime{0} ? DatabaseRow{} : ReadDatabaseRow(*engine_, &snapshot_);
+}
+
+Result<std::optional<KeyspaceRow>> StoreView::FindKeyspace(std::string_view name) const {
+  FIRN_TRY_ASSIGN(const DatabaseRow database, ReadDatabase());
+  if (!database.has_keyspaces || name.empty()) {
+    return std::optional<KeyspaceRow>();
+  }
+  FIRN_TRY_ASSIGN(const TracedRead read,
+                  engine_->Get(KeyspaceRowKey(name), {.snapshot = &snapshot_}));
+  return DecodeKeyspaceRow(name, read.value);
+}
+
+Result<std::vector<StoreView::NamedKeyspace>> StoreView::ListKeyspaces(
+    std::string_view after, std::size_t count_max) const {
+  std::vector<NamedKeyspace> keyspaces;
+  FIRN_TRY_ASSIGN(const DatabaseRow database, ReadDatabase());
+  if (!database.has_keyspaces) {
+    return keyspaces;
+  }
+  ScanOptions options;
+  options.lower = KeyspaceRowKey(after) + '\0';
+  options.upper = KeyspacePrefix(kFirstKeyspaceNumber);
+  options.snapshot = &snapshot_;
+  Iterator rows = engine_->NewIterator(options);
+  for (rows.SeekToFirst(); rows.valid() && keyspaces.size() < count_max; rows.Next()) {
+    const std::string_view name = UserKeyOf(rows.key());
+    FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, DecodeKeyspaceRow(name, rows.value()));
+    keyspaces.push_back({std::string(name), *row});
+  }
+  FIRN_TRY(rows.status());
+  return keyspaces;
+}
+
+}  // namespace firn

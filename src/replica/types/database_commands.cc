@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/types/database_commands.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "format/keyspace_row.h"
+
+namespace firn {
+namespace {
+
+Error MalformedCommand(std::string_view what) {
+  return {ErrorCode::kCorruption, std::string("group: malformed ").append(what)};
+}
+
+void PutDuration(std::string& out, std::chrono::milliseconds duration) {
+  PutVarint(out, static_cast<std::uint64_t>(duration.count()));
+}
+
+std::chrono::milliseconds TakeDuration(Decoder& in) {
+  return std::chrono::milliseconds(std::min<std::uint64_t>(in.Varint(), INT64_MAX));
+}
+
+bool IsKeyspaceName(std::string_view name) {
+  return !name.empty() && name.size() <= kKeyspaceNameBytesMax;
+}
+
+void PutMutation(std::string& out, const Mutation& mutation) {
+  PutSpan(out, mutation.span);
+  out.push_back(
+      static_cast<char>(static_cast<int>(mutation.kind) | static_cast<int>(mutation.expiry) << 4));
+  if (mutation.kind != Mutation::Kind::kDelete) {
+    PutString(out, mutation.value);
+  }
+  if (mutation.expiry >= Mutation::Expiry::kAfter) {
+    PutDuration(out, mutation.time);
+  }
+}
+
+bool FitsEngine(const Mutation& mutation) {
+  const Span& span = mutation.span;
+  const std::size_t prefix = span.keyspace == kDefaultKeyspace ? 0 : kKeyspacePrefixBytes;
+  return prefix + std::max(span.start.size(), span.end.value_or("").size()) <= kKeyBytesMax &&
+         mutation.value.size() <= kValueBytesMax - kExpiryBytes;
+}
+
+Result<Mutation> TakeMutation(Decoder& in, const Span& span) {
+  const auto head = in.Little<std::uint8_t>();
+  Mutation mutation{.kind = static_cast<Mutation::Kind>(head & 15),
+                    .span = span,
+                    .expiry = static_cast<Mutation::Expiry>(head >> 4)};
+  const bool is_delete = mutation.kind == Mutation::Kind::kDelete;
+  const bool has_time = mutation.expiry >= Mutation::Expiry::kAfter;
+  mutation.value = is_delete ? std::string_view() : in.String();
+  mutation.time = has_time ? TakeDuration(in) : mutation.time;
+  const auto expiry_max =
+      mutation.kind == Mutation::Kind::kPut ? Mutation::Expiry::kAt : Mutation::Expiry::kAfter;
+  if (mutation.kind > Mutation::Kind::kAppend || mutation.expiry > expiry_max ||
+      (span.is_range && !is_delete) || (has_time && mutation.time.count() == 0) ||
+      !FitsEngine(mutation)) {
+    return MalformedCommand("mutation");
+  }
+  return mutation;
+}
+
+Result<Span> TakeSpanOf(const CommitCommand& commit, Decoder& in) {
+  const std::optional<Span> span = TakeSpan(in);
+  if (!span || (span->keyspace != kDefaultKeyspace && !commit.keyspaces.contains(span->keyspace))) {
+    return MalformedCommand("span");
+  }
+  return *span;
+}
+
+}  // namespace
+
+std::string Encode(const CommitCommand& commit) {
+  std::string out;
+  PutVarint(out, commit.hold);
+  PutDuration(out, commit.read_time);
+  PutVarint(out, commit.value_bytes_max);
+  PutVarint(out, commit.keyspaces.size());
+  for (const auto& [number, name] : commit.keyspaces) {
+    PutVarint(out, number);
+    PutString(out, name);
+  }
+  PutVarint(out, commit.checks.size());
+  for (const ReadCheck& check : commit.checks) {
+    PutSpan(out, check.span);
+    PutVarint(out, check.count);
+    PutVarint(out, check.revision);
+  }
+  PutVarint(out, commit.mutations.size());
+  for (const Mutation& mutation : commit.mutations) {
+    PutMutation(out, mutation);
+  }
+  return out;
+}
+
+Result<CommitCommand> DecodeCommit(std::string_view bytes) {
+  Decoder in(bytes);
+  CommitCommand commit{
+      .hold = in.Varint(), .read_time = TakeDuration(in), .value_bytes_max = in.Varint()};
+  for (std::uint64_t count = in.Varint(); count > 0; --count) {
+    const std::uint64_t number = in.Varint();
+    const std::string_view name = in.String();
+    if (number == kDefaultKeyspace || number >= kChangesNumber || !IsKeyspaceName(name) ||
+        !commit.keyspaces.emplace(static_cast<std::uint32_t>(number), name).second) {
+      return MalformedCommand("keyspace");
+    }
+  }
+  for (std::uint64_t count = in.Varint(); count > 0; --count) {
+    FIRN_TRY_ASSIGN(const Span span, TakeSpanOf(commit, in));
+    commit.checks.push_back({.span = span, .count = in.Varint(), .revision = in.Varint()});
+  }
+  for (std::uint64_t count = in.Varint(); count > 0; --count) {
+    FIRN_TRY_ASSIGN(const Span span, TakeSpanOf(commit, in));
+    FIRN_TRY_ASSIGN(const Mutation mutation, TakeMutation(in, span));
+    commit.mutations.push_back(mutation);
+  }
+  if (!in.ok() || !in.done()) {
+    return MalformedCommand("commit");
+  }
+  return commit;
+}
+
+std::string Encode(const KeyspaceCommand& command) {
+  const KeyspaceOptions& options = command.options;
+  std::string out(1, static_cast<char>(command.kind));
+  PutString(out, command.name);
+  PutLittle(out, command.number);
+  PutDuration(out, command.keep_changes_for);
+  PutVarint(out, options.compression ? 1 + static_cast<std::uint64_t>(*options.compression) : 0);
+  if (options.expire_after) {
+    PutDuration(out, *options.expire_after);
+  }
+  return out;
+}
+
+Result<KeyspaceCommand> DecodeKeyspaceCommand(std::string_view bytes) {
+  using enum KeyspaceCommand::Kind;
+  Decoder in(bytes);
+  KeyspaceCommand command{.kind = static_cast<KeyspaceCommand::Kind>(in.Little<std::uint8_t>()),
+                          .name = in.String(),
+                          .number = in.Little<std::uint32_t>(),
+                          .keep_changes_for = TakeDuration(in)};
+  const std::uint64_t codec = in.Varint();
+  if (!in.done()) {
+    command.options.expire_after = TakeDuration(in);
+  }
+  if (!in.ok() || !in.done() || command.kind > kKeepChangesAtLeast ||
+      (command.kind <= kDrop ? !IsKeyspaceName(command.name) : !command.name.empty()) ||
+      codec > 1 + static_cast<std::uint64_t>(Compression::kDense)) {
+    return MalformedCommand("keyspace command");
+  }
+  if (codec > 0) {
+    command.options.compression = static_cast<Compression>(codec - 1);
+  }
+  return command;
+}
+
+std::string Encode(const HoldCommand& hold) {
+  std::string out;
+  PutVarint(out, hold.id);
+  PutDuration(out, hold.timeout);
+  for (const Span& span : hold.spans) {
+    PutSpan(out, span);
+  }
+  return out;
+}
+
+Result<HoldCommand> DecodeHold(std::string_view bytes) {
+  Decoder in(bytes);
+  HoldCommand hold{.id = in.Varint(), .timeout = TakeDuration(in)};
+  while (!in.done()) {
+    const std::optional<Span> span = TakeSpan(in);
+    if (!span) {
+      return MalformedCommand("span");
+    }
+    hold.spans.push_back(*span);
+  }
+  if (!in.ok() || hold.id == 0) {
+    return MalformedCommand("hold");
+  }
+  return hold;
+}
+
+Result<void> CheckDatabaseCommand(const Command& command) {
+  if (command.kind == Command::Kind::kCommit) {
+    FIRN_TRY(DecodeCommit(command.operations));
+  } else if (command.kind == Command::Kind::kKeyspace) {
+    FIRN_TRY(DecodeKeyspaceCommand(command.operations));
+  } else {
+    FIRN_TRY(DecodeHold(command.operations));
+  }
+  return {};
+}
+
+// A range delete may be split around the keyspaces.
+WriteEstimate EstimateWrites(const Command& command) {
+  constexpr std::uint64_t kBoundBytes = 2 * kKeyspacePrefixBytes;
+  WriteEstimate estimate;
+  if (command.kind == Command::Kind::kKeyspace) {
+    const auto kind = DecodeKeyspaceCommand(command.operations).value().kind;
+    estimate = {.operations = 3,
+                .range_delete_bytes = kind == KeyspaceCommand::Kind::kDrop ? kBoundBytes : 0,
+                .consumes_space = kind == KeyspaceCommand::Kind::kCreate};
+  } else if (command.kind == Command::Kind::kCommit) {
+    const CommitCommand commit = DecodeCommit(command.operations).value();
+    for (const Mutation& mutation : commit.mutations) {
+      const Span& span = mutation.span;
+      estimate.operations += span.is_range ? 2 : 1;
+      estimate.consumes_space |= mutation.kind != Mutation::Kind::kDelete;
+      if (span.is_range) {
+        estimate.range_delete_bytes +=
+            kBoundBytes + span.start.size() + span.end.value_or("").size();
+      }
+    }
+  }
+  return estimate;
+}
+
+}  // namespace firn
