@@ -8,6 +8,8 @@ firn_part(replica
   USES backup replica_snapshot replica_node replica_state member_archive db db_read replica_log
     replica_types wal etcd env raft base)
 if(FIRN_TESTS)
+  firn_test(replicated_database_test SOURCES cluster_clock_test.cc state/database_writer_test.cc
+    LINKS firn_replica firn_stores_testing)
   firn_test(replica_test SHARDS 3
     SOURCES adaptive_batcher_test.cc bad_link_test.cc blank_voter_test.cc
       archive_handover_test.cc cold_row_gate_test.cc cold_snapshot_test.cc entry_clock_test.cc

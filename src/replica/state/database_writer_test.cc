@@ -1,0 +1,335 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "replica/consistency_checker.h"
+#include "replica/state/change_reader.h"
+#include "replica/state/needed_rows.h"
+#include "replica/state/state_machine_testing.h"
+#include "replica/state/store_view.h"
+
+namespace firn {
+namespace {
+
+using namespace std::chrono_literals;
+
+class DatabaseWriterTest : public testing::Test {
+ protected:
+  using enum Outcome::Code;
+  using enum Mutation::Kind;
+  using Loss = ChangePage::Loss;
+
+  static constexpr Span kAll{.is_range = true};
+  static Span Key(std::string_view key) { return Span::Key(kDefaultKeyspace, key); }
+  static Mutation Expiring(Mutation mutation, std::chrono::milliseconds lifetime) {
+    mutation.expiry = Mutation::Expiry::kAfter;
+    mutation.time = lifetime;
+    return mutation;
+  }
+
+  std::string_view Keep(std::string bytes) { return bytes_.emplace_back(std::move(bytes)); }
+  Command CommitOf(const CommitCommand& commit, RequestTag tag = {}) {
+    return {.kind = Command::Kind::kCommit, .tag = tag, .operations = Keep(Encode(commit))};
+  }
+  std::vector<Outcome> ApplyGroup(const std::vector<Command>& commands) {
+    GroupBuilder group({.proposed_at = LeaderTime{}, .time = time_});
+    for (const Command& command : commands) {
+      group.Add(command);
+    }
+    log_.push_back({.term = {1},
+                    .index = replica_.machine().state().index.Next(),
+                    .kind = EntryKind::kData,
+                    .data = group.Take()});
+    return replica_.Apply(log_.back());
+  }
+  Outcome::Code Apply(const Command& command) { return ApplyGroup({command}).at(0).code; }
+  Outcome::Code Commit(const CommitCommand& commit) { return Apply(CommitOf(commit)); }
+  void Mutate(std::vector<Mutation> mutations) {
+    EXPECT_EQ(Commit({.mutations = std::move(mutations)}), kApplied);
+  }
+  Outcome::Code Manage(const KeyspaceCommand& command) {
+    return Apply({.kind = Command::Kind::kKeyspace, .operations = Keep(Encode(command))});
+  }
+  void KeepChanges(std::chrono::milliseconds time) {
+    Manage({.kind = KeyspaceCommand::Kind::kKeepChanges, .keep_changes_for = time});
+  }
+  void PassTime(std::chrono::milliseconds time) {
+    time_.floor = time_.now += time;
+    Mutate({});
+  }
+
+  StoreView View(UnixTime now = {}) { return StoreView(replica_.machine().shared_engine(), now); }
+  static std::string Content(const StoreView& view, const Span& span = kAll, bool reverse = false) {
+    std::string text;
+    for (SpanCursor rows = view.Scan(span, {.reverse = reverse}); rows.valid(); rows.Next()) {
+      text.append(rows.key()).append("=").append(rows.value()).append(" ");
+    }
+    return text;
+  }
+  CommitCommand ReadOf(const Span& span) {
+    const StoreView view = View();
+    const auto count = static_cast<std::uint64_t>(std::ranges::count(Content(view, span), '='));
+    return {.read_time = view.time(), .checks = {{span, count, view.revision()}}};
+  }
+  // Lists the keys, with a full stop after each commit.
+  std::string Follow(ChangeQuery query, Loss loss = Loss::kNone) {
+    std::string text;
+    ChangePage page;
+    do {
+      page = ReadChanges(View(), query, [&](const FoundChange& change) {
+               text.append(change.mutation.span.start).append(change.ends_commit ? "." : "");
+             }).value();
+      query.after = page.revision;
+    } while (page.has_more);
+    EXPECT_EQ(page.loss, loss);
+    return text;
+  }
+
+  Mutation RandomMutation(Random& random) {
+    Mutation mutation{static_cast<Mutation::Kind>(random.Below(4)), RandomSpan(random)};
+    if (mutation.kind != kDelete) {
+      mutation.span = Key(mutation.span.start);
+      mutation.value = Keep(std::string(random.Below(3) == 0 ? 400 : 1, '1'));
+    }
+    return random.Below(2) == 0 ? mutation : Expiring(mutation, 1s * (1 + random.Below(20)));
+  }
+  Span RandomSpan(Random& random) {
+    const auto first = static_cast<char>('a' + random.Below(12));
+    const std::string_view start = Keep({first});
+    return random.Below(3) > 0 ? Key(start)
+                               : Span::Range(0, start, Keep({static_cast<char>(first + 3)}));
+  }
+
+  Replayer replica_;
+  ClusterTime time_{.now = 1000h, .floor = 1000h};  // Decades before the local clock.
+  std::vector<LogEntry> log_;
+  std::deque<std::string> bytes_;
+};
+
+TEST_F(DatabaseWriterTest, AnyChangeOfWhatWasReadIsAConflict) {
+  const std::vector<std::vector<Mutation>> changes = {{{kPut, Key("b"), "1"}},
+                                                      {{kAdd, Key("b"), "0"}},
+                                                      {{kDelete, Key("b")}},
+                                                      {{kDelete, kAll}},
+                                                      {{kDelete, Key("b")}, {kPut, Key("c"), "1"}}};
+  for (const std::vector<Mutation>& change : changes) {
+    for (const Span& span : {Key("b"), Span::Range(0, "a", "d")}) {
+      Mutate({{kDelete, kAll}, {kPut, Key("b"), "1"}});
+      const Command check = CommitOf(ReadOf(span));
+      const auto outcomes = ApplyGroup({CommitOf({.mutations = {{kPut, Key("d"), "1"}}}), check,
+                                        CommitOf({.mutations = change}), check});
+      EXPECT_EQ(outcomes.at(1).code, kApplied);
+      EXPECT_EQ(outcomes.at(3).code, kConditionFailed);
+      replica_.engine().CompactRange({}).value();
+      EXPECT_EQ(Apply(check), kConditionFailed);
+    }
+  }
+}
+
+TEST_F(DatabaseWriterTest, APhantomIsAConflictOnlyWhileItExists) {
+  const CommitCommand read = ReadOf(kAll);
+  Mutate({{kPut, Key("a"), "1"}});
+  EXPECT_EQ(Commit(read), kConditionFailed);
+  Mutate({{kDelete, Key("a")}});
+  EXPECT_EQ(Commit(read), kApplied);
+}
+
+TEST_F(DatabaseWriterTest, AResentCommitGetsItsFirstResult) {
+  const std::uint64_t session = ApplyGroup({{.kind = Command::Kind::kOpenSession}}).at(0).revision;
+  CommitCommand commit = ReadOf(Key("n"));
+  commit.mutations = {{kAdd, Key("n"), "5"}};
+  const Command command = CommitOf(commit, {session, 1});
+  const std::vector<Outcome> outcomes = ApplyGroup({command, command});
+  EXPECT_EQ(outcomes.at(1), outcomes.at(0));
+  EXPECT_EQ(ApplyGroup({command}).at(0), outcomes.at(0));
+  EXPECT_EQ(Content(View()), "n=5 ");
+}
+
+TEST_F(DatabaseWriterTest, AConditionSeesTheOperandsAndExpiriesOfItsGroup) {
+  Mutate({{kPut, Key("n"), "1"}, {kPut, Key("old"), "1"}});
+  const std::string put = PutOf("x", "1");
+  for (const Outcome& outcome :
+       ApplyGroup({CommitOf({.mutations = {{kAdd, Key("n"), "2"},
+                                           {kAppend, Key("n"), "0"},
+                                           {kPut, Key("old"), "2", Mutation::Expiry::kAt, 1ms}}}),
+                   WriteOf(put, {}, {.kind = Condition::Kind::kValue, .key = "n", .value = "30"}),
+                   WriteOf(put, {}, {.kind = Condition::Kind::kAbsent, .key = "old"})})) {
+    EXPECT_EQ(outcome.code, kApplied);
+  }
+}
+
+TEST_F(DatabaseWriterTest, AViewKeepsItsKeysAfterTheyExpire) {
+  Mutate({Expiring({kPut, Key("a"), "1"}, 5s), Expiring({kAdd, Key("b"), "2"}, 5s)});
+  const CommitCommand read = ReadOf(kAll);
+  const StoreView view = View();
+  PassTime(5s);
+  replica_.engine().CompactRange({}).value();
+  EXPECT_EQ(Content(view), "a=1 b=2 ");
+  EXPECT_EQ(view.Get(0, "b")->trace.expires, time_.now);
+  EXPECT_EQ(Content(View()), "");
+  EXPECT_EQ(Commit(read), kConditionFailed);
+}
+
+TEST_F(DatabaseWriterTest, AViewCatchesUpOnlyToTheNextWrite) {
+  Mutate({Expiring({kPut, Key("a"), "1"}, 1s), Expiring({kPut, Key("b"), "1"}, 5s)});
+  const StoreView view = View(time_.now + 10s);
+  EXPECT_FALSE(view.MustReadAgain(view.time()));
+  EXPECT_EQ(Content(view), "a=1 b=1 ");
+  EXPECT_TRUE(view.MustReadAgain(view.time()));
+  time_.now += 2s;
+  Mutate({{kPut, Key("b"), "renewed"}});
+  PassTime(8s);
+  view.CatchUpWithLog();
+  EXPECT_EQ(Content(view), "b=1 ");
+  EXPECT_FALSE(view.MustReadAgain(view.time()));
+}
+
+TEST_F(DatabaseWriterTest, AKeyThatReturnsWithTheTimeHidesNoDelete) {
+  Mutate({Expiring({kPut, Key("a"), "1"}, 1h), {kPut, Key("b"), "1"}});
+  time_.now += 2h;
+  Mutate({});
+  const CommitCommand read = ReadOf(kAll);
+  replica_.engine().CompactRange({}).value();
+  time_.now -= 2h;
+  Mutate({{kDelete, Key("b")}});
+  EXPECT_EQ(Content(View()), "a=1 ");
+  EXPECT_EQ(Commit(read), kConditionFailed);
+}
+
+TEST_F(DatabaseWriterTest, KeyspacesAreOutOfReachOfTheDefaultOne) {
+  const std::string marked = StoredKeyOf(1, "k");
+  EXPECT_EQ(Apply(WriteOf(PutOf(marked, "1"))), kApplied);
+  EXPECT_EQ(Content(View()), marked + "=1 ");
+  EXPECT_EQ(Manage({.name = "users"}), Outcome::Code::kKeysUnderMark);
+  Mutate({{kDelete, kAll}, {kPut, Key("a"), "1"}, {kPut, Key("\xff\xf2"), "2"}});
+  EXPECT_EQ(Manage({.name = "users"}), kApplied);
+  const CommitCommand read = ReadOf(kAll);
+  Commit({.keyspaces = {{1, "users"}}, .mutations = {{kPut, Span::Key(1, "k"), "3"}}});
+  EXPECT_EQ(Commit(read), kApplied);
+  EXPECT_EQ(Content(View(), kAll, true), "\xff\xf2=2 a=1 ");
+  EXPECT_FALSE(View().Get(0, marked));
+  EXPECT_EQ(Apply(WriteOf(PutOf(marked, "1"))), kReservedKey);
+  EXPECT_EQ(Commit({.checks = {{Key(marked)}}}), kReservedKey);
+  std::string everything;
+  EncodeRangeDelete(everything, "", kReservedPrefix);
+  Apply({.kind = Command::Kind::kDeleteRange, .operations = everything});
+  EXPECT_EQ(Content(View()), "");
+  EXPECT_EQ(View().Get(1, "k")->value, "3");
+}
+
+TEST_F(DatabaseWriterTest, ADroppedKeyspaceStaysDropped) {
+  Manage({.name = "users", .options = {.expire_after = 5s}});
+  const CommitCommand put{.keyspaces = {{1, "users"}},
+                          .mutations = {{kPut, Span::Key(1, ""), "1"}}};
+  EXPECT_EQ(Commit(put), kApplied);
+  EXPECT_EQ(View().Get(1, "")->trace.expires, time_.now + 5s);
+  const KeyspaceCommand drop{.kind = KeyspaceCommand::Kind::kDrop, .name = "users", .number = 1};
+  EXPECT_EQ(Manage(drop), kApplied);
+  Manage({.name = "users"});
+  EXPECT_EQ(Commit(put), kNoKeyspace);
+  EXPECT_EQ(Manage(drop), kNoKeyspace);
+  EXPECT_FALSE(View().Get(1, "")->value);
+  EXPECT_EQ(View().ListKeyspaces()->at(0).row, KeyspaceRow{.number = 2});
+}
+
+TEST_F(DatabaseWriterTest, AppendsStopAtTheLimitWithoutReadingEachTime) {
+  const std::string part(1000, 'x');
+  const CommitCommand append{.value_bytes_max = 100'000,
+                             .mutations = {{kAppend, Key("log"), part}}};
+  const std::uint64_t gets = replica_.engine().GetStatistics().gets;
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_EQ(Commit(append), kApplied);
+  }
+  EXPECT_LE(replica_.engine().GetStatistics().gets - gets, 2u);
+  EXPECT_EQ(Commit(append), kValueTooLarge);
+  Mutate({{kDelete, kAll}});
+  EXPECT_EQ(Commit(append), kApplied);
+}
+
+TEST_F(DatabaseWriterTest, AFollowerGetsEachChangeOnceWhateverItsPages) {
+  KeepChanges(1h);
+  const std::uint64_t start = View().revision();
+  const std::string large(70'000, 'x');
+  Mutate({{kPut, Key("a"), large}, {kPut, Key("b"), large}, {kAdd, Key("c"), "1"}});
+  Apply(WriteOf(EncodeTimeMark()));
+  Apply(WriteOf(PutOf("d", "1")));
+  Mutate({{kDelete, Span::Range(0, "a", "z")}});
+  for (const std::size_t count : {1u, 2u, 100u}) {
+    EXPECT_EQ(Follow({.after = start, .count_max = count}), "abc.d.a.");
+    EXPECT_EQ(Follow({.after = start, .span = Key("b"), .count_max = count}), "b.b.");
+  }
+}
+
+TEST_F(DatabaseWriterTest, AFollowerLearnsOfEveryGap) {
+  Follow({}, Loss::kNotKept);
+  KeepChanges(1h);
+  Follow({}, Loss::kMissed);
+  const std::uint64_t start = View().revision();
+  Follow({.after = start + 1}, Loss::kFuture);
+  Mutate({{kPut, Key("a"), "1"}});
+  KeepChanges(1s);
+  Mutate({{kPut, Key("b"), "1"}});
+  const std::uint64_t current = View().revision();
+  PassTime(1s);
+  EXPECT_EQ(Follow({.after = start}, Loss::kMissed), "a.");
+  Mutate({{kPut, Key("c"), "1"}});
+  EXPECT_EQ(Follow({.after = start}, Loss::kMissed), "a.");
+  EXPECT_EQ(Follow({.after = current}), "c.");
+  ReplicaState restored = replica_.machine().state();
+  restored.index.value += 1000;
+  replica_.machine().StartNewHistory(restored).value();
+  Follow({.after = current + (100 << kOrdinalBits)}, Loss::kMissed);
+  Follow({.after = View().revision()});
+}
+
+TEST_F(DatabaseWriterTest, CheckedRangesReachTheMembersWithColdTables) {
+  NeededRows rows;
+  rows.Add(CommitOf({.checks = {{kAll}, {Key("a")}}, .mutations = {{kAppend, Key("b"), "1"}}}));
+  std::string bytes;
+  PutNeededRows(bytes, rows);
+  Decoder in(bytes);
+  const NeededRows sent = TakeNeededRows(in);
+  EXPECT_EQ(sent.names, (std::vector<std::string>{"b", "a"}));
+  EXPECT_EQ(DecodeCommit(sent.checks.at(0)).value(), CommitCommand{.checks = {{kAll}}});
+}
+
+TEST_F(DatabaseWriterTest, ReplicasAgreeWhateverTheirCompactionsAndCrashes) {
+  Random random(7);
+  Replayer other(2);
+  std::deque<CommitCommand> reads;
+  std::map<Outcome::Code, int> verdicts;
+  for (int step = 0; step < 1500; ++step) {
+    time_.floor += 1ms * random.Below(1000);
+    time_.now = time_.floor + 1s * (random.Below(10) == 0 ? random.Below(30) : 0);
+    reads.push_back(ReadOf(RandomSpan(random)));
+    std::vector<Command> commands = {CommitOf({})};
+    for (; !reads.empty() && random.Below(3) > 0; reads.pop_front()) {
+      reads.front().value_bytes_max = 1000;
+      reads.front().mutations = {RandomMutation(random), RandomMutation(random)};
+      commands.push_back(CommitOf(reads.front()));
+    }
+    const std::vector<Outcome> outcomes = ApplyGroup(commands);
+    ++verdicts[outcomes.back().code];
+    ASSERT_EQ(other.Apply(log_.back()), outcomes) << step;
+    switch (random.Below(25)) {
+      case 0: other.engine().Flush().value(); break;
+      case 1: other.engine().CompactRange({}).value(); break;
+      case 2: other.engine().CompactLevel(0).value(); [[fallthrough]];
+      case 3: other.Crash(log_, random); break;
+      default: break;
+    }
+    ASSERT_EQ(other.machine().state(), replica_.machine().state()) << step;
+    ASSERT_EQ(PrepareRowHash(other.engine(), {})().value(),
+              PrepareRowHash(replica_.engine(), {})().value())
+        << step;
+  }
+  EXPECT_GT(verdicts[kConditionFailed], 100);
+  EXPECT_GT(verdicts[kValueTooLarge], 0);
+}
+
+}  // namespace
+}  // namespace firn
