@@ -19,6 +19,7 @@
 #include "db/read/snapshot_handle.h"
 #include "db/recorded_options.h"
 #include "db/shared_resources.h"
+#include "db/write/write_path.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "env/url.h"
@@ -110,7 +111,11 @@ Result<Database> Database::Keyspace(std::string_view name, const KeyspaceOptions
 }
 
 Result<void> Database::DropKeyspace(std::string_view name) {
-  return handle().engine().keyspaces().Drop(name);
+  EngineCore& core = handle().engine().core();
+  FIRN_TRY(core.state.CheckOpen());
+  FIRN_TRY_ASSIGN(const std::string operations, core.keyspaces.DropOperations(name));
+  const auto drop = [&] { return core.keyspaces.Drop(name); };
+  return core.writes != nullptr ? core.writes->gate().Pass(operations, drop) : drop();
 }
 
 Result<std::vector<std::string>> Database::Keyspaces() const {

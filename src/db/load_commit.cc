@@ -49,6 +49,18 @@ bool IsDeletedSince(const Version& version, const KeyRange& range, SequenceNumbe
   return is_deleted;
 }
 
+// Returns a batch that touches the key range of each table, to stand for the load at the gate.
+std::string OperationsSpanning(const LoadTables& tables) {
+  std::string operations;
+  for (const TableMeta& table : tables.files()) {
+    if (!table.name.is_blob_file()) {
+      EncodeRangeDelete(operations, table.smallest_key(), table.largest_key());
+      EncodeDelete(operations, table.largest_key());
+    }
+  }
+  return operations;
+}
+
 class LoadCommit {
  public:
   LoadCommit(const BulkLoadTarget& target, const Keyspaces::Reference& keyspace, LoadTables& tables)
@@ -218,6 +230,7 @@ class LoadCommit {
     CommitRequest request;
     request.operations = operations;
     request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
+    request.bypasses_gate = true;  // CommitLoad has passed it.
     return target_.engine->Write(request, {});
   }
 
@@ -234,7 +247,10 @@ class LoadCommit {
 
 Result<void> CommitLoad(const BulkLoadTarget& target, const Keyspaces::Reference& keyspace,
                         LoadTables& tables) {
-  return LoadCommit(target, keyspace, tables).Run();
+  return target.writes.gate().Pass(OperationsSpanning(tables), [&]() -> Result<void> {
+    FIRN_TRY(target.state.CheckOpen());
+    return LoadCommit(target, keyspace, tables).Run();
+  });
 }
 
 }  // namespace firn

@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "db/database_handle.h"
 #include "db/engine_core.h"
+#include "db/transaction_keys.h"
 #include "db/tree/event_log.h"
 #include "db/write/write_path.h"
 #include "firn/database.h"
@@ -26,23 +27,62 @@ namespace {
 
 // These attempts hold no writer back.
 constexpr std::uint64_t kOptimisticAttempts = 4;
+// After this many holds that were too narrow, a transaction holds all keys.
+constexpr int kMissesMax = 4;
 // If holds have not helped by this attempt, they become exponentially rarer.
 constexpr std::uint64_t kUsualAttemptsMax = 32;
-// A hold that times out has stalled all writers, probably because the body waits for one.
+// A hold that times out has stalled writers, probably because the body waits for one.
 constexpr int kHoldTimeoutsMax = 3;
 constexpr std::chrono::nanoseconds kHoldLimitMin = std::chrono::seconds(1);
 
 thread_local const void* running_fiber = nullptr;
 thread_local std::uint64_t fiber_switches = 0;
 
-bool HoldsWritersBack(std::uint64_t attempt, int timeouts) {
-  return attempt > kOptimisticAttempts && timeouts < kHoldTimeoutsMax &&
-         (attempt <= kUsualAttemptsMax || std::has_single_bit(attempt));
-}
+// Learns from the attempts that conflicted what the next one must hold.
+class HoldPlan {
+ public:
+  bool Holds(std::uint64_t attempt) const {
+    return attempt > kOptimisticAttempts && timeouts_ < kHoldTimeoutsMax &&
+           (attempt <= kUsualAttemptsMax || std::has_single_bit(attempt));
+  }
+
+  void AddKeys(const TransactionKeys& attempt) {
+    keys_.reads.AddAll(attempt.used.reads);
+    keys_.reads.AddAll(attempt.scan_bounds);
+    keys_.writes.AddAll(attempt.used.writes);
+  }
+
+  // A hold on all keys runs alone, so nothing can disturb it.
+  void NoteFailedHold(const TransactionKeys& attempt, const HoldOutcome& hold) {
+    const bool is_miss = keys_.reads.AddAll(attempt.used.reads) || hold.is_disturbed;
+    AddKeys(attempt);
+    if (is_miss && ++misses_ == kMissesMax) {
+      keys_.reads.AddRange({});
+      keys_.writes.AddRange({});
+    }
+    timeouts_ += hold.has_timed_out && !hold.is_disturbed ? 1 : 0;
+    is_own_conflict_ = hold.own_writes.Overlaps(attempt.used.reads);
+    has_other_cause_ |= !is_own_conflict_ && !is_miss;
+  }
+
+  const Footprint& keys() const { return keys_; }
+  int timeouts() const { return timeouts_; }
+  // Whether this thread has changed what it read in every hold that could tell.
+  bool ConflictsWithItself() const {
+    return is_own_conflict_ && !has_other_cause_ && timeouts_ == 0;
+  }
+
+ private:
+  Footprint keys_;
+  int misses_ = 0;
+  int timeouts_ = 0;
+  bool is_own_conflict_ = false;  // In the last hold.
+  bool has_other_cause_ = false;
+};
 
 // Returns nullopt after a conflict. An error of the body is final, whatever its code.
 std::optional<Result<void>> AttemptTransaction(
-    Transaction transaction, const std::function<Result<void>(Transaction&)>& body,
+    Transaction& transaction, const std::function<Result<void>(Transaction&)>& body,
     const WriteOptions& options) {
   if (Result<void> ran = body(transaction); !ran) {
     return ran;
@@ -83,37 +123,40 @@ Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>&
   std::optional<Result<void>> outcome;
   std::chrono::nanoseconds hold_limit = kHoldLimitMin;
   const std::uint64_t switches = fiber_switches;
-  int timeouts = 0;
-  bool writes_in_every_hold = true;  // While a hold lasts, only this thread can write.
-  const auto run = [&] {
-    const auto start = engine->clock().Now();
-    outcome = AttemptTransaction(Begin(), body, options);
-    if (!outcome) {
-      hold_limit = std::max(hold_limit, 2 * (engine->clock().Now() - start));
-    }
-  };
-  const auto run_held = [&] {
-    const SequenceNumber before = engine->LatestSequence();
-    run();
-    writes_in_every_hold = writes_in_every_hold && !outcome && engine->LatestSequence() > before;
-  };
+  HoldPlan plan;
   for (std::uint64_t attempt = 1;; ++attempt) {
-    if (HoldsWritersBack(attempt, timeouts)) {
+    std::optional<TransactionKeys> keys;
+    const auto run = [&] {
+      const bool needs_keys = plan.Holds(attempt) || plan.Holds(attempt + 1);
+      const auto start = engine->clock().Now();
+      Transaction transaction = Begin();
+      if (needs_keys) {
+        RecordScanBounds(transaction);
+      }
+      outcome = AttemptTransaction(transaction, body, options);
+      if (!outcome) {
+        hold_limit = std::max(hold_limit, 2 * (engine->clock().Now() - start));
+        keys = needs_keys ? std::optional(KeysUsedBy(transaction)) : std::nullopt;
+      }
+    };
+    std::optional<HoldOutcome> hold;
+    if (plan.Holds(attempt)) {  // A reader has no write path or events, but also no conflicts.
       FIRN_TRY(engine->CheckOpen());
-      FIRN_TRY_ASSIGN(const bool has_lasted,
-                      engine->core().writes->RunAsOnlyWriter(hold_limit, run_held));
-      timeouts += has_lasted ? 0 : 1;
+      FIRN_TRY_ASSIGN(hold, engine->core().writes->RunHolding(plan.keys(), hold_limit, run));
     } else {
       run();
     }
     if (outcome) {
       return *std::move(outcome);
     }
+    if (keys) {
+      hold ? plan.NoteFailedHold(*keys, *hold) : plan.AddKeys(*keys);
+    }
     if (attempt == kUsualAttemptsMax) {
-      if (writes_in_every_hold && timeouts == 0 && fiber_switches == switches) {
+      if (plan.ConflictsWithItself() && fiber_switches == switches) {
         return EndlessConflict();
       }
-      engine->core().events->Report(StarvationEvent(timeouts));  // A reader has no conflicts.
+      engine->core().events->Report(StarvationEvent(plan.timeouts()));
     }
   }
 }

@@ -20,6 +20,7 @@
 #include "db/engine_core.h"
 #include "db/read/count_keys.h"
 #include "db/read/snapshot_handle.h"
+#include "db/transaction_keys.h"
 #include "db/version/local_read_scope.h"
 #include "db/write/insert_operation.h"
 #include "wal/operations.h"
@@ -83,7 +84,8 @@ class internal::OpenTransaction {
   std::optional<WriteOptions> next_options;  // The next write starts a section with these.
   SequenceNumber last_own = kFirstOwnSequence;
   const std::shared_ptr<ReadSet> reads = std::make_shared<ReadSet>();
-  Result<void> failure;  // The first error.
+  std::optional<KeySet> scan_bounds;  // Set by RecordScanBounds.
+  Result<void> failure;               // The first error.
   bool has_ended = false;
 };
 
@@ -184,7 +186,27 @@ Result<void> ValidateAndWrite(const internal::OpenTransaction& state, const Writ
   }
 }
 
+void AddScanBounds(KeySet& keys, const ScanOptions& stored, ScanScope scope) {
+  if (const Result<ScanBounds> bounds = BoundsOf(stored)) {
+    for (ScanBounds& range : RangesInScope(*bounds, scope)) {
+      keys.AddRange(std::move(range));
+    }
+  }
+}
+
 }  // namespace
+
+void RecordScanBounds(Transaction& transaction) { transaction.handle().scan_bounds.emplace(); }
+
+TransactionKeys KeysUsedBy(Transaction& transaction) {
+  const internal::OpenTransaction& state = transaction.handle();
+  TransactionKeys keys{.used = {}, .scan_bounds = state.scan_bounds.value_or(KeySet())};
+  for (ScanBounds& range : state.reads->ToRanges()) {
+    keys.used.reads.AddRange(std::move(range));
+  }
+  keys.used.writes.AddWrites(state.operations);
+  return keys;
+}
 
 Transaction::Transaction(std::unique_ptr<internal::OpenTransaction> implementation)
     : implementation_(std::move(implementation)) {}
@@ -231,6 +253,9 @@ Iterator Transaction::NewIterator(const ScanOptions& options) {
   internal::OpenTransaction& state = *implementation_;
   ScanOptions stored = state.handle->Stored(options);
   stored.snapshot = &state.snapshot;
+  if (state.scan_bounds) [[unlikely]] {
+    AddScanBounds(*state.scan_bounds, stored, state.handle->scope());
+  }
   auto iterator = state.engine->core().reads.NewIterator(
       stored, state.handle->scope(), state.failure ? state.handle->CheckKeyspace() : state.failure,
       state.ViewWithOwnWrites());

@@ -5,16 +5,20 @@
 // clock jumps to its deadline.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <future>
 #include <stdexcept>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
+#include "base/random.h"
 #include "db/transact.h"
 #include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
@@ -27,7 +31,7 @@ using std::chrono::seconds;
 constexpr int kFirstHeldAttempt = 5;
 
 // Returns a body that copies `key`. It causes conflicts until it holds writers back, and then calls
-// `while_holding`.
+// `while_holding`. It also holds the key "held " + `key`, which does not make it conflict.
 std::function<Result<void>(Transaction&)> Starving(
     Database& database, const std::string& key,
     const std::function<void(Transaction&)>& while_holding) {
@@ -36,6 +40,7 @@ std::function<Result<void>(Transaction&)> Starving(
     FIRN_TRY_ASSIGN(const auto value, transaction.Get(key));
     transaction.Put("copy of " + key, value.value_or("0"));
     if (++attempts < kFirstHeldAttempt) {
+      FIRN_TRY(transaction.Get("held " + key));
       return database.Add(key, 1);
     }
     while_holding(transaction);
@@ -62,6 +67,24 @@ class Transact : public testing::Test {
   }
   std::chrono::nanoseconds AddOnAnotherThread(std::string_view key) {
     return OnAnotherThread([&] { database_.Add(key, 1).value(); });
+  }
+
+  // Whether `write` waits for a transaction that has called `read` in each attempt.
+  bool IsHeldBack(const std::function<void(Transaction&)>& read,
+                  const std::function<void()>& write) {
+    bool has_written = false;
+    bool has_waited = false;
+    const auto starving = Starving(database_, "n", [&](Transaction&) {
+      if (!std::exchange(has_written, true)) {
+        has_waited = OnAnotherThread(write) >= seconds(1);
+      }
+    });
+    const auto body = [&](Transaction& transaction) {
+      read(transaction);
+      return starving(transaction.For(database_));
+    };
+    database_.Transact(body).value();
+    return has_waited;
   }
 
   // Returns once another thread waits at the gate to add to "n". It stays there until Resume.
@@ -106,12 +129,108 @@ TEST_F(Transact, HoldsOtherWritersBackAfterFourConflictsAndCommits) {
   EXPECT_EQ(database_.Get("n").value(), "5");
 }
 
+TEST_F(Transact, HoldsBackEachKindOfWriteOnlyIfItTouchesWhatWasRead) {
+  using Key = const std::string&;
+  const std::function<Result<void>(Database&, Key)> writes[] = {
+      [](Database& target, Key key) { return target.Put(key, "1"); },
+      [](Database& target, Key key) { return target.Delete(key); },
+      [](Database& target, Key key) { return target.Add(key, 1); },
+      [](Database& target, Key key) { return target.DeleteRange(key, key + '\0'); },
+      [](Database& target, Key key) {
+        WriteBatch batch;
+        batch.Put("a", "1");
+        batch.Put(key, "1");
+        return target.Write(batch);
+      },
+      [](Database& target, Key key) {
+        Transaction transaction = target.Begin();
+        transaction.Put(key, "1");
+        return transaction.Commit();
+      },
+      [](Database& target, Key key) {
+        BulkLoad load = target.BeginBulkLoad().value();
+        load.Put(key, "1").value();
+        return load.Finish();
+      }};
+  Database users = database_.Keyspace("users").value();
+  users.Put("d", "1").value();
+  const auto read = [&](Transaction& transaction) {
+    transaction.For(users).Get("b").value();
+    transaction.NewIterator({.lower = "d", .upper = "f"}).SeekToFirst();  // Visits only "d".
+  };
+  for (const auto& write : writes) {
+    for (const std::string key : {"b", "bb", "e", "f"}) {
+      SCOPED_TRACE("write " + std::to_string(&write - writes) + " to " + key);
+      EXPECT_EQ(IsHeldBack(read, [&] { write(users, key).value(); }), key == "b" || key == "e");
+    }
+    EXPECT_FALSE(IsHeldBack(read, [&] { write(database_, "b").value(); }));
+  }
+}
+
+TEST_F(Transact, AScanOfTheDatabaseHoldsNoKeyspace) {
+  Database users = database_.Keyspace("users").value();
+  const auto read = [](Transaction& transaction) { transaction.Count().value(); };
+  EXPECT_FALSE(IsHeldBack(read, [&] { users.Put("a", "").value(); }));
+  EXPECT_TRUE(IsHeldBack(read, [&] { database_.Put("\xFF\xFF", "").value(); }));
+}
+
+TEST_F(Transact, HoldsBackOnlyTheDropOfAKeyspaceThatItReads) {
+  database_.Keyspace("other").value();
+  const auto read = [&](Transaction& transaction) {
+    transaction.For(database_.Keyspace("users").value()).Get("a").value();
+  };
+  EXPECT_FALSE(IsHeldBack(read, [&] { database_.DropKeyspace("other").value(); }));
+  EXPECT_TRUE(IsHeldBack(read, [&] { database_.DropKeyspace("users").value(); }));
+}
+
+TEST_F(Transact, AccumulatesKeysAndThenHoldsAll) {
+  for (const auto& [key_count, expected] : {std::pair(2, 6), std::pair(100, 9)}) {
+    int attempts = 0;
+    int first_held = 0;
+    const auto body = [&](Transaction& transaction) -> Result<void> {
+      const std::string key = std::to_string(++attempts % key_count);
+      transaction.Put("copy", transaction.Get(key).value().value_or(""));
+      if (first_held == 0 && attempts < 20 && AddOnAnotherThread(key) > seconds(0)) {
+        first_held = attempts;
+      }
+      return {};
+    };
+    database_.Transact(body).value();
+    EXPECT_EQ(first_held, expected);
+  }
+}
+
+TEST_F(Transact, HoldsTakeTurnsOnlyIfOneWritesWhatTheOtherReads) {
+  const auto takes_turns = [&](std::string_view read, std::string_view written) {
+    const auto starving = Starving(database_, "other", [](Transaction&) {});
+    const auto second = [&](Transaction& transaction) {
+      transaction.Put(written, transaction.Get(read).value().value_or("0"));
+      return starving(transaction);
+    };
+    return IsHeldBack([](Transaction&) {}, [&] { database_.Transact(second).value(); });
+  };
+  EXPECT_FALSE(takes_turns("a", "a"));
+  EXPECT_FALSE(takes_turns("n", "copy of n"));
+  EXPECT_TRUE(takes_turns("copy of n", "a"));
+  EXPECT_TRUE(takes_turns("a", "n"));
+}
+
+TEST_F(Transact, ANestedTransactionHoldsItsOwnKeysUntilItEnds) {
+  const auto inner = [&](Transaction&) { EXPECT_EQ(AddOnAnotherThread("held b"), seconds(1)); };
+  const auto outer = [&](Transaction&) {
+    database_.Transact(Starving(database_, "a", [](Transaction&) {})).value();
+    EXPECT_EQ(AddOnAnotherThread("held a"), seconds(0));
+    database_.Transact(Starving(database_, "b", inner)).value();
+  };
+  database_.Transact(Starving(database_, "n", outer)).value();
+}
+
 TEST_F(Transact, CommitsIfItsBodyWaitsForAWriterOfOtherKeys) {
   database_
       .Transact(Starving(database_, "n",
                          [&](Transaction&) {
-                           EXPECT_EQ(AddOnAnotherThread("other"), seconds(1));
-                           EXPECT_EQ(AddOnAnotherThread("other"), seconds(0));
+                           EXPECT_EQ(AddOnAnotherThread("held n"), seconds(1));
+                           EXPECT_EQ(AddOnAnotherThread("held n"), seconds(0));
                          }))
       .value();
   EXPECT_EQ(database_.Get("copy of n").value(), "4");
@@ -150,7 +269,7 @@ TEST_F(Transact, RetriesWithRareHoldsWhileAnotherFiberWrites) {
   int attempt = kFirstHeldAttempt - 1;
   std::vector<int> late_holds;
   const auto body = [&](Transaction&) {
-    if (++attempt > 32 && AddOnAnotherThread("other") > seconds(0)) {
+    if (++attempt > 32 && AddOnAnotherThread("held n") > seconds(0)) {
       late_holds.push_back(attempt);
     }
     if (attempt < 130) {
@@ -165,7 +284,7 @@ TEST_F(Transact, RetriesWithRareHoldsWhileAnotherFiberWrites) {
 
 TEST_F(Transact, HoldsWritersBackForLongerThanASlowBodyTakes) {
   const auto starving = Starving(
-      database_, "n", [&](Transaction&) { EXPECT_EQ(AddOnAnotherThread("other"), seconds(10)); });
+      database_, "n", [&](Transaction&) { EXPECT_EQ(AddOnAnotherThread("held n"), seconds(10)); });
   database_
       .Transact([&](Transaction& transaction) {
         test_.scheduler().Advance(seconds(10));
@@ -183,13 +302,36 @@ TEST_F(Transact, GivesUpIfItsBodyChangesWhatItReads) {
   EXPECT_EQ(Now(), start);
 }
 
+TEST_F(Transact, GivesUpIfItsBodyChangesAnotherKeyInEachAttempt) {
+  int attempts = 0;
+  const auto body = [&](Transaction& transaction) {
+    const std::string key = std::to_string(++attempts);
+    transaction.Put("copy", transaction.Get(key).value().value_or(""));
+    return database_.Put(key, "");
+  };
+  EXPECT_EQ(database_.Transact(body).error().code, ErrorCode::kConflict);
+  EXPECT_EQ(attempts, 32);
+}
+
+TEST_F(Transact, DoesNotBlameItsBodyForWritesThatItDoesNotRead) {
+  int attempts = 0;
+  const auto body = [&](Transaction& transaction) {
+    transaction.Put("copy", transaction.Get(std::to_string(attempts)).value().value_or(""));
+    test_.scheduler().Advance(seconds(attempts < 40 ? 1 : 0));
+    return database_.Put(std::to_string(++attempts), "", {.expire_after = seconds(1)});
+  };
+  database_.Put("0", "", {.expire_after = seconds(1)}).value();
+  EXPECT_TRUE(database_.Transact(body));
+  EXPECT_EQ(attempts, 41);
+}
+
 TEST_F(Transact, ItsBodyWritesAndTransactsWithoutWaitingOrEndingTheHold) {
   const auto start = Now();
   const auto body = [&](Transaction&) {
     database_.Put("outside", "", {.durability = Durability::kDisk}).value();
     database_.Transact(Starving(database_, "inner", [](Transaction&) {})).value();
     EXPECT_EQ(Now(), start);
-    EXPECT_EQ(AddOnAnotherThread("other"), seconds(1));
+    EXPECT_EQ(AddOnAnotherThread("held n"), seconds(1));
   };
   database_.Transact(Starving(database_, "n", body)).value();
   EXPECT_EQ(database_.Get("copy of inner").value(), "4");
@@ -269,6 +411,42 @@ TEST(TransactOnThreads, StarvingTransactionsAndWritersAllProceed) {
     thread.join();
   }
   EXPECT_EQ(database.Get("n").value(), std::to_string(added + 3 * kRounds));
+}
+
+// Each attempt picks other accounts, so holds miss, disturb each other and widen.
+TEST(TransactOnThreads, RandomTransfersMatchTheirModel) {
+  constexpr std::uint64_t kAccounts = 12;
+  Database database = Database::Open("transfers", {.in_memory = true}).value();
+  std::atomic<long> model[kAccounts] = {};
+  const auto run = [&](std::uint64_t seed) {
+    Random random(seed);
+    std::uint64_t payer = 0;
+    std::uint64_t payee = 0;
+    const auto transfer = [&](Transaction& transaction) {
+      payer = random.Below(kAccounts);
+      payee = random.Below(kAccounts);
+      const std::string key = std::to_string(payer);
+      const long balance = std::stol(transaction.Get(key).value().value_or("0"));
+      std::this_thread::yield();
+      transaction.Put(key, std::to_string(balance - 1));
+      transaction.Add(std::to_string(payee), 1);
+    };
+    for (int round = 0; round < 50; ++round) {
+      database.Transact(Starving(database, "thread " + std::to_string(seed), transfer)).value();
+      database.Add(std::to_string(payee), 1).value();
+      model[payer] -= 1;
+      model[payee] += 2;
+    }
+  };
+  std::future<void> threads[6];
+  std::uint64_t seed = 0;
+  for (std::future<void>& thread : threads) {
+    thread = std::async(std::launch::async, run, ++seed);
+  }
+  std::ranges::for_each(threads, [](std::future<void>& thread) { thread.get(); });
+  for (std::uint64_t account = 0; account < kAccounts; ++account) {
+    EXPECT_EQ(database.Get(std::to_string(account)).value(), std::to_string(model[account]));
+  }
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/read/scan_bounds.h"
+
 #include <algorithm>
+
 #include "format/keyspace.h"
 
 namespace firn {

@@ -1,24 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/write/write_gate.h"
 
+#include <algorithm>
+#include <limits>
+#include <thread>
+
 namespace firn {
 
-WriteGate::Hold::Hold(WriteGate& gate, std::chrono::nanoseconds limit) : gate_(gate) {
+// Guarded by the gate's mutex.
+struct WriteGate::HoldState {
+  static constexpr std::uint64_t kUnranked = std::numeric_limits<std::uint64_t>::max();
+
+  Footprint keys;
+  std::thread::id thread = std::this_thread::get_id();
+  std::uint64_t arrival = 0;
+  std::uint64_t rank = kUnranked;  // Nested holds share the rank and the deadline.
+  std::chrono::nanoseconds deadline{0};
+  bool is_nested = false;
+  bool has_begun = false;
+  bool has_ended = false;
+  HoldOutcome outcome;
+};
+
+WriteGate::Hold::Hold(WriteGate& gate, const Footprint& keys, std::chrono::nanoseconds limit)
+    : gate_(gate), state_(std::make_shared<HoldState>()) {
+  state_->keys = keys;
   MutexLock lock(gate.mutex_);
-  if (gate.IsHeldByThisThread()) {
-    return;
+  const std::shared_ptr<HoldState> outer = gate.HoldOfThisThread();
+  state_->arrival = ++gate.last_number_;
+  gate.holds_.push_back(state_);
+  gate.has_holds_.store(true, std::memory_order_relaxed);
+  if (outer != nullptr) {
+    state_->is_nested = true;
+    state_->rank = outer->rank;
+    state_->deadline = outer->deadline;
+  } else {
+    gate.AwaitTurn(*state_);
+    state_->deadline = gate.scheduler_.clock().Now() + limit;
   }
-  turn_ = ++gate.last_turn_;
-  do {
-    gate.AwaitOpen();
-    gate.scheduler_.Wait(gate.mutex_, gate.changed_, [&]() FIRN_REQUIRES(gate.mutex_) {
-      return gate.is_closed() || (gate.turn_ == turn_ && gate.passing_writers_ == 0);
-    });
-  } while (gate.is_closed());
-  gate.holder_ = std::this_thread::get_id();
-  gate.deadline_ = gate.scheduler_.clock().Now() + limit;
-  gate.is_closed_.store(true, std::memory_order_relaxed);
-  gate.changed_.NotifyAll();  // Later holders now wait for this deadline.
+  state_->has_begun = true;
+  gate.changed_.NotifyAll();  // Others now wait for the deadline.
 }
 
 WriteGate::Hold::~Hold() {
@@ -26,58 +47,110 @@ WriteGate::Hold::~Hold() {
     return;
   }
   MutexLock lock(gate_.mutex_);
-  if (gate_.turn_ == turn_) {
-    gate_.EndTurn();
-  }
+  gate_.EndHolds([this](const HoldState& hold) {
+    return state_->is_nested ? &hold == state_.get() : hold.rank == state_->rank;
+  });
 }
 
-bool WriteGate::Hold::has_timed_out() const {
-  if (mark_.is_inherited() || turn_ == 0) {
-    return false;
+HoldOutcome WriteGate::Hold::outcome() const {
+  if (mark_.is_inherited()) {
+    return {};
   }
   MutexLock lock(gate_.mutex_);
-  return gate_.turn_ != turn_;
+  HoldOutcome outcome = state_->outcome;
+  outcome.has_timed_out = state_->has_ended;
+  outcome.is_disturbed |= state_->has_ended && state_->is_nested;
+  return outcome;
 }
 
-void WriteGate::Pass(const std::function<void()>& commit) {
+bool WriteGate::Stops(const CommitRequest& request) const {
+  const auto is_touched = [&request](const HoldState& hold) {
+    const KeySet& keys = hold.keys.reads;
+    return hold.has_begun && (request.operations.empty() ? keys.Contains(request.key)
+                                                         : keys.IsWrittenBy(request.operations));
+  };
+  MutexLock lock(mutex_);
+  return request.StopsAtGate() && FindHold(is_touched) != nullptr;
+}
+
+Result<void> WriteGate::Pass(std::string_view operations,
+                             const std::function<Result<void>()>& commit) {
+  std::list<Writer>::iterator writer;
   {
     MutexLock lock(mutex_);
-    ++passing_writers_;
-    if (!IsHeldByThisThread()) {
-      AwaitOpen();
+    const std::shared_ptr<HoldState> own = HoldOfThisThread();
+    const std::uint64_t rank = own != nullptr ? own->rank : ++last_number_;
+    writer = writers_.insert(writers_.end(), {operations, rank});
+    const bool has_waited = AwaitHolds([&](const HoldState& hold) {
+      return hold.rank < rank && hold.keys.reads.IsWrittenBy(operations);
+    });
+    for (const auto& hold : holds_) {
+      hold->outcome.is_disturbed |=
+          hold->rank > rank && hold->has_begun && hold->keys.reads.IsWrittenBy(operations);
+    }
+    if (own != nullptr) {
+      own->outcome.is_disturbed |= has_waited;
     }
   }
-  commit();
+  Result<void> committed = commit();
   MutexLock lock(mutex_);
-  if (--passing_writers_ == 0 && !is_closed()) {
-    changed_.NotifyAll();
+  for (const auto& hold : holds_) {
+    if (committed && hold->rank == writer->rank && hold->keys.reads.IsWrittenBy(operations)) {
+      hold->outcome.own_writes.AddWrites(operations);
+    }
   }
+  writers_.erase(writer);
+  changed_.NotifyAll();
+  return committed;
 }
 
 void WriteGate::ForceOpen() {
   MutexLock lock(mutex_);
-  if (is_closed()) {
-    EndTurn();
-  }
+  EndHolds(&HoldState::has_begun);
 }
 
-bool WriteGate::IsHeldByThisThread() const {
-  return is_closed() && holder_ == std::this_thread::get_id();
+std::shared_ptr<WriteGate::HoldState> WriteGate::FindHold(const HoldPredicate& matches) const {
+  const auto found = std::ranges::find_if(holds_, [&](const auto& hold) { return matches(*hold); });
+  return found == holds_.end() ? nullptr : *found;
 }
 
-void WriteGate::AwaitOpen() {
-  while (is_closed()) {
-    const std::uint64_t turn = turn_;
-    const auto has_ended = [this, turn]() FIRN_REQUIRES(mutex_) { return turn_ != turn; };
-    if (!scheduler_.WaitFor(mutex_, changed_, deadline_ - scheduler_.clock().Now(), has_ended)) {
-      EndTurn();
+std::shared_ptr<WriteGate::HoldState> WriteGate::HoldOfThisThread() const {
+  return FindHold([](const HoldState& hold) {
+    return hold.has_begun && hold.thread == std::this_thread::get_id();
+  });
+}
+
+void WriteGate::AwaitTurn(HoldState& hold) {
+  AwaitHolds([&hold](const HoldState& other) {
+    return (other.arrival < hold.arrival || other.is_nested) && other.keys.ConflictsWith(hold.keys);
+  });
+  hold.rank = ++last_number_;
+  scheduler_.Wait(mutex_, changed_, [&]() FIRN_REQUIRES(mutex_) {
+    return std::ranges::none_of(writers_, [&hold](const Writer& writer) {
+      return writer.rank < hold.rank && hold.keys.reads.IsWrittenBy(writer.operations);
+    });
+  });
+}
+
+bool WriteGate::AwaitHolds(const HoldPredicate& blocks) {
+  bool has_waited = false;
+  while (const std::shared_ptr<HoldState> hold = FindHold(blocks)) {
+    has_waited = true;
+    scheduler_.Wait(mutex_, changed_, [&hold] { return hold->has_begun; });
+    if (!scheduler_.WaitFor(mutex_, changed_, hold->deadline - scheduler_.clock().Now(),
+                            [&hold] { return hold->has_ended; })) {
+      EndHolds([&hold](const HoldState& other) { return other.rank == hold->rank; });
     }
   }
+  return has_waited;
 }
 
-void WriteGate::EndTurn() {
-  ++turn_;
-  is_closed_.store(false, std::memory_order_relaxed);
+void WriteGate::EndHolds(const HoldPredicate& matches) {
+  for (const auto& hold : holds_) {
+    hold->has_ended = matches(*hold);
+  }
+  std::erase_if(holds_, [](const auto& hold) { return hold->has_ended; });
+  has_holds_.store(!holds_.empty(), std::memory_order_relaxed);
   changed_.NotifyAll();
 }
 

@@ -87,6 +87,15 @@ std::size_t CountForOneRecord(CommitQueue::Group requests) {
   return count;
 }
 
+// Returns how many leading requests the gate does not stop.
+std::size_t CountUnheld(const WriteGate& gate, CommitQueue::Group requests) {
+  std::size_t count = 0;
+  while (count < requests.size() && !gate.Stops(*requests[count])) {
+    ++count;
+  }
+  return count;
+}
+
 bool HasPuts(const CommitRequest& request) {
   if (request.operations.empty()) {
     return request.kind != Kind::kDelete;
@@ -309,19 +318,22 @@ void WritePath::Commit(CommitRequest& own) {
   while (!requests.empty()) {
     CommitRequest& first = *requests.front();
     std::size_t done = 1;
-    const bool is_gate_closed = gate_.is_closed();
+    const bool has_holds = gate_.has_holds();
     if (closed_ || (is_closing_ && first.exclusive == nullptr)) {
       first.result = Error{ErrorCode::kClosed, "the database is closed"};
     } else if (first.exclusive != nullptr) {
       first.result = (*first.exclusive)();
     } else if (is_paused_.load(std::memory_order_acquire)) {
       first.must_retry = true;
-    } else if (is_gate_closed && first.StopsAtGate()) {
+    } else if (has_holds && gate_.Stops(first)) {
       first.is_held_back = true;
     } else if (const auto* dropped = first.FindDropped()) {
       first.result = DroppedKeyspace(*dropped);
     } else if (MeetsPrecondition(first)) {
-      done = is_gate_closed ? 1 : CountForOneRecord(requests);
+      done = CountForOneRecord(requests);
+      if (has_holds) [[unlikely]] {
+        done = 1 + CountUnheld(gate_, requests.subspan(1, done - 1));
+      }
       if (Result<void> committed = CommitRecord(requests.first(done)); !committed) {
         for (CommitRequest* request : requests.first(done)) {
           request->result = committed;
@@ -338,25 +350,24 @@ void WritePath::CommitThroughGate(CommitRequest& own) {
   if (!own.is_held_back) [[likely]] {
     return;
   }
-  gate_.Pass([this, &own] {
+  std::string single_key;
+  EncodeDelete(single_key, own.key);
+  own.result = gate_.Pass(own.operations.empty() ? single_key : own.operations, [this, &own] {
     own.Renew();
     own.bypasses_gate = true;
     Commit(own);
     own.bypasses_gate = false;
+    return own.result;
   });
 }
 
-Result<bool> WritePath::RunAsOnlyWriter(std::chrono::nanoseconds limit,
-                                        const std::function<void()>& action) {
-  const WriteGate::Hold hold(gate_, limit);
-  std::uint64_t last = 0;
-  FIRN_TRY(RunExclusively([&]() -> Result<void> {  // Every later leader sees the closed gate.
-    last = last_sequence_;
-    return {};
-  }));
-  FIRN_TRY(publisher_.Await(last));
+Result<HoldOutcome> WritePath::RunHolding(const Footprint& keys, std::chrono::nanoseconds limit,
+                                          const std::function<void()>& action) {
+  const WriteGate::Hold hold(gate_, keys, limit);
+  FIRN_TRY_ASSIGN(const SequenceNumber last, LastSequence());  // Every later leader sees the hold.
+  FIRN_TRY(publisher_.Await(last.value));
   action();
-  return !hold.has_timed_out();
+  return hold.outcome();
 }
 
 // The steps of every write. After an error none of the requests has had any effect.

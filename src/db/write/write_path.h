@@ -62,8 +62,11 @@ class WritePath {
   Result<void> Close();
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
-  // See Engine.
-  Result<bool> RunAsOnlyWriter(std::chrono::nanoseconds limit, const std::function<void()>& action);
+  // Runs `action` under a WriteGate::Hold, once all earlier writes are visible.
+  Result<HoldOutcome> RunHolding(const Footprint& keys, std::chrono::nanoseconds limit,
+                                 const std::function<void()>& action);
+  // For writes that take several steps or a mutex, and so must wait before they start.
+  WriteGate& gate() { return gate_; }
   // Makes all acknowledged writes durable.
   Result<void> Sync();
   // Syncs new writes every sync_interval, until Close.
