@@ -55,7 +55,7 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
 
   /**
    * Runs `body` in a transaction and commits it, retrying on conflict. If `body` throws, nothing is
-   * written. After four conflicts, the database's other writes wait for it.
+   * written. After four conflicts, writes to what it has read wait for it.
    */
   transact<T> (
     body: (transaction: TransactionView<KDefault, VDefault>) => T | PromiseLike<T>,

@@ -7,9 +7,10 @@ const { mkdir, mkdtemp, rm } = require('fs/promises')
 const path = require('path')
 const { copyShallow } = require('./copies')
 const {
-  kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kWaiting,
+  kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
   checkOpen, whenOpen, invalidArgument
 } = require('./internal')
+const { keyspaceTag, rangeOfBounds } = require('./key-set')
 const { BaseKeyspace, FirnKeyspace } = require('./keyspace')
 const { copySettings } = require('./level')
 const native = require('./native')
@@ -18,6 +19,7 @@ const { PLACES } = require('./option-names')
 const {
   checkText, checkCounts, checkArchive, toKeyspaceName, fromKeyspaceName, toMoment, fromClassicOptions, toDatabaseOptions
 } = require('./option-values')
+const { WriteGate } = require('./write-gate')
 
 function checkArchiveCall (archive, options) {
   checkArchive(archive)
@@ -35,6 +37,8 @@ class FirnLevel extends BaseKeyspace {
     super(copySettings(options))
     this.#location = location
     this[kNativeDatabase] = new native.Database()
+    this[kWriteGate] = new WriteGate(this[kNativeDatabase])
+    this[kTag] = keyspaceTag('')
     this[kOptionChecker] = checker
     checker.addLevel(this)
   }
@@ -89,7 +93,7 @@ class FirnLevel extends BaseKeyspace {
 
   // Opens and drops use different queues, so each waits for the earlier ones of its keyspace.
   #inTurn (name, work) {
-    const key = Buffer.from(name).toString('hex')
+    const key = keyspaceTag(name)
     const result = this.#keyspaceCalls.get(key)?.then(work) ?? work()
     const forget = () => {
       if (this.#keyspaceCalls.get(key) === settled) this.#keyspaceCalls.delete(key)
@@ -118,7 +122,10 @@ class FirnLevel extends BaseKeyspace {
   async dropKeyspace (name, options) {
     name = toKeyspaceName(name)
     this[kOptionChecker].checkUnobserved(options, PLACES.dropKeyspace)
-    return this.#inTurn(name, () => whenOpen(this, () => this[kNativeDatabase].dropKeyspace(name)))
+    return this.#inTurn(name, () => whenOpen(this, () => {
+      this[kWriteGate].admit(() => [rangeOfBounds(keyspaceTag(name), {})])
+      return this[kNativeDatabase].dropKeyspace(name)
+    }))
   }
 
   async checkpoint (location, options) {

@@ -10,6 +10,8 @@ const kDatabase = Symbol('database') // The FirnLevel that an object belongs to.
 const kNative = Symbol('native') // The native keyspace or snapshot.
 const kNativeDatabase = Symbol('nativeDatabase')
 const kOptionChecker = Symbol('optionChecker')
+const kWriteGate = Symbol('writeGate')
+const kTag = Symbol('tag') // Names a keyspace in a KeySet.
 const kAfterWrites = Symbol('afterWrites')
 const kWaiting = Symbol('waiting') // Resolves once the work of kAfterWrites has started.
 const kOpen = Symbol('open')
@@ -47,6 +49,8 @@ module.exports = {
   kNative,
   kNativeDatabase,
   kOptionChecker,
+  kWriteGate,
+  kTag,
   kAfterWrites,
   kWaiting,
   kOpen,

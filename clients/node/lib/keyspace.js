@@ -6,16 +6,17 @@
 const { AbstractLevel } = require('abstract-level')
 const { prepareOperations } = require('./batch')
 const {
-  kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kWaiting, TRANSACTION,
-  checkOpen, whenOpen, invalidArgument
+  kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
+  TRANSACTION, keyspaceOf, checkOpen, whenOpen, invalidArgument
 } = require('./internal')
 const { FirnIterator } = require('./iterator')
+const { keyspaceTag, rangeOfKey, rangeOfBounds } = require('./key-set')
 const { firnLevel } = require('./level')
 const { PLACES } = require('./option-names')
 const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
 const { recordOriginals } = require('./overrides')
 const { FirnSnapshot, snapshotOf } = require('./snapshot')
-const { transact, hasWriteHold } = require('./transact')
+const { transact } = require('./transact')
 const { Transaction } = require('./transaction')
 
 const isText = options => options.valueEncoding === 'utf8'
@@ -47,6 +48,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   async _get (key, options) {
     const transaction = this.#check(options, PLACES.read)
     if (!transaction) return this.#read('get', key, options)
+    transaction.noteReads(() => [rangeOfKey(this[kTag], key)])
     return (await transaction.native.getMany(this[kNative], [key], isText(options)))[0]
   }
 
@@ -58,6 +60,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   async _getMany (keys, options) {
     const transaction = this.#check(options, PLACES.read)
     if (!transaction) return this.#read('getMany', keys, options)
+    transaction.noteReads(() => keys.map(key => rangeOfKey(this[kTag], key)))
     return transaction.native.getMany(this[kNative], keys, isText(options))
   }
 
@@ -68,18 +71,21 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   async _hasMany (keys, options) {
     const transaction = this.#check(options, PLACES.read)
     if (!transaction) return this.#read('hasMany', keys, options)
+    transaction.noteReads(() => keys.map(key => rangeOfKey(this[kTag], key)))
     return transaction.native.hasMany(this[kNative], keys)
   }
 
   async _put (key, value, options) {
     const transaction = this.#check(options, PLACES.put)
     if (transaction) return this.#write([{ type: 'put', key, value, expireAfter: options.expireAfter }], options)
+    this[kDatabase][kWriteGate].admit(() => [rangeOfKey(this[kTag], key)])
     return this[kNative].put(key, value, options.sync, toExpireAfter(options.expireAfter))
   }
 
   async _del (key, options) {
     const transaction = this.#check(options, PLACES.del)
     if (transaction) return this.#write([{ type: 'del', key }], options)
+    this[kDatabase][kWriteGate].admit(() => [rangeOfKey(this[kTag], key)])
     return this[kNative].del(key, options.sync)
   }
 
@@ -91,21 +97,30 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   #write (operations, options) {
     const { keyspaces, lifetimes, sync } = prepareOperations(operations, this[kDatabase])
     const transaction = options[TRANSACTION]
-    if (!transaction) return this[kNative].write(operations, keyspaces, lifetimes, sync || options.sync)
+    const getRanges = () => operations.map(({ key, sublevel }) => rangeOfKey(keyspaceOf(sublevel ?? this)[kTag], key))
+    if (!transaction) {
+      this[kDatabase][kWriteGate].admit(getRanges)
+      return this[kNative].write(operations, keyspaces, lifetimes, sync || options.sync)
+    }
     transaction.native.write(operations, keyspaces, lifetimes, this[kNative])
-    transaction.onApplied(sync || options.sync)
+    transaction.onApplied(getRanges(), sync || options.sync)
   }
 
   async _clear (options) {
     const transaction = this.#check(options, PLACES.clear)
-    if (!transaction) return this[kNative].clear(options, snapshotOf(options, this[kDatabase]))
+    const getRanges = () => [rangeOfBounds(this[kTag], options)]
+    if (!transaction) {
+      this[kDatabase][kWriteGate].admit(getRanges)
+      return this[kNative].clear(options, snapshotOf(options, this[kDatabase]))
+    }
     transaction.native.clear(this[kNative], options)
-    transaction.onApplied(options.sync)
+    transaction.onApplied(getRanges(), options.sync)
   }
 
   _iterator (options) {
     const scan = options[TRANSACTION]?.native.scan(this[kNative], options) ??
       this[kNative].scan(options, snapshotOf(options, this[kDatabase]))
+    options[TRANSACTION]?.noteReads(() => [rangeOfBounds(this[kTag], options)])
     return new FirnIterator(this, options, scan)
   }
 
@@ -116,8 +131,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   // Calls `work` after the writes that were called before it. _close must await kWaiting.
   [kAfterWrites] (work) {
     return whenOpen(this, () => {
-      const database = this[kDatabase][kNativeDatabase]
-      this[kWaiting] = database.holdWrites().then(() => database.resumeWrites())
+      this[kWaiting] = this[kDatabase][kWriteGate].afterWrites()
       return this[kWaiting].then(work)
     })
   }
@@ -162,6 +176,7 @@ class FirnKeyspace extends BaseKeyspace {
   constructor (database, name, options) {
     super(options)
     this[kDatabase] = database
+    this[kTag] = keyspaceTag(name)
     this.#name = name
   }
 
@@ -180,7 +195,7 @@ class FirnKeyspace extends BaseKeyspace {
     const open = () => database[kNativeDatabase].openKeyspace(this.#name, nativeOptions)
     // A new default expiry must not apply to earlier puts. Under a hold, though, the caller may be the
     // transaction that those puts wait for.
-    const followsWrites = nativeOptions.expireAfter !== undefined && !hasWriteHold(database)
+    const followsWrites = nativeOptions.expireAfter !== undefined && !database[kWriteGate].hasHolds
     this[kNative] = await (followsWrites ? database[kAfterWrites](open) : whenOpen(database, open))
     if (database.status !== 'open') await this[kNative].close()
     checkOpen(database)

@@ -2,66 +2,39 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Retries a transaction that conflicts. It follows Database::Transact, which cannot run an
-// asynchronous body: after a few conflicts, other writes wait, so that the transaction commits.
+// asynchronous body: after a few conflicts, writes to what it has read wait, so that it commits.
 
 const ModuleError = require('module-error')
-const { kDatabase, kNativeDatabase, kOptionChecker, checkOpen, whenOpen, invalidArgument } = require('./internal')
+const { kDatabase, kOptionChecker, kWriteGate, checkOpen, whenOpen, invalidArgument } = require('./internal')
+const { ALL_KEYS, KeySet } = require('./key-set')
 const { PLACES } = require('./option-names')
 const { TransactionView, kState } = require('./transaction')
 const { TransactionState } = require('./transaction-state')
 
 const OPTIMISTIC_ATTEMPTS = 4
+// Later attempts hold all keys, and so does the last.
+const NARROW_ATTEMPTS = 8
 const ATTEMPTS_DEFAULT = 32
-// A hold times out if the body waits for a write outside its transaction, which stalls all writers.
+// A hold times out if the body waits for a write outside its transaction, which stalls writers.
 const HOLD_TIMEOUTS_MAX = 3
 const HOLD_LIMIT_MIN = 1000
 
-const holdCounts = new WeakMap() // By database: the holds that are queued or in effect.
+const NO_KEYS = new KeySet()
 
-const hasWriteHold = database => holdCounts.get(database) > 0
-
-// Keeps the database's writes waiting until it is released or times out.
-class WriteHold {
-  hasTimedOut = false
-  #database
-  #timer
-
-  // Waits for the earlier writes and holds.
-  static async take (database, limit) {
-    holdCounts.set(database, (holdCounts.get(database) ?? 0) + 1)
-    await database[kNativeDatabase].holdWrites()
-    return new WriteHold(database, limit)
-  }
-
-  constructor (database, limit) {
-    this.#database = database
-    this.#timer = setTimeout(() => {
-      this.hasTimedOut = true
-      this.release()
-    }, limit)
-  }
-
-  release () {
-    if (this.#database === undefined) return
-    clearTimeout(this.#timer)
-    holdCounts.set(this.#database, holdCounts.get(this.#database) - 1)
-    this.#database[kNativeDatabase].resumeWrites()
-    this.#database = undefined
-  }
-}
-
-// Resolves to the body's value, or to the conflict and the body's duration. An error of the body is
-// final, whatever its code.
-async function attemptOnce (keyspace, body, sync, hold) {
+// Resolves to the body's value, or to the conflict, the body's duration and the transaction's state.
+// An error of the body is final, whatever its code.
+async function attemptOnce (keyspace, body, { sync, hold, recordsReads }) {
   checkOpen(keyspace)
-  const transaction = new TransactionView(keyspace, new TransactionState(keyspace, hold))
+  const state = new TransactionState(keyspace, hold, recordsReads)
+  const transaction = new TransactionView(keyspace, state) // Collecting it would discard the state.
+  const takeTurn = () => keyspace[kDatabase][kWriteGate].hold(NO_KEYS, new KeySet(state.writtenRanges), HOLD_LIMIT_MIN)
   try {
     const start = performance.now()
     const value = await body(transaction)
     const duration = performance.now() - start
-    return await transaction[kState].commit(sync).then(() => ({ value }), (error) => {
+    return await state.commit(sync, takeTurn).then(() => ({ value }), (error) => {
       if (error?.code !== 'FIRN_CONFLICT') throw error
-      return { conflict: error, duration }
+      return { conflict: error, duration, state }
     })
   } finally {
     await transaction[kState].discard()
@@ -69,10 +42,16 @@ async function attemptOnce (keyspace, body, sync, hold) {
 }
 
 async function retry (keyspace, body, sync, attempts) {
+  const gate = keyspace[kDatabase][kWriteGate]
   let holdLimit = HOLD_LIMIT_MIN
+  let reads = NO_KEYS
+  let writes = NO_KEYS
   for (let attempt = 1, timeouts = 0; ; attempt++) {
-    const hold = attempt > OPTIMISTIC_ATTEMPTS ? await WriteHold.take(keyspace[kDatabase], holdLimit) : undefined
-    const { value, conflict, duration } = await attemptOnce(keyspace, body, sync, hold).finally(() => hold?.release())
+    if (attempt > NARROW_ATTEMPTS || attempt === attempts) reads = writes = new KeySet([ALL_KEYS])
+    const hold = attempt > OPTIMISTIC_ATTEMPTS ? await gate.hold(reads, writes, holdLimit) : undefined
+    const recordsReads = attempt >= OPTIMISTIC_ATTEMPTS
+    const { value, conflict, duration, state } =
+      await attemptOnce(keyspace, body, { sync, hold, recordsReads }).finally(() => hold?.release())
     if (conflict === undefined) return value
     if (hold?.hasTimedOut) timeouts++
     if (attempt === attempts || timeouts === HOLD_TIMEOUTS_MAX) {
@@ -85,6 +64,10 @@ async function retry (keyspace, body, sync, attempts) {
       })
     }
     holdLimit = Math.max(holdLimit, 2 * duration)
+    if (recordsReads) {
+      reads = reads.with(state.readRanges)
+      writes = writes.with(state.writtenRanges)
+    }
   }
 }
 
@@ -99,4 +82,4 @@ function transact (keyspace, body, options) {
   return whenOpen(keyspace, () => retry(keyspace, body, sync, attempts))
 }
 
-module.exports = { transact, hasWriteHold }
+module.exports = { transact }

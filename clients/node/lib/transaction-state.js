@@ -5,7 +5,7 @@
 // database, and has no reference to the caller's objects, so that those can be garbage collected.
 
 const ModuleError = require('module-error')
-const { kDatabase, kNativeDatabase, checkOpen } = require('./internal')
+const { kDatabase, kNativeDatabase, kWriteGate, checkOpen } = require('./internal')
 
 const noop = () => {}
 
@@ -16,6 +16,8 @@ function notOpen () {
 }
 
 class TransactionState {
+  readRanges // Undefined unless reads are recorded.
+  writtenRanges = []
   #sync = false // Whether a write has asked for a sync.
   #database
   #hold
@@ -29,7 +31,8 @@ class TransactionState {
   #ending // Set once the native transaction is committed or discarded. Never rejects.
 
   // `hold` is the WriteHold under which the transaction runs, if any.
-  constructor (keyspace, hold) {
+  constructor (keyspace, hold, recordsReads) {
+    if (recordsReads) this.readRanges = []
     this.#database = keyspace[kDatabase]
     this.#hold = hold
     checkOpen(this.#database)
@@ -57,8 +60,14 @@ class TransactionState {
     return write
   }
 
+  noteReads (getRanges) {
+    if (this.readRanges === undefined) return
+    for (const range of getRanges()) this.readRanges.push(range)
+  }
+
   // Called once the native transaction has a write, which then cannot fail.
-  onApplied (sync) {
+  onApplied (ranges, sync) {
+    for (const range of ranges) this.writtenRanges.push(range)
     this.#isApplied = true
     this.#sync ||= sync
   }
@@ -72,25 +81,32 @@ class TransactionState {
     this.#events.push(emit)
   }
 
-  async commit (sync) {
+  // If a hold would stop the commit, `takeTurn` lets it wait outside the write queue, where it
+  // delays no other write. It resolves to a WriteHold.
+  async commit (sync, takeTurn) {
     this.checkOpen()
     this.#isOpen = false
-    this.#committing = this.#commit(sync)
+    this.#committing = this.#commit(sync, takeTurn)
     await this.#committing
   }
 
   // Takes its place among the database's writes before the first await, unless a sublevel is opening.
   // Holding the place then could deadlock, because the sublevel may wait for a later write or close.
-  async #commit (sync) {
+  async #commit (sync, takeTurn) {
+    const gate = this.#hold === undefined ? this.#database[kWriteGate] : undefined
+    let turn
     try {
       if (this.#writes.size > 0) await Promise.all(this.#writes)
+      if (takeTurn && gate?.stops(this.writtenRanges)) turn = await takeTurn()
       if (this.#ending) throw notOpen()
       if (this.#failure) throw this.#failure
+      gate?.admit(() => this.writtenRanges)
       const committed = this.native.commit(sync || this.#sync)
       this.#end(committed)
       await committed
       for (const emit of this.#events.splice(0)) emit()
     } finally {
+      turn?.release()
       await this.#closeWithIterators()
     }
   }

@@ -1,0 +1,103 @@
+'use strict'
+// A transaction that keeps conflicting holds back only what conflicts with it.
+
+const test = require('tape')
+const { newDatabase } = require('./helpers')
+
+// Holds never time out, so a write that wrongly waits leaves its test unfinished.
+async function openWithoutTimeouts (t) {
+  const { setTimeout } = globalThis
+  globalThis.setTimeout = () => {}
+  t.teardown(() => { globalThis.setTimeout = setTimeout })
+  const db = newDatabase(t)
+  await db.open()
+  return db
+}
+
+// Conflicts on `key` until it has a hold, and then calls `whileHolding`. Resolves to its attempts.
+function starve (db, key, whileHolding, read) {
+  let runs = 0
+  return db.transact(async (transaction) => {
+    await read?.(transaction)
+    await transaction.put(key, await transaction.get(key) ?? '')
+    if (++runs < 5) await db.put(key, String(runs))
+    if (runs === 5) await whileHolding()
+    return runs
+  })
+}
+
+// Gives a write that is not held the time to be applied.
+async function readSeveralTimes (db) {
+  for (let i = 0; i < 10; i++) await db.get('k')
+}
+
+test('each kind of write waits only if it touches what was read', async function (t) {
+  const db = await openWithoutTimeouts(t)
+  const users = await db.keyspace('users')
+  const read = async (transaction) => {
+    await transaction.keyspace(users).has('b')
+    await transaction.keyspace(users).keys({ gt: 'd', lte: 'é' }).all()
+  }
+  for (const write of [
+    (level, key) => level.put(Buffer.from(key), '', { keyEncoding: 'buffer' }),
+    (level, key) => level.del(key),
+    (level, key) => level.clear({ gte: key, lte: key }),
+    (level, key) => db.batch([{ type: 'del', key: 'a' }, { type: 'del', key, sublevel: level === db ? null : level }]),
+    (level, key) => level.transact(transaction => transaction.put(key, '')),
+    (level, key) => level.transaction().then(transaction => Promise.all([transaction.del(key), transaction.commit()]))
+  ]) {
+    for (const key of ['b', 'é']) {
+      let held
+      await starve(db, 'k', async () => {
+        await Promise.all([write(db, key), write(users, 'bb'), write(users, 'd'), write(users, 'éa')])
+        held = write(users, key).then(() => 'written')
+        t.is(await Promise.race([held, readSeveralTimes(db)]), undefined, `${write} to ${key}`)
+      }, read)
+      await held
+    }
+  }
+  await db.keyspace('other')
+  let dropped
+  t.is(await starve(db, 'k', async () => {
+    await db.dropKeyspace('other')
+    dropped = db.dropKeyspace('users')
+    await readSeveralTimes(db)
+  }, read), 5)
+  await dropped
+})
+
+test('a held write keeps its place in the call order', async function (t) {
+  const db = await openWithoutTimeouts(t)
+  let seen
+  await starve(db, 'k', async () => {
+    db.put('k', 'held')
+    seen = db.put('other', '').then(() => db.getSync('k'))
+    await readSeveralTimes(db)
+  })
+  t.is(await seen, 'held')
+})
+
+test('a transact that waits delays neither other writes nor other holds', async function (t) {
+  const db = await openWithoutTimeouts(t)
+  let waiting
+  const runs = await starve(db, 'k', async () => {
+    waiting = db.transact(transaction => transaction.put('k', 'later'))
+    await readSeveralTimes(db)
+    t.is(await starve(db, 'other', () => db.put('third', '')), 5)
+  })
+  await waiting
+  t.same([runs, await db.get('k')], [5, 'later'])
+})
+
+test('a body that reads another key in each attempt commits', async function (t) {
+  const db = await openWithoutTimeouts(t)
+  for (const [attempts, expected] of [[undefined, 9], [5, 5]]) {
+    let runs = 0
+    await db.transact(async (transaction) => {
+      await transaction.put('k', await transaction.get(String(++runs)) ?? '')
+      const written = db.put(String(runs), '')
+      await (runs < expected ? written : readSeveralTimes(db))
+    }, { attempts })
+    t.is(runs, expected)
+  }
+})
