@@ -93,8 +93,8 @@ class Database(Reader):
     def transaction(self) -> Transaction: ...
     def transact(self, body: Callable[[Transaction], _Result]) -> _Result:
         """Calls `body` with a transaction and commits it, retrying on conflict. After four
-        conflicts, the writes of other threads wait for it. The transaction ends with the call, so
-        return values rather than a generator that reads them later."""
+        conflicts, other threads' writes to what it has read wait for it. The transaction ends with
+        the call, so return values rather than a generator that reads them later."""
     def bulk_load(self) -> BulkLoad: ...
     def changes_since(self, sequence: int = 0) -> ChangeStream:
         """Requires the change_retention option. Reading the stream raises NotFound if some of the

@@ -193,7 +193,7 @@ impl Keyspace {
     /// Runs `body` in a transaction and commits it. On a conflict it runs `body` again, so avoid
     /// side effects in it. If `body` returns an error or panics, nothing is written.
     ///
-    /// After four conflicts, the writes of other threads wait while `body` runs, so that it commits.
+    /// After four conflicts, other threads' writes to what `body` has read wait, so that it commits.
     /// It fails with [`Conflict`](crate::ErrorKind::Conflict) only if `body` keeps changing what
     /// it reads outside the transaction.
     ///
