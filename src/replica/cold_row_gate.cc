@@ -50,6 +50,13 @@ void ColdRowGate::AbortPending() {
   setup_.proposals.AbortPending();
 }
 
+void ColdRowGate::VisitPending(const std::function<void(const Command&)>& visit) const {
+  for (const auto& [id, held] : held_) {
+    visit(held.command);
+  }
+  setup_.proposals.VisitPending(visit);
+}
+
 bool ColdRowGate::IsBlocked(NodeId member) const {
   const auto found = cold_members_.find(member);
   return found != cold_members_.end() && found->second.is_blocked;

@@ -48,6 +48,7 @@ class ColdRowGate {
   void Add(const Command& command, CommandWaiter& waiter,
            const std::function<void()>& on_overdue = {});
   void AbortPending();
+  void VisitPending(const std::function<void(const Command&)>& visit) const;
 
   void ReceiveAnnouncement(NodeId from, std::string_view bytes);
   void ReceiveRequests(NodeId from, std::string_view bytes);

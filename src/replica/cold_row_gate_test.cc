@@ -12,6 +12,7 @@
 #include "limits/limit_testing.h"
 #include "replica/archived_cluster_testing.h"
 #include "replica/state/session_table.h"
+#include "replica/types/database_commands.h"
 
 namespace firn::cold_row_gate_test {
 
@@ -115,6 +116,17 @@ TEST_F(ColdRowGateTest, LostRequestsAreRepeatedAndADeadMemberIsNotAwaited) {
   EXPECT_EQ(Submit(leader(), PutOf("overtakes")), CommandStatus::kDone);
   StepFor(1s);
   EXPECT_EQ(status, CommandStatus::kDone);
+}
+
+TEST_F(ColdRowGateTest, AHoldAwaitsAWriteInTheGate) {
+  std::string put;
+  EncodePut(put, "k", "v");
+  leader().Submit({.condition = {.kind = Condition::Kind::kAbsent, .key = "k"}, .operations = put},
+                  false, [](const CommandReply&) {});
+  ASSERT_EQ(leader().driver().waiting_bytes(), 0U);
+  const std::string hold = Encode(HoldCommand{1, 1s, {Span::Key(kDefaultKeyspace, "k")}});
+  Execute(world, leader(), {.kind = Command::Kind::kHold, .operations = hold});
+  EXPECT_EQ(ValueAt(leader(), "k"), "v");
 }
 
 TEST_F(ColdRowGateTest, ALeaseExpiresWhileTheKeysOfAnotherAreAwaited) {

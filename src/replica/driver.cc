@@ -136,7 +136,7 @@ Result<void> Driver::StartRaft() {
 
 Driver::~Driver() {
   write_.Await();
-  gate_.AbortPending();
+  GiveUpWaiting();
   FinishChange(CommandStatus::kUnknown);
   // The lane is FIFO, so this waits until stores have been closed and removed.
   LaneTask<bool>(context_, kWholeStoreLane).Start([] { return true; });
@@ -160,6 +160,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   NoteState();
   proposals_.Tick(elapsed_ms);
   gate_.Tick();
+  holds_.Tick();
   entry_clock_.Tick(engine()->LatestSequence());
   if (applier_.cluster_level() >= kLevelOfTransactions) {
     cluster_clock_.Tick(replica_state().term == state_.hard.term);
@@ -319,7 +320,7 @@ void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& 
   } else if (IsDatabaseCommand(command) && applier_.cluster_level() < kLevelOfTransactions) {
     waiter.OnReply({.status = CommandStatus::kOverloaded});  // The sender has applied more.
   } else if (command.kind == Command::Kind::kHold) {
-    waiter.OnReply({.status = CommandStatus::kDone});
+    holds_.SubmitHold(command, waiter);
   } else if (disk_.IsFull() || (disk_.IsLowOnSpace() && ConsumesSpace(command))) {
     const bool lacks_descriptors = route == Route::kForwarded && posix::LacksDescriptors();
     waiter.OnReply(
@@ -328,8 +329,13 @@ void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& 
     waiter.OnReply({.status = CommandStatus::kOverloaded});
   } else {
     has_database_commands_ = has_database_commands_ || IsDatabaseCommand(command);
-    gate_.Add(command, waiter);
+    holds_.empty() ? gate_.Add(command, waiter) : holds_.SubmitWrite(command, waiter);
   }
+}
+
+void Driver::GiveUpWaiting() {
+  holds_.AbortPending();
+  gate_.AbortPending();
 }
 
 // The response to an etcd write is read from this node's store. A blank node does not know whether
@@ -422,7 +428,7 @@ void Driver::NoteState() {
     config_.timings->etcd.NoteLeaderIn(state.hard.term.value);
   }
   if (lost) {
-    gate_.AbortPending();
+    GiveUpWaiting();
     FinishChange(CommandStatus::kUnknown);
   }
   if (is_new_term) {
@@ -566,12 +572,13 @@ Result<void> Driver::Turn() {
   }
   FIRN_TRY(ApplyCommitted());
   if (repair_.is_store_broken()) {
-    gate_.AbortPending();
+    GiveUpWaiting();
   } else if (is_leader()) {
     leases_.Turn(disk_.IsFull());
   }
   reads_.CompleteApplied(applied());  // A renewal may become a proposal here.
   reads_.SetUnfit(is_unfit());
+  holds_.Turn();
   gate_.Turn();
   RecordChange();
   ProposeGroup();
@@ -814,6 +821,7 @@ void Driver::NoteApplied(const LogEntry& entry) {
     FinishChange(CommandStatus::kDone);
   }
   proposals_.NoteApplied();
+  holds_.NoteApplied();
   if (entry.index == applied()) {
     checker_.NoteApplied(machine());
   }

@@ -41,6 +41,7 @@
 #include "replica/entry_clock.h"
 #include "replica/forwarder.h"
 #include "replica/hand_over.h"
+#include "replica/hold_queue.h"
 #include "replica/lease_keeper.h"
 #include "replica/link_monitor.h"
 #include "replica/log_read_ahead.h"
@@ -97,8 +98,8 @@ class Driver final : private RaftHost {
                         std::function<void(const MembershipReply&)> reply);
   // 0 picks the most up-to-date voter. A node without a leader that names itself campaigns.
   void TransferLeadership(NodeId to);
-  // Fails pending commands. Those already in the log get kUnknown.
-  void GiveUpWaiting() { gate_.AbortPending(); }
+  // Ends all holds and fails pending commands. Those already in the log get kUnknown.
+  void GiveUpWaiting();
   // Recent messages to the peer may have been lost, but it may well be up.
   void MessagesLost(NodeId peer);
   // The peer is probably down.
@@ -160,6 +161,7 @@ class Driver final : private RaftHost {
   std::chrono::milliseconds behind_for() const { return entry_clock_.BehindFor(); }
   const ClusterClock& cluster_clock() const { return cluster_clock_; }
   bool awaits_cold_row() const { return applier_.awaits_cold_row(); }
+  HoldStatus hold_status() const { return holds_.status(); }
 
  private:
   struct PendingChange {
@@ -320,6 +322,11 @@ class Driver final : private RaftHost {
                              HandOver(successor);
                            }
                          }}};
+  HoldQueue holds_{{.clock = clock_,
+                    .pass_on = [this](const Command& command,
+                                      CommandWaiter& waiter) { gate_.Add(command, waiter); },
+                    .visit_pending = [this](const auto& visit) { gate_.VisitPending(visit); },
+                    .on_blocked = [this] { proposals_.StopBatching(); }}};
   RangeDeleteThrottle range_deletes_;
   ReadIndexQueue reads_{context_};
   LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, gate_, reads_}};

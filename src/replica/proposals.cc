@@ -129,6 +129,14 @@ void Proposals::CompleteApplied(const StateMachine::Applied& applied) {
   }
 }
 
+void Proposals::VisitPending(const std::function<void(const Command&)>& visit) const {
+  std::ranges::for_each(waiting_, std::cref(visit), &Waiting::command);
+  std::ranges::for_each(large_, std::cref(visit), &Waiting::command);
+  for (const auto& [proposal, group] : proposed_) {
+    std::ranges::for_each(group, std::cref(visit), &Waiting::command);
+  }
+}
+
 void Proposals::AbortPending() {
   for (const auto& [proposal, group] : std::exchange(proposed_, {})) {
     for (const Waiting& waiting : group) {

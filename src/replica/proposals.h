@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -50,6 +51,8 @@ class Proposals {
   // Call on losing leadership. Proposed commands get kUnknown, since the next leader may commit
   // them. Queued ones get kNotLeader.
   void AbortPending();
+  // Visits the queued and the proposed commands.
+  void VisitPending(const std::function<void(const Command&)>& visit) const;
 
  private:
   struct Waiting {

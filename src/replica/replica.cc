@@ -427,6 +427,7 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.store_repairs = driver_->store_repairs();
   status_.clock = driver_->cluster_clock().status();
   clock_offset_.store(driver_->cluster_clock().offset(), std::memory_order_relaxed);
+  status_.holds = driver_->hold_status();
   status_.doubts = driver_->doubts();
   status_.doubt = driver_->doubt() != nullptr ? std::string_view(*driver_->doubt()) : "";
   status_.is_catching_up =

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/hold_index.h"
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "base/random.h"
+#include "replica/types/database_commands.h"
+#include "wal/operations.h"
+
+namespace firn {
+namespace {
+
+KeyInterval IntervalOf(const Span& span) {
+  const KeyInterval::Bound lower{.keyspace = span.keyspace, .key = span.start};
+  if (!span.is_range) {
+    return {lower, {.keyspace = lower.keyspace, .key = span.start, .is_after_key = true}};
+  }
+  return {lower, {.keyspace = lower.keyspace + (span.end ? 0 : 1), .key = span.end.value_or("")}};
+}
+
+std::vector<Span> SpansOfOperations(std::string_view operations) {
+  std::vector<Span> spans;
+  static_cast<void>(VisitOperations(operations, [&spans](const BatchOperation& operation) {
+    if (operation.key < kReservedPrefix) {
+      spans.push_back(operation.kind == Kind::kRangeDelete
+                          ? Span::Range(kDefaultKeyspace, operation.key, operation.value)
+                          : Span::Key(kDefaultKeyspace, operation.key));
+    }
+    return Result<void>();
+  }));
+  return spans;
+}
+
+}  // namespace
+
+KeyIntervals IntervalsOf(std::span<const Span> spans) {
+  KeyIntervals sorted(spans.size());
+  std::ranges::transform(spans, sorted.begin(), IntervalOf);
+  std::ranges::sort(sorted, {}, &KeyInterval::lower);
+  KeyIntervals disjoint;
+  for (const KeyInterval& next : sorted) {
+    if (!disjoint.empty() && next.lower <= disjoint.back().upper) {
+      disjoint.back().upper = std::max(disjoint.back().upper, next.upper);
+    } else if (next.lower < next.upper) {
+      disjoint.push_back(next);
+    }
+  }
+  return disjoint;
+}
+
+WrittenKeys KeysWrittenBy(const Command& command) {
+  std::vector<Span> spans;
+  std::uint64_t hold = 0;
+  switch (command.kind) {
+    case Command::Kind::kWrite:
+    case Command::Kind::kDeleteRange: spans = SpansOfOperations(command.operations); break;
+    case Command::Kind::kCommit: {
+      const CommitCommand commit = DecodeCommit(command.operations).value();
+      hold = commit.hold;
+      spans.resize(commit.mutations.size());
+      std::ranges::transform(commit.mutations, spans.begin(), &Mutation::span);
+      break;
+    }
+    case Command::Kind::kKeyspace:
+      if (const KeyspaceCommand change = DecodeKeyspaceCommand(command.operations).value();
+          change.kind == KeyspaceCommand::Kind::kDrop) {
+        spans.push_back(Span::Range(change.number, "", std::nullopt));
+      }
+      break;
+    case Command::Kind::kOpenSession:
+    case Command::Kind::kCloseSession:
+    case Command::Kind::kEtcd:
+    case Command::Kind::kHold: break;
+  }
+  return {.intervals = IntervalsOf(spans), .hold = hold};
+}
+
+void HoldIndex::Insert(const KeyIntervals& intervals, ClaimId claim, std::uint64_t ticket) {
+  for (const KeyInterval& interval : intervals) {
+    Tree leaf = Summarize(std::make_unique<Node>(Node{.interval = &interval,
+                                                      .claim = claim,
+                                                      .ticket = ticket,
+                                                      .priority = SplitMix64(priority_seed_)}));
+    Halves halves = Split(std::move(root_), interval.lower, claim);
+    root_ = Join(Join(std::move(halves.before), std::move(leaf)), std::move(halves.rest));
+  }
+}
+
+void HoldIndex::Erase(const KeyIntervals& intervals, ClaimId claim) {
+  for (const KeyInterval& interval : intervals) {
+    Halves halves = Split(std::move(root_), interval.lower, claim);
+    Tree after = Split(std::move(halves.rest), interval.lower, claim + 1).rest;
+    root_ = Join(std::move(halves.before), std::move(after));
+  }
+}
+
+HoldIndex::ClaimId HoldIndex::FindOverlap(const KeyIntervals& intervals,
+                                          const Filter& filter) const {
+  for (const KeyInterval& interval : intervals) {
+    if (const ClaimId found = Search(root_.get(), interval, filter); found != 0) {
+      return found;
+    }
+  }
+  return 0;
+}
+
+HoldIndex::Tree HoldIndex::Summarize(Tree tree) {
+  tree->upper_max = &tree->interval->upper;
+  tree->ticket_min = tree->ticket;
+  for (const Node* child : {tree->left.get(), tree->right.get()}) {
+    if (child != nullptr) {
+      tree->upper_max = &std::max(*tree->upper_max, *child->upper_max);
+      tree->ticket_min = std::min(tree->ticket_min, child->ticket_min);
+    }
+  }
+  return tree;
+}
+
+HoldIndex::Halves HoldIndex::Split(Tree tree, const KeyInterval::Bound& lower, ClaimId claim) {
+  if (tree == nullptr) {
+    return {};
+  }
+  const bool is_before = std::tie(tree->interval->lower, tree->claim) < std::tie(lower, claim);
+  Tree& child = is_before ? tree->right : tree->left;
+  Halves halves = Split(std::move(child), lower, claim);
+  Tree& own_half = is_before ? halves.before : halves.rest;
+  child = std::move(own_half);
+  own_half = Summarize(std::move(tree));
+  return halves;
+}
+
+HoldIndex::Tree HoldIndex::Join(Tree left, Tree right) {
+  if (left == nullptr || right == nullptr) {
+    return left != nullptr ? std::move(left) : std::move(right);
+  }
+  if (left->priority > right->priority) {
+    left->right = Join(std::move(left->right), std::move(right));
+    return Summarize(std::move(left));
+  }
+  right->left = Join(std::move(left), std::move(right->left));
+  return Summarize(std::move(right));
+}
+
+HoldIndex::ClaimId HoldIndex::Search(const Node* node, const KeyInterval& interval,
+                                     const Filter& filter) {
+  if (node == nullptr || node->ticket_min >= filter.before_ticket ||
+      *node->upper_max <= interval.lower) {
+    return 0;
+  }
+  if (node->interval->lower < interval.upper) {
+    if (const ClaimId found = Search(node->right.get(), interval, filter); found != 0) {
+      return found;
+    }
+    if (interval.lower < node->interval->upper && node->ticket < filter.before_ticket &&
+        (!filter.accepts || filter.accepts(node->claim))) {
+      return node->claim;
+    }
+  }
+  return Search(node->left.get(), interval, filter);
+}
+
+}  // namespace firn

@@ -1,0 +1,362 @@
+// SPDX-License-Identifier: Apache-2.0
+// A reply may submit another command, so no reference to a claim is used after one.
+#include "replica/hold_queue.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "limits/limit.h"
+#include "replica/types/database_commands.h"
+
+namespace firn {
+namespace {
+
+constexpr std::chrono::milliseconds kHoldTimeoutMax{5'000};
+constexpr std::chrono::minutes kHoldAgeMax{10};
+
+constexpr std::uint64_t kKeptTicketTicks = 100;
+constexpr std::size_t kKeptTicketsMax = 4 * HoldQueue::kClaimsMax;
+
+// A few milliseconds of work.
+constexpr std::uint64_t kScannedKeysPerTick = 50'000;
+
+// A collision only gives a command an earlier ticket.
+std::uint64_t FingerprintOf(const Command& command) {
+  const std::hash<std::string_view> hash;
+  return (hash(command.author.user) + command.tag.session) * 31 + hash(command.operations);
+}
+
+std::uint64_t KeyBytesOf(const KeyIntervals& intervals) {
+  std::uint64_t bytes = 0;
+  for (const KeyInterval& interval : intervals) {
+    bytes += interval.lower.key.size() + interval.upper.key.size();
+  }
+  return bytes;
+}
+
+std::uint64_t MemoryBytesOf(const KeyIntervals& intervals) {
+  constexpr std::uint64_t kBytesPerInterval = 200;  // With its node in the index.
+  return KeyBytesOf(intervals) + intervals.size() * kBytesPerInterval;
+}
+
+// Points the intervals at the returned copy.
+std::vector<char> CopyKeysOf(KeyIntervals& intervals) {
+  std::vector<char> keys(KeyBytesOf(intervals));
+  char* next = keys.data();
+  for (KeyInterval& interval : intervals) {
+    for (std::string_view* key : {&interval.lower.key, &interval.upper.key}) {
+      *key = {next, key->copy(next, key->size())};
+      next += key->size();
+    }
+  }
+  return keys;
+}
+
+void ReplyIfWaiting(CommandWaiter* waiter, CommandStatus status) {
+  if (waiter != nullptr) {
+    waiter->OnReply({.status = status});
+  }
+}
+
+}  // namespace
+
+void HoldQueue::SubmitHold(const Command& command, CommandWaiter& waiter) {
+  const HoldCommand request = DecodeHold(command.operations).value();
+  const std::chrono::milliseconds timeout = std::min(request.timeout, kHoldTimeoutMax);
+  HoldName name(command.author.user, request.id);
+  Claim* known = FindHold(name);
+  if (timeout.count() == 0) {
+    EndClaim(known != nullptr ? known->id : 0);
+    waiter.OnReply({.status = CommandStatus::kDone});
+  } else if (known != nullptr && known->is_granted) {
+    known->timeout = timeout;
+    known->renewed_at = setup_.clock.Now();
+    waiter.OnReply({.status = CommandStatus::kDone});
+  } else if (request.spans.empty()) {
+    waiter.OnReply({.status = CommandStatus::kDone});
+  } else if (known != nullptr) {
+    CommandWaiter* superseded = TakeWaiter(*known);
+    AwaitTurn(*known, command, waiter);
+    ReplyIfWaiting(superseded, CommandStatus::kOverloaded);
+  } else {
+    Claim hold = NewClaim(Stage::kQueuedHold, FingerprintOf(command), IntervalsOf(request.spans));
+    hold.name = std::move(name);
+    hold.timeout = timeout;
+    Enqueue(std::move(hold), command, waiter);
+  }
+}
+
+void HoldQueue::SubmitWrite(const Command& command, CommandWaiter& waiter) {
+  WrittenKeys written = KeysWrittenBy(command);
+  const HoldName name(command.author.user, written.hold);
+  if (const Claim* hold = FindHold(name); hold != nullptr && !hold->is_granted) {
+    EndClaim(hold->id);
+  }
+  AdvanceWoken();  // Writes whose hold has just ended go first.
+  Claim write = NewClaim(Stage::kParkedWrite, FingerprintOf(command), std::move(written.intervals));
+  if (const Claim* hold = FindHold(name); hold != nullptr && hold->is_granted) {
+    write.own_hold = hold->id;
+    write.ticket = hold->ticket;
+  }
+  if (FindBlocker(write) == 0) {
+    PassOn(command, waiter, write.own_hold);
+  } else {
+    Enqueue(std::move(write), command, waiter);
+  }
+}
+
+void HoldQueue::AbortPending() {
+  std::vector<CommandWaiter*> waiters;
+  while (!claims_.empty()) {
+    waiters.push_back(TakeWaiter(claims_.begin()->second));
+    EndClaim(claims_.begin()->first);
+  }
+  for (CommandWaiter* waiter : waiters) {
+    ReplyIfWaiting(waiter, CommandStatus::kNotLeader);
+  }
+}
+
+void HoldQueue::Tick() {
+  ++ticks_;
+  is_scan_due_ = true;  // A pending write may have been refused.
+  scan_debt_ -= std::min(scan_debt_, kScannedKeysPerTick);
+  std::erase_if(kept_tickets_, [this](const auto& kept) { return kept.second.until <= ticks_; });
+  const std::chrono::nanoseconds now = setup_.clock.Now();
+  std::vector<ClaimId> ended;
+  for (const auto& [id, claim] : claims_) {
+    if (!claim.is_granted && claim.waits_until <= ticks_) {
+      NoteLimitOf(claim);
+      KeepTicket(claim);
+      ended.push_back(id);
+    } else if (claim.is_granted &&
+               now >= std::min(claim.renewed_at + claim.timeout, claim.granted_at + kHoldAgeMax)) {
+      ended.push_back(id);
+    }
+  }
+  for (const ClaimId id : ended) {
+    EndClaim(id);
+  }
+}
+
+void HoldQueue::Turn() {
+  AdvanceWoken();
+  if (!draining_.empty() && is_scan_due_ && scan_debt_ < kScannedKeysPerTick) {
+    GrantDrained();
+  }
+}
+
+HoldStatus HoldQueue::status() const {
+  return {.granted = granted_count_,
+          .waiting = hold_usage_.claims - granted_count_,
+          .waiting_writes = write_usage_.claims};
+}
+
+HoldQueue::Claim* HoldQueue::FindClaim(ClaimId id) {
+  const auto found = claims_.find(id);
+  return found != claims_.end() ? &found->second : nullptr;
+}
+
+HoldQueue::Claim* HoldQueue::FindHold(const HoldName& name) {
+  const auto found = holds_.find(name);
+  return found != holds_.end() ? FindClaim(found->second) : nullptr;
+}
+
+HoldIndex& HoldQueue::IndexOf(const Claim& claim) {
+  if (claim.is_write()) {
+    return parked_writes_;
+  }
+  return claim.stage == Stage::kQueuedHold ? queued_holds_ : active_holds_;
+}
+
+void HoldQueue::NoteLimitOf(const Claim& claim) {
+  NoteLimitReached(claim.is_write() ? Limit::kHeldWrites : Limit::kHolds);
+}
+
+HoldQueue::Claim HoldQueue::NewClaim(Stage stage, std::uint64_t fingerprint,
+                                     KeyIntervals intervals) {
+  const auto kept = kept_tickets_.extract(fingerprint);
+  if (kept) {
+    EndClaim(kept.mapped().placeholder);
+  }
+  const ClaimId id = ++last_id_;
+  return {.id = id,
+          .stage = stage,
+          .ticket = kept ? kept.mapped().ticket : id,
+          .fingerprint = fingerprint,
+          .intervals = std::move(intervals)};
+}
+
+void HoldQueue::KeepTicket(const Claim& claim) {
+  if (kept_tickets_.size() < kKeptTicketsMax) {
+    kept_tickets_.try_emplace(claim.fingerprint,
+                              KeptTicket{.ticket = claim.ticket,
+                                         .until = ticks_ + kKeptTicketTicks,
+                                         .placeholder = claim.is_write() ? claim.id : 0});
+  }
+}
+
+void HoldQueue::Enqueue(Claim claim, const Command& command, CommandWaiter& waiter) {
+  Usage& usage = UsageOf(claim);
+  const std::uint64_t bytes = MemoryBytesOf(claim.intervals);
+  if (usage.claims >= kClaimsMax || (usage.claims > 0 && usage.bytes + bytes > kMemoryBytesMax)) {
+    NoteLimitOf(claim);
+    KeepTicket(claim);
+    return waiter.OnReply({.status = CommandStatus::kOverloaded});
+  }
+  usage = {.claims = usage.claims + 1, .bytes = usage.bytes + bytes};
+  const ClaimId id = claim.id;
+  Claim& queued = claims_.emplace(id, std::move(claim)).first->second;
+  queued.keys = CopyKeysOf(queued.intervals);
+  IndexOf(queued).Insert(queued.intervals, id, queued.ticket);
+  if (!queued.is_write()) {
+    holds_.emplace(queued.name, id);
+  }
+  woken_.emplace(queued.ticket, id);
+  AwaitTurn(queued, command, waiter);
+}
+
+// An unanswered command occupies the budgets of the members that it came through. One that is too
+// large for that is answered at once. Its claim stays as a placeholder, or it could starve.
+void HoldQueue::AwaitTurn(Claim& claim, const Command& command, CommandWaiter& waiter) {
+  claim.waits_until = ticks_ + kWaitTicksMax;
+  if (unanswered_bytes_ + command.queued_bytes() > kUnansweredBytesMax) {
+    NoteLimitOf(claim);
+    KeepTicket(claim);
+    return waiter.OnReply({.status = CommandStatus::kOverloaded});
+  }
+  unanswered_bytes_ += command.queued_bytes();
+  claim.command = command;
+  claim.waiter = &waiter;
+}
+
+CommandWaiter* HoldQueue::TakeWaiter(Claim& claim) {
+  unanswered_bytes_ -= claim.waiter != nullptr ? claim.command.queued_bytes() : 0;
+  return std::exchange(claim.waiter, nullptr);
+}
+
+void HoldQueue::EndClaim(ClaimId id) {
+  const auto ended = claims_.extract(id);
+  if (!ended) {
+    return;
+  }
+  Claim& claim = ended.mapped();
+  IndexOf(claim).Erase(claim.intervals, id);
+  Usage& usage = UsageOf(claim);
+  usage = {.claims = usage.claims - 1, .bytes = usage.bytes - MemoryBytesOf(claim.intervals)};
+  granted_count_ -= claim.is_granted ? 1 : 0;
+  holds_.erase(claim.name);
+  draining_.erase(id);
+  woken_.erase({claim.ticket, id});
+  SetBlocker(claim, 0);
+  for (auto wait = waits_.lower_bound({id, 0}); wait != waits_.end() && wait->first == id;
+       wait = waits_.erase(wait)) {
+    woken_.emplace(claims_.at(wait->second).ticket, wait->second);
+  }
+  ReplyIfWaiting(TakeWaiter(claim), CommandStatus::kOverloaded);
+}
+
+HoldQueue::ClaimId HoldQueue::FindBlocker(const Claim& claim) {
+  if (claims_.contains(claim.own_hold)) {
+    return active_holds_.FindOverlap(claim.intervals, {.accepts = [&](ClaimId hold) {
+                                       return !DependsOn(hold, claim.own_hold);
+                                     }});
+  }
+  const HoldIndex::Filter earlier{.before_ticket = claim.ticket};
+  ClaimId blocker = queued_holds_.FindOverlap(claim.intervals, earlier);
+  if (blocker == 0 && !claim.is_write()) {
+    blocker = parked_writes_.FindOverlap(claim.intervals, earlier);
+  }
+  return blocker != 0 ? blocker : active_holds_.FindOverlap(claim.intervals, {});
+}
+
+void HoldQueue::SetBlocker(Claim& claim, ClaimId blocker) {
+  waits_.erase({std::exchange(claim.blocker, blocker), claim.id});
+  if (Claim* hold = FindClaim(claim.own_hold)) {
+    hold->blocker = blocker;
+  }
+  if (blocker != 0) {
+    waits_.emplace(blocker, claim.id);
+    setup_.on_blocked();
+  }
+}
+
+// The chain ends, because FindBlocker never closes a cycle.
+bool HoldQueue::DependsOn(ClaimId hold, ClaimId other) {
+  const Claim* link = FindClaim(hold);
+  while (link != nullptr && link->id != other) {
+    link = FindClaim(link->blocker);
+  }
+  return link != nullptr;
+}
+
+void HoldQueue::AdvanceWoken() {
+  while (!woken_.empty()) {
+    Claim& claim = claims_.at(woken_.extract(woken_.begin()).value().second);
+    SetBlocker(claim, FindBlocker(claim));
+    if (claim.blocker == 0) {
+      Advance(claim);
+    }
+  }
+}
+
+void HoldQueue::Advance(Claim& claim) {
+  if (!claim.is_write()) {
+    queued_holds_.Erase(claim.intervals, claim.id);
+    active_holds_.Insert(claim.intervals, claim.id, claim.ticket);
+    claim.stage = Stage::kActiveHold;
+    draining_.insert(claim.id);
+    is_scan_due_ = true;
+  } else if (CommandWaiter* waiter = TakeWaiter(claim)) {
+    const Command command = claim.command;
+    const ClaimId own_hold = claim.own_hold;
+    EndClaim(claim.id);
+    PassOn(command, *waiter, own_hold);
+  }
+}
+
+// The hold lasts until its commit is applied, because small writes overtake one that is large or
+// needs cold rows. It also outlasts a reply after which the same commit is sent again.
+void HoldQueue::PassOn(const Command& command, CommandWaiter& waiter, ClaimId own_hold) {
+  if (own_hold == 0) {
+    return setup_.pass_on(command, waiter);
+  }
+  const auto finish = [this, own_hold, &waiter](const CommandReply& reply) {
+    if (reply.status != CommandStatus::kOverloaded &&
+        reply.outcome.code != Outcome::Code::kAuthChanged) {
+      EndClaim(own_hold);
+    }
+    waiter.OnReply(reply);
+  };
+  setup_.pass_on(command, NewWaiter(finish));
+}
+
+// Scanning the pending writes spares the write path all bookkeeping. They are usually a few groups.
+// Under a backlog, the debt makes scans rarer, which delays only grants.
+void HoldQueue::GrantDrained() {
+  is_scan_due_ = false;
+  std::set<ClaimId> drained = draining_;
+  const HoldIndex::Filter exclude{.accepts = [&](ClaimId hold) {
+    ++scan_debt_;
+    drained.erase(hold);
+    return drained.empty();
+  }};
+  setup_.visit_pending([&](const Command& command) {
+    ++scan_debt_;
+    if (!drained.empty()) {
+      const KeyIntervals written = KeysWrittenBy(command).intervals;
+      scan_debt_ += written.size();
+      active_holds_.FindOverlap(written, exclude);
+    }
+  });
+  for (const ClaimId id : drained) {
+    if (draining_.erase(id) > 0) {
+      Claim& hold = claims_.at(id);
+      hold.is_granted = true;
+      hold.granted_at = hold.renewed_at = setup_.clock.Now();
+      ++granted_count_;
+      ReplyIfWaiting(TakeWaiter(hold), CommandStatus::kDone);
+    }
+  }
+}
+
+}  // namespace firn

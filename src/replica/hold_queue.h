@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The leader's holds, and the writes that wait for them (docs/protocol/peer.md, "Holds"). Only
+// progress depends on them: every commit is validated when it is applied.
+//
+// A hold or a parked write is a claim on keys, with a ticket. It waits for the overlapping holds
+// that are active, and for the overlapping claims that have an earlier ticket. Writes do not wait
+// for each other. When its turn comes, a write is passed on and a hold becomes active. An active
+// hold is granted once none of the writes that were passed on overlaps it.
+//
+// A claim that has waited too long is answered kOverloaded and leaves the queue, so a dead client
+// blocks nobody. A client that sends it again gets the same ticket, so a live one does not starve.
+//
+// A holder's commit skips the queue. If it writes into another active hold, it waits for that one,
+// unless the two would deadlock. Otherwise any hold would entitle a writer to ignore all others.
+//
+// Runs on the driver's thread.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "replica/hold_index.h"
+#include "replica/types/command.h"
+#include "replica/types/replica_status.h"
+#include "replica/types/requests.h"
+
+namespace firn {
+
+class HoldQueue {
+ public:
+  // These three stay well below the forwarder's timeout and limits.
+  static constexpr std::uint64_t kWaitTicksMax = 30;
+  static constexpr std::size_t kClaimsMax = 2'000;  // For holds, and again for writes.
+  static constexpr std::uint64_t kUnansweredBytesMax = std::uint64_t{2} << 20;
+  // For the keys of holds, and again for those of writes. A single claim may exceed it.
+  static constexpr std::uint64_t kMemoryBytesMax = std::uint64_t{32} << 20;
+
+  struct Setup {
+    const Clock& clock;
+    std::function<void(const Command&, CommandWaiter&)> pass_on;
+    // Visits the commands that were passed on and have no reply yet.
+    std::function<void(const std::function<void(const Command&)>&)> visit_pending;
+    std::function<void()> on_blocked;  // A client has to wait, so no batch should expect it.
+  };
+  explicit HoldQueue(Setup setup) : setup_(std::move(setup)) {}
+
+  // Takes, renews or releases a hold. Commands' views must stay valid until the reply.
+  void SubmitHold(const Command& command, CommandWaiter& waiter);
+  // Takes any other command. While the queue is empty, it would only pass it on.
+  void SubmitWrite(const Command& command, CommandWaiter& waiter);
+  bool empty() const { return claims_.empty(); }
+  // Ends all holds. Whatever waits gets kNotLeader.
+  void AbortPending();
+
+  // Call after applying any entry.
+  void NoteApplied() { is_scan_due_ = true; }
+  void Tick();
+  void Turn();
+
+  HoldStatus status() const;
+
+ private:
+  using ClaimId = HoldIndex::ClaimId;
+  using HoldName = std::pair<std::string, std::uint64_t>;  // Its user and id.
+  enum class Stage : std::uint8_t { kParkedWrite, kQueuedHold, kActiveHold };
+  struct Claim {
+    bool is_write() const { return stage == Stage::kParkedWrite; }
+
+    ClaimId id = 0;
+    Stage stage = Stage::kParkedWrite;
+    std::uint64_t ticket = 0;
+    std::uint64_t fingerprint = 0;  // Recognizes the command if it is sent again.
+    KeyIntervals intervals{};
+    std::vector<char> keys{};  // Backs the intervals of a claim in the queue.
+    // One of the claims that it waits for. For a granted hold, the one that its commit waits for.
+    ClaimId blocker = 0;
+
+    Command command{};                // Valid while there is a waiter.
+    CommandWaiter* waiter = nullptr;  // Null once it is answered.
+    std::uint64_t waits_until = 0;    // A tick.
+
+    ClaimId own_hold = 0;  // For a holder's commit.
+
+    // For a hold.
+    HoldName name{};
+    bool is_granted = false;
+    std::chrono::milliseconds timeout{0};
+    std::chrono::nanoseconds granted_at{0};
+    std::chrono::nanoseconds renewed_at{0};
+  };
+  struct KeptTicket {
+    std::uint64_t ticket = 0;
+    std::uint64_t until = 0;  // A tick.
+    ClaimId placeholder = 0;  // See AwaitTurn.
+  };
+  struct Usage {
+    std::size_t claims = 0;
+    std::uint64_t bytes = 0;
+  };
+
+  Claim* FindClaim(ClaimId id);
+  Claim* FindHold(const HoldName& name);
+  HoldIndex& IndexOf(const Claim& claim);
+  Usage& UsageOf(const Claim& claim) { return claim.is_write() ? write_usage_ : hold_usage_; }
+  static void NoteLimitOf(const Claim& claim);
+
+  Claim NewClaim(Stage stage, std::uint64_t fingerprint, KeyIntervals intervals);
+  void KeepTicket(const Claim& claim);
+  void Enqueue(Claim claim, const Command& command, CommandWaiter& waiter);
+  void AwaitTurn(Claim& claim, const Command& command, CommandWaiter& waiter);
+  CommandWaiter* TakeWaiter(Claim& claim);
+  // Ignores a claim that has ended. Its waiter, if any, gets kOverloaded.
+  void EndClaim(ClaimId id);
+
+  ClaimId FindBlocker(const Claim& claim);
+  void SetBlocker(Claim& claim, ClaimId blocker);
+  // Whether `hold` is `other`, or its commit waits for `other`, possibly through more commits.
+  bool DependsOn(ClaimId hold, ClaimId other);
+  void AdvanceWoken();
+  void Advance(Claim& claim);
+  void PassOn(const Command& command, CommandWaiter& waiter, ClaimId own_hold);
+  void GrantDrained();
+
+  const Setup setup_;
+  std::uint64_t ticks_ = 0;
+  ClaimId last_id_ = 0;
+  std::map<ClaimId, Claim> claims_;
+  std::map<HoldName, ClaimId> holds_;
+  std::map<std::uint64_t, KeptTicket> kept_tickets_;  // By fingerprint.
+  HoldIndex parked_writes_;
+  HoldIndex queued_holds_;
+  HoldIndex active_holds_;
+  std::set<std::pair<ClaimId, ClaimId>> waits_;        // A blocker, and a claim that it blocks.
+  std::set<std::pair<std::uint64_t, ClaimId>> woken_;  // Claims without a blocker, by ticket.
+  std::set<ClaimId> draining_;                         // Active holds that are not granted yet.
+  bool is_scan_due_ = false;
+  std::uint64_t scan_debt_ = 0;  // See GrantDrained.
+  Usage hold_usage_;
+  Usage write_usage_;
+  std::uint64_t unanswered_bytes_ = 0;
+  std::size_t granted_count_ = 0;
+};
+
+}  // namespace firn
