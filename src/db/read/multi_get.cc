@@ -19,7 +19,8 @@ constexpr std::size_t kSuspendedMax = 128;
 
 Result<ReadPath::MultiGetCall::Values> ReadPath::MultiGetCall::Run(
     std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
-    const Snapshot* snapshot) && {
+    const Snapshot* snapshot, std::span<TracedRead> traces) && {
+  traces_ = traces;
   snapshot_ = snapshot;
   values_.resize(keys.size());
   end_ = keys.size();
@@ -108,6 +109,7 @@ Result<bool> ReadPath::MultiGetCall::ReadVersion(const PointRead& newest, Progre
   if (found && found->kind == Kind::kMerge) [[unlikely]] {
     if (operands == nullptr) {
       operands = std::make_unique<Operands>(view_, newest.lookup());
+      operands->newest = found->sequence;
     }
     operands->older.emplace(view_, operands->chain.Add(*found));
     return false;
@@ -122,6 +124,10 @@ Result<bool> ReadPath::MultiGetCall::ReadVersion(const PointRead& newest, Progre
   }
   path_.CountRead(progress.trace, found.has_value());
   if (found) {
+    if (!traces_.empty()) {
+      traces_[progress.index].sequence = found->sequence;
+      traces_[progress.index].trace = progress.trace;
+    }
     Store(progress.index, ValueIn(*found, mode_, read_context));
   }
   return true;
@@ -144,7 +150,7 @@ Result<Found> ReadPath::MultiGetCall::ValueOf(const PointRead& read, const Found
   if (!merged.bytes || path_.HasExpired(merged.expires, value_read)) {
     return Found{};
   }
-  return Found({.sequence = {},
+  return Found({.sequence = progress.operands->newest,
                 .kind = Kind::kPut,
                 .value = read_context.KeepValue(*std::move(merged.bytes))});
 }

@@ -34,16 +34,17 @@ class ReadPath::MultiGetCall {
 
   // Takes a sequence for each key, or one for all. Omits the last values if they exceed
   // `bytes_max`. Fails with the error of the first key, in the order of `keys`, that cannot be
-  // read.
+  // read. Unless `traces` is empty, it gets the sequence and the trace of each value.
   Result<Values> Run(std::span<const std::string_view> keys,
-                     std::span<const SequenceNumber> sequences,
-                     const Snapshot* snapshot = nullptr) &&;
+                     std::span<const SequenceNumber> sequences, const Snapshot* snapshot = nullptr,
+                     std::span<TracedRead> traces = {}) &&;
 
  private:
   // The search below a key's newest version, if that is an operand.
   struct Operands {
     Operands(const View& view, const Lookup& lookup) : chain(view, lookup) {}
 
+    SequenceNumber newest;
     OperandChain chain;
     std::optional<PointRead> older;
     ReadTrace trace;
@@ -76,6 +77,7 @@ class ReadPath::MultiGetCall {
   const ReadCaching caching_;
   const std::size_t bytes_max_;
   const Snapshot* snapshot_ = nullptr;
+  std::span<TracedRead> traces_;
   Values values_;
   std::size_t bytes_ = 0;               // In `values_`.
   std::list<SuspendedRead> suspended_;  // Oldest request first.

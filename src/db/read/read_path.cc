@@ -226,6 +226,23 @@ Result<std::vector<std::optional<std::string>>> ReadPath::MultiGetAt(
       .Run(keys, sequences);
 }
 
+Result<std::vector<TracedRead>> ReadPath::MultiGetTraced(std::span<const std::string_view> keys,
+                                                         const Snapshot& snapshot,
+                                                         std::size_t bytes_max,
+                                                         ReadMode mode) const {
+  FIRN_TRY(CheckReadable(&snapshot));
+  SequenceNumber sequence;
+  const ViewHold hold = HoldForRead(&snapshot, sequence);
+  std::vector<TracedRead> reads(keys.size());
+  MultiGetCall call(*this, *hold.view, mode, ReadCaching::kAll, bytes_max);
+  FIRN_TRY_ASSIGN(auto values, std::move(call).Run(keys, {&sequence, 1}, &snapshot, reads));
+  reads.resize(values.size());
+  for (std::size_t i = 0; i < reads.size(); ++i) {
+    reads[i].value = std::move(values[i]);
+  }
+  return reads;
+}
+
 Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string_view key,
                                                    SequenceNumber as_of, ReadSet& reads,
                                                    ReadMode mode) const {

@@ -42,6 +42,10 @@ class ReadPath {
   Result<std::vector<std::optional<std::string>>> MultiGetAt(
       std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
       std::size_t bytes_max, ReadCaching caching) const;
+  // Like MultiGetAt, at one snapshot and its time, and with each value's sequence and expiry.
+  Result<std::vector<TracedRead>> MultiGetTraced(std::span<const std::string_view> keys,
+                                                 const Snapshot& snapshot, std::size_t bytes_max,
+                                                 ReadMode mode) const;
 
   // Reads in a transaction's view, at its snapshot.
   Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,

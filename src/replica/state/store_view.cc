@@ -2,9 +2,11 @@
 #include "replica/state/store_view.h"
 
 #include <algorithm>
+#include <forward_list>
 #include <utility>
 
 #include "base/check.h"
+#include "db/engine_core.h"
 #include "db/read/snapshot_handle.h"
 
 namespace firn {
@@ -32,16 +34,52 @@ void StoreView::CatchUpWithClock() const {
   *due_ = UnixTime{0};
 }
 
-Result<TracedRead> StoreView::Get(std::uint32_t keyspace, std::string_view key,
-                                  ReadMode mode) const {
-  if (IsKeyUnderMark(Span::Key(keyspace, key))) {
+Result<void> StoreView::CheckNotTaken(const Span& key) const {
+  if (IsKeyUnderMark(key)) {
     FIRN_TRY_ASSIGN(const DatabaseRow database, ReadDatabase());
     if (database.has_keyspaces) {
       return Error{ErrorCode::kInvalidArgument,
                    "keys that start with ff f1 52 4e a7 3c 9b e4 are reserved for keyspaces"};
     }
   }
+  return {};
+}
+
+Result<TracedRead> StoreView::Get(std::uint32_t keyspace, std::string_view key,
+                                  ReadMode mode) const {
+  FIRN_TRY(CheckNotTaken(Span::Key(keyspace, key)));
   return engine_->Get(StoredKeyOf(keyspace, key), {.snapshot = &snapshot_}, mode);
+}
+
+Result<std::vector<TracedRead>> StoreView::MultiGet(std::span<const Span> keys,
+                                                    std::size_t bytes_max, ReadMode mode) const {
+  // Bounds the work that is wasted on keys whose values do not fit.
+  constexpr std::size_t kKeysMax = 1'024;
+  keys = keys.first(std::min(keys.size(), kKeysMax));
+  std::forward_list<std::string> prefixed;
+  std::vector<std::string_view> stored;
+  stored.reserve(keys.size());
+  for (const Span& key : keys) {
+    FIRN_TRY(CheckNotTaken(key));
+    stored.push_back(key.keyspace == kDefaultKeyspace
+                         ? key.start
+                         : prefixed.emplace_front(StoredKeyOf(key.keyspace, key.start)));
+  }
+  return engine_->core().reads.MultiGetTraced(stored, snapshot_, bytes_max, mode);
+}
+
+Result<RangeEstimate> StoreView::Estimate(const Span& span) const {
+  FIRN_TRY_ASSIGN(const DatabaseRow database, ReadDatabase());
+  RangeEstimate sum;
+  for (StoredRange& range : StoredRangesOf(span, database.has_keyspaces)) {
+    ScanOptions bounds;
+    bounds.lower = std::move(range.lower);
+    bounds.upper = std::move(range.upper);
+    FIRN_TRY_ASSIGN(const RangeEstimate estimate, engine_->Estimate(bounds));
+    sum.bytes += estimate.bytes;
+    sum.entries += estimate.entries;
+  }
+  return sum;
 }
 
 SpanCursor StoreView::Scan(const Span& span, SpanScan scan) const {

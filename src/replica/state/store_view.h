@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,6 +51,11 @@ class StoreView {
   // The trace has the expiry. Fails with kInvalidArgument for a key that the keyspaces have taken.
   Result<TracedRead> Get(std::uint32_t keyspace, std::string_view key,
                          ReadMode mode = ReadMode::kValues) const;
+  // Like Get for each of the single keys, but their disk reads overlap. Reads at least the first
+  // key, and may stop after any. Only a single value exceeds `bytes_max`.
+  Result<std::vector<TracedRead>> MultiGet(std::span<const Span> keys, std::size_t bytes_max,
+                                           ReadMode mode = ReadMode::kValues) const;
+  Result<RangeEstimate> Estimate(const Span& span) const;
   // The view must outlive the cursor.
   SpanCursor Scan(const Span& span, SpanScan scan = {}) const;
 
@@ -64,6 +70,8 @@ class StoreView {
                                                    std::size_t count_max = SIZE_MAX) const;
 
  private:
+  Result<void> CheckNotTaken(const Span& key) const;
+
   std::shared_ptr<const Engine> engine_;
   Snapshot snapshot_;
   std::shared_ptr<std::atomic<UnixTime>> due_;  // When it was opened. 0 once it has caught up.
