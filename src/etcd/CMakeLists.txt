@@ -3,8 +3,8 @@
 firn_part(etcd
   SOURCES auth.cc bolt_reader.cc bolt_writer.cc command.cc event_reader.cc import.cc key_counts.cc
     lessor.cc range.cc row_reader.cc rows.cc store.cc txn.cc watch_hub.cc watcher_index.cc
-    watcher_queue.cc watched_ranges.cc permission_index.cc
-  USES env base)
+    watcher_queue.cc watched_ranges.cc permission_index.cc keyspace_grant.cc
+  USES format env base)
 if(FIRN_TESTS)
   firn_test(etcd_test
     SOURCES auth_test.cc bolt_round_trip_test.cc import_test.cc key_counts_test.cc

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "etcd/keyspace_grant.h"
 
 namespace firn::etcd {
 namespace {
@@ -231,9 +232,10 @@ Result<AuthState> ReadAuth(const RowReader& rows) {
   return state;
 }
 
-bool AuthState::Permits(const User& user, Permission::Kind kind, const KeyInterval& keys) const {
-  if (const PermittedKeys* known = index.Find(user, kind)) [[likely]] {
-    return known->Contains(keys);
+const PermittedKeys& AuthState::KeysOf(const User& user, Permission::Kind kind,
+                                       Permission::Scope scope) const {
+  if (const PermittedKeys* known = index.Find({&user, kind, scope})) [[likely]] {
+    return *known;
   }
   static const Permission everything{.key = {}, .end = std::string(kOpenEnd)};
   std::vector<const Permission*> held;
@@ -242,13 +244,15 @@ bool AuthState::Permits(const User& user, Permission::Kind kind, const KeyInterv
       held.push_back(&everything);
     } else if (const auto role = roles.find(name); role != roles.end()) {
       for (const Permission& permission : role->second.permissions) {
-        if (permission.kind == kind || permission.kind == Permission::Kind::kBoth) {
+        if ((permission.kind == kind || permission.kind == Permission::Kind::kBoth) &&
+            IsKeyspaceGrant(permission.key, permission.end) ==
+                (scope == Permission::Scope::kKeyspaces)) {
           held.push_back(&permission);
         }
       }
     }
   }
-  return index.Add(user, kind, PermittedKeys(std::move(held))).Contains(keys);
+  return index.Add({&user, kind, scope}, PermittedKeys(std::move(held)));
 }
 
 }  // namespace firn::etcd

@@ -76,7 +76,11 @@ struct AuthState {
   mutable PermissionIndex index{};
 
   // Whether the user's roles together grant `kind` for all of `keys`. `user` is in `users`.
-  bool Permits(const User& user, Permission::Kind kind, const KeyInterval& keys) const;
+  bool Permits(const User& user, Permission::Kind kind, const KeyInterval& keys) const {
+    return KeysOf(user, kind, Permission::Scope::kKeys).Contains(keys);
+  }
+  const PermittedKeys& KeysOf(const User& user, Permission::Kind kind,
+                              Permission::Scope scope) const;
 };
 Result<AuthState> ReadAuth(const RowReader& rows);
 RowRange AuthRows();

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 #include <string_view>
+#include <utility>
 
 namespace firn::etcd {
 namespace {
@@ -52,16 +53,22 @@ bool PermittedKeys::Contains(const KeyInterval& keys) const {
   return KeyBoundary::Before(keys.key) < end && KeyBoundary::EndOf(keys) <= end;
 }
 
-const PermittedKeys* PermissionIndex::Find(const User& user, Permission::Kind kind) {
+bool PermittedKeys::Overlaps(const KeyInterval& keys) const {
+  const auto next = std::ranges::partition_point(ranges_, [&keys](const Joined& range) {
+    return KeyBoundary::EndOf(*range.last) <= KeyBoundary::Before(keys.key);
+  });
+  return next != ranges_.end() && KeyBoundary::Before(next->first->key) < KeyBoundary::EndOf(keys);
+}
+
+const PermittedKeys* PermissionIndex::Find(const Entry& entry) {
   MutexLock lock(mutex_);
-  const auto found = keys_.find({&user, kind});
+  const auto found = keys_.find(entry);
   return found == keys_.end() ? nullptr : &found->second;
 }
 
-const PermittedKeys& PermissionIndex::Add(const User& user, Permission::Kind kind,
-                                          PermittedKeys keys) {
+const PermittedKeys& PermissionIndex::Add(const Entry& entry, PermittedKeys keys) {
   MutexLock lock(mutex_);
-  return keys_.emplace(std::pair(&user, kind), std::move(keys)).first->second;
+  return keys_.emplace(entry, std::move(keys)).first->second;
 }
 
 }  // namespace firn::etcd

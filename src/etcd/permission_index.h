@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 #include "base/mutex.h"
@@ -18,6 +18,9 @@ struct User;
 
 struct Permission {
   enum class Kind : std::uint8_t { kRead = 0, kWrite = 1, kBoth = 2 };
+  // A permission counts either for the keys of both APIs or for named keyspaces (keyspace_grant.h).
+  enum class Scope : std::uint8_t { kKeys, kKeyspaces };
+
   Kind kind = Kind::kRead;
   std::string key;
   std::string end;
@@ -32,6 +35,7 @@ class PermittedKeys {
 
   // Even an empty range needs permission for its start key.
   bool Contains(const KeyInterval& keys) const;
+  bool Overlaps(const KeyInterval& keys) const;
 
  private:
   // From the key of `first` to the end of `last`.
@@ -50,14 +54,14 @@ class PermissionIndex {
   PermissionIndex(const PermissionIndex&) noexcept {}
   PermissionIndex& operator=(const PermissionIndex&) = delete;
 
+  using Entry = std::tuple<const User*, Permission::Kind, Permission::Scope>;
   // The results live as long as the index. The first Add wins.
-  const PermittedKeys* Find(const User& user, Permission::Kind kind) FIRN_EXCLUDES(mutex_);
-  const PermittedKeys& Add(const User& user, Permission::Kind kind, PermittedKeys keys)
-      FIRN_EXCLUDES(mutex_);
+  const PermittedKeys* Find(const Entry& entry) FIRN_EXCLUDES(mutex_);
+  const PermittedKeys& Add(const Entry& entry, PermittedKeys keys) FIRN_EXCLUDES(mutex_);
 
  private:
   Mutex mutex_;
-  std::map<std::pair<const User*, Permission::Kind>, PermittedKeys> keys_ FIRN_GUARDED_BY(mutex_);
+  std::map<Entry, PermittedKeys> keys_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn::etcd

@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "etcd/keyspace_grant.h"
+
 namespace firn::server {
 
 Access::Access(std::shared_ptr<const cluster::NodeProof> node)
@@ -16,12 +18,28 @@ const etcd::User* Access::FindUser() const {
   return user == state_->users.end() ? nullptr : &user->second;
 }
 
-Access::Denial Access::May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys) const {
+Access::Denial Access::May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys,
+                           etcd::Permission::Scope scope) const {
   if (state_ == nullptr) {
     return denial_;
   }
   const etcd::User* user = FindUser();
-  return user != nullptr && state_->Permits(*user, kind, keys) ? Denial::kNone : Denial::kDenied;
+  return user != nullptr && state_->KeysOf(*user, kind, scope).Contains(keys) ? Denial::kNone
+                                                                              : Denial::kDenied;
+}
+
+Access::Denial Access::MayUseKeyspace(std::string_view name) const {
+  if (state_ == nullptr) {
+    return denial_;
+  }
+  const etcd::User* user = FindUser();
+  const auto has_grant = [&](etcd::Permission::Kind kind) {
+    return state_->KeysOf(*user, kind, etcd::Permission::Scope::kKeyspaces)
+        .Overlaps({.key = etcd::GrantKeyOf(name, ""), .end = etcd::GrantEndOf(name)});
+  };
+  using enum etcd::Permission::Kind;
+  return user != nullptr && (has_grant(kRead) || has_grant(kWrite)) ? Denial::kNone
+                                                                    : Denial::kDenied;
 }
 
 Access::Denial Access::MayAdminister() const {

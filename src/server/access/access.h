@@ -35,7 +35,10 @@ class Access {
   const std::string& user() const { return user_; }
   // Null unless the caller is a node.
   const cluster::NodeProof* node() const { return node_.get(); }
-  Denial May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys) const;
+  Denial May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys,
+             etcd::Permission::Scope scope = etcd::Permission::Scope::kKeys) const;
+  // Whether the caller may read or write any key of the named keyspace.
+  Denial MayUseKeyspace(std::string_view name) const;
   Denial MayAdminister() const;
   // Returns kNone if the caller is authenticated.
   Denial IsKnown() const { return denial_; }

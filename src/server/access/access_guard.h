@@ -81,6 +81,9 @@ class AccessGuard {
 
   // Checks against the local auth state. May block on disk I/O.
   Verdict DecideNow(const Question& question) const;
+  // Logs a refusal. A handler calls it if the permission that it needs depends on the store.
+  Verdict Refuse(const GuardedMethod& method, const Credentials& credentials, const Access& access,
+                 Access::Denial denial) const;
 
   struct Sender {
     const GuardedMethod& method;
@@ -104,8 +107,6 @@ class AccessGuard {
   Verdict DecideByProof(const Question& question) const;
   bool IsKnown(const Sender& sender) const;
   rpc::RpcStatus CheckIdentity(const Sender& sender) const;
-  Verdict Refuse(const GuardedMethod& method, const Credentials& credentials, const Access& access,
-                 Access::Denial denial) const;
 
   const Setup setup_;
   const Dialect dialect_;
