@@ -65,13 +65,15 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
       backups_(runtime.clock, {.limit = Limit::kBackups,
                                .count_max = runtime.limits.backups_max,
                                .idle_max = runtime.limits.backup_idle_max}),
-      kv_{.replica = runtime.replica,
-          .limits = runtime.limits,
-          .availability = runtime.availability,
-          .level = runtime.level,
-          .workers = runtime.workers,
-          .streams = runtime.streams,
-          .pins = pins_},
+      kv_{{.replica = runtime.replica,
+           .limits = runtime.limits,
+           .availability = runtime.availability,
+           .level = runtime.level,
+           .workers = runtime.workers,
+           .clock = runtime.clock},
+          runtime.streams,
+          pins_},
+      database_(kv_),
       storage_{.replica = runtime.replica,
                .limits = runtime.limits,
                .availability = runtime.availability,
@@ -95,13 +97,14 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
                .access = runtime.access,
                .facts = facts},
       table_({.guard = guard_, .counts = runtime.measured.counts, .limits = runtime.limits}) {
-  table_.Add(Methods(), kv_, storage_, cluster_);
+  table_.Add(Methods(), kv_, storage_, cluster_, database_);
 }
 
 FirnServices::~FirnServices() = default;
 
 void FirnServices::Sweep() {
   pins_.Sweep();
+  database_.snapshots.Sweep();
   backups_.Sweep();
   storage_.load.Tick();
 }

@@ -8,6 +8,7 @@
 
 #include "server/access/access_guard.h"
 #include "server/firn/cluster_service.h"
+#include "server/firn/database_service.h"
 #include "server/firn/kv_service.h"
 #include "server/firn/scan_pins.h"
 #include "server/firn/storage_service.h"
@@ -20,7 +21,7 @@ namespace firn::server {
 class FirnServices {
  public:
   static std::vector<Method> Methods() {
-    return MethodsOf<KvService, StorageService, ClusterService>();
+    return MethodsOf<KvService, StorageService, ClusterService, DatabaseService>();
   }
 
   // `runtime` must outlive the services.
@@ -28,16 +29,21 @@ class FirnServices {
   ~FirnServices();
 
   const MethodTable& table() const { return table_; }
-  // Ends idle paged scans and stalled backups, and ticks the load sampler. Call once a second.
+  DatabaseCounts database_counts() const { return database_.counts(); }
+  // Ends idle scans, snapshots and backups, and ticks the load sampler. Call once a second.
   void Sweep();
-  // Ends all paged scans.
-  void DropPins() { pins_.Clear(); }
+  // Ends all paged scans and snapshots.
+  void DropPins() {
+    pins_.Clear();
+    database_.snapshots.Clear();
+  }
 
  private:
   const AccessGuard guard_;
   ScanPins pins_;
   StreamWatch backups_;
   KvService kv_;
+  DatabaseService database_;
   StorageService storage_;
   ClusterService cluster_;
   MethodTable table_;

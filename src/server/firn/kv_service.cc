@@ -19,11 +19,13 @@
 #include <utility>
 #include <variant>
 
-#include "etcd/rows.h"
 #include "firn/v1/kv.pb.h"
+#include "server/firn/pending_write.h"
 #include "server/firn/request_range.h"
 #include "server/firn/scan_plan.h"
 #include "server/firn/snapshot_reads.h"
+#include "server/firn/span_access.h"
+#include "server/firn/view_read.h"
 #include "server/firn/watched_stream.h"
 #include "server/firn/write_validation.h"
 #include "server/member/replica_failure.h"
@@ -68,15 +70,11 @@ Denial AuthorizeBatch(const AccessQuery& query, const v1::BatchWriteRequest& req
   return query.access().IsKnown();
 }
 
-// To a role, an end of "\0" is unbounded. In firn.v1 such a range is empty.
 template <etcd::Permission::Kind Needed, typename Request>
 Denial AuthorizeRange(const AccessQuery& query, const Request& request) {
   const RequestRange range(request.start(), request.end());
-  if (range.upper == etcd::kOpenEnd) {
-    return query.access().IsKnown();
-  }
-  return query.access().May(
-      Needed, {.key = range.lower.empty() ? etcd::kOpenEnd : range.lower, .end = range.upper});
+  return MayAccess(query.access(), Needed, "",
+                   Span::Range(kDefaultKeyspace, range.lower, range.upper));
 }
 
 template <typename Request>
@@ -101,284 +99,216 @@ rpc::ListLimit MultiGetListLimit(const Limits& limits) {
   return {.length_max = limits.batch_operations_max, .refusal = StatusOf(TooManyKeys(limits))};
 }
 
-// Waits for the replica without an allocation.
 template <typename Response>
-struct PendingWrite final : CommandWaiter {
-  void OnReply(const CommandReply& given) override {
-    reply = given;
-    call->Post([this] { Respond(); });
-  }
-  void Respond() const {
-    if (reply.status != CommandStatus::kDone) {
-      return call->End(StatusOfFailure(reply.status, RequestKind::kWrite, *replica));
-    }
-    if (reply.outcome.code == Outcome::Code::kAuthChanged) {
-      return call->Restart();
-    }
-    const std::optional<RpcError> error = Answer(reply.outcome, *response);
-    call->End(error ? StatusOf(*error) : rpc::RpcStatus{});
+struct KvWrite final : PendingWrite {
+  void OnOutcome(CallContext& call, const Outcome& outcome) override {
+    const std::optional<RpcError> error = Answer(outcome, *response);
+    call.End(error ? StatusOf(*error) : rpc::RpcStatus{});
   }
 
-  const Replica* replica = nullptr;
-  CallContext* call = nullptr;
   Response* response = nullptr;
-  WriteOrError write;  // The command points into this.
-  CommandReply reply;
 };
-
-// Worker threads only. Restarts the call once the cluster level allows range deletes.
-void RaiseLevelForRangeDeletes(KvService& service, CallContext& call) {
-  constexpr std::uint64_t kLevelRetryMs = 100;
-  const auto obstacle = service.level.RaiseTo(kLevelOfRangeDeletes);
-  if (!obstacle) {
-    call.Post([&call] { call.Restart(); });
-  } else if (obstacle->member.empty()) {
-    call.End(
-        StatusOf(Overloaded("DeleteRange waits for the cluster level to rise", kLevelRetryMs)));
-  } else {
-    call.End(StatusOf(RpcErrorOf(
-        CommandStatus::kRefused, RequestKind::kWrite, {},
-        "DeleteRange needs cluster level " + std::to_string(kLevelOfRangeDeletes) + ", but " +
-            obstacle->member +
-            "; nothing was deleted: upgrade, start or remove that member, or delete key by key")));
-  }
-}
-
-// A member of an older release would stop at a range delete. A node without a leader answers as
-// for any write, rather than occupy a worker.
-void AwaitLevelOfRangeDeletes(KvService& service, CallContext& call) {
-  service.replica.Read([&service, &call](CommandStatus status) {
-    service.workers.Submit([&service, &call, status] {
-      status == CommandStatus::kDone
-          ? RaiseLevelForRangeDeletes(service, call)
-          : call.End(StatusOfFailure(status, RequestKind::kRead, service.replica));
-    });
-  });
-}
 
 template <typename Request, typename Response>
 void AnswerWrite(KvService& service, CallContext& call, const Request& request, Response& response,
-                 PendingWrite<Response>& pending) {
+                 KvWrite<Response>& pending) {
   if (!service.availability.is_open()) {
     return call.End(StatusOf(service.availability.WhyClosed()));
   }
-  pending.write = Validate(request, service.limits);
-  if (const auto* error = std::get_if<RpcError>(&pending.write)) {
-    return call.End(StatusOf(*error));
-  }
-  const ValidatedWrite& write = std::get<ValidatedWrite>(pending.write);
-  if (write.kind == Command::Kind::kDeleteRange &&
-      service.replica.cluster_level() < kLevelOfRangeDeletes) {
-    return AwaitLevelOfRangeDeletes(service, call);
-  }
-  pending.replica = &service.replica;
-  pending.call = &call;
   pending.response = &response;
-  const Author author{.user = call.access().user(), .auth_revision = call.access().revision()};
-  const Command command = write.AsCommand(author);
-  const bool may_forward = call.Metadata("firn-forward") != "no";
-  service.replica.Submit(command, may_forward, pending);
+  pending.Submit(service, call, Validate(request, service.limits));
 }
 
-// Calls `reply` once the store is fresh enough. `is_fresh`: authorization has already ensured that.
-void AwaitFreshness(Replica& replica, bool is_fresh, const v1::Consistency& consistency,
-                    const ReadCallback& reply) {
-  if (is_fresh) {
-    reply(CommandStatus::kDone);
-  } else if (consistency.has_stale()) {
-    replica.ReadStale(consistency.stale().max_age_ms(), reply);
-  } else {
-    replica.Read(reply);
-  }
-}
+// Reads the latest value without a view. Only a key that expires or may be a keyspace's needs one.
+class GetCall final : public ViewRead {
+ public:
+  GetCall(KvService& service, CallContext& call, const v1::GetRequest& request,
+          v1::GetResponse& response)
+      : ViewRead(service, call, response),
+        service_(service),
+        request_(request),
+        response_(response) {}
 
-// Lets callbacks reach the arguments of a get without an allocation.
-struct PendingGet {
-  KvService& service;
-  CallContext& call;
-  const v1::GetRequest& request;
-  v1::GetResponse& response;
-};
-
-void RespondWithValue(const PendingGet& get, Result<TracedRead> read) {
-  if (!read) {
-    return get.call.End(StatusOf(RpcErrorOf(read.error())));
-  }
-  if (get.call.NeedsRestart()) {
-    return get.call.Post([&call = get.call] { call.Restart(); });
-  }
-  if (read->value) {
-    if (!get.call.Reserve(read->value->size())) {
-      return get.call.RetryWithMemory();
+  void Start() {
+    if (const auto error = CheckKey(request_.key(), service_.limits)) {
+      call().End(StatusOf(*error));
+    } else if (IsKeyspaceKey(request_.key())) {
+      ReadCurrent(request_.consistency(), call().is_fresh());
+    } else if (call().is_fresh()) {
+      ReadLatest(CommandStatus::kDone);
+    } else {
+      AwaitFreshness(service_.replica, false, request_.consistency(), [this](CommandStatus status) {
+        call().Post([this, status] { ReadLatest(status); });
+      });
     }
-    get.response.set_found(true);
-    get.response.set_value(*std::move(read->value));
-    get.response.set_revision(read->sequence.value);
   }
-  get.call.End({});
-}
 
-void ReadValue(const PendingGet& get, CommandStatus status) {
-  if (get.call.IsAbandoned()) {
-    return get.call.End(StatusOf(Cancelled()));
+ private:
+  void ReadLatest(CommandStatus status) {
+    if (call().IsAbandoned()) {
+      return call().End(StatusOf(Cancelled()));
+    }
+    if (status != CommandStatus::kDone) {
+      return call().End(StatusOfFailure(status, RequestKind::kRead, service_.replica));
+    }
+    if (auto read = service_.replica.engine()->GetInMemory(request_.key()); !read) {
+      Respond(read.error());
+    } else if (*read) {
+      Respond(**std::move(read));
+    } else {
+      call().PostRead(service_.workers, [this] {
+        Result<TracedRead> from_disk = service_.replica.engine()->Get(request_.key(), {});
+        Respond(std::move(from_disk));
+      });
+    }
   }
-  if (status != CommandStatus::kDone) {
-    return get.call.End(StatusOfFailure(status, RequestKind::kRead, get.service.replica));
-  }
-  if (auto read = get.service.replica.engine()->GetInMemory(get.request.key()); !read) {
-    RespondWithValue(get, read.error());
-  } else if (*read) {
-    RespondWithValue(get, **std::move(read));
-  } else {
-    get.call.PostRead(get.service.workers, [&get] {
-      Result<TracedRead> from_disk = get.service.replica.engine()->Get(get.request.key(), {});
-      RespondWithValue(get, std::move(from_disk));
-    });
-  }
-}
 
-void AnswerGet(KvService& service, CallContext& call, const v1::GetRequest& request,
-               v1::GetResponse& response, std::optional<PendingGet>& pending) {
-  if (!service.availability.is_open()) {
-    return call.End(StatusOf(service.availability.WhyClosed()));
+  void Respond(Result<TracedRead> read) {
+    if (!read) {
+      call().End(StatusOf(RpcErrorOf(read.error())));
+    } else if (read->trace.expires != UnixTime{0}) {
+      call().Post([this] { ReadCurrent(request_.consistency(), true); });
+    } else if (call().NeedsRestart()) {
+      call().Post([this] { call().Restart(); });
+    } else {
+      SetValue(*read) ? call().End({}) : call().RetryWithMemory();
+    }
   }
-  if (const auto error = CheckKey(request.key(), service.limits)) {
-    return call.End(StatusOf(*error));
-  }
-  const PendingGet& get = pending.emplace(PendingGet{service, call, request, response});
-  if (call.is_fresh()) {
-    return ReadValue(get, CommandStatus::kDone);
-  }
-  AwaitFreshness(service.replica, false, request.consistency(), [&get](CommandStatus status) {
-    get.call.Post([&get, status] { ReadValue(get, status); });
-  });
-}
 
-PinnedState PinNow(const Replica& replica) {
-  const std::shared_ptr<Engine> engine = replica.engine();
-  return {.engine = engine, .snapshot = engine->TakeSnapshot()};
-}
+  // Returns false if the response is over the budget.
+  bool SetValue(TracedRead& read) {
+    if (read.value && call().Reserve(read.value->size())) {
+      response_.set_found(true);
+      response_.set_value(*std::move(read.value));
+      response_.set_revision(read.sequence.value);
+    }
+    return !call().is_over_budget();
+  }
+
+  bool MayBeInMemory() const override { return !IsKeyspaceKey(request_.key()); }
+
+  bool ReadInMemory(const StoreView& view) override {
+    auto read = view.engine().GetInMemory(request_.key(), &view.snapshot());
+    return read && *read && SetValue(**read);
+  }
+
+  std::optional<RpcError> Read(const StoreView& view) override {
+    Result<TracedRead> read = view.Get(kDefaultKeyspace, request_.key());
+    if (!read) {
+      return RpcErrorOf(read.error());
+    }
+    SetValue(*read);
+    return std::nullopt;
+  }
+
+  KvService& service_;
+  const v1::GetRequest& request_;
+  v1::GetResponse& response_;
+};
 
 template <typename Request, typename Response>
-void AnswerSnapshotRead(KvService& service, CallContext& call, const Request& request,
-                        Response& response) {
-  if (!service.availability.is_open()) {
-    return call.End(StatusOf(service.availability.WhyClosed()));
-  }
-  if (const auto error = CheckRead(request, service.limits)) {
-    return call.End(StatusOf(*error));
-  }
-  const auto read = [&service, &call, &request, &response](CommandStatus status) {
-    if (status != CommandStatus::kDone) {
-      return call.End(StatusOfFailure(status, RequestKind::kRead, service.replica));
-    }
-    const PinnedState state = PinNow(service.replica);
-    if (call.NeedsRestart()) {
-      return call.Post([&call] { call.Restart(); });
-    }
-    const std::optional<RpcError> error = ReadAt(
-        state, request, {service.limits, std::bind_front(&CallContext::Reserve, &call)}, response);
-    if (call.is_over_budget()) {
-      return call.RetryWithMemory();
-    }
-    call.End(error ? StatusOf(*error) : rpc::RpcStatus{});
-  };
-  AwaitFreshness(service.replica, call.is_fresh(), request.consistency(),
-                 [&service, &call, read](CommandStatus status) {
-                   call.PostRead(service.workers, [read, status] { read(status); });
-                 });
-}
+class SnapshotReadCall final : public ViewRead {
+ public:
+  SnapshotReadCall(KvService& service, CallContext& call, const Request& request,
+                   Response& response)
+      : ViewRead(service, call, response),
+        limits_(service.limits),
+        request_(request),
+        response_(response) {}
 
-struct PendingScan {
-  KvService& service;
-  CallContext& call;
-  const v1::ScanRequest& request;
-  v1::ScanResponse& response;
-  ScanPlan plan;
-  std::uint64_t pin = 0;  // 0 for the first page.
-  std::optional<PinnedState> state{};
+  void Start() {
+    const std::optional<RpcError> error = CheckRead(request_, limits_);
+    error ? call().End(StatusOf(*error)) : ReadCurrent(request_.consistency(), call().is_fresh());
+  }
+
+ private:
+  std::optional<RpcError> Read(const StoreView& view) override {
+    return ReadAt(view, request_, {limits_, std::bind_front(&CallContext::Reserve, &call())},
+                  response_);
+  }
+
+  const Limits& limits_;
+  const Request& request_;
+  Response& response_;
 };
 
-void ReadPage(PendingScan& scan) {
-  KvService& service = scan.service;
-  Result<bool> has_more = false;
-  if (!scan.plan.is_empty()) {
-    Iterator iterator = OpenScan(*scan.state, scan.plan);
-    has_more = FillPage(iterator, scan.plan, service.limits.page_bytes_max, scan.response);
-  }
-  if (!has_more) {
-    return scan.call.End(StatusOf(RpcErrorOf(has_more.error())));
-  }
-  if (!scan.call.Reserve(scan.response.ByteSizeLong())) {
-    scan.state.reset();
-    return scan.call.RetryWithMemory();
-  }
-  const bool has_enough = scan.request.stop_at_limit() &&
-                          std::cmp_equal(scan.response.entries_size(), scan.request.limit());
-  if (*has_more && !has_enough) {
-    if (scan.pin == 0) {
-      scan.pin = service.pins.Add(*scan.state, scan.call.IdentifyConnection());
-    }
-    const PageToken token{.node = service.replica.identity().node,
-                          .pin = scan.pin,
-                          .revision = scan.state->snapshot.sequence(),
-                          .query = QueryHash(scan.request),
-                          .last_key = scan.response.entries().rbegin()->key()};
-    scan.response.set_next_page_token(service.seal.Seal(token));
-  } else if (scan.pin != 0) {
-    service.pins.Finish(scan.pin);
-  }
-  scan.call.End({});
-}
-
-void ReadFirstPage(PendingScan& scan, CommandStatus status) {
-  if (status != CommandStatus::kDone) {
-    return scan.call.End(StatusOfFailure(status, RequestKind::kRead, scan.service.replica));
-  }
-  scan.state = PinNow(scan.service.replica);
-  if (scan.call.NeedsRestart()) {
-    scan.state.reset();
-    return scan.call.Post([&call = scan.call] { call.Restart(); });
-  }
-  ReadPage(scan);
-}
-
-void ResumeScan(PendingScan& scan) {
-  KvService& service = scan.service;
-  const auto opened = TokenOf(scan.request, service.seal, service.replica.identity().node);
-  if (const auto* error = std::get_if<RpcError>(&opened)) {
-    return scan.call.End(StatusOf(*error));
-  }
-  const PageToken& token = std::get<PageToken>(opened);
-  scan.pin = token.pin;
-  scan.state = service.pins.Use(scan.pin);
-  if (!scan.state) {
-    return scan.call.End(StatusOf(ScanExpired("the snapshot at revision " +
-                                              std::to_string(token.revision) + " has expired")));
-  }
-  scan.plan.ContinueAfter(token.last_key);
-  scan.call.PostRead(service.workers, [&scan] { ReadPage(scan); });
-}
-
 // Returns one page, with a token for the next.
-void AnswerScan(KvService& service, CallContext& call, const v1::ScanRequest& request,
-                v1::ScanResponse& response, std::optional<PendingScan>& pending) {
-  if (!service.availability.is_open()) {
-    return call.End(StatusOf(service.availability.WhyClosed()));
+class ScanCall final : public ViewRead {
+ public:
+  ScanCall(KvService& service, CallContext& call, const v1::ScanRequest& request,
+           v1::ScanResponse& response)
+      : ViewRead(service, call, response),
+        service_(service),
+        request_(request),
+        response_(response) {}
+
+  void Start() {
+    auto plan = PlanOf(request_, service_.limits);
+    if (const auto* error = std::get_if<RpcError>(&plan)) {
+      return call().End(StatusOf(*error));
+    }
+    plan_ = std::move(std::get<ScanPlan>(plan));
+    request_.page_token().empty() ? ReadCurrent(request_.consistency(), call().is_fresh())
+                                  : Resume();
   }
-  auto plan = PlanOf(request, service.limits);
-  if (const auto* error = std::get_if<RpcError>(&plan)) {
-    return call.End(StatusOf(*error));
+
+ private:
+  void Resume() {
+    const auto opened = TokenOf(request_, service_.seal, service_.replica.identity().node);
+    if (const auto* error = std::get_if<RpcError>(&opened)) {
+      return call().End(StatusOf(*error));
+    }
+    const PageToken& token = std::get<PageToken>(opened);
+    pin_ = token.pin;
+    const std::optional<PinnedState> state = service_.pins.Use(pin_);
+    if (!state) {
+      return call().End(StatusOf(ScanExpired("the snapshot at revision " +
+                                             std::to_string(token.revision) + " has expired")));
+    }
+    plan_.ContinueAfter(token.last_key);
+    ReadPinned(*state);
   }
-  PendingScan& scan = pending.emplace(
-      PendingScan{service, call, request, response, std::move(std::get<ScanPlan>(plan))});
-  if (!request.page_token().empty()) {
-    return ResumeScan(scan);
+
+  std::optional<RpcError> Read(const StoreView& view) override {
+    const Result<bool> has_more = FillPage(view, plan_, service_.limits.page_bytes_max, response_);
+    if (!has_more) {
+      return RpcErrorOf(has_more.error());
+    }
+    has_more_ = *has_more;
+    call().Reserve(response_.ByteSizeLong());
+    return std::nullopt;
   }
-  AwaitFreshness(
-      service.replica, call.is_fresh(), request.consistency(), [&scan](CommandStatus status) {
-        scan.call.PostRead(scan.service.workers, [&scan, status] { ReadFirstPage(scan, status); });
-      });
+
+  void Finish(const PinnedState& state) override {
+    const bool has_enough =
+        request_.stop_at_limit() && std::cmp_equal(response_.entries_size(), request_.limit());
+    if (has_more_ && !has_enough) {
+      if (pin_ == 0) {
+        pin_ = service_.pins.Add(state, call().IdentifyConnection());
+      }
+      const PageToken token{.node = service_.replica.identity().node,
+                            .pin = pin_,
+                            .revision = state.view.revision(),
+                            .query = QueryHash(request_),
+                            .last_key = response_.entries().rbegin()->key()};
+      response_.set_next_page_token(service_.seal.Seal(token));
+    } else if (pin_ != 0) {
+      service_.pins.Finish(pin_);
+    }
+    call().End({});
+  }
+
+  KvService& service_;
+  const v1::ScanRequest& request_;
+  v1::ScanResponse& response_;
+  ScanPlan plan_;
+  std::uint64_t pin_ = 0;  // 0 for the first page.
+  bool has_more_ = false;
+};
+
+template <typename Request, typename Response, typename Call = SnapshotReadCall<Request, Response>>
+constexpr MethodHandler KvRead() {
+  return Unary<StartCall<Call, KvService, Request, Response>>();
 }
 
 // Sends all pages as fast as the client reads. One task at a time owns the fields.
@@ -434,18 +364,21 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
           !permitted.ok()) {
         return outbox_->End(permitted);
       }
-      state_ = PinNow(service_.replica);
+      view_ = service_.replica.OpenView();
     } while (stream_.method.auth_revision() != permitted_at_);
     SendPage();
   }
 
   // Each page has its own iterator, which would otherwise pin memtables while the client stalls.
   void SendPage() {
-    Iterator iterator = OpenScan(*state_, plan_);
+    const UnixTime time = view_->time();
     v1::ScanResponse page;
-    const Result<bool> has_more = FillPage(iterator, plan_, service_.limits.page_bytes_max, page);
+    const Result<bool> has_more = FillPage(*view_, plan_, service_.limits.page_bytes_max, page);
     if (!has_more) {
       return Refuse(RpcErrorOf(has_more.error()));
+    }
+    if (view_->MustReadAgain(time)) {
+      return Refresh();
     }
     const std::optional<rpc::ResponseCharge> admitted = outbox_->Admit(page.ByteSizeLong());
     if (!admitted) {
@@ -458,10 +391,26 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
     Send(page);
   }
 
+  // Keeps the view, and hides its expired keys.
+  void Refresh() {
+    using enum Replica::ViewUse;
+    service_.replica.Refresh(
+        *view_, request_.consistency().has_stale() ? kStaleRead : kLaterRead,
+        [self = shared_from_this()](CommandStatus status, const StoreView&) {
+          self->service_.workers.Submit([self, status] { self->Resume(status); });
+        });
+  }
+
+  void Resume(CommandStatus status) {
+    status == CommandStatus::kDone
+        ? SendPage()
+        : outbox_->End(StatusOfFailure(status, RequestKind::kRead, service_.replica));
+  }
+
   v1::ScanRequest request_;
   std::uint64_t permitted_at_ = 0;  // Auth revision of the last check.
   ScanPlan plan_;
-  std::optional<PinnedState> state_;
+  std::optional<StoreView> view_;
 };
 
 }  // namespace
@@ -470,12 +419,12 @@ std::span<const Method> KvService::Methods() {
   static constexpr Method kMethods[] = {
       {.path = "/firn.v1.KVService/Get",
        .rule = OrStale(ByRequest<AuthorizeGet>("read access to the key"), IsStale<v1::GetRequest>),
-       .handler = Unary<AnswerGet>(),
+       .handler = KvRead<v1::GetRequest, v1::GetResponse, GetCall>(),
        .group = RequestGroup::kGet},
       {.path = "/firn.v1.KVService/MultiGet",
        .rule = OrStale(ByRequest<AuthorizeMultiGet>("read access to each key"),
                        IsStale<v1::MultiGetRequest>),
-       .handler = Unary<AnswerSnapshotRead<v1::MultiGetRequest, v1::MultiGetResponse>>(),
+       .handler = KvRead<v1::MultiGetRequest, v1::MultiGetResponse>(),
        .group = RequestGroup::kGet,
        .list_limit = MultiGetListLimit},
       {.path = "/firn.v1.KVService/Put",
@@ -495,7 +444,7 @@ std::span<const Method> KvService::Methods() {
       {.path = "/firn.v1.KVService/Scan",
        .rule = OrStale(ByRequest<kAuthorizeRangeRead<v1::ScanRequest>>("read access to the range"),
                        IsStale<v1::ScanRequest>),
-       .handler = Unary<AnswerScan>(),
+       .handler = KvRead<v1::ScanRequest, v1::ScanResponse, ScanCall>(),
        .group = RequestGroup::kScan},
       {.path = "/firn.v1.KVService/ScanStream",
        .rule = OrStale(ByRequest<kAuthorizeRangeRead<v1::ScanRequest>>("read access to the range"),
@@ -506,7 +455,7 @@ std::span<const Method> KvService::Methods() {
        .rule =
            OrStale(ByRequest<kAuthorizeRangeRead<v1::EstimateRequest>>("read access to the range"),
                    IsStale<v1::EstimateRequest>),
-       .handler = Unary<AnswerSnapshotRead<v1::EstimateRequest, v1::EstimateResponse>>(),
+       .handler = KvRead<v1::EstimateRequest, v1::EstimateResponse>(),
        .group = RequestGroup::kScan},
       {.path = "/firn.v1.KVService/BatchWrite",
        .rule = ByRequest<AuthorizeBatch>("write access to each key", AuthFreshness::kLog),

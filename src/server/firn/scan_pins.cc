@@ -17,6 +17,7 @@ namespace firn::server {
 namespace {
 
 constexpr std::chrono::nanoseconds kFinishedPinLinger = std::chrono::seconds(5);
+constexpr std::chrono::nanoseconds kUnreadPinAgeMax = std::chrono::hours(1);
 
 }  // namespace
 
@@ -38,9 +39,10 @@ std::uint64_t ScanPins::PickPinToEvict() const {
       ->first;
 }
 
-std::uint64_t ScanPins::Add(const PinnedState& state, const Connection& connection) {
+std::uint64_t ScanPins::Add(const PinnedState& state, const Connection& connection,
+                            ClientQuota::Slot slot) {
   std::optional<Pin> displaced;
-  const std::chrono::nanoseconds due = clock_.Now() + bounds_.idle_max;
+  const std::chrono::nanoseconds now = clock_.Now();
   MutexLock lock(mutex_);
   if (pins_.size() >= bounds_.count_max && !pins_.empty()) {
     displaced = std::move(pins_.extract(PickPinToEvict()).mapped());
@@ -48,7 +50,11 @@ std::uint64_t ScanPins::Add(const PinnedState& state, const Connection& connecti
       NoteLimitReached(Limit::kPagedScans);
     }
   }
-  pins_.emplace(++last_pin_, Pin{.state = state, .due = due, .connection = connection});
+  pins_.emplace(++last_pin_, Pin{.state = state,
+                                 .due = now + bounds_.idle_max,
+                                 .used = now,
+                                 .connection = connection,
+                                 .slot = std::move(slot)});
   return last_pin_;
 }
 
@@ -60,8 +66,24 @@ std::optional<PinnedState> ScanPins::Use(std::uint64_t pin) {
     return std::nullopt;
   }
   found->second.due = now + bounds_.idle_max;
+  found->second.used = now;
   found->second.is_finished = false;
   return found->second.state;
+}
+
+void ScanPins::Renew(std::uint64_t pin) {
+  const std::chrono::nanoseconds now = clock_.Now();
+  MutexLock lock(mutex_);
+  if (const auto found = pins_.find(pin); found != pins_.end() && found->second.due >= now) {
+    Pin& live = found->second;
+    live.due = std::max(live.due, std::min(now + bounds_.idle_max, live.used + kUnreadPinAgeMax));
+  }
+}
+
+void ScanPins::Release(std::uint64_t pin) {
+  std::map<std::uint64_t, Pin>::node_type dropped;
+  MutexLock lock(mutex_);
+  dropped = pins_.extract(pin);
 }
 
 void ScanPins::Finish(std::uint64_t pin) {

@@ -3,7 +3,8 @@
 // Pins one snapshot per open scan, so its pages are consistent. Pins keep compaction from dropping
 // old versions, so their number and idle time are bounded. At the limit, a pin is evicted and its
 // scan must restart. The connection with the most pins loses its least recently used one, so a
-// client that abandons scans does not end those of others. Thread-safe.
+// client that abandons scans does not end those of others. OpenSnapshots has its own pins, and
+// refuses new ones instead. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -15,15 +16,14 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "db/engine.h"
-#include "firn/database.h"
+#include "replica/state/store_view.h"
+#include "server/firn/client_quota.h"
 
 namespace firn::server {
 
-// Also holds the engine, because installing a Raft snapshot replaces the node's engine.
 struct PinnedState {
-  std::shared_ptr<const Engine> engine;
-  Snapshot snapshot;
+  StoreView view;
+  bool is_stale = false;  // A stale read opened it, so later reads need no quorum either.
 };
 
 class ScanPins {
@@ -38,11 +38,15 @@ class ScanPins {
 
   using Connection = std::weak_ptr<const void>;
 
-  // Returns the pin's id, which is never 0.
-  std::uint64_t Add(const PinnedState& state, const Connection& connection = {})
-      FIRN_EXCLUDES(mutex_);
+  // Returns the pin's id, which is never 0. The pin keeps the slot until it ends.
+  std::uint64_t Add(const PinnedState& state, const Connection& connection = {},
+                    ClientQuota::Slot slot = nullptr) FIRN_EXCLUDES(mutex_);
   // Resets the pin's idle timeout. Returns nullopt if the pin is gone.
   std::optional<PinnedState> Use(std::uint64_t pin) FIRN_EXCLUDES(mutex_);
+  // Like Use, but not beyond an hour after the last Use, because a client renews what it has
+  // leaked.
+  void Renew(std::uint64_t pin) FIRN_EXCLUDES(mutex_);
+  void Release(std::uint64_t pin) FIRN_EXCLUDES(mutex_);
   // Call after the last page. The pin lingers briefly in case the client retries.
   void Finish(std::uint64_t pin) FIRN_EXCLUDES(mutex_);
   // Drops expired pins. Call periodically.
@@ -55,7 +59,9 @@ class ScanPins {
   struct Pin {
     PinnedState state;
     std::chrono::nanoseconds due{0};  // Expiry time, extended by Use.
+    std::chrono::nanoseconds used{0};
     Connection connection;
+    ClientQuota::Slot slot;
     bool is_finished = false;
   };
 

@@ -66,31 +66,16 @@ std::variant<PageToken, RpcError> TokenOf(const v1::ScanRequest& request, const 
   return *std::move(opened.token);
 }
 
-Iterator OpenScan(const PinnedState& state, const ScanPlan& plan) {
-  ScanOptions options;
-  options.lower = plan.lower;
-  options.upper = plan.upper;
-  options.reverse = plan.reverse;
-  options.snapshot = &state.snapshot;
-  Iterator iterator = state.engine->NewIterator(options);
-  if (plan.keys_only) {
-    iterator.SkipValues();
-  }
-  if (plan.reverse) {
-    iterator.SeekToLast();
-  } else {
-    iterator.SeekToFirst();
-  }
-  return iterator;
-}
-
-Result<bool> FillPage(Iterator& iterator, const ScanPlan& plan, std::size_t bytes_max,
+Result<bool> FillPage(const StoreView& view, const ScanPlan& plan, std::size_t bytes_max,
                       v1::ScanResponse& page) {
   std::size_t bytes = 0;
   std::size_t entries = 0;
-  while (iterator.valid()) {
-    const std::string_view key = iterator.key();
-    const std::string_view value = iterator.value();
+  SpanCursor rows = view.Scan(
+      Span::Range(kDefaultKeyspace, plan.lower, plan.upper),
+      {.reverse = plan.reverse, .mode = plan.keys_only ? ReadMode::kKeysOnly : ReadMode::kValues});
+  for (; rows.valid(); rows.Next()) {
+    const std::string_view key = rows.key();
+    const std::string_view value = rows.value();
     const std::size_t entry_bytes = key.size() + value.size() + kEntryOverhead;
     const bool is_full = (plan.entries_max != 0 && entries >= plan.entries_max) ||
                          (entries > 0 && bytes + entry_bytes > bytes_max);
@@ -102,13 +87,8 @@ Result<bool> FillPage(Iterator& iterator, const ScanPlan& plan, std::size_t byte
     entry.set_value(value.data(), value.size());
     bytes += entry_bytes;
     ++entries;
-    if (plan.reverse) {
-      iterator.Prev();
-    } else {
-      iterator.Next();
-    }
   }
-  FIRN_TRY(iterator.status());
+  FIRN_TRY(rows.status());
   return false;
 }
 

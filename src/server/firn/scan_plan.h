@@ -9,11 +9,10 @@
 #include <string>
 #include <variant>
 
-#include "firn/iterator.h"
 #include "firn/v1/kv.pb.h"
+#include "replica/state/store_view.h"
 #include "server/config/limits.h"
 #include "server/firn/page_token.h"
-#include "server/firn/scan_pins.h"
 #include "server/member/rpc_error.h"
 
 namespace firn::server {
@@ -38,12 +37,9 @@ std::uint64_t QueryHash(const v1::ScanRequest& request);
 std::variant<PageToken, RpcError> TokenOf(const v1::ScanRequest& request, const PageTokenSeal& seal,
                                           NodeId self);
 
-// Returns an iterator positioned at the plan's first entry.
-Iterator OpenScan(const PinnedState& state, const ScanPlan& plan);
-
-// Copies entries into `page` until a limit is reached. Returns true if more remain, leaving the
-// iterator at the next one. May fail with kCorruption or kIo.
-Result<bool> FillPage(Iterator& iterator, const ScanPlan& plan, std::size_t bytes_max,
+// Copies entries into `page` until a limit is reached. Returns true if more remain. May fail with
+// kCorruption or kIo.
+Result<bool> FillPage(const StoreView& view, const ScanPlan& plan, std::size_t bytes_max,
                       v1::ScanResponse& page);
 
 }  // namespace firn::server

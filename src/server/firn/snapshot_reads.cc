@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "db/engine.h"
 #include "limits/limit.h"
 #include "server/firn/request_range.h"
 #include "server/firn/write_validation.h"
@@ -39,27 +38,29 @@ std::optional<RpcError> CheckRead(const v1::EstimateRequest& request, const Limi
   return CheckBoundSizes(request, limits.key_bytes_max + 1, "range");
 }
 
-std::optional<RpcError> ReadAt(const PinnedState& state, const v1::MultiGetRequest& request,
+std::optional<RpcError> ReadAt(const StoreView& view, const v1::MultiGetRequest& request,
                                const ReadLimits& limits, v1::MultiGetResponse& response) {
   constexpr std::size_t kUnreservedBytes = std::size_t{1} << 20;
   constexpr std::size_t kResultBytes = 48;
   const std::size_t bytes_max = limits.configured.batch_bytes_max;
-  const std::vector<std::string_view> keys(request.keys().begin(), request.keys().end());
-  const std::vector sequences(keys.size(), SequenceNumber{state.snapshot.sequence()});
+  std::vector<Span> keys;
+  keys.reserve(static_cast<std::size_t>(request.keys_size()));
+  for (const std::string& key : request.keys()) {
+    keys.push_back(Span::Key(kDefaultKeyspace, key));
+  }
   std::size_t bytes = 0;
   std::size_t step = std::min(kUnreservedBytes, bytes_max);
   for (std::size_t done = 0; done < keys.size();) {
-    auto values = state.engine->MultiGetAt(
-        std::span(keys).subspan(done), std::span(sequences).subspan(done), step, ReadCaching::kAll);
+    auto values = view.MultiGet(std::span(keys).subspan(done), step);
     if (!values) {
       return RpcErrorOf(values.error());
     }
-    for (std::optional<std::string>& value : *values) {
+    for (TracedRead& read : *values) {
       v1::MultiGetResponse::Result& result = *response.add_results();
-      if (value) {
-        bytes += value->size();
+      if (read.value) {
+        bytes += read.value->size();
         result.set_found(true);
-        result.set_value(*std::move(value));
+        result.set_value(*std::move(read.value));
       }
       if (bytes > bytes_max && done > 0) {
         NoteLimitReached(Limit::kResponseSize);
@@ -80,16 +81,11 @@ std::optional<RpcError> ReadAt(const PinnedState& state, const v1::MultiGetReque
   return std::nullopt;
 }
 
-std::optional<RpcError> ReadAt(const PinnedState& state, const v1::EstimateRequest& request,
+std::optional<RpcError> ReadAt(const StoreView& view, const v1::EstimateRequest& request,
                                const ReadLimits&, v1::EstimateResponse& response) {
   const RequestRange range(request.start(), request.end());
-  if (range.is_empty()) {
-    return std::nullopt;
-  }
-  ScanOptions bounds;
-  bounds.lower = range.lower;
-  bounds.upper = range.upper;
-  const Result<RangeEstimate> estimate = state.engine->Estimate(bounds);
+  const Result<RangeEstimate> estimate =
+      view.Estimate(Span::Range(kDefaultKeyspace, range.lower, range.upper));
   if (!estimate) {
     return RpcErrorOf(estimate.error());
   }

@@ -10,8 +10,8 @@
 #include <optional>
 
 #include "firn/v1/kv.pb.h"
+#include "replica/state/store_view.h"
 #include "server/config/limits.h"
-#include "server/firn/scan_pins.h"
 #include "server/member/rpc_error.h"
 
 namespace firn::server {
@@ -29,9 +29,9 @@ struct ReadLimits {
 };
 
 // Stops reading once the values exceed the size of a batch. A single key always fits.
-std::optional<RpcError> ReadAt(const PinnedState& state, const v1::MultiGetRequest& request,
+std::optional<RpcError> ReadAt(const StoreView& view, const v1::MultiGetRequest& request,
                                const ReadLimits& limits, v1::MultiGetResponse& response);
-std::optional<RpcError> ReadAt(const PinnedState& state, const v1::EstimateRequest& request,
+std::optional<RpcError> ReadAt(const StoreView& view, const v1::EstimateRequest& request,
                                const ReadLimits& limits, v1::EstimateResponse& response);
 
 }  // namespace firn::server

@@ -14,27 +14,6 @@ namespace firn::server {
 
 namespace {
 
-std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits) {
-  if (value.size() > limits.value_bytes_max) {
-    NoteLimitReached(Limit::kWriteSize);
-    return InvalidRequest("value of " + std::to_string(value.size()) +
-                          " bytes exceeds the limit of " + std::to_string(limits.value_bytes_max) +
-                          "; split it");
-  }
-  return std::nullopt;
-}
-
-// Deduplication needs both session and sequence, so setting only one is an error.
-WriteOrError WithRequestId(const v1::RequestId& id, ValidatedWrite validated) {
-  if ((id.session() == 0) != (id.sequence() == 0)) {
-    return InvalidRequest("request id with session " + std::to_string(id.session()) +
-                          " and sequence " + std::to_string(id.sequence()) +
-                          ": set both to nonzero values, or omit the id");
-  }
-  validated.tag = {.session = id.session(), .sequence = id.sequence()};
-  return validated;
-}
-
 std::optional<RpcError> AddPut(std::string_view key, std::string_view value, const Limits& limits,
                                std::string& operations) {
   if (auto error = CheckKey(key, limits)) {
@@ -94,6 +73,27 @@ std::variant<Condition, RpcError> ConditionOf(const v1::CompareAndSetRequest& re
 }
 
 }  // namespace
+
+std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits) {
+  if (value.size() > limits.value_bytes_max) {
+    NoteLimitReached(Limit::kWriteSize);
+    return InvalidRequest("value of " + std::to_string(value.size()) +
+                          " bytes exceeds the limit of " + std::to_string(limits.value_bytes_max) +
+                          "; split it");
+  }
+  return std::nullopt;
+}
+
+// Deduplication needs both session and sequence, so setting only one is an error.
+WriteOrError WithRequestId(const v1::RequestId& id, ValidatedWrite validated) {
+  if ((id.session() == 0) != (id.sequence() == 0)) {
+    return InvalidRequest("request id with session " + std::to_string(id.session()) +
+                          " and sequence " + std::to_string(id.sequence()) +
+                          ": set both to nonzero values, or omit the id");
+  }
+  validated.tag = {.session = id.session(), .sequence = id.sequence()};
+  return validated;
+}
 
 std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits) {
   if (key.empty()) {

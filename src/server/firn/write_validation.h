@@ -37,6 +37,8 @@ using WriteOrError = std::variant<ValidatedWrite, RpcError>;
 
 // Returns nullopt if clients may use the key.
 std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits);
+std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits);
+WriteOrError WithRequestId(const v1::RequestId& id, ValidatedWrite validated);
 
 WriteOrError Validate(const v1::PutRequest& request, const Limits& limits);
 WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits);

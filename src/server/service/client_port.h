@@ -25,8 +25,8 @@ class ClientPort {
     std::unique_ptr<net::ClientListener> listener;  // Bound, not started.
     rpc::RpcServer::Options server;
     // The services that the health service knows, besides the server as a whole.
-    std::set<std::string> health_of = {"firn.v1.KVService", "firn.v1.StorageService",
-                                       "firn.v1.ClusterService"};
+    std::set<std::string> health_of = {"firn.v1.KVService", "firn.v1.DatabaseService",
+                                       "firn.v1.StorageService", "firn.v1.ClusterService"};
     bool reflection = false;
   };
   // Health reports NOT_SERVING at first. Fails like RpcServer::Start.

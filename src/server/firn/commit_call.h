@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One call of DatabaseService.Commit.
+#pragma once
+
+#include "server/firn/database_service.h"
+#include "server/firn/pending_write.h"
+
+namespace firn::server {
+
+class CommitCall final : public PendingWrite {
+ public:
+  CommitCall(DatabaseService& service, CallContext& call, const v1::CommitRequest& request,
+             v1::CommitResponse& response)
+      : call_(call), service_(service), request_(request), response_(response) {}
+
+  void Start();
+
+ private:
+  void OnOutcome(CallContext& call, const Outcome& outcome) override;
+
+  CallContext& call_;
+  DatabaseService& service_;
+  const v1::CommitRequest& request_;
+  v1::CommitResponse& response_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/firn/database_service.h"
+
+#include <cstddef>
+#include <string>
+
+#include "server/firn/changes_call.h"
+#include "server/firn/commit_call.h"
+#include "server/firn/keyspace_call.h"
+#include "server/firn/read_call.h"
+#include "server/firn/span_access.h"
+#include "server/service/handlers.h"
+
+namespace firn::server {
+namespace {
+
+Access::Denial MayReadSpan(const AccessQuery& query, const v1::Span& span) {
+  PrefixEnds ends;
+  return MayAccess(query.access(), etcd::Permission::Kind::kRead, span.keyspace().name(),
+                   SpanOf(span, ends));
+}
+
+template <typename Items>
+Access::Denial MayReadSpans(const AccessQuery& query, const Items& items) {
+  Access::Denial denial = query.access().IsKnown();
+  for (auto item = items.begin(); item != items.end() && denial == Access::Denial::kNone; ++item) {
+    denial = MayReadSpan(query, item->span());
+  }
+  return denial;
+}
+
+Access::Denial AuthorizeQueries(const AccessQuery& query, const v1::ReadRequest& request) {
+  return MayReadSpans(query, request.queries());
+}
+
+Access::Denial AuthorizeCommit(const AccessQuery& query, const v1::CommitRequest& request) {
+  Access::Denial denial = query.access().IsKnown();
+  for (const v1::ReadSet& reads : request.read_sets()) {
+    denial = FirstOf(denial, MayReadSpans(query, reads.checks()));
+  }
+  for (const v1::Mutation& mutation : request.mutations()) {
+    denial = FirstOf(denial, MayAccess(query.access(), etcd::Permission::Kind::kWrite,
+                                       mutation.keyspace().name(), SpanOf(mutation)));
+  }
+  return denial;
+}
+
+Access::Denial AuthorizeChanges(const AccessQuery& query, const v1::ChangesRequest& request) {
+  return request.has_span() ? MayReadSpan(query, request.span())
+                            : MayReadAllKeyspaces(query.access());
+}
+
+// Whether the other actions change anything depends on the store, so KeyspaceCall checks that.
+Access::Denial AuthorizeKeyspace(const AccessQuery& query, const v1::KeyspaceRequest& request) {
+  const Access& access = query.access();
+  return request.has_drop()   ? MayChangeKeyspace(access, request)
+         : request.has_open() ? access.MayUseKeyspace(request.open().name())
+                              : access.IsKnown();
+}
+
+bool ReadsPastState(const google::protobuf::Message& message) {
+  const auto& request = static_cast<const v1::ReadRequest&>(message);
+  return request.has_snapshot() || request.consistency().has_stale();
+}
+
+rpc::ListLimit ListLimitOf(std::size_t length_max, const char* items) {
+  return {.length_max = length_max,
+          .refusal = StatusOf(InvalidRequest("the request exceeds the limit of " +
+                                             std::to_string(length_max) + items + "; split it"))};
+}
+
+rpc::ListLimit ReadListLimit(const Limits& limits) {
+  return ListLimitOf(limits.batch_operations_max, " queries, held spans or snapshots");
+}
+
+rpc::ListLimit CommitListLimit(const Limits&) {
+  return ListLimitOf(kCheckedKeysMax, " items in a list");
+}
+
+template <typename Call, typename Request, typename Response>
+constexpr MethodHandler DatabaseHandler() {
+  return Unary<StartCall<Call, DatabaseService, Request, Response>>();
+}
+
+}  // namespace
+
+std::span<const Method> DatabaseService::Methods() {
+  static constexpr Method kMethods[] = {
+      {.path = "/firn.v1.DatabaseService/Read",
+       .rule = OrStale(ByRequest<AuthorizeQueries>("read access to each span"), ReadsPastState),
+       .handler = DatabaseHandler<ReadCall, v1::ReadRequest, v1::ReadResponse>(),
+       .group = RequestGroup::kGet,
+       .list_limit = ReadListLimit},
+      {.path = "/firn.v1.DatabaseService/Commit",
+       .rule = ByRequest<AuthorizeCommit>(
+           "read access to each check and write access to each mutation", AuthFreshness::kLog),
+       .handler = DatabaseHandler<CommitCall, v1::CommitRequest, v1::CommitResponse>(),
+       .group = RequestGroup::kWrite,
+       .list_limit = CommitListLimit},
+      {.path = "/firn.v1.DatabaseService/Changes",
+       .rule = ByRequest<AuthorizeChanges>("read access to the whole scope"),
+       .handler = DatabaseHandler<ChangesCall, v1::ChangesRequest, v1::ChangesResponse>()},
+      {.path = "/firn.v1.DatabaseService/Keyspace",
+       .rule = ByRequest<AuthorizeKeyspace>("access to the keyspace (to change it, write access to "
+                                            "all of it; to configure the database, the root role)"),
+       .handler = DatabaseHandler<KeyspaceCall, v1::KeyspaceRequest, v1::KeyspaceResponse>()},
+  };
+  return kMethods;
+}
+
+}  // namespace firn::server

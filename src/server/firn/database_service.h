@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// DatabaseService (proto/firn/v1/database.proto): transactions, keyspaces, expiry and changes.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <span>
+
+#include "server/firn/change_polls.h"
+#include "server/firn/key_service.h"
+#include "server/firn/keyspace_verifier.h"
+#include "server/firn/open_snapshots.h"
+#include "server/service/method.h"
+
+namespace firn::server {
+
+// This member's part, since it started. A commit that is sent again counts again.
+struct DatabaseCounts {
+  std::uint64_t commits = 0;
+  std::uint64_t conflicts = 0;
+  std::uint64_t open_snapshots = 0;
+  std::uint64_t change_polls = 0;
+};
+
+struct DatabaseService : KeyService {
+  static std::span<const Method> Methods();
+
+  explicit DatabaseService(const KeyService& node) : KeyService(node), polls(node) {}
+
+  DatabaseCounts counts() const { return {commits, conflicts, snapshots.size(), polls.size()}; }
+
+  OpenSnapshots snapshots{clock, replica.identity().node, limits.scan_idle_max};
+  ChangePolls polls;
+  KeyspaceVerifier keyspaces;
+  std::atomic<std::uint64_t> commits{0};
+  std::atomic<std::uint64_t> conflicts{0};
+};
+
+}  // namespace firn::server

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/firn/database_validation.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <forward_list>
+#include <string>
+#include <utility>
+
+#include "limits/limit.h"
+
+namespace firn::server {
+namespace {
+
+static_assert(static_cast<int>(Compression::kDense) + 1 == v1::KeyspaceOptions::COMPRESSION_DENSE);
+
+void SetMutationExpiry(const v1::Mutation& message, RequestChecker& checker, Mutation& mutation) {
+  if (message.has_expire_after_ms()) {
+    checker.Require(message.expire_after_ms() != 0, "expire_after_ms is 0: use never_expires");
+    mutation.expiry = Mutation::Expiry::kAfter;
+    mutation.time = MillisecondsOf(message.expire_after_ms());
+  } else if (message.has_expires_at_ms()) {
+    checker.Require(message.expires_at_ms() != 0, "expires_at_ms is 0: use never_expires");
+    checker.Require(message.has_put(), "only a put takes expires_at_ms: use expire_after_ms");
+    mutation.expiry = Mutation::Expiry::kAt;
+    mutation.time = MillisecondsOf(message.expires_at_ms());
+  } else if (message.has_never_expires()) {
+    checker.Require(message.never_expires(), "never_expires is false: leave it unset");
+    mutation.expiry = Mutation::Expiry::kNever;
+  }
+}
+
+Mutation CheckMutation(const v1::Mutation& message, std::size_t value_bytes_max,
+                       RequestChecker& checker, std::forward_list<std::string>& numbers) {
+  Mutation mutation{.kind = Mutation::Kind::kDelete, .span = checker.CheckSpan(message)};
+  if (message.has_add()) {
+    mutation.kind = Mutation::Kind::kAdd;
+    mutation.value = numbers.emplace_front(std::to_string(message.add().delta()));
+  } else if (message.has_put() || message.has_append()) {
+    mutation.kind = message.has_put() ? Mutation::Kind::kPut : Mutation::Kind::kAppend;
+    mutation.value = message.has_put() ? message.put().value() : message.append().value();
+  } else {
+    return mutation;
+  }
+  if (const auto refusal = CheckValue(mutation.value, {.value_bytes_max = value_bytes_max})) {
+    checker.Refuse(refusal->text);
+  }
+  SetMutationExpiry(message, checker, mutation);
+  return mutation;
+}
+
+std::optional<RpcError> CheckCommitCounts(const v1::CommitRequest& request, const Limits& limits) {
+  if (std::cmp_greater(std::max(request.mutations_size(), request.release_snapshots_size()),
+                       limits.batch_operations_max)) {
+    NoteLimitReached(Limit::kOperations);
+    return InvalidRequest("the commit exceeds the limit of " +
+                          std::to_string(limits.batch_operations_max) +
+                          " mutations or released snapshots; split it");
+  }
+  std::uint64_t keys = 0;
+  for (const v1::ReadSet& reads : request.read_sets()) {
+    for (const v1::ReadSet::Check& check : reads.checks()) {
+      keys += std::clamp<std::uint64_t>(check.count(), 1, kCheckedKeysMax + 1);
+    }
+  }
+  if (keys > kCheckedKeysMax) {
+    NoteLimitReached(Limit::kCheckedKeys);
+    return InvalidRequest("the commit checks more than " + std::to_string(kCheckedKeysMax) +
+                          " keys; read fewer, or use a snapshot if the transaction writes nothing");
+  }
+  return std::nullopt;
+}
+
+// Like Put, a commit can write the largest value under the longest key.
+std::size_t CommitBytesMax(const CommitCommand& commit, const Limits& limits) {
+  const std::size_t single =
+      limits.value_bytes_max + 2 * (limits.key_bytes_max + kKeyspaceNameBytesMax);
+  return std::max(limits.batch_bytes_max, commit.mutations.size() == 1 ? single : 0);
+}
+
+void PlanHold(const v1::ReadRequest& request, RequestChecker& checker, ReadPlan& plan) {
+  constexpr std::uint32_t kDefaultTimeoutMs = 1'000;
+  constexpr std::uint32_t kTimeoutMsMax = 5'000;
+  const v1::Hold& hold = request.hold();
+  checker.Require(hold.id() != 0, "the hold's id is 0: choose a random one");
+  checker.Require(hold.timeout_ms() <= kTimeoutMsMax,
+                  "the hold's timeout exceeds 5000 ms: renew the hold instead");
+  checker.Require(
+      hold.spans().empty() || (!request.has_snapshot() && !request.consistency().has_stale()),
+      "a hold with spans needs a linearizable read of the current state");
+  plan.hold.id = hold.id();
+  plan.hold.timeout =
+      MillisecondsOf(hold.timeout_ms() == 0 ? kDefaultTimeoutMs : hold.timeout_ms());
+  for (const v1::Span& span : hold.spans()) {
+    checker.SetPlace("held span", plan.hold.spans.size());
+    plan.hold.spans.push_back(checker.CheckSpan(span, plan.ends));
+  }
+  plan.hold_keyspaces = checker.TakeKeyspaces();
+}
+
+}  // namespace
+
+WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
+                      std::uint64_t cluster_id) {
+  if (auto error = CheckCommitCounts(request, limits)) {
+    return *std::move(error);
+  }
+  RequestChecker checker(request, limits);
+  const bool omits_retries = request.retries_case() == v1::CommitRequest::RETRIES_NOT_SET;
+  checker.Require(
+      request.request_id().session() != 0 || request.may_apply_twice() ||
+          (omits_retries && request.mutations().empty()),
+      "the commit needs a request_id with a session from OpenSession, or may_apply_twice");
+  std::forward_list<std::string> owned;
+  CommitCommand commit{
+      .hold = request.hold_id(),
+      .value_bytes_max = std::min(limits.value_bytes_max, kValueBytesMax - kExpiryBytes)};
+  for (std::size_t index = 0; const v1::ReadSet& reads : request.read_sets()) {
+    const v1::ReadPoint& point = reads.point();
+    checker.SetPlace("read set", index++);
+    checker.Require(reads.has_point(), "no point: pass the one that Read returned");
+    commit.read_time = std::max(commit.read_time, point.cluster_id() == cluster_id
+                                                      ? MillisecondsOf(point.time_ms())
+                                                      : UnixTime::max());
+    for (const v1::ReadSet::Check& check : reads.checks()) {
+      commit.checks.push_back(
+          {checker.CheckSpan(check.span(), owned), check.count(), point.revision()});
+    }
+  }
+  for (const v1::Mutation& mutation : request.mutations()) {
+    checker.SetPlace("mutation", commit.mutations.size());
+    commit.mutations.push_back(CheckMutation(mutation, commit.value_bytes_max, checker, owned));
+  }
+  if (checker.error()) {
+    return *checker.error();
+  }
+  commit.keyspaces = checker.TakeKeyspaces();
+  ValidatedWrite write{.kind = Command::Kind::kCommit, .operations = Encode(commit)};
+  if (const std::size_t bytes_max = CommitBytesMax(commit, limits);
+      write.operations.size() > bytes_max) {
+    NoteLimitReached(Limit::kWriteSize);
+    return InvalidRequest("commit of " + std::to_string(write.operations.size()) +
+                          " bytes exceeds the limit of " + std::to_string(bytes_max) +
+                          "; split it");
+  }
+  return WithRequestId(request.request_id(), std::move(write));
+}
+
+WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits) {
+  using enum KeyspaceCommand::Kind;
+  RequestChecker checker(request, limits);
+  std::optional<KeyspaceCommand> command;
+  if (request.has_open()) {
+    const v1::KeyspaceRequest::Open& open = request.open();
+    checker.Require(!open.name().empty(), "the keyspace's name is empty: use at least one byte");
+    checker.CheckName(open.name());
+    command = {.kind = open.create_if_missing() ? kCreate : kSetOptions,
+               .name = open.name(),
+               .options = OptionsOf(open.options())};
+  } else if (request.has_drop()) {
+    checker.CheckKeyspace(request.drop());
+    checker.Require(!request.drop().name().empty(),
+                    "the default keyspace cannot be dropped: delete its range");
+    command = {.kind = kDrop, .name = request.drop().name(), .number = request.drop().number()};
+  } else if (request.has_configure()) {
+    const v1::DatabaseOptions& options = request.configure();
+    command = {.kind = options.has_keep_changes_for_ms() ? kKeepChanges : kKeepChangesAtLeast,
+               .keep_changes_for = MillisecondsOf(
+                   std::max(options.keep_changes_for_ms(), options.keep_changes_at_least_ms()))};
+  } else {
+    checker.Require(request.has_list(), "no action: set open, list, drop or configure");
+    checker.CheckName(request.list().after_name());
+  }
+  if (checker.error()) {
+    return *checker.error();
+  }
+  return WithRequestId(request.request_id(), {.kind = Command::Kind::kKeyspace,
+                                              .operations = command ? Encode(*command) : ""});
+}
+
+std::optional<RpcError> PlanRead(const v1::ReadRequest& request, const Limits& limits,
+                                 ReadPlan& plan) {
+  plan = {};
+  RequestChecker checker(request, limits);
+  if (request.has_hold()) {
+    PlanHold(request, checker, plan);
+  }
+  plan.spans.reserve(static_cast<std::size_t>(request.queries_size()));
+  for (const v1::Query& query : request.queries()) {
+    checker.SetPlace("query", plan.spans.size());
+    plan.spans.push_back(checker.CheckSpan(query.span(), plan.ends));
+  }
+  plan.keyspaces = checker.TakeKeyspaces();
+  return checker.error();
+}
+
+std::optional<RpcError> PlanChanges(const v1::ChangesRequest& request, const Limits& limits,
+                                    ChangesPlan& plan) {
+  RequestChecker checker(request, limits);
+  checker.Require(request.has_span() || request.all_keyspaces(),
+                  "no scope: set span or all_keyspaces");
+  plan.query = {.after = request.after_revision(),
+                .keyspace_name = request.span().keyspace().name(),
+                .count_max = request.limit() == 0 ? SIZE_MAX : request.limit(),
+                .bytes_max = limits.page_bytes_max};
+  if (request.has_span()) {
+    plan.query.span = checker.CheckSpan(request.span(), plan.ends);
+  }
+  plan.keyspaces = checker.TakeKeyspaces();
+  return checker.error();
+}
+
+KeyspaceOptions OptionsOf(const v1::KeyspaceOptions& message) {
+  KeyspaceOptions options;
+  if (message.compression() > v1::KeyspaceOptions::COMPRESSION_UNSPECIFIED) {
+    options.compression = static_cast<Compression>(message.compression() - 1);
+  }
+  if (message.has_expire_after_ms()) {
+    options.expire_after = MillisecondsOf(message.expire_after_ms());
+  }
+  return options;
+}
+
+void SetKeyspaceInfo(std::string_view name, const KeyspaceRow& row, v1::KeyspaceInfo& message) {
+  SetKeyspaceId(name, row.number, *message.mutable_id());
+  v1::KeyspaceOptions& options = *message.mutable_options();
+  options.set_expire_after_ms(static_cast<std::uint64_t>(row.expire_after_ms));
+  if (row.compression) {
+    options.set_compression(
+        static_cast<v1::KeyspaceOptions::Compression>(static_cast<int>(*row.compression) + 1));
+  }
+}
+
+}  // namespace firn::server

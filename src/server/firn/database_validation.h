@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns the requests of DatabaseService into commands and plans, which point into them. It never
+// looks at the store: only the log may answer a commit with CONFLICT or KEYSPACE_NOT_FOUND, because
+// an earlier copy of it may have been applied. Pure functions over untrusted input.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "firn/v1/database.pb.h"
+#include "replica/state/change_reader.h"
+#include "server/firn/request_checker.h"
+#include "server/firn/write_validation.h"
+
+namespace firn::server {
+
+// Every member reads the checked keys again while it applies the commit.
+inline constexpr std::uint64_t kCheckedKeysMax = 100'000;
+
+WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
+                      std::uint64_t cluster_id);
+// Returns the write that the request may need. A list has one without operations.
+WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits);
+
+struct ReadPlan {
+  PrefixEnds ends;
+  std::vector<Span> spans;  // One for each query.
+  KeyspaceNames keyspaces;
+  HoldCommand hold;
+  KeyspaceNames hold_keyspaces;
+};
+std::optional<RpcError> PlanRead(const v1::ReadRequest& request, const Limits& limits,
+                                 ReadPlan& plan);
+
+struct ChangesPlan {
+  PrefixEnds ends;
+  ChangeQuery query;
+  KeyspaceNames keyspaces;
+};
+std::optional<RpcError> PlanChanges(const v1::ChangesRequest& request, const Limits& limits,
+                                    ChangesPlan& plan);
+
+KeyspaceOptions OptionsOf(const v1::KeyspaceOptions& message);
+void SetKeyspaceInfo(std::string_view name, const KeyspaceRow& row, v1::KeyspaceInfo& message);
+
+}  // namespace firn::server

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/firn/hold_request.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "server/firn/level_wait.h"
+#include "server/firn/span_access.h"
+#include "server/member/replica_failure.h"
+
+namespace firn::server {
+namespace {
+
+constexpr std::chrono::seconds kHoldWaitMax{30};
+
+void SubmitHold(Replica& replica, const Access& access, const HoldCommand& hold,
+                CommandCallback then) {
+  const auto bytes =
+      std::make_shared<const std::pair<std::string, std::string>>(Encode(hold), access.user());
+  const Command command{.kind = Command::Kind::kHold,
+                        .operations = bytes->first,
+                        .author = {.user = bytes->second, .auth_revision = access.revision()}};
+  replica.Submit(command, true,
+                 [bytes, then = std::move(then)](const CommandReply& reply) { then(reply); });
+}
+
+}  // namespace
+
+void SendHoldUpdate(Replica& replica, const Access& access, const HoldCommand& hold) {
+  if (hold.id != 0 && replica.cluster_level() >= kLevelOfTransactions) {
+    SubmitHold(replica, access, hold, [](const CommandReply&) {});
+  }
+}
+
+HoldRequest::~HoldRequest() {
+  if (needs_release_) {
+    SendHoldUpdate(service_.replica, holder_, {.id = hold_.id});
+  }
+}
+
+void HoldRequest::Start(std::function<void(const rpc::RpcStatus&)> then) {
+  then_ = std::move(then);
+  holder_ = call().access();
+  deadline_ = service_.clock.Now() + kHoldWaitMax;
+  ReadCurrent({}, call().is_fresh() || plan_.hold_keyspaces.empty());
+}
+
+// A keyspace that is gone has no writers. A query or the commit reports it.
+std::optional<RpcError> HoldRequest::Read(const StoreView& view) {
+  KeyspaceNames verified{{kDefaultKeyspace, ""}};
+  for (const auto& keyspace : plan_.hold_keyspaces) {
+    if (!service_.keyspaces.Verify(view, {keyspace})) {
+      verified.insert(keyspace);
+    }
+  }
+  hold_ = plan_.hold;
+  std::erase_if(hold_.spans, [&](const Span& span) {
+    const auto name = verified.find(span.keyspace);
+    return name == verified.end() || MayAccess(holder_, etcd::Permission::Kind::kWrite,
+                                               name->second, span) != Access::Denial::kNone;
+  });
+  return std::nullopt;
+}
+
+void HoldRequest::Finish(const PinnedState&) {
+  if (hold_.spans.empty()) {
+    call().Post([this] { then_({}); });
+  } else if (RequireLevel(service_, call(), Command::Kind::kHold)) {
+    Submit();
+  }
+}
+
+void HoldRequest::Fail(const rpc::RpcStatus& status) {
+  call().Post([this, status] { then_(status); });
+}
+
+void HoldRequest::Submit() {
+  needs_release_ = true;
+  SubmitHold(service_.replica, holder_, hold_,
+             [this](const CommandReply& reply) { call().Post([this, reply] { OnReply(reply); }); });
+}
+
+// The hold keeps its place in the leader's queue if it is sent again soon.
+void HoldRequest::OnReply(const CommandReply& reply) {
+  constexpr std::uint64_t kRetryMs = 50;
+  if (reply.status == CommandStatus::kDone) {
+    reply.outcome.code == Outcome::Code::kAuthChanged ? call().Restart() : then_({});
+  } else if (reply.status != CommandStatus::kOverloaded) {
+    then_(StatusOfFailure(reply.status, RequestKind::kRead, service_.replica));
+  } else if (!service_.availability.is_open()) {
+    then_(StatusOf(service_.availability.WhyClosed()));
+  } else if (call().IsAbandoned() || service_.clock.Now() >= deadline_) {
+    then_(StatusOf(Overloaded("other transactions hold these keys", kRetryMs)));
+  } else {
+    service_.replica.RetryLater([this] { call().Post([this] { Submit(); }); });
+  }
+}
+
+}  // namespace firn::server

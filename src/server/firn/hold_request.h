@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Asks the leader for the hold of a Read. It is part of the call, and releases the hold unless the
+// client gets the response.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <optional>
+
+#include "server/firn/database_service.h"
+#include "server/firn/database_validation.h"
+#include "server/firn/view_read.h"
+
+namespace firn::server {
+
+// Sends a renewal or a release. Nobody waits for it, because correctness never depends on a hold.
+void SendHoldUpdate(Replica& replica, const Access& access, const HoldCommand& hold);
+
+class HoldRequest final : public ViewRead {
+ public:
+  HoldRequest(DatabaseService& service, CallContext& call, const ReadPlan& plan,
+              google::protobuf::Message& response)
+      : ViewRead(service, call, response), service_(service), plan_(plan) {}
+  ~HoldRequest() override;
+
+  // Calls `then` on the call's loop, with OK once the hold is granted. Or it ends or restarts the
+  // call.
+  void Start(std::function<void(const rpc::RpcStatus&)> then);
+  void Keep() { needs_release_ = false; }
+
+ private:
+  // Chooses the spans.
+  std::optional<RpcError> Read(const StoreView& view) override;
+  void Finish(const PinnedState& state) override;
+  void Fail(const rpc::RpcStatus& status) override;
+  void Submit();
+  void OnReply(const CommandReply& reply);
+
+  DatabaseService& service_;
+  const ReadPlan& plan_;
+  std::function<void(const rpc::RpcStatus&)> then_;
+  HoldCommand hold_;
+  Access holder_;
+  std::chrono::nanoseconds deadline_{0};
+  bool needs_release_ = false;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/firn/level_wait.h"
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "server/member/replica_failure.h"
+
+namespace firn::server {
+namespace {
+
+struct LevelFeature {
+  std::uint64_t level;
+  const char* name;
+  const char* advice;
+};
+constexpr LevelFeature kRangeDeleteFeature{
+    kLevelOfRangeDeletes, "DeleteRange",
+    "nothing was deleted: upgrade, start or remove that member, or delete key by key"};
+constexpr LevelFeature kDatabaseFeature{
+    kLevelOfTransactions, "DatabaseService",
+    "nothing was written: upgrade, start or remove that member"};
+
+// How long a call waits while another call raises the level.
+constexpr std::chrono::seconds kLevelWaitMax{5};
+
+struct LevelWait {
+  // A node without a leader answers as for any write, rather than occupy a worker.
+  void Start() const {
+    service.replica.Read([*this](CommandStatus status) {
+      service.workers.Submit([*this, status] {
+        status == CommandStatus::kDone
+            ? Raise()
+            : call.End(StatusOfFailure(status, RequestKind::kRead, service.replica));
+      });
+    });
+  }
+
+  void Raise() const {
+    constexpr std::uint64_t kLevelRetryMs = 100;
+    const std::string name = feature.name;
+    const auto obstacle = service.level.RaiseTo(feature.level);
+    if (!obstacle) {
+      call.Post([&restarted = call] { restarted.Restart(); });
+    } else if (!obstacle->member.empty()) {
+      call.End(StatusOf(RpcErrorOf(CommandStatus::kRefused, RequestKind::kWrite, {},
+                                   name + " needs cluster level " + std::to_string(feature.level) +
+                                       ", but " + obstacle->member + "; " + feature.advice)));
+    } else if (service.clock.Now() < deadline && service.availability.is_open() &&
+               !call.IsAbandoned()) {
+      service.replica.RetryLater([*this] { Start(); });
+    } else {
+      call.End(StatusOf(Overloaded(name + " waits for the cluster level to rise", kLevelRetryMs)));
+    }
+  }
+
+  const KeyService& service;
+  CallContext& call;
+  const LevelFeature& feature;
+  std::chrono::nanoseconds deadline;
+};
+
+}  // namespace
+
+bool RequireLevel(const KeyService& service, CallContext& call, Command::Kind kind) {
+  const LevelFeature& feature =
+      kind == Command::Kind::kDeleteRange ? kRangeDeleteFeature : kDatabaseFeature;
+  if (kind < Command::Kind::kDeleteRange || service.replica.cluster_level() >= feature.level) {
+    return true;
+  }
+  LevelWait{service, call, feature, service.clock.Now() + kLevelWaitMax}.Start();
+  return false;
+}
+
+}  // namespace firn::server

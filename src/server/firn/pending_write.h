@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes the write of a unary call through the log. It is part of the call, so it waits for the
+// replica without an allocation.
+#pragma once
+
+#include "server/firn/key_service.h"
+#include "server/firn/write_validation.h"
+#include "server/service/call_context.h"
+
+namespace firn::server {
+
+class PendingWrite : private CommandWaiter {
+ public:
+  // Calls OnOutcome on the call's loop, or else ends or restarts the call.
+  void Submit(const KeyService& service, CallContext& call, WriteOrError write);
+
+ private:
+  virtual void OnOutcome(CallContext& call, const Outcome& outcome) = 0;
+  void OnReply(const CommandReply& reply) final;
+
+  const Replica* replica_ = nullptr;
+  CallContext* call_ = nullptr;
+  ValidatedWrite write_;  // The command points into this.
+  CommandReply reply_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/firn/read_call.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "server/firn/query_reader.h"
+
+namespace firn::server {
+
+void ReadCall::Start() {
+  if (const std::optional<RpcError> error = PlanRead(request_, service_.limits, plan_)) {
+    return call().End(StatusOf(*error));
+  }
+  has_few_keys_ = AreFewKeys(request_, plan_.spans);
+  const Access& access = call().access();
+  for (const std::string& token : request_.renew_snapshots()) {
+    service_.snapshots.Renew(token, access.user());
+  }
+  if (!plan_.hold.spans.empty()) {
+    if (hold_ == nullptr) {
+      hold_ = std::make_unique<HoldRequest>(service_, call(), plan_, response_);
+    }
+    // The read must see the writes that preceded the grant.
+    return hold_->Start([this](const rpc::RpcStatus& status) {
+      status.ok() ? ReadCurrent({}, false) : Fail(status);
+    });
+  }
+  SendHoldUpdate(service_.replica, access, plan_.hold);
+  if (!request_.has_snapshot()) {
+    return ReadCurrent(request_.consistency(), call().is_fresh());
+  }
+  const auto state = service_.snapshots.Use(request_.snapshot(), access.user());
+  const auto* error = std::get_if<RpcError>(&state);
+  error != nullptr ? Fail(StatusOf(*error)) : ReadPinned(std::get<PinnedState>(state));
+}
+
+bool ReadCall::ReadInMemory(const StoreView& view) {
+  return service_.keyspaces.VerifyInMemory(view, plan_.keyspaces) && !RunQueries(view, true);
+}
+
+std::optional<RpcError> ReadCall::Read(const StoreView& view) {
+  const std::optional<RpcError> error = service_.keyspaces.Verify(view, plan_.keyspaces);
+  return error ? error : RunQueries(view, false);
+}
+
+std::optional<RpcError> ReadCall::RunQueries(const StoreView& view, bool stays_in_memory) {
+  const auto reserve = [this](std::size_t bytes) { return call().Reserve(bytes); };
+  return ReadQueries({.view = view,
+                      .request = request_,
+                      .spans = plan_.spans,
+                      .limits = {service_.limits, reserve},
+                      .clock = service_.clock,
+                      .cluster_id = service_.replica.identity().cluster,
+                      .stays_in_memory = stays_in_memory},
+                     response_);
+}
+
+bool ReadCall::OpensSnapshot() const {
+  return request_.open_snapshot() == v1::ReadRequest::OPEN_SNAPSHOT_ALWAYS ||
+         (request_.open_snapshot() == v1::ReadRequest::OPEN_SNAPSHOT_IF_REST &&
+          std::ranges::any_of(response_.results(), &v1::QueryResult::has_rest));
+}
+
+void ReadCall::Finish(const PinnedState& state) {
+  if (call().IsAbandoned()) {
+    return Fail(StatusOf(Cancelled()));
+  }
+  if (OpensSnapshot()) {
+    auto token =
+        service_.snapshots.Open(state, {call().access().user(), call().GetCredentials().address});
+    if (const auto* error = std::get_if<RpcError>(&token)) {
+      return Fail(StatusOf(*error));
+    }
+    response_.set_snapshot(std::get<std::string>(std::move(token)));
+    response_.set_snapshot_timeout_ms(
+        static_cast<std::uint64_t>(service_.limits.scan_idle_max.count()));
+  }
+  if (hold_ != nullptr) {
+    hold_->Keep();
+  }
+  ReleaseAndEnd({});
+}
+
+void ReadCall::Fail(const rpc::RpcStatus& status) { ReleaseAndEnd(status); }
+
+// A read that has failed keeps its own snapshot, so that the client can send it again.
+void ReadCall::ReleaseAndEnd(const rpc::RpcStatus& status) {
+  for (const std::string& token : request_.release_snapshots()) {
+    if (status.ok() || token != request_.snapshot()) {
+      service_.snapshots.Release(token, call().access().user());
+    }
+  }
+  SendHoldUpdate(service_.replica, call().access(), {.id = request_.release_hold_id()});
+  call().End(status);
+}
+
+}  // namespace firn::server

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One call of DatabaseService.Read: renewals, then the hold, the queries and the releases.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "server/firn/database_service.h"
+#include "server/firn/database_validation.h"
+#include "server/firn/hold_request.h"
+#include "server/firn/view_read.h"
+
+namespace firn::server {
+
+class ReadCall final : public ViewRead {
+ public:
+  ReadCall(DatabaseService& service, CallContext& call, const v1::ReadRequest& request,
+           v1::ReadResponse& response)
+      : ViewRead(service, call, response),
+        service_(service),
+        request_(request),
+        response_(response) {}
+
+  void Start();
+
+ private:
+  bool MayBeInMemory() const override { return has_few_keys_; }
+  bool ReadInMemory(const StoreView& view) override;
+  std::optional<RpcError> Read(const StoreView& view) override;
+  void Finish(const PinnedState& state) override;
+  void Fail(const rpc::RpcStatus& status) override;
+  std::optional<RpcError> RunQueries(const StoreView& view, bool stays_in_memory);
+  bool OpensSnapshot() const;
+  void ReleaseAndEnd(const rpc::RpcStatus& status);
+
+  DatabaseService& service_;
+  const v1::ReadRequest& request_;
+  v1::ReadResponse& response_;
+  ReadPlan plan_;
+  bool has_few_keys_ = false;
+  std::unique_ptr<HoldRequest> hold_;  // Null without held spans.
+};
+
+}  // namespace firn::server

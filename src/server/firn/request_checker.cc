@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/firn/request_checker.h"
+
+#include "format/keyspace_row.h"
+#include "limits/limit.h"
+#include "replica/types/database_commands.h"
+#include "server/firn/write_validation.h"
+
+namespace firn::server {
+namespace {
+
+constexpr const char* kNoKeyspaceId =
+    "no keyspace: set it, to an empty KeyspaceId for the default keyspace";
+constexpr const char* kUpgradeAdvice = ", which this member does not know: upgrade it";
+
+}  // namespace
+
+RequestChecker::RequestChecker(const google::protobuf::Message& request, const Limits& limits)
+    : limits_(limits) {
+  CheckFieldsAreKnown(request);
+}
+
+void RequestChecker::Refuse(const std::string& text) {
+  if (!error_) {
+    error_ = InvalidRequest(
+        list_ == nullptr ? text : list_ + (" " + std::to_string(index_)) + ": " + text);
+  }
+}
+
+void RequestChecker::CheckFieldsAreKnown(const google::protobuf::Message& message) {
+  using Field = google::protobuf::FieldDescriptor;
+  const google::protobuf::Descriptor& type = *message.GetDescriptor();
+  const google::protobuf::Reflection& fields = *message.GetReflection();
+  if (const auto& unknown = fields.GetUnknownFields(message); !unknown.empty()) {
+    Refuse(std::string(type.full_name()) + " has field " +
+           std::to_string(unknown.field(0).number()) + kUpgradeAdvice);
+  }
+  for (int i = 0; i < type.field_count() && !error_; ++i) {
+    const Field* field = type.field(i);
+    const Field::Type kind = field->type();
+    if (kind == Field::TYPE_ENUM) {
+      const int value = fields.GetEnumValue(message, field);
+      if (value != 0 && field->enum_type()->FindValueByNumber(value) == nullptr) {
+        Refuse(std::string(field->full_name()) + " is " + std::to_string(value) + kUpgradeAdvice);
+      }
+    } else if (kind == Field::TYPE_MESSAGE && field->is_repeated()) {
+      for (int at = 0, count = fields.FieldSize(message, field); at < count; ++at) {
+        CheckFieldsAreKnown(fields.GetRepeatedMessage(message, field, at));
+      }
+    } else if (kind == Field::TYPE_MESSAGE && fields.HasField(message, field)) {
+      CheckFieldsAreKnown(fields.GetMessage(message, field));
+    }
+  }
+}
+
+void RequestChecker::CheckName(std::string_view name) {
+  if (name.size() > kKeyspaceNameBytesMax && !error_) {
+    NoteLimitReached(Limit::kKeySize);
+    Refuse("keyspace name of " + std::to_string(name.size()) + " bytes exceeds the limit of " +
+           std::to_string(kKeyspaceNameBytesMax));
+  }
+}
+
+void RequestChecker::CheckKeyspace(const v1::KeyspaceId& id) {
+  CheckName(id.name());
+  Require(id.name().empty() == (id.number() == kDefaultKeyspace) && id.number() < kChangesNumber,
+          "malformed keyspace: pass the name and the number that the Keyspace call returned");
+  if (id.number() != kDefaultKeyspace &&
+      keyspaces_.try_emplace(id.number(), id.name()).first->second != id.name()) {
+    Refuse("keyspace " + std::to_string(id.number()) +
+           " has two names in this request: open both again");
+  }
+}
+
+void RequestChecker::CheckRange(const v1::KeyRange& range) {
+  Require(range.has_end() || range.to_last_key(), "the range has no end: set end or to_last_key");
+  Require(!range.has_end() || range.start() <= range.end(),
+          "the range ends before it starts: swap start and end");
+}
+
+void RequestChecker::CheckKeys(const Span& span, std::size_t extra_bytes) {
+  if (error_) {
+    return;
+  }
+  const bool is_named = span.keyspace != kDefaultKeyspace;
+  const std::size_t bytes = std::max(span.start.size(), span.end.value_or("").size());
+  const std::size_t bytes_max =
+      limits_.key_bytes_max + extra_bytes - (is_named ? kKeyspacePrefixBytes : 0);
+  if (!is_named && !span.is_range) {
+    if (const std::optional<RpcError> refusal = CheckKey(span.start, limits_)) {
+      Refuse(refusal->text);
+    }
+  } else if (bytes > bytes_max) {
+    NoteLimitReached(Limit::kKeySize);
+    Refuse((span.is_range ? "bound of " : "key of ") + std::to_string(bytes) +
+           " bytes exceeds the limit of " + std::to_string(bytes_max) +
+           (is_named ? " in a named keyspace" : ""));
+  }
+}
+
+Span RequestChecker::CheckSpan(const v1::Span& message, PrefixEnds& ends) {
+  Require(message.keys_case() != v1::Span::KEYS_NOT_SET, "no keys: set a key, a range or a prefix");
+  Require(message.has_keyspace(), kNoKeyspaceId);
+  CheckKeyspace(message.keyspace());
+  if (message.has_range()) {
+    CheckRange(message.range());
+  }
+  const Span span = SpanOf(message, ends);
+  CheckKeys(span, span.is_range ? 1 : 0);  // A bound may be the successor of the longest key.
+  return span;
+}
+
+Span RequestChecker::CheckSpan(const v1::Mutation& message) {
+  Require(message.operation_case() != v1::Mutation::OPERATION_NOT_SET,
+          "no operation: set put, delete, delete_range, add or append");
+  Require(message.has_keyspace(), kNoKeyspaceId);
+  CheckKeyspace(message.keyspace());
+  if (message.has_delete_range()) {
+    CheckRange(message.delete_range());
+  }
+  const Span span = SpanOf(message);
+  CheckKeys(span, 0);
+  return span;
+}
+
+}  // namespace firn::server
