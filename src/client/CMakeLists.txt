@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(client
   SOURCES backup_stream.cc retry_loop.cc client.cc endpoint_text.cc failure.cc grpc_transport.cc
-    metadata.cc retry_policy.cc scan_stream.cc sessions.cc wire_cause.cc
+    metadata.cc retry_policy.cc scan_stream.cc sessions.cc snapshot_reader.cc wire_cause.cc
   USES rpc net base LINKS firn_messages PRECOMPILED rpc)
 target_link_libraries(firn_client PRIVATE firn_grpc)
 if(FIRN_TESTS)

@@ -19,6 +19,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "client/backup_stream.h"
@@ -91,19 +92,23 @@ class Client {
 
 template <typename Request>
 CallSpec Client::MakeSpec(Request request, const CallOptions& options) {
-  return {.method = MethodOf<Request>::kInfo,
-          .encode =
-              [request = std::move(request)](const RequestTag& tag) mutable {
-                if constexpr (MethodOf<Request>::kInfo.retry == RetryPolicy::kWithRequestId) {
-                  request.clear_request_id();
-                  if (tag.session != 0) {
-                    request.mutable_request_id()->set_session(tag.session);
-                    request.mutable_request_id()->set_sequence(tag.sequence);
-                  }
-                }
-                return request.SerializeAsString();
-              },
-          .options = options};
+  const MethodInfo method = MethodFor(request);
+  return {
+      .method = method,
+      .encode =
+          [request = std::move(request)](const RequestTag& tag) mutable {
+            if constexpr (MethodOf<Request>::kInfo.retry == RetryPolicy::kWithRequestId) {
+              request.clear_request_id();
+              if (tag.session != 0) {
+                request.mutable_request_id()->set_session(tag.session);
+                request.mutable_request_id()->set_sequence(tag.sequence);
+              } else if constexpr (std::is_same_v<Request, v1::CommitRequest>) {
+                request.set_may_apply_twice(true);  // It is not sent again if it may have applied.
+              }
+            }
+            return request.SerializeAsString();
+          },
+      .options = options};
 }
 
 template <typename Response>

@@ -15,6 +15,8 @@ std::string_view Name(FailureKind kind) {
     case FailureKind::kScanExpired: return "scan expired";
     case FailureKind::kServer: return "server failure";
     case FailureKind::kClosed: return "client closed";
+    case FailureKind::kConflict: return "conflict";
+    case FailureKind::kNoKeyspace: return "not found";
   }
   return "failure";
 }

@@ -21,9 +21,11 @@ enum class FailureKind : std::uint8_t {
   kRefused,         // Not applied: rejected in the current state. The text says why.
   kUnavailable,     // Not applied before the deadline. Retry later or raise the timeout.
   kUnknownOutcome,  // May or may not have been applied. Read, then decide.
-  kScanExpired,     // The scan's snapshot is gone. Restart the scan.
+  kScanExpired,     // A snapshot or the next changes are gone. Start again.
   kServer,          // Server error; may have been applied. Check the text and the node.
   kClosed,          // The client was closed. Treat like kUnknownOutcome.
+  kConflict,        // Not applied, because a read is outdated. Run the transaction again.
+  kNoKeyspace,      // Not applied, because a keyspace is missing or was dropped.
 };
 
 // Returns a name such as "unknown outcome".

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "firn/v1/cluster.pb.h"
+#include "firn/v1/database.pb.h"
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"
 
@@ -46,6 +47,10 @@ FIRN_CLIENT_METHOD(KVService, BatchWrite, kWithRequestId, false);
 FIRN_CLIENT_METHOD(KVService, CompareAndSet, kWithRequestId, false);
 FIRN_CLIENT_METHOD(KVService, OpenSession, kAlways, false);
 FIRN_CLIENT_METHOD(KVService, CloseSession, kAlways, false);
+FIRN_CLIENT_METHOD(DatabaseService, Read, kAlways, false);
+FIRN_CLIENT_METHOD(DatabaseService, Commit, kWithRequestId, false);
+FIRN_CLIENT_METHOD(DatabaseService, Changes, kAlways, false);
+FIRN_CLIENT_METHOD(DatabaseService, Keyspace, kWithRequestId, false);
 FIRN_CLIENT_METHOD(StorageService, FlushMemTable, kAlways, true);
 FIRN_CLIENT_METHOD(StorageService, TriggerCompaction, kAlways, true);
 FIRN_CLIENT_METHOD(StorageService, GetLevels, kAlways, false);
@@ -62,5 +67,20 @@ FIRN_CLIENT_METHOD(ClusterService, TransferLeadership, kIfNotApplied, true);
 
 template <typename Request>
 using ResponseTo = typename MethodOf<Request>::Response;
+
+template <typename Request>
+MethodInfo MethodFor(const Request& /*request*/) {
+  return MethodOf<Request>::kInfo;
+}
+
+// A lookup needs no session, whose opening would be a write.
+inline MethodInfo MethodFor(const v1::KeyspaceRequest& request) {
+  MethodInfo method = MethodOf<v1::KeyspaceRequest>::kInfo;
+  if (request.has_list() || (request.has_open() && !request.open().create_if_missing() &&
+                             !request.open().has_options())) {
+    method.retry = RetryPolicy::kAlways;
+  }
+  return method;
+}
 
 }  // namespace firn::client

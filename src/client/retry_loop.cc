@@ -143,7 +143,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     }
     const Diagnosis diagnosis = Diagnose(attempt);
     Describe(attempt, diagnosis);
-    maybe_applied_ |= diagnosis.maybe_applied;
+    // A conflict is the result of the request's id, so no earlier attempt was applied either.
+    maybe_applied_ =
+        (maybe_applied_ || diagnosis.maybe_applied) && diagnosis.kind != FailureKind::kConflict;
     if (diagnosis.remedy == Remedy::kGiveUp) {
       return Fail(diagnosis.kind, last_error_);
     }
@@ -160,6 +162,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   // attempt gets no response.
   void Describe(const Attempt& attempt, const Diagnosis& diagnosis) {
     last_error_ = endpoint_ + ": " + attempt.text;
+    if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod)) {
+      last_error_ += "; upgrade this member to use keyspaces, expiry and changes";
+    }
     if (attempt.detail.reason() == v1::ErrorDetail::REASON_UNSPECIFIED) {
       last_error_ += overload_reason_.empty() ? "" : "; previous error: " + overload_reason_;
     } else {

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "client/client.h"
+#include "client/snapshot_reader.h"
 #include "client/transport_testing.h"
 
 namespace firn::client::retry_loop_test {
@@ -322,6 +323,33 @@ TEST_F(CallerTest, DoesNotRetryPermanentErrors) {
   Script({FailsBecause(Detail::SCAN_EXPIRED)});
   EXPECT_EQ(client().Call(v1::ScanRequest()).error().kind, FailureKind::kScanExpired);
   EXPECT_TRUE(alarms_->delays.empty());
+}
+
+TEST_F(CallerTest, AConflictSettlesACommitWhoseFirstResponseWasLost) {
+  Script(
+      {Answer(Session(7)), FailsBecause(Detail::OUTCOME_UNKNOWN), FailsBecause(Detail::CONFLICT)});
+  EXPECT_EQ(client().Call(v1::CommitRequest()).error().kind, FailureKind::kConflict);
+  v1::CommitRequest resent;
+  ASSERT_TRUE(resent.ParseFromString(transport_->sent.at(2).request));
+  EXPECT_EQ(resent.request_id().session(), 7U);
+  EXPECT_EQ(transport_->sent[1].request, transport_->sent[2].request);
+}
+
+TEST_F(CallerTest, CallsOfASnapshotStayOnItsMemberAndNeedNoSession) {
+  v1::ReadResponse opened;
+  opened.set_snapshot("token");
+  Script({Unreachable(), Answer(opened), Unreachable(), Answer(v1::KeyspaceResponse()),
+          FailsBecause(Detail::SNAPSHOT_LOST), Answer(v1::ReadResponse())});
+  {
+    SnapshotReader reader(client(), {});
+    ASSERT_TRUE(reader.Read({}));
+    ASSERT_TRUE(reader.ListKeyspaces(""));
+    EXPECT_EQ(reader.Read({}).error().kind, FailureKind::kScanExpired);
+  }
+  EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "b:2", "b:2", "b:2", "b:2"}));
+  v1::ReadRequest last;
+  ASSERT_TRUE(last.ParseFromString(transport_->sent.back().request));
+  EXPECT_EQ(last.release_snapshots_size(), 1);
 }
 
 TEST_F(CallerTest, FailsOnAMalformedResponse) {

@@ -41,6 +41,9 @@ Diagnosis Diagnose(const Attempt& attempt) {
   if (!attempt.was_sent) {
     return {.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable};
   }
+  if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod)) {
+    return {.kind = FailureKind::kRefused};  // As by a newer member of the same cluster.
+  }
   switch (attempt.detail.reason()) {
     case v1::ErrorDetail::NOT_LEADER:
       return {.remedy = attempt.detail.leader_address().empty() ? Remedy::kTryNextNode
@@ -60,7 +63,11 @@ Diagnosis Diagnose(const Attempt& attempt) {
       return {.remedy = Remedy::kRenewSession, .kind = FailureKind::kUnavailable};
     case v1::ErrorDetail::RESULT_FORGOTTEN:
       return {.maybe_applied = true, .kind = FailureKind::kUnknownOutcome};
-    case v1::ErrorDetail::SCAN_EXPIRED: return {.kind = FailureKind::kScanExpired};
+    case v1::ErrorDetail::SCAN_EXPIRED:
+    case v1::ErrorDetail::SNAPSHOT_LOST:
+    case v1::ErrorDetail::CHANGES_LOST: return {.kind = FailureKind::kScanExpired};
+    case v1::ErrorDetail::CONFLICT: return {.kind = FailureKind::kConflict};
+    case v1::ErrorDetail::KEYSPACE_NOT_FOUND: return {.kind = FailureKind::kNoKeyspace};
     case v1::ErrorDetail::REFUSED: return {.kind = FailureKind::kRefused};
     default: return DiagnoseBareStatus(attempt.code);  // Includes reasons from newer versions.
   }

@@ -39,6 +39,8 @@ constexpr WireText kWireTexts[] = {
     {WireCause::kMessageTooLarge, "message larger than max"},
     {WireCause::kUnknownFirnMethod, "unknown method /firn.v1."},
     {WireCause::kUnknownFirnMethod, "unknown service firn.v1."},  // Go's gRPC.
+    {WireCause::kUnknownDatabaseMethod, "unknown method /firn.v1.DatabaseService/",
+     WireText::kStart},
     {WireCause::kUnknownEtcdMethod, "unknown method /etcdserverpb."},
     {WireCause::kLevelLacksDeleteRange, "DeleteRange needs cluster level"},
     {WireCause::kAuthError, "auth: "},

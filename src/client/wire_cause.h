@@ -21,6 +21,7 @@ enum class WireCause : std::uint8_t {
 
   // Released servers.
   kUnknownFirnMethod,
+  kUnknownDatabaseMethod,
   kUnknownEtcdMethod,
   kLevelLacksDeleteRange,
 

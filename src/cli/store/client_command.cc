@@ -44,6 +44,8 @@ std::pair<int, const char*> ExitCodeAndAdvice(FailureKind kind) {
       return {kOutcomeUnknown, "the request may have been applied; check before retrying"};
     case FailureKind::kScanExpired: return {kOtherFailure, "restart the scan"};
     case FailureKind::kServer: return {kOtherFailure, "check the node's log"};
+    case FailureKind::kConflict: return {kRefused, "not applied; retry the command"};
+    case FailureKind::kNoKeyspace: return {kUsage, "see 'firn keyspace list'"};
     case FailureKind::kClosed: break;
   }
   return {kOtherFailure, "retry the command"};
