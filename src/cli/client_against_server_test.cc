@@ -92,7 +92,10 @@ class StoreAgainstServerTest : public server::ServerTest {
 
 TEST_F(StoreAgainstServerTest, GuardedPutsKeepAWriteThatTheyHaveNotSeen) {
   const auto client = client::Client::Make({.endpoints = {server_->addresses().client}}).value();
-  ExpectGuardedPuts(*NewFirnStore(*client, {}));
+  const std::unique_ptr<Store> store = NewFirnStore(*client, {});
+  ExpectGuardedPuts(*store);
+  ASSERT_TRUE(store->CreateKeyspace("named", {}));
+  ExpectGuardedPuts(*store);
   ExpectGuardedPuts(*OpenEtcd());
 }
 

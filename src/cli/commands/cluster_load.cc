@@ -9,7 +9,9 @@
 
 #include "base/check.h"
 #include "cli/common/notation.h"
+#include "cli/store/cluster_keyspace.h"
 #include "cli/transfer/directory_load.h"
+#include "format/keyspace.h"
 
 namespace firn::cli {
 
@@ -20,34 +22,77 @@ Error KeyTakenError(const std::string& key, bool has_written) {
               (has_written ? "append the rows that are not written" : "repeat the load")};
 }
 
-ClusterLoad::Row ClusterLoad::RowOf(const transfer::Record& record) {
-  return {.key = std::string(record.key),
+Result<ResumePoint> ResumePoint::Parse(const std::string& text) {
+  const std::size_t colon = text.find(':');
+  const bool has_keyspace = colon != std::string::npos;
+  ResumePoint point;
+  FIRN_TRY_ASSIGN(point.keyspace, Read(Notation::kHex, has_keyspace ? text.substr(0, colon) : ""));
+  FIRN_TRY_ASSIGN(point.key, Read(Notation::kHex, has_keyspace ? text.substr(colon + 1) : text));
+  return point;
+}
+
+// The colon also keeps the empty key from being an empty argument.
+std::string ResumePoint::Format() const {
+  return Write(Notation::kHex, keyspace) + (keyspace.empty() && !key.empty() ? "" : ":") +
+         Write(Notation::kHex, key);
+}
+
+ClusterLoad::Row ClusterLoad::RowOf(const transfer::Record& record) const {
+  return {.keyspace = staged_.IndexOf(record.keyspace),
+          .key = std::string(record.key),
           .value = std::string(record.value),
+          .expires_at_ms = record.expires_at_ms,
           .lease = record.lease,
           .lease_ttl = record.lease_ttl,
           .origin = record.origin};
 }
 
-std::string ClusterLoad::NameOf(const Row& row) const {
-  return transfer::Quoted(row.key) + " (" + staged_.Describe(row.origin) + ")";
+// A file that declares a keyspace is a dump, which states the expiry of each key.
+StoreEntry ClusterLoad::EntryOf(const Row& row, std::int64_t lease) const {
+  return {.key = row.key,
+          .value = row.value,
+          .expires = ExpiryAt(static_cast<std::uint64_t>(row.expires_at_ms)),
+          .lease = lease,
+          .ignores_lifetime = KeyspaceOf(row).options.has_value()};
 }
 
-// firn.v1 limits the value, etcd's API the whole row, and both the key. Also counts skipped keys,
-// and the bytes of the others.
-Result<std::vector<ClusterLoad::Row>> ClusterLoad::FindLargestRows(const std::string& first_key,
+std::string ClusterLoad::QuotedKey(const Row& row) const {
+  return transfer::Quoted(row.key) +
+         (row.keyspace == 0 ? "" : " of keyspace " + transfer::Quoted(KeyspaceOf(row).name));
+}
+
+std::string ClusterLoad::NameOf(const Row& row) const {
+  return QuotedKey(row) + " (" + staged_.Describe(row.origin) + ")";
+}
+
+bool ClusterLoad::IsBefore(const transfer::Record& record, const ResumePoint& first) const {
+  return std::pair(staged_.IndexOf(record.keyspace), record.key) <
+         std::pair(staged_.IndexOf(first.keyspace), std::string_view(first.key));
+}
+
+// Returns the rows that the cluster would refuse if it refused any. Also counts skipped keys, and
+// the bytes of the others.
+Result<std::vector<ClusterLoad::Row>> ClusterLoad::FindRowsToCheck(const ResumePoint& first,
                                                                    const Progress& progress) {
   constexpr std::size_t kUncheckedBytesMax = 1'024;
   constexpr std::uint64_t kRowsPerProgress = 4'096;
-  const bool is_etcd = store_.kind() == StoreKind::kEtcd;
-  std::vector<Row> largest(2);
-  std::array sizes_max{kUncheckedBytesMax, kUncheckedBytesMax};
+  // firn.v1 limits the value, etcd's API the whole row, and both the key. A row with a keyspace or
+  // an expiry needs a commit, which has its own limit and needs recent members. A cluster that has
+  // keyspaces refuses the keys under their mark.
+  const auto sizes_of = [is_etcd = store_.kind() == StoreKind::kEtcd](const transfer::Record& row) {
+    const std::size_t bytes = row.keyspace.size() + row.key.size() + row.value.size();
+    return std::array{row.key.size(), is_etcd ? bytes : row.value.size(),
+                      !is_etcd && row.keyspace.empty() && IsKeyspaceKey(row.key) ? bytes : 0,
+                      !row.keyspace.empty() || row.expires_at_ms != 0 ? bytes : 0};
+  };
+  std::array<std::size_t, 4> sizes_max{kUncheckedBytesMax, kUncheckedBytesMax, 0, 0};
+  std::map<std::size_t, Row> largest;
   std::uint64_t seen = 0;
   FIRN_TRY(staged_.ForEach([&](const transfer::Record& record) -> Result<void> {
-    const bool is_skipped = record.key < first_key;
+    const bool is_skipped = IsBefore(record, first);
     skipped_ += is_skipped ? 1 : 0;
     store_bytes_ += is_skipped ? 0 : record.key.size() + record.value.size() + kEntryOverheadBytes;
-    const std::array sizes{record.key.size(),
-                           record.value.size() + (is_etcd ? record.key.size() : 0)};
+    const std::array sizes = sizes_of(record);
     for (std::size_t i = 0; i < sizes.size() && !is_skipped; ++i) {
       if (sizes[i] > sizes_max[i]) {
         sizes_max[i] = sizes[i];
@@ -56,27 +101,60 @@ Result<std::vector<ClusterLoad::Row>> ClusterLoad::FindLargestRows(const std::st
     }
     return ++seen % kRowsPerProgress == 0 ? progress(skipped_) : Result<void>();
   }));
-  std::erase_if(largest, [](const Row& row) { return row.key.empty(); });
-  return largest;
+  std::vector<Row> rows;
+  rows.reserve(largest.size());
+  for (auto& [measure, row] : largest) {
+    rows.push_back(std::move(row));
+  }
+  return rows;
 }
 
 // The leases do not exist yet, so the longest ID stands in for them.
-Reply<Done> ClusterLoad::CheckSizes(const std::vector<Row>& rows) {
+Reply<Done> ClusterLoad::CheckRows(const std::vector<Row>& rows) {
   for (const Row& row : rows) {
     unchecked_ = NameOf(row);
-    FIRN_TRY(store_.CheckSize(
-        {.key = row.key, .value = row.value, .lease = row.lease == 0 ? 0 : INT64_MAX}));
+    FIRN_TRY(store_.CheckPut(KeyspaceOf(row).name, EntryOf(row, row.lease == 0 ? 0 : INT64_MAX)));
   }
   unchecked_.clear();
   return Done{};
 }
 
-Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress) {
-  {
-    FIRN_TRY_ASSIGN(const std::vector<Row> largest, FindLargestRows(first_key, progress));
-    FIRN_TRY(store_.CheckQuota(store_bytes_));
-    FIRN_TRY(CheckSizes(largest));
+// As in a directory, a keyspace that is declared without a lifetime loses the one that it has.
+Reply<Done> ClusterLoad::CreateKeyspaces() {
+  for (const transfer::StagedKeyspace& keyspace : staged_.keyspaces()) {
+    KeyspaceOptions options = keyspace.options.value_or(KeyspaceOptions());
+    if (keyspace.options && !options.expire_after) {
+      options.expire_after = std::chrono::milliseconds(0);
+    }
+    if (!keyspace.name.empty()) {
+      FIRN_TRY(store_.CreateKeyspace(keyspace.name, options));
+      selected_ = staged_.IndexOf(keyspace.name);
+    }
   }
+  return Done{};
+}
+
+Reply<Done> ClusterLoad::SendBatch() {
+  if (const Row& row = batch_.front(); row.keyspace != selected_) {
+    const std::string& name = KeyspaceOf(row).name;
+    FIRN_TRY(store_.SelectKeyspace(name.empty() ? std::nullopt : std::optional(name)));
+    selected_ = row.keyspace;
+  }
+  return appends_ ? AppendBatch() : WriteBatch();
+}
+
+Outcome ClusterLoad::Run(const ResumePoint& first, const Progress& progress) {
+  if (!first.keyspace.empty() && staged_.IndexOf(first.keyspace) == 0) {
+    return transfer::BadInput("--resume-from names the keyspace " +
+                              transfer::Quoted(first.keyspace) +
+                              ", which the input lacks: repeat the load with the same files");
+  }
+  {
+    FIRN_TRY_ASSIGN(const std::vector<Row> rows, FindRowsToCheck(first, progress));
+    FIRN_TRY(store_.CheckQuota(store_bytes_));
+    FIRN_TRY(CheckRows(rows));
+  }
+  FIRN_TRY(CreateKeyspaces());
   // Larger batches would hold up other clients, and need memory beyond --memory.
   constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
   BatchLimits limits = store_.batch_limits();
@@ -87,19 +165,21 @@ Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress)
   std::optional<client::Failure> failure;
   const auto write = [&]() -> Result<void> {
     FIRN_TRY(progress(skipped_ + written_ + expired_));
-    if (Reply<Done> written = appends_ ? AppendBatch() : WriteBatch(); !written) {
+    if (Reply<Done> written = SendBatch(); !written) {
       failure = std::move(written).error();
       return Error{ErrorCode::kUnavailable};  // Only ends the iteration.
     }
     return {};
   };
   Result<void> loaded = staged_.ForEach([&](const transfer::Record& record) -> Result<void> {
-    if (record.key < first_key) {
+    if (IsBefore(record, first)) {
       return {};
     }
-    const std::size_t bytes = record.key.size() + record.value.size() + kEntryOverheadBytes;
+    const std::size_t bytes =
+        record.keyspace.size() + record.key.size() + record.value.size() + kEntryOverheadBytes;
     if (!batch_.empty() && (batch_.size() >= std::min(limits.entries, request_rows_max_) ||
-                            batch_bytes_ + bytes > limits.bytes)) {
+                            batch_bytes_ + bytes > limits.bytes ||
+                            record.keyspace != KeyspaceOf(batch_.front()).name)) {
       FIRN_TRY(write());
     }
     batch_.push_back(RowOf(record));
@@ -120,7 +200,7 @@ Reply<std::vector<StoreEntry>> ClusterLoad::EntriesOf(std::span<const Row> rows)
     }
     const std::int64_t lease = row.lease == 0 ? 0 : leases_[row.lease];
     if (row.lease == 0 || lease != 0) {
-      entries.push_back({.key = row.key, .value = row.value, .lease = lease});
+      entries.push_back(EntryOf(row, lease));
     }
   }
   return entries;
@@ -150,13 +230,14 @@ Reply<Done> ClusterLoad::WriteBatch() {
     if (written) {
       written_ += entries.size();
       expired_ += rows.size() - entries.size();
-      last_written_ = rows.back().key;
+      last_written_ = QuotedKey(rows.back());
       batch_.erase(batch_.begin(), batch_.begin() + std::ssize(rows));
       continue;
     }
     const FailureKind kind = written.error().kind;
     if (kind != FailureKind::kInvalid && kind != FailureKind::kRefused) {
-      rows_in_doubt_ = kind == FailureKind::kUnavailable ? 0 : rows.size();
+      rows_in_doubt_ =
+          kind == FailureKind::kUnavailable || kind == FailureKind::kNoKeyspace ? 0 : rows.size();
       return written.error();
     }
     const Reply<bool> has_forgotten = ForgetEndedLeases();
@@ -178,7 +259,7 @@ Reply<std::vector<PutOutcome>> ClusterLoad::PutMissingKeys() {
   std::vector<GuardedPut> puts;
   puts.reserve(batch_.size());
   for (const Row& row : batch_) {
-    puts.push_back({.key = row.key, .value = row.value});
+    puts.push_back({.key = row.key, .value = row.value, .ignores_lifetime = false});
   }
   FIRN_TRY_ASSIGN(std::vector<PutOutcome> outcomes, store_.PutEach(puts));
   if (std::ranges::count(outcomes, PutOutcome::kTooLarge) > 0) {
@@ -208,7 +289,7 @@ Reply<Done> ClusterLoad::AppendBatch() {
   if (first_taken != nullptr) {
     return AsFailure(KeyTakenError(first_taken->key, written_ > 0));
   }
-  last_written_ = batch_.back().key;
+  last_written_ = QuotedKey(batch_.back());
   batch_.clear();
   batch_bytes_ = 0;
   request_rows_max_ = kGuardedRowsMax;
@@ -217,7 +298,6 @@ Reply<Done> ClusterLoad::AppendBatch() {
 
 std::string ClusterLoad::DescribeWritten() const {
   using transfer::Counted;
-  using transfer::Quoted;
   if (has_conflict() && written_ == 0) {
     return transfer::kNothingWritten;
   }
@@ -230,7 +310,7 @@ std::string ClusterLoad::DescribeWritten() const {
   }
   std::string text = written_ == 0 ? "written: no keys\n"
                                    : "written: " + Counted(written_, "key") + ", up to " +
-                                         Quoted(last_written_) + " in key order\n";
+                                         last_written_ + " in key order\n";
   std::uint64_t left = staged_.keys() - skipped_ - written_ - expired_;
   if (rows_in_doubt_ > 0) {
     left -= rows_in_doubt_;
@@ -245,8 +325,9 @@ std::string ClusterLoad::DescribeWritten() const {
   if (left > 0) {
     text += rows_in_doubt_ > 0 ? " after those" : ", from " + NameOf(batch_.front()) + " on";
   }
+  const Row& next = batch_.front();
   return text + "\nto resume, repeat the load with --resume-from " +
-         Write(Notation::kHex, batch_.front().key);
+         ResumePoint{next.keyspace == 0 ? "" : KeyspaceOf(next).name, next.key}.Format();
 }
 
 }  // namespace firn::cli

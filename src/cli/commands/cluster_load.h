@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes a staged load into a cluster: in key order, one atomic batch at a time. So a failure
-// splits the keys into those that are written, one batch in doubt, and those that are not written.
+// Writes a staged load into a cluster: keyspace by keyspace, in key order, one atomic batch at a
+// time. So a failure splits the keys into those that are written, one batch in doubt, and those
+// that are not written.
 // An append puts each key only if it is missing, so its batches are not atomic.
 #pragma once
 
@@ -22,6 +23,15 @@ namespace firn::cli {
 // Why an append stops.
 Error KeyTakenError(const std::string& key, bool has_written);
 
+// The value of --resume-from: a key in hex, after its keyspace and a colon if the file names one.
+struct ResumePoint {
+  static Result<ResumePoint> Parse(const std::string& text);
+  std::string Format() const;
+
+  std::string keyspace;
+  std::string key;
+};
+
 class ClusterLoad {
  public:
   // Is called before each batch with the number of keys so far. An error stops the load.
@@ -30,9 +40,10 @@ class ClusterLoad {
   ClusterLoad(transfer::StagedLoad& staged, Store& store, bool appends)
       : staged_(staged), store_(store), appends_(appends) {}
 
-  // Skips the keys before `first_key`. Writes nothing if a row is too large for the cluster, or the
-  // rows are too large for its quota.
-  Outcome Run(const std::string& first_key, const Progress& progress);
+  // Skips the keys before `first`. Writes nothing if a row is too large for the cluster, the rows
+  // are too large for its quota, or a member is too old for them. Creates all keyspaces before any
+  // key.
+  Outcome Run(const ResumePoint& first, const Progress& progress);
 
   std::uint64_t written_keys() const { return written_; }
   // Keys whose lease ended during the load, before they were written.
@@ -44,17 +55,27 @@ class ClusterLoad {
 
  private:
   struct Row {
+    std::size_t keyspace;  // Its position in StagedLoad::keyspaces.
     std::string key;
     std::string value;
+    std::int64_t expires_at_ms;
     std::int64_t lease;  // As the file names it.
     std::int64_t lease_ttl;
     transfer::Origin origin;
   };
 
-  static Row RowOf(const transfer::Record& record);
+  Row RowOf(const transfer::Record& record) const;
+  StoreEntry EntryOf(const Row& row, std::int64_t lease) const;
+  const transfer::StagedKeyspace& KeyspaceOf(const Row& row) const {
+    return staged_.keyspaces()[row.keyspace];
+  }
+  std::string QuotedKey(const Row& row) const;
   std::string NameOf(const Row& row) const;
-  Result<std::vector<Row>> FindLargestRows(const std::string& first_key, const Progress& progress);
-  Reply<Done> CheckSizes(const std::vector<Row>& rows);
+  bool IsBefore(const transfer::Record& record, const ResumePoint& first) const;
+  Result<std::vector<Row>> FindRowsToCheck(const ResumePoint& first, const Progress& progress);
+  Reply<Done> CheckRows(const std::vector<Row>& rows);
+  Reply<Done> CreateKeyspaces();
+  Reply<Done> SendBatch();
   Reply<Done> WriteBatch();
   Reply<Done> AppendBatch();
   Reply<std::vector<PutOutcome>> PutMissingKeys();
@@ -65,7 +86,8 @@ class ClusterLoad {
   transfer::StagedLoad& staged_;
   Store& store_;
   const bool appends_;
-  std::vector<Row> batch_;
+  std::size_t selected_ = 0;  // The keyspace that the store writes to.
+  std::vector<Row> batch_;    // All in one keyspace.
   std::size_t batch_bytes_ = 0;
   std::size_t request_rows_max_ = SIZE_MAX;      // Shrinks if the cluster refuses a batch.
   std::uint64_t store_bytes_ = 0;                // What the rows add to the store.
@@ -73,9 +95,9 @@ class ClusterLoad {
   std::uint64_t skipped_ = 0;
   std::uint64_t written_ = 0;
   std::uint64_t expired_ = 0;
-  std::string last_written_;
+  std::string last_written_;       // Quoted.
   std::string taken_;              // The rows whose keys another writer has added.
-  std::string unchecked_;          // The row whose size check has failed.
+  std::string unchecked_;          // The row whose check has failed.
   std::size_t rows_in_doubt_ = 0;  // At the start of batch_.
 };
 

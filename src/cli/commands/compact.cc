@@ -67,6 +67,7 @@ void AddCompactCommand(const ClientRoot& root) {
       "compacted by default, which frees the space of deleted and expired keys.\n",
       StoreAccess::kWrite);
   command.AddKeyspaceFlag();
+  command.RequireDataFor("--keyspace");
   const auto& level = command.Option("--level", "Level to compact [0]", 0U, InRange(0, 5));
   const bool& all = command.Flag("--all", "Compact all levels");
   command.argument("--all").Excludes({"--level"});

@@ -18,7 +18,7 @@ void AddCountCommand(const ClientRoot& root) {
   const StaleFlag stale(command);
   command.Run([command, span, stale](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(const KeySpan keys, span.Read(context));
-    return command.WithStore(context, [&](Store& store) -> Outcome {
+    return command.WithStore(context, stale.Read(), [&](Store& store) -> Outcome {
       const KeyActions actions{context, store};
       FIRN_TRY_ASSIGN(const std::uint64_t count, actions.Count(keys, stale.Read()));
       if (count == 0) {

@@ -2,11 +2,11 @@
 //
 // `firn dump` writes one snapshot of the keys as JSON Lines, CSV or TSV.
 #include <algorithm>
-#include <map>
 #include <optional>
 
 #include "base/check.h"
 #include "base/text/byte_size.h"
+#include "cli/commands/cluster_dump.h"
 #include "cli/commands/commands.h"
 #include "cli/common/command_output.h"
 #include "cli/common/json_output.h"
@@ -142,33 +142,6 @@ struct DumpFlags {
   bool shows_progress = false;
 };
 
-// A key whose lease has ended since the snapshot is gone, so it is left out.
-Outcome DumpCluster(Store& store, const KeySpan& keys, bool drops_leases,
-                    transfer::RecordSink& sink) {
-  std::map<std::int64_t, std::optional<std::chrono::seconds>> ttls;
-  const auto add = [&](const StoreEntry& entry) -> Outcome {
-    transfer::Record record{.key = entry.key, .value = entry.value};
-    if (entry.lease != 0 && !drops_leases) {
-      if (!ttls.contains(entry.lease)) {
-        FIRN_TRY_ASSIGN(ttls[entry.lease], store.LeaseTtl(entry.lease));
-      }
-      if (!ttls[entry.lease]) {
-        return kOk;
-      }
-      record.lease = entry.lease;
-      record.lease_ttl = std::max<std::int64_t>(1, ttls[entry.lease]->count());
-    }
-    FIRN_TRY(sink.Add(record));
-    return kOk;
-  };
-  Outcome outcome = kOk;
-  FIRN_TRY(store.Scan({.keys = keys}, [&](const StoreEntry& entry) {
-    outcome = add(entry);
-    return std::holds_alternative<int>(outcome);
-  }));
-  return outcome;
-}
-
 // Unlike a hint, this waits for the answer as long as for any other request.
 Reply<bool> HasEtcdKeys(const ClientContext& context, const KeySpan& keys) {
   FIRN_TRY_ASSIGN(const auto status, context.Call(v1::GetStatusRequest()));
@@ -254,7 +227,7 @@ class DumpJob {
   // Only a dump of the whole cluster claims to hold every key, so a range gets just a hint.
   // With --etcd, the user has chosen an API, and there is no doubt.
   Outcome CheckOtherApi(Store& store, const KeySpan& keys) const {
-    if (store.kind() == StoreKind::kDirectory || flags_.omits_etcd) {
+    if (store.kind() == StoreKind::kDirectory || flags_.omits_etcd || command_.Has("--keyspace")) {
       return kOk;
     }
     // If the cluster is down, only this request waits for it.
@@ -321,7 +294,13 @@ class DumpJob {
 
   Outcome ReadKeys(Store& store, const KeySpan& keys, transfer::RecordSink& sink) const {
     if (store.kind() != StoreKind::kDirectory) {
-      return DumpCluster(store, keys, flags_.options.drops_expiry, sink);
+      return DumpCluster({.context = context_,
+                          .strict = strict_,
+                          .store = store,
+                          .keys = keys,
+                          .keyspace = ScopeOf(keys).keyspace,
+                          .drops_leases = flags_.options.drops_expiry},
+                         sink);
     }
     FIRN_TRY(transfer::DumpDirectory(*store.database(), ScopeOf(keys), sink));
     return kOk;

@@ -5,6 +5,7 @@
 #include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
 #include "cli/store/directory_command.h"
+#include "cli/store/directory_opener.h"
 
 namespace firn::cli {
 
@@ -22,14 +23,26 @@ int PrintFlushed(const ClientContext& context, const TableInfo& table) {
 
 void AddFlushCommand(const ClientRoot& root) {
   const DirectoryCommand command(root, "flush", "Flush the memtables of a node or a database",
-                                 "  firn flush\n  firn flush --data /var/lib/app\n",
+                                 "  firn flush\n  firn flush --data /var/lib/app\n"
+                                 "  firn flush --keep-changes 1h\n",
                                  StoreAccess::kWrite);
+  command.AllowWithoutData("--keep-changes");
+  command.argument("--keep-changes")
+      .Help("Keep the changes of the cluster or database for 'firn watch' this long; 0 stops");
   command.Run([command](const ClientContext& context) -> Outcome {
     if (command.has_directory()) {
       return RunAndClose(command.OpenDirectory(), [&](Store& store) -> Outcome {
         FIRN_TRY_ASSIGN(const FlushResult flushed, AsReply(store.database()->Flush()));
         return PrintFlushed(context, flushed.table.entries > 0 ? flushed.table : TableInfo{});
       });
+    }
+    if (command.Has("--keep-changes")) {
+      FIRN_TRY_ASSIGN(const std::chrono::milliseconds time,
+                      command.store_flags().opener->ReadKeepChanges());
+      v1::KeyspaceRequest request;
+      request.mutable_configure()->set_keep_changes_for_ms(
+          static_cast<std::uint64_t>(time.count()));
+      FIRN_TRY(context.Call(request));
     }
     FIRN_TRY_ASSIGN(const auto table, context.Call(v1::FlushMemTableRequest()));
     return PrintFlushed(

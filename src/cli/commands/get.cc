@@ -20,7 +20,7 @@ void AddGetCommand(const ClientRoot& root) {
   const StaleFlag stale(command);
   command.Run([&, command, stale](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(const std::string key, context.Decode(key_text));
-    return command.WithStore(context, [&](Store& store) -> Outcome {
+    return command.WithStore(context, stale.Read(), [&](Store& store) -> Outcome {
       const KeyActions actions{.context = context, .store = store, .is_raw = raw};
       FIRN_TRY_ASSIGN(const bool is_found, actions.Get(key, stale.Read()));
       if (!is_found && !context.is_json) {

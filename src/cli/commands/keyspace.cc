@@ -13,13 +13,10 @@
 namespace firn::cli {
 namespace {
 
-Outcome WithKeyspaces(const DirectoryCommand& command,
+Outcome WithKeyspaces(const DirectoryCommand& command, const ClientContext& context,
                       const std::function<Outcome(Store&)>& action) {
-  if (!command.has_directory()) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "a cluster has no keyspaces: name a database with --data"};
-  }
-  return RunAndClose(command.OpenDirectory(), action);
+  return RunAndClose(
+      command.has_directory() ? command.OpenDirectory() : command.OpenCluster(context), action);
 }
 
 JsonObject KeyspaceJson(const ClientContext& context, const std::string& name) {
@@ -30,10 +27,11 @@ JsonObject KeyspaceJson(const ClientContext& context, const std::string& name) {
 
 void AddKeyspaceListCommand(const ClientRoot& parent) {
   const DirectoryCommand command(parent, "list", "List the keyspaces",
-                                 "  firn keyspace list --data app.db\n", StoreAccess::kRead);
+                                 "  firn keyspace list\n  firn keyspace list --data app.db\n",
+                                 StoreAccess::kRead);
   command.Run([command](const ClientContext& context) {
-    return WithKeyspaces(command, [&](Store& store) -> Outcome {
-      FIRN_TRY_ASSIGN(const std::vector<std::string> names, AsReply(store.database()->Keyspaces()));
+    return WithKeyspaces(command, context, [&](Store& store) -> Outcome {
+      FIRN_TRY_ASSIGN(const std::vector<std::string> names, store.ListKeyspaces());
       for (const std::string& name : names) {
         context.PrintResult(KeyspaceJson(context, name), context.Encode(name) + "\n");
       }
@@ -54,8 +52,8 @@ void AddKeyspaceDropCommand(const ClientRoot& parent) {
       return Error{ErrorCode::kInvalidArgument,
                    "this deletes every key of the keyspace; add --yes to confirm"};
     }
-    return WithKeyspaces(command, [&](Store& store) -> Outcome {
-      FIRN_TRY(AsReply(store.database()->DropKeyspace(name)));
+    return WithKeyspaces(command, context, [&](Store& store) -> Outcome {
+      FIRN_TRY(store.DropKeyspace(name));
       return context.PrintResult(KeyspaceJson(context, name),
                                  "keyspace " + context.Encode(name) + " dropped\n");
     });
@@ -66,7 +64,7 @@ void AddKeyspaceDropCommand(const ClientRoot& parent) {
 
 void AddKeyspaceCommand(const ClientRoot& root) {
   const Command keyspace = root.firn.Add("keyspace", "List or drop keyspaces", R"(Examples:
-  firn keyspace list --data app.db
+  firn keyspace list
   firn keyspace drop cache --yes --data app.db
 
 A write with --keyspace NAME --create creates one.)");

@@ -24,6 +24,7 @@
 #include "cli/transfer/directory_load.h"
 #include "env/posix_descriptor.h"
 #include "replica/types/command.h"
+#include "replica/types/database_commands.h"
 #include "server/config/setting_values.h"
 
 namespace firn::cli {
@@ -39,8 +40,8 @@ constexpr const char* kLoadHelp = R"(Examples:
 
 Reads JSON, JSON Lines, CSV or TSV, also from gzip or zstd. With --key or --number-rows, the value
 is the whole row as a JSON object, or the field that --value names. --members reads {"key": value}.
-Otherwise FILE must be written by 'firn dump'. Existing keys are replaced. --data creates a missing
-database or keyspace.
+Otherwise FILE must be written by 'firn dump'. Existing keys are replaced. A missing database or
+keyspace is created.
 
 All files are checked and sorted first, so a bad file writes nothing. Where a cell may be meant
 otherwise, a warning names the flags that decide, and --strict stops instead. A failure says which
@@ -141,6 +142,9 @@ class LoadJob {
       staging.temp_directory = "/var/tmp";  // Unlike /tmp, it is rarely in memory.
       DefaultFromEnvironment("TMPDIR", staging.temp_directory);
     }
+    // A new keyspace is created only once the file is known to be good.
+    staging.keyspace = std::exchange(command_.store_flags().keyspace, "");
+    command_.argument("--keyspace").Forget();
     return command_.kind() == StoreKind::kDirectory
                ? LoadDirectory(staging, transfer::DatabaseOptionsWithin(memory_bytes))
                : LoadCluster(staging);
@@ -152,12 +156,7 @@ class LoadJob {
     if (store == nullptr || keyspace.empty()) {
       return store != nullptr;
     }
-    FIRN_TRY_ASSIGN(const std::vector<std::string> names, AsReply(store->database()->Keyspaces()));
-    if (std::ranges::count(names, keyspace) == 0) {
-      return false;
-    }
-    FIRN_TRY(store->SelectKeyspace(keyspace));
-    return true;
+    return store->SelectKeyspaceIfExists(keyspace);
   }
 
   // `store` is null if the database does not exist yet.
@@ -210,14 +209,10 @@ class LoadJob {
     };
   }
 
-  // An existing database is opened first, so that a lock fails early. A new one, or a new keyspace,
-  // is created only once the file is known to be good.
+  // An existing database is opened first, so that a lock fails early. A new one is created
+  // only once the file is known to be good.
   Outcome LoadDirectory(transfer::StagingOptions staging, const Options& options) {
     StoreFlags& target = command_.store_flags();
-    if (!target.keyspace.empty()) {
-      staging.keyspace = std::exchange(target.keyspace, "");
-      command_.argument("--keyspace").Forget();
-    }
     target.creates = !flags_.is_dry_run;
     target.is_read_only = flags_.is_dry_run;
     const std::string directory = ResolvePath(target.directory).string();
@@ -268,7 +263,8 @@ class LoadJob {
     const bool is_etcd = command_.kind() == StoreKind::kEtcd;
     staging.target = is_etcd ? transfer::LoadTarget::kEtcd : transfer::LoadTarget::kFirn;
     staging.reserved_prefix = is_etcd ? "" : kReservedPrefix;
-    FIRN_TRY_ASSIGN(const std::string first_key, Read(Notation::kHex, flags_.resume_from));
+    staging.keyspace_name_bytes_max = kKeyspaceNameBytesMax;
+    FIRN_TRY_ASSIGN(const ResumePoint first, ResumePoint::Parse(flags_.resume_from));
     FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store, command_.Open(context_));
     // Finds a wrong address before the input is consumed. The user need not be allowed to read.
     if (const auto probe = store->Get("firn load", Staleness(0));
@@ -283,7 +279,7 @@ class LoadJob {
     }
     FIRN_TRY(CheckReplacedRows(store.get(), staged));
     ClusterLoad load(staged, *store, flags_.appends);
-    Outcome outcome = load.Run(first_key, BeginWriting(staged));
+    Outcome outcome = load.Run(first, BeginWriting(staged));
     if (std::holds_alternative<int>(outcome)) {
       return PrintLoaded(staged, load.written_keys(), load.expired_keys());
     }

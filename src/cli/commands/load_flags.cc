@@ -107,7 +107,9 @@ void LoadFlags::Declare(const Command& command) {
       .Bind("--temp-dir", temp_directory,
             "Where to sort what exceeds it [in --data, else $TMPDIR or /var/tmp]")
       .Check(ExistingDirectory().Unlisted());
-  command.Bind("--resume-from", resume_from, "Continue a failed load into a cluster (hex key)")
+  command
+      .Bind("--resume-from", resume_from,
+            "Continue a failed load into a cluster, as it has printed")
       .Excludes({"--data", "--dry-run"});
   command.Bind("--progress", shows_progress, "Show progress even without a terminal");
 }

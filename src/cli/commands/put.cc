@@ -14,7 +14,7 @@ void AddPutCommand(const ClientRoot& root) {
                              "  firn put user:1 Alice\n"
                              "  firn put photo:7 --file photo.jpg\n"
                              "  echo -n Bob | firn put --data app.db --create user:2\n"
-                             "  firn put --etcd --ttl 10m /session/7 open\n"
+                             "  firn put --keyspace sessions --create --ttl 10m 7 open\n"
                              "  firn put --hex 00ff 01\n",
                              StoreAccess::kCreate);
   const auto& key_text = command.Required("KEY", "Key to write");

@@ -26,7 +26,7 @@ void AddScanCommand(const ClientRoot& root) {
     StoreScan scan{
         .limit = limit, .reverse = reverse, .keys_only = keys_only, .staleness = stale.Read()};
     FIRN_TRY_ASSIGN(scan.keys, span.Read(context, limit == 0));
-    return command.WithStore(context, [&](Store& store) -> Outcome {
+    return command.WithStore(context, stale.Read(), [&](Store& store) -> Outcome {
       const KeyActions actions{.context = context, .store = store, .is_raw = raw};
       FIRN_TRY_ASSIGN(const std::uint64_t count, actions.Scan(scan));
       if (count == 0) {

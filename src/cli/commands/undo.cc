@@ -13,6 +13,7 @@
 #include "archive/exact_moment.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/text/ascii.h"
 #include "cli/archive/archive_restore.h"
 #include "cli/archive/key_flag.h"
@@ -28,8 +29,10 @@
 #include "cli/undo/prefix_undo.h"
 #include "db/database_handle.h"
 #include "db/engine.h"
+#include "db/keyspace_options.h"
 #include "env/thread_scheduler.h"
 #include "replica/state/historical_reader.h"
+#include "replica/state/store_view.h"
 
 namespace firn::cli {
 
@@ -180,7 +183,7 @@ std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluste
       return NewFirnStore(*context.client, context.options);
     });
   }
-  if (request.api != "firn") {
+  if (request.api != "firn" && request.options.keyspace.name.empty()) {
     undos.emplace_back(context, request.options, PrefixUndo::Api::kEtcd, [&]() -> Connection {
       FIRN_TRY_ASSIGN(auto etcd, ConnectToEtcd(context, cluster.etcd_url));
       FIRN_TRY_ASSIGN(const std::uint64_t id, etcd->AskClusterId());
@@ -248,12 +251,41 @@ int RunUndos(const ClientContext& context, const UndoRequest& request, const Fou
   return too_large == 0 ? kOk : kRefused;
 }
 
-Outcome UndoInCluster(const ClientContext& context, const UndoRequest& request) {
+Result<PastKeyspace> FindPastKeyspace(const ClientContext& context, const StoreView& past,
+                                      const std::string& name) {
+  if (name.empty()) {
+    FIRN_TRY_ASSIGN(const auto others, past.ListKeyspaces({}, 1));
+    if (!others.empty()) {
+      context.Warn("this undo leaves out the keys in keyspaces; --keyspace selects one");
+    }
+    return PastKeyspace();
+  }
+  FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, past.FindKeyspace(name));
+  if (!row) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "no such keyspace at that moment: " + Write(Notation::kEscaped, name) +
+                     "; check the name, or choose another moment"};
+  }
+  return PastKeyspace{name,
+                      row->number,
+                      {.compression = row->compression,
+                       .expire_after = std::chrono::milliseconds(row->expire_after_ms)}};
+}
+
+Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
   FIRN_TRY_ASSIGN(const UndoCluster cluster, DiscoverCluster(context, request));
   FIRN_TRY_ASSIGN(const FoundMoment moment, AwaitMoment(cluster, request));
   FIRN_TRY(AnnounceMoment(context, request, moment));
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store, OpenPastStore(moment));
-  return RunUndos(context, request, moment, HistoricalReader(store, store->TakeSnapshot()),
+  // Hides the keys that have expired since. To write one would delete the key's present value.
+  const StoreView view(store, std::chrono::floor<UnixTime>(MonotonicClock().UnixNow()));
+  view.CatchUpWithClock();
+  if (request.api != "etcd") {
+    PastKeyspace& keyspace = request.options.keyspace;
+    FIRN_TRY_ASSIGN(keyspace, FindPastKeyspace(context, view, keyspace.name));
+  }
+  const HistoricalReader etcd_rows(store, store->TakeSnapshot());
+  return RunUndos(context, request, moment, PastCluster{view, etcd_rows},
                   PlanUndos(context, cluster, request));
 }
 
@@ -276,7 +308,7 @@ Result<void> RefuseIfArchiveLags(const StoreFlags& flags, const FoundMoment& mom
 
 // The moment comes first, because opening a directory with cold tables continues its archive.
 Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& command,
-                        const UndoRequest& request) {
+                        UndoRequest request) {
   StoreFlags& flags = command.store_flags();
   if (!RejectNodeDirectory(flags.directory)) {
     return InvalidRequest(flags.directory + " belongs to a node: name the node with --endpoints");
@@ -289,8 +321,10 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
   FIRN_TRY(AnnounceMoment(context, request, moment));
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> past, OpenPastDatabase(moment));
   const std::unique_ptr<Store> keys = NewDirectoryStore(DatabaseOf(past));
-  if (!flags.keyspace.empty()) {
-    FIRN_TRY(keys->SelectKeyspace(flags.keyspace));
+  if (PastKeyspace& keyspace = request.options.keyspace; !keyspace.name.empty()) {
+    FIRN_TRY(keys->SelectKeyspace(keyspace.name));
+    FIRN_TRY_ASSIGN(const auto stored, StoredKeyspaceOptions(*keys->database(), keyspace.name));
+    keyspace.options = stored.value_or(KeyspaceOptions());
   }
   flags.is_read_only = request.options.is_dry_run;
   flags.opener = &flags.opener->ForReadingArchive();
@@ -308,6 +342,7 @@ void AddUndoCommand(const ClientRoot& root) {
       root, "undo", "Bring the deleted keys of a prefix back from the archive",
       "  firn undo --prefix user: --to '10m ago' --dry-run\n"
       "  firn undo --prefix /registry/secrets/ --etcd-revision 4711\n"
+      "  firn undo --keyspace orders --prefix '' --to '10m ago'\n"
       "  firn undo --data /var/lib/app --prefix user: --to '10m ago'\n"
       "  firn undo --prefix /app/ --to 11:42 --etcd-endpoint db1:2379 --archive "
       "s3://bucket/firn\n\n"
@@ -344,6 +379,12 @@ void AddUndoCommand(const ClientRoot& root) {
                         .etcd_url = etcd,
                         .from = moment.from()};
     FIRN_TRY_ASSIGN(request.options.prefix, context.Decode(prefix));
+    // The undo selects the keyspace itself, because it may have been dropped.
+    request.options.keyspace.name = std::exchange(command.store_flags().keyspace, "");
+    if (api == "etcd" && command.Has("--keyspace")) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "etcd's API has no keyspaces: omit --api or --keyspace"};
+    }
     FIRN_TRY_ASSIGN(request.key, opener.ReadKey());
     FIRN_TRY_ASSIGN(request.wanted, moment.Read());
     if (request.wanted.is_newest()) {

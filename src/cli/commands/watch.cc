@@ -195,19 +195,21 @@ Reply<std::unique_ptr<EtcdConnection>> ConnectForWatch(const StoreCommand& comma
   return command.ConnectToEtcd(next);
 }
 
+Reply<std::unique_ptr<ChangeFeed>> OpenFeed(const StoreCommand& command,
+                                            const ClientContext& context,
+                                            const FeedRequest& request) {
+  switch (command.kind()) {
+    case StoreKind::kDirectory: return OpenDirectoryFeed(command.store_flags(), request);
+    case StoreKind::kFirn: return OpenFirnFeed(context, command.store_flags().keyspace, request);
+    case StoreKind::kEtcd: break;
+  }
+  return OpenEtcdFeed(
+      [&](std::size_t attempt) { return ConnectForWatch(command, context, attempt); }, request);
+}
+
 Outcome RunWatch(const StoreCommand& command, const ClientContext& context,
                  const FeedRequest& request, std::uint64_t limit) {
-  if (command.kind() == StoreKind::kFirn) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "keys of firn.v1 cannot be watched; those of etcd's API (--etcd) and of a "
-                 "directory (--data) can"};
-  }
-  const auto connect = [&](std::size_t attempt) {
-    return ConnectForWatch(command, context, attempt);
-  };
-  const Reply<std::unique_ptr<ChangeFeed>> feed =
-      command.has_directory() ? OpenDirectoryFeed(command.store_flags(), request)
-                              : OpenEtcdFeed(connect, request);
+  const Reply<std::unique_ptr<ChangeFeed>> feed = OpenFeed(command, context, request);
   if (!feed) {
     return ReportWatchFailure(context, feed.error());
   }
@@ -224,12 +226,13 @@ Outcome RunWatch(const StoreCommand& command, const ClientContext& context,
 void AddWatchCommand(const ClientRoot& root) {
   const StoreCommand command(
       root, "watch", "Print the changes of a prefix as they happen",
+      "  firn watch --keyspace jobs\n"
       "  firn watch --etcd --prefix /app/\n"
       "  firn watch --data /var/lib/app --prefix user: --json\n"
       "  firn watch --etcd --from-revision 4711 --limit 1\n\n"
       "Prints the revision, the type, the key and the value of each change. It resumes after a\n"
-      "lost connection, and fails rather than skip a change. A directory must keep changes, and\n"
-      "the keys of firn.v1 cannot be watched.\n",
+      "lost connection, and fails rather than skip a change. A directory and firn.v1 must keep\n"
+      "changes, as after 'firn flush --keep-changes 1h'.\n",
       StoreAccess::kRead);
   command.argument("--timeout")
       .Help("Seconds to wait for a cluster [10 at the start, then for ever]");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The changes of a range of keys, in order and without a gap. A directory has them in its change
-// log, and etcd's API in its history. Not thread-safe.
+// The changes of a range of keys, in order and without a gap. A directory and firn.v1 have them in
+// a change log, and etcd's API in its history. Not thread-safe.
 #pragma once
 
 #include <chrono>
@@ -17,6 +17,7 @@
 namespace firn::cli {
 
 class EtcdConnection;
+struct ClientContext;
 struct StoreFlags;
 
 struct KeyChange {
@@ -49,6 +50,11 @@ struct FeedRequest {
 // `flags` must outlive the result.
 Reply<std::unique_ptr<ChangeFeed>> OpenDirectoryFeed(const StoreFlags& flags,
                                                      const FeedRequest& request);
+
+// An empty name is the default keyspace.
+Reply<std::unique_ptr<ChangeFeed>> OpenFirnFeed(const ClientContext& context,
+                                                const std::string& keyspace,
+                                                const FeedRequest& request);
 
 // The argument counts the calls, from 0.
 using EtcdConnector = std::function<Reply<std::unique_ptr<EtcdConnection>>(std::size_t attempt)>;

@@ -42,15 +42,31 @@ Result<std::unique_ptr<Store>> OpenForWriting(const StoreFlags& flags, Options o
   options.read_only = false;
   auto owner_keeper = std::make_unique<OwnerKeeper>(flags.directory);
   FIRN_TRY_ASSIGN(Database database, flags.opener->Open(flags.directory, options));
-  if (flags.creates && !flags.keyspace.empty()) {
-    FIRN_TRY(database.Keyspace(flags.keyspace));
-  }
   return NewDirectoryStore(std::move(database), std::move(owner_keeper));
+}
+
+const char* HowToCreate(StoreAccess access) {
+  return access == StoreAccess::kCreate ? "; --create creates it" : "";
+}
+
+Reply<std::unique_ptr<Store>> InKeyspace(std::unique_ptr<Store> store, const StoreFlags& flags,
+                                         StoreAccess access) {
+  if (flags.keyspace.empty()) {
+    return store;
+  }
+  const Reply<Done> selected = flags.creates && access != StoreAccess::kRead
+                                   ? store->CreateKeyspace(flags.keyspace, {})
+                                   : store->SelectKeyspace(flags.keyspace);
+  if (selected) {
+    return store;
+  }
+  client::Failure failure = selected.error();
+  failure.context += failure.kind == client::FailureKind::kNoKeyspace ? HowToCreate(access) : "";
+  return failure;
 }
 
 Reply<std::unique_ptr<Store>> OpenDirectoryStore(const StoreFlags& flags, StoreAccess access,
                                                  const Options& options) {
-  const std::string how_to_create = access == StoreAccess::kCreate ? "; --create creates it" : "";
   Result<std::unique_ptr<Store>> store = access == StoreAccess::kRead
                                              ? OpenForReading(flags, options)
                                              : OpenForWriting(flags, options);
@@ -59,16 +75,11 @@ Reply<std::unique_ptr<Store>> OpenDirectoryStore(const StoreFlags& flags, StoreA
     if (store.error().code == ErrorCode::kBusy && access != StoreAccess::kRead) {
       failure.context += "; stop that process to write, or only read";
     } else if (store.error().code == ErrorCode::kNotFound && RequireTarget(flags.directory)) {
-      failure.context += how_to_create;
+      failure.context += HowToCreate(access);
     }
     return failure;
   }
-  if (!flags.keyspace.empty()) {
-    if (const Reply<Done> selected = (*store)->SelectKeyspace(flags.keyspace); !selected) {
-      return client::Failure{selected.error().kind, selected.error().context + how_to_create};
-    }
-  }
-  return *std::move(store);
+  return InKeyspace(*std::move(store), flags, access);
 }
 
 }  // namespace
@@ -85,7 +96,6 @@ DirectoryCommand::DirectoryCommand(const ClientRoot& root, const std::string& na
   WorkLocallyWith("--data");
   if (access == StoreAccess::kCreate) {
     Bind("--create", store_flags_.creates, "Create the database and keyspace if missing");
-    RequireDataFor("--create");
   }
   if (access == StoreAccess::kRead) {
     store_flags_.opener = &DirectoryOpener::AddTo(*this);
@@ -99,9 +109,7 @@ void DirectoryCommand::AddKeyspaceFlag() const {
   const auto check = [](const std::string& name) {
     return name.empty() ? "must not be empty" : "";
   };
-  Bind("--keyspace", store_flags_.keyspace, "Use this keyspace of that database")
-      .Check({.error_of = check});
-  RequireDataFor("--keyspace");
+  Bind("--keyspace", store_flags_.keyspace, "Use this keyspace").Check({.error_of = check});
 }
 
 void DirectoryCommand::RequireDataFor(const std::string& flag) const {
@@ -130,6 +138,9 @@ Result<void> DirectoryCommand::CheckFlags() const {
                                                                 : flag + " requires --data"};
     }
   }
+  if (store_flags_.creates && !has_directory() && store_flags_.keyspace.empty()) {
+    return Error{ErrorCode::kInvalidArgument, "--create requires --data or --keyspace"};
+  }
   if (has_directory() && store_flags_.directory.empty()) {
     return Error{ErrorCode::kInvalidArgument, "--data must not be empty"};
   }
@@ -137,8 +148,13 @@ Result<void> DirectoryCommand::CheckFlags() const {
 }
 
 Reply<std::unique_ptr<Store>> DirectoryCommand::OpenDirectory(const Options& options) const {
-  return OpenDirectoryStore(store_flags_, store_flags_.is_read_only ? StoreAccess::kRead : access_,
-                            options);
+  return OpenDirectoryStore(store_flags_, access(), options);
+}
+
+Reply<std::unique_ptr<Store>> DirectoryCommand::OpenCluster(const ClientContext& context,
+                                                            Staleness staleness) const {
+  return InKeyspace(NewFirnStore(*context.client, context.options, staleness), store_flags_,
+                    access());
 }
 
 bool DirectoryCommand::WarnIfDatabase(const ClientContext& context,

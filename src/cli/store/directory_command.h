@@ -16,7 +16,7 @@
 
 namespace firn::cli {
 
-// What a command may do to a directory. Only kCreate has the flag --create.
+// What a command may do to a directory or a keyspace. Only kCreate has the flag --create.
 enum class StoreAccess : std::uint8_t {
   kRead,    // Changes no file, and works while another process writes.
   kWrite,   // The database and the keyspace must exist.
@@ -58,6 +58,9 @@ class DirectoryCommand : public ClientCommand {
   Result<void> CheckFlags() const;
   // The access overrides the options that say whether to create or write.
   Reply<std::unique_ptr<Store>> OpenDirectory(const Options& options = {}) const;
+  // Opens the cluster's firn.v1 keys. `context` must outlive the result.
+  Reply<std::unique_ptr<Store>> OpenCluster(const ClientContext& context,
+                                            Staleness staleness = {}) const;
   // Warns if an argument that the command takes as a key of a cluster names a database.
   // Returns whether it does.
   bool WarnIfDatabase(const ClientContext& context, const std::string& argument) const;
@@ -67,6 +70,8 @@ class DirectoryCommand : public ClientCommand {
     std::vector<std::string> directory;
     std::vector<std::string> cluster;
   };
+
+  StoreAccess access() const { return store_flags_.is_read_only ? StoreAccess::kRead : access_; }
 
   StoreAccess access_;
   StoreFlags& store_flags_;

@@ -105,7 +105,9 @@ class DirectoryFeed final : public ChangeFeed {
 Reply<std::unique_ptr<ChangeFeed>> OpenDirectoryFeed(const StoreFlags& flags,
                                                      const FeedRequest& request) {
   if (!RejectNodeDirectory(flags.directory)) {
-    return InvalidRequest(flags.directory + " belongs to a node: watch its keys with --etcd");
+    return InvalidRequest(
+        flags.directory +
+        " belongs to a node: watch its keys with --endpoints, and those of etcd's API with --etcd");
   }
   FIRN_TRY(AsReply(RequireSource(flags.directory, PathKind::kDatabase)));
   FIRN_TRY_ASSIGN(const auto retention, AsReply(ReadChangeRetention(flags.directory)));

@@ -140,6 +140,10 @@ Result<encryption::OptionalKey> DirectoryOpener::ReadKey() const {
   return key_;
 }
 
+Result<std::chrono::seconds> DirectoryOpener::ReadKeepChanges() const {
+  return ParseLifetime("--keep-changes", *keep_changes_);
+}
+
 const DirectoryOpener& DirectoryOpener::ForCompaction(
     std::optional<Compression> compression) const {
   DirectoryOpener& opener = command_.New(DirectoryOpener(*this));
@@ -175,7 +179,7 @@ Result<void> DirectoryOpener::AdoptForWriting(const std::string& directory,
     }
   }
   if (keep_changes_ != nullptr && command_.Has("--keep-changes")) {
-    FIRN_TRY_ASSIGN(options.keep_changes_for, ParseLifetime("--keep-changes", *keep_changes_));
+    FIRN_TRY_ASSIGN(options.keep_changes_for, ReadKeepChanges());
   }
   return {};
 }

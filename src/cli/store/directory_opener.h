@@ -56,6 +56,8 @@ class DirectoryOpener {
   // The values of --archive and --archive-key-file.
   const std::string& archive_flag() const { return url_; }
   Result<encryption::OptionalKey> ReadKey() const;
+  // Requires that --keep-changes is given.
+  Result<std::chrono::seconds> ReadKeepChanges() const;
 
  private:
   struct Archive;

@@ -132,20 +132,33 @@ class DirectoryStore final : public Store {
   Database* keyspace() override { return keyspace_ ? &*keyspace_ : database(); }
   Database* database() override { return reader_ ? &reader_->database() : &writer_; }
 
+  Reply<std::vector<std::string>> ListKeyspaces() override {
+    return AsReply(database()->Keyspaces());
+  }
+
   // Does not create a missing keyspace, since the name is probably a typo.
   Reply<Done> SelectKeyspace(const std::optional<std::string>& name) override {
     if (!name) {
       keyspace_.reset();
       return Done{};
     }
-    FIRN_TRY_ASSIGN(const std::vector<std::string> names, AsReply(database()->Keyspaces()));
+    FIRN_TRY_ASSIGN(const std::vector<std::string> names, ListKeyspaces());
     if (std::ranges::find(names, *name) == names.end()) {
-      return AsFailure(
-          {ErrorCode::kNotFound, "no such keyspace: " + cli::Write(Notation::kEscaped, *name)});
+      const Error miss{ErrorCode::kNotFound,
+                       "no such keyspace: " + cli::Write(Notation::kEscaped, *name)};
+      return client::Failure{client::FailureKind::kNoKeyspace, miss.Describe()};
     }
-    FIRN_TRY_ASSIGN(keyspace_, AsReply(database()->Keyspace(*name)));
-    keyspace_name_ = *name;
+    return CreateKeyspace(*name, {});
+  }
+
+  Reply<Done> CreateKeyspace(const std::string& name, const KeyspaceOptions& options) override {
+    FIRN_TRY_ASSIGN(keyspace_, AsReply(database()->Keyspace(name, options)));
+    keyspace_name_ = name;
     return Done{};
+  }
+
+  Reply<Done> DropKeyspace(const std::string& name) override {
+    return AsReply(database()->DropKeyspace(name));
   }
 
   Reply<Done> CatchUp() override { return reader_ ? AsReply(reader_->CatchUp()) : Done{}; }

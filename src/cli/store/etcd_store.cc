@@ -130,7 +130,7 @@ class EtcdStore final : public Store {
   }
 
   // Without a comparison, the failure branch never runs.
-  Reply<Done> CheckSize(const StoreEntry& entry) override {
+  Reply<Done> CheckPut(const std::string& /*keyspace*/, const StoreEntry& entry) override {
     etcdserverpb::TxnRequest txn;
     FIRN_TRY(AddEtcdWrite(entry, txn));
     txn.mutable_failure()->Swap(txn.mutable_success());

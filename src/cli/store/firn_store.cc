@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The keys of a cluster's firn.v1 API.
+// The keys of a cluster's firn.v1 API. It uses KVService wherever that suffices, because every
+// release serves it, and a commit would raise the cluster level and so end rollback.
 #include <algorithm>
 #include <latch>
 #include <memory>
@@ -9,6 +10,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cli/store/cluster_keyspace.h"
+#include "cli/store/keyspace_catalog.h"
 #include "cli/store/stores.h"
 #include "replica/types/command.h"
 
@@ -16,15 +19,7 @@ namespace firn::cli {
 namespace {
 
 constexpr std::uint64_t kFirnPageKeys = 10'000;
-constexpr const char* kNoExpiry =
-    "keys of firn.v1 cannot expire; those of etcd's API (--etcd) and of a directory (--data) can";
-
-template <typename Request>
-void SetStaleness(Request& request, Staleness staleness) {
-  if (staleness) {
-    request.mutable_consistency()->mutable_stale()->set_max_age_ms(*staleness);
-  }
-}
+constexpr const char* kNoFirnLeases = "firn.v1 has no leases";
 
 // True if a member is too old, or has yet to show that it is not.
 bool LacksDeleteRange(const client::Failure& failure) {
@@ -55,16 +50,21 @@ v1::CompareAndSetRequest CompareAndSetOf(const KeyCondition& condition, const St
 
 class FirnStore final : public Store {
  public:
-  FirnStore(client::Client& client, client::CallOptions options)
-      : client_(client), options_(std::move(options)) {}
+  FirnStore(client::Client& client, client::CallOptions options, Staleness staleness)
+      : client_(client), options_(std::move(options)), staleness_(staleness) {}
 
   StoreKind kind() const override { return StoreKind::kFirn; }
-  // The server's default limit, less room for the request id.
+  // The server's default limit, less room for the request id and for the keyspace of each entry.
   BatchLimits batch_limits() const override {
-    return {.entries = 10'000, .bytes = (std::size_t{16} << 20) - 64};
+    constexpr std::size_t kEntries = 10'000;
+    const std::size_t id_bytes = is_named() ? keyspace_.ByteSizeLong() + 4 : 0;
+    return {.entries = kEntries, .bytes = (std::size_t{16} << 20) - 64 - kEntries * id_bytes};
   }
 
   Reply<std::optional<StoredValue>> Get(std::string_view key, Staleness staleness) override {
+    if (is_named()) {
+      return selected().Get(key, staleness);
+    }
     v1::GetRequest request;
     request.set_key(std::string(key));
     SetStaleness(request, staleness);
@@ -72,8 +72,18 @@ class FirnStore final : public Store {
     return TakeValue(response);
   }
 
+  Reply<std::optional<StoredValue>> GetWithExpiry(std::string_view key,
+                                                  Staleness staleness) override {
+    Reply<std::optional<StoredValue>> found = selected().Get(key, staleness);
+    return LacksDatabaseService(found) ? Get(key, staleness) : std::move(found);
+  }
+
   // Page tokens are valid only on the node that started the scan.
   Reply<Done> Scan(const StoreScan& scan, const Visitor& visit) override {
+    if (is_named()) {
+      client::SnapshotReader reader(client_, options_);
+      return ScanKeyspace(reader, keyspace_, scan, visit);
+    }
     v1::ScanRequest request;
     request.set_start(scan.keys.start);
     request.set_end(scan.keys.end);
@@ -102,8 +112,11 @@ class FirnStore final : public Store {
   }
 
   Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) override {
-    if (std::ranges::any_of(entries, CanExpire)) {
-      return InvalidRequest(kNoExpiry);
+    if (std::ranges::any_of(entries, &StoreEntry::lease)) {
+      return InvalidRequest(kNoFirnLeases);
+    }
+    if (is_named() || std::ranges::any_of(entries, CanExpire)) {
+      return selected().Write(entries);
     }
     if (entries.size() == 1) {
       return WriteOne(entries.front());
@@ -122,17 +135,26 @@ class FirnStore final : public Store {
   }
 
   Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) override {
-    if (CanExpire(entry)) {
-      return InvalidRequest(kNoExpiry);
+    if (entry.lease != 0) {
+      return InvalidRequest(kNoFirnLeases);
+    }
+    if (is_named() || CanExpire(entry)) {
+      return selected().WriteIf(condition, entry);
     }
     FIRN_TRY_ASSIGN(const auto response, client_.Call(CompareAndSetOf(condition, entry), options_));
     return WriteOutcome{.revision = response.revision(), .applied = response.applied()};
   }
 
-  // No key has that revision. A condition needs read access, so a caller who may only write cannot
-  // ask.
-  Reply<Done> CheckSize(const StoreEntry& entry) override {
-    const Reply<WriteOutcome> tried = WriteIf({.revision = INT64_MAX}, entry);
+  Reply<Done> CheckPut(const std::string& keyspace, const StoreEntry& entry) override {
+    if (!keyspace.empty() || CanExpire(entry)) {
+      v1::KeyspaceId id;
+      id.set_name(keyspace);
+      id.set_number(keyspace.empty() ? 0 : 1);
+      return ClusterKeyspace(client_, options_, id).CheckPut(entry);
+    }
+    // No key has that revision. A condition needs read access, so a caller who may only write
+    // cannot ask.
+    const auto tried = client_.Call(CompareAndSetOf({.revision = INT64_MAX}, entry), options_);
     if (!tried && !tried.error().Has(client::WireCause::kPermissionDenied)) {
       return tried.error();
     }
@@ -151,6 +173,9 @@ class FirnStore final : public Store {
     if (looked && !has_keys) {
       return WriteOutcome{.keys = 0};
     }
+    if (is_named()) {
+      return selected().DeleteRange(keys);
+    }
     v1::DeleteRangeRequest request;
     request.set_start(keys.start);
     request.set_end(keys.end.empty() ? std::string(kReservedPrefix) : keys.end);
@@ -161,6 +186,14 @@ class FirnStore final : public Store {
 
   Reply<StoredValues> GetEach(std::span<const std::string_view> keys) override {
     StoredValues values(keys.size());
+    const Reply<Done> read = CallInParallel(
+        keys.size(), [&](std::size_t i) { return selected().RequestFor(keys[i]); },
+        [&](std::size_t i, v1::ReadResponse& response) {
+          values[i] = ClusterKeyspace::TakeValue(response);
+        });
+    if (is_named() || !LacksDatabaseService(read)) {
+      return read ? Reply<StoredValues>(std::move(values)) : read.error();
+    }
     const auto build = [&](std::size_t i) {
       v1::GetRequest request;
       request.set_key(std::string(keys[i]));
@@ -172,10 +205,14 @@ class FirnStore final : public Store {
     return values;
   }
 
-  // A request has only one condition.
+  // A CompareAndSet has only one condition.
   Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) override {
     if (std::ranges::any_of(puts, [](const GuardedPut& put) { return put.lease != 0; })) {
-      return InvalidRequest(kNoExpiry);
+      return InvalidRequest(kNoFirnLeases);
+    }
+    if (is_named() ||
+        std::ranges::any_of(puts, [](const GuardedPut& put) { return put.expires.has_value(); })) {
+      return selected().PutEach(puts);
     }
     std::vector<PutOutcome> outcomes(puts.size());
     const auto build = [&](std::size_t i) {
@@ -190,8 +227,40 @@ class FirnStore final : public Store {
     return outcomes;
   }
 
+  Reply<std::vector<std::string>> ListKeyspaces() override {
+    client::SnapshotReader reader(client_, options_);
+    FIRN_TRY_ASSIGN(const std::vector<v1::KeyspaceInfo> keyspaces, ListAllKeyspaces(reader));
+    std::vector<std::string> names;
+    names.reserve(keyspaces.size());
+    for (const v1::KeyspaceInfo& keyspace : keyspaces) {
+      names.push_back(keyspace.id().name());
+    }
+    return names;
+  }
+
+  Reply<Done> SelectKeyspace(const std::optional<std::string>& name) override {
+    return Select(name ? catalog().Find(*name, staleness_) : v1::KeyspaceInfo());
+  }
+
+  Reply<Done> CreateKeyspace(const std::string& name, const KeyspaceOptions& options) override {
+    return Select(catalog().Create(name, options));
+  }
+
+  Reply<Done> DropKeyspace(const std::string& name) override { return catalog().Drop(name); }
+
  private:
-  static bool CanExpire(const StoreEntry& entry) { return entry.expires || entry.lease != 0; }
+  static bool CanExpire(const StoreEntry& entry) { return entry.expires || entry.ttl; }
+  bool is_named() const { return !keyspace_.name().empty(); }
+  ClusterKeyspace selected() const { return {client_, options_, keyspace_}; }
+  KeyspaceCatalog catalog() const { return {client_, options_}; }
+
+  Reply<Done> Select(const Reply<v1::KeyspaceInfo>& found) {
+    if (!found) {
+      return found.error();
+    }
+    keyspace_ = found->id();
+    return Done{};
+  }
 
   template <typename Request>
   Reply<WriteOutcome> Send(const Request& request) {
@@ -288,12 +357,15 @@ class FirnStore final : public Store {
 
   client::Client& client_;
   const client::CallOptions options_;
+  const Staleness staleness_;
+  v1::KeyspaceId keyspace_;
 };
 
 }  // namespace
 
-std::unique_ptr<Store> NewFirnStore(client::Client& client, client::CallOptions options) {
-  return std::make_unique<FirnStore>(client, std::move(options));
+std::unique_ptr<Store> NewFirnStore(client::Client& client, client::CallOptions options,
+                                    Staleness staleness) {
+  return std::make_unique<FirnStore>(client, std::move(options), staleness);
 }
 
 }  // namespace firn::cli

@@ -46,7 +46,11 @@ bool BreaksRawLine(const StoreEntry& entry) {
 }
 
 // A directory tells the expiry only in a scan, which may need a table that a point read skips.
-Reply<std::optional<StoredValue>> GetWithExpiry(const KeyActions& actions, std::string_view key) {
+Reply<std::optional<StoredValue>> GetWithExpiry(const KeyActions& actions, std::string_view key,
+                                                Staleness staleness) {
+  if (actions.store.kind() != StoreKind::kDirectory) {
+    return actions.store.GetWithExpiry(key, staleness);
+  }
   Reply<StoredValues> scanned = actions.store.GetEach({&key, 1});
   if (scanned && scanned->front()) {
     return std::move(scanned->front());
@@ -79,6 +83,8 @@ Result<Ttl> ParseTtl(std::string_view text) {
 Reply<StoreEntry> WithTtl(Store& store, StoreEntry entry, Ttl ttl) {
   if (ttl && store.kind() == StoreKind::kEtcd) {
     FIRN_TRY_ASSIGN(entry.lease, store.GrantLease(*ttl));
+  } else if (store.kind() == StoreKind::kFirn) {
+    entry.ttl = ttl;
   } else if (ttl) {
     entry.expires = std::chrono::system_clock::time_point(MonotonicClock().UnixNow() + *ttl);
   }
@@ -98,8 +104,8 @@ void AddExpiry(JsonObject& json, std::optional<std::chrono::system_clock::time_p
 
 Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness) const {
   const bool is_directory = store.kind() == StoreKind::kDirectory;
-  FIRN_TRY_ASSIGN(const std::optional<StoredValue> found, context.is_json&& is_directory
-                                                              ? GetWithExpiry(*this, key)
+  FIRN_TRY_ASSIGN(const std::optional<StoredValue> found, context.is_json
+                                                              ? GetWithExpiry(*this, key, staleness)
                                                               : store.Get(key, staleness));
   if (context.is_json) {
     JsonObject json{{"found", found.has_value()}};

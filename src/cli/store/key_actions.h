@@ -68,8 +68,7 @@ class SpanFlags {
 class TtlFlag {
  public:
   explicit TtlFlag(const Command& command)
-      : command_(command),
-        text_(command.Option("--ttl", "Time to live, such as 90s, 1h or 7d (--data or --etcd)")) {}
+      : command_(command), text_(command.Option("--ttl", "Time to live, such as 90s, 1h or 7d")) {}
   Result<Ttl> Read() const { return command_.Has("--ttl") ? ParseTtl(text_) : Ttl(); }
 
  private:

@@ -56,7 +56,7 @@ class ShellCommands {
     if (!is_found && !session_.context.is_json) {
       const Error miss{ErrorCode::kNotFound, "no such key: " + session_.context.Encode(key)};
       std::fprintf(stderr, "%s\n", miss.Describe().c_str());
-      session_.on_miss(SpanOfKey(key));
+      NoteMiss(SpanOfKey(key));
     }
     return is_found ? kOk : kFailed;
   }
@@ -73,7 +73,7 @@ class ShellCommands {
     FIRN_TRY_ASSIGN(const std::string key, Argument(words, 0));
     FIRN_TRY(actions_.Write({.key = key, .is_delete = true}));
     if (isatty(STDIN_FILENO) != 0) {  // A script would pay for the look at each of its keys.
-      session_.on_miss(SpanOfKey(key));
+      NoteMiss(SpanOfKey(key));
     }
     return kOk;
   }
@@ -85,7 +85,7 @@ class ShellCommands {
     FIRN_TRY_ASSIGN(const std::string prefix, Argument(words, 1));
     FIRN_TRY_ASSIGN(const WriteOutcome deleted, actions_.DeletePrefix(prefix, words.size() == 3));
     if (deleted.keys == std::uint64_t{0}) {
-      session_.on_miss(SpanOfPrefix(prefix));
+      NoteMiss(SpanOfPrefix(prefix));
     }
     return kOk;
   }
@@ -104,7 +104,7 @@ class ShellCommands {
       std::fputs("and more: say how many, scan PREFIX COUNT\n",
                  session_.context.is_json ? stderr : stdout);
     } else if (count == 0) {
-      session_.on_miss(SpanOfPrefix(prefix));
+      NoteMiss(SpanOfPrefix(prefix));
     }
     return kOk;
   }
@@ -113,7 +113,7 @@ class ShellCommands {
     FIRN_TRY_ASSIGN(const std::string prefix, Argument(words, 0));
     FIRN_TRY_ASSIGN(const std::uint64_t count, actions_.Count(SpanOfPrefix(prefix)));
     if (count == 0) {
-      session_.on_miss(SpanOfPrefix(prefix));
+      NoteMiss(SpanOfPrefix(prefix));
     }
     return kOk;
   }
@@ -127,7 +127,7 @@ class ShellCommands {
   }
 
   Outcome Keyspaces(const Words& /*words*/) {
-    FIRN_TRY_ASSIGN(const std::vector<std::string> names, database().Keyspaces());
+    FIRN_TRY_ASSIGN(const std::vector<std::string> names, session_.store.ListKeyspaces());
     for (const std::string& name : names) {
       JsonObject json;
       AddBytes(json, "keyspace", name, Notation::kLiteral);
@@ -181,6 +181,13 @@ class ShellCommands {
  private:
   Database& database() { return *session_.store.database(); }
 
+  // The other API has no keyspaces.
+  void NoteMiss(const KeySpan& keys) const {
+    if (session_.keyspace.empty()) {
+      session_.on_miss(keys);
+    }
+  }
+
   int Print(const std::string& text) const {
     session_.context.Print(text);
     return kOk;
@@ -196,7 +203,7 @@ class ShellCommands {
   const KeyActions actions_;
 };
 
-enum class ShellNeed : std::uint8_t { kNothing, kKeys, kWrites, kDirectory };
+enum class ShellNeed : std::uint8_t { kNothing, kKeys, kWrites, kKeyspaces, kDirectory };
 
 struct ShellCommand {
   std::string_view name() const { return usage.substr(0, usage.find(' ')); }
@@ -230,8 +237,8 @@ constexpr ShellCommand kShellCommands[] = {
     {"count [PREFIX]", "count keys", 0, 1, ShellNeed::kKeys, &ShellCommands::Count},
     {"json on|off", "print JSON for the commands on keys", 1, 1, ShellNeed::kNothing,
      &ShellCommands::SetJson},
-    {"keyspaces", "list the keyspaces", 0, 0, ShellNeed::kDirectory, &ShellCommands::Keyspaces},
-    {"use [KEYSPACE]", "switch to a keyspace, or back to the default", 0, 1, ShellNeed::kDirectory,
+    {"keyspaces", "list the keyspaces", 0, 0, ShellNeed::kKeyspaces, &ShellCommands::Keyspaces},
+    {"use [KEYSPACE]", "switch to a keyspace, or back to the default", 0, 1, ShellNeed::kKeyspaces,
      &ShellCommands::Use},
     {"levels", "show the levels and their tables", 0, 0, ShellNeed::kDirectory,
      &ShellCommands::Levels},
@@ -247,7 +254,9 @@ constexpr ShellCommand kShellCommands[] = {
 Outcome ShellCommands::Help(const Words& /*words*/) {
   std::vector<TextRow> rows{{"COMMAND", "DESCRIPTION"}};
   for (const ShellCommand& command : kShellCommands) {
-    if (command.need != ShellNeed::kDirectory || session_.store.kind() == StoreKind::kDirectory) {
+    const StoreKind kind = session_.store.kind();
+    if ((command.need != ShellNeed::kDirectory || kind == StoreKind::kDirectory) &&
+        (command.need != ShellNeed::kKeyspaces || kind != StoreKind::kEtcd)) {
       rows.push_back({std::string(command.usage), std::string(command.summary)});
     }
   }

@@ -8,6 +8,7 @@ namespace firn::cli {
 namespace {
 
 constexpr const char* kNoLeases = "only etcd's keys have leases; pass --etcd";
+constexpr const char* kNoKeyspaces = "etcd's API has no keyspaces; omit --etcd";
 
 client::FailureKind FailureKindOf(ErrorCode code) {
   switch (code) {
@@ -39,7 +40,25 @@ Reply<std::uint64_t> Store::Count(const KeySpan& keys, Staleness staleness) {
 }
 
 Reply<Done> Store::SelectKeyspace(const std::optional<std::string>& /*name*/) {
-  return InvalidRequest("only a directory has keyspaces");
+  return InvalidRequest(kNoKeyspaces);
+}
+
+Reply<bool> Store::SelectKeyspaceIfExists(const std::string& name) {
+  const Reply<Done> selected = SelectKeyspace(name);
+  if (!selected && selected.error().kind != client::FailureKind::kNoKeyspace) {
+    return selected.error();
+  }
+  return selected.has_value();
+}
+
+Reply<std::vector<std::string>> Store::ListKeyspaces() { return InvalidRequest(kNoKeyspaces); }
+
+Reply<Done> Store::CreateKeyspace(const std::string& /*name*/, const KeyspaceOptions& /*options*/) {
+  return InvalidRequest(kNoKeyspaces);
+}
+
+Reply<Done> Store::DropKeyspace(const std::string& /*name*/) {
+  return InvalidRequest(kNoKeyspaces);
 }
 
 Reply<std::optional<std::chrono::seconds>> Store::LeaseTtl(std::int64_t /*lease*/) {

@@ -50,7 +50,7 @@ struct StoredValue {
   std::string value;
   std::uint64_t revision = 0;  // Of the key's last write. A directory has none.
   std::optional<std::chrono::system_clock::time_point>
-      expires{};           // Only from a directory's GetEach.
+      expires{};           // Only from GetEach and GetWithExpiry.
   std::int64_t lease = 0;  // Only in etcd's API.
 };
 
@@ -60,9 +60,13 @@ using StoredValues = std::vector<std::optional<StoredValue>>;
 struct StoreEntry {
   std::string_view key;
   std::string_view value{};
-  std::optional<std::chrono::system_clock::time_point> expires{};  // Only in a directory.
-  std::int64_t lease = 0;                                          // Only in etcd's API.
-  bool is_delete = false;                                          // Only in writes.
+  // Not in etcd's API, nor from a scan of firn.v1's default keyspace.
+  std::optional<std::chrono::system_clock::time_point> expires{};
+  std::int64_t lease = 0;  // Only in etcd's API.
+  bool is_delete = false;  // Only in writes.
+  // These are only for puts in firn.v1.
+  std::optional<std::chrono::milliseconds> ttl{};  // Counts on the cluster's clock.
+  bool ignores_lifetime = false;  // The keyspace's default lifetime does not apply.
 };
 
 struct StoreScan {
@@ -98,7 +102,8 @@ struct GuardedPut {
   std::string_view value;
   std::int64_t lease = 0;
   std::uint64_t revision = 0;
-  std::optional<std::chrono::system_clock::time_point> expires{};  // Only in a directory.
+  std::optional<std::chrono::system_clock::time_point> expires{};  // Not in etcd's API.
+  bool ignores_lifetime = true;  // Only firn.v1 can apply the keyspace's default lifetime.
 };
 
 // Only etcd's API reports the last two.
@@ -115,6 +120,11 @@ class Store {
   virtual BatchLimits batch_limits() const = 0;
 
   virtual Reply<std::optional<StoredValue>> Get(std::string_view key, Staleness staleness) = 0;
+  // For a cluster. A directory tells the expiry in GetEach.
+  virtual Reply<std::optional<StoredValue>> GetWithExpiry(std::string_view key,
+                                                          Staleness staleness) {
+    return Get(key, staleness);
+  }
   // Reads one snapshot, a page at a time.
   virtual Reply<Done> Scan(const StoreScan& scan, const Visitor& visit) = 0;
   virtual Reply<std::uint64_t> Count(const KeySpan& keys, Staleness staleness);
@@ -123,8 +133,11 @@ class Store {
   // lease that this kind of store cannot keep is kInvalid.
   virtual Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) = 0;
   virtual Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) = 0;
-  // Fails if the server would refuse the put for its size. Changes no key.
-  virtual Reply<Done> CheckSize(const StoreEntry&) { return Done{}; }
+  // Fails if the server would refuse the put, for example for its size. Changes no key. The
+  // keyspace need not exist, and is the default one if the name is empty.
+  virtual Reply<Done> CheckPut(const std::string& /*keyspace*/, const StoreEntry&) {
+    return Done{};
+  }
   // Fails if etcd's API has a quota that does not admit so many more bytes.
   virtual Reply<Done> CheckQuota(std::uint64_t /*bytes*/) { return Done{}; }
   // Atomic, except in a firn.v1 cluster that is too old for it, which deletes batch by batch.
@@ -141,11 +154,19 @@ class Store {
   // If this fails, the lease ends by itself.
   virtual void RevokeLease(std::int64_t /*lease*/) {}
 
+  // etcd's API has no keyspaces, and returns kInvalid.
+  virtual Reply<std::vector<std::string>> ListKeyspaces();
+  // Switches to a keyspace, or without a name to the default one. A missing one is kNoKeyspace.
+  virtual Reply<Done> SelectKeyspace(const std::optional<std::string>& name);
+  // Creates the keyspace unless it exists, sets the options that are given, and selects it.
+  virtual Reply<Done> CreateKeyspace(const std::string& name, const KeyspaceOptions& options);
+  virtual Reply<Done> DropKeyspace(const std::string& name);
+  // Like SelectKeyspace, but returns false if it is missing.
+  Reply<bool> SelectKeyspaceIfExists(const std::string& name);
+
   // Only a directory has these: the keyspace that --keyspace selects, and the whole database.
   virtual Database* keyspace() { return nullptr; }
   virtual Database* database() { return nullptr; }
-  // Switches to an existing keyspace of a directory, or without a name to the database itself.
-  virtual Reply<Done> SelectKeyspace(const std::optional<std::string>& name);
   // A directory that is opened for reading shows the state at that time, until this is called.
   virtual Reply<Done> CatchUp() { return Done{}; }
 

@@ -27,6 +27,7 @@ StoreCommand::StoreCommand(const ClientRoot& root, const std::string& name,
        std::string("Implies --etcd. ") + kEtcdEndpointHelp);
   ExcludeDataFor("--etcd");
   ExcludeDataFor("--etcd-endpoint");
+  argument("--keyspace").Excludes({"--etcd", "--etcd-endpoint"});
   ListOptionsLast();
 }
 
@@ -44,7 +45,7 @@ Reply<std::unique_ptr<Store>> StoreCommand::Open(const ClientContext& context,
     return OpenDirectory(options);
   }
   if (kind() == StoreKind::kFirn) {
-    return NewFirnStore(*context.client, context.options);
+    return OpenCluster(context);
   }
   FIRN_TRY_ASSIGN(std::unique_ptr<EtcdConnection> etcd, ConnectToEtcd(context));
   return NewEtcdStore(std::move(etcd));
@@ -62,10 +63,17 @@ Outcome StoreCommand::WithStore(const ClientContext& context,
   return RunAndClose(Open(context), action);
 }
 
+Outcome StoreCommand::WithStore(const ClientContext& context, Staleness staleness,
+                                const std::function<Outcome(Store&)>& action) const {
+  return RunAndClose(kind() == StoreKind::kFirn ? OpenCluster(context, staleness) : Open(context),
+                     action);
+}
+
 // The requests carry the caller's credentials, so they reveal nothing that it may not read.
 void StoreCommand::PointToOtherApi(const ClientContext& context, const KeySpan& keys,
                                    const std::string& purpose) const {
-  if (kind() == StoreKind::kDirectory || Has("--etcd-endpoint") || context.is_json) {
+  if (kind() == StoreKind::kDirectory || Has("--etcd-endpoint") || Has("--keyspace") ||
+      context.is_json) {
     return;
   }
   client::ClientOptions options = context.client_options;

@@ -36,6 +36,9 @@ class StoreCommand : public DirectoryCommand {
   // Opens the store, runs `action` and closes the store.
   Outcome WithStore(const ClientContext& context,
                     const std::function<Outcome(Store&)>& action) const;
+  // The same for a read that may be stale, and so must find its keyspace without a leader.
+  Outcome WithStore(const ClientContext& context, Staleness staleness,
+                    const std::function<Outcome(Store&)>& action) const;
   // For a command that may have missed its keys: warns if the cluster's other API has keys in this
   // span. `purpose` ends the advice.
   void PointToOtherApi(const ClientContext& context, const KeySpan& keys,

@@ -18,8 +18,9 @@ namespace firn::cli {
 std::unique_ptr<Store> NewDirectoryStore(Database database,
                                          std::unique_ptr<OwnerKeeper> owner_keeper = nullptr);
 std::unique_ptr<Store> NewDirectoryStore(Reader reader);
-// `client` must outlive the result.
-std::unique_ptr<Store> NewFirnStore(client::Client& client, client::CallOptions options);
+// `client` must outlive the result. `staleness` applies to SelectKeyspace.
+std::unique_ptr<Store> NewFirnStore(client::Client& client, client::CallOptions options,
+                                    Staleness staleness = {});
 std::unique_ptr<Store> NewEtcdStore(std::unique_ptr<EtcdConnection> connection);
 
 }  // namespace firn::cli

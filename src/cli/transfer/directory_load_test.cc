@@ -91,8 +91,8 @@ TEST(DirectoryLoad, StagingRefusesWhatTheTargetCannotKeep) {
   };
   for (const LoadTarget target : {LoadTarget::kDirectory, LoadTarget::kFirn, LoadTarget::kEtcd}) {
     const bool is_cluster = target != LoadTarget::kDirectory;
-    EXPECT_EQ(refuses(keyspace, {.target = target}), is_cluster);
-    EXPECT_EQ(refuses(expiring, {.target = target}), is_cluster);
+    EXPECT_EQ(refuses(keyspace, {.target = target}), target == LoadTarget::kEtcd);
+    EXPECT_EQ(refuses(expiring, {.target = target}), target == LoadTarget::kEtcd);
     EXPECT_EQ(refuses(R"({"key":"","value":""})", {.target = target}), is_cluster);
     EXPECT_EQ(refuses(leased, {.target = target}), target != LoadTarget::kEtcd);
     EXPECT_FALSE(refuses(leased, {.target = target, .drops_expiry = true}));

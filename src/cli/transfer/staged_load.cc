@@ -7,8 +7,6 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/printable.h"
-#include "firn/limits.h"
-#include "format/keyspace.h"
 
 namespace firn::transfer {
 namespace {
@@ -34,15 +32,19 @@ Result<std::uint32_t> StagedLoad::NumberOfKeyspace(std::string_view name) {
   if (const auto found = numbers_.find(name); found != numbers_.end()) {
     return found->second;
   }
-  if (options_.target != LoadTarget::kDirectory) {
-    return BadInput("a cluster has no keyspaces such as " + Quoted(name) +
+  if (options_.target == LoadTarget::kEtcd) {
+    return BadInput("etcd's API has no keyspaces such as " + Quoted(name) +
                     ": dump each with --keyspace, and load it with a --key-prefix");
   }
   if (!options_.keyspace.empty()) {
     return BadInput("the file names keyspaces such as " + Quoted(name) + ": remove --keyspace");
   }
-  if (name.size() > kKeyBytesMax - kKeyspacePrefixBytes) {
-    return TooLarge("keyspace's name", name.size(), kKeyBytesMax - kKeyspacePrefixBytes);
+  if (name.size() > options_.keyspace_name_bytes_max) {
+    return TooLarge("keyspace's name", name.size(), options_.keyspace_name_bytes_max);
+  }
+  if (has_key_under_mark_) {
+    return BadInput("the keyspace " + Quoted(name) +
+                    " cannot exist beside an earlier key that begins with the mark of keyspaces");
   }
   keyspaces_.push_back({.name = std::string(name)});
   return numbers_[std::string(name)] = static_cast<std::uint32_t>(keyspaces_.size() - 1);
@@ -65,15 +67,20 @@ Result<void> StagedLoad::CheckLimits(const Record& record, bool is_in_keyspace) 
   if (record.value.size() > kValueBytesMax) {
     return TooLarge("value", record.value.size(), kValueBytesMax);
   }
+  if (is_in_keyspace) {
+    return {};
+  }
   if (options_.target != LoadTarget::kDirectory && record.key.empty()) {
-    return BadInput("a cluster does not allow an empty key: add a --key-prefix");
+    return BadInput(
+        "a cluster does not allow an empty key outside of keyspaces: add a --key-prefix");
   }
   if (!options_.reserved_prefix.empty() && record.key.starts_with(options_.reserved_prefix)) {
     return BadInput("the key " + Quoted(record.key) +
                     " is in the range that a cluster reserves: dump with --escaped --end '" +
                     Printable(options_.reserved_prefix) + "'");
   }
-  if (options_.target == LoadTarget::kDirectory && !is_in_keyspace && IsKeyspaceKey(record.key)) {
+  if ((options_.target == LoadTarget::kDirectory || keyspaces_.size() > 1) &&
+      IsKeyspaceKey(record.key)) {
     return BadInput("the key " + Quoted(record.key) + " begins with the mark of keyspaces");
   }
   return {};
@@ -86,8 +93,8 @@ Result<void> StagedLoad::CheckExpiry(const Record& record) const {
     return BadInput("the key " + Quoted(record.key) + " has a lease_ttl above the limit of " +
                     std::to_string(kLeaseTtlMax) + " seconds");
   }
-  const char* lost = record.expires_at_ms != 0 && options_.target != LoadTarget::kDirectory
-                         ? " expires, but only a directory keeps expiry times"
+  const char* lost = record.expires_at_ms != 0 && options_.target == LoadTarget::kEtcd
+                         ? " expires, but etcd's API keeps no expiry times"
                      : record.lease != 0 && options_.target != LoadTarget::kEtcd
                          ? " has a lease, but only etcd's API (--etcd) keeps leases"
                          : nullptr;
@@ -104,6 +111,7 @@ Result<void> StagedLoad::Add(const Record& record) {
   if (!options_.drops_expiry) {
     FIRN_TRY(CheckExpiry(record));
   }
+  has_key_under_mark_ = has_key_under_mark_ || (number == 0 && IsKeyspaceKey(record.key));
   key_.clear();
   PutLittle(key_, __builtin_bswap32(number));
   value_.clear();
@@ -136,6 +144,11 @@ Record StagedLoad::RecordOf(const SortItem& item) const {
   record.origin.item = fields.Varint();
   record.value = fields.rest();
   return record;
+}
+
+std::size_t StagedLoad::IndexOf(std::string_view keyspace) const {
+  const auto found = numbers_.find(keyspace);
+  return found == numbers_.end() ? 0 : found->second;
 }
 
 std::string StagedLoad::Describe(Origin origin) const {

@@ -13,6 +13,8 @@
 
 #include "cli/transfer/external_sorter.h"
 #include "cli/transfer/record.h"
+#include "firn/limits.h"
+#include "format/keyspace.h"
 
 namespace firn::transfer {
 
@@ -23,6 +25,7 @@ struct StagingOptions {
   LoadTarget target = LoadTarget::kDirectory;
   std::string keyspace{};              // For a file that names none.
   std::string_view reserved_prefix{};  // Of the keys that a cluster keeps for itself.
+  std::size_t keyspace_name_bytes_max = kKeyBytesMax - kKeyspacePrefixBytes;
   Duplicates duplicates = Duplicates::kFail;
   bool drops_expiry = false;
   std::size_t memory_bytes = std::size_t{64} << 20;
@@ -47,6 +50,8 @@ class StagedLoad final : public RecordSink {
   // These are for after Finish. Records come in the order of keyspaces(), and then of their keys.
   Result<void> ForEach(const RecordVisitor& visit);
   const std::vector<StagedKeyspace>& keyspaces() const { return keyspaces_; }
+  // The position in keyspaces(). The first one has any name that the files do not mention.
+  std::size_t IndexOf(std::string_view keyspace) const;
   std::uint64_t keys() const { return keys_; }
   std::uint64_t duplicates() const { return rows_ - keys_; }
   // Names the file only if the load has several.
@@ -66,6 +71,7 @@ class StagedLoad final : public RecordSink {
   std::vector<std::string> files_;
   std::string key_;
   std::string value_;
+  bool has_key_under_mark_ = false;  // A cluster allows those until it has a keyspace.
   std::uint64_t rows_ = 0;
   std::uint64_t keys_ = 0;
 };

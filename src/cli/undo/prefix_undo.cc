@@ -8,7 +8,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/prefix_end.h"
 #include "etcd/range.h"
-#include "replica/types/command.h"
+#include "replica/state/store_view.h"
 
 namespace firn::cli {
 namespace {
@@ -33,9 +33,10 @@ const char* PrefixUndo::api_name() const {
   return kApiNames[static_cast<std::size_t>(api_)];
 }
 
-Outcome PrefixUndo::Run(const etcd::RowReader& past) {
+Outcome PrefixUndo::Run(const PastCluster& past) {
   return RunBatches([&](const std::string& from) {
-    return api_ == Api::kFirn ? ReadFirnBatch(past, from) : ReadEtcdBatch(past, from);
+    return api_ == Api::kFirn ? ReadFirnBatch(past.view, from)
+                              : ReadEtcdBatch(past.etcd_rows, from);
   });
 }
 
@@ -49,7 +50,7 @@ Outcome PrefixUndo::RunBatches(const BatchReader& read) {
     batch_.clear();
     FIRN_TRY_ASSIGN(from, read(from));
     if (!batch_.empty() && live_ == nullptr) {
-      FIRN_TRY_ASSIGN(live_, connect_());
+      FIRN_TRY(OpenLive());
     }
     for (std::span<UndoKey> rest = batch_; !rest.empty();) {
       const std::size_t count = std::min(rest.size(), kUndoBatchKeys);
@@ -73,20 +74,21 @@ Result<std::string> PrefixUndo::ReadDirectoryBatch(const Database& past, const s
   return std::string(rows.valid() ? rows.key() : "");
 }
 
-Result<std::string> PrefixUndo::ReadFirnBatch(const etcd::RowReader& past,
-                                              const std::string& from) {
-  std::string end = PrefixEnd(options_.prefix);
-  if (end.empty() || end > kReservedPrefix) {
-    end = kReservedPrefix;
+Result<std::string> PrefixUndo::ReadFirnBatch(const StoreView& past, const std::string& from) {
+  const std::string end = PrefixEnd(options_.prefix);
+  SpanCursor rows =
+      past.Scan(Span::Range(options_.keyspace.number, from,
+                            end.empty() ? std::nullopt : std::optional<std::string_view>(end)));
+  for (std::size_t bytes = 0; rows.valid() && bytes < kUndoBatchBytes; rows.Next()) {
+    UndoKey key{.key = std::string(rows.key()), .value = std::string(rows.value())};
+    if (const std::optional<UnixTime> expires = rows.expires()) {
+      key.expires = TimePointOf(*expires);
+    }
+    bytes += key.key.size() + key.value.size() + sizeof(UndoKey);
+    batch_.push_back(std::move(key));
   }
-  std::size_t bytes = 0;
-  const auto rows = past.Open({.from = from, .to = std::max(from, end)});
-  for (; rows->valid() && bytes < kUndoBatchBytes; rows->Next()) {
-    batch_.push_back({.key = std::string(rows->name()), .value = std::string(rows->value())});
-    bytes += rows->name().size() + rows->value().size() + sizeof(UndoKey);
-  }
-  FIRN_TRY(rows->status());
-  return std::string(rows->valid() ? rows->name() : "");
+  FIRN_TRY(rows.status());
+  return std::string(rows.valid() ? rows.key() : "");
 }
 
 Result<std::string> PrefixUndo::ReadEtcdBatch(const etcd::RowReader& past,
@@ -104,12 +106,28 @@ Result<std::string> PrefixUndo::ReadEtcdBatch(const etcd::RowReader& past,
   return std::move(summary.resume_key);
 }
 
+client::Reply<Done> PrefixUndo::OpenLive() {
+  FIRN_TRY_ASSIGN(live_, connect_());
+  const PastKeyspace& keyspace = options_.keyspace;
+  FIRN_TRY_ASSIGN(const bool exists,
+                  keyspace.name.empty() ? true : live_->SelectKeyspaceIfExists(keyspace.name));
+  if (exists) {
+    return Done{};
+  }
+  context_.Warn("keyspace " + Write(Notation::kEscaped, keyspace.name) +
+                " has been dropped, so the undo " +
+                (options_.is_dry_run ? "would create" : "creates") + " it with its former options");
+  lacks_keyspace_ = options_.is_dry_run;
+  return lacks_keyspace_ ? Done{} : live_->CreateKeyspace(keyspace.name, keyspace.options);
+}
+
 client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
   std::vector<std::string_view> keys;
   for (const UndoKey& key : batch) {
     keys.push_back(key.key);
   }
-  FIRN_TRY_ASSIGN(const StoredValues live, live_->GetEach(keys));
+  FIRN_TRY_ASSIGN(const StoredValues live,
+                  lacks_keyspace_ ? StoredValues(keys.size()) : live_->GetEach(keys));
   for (std::size_t i = 0; i < batch.size(); ++i) {
     FIRN_TRY(Decide(batch[i], live[i]));
   }

@@ -24,10 +24,30 @@
 #include "cli/store/store.h"
 #include "etcd/row_reader.h"
 
+namespace firn {
+
+class StoreView;
+
+}  // namespace firn
+
 namespace firn::cli {
+
+// A keyspace as the archive has it. The default one has no name.
+struct PastKeyspace {
+  std::string name{};
+  std::uint32_t number = 0;  // Only in a cluster.
+  KeyspaceOptions options{};
+};
+
+// The archived state of a cluster, for either API.
+struct PastCluster {
+  const StoreView& view;
+  const etcd::RowReader& etcd_rows;
+};
 
 struct UndoOptions {
   std::string prefix;
+  PastKeyspace keyspace{};  // It is created again if it has been dropped.
   bool overwrites = false;
   bool includes_expired = false;
   bool is_dry_run = false;
@@ -67,7 +87,7 @@ class PrefixUndo {
       : context_(context), options_(std::move(options)), api_(api), connect_(std::move(connect)) {}
 
   // Reads the keys from `past`. A dry run prints those that differ from the cluster's.
-  Outcome Run(const etcd::RowReader& past);
+  Outcome Run(const PastCluster& past);
   Outcome Run(const Database& past);  // For a directory.
   // Closes the store that `connect` has returned, if any.
   client::Reply<Done> Close() { return live_ != nullptr ? live_->Close() : Done{}; }
@@ -84,8 +104,9 @@ class PrefixUndo {
   using BatchReader = std::function<Result<std::string>(const std::string& from)>;
   Outcome RunBatches(const BatchReader& read);
   Result<std::string> ReadDirectoryBatch(const Database& past, const std::string& from);
-  Result<std::string> ReadFirnBatch(const etcd::RowReader& past, const std::string& from);
+  Result<std::string> ReadFirnBatch(const StoreView& past, const std::string& from);
   Result<std::string> ReadEtcdBatch(const etcd::RowReader& past, const std::string& from);
+  client::Reply<Done> OpenLive();
   client::Reply<Done> RunBatch(std::span<UndoKey> batch);
   client::Reply<Done> Decide(UndoKey& key, const std::optional<StoredValue>& live);
   client::Reply<bool> HasLease(std::int64_t lease);
@@ -97,6 +118,7 @@ class PrefixUndo {
   const Api api_;
   const Connect connect_;
   std::unique_ptr<Store> live_;
+  bool lacks_keyspace_ = false;  // Only in a dry run.
   std::vector<UndoKey> batch_;
   std::unordered_map<std::int64_t, bool> leases_;  // Whether each still exists.
   std::array<std::uint64_t, UndoKey::kFates> counts_{};

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads one snapshot of a cluster into a sink, in the order of transfer::DumpDirectory.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cli/common/strict_flag.h"
+#include "cli/store/client_command.h"
+#include "cli/store/store.h"
+#include "cli/transfer/record.h"
+
+namespace firn::cli {
+
+struct ClusterDump {
+  const ClientContext& context;
+  const StrictFlag& strict;
+  Store& store;  // Has selected `keyspace`.
+  KeySpan keys;
+  std::optional<std::string> keyspace;  // As in transfer::DumpScope.
+  bool drops_leases;
+};
+
+// Fails if the user may read only a part of a keyspace, and warns if others may be hidden.
+Outcome DumpCluster(const ClusterDump& dump, transfer::RecordSink& sink);
+
+}  // namespace firn::cli

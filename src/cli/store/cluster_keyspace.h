@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The operations of a Store on one keyspace of a cluster, through DatabaseService. Every write
+// raises the cluster level, so firn_store.cc comes here only for what KVService cannot do.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cli/store/store.h"
+#include "client/client.h"
+#include "client/snapshot_reader.h"
+
+namespace firn::cli {
+
+// Returns nullopt for 0, which means never.
+std::optional<std::chrono::system_clock::time_point> ExpiryAt(std::uint64_t expires_at_ms);
+v1::Span WireSpanOf(const v1::KeyspaceId& keyspace, const KeySpan& keys);
+
+// Reads from the reader's snapshot. If that has none, it opens one for more than a page.
+Reply<Done> ScanKeyspace(client::SnapshotReader& reader, const v1::KeyspaceId& keyspace,
+                         const StoreScan& scan, const Store::Visitor& visit);
+
+class ClusterKeyspace {
+ public:
+  // `client` and `options` must outlive this object.
+  ClusterKeyspace(client::Client& client, const client::CallOptions& options, v1::KeyspaceId id)
+      : client_(client), options_(options), id_(std::move(id)) {}
+
+  // The two halves of Get, for parallel calls.
+  v1::ReadRequest RequestFor(std::string_view key) const;
+  static std::optional<StoredValue> TakeValue(v1::ReadResponse& response);
+
+  Reply<std::optional<StoredValue>> Get(std::string_view key, Staleness staleness) const;
+  Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) const;
+  Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) const;
+  // The keyspace need not exist.
+  Reply<Done> CheckPut(const StoreEntry& entry) const;
+  Reply<WriteOutcome> DeleteRange(const KeySpan& keys) const;
+  Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) const;
+
+ private:
+  void AddMutation(const StoreEntry& entry, v1::CommitRequest& request) const;
+  Reply<WriteOutcome> Commit(const v1::CommitRequest& request) const;
+  Reply<WriteOutcome> CommitGuarded(std::span<const GuardedPut> puts,
+                                    const v1::ReadPoint& point) const;
+
+  client::Client& client_;
+  const client::CallOptions& options_;
+  const v1::KeyspaceId id_;
+};
+
+}  // namespace firn::cli
