@@ -13,7 +13,8 @@ firn_part(commands
     watch.cc keyspace.cc
   USES server etcd_api cli_etcd cluster undo cli_store archive_commands import cli_common takeover
     backup replica_node server_config replica_state usage node transfer db db_follow db_repair
-    replica_types db_directory client version net sstable wal etcd tls s3 encryption env base page
+    replica_types db_directory client version net sstable wal etcd tls s3 encryption format env base
+    page
   LINKS firn_etcd_messages PRECOMPILED rpc)
 target_compile_definitions(firn_commands PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_commands PRIVATE PkgConfig::editline)

@@ -3,14 +3,18 @@
 // `firn role` manages roles and their permissions.
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string>
 
 #include "base/check.h"
+#include "base/printable.h"
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
 #include "cli/common/prefix_end.h"
 #include "cli/store/etcd_command.h"
+#include "etcd/keyspace_grant.h"
 #include "etcd/rpc.pb.h"
+#include "format/keyspace.h"
 
 namespace firn::cli {
 
@@ -29,6 +33,13 @@ std::string RangeEndOfPrefix(const std::string& prefix) {
   return end.empty() ? ZeroKey() : end;
 }
 
+authpb::Permission PermissionOf(const std::string& key, const std::string& end) {
+  authpb::Permission permission;
+  permission.set_key(key);
+  permission.set_range_end(end);
+  return permission;
+}
+
 // The flags that name the keys of a permission.
 class PermissionFlags {
  public:
@@ -37,9 +48,43 @@ class PermissionFlags {
         prefix_(command.Option("--prefix", "The keys with this prefix")),
         key_(command.Option("--key", "This key")),
         end_(command.Option("--end", "With --key: the range from there to this key (exclusive)")),
-        is_all_(command.Flag("--all", "All keys")) {}
+        is_all_(command.Flag("--all", "All keys")),
+        keyspace_(
+            command.Option("--keyspace", "In this keyspace: all of it, unless keys are given")),
+        is_all_keyspaces_(command.Flag("--all-keyspaces", "All keys of all named keyspaces")) {}
 
   Result<authpb::Permission> Read(const ClientContext& context) const {
+    if (!is_all_keyspaces_) {
+      return command_.Has("--keyspace") ? ReadInKeyspace(context) : ReadKeys(context);
+    }
+    if (HasKeys() || is_all_ || command_.Has("--keyspace")) {
+      return Error{
+          ErrorCode::kInvalidArgument,
+          "--all-keyspaces takes no keys and no --keyspace: name those in another command"};
+    }
+    return PermissionOf(std::string(kKeyspaceMark), std::string(kKeyspacesEnd));
+  }
+
+ private:
+  bool HasKeys() const {
+    return command_.Has("--prefix") || command_.Has("--key") || command_.Has("--end");
+  }
+
+  Result<authpb::Permission> ReadInKeyspace(const ClientContext& context) const {
+    if (keyspace_.empty()) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "--keyspace is empty: omit it for the default keyspace"};
+    }
+    FIRN_TRY_ASSIGN(const authpb::Permission keys,
+                    HasKeys() ? ReadKeys(context) : PermissionOf("", ZeroKey()));
+    std::string end = keys.range_end();
+    if (!end.empty()) {
+      end = end == ZeroKey() ? etcd::GrantEndOf(keyspace_) : etcd::GrantKeyOf(keyspace_, end);
+    }
+    return PermissionOf(etcd::GrantKeyOf(keyspace_, keys.key()), end);
+  }
+
+  Result<authpb::Permission> ReadKeys(const ClientContext& context) const {
     const bool is_prefix = command_.Has("--prefix");
     FIRN_TRY_ASSIGN(const std::string key, context.Decode(is_prefix ? prefix_ : key_));
     if (int{is_prefix} + int{command_.Has("--key")} + int{is_all_} != 1 ||
@@ -54,22 +99,18 @@ class PermissionFlags {
     return permission;
   }
 
- private:
   const Command command_;
   const std::string& prefix_;
   const std::string& key_;
   const std::string& end_;
   const bool& is_all_;
+  const std::string& keyspace_;
+  const bool& is_all_keyspaces_;
 };
 
-// Names the keys by the flags that grant or revoke them.
 std::string DescribeKeys(const ClientContext& context, const authpb::Permission& permission,
                          JsonObject& json) {
   const std::string& end = permission.range_end();
-  if (permission.key() == ZeroKey() && end == ZeroKey()) {
-    json.Add("all", true);
-    return "--all";
-  }
   const auto add = [&](const std::string& name, const std::string& bytes) {
     AddBytes(json, name, bytes, context.notation);
     return "--" + name + " " + context.Encode(bytes);
@@ -79,6 +120,34 @@ std::string DescribeKeys(const ClientContext& context, const authpb::Permission&
   }
   const std::string first = add("key", permission.key());
   return end.empty() ? first : first + " " + add("end", end);
+}
+
+// Names the keys by the flags that grant or revoke them.
+std::string DescribePermission(const ClientContext& context, const authpb::Permission& permission,
+                               JsonObject& json) {
+  const std::string& key = permission.key();
+  const std::string& end = permission.range_end();
+  if (key == ZeroKey() && end == ZeroKey()) {
+    json.Add("all", true);
+    return "--all";
+  }
+  if (key == kKeyspaceMark && end == kKeyspacesEnd) {
+    json.Add("all_keyspaces", true);
+    return "--all-keyspaces";
+  }
+  const std::optional<std::string> name = etcd::KeyspaceOfGrant(key);
+  const std::string first = etcd::GrantKeyOf(name.value_or(""), "");
+  const bool is_open = name && end == etcd::GrantEndOf(*name);
+  if (!name || (!is_open && (key == first || (!end.empty() && !end.starts_with(first))))) {
+    return DescribeKeys(context, permission, json);
+  }
+  AddBytes(json, "keyspace", *name, context.notation);
+  std::string text = "--keyspace " + Printable(*name);
+  if (key != first) {
+    const std::string inner_end = is_open ? ZeroKey() : end.substr(end.empty() ? 0 : first.size());
+    text += " " + DescribeKeys(context, PermissionOf(key.substr(first.size()), inner_end), json);
+  }
+  return text;
 }
 
 void AddRoleAdd(const ClientRoot& parent) {
@@ -117,7 +186,7 @@ void AddRoleShow(const ClientRoot& parent) {
       const auto type = static_cast<std::size_t>(permission.permtype());
       const std::string access = type < kPermissionNames.size() ? kPermissionNames[type] : "none";
       JsonObject json{{"access", access}};
-      text += access + " " + DescribeKeys(context, permission, json) + "\n";
+      text += access + " " + DescribePermission(context, permission, json) + "\n";
       permissions.Append(json);
     }
     return context.PrintResult({{"permissions", permissions}}, text);
@@ -127,7 +196,8 @@ void AddRoleShow(const ClientRoot& parent) {
 void AddRoleGrant(const ClientRoot& parent) {
   const EtcdCommand command(parent, "grant", "Let a role read or write keys, in both APIs",
                             "  firn role grant app readwrite --prefix app/\n"
-                            "  firn role grant auditor read --all\n");
+                            "  firn role grant auditor read --all\n"
+                            "  firn role grant app readwrite --keyspace sessions\n");
   const auto& name = command.Required("NAME", "Role name");
   const auto& access = command.Required("ACCESS", "read, write or readwrite");
   const PermissionFlags keys(command);
