@@ -33,7 +33,7 @@ if(SKBUILD)
   add_custom_target(firn_python_messages
     COMMAND ${Python_EXECUTABLE} -m grpc_tools.protoc --proto_path=${PROJECT_SOURCE_DIR}/proto
       --python_out=${messages} --pyi_out=${messages} --grpc_python_out=${messages}
-      firn/v1/kv.proto firn/v1/storage.proto firn/v1/cluster.proto
+      firn/v1/kv.proto firn/v1/database.proto firn/v1/storage.proto firn/v1/cluster.proto
     VERBATIM)
   install(DIRECTORY ${messages}/firn/v1 DESTINATION firn COMPONENT python)
   install(TARGETS firn_python DESTINATION firn COMPONENT python)
