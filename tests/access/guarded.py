@@ -12,6 +12,7 @@ CLUSTER = "/etcdserverpb.Cluster/"
 MAINTENANCE = "/etcdserverpb.Maintenance/"
 AUTH = "/etcdserverpb.Auth/"
 OWN_KV = "/firn.v1.KVService/"
+OWN_DATABASE = "/firn.v1.DatabaseService/"
 OWN_STORAGE = "/firn.v1.StorageService/"
 OWN_CLUSTER = "/firn.v1.ClusterService/"
 

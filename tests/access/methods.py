@@ -9,9 +9,9 @@ import subprocess
 import typing
 
 from etcd import election_pb2, import_pb2, lock_pb2, rpc_pb2
-from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
+from firn.v1 import cluster_pb2, database_pb2, kv_pb2, storage_pb2
 
-OWN_SERVICES = (kv_pb2, storage_pb2, cluster_pb2)
+OWN_SERVICES = (kv_pb2, storage_pb2, cluster_pb2, database_pb2)
 ETCDS_MESSAGES = {"etcdserverpb": rpc_pb2, "v3lockpb": lock_pb2, "v3electionpb": election_pb2,
                   "firn.v1": import_pb2}
 

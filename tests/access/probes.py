@@ -5,8 +5,8 @@ import socket
 import typing
 
 from etcd import rpc_pb2
-from guarded import (ALL_KEYS, AUTH, CLUSTER, KV, LEASE, MAINTENANCE, OWN_CLUSTER, OWN_KV,
-                     OWN_STORAGE, PASSWORD, READ, READ_WRITE)
+from guarded import (ALL_KEYS, AUTH, CLUSTER, KV, LEASE, MAINTENANCE, OWN_CLUSTER, OWN_DATABASE,
+                     OWN_KV, OWN_STORAGE, PASSWORD, READ, READ_WRITE)
 from methods import METHODS
 
 LOCK, ELECTION = "/v3lockpb.Lock/", "/v3electionpb.Election/"
@@ -16,6 +16,7 @@ BEYOND_A = {"key": b"a/", "range_end": b"c"}
 UNANSWERED = socket.socket()
 UNANSWERED.bind(("127.0.0.1", 0))
 NOBODYS_ADDRESS = "127.0.0.1:{}".format(UNANSWERED.getsockname()[1])
+SPAN_A, SPAN_ALL = ({"span": {"keyspace": {}, "prefix": prefix}} for prefix in (b"a/", b""))
 READER, WRITER, USERS = {"reader"}, {"writer"}, {"plain", "reader", "writer", "spare"}
 
 
@@ -43,6 +44,23 @@ class Probe(typing.NamedTuple):
     def requests(self, guarded):
         request = self.request(guarded) if callable(self.request) else self.request
         return request if isinstance(request, list) else [request]
+
+
+def commit_of(*keys):
+    return {"may_apply_twice": True,
+            "mutations": [{"keyspace": {}, "put": {"key": key}} for key in keys]}
+
+
+def check_of(span):
+    return lambda guarded: {
+        "read_sets": [guarded.must(OWN_DATABASE + "Read", queries=[span]).read_set]}
+
+
+def changes_of(scope):
+    def request(guarded):
+        guarded.must(OWN_DATABASE + "Keyspace", configure={"keep_changes_for_ms": 3_600_000})
+        return {"after_revision": guarded.must(OWN_DATABASE + "Read").point.revision, **scope}
+    return request
 
 
 def member(guarded):
@@ -226,6 +244,19 @@ PUT_OWN = {"put": {"key": b"a/new", "value": b"x"}}
 STALE = {"consistency": {"stale": {}}}
 OWN = [
     Probe("/firn.v1.EtcdService/Import", "", {"command": b"x"}),
+    Probe(OWN_DATABASE + "Read", "nothing", {}, USERS),
+    Probe(OWN_DATABASE + "Read", "own prefix", {"queries": [SPAN_A]}, READER),
+    Probe(OWN_DATABASE + "Read", "own and all, stale", {"queries": [SPAN_A, SPAN_ALL], **STALE}),
+    Probe(OWN_DATABASE + "Commit", "own key", commit_of(b"a/new"), WRITER),
+    Probe(OWN_DATABASE + "Commit", "own and foreign", commit_of(b"a/new", b"b/named")),
+    Probe(OWN_DATABASE + "Commit", "check of own", check_of(SPAN_A), READER),
+    Probe(OWN_DATABASE + "Commit", "check of all", check_of(SPAN_ALL)),
+    Probe(OWN_DATABASE + "Changes", "own prefix", changes_of(SPAN_A), READER),
+    Probe(OWN_DATABASE + "Changes", "all keyspaces", changes_of({"all_keyspaces": True})),
+    Probe(OWN_DATABASE + "Keyspace", "list", {"list": {}}, USERS),
+    Probe(OWN_DATABASE + "Keyspace", "open", {"open": {"name": b"a/", "create_if_missing": True}}),
+    Probe(OWN_DATABASE + "Keyspace", "drop", {"drop": {"name": b"a/", "number": 1}}),
+    Probe(OWN_DATABASE + "Keyspace", "configure", {"configure": {"keep_changes_for_ms": 1}}),
     Probe(OWN_KV + "Get", "own key", {"key": b"a/named"}, READER),
     Probe(OWN_KV + "Get", "foreign key", {"key": b"b/named"}),
     Probe(OWN_KV + "Get", "foreign key, stale", {"key": b"b/named", **STALE}),

@@ -5,9 +5,14 @@
 
 #include <gtest/gtest.h>
 
+#include <string>
+#include <variant>
+#include <vector>
+
 #include "env/testing/memory_file_system.h"
 #include "env/testing/stepped_scheduler.h"
 #include "limits/limit_testing.h"
+#include "server/firn/open_snapshots.h"
 
 namespace firn::server::scan_pins_test {
 namespace {
@@ -16,12 +21,13 @@ using std::chrono::milliseconds;
 
 class ScanPinsTest : public testing::Test {
  protected:
-  PinnedState State() { return {.engine = engine_, .snapshot = engine_->TakeSnapshot()}; }
+  PinnedState State() { return {.view = StoreView(engine_)}; }
 
   std::shared_ptr<Engine> engine_ =
       Engine::Open({.files = std::make_shared<MemoryFileSystem>(),
                     .scheduler = std::make_shared<SteppedScheduler>(1),
-                    .seed = 1},
+                    .seed = 1,
+                    .retention = [](const AppliedPoint&) { return Retention{}; }},
                    "db", {})
           .value();
   ManualClock clock_;
@@ -75,6 +81,35 @@ TEST_F(ScanPinsTest, FinishedPinExpiresEarly) {
   pins.Sweep();
   EXPECT_EQ(pins.size(), 0U);
   EXPECT_FALSE(pins.Use(0).has_value());
+}
+
+TEST_F(ScanPinsTest, SnapshotThatIsOnlyRenewedEndsAfterAnHour) {
+  OpenSnapshots snapshots(clock_, NodeId{1}, std::chrono::minutes(2));
+  const auto open = [&] { return std::get<std::string>(snapshots.Open(State(), {"ann", "a"})); };
+  const std::string read = open();
+  const std::string renewed = open();
+  const std::string idle = open();
+  for (int minute = 1; minute < 70; ++minute) {
+    clock_.Advance(std::chrono::minutes(1));
+    ASSERT_TRUE(std::holds_alternative<PinnedState>(snapshots.Use(read, "ann")));
+    snapshots.Renew(renewed, "ann");
+    snapshots.Renew(idle, "bob");
+    snapshots.Sweep();
+    ASSERT_EQ(snapshots.size(), minute <= 2 ? 3U : minute <= 60 ? 2U : 1U) << minute;
+  }
+}
+
+TEST(ClientQuota, LeavesHalfToOtherClients) {
+  const ExpectedLimit limit(Limit::kSnapshots);
+  ClientQuota quota(Limit::kSnapshots, 4);
+  std::vector slots{quota.Acquire({"ann", "a"}), quota.Acquire({"ann", "a"})};
+  EXPECT_EQ(quota.Acquire({"ann", "a"}), nullptr);
+  slots.push_back(quota.Acquire({"ann", "b"}));
+  slots.push_back(quota.Acquire({"bob", "a"}));
+  EXPECT_EQ(quota.used(), 4U);
+  EXPECT_EQ(quota.Acquire({"bob", "b"}), nullptr);
+  slots.front().reset();
+  EXPECT_NE(quota.Acquire({"ann", "a"}), nullptr);
 }
 
 }  // namespace

@@ -39,7 +39,8 @@ class HealthTest : public ServerTest {
 
 TEST_F(HealthTest, AServerIsHealthyOnceItHasALeader) {
   AwaitServing();
-  for (const char* service : {"firn.v1.KVService", "firn.v1.StorageService"}) {
+  for (const char* service :
+       {"firn.v1.KVService", "firn.v1.StorageService", "firn.v1.DatabaseService"}) {
     grpc::ClientContext context;
     Status response;
     ASSERT_TRUE(health_->Check(&context, Of(service), &response).ok());
@@ -56,7 +57,7 @@ TEST_F(HealthTest, ListReportsTheServerAndEveryService) {
   grpc::ClientContext context;
   health::HealthListResponse response;
   ASSERT_TRUE(health_->List(&context, {}, &response).ok());
-  EXPECT_EQ(response.statuses().size(), 4U);
+  EXPECT_EQ(response.statuses().size(), 5U);
   EXPECT_EQ(response.statuses().at("").status(), Status::SERVING);
   EXPECT_EQ(response.statuses().at("firn.v1.KVService").status(), Status::SERVING);
 }
@@ -116,8 +117,9 @@ TEST_F(HealthTest, ReflectionListsTheServices) {
   grpc::Slice whole;
   ASSERT_TRUE(response.DumpToSingleSlice(&whole).ok());
   const std::string text(reinterpret_cast<const char*>(whole.begin()), whole.size());
-  for (const char* service : {"firn.v1.KVService", "firn.v1.StorageService",
-                              "firn.v1.ClusterService", "grpc.health.v1.Health"}) {
+  for (const char* service :
+       {"firn.v1.KVService", "firn.v1.StorageService", "firn.v1.ClusterService",
+        "firn.v1.DatabaseService", "grpc.health.v1.Health"}) {
     EXPECT_NE(text.find(service), std::string::npos) << service;
   }
 }

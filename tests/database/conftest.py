@@ -1,0 +1,23 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Fixtures that start nodes and stop them after the test."""
+import contextlib
+
+import pytest
+
+from database_client import Client
+from servers import Firn
+
+
+@pytest.fixture(name="start")
+def _start():
+    """Starts a node with these settings, and returns a client of it."""
+    with contextlib.ExitStack() as stack:
+        def start(**settings):
+            node = Firn(**{"tick": "10ms", "memory": "64MiB", "durability": "process", **settings})
+            return stack.enter_context(Client(stack.enter_context(node)))
+        yield start
+
+
+@pytest.fixture(name="db")
+def _db(start):
+    return start()
