@@ -7,29 +7,16 @@ Runs a few rounds, or for FIRN_SOAK_MINUTES. FIRN_MISFORTUNE_SEED repeats the fa
 processes are not deterministic."""
 import asyncio
 import contextlib
-import os
 import random
 import time
 
-import network
 from history import Workload
+from random_faults import MINUTES, MISFORTUNES, SEED, heal
 
-MINUTES = float(os.environ.get("FIRN_SOAK_MINUTES", "0"))
-SEED = int(os.environ.get("FIRN_MISFORTUNE_SEED", "0")) or random.SystemRandom().randrange(1 << 32)
 ROUNDS = 5  # Per episode.
 WRITES = 60  # Acknowledged writes awaited during each round, and required after it.
 ROUND_SECONDS_MAX = 4  # Bounds the wait under faults, when there may be no quorum.
 HEALING_SECONDS_MAX = 60
-
-MISFORTUNES = {
-    "killed": lambda node: node.kill(),
-    "paused": lambda node: node.pause(),
-    "without peers": lambda node: node.place.unplug(network.PEERS),
-    "without clients": lambda node: node.place.unplug(network.CLIENTS),
-    "mute": lambda node: node.place.mute(),
-    "deaf": lambda node: node.place.deafen(),
-    "split off": lambda node: node.place.split_off(),
-}
 
 
 class Rounds:
@@ -49,19 +36,9 @@ class Rounds:
             MISFORTUNES[what](node)
         with contextlib.suppress(asyncio.TimeoutError):
             await asyncio.wait_for(workload.await_writes(WRITES), ROUND_SECONDS_MAX)
-        await self._heal(struck)
+        await heal(self._net, struck)
         self.told.append("healed")
         await asyncio.wait_for(workload.await_writes(WRITES), HEALING_SECONDS_MAX)
-
-    async def _heal(self, struck):
-        self._net.heal()
-        for node in struck:
-            if node.is_running:
-                node.resume()
-            else:
-                node.start()
-        for node in struck:
-            await node.ready()
 
 
 async def test_cluster_stays_linearizable_under_random_faults(net, spread_cluster, capsys):

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Porcupine checks that transactions stay strictly serializable while nodes die and are cut off.
+Runs each fault once, or repeats them on new clusters for FIRN_SOAK_MINUTES."""
+import random
+import time
+
+from cluster import Cluster
+from porcupine import HistoryChecker
+from random_faults import MINUTES, MISFORTUNES, SEED, heal
+from transaction_history import TransactionWorkload
+from waiting import until_async
+
+COMMITS = 25  # Required before, during and after each fault.
+REQUIRED_EVENTS = {"held commit", "resent commit", "conflict", "snapshot", "Put", "DeleteRange",
+                   "CompareAndSet", "Scan"}
+
+
+async def inject_faults(cluster, net, workload, choices):
+    await workload.await_commits(COMMITS)
+    for fault in ["killed", "split off", *(choices.sample(list(MISFORTUNES), 3) if MINUTES else [])]:
+        leader = await cluster.leader()
+        MISFORTUNES[fault](leader)
+        await workload.await_commits(COMMITS)
+        await heal(net, [leader])
+        await workload.await_commits(COMMITS)
+    for node in cluster.nodes:
+        node.kill()
+    await heal(net, cluster.nodes)
+    await workload.await_commits(COMMITS)
+
+
+async def test_transactions_are_strictly_serializable_under_faults(net, grown, tmp_path):
+    print(f"FIRN_MISFORTUNE_SEED={SEED}")
+    checker = HistoryChecker(tmp_path)
+    choices = random.Random(SEED)
+    deadline = time.monotonic() + 60 * MINUTES
+
+    async def run_episode():
+        async with grown(Cluster(place=net.add_host, memtable="64KiB", insecure="true"), 3) as cluster:
+            async with TransactionWorkload(cluster, choices.random()).running() as workload:
+                await inject_faults(cluster, net, workload, choices)
+                await until_async(lambda: REQUIRED_EVENTS <= set(workload.events), "each kind of call")
+        net.end()
+        print(workload.events)
+        assert checker.check(workload.history) == ""
+        return workload.history
+
+    history = await run_episode()
+    while time.monotonic() < deadline:
+        await run_episode()
+    without_appends = [entry | {"writes": [each for each in entry["writes"] if each["op"] != "append"]}
+                       for entry in history]
+    assert checker.check(without_appends) != "", "the history is too weak to show lost writes"
