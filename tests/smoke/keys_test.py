@@ -35,11 +35,14 @@ def _node():
         yield node
 
 
-@pytest.fixture(name="store", params=["directory", "firn", "etcd", "real_etcd"])
+@pytest.fixture(name="store", params=["directory", "firn", "firn_keyspace", "etcd", "real_etcd"])
 def _store(request, node, tmp_path):
     with contextlib.ExitStack() as stack:
         if request.param == "directory":
             store = Store("--data", tmp_path / "db", "--keyspace", "a")
+            store("put", "--create", "old", "key")
+        elif request.param == "firn_keyspace":
+            store = Store("--endpoints", node.addresses["client"], "--keyspace", "a")
             store("put", "--create", "old", "key")
         elif request.param == "real_etcd":
             if not ETCD:
@@ -66,7 +69,7 @@ def test_every_store_behaves_alike(store):
     assert store("cas", "v", "--if-value", "1", "2") == "revision N\n"
     assert "condition failed" in store.run("cas", "v", "--if-absent", "3", exit_code=1).stderr
     assert "--yes" in store.run("del", "--prefix", "", exit_code=2).stderr
-    deleted = "prefix" if store.kind == "firn" else "2 keys"
+    deleted = "prefix" if "firn" in store.kind else "2 keys"
     assert store("del", "--prefix", "u:") == f"{deleted} deleted, revision N\n"
     assert store("del", "--prefix", "u:") == "0 keys deleted\n"
     shell = store.run("shell", exit_code=1, lines='put "a b" 1\nscan "" 2\ndel v\nget v\ndel --prefix\n'
@@ -92,19 +95,13 @@ def test_many_keys_are_scanned_in_both_directions_from_one_snapshot(store):
     assert store("count") == "10000\n"
 
 
-def test_a_key_with_a_time_to_live_expires_wherever_the_store_can(store):
-    if store.kind == "firn":
-        for words in (["put", "k", "v"], ["cas", "k", "--if-absent", "v"]):
-            said = store.run(*words, "--ttl", "1h", exit_code=2).stderr
-            assert "(--etcd)" in said and "(--data)" in said
-        assert store("count") == "0\n"
-        return
+def test_a_key_with_a_time_to_live_expires(store):
     store("put", "long", "1", "--ttl", "7d")
     found = json.loads(store.run("get", "long", "--json").stdout)
-    if store.kind == "directory":
-        assert list(found) == ["found", "value", "expires"]
+    if "etcd" not in store.kind:
+        assert list(found) == ["found", "value", *["revision"] * ("firn" in store.kind), "expires"]
         expires = datetime.datetime.fromisoformat(found["expires"]).timestamp()
-        assert round(expires * 1000) == json.loads(store("dump"))["expires_at_ms"]
+        assert round(expires * 1000) == json.loads(store("dump").splitlines()[-1])["expires_at_ms"]
     else:
         assert list(found) == ["found", "value", "revision", "lease", "lease_ttl"]
         assert round(found["lease_ttl"] / 86400) == 7
@@ -199,6 +196,13 @@ def test_mistakes_create_nothing_and_select_no_other_store(node, tmp_path):
     assert not os.listdir(tmp_path)
     for flag in ("--data", "--etcd-endpoint", "--keyspace"):
         run("del", flag, "", "--prefix", "k", FIRN_ENDPOINTS=node.addresses["client"], exit_code=2)
+    cluster = Store("--endpoints", node.addresses["client"])
+    said = cluster.run("put", "k", "v", "--keyspace", "typo", exit_code=2).stderr
+    assert "not found: no such keyspace: typo; --create creates it" in said
+    for words in ("put k v --create", "put k v --create --etcd --keyspace typo", "compact --keyspace typo",
+                  "shell --read-only --create --keyspace typo"):
+        cluster.run(*words.split(), exit_code=2)
+    assert "not found" in run("keyspace", "drop", "typo", "--yes", *cluster.flags, exit_code=2).stderr
 
 
 def test_a_directory_is_read_unchanged_while_another_process_writes(tmp_path):

@@ -359,8 +359,8 @@ def test_a_full_disk_writes_nothing_and_frees_its_space(tmp_path, memory, cause)
 
 def test_firn_v1_keeps_every_byte_and_refuses_what_it_cannot_keep(node):
     dump = numbered(2500, 8) + lines_of({"key_base64": "/gA=", "value_base64": "gA=="})
-    for extra, cause in (({"keyspace": "s"}, "no keyspaces"),
-                         ({"key": "e", "value": "", "expires_at_ms": 1}, "--no-expiry"),
+    for extra, cause in (({"key": "", "value": ""}, "empty key"),
+                         ({"key": "e", "value": "", "lease": "1", "lease_ttl": 1}, "--no-expiry"),
                          ({"key_base64": "/////3M=", "value": ""}, "reserves")):
         said = firn("load", "-", *node.flags, given=dump + lines_of(extra), exit_code=2)
         assert "line 2502" in said and cause in said and "nothing was written" in said

@@ -46,11 +46,21 @@ def _database(tmp_path):
     return ["--data", tmp_path]
 
 
-@pytest.fixture(name="store", params=["directory", "etcd", "real_etcd"])
+@pytest.fixture(name="feed")
+def _feed(node):
+    flags = ["--endpoints", node.addresses["client"], *PATIENT]
+    run("flush", *flags, "--keep-changes", "1h")
+    yield flags
+    run("flush", *flags, "--keep-changes", "0")
+
+
+@pytest.fixture(name="store", params=["directory", "firn", "etcd", "real_etcd"])
 def _store(request):
     with contextlib.ExitStack() as stack:
         if request.param == "directory":
             yield request.getfixturevalue("database")
+        elif request.param == "firn":
+            yield request.getfixturevalue("feed")
         elif request.param == "etcd":
             yield ["--etcd", "--endpoints", request.getfixturevalue("node").addresses["client"], *PATIENT]
         elif ETCD:
@@ -70,9 +80,9 @@ def test_prints_the_changes_of_a_prefix_and_goes_on_where_it_stopped(store):
     written = json.loads(run("put", *store, "a:2", "2", "--ttl", "1h", "--json").stdout)
     run("put", *store, "a:3", "3")
     change = json.loads(run("watch", *store, "a:", flag, revision, "--limit", "1", "--json").stdout)
-    assert change.pop("expires" if "--data" in store else "lease")
+    assert change.pop("lease" if "--etcd" in store[0] else "expires")
     assert change == {**written, "type": "put", "key": "a:2", "value": "2"}
-    assert "ahead of this store" in run("watch", *store, flag, "999999", exit_code=4).stderr
+    assert "ahead of this store" in run("watch", *store, flag, 10**15, exit_code=4).stderr
 
 
 def test_ends_with_its_pipe_and_fails_with_its_disk(store):
@@ -89,8 +99,8 @@ def test_ends_with_its_pipe_and_fails_with_its_disk(store):
 
 
 def test_a_store_without_changes_names_those_that_have_them(node, tmp_path):
-    said = run("watch", "--endpoints", node.addresses["client"], exit_code=2).stderr
-    assert "(--etcd)" in said and "(--data)" in said
+    said = run("watch", "--endpoints", node.addresses["client"], exit_code=4).stderr
+    assert "(--etcd)" in said and "(--data)" in said and "--keep-changes" in said
     run("put", "--data", tmp_path, "--create", "k", "v")
     said = run("watch", "--data", tmp_path, exit_code=4).stderr
     assert "keep_changes_for" in said and "change_retention" in said and "--keep-changes" in said
@@ -114,6 +124,45 @@ def test_a_write_that_a_directory_has_not_kept_ends_the_watch(database):
         run("put", *database, "--keep-changes", "0", "a:1", "1")
         assert watch.wait() == 4
         assert "lacks the changes from revision 2" in watch.log() and not watch.changes()
+
+
+def test_a_member_ends_the_watch_at_a_drop_and_at_lost_changes(feed):
+    keyspace = [*feed, "--keyspace", "jobs"]
+    first = run("put", *keyspace, "--create", "0", "0").stdout.split()[1]
+    with Watch(*feed) as default, Watch(*keyspace) as jobs:
+        run("put", *keyspace, "1", "1")
+        run("keyspace", "drop", "jobs", "--yes", *feed)
+        assert jobs.wait() == 4 and "has been dropped" in jobs.log()
+        assert [change[1:] for change in jobs.changes()] == [["put", "1", "1"], ["del-range", ""]]
+        run("flush", *feed, "--keep-changes", "0")
+        assert default.wait() == 4 and "scan the keys again" in default.log() and not default.changes()
+    run("put", *feed, "missed", "1")
+    run("flush", *feed, "--keep-changes", "1h")
+    assert run("watch", *feed, "--from-revision", first, exit_code=4).stdout == ""
+
+
+@pytest.mark.parametrize("fault", ["kill", "pause"])
+def test_firn_v1_is_followed_through_the_loss_of_a_member_and_of_all(fault):
+    cluster = Cluster()
+    try:
+        first, *others = asyncio.run(cluster.grow(3)).nodes
+        store = ["--endpoints", ",".join(cluster.endpoints)]
+        run("flush", *store, *PATIENT, "--keep-changes", "1h")
+        with Watch(*store) as watch:
+            run("put", *store, *PATIENT, "1", "1")
+            watch.await_changes(1)
+            getattr(first, fault)()
+            run("put", *store, *PATIENT, "2", "2")
+            watch.await_changes(2)
+            for node in cluster.nodes:
+                node.kill()
+            watch.await_log("reconnecting")
+            for node in others:
+                node.start()
+            run("put", *store, *PATIENT, "3", "3")
+            assert watch.await_changes(3) == [["put", value, value] for value in "123"]
+    finally:
+        cluster.end()
 
 
 def test_compacted_revisions_end_the_watch(node):

@@ -1,0 +1,275 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Keyspaces, expiry and changes of a cluster on the command line: dumps, loads, undos, roles and
+mixed releases. tests/smoke has what every kind of store shares."""
+import concurrent.futures
+import json
+import re
+import subprocess
+
+import grpc
+import pytest
+
+import upgrade_test
+from archiving import Member, cluster_of, moment
+from firn.v1 import database_pb2, database_pb2_grpc
+from program import PROGRAM, clean_environment, run, try_run
+from waiting import SECONDS_MAX, until
+
+LATER = 4_102_444_800_123
+MARK = "//FSTqc8m+Q="
+NUMBER_ROWS = ("load", "-", "--format", "csv", "--number-rows", "--value", "n")
+
+
+def lines_of(*rows):
+    return "".join(json.dumps(row, separators=(",", ":")) + "\n" for row in rows)
+
+
+DUMP = lines_of(
+    {"keyspace": "empty", "compression": "none"},
+    {"keyspace": "sessions", "expire_after_ms": 7_200_000},
+    {"keyspace": "users", "compression": "zstd"},
+    {"keyspace_base64": "/wA=", "compression": "dense"},
+    {"key": "plain", "value": ""},
+    {"key": "token", "value": "1", "expires_at_ms": LATER},
+    {"key_base64": "//8=", "value": "after the keyspaces"},
+    {"keyspace": "sessions", "key": "7", "value": "open", "expires_at_ms": LATER},
+    {"keyspace": "sessions", "key": "permanent", "value": "open"},
+    {"keyspace": "users", "key": "", "value": "no name"},
+    {"keyspace": "users", "key_base64": MARK, "value_base64": "gA=="},
+    {"keyspace": "users", "key_base64": "//////////8=", "value": "last"},
+    {"keyspace_base64": "/wA=", "key": "k", "value": "v"})
+
+
+@pytest.fixture(name="node")
+def _node(tmp_path):
+    with Member(tmp_path / "node", tmp_path / "archive", value_max="64KiB", batch_max="256KiB",
+                batch_operations_max=100) as node:
+        yield node.start()
+
+
+def commit(node, *mutations):
+    """Writes what no command can, in the default keyspace."""
+    request = database_pb2.CommitRequest(mutations=mutations, may_apply_twice=True)
+    for mutation in request.mutations:
+        mutation.keyspace.SetInParent()
+    with grpc.insecure_channel(node.addresses["client"]) as channel:
+        database_pb2_grpc.DatabaseServiceStub(channel).Commit(request, timeout=SECONDS_MAX)
+
+
+def log_in(node, **grants):
+    """Returns the flags of root and of each user, whose role has those grants."""
+    lines = ["user add root", "user grant root root"]
+    for name, granted in grants.items():
+        lines += [f"user add {name}", f"role add {name}", f"user grant {name} {name}",
+                  *(f"role grant {name} {grant}" for grant in granted)]
+    flags = ("--endpoints", node.addresses["client"])
+    for line in (*lines, "auth enable"):
+        run(*line.split(" "), *flags, given="password")
+    return [("--token", run("etcd", "token", *flags, "--user", name, given="password").stdout.strip())
+            for name in ("root", *grants)]
+
+
+def test_a_dump_goes_into_a_cluster_and_back_unchanged(node, tmp_path):
+    data = ("--data", tmp_path / "db")
+    assert node.firn("load", "-", given=DUMP).stdout == "loaded 9 keys\n"
+    dumped = node.firn("dump", "--strict")
+    assert (dumped.stdout, dumped.stderr) == (DUMP, "")
+    run("load", "-", *data, given=DUMP)
+    for words in ("dump", "dump --no-keyspaces", "dump --keyspace sessions", "dump --no-expiry",
+                  "dump --prefix p", "dump --start z --end a", "keyspace list", "scan", "count",
+                  r"dump --escaped --prefix \xff\xff\xff\xff", "scan --reverse --keyspace users"):
+        assert run(*words.split(), "--endpoints", node.addresses["client"]).stdout \
+            == run(*words.split(), *data).stdout, words
+    lines = 'keyspaces\nuse users\nget ""\ncount\nuse\ncount\n'
+    assert node.firn("shell", given=lines).stdout == run("shell", *data, given=lines).stdout
+
+
+def test_a_dump_is_one_snapshot_of_all_keyspaces(node):
+    dump = lines_of({"keyspace": "a"}, {"keyspace": "b"},
+                    *({"keyspace": name, "key": f"{n:03}", "value": "v" * 9_000}
+                      for name in "ab" for n in range(300)))
+    node.firn("load", "-", given=dump)
+    flags = ("--endpoints", node.addresses["client"])
+    with subprocess.Popen([PROGRAM, "dump", *flags], stdout=subprocess.PIPE, text=True,
+                          env=clean_environment()) as dumping:
+        first = dumping.stdout.readline()  # The full pipe now holds the dump up.
+        node.firn("put", "--keyspace", "a", "299", "later")
+        run("keyspace", "drop", "b", "--yes", *flags)
+        assert first + dumping.stdout.read() == dump
+
+
+def test_what_a_cluster_cannot_hold_is_refused_before_any_write(node):
+    marked = lines_of({"key_base64": MARK, "value": ""})
+    for dump in (DUMP + marked, marked + DUMP, *(DUMP + lines_of(row) for row in (
+            {"key": "", "value": ""}, {"keyspace": "n" * 1_025},
+            {"keyspace": "z", "key": "k", "value": "v" * 70_000},
+            {"keyspace": "z", "key": "k" * 65_530, "value": ""},
+            {"key": "z", "value": "v" * 70_000, "expires_at_ms": LATER}))):
+        assert "line " in node.firn("load", "-", given=dump, exit_code=2).stderr
+    node.firn("load", "-", "--dry-run", given=DUMP)
+    assert node.firn("dump").stdout == ""
+    node.firn("load", "-", given=marked)
+    assert "written: no keys" in node.firn("load", "-", given=DUMP, exit_code=4).stderr
+    expiring = lines_of({"key": "z", "value": "v" * 99, "expires_at_ms": LATER}, {"keyspace": "a"})
+    node.firn("load", "-", given=expiring, exit_code=4)
+    assert node.firn("dump").stdout == marked
+    node.firn("del", "--base64", MARK)
+    node.firn("load", "-", given=DUMP)
+    node.firn("load", "-", given=lines_of({"key": "a", "value": ""}) + marked, exit_code=2)
+    assert node.firn("dump").stdout == DUMP
+
+
+def test_a_load_resumes_in_its_keyspace(node):
+    node.firn("load", "-", given="".join(DUMP.splitlines(keepends=True)[:4]))
+    root, ann = log_in(node, ann=["write --prefix ", "write --keyspace sessions --prefix ",
+                                  "read --keyspace users --prefix "])
+    rows = lines_of(*({"keyspace": name, "key": key, "value": "v"}
+                      for name in ("sessions", "users") for key in ("", "z")))
+    said = node.firn("load", "-", *ann, given=rows, exit_code=4).stderr
+    assert 'not written: 2 keys, from "" of keyspace "users" (line 3) on' in said
+    resume = re.search(r"--resume-from \S+", said)[0].split()
+    assert node.firn("load", "-", *root, *resume, given=rows).stdout == "loaded 2 keys\n"
+    assert node.firn("count", *root, "--keyspace", "users").stdout == "2\n"
+    node.firn("load", "-", *root, "--resume-from", "78:", given=rows, exit_code=2)
+
+
+def test_appended_rows_continue_and_get_the_lifetime_of_their_keyspace(node):
+    node.firn("load", "-", given=lines_of({"keyspace": "log", "expire_after_ms": 7_200_000}))
+    for keyspace in ("log", "new"):
+        for _ in range(2):
+            node.firn(*NUMBER_ROWS, "--append", "--keyspace", keyspace, given="n\n" + "x\n" * 150)
+        rows = map(json.loads, node.firn("dump", "--keyspace", keyspace).stdout.splitlines())
+        assert [(int(row["key"]), "expires_at_ms" in row) for row in rows] \
+            == [(number, keyspace == "log") for number in range(1, 301)]
+    assert "replaces stored" in node.firn(*NUMBER_ROWS, "--keyspace", "log", given="n\nx\n").stderr
+    assert node.keys() == {}
+
+
+def test_one_of_several_comparisons_wins(node):
+    revision = node.firn("put", "--keyspace", "a", "--create", "k", "0").stdout.split()[1]
+    for key, *condition in (("k", "--if-revision", revision), ("new", "--if-absent")):
+        words = ("cas", "--endpoints", node.addresses["client"], "--keyspace", "a", *condition, key)
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            runs = [pool.submit(try_run, *words, value) for value in range(6)]
+        assert sorted(done.result().returncode for done in runs) == [0, 1, 1, 1, 1, 1]
+
+
+def test_a_dump_says_what_its_user_may_not_read(node):
+    root, ann, bob = log_in(node, ann=["read --prefix "],
+                            bob=["read --prefix ", "read --keyspace sessions --key 7"])
+    node.firn("put", "token", "1", "--ttl", "1h", *root)
+    assert node.firn("dump", "--strict", *ann).stderr == ""
+    node.firn("load", "-", *root, given=DUMP)
+    assert node.firn("dump", "--strict", *root).stdout == DUMP
+    done = node.firn("dump", *ann)
+    assert "leaves out any keyspace" in done.stderr and '"keyspace' not in done.stdout
+    assert node.firn("dump", "--strict", *ann, exit_code=2).stdout == ""
+    assert node.firn("dump", "--strict", "--no-keyspaces", *ann).stdout == done.stdout
+    assert "permission denied" in node.firn("dump", *bob, exit_code=4).stderr
+
+
+def test_an_undo_keeps_keyspaces_apart_and_restores_expiry_and_counters(node):
+    node.firn("load", "-", given=DUMP)
+    commit(node, *[{"add": {"key": b"visits", "delta": 3}, "expire_after_ms": 3_600_000}] * 2)
+    node.firn("put", "brief", "later")
+    wanted = node.firn("dump").stdout
+    assert '"visits","value":"6","expires_at_ms"' in wanted
+    node.firn("put", "brief", "expires", "--ttl", "1")
+    undo = ("undo", "--prefix", "", "--to", moment())
+    until(lambda: "brief" not in node.keys(), "the expiry", node)
+    node.firn("shell", given='del --prefix "" --yes\nput brief later\nput token 1\n'
+                             'use users\ndel --prefix "" --yes\n')
+    run("keyspace", "drop", "sessions", "--yes", "--endpoints", node.addresses["client"])
+
+    done = node.firn(*undo, "--overwrite")
+    assert done.stdout == "firn: 4 keys in the archive\n  3 recreated\n  1 reverted\n"
+    assert "--keyspace selects" in done.stderr
+    assert "2 would be recreated" in node.firn(*undo, "--keyspace", "sessions", "--dry-run").stdout
+    assert node.firn("count", "--keyspace", "users").stdout == "0\n"
+    node.firn("count", "--keyspace", "sessions", exit_code=2)
+    node.firn(*undo, "--keyspace", "typo", exit_code=2)
+    for outcome in ("recreated", "unchanged"):
+        for keyspace, keys in (("sessions", 2), ("users", 3)):
+            assert f"{keys} {outcome}" in node.firn(*undo, "--keyspace", keyspace).stdout
+    assert node.firn("dump").stdout == wanted
+
+
+def test_a_watch_prints_operands_and_ranges(node):
+    node.firn("flush", "--keep-changes", "1h")
+    first = node.firn("put", "--keyspace", "other", "--create", "k", "v").stdout.split()[1]
+    commit(node, {"add": {"key": b"n", "delta": -3}}, {"append": {"key": b"log", "value": b"x"}})
+    node.firn("shell", given='del --prefix l\ndel --prefix "" --yes\n')
+    printed = node.firn("watch", "--from-revision", first, "--limit", 4).stdout
+    assert [line.split("\t")[1:] for line in printed.splitlines()] == [
+        ["add", "n", "-3"], ["append", "log", "x"], ["del-range", "l", "m"], ["del-range", ""]]
+
+
+def test_a_stale_read_of_a_keyspace_needs_no_leader(tmp_path):
+    with cluster_of(2, tmp_path, None) as (first, second):
+        first.firn("put", "--keyspace", "a", "--create", "k", "v")
+        second.kill()
+        for words, output in ((["get", "k"], "v\n"), (["scan"], "k\tv\n"), (["count"], "1\n")):
+            assert first.firn(*words, "--keyspace", "a", "--stale", 0).stdout == output
+
+
+def test_a_stopped_nodes_store_is_read_and_never_rewritten(node, tmp_path):
+    node.firn("load", "-", given=DUMP)
+    node.firn("flush", "--keep-changes", "1h")
+    node.firn("backup", tmp_path / "backup")
+    assert node.stop() == 0
+    run("restore", tmp_path / "backup", "--data", tmp_path / "restored")
+    for directory in (node.data, tmp_path / "restored"):
+        store = directory / "store-1"
+        assert set(run("dump", "--data", store).stdout.splitlines()) >= set(DUMP.splitlines())
+        assert run("get", "--data", store, "--keyspace", "users", "").stdout == "no name\n"
+        run("verify", "--data", directory)
+        for words in ("compact", "flush", "keyspace drop users --yes", "put k v", "load -", "watch"):
+            for path in (directory, store):
+                assert "belongs to a node" in run(*words.split(), "--data", path, exit_code=2).stderr
+    run("repair", store, "--to", tmp_path / "repaired")
+    assert run("dump", "--data", tmp_path / "repaired").stdout == run("dump", "--data", store).stdout
+
+
+def use_nothing_new(node):
+    dump = lines_of({"key": "a", "value": "v" * 2_000})
+    node.firn("load", "-", given=dump)
+    before = moment()
+    node.firn("del", "a")
+    assert "1 recreated" in node.firn("undo", "--prefix", "a", "--to", before).stdout
+    node.firn(*NUMBER_ROWS, "--append", given="n\nx\ny\nz\n")
+    node.firn("cas", "b", "--if-absent", "1")
+    assert list(json.loads(node.firn("get", "b", "--json").stdout)) == ["found", "value", "revision"]
+    node.firn("del", "b")
+    assert node.firn("dump", "--strict", "--start", "a").stdout == dump
+
+
+def test_commands_that_use_nothing_new_do_not_raise_the_level(tmp_path):
+    with Member(tmp_path / "node", etcd_listen="") as node:
+        node.start()
+        node.firn("load", "-", given=lines_of({"key": "a", "value": "v" * 2_000}))
+        node.firn(*NUMBER_ROWS, "--append", given="n\nx\ny\nz\n")
+        node.firn("shell", "--json", given="put a 1\nget a\nkeyspaces\n")
+        node.firn("dump")
+        node.firn("get", "a", "--keyspace", "typo", exit_code=2)
+        node.firn("watch", exit_code=4)
+        assert "supports transactions" not in node.log()
+        node.firn("put", "a", "1", "--ttl", "1h")
+        node.await_log("supports transactions")
+
+
+def test_a_member_of_an_earlier_release_is_named_only_by_what_needs_a_newer_one(tmp_path):
+    with (Member(tmp_path / "old", tmp_path / "archive") as old,
+          Member(tmp_path / "new", tmp_path / "archive") as new):
+        old.program = upgrade_test.build("0.4.0")
+        new.start(join=old.start().addresses["client"])
+        until(lambda: old.firn("members").stdout.count("voter") == 2, "two voters", old, new)
+        for leader, name in ((old, old.addresses["client"]), (new, f"node {old.addresses['node']}")):
+            old.firn("transfer", leader.addresses["node"])
+            for node in (old, new):
+                use_nothing_new(node)
+            before = leader.keys()
+            for words in ("put k v --ttl 1h", "cas k --if-absent v --ttl 1h", "load -",
+                          "put k v --keyspace a --create", "flush --keep-changes 1h"):
+                said = leader.firn(*words.split(), given=DUMP, exit_code=4).stderr
+                assert name in said and "upgrade" in said, said
+            assert leader.keys() == before
