@@ -2,7 +2,7 @@
 """Each limit of DatabaseService gets a reply and a count, and the node recovers."""
 import contextlib
 
-from database_client import (ALWAYS, COUNT, HOUR_MS, Client, key, prefix, put, reason_of, refused)
+from database_client import ALWAYS, COUNT, HOUR_MS, Client, key, prefix, put, reason_of, refused
 from scrape import expected_limit
 from waiting import until
 
@@ -10,18 +10,20 @@ MIB = 1 << 20
 
 
 def test_checked_and_counted_keys(db):
+    node = db.node
     db.commit(*(put(b"%d" % number) for number in range(10_000)))
     count = {"span": prefix(), "content": COUNT}
     db.commit(after=db.call("Read", queries=[count] * 10))
-    with expected_limit(db.node, "checked_keys"), refused("INVALID_ARGUMENT", "100000 keys"):
+    with expected_limit(node, "checked_keys"), refused("INVALID_ARGUMENT", "100000 keys"):
         db.commit(after=db.call("Read", queries=[count] * 10 + [{"span": key(b"absent")}]))
-    with expected_limit(db.node, "response_size"), refused("INVALID_ARGUMENT", "allow_partial"):
+    with expected_limit(node, "response_size"), refused("INVALID_ARGUMENT", "allow_partial"):
         db.call("Read", queries=[count] * 101)
     assert db.call("Read", queries=[count] * 101, allow_partial=True).results[-1].HasField("rest")
 
 
 def test_sizes(start):
     db = start(value_max=MIB, batch_max=MIB, batch_operations_max=4)
+    node = db.node
     space, longest = db.open(bytes(1024)), bytes(65_524)
     db.commit(put(longest, bytes(MIB), space), after=db.read(key(longest, space)))
     db.commit(after=db.call("Read", queries=[{"span": prefix(b"", space), "limit": 1}]))
@@ -30,14 +32,15 @@ def test_sizes(start):
                         ("response_size", lambda: db.read(*[key(longest, space)] * 2)),
                         ("operations", lambda: db.commit(*[put(b"k")] * 5)),
                         ("operations", lambda: db.read(*[key(b"k")] * 5))):
-        with expected_limit(db.node, limit), refused("INVALID_ARGUMENT", "exceeds the limit"):
+        with expected_limit(node, limit), refused("INVALID_ARGUMENT", "exceeds the limit"):
             call()
 
 
 def test_large_reads_wait_for_memory(start):
     db = start(value_max=MIB, batch_max=MIB, request_memory=10 * MIB)
+    node = db.node
     db.commit(put(b"k", bytes(MIB)))
-    with expected_limit(db.node, "response_memory"):
+    with expected_limit(node, "response_memory"):
         reads = [db.start("Read", queries=[{"span": span}]) for span in [key(b"k"), prefix()] * 50]
         assert all([result.count for result in read.result().results] == [1] for read in reads)
 
@@ -50,16 +53,21 @@ def test_keyspaces_are_listed_in_pages(db):
 
 def test_snapshots_are_refused_and_not_evicted(start):
     db = start(scan_idle="1h")
-    tokens = [db.read(open_snapshot=ALWAYS).snapshot for _ in range(8192)]
-    with expected_limit(db.node, "snapshots"), refused("OVERLOADED", "8192 for one client"):
+    node = db.node
+    tokens = []
+    while len(tokens) < 8192:
+        reads = [db.start("Read", open_snapshot=ALWAYS) for _ in range(256)]
+        tokens += [read.result().snapshot for read in reads]
+    with expected_limit(node, "snapshots"), refused("OVERLOADED", "8192 for one client"):
         db.read(open_snapshot=ALWAYS)
     db.read(snapshot=tokens[0], release_snapshots=tokens[:1])
     assert db.read(open_snapshot=ALWAYS).snapshot_timeout_ms == HOUR_MS
 
 
 def test_cancelled_polls_make_room(db):
+    node = db.node
     request = {"span": prefix(), "after_revision": db.keep_changes()}
-    with contextlib.ExitStack() as stack, expected_limit(db.node, "change_polls"):
+    with contextlib.ExitStack() as stack, expected_limit(node, "change_polls"):
         clients = [stack.enter_context(Client(db.node)) for _ in range(5)]
         polls = [each.start("Changes", wait_ms=HOUR_MS, **request) for each in clients * 820]
         ended = until(lambda: [poll for poll in polls if poll.done()], "a refusal")

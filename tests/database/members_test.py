@@ -27,7 +27,7 @@ def _members(start):
 def test_only_writes_raise_the_level_and_none_fails_for_another(tmp_path):
     with FirnWithStubs(tmp_path) as node, Client(node) as db:
         node.put(b"k", b"v")
-        read = db.read(prefix(), open_snapshot=ALWAYS, hold={"id": 1}, release_hold_id=2)
+        read = db.read(key(b"k"), open_snapshot=ALWAYS, hold={"id": 1}, release_hold_id=2)
         assert not db.names()
         db.call("Keyspace", configure={"keep_changes_for_ms": 0})
         for action in {"open": {"name": b"a"}}, {"drop": {"name": b"a", "number": 1}}:

@@ -35,7 +35,8 @@ class QueryReader {
       : setup_(setup), request_(setup.request), response_(response) {}
 
   std::optional<RpcError> Run() {
-    while (next() < request_.queries_size() && (next() == 0 || MayContinue())) {
+    while (stop_ == Stop::kNone && next() < request_.queries_size() &&
+           (next() == 0 || MayContinue())) {
       const v1::Query& query = request_.queries(next());
       const Result<void> read = IsPointQuery(query)                              ? ReadKeys()
                                 : query.content() == v1::Query::CONTENT_ESTIMATE ? Estimate()
