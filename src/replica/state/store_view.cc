@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/engine_core.h"
 #include "db/read/snapshot_handle.h"
+#include "db/traced_multi_get.h"
 
 namespace firn {
 
@@ -65,7 +65,7 @@ Result<std::vector<TracedRead>> StoreView::MultiGet(std::span<const Span> keys,
                          ? key.start
                          : prefixed.emplace_front(StoredKeyOf(key.keyspace, key.start)));
   }
-  return engine_->core().reads.MultiGetTraced(stored, snapshot_, bytes_max, mode);
+  return MultiGetTraced(snapshot_, stored, bytes_max, mode);
 }
 
 Result<RangeEstimate> StoreView::Estimate(const Span& span) const {
