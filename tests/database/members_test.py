@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cluster level, holds, snapshots and polls across members."""
-import grpc
+import socket
+
 import pytest
 
 from database_client import ALWAYS, Client, key, prefix, put, refused
@@ -40,6 +41,20 @@ def test_only_writes_raise_the_level_and_none_fails_for_another(tmp_path):
         node.await_log(RAISED)
 
 
+def test_refusal_names_the_member_that_keeps_the_level_down(tmp_path):
+    with FirnWithStubs(tmp_path) as node, Client(node) as db, socket.socket() as silent:
+        node.put(b"k", b"v")
+        silent.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        node.cluster.AddMember(cluster_pb2.AddMemberRequest(
+            directory_id="0123456789abcdef", peer_address=address, client_address=address))
+        for call in (db.commit, db.keep_changes, lambda: db.open(b"a"),
+                     lambda: db.read(hold={"id": 1, "spans": [prefix()]})):
+            with refused("REFUSED", "needs cluster level 7, but member 2 is unreachable"):
+                call()
+        assert db.keys(prefix()) == [b"k"]
+
+
 def test_snapshot_survives_its_leader_and_a_member_without_quorum_ends_its_polls(members):
     leader, second, third = members
     space = second.open(b"space")
@@ -71,14 +86,17 @@ def test_holder_commits_before_other_writers_and_the_next_holder_reads_that(memb
     assert queued.result().results[0].entries[0].value == b"first"
 
 
-def test_hold_ends_with_its_release_or_a_failed_read_and_needs_the_right_name(db):
+def test_hold_ends_with_its_release_or_a_failed_call_and_needs_the_right_name(db):
     space = db.open(b"space")
     hold = {"spans": [prefix()], "timeout_ms": 5000}
     db.read(hold={"id": 1, **hold})
     db.read(release_hold_id=1)
     db.commit(put(b"k"))
     wrong = key(b"k", {**space, "name": b"wrong"})
-    with pytest.raises(grpc.RpcError):
+    with refused("KEYSPACE_NOT_FOUND"):
         db.read(wrong, hold={"id": 2, **hold})
+    db.read(hold={"id": 4, **hold, "spans": [key(b"k", space)]})
+    with refused("INVALID_ARGUMENT"):
+        db.commit(put(b""), hold_id=4)
     db.read(hold={"id": 3, **hold, "spans": [wrong]})
     db.commit(put(b"k"), put(b"k", keyspace=space))

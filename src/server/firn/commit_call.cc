@@ -1,49 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/commit_call.h"
 
-#include <algorithm>
-#include <chrono>
 #include <optional>
 #include <string>
+#include <utility>
+#include <variant>
 
 #include "server/firn/database_validation.h"
+#include "server/firn/hold_request.h"
 
 namespace firn::server {
-namespace {
-
-// Such a put would delete its key, although its time has not come on any clock.
-std::optional<RpcError> CheckExpiryTimes(const v1::CommitRequest& request, const Replica& replica) {
-  constexpr std::chrono::seconds kFarAhead{2};
-  const UnixTime now = replica.ClusterNow();
-  UnixTime latest_past{0};
-  for (const v1::Mutation& mutation : request.mutations()) {
-    if (const UnixTime time = MillisecondsOf(mutation.expires_at_ms());
-        mutation.has_put() && time <= now) {
-      latest_past = std::max(latest_past, time);
-    }
-  }
-  const UnixTime ahead =
-      latest_past == UnixTime{0} ? UnixTime{0} : replica.Status().clock.time_ahead;
-  if (ahead < kFarAhead || latest_past <= now - ahead) {
-    return std::nullopt;
-  }
-  return RpcErrorOf(CommandStatus::kRefused, RequestKind::kWrite, {},
-                    "expires_at_ms " + std::to_string(latest_past.count()) +
-                        " has passed by the cluster's time, which is " +
-                        std::to_string(ahead.count()) +
-                        " ms ahead of the members' clocks; use expire_after_ms");
-}
-
-}  // namespace
 
 void CommitCall::Start() {
-  for (const std::string& token : request_.release_snapshots()) {
-    service_.snapshots.Release(token, call_.access().user());
+  Replica& replica = service_.replica;
+  if (std::cmp_less_equal(request_.release_snapshots_size(),
+                          service_.limits.batch_operations_max)) {
+    for (const std::string& token : request_.release_snapshots()) {
+      service_.snapshots.Release(token, call_.access().user());
+    }
   }
-  if (const std::optional<RpcError> error = CheckExpiryTimes(request_, service_.replica)) {
-    return call_.End(StatusOf(*error));
+  const std::optional<RpcError> too_early = CheckExpiryTimes(
+      request_, replica.ClusterNow(), [&replica] { return replica.Status().clock.time_ahead; });
+  WriteOrError write =
+      too_early ? *too_early : Validate(request_, service_.limits, replica.identity().cluster);
+  if (std::holds_alternative<RpcError>(write)) {
+    SendHoldUpdate(replica, call_.access(), {.id = request_.hold_id()});
   }
-  Submit(service_, call_, Validate(request_, service_.limits, service_.replica.identity().cluster));
+  Submit(service_, call_, std::move(write));
 }
 
 void CommitCall::OnOutcome(CallContext& call, const Outcome& outcome) {

@@ -146,6 +146,27 @@ WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
   return WithRequestId(request.request_id(), std::move(write));
 }
 
+std::optional<RpcError> CheckExpiryTimes(const v1::CommitRequest& request, UnixTime now,
+                                         const std::function<UnixTime()>& time_ahead) {
+  constexpr std::chrono::seconds kFarAhead{2};
+  UnixTime latest_past{0};
+  for (const v1::Mutation& mutation : request.mutations()) {
+    if (const UnixTime time = MillisecondsOf(mutation.expires_at_ms());
+        mutation.has_put() && time <= now) {
+      latest_past = std::max(latest_past, time);
+    }
+  }
+  const UnixTime ahead = latest_past == UnixTime{0} ? UnixTime{0} : time_ahead();
+  if (ahead < kFarAhead || latest_past <= now - ahead) {
+    return std::nullopt;
+  }
+  return RpcErrorOf(CommandStatus::kRefused, RequestKind::kWrite, {},
+                    "expires_at_ms " + std::to_string(latest_past.count()) +
+                        " has passed by the cluster's time, which is " +
+                        std::to_string(ahead.count()) +
+                        " ms ahead of the members' clocks; use expire_after_ms");
+}
+
 WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits) {
   using enum KeyspaceCommand::Kind;
   RequestChecker checker(request, limits);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,10 @@ inline constexpr std::uint64_t kCheckedKeysMax = 100'000;
 
 WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
                       std::uint64_t cluster_id);
+// Refuses a put that would delete its key only because the cluster's time, `now`, is far ahead of
+// the clocks. Calls `time_ahead` only for a time in the past.
+std::optional<RpcError> CheckExpiryTimes(const v1::CommitRequest& request, UnixTime now,
+                                         const std::function<UnixTime()>& time_ahead);
 // Returns the write that the request may need. A list has one without operations.
 WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits);
 

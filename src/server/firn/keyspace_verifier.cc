@@ -9,10 +9,9 @@
 namespace firn::server {
 
 RpcError KeyspaceNotFound(std::string_view name) {
-  constexpr std::size_t kShownBytes = 80;
   return {.code = rpc::RpcCode::kNotFound,
           .reason = v1::ErrorDetail::KEYSPACE_NOT_FOUND,
-          .text = "keyspace \"" + Printable(name.substr(0, kShownBytes)) +
+          .text = "keyspace \"" + Printable(name) +
                   "\" does not exist or was dropped; create it, or open it again"};
 }
 

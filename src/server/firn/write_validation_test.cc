@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "server/firn/database_validation.h"
 #include "wal/operations.h"
 
 namespace firn::server::write_validation_test {
@@ -153,6 +154,20 @@ TEST(RpcErrorOf, DoesNotBlameTheDiskForAShortageOfDescriptors) {
   EXPECT_EQ(RpcErrorOf(error).text,
             "out of file descriptors: open 000007.log: too many open files; try another node, and "
             "raise this one's open file limit (ulimit -n)");
+}
+
+TEST(CommitValidation, RefusesAnExpiryThatOnlyTheClustersTimeHasPassed) {
+  const auto is_refused = [](std::uint64_t expires_at_ms, UnixTime ahead) {
+    v1::CommitRequest request;
+    request.add_mutations()->mutable_put();
+    request.mutable_mutations(0)->set_expires_at_ms(expires_at_ms);
+    return CheckExpiryTimes(request, UnixTime{90'000}, [ahead] { return ahead; }).has_value();
+  };
+  EXPECT_FALSE(is_refused(30'000, UnixTime{60'000}));
+  EXPECT_TRUE(is_refused(30'001, UnixTime{60'000}));
+  EXPECT_TRUE(is_refused(90'000, UnixTime{60'000}));
+  EXPECT_FALSE(is_refused(90'001, UnixTime{60'000}));
+  EXPECT_FALSE(is_refused(90'000, UnixTime{100}));
 }
 
 }  // namespace
