@@ -93,6 +93,22 @@ async def test_a_dead_holder_only_delays_a_client_that_knows_no_holds(trio):
             await commit_hot(revived, read, hold_id=1)
 
 
+async def test_a_read_that_is_cancelled_and_sent_again_keeps_its_place(trio):
+    async with connect(await trio.leader()) as client:
+        async def enqueue(number):
+            task = asyncio.create_task(read_hot(client, hold=hold(number)))
+            for _ in range(10):  # They follow the read through the same connection.
+                await client.write("Put", key=b"other")
+            return task
+
+        await read_hot(client, hold=hold(1))
+        (await enqueue(2)).cancel()
+        third, second = await enqueue(3), await enqueue(2)
+        await client.call("Read", release_hold_id=1)
+        await commit_hot(client, await second, hold_id=2)
+        assert (await third).results[0].count == 1
+
+
 async def test_a_transaction_outlives_the_leader(trio):
     leader = await trio.leader()
     async with connect(leader) as doomed, connect(await find_follower(trio)) as client:

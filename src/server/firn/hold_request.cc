@@ -85,6 +85,8 @@ void HoldRequest::Submit() {
 // The hold keeps its place in the leader's queue if it is sent again soon.
 void HoldRequest::OnReply(const CommandReply& reply) {
   constexpr std::uint64_t kRetryMs = 50;
+  // The client's retry may have taken over that place, and a release would end it.
+  needs_release_ = reply.status != CommandStatus::kOverloaded;
   if (reply.status == CommandStatus::kDone) {
     reply.outcome.code == Outcome::Code::kAuthChanged ? call().Restart() : then_({});
   } else if (reply.status != CommandStatus::kOverloaded) {
