@@ -12,21 +12,13 @@ namespace {
 
 constexpr std::chrono::milliseconds kPollSweepInterval{40};
 
-// Unlike in the store, the default keyspace has a prefix too, so each span is one range.
-StoredRange PolledRangeOf(const std::optional<Span>& span) {
-  if (!span) {
-    return {"", std::string(kKeyspacesEnd)};
-  }
-  const std::string lower = KeyspacePrefix(span->keyspace).append(span->start);
-  return {lower, !span->is_range ? lower + '\0'
-                 : span->end     ? KeyspacePrefix(span->keyspace).append(*span->end)
-                                 : KeyspacePrefix(span->keyspace + 1)};
-}
-
-// Frees the slot first, because the client may call again at once.
-void WakePoll(ChangePolls::Poll& poll, std::uint64_t revision, bool has_change) {
-  poll.slot.reset();
-  poll.wake(std::max(poll.after, revision), has_change);
+// A range delete without keys is a change too, for those who follow all keyspaces.
+KeyIntervals PolledKeysOf(const std::optional<Span>& span) {
+  constexpr std::uint64_t kNoKeyspace = UINT64_MAX - 1;
+  const KeyIntervals keys = span ? IntervalsOf({&*span, 1}) : KeyIntervals();
+  const KeyInterval others{.lower = {.keyspace = span ? kNoKeyspace : 0},
+                           .upper = {.keyspace = kNoKeyspace + 1}};
+  return keys.empty() ? KeyIntervals{others} : keys;
 }
 
 }  // namespace
@@ -90,20 +82,19 @@ void ChangePolls::AdmitArrivals() {
   }
   for (Poll& poll : arrivals) {
     read_up_to_ = parked_.empty() ? poll.after : std::min(read_up_to_, poll.after);
-    StoredRange range = PolledRangeOf(poll.span);
-    parked_.Insert(std::move(range), std::move(poll));
+    Parked& parked = parked_[++last_id_];
+    parked.keys = PolledKeysOf(poll.span);
+    index_.Insert(parked.keys, last_id_, poll.after);
+    parked.poll = std::move(poll);
   }
 }
 
 bool ChangePolls::WakeMatching() {
   const auto match = [this](const FoundChange& change) {
-    parked_.EraseIf(PolledRangeOf(change.mutation.span), [&change](Poll& poll) {
-      const bool is_new = change.revision > poll.after;
-      if (is_new) {
-        WakePoll(poll, change.revision - 1, true);
-      }
-      return is_new;
-    });
+    const KeyIntervals keys = PolledKeysOf(change.mutation.span);
+    while (const auto id = index_.FindOverlap(keys, {.before_ticket = change.revision})) {
+      Wake(id, change.revision - 1, true);
+    }
   };
   const Result<ChangePage> page =
       ReadChanges(service_.replica.OpenView(), {.after = read_up_to_}, match);
@@ -122,14 +113,23 @@ void ChangePolls::WakeEnded(bool ends_all) {
   ends_all = ends_all || status.failure || status.raft.leader == NodeId{};
   const std::uint64_t auth_revision =
       service_.replica.is_auth_enabled() ? service_.replica.etcd().state.auth_revision : 0;
-  parked_.EraseIf(PolledRangeOf(std::nullopt), [&](Poll& poll) {
-    const bool has_ended = ends_all || now >= poll.deadline || poll.call->IsAbandoned() ||
-                           poll.call->access().revision() != auth_revision;
-    if (has_ended) {
-      WakePoll(poll, read_up_to_, false);
+  for (auto next = parked_.begin(); next != parked_.end();) {
+    const auto& [id, parked] = *next++;
+    const Poll& poll = parked.poll;
+    if (ends_all || now >= poll.deadline || poll.call->IsAbandoned() ||
+        poll.call->access().revision() != auth_revision) {
+      Wake(id, read_up_to_, false);
     }
-    return has_ended;
-  });
+  }
+}
+
+// The call may end at once, with the keys that it owns, and its client may need the slot again.
+void ChangePolls::Wake(HoldIndex::ClaimId id, std::uint64_t revision, bool has_change) {
+  const auto node = parked_.extract(id);
+  auto& [poll, keys] = node.mapped();
+  index_.Erase(keys, id);
+  poll.slot.reset();
+  poll.wake(std::max(poll.after, revision), has_change);
 }
 
 }  // namespace firn::server
