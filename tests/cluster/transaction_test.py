@@ -3,7 +3,8 @@
 import asyncio
 import collections
 import contextlib
-import pathlib
+import re
+import shutil
 
 import pytest
 import pytest_asyncio
@@ -14,7 +15,6 @@ from waiting import until_async
 
 HOT = {"keyspace": DEFAULT_KEYSPACE, "key": b"hot"}
 HOUR_MS = 3_600_000
-FAKETIME = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
 
 
 @pytest_asyncio.fixture(name="trio")
@@ -130,6 +130,10 @@ async def test_a_transaction_outlives_the_leader(trio):
             await commit_hot(client, kept)
 
 
+def logged_year(node):
+    return re.search(r"^(\d{4})-", node.log(), re.MULTILINE)[1]
+
+
 async def make_leader(cluster, node):
     async with cluster.client(timeout=60) as client:
         status = await client.GetStatus(endpoint=node.client_address)
@@ -150,19 +154,18 @@ async def await_keys(node, keys):
         return await until_async(entries_if_exact, "the other keys expire")
 
 
-@pytest.mark.skipif(FAKETIME is None, reason="libfaketime is missing: apt-get install libfaketime")
-@pytest.mark.parametrize("offset", ["+366d", "-366d"])
+@pytest.mark.skipif(not shutil.which("datefudge"), reason="needs apt-get install datefudge")
+@pytest.mark.parametrize("offset", ["366 days", "366 days ago"])
 async def test_a_leader_whose_clock_is_a_year_off_changes_no_lifetime(trio, offset):
     right, wrong = await trio.leader(), await find_follower(trio)
     async with connect(right) as client, trio.client(timeout=60) as operator:
         await client.write("Commit", mutations=[put(b"before", expire_after_ms=HOUR_MS)])
         wrong.kill()
         wrong.clear_log()
-        wrong.wrapper = ["env", f"LD_PRELOAD={FAKETIME}", f"FAKETIME={offset}",
-                         "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+        wrong.wrapper = ["datefudge", offset]  # libfaketime hangs with jemalloc.
         wrong.start()
         await wrong.ready()
-        assert wrong.log()[:4] != right.log()[:4], "the logs start with different years"
+        assert logged_year(wrong) != logged_year(right)
         await make_leader(trio, wrong)
         await client.write("Commit", mutations=[put(b"during", expire_after_ms=HOUR_MS),
                                                 put(b"brief", expire_after_ms=100)])
