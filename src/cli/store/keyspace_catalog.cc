@@ -32,12 +32,6 @@ Reply<v1::KeyspaceInfo> SendOpen(const KeyspaceCatalog& catalog,
   return opened->keyspaces(0);
 }
 
-bool HasOptions(const v1::KeyspaceInfo& keyspace, const KeyspaceOptions& wanted) {
-  const KeyspaceOptions stored = KeyspaceOptionsOf(keyspace);
-  return (!wanted.compression || wanted.compression == stored.compression) &&
-         (!wanted.expire_after || wanted.expire_after == stored.expire_after);
-}
-
 }  // namespace
 
 Reply<v1::ReadPoint> OpenSnapshot(client::SnapshotReader& reader, Staleness staleness) {
@@ -91,10 +85,6 @@ Reply<v1::KeyspaceInfo> KeyspaceCatalog::Find(const std::string& name, Staleness
 
 Reply<v1::KeyspaceInfo> KeyspaceCatalog::Create(const std::string& name,
                                                 const KeyspaceOptions& wanted) const {
-  Reply<v1::KeyspaceInfo> found = Find(name);
-  if (found ? HasOptions(*found, wanted) : found.error().kind != client::FailureKind::kNoKeyspace) {
-    return found;
-  }
   v1::KeyspaceRequest request;
   v1::KeyspaceRequest::Open& open = *request.mutable_open();
   open.set_name(name);
