@@ -64,7 +64,7 @@ def log_in(node, **grants):
                   *(f"role grant {name} {grant}" for grant in granted)]
     flags = ("--endpoints", node.addresses["client"])
     for line in (*lines, "auth enable"):
-        run(*line.split(" "), *flags, given="password")
+        run(*line.split(), *flags, given="password")
     return [("--token", run("etcd", "token", *flags, "--user", name, given="password").stdout.strip())
             for name in ("root", *grants)]
 
@@ -121,8 +121,8 @@ def test_what_a_cluster_cannot_hold_is_refused_before_any_write(node):
 
 def test_a_load_resumes_in_its_keyspace(node):
     node.firn("load", "-", given="".join(DUMP.splitlines(keepends=True)[:4]))
-    root, ann = log_in(node, ann=["write --prefix ", "write --keyspace sessions --prefix ",
-                                  "read --keyspace users --prefix "])
+    root, ann = log_in(node, ann=["write --all", "write --keyspace sessions --all",
+                                  "read --keyspace users --all"])
     rows = lines_of(*({"keyspace": name, "key": key, "value": "v"}
                       for name in ("sessions", "users") for key in ("", "z")))
     said = node.firn("load", "-", *ann, given=rows, exit_code=4).stderr
@@ -155,8 +155,8 @@ def test_one_of_several_comparisons_wins(node):
 
 
 def test_a_dump_says_what_its_user_may_not_read(node):
-    root, ann, bob = log_in(node, ann=["read --prefix "],
-                            bob=["read --prefix ", "read --keyspace sessions --key 7"])
+    root, ann, bob = log_in(node, ann=["read --all"],
+                            bob=["read --all", "read --keyspace sessions --key 7"])
     node.firn("put", "token", "1", "--ttl", "1h", *root)
     assert node.firn("dump", "--strict", *ann).stderr == ""
     node.firn("load", "-", *root, given=DUMP)
@@ -263,7 +263,7 @@ def test_a_member_of_an_earlier_release_is_named_only_by_what_needs_a_newer_one(
         old.program = upgrade_test.build("0.4.0")
         new.start(join=old.start().addresses["client"])
         until(lambda: old.firn("members").stdout.count("voter") == 2, "two voters", old, new)
-        for leader, name in ((old, old.addresses["client"]), (new, f"node {old.addresses['node']}")):
+        for leader, name in ((old, old.addresses["client"]), (new, f"member {old.addresses['node']}")):
             old.firn("transfer", leader.addresses["node"])
             for node in (old, new):
                 use_nothing_new(node)

@@ -101,7 +101,7 @@ def test_a_key_with_a_time_to_live_expires(store):
     if "etcd" not in store.kind:
         assert list(found) == ["found", "value", *["revision"] * ("firn" in store.kind), "expires"]
         expires = datetime.datetime.fromisoformat(found["expires"]).timestamp()
-        assert round(expires * 1000) == json.loads(store("dump").splitlines()[-1])["expires_at_ms"]
+        assert round(expires * 1000) == json.loads(store("dump", "--prefix", "long").splitlines()[-1])["expires_at_ms"]
     else:
         assert list(found) == ["found", "value", "revision", "lease", "lease_ttl"]
         assert round(found["lease_ttl"] / 86400) == 7
