@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/state/change_reader.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -25,7 +26,7 @@ class ChangePager {
   Result<std::optional<ChangePage>> AddRow(std::string_view value) {
     const auto bytes = std::make_shared<const std::string>(value);
     FIRN_TRY_ASSIGN(const ChangeRow row, DecodeChangeRow(*bytes));
-    if (row.previous > revision_) {
+    if (row.previous > revision_ || DropsPredecessor(row)) {
       return std::optional(EndAtGap());
     }
     for (std::size_t i = 0; i < row.revisions.size(); ++i) {
@@ -57,6 +58,14 @@ class ChangePager {
 
  private:
   ChangePage EndEarly() const { return {.revision = revision_, .has_more = true}; }
+
+  // A follower that opens its keyspace by name and resumes would otherwise miss this drop.
+  bool DropsPredecessor(const ChangeRow& row) const {
+    return row.drops_keyspace && query_.span &&
+           std::ranges::any_of(row.commit.keyspaces, [this](const auto& dropped) {
+             return dropped.second == query_.keyspace_name && dropped.first < query_.span->keyspace;
+           });
+  }
 
   std::optional<FoundChange> Match(const ChangeRow& row, std::size_t index) const {
     FoundChange change{.revision = row.revisions[index],
