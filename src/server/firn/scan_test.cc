@@ -117,15 +117,15 @@ TEST_F(ScanServiceTest, KeysOnlyOmitsValues) {
 TEST(ScanPlan, KeysOnlyReadsNoValues) {
   constexpr std::size_t kValueBytes = 100'000;
   TestEngine test;
+  test.set_retention([](const AppliedPoint&) { return Retention{}; });
   test.Open({.compression = Compression::kNone}).value();
   test.Put("a", std::string(kValueBytes, 'v')).value();
   Engine& engine = test.engine();
   engine.Flush().value();
   const std::uint64_t before = engine.GetStatistics().table_bytes_read;
   const ScanPlan plan{.upper = "z", .keys_only = true};
-  Iterator keys = OpenScan({engine.shared_from_this(), engine.TakeSnapshot()}, plan);
   v1::ScanResponse page;
-  FillPage(keys, plan, SIZE_MAX, page).value();
+  FillPage(StoreView(engine.shared_from_this()), plan, SIZE_MAX, page).value();
   EXPECT_EQ(page.entries_size(), 1);
   EXPECT_LT(engine.GetStatistics().table_bytes_read - before, kValueBytes / 4);
 }
