@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The three client services, without gRPC. Each request is parsed, validated, applied by a real
+// The client services, without gRPC. Each request is parsed, validated, applied by a real
 // state machine and answered. The first input byte selects the request type, and every input starts
 // from the same small store.
 //
 // A rejection must have a status and message that fit in a response. Otherwise commands must
 // round-trip through their group and match the request, pages must stay within bounds, and
 // consecutive pages must equal a single scan.
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -23,7 +24,9 @@
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"
 #include "replica/state/state_machine.h"
+#include "server/firn/database_validation.h"
 #include "server/firn/operator_validation.h"
+#include "server/firn/query_reader.h"
 #include "server/firn/scan_plan.h"
 #include "server/firn/snapshot_reads.h"
 #include "server/firn/write_validation.h"
@@ -33,6 +36,7 @@ namespace firn::server {
 namespace {
 
 constexpr NodeId kSelf{1};
+constexpr std::uint64_t kOwnCluster = 1;
 
 Limits SmallLimits() {
   Limits limits;
@@ -52,6 +56,7 @@ class Store {
   Store() {
     Options options = SmallOptions();
     options.wal = false;
+    engine_.set_retention([](const AppliedPoint&) { return Retention{}; });
     engine_.Open(options).value();
     const ReplicaState initial{.index = {1},
                                .term = {1},
@@ -72,11 +77,28 @@ class Store {
   }
 
   Engine& engine() { return engine_.engine(); }
-  PinnedState Pin() { return {engine().shared_from_this(), engine().TakeSnapshot()}; }
+  StoreView Pin() { return StoreView(engine().shared_from_this()); }
+
+  // Keeps changes from now on, and adds keyspace 1, "s", with two keys.
+  void AddKeyspace() {
+    const KeyspaceCommand keep{.kind = KeyspaceCommand::Kind::kKeepChanges,
+                               .keep_changes_for = std::chrono::hours(1)};
+    const CommitCommand fill{
+        .keyspaces = {{1, "s"}},
+        .mutations = {{.span = Span::Key(1, "")}, {.span = Span::Key(1, "a")}}};
+    Carry({.kind = Command::Kind::kKeyspace, .operations = Encode(keep)});
+    Carry({.kind = Command::Kind::kKeyspace, .operations = Encode(KeyspaceCommand{.name = "s"})});
+    FIRN_CHECK(Carry({.kind = Command::Kind::kCommit, .operations = Encode(fill)}).code ==
+               Outcome::Code::kApplied);
+  }
 
   // Applies the command as its own log entry.
   Outcome Carry(const Command& command) {
-    GroupBuilder builder({.proposal = 1, .elapsed_ms = 1});
+    constexpr std::chrono::hours kNow{1};
+    GroupBuilder builder({.proposal = 1,
+                          .elapsed_ms = 1,
+                          .proposed_at = LeaderTime{.time = kNow},
+                          .time = ClusterTime{.now = kNow}});
     builder.Add(command);
     const std::string group = builder.Take();
     std::vector<Command> decoded;
@@ -217,13 +239,12 @@ void ReadSnapshot(const std::string& wire) {
 }
 
 // Collects a scan's keys by following page tokens.
-std::vector<std::string> KeysOf(const PinnedState& state, ScanPlan plan,
+std::vector<std::string> KeysOf(const StoreView& state, ScanPlan plan,
                                 const v1::ScanRequest& request, const PageTokenSeal& seal) {
   std::vector<std::string> keys;
   while (!plan.is_empty()) {
     v1::ScanResponse page;
-    Iterator iterator = OpenScan(state, plan);
-    const bool has_more = FillPage(iterator, plan, kLimits.page_bytes_max, page).value();
+    const bool has_more = FillPage(state, plan, kLimits.page_bytes_max, page).value();
     for (const v1::KeyValue& entry : page.entries()) {
       FIRN_CHECK(entry.key() >= plan.lower && entry.key() < plan.upper);
       FIRN_CHECK(!plan.keys_only || entry.value().empty());
@@ -237,7 +258,7 @@ std::vector<std::string> KeysOf(const PinnedState& state, ScanPlan plan,
     v1::ScanRequest next = request;
     next.set_page_token(seal.Seal({.node = kSelf,
                                    .pin = 1,
-                                   .revision = state.snapshot.sequence(),
+                                   .revision = state.revision(),
                                    .query = QueryHash(request),
                                    .last_key = keys.back()}));
     plan.ContinueAfter(std::get<PageToken>(TokenOf(next, seal, kSelf)).last_key);
@@ -263,19 +284,86 @@ void Scan(const std::string& wire) {
   }
   ScanPlan in_one = std::get<ScanPlan>(plan);
   FIRN_CHECK(!in_one.upper.empty() && in_one.upper <= kReservedPrefix);
-  const PinnedState state = store.Pin();
+  const StoreView state = store.Pin();
   const std::vector<std::string> keys = KeysOf(state, in_one, request, seal);
   std::vector<std::string> all;
   if (!in_one.is_empty()) {
     in_one.entries_max = 0;
     v1::ScanResponse page;
-    Iterator iterator = OpenScan(state, in_one);
-    FIRN_CHECK(!FillPage(iterator, in_one, std::size_t{1} << 20, page).value());
+    FIRN_CHECK(!FillPage(state, in_one, std::size_t{1} << 20, page).value());
     for (const v1::KeyValue& entry : page.entries()) {
       all.push_back(entry.key());
     }
   }
   FIRN_CHECK(keys == all, keys.size(), all.size());
+}
+
+// Whatever passes validation must apply, because a malformed command would stop every member.
+template <typename Request, auto... Cluster>
+void WriteDatabase(const std::string& wire) {
+  Request request;
+  if (!request.ParseFromString(wire)) {
+    return;
+  }
+  const WriteOrError validated = Validate(request, kLimits, Cluster...);
+  if (const auto* refusal = std::get_if<RpcError>(&validated)) {
+    return CheckRefusal(*refusal);
+  }
+  if (const Command command = std::get<ValidatedWrite>(validated).AsCommand({});
+      !command.operations.empty()) {
+    Store store;
+    store.AddKeyspace();
+    const Outcome outcome = store.Carry(command);
+    FIRN_CHECK(command.tag.sequence == 0 || store.Carry(command).code == outcome.code);
+  }
+}
+
+// The read set must pass validation, and must not conflict with the state that it came from.
+void ReadAndCommit(const std::string& wire) {
+  v1::ReadRequest request;
+  if (!request.ParseFromString(wire)) {
+    return;
+  }
+  ReadPlan plan;
+  if (const auto refusal = PlanRead(request, kLimits, plan)) {
+    return CheckRefusal(*refusal);
+  }
+  FIRN_CHECK(!request.has_hold() || DecodeHold(Encode(plan.hold)).value().spans == plan.hold.spans);
+  Store store;
+  store.AddKeyspace();
+  request.set_omit_read_set(false);
+  v1::ReadResponse response;
+  if (const auto refusal = ReadQueries({.view = store.Pin(),
+                                        .request = request,
+                                        .spans = plan.spans,
+                                        .limits = {kLimits, [](std::size_t) { return true; }},
+                                        .clock = store.engine().clock(),
+                                        .cluster_id = kOwnCluster},
+                                       response)) {
+    return CheckRefusal(*refusal);
+  }
+  FIRN_CHECK(response.results_size() == request.queries_size());
+  v1::CommitRequest commit;
+  *commit.add_read_sets() = response.read_set();
+  const auto write = std::get<ValidatedWrite>(Validate(commit, Limits(), kOwnCluster));
+  FIRN_CHECK(store.Carry(write.AsCommand({})).code != Outcome::Code::kConditionFailed);
+}
+
+void FollowChanges(const std::string& wire) {
+  v1::ChangesRequest request;
+  if (!request.ParseFromString(wire)) {
+    return;
+  }
+  ChangesPlan plan;
+  if (const auto refusal = PlanChanges(request, kLimits, plan)) {
+    return CheckRefusal(*refusal);
+  }
+  Store store;
+  store.AddKeyspace();
+  ReadChanges(store.Pin(), plan.query, [&request](const FoundChange& change) {
+    FIRN_CHECK(change.revision > request.after_revision());
+    FIRN_CHECK(request.all_keyspaces() || change.keyspace_name == request.span().keyspace().name());
+  }).value();
 }
 
 void CheckMembership(const MembershipOrError& validated) {
@@ -356,6 +444,10 @@ constexpr Handler kHandlers[] = {
     Write<v1::DeleteRangeRequest, v1::DeleteRangeResponse>,
     ReadSnapshot<v1::MultiGetRequest, v1::MultiGetResponse>,
     ReadSnapshot<v1::EstimateRequest, v1::EstimateResponse>,
+    ReadAndCommit,
+    WriteDatabase<v1::CommitRequest, kOwnCluster>,
+    FollowChanges,
+    WriteDatabase<v1::KeyspaceRequest>,
 };
 
 }  // namespace
