@@ -117,6 +117,16 @@ func main() {
 	}
 	must(kv.DeleteRange(ctx, &firnv1.DeleteRangeRequest{
 		Start: []byte("example/2"), End: []byte("example0"), RequestId: nextID()}))
+
+	for _, key := range [][]byte{[]byte("example/ann"), []byte("example/bob")} {
+		must(kv.Put(ctx, &firnv1.PutRequest{Key: key, Value: []byte("100"), RequestId: nextID()}))
+		keys = append(keys, key)
+	}
+	database := firnv1.NewDatabaseServiceClient(nodes)
+	if err := transfer(ctx, database, nextID, "example/ann", "example/bob", 30); err != nil {
+		log.Fatal(err)
+	}
+
 	for i, result := range must(kv.MultiGet(ctx, &firnv1.MultiGetRequest{Keys: keys})).Results {
 		fmt.Printf("%s found=%t value=%s\n", keys[i], result.Found, result.Value)
 	}

@@ -7,12 +7,14 @@ import com.google.protobuf.ByteString;
 import firn.v1.KVServiceGrpc;
 import firn.v1.KVServiceGrpc.KVServiceBlockingStub;
 import firn.v1.Kv;
+import io.grpc.Channel;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.AbstractStub;
 import io.grpc.stub.MetadataUtils;
 import java.time.Instant;
 import java.util.HashMap;
@@ -27,20 +29,47 @@ public final class Example implements AutoCloseable {
   private final Map<String, ManagedChannel> channels = new HashMap<>();
   private int turn;
   private String leader; // Presumed.
+  private long session;
+  private long sequence;
 
   Example(List<String> endpoints) {
     this.endpoints = endpoints;
     this.leader = endpoints.get(0);
   }
 
-  /** Repeats a call until a node answers it, so a write must have a request ID. */
+  /**
+   * The cluster applies each request ID once, however often it is sent. Build each request outside
+   * the lambda of its call, so that its retries have the same ID.
+   */
+  Kv.RequestId nextId() throws InterruptedException {
+    if (session == 0) {
+      session = call(kv -> kv.openSession(Kv.OpenSessionRequest.getDefaultInstance())).getSession();
+    }
+    return Kv.RequestId.newBuilder().setSession(session).setSequence(++sequence).build();
+  }
+
+  void put(String key, String value) throws InterruptedException {
+    var put =
+        Kv.PutRequest.newBuilder()
+            .setKey(bytes(key))
+            .setValue(bytes(value))
+            .setRequestId(nextId())
+            .build();
+    call(kv -> kv.put(put));
+  }
+
   <T> T call(Function<KVServiceBlockingStub, T> attempt) throws InterruptedException {
+    return call(KVServiceGrpc::newBlockingStub, attempt);
+  }
+
+  /** Repeats a call until a node answers it, so a write must have a request ID. */
+  <S extends AbstractStub<S>, T> T call(Function<Channel, S> newStub, Function<S, T> attempt)
+      throws InterruptedException {
     Instant deadline = Instant.now().plusSeconds(60);
     while (true) {
       try {
         ManagedChannel channel = channels.computeIfAbsent(leader, Example::connect);
-        return attempt.apply(
-            KVServiceGrpc.newBlockingStub(channel).withDeadlineAfter(2, TimeUnit.SECONDS));
+        return attempt.apply(newStub.apply(channel).withDeadlineAfter(2, TimeUnit.SECONDS));
       } catch (StatusRuntimeException error) {
         if (Instant.now().isAfter(deadline) || !prepareRetry(error)) {
           throw error;
@@ -83,7 +112,7 @@ public final class Example implements AutoCloseable {
     return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
   }
 
-  private static ByteString bytes(String text) {
+  static ByteString bytes(String text) {
     return ByteString.copyFromUtf8(text);
   }
 
@@ -97,30 +126,25 @@ public final class Example implements AutoCloseable {
       throw new IllegalArgumentException("usage: java Example HOST:PORT[,HOST:PORT...]");
     }
     try (Example cluster = new Example(List.of(arguments[0].split(",")))) {
-      // The cluster applies each request ID once, however often it is sent. Build each request
-      // outside the lambda, so that its retries have the same ID.
-      var opened = cluster.call(kv -> kv.openSession(Kv.OpenSessionRequest.getDefaultInstance()));
-      var id = Kv.RequestId.newBuilder().setSession(opened.getSession());
-      long sequence = 0;
-
-      List<ByteString> keys = List.of(bytes("example/1"), bytes("example/2"));
-      for (ByteString key : keys) {
-        var put =
-            Kv.PutRequest.newBuilder()
-                .setKey(key)
-                .setValue(bytes("hello"))
-                .setRequestId(id.setSequence(++sequence))
-                .build();
-        cluster.call(kv -> kv.put(put));
-      }
+      cluster.put("example/1", "hello");
+      cluster.put("example/2", "hello");
       var range =
           Kv.DeleteRangeRequest.newBuilder()
               .setStart(bytes("example/2"))
               .setEnd(bytes("example0"))
-              .setRequestId(id.setSequence(++sequence))
+              .setRequestId(cluster.nextId())
               .build();
       cluster.call(kv -> kv.deleteRange(range));
 
+      cluster.put("example/ann", "100");
+      cluster.put("example/bob", "100");
+      if (!Transfer.run(cluster, "example/ann", "example/bob", 30)) {
+        throw new IllegalStateException("insufficient funds");
+      }
+
+      List<ByteString> keys =
+          List.of(
+              bytes("example/1"), bytes("example/2"), bytes("example/ann"), bytes("example/bob"));
       var get = Kv.MultiGetRequest.newBuilder().addAllKeys(keys).build();
       var results = cluster.call(kv -> kv.multiGet(get)).getResultsList();
       for (int i = 0; i < keys.size(); i++) {

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+import firn.v1.Database;
+import firn.v1.DatabaseServiceGrpc;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.security.SecureRandom;
+
+/** Moves an amount between two accounts in one transaction. */
+final class Transfer {
+  // The empty ID names the keys of KVService. The Keyspace call returns the IDs of the others.
+  private static final Database.KeyspaceId KEYSPACE = Database.KeyspaceId.getDefaultInstance();
+  private static final SecureRandom RANDOM = new SecureRandom();
+
+  /**
+   * Returns false if the first account has insufficient funds. If the commit fails with a timeout
+   * or SESSION_EXPIRED, its outcome is unknown.
+   */
+  static boolean run(Example cluster, String from, String to, long amount)
+      throws InterruptedException {
+    for (int conflicts = 0; ; conflicts++) {
+      var request = Database.ReadRequest.newBuilder();
+      request.addQueriesBuilder().setSpan(spanOf(from));
+      long holdId = conflicts >= 2 ? RANDOM.nextLong() | 1 : 0;
+      if (holdId != 0) { // Other writers of these keys now wait for this attempt.
+        request.getHoldBuilder().setId(holdId).addSpans(spanOf(from)).addSpans(spanOf(to));
+      }
+      var read = read(cluster, request.build());
+      var entries = read.getResults(0).getEntriesList();
+      if (entries.isEmpty() || Long.parseLong(entries.get(0).getValue().toStringUtf8()) < amount) {
+        if (holdId != 0) {
+          read(cluster, Database.ReadRequest.newBuilder().setReleaseHoldId(holdId).build());
+        }
+        return false;
+      }
+      // Each attempt has a new ID. If a response is lost, Example.call resends the same request.
+      var commit =
+          Database.CommitRequest.newBuilder()
+              .addReadSets(read.getReadSet())
+              .addMutations(add(from, -amount))
+              .addMutations(add(to, amount))
+              .setRequestId(cluster.nextId())
+              .setHoldId(holdId)
+              .build();
+      try {
+        cluster.call(DatabaseServiceGrpc::newBlockingStub, database -> database.commit(commit));
+        return true;
+      } catch (StatusRuntimeException error) {
+        // ABORTED is a conflict, which has written nothing.
+        if (error.getStatus().getCode() != Status.Code.ABORTED) {
+          throw error;
+        }
+      }
+    }
+  }
+
+  private static Database.ReadResponse read(Example cluster, Database.ReadRequest request)
+      throws InterruptedException {
+    return cluster.call(DatabaseServiceGrpc::newBlockingStub, database -> database.read(request));
+  }
+
+  private static Database.Span spanOf(String key) {
+    return Database.Span.newBuilder().setKeyspace(KEYSPACE).setKey(Example.bytes(key)).build();
+  }
+
+  private static Database.Mutation add(String key, long delta) {
+    var add = Database.Mutation.Add.newBuilder().setKey(Example.bytes(key)).setDelta(delta);
+    return Database.Mutation.newBuilder().setKeyspace(KEYSPACE).setAdd(add).build();
+  }
+}
