@@ -31,7 +31,7 @@ def test_a_member_that_was_away_restores_the_moments_that_it_missed(tmp_path: pa
     with (Member(tmp_path / "leader", etcd_listen="") as leader,
           Member(tmp_path / "away", archive, learner=True) as away):
         away.start(join=leader.start().addresses["client"])
-        until(lambda: "cluster level 6" in leader.firn("status").stdout, "the level", away)
+        leader.await_highest_level()
         leader.put({"password": "old"})
         away.await_archived()
         assert away.stop() == 0

@@ -34,7 +34,7 @@ def test_disks_that_go_back_to_a_snapshot_start_another_history(tmp_path, size, 
             return restored(tmp_path / name, archive, *flags)[0]
 
         node = members[0]
-        until(lambda: "cluster level 6" in node.firn("status").stdout, "the level", node)
+        node.await_highest_level()
         node.put({"k": "snapshot"})
         restart(shutil.copytree)
         for number in range(20):
@@ -102,7 +102,7 @@ def test_a_member_that_was_removed_in_the_abandoned_history_is_a_member_again(tm
             snapshot.rename(data)
 
         first, _, third = members
-        until(lambda: "cluster level 6" in first.firn("status").stdout, "the level", first)
+        first.await_highest_level()
         restart(shutil.copytree)
         third.await_archived()
         folder = archive / third.archive()["name"]

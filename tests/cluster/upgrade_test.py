@@ -16,6 +16,7 @@ import pytest
 import firn
 from archiving import moment, restored
 from cluster import Cluster, Loopback, Node
+from database_sample import DatabaseCalls, DatabaseSample, reason_of
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from program import PROGRAM
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
@@ -182,6 +183,44 @@ async def test_delete_range_is_refused_until_the_last_node_is_upgraded(grown, re
             return not (await client.Get(key="k", endpoint=last.client_address)).found
 
         await until_async(deletes, "DeleteRange is allowed")
+
+
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0"])
+async def test_transactions_name_the_old_member_until_it_is_upgraded(grown, release):
+    def refusal(node, method, **fields):
+        try:
+            DatabaseCalls(node).call(method, **fields)
+            return ""
+        except grpc.RpcError as error:
+            assert reason_of(error) == "REFUSED", error
+            return error.details()
+
+    old = await asyncio.to_thread(build, release)
+    requests = {"Read": {}, "Changes": {"all_keyspaces": True},
+                "Keyspace": {"open": {"name": b"early", "create_if_missing": True}},
+                "Commit": {"mutations": [{"keyspace": {}, "delete": {"key": b"k"}}],
+                           "may_apply_twice": True}}
+    async with (grown(Cluster(program=old), 3) as cluster,
+                cluster.client(timeout=SECONDS_MAX) as client):
+        revision = (await client.Put(key="k", value="v")).revision
+        first, second, last = cluster.nodes
+        await install(first)
+        await install(second)
+        for leader in 3, 1:
+            await client.TransferLeadership(node_id=leader)
+            for method, fields in requests.items():
+                assert "level 7, but member 3 runs an older release" in refusal(first, method,
+                                                                                **fields), method
+        await install(second, old)  # The refused calls have not ended rollback.
+        await install(second)
+        await install(last)
+        await until_async(lambda: not refusal(first, "Read"), "transactions are allowed")
+        sample = DatabaseSample(first)
+        for node in cluster.nodes:
+            sample.check_member(node)
+        entry, = DatabaseCalls(last).read({"keyspace": {}, "key": b"k"}).results[0].entries
+        assert (entry.value, entry.revision) == (b"v", revision)
+        await all_agree(cluster)
 
 
 @pytest.mark.parametrize("release", ["0.3.0", "0.4.0"])

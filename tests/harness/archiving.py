@@ -6,6 +6,7 @@ import ctypes
 import datetime
 import json
 import os
+import re
 import time
 
 from program import run
@@ -112,6 +113,10 @@ class Member(FirnServer):
         """Returns this node's status of its archive."""
         nodes = json.loads(self.firn("status", "--json").stdout)["nodes"]
         return next(node for node in nodes if node["node_id"] == self.addresses["node"])["archive"]
+
+    def await_highest_level(self):
+        until(lambda: re.search(r"cluster level (\d+) of \1\b", self.firn("status").stdout),
+              "the highest cluster level", self)
 
     def await_archived(self):
         self.etcd("KV/Range", key=b"x")  # Waits until this node has applied all writes.
