@@ -102,9 +102,11 @@ Result<Access> NodeReporter::IdentifyViewer(const Credentials& caller) const {
 }
 
 std::function<rpc::HttpResponse(const rpc::HttpRequest&)> NodeReporter::KeysPageHandler() const {
-  const auto measure = [this](const SpaceQuery& query) {
+  const auto measure = [this](SpaceQuery query) {
+    query.now = runtime().replica.ClusterNow();
     return MeasureSpace(*runtime().replica.engine(), query);
   };
+  const auto layout = [this] { return ReadStoreLayout(*runtime().replica.engine(), true); };
   return std::bind_front(&KeysPage::Respond,
                          std::make_shared<KeysPage>(KeysPage::Setup{
                              .clock = clock_,
@@ -112,6 +114,7 @@ std::function<rpc::HttpResponse(const rpc::HttpRequest&)> NodeReporter::KeysPage
                              .is_open = [this] { return availability_.startup_status().empty(); },
                              .levels = [this] { return runtime().replica.engine()->Levels(); },
                              .measure = measure,
+                             .layout = layout,
                              .identify = std::bind_front(&NodeReporter::IdentifyViewer, this),
                              .log = measured_.access_log}));
 }

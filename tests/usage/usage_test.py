@@ -15,15 +15,17 @@ import signal
 import subprocess
 import termios
 import threading
+import urllib.request
 
 import grpc
 import pytest
 
 import firn
+from database_sample import DatabaseCalls, everything_in
 from etcd import rpc_pb2
 from firn.v1 import cluster_pb2, cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
 from program import PROGRAM, clean_environment, run, try_run
-from servers import Firn, FirnWithStubs
+from servers import ANY_PORT, Firn, FirnWithStubs
 from waiting import SECONDS_MAX, until
 from wire import Wire, message_of
 
@@ -64,6 +66,13 @@ def call(node, method, name, fields, token=""):
             message_of(name + "Request", fields).SerializeToString(), timeout=SECONDS_MAX,
             metadata=[("token", token)] if token else [])
     return getattr(rpc_pb2, name + "Response").FromString(response)
+
+
+def page(node, path, token=""):
+    request = urllib.request.Request(f"http://{node.addresses['http']}{path}",
+                                     headers={"Authorization": f"Bearer {token}"} if token else {})
+    with urllib.request.urlopen(request, timeout=SECONDS_MAX) as response:
+        return response.read().decode()
 
 
 @contextlib.contextmanager
@@ -284,18 +293,53 @@ def test_top_refreshes_on_a_terminal_and_restores_it_after_q_or_a_signal(node, c
             os.close(ours)
 
 
+def test_du_top_and_the_page_name_keyspaces():
+    with Firn(**SETTINGS, http_listen=ANY_PORT) as node:
+        calls = DatabaseCalls(node)
+        calls.call("Keyspace", configure={"keep_changes_for_ms": 3_600_000})
+        users, brief = calls.open(b"users"), calls.open(b"brief", expire_after_ms=1)
+        dropped = calls.open(b"dropped")
+        for keyspace, count in (brief, 20), (users, 50), (dropped, 5), ({}, 10):
+            calls.commit(keyspace, *({"put": {"key": b"k/%d" % number, "value": noise(1000)}}
+                                     for number in range(count)))
+        calls.call("Keyspace", drop=dropped)
+        until(lambda: calls.read(everything_in(brief)).results[0].count == 0, "the expiry")
+        for report in ask(node, "du", "--json"), json.loads(page(node, "/api/v1/keys"))["space"]:
+            assert [(area.get("keyspace", area["area"].removesuffix(".v1")), area["keys"])
+                    for area in report["areas"]] == [
+                ("changes", 0), ("users", 50), ("brief", 0), ("firn", 10), ("internal", 0)]
+            assert prefixes(report, "users")["k/"]["bytes"] == pytest.approx(50_000, rel=0.05)
+        ask(node, "flush")
+        for source, words in (node, []), (None, ["--data", node.directory / "data/store-1"]):
+            only, = ask(source, "du", "--json", "--keyspace", "users", "k/1", *words)["areas"]
+            assert (only["keyspace"], only["keys"]) == ("users", 11)
+        assert 'keyspace "dropped" does not exist' in try_run(
+            "du", "--keyspace", "dropped", "--endpoints", node.addresses["client"]).stderr
+
+        with repeating(lambda: calls.read({"keyspace": users, "key": b"k/1"}),
+                       lambda: calls.commit(brief, {"add": {"key": b"hits/1", "delta": 1}})):
+            report = top_until(lambda report: {"users", "brief"} <= set(rows(report, "keyspace")),
+                               node, "--by", "keyspace,prefix", "--depth", "1")
+        assert {(row["keyspace"], row["prefix"]) for row in report["by_prefix"]["rows"]} == {
+            ("users", ""), ("users", "k/"), ("brief", ""), ("brief", "hits/")}
+
+
 def test_users_see_only_their_prefixes_and_only_root_sees_the_load():
-    with Firn(**SETTINGS) as node:
-        stub = stub_of(node)
+    with Firn(**SETTINGS, http_listen=ANY_PORT) as node:
+        stub, calls = stub_of(node), DatabaseCalls(node)
         for key in b"/apps/mine/1", b"/apps/secret/1":
             call(node, "KV/Put", "Put", {"key": key, "value": bytes(1000)})
             stub.Put(kv_pb2.PutRequest(key=key, value=bytes(1000)))
+        for name in b"shared", b"secrets":
+            calls.commit(calls.open(name), *({"put": {"key": key, "value": bytes(500)}}
+                                             for key in (b"open/1", b"/apps/mine/secret")))
         for user in "root", "ann":
             call(node, "Auth/UserAdd", "AuthUserAdd", {"name": user, "password": "password"})
             call(node, "Auth/RoleAdd", "AuthRoleAdd", {"name": user})
             call(node, "Auth/UserGrantRole", "AuthUserGrantRole", {"user": user, "role": user})
         call(node, "Auth/RoleGrantPermission", "AuthRoleGrantPermission",
              {"name": "ann", "perm": {"key": b"/apps/mine/", "range_end": b"/apps/mine0"}})
+        ask(node, "role", "grant", "ann", "read", "--prefix", "open/", "--keyspace", "shared")
         call(node, "Auth/AuthEnable", "AuthEnable", {})
         root, ann = (call(node, "Auth/Authenticate", "Authenticate",
                           {"name": user, "password": "password"}).token for user in ("root", "ann"))
@@ -307,7 +351,15 @@ def test_users_see_only_their_prefixes_and_only_root_sees_the_load():
         for area in report["areas"][:2]:
             assert area["prefixes"][0]["prefix"] == "/apps/mine/" and area["other"]["keys"] == 1
         assert "/apps/mine/1" in ask(node, "du", "/apps/mine/", token=ann)
+        shown = {token: page(node, "/api/v1/keys", token) for token in (root, ann, "")}
+        assert "secrets" in shown[root] and "secre" not in shown[ann] + shown[""]
+        assert "shared" not in shown[""]
+        for each in (report, json.loads(shown[ann])["space"],
+                     ask(node, "du", "--json", "--keyspace", "shared", token=ann)):
+            assert list(prefixes(each, "shared"))[0] == "open/"
         for words in (["du", "/apps/s", "--token", ann], ["du", "/absent", "--token", ann], ["du"],
+                      *(["du", "--token", ann, "--keyspace", *more]
+                        for more in (["secrets"], ["absent"], ["shared", "/apps/mine/"])),
                       ["top", "--token", ann], ["top"]):
             refused = try_run(*words, "--endpoints", node.addresses["client"])
             assert (refused.returncode, refused.stdout) == (4, ""), refused.stderr

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "base/check.h"
@@ -62,12 +63,48 @@ Result<SpaceReport> MeasureDirectory(const StoreFlags& flags, server::SpaceQuery
 
 Space SpaceOf(const v1::Space& space) { return {space.bytes(), space.old_bytes(), space.keys()}; }
 
+AreaSpace AreaSpaceOf(const v1::ApiSpace& api) {
+  AreaSpace area{.area = Area::kOther,
+                 .keyspace = api.keyspace(),
+                 .total = SpaceOf(api.total()),
+                 .other = SpaceOf(api.other())};
+  if (api.api() == v1::API_FIRN) {
+    area.area = api.keyspace().empty() ? Area::kKeys : Area::kKeyspace;
+  } else if (api.api() == v1::API_ETCD) {
+    area.area = Area::kEtcd;
+  }
+  for (const v1::PrefixSpace& prefix : api.prefixes()) {
+    area.prefixes.push_back(
+        {prefix.prefix(), static_cast<int>(prefix.depth()), SpaceOf(prefix.space())});
+  }
+  return area;
+}
+
+// In the order of MeasureSpace.
+std::vector<AreaSpace> AreasOf(const v1::GetSpaceUsageResponse& response) {
+  std::vector<AreaSpace> areas;
+  for (const auto* list : {&response.apis(), &response.keyspaces()}) {
+    for (const v1::ApiSpace& api : *list) {
+      areas.push_back(AreaSpaceOf(api));
+    }
+  }
+  if (response.has_changes()) {
+    const Space changes = SpaceOf(response.changes());
+    areas.push_back({.area = Area::kChanges, .total = changes, .other = changes});
+  }
+  std::ranges::sort(areas, {}, [](const AreaSpace& area) {
+    return std::tuple(area.area == Area::kOther, UINT64_MAX - area.total.bytes, area.area);
+  });
+  return areas;
+}
+
 client::Reply<SpaceReport> MeasureNode(const ClientContext& context,
                                        const server::SpaceQuery& query) {
   v1::GetSpaceUsageRequest request;
   if (query.only_etcd || query.only_keys) {
     request.set_api(query.only_etcd ? v1::API_ETCD : v1::API_FIRN);
   }
+  request.set_keyspace(query.keyspace);
   request.set_prefix(query.prefix);
   request.set_depth(static_cast<std::uint32_t>(query.depth));
   const std::set<char> separators(query.separators.begin(), query.separators.end());
@@ -78,19 +115,13 @@ client::Reply<SpaceReport> MeasureNode(const ClientContext& context,
   if (!response) {
     return ExplainOlderRelease(response.error());
   }
+  if (response->keyspace() != query.keyspace) {
+    return ExplainOlderRelease(
+        {client::FailureKind::kInvalid, report.source + ": has no keyspaces"});
+  }
   const v1::FileSizes& files = response->files();
   report.files = {files.uncompressed_bytes(), files.stored_bytes(), files.saved_bytes()};
-  for (const v1::ApiSpace& api : response->apis()) {
-    AreaSpace& area = report.areas.emplace_back(AreaSpace{
-        .area = Area::kOther, .total = SpaceOf(api.total()), .other = SpaceOf(api.other())});
-    if (api.api() == v1::API_FIRN || api.api() == v1::API_ETCD) {
-      area.area = api.api() == v1::API_ETCD ? Area::kEtcd : Area::kKeys;
-    }
-    for (const v1::PrefixSpace& prefix : api.prefixes()) {
-      area.prefixes.push_back(
-          {prefix.prefix(), static_cast<int>(prefix.depth()), SpaceOf(prefix.space())});
-    }
-  }
+  report.areas = AreasOf(*response);
   return report;
 }
 
@@ -99,6 +130,7 @@ std::string AreaName(const SpaceReport& report, Area area) {
     case Area::kKeys: return report.is_node ? "firn.v1" : "keys";
     case Area::kEtcd: return "etcd";
     case Area::kKeyspace: return "keyspace";
+    case Area::kChanges: return "changes";
     case Area::kOther: break;
   }
   return report.is_node ? "internal" : "rest";
@@ -193,8 +225,8 @@ void AddDuCommand(const ClientRoot& root) {
                              .limit = flags.limit};
     FIRN_TRY_ASSIGN(query.prefix, context.Decode(flags.prefix));
     FIRN_TRY_ASSIGN(query.separators, context.Decode(flags.separators));
-    if (query.prefix.size() > kKeyBytesMax) {
-      return Error{ErrorCode::kInvalidArgument, "PREFIX is longer than any key"};
+    if (std::max(query.prefix.size(), query.keyspace.size()) > kKeyBytesMax) {
+      return Error{ErrorCode::kInvalidArgument, "--keyspace or PREFIX is longer than any key"};
     }
     FIRN_TRY_ASSIGN(const SpaceReport report, command.kind() == StoreKind::kDirectory
                                                   ? AsReply(MeasureDirectory(store, query))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn top` sums the members' samples of their load by client, user, prefix or method
+// `firn top` sums the members' samples of their load by client, user, keyspace, prefix or method
 // (docs/space-and-load.md).
 #include <unistd.h>
 
@@ -54,6 +54,7 @@ struct LoadRow {
   std::string name;
   std::string api{};  // Only for a prefix.
   int depth = 0;
+  std::string keyspace{};  // Only for a prefix. The empty prefix stands for all of it.
   LoadRates rates{};
 };
 
@@ -148,19 +149,33 @@ class ClusterLoad {
 
   // Returns the heaviest rows, and sums the rest in `other`.
   std::vector<LoadRow> RowsBy(const std::string& dimension, LoadRates& other) const {
-    std::vector<LoadRow> rows;
     if (dimension == "prefix") {
-      AddPrefixRows("firn.v1", rows, other);
-      AddPrefixRows("etcd", rows, other);
-      return rows;
+      return PrefixRows(other);
     }
-    const auto name = dimension == "client" ? &v1::LoadSample::client
-                      : dimension == "user" ? &v1::LoadSample::user
-                                            : &v1::LoadSample::method;
+    const auto name = dimension == "client"     ? &v1::LoadSample::client
+                      : dimension == "user"     ? &v1::LoadSample::user
+                      : dimension == "keyspace" ? &v1::LoadSample::keyspace
+                                                : &v1::LoadSample::method;
+    return HeaviestRows(SumsBy(name), other);
+  }
+
+ private:
+  struct Sample {
+    const v1::LoadSample* of;
+    LoadRates rates{};
+  };
+
+  std::map<std::string, LoadRates> SumsBy(decltype(&v1::LoadSample::client) name) const {
     std::map<std::string, LoadRates> sums;
     for (const Sample& sample : samples_) {
       sums[(sample.of->*name)()].Add(sample.rates);
     }
+    return sums;
+  }
+
+  std::vector<LoadRow> HeaviestRows(const std::map<std::string, LoadRates>& sums,
+                                    LoadRates& other) const {
+    std::vector<LoadRow> rows;
     rows.reserve(sums.size());
     for (const auto& [each, rates] : sums) {
       rows.push_back({.name = each, .rates = rates});
@@ -174,18 +189,32 @@ class ClusterLoad {
     return rows;
   }
 
- private:
-  struct Sample {
-    const v1::LoadSample* of;
-    LoadRates rates{};
-  };
+  // Each of the heaviest keyspaces has a row of its own, and a share of the limit for its prefixes.
+  std::vector<LoadRow> PrefixRows(LoadRates& other) const {
+    std::vector<LoadRow> rows;
+    for (const char* api : {"firn.v1", "etcd"}) {
+      other.Add(AddPrefixRows({.name = "", .api = api}, view_.limit, rows));
+    }
+    std::map<std::string, LoadRates> sums = SumsBy(&v1::LoadSample::keyspace);
+    sums.erase("");
+    const std::vector<LoadRow> keyspaces = HeaviestRows(sums, other);
+    for (const LoadRow& each : keyspaces) {
+      const LoadRow whole{
+          .name = "", .api = "firn.v1", .depth = 1, .keyspace = each.name, .rates = each.rates};
+      rows.push_back(whole);
+      AddPrefixRows(whole, view_.limit / keyspaces.size(), rows);
+    }
+    return rows;
+  }
 
-  // A sample that stands for several requests says little about its own prefix.
-  void AddPrefixRows(const std::string& api, std::vector<LoadRow>& rows, LoadRates& other) const {
+  // Returns the load of `parent` that no added row has. A sample that stands for several requests
+  // says little about its own prefix.
+  LoadRates AddPrefixRows(const LoadRow& parent, std::size_t limit,
+                          std::vector<LoadRow>& rows) const {
     std::vector<server::WeightedKey> keys;
     std::vector<const LoadRates*> rates;
     for (const Sample& sample : samples_) {
-      if (ApiOf(*sample.of) == api) {
+      if (sample.of->keyspace() == parent.keyspace && ApiOf(*sample.of) == parent.api) {
         const double weight = sample.rates.WeightIn(total_);
         keys.push_back({sample.of->key(), weight, sample.of->requests() > 1 ? weight : 0});
         rates.push_back(&sample.rates);
@@ -196,16 +225,19 @@ class ClusterLoad {
          server::ChoosePrefixes(keys, {.prefix = view_.prefix,
                                        .depth = view_.depth,
                                        .separators = view_.separators,
-                                       .limit = view_.limit})) {
-      LoadRow& row = rows.emplace_back(LoadRow{std::move(chosen.prefix), api, chosen.depth});
+                                       .limit = limit})) {
+      LoadRow& row = rows.emplace_back(LoadRow{std::move(chosen.prefix), parent.api,
+                                               parent.depth + chosen.depth, parent.keyspace});
       for (std::size_t i = chosen.begin; i < chosen.end; ++i) {
         row.rates.Add(*rates[i]);
         is_named[i] = true;
       }
     }
+    LoadRates other;
     for (std::size_t i = 0; i < keys.size(); ++i) {
       other.Add(*rates[i], is_named[i] ? 0 : 1);
     }
+    return other;
   }
 
   const LoadView& view_;
@@ -222,6 +254,10 @@ TextRow RatesRow(const LoadRates& rates, const std::string& name) {
 }
 
 std::string RowName(const ClientContext& context, const LoadRow& row) {
+  if (!row.keyspace.empty()) {
+    return "keyspace " + Write(Notation::kEscaped, row.keyspace) +
+           (row.name.empty() ? "" : Indented(row.depth - 1, context.Encode(row.name)));
+  }
   if (!row.api.empty()) {
     return (row.api == "etcd" ? "etcd     " : "firn.v1  ") +
            Indented(row.depth - 1, context.Encode(row.name));
@@ -311,7 +347,11 @@ JsonObject LoadJson(const ClientContext& context, const std::vector<WatchedMembe
         named.Add("api", row.api);
         named.Add("depth", row.depth);
       }
-      rows.Append(WithRates(std::move(named), row.rates));
+      named = WithRates(std::move(named), row.rates);
+      if (!row.keyspace.empty()) {
+        AddBytes(named, "keyspace", row.keyspace, Notation::kLiteral);
+      }
+      rows.Append(named);
     }
     json.Add("by_" + dimension, JsonObject{{"rows", rows}, {"other", WithRates({}, other)}});
   }
@@ -412,7 +452,7 @@ void AddTopCommand(const ClientRoot& root) {
   auto& dimensions = command.New<std::vector<std::string>>({"client", "user", "prefix"});
   command.Bind("--by", dimensions, "Comma-separated tables to show [client,user,prefix]")
       .CommaSeparated()
-      .Check(OneOf({"client", "user", "prefix", "method"}));
+      .Check(OneOf({"client", "user", "prefix", "method", "keyspace"}));
   const double& interval = command.Option<double>("--interval", "Seconds to measure for each table",
                                                   2, InRange(0.1, 30.0));
   command.argument("--interval").Duration();

@@ -82,7 +82,8 @@ std::variant<SpaceQuery, RpcError> Validate(const v1::GetSpaceUsageRequest& requ
       {"depth", request.depth(), kPrefixDepthMax},
       {"limit", request.limit(), kPrefixCountMax},
       {"the number of separators", request.separators().size(), kSeparatorsMax},
-      {"the length of the prefix", request.prefix().size(), kKeyBytesMax}};
+      {"the length of the prefix", request.prefix().size(), kKeyBytesMax},
+      {"the length of the keyspace's name", request.keyspace().size(), kKeyBytesMax}};
   for (const auto& [name, size, size_max] : sizes) {
     if (size > size_max) {
       return InvalidRequest(std::string(name) + " is " + std::to_string(size) +
@@ -93,9 +94,13 @@ std::variant<SpaceQuery, RpcError> Validate(const v1::GetSpaceUsageRequest& requ
     return InvalidRequest("api " + std::to_string(request.api()) +
                           " is unknown: leave it unspecified to measure all");
   }
+  if (request.api() == v1::API_ETCD && !request.keyspace().empty()) {
+    return InvalidRequest("etcd's API has no keyspaces: leave the api or the keyspace unset");
+  }
   SpaceQuery query{.is_node = true,
                    .only_etcd = request.api() == v1::API_ETCD,
                    .only_keys = request.api() == v1::API_FIRN,
+                   .keyspace = request.keyspace(),
                    .prefix = request.prefix(),
                    .depth = static_cast<int>(request.depth()),
                    .separators = request.separators()};

@@ -264,7 +264,9 @@ void AnswerGetStorageStats(StorageService& service, CallContext& call,
 Access::Denial AuthorizeSpaceUsage(const AccessQuery& query,
                                    const v1::GetSpaceUsageRequest& request) {
   const bool is_permitted =
-      request.prefix().empty() || MayReadPrefix(query.access(), request.prefix());
+      request.prefix().empty()
+          ? request.keyspace().empty() || MayListKeyspace(query.access(), request.keyspace())
+          : MayReadPrefix(query.access(), request.keyspace(), request.prefix());
   return FirstOf(query.access().IsKnown(),
                  is_permitted ? Access::Denial::kNone : Access::Denial::kDenied);
 }
@@ -279,6 +281,7 @@ void FillApiSpace(const AreaSpace& area, v1::ApiSpace& proto) {
   if (area.area != Area::kOther) {
     proto.set_api(area.area == Area::kEtcd ? v1::API_ETCD : v1::API_FIRN);
   }
+  proto.set_keyspace(area.keyspace);
   FillSpace(area.total, *proto.mutable_total());
   FillSpace(area.other, *proto.mutable_other());
   for (const PrefixSpace& prefix : area.prefixes) {
@@ -294,19 +297,29 @@ void MeasureAndEnd(StorageService& service, CallContext& call, SpaceQuery query,
   if (call.IsAbandoned()) {
     return call.End(StatusOf(Cancelled()));
   }
-  query.may_read = [&call](std::string_view prefix) {
-    return MayReadPrefix(call.access(), prefix);
-  };
+  query.may_read = std::bind_front(MayReadPrefix, call.access());
+  query.may_list = std::bind_front(MayListKeyspace, call.access());
+  query.now = service.replica.ClusterNow();
   const Result<std::vector<AreaSpace>> areas = MeasureSpace(*service.replica.engine(), query);
   if (!areas) {
-    return call.End(StatusOf(RpcErrorOf(areas.error())));
+    RpcError error = RpcErrorOf(areas.error());
+    if (!query.keyspace.empty() && areas.error().code == ErrorCode::kNotFound) {
+      error.reason = v1::ErrorDetail::KEYSPACE_NOT_FOUND;
+    }
+    return call.End(StatusOf(error));
   }
   if (call.NeedsRestart()) {
     return call.Post([&call] { call.Restart(); });
   }
   for (const AreaSpace& area : *areas) {
-    FillApiSpace(area, *response.add_apis());
+    if (area.area == Area::kChanges) {
+      FillSpace(area.total, *response.mutable_changes());
+    } else {
+      FillApiSpace(area,
+                   area.area == Area::kKeyspace ? *response.add_keyspaces() : *response.add_apis());
+    }
   }
+  response.set_keyspace(query.keyspace);
   const FileSizes files = SizesOfAllFiles(*service.replica.engine());
   response.mutable_files()->set_uncompressed_bytes(files.uncompressed_bytes);
   response.mutable_files()->set_stored_bytes(files.stored_bytes);
@@ -349,6 +362,7 @@ void AnswerGetLoad(StorageService& service, CallContext& call, const v1::GetLoad
       sample.set_client(std::move(source.client));
       sample.set_user(std::move(source.user));
       sample.set_key(std::move(source.key));
+      sample.set_keyspace(std::move(source.keyspace));
       sample.set_requests(amount.requests);
       sample.set_bytes_in(amount.bytes_in);
       sample.set_bytes_out(amount.bytes_out);
@@ -376,7 +390,8 @@ std::span<const Method> StorageService::Methods() {
        .handler = Unary<AnswerGetStorageStats>()},
       {.path = "/firn.v1.StorageService/GetSpaceUsage",
        .rule = ByRequest<AuthorizeSpaceUsage>(
-           "a login, and read access to the prefix if it has one", AuthFreshness::kQuorumIfAny),
+           "a login, any access to its keyspace, and read access to the prefix if it has one",
+           AuthFreshness::kQuorumIfAny),
        .handler = Unary<AnswerGetSpaceUsage>()},
       {.path = "/firn.v1.StorageService/GetLoad",
        .rule = Administrator(),  // The response contains keys, users and addresses.

@@ -80,10 +80,12 @@ void CallContext::NoteLoad(const rpc::RpcStatus& status, std::chrono::nanosecond
       .bytes_out = status.ok() ? static_cast<double>(exchange().response().ByteSizeLong()) : 0,
       .seconds = is_timed ? std::chrono::duration<double>(latency).count() : 0};
   method().counts->load().Note(amount, [this] {
+    RequestKey found = KeyOfRequest(exchange().request());
     return LoadSource{.method = method().row.name(),
                       .client = GetCredentials().address,
                       .user = access_.user(),
-                      .key = KeyOfRequest(exchange().request())};
+                      .key = std::move(found.key),
+                      .keyspace = std::move(found.keyspace)};
   });
 }
 

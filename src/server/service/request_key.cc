@@ -27,7 +27,14 @@ int DrawIndex(int count) {
   return static_cast<int>(SplitMix64(state) % static_cast<std::uint64_t>(count));
 }
 
-std::string KeyInField(const google::protobuf::Message& message, const FieldDescriptor& field) {
+RequestKey KeyInBytes(const FieldDescriptor& field, const std::string& bytes) {
+  const bool is_keyspace = field.name() == "name" && field.file()->package() == "firn.v1";
+  RequestKey found;
+  (is_keyspace ? found.keyspace : found.key).assign(bytes, 0, LoadSampler::kNameBytesMax);
+  return found;
+}
+
+RequestKey KeyInField(const google::protobuf::Message& message, const FieldDescriptor& field) {
   const bool is_message = field.type() == FieldDescriptor::TYPE_MESSAGE;
   if (!is_message && !IsKeyField(field)) {
     return {};
@@ -39,27 +46,34 @@ std::string KeyInField(const google::protobuf::Message& message, const FieldDesc
       return {};
     }
     return is_message ? KeyOfRequest(fields.GetMessage(message, &field))
-                      : fields.GetStringReference(message, &field, &scratch)
-                            .substr(0, LoadSampler::kNameBytesMax);
+                      : KeyInBytes(field, fields.GetStringReference(message, &field, &scratch));
   }
   const int count = fields.FieldSize(message, &field);
   if (count == 0) {
     return {};
   }
   return is_message ? KeyOfRequest(fields.GetRepeatedMessage(message, &field, DrawIndex(count)))
-                    : fields.GetRepeatedStringReference(message, &field, DrawIndex(count), &scratch)
-                          .substr(0, LoadSampler::kNameBytesMax);
+                    : KeyInBytes(field, fields.GetRepeatedStringReference(
+                                            message, &field, DrawIndex(count), &scratch));
 }
 
 }  // namespace
 
-std::string KeyOfRequest(const google::protobuf::Message& request) {
+// A field "keyspace" qualifies the key that follows it in the same message.
+RequestKey KeyOfRequest(const google::protobuf::Message& request) {
   const google::protobuf::Descriptor& type = *request.GetDescriptor();
-  std::string key;
-  for (int i = 0; i < type.field_count() && key.empty(); ++i) {
-    key = KeyInField(request, *type.field(i));
+  std::string keyspace;
+  RequestKey found;
+  for (int i = 0; i < type.field_count() && found.key.empty() && found.keyspace.empty(); ++i) {
+    found = KeyInField(request, *type.field(i));
+    if (type.field(i)->name() == "keyspace") {
+      keyspace.swap(found.keyspace);
+    }
   }
-  return key;
+  if (!keyspace.empty()) {
+    found.keyspace.swap(keyspace);
+  }
+  return found;
 }
 
 }  // namespace firn::server

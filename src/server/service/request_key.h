@@ -10,8 +10,13 @@
 
 namespace firn::server {
 
+struct RequestKey {
+  std::string keyspace{};  // Empty for the default one.
+  std::string key{};
+};
+
 // Returns the key or the start of the range, up to LoadSampler::kNameBytesMax, or "" if there is
 // none. Draws one element of a batch or transaction at random.
-std::string KeyOfRequest(const google::protobuf::Message& request);
+RequestKey KeyOfRequest(const google::protobuf::Message& request);
 
 }  // namespace firn::server

@@ -19,7 +19,7 @@ void StreamMeter::NoteRequest(const google::protobuf::Message& request, const st
     return;
   }
   {
-    std::string key = KeyOfRequest(request);
+    std::string key = KeyOfRequest(request).key;
     const MutexLock lock(mutex_);
     source_.key = std::move(key);
     if (!user.empty()) {

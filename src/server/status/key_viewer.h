@@ -27,10 +27,6 @@ struct KeyViewer {
   Access access{Access::Denial::kNobody};
   std::string obstacle{};    // Why all keys are hidden, and what to do. Empty if some are visible.
   bool takes_token = false;  // Whether the page should offer to send one.
-
-  bool MayRead(const etcd::KeyInterval& keys) const {
-    return access.May(etcd::Permission::Kind::kRead, keys) == Access::Denial::kNone;
-  }
 };
 
 // `access` is what the request's credentials allow.

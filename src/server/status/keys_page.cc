@@ -6,8 +6,6 @@
 #include <string>
 
 #include "base/printable.h"
-#include "etcd/rows.h"
-#include "replica/types/command.h"
 #include "server/access/prefix_access.h"
 #include "server/status/page_json.h"
 
@@ -17,34 +15,49 @@ namespace {
 constexpr std::size_t kShownKeyBytesMax = 128;
 
 const char* AreaName(Area area) {
-  return area == Area::kKeys ? "firn" : area == Area::kEtcd ? "etcd" : "internal";
+  switch (area) {
+    case Area::kKeys: return "firn";
+    case Area::kEtcd: return "etcd";
+    case Area::kKeyspace: return "keyspace";
+    case Area::kChanges: return "changes";
+    case Area::kOther: break;
+  }
+  return "internal";
 }
 
 JsonValue KeyOrNull(std::string_view key, bool is_visible) {
   return is_visible ? JsonValue(Printable(key, kShownKeyBytesMax)) : JsonValue();
 }
 
-// Internal rows get no name, because theirs contain users and leased keys.
-JsonObject BoundaryJson(std::string_view row, const KeyViewer& viewer) {
-  Area area = row.starts_with(kReservedPrefix) ? Area::kOther : Area::kKeys;
-  if (row.starts_with(etcd::KeyRowName({})) || row.starts_with(etcd::ValueRowName({}))) {
-    area = Area::kEtcd;
-    row = etcd::KeyOfRow(row);
+void AddKeyspace(Area area, const std::string& name, const KeyViewer& viewer, JsonObject& json) {
+  if (area == Area::kKeyspace) {
+    json.Add("keyspace", KeyOrNull(name, !name.empty() && MayListKeyspace(viewer.access, name)));
   }
-  return {{"area", AreaName(area)},
-          {"key", KeyOrNull(row, area != Area::kOther && viewer.MayRead({.key = row}))}};
+}
+
+// Internal rows get no name, because theirs contain users, keyspaces and leased keys.
+JsonObject BoundaryJson(std::string_view stored, const StoreLayout& layout,
+                        const KeyViewer& viewer) {
+  const RowArea row = layout.AreaOf(stored);
+  const std::string keyspace = layout.NameOf(row.keyspace);
+  const bool is_known = row.key && (row.area != Area::kKeyspace || !keyspace.empty());
+  JsonObject json{{"area", AreaName(row.area)},
+                  {"key", KeyOrNull(row.key.value_or(""),
+                                    is_known && MayReadKey(viewer.access, keyspace, *row.key))}};
+  AddKeyspace(row.area, keyspace, viewer, json);
+  return json;
 }
 
 JsonObject LevelWithKeysJson(const LevelInfo& level, const std::vector<LevelSpan>& spans,
-                             const KeyViewer& viewer) {
+                             const StoreLayout& layout, const KeyViewer& viewer) {
   JsonObject json = LevelJson(level);
   JsonArray list;
   for (const LevelSpan& span : spans) {
     JsonObject row = SpanJson(span);
     row.Add("name", span.name);
     row.Add("entries", span.entries);
-    row.Add("first", BoundaryJson(span.first_key, viewer));
-    row.Add("last", BoundaryJson(span.last_key, viewer));
+    row.Add("first", BoundaryJson(span.first_key, layout, viewer));
+    row.Add("last", BoundaryJson(span.last_key, layout, viewer));
     list.Append(row);
   }
   json.Add("spans", list);
@@ -63,10 +76,12 @@ JsonObject AreaJson(const AreaSpace& area, const KeyViewer& viewer) {
   for (const PrefixSpace& prefix : area.prefixes) {
     JsonObject row = SpaceJson(prefix.space);
     row.Add("depth", prefix.depth);
-    row.Add("prefix", KeyOrNull(prefix.prefix, MayReadPrefix(viewer.access, prefix.prefix)));
+    row.Add("prefix",
+            KeyOrNull(prefix.prefix, MayReadPrefix(viewer.access, area.keyspace, prefix.prefix)));
     list.Append(row);
   }
   json.Add("prefixes", list);
+  AddKeyspace(area.area, area.keyspace, viewer, json);
   return json;
 }
 
@@ -79,7 +94,8 @@ const KeysPage::Measurement& KeysPage::MeasurementFor(const KeyViewer& viewer) {
   std::erase_if(measurements_, [unused = start - kUnusedTime](const auto& each) {
     return each.second.expires_at < unused;
   });
-  std::string user = MayReadPrefix(viewer.access, "") ? "" : viewer.access.user();
+  std::string user =
+      viewer.access.MayAdminister() == Access::Denial::kNone ? "" : viewer.access.user();
   if (measurements_.size() >= kMeasurementsMax && !measurements_.contains(user)) {
     user.clear();
   }
@@ -88,8 +104,11 @@ const KeysPage::Measurement& KeysPage::MeasurementFor(const KeyViewer& viewer) {
     SpaceQuery query{.is_node = true, .limit = kPrefixesMax};
     if (!user.empty()) {  // Finds this user's prefixes below those that it may not read.
       query.may_read = std::bind_front(MayReadPrefix, viewer.access);
+      query.may_list = std::bind_front(MayListKeyspace, viewer.access);
     }
     measurement.areas = setup_.measure(query);
+    // The tables may be newer than this, so a key under the mark never counts as an ordinary one.
+    measurement.layout.keyspaces = setup_.layout().value_or(StoreLayout{}).keyspaces;
     measurement.unix_time = setup_.clock.UnixNow();
     const std::chrono::nanoseconds end = setup_.clock.Now();
     const auto pause = (end - start) * kSpaceLifetimeFactor * std::ssize(measurements_);
@@ -124,7 +143,7 @@ rpc::HttpResponse KeysPage::Respond(const rpc::HttpRequest& request) {
   }
   JsonArray levels;
   for (std::size_t i = 0; i < levels_.size(); ++i) {
-    levels.Append(LevelWithKeysJson(levels_[i], spans_[i], viewer));
+    levels.Append(LevelWithKeysJson(levels_[i], spans_[i], measurement.layout, viewer));
   }
   JsonObject space = {{"unix_ms", measurement.unix_time.count()}};
   JsonArray areas;

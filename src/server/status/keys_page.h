@@ -33,6 +33,7 @@ class KeysPage {
     std::function<bool()> is_open;
     std::function<std::vector<LevelInfo>()> levels;
     std::function<Result<std::vector<AreaSpace>>(const SpaceQuery&)> measure;
+    std::function<Result<StoreLayout>()> layout;
     std::function<Result<Access>(const Credentials&)> identify;
     AccessLog& log;
   };
@@ -50,6 +51,7 @@ class KeysPage {
  private:
   struct Measurement {
     Result<std::vector<AreaSpace>> areas = std::vector<AreaSpace>();
+    StoreLayout layout{.is_node = true};
     std::chrono::milliseconds unix_time{0};
     std::chrono::nanoseconds expires_at{0};
   };
@@ -61,7 +63,7 @@ class KeysPage {
   std::vector<LevelInfo> levels_;
   std::vector<std::vector<LevelSpan>> spans_;
   std::chrono::nanoseconds levels_expire_at_{0};
-  // One for each user who may read only some keys, and a general one under "".
+  // One for each user without the root role, and a general one under "".
   std::map<std::string, Measurement> measurements_;
 };
 

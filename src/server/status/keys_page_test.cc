@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "etcd/rows.h"
+#include "format/keyspace_row.h"
+#include "server/access/prefix_access.h"
 
 namespace firn::server::keys_page_test {
 namespace {
@@ -27,7 +29,7 @@ class KeysPageTest : public testing::Test {
 
   Result<std::vector<AreaSpace>> Measure(const SpaceQuery& query) {
     ++measurements_;
-    filtered_ += query.may_read && query.may_read("a/b/") && !query.may_read("b/") ? 1 : 0;
+    filtered_ += query.may_read && query.may_read("", "a/b/") && !query.may_read("", "b/") ? 1 : 0;
     clock_.Advance(measuring_time_);
     return std::vector<AreaSpace>{{.prefixes = {{.prefix = "a", .space = {.bytes = 4321}},
                                                 {.prefix = "a/secret\xff/", .depth = 2},
@@ -44,11 +46,13 @@ class KeysPageTest : public testing::Test {
       {.tables = {{"1.sst", 1, 1, "a/secret1", "b/secret2"},
                   {"2.sst", 1, 1, etcd::KeyRowName("a/secret3"), etcd::ValueRowName("b/secret4")},
                   {"3.sst", 1, 1, etcd::LeaseKeyRowName(1, "a/leased"), etcd::MemberRowName(1)}}}};
+  StoreLayout layout_;
   KeysPage page_{{.clock = clock_,
                   .port = {},
                   .is_open = [] { return true; },
                   .levels = [this] { return levels_; },
                   .measure = [this](const SpaceQuery& query) { return Measure(query); },
+                  .layout = [this] { return layout_; },
                   .identify = [this](const Credentials&) { return access_; },
                   .log = log_}};
 };
@@ -69,6 +73,16 @@ TEST_F(KeysPageTest, NamesOnlyWhatTheViewerMayRead) {
   EXPECT_EQ(filtered_, 1);
 }
 
+TEST_F(KeysPageTest, NamesTheKeysOfAKeyspaceOnlyByItsOwnPermissions) {
+  layout_.keyspaces = {{1, "orders"}};
+  levels_ = {{.tables = {{"1.sst", 1, 1, KeyspaceRowKey("orders"), KeyspacePrefix(1) + "a/order"},
+                         {"2.sst", 1, 1, KeyspacePrefix(2), KeyspacePrefix(2) + "a/dropped"}}}};
+  EXPECT_NE(Get().find(R"("key":"a/order","keyspace":"orders")"), std::string::npos) << Get();
+  EXPECT_EQ(Get().find("dropped"), std::string::npos);
+  access_ = AccessOfAnn();
+  EXPECT_EQ(Get().find("order"), std::string::npos);
+}
+
 TEST_F(KeysPageTest, MeasuresALargeStoreLessOften) {
   measuring_time_ = std::chrono::seconds(1);
   for (int second = 0; second < 200; ++second) {
@@ -81,7 +95,7 @@ TEST_F(KeysPageTest, MeasuresALargeStoreLessOften) {
 bool SeesKeys(const rpc::HttpRequest& request, const PortProtection& port,
               const Access& access = {}) {
   const KeyViewer viewer = ViewerOf(request, access, port);
-  const bool sees = viewer.MayRead({.key = "a/1"});
+  const bool sees = MayReadKey(viewer.access, "", "a/1");
   EXPECT_EQ(viewer.obstacle.empty(), sees);
   return sees;
 }

@@ -124,13 +124,13 @@ Result<void> AddBlocks(const Tables& tables, const SamplingRange& range,
 }  // namespace
 
 Result<std::vector<KeySample>> SampleKeys(const Engine& engine, const ScanBounds& bounds,
-                                          const SamplingBudget& budget) {
+                                          const SamplingBudget& budget, UnixTime now) {
   FIRN_TRY(engine.CheckOpen());
   const SequenceNumber latest = engine.LatestSequence();
   const std::shared_ptr<const View> view = engine.CurrentViewReference();
   const SamplingRange range{
       .bounds = bounds,
-      .now = engine.UnixNow(),
+      .now = now,
       .separated_bytes_min = engine.options().block_bytes / 2,
       .dense_value_bytes_max = DenseValueBytesMax(engine.options().block_bytes)};
   KeySampleBuilder builder;

@@ -11,6 +11,7 @@
 
 #include "db/read/scan_bounds.h"
 #include "firn/result.h"
+#include "format/expiry.h"
 #include "server/usage/key_sample.h"
 
 namespace firn {
@@ -34,6 +35,6 @@ struct SamplingBudget {
 
 // Takes stored keys. The result is in no order, and its `table` fields must not be followed.
 Result<std::vector<KeySample>> SampleKeys(const Engine& engine, const ScanBounds& bounds,
-                                          const SamplingBudget& budget);
+                                          const SamplingBudget& budget, UnixTime now);
 
 }  // namespace firn::server

@@ -38,6 +38,7 @@ std::optional<double> LoadSampler::Draw(const LoadAmount& amount) const {
 
 void LoadSampler::Keep(LoadEvent event, double priority) {
   Truncate(event.source.key);
+  Truncate(event.source.keyspace);
   Truncate(event.source.user);
   const MutexLock lock(mutex_);
   if (windows_.empty() || priority < windows_.back().threshold) {

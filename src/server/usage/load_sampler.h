@@ -35,6 +35,7 @@ struct LoadSource {
   std::string client{};
   std::string user{};
   std::string key{};
+  std::string keyspace{};
 };
 
 struct LoadEvent {

@@ -3,14 +3,13 @@
 
 #include <algorithm>
 #include <cmath>
+#include <iterator>
 #include <map>
 #include <utility>
 
 #include "base/check.h"
 #include "base/printable.h"
 #include "db/engine.h"
-#include "db/write/change_log.h"
-#include "db/write/keyspaces.h"
 #include "etcd/rows.h"
 #include "format/keyspace.h"
 #include "replica/types/command.h"
@@ -41,13 +40,14 @@ ScanBounds BoundsOfPrefix(std::string prefix) {
 // etcd's kinds of rows are sampled apart: the key rows are small, but they count the keys.
 Result<std::vector<ScanBounds>> RangesOf(Engine& engine, const SpaceQuery& query) {
   if (!query.keyspace.empty()) {
-    FIRN_TRY_ASSIGN(const std::vector<std::string> names, engine.keyspaces().Names());
-    if (!std::ranges::binary_search(names, query.keyspace)) {  // Open would create it.
-      return Error{ErrorCode::kNotFound,
-                   "keyspace \"" + Printable(query.keyspace) + "\" does not exist"};
+    FIRN_TRY_ASSIGN(const StoreLayout layout, ReadStoreLayout(engine, query.is_node));
+    for (const auto& [number, name] : layout.keyspaces) {
+      if (name == query.keyspace) {
+        return std::vector{BoundsOfPrefix(KeyspacePrefix(number) + query.prefix)};
+      }
     }
-    FIRN_TRY_ASSIGN(const auto keyspace, engine.keyspaces().Open(query.keyspace));
-    return std::vector{BoundsOfPrefix(keyspace->prefix + query.prefix)};
+    return Error{ErrorCode::kNotFound,
+                 "keyspace \"" + Printable(query.keyspace) + "\" does not exist"};
   }
   std::vector<ScanBounds> ranges;
   if (!query.only_etcd && !(query.is_node && query.prefix.starts_with(kReservedPrefix))) {
@@ -69,62 +69,45 @@ Result<std::vector<ScanBounds>> RangesOf(Engine& engine, const SpaceQuery& query
   return ranges;
 }
 
-void AddNamed(KeySample sample, std::size_t stored_prefix_bytes, AreaSamples& area) {
-  area.total.Add(sample.weight);
-  sample.key.erase(0, stored_prefix_bytes);
-  area.named.push_back(std::move(sample));
-}
-
-// These rows are not user keys.
-void AddInternal(const KeySample& sample, Areas& areas) {
-  areas[{Area::kOther, 0}].total.Add(
-      {.bytes = sample.weight.bytes, .old_bytes = sample.weight.old_bytes});
-}
-
-void AddToItsArea(KeySample sample, bool is_node, Areas& areas) {
+void AddToItsArea(KeySample sample, const StoreLayout& layout, Areas& areas) {
   static const std::string key_rows = etcd::KeyRowName("");
-  static const std::string value_rows = etcd::ValueRowName("");
   static const std::string history_rows = etcd::HistoryRowName(0).substr(0, key_rows.size());
-  const std::string_view key = sample.key;
-  if (!is_node && IsKeyspaceKey(key)) {
-    const std::uint32_t number = NumberOf(key);
-    return number == 0 || number == kChangesNumber
-               ? AddInternal(sample, areas)
-               : AddNamed(std::move(sample), kKeyspacePrefixBytes,
-                          areas[{Area::kKeyspace, number}]);
+  if (layout.is_node && sample.key.starts_with(history_rows)) {
+    const double bytes = sample.weight.bytes;
+    return areas[{Area::kEtcd, 0}].total.Add({.bytes = bytes, .old_bytes = bytes});
   }
-  if (!is_node || !key.starts_with(kReservedPrefix)) {
-    return AddNamed(std::move(sample), 0, areas[{Area::kKeys, 0}]);
+  const RowArea row = layout.AreaOf(sample.key);
+  if (!row.key || (row.area == Area::kEtcd && !sample.key.starts_with(key_rows))) {
+    sample.weight.keys = 0;
   }
-  const double bytes = sample.weight.bytes;
-  if (key.starts_with(key_rows) || key.starts_with(value_rows)) {
-    sample.weight.keys = key.starts_with(key_rows) ? sample.weight.keys : 0;
-    AddNamed(std::move(sample), key_rows.size(), areas[{Area::kEtcd, 0}]);
-  } else if (key.starts_with(history_rows)) {
-    areas[{Area::kEtcd, 0}].total.Add({.bytes = bytes, .old_bytes = bytes});
-  } else {
-    AddInternal(sample, areas);
+  AreaSamples& area = areas[{row.area, row.keyspace}];
+  area.total.Add(sample.weight);
+  if (row.key) {
+    sample.key.erase(0, sample.key.size() - row.key->size());
+    area.named.push_back(std::move(sample));
   }
 }
 
-AreaSpace DescribeArea(Area area, AreaSamples& samples, const SpaceQuery& query) {
+AreaSpace DescribeArea(Area area, const std::string& keyspace, AreaSamples& samples,
+                       const SpaceQuery& query) {
+  const auto may_read = [&](std::string_view prefix) {
+    return !query.may_read || query.may_read(keyspace, prefix);
+  };
   // Hidden keys must not steer the choice of prefixes, which would reveal their names.
-  std::erase_if(samples.named, [&query](const KeySample& sample) {
-    return query.may_read && !query.may_read(sample.key);
-  });
+  std::erase_if(samples.named, [&](const KeySample& sample) { return !may_read(sample.key); });
   std::ranges::sort(samples.named, {}, &KeySample::key);
   std::vector<WeightedKey> keys;
   keys.reserve(samples.named.size());
   for (const KeySample& sample : samples.named) {
     keys.push_back({sample.key, sample.weight.bytes, sample.weight.unseen_bytes});
   }
-  AreaSpace space{.area = area, .total = Rounded(samples.total)};
+  AreaSpace space{.area = area, .keyspace = keyspace, .total = Rounded(samples.total)};
   space.other = space.total;
   for (ChosenPrefix& chosen : ChoosePrefixes(keys, {.prefix = query.prefix,
                                                     .depth = query.depth,
                                                     .separators = query.separators,
                                                     .limit = query.limit,
-                                                    .may_read = query.may_read})) {
+                                                    .may_read = may_read})) {
     SampleWeight sum;
     for (std::size_t i = chosen.begin; i < chosen.end; ++i) {
       sum.Add(samples.named[i].weight);
@@ -140,9 +123,15 @@ AreaSpace DescribeArea(Area area, AreaSamples& samples, const SpaceQuery& query)
   return space;
 }
 
-// A keyspace without a name was dropped.
-Result<std::vector<AreaSpace>> DescribeAreas(Engine& engine, Areas& areas,
-                                             const SpaceQuery& query) {
+bool ListsKeyspace(const SpaceQuery& query, const std::string& name) {
+  const bool is_selected = query.keyspace.empty()
+                               ? query.prefix.empty() && (query.is_node || !query.only_keys)
+                               : name == query.keyspace;
+  return is_selected && !name.empty() && (!query.may_list || query.may_list(name));
+}
+
+std::vector<AreaSpace> DescribeAreas(const StoreLayout& layout, Areas& areas,
+                                     const SpaceQuery& query) {
   std::vector<Areas::value_type*> largest_first;
   for (Areas::value_type& area : areas) {
     largest_first.push_back(&area);
@@ -150,22 +139,23 @@ Result<std::vector<AreaSpace>> DescribeAreas(Engine& engine, Areas& areas,
   std::ranges::sort(largest_first, {}, [](const auto* area) {
     return std::pair(-area->second.total.bytes, area->first);
   });
-  const bool is_whole = query.prefix.empty() && !query.only_keys && !query.only_etcd;
+  const bool is_whole =
+      query.keyspace.empty() && query.prefix.empty() && !query.only_keys && !query.only_etcd;
   std::vector<AreaSpace> described;
   SampleWeight other;
   std::size_t keyspaces_left = query.limit;
   for (Areas::value_type* each : largest_first) {
     const auto [area, number] = each->first;
-    std::string name = query.keyspace;
-    if (area == Area::kKeyspace && is_whole && name.empty() && keyspaces_left > 0) {
-      FIRN_TRY_ASSIGN(name, engine.keyspaces().NameOf(number));
-      --keyspaces_left;
+    const std::string name = layout.NameOf(number);
+    bool is_listed = area != Area::kOther && (area != Area::kChanges || is_whole);
+    if (area == Area::kKeyspace) {
+      is_listed = keyspaces_left > 0 && ListsKeyspace(query, name);
+      keyspaces_left -= is_listed ? 1 : 0;
     }
-    if (area == Area::kOther || (area == Area::kKeyspace && name.empty())) {
-      other.Add(each->second.total);
+    if (is_listed) {
+      described.push_back(DescribeArea(area, name, each->second, query));
     } else {
-      described.push_back(DescribeArea(area, each->second, query));
-      described.back().keyspace = std::move(name);
+      other.Add(each->second.total);
     }
   }
   if (is_whole && other.bytes > 0) {
@@ -178,14 +168,22 @@ Result<std::vector<AreaSpace>> DescribeAreas(Engine& engine, Areas& areas,
 
 Result<std::vector<AreaSpace>> MeasureSpace(Engine& engine, const SpaceQuery& query) {
   FIRN_TRY_ASSIGN(const std::vector<ScanBounds> ranges, RangesOf(engine, query));
-  Areas areas;
+  const UnixTime now = query.now.value_or(engine.UnixNow());
+  std::vector<KeySample> all;
   for (const ScanBounds& range : ranges) {
-    FIRN_TRY_ASSIGN(std::vector<KeySample> samples, SampleKeys(engine, range, query.budget));
-    for (KeySample& sample : samples) {
-      AddToItsArea(std::move(sample), query.is_node, areas);
-    }
+    FIRN_TRY_ASSIGN(std::vector<KeySample> samples, SampleKeys(engine, range, query.budget, now));
+    std::ranges::move(samples, std::back_inserter(all));
   }
-  return DescribeAreas(engine, areas, query);
+  // Read last, or the keys of a new first keyspace would pass for ordinary ones.
+  StoreLayout layout{.is_node = query.is_node};
+  if (std::ranges::any_of(all, IsKeyspaceKey, &KeySample::key)) {
+    FIRN_TRY_ASSIGN(layout, ReadStoreLayout(engine, query.is_node));
+  }
+  Areas areas;
+  for (KeySample& sample : all) {
+    AddToItsArea(std::move(sample), layout, areas);
+  }
+  return DescribeAreas(layout, areas, query);
 }
 
 }  // namespace firn::server

@@ -8,12 +8,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "firn/result.h"
 #include "server/usage/key_sampling.h"
+#include "server/usage/row_area.h"
 
 namespace firn::server {
 
@@ -30,14 +32,6 @@ struct PrefixSpace {
   Space space{};       // Includes the prefixes below it.
 };
 
-// A set of keys with names of their own.
-enum class Area : std::uint8_t {
-  kKeys,      // A database's own keys, which in a node's store are those of firn.v1.
-  kEtcd,      // Key rows and value rows. The list of revisions counts as old and has no prefix.
-  kKeyspace,  // One keyspace.
-  kOther,     // Sessions, leases, users, the change log, and keyspaces that are not listed.
-};
-
 struct AreaSpace {
   Area area = Area::kKeys;
   std::string keyspace{};
@@ -50,9 +44,9 @@ struct AreaSpace {
 struct SpaceQuery {
   // Whether this is a replica's store, in which keys that start with ff ff ff ff are reserved.
   bool is_node = false;
-  // The areas to measure. With one of the first two, or with a prefix, kOther is left out.
+  // The areas to measure. Each of these leaves out kChanges and kOther.
   bool only_etcd = false;
-  bool only_keys = false;
+  bool only_keys = false;  // On a node, this includes the keyspaces.
   std::string keyspace{};  // If set, only this one. kNotFound if it does not exist.
   std::string prefix{};    // If set, keyspaces are measured only if `keyspace` names one.
 
@@ -63,8 +57,11 @@ struct SpaceQuery {
   std::size_t limit = 20;    // The most prefixes of an area, and the most keyspaces.
   // Whether the caller may read every key with this prefix (MayReadPrefix in access/). Others
   // get no name. The caller must check `prefix` itself, since a total reveals that it has keys.
-  std::function<bool(std::string_view prefix)> may_read{};
-  SamplingBudget budget{};  // For each of up to four key ranges.
+  std::function<bool(std::string_view keyspace, std::string_view prefix)> may_read{};
+  // Whether the caller may know of the keyspace. The others count as kOther.
+  std::function<bool(std::string_view keyspace)> may_list{};
+  std::optional<UnixTime> now{};  // Decides what has expired. By default, the local clock does.
+  SamplingBudget budget{};        // For each of up to four key ranges.
 };
 
 // Returns the areas that hold data, largest first and kOther last. Reads the disk for up to about a

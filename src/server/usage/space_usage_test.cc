@@ -124,8 +124,9 @@ TEST_F(SpaceUsage, HiddenNamesDoNotChangeWhatIsListed) {
   Fill("merger", 1'000, 90);
   for (const char* separator : {"g", "z"}) {
     const AreaSpace keys =
-        Measure({.separators = separator,
-                 .may_read = [](std::string_view prefix) { return prefix.starts_with("ann"); }})
+        Measure(
+            {.separators = separator,
+             .may_read = [](auto, std::string_view prefix) { return prefix.starts_with("ann"); }})
             .at(0);
     EXPECT_EQ(Of(keys, "ann000000").keys, 50);
     EXPECT_EQ(keys.other.keys, 1'000U);
@@ -368,6 +369,20 @@ TEST_F(SpaceUsage, ShowsKeyspacesByName) {
   EXPECT_TRUE(Measure({.prefix = "\xff"}).empty());
   EXPECT_EQ(MeasureSpace(test_.engine(), {.keyspace = "gone"}).error().code, ErrorCode::kNotFound);
   EXPECT_EQ(database.Keyspaces().value().size(), 2U);
+}
+
+TEST_F(SpaceUsage, CountsKeysUnderTheMarkAsOrdinaryOnANodeWithoutKeyspaces) {
+  test_.Handle().Keyspace("name").value().Put("key", "value").value();
+  const std::vector<AreaSpace> areas = Measure({.is_node = true});
+  ASSERT_EQ(areas.size(), 1U);
+  EXPECT_EQ(areas[0].area, Area::kKeys);
+}
+
+TEST_F(SpaceUsage, JudgesExpiryByTheGivenTime) {
+  constexpr std::chrono::seconds kLifetime{10};
+  test_.Handle().Put("key", "value", {.expire_after = kLifetime}).value();
+  EXPECT_EQ(Measure().at(0).total.keys, 1U);
+  EXPECT_EQ(Measure({.now = test_.engine().UnixNow() + kLifetime}).at(0).total.keys, 0U);
 }
 
 TEST_F(SpaceUsage, JoinsEtcdsRowsAndNeverNamesReservedOnes) {

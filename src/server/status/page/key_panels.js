@@ -5,7 +5,10 @@ import { gauge, get, row, set, span, withCode } from './dom.js'
 import { NONE, decodeKey, estimate, percent, size, sum, timeOfDay } from './format.js'
 import { drawLevels } from './levels_picture.js'
 
-const AREAS = { firn: 'firn.v1 keys', etcd: 'etcd keys', internal: 'Sessions, leases, users' }
+const AREAS = { firn: 'firn.v1 keys', etcd: 'etcd keys', changes: 'Change feed', internal: 'Sessions, leases, users, rest' }
+
+const keyspaceText = name => name === null ? '(hidden)' : decodeKey(name)
+const areaText = ({ area, keyspace }) => area === 'keyspace' ? span('key', `keyspace ${keyspaceText(keyspace)}`) : AREAS[area]
 
 function showViewer ({ user, obstacle, takes_token: takesToken }, hasToken) {
   const text = obstacle ? `Names are hidden, because ${obstacle}.` : ''
@@ -22,20 +25,20 @@ function showSpace ({ areas, error, unix_ms: measured }) {
     old ? percent(old / bytes) : NONE, keys ? estimate(keys) : NONE], { class: className })
   const prefixLine = each => line(each.prefix === null ? span('hidden-key', 'hidden') : span('key', decodeKey(each.prefix)),
     each, `depth-${Math.min(4, each.depth)}`)
-  const isInternal = area => area.area === 'internal'
-  set('key-count', error ? NONE : estimate(sum(areas.filter(area => !isInternal(area)).map(area => area.keys))))
+  set('key-count', error ? NONE : estimate(sum(areas.map(area => area.keys))))
   set('measured', `estimated at ${timeOfDay(measured)}`)
   set('no-space', ...withCode(error ? `The node ${error}.` : total ? '' : 'No keys yet.'))
   get('space').parentNode.hidden = !total
   set('space', ...areas.flatMap(area => [
-    line(AREAS[area.area], isInternal(area) ? { ...area, keys: 0 } : area, 'area'),
+    line(areaText(area), area, 'area'),
     ...area.prefixes.map(prefixLine),
     ...area.prefixes.length && area.other.bytes ? [line(span('note', 'all others'), area.other, 'depth-1')] : []]))
 }
 
-function boundaryText ({ area, key }, { obstacle }) {
-  if (area === 'internal') return obstacle ? null : '(internal)'
-  return key === null ? null : (area === 'etcd' ? 'etcd:' : '') + decodeKey(key)
+function boundaryText ({ area, key, keyspace }, { obstacle }) {
+  if (area === 'internal' || area === 'changes') return obstacle ? null : `(${area})`
+  if (key === null) return null
+  return (area === 'etcd' ? 'etcd:' : keyspace ? `${keyspaceText(keyspace)}:` : '') + decodeKey(key)
 }
 
 export function showKeys ({ viewer, space, levels }, hasToken) {
