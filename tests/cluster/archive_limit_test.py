@@ -8,6 +8,7 @@ import grpc
 import pytest
 
 from archiving import Member, noise, outage, restored
+from database_sample import DatabaseCalls, DatabaseSample
 from program import PROGRAM, run
 from waiting import SECONDS_MAX, until
 from wire import Wire
@@ -43,18 +44,23 @@ def _state():
     return noise(12_000, 1_000), noise(2_000, 1_000)
 
 
+def make_cold(node):
+    node.firn("flush")
+    node.firn("compact", "--all", "--timeout", SECONDS_MAX)
+    until(lambda: table_bytes(node.data) <= LIMIT, "eviction", node)
+    assert node.stop() == 0
+    node.start().put({"started": "1"})
+    node.delete(["started"])
+
+
 @pytest.fixture(name="node")
 def _node(tmp_path, archive, state):
-    """Most of its tables are cold, and its cache in memory is empty."""
+    """Most of its tables are cold, and its cache in memory is empty. It has a DatabaseSample."""
     with Member(tmp_path / "node", archive, **SETTINGS) as node:
         node.start().etcd_put(state[1])
         node.put(state[0])
-        node.firn("flush")
-        node.firn("compact", "--all", "--timeout", SECONDS_MAX)
-        until(lambda: table_bytes(node.data) <= LIMIT, "eviction", node)
-        assert node.stop() == 0
-        node.start().put({"started": "1"})
-        node.delete(["started"])
+        node.sample = DatabaseSample(node)
+        make_cold(node)
         yield node
         print(node.log())
 
@@ -85,6 +91,35 @@ def test_an_outage_fails_only_the_reads_and_writes_that_need_cold_data(node, arc
         swap.result()
     assert node.state() == ({**state[0], "blind": "1", COLD_KEY: "new"}, state[1])
     assert "damage" not in node.log() and "repair" not in node.log()
+
+
+def test_an_outage_refuses_only_the_commits_that_need_cold_data(tmp_path, archive, state):
+    with Member(tmp_path / "node", archive, **SETTINGS) as node:
+        calls = DatabaseCalls(node.start())
+        keyspace = calls.open(b"cold")
+        node.put(noise(3_000, 1_000))  # The list of keyspaces lies between these keys and its own.
+        puts = [{"put": {"key": key.encode(), "value": value.encode()}}
+                for key, value in state[0].items()]
+        for first in range(0, len(puts), 200):
+            calls.commit(keyspace, *puts[first:first + 200])
+        key, keys, outdated = (calls.read({"keyspace": keyspace, **span}).read_set for span in (
+            {"key": COLD_KEY.encode()}, {"prefix": b"k0040"}, {"prefix": b"k0080"}))
+        calls.commit(keyspace, {"delete": {"key": b"k008050"}})
+        make_cold(node)
+        count = {"add": {"key": b"k002000", "delta": 1}}
+        with outage(archive):
+            for read_set in key, keys:
+                with pytest.raises(grpc.RpcError, match="reads cold data"):
+                    calls.call_once("Commit", read_sets=[read_set], may_apply_twice=True,
+                                    mutations=[{"keyspace": keyspace, **count}])
+            node.put({"blind": "1"})
+            calls.commit(keyspace, count, {"put": {"key": b"blind"}})
+            calls.commit(keyspace, count,
+                         read_sets=[calls.read({"keyspace": keyspace, "key": b"blind"}).read_set])
+        calls.commit(keyspace, count, read_sets=[key, keys])
+        assert calls.refusal("Commit", read_sets=[outdated]) == "CONFLICT"
+        counter, = calls.read({"keyspace": keyspace, "key": b"k002000"}).results[0].entries
+        assert counter.value == b"3"
 
 
 def test_a_node_stops_and_starts_during_an_outage(node, archive, state):
@@ -124,6 +159,7 @@ def test_an_empty_machine_serves_without_downloading(node, archive, state, tmp_p
         empty.firn("undo", "--prefix", COLD_KEY, "--revision", revision)
         empty.kill()
         assert empty.start().state() == ({**state[0], "new": "1"}, state[1])
+        node.sample.check_new_cluster(empty)
         empty.await_archived()
     shutil.rmtree(archive / f"{node.addresses['cluster']}-1")
     run("archive", "verify", archive)
@@ -139,3 +175,4 @@ def test_backups_and_new_members_get_the_cold_tables(node, archive, state, tmp_p
         until(lambda: second.archive()["cold_bytes"] > 8 * LIMIT, "eviction", node, second)
         scan = second.firn("scan", "--node", second.addresses["client"]).stdout
         assert dict(line.split("\t") for line in scan.splitlines()) == state[0]
+        node.sample.check_member(second)

@@ -10,6 +10,7 @@ import urllib.request
 import pytest
 
 from archiving import Member, cluster_of, moment, noise, outage, restored, spans
+from database_sample import DatabaseSample
 from program import PROGRAM, run
 from servers import FirnAsEtcd, free_port
 from waiting import SECONDS_MAX, until
@@ -59,6 +60,25 @@ def test_every_moment_is_restored_across_kills(node, archive, tmp_path):
         assert restored(tmp_path / f"firn{step}", archive, "--revision", revision) == state
         assert restored(tmp_path / f"etcd{step}", archive, "--etcd-revision",
                         etcd_revision)[1] == state[1]
+
+
+def test_keyspaces_expiry_and_counters_are_restored_to_each_moment(node, archive, tmp_path):
+    first = DatabaseSample(node)
+    targets = [(first, ["--at", moment()])]
+    node.firn("flush")
+    second = DatabaseSample(node, first)
+    targets.append((second, ["--revision", node.put({"a": "1"})]))
+    node.await_archived()
+    node.kill()
+    second.check_member(node.start())
+    targets.append((DatabaseSample(node, second), []))
+    node.await_archived()
+    node.kill()
+    for sample, flags in targets:
+        with Member(tmp_path / f"round{sample.rounds}") as new:
+            assert "shares its log entry" not in run("restore", archive, *flags,
+                                                     "--data", new.data).stderr
+            sample.check_new_cluster(new.start())
 
 
 def test_a_machine_that_is_lost_right_after_a_restart_loses_no_archived_write(node, archive, tmp_path):

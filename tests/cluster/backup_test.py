@@ -12,6 +12,7 @@ import pytest
 
 import firn
 from cluster import Cluster, Loopback, Node
+from database_sample import DatabaseSample
 from program import PROGRAM, run
 from waiting import SECONDS_MAX, until_async
 
@@ -34,6 +35,7 @@ async def write_bulk_data(cluster):
 async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
     async with grown(Cluster(memtable="64KiB"), 3) as cluster:
         written = {}  # Key to value and revision.
+        sample = DatabaseSample(cluster.nodes[0])
 
         async def write(client, writer):
             for i in itertools.count():
@@ -43,6 +45,7 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
         async with cluster.client(timeout=SECONDS_MAX) as client:
             writers = [asyncio.create_task(write(client, writer)) for writer in range(WRITERS)]
             await until_async(lambda: len(written) >= WRITES, "writes")
+            sample = await asyncio.to_thread(DatabaseSample, cluster.nodes[1], sample)
             before = dict(written)
             path = tmp_path / "monday.firn"
             leader = await cluster.leader()
@@ -74,6 +77,7 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
         other.start(join=new.client_address)
         await other.ready()
         assert run("get", "new", "--node", other.client_address).stdout == "value\n"
+        sample.check_new_cluster(other)
 
 
 async def test_large_values_go_to_blob_files_and_survive_a_restore(grown, tmp_path):

@@ -5,6 +5,7 @@ import shutil
 
 import firn
 from cluster import Cluster, Loopback, Node
+from database_sample import DatabaseSample
 from program import run
 from waiting import SECONDS_MAX
 
@@ -36,7 +37,9 @@ def recovered(cluster, survivor, directory):
 async def test_last_survivor_of_three_bootstraps_a_new_cluster(grown, tmp_path):
     async with grown(Cluster(memtable="64KiB"), 3) as cluster:
         *lost, survivor = cluster.nodes
+        sample = DatabaseSample(survivor)
         revisions = await fill(cluster, 1000)
+        sample = DatabaseSample(survivor, sample)
         for node in lost:
             node.kill()
             shutil.rmtree(node.directory / "data")
@@ -57,6 +60,7 @@ async def test_last_survivor_of_three_bootstraps_a_new_cluster(grown, tmp_path):
                 entry = await client.Get(key=b"key%d" % i)
                 assert (entry.value, entry.revision) == (b"value%d" % i, revision)
             assert (await client.Put(key=b"new", value=b"value")).revision > max(revisions)
+        sample.check_new_cluster(new)
         ask = ("--endpoints", new.client_address)
         run("cas", "key0", "--if-revision", revisions[0], "changed", *ask)
         run("cas", "key0", "--if-revision", revisions[0], "again", *ask, exit_code=1)
@@ -68,6 +72,16 @@ async def test_last_survivor_of_three_bootstraps_a_new_cluster(grown, tmp_path):
         there = ("--node", other.client_address, "--json")
         assert json.loads(run("get", "key0", *there).stdout)["value"] == "changed"
         assert json.loads(run("get", "key999", *there).stdout)["revision"] == revisions[999]
+
+
+async def test_recovery_applies_transactions_that_are_only_in_the_log(grown, tmp_path):
+    async with grown(Cluster(), 1) as cluster:
+        [survivor] = cluster.nodes
+        sample = DatabaseSample(survivor)
+        survivor.kill()
+        new = recovered(cluster, survivor, tmp_path / "new")
+        new.start()
+        sample.check_new_cluster(await new.ready())
 
 
 async def test_old_members_do_not_disrupt_the_recovered_cluster(grown, tmp_path):

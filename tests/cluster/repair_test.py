@@ -8,6 +8,7 @@ import pytest
 
 from cluster import Cluster, Loopback, Node
 from damaging import delete, flip, truncate
+from database_sample import DatabaseSample
 from program import run, try_run
 from servers import ANY_PORT, NotReady
 from waiting import until_async
@@ -36,6 +37,7 @@ async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damag
     patterns = ["IDENTITY", "raft/VOTE", "raft/*.wal", "store-*/*.sst", "store-*/MANIFEST*",
                 "store-*/SUPER", "ADDRESSES", *(["raft", "store-*"] if damage is delete else [])]
     async with grown(Cluster(memtable="64KiB"), 3) as cluster:
+        sample = DatabaseSample(cluster.nodes[0])
         await fill(cluster)
         for number, pattern in enumerate(patterns):
             node = cluster.nodes[number % 3]
@@ -53,12 +55,14 @@ async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damag
             await until_async(lambda: try_run(*transfer).returncode == 0, "a transfer",
                               seconds=SECONDS_MAX)
             await until_async(lambda: has_all_keys(node), "all keys", seconds=SECONDS_MAX)
+            sample.check_member(node)
             assert all(each.is_running for each in cluster.nodes), pattern
 
 
 async def test_running_member_is_repaired_when_a_flush_misses_its_files(grown):
     async with grown(Cluster(), 3) as cluster:
         await fill(cluster)
+        sample = DatabaseSample(cluster.nodes[0])
         for number, (pattern, damage) in enumerate([
                 ("store-*/MANIFEST*", truncate), ("store-*/MANIFEST*", delete),
                 ("store-*/SUPER", truncate), ("store-*/SUPER", delete), ("store-*", delete)]):
@@ -73,6 +77,7 @@ async def test_running_member_is_repaired_when_a_flush_misses_its_files(grown):
                 "the repair", seconds=SECONDS_MAX)
             assert node.is_running, node.log()
             await until_async(lambda: has_all_keys(node), "all keys", seconds=SECONDS_MAX)
+            sample.check_member(node)
 
 
 def post(node, path, **fields):
