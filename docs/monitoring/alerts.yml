@@ -107,3 +107,24 @@ groups:
         annotations:
           summary: "The archived history of {{ $labels.instance }} has a gap"
           description: "`firn archive list` shows which moments can be restored."
+      - alert: FirnClockWrong
+        expr: abs(firn_clock_error_seconds) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
+          description: "Check its time synchronization. Keys still expire by the majority's time."
+      - alert: FirnClocksDisagree
+        expr: firn_clock_uncertainty_seconds > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} finds no majority of clocks that agree"
+          description: "Keys expire late. Check all voters' time synchronization, and start those that are down."
+      - alert: FirnTimeAhead
+        expr: firn_clock_time_ahead_seconds > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster's time is {{ $value | humanizeDuration }} ahead of its clocks"
+          description: "Correct the clocks if they are behind. Otherwise wait, or restore a backup to reset the time."

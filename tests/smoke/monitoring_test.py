@@ -63,7 +63,7 @@ def test_queries_use_only_exported_metrics():
     assert asked - exported == set()
 
 
-def test_archive_alerts_fire_for_each_kind_of_failure(tmp_path):
+def test_archive_and_clock_alerts_fire_for_each_kind_of_failure(tmp_path):
     series = {'firn_archive_lag_seconds{instance="db1"}': "0+60x10",
               'firn_archive_lag_seconds{instance="db2"}': "1 1 1 1 1 1 1 1 1 90 90",
               'firn_archive_stopped{instance="db1"}': "0+0x10",
@@ -77,10 +77,15 @@ def test_archive_alerts_fire_for_each_kind_of_failure(tmp_path):
               'firn_archive_failing{instance="db2"}': "1+0x10",
               'firn_archive_proof_age_seconds{instance="db1"}': "3300+60x10",
               'firn_archive_proof_age_seconds{instance="db2"}': "11000+60x10",
-              'firn_archive_losses_total{instance="db2"}': "0+0x5 1+0x4"}
+              'firn_archive_losses_total{instance="db2"}': "0+0x5 1+0x4",
+              'firn_clock_error_seconds{instance="db1"}': "0.2+0x10",
+              'firn_clock_error_seconds{instance="db2"}': "-90+0x10",
+              'firn_clock_uncertainty_seconds{instance="db1"}': "90+0x10",
+              'firn_clock_time_ahead_seconds{instance="db3"}': "90+0x10"}
     firing = [("FirnArchiveLags", "db1"), ("FirnArchiveStopped", "db3"), ("FirnArchiveGap", "db1"),
               ("FirnArchiveGap", "db3"), ("FirnArchiveFailing", "db2"),
-              ("FirnArchiveUnproved", "db2"), ("FirnArchiveLostObjects", "db2")]
+              ("FirnArchiveUnproved", "db2"), ("FirnArchiveLostObjects", "db2"),
+              ("FirnClockWrong", "db2"), ("FirnClocksDisagree", "db1"), ("FirnTimeAhead", "db3")]
     (tmp_path / "test.json").write_text(json.dumps({
         "rule_files": [str(MONITORING / "alerts.yml")],
         "tests": [{

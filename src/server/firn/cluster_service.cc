@@ -15,6 +15,7 @@
 #include "server/firn/operator_validation.h"
 #include "server/member/replica_failure.h"
 #include "server/service/handlers.h"
+#include "server/status/clock_diagnosis.h"
 
 namespace firn::server {
 namespace {
@@ -305,6 +306,9 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
   }
   for (const std::string& warning : service.membership.Warnings()) {
     response.add_warnings(warning);
+  }
+  for (const ClockProblem& problem : DiagnoseClocks(status.clock)) {
+    response.add_warnings(problem.reason + ": " + problem.next_step);
   }
   if (!service.availability.claimed_by().empty()) {
     response.set_failure(Claimed(service.availability.claimed_by()).text);

@@ -33,6 +33,8 @@ ActivitySample ActivitySample::Since(const ActivitySample& earlier) const {
                          .stages = subtract(stages, earlier.stages),
                          .written_bytes = written_bytes - earlier.written_bytes,
                          .cpu_time = std::max(cpu_time, earlier.cpu_time) - earlier.cpu_time,
+                         .commits = commits - earlier.commits,
+                         .conflicts = conflicts - earlier.conflicts,
                          .resident_bytes = resident_bytes,
                          .ended_at = ended_at};
   std::ranges::transform(stalls, earlier.stalls, between.stalls.begin(), std::minus());

@@ -36,6 +36,8 @@ struct ActivitySample {
   std::array<std::chrono::nanoseconds, 3> stalls{};  // For flushes, level 0 and deeper levels.
   std::uint64_t written_bytes = 0;
   std::chrono::nanoseconds cpu_time{0};
+  std::uint64_t commits = 0;
+  std::uint64_t conflicts = 0;
   // A difference keeps the later values of these.
   std::uint64_t resident_bytes = 0;
   std::chrono::milliseconds ended_at{0};  // Unix time.

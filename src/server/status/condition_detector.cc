@@ -7,6 +7,7 @@
 
 #include "cluster/member/status_queries.h"
 #include "env/descriptor_table.h"
+#include "server/status/clock_diagnosis.h"
 #include "server/status/health_diagnosis.h"
 
 namespace firn::server {
@@ -97,6 +98,12 @@ std::vector<NodeCondition> ConditionDetector::ConditionsIn(const ReplicaStatus& 
   }
   if (obstacle_ != WriteObstacle::kNone) {
     conditions.push_back({.kind = kWriteObstacle, .cause = std::string(Describe(obstacle_))});
+  }
+  // An error near the threshold must not begin and end with each reading.
+  const bool is_reported = std::ranges::count(from_status_, kClock, &NodeCondition::kind) > 0;
+  for (const ClockProblem& problem :
+       DiagnoseClocks(status.clock, kNotableClockError / (is_reported ? 2 : 1))) {
+    conditions.push_back({kClock, problem.subject, problem.reason, problem.next_step});
   }
   return conditions;
 }

@@ -30,11 +30,12 @@ struct NodeCondition {
     kAlarm,
     kArchiveFailure,
     kNodeFailure,
+    kClock,
   };
 
   // These two identify the condition.
   Kind kind;
-  std::string subject{};  // A member or an alarm.
+  std::string subject{};  // A member, an alarm or a clock.
   std::string cause{};
   std::string advice{};
 };
@@ -52,7 +53,7 @@ class ConditionDetector {
   // `clock` outlives the detector.
   explicit ConditionDetector(const Clock& clock) : clock_(clock) {}
 
-  // Checks the disk, descriptors, repairs and commits. Call every few tens of milliseconds.
+  // Checks the disk, descriptors, repairs, commits and clocks. Call every few tens of milliseconds.
   ConditionChanges NoteStatus(const ReplicaStatus& status);
   // Checks the other conditions. Misses one that begins and ends between two reports.
   ConditionChanges NoteReport(const NodeReport& report);

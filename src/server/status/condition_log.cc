@@ -21,6 +21,11 @@ void ConditionLog::Write(const ConditionChanges& changes) const {
       has_ended ? net::Log(level, "repair finished")
                 : net::Log(level, "repair needed",
                            {{"what", condition.cause}, {"advice", condition.advice}});
+    } else if (condition.kind == NodeCondition::Kind::kClock &&
+               step != ConditionChange::Step::kChangedCause) {
+      has_ended ? net::Log(level, "clock problem ended", {{"what", condition.subject}})
+                : net::Log(level, "clock problem",
+                           {{"what", condition.cause}, {"advice", condition.advice}});
     }
   }
 }

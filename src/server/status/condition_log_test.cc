@@ -45,5 +45,23 @@ TEST(ConditionLog, LogsEachRepairOnceEvenIfNoPollSawTheDamage) {
   EXPECT_NE(poll().find("repair finished"), std::string::npos);
 }
 
+TEST(ConditionLog, LogsADriftingClockOnceAndThenItsEnd) {
+  const ManualClock clock;
+  ConditionDetector detector(clock);
+  const auto lines_at = [&detector](int error_ms) {
+    ReplicaStatus status;
+    status.clock.own_error = std::chrono::milliseconds(error_ms);
+    testing::internal::CaptureStderr();
+    ConditionLog{"data", nullptr}.Write(detector.NoteStatus(status));
+    return testing::internal::GetCapturedStderr();
+  };
+  EXPECT_EQ(lines_at(900), "");
+  EXPECT_NE(lines_at(-5'000).find("5 s behind"), std::string::npos);
+  for (const int error_ms : {-3'000, -900, -1'100}) {
+    EXPECT_EQ(lines_at(error_ms), "");
+  }
+  EXPECT_NE(lines_at(0).find("clock problem ended"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace firn::server::condition_log_test

@@ -35,6 +35,7 @@ ConditionTexts TextsOf(const NodeCondition& condition) {
       return {"archive", "archiving failed: " + condition.cause + " (" + subject + ")",
               "archiving has resumed (" + subject + ")"};
     case kNodeFailure: return {"node", "this node failed: " + condition.cause, ""};
+    case kClock: return {"clock", condition.cause, "the problem with " + subject + " has ended"};
     case kOutOfDescriptors: break;
   }
   return {};

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <system_error>
 
+#include "server/status/clock_diagnosis.h"
 #include "server/status/latency_diagnosis.h"
 #include "server/status/node_report.h"
 
@@ -239,6 +240,9 @@ std::vector<HealthProblem> DiagnoseHealth(const NodeReport& report) {
   }
   DiagnoseMembers(report, problems);
   DiagnoseRequests(report, problems);
+  for (const ClockProblem& problem : DiagnoseClocks(report.replica.clock)) {
+    problems.push_back({kDegraded, problem.reason, problem.next_step});
+  }
   return problems;
 }
 

@@ -57,6 +57,21 @@ TEST(NodeHealth, AnArchiveIsHealthyOnlyIfItIsProvedAndNoDutyFails) {
   EXPECT_TRUE(DiagnoseHealth(report).at(0).next_step.starts_with("check the object store"));
 }
 
+TEST(NodeHealth, WrongClocksDegradeANodeButLeaveItReady) {
+  const std::pair<ClockStatus, const char*> cases[] = {
+      {{.own_error = seconds(-90)}, "firn_clock_error_seconds -90\n"},
+      {{.uncertainty = seconds(90)}, "firn_clock_uncertainty_seconds 90\n"},
+      {{.time_ahead = seconds(90)}, "firn_clock_time_ahead_seconds 90\n"}};
+  for (const auto& [clock, metric] : cases) {
+    NodeReport report = ReportOfALeader();
+    report.replica.clock = clock;
+    EXPECT_EQ(ChartsOf(report)["health"]["state"], "degraded");
+    EXPECT_NE(DiagnoseHealth(report).at(0).reason.find(" 90 s "), std::string::npos);
+    EXPECT_NE(RenderMetrics(report).find(metric), std::string::npos) << metric;
+    EXPECT_EQ(WhyNotReady(report), "");
+  }
+}
+
 TEST(NodeHealth, ADamagedLocalTableIsNoFaultOfTheObjectStore) {
   NodeReport report = ReportOfALeader();
   Error& failure = report.archive->health.failures[ArchiveDuty::kTables];

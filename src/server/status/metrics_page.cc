@@ -248,6 +248,32 @@ void AddLimits(MetricsText& out, const std::vector<LimitCount>& limits) {
   }
 }
 
+void AddDatabase(MetricsText& out, const DatabaseCounts& database, const HoldStatus& holds) {
+  out.Counter("firn_commits_total", "Commit calls that succeeded through this node.")
+      .Add(database.commits);
+  out.Counter("firn_commit_conflicts_total", "Commit calls that ended with a conflict.")
+      .Add(database.conflicts);
+  out.Gauge("firn_open_snapshots", "Snapshots that clients keep open on this node.")
+      .Add(database.open_snapshots);
+  out.Gauge("firn_change_polls", "Changes calls in progress.").Add(database.change_polls);
+  out.Gauge("firn_keyspaces", "Number of named keyspaces.").Add(database.keyspaces);
+  out.Gauge("firn_holds", "Holds of transactions, by state; 0 except on the leader.");
+  out.Add(holds.granted, MetricLabel("state", "granted"));
+  out.Add(holds.waiting, MetricLabel("state", "waiting"));
+  out.Gauge("firn_held_writes", "Writes that wait for a hold to end.").Add(holds.waiting_writes);
+}
+
+void AddClocks(MetricsText& out, const ClockStatus& clock) {
+  out.Gauge("firn_clock_error_seconds", "This node's clock, less that of a majority of the voters.")
+      .Add(Seconds(clock.own_error));
+  out.Gauge("firn_clock_uncertainty_seconds",
+            "How late keys may expire because no majority of the clocks agrees.")
+      .Add(Seconds(clock.uncertainty));
+  out.Gauge("firn_clock_time_ahead_seconds",
+            "How far the cluster's time is ahead of clocks that were set back.")
+      .Add(Seconds(clock.time_ahead));
+}
+
 }  // namespace
 
 std::string RenderMetrics(const NodeReport& report) {
@@ -269,6 +295,8 @@ std::string RenderMetrics(const NodeReport& report) {
   if (!report.limits.empty()) {
     AddLimits(out, report.limits);
   }
+  AddDatabase(out, report.database, report.replica.holds);
+  AddClocks(out, report.replica.clock);
   return out.text();
 }
 

@@ -44,6 +44,16 @@ struct RpcCounters {
   AccessCounters access{};
 };
 
+// DatabaseService on this node.
+struct DatabaseCounts {
+  // Responses since startup. A resent commit counts again.
+  std::uint64_t commits = 0;
+  std::uint64_t conflicts = 0;
+  std::uint64_t open_snapshots = 0;
+  std::uint64_t change_polls = 0;  // In progress.
+  std::uint64_t keyspaces = 0;     // A few seconds old.
+};
+
 struct NodeReport {
   std::string version;
   std::string durability;  // "disk": acknowledged writes are synced on a quorum.
@@ -70,6 +80,7 @@ struct NodeReport {
   Measured times{};
   std::vector<std::string> slow_because{};  // See DiagnoseLatency.
   std::vector<LimitCount> limits{};
+  DatabaseCounts database{};
 };
 
 }  // namespace firn::server

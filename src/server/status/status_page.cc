@@ -101,7 +101,9 @@ JsonObject ActivityJson(const ActivitySample& sample) {
           {"written_bytes", sample.written_bytes},
           {"cpu_seconds", Seconds(sample.cpu_time)},
           {"resident_bytes", sample.resident_bytes},
-          {"end_unix_ms", sample.ended_at.count()}};
+          {"end_unix_ms", sample.ended_at.count()},
+          {"commits", sample.commits},
+          {"conflicts", sample.conflicts}};
 }
 
 JsonObject DelayJson(const char* cause, std::chrono::nanoseconds delay) {
@@ -110,6 +112,18 @@ JsonObject DelayJson(const char* cause, std::chrono::nanoseconds delay) {
 
 JsonObject DiskJson(const DiskUsage& disk) {
   return {{"used_bytes", disk.used_bytes}, {"free_bytes", disk.free_bytes}};
+}
+
+JsonObject DatabaseJson(const DatabaseCounts& database, const HoldStatus& holds) {
+  return {{"keyspaces", database.keyspaces},       {"open_snapshots", database.open_snapshots},
+          {"change_polls", database.change_polls}, {"granted_holds", holds.granted},
+          {"waiting_holds", holds.waiting},        {"held_writes", holds.waiting_writes}};
+}
+
+JsonObject ClockJson(const ClockStatus& clock) {
+  return {{"error_seconds", Seconds(clock.own_error)},
+          {"uncertainty_seconds", Seconds(clock.uncertainty)},
+          {"time_ahead_seconds", Seconds(clock.time_ahead)}};
 }
 
 }  // namespace
@@ -163,6 +177,8 @@ std::string RenderStatus(const NodeReport& report, bool with_charts) {
     }
     status.Add("history", history);
   }
+  status.Add("database", DatabaseJson(report.database, replica.holds));
+  status.Add("clock", ClockJson(replica.clock));
   return with_charts ? PageText(status) : status.IndentedText() + "\n";
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// This node's load: the charts, its requests and the stages of a write.
+// This node's load: the charts, its requests, the stages of a write, and transactions.
 import { UNITS, chart } from './chart.js'
 import { gauge, get, row, set, span } from './dom.js'
 import { NONE, duration, latency, number, peak, percent, size, sum } from './format.js'
@@ -94,7 +94,20 @@ function showWriters ({ recent, history, waiting_bytes: waiting }) {
   get('stalls').className = stalls.length ? 'warn' : 'note'
 }
 
+function showTransactions ({ recent, history, database, role }) {
+  const attempts = step => step.commits + step.conflicts
+  const onLeader = text => role === 'leader' ? text : 'see the leader'
+  get('transactions').hidden = ![recent, ...history].some(attempts) && !Object.values(database).some(Boolean)
+  set('commits', `${number(perSecond(recent, recent.commits))}/s`)
+  set('conflicts', attempts(recent) ? `${percent(recent.conflicts / attempts(recent))} of attempts` : NONE)
+  set('holds', onLeader(`${number(database.granted_holds)} granted, ${number(database.waiting_holds)} waiting`))
+  set('held-writes', onLeader(number(database.held_writes)))
+  set('snapshots', number(database.open_snapshots))
+  set('polls', number(database.change_polls))
+  set('keyspaces', number(database.keyspaces))
+}
+
 export function showNode (status) {
   set('window', `figures cover the last ${duration(Math.min(30, status.recent.seconds))}`)
-  for (const panel of [showCharts, showStorage, showRequests, showWriters]) panel(status)
+  for (const panel of [showCharts, showStorage, showRequests, showWriters, showTransactions]) panel(status)
 }
