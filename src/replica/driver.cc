@@ -1011,10 +1011,14 @@ void Driver::HandOverIfUnfit(bool lacks_space) {
     next_hand_over_ = std::min(next_hand_over_, ticks_ + config_.election_ticks);
     return;
   }
+  const auto is_active_peer = [this](NodeId id) -> std::uint64_t {
+    return id != config_.id && IsActive(id) ? 1 : 0;
+  };
   lags_.Tick({.last = raft_->log().LastIndex(),
               .commit = raft_->commit(),
               .applied = applied(),
-              .stall_ticks = apply_stall_ticks_},
+              .stall_ticks = apply_stall_ticks_,
+              .is_dispensable = QuorumValue(raft_->membership(), is_active_peer) != 0},
              raft_->peers());
   LeaderStatus status = DescribeLeader();
   status.lacks_space = lacks_space;

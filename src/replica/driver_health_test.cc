@@ -143,6 +143,19 @@ TEST_F(SlowMembers, ASlowLeaderStaysIfTheQuorumNeedsItsDisk) {
   EXPECT_TRUE(HadNoElection());
 }
 
+TEST_F(SlowMembers, ASlowLeaderHandsOverIfAVoterAwaitsItsSnapshot) {
+  Follower().Kill();
+  cluster_.Fill(200, 4'000, "new");
+  world_.Steps(kSecond);
+  ASSERT_GT(first_.driver().raft().log().FirstIndex(), Follower().durable_last().Next());
+  first_.sync_ms = 1'500;
+  first_.scheduler().HoldLane(kWholeStoreLane, true);
+  Follower().Start();
+  WriteFor(10 * kSecond);
+  EXPECT_EQ(world_.Leader(), &Follower(1));
+  EXPECT_GT(WriteFor(kSecond), 5);
+}
+
 TEST_F(SlowMembers, AFollowerThatTheLeaderCannotHearKnowsThatItIsStale) {
   world_.cut = {{Follower().id(), first_.id()}};
   world_.Steps(6 * kSecond);

@@ -36,8 +36,9 @@ void MemberLags::Reset(LogIndex term_start, LogIndex applied) {
 
 void MemberLags::Tick(const Leader& leader, std::span<const PeerProgress> members) {
   ++ticks_;
-  if (samples_.empty() || samples_.back().last < leader.last) {
-    samples_.push_back({ticks_, leader.last});
+  if (samples_.empty() || samples_.back().last < leader.last ||
+      samples_.back().commit < leader.commit) {
+    samples_.push_back({ticks_, leader.last, leader.commit});
   }
   if (samples_.size() > kSamplesMax) {
     samples_.pop_front();
@@ -46,6 +47,9 @@ void MemberLags::Tick(const Leader& leader, std::span<const PeerProgress> member
   if (!is_term_new()) {
     applied_history_.pop_front();
   }
+  // Commits may wait for the leader's disk, for example while a voter awaits its snapshot. That
+  // delay counts against the others only if they would need this disk under any leader.
+  const auto since = leader.is_dispensable ? &Sample::commit : &Sample::last;
   for (const PeerProgress& member : members) {
     const std::uint64_t write_lag = AgeOfEntryAfter(member.match);
     if (member.id == self_) {
@@ -56,7 +60,7 @@ void MemberLags::Tick(const Leader& leader, std::span<const PeerProgress> member
       continue;
     }
     const LogIndex applied = member.applied != LogIndex{} ? member.applied : leader.commit;
-    const auto lag = static_cast<double>(std::max(write_lag, AgeOfEntryAfter(applied)));
+    const auto lag = static_cast<double>(std::max(write_lag, AgeOfEntryAfter(applied, since)));
     double& peak = peaks_[member.id];
     const auto remembered_max = static_cast<double>(kRememberedPeakMax * election_ticks_);
     peak = std::max(lag, std::min(peak, remembered_max) - kPeakDecayPerTick);
@@ -65,8 +69,8 @@ void MemberLags::Tick(const Leader& leader, std::span<const PeerProgress> member
 
 bool MemberLags::is_term_new() const { return ticks_ <= kWriteLagMax * election_ticks_; }
 
-std::uint64_t MemberLags::AgeOfEntryAfter(LogIndex index) const {
-  const auto sample = std::ranges::upper_bound(samples_, index, {}, &Sample::last);
+std::uint64_t MemberLags::AgeOfEntryAfter(LogIndex index, LogIndex Sample::* since) const {
+  const auto sample = std::ranges::upper_bound(samples_, index, {}, since);
   return sample == samples_.end() ? 0 : ticks_ - sample->tick;
 }
 

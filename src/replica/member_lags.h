@@ -27,6 +27,7 @@ class MemberLags {
     LogIndex commit;
     LogIndex applied;
     std::uint64_t stall_ticks = 0;  // How long it has applied nothing, also before its election.
+    bool is_dispensable = false;    // The other voters that it hears from are a quorum.
   };
   // Call at each tick of a leader. `members` includes it.
   void Tick(const Leader& leader, std::span<const PeerProgress> members);
@@ -50,16 +51,17 @@ class MemberLags {
   struct Sample {
     std::uint64_t tick = 0;
     LogIndex last;
+    LogIndex commit;
   };
 
-  std::uint64_t AgeOfEntryAfter(LogIndex index) const;
+  std::uint64_t AgeOfEntryAfter(LogIndex index, LogIndex Sample::* since = &Sample::last) const;
   double PeakOf(NodeId member) const;
 
   const NodeId self_;
   const std::uint64_t election_ticks_;
   std::uint64_t ticks_ = 0;  // In this term.
   LogIndex term_start_;
-  std::deque<Sample> samples_;      // The end of the log at each tick at which it had grown.
+  std::deque<Sample> samples_;      // One for each tick at which either index had grown.
   std::map<NodeId, double> peaks_;  // The highest recent lag of each member.
   std::deque<LogIndex> applied_history_{LogIndex{}};  // At each of the last ticks.
   std::uint64_t leader_lag_ = 0;
