@@ -286,6 +286,17 @@ TEST_F(DatabaseWriterTest, AFollowerLearnsOfEveryGap) {
   Follow({.after = View().revision()});
 }
 
+TEST_F(DatabaseWriterTest, AFollowerStartsAgainIfKeysReturnWithTheTime) {
+  KeepChanges(1h);
+  time_.now += 2h;
+  Mutate({});
+  const std::uint64_t copied = View().revision();
+  time_.now -= 2h;
+  Mutate({});
+  Follow({.after = copied}, Loss::kMissed);
+  Follow({.after = View().revision()});
+}
+
 TEST_F(DatabaseWriterTest, CheckedRangesReachTheMembersWithColdTables) {
   NeededRows rows;
   rows.Add(CommitOf({.checks = {{kAll}, {Key("a")}}, .mutations = {{kAppend, Key("b"), "1"}}}));

@@ -166,9 +166,13 @@ Result<StateMachine::Applied> StateMachine::Apply(
 void StateMachine::SetTime(const GroupHeader& header, Group& group) {
   if (const std::optional<ClusterTime>& time = header.time) {
     const UnixTime latest = time->now + time->uncertainty;
+    const UnixTime before = state_.time;
     state_.time_floor = std::max(state_.time_floor, time->floor);
     state_.time = time->TurnsBack(state_.time) ? std::max(latest, state_.time_floor)
                                                : std::max(state_.time, time->now);
+    if (state_.time < before) {  // Expired keys return, which followers may lack (I-R47).
+      database_->RestartChanges(group);
+    }
     group.uncertainty = std::max(latest, state_.time) - state_.time;
     engine_->for_replica().SetTime(state_.time);
   }
