@@ -259,9 +259,10 @@ Result<Outcome> DatabaseWriter::CreateKeyspace(const KeyspaceCommand& command, G
     return batch.OutcomeOf(Outcome::Code::kTooManyKeyspaces);
   }
   if (!row_.has_keyspaces) {
-    FIRN_TRY_ASSIGN(const bool is_free,
-                    AreReadsCurrent({.checks = {{kKeysUnderMark}}}, batch, false));
-    if (!is_free) {
+    FIRN_TRY_ASSIGN(const bool is_free, batch.stored->retry().Run([this] {
+      return HoldsInStore({kKeysUnderMark}, engine_, false);
+    }));
+    if (!is_free || batch.written.HasValueIn(kKeyspaceMark, kKeyspacesEnd)) {
       return batch.OutcomeOf(Outcome::Code::kKeysUnderMark);
     }
     // Expired keys would return if the time were turned back.

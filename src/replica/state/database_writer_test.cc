@@ -221,6 +221,16 @@ TEST_F(DatabaseWriterTest, KeyspacesAreOutOfReachOfTheDefaultOne) {
   EXPECT_EQ(View().Get(1, "k")->value, "3");
 }
 
+TEST_F(DatabaseWriterTest, OnlyAValueOfItsGroupPreventsTheFirstKeyspace) {
+  const Command create{.kind = Command::Kind::kKeyspace,
+                       .operations = Keep(Encode(KeyspaceCommand{.name = "users"}))};
+  const std::vector<Outcome> outcomes =
+      ApplyGroup({CommitOf({.mutations = {{kAdd, Key(kKeyspaceMark), "1"}}}), create,
+                  CommitOf({.mutations = {{kDelete, kAll}}}), create});
+  EXPECT_EQ(outcomes[1].code, Outcome::Code::kKeysUnderMark);
+  EXPECT_EQ(outcomes[3].code, kApplied);
+}
+
 TEST_F(DatabaseWriterTest, ADroppedKeyspaceStaysDropped) {
   Manage({.name = "users", .options = {.expire_after = 5s}});
   const CommitCommand put{.keyspaces = {{1, "users"}},

@@ -55,4 +55,10 @@ bool GroupWrites::Overlaps(std::string_view lower, std::string_view upper) const
          (after != deleted_ranges_.begin() && lower < std::prev(after)->second);
 }
 
+bool GroupWrites::HasValueIn(std::string_view lower, std::string_view upper) const {
+  return std::any_of(keys_.lower_bound(lower), keys_.lower_bound(upper), [](const auto& key) {
+    return key.second.kind != Kind::kDelete || !key.second.operands.empty();
+  });
+}
+
 }  // namespace firn

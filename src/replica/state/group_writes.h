@@ -29,6 +29,8 @@ class GroupWrites {
   std::optional<Written> Find(std::string_view key) const;
   // Whether the group has written or deleted anything in [lower, upper).
   bool Overlaps(std::string_view lower, std::string_view upper) const;
+  // Whether it has left a value or an operand there.
+  bool HasValueIn(std::string_view lower, std::string_view upper) const;
 
  private:
   void RecordRangeDelete(std::string_view lower, std::string_view upper);
