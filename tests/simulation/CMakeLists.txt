@@ -16,7 +16,10 @@ target_link_libraries(history_check
 add_library(firn_simulation STATIC administrator.cc archives.cc call_network.cc client.cc
   damage_injector.cc delivered_events.cc deployment.cc etcd_clients.cc etcd_watchers.cc liveness.cc
   machines.cc quorum_monitor.cc random_faults.cc restore_trial.cc restored_state.cc scenarios.cc
-  identity_trials.cc server_process.cc simulation.cc site.cc users.cc workload.cc world.cc)
+  identity_trials.cc server_process.cc simulation.cc site.cc users.cc workload.cc world.cc
+  change_follower.cc clock_monitor.cc clock_trials.cc database_clients.cc database_context.cc
+  session_sender.cc snapshot_reader.cc transaction_client.cc transaction_export.cc
+  transaction_history.cc)
 target_link_libraries(firn_simulation
   PRIVATE firn_build_flags firn_archive_commands
   PUBLIC firn_history firn_membership firn_replica firn_env_testing firn_stores_testing GTest::gtest)

@@ -66,6 +66,10 @@ TestReplica& Machines::Add() {
 void Machines::Configure(const TestReplica& node, ReplicaSetup& setup) {
   EnableReserves(setup.node);
   setup.driver.timings = &timings_;
+  // Members flush and compact at different times.
+  const std::uint64_t variant = setup_.seed + node.host().value;
+  setup.node.engine.memtable_bytes <<= variant % 2;
+  setup.node.engine.level0_tables_max = static_cast<unsigned>(2 + variant % 3 * 2);
   if (setup_.scrubs_often) {
     ScrubOften(setup);
   }
@@ -79,6 +83,7 @@ void Machines::Start(TestReplica& node, const std::optional<PlannedCrash>& crash
     return;
   }
   node.StartProcess();
+  SetClockError(node, states_.at(node.host()).clock_error);
   states_.at(node.host()).has_sync_fault = false;
   const std::optional<std::uint64_t> free_bytes = states_.at(node.host()).free_bytes;
   if (free_bytes) {
@@ -195,6 +200,13 @@ void Machines::FillDisk(TestReplica& node, std::uint64_t free_bytes) {
   states_.at(node.host()).free_bytes = free_bytes;
   if (node.is_running()) {
     node.files().LeaveFree(kNodeDirectory, free_bytes);
+  }
+}
+
+void Machines::SetClockError(TestReplica& node, std::chrono::milliseconds error) {
+  states_.at(node.host()).clock_error = error;
+  if (node.is_running()) {
+    node.scheduler().SetWallClockError(error);
   }
 }
 

@@ -3,6 +3,7 @@
 // them, and knows which faults outlive a process.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -48,11 +49,12 @@ class Machines {
 
   // Another program takes all but `free_bytes`, and again at each start.
   void FillDisk(TestReplica& node, std::uint64_t free_bytes);
+  void SetClockError(TestReplica& node, std::chrono::milliseconds error);
   // The next sync fails, which may end the process.
   void FailSync(TestReplica& node);
   // Ends a full disk, planted errors and a planned crash.
   void RepairDisk(TestReplica& node);
-  // Ends all of the machine's faults. Damaged files stay.
+  // Ends all of the machine's faults. Damaged files and a wrong clock stay.
   void Heal(TestReplica& node);
 
   Deployment& deployment() { return deployment_; }
@@ -73,6 +75,7 @@ class Machines {
     bool may_be_rejected = false;
     bool has_sync_fault = false;  // Since the process started.
     std::optional<std::uint64_t> free_bytes;
+    std::chrono::milliseconds clock_error{0};
     // Set while the node's files are known to be complete, unless the machine has rebooted since.
     std::string intact_boot_id;
   };

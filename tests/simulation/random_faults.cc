@@ -4,12 +4,15 @@
 #include <array>
 #include <optional>
 
+#include "simulation/clock_trials.h"
+
 namespace firn::simulation {
 
 void RandomFaults::Step(std::size_t victims_max) {
   if (steps_++ % 100 == 0) {
     ChangeMachines();
     ChangeNetwork();
+    ChangeClocks();
   }
   if (random_.OneIn(100 * calmness_)) {
     Crash();
@@ -52,6 +55,20 @@ void RandomFaults::ChangeMachines() {
     node->sync_ms = random_.OneIn(6) ? 400 : 0;
     node->apply_idle = random_.OneIn(12) ? 100 : random_.OneIn(6) ? 90 : 0;
     world_.archives.ChangeFaults(*node);
+  }
+}
+
+// Members remember each other's clocks for a while, so only one machine's clock ever jumps.
+void RandomFaults::ChangeClocks() {
+  if (const TestReplica* leader = cluster_.Leader();
+      wrong_clock_ == nullptr && leader != nullptr &&
+      leader->inspect().replica_state().membership.voters.size() >= 3) {
+    wrong_clock_ = leader;
+  }
+  for (TestReplica* node : cluster_.hosts()) {
+    const bool jumps = node == wrong_clock_ && random_.OneIn(2);
+    world_.machines.SetClockError(*node, jumps ? DrawClockJump(world_) : DrawClockSkew(random_));
+    world_.report.counts["clock jumps of leaders"] += jumps && node == cluster_.Leader() ? 1 : 0;
   }
 }
 

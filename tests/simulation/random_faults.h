@@ -21,6 +21,7 @@ class RandomFaults {
  private:
   void ChangeMachines();
   void ChangeNetwork();
+  void ChangeClocks();
   CrashKind DrawCrashKind();
   PlannedCrash DrawCrashInWrite();
   void Crash();
@@ -33,6 +34,7 @@ class RandomFaults {
   const bool has_bad_links_;
   const std::uint64_t calmness_ = 1 + random_.Below(6);  // Higher means fewer faults.
   std::uint64_t steps_ = 0;
+  const TestReplica* wrong_clock_ = nullptr;
 };
 
 }  // namespace firn::simulation

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "simulation/administrator.h"
+#include "simulation/clock_trials.h"
 #include "simulation/identity_trials.h"
 #include "simulation/liveness.h"
 #include "simulation/random_faults.h"
@@ -63,6 +64,7 @@ void RunRandomFaults(World& world, const SimulationSetup& setup) {
     }
   }
   administrator.Settle();
+  world.CorrectClocks();
 }
 
 void CheckHistories(World& world) { world.workload.CheckHistories(world.Members()); }
@@ -74,6 +76,9 @@ SimulationReport ReportOf(World& world) {
   report.counts["reads"] = seen.reads;
   report.counts["scans"] = seen.scans;
   report.counts.insert(world.machines.counts().begin(), world.machines.counts().end());
+  if (DatabaseClients* database = world.workload.database()) {
+    report.counts.merge(database->context().counts);
+  }
   report.counts["cold reads"] = world.archives.cold_reads();
   report.counts["membership changes"] = world.quorums.changes();
   report.counts["joint phases"] = world.quorums.joint_phases();
@@ -101,6 +106,11 @@ SimulationReport Simulate(const SimulationSetup& setup) {
   };
   RunRandomFaults(world, setup);
   run(CatchUpSlowMember);
+  DatabaseClients* const database = world.workload.database();
+  const std::uint64_t clock_trial = Mix64(setup.seed, 4) % 4;
+  if (database != nullptr && clock_trial == 0) {
+    run(EndureWrongMinorityOfClocks);
+  }
   // The hash pairs each scenario with all else that the seed selects.
   if (const Phase scenario = kScenarios[Mix64(setup.seed, 1) % kScenarios.size()];
       setup.damages_files || scenario != LoseAcknowledgedEntries) {
@@ -110,6 +120,12 @@ SimulationReport Simulate(const SimulationSetup& setup) {
     run(RepairTables);
   }
   run(CheckHistories);
+  if (database != nullptr && setup.exports_history) {
+    world.report.history = ExportTransactions(database->context().history);
+  }
+  if (database != nullptr && clock_trial == 1 && !world.has_archives) {
+    run(EndureWrongMajorityOfClocks);
+  }
   run(CheckRestores);
   RunIdentityTrial(Mix64(setup.seed, 2), world.report);
   return ReportOf(world);

@@ -16,12 +16,14 @@ struct SimulationSetup {
   std::uint64_t seed = 0;
   int steps = 2'000;  // 10 ms each, with faults. A fault-free phase follows.
   bool damages_files = true;
+  bool exports_history = false;
 };
 
 struct SimulationReport {
   std::vector<std::string> violations;
   std::map<std::string, std::uint64_t> counts;  // What happened how often: "crashes".
   std::uint64_t trace = 0;                      // A hash of the final state; equal for equal seeds.
+  std::string history;  // If exported: the transactions, for tests/serializability.
 };
 
 SimulationReport Simulate(const SimulationSetup& setup);

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Runs the simulation over a range of seeds, which FIRN_SIMULATION_SEEDS=FIRST-LAST overrides. A
-// failing seed prints how to reproduce it.
+// failing seed prints how to reproduce it. FIRN_SIMULATION_HISTORIES names a folder for the
+// histories of transactions.
 #include "simulation/simulation.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <fstream>
 #include <iostream>
 #include <map>
 #include <string>
@@ -30,10 +32,34 @@ Seeds SeedsOr(const Seeds& usual) {
   return seeds;
 }
 
+void ExpectCasesOfTransactions(std::map<std::string, std::uint64_t>& sums, std::uint64_t runs) {
+  for (const char* event : {"commits with reads", "conflicts", "resent commands",
+                            "snapshots checked for late expiry", "compared followers"}) {
+    EXPECT_GE(sums[event], 5 * runs) << event;
+  }
+  for (const char* event :
+       {"commits across elections", "commits with reads of two members", "commits with holds",
+        "commits to dropped keyspaces", "plain writes among transactions", "refreshed first reads",
+        "refreshed later reads", "pages that end inside a commit", "followers that start again",
+        "clock jumps of leaders"}) {
+    EXPECT_GE(sums[event], runs / 3) << event;
+  }
+  for (const char* event :
+       {"lost snapshots", "refused appends", "refreshed stale reads",
+        "trials with a wrong minority of clocks", "trials with a wrong majority of clocks"}) {
+    EXPECT_GE(sums[event], runs / 30) << event;
+  }
+}
+
 void RunSeeds(const Seeds& seeds) {
   std::map<std::string, std::uint64_t> sums;
+  const char* const folder = std::getenv("FIRN_SIMULATION_HISTORIES");
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
-    const SimulationReport report = Simulate({.seed = seed, .steps = 2'000});
+    const SimulationReport report =
+        Simulate({.seed = seed, .steps = 2'000, .exports_history = folder != nullptr});
+    if (folder != nullptr && !report.history.empty()) {
+      std::ofstream(std::string(folder) + "/" + std::to_string(seed) + ".jsonl") << report.history;
+    }
     for (const std::string& violation : report.violations) {
       ADD_FAILURE() << "seed " << seed << ": " << violation
                     << "\nreproduce: FIRN_SIMULATION_SEEDS=" << seed
@@ -56,6 +82,7 @@ void RunSeeds(const Seeds& seeds) {
   if (runs < 50) {
     return;  // Too few for averages.
   }
+  ExpectCasesOfTransactions(sums, runs);
   EXPECT_GE(sums["log writes torn by a power loss"], runs / 5);
   EXPECT_GE(sums["liveness trials"], runs * 3 / 2);
   for (const char* event :

@@ -5,7 +5,7 @@
 
 namespace firn::simulation {
 
-Workload::Workload(TestCluster& cluster, const WorkloadSetup& setup)
+Workload::Workload(TestCluster& cluster, const ClockMonitor& clocks, const WorkloadSetup& setup)
     : etcd_clients_(cluster, {.seed = setup.seed,
                               .violation = setup.violation,
                               .on_delivered = [reveal = setup.on_revealed](LogIndex applied) {
@@ -25,6 +25,10 @@ Workload::Workload(TestCluster& cluster, const WorkloadSetup& setup)
   if (setup.has_users) {
     users_ = std::make_unique<Users>(cluster, random.Next(), setup.violation);
   }
+  if (setup.has_transactions) {
+    database_ = std::make_unique<DatabaseClients>(
+        DatabaseContext{cluster, clocks, setup.violation, seen_.on_acknowledged}, random.Next());
+  }
 }
 
 void Workload::Step(bool is_ending) {
@@ -35,11 +39,24 @@ void Workload::Step(bool is_ending) {
   if (users_) {
     users_->Step(is_ending);
   }
+  if (database_) {
+    database_->Step(is_ending);
+  }
+}
+
+void Workload::Disconnect(const TestReplica& node) {
+  etcd_clients_.Disconnect(node);
+  if (database_) {
+    database_->Disconnect(node);
+  }
 }
 
 std::string Workload::Unrest(TestReplica& leader) const {
   if (!std::ranges::all_of(clients_, &SimulatedClient::is_idle) || (users_ && !users_->is_idle())) {
     return "a client waits for an answer";
+  }
+  if (database_ && !database_->is_idle()) {
+    return "a transaction waits for an answer";
   }
   return etcd_clients_.Unrest(leader);
 }
@@ -52,6 +69,10 @@ void Workload::CheckHistories(const std::vector<TestReplica*>& members) {
     clients_.front()->CheckAll(*node);
   }
   etcd_clients_.CheckHistory();
+  if (database_) {
+    database_->CompareCopies(members);
+    database_->CheckHistory(*members.front());
+  }
   for (const auto& [key, history] : seen_.histories) {
     const Verdict verdict = CheckLinearizable(history);
     if (verdict != Verdict::kLinearizable) {

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "base/hash.h"
+
 namespace firn::simulation {
 namespace {
 
@@ -12,12 +14,14 @@ constexpr std::size_t kValueBytes = 300;
 // A few of these exceed the tail of a table, which is never cold.
 constexpr std::size_t kColdValueBytes = 3'000;
 
-bool HasArchives(const SimulationSetup& setup) { return setup.seed % 5 == 0; }
+// The other seeds cover clusters without a time, and those of lower levels.
+bool HasTransactions(const SimulationSetup& setup) { return Mix64(setup.seed, 3) % 2 == 0; }
 
 }  // namespace
 
 World::World(const SimulationSetup& setup)
-    : random(setup.seed),
+    : has_archives(setup.seed % 5 == 0),
+      random(setup.seed),
       cluster({.nodes = 0,
                .seed = random.Next(),
                .log_bytes_kept = 1 << 10,
@@ -25,17 +29,20 @@ World::World(const SimulationSetup& setup)
       archives(random.Next()),
       machines(cluster, archives,
                {.seed = random.Next(),
-                .has_archives = HasArchives(setup),
+                .has_archives = has_archives,
                 .scrubs_often = setup.damages_files,
                 .violation = std::bind_front(&World::Violation, this),
                 .on_stop = [this](TestReplica& node) { workload.Disconnect(node); }}),
       damage(cluster, archives, random.Next()),
       quorums(cluster, std::bind_front(&World::Violation, this)),
-      workload(cluster, {.seed = random.Next(),
-                         .value_bytes = HasArchives(setup) ? kColdValueBytes : kValueBytes,
-                         .has_users = setup.seed % 4 == 0,
-                         .violation = std::bind_front(&World::Violation, this),
-                         .on_revealed = std::bind_front(&QuorumMonitor::CheckDurable, &quorums)}) {}
+      clocks(cluster, std::bind_front(&World::Violation, this)),
+      workload(cluster, clocks,
+               {.seed = random.Next(),
+                .value_bytes = has_archives ? kColdValueBytes : kValueBytes,
+                .has_users = setup.seed % 4 == 0,
+                .has_transactions = HasTransactions(setup),
+                .violation = std::bind_front(&World::Violation, this),
+                .on_revealed = std::bind_front(&QuorumMonitor::CheckDurable, &quorums)}) {}
 
 // Nodes reply to clients as they stop.
 World::~World() {
@@ -58,6 +65,13 @@ void World::Step(bool is_ending) {
   cluster.Step();
   machines.Step();
   quorums.Step();
+  clocks.Step();
+}
+
+void World::CorrectClocks() {
+  for (TestReplica* node : cluster.hosts()) {
+    machines.SetClockError(*node, {});
+  }
 }
 
 void World::Heal() {

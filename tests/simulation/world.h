@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "replica/cluster_testing.h"
 #include "simulation/archives.h"
+#include "simulation/clock_monitor.h"
 #include "simulation/damage_injector.h"
 #include "simulation/machines.h"
 #include "simulation/quorum_monitor.h"
@@ -29,8 +30,9 @@ class World {
 
   // With `is_ending`, clients start no new work.
   void Step(bool is_ending = false);
-  // Ends all faults of the network and the machines.
+  // Ends all faults of the network and the machines, except those of clocks.
   void Heal();
+  void CorrectClocks();
   // Starts all nodes, and steps until the clients are done and the members are equal and intact.
   void ComeToRest();
 
@@ -41,6 +43,7 @@ class World {
   // The members of the newest membership that have a machine.
   std::vector<TestReplica*> Members() const;
 
+  const bool has_archives;
   SimulationReport report;
   Random random;
   TestCluster cluster;
@@ -48,6 +51,7 @@ class World {
   Machines machines;
   DamageInjector damage;
   QuorumMonitor quorums;
+  ClockMonitor clocks;
   Workload workload;
 
  private:
