@@ -8,8 +8,10 @@
 #include "base/descriptor_shortage.h"
 #include "cluster/member/status_queries.h"
 #include "db/engine.h"
+#include "db/version/local_read_scope.h"
 #include "env/descriptor_table.h"
 #include "net/endpoint.h"
+#include "replica/state/store_view.h"
 #include "server/component_settings.h"
 #include "server/member/lanes.h"
 #include "server/page_addresses.h"
@@ -26,13 +28,15 @@ NodeReporter::NodeReporter(const Config& config, Scheduler& scheduler,
       availability_(availability),
       measured_(measured),
       observer_(ObserverSetup()),
-      sample_(scheduler, kSampleLane, [this] { Sample(); }) {}
+      sample_(scheduler, kSampleLane, [this] { Sample(); }),
+      count_keyspaces_(scheduler, kSampleLane, [this] { CountKeyspaces(); }) {}
 
 NodeReporter::~NodeReporter() {
   if (sources_) {
     scheduler_.Cancel(observer_timer_);
   }
   sample_.Stop();
+  count_keyspaces_.Stop();
 }
 
 ClusterObserver::Setup NodeReporter::ObserverSetup() const {
@@ -79,6 +83,8 @@ void NodeReporter::Attach(Sources sources) {
   sources_.emplace(std::move(sources));
   observer_timer_ = scheduler_.Every(MemberSurvey::kInterval, [this] { observer_.Tick(); });
   sample_.Start(LatencyWindow::kStep);
+  count_keyspaces_.Start(LatencyWindow::kStep);
+  count_keyspaces_.Schedule();
 }
 
 void NodeReporter::NoteStatus(const ReplicaStatus& status) {
@@ -92,6 +98,14 @@ void NodeReporter::Sample() {
   activity_.Note(ActivityTotals());
   measured_.latency_window.Note(
       Measure(measured_.timings, runtime().replica.engine()->GetStatistics()));
+}
+
+// Runs in the background, because health checks must not wait for the disk.
+void NodeReporter::CountKeyspaces() {
+  const LocalReadScope local;
+  if (const auto keyspaces = runtime().replica.OpenView().ListKeyspaces()) {
+    keyspaces_ = keyspaces->size();
+  }
 }
 
 Result<Access> NodeReporter::IdentifyViewer(const Credentials& caller) const {
@@ -126,6 +140,9 @@ ActivitySample NodeReporter::ActivityTotals() const {
   const ProcessUsage process = ReadProcessUsage().value_or(ProcessUsage());
   totals.cpu_time = process.cpu_time;
   totals.resident_bytes = process.resident_bytes;
+  const DatabaseCounts database = sources_->database();
+  totals.commits = database.commits;
+  totals.conflicts = database.conflicts;
   totals.ended_at = clock_.UnixNow();
   return totals;
 }
@@ -157,6 +174,8 @@ NodeReport NodeReporter::ReportWithoutTables() const {
   if (posix::LacksDescriptors()) {
     causes.emplace_back(kDescriptorShortage);
   }
+  DatabaseCounts database = sources_->database();
+  database.keyspaces = keyspaces_;
   std::optional<MemberArchiveStatus> archive;
   if (sources_->archive) {
     archive = sources_->archive->StatusOf(*engine, replica);
@@ -187,7 +206,8 @@ NodeReport NodeReporter::ReportWithoutTables() const {
                   .connections_refused = connections.refused,
                   .access = measured_.access_log.counters()},
           .times = times,
-          .slow_because = std::move(causes)};
+          .slow_because = std::move(causes),
+          .database = database};
 }
 
 }  // namespace firn::server

@@ -5,7 +5,9 @@
 // startup. Thread-safe once attached.
 #pragma once
 
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -40,6 +42,7 @@ class NodeReporter {
     const net::ClientListener& clients;
     std::shared_ptr<const MemberArchive> archive;  // May be null.
     std::string page_url;
+    std::function<DatabaseCounts()> database;  // Without the keyspaces.
   };
   // Starts sampling. Call once, before NoteStatus and before the startup status becomes empty.
   void Attach(Sources sources);
@@ -59,6 +62,7 @@ class NodeReporter {
   NodeReport ReportWithoutTables() const;
   ActivitySample ActivityTotals() const;
   void Sample();
+  void CountKeyspaces();
 
   const Config& config_;
   Scheduler& scheduler_;
@@ -68,10 +72,12 @@ class NodeReporter {
   const std::chrono::nanoseconds started_ = clock_.Now();
   std::optional<Sources> sources_;
   ActivityTracker activity_;
+  std::atomic<std::uint64_t> keyspaces_{0};
   // Their tasks use the fields above them.
   ClusterObserver observer_;
   std::unique_ptr<NodePages> pages_;
   PeriodicTask sample_;
+  PeriodicTask count_keyspaces_;
   TimerId observer_timer_ = 0;
 };
 

@@ -401,7 +401,8 @@ void RunningServer::StartMonitors() {
                      .membership = *membership_,
                      .clients = port_->listener(),
                      .archive = archive_,
-                     .page_url = PageUrl(config_, addresses_.http, advertised_.client)});
+                     .page_url = PageUrl(config_, addresses_.http, advertised_.client),
+                     .database = [this] { return firn_services_->database_counts(); }});
   health_ = std::make_unique<HealthMonitor>(
       *runtime_, port_->health(),
       [this](const ReplicaStatus& status) { reporter_->NoteStatus(status); });

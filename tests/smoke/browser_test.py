@@ -18,6 +18,7 @@ import grpc
 import pytest
 
 from browser import BROWSER, Browser
+from database_sample import DatabaseCalls
 from firn.v1 import cluster_pb2, kv_pb2
 from firn_process import write_level0
 from program import run
@@ -93,6 +94,23 @@ class TestPages:
     def expect_ready(self) -> None:
         # A test machine's disk may well be slow or nearly full.
         self.browser.expect("#health", r"^Healthy|^Degraded\s+(The|This node's) disk")
+
+    def test_node_page_shows_keyspaces_and_transactions(self) -> None:
+        node, page = self.open_node("--auto-compaction", "false"), self.browser
+        page.expect("#transactions[hidden]", "")
+        calls = DatabaseCalls(node)
+        calls.call("Keyspace", configure={"keep_changes_for_ms": 3_600_000})
+        keyspace = calls.open(HOSTILE)
+        read = calls.read({"keyspace": keyspace, "prefix": b""})
+        run("flush", "--node", node.addresses["client"])
+        calls.commit(keyspace, *({"put": {"key": b"user/%03d" % number}} for number in range(300)))
+        assert calls.refusal("Commit", read_sets=[read.read_set]) == "CONFLICT"
+        run("flush", "--node", node.addresses["client"])
+        page.expect("#transactions:not([hidden]) #conflicts", "^50% of attempts")
+        page.expect("#keyspaces", "^1$")
+        page.expect("#space .area", "^keyspace " + re.escape(HOSTILE_SHOWN))
+        page.expect("#space .area", "^Change feed")
+        page.expect(".label", ":user/000")
 
     def test_node_page_shows_requests_disk_and_levels(self) -> None:
         node, page = self.open_node("--auto-compaction", "false"), self.browser

@@ -324,6 +324,35 @@ def test_du_top_and_the_page_name_keyspaces():
             ("users", ""), ("users", "k/"), ("brief", ""), ("brief", "hits/")}
 
 
+def test_metrics_count_commits_conflicts_snapshots_polls_holds_and_keyspaces():
+    def await_metrics(*lines):
+        def are_shown():
+            calls.call("Read", hold={"id": 7, "timeout_ms": 5000})  # Renews it, unless released.
+            return set(lines) <= set(page(node, "/metrics").splitlines())
+        until(are_shown, str(lines), node)
+
+    with (concurrent.futures.ThreadPoolExecutor() as pool,
+          Firn(**SETTINGS, http_listen=ANY_PORT) as node):
+        calls = DatabaseCalls(node)
+        calls.call("Keyspace", configure={"keep_changes_for_ms": 3_600_000})
+        keyspace = calls.open(b"users")
+        assert node.stop() == 0
+        node.start()  # Counts the keyspaces at once.
+        span = everything_in(keyspace)
+        read = calls.call("Read", queries=[{"span": span}], open_snapshot="OPEN_SNAPSHOT_ALWAYS",
+                          hold={"id": 7, "spans": [span], "timeout_ms": 5000})
+        poll = pool.submit(calls.call, "Changes", span=span, after_revision=read.point.revision,
+                           wait_ms=30_000)
+        write = pool.submit(calls.commit, keyspace, {"put": {"key": b"k"}})
+        await_metrics("firn_open_snapshots 1", "firn_change_polls 1", "firn_keyspaces 1",
+                      'firn_holds{state="granted"} 1', "firn_held_writes 1")
+        calls.call("Read", release_hold_id=7, release_snapshots=[read.snapshot])
+        assert poll.result().changes[0].revision == write.result()
+        assert calls.refusal("Commit", read_sets=[read.read_set]) == "CONFLICT"
+        await_metrics("firn_commits_total 1", "firn_commit_conflicts_total 1",
+                      "firn_open_snapshots 0", "firn_change_polls 0", "firn_held_writes 0")
+
+
 def test_users_see_only_their_prefixes_and_only_root_sees_the_load():
     with Firn(**SETTINGS, http_listen=ANY_PORT) as node:
         stub, calls = stub_of(node), DatabaseCalls(node)

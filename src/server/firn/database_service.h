@@ -12,16 +12,9 @@
 #include "server/firn/keyspace_verifier.h"
 #include "server/firn/open_snapshots.h"
 #include "server/service/method.h"
+#include "server/status/node_report.h"
 
 namespace firn::server {
-
-// This member's part, since it started. A commit that is sent again counts again.
-struct DatabaseCounts {
-  std::uint64_t commits = 0;
-  std::uint64_t conflicts = 0;
-  std::uint64_t open_snapshots = 0;
-  std::uint64_t change_polls = 0;
-};
 
 struct DatabaseService : KeyService {
   static std::span<const Method> Methods();
