@@ -16,6 +16,7 @@ import urllib.request
 import grpc
 import pytest
 
+from database_sample import DatabaseCalls, read_rounds
 from firn.v1 import kv_pb2
 from namespaces import private_network
 from program import PROGRAM, clean_environment
@@ -32,6 +33,7 @@ STORED = (
     "server-bcc6997",
     "server-level-5",
     "server-level-6",
+    "server-de955f9",
 )
 
 
@@ -143,6 +145,22 @@ class TestStored:
             found = ask(server, "kv/range", key="AA==", range_end="AA==")["kvs"]
             assert {base64.b64decode(each["key"]): base64.b64decode(each["value"])
                     for each in found} == documents()
+
+    def test_keyspaces_operands_expiry_and_changes_are_read(self, tmp_path):
+        """The last round is only in the log. Keys have expired by the stored time, or live for a
+        thousand years, so today's date does not matter."""
+        unpack("server-de955f9", tmp_path)
+        with FirnWithStubs(tmp_path, "--etcd-listen", "127.0.0.1:0") as server:
+            calls = DatabaseCalls(server)
+            (counters, _), read = read_rounds(calls, 3)
+            assert read.results[1].entries[-1].expires_at_ms == 33334794576296
+            assert [change.mutation.WhichOneof("operation")
+                    for change in calls.changes(counters, 458752)] == [
+                "add", "append", "put", "delete_range"] * 3
+            assert ask(server, "kv/range", key="YQ==")["kvs"][0]["version"] == "3"
+            firn("compact", "--all", "--node", server.addresses["client"])
+            assert list(read_rounds(calls, 3)[1].results) == list(read.results)
+            assert calls.open(b"new").number == 6
 
     def test_wide_groups_and_a_revision_floor_are_read(self) -> None:
         every_key = {"key": "AA==", "range_end": "AA=="}

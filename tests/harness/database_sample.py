@@ -8,9 +8,9 @@ import pytest
 from firn.v1 import database_pb2, database_pb2_grpc
 from waiting import SECONDS_MAX, until
 
-CENTURY_MS = 100 * 365 * 24 * 3600 * 1000
+LONG_MS = 1000 * 365 * 24 * 3600 * 1000
 OPTIONS = {b"counters": {"compression": "COMPRESSION_ZSTD"},
-           b"visits": {"expire_after_ms": CENTURY_MS}}
+           b"visits": {"expire_after_ms": LONG_MS}}
 
 
 def reason_of(error):
@@ -94,13 +94,13 @@ def write_round(calls, number):
 def read_rounds(calls, count):
     """Checks that the node has so many rounds. Returns the keyspaces, and a read of all keys."""
     listed = calls.call("Keyspace", list={})
-    assert listed.database.keep_changes_for_ms == CENTURY_MS
+    assert listed.database.keep_changes_for_ms == LONG_MS
     counters, visits = keyspaces = listed.keyspaces
     assert [each.id.name for each in keyspaces] == list(OPTIONS)
     assert counters.options.compression == database_pb2.KeyspaceOptions.COMPRESSION_ZSTD
-    assert visits.options.expire_after_ms == CENTURY_MS
+    assert visits.options.expire_after_ms == LONG_MS
     read = calls.read(everything_in(counters.id), everything_in(visits.id))
-    assert [{entry.key: (entry.value, entry.expires_at_ms > CENTURY_MS) for entry in result.entries}
+    assert [{entry.key: (entry.value, entry.expires_at_ms > LONG_MS) for entry in result.entries}
             for result in read.results] == [
         {b"hits": (b"%d" % (5 * count), False),
          b"log": (b"".join(b"%d," % number for number in range(count)), False)},
@@ -115,7 +115,7 @@ class DatabaseSample:
 
     def __init__(self, node, earlier=None):
         calls = DatabaseCalls(node)
-        calls.call("Keyspace", configure={"keep_changes_for_ms": CENTURY_MS})
+        calls.call("Keyspace", configure={"keep_changes_for_ms": LONG_MS})
         self.start = earlier.start if earlier else calls.read().point
         self.rounds = earlier.rounds + 1 if earlier else 1
         write_round(calls, self.rounds - 1)
