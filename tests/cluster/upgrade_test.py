@@ -196,13 +196,14 @@ async def test_transactions_name_the_old_member_until_it_is_upgraded(grown, rele
             return error.details()
 
     old = await asyncio.to_thread(build, release)
-    requests = {"Read": {}, "Changes": {"all_keyspaces": True},
+    span = {"keyspace": {}, "key": b"k"}
+    requests = {"Read": {"hold": {"id": 1, "spans": [span]}},
                 "Keyspace": {"open": {"name": b"early", "create_if_missing": True}},
                 "Commit": {"mutations": [{"keyspace": {}, "delete": {"key": b"k"}}],
                            "may_apply_twice": True}}
     async with (grown(Cluster(program=old), 3) as cluster,
                 cluster.client(timeout=SECONDS_MAX) as client):
-        revision = (await client.Put(key="k", value="v")).revision
+        await client.Put(key="k", value="v")
         first, second, last = cluster.nodes
         await install(first)
         await install(second)
@@ -211,15 +212,16 @@ async def test_transactions_name_the_old_member_until_it_is_upgraded(grown, rele
             for method, fields in requests.items():
                 assert "level 7, but member 3 runs an older release" in refusal(first, method,
                                                                                 **fields), method
-        await install(second, old)  # The refused calls have not ended rollback.
+        read = DatabaseCalls(first).read(span)
+        assert read.results[0].entries[0].value == b"v"
+        await install(second, old)  # These calls have not ended rollback.
         await install(second)
         await install(last)
-        await until_async(lambda: not refusal(first, "Read"), "transactions are allowed")
+        await until_async(lambda: not refusal(first, "Commit", read_sets=[read.read_set]),
+                          "transactions are allowed")
         sample = DatabaseSample(first)
         for node in cluster.nodes:
             sample.check_member(node)
-        entry, = DatabaseCalls(last).read({"keyspace": {}, "key": b"k"}).results[0].entries
-        assert (entry.value, entry.revision) == (b"v", revision)
         await all_agree(cluster)
 
 
