@@ -57,6 +57,8 @@ ANOMALIES = {
     "early expiry": ([EXPIRING], at(9, get("a"), until=10), at(9, get("a"))),
     "late expiry": ([EXPIRING], at(20, get("a", "1")), at(21, get("a", "1"))),
     "expiry undone": ([EXPIRING, at(12, {"count": 0})], at(11, {"count": 1}), at(13, {"count": 1})),
+    "expired at once": ([at(30, put("a", expires=[10, 20]), put("a", "2", "add"))],
+                        at(31, get("a", "2")), at(31, get("a"))),
     "expiry lost by an add": ([EXPIRING, at(15, put("a", "2", "add"))], at(21, get("a", "2")), at(21, get("a", "3"))),
 }
 

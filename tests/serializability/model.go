@@ -43,23 +43,28 @@ func (d database) run(t *transaction) (next []database) {
 	if len(t.Dropped) > 0 && !slices.ContainsFunc(t.Dropped, d.isDropped) {
 		return nil
 	}
-	for _, state := range d.expire(t) {
-		if state.allows(t) {
-			next = append(next, state.apply(t.Writes))
+	next = slices.DeleteFunc(d.expire(t, t.choicesFor), func(d database) bool { return !d.allows(t) })
+	for _, w := range t.Writes {
+		var written []database
+		for _, before := range next {
+			for _, state := range before.expire(t, w.choicesFor) {
+				written = append(written, state.apply(w))
+			}
 		}
+		next = written
 	}
 	return next
 }
 
-// expire returns a state for each choice of the rows that have expired before the transaction. It
-// postpones the choice for a row on which the transaction does not depend.
-func (d database) expire(t *transaction) []database {
+// expire returns a state for each choice of the rows that have expired for the transaction, even if
+// it wrote them. It postpones the choice for a row on which the next step does not depend.
+func (d database) expire(t *transaction, choicesFor func(key) (mayStay, mayGo bool)) []database {
 	states := []database{d}
 	for k, r := range d.rows {
 		if r.expires == never || t.Return < r.expires[0] {
 			continue
 		}
-		mayStay, mayGo := t.choicesFor(k)
+		mayStay, mayGo := choicesFor(k)
 		isOverdue := t.Call > r.expires[1]
 		if !mayGo && !isOverdue {
 			continue
@@ -83,9 +88,11 @@ func (t *transaction) choicesFor(k key) (mayStay, mayGo bool) {
 		}
 		mayGo = mayGo || r.contains(k)
 	}
-	return true, mayGo || slices.ContainsFunc(t.Writes, func(w write) bool {
-		return (w.Op == "add" || w.Op == "append") && w.contains(k)
-	})
+	return true, mayGo
+}
+
+func (w write) choicesFor(k key) (mayStay, mayGo bool) {
+	return true, (w.Op == "add" || w.Op == "append") && w.contains(k)
 }
 
 func (d database) allows(t *transaction) bool {
@@ -104,22 +111,18 @@ func (d database) allows(t *transaction) bool {
 	return !slices.ContainsFunc(t.Writes, func(w write) bool { return d.isDropped(w.Keyspace) })
 }
 
-func (d database) apply(writes []write) database {
-	if len(writes) > 0 {
-		d.rows = maps.Clone(d.rows)
-	}
-	for _, w := range writes {
-		switch w.Op {
-		case "drop":
-			d.dropped = append(slices.Clone(d.dropped), w.Keyspace)
-			slices.Sort(d.dropped)
-			fallthrough
-		case "delete":
-			maps.DeleteFunc(d.rows, func(k key, _ row) bool { return w.contains(k) })
-		default:
-			k := key{w.Keyspace, *w.Key}
-			d.rows[k] = d.rowAfter(k, w)
-		}
+func (d database) apply(w write) database {
+	d.rows = maps.Clone(d.rows)
+	switch w.Op {
+	case "drop":
+		d.dropped = append(slices.Clone(d.dropped), w.Keyspace)
+		slices.Sort(d.dropped)
+		fallthrough
+	case "delete":
+		maps.DeleteFunc(d.rows, func(k key, _ row) bool { return w.contains(k) })
+	default:
+		k := key{w.Keyspace, *w.Key}
+		d.rows[k] = d.rowAfter(k, w)
 	}
 	return d
 }
