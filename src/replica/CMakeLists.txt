@@ -5,7 +5,7 @@ firn_part(replica
     log_read_ahead.cc log_scrubber.cc log_trimmer.cc member_lags.cc membership_rules.cc
     cluster_clock.cc hand_over.cc node_repair.cc time_marker.cc
     proposals.cc read_index_queue.cc replica.cc row_prefetcher.cc store_replacer.cc
-    hold_index.cc hold_queue.cc
+    claim_index.cc hold_queue.cc
   USES backup replica_snapshot replica_node replica_state member_archive db db_read replica_log
     replica_types wal etcd env raft base)
 if(FIRN_TESTS)

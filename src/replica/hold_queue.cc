@@ -161,7 +161,7 @@ HoldQueue::Claim* HoldQueue::FindHold(const HoldName& name) {
   return found != holds_.end() ? FindClaim(found->second) : nullptr;
 }
 
-HoldIndex& HoldQueue::IndexOf(const Claim& claim) {
+ClaimIndex& HoldQueue::IndexOf(const Claim& claim) {
   if (claim.is_write()) {
     return parked_writes_;
   }
@@ -261,7 +261,7 @@ HoldQueue::ClaimId HoldQueue::FindBlocker(const Claim& claim) {
                                        return !DependsOn(hold, claim.own_hold);
                                      }});
   }
-  const HoldIndex::Filter earlier{.before_ticket = claim.ticket};
+  const ClaimIndex::Filter earlier{.before_ticket = claim.ticket};
   ClaimId blocker = queued_holds_.FindOverlap(claim.intervals, earlier);
   if (blocker == 0 && !claim.is_write()) {
     blocker = parked_writes_.FindOverlap(claim.intervals, earlier);
@@ -335,7 +335,7 @@ void HoldQueue::PassOn(const Command& command, CommandWaiter& waiter, ClaimId ow
 void HoldQueue::GrantDrained() {
   is_scan_due_ = false;
   std::set<ClaimId> drained = draining_;
-  const HoldIndex::Filter exclude{.accepts = [&](ClaimId hold) {
+  const ClaimIndex::Filter exclude{.accepts = [&](ClaimId hold) {
     ++scan_debt_;
     drained.erase(hold);
     return drained.empty();

@@ -28,7 +28,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "replica/hold_index.h"
+#include "replica/claim_index.h"
 #include "replica/types/command.h"
 #include "replica/types/replica_status.h"
 #include "replica/types/requests.h"
@@ -69,7 +69,7 @@ class HoldQueue {
   HoldStatus status() const;
 
  private:
-  using ClaimId = HoldIndex::ClaimId;
+  using ClaimId = ClaimIndex::ClaimId;
   using HoldName = std::pair<std::string, std::uint64_t>;  // Its user and id.
   enum class Stage : std::uint8_t { kParkedWrite, kQueuedHold, kActiveHold };
   struct Claim {
@@ -109,7 +109,7 @@ class HoldQueue {
 
   Claim* FindClaim(ClaimId id);
   Claim* FindHold(const HoldName& name);
-  HoldIndex& IndexOf(const Claim& claim);
+  ClaimIndex& IndexOf(const Claim& claim);
   Usage& UsageOf(const Claim& claim) { return claim.is_write() ? write_usage_ : hold_usage_; }
   static void NoteLimitOf(const Claim& claim);
 
@@ -136,9 +136,9 @@ class HoldQueue {
   std::map<ClaimId, Claim> claims_;
   std::map<HoldName, ClaimId> holds_;
   std::map<std::uint64_t, KeptTicket> kept_tickets_;  // By fingerprint.
-  HoldIndex parked_writes_;
-  HoldIndex queued_holds_;
-  HoldIndex active_holds_;
+  ClaimIndex parked_writes_;
+  ClaimIndex queued_holds_;
+  ClaimIndex active_holds_;
   std::set<std::pair<ClaimId, ClaimId>> waits_;        // A blocker, and a claim that it blocks.
   std::set<std::pair<std::uint64_t, ClaimId>> woken_;  // Claims without a blocker, by ticket.
   std::set<ClaimId> draining_;                         // Active holds that are not granted yet.

@@ -31,7 +31,7 @@ const Span kB = Span::Key(kDefaultKeyspace, "b");
 const Span kC = Span::Key(kDefaultKeyspace, "c");
 const Span kAll = Span::Range(kDefaultKeyspace, "", std::nullopt);
 
-TEST(HoldIndexTest, FindsTheSameOverlapsAsComparingAllSpans) {
+TEST(ClaimIndexTest, FindsTheSameOverlapsAsComparingAllSpans) {
   const std::string keys[] = {"", "a", std::string("a\0", 2), "aa", "b", "c", "d", "e", "\xff"};
   Random random(1);
   const auto pick = [&] {
@@ -46,7 +46,7 @@ TEST(HoldIndexTest, FindsTheSameOverlapsAsComparingAllSpans) {
     return span;
   };
   const auto overlap = [](const Span& a, const Span& b) { return Intersect(a, b).has_value(); };
-  HoldIndex index;
+  ClaimIndex index;
   std::map<std::uint64_t, std::pair<Spans, KeyIntervals>> claims;
   for (int round = 0; round < 1'000; ++round) {
     const Spans spans{pick(), pick(), pick()};

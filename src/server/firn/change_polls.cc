@@ -124,7 +124,7 @@ void ChangePolls::WakeEnded(bool ends_all) {
 }
 
 // The call may end at once, with the keys that it owns, and its client may need the slot again.
-void ChangePolls::Wake(HoldIndex::ClaimId id, std::uint64_t revision, bool has_change) {
+void ChangePolls::Wake(ClaimIndex::ClaimId id, std::uint64_t revision, bool has_change) {
   const auto node = parked_.extract(id);
   auto& [poll, keys] = node.mapped();
   index_.Erase(keys, id);

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "replica/hold_index.h"
+#include "replica/claim_index.h"
 #include "server/firn/client_quota.h"
 #include "server/firn/key_service.h"
 
@@ -54,7 +54,7 @@ class ChangePolls {
   // Returns false if the feed cannot be read.
   bool WakeMatching();
   void WakeEnded(bool ends_all);
-  void Wake(HoldIndex::ClaimId id, std::uint64_t revision, bool has_change);
+  void Wake(ClaimIndex::ClaimId id, std::uint64_t revision, bool has_change);
 
   const KeyService service_;
   ClientQuota quota_{Limit::kChangePolls, kCountMax};
@@ -63,9 +63,9 @@ class ChangePolls {
   bool is_running_ FIRN_GUARDED_BY(mutex_) = false;
   std::uint64_t awaited_ FIRN_GUARDED_BY(mutex_) = kNever;  // A write after it starts Run.
   // Used only by Run.
-  std::map<HoldIndex::ClaimId, Parked> parked_;
-  HoldIndex index_;  // A poll's ticket is its revision.
-  HoldIndex::ClaimId last_id_ = 0;
+  std::map<ClaimIndex::ClaimId, Parked> parked_;
+  ClaimIndex index_;  // A poll's ticket is its revision.
+  ClaimIndex::ClaimId last_id_ = 0;
   std::uint64_t read_up_to_ = 0;  // No parked poll has a change up to this revision.
   std::chrono::nanoseconds sweep_due_{0};
 };

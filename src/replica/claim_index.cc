@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replica/hold_index.h"
+#include "replica/claim_index.h"
 
 #include <algorithm>
 #include <optional>
@@ -78,7 +78,7 @@ WrittenKeys KeysWrittenBy(const Command& command) {
   return {.intervals = IntervalsOf(spans), .hold = hold};
 }
 
-void HoldIndex::Insert(const KeyIntervals& intervals, ClaimId claim, std::uint64_t ticket) {
+void ClaimIndex::Insert(const KeyIntervals& intervals, ClaimId claim, std::uint64_t ticket) {
   for (const KeyInterval& interval : intervals) {
     Tree leaf = Summarize(std::make_unique<Node>(Node{.interval = &interval,
                                                       .claim = claim,
@@ -89,7 +89,7 @@ void HoldIndex::Insert(const KeyIntervals& intervals, ClaimId claim, std::uint64
   }
 }
 
-void HoldIndex::Erase(const KeyIntervals& intervals, ClaimId claim) {
+void ClaimIndex::Erase(const KeyIntervals& intervals, ClaimId claim) {
   for (const KeyInterval& interval : intervals) {
     Halves halves = Split(std::move(root_), interval.lower, claim);
     Tree after = Split(std::move(halves.rest), interval.lower, claim + 1).rest;
@@ -97,8 +97,8 @@ void HoldIndex::Erase(const KeyIntervals& intervals, ClaimId claim) {
   }
 }
 
-HoldIndex::ClaimId HoldIndex::FindOverlap(const KeyIntervals& intervals,
-                                          const Filter& filter) const {
+ClaimIndex::ClaimId ClaimIndex::FindOverlap(const KeyIntervals& intervals,
+                                            const Filter& filter) const {
   for (const KeyInterval& interval : intervals) {
     if (const ClaimId found = Search(root_.get(), interval, filter); found != 0) {
       return found;
@@ -107,7 +107,7 @@ HoldIndex::ClaimId HoldIndex::FindOverlap(const KeyIntervals& intervals,
   return 0;
 }
 
-HoldIndex::Tree HoldIndex::Summarize(Tree tree) {
+ClaimIndex::Tree ClaimIndex::Summarize(Tree tree) {
   tree->upper_max = &tree->interval->upper;
   tree->ticket_min = tree->ticket;
   for (const Node* child : {tree->left.get(), tree->right.get()}) {
@@ -119,7 +119,7 @@ HoldIndex::Tree HoldIndex::Summarize(Tree tree) {
   return tree;
 }
 
-HoldIndex::Halves HoldIndex::Split(Tree tree, const KeyInterval::Bound& lower, ClaimId claim) {
+ClaimIndex::Halves ClaimIndex::Split(Tree tree, const KeyInterval::Bound& lower, ClaimId claim) {
   if (tree == nullptr) {
     return {};
   }
@@ -132,7 +132,7 @@ HoldIndex::Halves HoldIndex::Split(Tree tree, const KeyInterval::Bound& lower, C
   return halves;
 }
 
-HoldIndex::Tree HoldIndex::Join(Tree left, Tree right) {
+ClaimIndex::Tree ClaimIndex::Join(Tree left, Tree right) {
   if (left == nullptr || right == nullptr) {
     return left != nullptr ? std::move(left) : std::move(right);
   }
@@ -144,8 +144,8 @@ HoldIndex::Tree HoldIndex::Join(Tree left, Tree right) {
   return Summarize(std::move(right));
 }
 
-HoldIndex::ClaimId HoldIndex::Search(const Node* node, const KeyInterval& interval,
-                                     const Filter& filter) {
+ClaimIndex::ClaimId ClaimIndex::Search(const Node* node, const KeyInterval& interval,
+                                       const Filter& filter) {
   if (node == nullptr || node->ticket_min >= filter.before_ticket ||
       *node->upper_max <= interval.lower) {
     return 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The keys that holds and writes claim, and an interval tree that finds overlapping claims.
+// The keys that holds, writes and polls claim, and an interval tree that finds overlapping claims.
 #pragma once
 
 #include <compare>
@@ -42,7 +42,7 @@ struct WrittenKeys {
 // Requires CheckDatabaseCommand to have passed, if it applies.
 WrittenKeys KeysWrittenBy(const Command& command);
 
-class HoldIndex {
+class ClaimIndex {
  public:
   using ClaimId = std::uint64_t;  // 0: none.
 
