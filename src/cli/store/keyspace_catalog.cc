@@ -42,13 +42,17 @@ Reply<v1::ReadPoint> OpenSnapshot(client::SnapshotReader& reader, Staleness stal
   return response.point();
 }
 
-Reply<std::vector<v1::KeyspaceInfo>> ListAllKeyspaces(client::SnapshotReader& reader) {
+Reply<std::vector<v1::KeyspaceInfo>> ListAllKeyspaces(client::SnapshotReader& reader,
+                                                      bool* has_hidden) {
   std::vector<v1::KeyspaceInfo> all;
   for (bool has_more = true; has_more;) {
     FIRN_TRY_ASSIGN(const v1::KeyspaceResponse page,
                     reader.ListKeyspaces(all.empty() ? "" : all.back().id().name()));
     all.insert(all.end(), page.keyspaces().begin(), page.keyspaces().end());
     has_more = page.has_more();
+    if (has_hidden != nullptr && page.has_hidden()) {
+      *has_hidden = true;
+    }
   }
   return all;
 }

@@ -26,8 +26,9 @@ void SetStaleness(Request& request, Staleness staleness) {
 }
 
 Reply<v1::ReadPoint> OpenSnapshot(client::SnapshotReader& reader, Staleness staleness = {});
-// Returns the keyspaces to which the user has any access.
-Reply<std::vector<v1::KeyspaceInfo>> ListAllKeyspaces(client::SnapshotReader& reader);
+// Returns the keyspaces to which the user has any access. Sets `has_hidden` if there are others.
+Reply<std::vector<v1::KeyspaceInfo>> ListAllKeyspaces(client::SnapshotReader& reader,
+                                                      bool* has_hidden = nullptr);
 KeyspaceOptions KeyspaceOptionsOf(const v1::KeyspaceInfo& keyspace);
 
 struct KeyspaceCatalog {

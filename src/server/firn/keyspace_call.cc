@@ -80,6 +80,7 @@ Result<void> KeyspaceCall::ReadList(const StoreView& view) {
     FIRN_TRY_ASSIGN(const auto keyspaces, view.ListKeyspaces(after, kPageKeyspaces));
     for (const auto& [name, row] : keyspaces) {
       if (call().access().MayUseKeyspace(name) != Access::Denial::kNone) {
+        response_.set_has_hidden(true);
         continue;
       }
       if (response_.keyspaces_size() == kPageKeyspaces) {
