@@ -83,6 +83,7 @@ LimitCount DescribeLimit(Limit limit) {
     case kChangePolls: return {"change_polls", "follow wider ranges with fewer calls"};
     case kHolds: return {"holds", "run fewer contended transactions at once"};
     case kHeldWrites: return {"held_writes", "shorten the transactions on contended keys"};
+    case kKeyspaces: return {"keyspaces", "drop keyspaces, or use prefixes in one"};
     case kCount: break;
   }
   return {};

@@ -66,6 +66,7 @@ enum class Limit : std::uint8_t {
   kChangePolls,
   kHolds,
   kHeldWrites,
+  kKeyspaces,
   kCount,
 };
 

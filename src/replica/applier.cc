@@ -55,6 +55,7 @@ Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry, bool is_live
   StateMachine& machine = *node_.machine;
   const etcd::StoreState before = machine.state().etcd;
   const std::uint64_t level_before = machine.cluster_level();
+  const std::size_t keyspaces_before = machine.keyspace_count();
   const auto wait_for_store = [this] {
     constexpr std::chrono::milliseconds kRetryDelay{250};
     awaits_cold_row_ = true;
@@ -67,7 +68,8 @@ Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry, bool is_live
   awaits_cold_row_.store(false, std::memory_order_relaxed);
   if (!result) {
     machine.AbandonEntry(before);
-  } else if (machine.state().etcd != before || machine.cluster_level() != level_before) {
+  } else if (machine.state().etcd != before || machine.cluster_level() != level_before ||
+             machine.keyspace_count() != keyspaces_before) {
     context_.host.OnStoreChanged(machine);
   }
   return result;

@@ -357,6 +357,7 @@ void Replica::OnStoreChanged(const StateMachine& machine) {
     etcd_ = machine.state().etcd;
     is_auth_enabled_ = etcd_.auth_enabled;
     cluster_level_ = machine.cluster_level();
+    keyspace_count_ = machine.keyspace_count();
   }
   MutexLock lock(hub_mutex_);
   if (hub_ != nullptr) {

@@ -122,6 +122,7 @@ class Replica final : private DriverHost {
   bool is_auth_enabled() const { return is_auth_enabled_.load(std::memory_order_relaxed); }
   // The locally applied cluster level (command.h). Cheap.
   std::uint64_t cluster_level() const { return cluster_level_.load(std::memory_order_relaxed); }
+  std::size_t keyspace_count() const { return keyspace_count_.load(std::memory_order_relaxed); }
   // Backs up the applied state. See BackupSource::Begin. Damage that it finds gets repaired.
   Result<std::unique_ptr<BackupSource>> BeginBackup() const FIRN_EXCLUDES(mutex_);
 
@@ -212,6 +213,7 @@ class Replica final : private DriverHost {
   std::atomic<bool> is_sole_member_{false};
   std::atomic<bool> is_auth_enabled_{false};
   std::atomic<std::uint64_t> cluster_level_{0};
+  std::atomic<std::size_t> keyspace_count_{0};
   std::atomic<std::chrono::microseconds> clock_offset_{};  // See ClusterClock::offset.
 };
 

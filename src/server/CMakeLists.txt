@@ -7,7 +7,7 @@ firn_part(server
     service_manager.cc stop_signals.cc sweeper.cc
   USES etcd_api firn_api service status cluster membership access member cluster_member replica
     takeover replica_node server_config member_archive db peer replica_types rpc net etcd tls s3
-    replica_state version archive encryption stores env base
+    archive encryption stores env base
   PRECOMPILED rpc)
 target_compile_definitions(firn_server PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 if(FIRN_TESTS)

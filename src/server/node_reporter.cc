@@ -8,10 +8,8 @@
 #include "base/descriptor_shortage.h"
 #include "cluster/member/status_queries.h"
 #include "db/engine.h"
-#include "db/version/local_read_scope.h"
 #include "env/descriptor_table.h"
 #include "net/endpoint.h"
-#include "replica/state/store_view.h"
 #include "server/component_settings.h"
 #include "server/member/lanes.h"
 #include "server/page_addresses.h"
@@ -28,15 +26,13 @@ NodeReporter::NodeReporter(const Config& config, Scheduler& scheduler,
       availability_(availability),
       measured_(measured),
       observer_(ObserverSetup()),
-      sample_(scheduler, kSampleLane, [this] { Sample(); }),
-      count_keyspaces_(scheduler, kSampleLane, [this] { CountKeyspaces(); }) {}
+      sample_(scheduler, kSampleLane, [this] { Sample(); }) {}
 
 NodeReporter::~NodeReporter() {
   if (sources_) {
     scheduler_.Cancel(observer_timer_);
   }
   sample_.Stop();
-  count_keyspaces_.Stop();
 }
 
 ClusterObserver::Setup NodeReporter::ObserverSetup() const {
@@ -83,8 +79,6 @@ void NodeReporter::Attach(Sources sources) {
   sources_.emplace(std::move(sources));
   observer_timer_ = scheduler_.Every(MemberSurvey::kInterval, [this] { observer_.Tick(); });
   sample_.Start(LatencyWindow::kStep);
-  count_keyspaces_.Start(LatencyWindow::kStep);
-  count_keyspaces_.Schedule();
 }
 
 void NodeReporter::NoteStatus(const ReplicaStatus& status) {
@@ -98,14 +92,6 @@ void NodeReporter::Sample() {
   activity_.Note(ActivityTotals());
   measured_.latency_window.Note(
       Measure(measured_.timings, runtime().replica.engine()->GetStatistics()));
-}
-
-// Runs in the background, because health checks must not wait for the disk.
-void NodeReporter::CountKeyspaces() {
-  const LocalReadScope local;
-  if (const auto keyspaces = runtime().replica.OpenView().ListKeyspaces()) {
-    keyspaces_ = keyspaces->size();
-  }
 }
 
 Result<Access> NodeReporter::IdentifyViewer(const Credentials& caller) const {
@@ -175,7 +161,7 @@ NodeReport NodeReporter::ReportWithoutTables() const {
     causes.emplace_back(kDescriptorShortage);
   }
   DatabaseCounts database = sources_->database();
-  database.keyspaces = keyspaces_;
+  database.keyspaces = runtime().replica.keyspace_count();
   std::optional<MemberArchiveStatus> archive;
   if (sources_->archive) {
     archive = sources_->archive->StatusOf(*engine, replica);

@@ -5,9 +5,7 @@
 // startup. Thread-safe once attached.
 #pragma once
 
-#include <atomic>
 #include <chrono>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -62,7 +60,6 @@ class NodeReporter {
   NodeReport ReportWithoutTables() const;
   ActivitySample ActivityTotals() const;
   void Sample();
-  void CountKeyspaces();
 
   const Config& config_;
   Scheduler& scheduler_;
@@ -72,12 +69,10 @@ class NodeReporter {
   const std::chrono::nanoseconds started_ = clock_.Now();
   std::optional<Sources> sources_;
   ActivityTracker activity_;
-  std::atomic<std::uint64_t> keyspaces_{0};
   // Their tasks use the fields above them.
   ClusterObserver observer_;
   std::unique_ptr<NodePages> pages_;
   PeriodicTask sample_;
-  PeriodicTask count_keyspaces_;
   TimerId observer_timer_ = 0;
 };
 

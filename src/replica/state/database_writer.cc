@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "format/operand.h"
+#include "limits/limit.h"
 #include "replica/state/change_rows.h"
 #include "replica/state/needed_rows.h"
 #include "replica/state/read_checks.h"
@@ -89,6 +90,21 @@ std::string OperandOf(const Mutation& mutation, UnixTime now) {
 
 }  // namespace
 
+Result<void> DatabaseWriter::Load() {
+  FIRN_TRY_ASSIGN(row_, ReadDatabaseRow(engine_));
+  stored_row_ = row_;
+  if (!row_.has_keyspaces) {
+    return {};
+  }
+  Iterator rows = engine_.NewIterator({.prefix = KeyspaceRowKey("")});
+  for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
+    const std::string_view name = UserKeyOf(rows.key());
+    FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, DecodeKeyspaceRow(name, rows.value()));
+    RememberKeyspace(name, *row);
+  }
+  return rows.status();
+}
+
 Result<Outcome> DatabaseWriter::Run(const Command& command, GroupBatch& batch) {
   if (command.kind == Command::Kind::kWrite) {
     return RunWrite(command, batch);
@@ -141,7 +157,7 @@ Result<Outcome> DatabaseWriter::RunWrite(const Command& command, GroupBatch& bat
 Result<Outcome> DatabaseWriter::RunCommit(CommitCommand commit, GroupBatch& batch) {
   std::map<std::uint32_t, std::chrono::milliseconds> lifetimes;
   for (const auto& [number, name] : commit.keyspaces) {
-    FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, FindKeyspace(name, batch));
+    const std::optional<KeyspaceRow> row = FindKeyspace(name);
     if (!row || row->number != number) {
       return batch.OutcomeOf(Outcome::Code::kNoKeyspace);
     }
@@ -158,6 +174,7 @@ Result<Outcome> DatabaseWriter::RunCommit(CommitCommand commit, GroupBatch& batc
   }
   FIRN_TRY_ASSIGN(const bool fits, append_limit_.Allows(commit, batch));
   if (!fits) {
+    NoteLimitReached(Limit::kWriteSize);
     return batch.OutcomeOf(Outcome::Code::kValueTooLarge);
   }
   if (commit.mutations.empty()) {  // The store must reach the revision that a client gets.
@@ -223,7 +240,7 @@ Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& comman
     }
     return batch.OutcomeOf(Outcome::Code::kApplied);
   }
-  FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> row, FindKeyspace(command.name, batch));
+  const std::optional<KeyspaceRow> row = FindKeyspace(command.name);
   if (!row && command.kind == kCreate) {
     return CreateKeyspace(command, batch);
   }
@@ -234,6 +251,7 @@ Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& comman
     return WriteKeyspace(command.name, row->With(command.options), batch);
   }
   batch.Write({.kind = Kind::kDelete, .key = KeyspaceRowKey(command.name), .value = {}});
+  keyspaces_.erase(keyspaces_.find(command.name));
   const Mutation all{.kind = Mutation::Kind::kDelete,
                      .span = Span::Range(row->number, {}, std::nullopt),
                      .expiry = Mutation::Expiry::kNever};
@@ -243,19 +261,23 @@ Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& comman
       batch);
 }
 
-Result<std::optional<KeyspaceRow>> DatabaseWriter::FindKeyspace(std::string_view name,
-                                                                GroupBatch& batch) const {
-  if (!row_.has_keyspaces) {
-    return std::optional<KeyspaceRow>();
+std::optional<KeyspaceRow> DatabaseWriter::FindKeyspace(std::string_view name) const {
+  const auto found = keyspaces_.find(name);
+  return found != keyspaces_.end() ? std::optional(found->second) : std::nullopt;
+}
+
+void DatabaseWriter::RememberKeyspace(std::string_view name, const KeyspaceRow& row) {
+  keyspaces_[std::string(name)] = row;
+  if (row.compression) {
+    engine_.for_replica().BindCodec(row.number, *row.compression);
   }
-  FIRN_TRY_ASSIGN(const TracedRead read, batch.Read(KeyspaceRowKey(name)));
-  return DecodeKeyspaceRow(name, read.value);
 }
 
 Result<Outcome> DatabaseWriter::CreateKeyspace(const KeyspaceCommand& command, GroupBatch& batch) {
-  FIRN_TRY_ASSIGN(const std::optional<KeyspaceRow> next, FindKeyspace("", batch));
+  const std::optional<KeyspaceRow> next = FindKeyspace("");
   const std::uint32_t number = next ? next->number : kFirstKeyspaceNumber;
-  if (number + 1 >= kChangesNumber) {
+  if (keyspace_count() >= kKeyspacesMax || number + 1 >= kChangesNumber) {
+    NoteLimitReached(Limit::kKeyspaces);
     return batch.OutcomeOf(Outcome::Code::kTooManyKeyspaces);
   }
   if (!row_.has_keyspaces) {
@@ -276,9 +298,7 @@ Result<Outcome> DatabaseWriter::CreateKeyspace(const KeyspaceCommand& command, G
 Outcome DatabaseWriter::WriteKeyspace(std::string_view name, const KeyspaceRow& row,
                                       GroupBatch& batch) {
   batch.Write({.kind = Kind::kPut, .key = KeyspaceRowKey(name), .value = Encode(row)});
-  if (row.compression) {
-    engine_.for_replica().BindCodec(row.number, *row.compression);
-  }
+  RememberKeyspace(name, row);
   return batch.OutcomeOf(Outcome::Code::kApplied);
 }
 

@@ -6,7 +6,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "db/engine.h"
@@ -22,9 +25,15 @@ struct ChangeRow;
 
 class DatabaseWriter {
  public:
-  // `row` is the engine's. The engine must outlive the writer.
-  DatabaseWriter(Engine& engine, const DatabaseRow& row)
-      : engine_(engine), row_(row), stored_row_(row) {}
+  // Part of the format.
+  static constexpr std::size_t kKeyspacesMax = 100'000;
+
+  // The engine must outlive the writer.
+  explicit DatabaseWriter(Engine& engine) : engine_(engine) {}
+  // Reads the database row and the keyspaces, so that no write waits for them in a cold table.
+  Result<void> Load();
+
+  std::size_t keyspace_count() const { return keyspaces_.size() - keyspaces_.count(""); }
 
   Result<Outcome> Run(const Command& command, GroupBatch& batch);
   // Makes all followers of changes start again.
@@ -40,13 +49,15 @@ class DatabaseWriter {
   void WriteMutation(const Mutation& mutation, GroupBatch& batch);
 
   Result<Outcome> RunKeyspaceCommand(const KeyspaceCommand& command, GroupBatch& batch);
-  Result<std::optional<KeyspaceRow>> FindKeyspace(std::string_view name, GroupBatch& batch) const;
+  std::optional<KeyspaceRow> FindKeyspace(std::string_view name) const;
+  void RememberKeyspace(std::string_view name, const KeyspaceRow& row);
   Result<Outcome> CreateKeyspace(const KeyspaceCommand& command, GroupBatch& batch);
   Outcome WriteKeyspace(std::string_view name, const KeyspaceRow& row, GroupBatch& batch);
 
   Engine& engine_;
   DatabaseRow row_;
   DatabaseRow stored_row_;
+  std::map<std::string, KeyspaceRow, std::less<>> keyspaces_;  // With the next number, under "".
   AppendLimit append_limit_;
 };
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "limits/limit_testing.h"
 #include "replica/consistency_checker.h"
 #include "replica/state/change_reader.h"
 #include "replica/state/needed_rows.h"
@@ -244,6 +245,26 @@ TEST_F(DatabaseWriterTest, ADroppedKeyspaceStaysDropped) {
   EXPECT_EQ(Manage(drop), kNoKeyspace);
   EXPECT_FALSE(View().Get(1, "")->value);
   EXPECT_EQ(View().ListKeyspaces()->at(0).row, KeyspaceRow{.number = 2});
+}
+
+TEST_F(DatabaseWriterTest, KeyspacesAreLimitedAndCostACommitNoRead) {
+  const ExpectedLimit limit(Limit::kKeyspaces);
+  for (int count = 0; count < 100'000;) {
+    std::vector<Command> commands(10'000, {.kind = Command::Kind::kKeyspace});
+    for (Command& command : commands) {
+      command.operations = Keep(Encode(KeyspaceCommand{.name = std::to_string(++count)}));
+    }
+    ASSERT_EQ(ApplyGroup(commands).back().code, kApplied);
+  }
+  replica_.engine().Flush().value();
+  Random random(1);
+  replica_.Crash(log_, random);
+  const std::uint64_t gets = replica_.engine().GetStatistics().gets;
+  EXPECT_EQ(Manage({.name = "more"}), kTooManyKeyspaces);
+  Manage({.kind = KeyspaceCommand::Kind::kDrop, .name = "7", .number = 7});
+  EXPECT_EQ(Manage({.name = "more"}), kApplied);
+  EXPECT_EQ(Commit({.keyspaces = {{8, "8"}, {100'001, "more"}}}), kApplied);
+  EXPECT_EQ(replica_.engine().GetStatistics().gets, gets);
 }
 
 TEST_F(DatabaseWriterTest, AppendsStopAtTheLimitWithoutReadingEachTime) {

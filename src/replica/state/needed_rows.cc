@@ -9,7 +9,6 @@
 #include "db/engine.h"
 #include "etcd/auth.h"
 #include "etcd/command.h"
-#include "format/keyspace_row.h"
 #include "replica/state/historical_reader.h"
 #include "replica/state/read_checks.h"
 
@@ -88,9 +87,6 @@ Result<void> LoadKeysOfLease(const Engine& engine, std::uint64_t lease) {
 }
 
 void AddRowsOf(CommitCommand commit, NeededRows& rows) {
-  for (const auto& [number, name] : commit.keyspaces) {
-    rows.names.push_back(KeyspaceRowKey(name));
-  }
   for (const Mutation& mutation : std::exchange(commit.mutations, {})) {
     if (mutation.kind == Mutation::Kind::kAppend) {
       rows.names.push_back(StoredKeyOf(mutation.span.keyspace, mutation.span.start));
@@ -105,16 +101,6 @@ void AddRowsOf(CommitCommand commit, NeededRows& rows) {
   }
   if (!commit.checks.empty()) {
     rows.checks.push_back(Encode(commit));
-  }
-}
-
-void AddRowsOf(const KeyspaceCommand& command, NeededRows& rows) {
-  if (!command.name.empty()) {
-    rows.names.push_back(KeyspaceRowKey(command.name));
-  }
-  if (command.kind == KeyspaceCommand::Kind::kCreate) {
-    rows.names.push_back(KeyspaceRowKey(""));
-    AddRowsOf(CommitCommand{.checks = {{kKeysUnderMark}}}, rows);
   }
 }
 
@@ -136,8 +122,10 @@ void NeededRows::Add(const Command& command) {
   }
   if (command.kind == Command::Kind::kCommit) {
     AddRowsOf(DecodeCommit(command.operations).value(), *this);
-  } else if (command.kind == Command::Kind::kKeyspace) {
-    AddRowsOf(DecodeKeyspaceCommand(command.operations).value(), *this);
+  } else if (command.kind == Command::Kind::kKeyspace &&
+             DecodeKeyspaceCommand(command.operations).value().kind ==
+                 KeyspaceCommand::Kind::kCreate) {
+    AddRowsOf({.checks = {{kKeysUnderMark}}}, *this);
   }
   if (command.kind != Command::Kind::kEtcd) {
     return;

@@ -16,25 +16,12 @@
 #include "replica/state/etcd_rows.h"
 #include "replica/state/group_batch.h"
 #include "replica/state/historical_reader.h"
-#include "replica/state/store_view.h"
 
 namespace firn {
 namespace {
 
 // Usually covers the rows that a command adds to its own bytes, such as its result or its history.
 constexpr std::size_t kAddedBytesPerCommand = 256;
-
-// The engine skips a list of keyspaces that is cold when it opens. Tables need the codecs, and
-// commits need the rows in the cache, in case the archive's store goes down.
-Result<void> LoadKeyspaces(const std::shared_ptr<Engine>& engine) {
-  FIRN_TRY_ASSIGN(const auto keyspaces, StoreView(engine).ListKeyspaces());
-  for (const auto& [name, row] : keyspaces) {
-    if (row.compression) {
-      engine->for_replica().BindCodec(row.number, *row.compression);
-    }
-  }
-  return {};
-}
 
 // The era is derived here, because a new leader proposes before it has applied the earlier entries.
 Stamp StampAfter(const Stamp& last, const LeaderTime& now) {
@@ -71,6 +58,8 @@ StateMachine::StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions
 
 StateMachine::~StateMachine() = default;
 
+std::size_t StateMachine::keyspace_count() const { return database_->keyspace_count(); }
+
 Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine> engine,
                                                          const ReplicaState& initial) {
   const AppliedPoint applied = engine->Applied();
@@ -93,14 +82,13 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
                   etcd::ReadLeaseAges(HistoricalReader(engine, engine->TakeSnapshot())));
   FIRN_TRY_ASSIGN(SessionTable sessions, SessionTable::Load(*engine));
   FIRN_TRY_ASSIGN(const TracedRead level, engine->Get(kClusterLevelKey, {}));
-  FIRN_TRY_ASSIGN(const DatabaseRow database,
-                  state.time == UnixTime{0} ? DatabaseRow{} : ReadDatabaseRow(*engine));
-  if (database.has_keyspaces && engine->has_cold_tables()) {
-    FIRN_TRY(LoadKeyspaces(engine));
+  auto database = std::make_unique<DatabaseWriter>(*engine);
+  if (state.time != UnixTime{0}) {
+    FIRN_TRY(database->Load());
   }
   std::unique_ptr<StateMachine> machine(
       new StateMachine(std::move(engine), std::move(sessions), std::move(state)));
-  machine->database_ = std::make_unique<DatabaseWriter>(machine->engine(), database);
+  machine->database_ = std::move(database);
   machine->SetClusterLevel(level.value.value_or(""));
   const auto rows = OpenRows(machine->engine(), etcd::LeaseRows());
   for (; rows->valid(); rows->Next()) {

@@ -78,6 +78,7 @@ class StateMachine {
   const std::shared_ptr<etcd::KeyCounts>& key_counts() const { return key_counts_; }
   const SessionTable& sessions() const { return sessions_; }
   std::uint64_t cluster_level() const { return cluster_level_; }
+  std::size_t keyspace_count() const;
   // Apply does not touch it, so another thread may use it meanwhile. Replay keeps it current.
   etcd::Lessor& lessor() { return lessor_; }
   // Where to count etcd commands, or null.

@@ -189,10 +189,11 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
                           "an append would exceed the size limit of values; nothing was written: "
                           "continue in another key"};
     case Outcome::Code::kTooManyKeyspaces:
-      return RpcError{
-          .code = rpc::RpcCode::kFailedPrecondition,
-          .reason = Reason::REFUSED,
-          .text = "cannot create a keyspace: all numbers are used; reuse an existing one"};
+      return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .reason = Reason::REFUSED,
+                      .text =
+                          "cannot create a keyspace: the cluster has 100000, or has used all "
+                          "numbers; drop or reuse one"};
   }
   return std::nullopt;
 }
