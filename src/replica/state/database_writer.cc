@@ -282,7 +282,7 @@ Result<Outcome> DatabaseWriter::CreateKeyspace(const KeyspaceCommand& command, G
   }
   if (!row_.has_keyspaces) {
     FIRN_TRY_ASSIGN(const bool is_free, batch.stored->retry().Run([this] {
-      return HoldsInStore({kKeysUnderMark}, engine_, false);
+      return HoldInStore({ReadCheck{kKeysUnderMark}}, engine_, false);
     }));
     if (!is_free || batch.written.HasValueIn(kKeyspaceMark, kKeyspacesEnd)) {
       return batch.OutcomeOf(Outcome::Code::kKeysUnderMark);

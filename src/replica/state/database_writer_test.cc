@@ -139,6 +139,25 @@ TEST_F(DatabaseWriterTest, APhantomIsAConflictOnlyWhileItExists) {
   EXPECT_EQ(Commit(read), kApplied);
 }
 
+TEST_F(DatabaseWriterTest, OverlappingChecksHoldIfEachDoesAndReadAKeyOnce) {
+  Random random(3);
+  for (int round = 0; round < 300; ++round) {
+    CommitCommand all;
+    for (int i = 0; i < 6; ++i) {
+      all.checks.push_back(ReadOf(random.Below(20) == 0 ? kAll : RandomSpan(random)).checks[0]);
+    }
+    Mutate({RandomMutation(random)});
+    const auto holds = [&](const ReadCheck& check) {
+      return Commit({.checks = {check}}) == kApplied;
+    };
+    ASSERT_EQ(Commit(all) == kApplied, std::ranges::all_of(all.checks, holds)) << round;
+  }
+  const std::vector<ReadCheck> repeated(1000, ReadOf(Key("a")).checks[0]);
+  const std::uint64_t gets = replica_.engine().GetStatistics().gets;
+  EXPECT_EQ(Commit({.checks = repeated}), kApplied);
+  EXPECT_EQ(replica_.engine().GetStatistics().gets, gets + 1);
+}
+
 TEST_F(DatabaseWriterTest, AResentCommitGetsItsFirstResult) {
   const std::uint64_t session = ApplyGroup({{.kind = Command::Kind::kOpenSession}}).at(0).revision;
   CommitCommand commit = ReadOf(Key("n"));

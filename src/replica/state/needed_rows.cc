@@ -106,9 +106,7 @@ void AddRowsOf(CommitCommand commit, NeededRows& rows) {
 
 Result<void> LoadCheckedRanges(const Engine& engine, std::string_view encoded) {
   FIRN_TRY_ASSIGN(const CommitCommand commit, DecodeCommit(encoded));
-  for (const ReadCheck& check : commit.checks) {
-    FIRN_TRY(HoldsInStore(check, engine, std::nullopt));
-  }
+  FIRN_TRY(HoldInStore(commit.checks, engine, std::nullopt));
   return {};
 }
 

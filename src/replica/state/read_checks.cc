@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/state/read_checks.h"
 
-#include <cstdint>
-#include <string>
+#include <algorithm>
+#include <span>
+#include <utility>
 
 #include "base/check.h"
 #include "replica/state/span_cursor.h"
@@ -10,40 +11,78 @@
 namespace firn {
 namespace {
 
-Result<bool> HoldsInGroup(const ReadCheck& check, GroupBatch& batch, bool has_keyspaces) {
-  if (check.revision >= batch.first_revision) {  // It was read in another history.
-    return false;
-  }
-  if (!check.span.is_range) {
-    const std::string key = StoredKeyOf(check.span.keyspace, check.span.start);
-    FIRN_TRY_ASSIGN(const TracedRead read, batch.Read(key, ReadMode::kKeysOnly));
-    return read.value ? check.count == 1 && read.sequence.value <= check.revision
-                      : check.count == 0;
-  }
-  for (const StoredRange& range : StoredRangesOf(check.span, has_keyspaces)) {
-    if (batch.written.Overlaps(range.lower, range.upper)) {
+void SortBySpan(std::vector<ReadCheck>& checks) {
+  std::ranges::sort(checks, {}, [](const ReadCheck& check) {
+    return std::pair(check.span.keyspace, check.span.start);
+  });
+}
+
+bool EndsBy(const Span& range, std::string_view key) { return range.end && *range.end <= key; }
+
+Result<bool> KeyChecksHold(std::vector<ReadCheck> checks, GroupBatch& batch) {
+  SortBySpan(checks);
+  TracedRead read;
+  for (const Span* last = nullptr; const ReadCheck& check : checks) {
+    if (last == nullptr || *last != check.span) {
+      FIRN_TRY_ASSIGN(read, batch.Read(StoredKeyOf(check.span.keyspace, check.span.start),
+                                       ReadMode::kKeysOnly));
+      last = &check.span;
+    }
+    if (read.value ? check.count != 1 || read.sequence.value > check.revision : check.count != 0) {
       return false;
     }
   }
-  return batch.stored->retry().Run(
-      [&] { return HoldsInStore(check, batch.stored->engine(), has_keyspaces); });
+  return true;
+}
+
+// The sorted checks cover the cursor's range, and are counted down. An update or a phantom is a
+// newer row. A delete or an expiry leaves a count above 0.
+Result<bool> HoldForRows(std::span<ReadCheck> checks, SpanCursor rows) {
+  std::vector<ReadCheck*> covering;
+  for (auto next = checks.begin(); rows.valid(); rows.Next()) {
+    const std::string_view key = rows.key();
+    for (; next != checks.end() && next->span.start <= key; ++next) {
+      covering.push_back(&*next);
+    }
+    std::erase_if(covering, [key](const ReadCheck* check) { return EndsBy(check->span, key); });
+    for (ReadCheck* check : covering) {
+      if (rows.revision() > check->revision || check->count == 0) {
+        return false;
+      }
+      --check->count;
+    }
+  }
+  FIRN_TRY(rows.status());
+  return std::ranges::none_of(checks, &ReadCheck::count);
+}
+
+bool IsWrittenByGroup(const Span& span, const GroupBatch& batch, bool has_keyspaces) {
+  return std::ranges::any_of(StoredRangesOf(span, has_keyspaces), [&](const StoredRange& range) {
+    return batch.written.Overlaps(range.lower, range.upper);
+  });
 }
 
 }  // namespace
 
-// An update or a phantom is a newer row. A delete or an expiry lowers the count.
-Result<bool> HoldsInStore(const ReadCheck& check, const Engine& engine,
-                          std::optional<bool> has_keyspaces) {
-  std::uint64_t count = 0;
-  SpanCursor rows(engine, check.span,
-                  {.mode = ReadMode::kKeysOnly, .has_keyspaces = has_keyspaces});
-  for (; rows.valid(); rows.Next()) {
-    if (rows.revision() > check.revision || ++count > check.count) {
+Result<bool> HoldInStore(std::vector<ReadCheck> checks, const Engine& engine,
+                         std::optional<bool> has_keyspaces) {
+  const SpanScan scan{.mode = ReadMode::kKeysOnly, .has_keyspaces = has_keyspaces};
+  SortBySpan(checks);
+  for (auto next = checks.begin(); next != checks.end();) {
+    const auto first = next++;
+    Span joined = first->span;
+    for (; next != checks.end() && next->span.keyspace == joined.keyspace &&
+           !EndsBy(joined, next->span.start);
+         ++next) {
+      joined.end =
+          joined.end && next->span.end ? std::max(joined.end, next->span.end) : std::nullopt;
+    }
+    FIRN_TRY_ASSIGN(const bool hold, HoldForRows({first, next}, SpanCursor(engine, joined, scan)));
+    if (!hold) {
       return false;
     }
   }
-  FIRN_TRY(rows.status());
-  return count == check.count;
+  return true;
 }
 
 Result<bool> AreReadsCurrent(const CommitCommand& commit, GroupBatch& batch, bool has_keyspaces) {
@@ -51,13 +90,22 @@ Result<bool> AreReadsCurrent(const CommitCommand& commit, GroupBatch& batch, boo
   if (commit.read_time > batch.time) {
     return false;
   }
+  std::vector<ReadCheck> keys;
+  std::vector<ReadCheck> ranges;
   for (const ReadCheck& check : commit.checks) {
-    FIRN_TRY_ASSIGN(const bool holds, HoldsInGroup(check, batch, has_keyspaces));
-    if (!holds) {
+    const bool is_of_other_history = check.revision >= batch.first_revision;
+    if (is_of_other_history ||
+        (check.span.is_range && IsWrittenByGroup(check.span, batch, has_keyspaces))) {
       return false;
     }
+    (check.span.is_range ? ranges : keys).push_back(check);
   }
-  return true;
+  FIRN_TRY_ASSIGN(const bool keys_hold, KeyChecksHold(std::move(keys), batch));
+  if (!keys_hold) {
+    return false;
+  }
+  return batch.stored->retry().Run(
+      [&] { return HoldInStore(ranges, batch.stored->engine(), has_keyspaces); });
 }
 
 }  // namespace firn

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include "db/engine.h"
 #include "replica/state/group_batch.h"
@@ -12,9 +13,10 @@
 
 namespace firn {
 
-// Reads at most one row more than the check counts. See SpanScan for `has_keyspaces`.
-Result<bool> HoldsInStore(const ReadCheck& check, const Engine& engine,
-                          std::optional<bool> has_keyspaces);
+// Takes checks of ranges. However they overlap, it passes over each row once, and reads at most one
+// more than they count. See SpanScan for `has_keyspaces`.
+Result<bool> HoldInStore(std::vector<ReadCheck> checks, const Engine& engine,
+                         std::optional<bool> has_keyspaces);
 
 // Whether all checks hold after the earlier commands of the group.
 Result<bool> AreReadsCurrent(const CommitCommand& commit, GroupBatch& batch, bool has_keyspaces);
