@@ -2,6 +2,8 @@
 #include "replica/state/append_limit.h"
 
 #include <algorithm>
+#include <forward_list>
+#include <utility>
 
 #include "base/check.h"
 #include "format/operand.h"
@@ -11,7 +13,7 @@ namespace {
 
 constexpr std::size_t kBoundedValueBytesMin = 512;
 constexpr std::size_t kBoundsMemoryBytesMax = std::size_t{8} << 20;
-constexpr std::size_t kBytesPerBound = 96;
+constexpr std::size_t kBytesPerBound = 112;
 constexpr std::uint64_t kCounterBytesMax = 20;
 
 // What the mutations of one commit do to the length of a value.
@@ -23,11 +25,20 @@ struct Growth {
 
 std::map<std::string, Growth> GrowthOf(const CommitCommand& commit) {
   std::map<std::string, Growth> keys;
+  std::forward_list<StoredRange> ranges;
+  GroupWrites deleted;  // Points into `ranges`.
   for (const Mutation& mutation : commit.mutations) {
     if (mutation.span.is_range) {
+      for (StoredRange& range : StoredRangesOf(mutation.span, true)) {
+        const auto& [lower, upper] = ranges.emplace_front(std::move(range));
+        keys.erase(keys.lower_bound(lower), keys.lower_bound(upper));
+        deleted.Record({.kind = Kind::kRangeDelete, .key = lower, .value = upper}, 0);
+      }
       continue;
     }
-    Growth& growth = keys[StoredKeyOf(mutation.span.keyspace, mutation.span.start)];
+    const std::string key = StoredKeyOf(mutation.span.keyspace, mutation.span.start);
+    Growth& growth =
+        keys.try_emplace(key, Growth{.keeps_old_value = !deleted.Find(key)}).first->second;
     if (mutation.kind == Mutation::Kind::kAppend) {
       growth.bytes += mutation.value.size();
       growth.ends_with_append = true;
@@ -60,32 +71,40 @@ Result<bool> AppendLimit::Allows(const CommitCommand& commit, GroupBatch& batch)
 Result<bool> AppendLimit::IsAtMost(const std::string& key, std::uint64_t bytes_max,
                                    GroupBatch& batch) {
   const auto bound = bounds_.find(key);
-  if (bound != bounds_.end() && bound->second <= bytes_max) {
-    return true;
+  if (bound != bounds_.end()) {
+    const Bound& known = bound->second;
+    if (known.bytes <= bytes_max ||
+        (batch.time < known.exact_until && known.range_deletes == range_deletes_)) {
+      return known.bytes <= bytes_max;
+    }
   }
   FIRN_TRY_ASSIGN(const TracedRead read, batch.Read(key));
   const std::size_t bytes = read.value ? read.value->size() : 0;
+  const Bound exact{bytes, read.trace.expires == UnixTime{0} ? UnixTime::max() : read.trace.expires,
+                    range_deletes_};
   // An expired value keeps its bound, because the time may be turned back.
   if (bound != bounds_.end() && read.value) {
-    bound->second = bytes;
+    bound->second = exact;
   } else if (bytes >= kBoundedValueBytesMin) {
     if (memory_bytes_ > kBoundsMemoryBytesMax) {
-      *this = {};
+      bounds_.clear();
+      memory_bytes_ = 0;
     }
-    bounds_.emplace(key, bytes);
+    bounds_.emplace(key, exact);
     memory_bytes_ += key.size() + kBytesPerBound;
   }
   return bytes <= bytes_max;
 }
 
 void AppendLimit::UpdateBound(const BatchOperation& operation) {
+  range_deletes_ += operation.kind == Kind::kRangeDelete ? 1 : 0;
   const auto bound = bounds_.find(operation.key);
   if (bound == bounds_.end()) {
     return;
   }
   if (operation.kind == Kind::kMerge &&
       WithoutTimes(operation.value).kind == OperandKind::kAppend) {
-    bound->second += WithoutTimes(operation.value).bytes.size();
+    bound->second = {.bytes = bound->second.bytes + WithoutTimes(operation.value).bytes.size()};
   } else {
     memory_bytes_ -= bound->first.size() + kBytesPerBound;
     bounds_.erase(bound);

@@ -207,7 +207,9 @@ void DatabaseWriter::WriteMutation(const Mutation& mutation, GroupBatch& batch) 
       ranges.emplace_back();
     }
     for (const StoredRange& range : ranges) {
-      batch.Write({.kind = Kind::kRangeDelete, .key = range.lower, .value = range.upper});
+      const BatchOperation operation{Kind::kRangeDelete, range.lower, range.upper};
+      append_limit_.NoteWrite(operation);
+      batch.Write(operation);
     }
     return;
   }
@@ -289,6 +291,7 @@ Result<Outcome> DatabaseWriter::CreateKeyspace(const KeyspaceCommand& command, G
     }
     // Expired keys would return if the time were turned back.
     batch.Write({.kind = Kind::kRangeDelete, .key = kKeyspaceMark, .value = kKeyspacesEnd});
+    append_limit_ = {};
     row_.has_keyspaces = true;
   }
   WriteKeyspace("", {.number = number + 1}, batch);

@@ -294,9 +294,12 @@ TEST_F(DatabaseWriterTest, AppendsStopAtTheLimitWithoutReadingEachTime) {
   for (int i = 0; i < 100; ++i) {
     ASSERT_EQ(Commit(append), kApplied);
   }
-  EXPECT_LE(replica_.engine().GetStatistics().gets - gets, 2u);
-  EXPECT_EQ(Commit(append), kValueTooLarge);
-  Mutate({{kDelete, kAll}});
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_EQ(Commit(append), kValueTooLarge);
+  }
+  EXPECT_LE(replica_.engine().GetStatistics().gets - gets, 3u);
+  EXPECT_EQ(Commit({.value_bytes_max = 1000, .mutations = {{kDelete, kAll}, append.mutations[0]}}),
+            kApplied);
   EXPECT_EQ(Commit(append), kApplied);
 }
 

@@ -33,15 +33,18 @@ Result<TracedRead> GroupBatch::Read(std::string_view key, ReadMode mode) {
   MergeResult value;
   if (own->kind) {
     value = MergeResult::Of(*own->kind, own->value);
-  } else {  // The whole group has one time, so a live value stays live.
+  } else {
     FIRN_TRY_ASSIGN(TracedRead below, stored->Get(key, mode));
+    if (below.value && below.trace.expires != UnixTime{0}) {
+      value.expires = below.trace.expires;
+    }
     value.bytes = std::move(below.value);
   }
   std::ranges::reverse(own->operands);
   FIRN_TRY(ApplyOperands(value, own->operands, {.key = key}));
   return TracedRead{.value = value.IsLive(time) ? std::move(value.bytes) : std::nullopt,
                     .sequence = {own->revision},
-                    .trace = {}};
+                    .trace = {.expires = value.expires.value_or(UnixTime{0})}};
 }
 
 }  // namespace firn

@@ -24,7 +24,7 @@ struct GroupBatch {
 
   // Appends an operation that later commands may read.
   void Write(const BatchOperation& operation);
-  // Returns the live value and its revision.
+  // Returns the live value, with its revision and expiry.
   Result<TracedRead> Read(std::string_view key, ReadMode mode = ReadMode::kValues);
 
   std::uint64_t first_revision = 0;
