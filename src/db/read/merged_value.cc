@@ -27,7 +27,7 @@ bool OperandChain::AddFrom(const Memtable& memtable) {
   const SequenceNumber deleted = memtable.ranges().Newest(lookup_.key, lookup_.reader);
   bool continues = deleted.value == 0;
   memtable.VisitVersions(lookup_.Before(below_), [&](const KeyState& version) {
-    if (version.kind != Kind::kMerge || version.sequence < deleted) {
+    if (version.kind != Kind::kMerge || version.sequence < deleted || is_full()) {
       continues = false;
       return SequenceNumber{};
     }
@@ -54,7 +54,10 @@ Result<MergeResult> OperandChain::ApplyTo(const Found& base, const ValueContext&
 
 Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
                                 const ValueContext& context, ReadContext& read_context) {
-  OperandChain chain(view, operand.lookup);
+  // A caller that must not wait for the disk cannot wait for a long chain either.
+  constexpr std::size_t kQuickOperandsMax = 256;
+  OperandChain chain(view, operand.lookup,
+                     read_context.stays_in_memory() ? kQuickOperandsMax : SIZE_MAX);
   read_context.LeaveEpoch();  // Each read below enters its own epoch.
   Lookup lookup = chain.Add(operand.newest);
   for (;;) {
@@ -66,7 +69,7 @@ Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
     ReadTrace trace;
     const Result<Found> older = WithLoadedValue(
         view, FindWithOwnWrites(view, lookup, older_scope, trace), context.mode, older_scope);
-    if (older_scope.has_given_up()) {
+    if (older_scope.has_given_up() || chain.is_full()) {
       FIRN_TRY(read_context.PrepareForDisk());
     }
     FIRN_TRY(older);

@@ -3,6 +3,7 @@
 // Resolves the merge operands of a key to its value.
 #pragma once
 
+#include <cstdint>
 #include <forward_list>
 #include <memory>
 #include <string>
@@ -35,11 +36,14 @@ struct FoundOperand {
 // The operands of one key, newest first. `view` and the key must outlive it.
 class OperandChain {
  public:
-  OperandChain(const View& view, const Lookup& lookup) : view_(view), lookup_(lookup) {}
+  OperandChain(const View& view, const Lookup& lookup, std::size_t count_max = SIZE_MAX)
+      : view_(view), lookup_(lookup), count_max_(count_max) {}
 
   // Copies `operand`, and adds those that follow it in the memtables. Returns the lookup that finds
   // the next operand or the base value.
   Lookup Add(KeyState operand);
+  // Add then takes no more from the memtables.
+  bool is_full() const { return operands_.size() >= count_max_; }
   // `base` is no blob reference. Runs the merge operator, so do not call under an EpochGuard.
   Result<MergeResult> ApplyTo(const Found& base, const ValueContext& context) const;
 
@@ -49,6 +53,7 @@ class OperandChain {
 
   const View& view_;
   const Lookup lookup_;
+  const std::size_t count_max_;
   std::vector<std::string_view> operands_;
   std::forward_list<std::string> copies_;
   SequenceNumber below_;  // The base value, or the next operand, is older than this.

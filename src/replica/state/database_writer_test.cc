@@ -303,6 +303,13 @@ TEST_F(DatabaseWriterTest, AppendsStopAtTheLimitWithoutReadingEachTime) {
   EXPECT_EQ(Commit(append), kApplied);
 }
 
+TEST_F(DatabaseWriterTest, AKeyWithManyAppendsIsNotReadOnAnEventLoop) {
+  Mutate({{kPut, Key("log"), std::string(1000, 'x')}});
+  Mutate(std::vector<Mutation>(20'000, {kAppend, Key("log"), "twenty bytes of text"}));
+  EXPECT_FALSE(replica_.engine().GetInMemory("log").value());
+  EXPECT_EQ(View().Get(0, "log")->value->size(), 401'000u);
+}
+
 TEST_F(DatabaseWriterTest, AFollowerGetsEachChangeOnceWhateverItsPages) {
   KeepChanges(1h);
   const std::uint64_t start = View().revision();
