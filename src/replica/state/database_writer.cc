@@ -239,6 +239,8 @@ Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& comman
     }
     if (!has_kept) {
       RestartChanges(batch);
+    } else if (!row_.keeps_changes()) {
+      batch.Write({Kind::kRangeDelete, ChangeRowKey(0), ChangeRowKey(batch.NextRevision())});
     }
     return batch.OutcomeOf(Outcome::Code::kApplied);
   }

@@ -357,6 +357,15 @@ TEST_F(DatabaseWriterTest, AFollowerStartsAgainIfKeysReturnWithTheTime) {
   Follow({.after = View().revision()});
 }
 
+TEST_F(DatabaseWriterTest, TurningTheFeedOffDeletesIt) {
+  KeepChanges(1000h);
+  const std::size_t rows = replica_.Content().size();
+  Mutate({{kDelete, Key("a")}});
+  EXPECT_GT(replica_.Content().size(), rows);
+  KeepChanges(0h);
+  EXPECT_EQ(replica_.Content().size(), rows);
+}
+
 TEST_F(DatabaseWriterTest, CheckedRangesReachTheMembersWithColdTables) {
   NeededRows rows;
   rows.Add(CommitOf({.checks = {{kAll}, {Key("a")}}, .mutations = {{kAppend, Key("b"), "1"}}}));
