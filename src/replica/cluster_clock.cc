@@ -137,6 +137,7 @@ std::optional<ClusterTime> ClusterClock::Read() {
   const Time monotonic = ReadMonotonic();
   const Time own = setup_.clock.ExactUnixNow() - monotonic;
   const std::optional<Offsets> agreed = Agree(own);
+  is_known_ = agreed.has_value();
   if (!agreed) {
     offset_ = own;
     status_ = {};

@@ -58,6 +58,10 @@ class ClusterClock {
   // As of the last tick: what to add to the monotonic clock for ClusterTime::now, or for the wall
   // clock if that is unknown.
   std::chrono::microseconds offset() const { return offset_; }
+  // The same for the latest time that it may be, which is far ahead if that is unknown.
+  std::chrono::microseconds offset_max() const {
+    return is_known_ ? offset_ + status_.uncertainty : Time::max() / 2;
+  }
   const ClockStatus& status() const { return status_; }
 
  private:
@@ -98,6 +102,7 @@ class ClusterClock {
   std::optional<ConfirmedClock> confirmed_;
   std::optional<Anchor> ahead_;
   Time offset_ = setup_.clock.ExactUnixNow() - std::chrono::floor<Time>(setup_.clock.Now());
+  bool is_known_ = false;
   ClockStatus status_;
 };
 

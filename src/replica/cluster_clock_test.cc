@@ -91,6 +91,24 @@ TEST(ClusterClock, AWrongLeaderChangesNoLifetimeEvenIfAnotherMemberIsDown) {
   }
 }
 
+TEST(ClusterClock, AMemberDoesNotTrustItsOwnClockAfterAStart) {
+  ExpiringCluster cluster(3);
+  TestReplica& node = cluster.follower();
+  cluster.PutFor("short", 2s);
+  node.machine().engine().Flush().value();
+  node.Stop();
+  cluster.Wait(3s);
+  node.StartProcess();
+  node.scheduler().SetWallClockError(-1h);
+  node.OpenReplica().value();
+  for (int step = 0; step < 100; ++step) {
+    const StoreView view = node.replica().OpenView();
+    EXPECT_TRUE(view.Get(0, "short")->value);
+    ASSERT_TRUE(view.MustReadAgain(view.time())) << step;
+    cluster.world.Step();
+  }
+}
+
 TEST(ClusterClock, NothingExpiresEarlyWhileTwoClocksDisagree) {
   for (const auto error : {kYear, -kYear}) {
     ExpiringCluster cluster(2);

@@ -234,13 +234,17 @@ void Replica::CheckCatchUp() {
   }
 }
 
-std::chrono::milliseconds Replica::ClusterNow() const {
+std::chrono::milliseconds Replica::ClusterNow() const { return TimeAt(clock_offset_); }
+
+std::chrono::milliseconds Replica::TimeAt(std::chrono::microseconds offset) const {
   const nanoseconds monotonic = setup_->node.environment.scheduler->clock().Now();
   return std::chrono::floor<UnixTime>(std::chrono::floor<std::chrono::microseconds>(monotonic) +
-                                      clock_offset_.load(std::memory_order_relaxed));
+                                      offset);
 }
 
-StoreView Replica::OpenView() const { return StoreView(engine(), ClusterNow()); }
+StoreView Replica::OpenView() const {
+  return StoreView(engine(), ClusterNow(), TimeAt(clock_offset_max_));
+}
 
 // A leader with a full disk commits no mark, but no write that could contradict the read either.
 void Replica::Refresh(const StoreView& view, ViewUse use,
@@ -429,6 +433,7 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.clock = driver_->cluster_clock().status();
   clock_offset_.store(driver_->cluster_clock().offset(), std::memory_order_relaxed);
   status_.holds = driver_->hold_status();
+  clock_offset_max_.store(driver_->cluster_clock().offset_max(), std::memory_order_relaxed);
   status_.doubts = driver_->doubts();
   status_.doubt = driver_->doubt() != nullptr ? std::string_view(*driver_->doubt()) : "";
   status_.is_catching_up =

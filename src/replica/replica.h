@@ -169,6 +169,7 @@ class Replica final : private DriverHost {
   // Answers all requests, and closes the node unless it has failed.
   void Finish() FIRN_EXCLUDES(mutex_);
   void RunRetries() FIRN_EXCLUDES(mutex_);
+  std::chrono::milliseconds TimeAt(std::chrono::microseconds offset) const;
   void WakeWriteWaiters(std::uint64_t latest);
   void CheckCatchUp();
   void ReadWhileCatchingUp(const ReadCallback& reply);
@@ -215,6 +216,7 @@ class Replica final : private DriverHost {
   std::atomic<std::uint64_t> cluster_level_{0};
   std::atomic<std::size_t> keyspace_count_{0};
   std::atomic<std::chrono::microseconds> clock_offset_{};  // See ClusterClock::offset.
+  std::atomic<std::chrono::microseconds> clock_offset_max_{};
 };
 
 }  // namespace firn

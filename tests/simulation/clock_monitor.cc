@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "simulation/clock_monitor.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "simulation/transaction_history.h"
@@ -20,7 +21,13 @@ void ClockMonitor::Step() {
     }
     if (std::chrono::abs(node->replica().ClusterNow() - now) > kTimeTolerance ||
         node->inspect().cluster_clock().status().uncertainty.count() > 0) {
-      doubted_at_ = now;
+      // A follower that doubts the time asks the leader, unless a disk is too full for that.
+      if (node->inspect().is_leader() || has_wrong_majority ||
+          std::ranges::any_of(cluster_.hosts(), [](const TestReplica* each) {
+            return each->is_up() && each->inspect().needs_space();
+          })) {
+        doubted_at_ = now;
+      }
       if (is_calm) {
         return violation_("a minority of wrong clocks misleads " + NodeLabel(node->id()));
       }

@@ -11,10 +11,11 @@
 
 namespace firn {
 
-StoreView::StoreView(std::shared_ptr<const Engine> engine, UnixTime now)
+StoreView::StoreView(std::shared_ptr<const Engine> engine, UnixTime now, UnixTime latest)
     : engine_(std::move(engine)),
       snapshot_(engine_->for_replica().TakeTimedSnapshot()),
-      due_(std::make_shared<std::atomic<UnixTime>>(now)) {}
+      opened_at_(now),
+      due_(std::make_shared<std::atomic<UnixTime>>(std::max(now, latest))) {}
 
 UnixTime StoreView::time() const { return snapshot_.handle().time()->now(); }
 
@@ -30,7 +31,7 @@ void StoreView::CatchUpWithLog() const {
 }
 
 void StoreView::CatchUpWithClock() const {
-  snapshot_.handle().time()->AdvanceTo(*due_);
+  snapshot_.handle().time()->AdvanceTo(std::min(due_->load(), opened_at_));
   *due_ = UnixTime{0};
 }
 

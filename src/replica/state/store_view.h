@@ -31,8 +31,9 @@ namespace firn {
 
 class StoreView {
  public:
-  // No key that expires by `now` may be returned. 0 accepts the applied time.
-  explicit StoreView(std::shared_ptr<const Engine> engine, UnixTime now = {});
+  // No key that expires by `now` may be returned. 0 accepts the applied time. If it may be as late
+  // as `latest`, the log decides about the keys that expire in between.
+  explicit StoreView(std::shared_ptr<const Engine> engine, UnixTime now = {}, UnixTime latest = {});
 
   const Engine& engine() const { return *engine_; }
   const Snapshot& snapshot() const { return snapshot_; }
@@ -74,7 +75,8 @@ class StoreView {
 
   std::shared_ptr<const Engine> engine_;
   Snapshot snapshot_;
-  std::shared_ptr<std::atomic<UnixTime>> due_;  // When it was opened. 0 once it has caught up.
+  UnixTime opened_at_;
+  std::shared_ptr<std::atomic<UnixTime>> due_;  // Its upper bound. 0 once it has caught up.
 };
 
 }  // namespace firn
