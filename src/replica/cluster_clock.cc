@@ -36,12 +36,9 @@ ClusterClock::Time ClusterClock::ReadMonotonic() {
 
 void ClusterClock::Tick(bool is_current) {
   const std::optional<ClusterTime> time = Read();
-  if (time && is_current && !confirmed_) {  // Like a new database, a new cluster trusts its clocks.
-    const ReplicaState& applied = setup_.applied;
-    confirmed_.emplace(
-        agreed_,
-        ClockRecord{.confirmed = applied.time == UnixTime{0} ? time->now : applied.time_floor,
-                    .unconfirmed = UnixTime::max()});
+  if (time && is_current && !confirmed_ && setup_.applied.time != UnixTime{0}) {
+    confirmed_.emplace(agreed_, ClockRecord{.confirmed = setup_.applied.time_floor,
+                                            .unconfirmed = setup_.applied.time});
   }
   std::erase_if(readings_, [this](const auto& entry) {
     const auto& [member, reading] = entry;

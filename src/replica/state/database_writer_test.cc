@@ -182,6 +182,12 @@ TEST_F(DatabaseWriterTest, AConditionSeesTheOperandsAndExpiriesOfItsGroup) {
   }
 }
 
+TEST_F(DatabaseWriterTest, TheFirstTimeIsItsOwnFloor) {
+  time_.floor = {};
+  Mutate({});
+  EXPECT_EQ(replica_.machine().state().time_floor, time_.now);
+}
+
 TEST_F(DatabaseWriterTest, AViewKeepsItsKeysAfterTheyExpire) {
   Mutate({Expiring({kPut, Key("a"), "1"}, 5s), Expiring({kAdd, Key("b"), "2"}, 5s)});
   const CommitCommand read = ReadOf(kAll);

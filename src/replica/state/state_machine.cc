@@ -171,6 +171,9 @@ void StateMachine::SetTime(const GroupHeader& header, Group& group) {
   if (const std::optional<ClusterTime>& time = header.time) {
     const UnixTime latest = time->now + time->uncertainty;
     const UnixTime before = state_.time;
+    if (before == UnixTime{0}) {  // Like a new database, the cluster trusts its first time.
+      state_.time_floor = time->now;
+    }
     state_.time_floor = std::max(state_.time_floor, time->floor);
     state_.time = time->TurnsBack(state_.time) ? std::max(latest, state_.time_floor)
                                                : std::max(state_.time, time->now);
