@@ -300,9 +300,6 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
     state.index.value += kUnseenEntriesMax + MillisecondsSince2025(clock) % kUnseenEntriesMax;
     state.revision_floor = 0;
     state.stamp = {};  // The new cluster's history must not reach back into the old one's.
-    // The old cluster's time may be stranded in the future. No other replica depends on it now.
-    state.time = std::min(state.time, std::max(clock.UnixNow(), UnixTime{1}));
-    state.time_floor = std::min(state.time_floor, state.time);
     Member self = state.members[identity.node];  // Its addresses may still be valid.
     self.directory = FormatId(identity.directory);
     state.members = {{identity.node, self}};
@@ -310,7 +307,7 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
     state.largest_node = std::max(state.largest_node, identity.node);
     state.min_log_segment = ReplicaState().min_log_segment;
     Engine& engine = machine->engine();
-    FIRN_TRY(machine->StartNewHistory(state));
+    FIRN_TRY(machine->StartNewHistory(state, clock.UnixNow()));
     FIRN_TRY(engine.Flush());
     FIRN_TRY(engine.Close());
   }

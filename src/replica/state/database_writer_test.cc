@@ -226,6 +226,24 @@ TEST_F(DatabaseWriterTest, AKeyThatReturnsWithTheTimeHidesNoDelete) {
   EXPECT_EQ(Commit(read), kConditionFailed);
 }
 
+TEST_F(DatabaseWriterTest, ARestoreResetsTheTimeAndRevivesNothing) {
+  const UnixTime start = time_.now;
+  Mutate({Expiring({kPut, Key("counter"), "1"}, 1h), Expiring({kPut, Key("long"), "1"}, 9h)});
+  replica_.engine().Flush().value();
+  Mutate({{kAdd, Key("counter"), "1"}});
+  PassTime(2h);
+  replica_.engine().CompactRange({}).value();
+  for (int i = 0; i < 200; ++i) {
+    Mutate({Expiring({kPut, Key(std::to_string(i) + std::string(1000, 'k')), "1"}, 1h)});
+  }
+  PassTime(2h);
+  ReplicaState restored = replica_.machine().state();
+  restored.index.value += 1000;
+  replica_.machine().StartNewHistory(restored, start).value();
+  EXPECT_EQ(View().time(), start);
+  EXPECT_EQ(Content(View()), "long=1 ");
+}
+
 TEST_F(DatabaseWriterTest, KeyspacesAreOutOfReachOfTheDefaultOne) {
   const std::string marked = StoredKeyOf(1, "k");
   EXPECT_EQ(Apply(WriteOf(PutOf(marked, "1"))), kApplied);
@@ -347,7 +365,7 @@ TEST_F(DatabaseWriterTest, AFollowerLearnsOfEveryGap) {
   EXPECT_EQ(Follow({.after = current}), "c.");
   ReplicaState restored = replica_.machine().state();
   restored.index.value += 1000;
-  replica_.machine().StartNewHistory(restored).value();
+  replica_.machine().StartNewHistory(restored, time_.now).value();
   Follow({.after = current + (100 << kOrdinalBits)}, Loss::kMissed);
   Follow({.after = View().revision()});
 }

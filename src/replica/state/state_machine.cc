@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/stamp.h"
+#include "db/read/database_iterator.h"
 #include "etcd/command.h"
 #include "raft/message.h"
 #include "replica/state/database_writer.h"
@@ -186,7 +187,38 @@ void StateMachine::SetTime(const GroupHeader& header, Group& group) {
   group.time = state_.time;
 }
 
-Result<void> StateMachine::StartNewHistory(ReplicaState state) {
+// Compactions may have dropped their values, so these rows must not return at the earlier time.
+Result<void> StateMachine::DeleteRowsBelowFloor(UnixTime now) {
+  constexpr std::size_t kBatchBytes = 64 << 10;
+  engine_->for_replica().SetTime(now);
+  for (ScanOptions rest;;) {
+    if (!HasRoom()) {
+      FIRN_TRY(engine_->Flush());
+    }
+    Group group;
+    group.first_revision = engine_->LatestSequence().Next().value;
+    const auto rows = engine_->NewSequencedIterator(rest);
+    rows->SkipValues();
+    for (rows->SeekToFirst(); rows->valid() && group.operations.size() < kBatchBytes;
+         rows->Next()) {
+      if (rows->expires().value_or(UnixTime::max()) <= state_.time_floor) {
+        group.Write({.kind = Kind::kDelete, .key = rows->key(), .value = {}});
+      }
+    }
+    FIRN_TRY(Commit(group));
+    if (!rows->valid()) {
+      return rows->status();
+    }
+    rest.lower = rows->key();
+  }
+}
+
+Result<void> StateMachine::StartNewHistory(ReplicaState state, UnixTime now) {
+  constexpr std::chrono::seconds kStrandedMin{10};
+  if (now > UnixTime{0} && state.time_floor > now + kStrandedMin) {
+    FIRN_TRY(DeleteRowsBelowFloor(now));
+    state.time = state.time_floor = now;
+  }
   state_ = std::move(state);
   Group group;
   group.first_revision = state_.index.value << kOrdinalBits;

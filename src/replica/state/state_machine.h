@@ -57,8 +57,9 @@ class StateMachine {
   // nothing may be applied any more.
   void AbandonEntry(const etcd::StoreState& before) { state_.etcd = before; }
 
-  // Continues as a new cluster with this state, whose index is far ahead. Does not flush.
-  Result<void> StartNewHistory(ReplicaState state);
+  // Continues as a new cluster with this state, whose index is far ahead. Resets a time that is
+  // stranded ahead of `now`, which no other replica depends on any more.
+  Result<void> StartNewHistory(ReplicaState state, UnixTime now);
 
   // False while the memtables are full. Entries then wait in the log for a flush.
   bool HasRoom() const { return engine_->for_replica().HasRoom(); }
@@ -91,6 +92,7 @@ class StateMachine {
 
   void SetClusterLevel(std::string_view row);
   void SetTime(const GroupHeader& header, Group& group);
+  Result<void> DeleteRowsBelowFloor(UnixTime now);
 
   Result<Outcome> Run(const Command& command, Group& group);
   Result<Outcome> RunWrite(const Command& command, Group& group);
