@@ -114,12 +114,14 @@ TEST(ClusterClock, NothingExpiresEarlyWhileTwoClocksDisagree) {
     ExpiringCluster cluster(2);
     cluster.PutFor("before", 1h);
     cluster.leader().scheduler().SetWallClockError(error);
-    cluster.PutFor("meanwhile", 1h);
+    cluster.PutFor("meanwhile", kYear + 5s);
+    cluster.PutFor("hour", 1h);
     EXPECT_TRUE(cluster.Has(cluster.leader(), "before"));
     EXPECT_GT(cluster.leader().replica().Status().clock.uncertainty, 1h);
     cluster.leader().scheduler().SetWallClockError(0h);
     cluster.ExpectLifetimesToWork();
     EXPECT_TRUE(cluster.Has(cluster.leader(), "meanwhile"));
+    EXPECT_EQ(cluster.Has(cluster.leader(), "hour"), error < 0h) << "it must not last a year";
   }
 }
 

@@ -251,6 +251,11 @@ void TransactionClient::Record(TransactionRecord record, const Outcome& outcome)
     case Outcome::Code::kNoKeyspace: record.kind = TransactionRecord::Kind::kNoKeyspace; break;
     case Outcome::Code::kConditionFailed:
     case Outcome::Code::kValueTooLarge: return;
+    case Outcome::Code::kClocksDisagree:
+      if (!context_.clocks.IsPunctualSince(record.start)) {
+        return;
+      }
+      [[fallthrough]];
     default:
       return context_.violation("a transaction has the unexpected outcome " +
                                 std::to_string(static_cast<int>(outcome.code)));

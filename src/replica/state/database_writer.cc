@@ -60,7 +60,8 @@ Mutation MutationOf(const BatchOperation& operation) {
 }
 
 // A put gets its time of expiry, and an operand a lifetime that counts from the group's time.
-void ResolveExpiry(Mutation& mutation, std::chrono::milliseconds of_keyspace,
+// Returns false if the uncertainty, which a lifetime keeps for good, exceeds both it and a minute.
+bool ResolveExpiry(Mutation& mutation, std::chrono::milliseconds of_keyspace,
                    const GroupBatch& batch) {
   using enum Mutation::Expiry;
   if (mutation.kind == Mutation::Kind::kDelete) {
@@ -70,12 +71,16 @@ void ResolveExpiry(Mutation& mutation, std::chrono::milliseconds of_keyspace,
     mutation.time = of_keyspace;
   }
   if (mutation.expiry == kAfter) {
+    if (batch.uncertainty > std::max<UnixTime>(mutation.time, std::chrono::minutes(1))) {
+      return false;
+    }
     mutation.time = EndAfter(batch.uncertainty, mutation.time);
     if (mutation.kind == Mutation::Kind::kPut) {
       mutation.expiry = kAt;
       mutation.time = EndAfter(batch.time, mutation.time);
     }
   }
+  return true;
 }
 
 std::string OperandOf(const Mutation& mutation, UnixTime now) {
@@ -182,7 +187,9 @@ Result<Outcome> DatabaseWriter::RunCommit(CommitCommand commit, GroupBatch& batc
     ++batch.count;
   }
   for (Mutation& mutation : commit.mutations) {
-    ResolveExpiry(mutation, lifetimes[mutation.span.keyspace], batch);
+    if (!ResolveExpiry(mutation, lifetimes[mutation.span.keyspace], batch)) {
+      return batch.OutcomeOf(Outcome::Code::kClocksDisagree);
+    }
   }
   return WriteMutations({.commit = std::move(commit)}, batch);
 }

@@ -95,6 +95,7 @@ struct Outcome {
     kKeysUnderMark = 7,  // Such keys exist, so the first keyspace cannot be created.
     kValueTooLarge = 8,  // After an append.
     kTooManyKeyspaces = 9,
+    kClocksDisagree = 10,  // A lifetime could become much too long.
   };
 
   Code code = Code::kApplied;

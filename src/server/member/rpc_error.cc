@@ -188,6 +188,13 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
                       .text =
                           "an append would exceed the size limit of values; nothing was written: "
                           "continue in another key"};
+    case Outcome::Code::kClocksDisagree:
+      return RpcError{
+          .code = rpc::RpcCode::kFailedPrecondition,
+          .reason = Reason::REFUSED,
+          .text =
+              "cannot start a lifetime, because no majority of the voters' clocks agrees; nothing "
+              "was written: correct the clocks, or start the voters that are down"};
     case Outcome::Code::kTooManyKeyspaces:
       return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
                       .reason = Reason::REFUSED,
