@@ -50,6 +50,11 @@ _BY_REASON: dict[int, Diagnosis] = {
     Reason.RESULT_FORGOTTEN: Diagnosis(Remedy.GIVE_UP, True, failures.UnknownOutcome),
     Reason.SCAN_EXPIRED: Diagnosis(Remedy.GIVE_UP, False, failures.ScanExpired),
     Reason.REFUSED: Diagnosis(Remedy.GIVE_UP, False, failures.Refused),
+    # Only DatabaseService gives these.
+    Reason.CONFLICT: Diagnosis(Remedy.GIVE_UP, False, failures.Refused),
+    Reason.KEYSPACE_NOT_FOUND: Diagnosis(Remedy.GIVE_UP, False, failures.Refused),
+    Reason.SNAPSHOT_LOST: Diagnosis(Remedy.GIVE_UP, False, failures.ScanExpired),
+    Reason.CHANGES_LOST: Diagnosis(Remedy.GIVE_UP, False, failures.ScanExpired),
 }
 _INVALID = Diagnosis(Remedy.GIVE_UP, False, failures.InvalidRequest)
 _REFUSED = Diagnosis(Remedy.GIVE_UP, False, failures.Refused)
