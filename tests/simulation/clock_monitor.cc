@@ -21,6 +21,7 @@ void ClockMonitor::Step() {
     }
     if (std::chrono::abs(node->replica().ClusterNow() - now) > kTimeTolerance ||
         node->inspect().cluster_clock().status().uncertainty.count() > 0) {
+      doubted_by_any_at_ = now;
       // A follower that doubts the time asks the leader, unless a disk is too full for that.
       if (node->inspect().is_leader() || has_wrong_majority ||
           std::ranges::any_of(cluster_.hosts(), [](const TestReplica* each) {

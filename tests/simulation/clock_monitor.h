@@ -19,8 +19,10 @@ class ClockMonitor {
   void Step();
 
   UnixTime TrueNow() const { return ManualClock().UnixNow() + kStep * cluster_.now(); }
-  // Whether all running members have known the time since then.
-  bool IsPunctualSince(UnixTime start) const { return doubted_at_ + kStep < start; }
+  // Whether the leaders have known the time since then, or for a stale read all running members.
+  bool IsPunctualSince(UnixTime start, bool is_stale = false) const {
+    return (is_stale ? doubted_by_any_at_ : doubted_at_) + kStep < start;
+  }
 
   bool is_calm = false;             // Only clocks are faulty, so all members must know the time.
   bool has_wrong_majority = false;  // Now or earlier.
@@ -29,6 +31,7 @@ class ClockMonitor {
   TestCluster& cluster_;
   const std::function<void(const std::string&)> violation_;
   UnixTime doubted_at_{0};
+  UnixTime doubted_by_any_at_{0};
 };
 
 }  // namespace firn::simulation

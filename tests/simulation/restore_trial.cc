@@ -73,10 +73,14 @@ class RestoreTrial {
   }
 
   bool AwaitHealth() {
-    return Await("healthy archives", [this] {
-      return IsQuiet() && std::ranges::all_of(present_, [](TestReplica* node) {
+    std::string what = "healthy archives";
+    return Await(what, [&] {
+      return IsQuiet() && std::ranges::all_of(present_, [&what](TestReplica* node) {
                const Result<ArchiveStatus> status = ArchiveStatusOf(node->machine().engine());
-               return status && !status->error && status->lag.count() == 0;
+               const std::optional<Error> error = status ? status->error : status.error();
+               what = "healthy archives: " + NodeLabel(node->id()) + ": " +
+                      (error ? error->context : "lags");
+               return !error && status->lag.count() == 0;
              });
     });
   }

@@ -62,7 +62,7 @@ void SnapshotReader::TakeView(const std::optional<StoreView>& refreshed) {
   view_ = refreshed ? *refreshed : node_.replica().OpenView();
   term_ = node_.inspect().state().hard.term;
   record_.end = context_.clocks.TrueNow();
-  record_.is_punctual = context_.clocks.IsPunctualSince(record_.start) &&
+  record_.is_punctual = context_.clocks.IsPunctualSince(record_.start, is_stale_) &&
                         (record_.revision == 0 || context_.clocks.is_calm);
   if (view_->time() > node_.machine().state().time) {
     record_.kind = TransactionRecord::Kind::kStaleSnapshot;
