@@ -20,6 +20,7 @@ struct WriteGate::HoldState {
   bool has_begun = false;
   bool has_ended = false;
   HoldOutcome outcome;
+  ConditionVariable changed;  // Notified when this hold begins or ends.
 };
 
 WriteGate::Hold::Hold(WriteGate& gate, const Footprint& keys, std::chrono::nanoseconds limit)
@@ -39,7 +40,7 @@ WriteGate::Hold::Hold(WriteGate& gate, const Footprint& keys, std::chrono::nanos
     state_->deadline = gate.scheduler_.clock().Now() + limit;
   }
   state_->has_begun = true;
-  gate.changed_.NotifyAll();  // Others now wait for the deadline.
+  state_->changed.NotifyAll();  // Others now wait for the deadline.
 }
 
 WriteGate::Hold::~Hold() {
@@ -100,7 +101,7 @@ Result<void> WriteGate::Pass(std::string_view operations,
     }
   }
   writers_.erase(writer);
-  changed_.NotifyAll();
+  changed_.NotifyAll();  // Only holds whose turn has come wait for writers.
   return committed;
 }
 
@@ -132,12 +133,19 @@ void WriteGate::AwaitTurn(HoldState& hold) {
   });
 }
 
+// Waits for the last blocking hold first, so that each hold in a queue wakes only its successor.
+// No timeout is missed: a hold that has not begun watches the deadlines of those before it.
 bool WriteGate::AwaitHolds(const HoldPredicate& blocks) {
+  const auto find_last = [&]() FIRN_REQUIRES(mutex_) {
+    const auto found = std::ranges::find_if(holds_.rbegin(), holds_.rend(),
+                                            [&](const auto& hold) { return blocks(*hold); });
+    return found == holds_.rend() ? nullptr : *found;
+  };
   bool has_waited = false;
-  while (const std::shared_ptr<HoldState> hold = FindHold(blocks)) {
+  while (const std::shared_ptr<HoldState> hold = find_last()) {
     has_waited = true;
-    scheduler_.Wait(mutex_, changed_, [&hold] { return hold->has_begun; });
-    if (!scheduler_.WaitFor(mutex_, changed_, hold->deadline - scheduler_.clock().Now(),
+    scheduler_.Wait(mutex_, hold->changed, [&hold] { return hold->has_begun; });
+    if (!scheduler_.WaitFor(mutex_, hold->changed, hold->deadline - scheduler_.clock().Now(),
                             [&hold] { return hold->has_ended; })) {
       EndHolds([&hold](const HoldState& other) { return other.rank == hold->rank; });
     }
@@ -148,10 +156,12 @@ bool WriteGate::AwaitHolds(const HoldPredicate& blocks) {
 void WriteGate::EndHolds(const HoldPredicate& matches) {
   for (const auto& hold : holds_) {
     hold->has_ended = matches(*hold);
+    if (hold->has_ended) {
+      hold->changed.NotifyAll();
+    }
   }
   std::erase_if(holds_, [](const auto& hold) { return hold->has_ended; });
   has_holds_.store(!holds_.empty(), std::memory_order_relaxed);
-  changed_.NotifyAll();
 }
 
 }  // namespace firn

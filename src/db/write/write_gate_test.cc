@@ -10,6 +10,7 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,6 +43,7 @@ class BlockingScheduler final : public Scheduler {
   void Wait(Mutex& mutex, ConditionVariable& condition, const std::function<bool()>& done) override
       FIRN_REQUIRES(mutex) {
     while (!done()) {
+      awaited.insert(&condition);
       NoteStopped();
       condition.Wait(mutex);
     }
@@ -53,6 +55,8 @@ class BlockingScheduler final : public Scheduler {
   }
   void Pause(std::chrono::nanoseconds) override {}
   const Clock& clock() const override { return time_.clock(); }
+
+  std::set<const ConditionVariable*> awaited;
 
  private:
   SteppedScheduler time_{1};
@@ -113,6 +117,14 @@ TEST_F(WriteGateOrder, OverlappingHoldsBeginInOrderOfArrival) {
   StartHold("b");
   StartHold("c");
   EXPECT_EQ(Finish(), "hold c, hold ab, hold b, ");
+}
+
+TEST_F(WriteGateOrder, QueuedHoldsAreWokenOneByOne) {
+  for (int i = 0; i < 3; ++i) {
+    StartHold("a");
+  }
+  EXPECT_EQ(Finish(), "hold a, hold a, hold a, ");
+  EXPECT_EQ(scheduler_.awaited.size(), 3U);
 }
 
 TEST_F(WriteGateOrder, AWriterDoesNotWaitForQueuedHolds) {
