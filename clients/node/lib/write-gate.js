@@ -5,13 +5,17 @@
 // are applied in call order, so the first one that touches a hold pauses the database's write queue.
 // A holder's commit bypasses that queue. Holds take turns if one writes what the other reads.
 
+const { HoldIndex } = require('./hold-index')
+
 class WriteHold {
   hasTimedOut = false
   hasPausedQueue = false
   release
   released = new Promise((resolve) => { this.release = resolve })
 
-  constructor (reads, writes) {
+  constructor (arrival, reads, writes) {
+    this.arrival = arrival
+    this.ranges = reads.ranges.concat(writes.ranges)
     this.reads = reads
     this.writes = writes
   }
@@ -23,26 +27,27 @@ class WriteHold {
 
 class WriteGate {
   #native
-  #holds = [] // Queued or granted, in order of arrival.
-  #granted = new Set()
+  #arrivals = 0
+  #holds = new HoldIndex() // Queued or granted, in order of arrival.
+  #granted = new HoldIndex()
 
   constructor (nativeDatabase) {
     this.#native = nativeDatabase
   }
 
   get hasHolds () {
-    return this.#holds.length > 0
+    return this.#holds.size > 0
   }
 
   // Resolves after the earlier writes and conflicting holds. The hold lasts until it is released, or
   // for `limit` milliseconds.
   async hold (reads, writes, limit) {
-    const hold = new WriteHold(reads, writes)
-    this.#holds.push(hold)
+    const hold = new WriteHold(++this.#arrivals, reads, writes)
+    this.#holds.add(hold)
     hold.released.then(() => {
       clearTimeout(timer)
       this.#granted.delete(hold)
-      this.#holds.splice(this.#holds.indexOf(hold), 1)
+      this.#holds.delete(hold)
     })
     for (let earlier; (earlier = this.#lastConflictBefore(hold));) await earlier.released
     this.#granted.add(hold)
@@ -73,13 +78,17 @@ class WriteGate {
   }
 
   #holdsOn (ranges) {
-    return [...this.#granted].filter(hold => hold.reads.overlaps(ranges))
+    return this.#granted.candidatesFor(ranges).flat().filter(hold => hold.reads.overlaps(ranges))
   }
 
   #lastConflictBefore (hold) {
-    for (let i = this.#holds.indexOf(hold) - 1; i >= 0; i--) {
-      if (this.#holds[i].conflictsWith(hold)) return this.#holds[i]
+    let last
+    for (const holds of this.#holds.candidatesFor(hold.ranges)) {
+      if (holds[0].arrival >= hold.arrival) continue
+      const found = holds.findLast(other => other.arrival < hold.arrival && other.conflictsWith(hold))
+      if (found?.arrival > (last?.arrival ?? 0)) last = found
     }
+    return last
   }
 }
 

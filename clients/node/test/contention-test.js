@@ -2,6 +2,8 @@
 // A transaction that keeps conflicting holds back only what conflicts with it.
 
 const test = require('tape')
+const { KeySet, rangeOfKey, ALL_KEYS } = require('../lib/key-set')
+const { WriteGate } = require('../lib/write-gate')
 const { newDatabase } = require('./helpers')
 
 // Holds never time out, so a write that wrongly waits leaves its test unfinished.
@@ -87,6 +89,24 @@ test('a transact that waits delays neither other writes nor other holds', async 
   })
   await waiting
   t.same([runs, await db.get('k')], [5, 'later'])
+})
+
+test('holds and writes are not compared with holds on other keys', async function (t) {
+  await openWithoutTimeouts(t)
+  let comparisons = 0
+  class CountingKeySet extends KeySet {
+    overlaps (ranges) {
+      comparisons++
+      return super.overlaps(ranges)
+    }
+  }
+  const gate = new WriteGate({ async holdWrites () {}, resumeWrites () {} })
+  for (const key of 'abc') {
+    const keys = new CountingKeySet([rangeOfKey('', key)])
+    await gate.hold(keys, keys, 1)
+  }
+  t.same([gate.stops([rangeOfKey('', 'd')]), comparisons], [false, 0])
+  t.ok(gate.stops([rangeOfKey('', 'b')]) && gate.stops([ALL_KEYS]))
 })
 
 test('a body that reads another key in each attempt commits', async function (t) {
