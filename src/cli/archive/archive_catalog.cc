@@ -87,9 +87,14 @@ std::optional<ReplicaState> ReplicaStateAt(const StatePoint& point) {
   return state ? std::optional(*std::move(state)) : std::nullopt;
 }
 
+bool HasNewerFormat(const StatePoint& point) {
+  const Result<ReplicaState> state = DecodeReplicaState(point.applied.state);
+  return !state && state.error().code == ErrorCode::kUnsupported;
+}
+
 bool IsBeforeJoining(const StatePoint& point) {
   const std::optional<ReplicaState> state = ReplicaStateAt(point);
-  return !state || state->index.value == 0;
+  return state ? state->index.value == 0 : !HasNewerFormat(point);
 }
 
 std::string DescribePoint(const StatePoint& point) {

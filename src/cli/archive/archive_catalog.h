@@ -37,6 +37,9 @@ Result<std::vector<FoundArchive>> FindArchivesIn(const std::shared_ptr<ObjectSto
 // Whether this is the empty store with which a new member waits for the cluster's data.
 bool IsBeforeJoining(const StatePoint& point);
 
+// Whether a later release has written the member's state, so that this one cannot read it.
+bool HasNewerFormat(const StatePoint& point);
+
 // Empty for an archive of the library.
 std::optional<ReplicaState> ReplicaStateAt(const StatePoint& point);
 

@@ -22,6 +22,9 @@
 namespace firn::cli {
 namespace {
 
+constexpr const char* kNeedsUpgrade =
+    ": a later release has written this state: upgrade this program";
+
 RestoreTarget TargetOf(const WantedMoment& wanted) {
   if (wanted.etcd_revision) {
     return {.moment = {.sequence = wanted.etcd_revision}, .revision_of = EtcdRevisionOf};
@@ -172,7 +175,13 @@ Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment
   FoundMoment found{.archive = archive};
   RestoreTarget target = TargetOf(wanted);
   target.abandoned_at = std::move(abandoned_at);
-  FIRN_TRY_ASSIGN(found.plan, PlanRestore(store, target, &evidence));
+  Result<RestorePlan> plan = PlanRestore(store, target, &evidence);
+  if (!plan && wanted.etcd_revision) {  // A state of a newer format hides its etcd revision.
+    if (const Result<HistoryPoint> end = ReadLogEnd(archive); end && HasNewerFormat(*end)) {
+      return target.CannotRestore(store, kNeedsUpgrade);
+    }
+  }
+  FIRN_TRY_ASSIGN(found.plan, std::move(plan));
   found.point = found.plan.manifest.base->point;
   const std::shared_ptr<Scheduler> scheduler =
       wanted.scheduler != nullptr ? wanted.scheduler : MakeThreadScheduler(kTransferThreads);
@@ -186,6 +195,9 @@ Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment
     FIRN_TRY(CheckWasRunning(store, found));
   } else {
     FIRN_TRY(ReadToRevision(store, *scheduler, wanted, found));
+  }
+  if (archive.member && HasNewerFormat(found.point)) {
+    return found.plan.target.CannotRestore(store, kNeedsUpgrade);
   }
   if (archive.member && IsBeforeJoining(found.point)) {
     return found.plan.target.CannotRestore(store,

@@ -17,6 +17,7 @@
 #include "archive/history.h"
 #include "archive/stores/testing/faulty_object_store.h"
 #include "base/random.h"
+#include "cli/archive/member_search.h"
 #include "env/thread_scheduler.h"
 #include "wal/operations.h"
 
@@ -72,7 +73,7 @@ class MemberLog {
 
   void Apply(Stamp stamp) {
     state.index = state.index.Next();
-    const std::string applied = Encode(state);
+    const std::string applied = EncodedState();
     std::string put;
     EncodePut(put, "key", "value");
     const std::string_view part = put;
@@ -118,12 +119,16 @@ class MemberLog {
 
   FoundArchive archive;
   ReplicaState state;
+  bool has_newer_format = false;
 
  private:
+  std::string EncodedState() const { return has_newer_format ? "\x7f" : Encode(state); }
+
   void AddPiece(Stamp stamp, const std::string& frames) {
     ++header_.number;
     header_.frames_bytes = frames.size();
-    header_.last = {stamp.time, {state.index.value}, {state.index.value, Encode(state)}, stamp.era};
+    header_.last = {
+        stamp.time, {state.index.value}, {state.index.value, EncodedState()}, stamp.era};
     Put(PieceObject(header_.number), Encode(header_) + frames);
   }
 
@@ -159,6 +164,19 @@ TEST(MomentSearch, ATimeIncludesItsWholeMicrosecondOrMillisecond) {
   EXPECT_EQ(Search({log.archive}, {.time = ClockTick::Of(ArchiveTime(4ms))}), "1");
   EXPECT_EQ(Search({log.archive}, {.time = ClockTick::Of(ArchiveTime(5ms))}), "4");
   EXPECT_EQ(Search({log.archive}, {.time = ClockTick::Of(ArchiveTime(6ms))}), "6");
+}
+
+TEST(MomentSearch, AStateOfALaterReleaseAsksForAnUpgrade) {
+  MemberLog log(1, {1, 10s}, 1);
+  log.Apply({1, 20s});
+  log.has_newer_format = true;
+  log.Apply({1, 30s});
+  EXPECT_EQ(Search({log.archive}, At(25s)), "2");
+  for (const WantedMoment& wanted :
+       {WantedMoment{}, At(30s), WantedMoment{.revision = 3}, WantedMoment{.etcd_revision = 9}}) {
+    EXPECT_PRED2(Says, Search({log.archive}, wanted), "upgrade this program");
+  }
+  EXPECT_FALSE(IsBeforeJoining(ReadLogEnd(log.archive).value()));
 }
 
 TEST(MomentSearch, MembersThatSawATimeInDifferentErasMustAgree) {
