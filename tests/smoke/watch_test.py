@@ -133,6 +133,7 @@ def test_a_member_ends_the_watch_at_a_drop_and_at_lost_changes(feed):
         run("put", *keyspace, "1", "1")
         run("keyspace", "drop", "jobs", "--yes", *feed)
         assert jobs.wait() == 4 and "has been dropped" in jobs.log()
+        assert "to go on" not in jobs.log()
         assert [change[1:] for change in jobs.changes()] == [["put", "1", "1"], ["del-range", ""]]
         again = run("put", *keyspace, "--create", "2", "2").stdout.split()[1]
         run("watch", *keyspace, "--limit", 1, "--from-revision", first, exit_code=4)

@@ -150,6 +150,9 @@ class WatchLoop {
     int exit_code = kOk;
     if (output_error_ != 0) {
       exit_code = context_.Report(posix::SystemError("write", "standard output", output_error_));
+    } else if (!polled && polled.error().kind == client::FailureKind::kNoKeyspace) {
+      context_.Warn("the keyspace has been dropped, so no more changes follow");
+      return kRefused;
     } else if (!polled) {
       exit_code = ReportWatchFailure(context_, polled.error());
     }

@@ -69,7 +69,7 @@ class FirnFeed final : public ChangeFeed {
     if (page_.wait_for(wait) != std::future_status::ready) {
       return Done{};
     }
-    FIRN_TRY_ASSIGN(const v1::ChangesResponse page, EndAtDrop(page_.get()));
+    FIRN_TRY_ASSIGN(const v1::ChangesResponse page, page_.get());
     std::string number;
     for (const v1::Change& change : page.changes()) {
       FIRN_TRY_ASSIGN(const BatchEntry entry, BatchEntryOf(change.mutation(), number));
@@ -86,7 +86,7 @@ class FirnFeed final : public ChangeFeed {
     v1::ChangesRequest probe = request_;
     probe.set_limit(1);
     probe.set_wait_ms(0);
-    FIRN_TRY(EndAtDrop(client_->Call(probe, options_)));
+    FIRN_TRY(client_->Call(probe, options_));
     return Done{};
   }
 
@@ -94,13 +94,6 @@ class FirnFeed final : public ChangeFeed {
 
  private:
   using Page = Reply<v1::ChangesResponse>;
-
-  static Page EndAtDrop(Page page) {
-    if (!page && page.error().kind == client::FailureKind::kNoKeyspace) {
-      return client::Failure{client::FailureKind::kScanExpired, "the keyspace has been dropped"};
-    }
-    return page;
-  }
 
   const std::unique_ptr<client::Client> client_;
   const client::CallOptions options_;
