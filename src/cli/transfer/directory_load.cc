@@ -9,6 +9,15 @@
 #include "format/expiry.h"
 
 namespace firn::transfer {
+namespace {
+
+template <typename Target>
+auto PutEntry(Target& target, const BatchEntry& entry) {
+  return entry.expires ? target.Put(entry.key, entry.value, *entry.expires)
+                       : target.Put(entry.key, entry.value);
+}
+
+}  // namespace
 
 std::size_t SortMemory(std::size_t memory_bytes) { return memory_bytes / 4 * 3; }
 
@@ -23,40 +32,51 @@ Options DatabaseOptionsWithin(std::size_t memory_bytes) {
 
 Result<void> DirectoryLoad::Run(const Progress& progress) {
   constexpr std::size_t kProgressBytes = std::size_t{256} << 10;
+  progress_ = progress;
   std::size_t bytes = kProgressBytes;
   Result<void> loaded = staged_.ForEach([&](const Record& record) -> Result<void> {
     bytes += record.key.size() + record.value.size();
     if (bytes >= kProgressBytes) {
       bytes = 0;
-      FIRN_TRY(progress(written_keys_ + keys_));
+      FIRN_TRY(ReportProgress());
     }
     return Put(record);
   });
-  while (loaded && finished_ < staged_.keyspaces().size()) {
+  while (loaded && current_ < staged_.keyspaces().size()) {
     loaded = FinishKeyspace();
   }
+  const Result<void> synced = finished_ < current_ ? SyncBatches() : Result<void>();
   if (!loaded) {
     AbandonKeyspace();
   }
-  return loaded;
+  return loaded ? synced : loaded;
 }
 
 Result<void> DirectoryLoad::Put(const Record& record) {
   while (record.keyspace != current().name) {
     FIRN_TRY(FinishKeyspace());
   }
-  if (!load_) {
+  if (keys_ == 0) {
     FIRN_TRY(BeginKeyspace());
   }
   ++keys_;
-  if (record.expires_at_ms == 0) {
-    return load_->Put(record.key, record.value);
+  if (!load_ && batch_.bytes() + record.key.size() + record.value.size() > batch_bytes_max_) {
+    FIRN_TRY(BeginBulkLoad());
   }
-  return load_->Put(record.key, record.value, TimePointOf(UnixTime(record.expires_at_ms)));
+  BatchEntry entry{.key = record.key, .value = record.value};
+  if (record.expires_at_ms != 0) {
+    entry.expires = TimePointOf(UnixTime(record.expires_at_ms));
+  }
+  if (load_) {
+    return PutEntry(*load_, entry);
+  }
+  PutEntry(batch_, entry);
+  return {};
 }
 
 // A declared keyspace has no default TTL during the load, because a dump states each key's expiry.
 Result<void> DirectoryLoad::BeginKeyspace() {
+  FIRN_TRY(ReportProgress());
   const StagedKeyspace& staged = current();
   if (!staged.name.empty()) {
     FIRN_TRY_ASSIGN(options_before_, StoredKeyspaceOptions(database_, staged.name));
@@ -66,26 +86,54 @@ Result<void> DirectoryLoad::BeginKeyspace() {
                  .expire_after = std::chrono::milliseconds(0)};
     }
     FIRN_TRY_ASSIGN(keyspace_, database_.Keyspace(staged.name, options));
-    FIRN_TRY(database_.Sync());  // The tables must not survive a power loss without the keyspace.
   }
-  FIRN_TRY_ASSIGN(load_, (staged.name.empty() ? database_ : keyspace_).BeginBulkLoad());
+  return current_ == 0 ? BeginBulkLoad() : Result<void>();
+}
+
+Result<void> DirectoryLoad::BeginBulkLoad() {
+  const bool is_named = !current().name.empty();
+  if (is_named) {
+    FIRN_TRY(SyncBatches());  // The tables must not survive a power loss without the keyspace.
+  }
+  FIRN_TRY_ASSIGN(load_, (is_named ? keyspace_ : database_).BeginBulkLoad());
+  Result<void> moved;
+  batch_.ForEach([&](const BatchEntry& entry) {
+    if (moved) {
+      moved = PutEntry(*load_, entry);
+    }
+  });
+  return moved;
+}
+
+Result<void> DirectoryLoad::SyncBatches() {
+  FIRN_TRY(database_.Sync());
+  NoteDurable();
   return {};
 }
 
+void DirectoryLoad::NoteDurable() {
+  finished_ = current_;
+  written_keys_ += std::exchange(unsynced_keys_, 0);
+}
+
 Result<void> DirectoryLoad::FinishKeyspace() {
-  if (!load_) {
+  if (keys_ == 0) {
     FIRN_TRY(BeginKeyspace());
   }
-  if (Result<void> finished = load_->Finish(); !finished) {
-    // After a failed sync of the manifest, the next open may or may not find the tables.
+  if (Result<void> finished = load_ ? load_->Finish() : keyspace_.Write(batch_); !finished) {
+    // After a failure of the manifest or the log, the next open may or may not find the keys.
     is_in_doubt_ = finished.error().code == ErrorCode::kIo;
     return finished;
   }
   const StagedKeyspace& staged = current();
+  unsynced_keys_ += std::exchange(keys_, 0);
+  ++current_;
+  if (load_) {
+    NoteDurable();
+  }
   load_.reset();
+  batch_.Clear();
   keyspace_ = {};
-  written_keys_ += std::exchange(keys_, 0);
-  ++finished_;
   if (staged.options && staged.options->expire_after) {
     FIRN_TRY(database_.Keyspace(staged.name, *staged.options));
   }
@@ -122,11 +170,14 @@ std::string DirectoryLoad::DescribeWritten() const {
     text +=
         "written: all " + Counted(written_keys_, "key") + " of " + span(0, finished_ - 1) + "\n";
   }
-  if (is_in_doubt_) {
-    text +=
-        "unknown: all or none of the " + Counted(keys_, "key") + " of " + name(finished_) + "\n";
+  const std::size_t next = finished_ + keyspaces_in_doubt();
+  if (keyspaces_in_doubt() == 1) {
+    text += "unknown: all or none of the " + Counted(is_in_doubt_ ? keys_ : unsynced_keys_, "key") +
+            " of " + name(finished_) + "\n";
+  } else if (keyspaces_in_doubt() > 1) {
+    text += "unknown: all or none of the keys of each of " + span(finished_, next - 1) + "\n";
   }
-  if (const std::size_t next = finished_ + (is_in_doubt_ ? 1 : 0); next < all.size()) {
+  if (next < all.size()) {
     text += "not written: " + span(next, all.size() - 1) + "\n";
   }
   return text + "to finish, repeat the load";

@@ -124,15 +124,16 @@ class FaultyLoad {
   }
 
   // Loses power after the load, and compares the database with what the load has reported.
-  void RunAndCheck() {
+  void RunAndCheck(std::size_t batch_bytes_max) {
     std::size_t finished = 0;
-    bool is_in_doubt = false;
+    std::size_t in_doubt = 0;
     {
       Database database = engine.Handle();
-      DirectoryLoad load(staged_, database);
+      DirectoryLoad load(staged_, database, batch_bytes_max);
       const bool is_loaded = load.Run(kNoProgress).has_value();
       finished = load.finished_keyspaces();
-      is_in_doubt = load.is_in_doubt();
+      in_doubt = load.keyspaces_in_doubt();
+      EXPECT_LE(in_doubt, batch_bytes_max == 0 ? 1U : 2U);
       EXPECT_EQ(is_loaded, finished == std::size(kNames));
       has_hit_fault = engine.files().faults_hit() > 0;
     }
@@ -143,7 +144,7 @@ class FaultyLoad {
       const std::string keys = List(engine, {.keyspace = kNames[i]});
       const bool is_new = keys == "k0=" + std::string(2000, 'n') + "\nk1=n\nk2=n\nk3=n\n";
       const bool is_old = keys == (i < 2 ? "k1=old\n" : "");
-      EXPECT_TRUE(i < finished ? is_new : is_old || (is_new && i == finished && is_in_doubt))
+      EXPECT_TRUE(i < finished ? is_new : is_old || (is_new && i < finished + in_doubt))
           << "keyspace " << i << ", finished " << finished << ": " << keys.substr(0, 100);
     }
   }
@@ -157,7 +158,7 @@ class FaultyLoad {
   StagedLoad staged_{{.memory_bytes = 1 << 16}};
 };
 
-TEST(DirectoryLoad, ReportsWhatIsWrittenWhicheverOperationFails) {
+void FailEachOperation(std::size_t batch_bytes_max) {
   using enum OperationKind;
   for (const OperationKind kind : {kCreate, kWrite, kCommit, kSync, kSyncDirectory, kOpen}) {
     for (const ErrorCode code : {ErrorCode::kIo, ErrorCode::kNoSpace}) {
@@ -171,7 +172,7 @@ TEST(DirectoryLoad, ReportsWhatIsWrittenWhicheverOperationFails) {
         load.survival_percent = code == ErrorCode::kNoSpace || nth % 2 == 0 ? 100 : 0;
         load.engine.files().Plant(
             {.kind = kind, .nth = nth, .for_ever = nth % 3 == 0, .code = code});
-        load.RunAndCheck();
+        load.RunAndCheck(batch_bytes_max);
         if (!load.has_hit_fault) {
           EXPECT_GT(nth, 1U);
           break;
@@ -179,6 +180,40 @@ TEST(DirectoryLoad, ReportsWhatIsWrittenWhicheverOperationFails) {
       }
     }
   }
+}
+
+TEST(DirectoryLoad, ReportsWhatIsWrittenWhicheverOperationFails) {
+  FailEachOperation(0);
+  FailEachOperation(DirectoryLoad::kBatchBytesMax);
+}
+
+TEST(DirectoryLoad, SmallKeyspacesShareASyncAndCanBeStopped) {
+  TestEngine engine;
+  engine.Open(SmallOptions()).value();
+  StagedLoad staged({});
+  for (int i = 0; i < 20; ++i) {
+    staged.Add({.keyspace = std::to_string(i), .key = "k"}).value();
+  }
+  staged.Finish().value();
+  engine.files().Plant({.kind = OperationKind::kSync, .nth = 10});
+  Database database = engine.Handle();
+  DirectoryLoad load(staged, database);
+  EXPECT_FALSE(
+      load.Run([](std::uint64_t keys) { return keys < 12 ? Result<void>() : BadInput("stop"); })
+          .has_value());
+  EXPECT_EQ(load.finished_keyspaces(), 13U);
+  EXPECT_EQ(database.Keyspaces().value().size(), 12U);
+}
+
+TEST(DirectoryLoad, AKeyspaceThatOutgrowsItsBatchKeepsKeysAndExpiry) {
+  TestEngine engine;
+  engine.Open(SmallOptions()).value();
+  const std::string large(DirectoryLoad::kBatchBytesMax, 'v');
+  Load(engine, R"({"keyspace":"s","key":"a","value":"","expires_at_ms":4000000000000})"
+               "\n"
+               R"({"keyspace":"s","key":"b","value":")" +
+                   large + "\"}");
+  EXPECT_EQ(List(engine, {.keyspace = "s"}), "a= until 4000000000000\nb=" + large + "\n");
 }
 
 TEST(DirectoryLoad, AStoppedLoadNamesTheKeyspacesAndDropsTheOneItBegan) {
