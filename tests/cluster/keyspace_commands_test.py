@@ -2,6 +2,7 @@
 """Keyspaces, expiry and changes of a cluster on the command line: dumps, loads, undos, roles and
 mixed releases. tests/smoke has what every kind of store shares."""
 import concurrent.futures
+import contextlib
 import json
 import re
 import subprocess
@@ -54,6 +55,36 @@ def commit(node, *mutations):
         mutation.keyspace.SetInParent()
     with grpc.insecure_channel(node.addresses["client"]) as channel:
         database_pb2_grpc.DatabaseServiceStub(channel).Commit(request, timeout=SECONDS_MAX)
+
+
+@contextlib.contextmanager
+def relay_to(node, observe):
+    """Yields the flags of an endpoint that shows each Read and Commit to `observe` first."""
+    types = {"Read": database_pb2.ReadRequest, "Commit": database_pb2.CommitRequest}
+
+    class Relay(grpc.GenericRpcHandler):
+        def service(self, handler_call_details):
+            path = handler_call_details.method
+
+            def forward(request, context):
+                if (method := path.split("/")[-1]) in types:
+                    observe(method, types[method].FromString(request))
+                try:
+                    return channel.unary_unary(path)(request, timeout=SECONDS_MAX)
+                except grpc.RpcError as error:
+                    context.set_trailing_metadata(error.trailing_metadata())
+                    return context.abort(error.code(), error.details())
+            return grpc.unary_unary_rpc_method_handler(forward)
+
+    with (grpc.insecure_channel(node.addresses["client"]) as channel,
+          concurrent.futures.ThreadPoolExecutor(8) as pool):
+        server = grpc.server(pool, [Relay()])
+        port = server.add_insecure_port("127.0.0.1:0")
+        server.start()
+        try:
+            yield "--endpoints", f"127.0.0.1:{port}"
+        finally:
+            server.stop(None).wait()
 
 
 def log_in(node, **grants):
@@ -119,6 +150,42 @@ def test_what_a_cluster_cannot_hold_is_refused_before_any_write(node):
     assert node.firn("dump").stdout == DUMP
 
 
+def test_a_refused_load_does_not_raise_the_level(tmp_path):
+    with Member(tmp_path / "node", etcd_listen="", value_max="64KiB") as node:
+        node.start()
+        for keyspace in ("", "a"):
+            node.firn("load", "-", exit_code=2, given=lines_of(
+                {"keyspace": "a", "key": "k" * 2_000, "value": ""},
+                {"keyspace": keyspace, "key": "k", "value": "v" * 70_000}))
+        assert "supports transactions" not in node.log()
+
+
+def test_a_batch_of_a_load_spans_keyspaces(node):
+    names = [f"{n:03}" for n in range(130)]
+    dump = lines_of(*({"keyspace": name} for name in names),
+                    *({"keyspace": name, "key": "k", "value": name} for name in names))
+    methods = []
+    with relay_to(node, lambda method, _: methods.append(method)) as flags:
+        run("load", "-", *flags, given=dump)
+    assert methods.count("Commit") < 10 and node.firn("dump").stdout == dump
+
+
+def test_a_load_warns_if_keys_get_a_lifetime_or_have_expired(node, tmp_path):
+    for target in (("--endpoints", node.addresses["client"]), ("--data", tmp_path / "db")):
+        load = ("load", "-", *target)
+        for _ in range(2):
+            run(*load, "--strict", given=DUMP)
+        rows = run("dump", *target, "--keyspace", "sessions").stdout
+        run(*load, "--strict", "--keyspace", "users", given=rows)
+        assert "lifetime to 1 row" in run(*load, "--keyspace", "sessions", given=rows).stderr
+        expired = lines_of({"key": "plain", "value": "", "expires_at_ms": 1})
+        run(*load, "--strict", "--no-expiry", given=expired)
+        run(*load, "--strict", given=expired, exit_code=2)
+        done = run(*load, given=expired)
+        assert done.stdout == "loaded 1 key\n" and '1 expired row, such as "plain"' in done.stderr
+        run("get", *target, "plain", exit_code=1)
+
+
 def test_a_load_resumes_in_its_keyspace(node):
     node.firn("load", "-", given="".join(DUMP.splitlines(keepends=True)[:4]))
     root, ann = log_in(node, ann=["write --all", "write --keyspace sessions --all",
@@ -152,6 +219,38 @@ def test_one_of_several_comparisons_wins(node):
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             runs = [pool.submit(try_run, *words, value) for value in range(6)]
         assert sorted(done.result().returncode for done in runs) == [0, 1, 1, 1, 1, 1]
+
+
+def test_a_comparison_takes_a_hold_after_two_conflicts_and_ends_it(node):
+    values, requests = [], []
+
+    def disturb(method, request):
+        requests.append(request)
+        if method == "Commit" and values:
+            commit(node, {"put": {"key": b"k", "value": values.pop()}})
+
+    with relay_to(node, disturb) as flags:
+        for last, exit_code, field in ((b"0", 0, "hold_id"), (b"2", 1, "release_hold_id")):
+            node.firn("put", "k", "0")
+            values += [last, b"0"]
+            run("cas", *flags, "--ttl", "1h", "--if-value", "0", "k", "1", exit_code=exit_code)
+            assert requests[-2].hold.id == getattr(requests[-1], field) != 0
+
+
+def test_an_undo_reads_many_keys_at_once(node):
+    def load(size):
+        node.firn("load", "-", given=lines_of(
+            *({"keyspace": "a", "key": f"{n:02}", "value": "v" * (size if n % 4 else n)}
+              for n in range(60))))
+
+    load(1)
+    before = moment()
+    load(60_000)  # These need several pages.
+    methods = []
+    with relay_to(node, lambda method, _: methods.append(method)) as flags:
+        done = run("undo", *flags, "--keyspace", "a", "--prefix", "", "--to", before, "--overwrite")
+    assert "45 reverted" in done.stdout and "15 unchanged" in done.stdout
+    assert 2 < methods.count("Read") < 30
 
 
 def test_a_dump_says_what_its_user_may_not_read(node):

@@ -53,7 +53,8 @@ StoreEntry ClusterLoad::EntryOf(const Row& row, std::int64_t lease) const {
           .value = row.value,
           .expires = ExpiryAt(static_cast<std::uint64_t>(row.expires_at_ms)),
           .lease = lease,
-          .ignores_lifetime = KeyspaceOf(row).options.has_value()};
+          .ignores_lifetime = KeyspaceOf(row).options.has_value(),
+          .keyspace = row.keyspace == 0 ? std::string_view() : KeyspaceOf(row).name};
 }
 
 std::string ClusterLoad::QuotedKey(const Row& row) const {
@@ -106,6 +107,13 @@ Result<std::vector<ClusterLoad::Row>> ClusterLoad::FindRowsToCheck(const ResumeP
   for (auto& [measure, row] : largest) {
     rows.push_back(std::move(row));
   }
+  // A commit that passes its check raises the cluster level, which ends rollback. So commits come
+  // last, and the largest of them first.
+  std::ranges::sort(rows, std::greater(), [this](const Row& row) {
+    const std::string& keyspace = KeyspaceOf(row).name;
+    return std::pair(keyspace.empty() && row.expires_at_ms == 0,
+                     keyspace.size() + row.key.size() + row.value.size());
+  });
   return rows;
 }
 
@@ -120,27 +128,17 @@ Reply<Done> ClusterLoad::CheckRows(const std::vector<Row>& rows) {
 }
 
 // As in a directory, a keyspace that is declared without a lifetime loses the one that it has.
-Reply<Done> ClusterLoad::CreateKeyspaces() {
-  for (const transfer::StagedKeyspace& keyspace : staged_.keyspaces()) {
+Reply<Done> ClusterLoad::CreateKeyspaces(std::size_t first, std::size_t count) {
+  std::vector<WantedKeyspace> wanted;
+  for (const transfer::StagedKeyspace& keyspace :
+       std::span(staged_.keyspaces()).subspan(first, count)) {
     KeyspaceOptions options = keyspace.options.value_or(KeyspaceOptions());
     if (keyspace.options && !options.expire_after) {
       options.expire_after = std::chrono::milliseconds(0);
     }
-    if (!keyspace.name.empty()) {
-      FIRN_TRY(store_.CreateKeyspace(keyspace.name, options));
-      selected_ = staged_.IndexOf(keyspace.name);
-    }
+    wanted.push_back({keyspace.name, options});
   }
-  return Done{};
-}
-
-Reply<Done> ClusterLoad::SendBatch() {
-  if (const Row& row = batch_.front(); row.keyspace != selected_) {
-    const std::string& name = KeyspaceOf(row).name;
-    FIRN_TRY(store_.SelectKeyspace(name.empty() ? std::nullopt : std::optional(name)));
-    selected_ = row.keyspace;
-  }
-  return appends_ ? AppendBatch() : WriteBatch();
+  return store_.CreateKeyspaces(wanted);
 }
 
 Outcome ClusterLoad::Run(const ResumePoint& first, const Progress& progress) {
@@ -154,7 +152,14 @@ Outcome ClusterLoad::Run(const ResumePoint& first, const Progress& progress) {
     FIRN_TRY(store_.CheckQuota(store_bytes_));
     FIRN_TRY(CheckRows(rows));
   }
-  FIRN_TRY(CreateKeyspaces());
+  if (const std::string& selected = staged_.keyspaces().front().name; !selected.empty()) {
+    FIRN_TRY(store_.CreateKeyspace(selected, {}));
+  }
+  constexpr std::size_t kKeyspacesAtOnce = 128;
+  for (std::size_t i = 1; i < staged_.keyspaces().size(); i += kKeyspacesAtOnce) {
+    FIRN_TRY(progress(skipped_));
+    FIRN_TRY(CreateKeyspaces(i, std::min(kKeyspacesAtOnce, staged_.keyspaces().size() - i)));
+  }
   // Larger batches would hold up other clients, and need memory beyond --memory.
   constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
   BatchLimits limits = store_.batch_limits();
@@ -165,7 +170,7 @@ Outcome ClusterLoad::Run(const ResumePoint& first, const Progress& progress) {
   std::optional<client::Failure> failure;
   const auto write = [&]() -> Result<void> {
     FIRN_TRY(progress(skipped_ + written_ + expired_));
-    if (Reply<Done> written = SendBatch(); !written) {
+    if (Reply<Done> written = appends_ ? AppendBatch() : WriteBatch(); !written) {
       failure = std::move(written).error();
       return Error{ErrorCode::kUnavailable};  // Only ends the iteration.
     }
@@ -178,8 +183,7 @@ Outcome ClusterLoad::Run(const ResumePoint& first, const Progress& progress) {
     const std::size_t bytes =
         record.keyspace.size() + record.key.size() + record.value.size() + kEntryOverheadBytes;
     if (!batch_.empty() && (batch_.size() >= std::min(limits.entries, request_rows_max_) ||
-                            batch_bytes_ + bytes > limits.bytes ||
-                            record.keyspace != KeyspaceOf(batch_.front()).name)) {
+                            batch_bytes_ + bytes > limits.bytes)) {
       FIRN_TRY(write());
     }
     batch_.push_back(RowOf(record));

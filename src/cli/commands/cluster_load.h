@@ -34,7 +34,8 @@ struct ResumePoint {
 
 class ClusterLoad {
  public:
-  // Is called before each batch with the number of keys so far. An error stops the load.
+  // Is called before each batch of keyspaces or keys, with the number of keys so far. An error
+  // stops the load.
   using Progress = std::function<Result<void>(std::uint64_t keys)>;
 
   ClusterLoad(transfer::StagedLoad& staged, Store& store, bool appends)
@@ -74,8 +75,7 @@ class ClusterLoad {
   bool IsBefore(const transfer::Record& record, const ResumePoint& first) const;
   Result<std::vector<Row>> FindRowsToCheck(const ResumePoint& first, const Progress& progress);
   Reply<Done> CheckRows(const std::vector<Row>& rows);
-  Reply<Done> CreateKeyspaces();
-  Reply<Done> SendBatch();
+  Reply<Done> CreateKeyspaces(std::size_t first, std::size_t count);
   Reply<Done> WriteBatch();
   Reply<Done> AppendBatch();
   Reply<std::vector<PutOutcome>> PutMissingKeys();
@@ -86,8 +86,7 @@ class ClusterLoad {
   transfer::StagedLoad& staged_;
   Store& store_;
   const bool appends_;
-  std::size_t selected_ = 0;  // The keyspace that the store writes to.
-  std::vector<Row> batch_;    // All in one keyspace.
+  std::vector<Row> batch_;
   std::size_t batch_bytes_ = 0;
   std::size_t request_rows_max_ = SIZE_MAX;      // Shrinks if the cluster refuses a batch.
   std::uint64_t store_bytes_ = 0;                // What the rows add to the store.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/list_items.h"
 #include "cli/commands/cluster_load.h"
 #include "cli/commands/commands.h"
@@ -136,6 +137,7 @@ class LoadJob {
                       : flags_.duplicates == "last" ? Duplicates::kKeepLast
                                                     : Duplicates::kFail,
         .drops_expiry = flags_.drops_expiry,
+        .now_ms = MonotonicClock().UnixNow().count(),
         .memory_bytes = transfer::SortMemory(memory_bytes),
         .temp_directory = flags_.temp_directory};
     if (staging.temp_directory.empty() && (flags_.is_dry_run || !command_.has_directory())) {
@@ -169,9 +171,43 @@ class LoadJob {
     return Done{};
   }
 
-  Result<void> Stage(transfer::StagedLoad& staged, const std::string& temp_directory) {
+  Result<void> Stage(Store* store, transfer::StagedLoad& staged,
+                     const std::string& temp_directory) {
     options_.temp_directory = temp_directory;
-    return input_.Stage(options_, staged);
+    FIRN_TRY(input_.Stage(options_, staged));
+    if (staged.expired_rows() > 0) {
+      FIRN_TRY(input_.WarnOrStop("the input has " +
+                                 transfer::Counted(staged.expired_rows(), "expired row") +
+                                 ", such as " + transfer::Quoted(staged.first_expired_key()) +
+                                 ", and each deletes any stored key of its name: add --no-expiry "
+                                 "to load all keys without their expiry"));
+    }
+    return store != nullptr && options_.is_dump() ? CheckLifetimes(*store, staged) : Result<void>();
+  }
+
+  // The load itself reports a store that fails.
+  Result<void> CheckLifetimes(Store& store, const transfer::StagedLoad& staged) {
+    const auto takes_lifetime = [](const transfer::StagedKeyspace& keyspace) {
+      return !keyspace.name.empty() && !keyspace.options && keyspace.permanent_rows > 0;
+    };
+    if (std::ranges::none_of(staged.keyspaces(), takes_lifetime)) {
+      return {};
+    }
+    const Reply<std::vector<std::string>> names = store.ListKeyspacesWithLifetime();
+    if (!names) {
+      return {};
+    }
+    for (const std::string& name : *names) {
+      const transfer::StagedKeyspace& keyspace = staged.keyspaces()[staged.IndexOf(name)];
+      if (keyspace.name == name && takes_lifetime(keyspace)) {
+        FIRN_TRY(input_.WarnOrStop(
+            "the keyspace " + transfer::Quoted(name) + " gives its lifetime to " +
+            transfer::Counted(keyspace.permanent_rows, "row") +
+            " without an expiry: to keep permanent keys, load a dump that was made "
+            "without --keyspace"));
+      }
+    }
+    return {};
   }
 
   // A row's number does not identify it, so the row that it replaces is probably another one.
@@ -229,7 +265,7 @@ class LoadJob {
     }
     transfer::StagedLoad staged(staging);
     FIRN_TRY(ChooseFirstNumber(store.get(), staged));
-    FIRN_TRY(Stage(staged, staging.temp_directory));
+    FIRN_TRY(Stage(store.get(), staged, staging.temp_directory));
     if (flags_.is_dry_run) {
       return Preview(store.get(), staged);
     }
@@ -273,7 +309,7 @@ class LoadJob {
     }
     transfer::StagedLoad staged(staging);
     FIRN_TRY(ChooseFirstNumber(store.get(), staged));
-    FIRN_TRY(Stage(staged, staging.temp_directory));
+    FIRN_TRY(Stage(store.get(), staged, staging.temp_directory));
     if (flags_.is_dry_run) {
       return Preview(store.get(), staged);
     }

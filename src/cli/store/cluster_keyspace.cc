@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/random.h"
 #include "cli/store/keyspace_catalog.h"
 #include "format/expiry.h"
 
@@ -27,6 +28,34 @@ v1::Span WireSpanOfKey(const v1::KeyspaceId& keyspace, std::string_view key) {
   *span.mutable_keyspace() = keyspace;
   span.set_key(std::string(key));
   return span;
+}
+
+std::optional<StoredValue> TakeValueAt(v1::ReadResponse& response, int query) {
+  if (query >= response.results_size() || response.results(query).entries().empty()) {
+    return std::nullopt;
+  }
+  v1::Entry& entry = *response.mutable_results(query)->mutable_entries(0);
+  return StoredValue{std::move(*entry.mutable_value()), entry.revision(),
+                     ExpiryAt(entry.expires_at_ms())};
+}
+
+void AddMutation(const v1::KeyspaceId& keyspace, const StoreEntry& entry,
+                 v1::CommitRequest& request) {
+  v1::Mutation& mutation = *request.add_mutations();
+  *mutation.mutable_keyspace() = keyspace;
+  if (entry.is_delete) {
+    mutation.mutable_delete_()->set_key(std::string(entry.key));
+    return;
+  }
+  mutation.mutable_put()->set_key(std::string(entry.key));
+  mutation.mutable_put()->set_value(std::string(entry.value));
+  if (entry.ttl) {
+    mutation.set_expire_after_ms(static_cast<std::uint64_t>(entry.ttl->count()));
+  } else if (entry.expires) {
+    mutation.set_expires_at_ms(static_cast<std::uint64_t>(UnixTimeOf(*entry.expires).count()));
+  } else if (entry.ignores_lifetime) {
+    mutation.set_never_expires(true);
+  }
 }
 
 }  // namespace
@@ -77,46 +106,35 @@ Reply<Done> ScanKeyspace(client::SnapshotReader& reader, const v1::KeyspaceId& k
 }
 
 // With allow_partial, the first key is returned whatever its size.
-v1::ReadRequest ClusterKeyspace::RequestFor(std::string_view key) const {
+v1::ReadRequest ClusterKeyspace::RequestFor(std::span<const std::string_view> keys) const {
   v1::ReadRequest request;
-  *request.add_queries()->mutable_span() = WireSpanOfKey(id_, key);
+  for (const std::string_view key : keys) {
+    *request.add_queries()->mutable_span() = WireSpanOfKey(id_, key);
+  }
   request.set_allow_partial(true);
   return request;
 }
 
-std::optional<StoredValue> ClusterKeyspace::TakeValue(v1::ReadResponse& response) {
-  if (response.results().empty() || response.results(0).entries().empty()) {
-    return std::nullopt;
-  }
-  v1::Entry& entry = *response.mutable_results(0)->mutable_entries(0);
-  return StoredValue{std::move(*entry.mutable_value()), entry.revision(),
-                     ExpiryAt(entry.expires_at_ms())};
-}
-
 Reply<std::optional<StoredValue>> ClusterKeyspace::Get(std::string_view key,
                                                        Staleness staleness) const {
-  v1::ReadRequest request = RequestFor(key);
+  v1::ReadRequest request = RequestFor({&key, 1});
   SetStaleness(request, staleness);
   FIRN_TRY_ASSIGN(v1::ReadResponse response, client_.Call(request, options_));
-  return TakeValue(response);
+  return TakeValueAt(response, 0);
 }
 
-void ClusterKeyspace::AddMutation(const StoreEntry& entry, v1::CommitRequest& request) const {
-  v1::Mutation& mutation = *request.add_mutations();
-  *mutation.mutable_keyspace() = id_;
-  if (entry.is_delete) {
-    mutation.mutable_delete_()->set_key(std::string(entry.key));
-    return;
+Reply<StoredValues> ClusterKeyspace::GetEach(std::span<const std::string_view> keys) const {
+  StoredValues values;
+  while (values.size() < keys.size()) {
+    v1::ReadRequest request = RequestFor(keys.subspan(values.size()));
+    request.set_omit_read_set(true);
+    FIRN_TRY_ASSIGN(v1::ReadResponse page, client_.Call(request, options_));
+    values.push_back(TakeValueAt(page, 0));
+    for (int i = 1; i < page.results_size() && !page.results(i).has_rest(); ++i) {
+      values.push_back(TakeValueAt(page, i));
+    }
   }
-  mutation.mutable_put()->set_key(std::string(entry.key));
-  mutation.mutable_put()->set_value(std::string(entry.value));
-  if (entry.ttl) {
-    mutation.set_expire_after_ms(static_cast<std::uint64_t>(entry.ttl->count()));
-  } else if (entry.expires) {
-    mutation.set_expires_at_ms(static_cast<std::uint64_t>(UnixTimeOf(*entry.expires).count()));
-  } else if (entry.ignores_lifetime) {
-    mutation.set_never_expires(true);
-  }
+  return values;
 }
 
 Reply<WriteOutcome> ClusterKeyspace::Commit(const v1::CommitRequest& request) const {
@@ -124,10 +142,12 @@ Reply<WriteOutcome> ClusterKeyspace::Commit(const v1::CommitRequest& request) co
   return WriteOutcome{.revision = response.revision()};
 }
 
-Reply<WriteOutcome> ClusterKeyspace::Write(std::span<const StoreEntry> entries) const {
+Reply<WriteOutcome> ClusterKeyspace::Write(std::span<const StoreEntry> entries,
+                                           const KeyspaceIds& others) const {
   v1::CommitRequest request;
   for (const StoreEntry& entry : entries) {
-    AddMutation(entry, request);
+    AddMutation(entry.keyspace.empty() ? id_ : others.at(std::string(entry.keyspace)), entry,
+                request);
   }
   return Commit(request);
 }
@@ -135,15 +155,27 @@ Reply<WriteOutcome> ClusterKeyspace::Write(std::span<const StoreEntry> entries) 
 // The condition may still hold after a conflict, because the other write may have the same value.
 Reply<WriteOutcome> ClusterKeyspace::WriteIf(const KeyCondition& condition,
                                              const StoreEntry& entry) const {
+  constexpr int kOptimisticAttempts = 2;
   constexpr int kAttemptsMax = 100;
   for (int attempt = 1;; ++attempt) {
-    FIRN_TRY_ASSIGN(v1::ReadResponse read, client_.Call(RequestFor(entry.key), options_));
-    if (!Satisfies(TakeValue(read), condition)) {
+    v1::ReadRequest lookup = RequestFor({&entry.key, 1});
+    if (attempt > kOptimisticAttempts) {
+      lookup.mutable_hold()->set_id(EntropySeed() | 1U);
+      *lookup.mutable_hold()->add_spans() = lookup.queries(0).span();
+    }
+    FIRN_TRY_ASSIGN(v1::ReadResponse read, client_.Call(lookup, options_));
+    if (!Satisfies(TakeValueAt(read, 0), condition)) {
+      if (lookup.has_hold()) {  // If the release fails, the hold times out.
+        v1::ReadRequest release;
+        release.set_release_hold_id(lookup.hold().id());
+        static_cast<void>(client_.Call(release, options_).has_value());
+      }
       return WriteOutcome{.revision = read.point().revision(), .applied = false};
     }
     v1::CommitRequest request;
     *request.add_read_sets() = read.read_set();
-    AddMutation(entry, request);
+    request.set_hold_id(lookup.hold().id());
+    AddMutation(id_, entry, request);
     Reply<WriteOutcome> written = Commit(request);
     if (!IsConflict(written) || attempt == kAttemptsMax) {
       return written;
@@ -157,7 +189,7 @@ Reply<Done> ClusterKeyspace::CheckPut(const StoreEntry& entry) const {
   v1::CommitRequest request;
   v1::ReadPoint& point = *request.add_read_sets()->mutable_point() = read.point();
   point.set_cluster_id(~point.cluster_id());
-  AddMutation(entry, request);
+  AddMutation(id_, entry, request);
   const Reply<WriteOutcome> tried = Commit(request);
   if (tried || IsConflict(tried) || tried.error().kind == client::FailureKind::kNoKeyspace) {
     return Done{};
@@ -184,7 +216,8 @@ Reply<WriteOutcome> ClusterKeyspace::CommitGuarded(std::span<const GuardedPut> p
     v1::ReadSet::Check& check = *reads.add_checks();
     *check.mutable_span() = WireSpanOfKey(id_, put.key);
     check.set_count(put.revision == 0 ? 0 : 1);
-    AddMutation({.key = put.key,
+    AddMutation(id_,
+                {.key = put.key,
                  .value = put.value,
                  .expires = put.expires,
                  .ignores_lifetime = put.ignores_lifetime},

@@ -6,8 +6,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -26,18 +28,18 @@ v1::Span WireSpanOf(const v1::KeyspaceId& keyspace, const KeySpan& keys);
 Reply<Done> ScanKeyspace(client::SnapshotReader& reader, const v1::KeyspaceId& keyspace,
                          const StoreScan& scan, const Store::Visitor& visit);
 
+using KeyspaceIds = std::map<std::string, v1::KeyspaceId>;
+
 class ClusterKeyspace {
  public:
   // `client` and `options` must outlive this object.
   ClusterKeyspace(client::Client& client, const client::CallOptions& options, v1::KeyspaceId id)
       : client_(client), options_(options), id_(std::move(id)) {}
 
-  // The two halves of Get, for parallel calls.
-  v1::ReadRequest RequestFor(std::string_view key) const;
-  static std::optional<StoredValue> TakeValue(v1::ReadResponse& response);
-
   Reply<std::optional<StoredValue>> Get(std::string_view key, Staleness staleness) const;
-  Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) const;
+  Reply<StoredValues> GetEach(std::span<const std::string_view> keys) const;
+  // `others` must have the keyspaces that the entries name.
+  Reply<WriteOutcome> Write(std::span<const StoreEntry> entries, const KeyspaceIds& others) const;
   Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) const;
   // The keyspace need not exist.
   Reply<Done> CheckPut(const StoreEntry& entry) const;
@@ -45,7 +47,7 @@ class ClusterKeyspace {
   Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) const;
 
  private:
-  void AddMutation(const StoreEntry& entry, v1::CommitRequest& request) const;
+  v1::ReadRequest RequestFor(std::span<const std::string_view> keys) const;
   Reply<WriteOutcome> Commit(const v1::CommitRequest& request) const;
   Reply<WriteOutcome> CommitGuarded(std::span<const GuardedPut> puts,
                                     const v1::ReadPoint& point) const;

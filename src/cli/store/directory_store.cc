@@ -151,6 +151,18 @@ class DirectoryStore final : public Store {
     return CreateKeyspace(*name, {});
   }
 
+  Reply<std::vector<std::string>> ListKeyspacesWithLifetime() override {
+    FIRN_TRY_ASSIGN(const std::vector<std::string> all, ListKeyspaces());
+    std::vector<std::string> names;
+    for (const std::string& name : all) {
+      FIRN_TRY_ASSIGN(const auto options, AsReply(StoredKeyspaceOptions(*database(), name)));
+      if (options && options->expire_after > std::chrono::milliseconds(0)) {
+        names.push_back(name);
+      }
+    }
+    return names;
+  }
+
   Reply<Done> CreateKeyspace(const std::string& name, const KeyspaceOptions& options) override {
     FIRN_TRY_ASSIGN(keyspace_, AsReply(database()->Keyspace(name, options)));
     keyspace_name_ = name;

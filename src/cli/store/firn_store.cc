@@ -115,8 +115,8 @@ class FirnStore final : public Store {
     if (std::ranges::any_of(entries, &StoreEntry::lease)) {
       return InvalidRequest(kNoFirnLeases);
     }
-    if (is_named() || std::ranges::any_of(entries, CanExpire)) {
-      return selected().Write(entries);
+    if (is_named() || std::ranges::any_of(entries, NeedsCommit)) {
+      return selected().Write(entries, created_);
     }
     if (entries.size() == 1) {
       return WriteOne(entries.front());
@@ -185,15 +185,11 @@ class FirnStore final : public Store {
   }
 
   Reply<StoredValues> GetEach(std::span<const std::string_view> keys) override {
-    StoredValues values(keys.size());
-    const Reply<Done> read = CallInParallel(
-        keys.size(), [&](std::size_t i) { return selected().RequestFor(keys[i]); },
-        [&](std::size_t i, v1::ReadResponse& response) {
-          values[i] = ClusterKeyspace::TakeValue(response);
-        });
-    if (is_named() || !LacksDatabaseService(read)) {
-      return read ? Reply<StoredValues>(std::move(values)) : read.error();
+    if (Reply<StoredValues> read = selected().GetEach(keys);
+        is_named() || !LacksDatabaseService(read)) {
+      return read;
     }
+    StoredValues values(keys.size());
     const auto build = [&](std::size_t i) {
       v1::GetRequest request;
       request.set_key(std::string(keys[i]));
@@ -227,16 +223,8 @@ class FirnStore final : public Store {
     return outcomes;
   }
 
-  Reply<std::vector<std::string>> ListKeyspaces() override {
-    client::SnapshotReader reader(client_, options_);
-    FIRN_TRY_ASSIGN(const std::vector<v1::KeyspaceInfo> keyspaces, ListAllKeyspaces(reader));
-    std::vector<std::string> names;
-    names.reserve(keyspaces.size());
-    for (const v1::KeyspaceInfo& keyspace : keyspaces) {
-      names.push_back(keyspace.id().name());
-    }
-    return names;
-  }
+  Reply<std::vector<std::string>> ListKeyspaces() override { return ListNames(0); }
+  Reply<std::vector<std::string>> ListKeyspacesWithLifetime() override { return ListNames(1); }
 
   Reply<Done> SelectKeyspace(const std::optional<std::string>& name) override {
     return Select(name ? catalog().Find(*name, staleness_) : v1::KeyspaceInfo());
@@ -246,13 +234,43 @@ class FirnStore final : public Store {
     return Select(catalog().Create(name, options));
   }
 
+  Reply<Done> CreateKeyspaces(std::span<const WantedKeyspace> keyspaces) override {
+    std::vector<v1::KeyspaceResponse> opened(keyspaces.size());
+    FIRN_TRY(CallInParallel(
+        keyspaces.size(),
+        [&](std::size_t i) { return CreateRequestFor(keyspaces[i].name, keyspaces[i].options); },
+        [&](std::size_t i, v1::KeyspaceResponse& response) { opened[i] = std::move(response); }));
+    for (std::size_t i = 0; i < opened.size(); ++i) {
+      FIRN_TRY_ASSIGN(const v1::KeyspaceInfo found, opened[i].keyspaces().empty()
+                                                        ? catalog().Find(keyspaces[i].name)
+                                                        : opened[i].keyspaces(0));
+      created_[keyspaces[i].name] = found.id();
+    }
+    return Done{};
+  }
+
   Reply<Done> DropKeyspace(const std::string& name) override { return catalog().Drop(name); }
 
  private:
   static bool CanExpire(const StoreEntry& entry) { return entry.expires || entry.ttl; }
+  static bool NeedsCommit(const StoreEntry& entry) {
+    return CanExpire(entry) || !entry.keyspace.empty();
+  }
   bool is_named() const { return !keyspace_.name().empty(); }
   ClusterKeyspace selected() const { return {client_, options_, keyspace_}; }
   KeyspaceCatalog catalog() const { return {client_, options_}; }
+
+  Reply<std::vector<std::string>> ListNames(std::uint64_t lifetime_ms_min) {
+    client::SnapshotReader reader(client_, options_);
+    FIRN_TRY_ASSIGN(const std::vector<v1::KeyspaceInfo> keyspaces, ListAllKeyspaces(reader));
+    std::vector<std::string> names;
+    for (const v1::KeyspaceInfo& keyspace : keyspaces) {
+      if (keyspace.options().expire_after_ms() >= lifetime_ms_min) {
+        names.push_back(keyspace.id().name());
+      }
+    }
+    return names;
+  }
 
   Reply<Done> Select(const Reply<v1::KeyspaceInfo>& found) {
     if (!found) {
@@ -359,6 +377,7 @@ class FirnStore final : public Store {
   const client::CallOptions options_;
   const Staleness staleness_;
   v1::KeyspaceId keyspace_;
+  KeyspaceIds created_;
 };
 
 }  // namespace

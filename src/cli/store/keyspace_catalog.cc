@@ -87,8 +87,7 @@ Reply<v1::KeyspaceInfo> KeyspaceCatalog::Find(const std::string& name, Staleness
   return SendOpen(*this, request);
 }
 
-Reply<v1::KeyspaceInfo> KeyspaceCatalog::Create(const std::string& name,
-                                                const KeyspaceOptions& wanted) const {
+v1::KeyspaceRequest CreateRequestFor(const std::string& name, const KeyspaceOptions& wanted) {
   v1::KeyspaceRequest request;
   v1::KeyspaceRequest::Open& open = *request.mutable_open();
   open.set_name(name);
@@ -101,7 +100,12 @@ Reply<v1::KeyspaceInfo> KeyspaceCatalog::Create(const std::string& name,
     open.mutable_options()->set_compression(
         kWireCompressions.at(static_cast<std::size_t>(*wanted.compression)));
   }
-  return SendOpen(*this, request);
+  return request;
+}
+
+Reply<v1::KeyspaceInfo> KeyspaceCatalog::Create(const std::string& name,
+                                                const KeyspaceOptions& wanted) const {
+  return SendOpen(*this, CreateRequestFor(name, wanted));
 }
 
 Reply<Done> KeyspaceCatalog::Drop(const std::string& name) const {

@@ -30,6 +30,7 @@ Reply<v1::ReadPoint> OpenSnapshot(client::SnapshotReader& reader, Staleness stal
 Reply<std::vector<v1::KeyspaceInfo>> ListAllKeyspaces(client::SnapshotReader& reader,
                                                       bool* has_hidden = nullptr);
 KeyspaceOptions KeyspaceOptionsOf(const v1::KeyspaceInfo& keyspace);
+v1::KeyspaceRequest CreateRequestFor(const std::string& name, const KeyspaceOptions& wanted);
 
 struct KeyspaceCatalog {
   // Fails with kNoKeyspace if it is missing.

@@ -53,7 +53,15 @@ Reply<bool> Store::SelectKeyspaceIfExists(const std::string& name) {
 
 Reply<std::vector<std::string>> Store::ListKeyspaces() { return InvalidRequest(kNoKeyspaces); }
 
+Reply<std::vector<std::string>> Store::ListKeyspacesWithLifetime() {
+  return InvalidRequest(kNoKeyspaces);
+}
+
 Reply<Done> Store::CreateKeyspace(const std::string& /*name*/, const KeyspaceOptions& /*options*/) {
+  return InvalidRequest(kNoKeyspaces);
+}
+
+Reply<Done> Store::CreateKeyspaces(std::span<const WantedKeyspace> /*keyspaces*/) {
   return InvalidRequest(kNoKeyspaces);
 }
 

@@ -67,6 +67,12 @@ struct StoreEntry {
   // These are only for puts in firn.v1.
   std::optional<std::chrono::milliseconds> ttl{};  // Counts on the cluster's clock.
   bool ignores_lifetime = false;  // The keyspace's default lifetime does not apply.
+  std::string_view keyspace{};    // For Write: one from CreateKeyspaces. Empty is the selected one.
+};
+
+struct WantedKeyspace {
+  std::string name;
+  KeyspaceOptions options;
 };
 
 struct StoreScan {
@@ -156,10 +162,13 @@ class Store {
 
   // etcd's API has no keyspaces, and returns kInvalid.
   virtual Reply<std::vector<std::string>> ListKeyspaces();
+  virtual Reply<std::vector<std::string>> ListKeyspacesWithLifetime();
   // Switches to a keyspace, or without a name to the default one. A missing one is kNoKeyspace.
   virtual Reply<Done> SelectKeyspace(const std::optional<std::string>& name);
   // Creates the keyspace unless it exists, sets the options that are given, and selects it.
   virtual Reply<Done> CreateKeyspace(const std::string& name, const KeyspaceOptions& options);
+  // Like CreateKeyspace, but in parallel, and it selects none. Only for a cluster.
+  virtual Reply<Done> CreateKeyspaces(std::span<const WantedKeyspace> keyspaces);
   virtual Reply<Done> DropKeyspace(const std::string& name);
   // Like SelectKeyspace, but returns false if it is missing.
   Reply<bool> SelectKeyspaceIfExists(const std::string& name);

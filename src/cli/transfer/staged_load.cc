@@ -111,6 +111,11 @@ Result<void> StagedLoad::Add(const Record& record) {
   if (!options_.drops_expiry) {
     FIRN_TRY(CheckExpiry(record));
   }
+  if (options_.drops_expiry || record.expires_at_ms == 0) {
+    ++keyspaces_[number].permanent_rows;
+  } else if (record.expires_at_ms <= options_.now_ms && ++expired_rows_ == 1) {
+    first_expired_key_ = record.key;
+  }
   has_key_under_mark_ = has_key_under_mark_ || (number == 0 && IsKeyspaceKey(record.key));
   key_.clear();
   PutLittle(key_, __builtin_bswap32(number));

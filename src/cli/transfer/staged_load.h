@@ -28,6 +28,7 @@ struct StagingOptions {
   std::size_t keyspace_name_bytes_max = kKeyBytesMax - kKeyspacePrefixBytes;
   Duplicates duplicates = Duplicates::kFail;
   bool drops_expiry = false;
+  std::int64_t now_ms = 0;  // For expired_rows.
   std::size_t memory_bytes = std::size_t{64} << 20;
   std::string temp_directory = ".";
 };
@@ -35,6 +36,7 @@ struct StagingOptions {
 struct StagedKeyspace {
   std::string name;                          // Empty for the database itself.
   std::optional<KeyspaceOptions> options{};  // If the file declares the keyspace.
+  std::uint64_t permanent_rows = 0;
 };
 
 class StagedLoad final : public RecordSink {
@@ -54,6 +56,8 @@ class StagedLoad final : public RecordSink {
   std::size_t IndexOf(std::string_view keyspace) const;
   std::uint64_t keys() const { return keys_; }
   std::uint64_t duplicates() const { return rows_ - keys_; }
+  std::uint64_t expired_rows() const { return expired_rows_; }
+  const std::string& first_expired_key() const { return first_expired_key_; }
   // Names the file only if the load has several.
   std::string Describe(Origin origin) const;
 
@@ -74,6 +78,8 @@ class StagedLoad final : public RecordSink {
   bool has_key_under_mark_ = false;  // A cluster allows those until it has a keyspace.
   std::uint64_t rows_ = 0;
   std::uint64_t keys_ = 0;
+  std::uint64_t expired_rows_ = 0;
+  std::string first_expired_key_;
 };
 
 }  // namespace firn::transfer
