@@ -150,6 +150,23 @@ TEST(ClusterClock, LifetimesWorkWhileASingleClockIsBehindTheFloor) {
   }
 }
 
+TEST(ClusterClock, MarksAreRareWhileTheLeadersFloorLags) {
+  ExpiringCluster cluster(3);
+  cluster.PutFor("key", 100s, std::string(2000, 'v'));
+  cluster.leader().machine().engine().Flush().value();
+  TestReplica& restarted = cluster.follower();
+  restarted.Stop();
+  cluster.Wait(80s);
+  restarted.Start();
+  cluster.Wait(2s);
+  cluster.leader().driver().TransferLeadership(restarted.id());
+  cluster.Wait(2s);
+  const LogIndex before = restarted.inspect().applied();
+  cluster.Wait(60s);
+  EXPECT_GT(restarted.inspect().applied(), before);
+  EXPECT_LE(restarted.inspect().applied().value, before.value + 3);
+}
+
 TEST(ClusterClock, AnIdleMemberDropsItsExpiredTablesAndThenRests) {
   ExpiringCluster cluster(3);
   Random random(1);

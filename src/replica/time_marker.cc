@@ -41,7 +41,7 @@ void TimeMarker::Finish(CommandStatus status) {
 }
 
 void TimeMarker::Maintain(EngineForReplica& engine, const ReplicaState& flushed) {
-  constexpr std::chrono::seconds kMarkDelay{1};
+  constexpr std::chrono::seconds kTurnBackDelay{1};
   const ReplicaState& applied = setup_.applied;
   const std::optional<ClusterTime> time =
       applied.time == UnixTime{0} ? std::nullopt : setup_.clock.Read();
@@ -55,8 +55,12 @@ void TimeMarker::Maintain(EngineForReplica& engine, const ReplicaState& flushed)
   if (frees_space && expiry <= applied.time_floor) {
     may_flush_at_ = now + setup_.context.config.mark_interval;
     static_cast<void>(engine.FlushSoon());  // The engine reports why it cannot flush.
-  } else if ((frees_space || time->TurnsBack(applied.time)) && now >= may_mark_at_) {
-    may_mark_at_ = now + kMarkDelay;
+  } else if (frees_space && now >= may_raise_floor_at_) {
+    // The mark gets the leader's floor, which lags for ten minutes after its start.
+    may_raise_floor_at_ = now + setup_.context.config.mark_interval;
+    Advance([](CommandStatus) {});
+  } else if (time->TurnsBack(applied.time) && now >= may_turn_back_at_) {
+    may_turn_back_at_ = now + kTurnBackDelay;
     Advance([](CommandStatus) {});
   }
 }

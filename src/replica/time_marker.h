@@ -47,7 +47,8 @@ class TimeMarker {
   Step step_ = Step::kIdle;
   std::vector<ReadCallback> served_;  // By the mark in flight.
   std::vector<ReadCallback> waiting_;
-  std::chrono::nanoseconds may_mark_at_{0};
+  std::chrono::nanoseconds may_raise_floor_at_{0};
+  std::chrono::nanoseconds may_turn_back_at_{0};
   std::chrono::nanoseconds may_flush_at_{0};
 };
 
