@@ -1,20 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/sessions.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace firn::client {
 
 bool Sessions::Serve(std::vector<Grant>& grants) {
-  if (session_ == 0) {
-    return !waiting_.empty() && !std::exchange(is_opening_, true);
+  std::size_t in_flight = 0;
+  for (const Session& session : sessions_) {
+    in_flight += session.in_use.size();
   }
-  while (!waiting_.empty() &&
-         (in_use_.empty() || last_sequence_ - *in_use_.begin() + 1 < kWindow)) {
-    ++last_sequence_;
-    in_use_.insert(in_use_.end(), last_sequence_);
-    grants.push_back(
-        {std::move(waiting_.front()), RequestTag{.session = session_, .sequence = last_sequence_}});
+  for (; !waiting_.empty() && in_flight < kWindow; ++in_flight) {
+    const auto session = std::ranges::find_if(sessions_, &Session::has_room);
+    if (session == sessions_.end()) {
+      return in_flight <= kWindow / 2 && sessions_.size() < kSessionsMax &&
+             !std::exchange(is_opening_, true);
+    }
+    session->in_use.insert(session->in_use.end(), ++session->last_sequence);
+    grants.push_back({std::move(waiting_.front()),
+                      RequestTag{.session = session->id, .sequence = session->last_sequence}});
     waiting_.pop_front();
   }
   return false;
@@ -42,15 +47,17 @@ void Sessions::Take(Callback callback) {
 
 void Sessions::Return(const RequestTag& tag) {
   std::vector<Grant> grants;
+  bool must_open = false;
   {
     const MutexLock lock(mutex_);
-    if (tag.session != session_) {
+    const auto session = std::ranges::find(sessions_, tag.session, &Session::id);
+    if (session == sessions_.end()) {
       return;  // The old session's window no longer exists.
     }
-    in_use_.erase(tag.sequence);
-    Serve(grants);
+    session->in_use.erase(tag.sequence);
+    must_open = Serve(grants);
   }
-  Deliver(grants, false);
+  Deliver(grants, must_open);
 }
 
 void Sessions::Opened(const Reply<std::uint64_t>& session) {
@@ -59,9 +66,7 @@ void Sessions::Opened(const Reply<std::uint64_t>& session) {
     const MutexLock lock(mutex_);
     is_opening_ = false;
     if (session) {
-      session_ = *session;
-      last_sequence_ = 0;
-      in_use_.clear();
+      sessions_.push_back({.id = *session});
       Serve(grants);
     } else {
       for (Callback& callback : waiting_) {
@@ -78,10 +83,7 @@ void Sessions::Expired(std::uint64_t session) {
   bool must_open = false;
   {
     const MutexLock lock(mutex_);
-    if (session != session_) {
-      return;
-    }
-    session_ = 0;
+    std::erase_if(sessions_, [session](const Session& each) { return each.id == session; });
     must_open = Serve(grants);
   }
   Deliver(grants, must_open);
@@ -89,7 +91,7 @@ void Sessions::Expired(std::uint64_t session) {
 
 std::uint64_t Sessions::current() const {
   const MutexLock lock(mutex_);
-  return session_;
+  return sessions_.empty() ? 0 : sessions_.front().id;
 }
 
 }  // namespace firn::client

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Allocates request ids. A session is opened on the first write and reopened after it expires. The
-// cluster keeps the results of a session's last 1,024 sequences, so a request waits if its id would
-// be too far ahead of the oldest one in flight.
+// cluster keeps the results of a session's last 1,024 sequences, so no id is far ahead of its
+// session's oldest one in flight. If a few slow requests block that window, such as writes to held
+// keys, the others move on to another session. If many are in flight, the others wait.
 //
 // Thread-safe. Callbacks run outside the lock, in the call that made the id available.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -28,6 +30,7 @@ struct RequestTag {
 class Sessions {
  public:
   static constexpr std::uint64_t kWindow = 768;  // Safely below the 1,024 results a session keeps.
+  static constexpr std::size_t kSessionsMax = 8;
 
   // Receives an id, or the reason why no session could be opened.
   using Callback = std::function<void(const Reply<RequestTag>&)>;
@@ -43,7 +46,7 @@ class Sessions {
   void Opened(const Reply<std::uint64_t>& session) FIRN_EXCLUDES(mutex_);
   // Records that the cluster has dropped this session.
   void Expired(std::uint64_t session) FIRN_EXCLUDES(mutex_);
-  // Returns the open session, or 0.
+  // Returns the oldest open session, or 0.
   std::uint64_t current() const FIRN_EXCLUDES(mutex_);
 
  private:
@@ -51,16 +54,23 @@ class Sessions {
     Callback callback;
     Reply<RequestTag> tag;
   };
-  // Grants ids to waiters as the window allows. Returns whether a session must be opened.
+  struct Session {
+    bool has_room() const {
+      return in_use.empty() || last_sequence - *in_use.begin() + 1 < kWindow;
+    }
+
+    std::uint64_t id = 0;
+    std::uint64_t last_sequence = 0;
+    std::set<std::uint64_t> in_use{};
+  };
+  // Grants ids to waiters as the windows allow. Returns whether a session must be opened.
   bool Serve(std::vector<Grant>& grants) FIRN_REQUIRES(mutex_);
   void Deliver(const std::vector<Grant>& grants, bool must_open) FIRN_EXCLUDES(mutex_);
 
   const std::function<void()> open_;
   mutable Mutex mutex_;
-  std::uint64_t session_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::vector<Session> sessions_ FIRN_GUARDED_BY(mutex_);
   bool is_opening_ FIRN_GUARDED_BY(mutex_) = false;
-  std::uint64_t last_sequence_ FIRN_GUARDED_BY(mutex_) = 0;
-  std::set<std::uint64_t> in_use_ FIRN_GUARDED_BY(mutex_);
   std::deque<Callback> waiting_ FIRN_GUARDED_BY(mutex_);
 };
 

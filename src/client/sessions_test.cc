@@ -53,6 +53,24 @@ TEST_F(SessionsTest, KeepsIdsWithinTheWindow) {
   EXPECT_EQ(taken_.size(), Sessions::kWindow);  // Only the oldest id moves the window.
   sessions_.Return({9, 1});
   EXPECT_EQ(taken_.size(), Sessions::kWindow + 2);
+  EXPECT_EQ(opened_, 1);
+}
+
+TEST_F(SessionsTest, PassesSlowRequestsInABoundedNumberOfSessions) {
+  Take();
+  for (std::uint64_t session = 1; session <= Sessions::kSessionsMax; ++session) {
+    ASSERT_EQ(opened_, static_cast<int>(session));
+    sessions_.Opened(session);
+    for (std::uint64_t sequence = 2; sequence <= Sessions::kWindow; ++sequence) {
+      Take();
+      ASSERT_EQ(taken_.back(), (RequestTag{session, sequence}));
+      sessions_.Return({session, sequence});
+    }
+    Take();
+  }
+  EXPECT_EQ(opened_, static_cast<int>(Sessions::kSessionsMax));
+  sessions_.Return({3, 1});
+  EXPECT_EQ(taken_.back(), (RequestTag{3, Sessions::kWindow + 1}));
 }
 
 TEST_F(SessionsTest, IgnoresExpiryOfAStaleSession) {

@@ -31,6 +31,7 @@ ELECTION_WAIT_MAX = 0.1
 # find a new leader sooner than a node that is still waiting for the old one.
 ATTEMPTS_A_ROUND = 4
 WINDOW = 768  # In sequences; a session keeps the results of the last 1024.
+SESSIONS_MAX = 8
 # The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 BYTES_PER_SECOND = 1_000_000
 DOUBLINGS_MAX = 10
@@ -111,6 +112,30 @@ class Session:
     def release(self, sequence: int) -> None:
         self._deadlines.pop(sequence, None)
 
+    @property
+    def in_flight(self) -> int:
+        return len(self._deadlines)
+
+
+class SessionPool:
+    """Usually has one session. If a few slow calls block its window, such as writes to held keys,
+    the others move on to another session. If many are in flight, the others wait."""
+
+    def __init__(self) -> None:
+        self.sessions: list[Session] = []
+        self.needs_session = True  # As of the last try_assign.
+
+    def try_assign(self, call: "Progress", now: float) -> bool:
+        self.sessions = [each for each in self.sessions if not each.is_expired]
+        is_assigned = any(each.try_assign(call, now) for each in self.sessions)
+        self.needs_session = (not is_assigned and len(self.sessions) < SESSIONS_MAX
+                              and sum(each.in_flight for each in self.sessions) <= WINDOW // 2)
+        return is_assigned
+
+    def add(self, session: Session) -> None:
+        self.sessions.append(session)
+        self.needs_session = False
+
 
 @dataclasses.dataclass
 class Progress:
@@ -144,7 +169,7 @@ class Caller:
         self.world = world
         # Keyed by endpoint, or "" for the leader. A call pinned to one node must not depend on
         # another for its id.
-        self._sessions: dict[str, Session] = {}
+        self._pools: dict[str, SessionPool] = {}
         self.waits = world.waits or LoopWaits(world.sleep)
 
     async def call(self, name: str, request: Message, *, timeout: float | None = None,
@@ -204,38 +229,38 @@ class Caller:
             call.session = None
 
     async def _assign_request_id(self, call: Progress) -> None:
-        session = self._session(call) or await self._await_session(call)
-        if not await self.waits.until(lambda: session.try_assign(call, self.world.clock()),
-                                      call.deadline - self.world.clock()):
-            raise self._failure(call, failures.Unavailable)
+        pool = self._pools.setdefault(call.endpoint, SessionPool())
+        while await self.waits.until(
+                lambda: pool.try_assign(call, self.world.clock()) or pool.needs_session,
+                call.deadline - self.world.clock()):
+            if call.session is not None:
+                return
+            await self._await_session(call, pool)
+        raise self._failure(call, failures.Unavailable)
 
-    def _session(self, call: Progress) -> Session | None:
-        session = self._sessions.get(call.endpoint)
-        return None if session is None or session.is_expired else session
-
-    async def _await_session(self, call: Progress) -> Session:
+    async def _await_session(self, call: Progress, pool: SessionPool) -> None:
         while True:
             try:
-                if session := await self.waits.exclusively(
-                        call.endpoint, lambda: self._open_session(call),
+                if await self.waits.exclusively(
+                        call.endpoint, lambda: self._open_session(call, pool),
                         call.deadline - self.world.clock()):
-                    return session
+                    return
                 raise failures.Unavailable("timed out waiting for another call to open one")
             except failures.Unavailable as failure:
                 call.problem = f"cannot open a session: {failure}"
                 await self._await_leader(call)
 
-    async def _open_session(self, call: Progress) -> Session:
+    async def _open_session(self, call: Progress, pool: SessionPool) -> typing.Literal[True]:
         """Uses a single attempt's timeout, so that a call with a short deadline is not stuck behind
         one with a long deadline."""
-        if (session := self._session(call)) is None:
+        if pool.needs_session:
             remaining = self._time_left(call)
             response, _ = await self.call("OpenSession", METHODS["OpenSession"].request(),
                                           timeout=min(remaining, self.options.attempt_timeout),
                                           endpoint=call.endpoint)
             opened = typing.cast(kv_pb2.OpenSessionResponse, response)
-            session = self._sessions[call.endpoint] = Session(opened.session)
-        return session
+            self.waits.notify(lambda: pool.add(Session(opened.session)))
+        return True
 
     def _attempt_timeout(self, call: Progress) -> float:
         """Returns the next attempt's timeout. The link may be slow or the response large, so the

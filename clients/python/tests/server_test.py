@@ -224,7 +224,7 @@ def test_client_moves_to_the_next_asyncio_run_with_its_session(address):
 
     async def write():
         await asyncio.gather(*(client.Put(key="k", value="v") for _ in range(3)))
-        return client._caller._sessions[""].number
+        return client._caller._pools[""].sessions[0].number
 
     session = asyncio.run(write())
     descriptors = len(os.listdir("/proc/self/fd"))

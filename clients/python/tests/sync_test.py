@@ -116,7 +116,21 @@ def test_threads_share_one_session_and_no_id(node: FakeNode, client: firn.SyncCl
     assert sorted(node.ids) == [(1, sequence) for sequence in range(1, 201)]
 
 
-def test_a_full_window_holds_writes_back(node: FakeNode, client: firn.SyncClient) -> None:
+def test_writes_pass_a_slow_one_in_another_session(node: FakeNode, client: firn.SyncClient) -> None:
+    with concurrent.futures.ThreadPoolExecutor(4) as threads:
+        stalled = threads.submit(write, client, "stall")
+        assert node.stalled.wait(SECONDS_MAX)
+        list(threads.map(write, [client] * (WINDOW + 2)))
+        assert sorted(node.ids)[WINDOW - 1:] == [(1, WINDOW), (2, 1), (2, 2), (2, 3)]
+        node.cancelled.set()
+        stalled.result(SECONDS_MAX)
+    write(client)
+    assert node.ids[-1] == (1, WINDOW + 1) and node.sessions == 2
+
+
+def test_a_full_window_holds_writes_back(node: FakeNode, client: firn.SyncClient,
+                                         monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("firn.caller.SESSIONS_MAX", 1)
     with concurrent.futures.ThreadPoolExecutor(2) as threads:
         stalled = threads.submit(write, client, "stall")
         assert node.stalled.wait(SECONDS_MAX)
