@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "limits/limit.h"
+#include "replica/state/session_table.h"
 #include "replica/types/database_commands.h"
 
 namespace firn {
@@ -16,6 +17,9 @@ constexpr std::chrono::minutes kHoldAgeMax{10};
 
 constexpr std::uint64_t kKeptTicketTicks = 100;
 constexpr std::size_t kKeptTicketsMax = 4 * HoldQueue::kClaimsMax;
+
+// Leaves a margin, because a write can still be overtaken after it is passed on.
+constexpr std::uint64_t kSequencesBehindMax = SessionTable::kResultsMax * 7 / 8;
 
 // A few milliseconds of work.
 constexpr std::uint64_t kScannedKeysPerTick = 50'000;
@@ -64,11 +68,16 @@ void HoldQueue::SubmitHold(const Command& command, CommandWaiter& waiter) {
   const HoldCommand request = DecodeHold(command.operations).value();
   const std::chrono::milliseconds timeout = std::min(request.timeout, kHoldTimeoutMax);
   HoldName name(command.author.user, request.id);
+  const std::uint64_t auth_revision = command.author.auth_revision;
+  if (Claim* hold = FindHold(name);
+      hold != nullptr && hold->auth_revision != auth_revision && !request.spans.empty()) {
+    Reauthorize(*hold, IntervalsOf(request.spans), auth_revision);
+  }
   Claim* known = FindHold(name);
   if (timeout.count() == 0) {
     EndClaim(known != nullptr ? known->id : 0);
     waiter.OnReply({.status = CommandStatus::kDone});
-  } else if (known != nullptr && known->is_granted) {
+  } else if (known != nullptr && known->is_granted && known->auth_revision == auth_revision) {
     known->timeout = timeout;
     known->renewed_at = setup_.clock.Now();
     waiter.OnReply({.status = CommandStatus::kDone});
@@ -81,6 +90,7 @@ void HoldQueue::SubmitHold(const Command& command, CommandWaiter& waiter) {
   } else {
     Claim hold = NewClaim(Stage::kQueuedHold, FingerprintOf(command), IntervalsOf(request.spans));
     hold.name = std::move(name);
+    hold.auth_revision = auth_revision;
     hold.timeout = timeout;
     Enqueue(std::move(hold), command, waiter);
   }
@@ -186,6 +196,19 @@ HoldQueue::Claim HoldQueue::NewClaim(Stage stage, std::uint64_t fingerprint,
           .intervals = std::move(intervals)};
 }
 
+// Permissions have changed, and `intervals` are the keys that the user may still hold.
+void HoldQueue::Reauthorize(Claim& hold, const KeyIntervals& intervals,
+                            std::uint64_t auth_revision) {
+  const auto is_same = [](const KeyInterval& a, const KeyInterval& b) {
+    return a.lower == b.lower && a.upper == b.upper;
+  };
+  if (std::ranges::equal(hold.intervals, intervals, is_same)) {
+    hold.auth_revision = auth_revision;
+  } else {
+    EndClaim(hold.id);
+  }
+}
+
 void HoldQueue::KeepTicket(const Claim& claim) {
   if (kept_tickets_.size() < kKeptTicketsMax) {
     kept_tickets_.try_emplace(claim.fingerprint,
@@ -227,10 +250,12 @@ void HoldQueue::AwaitTurn(Claim& claim, const Command& command, CommandWaiter& w
   unanswered_bytes_ += command.queued_bytes();
   claim.command = command;
   claim.waiter = &waiter;
+  waiting_tags_.emplace(command.tag.session, command.tag.sequence, claim.id);
 }
 
 CommandWaiter* HoldQueue::TakeWaiter(Claim& claim) {
   unanswered_bytes_ -= claim.waiter != nullptr ? claim.command.queued_bytes() : 0;
+  waiting_tags_.erase({claim.command.tag.session, claim.command.tag.sequence, claim.id});
   return std::exchange(claim.waiter, nullptr);
 }
 
@@ -317,6 +342,7 @@ void HoldQueue::Advance(Claim& claim) {
 // The hold lasts until its commit is applied, because small writes overtake one that is large or
 // needs cold rows. It also outlasts a reply after which the same commit is sent again.
 void HoldQueue::PassOn(const Command& command, CommandWaiter& waiter, ClaimId own_hold) {
+  EndWritesFarBehind(command.tag);
   if (own_hold == 0) {
     return setup_.pass_on(command, waiter);
   }
@@ -328,6 +354,23 @@ void HoldQueue::PassOn(const Command& command, CommandWaiter& waiter, ClaimId ow
     waiter.OnReply(reply);
   };
   setup_.pass_on(command, NewWaiter(finish));
+}
+
+// If they stayed, they would get kForgotten, which does not say that they were never applied.
+void HoldQueue::EndWritesFarBehind(RequestTag tag) {
+  if (tag.session == 0 || tag.sequence <= kSequencesBehindMax) {
+    return;
+  }
+  const std::vector behind(
+      waiting_tags_.lower_bound({tag.session, 0, 0}),
+      waiting_tags_.lower_bound({tag.session, tag.sequence - kSequencesBehindMax, 0}));
+  for (const auto& [session, sequence, id] : behind) {
+    if (const Claim* write = FindClaim(id)) {
+      NoteLimitOf(*write);
+      KeepTicket(*write);
+      EndClaim(id);
+    }
+  }
 }
 
 // Scanning the pending writes spares the write path all bookkeeping. They are usually a few groups.

@@ -10,6 +10,7 @@
 //
 // A claim that has waited too long is answered kOverloaded and leaves the queue, so a dead client
 // blocks nobody. A client that sends it again gets the same ticket, so a live one does not starve.
+// A write also leaves before later ones push it out of its session's window of results.
 //
 // A holder's commit skips the queue. If it writes into another active hold, it waits for that one,
 // unless the two would deadlock. Otherwise any hold would entitle a writer to ignore all others.
@@ -24,6 +25,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -92,6 +94,7 @@ class HoldQueue {
 
     // For a hold.
     HoldName name{};
+    std::uint64_t auth_revision = 0;  // At which its spans were authorized.
     bool is_granted = false;
     std::chrono::milliseconds timeout{0};
     std::chrono::nanoseconds granted_at{0};
@@ -114,6 +117,7 @@ class HoldQueue {
   static void NoteLimitOf(const Claim& claim);
 
   Claim NewClaim(Stage stage, std::uint64_t fingerprint, KeyIntervals intervals);
+  void Reauthorize(Claim& hold, const KeyIntervals& intervals, std::uint64_t auth_revision);
   void KeepTicket(const Claim& claim);
   void Enqueue(Claim claim, const Command& command, CommandWaiter& waiter);
   void AwaitTurn(Claim& claim, const Command& command, CommandWaiter& waiter);
@@ -128,6 +132,7 @@ class HoldQueue {
   void AdvanceWoken();
   void Advance(Claim& claim);
   void PassOn(const Command& command, CommandWaiter& waiter, ClaimId own_hold);
+  void EndWritesFarBehind(RequestTag tag);
   void GrantDrained();
 
   const Setup setup_;
@@ -136,6 +141,8 @@ class HoldQueue {
   std::map<ClaimId, Claim> claims_;
   std::map<HoldName, ClaimId> holds_;
   std::map<std::uint64_t, KeptTicket> kept_tickets_;  // By fingerprint.
+  // The session and sequence of each claim that has a waiter.
+  std::set<std::tuple<std::uint64_t, std::uint64_t, ClaimId>> waiting_tags_;
   ClaimIndex parked_writes_;
   ClaimIndex queued_holds_;
   ClaimIndex active_holds_;

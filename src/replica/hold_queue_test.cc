@@ -15,6 +15,7 @@
 
 #include "limits/limit_testing.h"
 #include "replica/elected_cluster_testing.h"
+#include "replica/state/session_table.h"
 #include "replica/types/database_commands.h"
 
 namespace firn::hold_queue_test {
@@ -90,7 +91,10 @@ class HoldRequests : public testing::Test {
   Request& Send(Command::Kind kind, std::string bytes) {
     Request& request = requests_.emplace_back();
     request.bytes = std::move(bytes);
-    request.command = {.kind = kind, .operations = request.bytes, .author = {.user = user_}};
+    request.command = {.kind = kind,
+                       .tag = tag_,
+                       .operations = request.bytes,
+                       .author = {.user = user_, .auth_revision = auth_revision_}};
     Deliver(request);
     return request;
   }
@@ -110,7 +114,9 @@ class HoldRequests : public testing::Test {
         Encode(CommitCommand{.hold = hold, .checks = checks, .mutations = {{.span = key}}}));
   }
 
+  RequestTag tag_;
   std::string_view user_;
+  std::uint64_t auth_revision_ = 0;
 
  private:
   std::deque<Request> requests_;
@@ -228,6 +234,46 @@ TEST_F(HoldQueueTest, RenewalsKeepAHoldForTenMinutes) {
     PassTime(4s);
   }
   EXPECT_TRUE(queue_.empty());
+}
+
+TEST_F(HoldQueueTest, AfterPermissionsChangeOnlyAuthorizedSpansAreRenewed) {
+  Hold(1, {kA}, 1s);
+  Hold(2, {kB}, 1s);
+  Hold(3, {kC}, 1s);
+  const Request& unauthorized = Put("a");
+  const Request& authorized = Put("b");
+  const Request& replaced = Put("c");
+  ++auth_revision_;
+  Hold(1, {});
+  Hold(2, {kB}, 1s);
+  Hold(2, {});
+  Hold(3, {Span::Key(kDefaultKeyspace, "d")});
+  PassTime(1s);
+  EXPECT_TRUE(unauthorized.is_passed_on);
+  EXPECT_FALSE(authorized.is_passed_on);
+  EXPECT_TRUE(replaced.is_passed_on);
+}
+
+TEST_F(HoldQueueTest, AWriteLeavesBeforeItsSessionForgetsItAndKeepsItsPlace) {
+  const ExpectedLimit limit(Limit::kHeldWrites);
+  Hold(1, {kA});
+  tag_ = {7, 1};
+  const Request& parked = Put("a");
+  tag_ = {};
+  const Request& next_hold = Hold(2, {kA});
+  for (const RequestTag harmless : {RequestTag{8, 5'000}, RequestTag{7, 768}}) {
+    tag_ = harmless;
+    Put("b");
+  }
+  EXPECT_FALSE(parked.status);
+  tag_ = {7, SessionTable::kResultsMax};
+  Put("b");
+  EXPECT_EQ(parked.status, kOverloaded);
+  ++tag_.sequence;
+  const Request& resent = Resend(parked);
+  Release(1);
+  EXPECT_TRUE(resent.is_passed_on);
+  EXPECT_FALSE(next_hold.status);
 }
 
 TEST_F(HoldQueueTest, AQueueOfDeadClientsCostsOneTimeout) {

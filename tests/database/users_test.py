@@ -4,6 +4,7 @@ import pytest
 
 from database_client import ALWAYS, MARK, Client, key, prefix, put, refused
 from program import run
+from waiting import until
 
 DENIED = "PERMISSION_DENIED"
 
@@ -87,6 +88,17 @@ def test_grant_on_a_prefix_allows_nothing_else(users):
     root.commit(put(b"p/1"), put(b"p/1", keyspace=others[0]))
     with refused("KEYSPACE_NOT_FOUND"):
         ann.call("Changes", span=key(b"p/1", {**others[0], "name": b"a"}), after_revision=revision)
+
+
+def test_hold_is_not_renewed_without_permission(users):
+    users.grant("readwrite --all")
+    users.ann.read(hold={"id": 1, "spans": [key(b"k")]})
+    users.firn("user", "revoke", "ann", "app")
+
+    def renew_and_write():
+        users.ann.read(hold={"id": 1, "timeout_ms": 5000})
+        return not users.root.start("Put", key=b"k").exception()
+    until(renew_and_write, "the end of the hold")
 
 
 def test_snapshots_and_polls_follow_their_user(users):
