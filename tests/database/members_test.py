@@ -77,11 +77,15 @@ def test_holder_commits_before_other_writers_and_the_next_holder_reads_that(memb
     space = leader.open(b"space")
     span = key(b"k", space)
     read = second.read(span, hold={"id": 1, "spans": [span], "timeout_ms": 5000})
-    queued = third.start("Read", queries=[{"span": span}], hold={"id": 2, "spans": [span]})
-    for _ in range(2):  # The leader sends the queued hold back meanwhile.
-        with refused("OVERLOADED"):
+    request = {"queries": [{"span": span}], "hold": {"id": 2, "spans": [span]}}
+    for _ in range(2):
+        queued = third.start("Read", **request)
+        with refused("OVERLOADED", "a transaction holds its keys"):
             leader.commit(put(b"k", b"other", space))
+        with refused("OVERLOADED", "hold these keys"):  # Only a live client stays in the queue.
+            queued.result()
         third.read(hold={"id": 1, "timeout_ms": 5000})
+    queued = third.start("Read", **request)
     second.commit(put(b"k", b"first", space), after=read, hold_id=1)
     assert queued.result().results[0].entries[0].value == b"first"
 

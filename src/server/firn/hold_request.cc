@@ -13,8 +13,6 @@
 namespace firn::server {
 namespace {
 
-constexpr std::chrono::seconds kHoldWaitMax{30};
-
 void SubmitHold(Replica& replica, const Access& access, const HoldCommand& hold,
                 CommandCallback then) {
   const auto bytes =
@@ -43,7 +41,6 @@ HoldRequest::~HoldRequest() {
 void HoldRequest::Start(std::function<void(const rpc::RpcStatus&)> then) {
   then_ = std::move(then);
   holder_ = call().access();
-  deadline_ = service_.clock.Now() + kHoldWaitMax;
   ReadCurrent({}, call().is_fresh() || plan_.hold_keyspaces.empty());
 }
 
@@ -82,7 +79,9 @@ void HoldRequest::Submit() {
              [this](const CommandReply& reply) { call().Post([this, reply] { OnReply(reply); }); });
 }
 
-// The hold keeps its place in the leader's queue if it is sent again soon.
+// The hold keeps its place in the leader's queue if it is sent again soon. That is left to the
+// client: each hold of a frozen one would otherwise be granted, and block writers until it times
+// out.
 void HoldRequest::OnReply(const CommandReply& reply) {
   constexpr std::uint64_t kRetryMs = 50;
   // The client's retry may have taken over that place, and a release would end it.
@@ -93,10 +92,8 @@ void HoldRequest::OnReply(const CommandReply& reply) {
     then_(StatusOfFailure(reply.status, RequestKind::kRead, service_.replica));
   } else if (!service_.availability.is_open()) {
     then_(StatusOf(service_.availability.WhyClosed()));
-  } else if (call().IsAbandoned() || service_.clock.Now() >= deadline_) {
-    then_(StatusOf(Overloaded("other transactions hold these keys", kRetryMs)));
   } else {
-    service_.replica.RetryLater([this] { call().Post([this] { Submit(); }); });
+    then_(StatusOf(Overloaded("other transactions hold these keys", kRetryMs)));
   }
 }
 

@@ -4,7 +4,6 @@
 // client gets the response.
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <optional>
 
@@ -42,7 +41,6 @@ class HoldRequest final : public ViewRead {
   std::function<void(const rpc::RpcStatus&)> then_;
   HoldCommand hold_;
   Access holder_;
-  std::chrono::nanoseconds deadline_{0};
   bool needs_release_ = false;
 };
 
