@@ -2,7 +2,8 @@
 """Each limit of DatabaseService gets a reply and a count, and the node recovers."""
 import contextlib
 
-from database_client import ALWAYS, COUNT, HOUR_MS, Client, key, prefix, put, reason_of, refused
+from database_client import (ALWAYS, COUNT, DEFAULT, HOUR_MS, Client, key, prefix, put, reason_of,
+                             refused)
 from scrape import expected_limit
 from waiting import until
 
@@ -19,6 +20,32 @@ def test_checked_and_counted_keys(db):
     with expected_limit(node, "response_size"), refused("INVALID_ARGUMENT", "allow_partial"):
         db.call("Read", queries=[count] * 101)
     assert db.call("Read", queries=[count] * 101, allow_partial=True).results[-1].HasField("rest")
+
+
+def test_a_commit_checks_as_many_queries_as_the_manual_says(db):
+    node, space = db.node, db.open(b"space")
+    db.commit(put(b"k"), put(b"k", keyspace=space))
+    for span, thousands in (key(b"k"), 99), (key(b"k", space), 71), (
+            {"keyspace": space, "range": {"start": b"k", "end": b"l"}}, 55):
+        reads = db.read(*[span] * 1000).read_set
+        db.call("Commit", read_sets=[reads] * thousands)
+        with expected_limit(node, "request_fields"), refused("RESOURCE_EXHAUSTED"):
+            db.call("Commit", read_sets=[reads] * (thousands + 1))
+
+
+def test_ranges_that_a_read_returns_for_the_longest_key_can_be_deleted(db):
+    named = db.open(b"space")
+    for space, keys in ((DEFAULT, [b"k" * 65_536, b"k" * 65_535 + b"l"]),
+                        (named, [b"k" + b"\xff" * 65_523, b"l"]), (named, [b"\xff" * 65_524])):
+        everything, puts = prefix(b"", space), [put(each, keyspace=space) for each in keys]
+        db.commit(*puts)
+        read = db.call("Read", queries=[{"span": everything, "limit": 1}])
+        rest = {"start": keys[0] + b"\0", "to_last_key": True}
+        checked = {"end": read.read_set.checks[0].span.range.end}
+        for deleted, left in (checked, keys[1:]), (rest, keys[:1]):
+            db.commit(*puts, {"keyspace": space, "delete_range": deleted})
+            assert db.keys(everything) == left
+        db.commit({"keyspace": space, "delete_range": checked})
 
 
 def test_sizes(start):

@@ -31,11 +31,11 @@ void SetMutationExpiry(const v1::Mutation& message, RequestChecker& checker, Mut
 }
 
 Mutation CheckMutation(const v1::Mutation& message, std::size_t value_bytes_max,
-                       RequestChecker& checker, std::forward_list<std::string>& numbers) {
-  Mutation mutation{.kind = Mutation::Kind::kDelete, .span = checker.CheckSpan(message)};
+                       RequestChecker& checker, std::forward_list<std::string>& owned) {
+  Mutation mutation{.kind = Mutation::Kind::kDelete, .span = checker.CheckSpan(message, owned)};
   if (message.has_add()) {
     mutation.kind = Mutation::Kind::kAdd;
-    mutation.value = numbers.emplace_front(std::to_string(message.add().delta()));
+    mutation.value = owned.emplace_front(std::to_string(message.add().delta()));
   } else if (message.has_put() || message.has_append()) {
     mutation.kind = message.has_put() ? Mutation::Kind::kPut : Mutation::Kind::kAppend;
     mutation.value = message.has_put() ? message.put().value() : message.append().value();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/request_checker.h"
 
+#include "db/read/scan_bounds.h"
 #include "format/keyspace_row.h"
 #include "limits/limit.h"
 #include "replica/types/database_commands.h"
@@ -12,6 +13,19 @@ namespace {
 constexpr const char* kNoKeyspaceId =
     "no keyspace: set it, to an empty KeyspaceId for the default keyspace";
 constexpr const char* kUpgradeAdvice = ", which this member does not know: upgrade it";
+
+// Returns the first possible key at or after `bound`, or nullopt if there is none.
+std::optional<std::string_view> RoundUpToKey(std::string_view bound, std::size_t key_bytes_max,
+                                             PrefixEnds& ends) {
+  if (bound.size() <= key_bytes_max) {
+    return bound;
+  }
+  ScanBounds bounds = BoundsOf({.prefix = std::string(bound.substr(0, key_bytes_max))}).value();
+  if (!bounds.upper) {
+    return std::nullopt;
+  }
+  return ends.emplace_front(*std::move(bounds.upper));
+}
 
 }  // namespace
 
@@ -78,14 +92,18 @@ void RequestChecker::CheckRange(const v1::KeyRange& range) {
           "the range ends before it starts: swap start and end");
 }
 
-void RequestChecker::CheckKeys(const Span& span, std::size_t extra_bytes) {
+std::size_t RequestChecker::KeyBytesMaxOf(const Span& span) const {
+  return limits_.key_bytes_max - (span.keyspace != kDefaultKeyspace ? kKeyspacePrefixBytes : 0);
+}
+
+void RequestChecker::CheckKeys(const Span& span) {
   if (error_) {
     return;
   }
   const bool is_named = span.keyspace != kDefaultKeyspace;
   const std::size_t bytes = std::max(span.start.size(), span.end.value_or("").size());
-  const std::size_t bytes_max =
-      limits_.key_bytes_max + extra_bytes - (is_named ? kKeyspacePrefixBytes : 0);
+  // A bound may be the successor of the longest key.
+  const std::size_t bytes_max = KeyBytesMaxOf(span) + (span.is_range ? 1 : 0);
   if (!is_named && !span.is_range) {
     if (const std::optional<RpcError> refusal = CheckKey(span.start, limits_)) {
       Refuse(refusal->text);
@@ -106,11 +124,11 @@ Span RequestChecker::CheckSpan(const v1::Span& message, PrefixEnds& ends) {
     CheckRange(message.range());
   }
   const Span span = SpanOf(message, ends);
-  CheckKeys(span, span.is_range ? 1 : 0);  // A bound may be the successor of the longest key.
+  CheckKeys(span);
   return span;
 }
 
-Span RequestChecker::CheckSpan(const v1::Mutation& message) {
+Span RequestChecker::CheckSpan(const v1::Mutation& message, PrefixEnds& ends) {
   Require(message.operation_case() != v1::Mutation::OPERATION_NOT_SET,
           "no operation: set put, delete, delete_range, add or append");
   Require(message.has_keyspace(), kNoKeyspaceId);
@@ -119,8 +137,13 @@ Span RequestChecker::CheckSpan(const v1::Mutation& message) {
     CheckRange(message.delete_range());
   }
   const Span span = SpanOf(message);
-  CheckKeys(span, 0);
-  return span;
+  CheckKeys(span);
+  if (!span.is_range) {
+    return span;
+  }
+  const auto start = RoundUpToKey(span.start, KeyBytesMaxOf(span), ends);
+  const auto end = span.end ? RoundUpToKey(*span.end, KeyBytesMaxOf(span), ends) : std::nullopt;
+  return start ? Span::Range(span.keyspace, *start, end) : Span::Range(span.keyspace, "", "");
 }
 
 }  // namespace firn::server

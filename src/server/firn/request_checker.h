@@ -50,14 +50,16 @@ class RequestChecker {
   void CheckName(std::string_view name);
   void CheckKeyspace(const v1::KeyspaceId& id);
   Span CheckSpan(const v1::Span& message, PrefixEnds& ends);
-  Span CheckSpan(const v1::Mutation& message);
+  // No bound of the result is longer than a key, because the store keeps those of a range delete.
+  Span CheckSpan(const v1::Mutation& message, PrefixEnds& ends);
   // Returns those that were checked since the last call.
   KeyspaceNames TakeKeyspaces() { return std::exchange(keyspaces_, {}); }
 
  private:
   void CheckFieldsAreKnown(const google::protobuf::Message& message);
   void CheckRange(const v1::KeyRange& range);
-  void CheckKeys(const Span& span, std::size_t extra_bytes);
+  void CheckKeys(const Span& span);
+  std::size_t KeyBytesMaxOf(const Span& span) const;
 
   const Limits& limits_;
   const char* list_ = nullptr;
