@@ -76,9 +76,14 @@ std::optional<ClusterLevel::Obstacle> ClusterLevel::RaiseFor(Trigger trigger,
     return std::nullopt;
   }
   const Clock& clock = setup_.clock;
+  const MemberLevels::Connections connections = setup_.connections();
   {
     MutexLock lock(mutex_);
-    if (const Failure& last = failures_[{trigger, wanted}]; clock.Now() < last.retry_at) {
+    const Failure& last = failures_[{trigger, wanted}];
+    // A member that has reconnected may run another release. Nobody waits for the timer.
+    const bool is_outdated =
+        trigger == Trigger::kRequest && !std::ranges::includes(last.connections, connections);
+    if (clock.Now() < last.retry_at && !is_outdated) {
       return last.obstacle;
     }
     if (std::exchange(is_busy_, true)) {
@@ -94,7 +99,8 @@ std::optional<ClusterLevel::Obstacle> ClusterLevel::RaiseFor(Trigger trigger,
     const bool may_pass = obstacle && trigger == Trigger::kTimer && !obstacle->needs_upgrade &&
                           !failures_[{trigger, wanted}].Repeats(*obstacle);
     if (obstacle) {
-      failures_[{trigger, wanted}] = {.obstacle = *obstacle, .retry_at = clock.Now() + kRetryDelay};
+      failures_[{trigger, wanted}] = {
+          .obstacle = *obstacle, .retry_at = clock.Now() + kRetryDelay, .connections = connections};
     }
     has_changed = !may_pass && std::exchange(logged_, obstacle) != obstacle;
   }

@@ -45,7 +45,7 @@ class ClusterLevel {
 
   // Raises the level if every member supports it, and returns whether it is raised. Blocks, for a
   // few seconds if there is no leader. Returns false immediately during another thread's attempt
-  // and for a few seconds after a failure.
+  // and for a few seconds after a failure, unless a member has reconnected since.
   bool Raise() FIRN_EXCLUDES(mutex_) { return !RaiseTo(kLevelOfAuthors); }
 
   // Why the level has not risen.
@@ -73,6 +73,7 @@ class ClusterLevel {
   struct Failure {
     Obstacle obstacle{};
     std::chrono::nanoseconds retry_at{0};
+    MemberLevels::Connections connections{};  // Before the attempt.
 
     bool Repeats(const Obstacle& next) const { return retry_at.count() > 0 && obstacle == next; }
   };

@@ -219,6 +219,15 @@ TEST_F(ClusterLevelTest, NamesTheMemberThatHoldsALevelBack) {
   EXPECT_EQ(level_->RaiseTo(kLevelOfRangeDeletes), std::nullopt);
 }
 
+TEST_F(ClusterLevelTest, AsksAgainOnceAMemberHasReconnected) {
+  Connect(kLevelOfBlobFiles);
+  EXPECT_NE(level_->RaiseTo(kClusterLevel), std::nullopt);
+  answer_ = kClusterLevel;
+  EXPECT_NE(level_->RaiseTo(kClusterLevel), std::nullopt);
+  ++connections_[{2}];
+  EXPECT_EQ(level_->RaiseTo(kClusterLevel), std::nullopt);
+}
+
 TEST_F(ClusterLevelTest, RisesFurtherWhileUsersAreEnabled) {
   answer_ = kLevelOfAuthors;
   ASSERT_TRUE(level_->Raise());
