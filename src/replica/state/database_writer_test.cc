@@ -401,6 +401,18 @@ TEST_F(DatabaseWriterTest, CheckedRangesReachTheMembersWithColdTables) {
   EXPECT_EQ(DecodeCommit(sent.checks.at(0)).value(), CommitCommand{.checks = {{kAll}}});
 }
 
+TEST_F(DatabaseWriterTest, ALaggingMemberLoadsTheRangesAfterOneThatFails) {
+  Mutate({{kPut, Key("m"), "1"}, {kPut, Key("z"), std::string(20'000, 'x')}});
+  replica_.engine().Flush().value();
+  Random random(1);
+  replica_.Crash(log_, random);
+  ASSERT_FALSE(replica_.engine().GetInMemory("m").value());
+  NeededRows rows;
+  rows.Add(CommitOf({.checks = {{Span::Range(0, "a", "b"), 1}, {Span::Range(0, "m", "n"), 1}}}));
+  rows.Load(replica_.engine()).value();
+  EXPECT_TRUE(replica_.engine().GetInMemory("m").value());
+}
+
 TEST_F(DatabaseWriterTest, ReplicasAgreeWhateverTheirCompactionsAndCrashes) {
   Random random(7);
   Replayer other(2);

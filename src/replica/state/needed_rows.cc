@@ -106,8 +106,7 @@ void AddRowsOf(CommitCommand commit, NeededRows& rows) {
 
 Result<void> LoadCheckedRanges(const Engine& engine, std::string_view encoded) {
   FIRN_TRY_ASSIGN(const CommitCommand commit, DecodeCommit(encoded));
-  FIRN_TRY(HoldInStore(commit.checks, engine, std::nullopt));
-  return {};
+  return LoadCheckedRows(commit.checks, engine);
 }
 
 }  // namespace

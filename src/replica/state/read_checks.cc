@@ -62,27 +62,52 @@ bool IsWrittenByGroup(const Span& span, const GroupBatch& batch, bool has_keyspa
   });
 }
 
+// Removes and returns the leading sorted checks that overlap. `joined` becomes their union.
+std::span<ReadCheck> TakeOverlapping(std::span<ReadCheck>& checks, Span& joined) {
+  joined = checks.front().span;
+  auto next = checks.begin() + 1;
+  for (; next != checks.end() && next->span.keyspace == joined.keyspace &&
+         !EndsBy(joined, next->span.start);
+       ++next) {
+    joined.end = joined.end && next->span.end ? std::max(joined.end, next->span.end) : std::nullopt;
+  }
+  const std::span taken(checks.begin(), next);
+  checks = checks.subspan(taken.size());
+  return taken;
+}
+
 }  // namespace
 
 Result<bool> HoldInStore(std::vector<ReadCheck> checks, const Engine& engine,
                          std::optional<bool> has_keyspaces) {
   const SpanScan scan{.mode = ReadMode::kKeysOnly, .has_keyspaces = has_keyspaces};
   SortBySpan(checks);
-  for (auto next = checks.begin(); next != checks.end();) {
-    const auto first = next++;
-    Span joined = first->span;
-    for (; next != checks.end() && next->span.keyspace == joined.keyspace &&
-           !EndsBy(joined, next->span.start);
-         ++next) {
-      joined.end =
-          joined.end && next->span.end ? std::max(joined.end, next->span.end) : std::nullopt;
-    }
-    FIRN_TRY_ASSIGN(const bool hold, HoldForRows({first, next}, SpanCursor(engine, joined, scan)));
+  Span joined;
+  for (std::span rest(checks); !rest.empty();) {
+    const std::span<ReadCheck> overlapping = TakeOverlapping(rest, joined);
+    FIRN_TRY_ASSIGN(const bool hold, HoldForRows(overlapping, SpanCursor(engine, joined, scan)));
     if (!hold) {
       return false;
     }
   }
   return true;
+}
+
+Result<void> LoadCheckedRows(std::vector<ReadCheck> checks, const Engine& engine) {
+  SortBySpan(checks);
+  Span joined;
+  for (std::span rest(checks); !rest.empty();) {
+    std::uint64_t count = 0;
+    for (const ReadCheck& check : TakeOverlapping(rest, joined)) {
+      count += check.count;
+    }
+    SpanCursor rows(engine, joined, {.mode = ReadMode::kKeysOnly});
+    for (; rows.valid() && count > 0; --count) {
+      rows.Next();
+    }
+    FIRN_TRY(rows.status());
+  }
+  return {};
 }
 
 Result<bool> AreReadsCurrent(const CommitCommand& commit, GroupBatch& batch, bool has_keyspaces) {

@@ -18,6 +18,9 @@ namespace firn {
 Result<bool> HoldInStore(std::vector<ReadCheck> checks, const Engine& engine,
                          std::optional<bool> has_keyspaces);
 
+// Reads the rows that HoldInStore may need. It does not judge them, because the store may lag.
+Result<void> LoadCheckedRows(std::vector<ReadCheck> checks, const Engine& engine);
+
 // Whether all checks hold after the earlier commands of the group.
 Result<bool> AreReadsCurrent(const CommitCommand& commit, GroupBatch& batch, bool has_keyspaces);
 
