@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/state/change_rows.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -32,7 +33,8 @@ std::string EncodeChangeRow(const ChangeRow& row) {
 // A row that the engine could not take is left out, and followers learn that they have missed it.
 void WriteChangeRow(const ChangeRow& row, DatabaseRow& database, GroupBatch& batch) {
   constexpr std::size_t kBytesForOtherRows = std::size_t{8} << 20;
-  const UnixTime expires = EndAfter(batch.time + batch.uncertainty, database.keep_changes_for);
+  const UnixTime start = batch.time + std::min(batch.uncertainty, database.keep_changes_for);
+  const UnixTime expires = EndAfter(start, database.keep_changes_for);
   const std::string value = WithExpiry(expires, EncodeChangeRow(row));
   database.last_change = row.revisions.back();
   if (value.size() <= kValueBytesMax &&

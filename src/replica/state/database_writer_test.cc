@@ -381,6 +381,15 @@ TEST_F(DatabaseWriterTest, AFollowerStartsAgainIfKeysReturnWithTheTime) {
   Follow({.after = View().revision()});
 }
 
+TEST_F(DatabaseWriterTest, DisagreeingClocksKeepChangesAtMostTwiceAsLong) {
+  KeepChanges(1h);
+  const std::uint64_t start = View().revision();
+  time_.uncertainty = 1000h;
+  Mutate({{kDelete, Key("a")}});
+  PassTime(2h);
+  EXPECT_EQ(Follow({.after = start}, Loss::kMissed), "");
+}
+
 TEST_F(DatabaseWriterTest, TurningTheFeedOffDeletesIt) {
   KeepChanges(1000h);
   const std::size_t rows = replica_.Content().size();
