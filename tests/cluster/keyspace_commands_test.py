@@ -253,6 +253,14 @@ def test_an_undo_reads_many_keys_at_once(node):
     assert 2 < methods.count("Read") < 30
 
 
+def test_an_undo_adapts_to_a_low_limit_of_operations(tmp_path):
+    with Member(tmp_path / "node", tmp_path / "archive", batch_operations_max=8) as node:
+        node.start().firn(*NUMBER_ROWS, given="n\n" + "x\n" * 40)
+        before = moment()
+        node.firn("put", "later", "1")
+        assert "40 unchanged" in node.firn("undo", "--prefix", "", "--to", before).stdout
+
+
 def test_a_dump_says_what_its_user_may_not_read(node):
     root, ann, bob = log_in(node, ann=["read --all"],
                             bob=["read --all", "read --keyspace sessions --key 7"])

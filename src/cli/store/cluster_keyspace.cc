@@ -125,10 +125,16 @@ Reply<std::optional<StoredValue>> ClusterKeyspace::Get(std::string_view key,
 
 Reply<StoredValues> ClusterKeyspace::GetEach(std::span<const std::string_view> keys) const {
   StoredValues values;
-  while (values.size() < keys.size()) {
-    v1::ReadRequest request = RequestFor(keys.subspan(values.size()));
+  for (std::size_t count = keys.size(); values.size() < keys.size();) {
+    count = std::min(count, keys.size() - values.size());
+    v1::ReadRequest request = RequestFor(keys.subspan(values.size(), count));
     request.set_omit_read_set(true);
-    FIRN_TRY_ASSIGN(v1::ReadResponse page, client_.Call(request, options_));
+    Reply<v1::ReadResponse> read = client_.Call(request, options_);
+    if (!read && read.error().kind == client::FailureKind::kInvalid && count > 1) {
+      count /= 2;  // The member may have a low batch-operations-max.
+      continue;
+    }
+    FIRN_TRY_ASSIGN(v1::ReadResponse page, std::move(read));
     values.push_back(TakeValueAt(page, 0));
     for (int i = 1; i < page.results_size() && !page.results(i).has_rest(); ++i) {
       values.push_back(TakeValueAt(page, i));
