@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/snapshot_reader.h"
 
+#include <exception>
+
 #include <chrono>
 
 namespace firn::client {
@@ -13,7 +15,11 @@ SnapshotReader::~SnapshotReader() {
   v1::ReadRequest request;
   request.add_release_snapshots(snapshot_);
   options_.timeout = kReleaseTimeout;
-  static_cast<void>(Read(std::move(request)));
+  try {
+    static_cast<void>(Read(std::move(request)));
+  } catch (const std::exception&) {
+    return;  // As after any failure, the snapshot times out.
+  }
 }
 
 Reply<v1::ReadResponse> SnapshotReader::Read(v1::ReadRequest request) {

@@ -65,6 +65,13 @@ class HoldPlan {
     has_other_cause_ |= !is_own_conflict_ && !is_miss;
   }
 
+  void NoteConflict(const std::optional<TransactionKeys>& attempt,
+                    const std::optional<HoldOutcome>& hold) {
+    if (attempt) {
+      hold ? NoteFailedHold(*attempt, *hold) : AddKeys(*attempt);
+    }
+  }
+
   const Footprint& keys() const { return keys_; }
   int timeouts() const { return timeouts_; }
   // Whether this thread has changed what it read in every hold that could tell.
@@ -149,9 +156,7 @@ Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>&
     if (outcome) {
       return *std::move(outcome);
     }
-    if (keys) {
-      hold ? plan.NoteFailedHold(*keys, *hold) : plan.AddKeys(*keys);
-    }
+    plan.NoteConflict(keys, hold);
     if (attempt == kUsualAttemptsMax) {
       if (plan.ConflictsWithItself() && fiber_switches == switches) {
         return EndlessConflict();

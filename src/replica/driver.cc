@@ -313,19 +313,20 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
 }
 
 void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& waiter) {
+  // The sender has applied the level before this node.
+  const bool is_early =
+      IsDatabaseCommand(command) && applier_.cluster_level() < kLevelOfTransactions;
   if (is_unfit()) {
     waiter.OnReply({.status = CommandStatus::kUnfit});
   } else if (const std::optional<etcd::AskLease> question = LeaseQuestionOf(command)) {
     leases_.Answer(*question, waiter);
-  } else if (IsDatabaseCommand(command) && applier_.cluster_level() < kLevelOfTransactions) {
-    waiter.OnReply({.status = CommandStatus::kOverloaded});  // The sender has applied more.
   } else if (command.kind == Command::Kind::kHold) {
     holds_.SubmitHold(command, waiter);
   } else if (disk_.IsFull() || (disk_.IsLowOnSpace() && ConsumesSpace(command))) {
     const bool lacks_descriptors = route == Route::kForwarded && posix::LacksDescriptors();
     waiter.OnReply(
         {.status = lacks_descriptors ? CommandStatus::kOverloaded : CommandStatus::kFull});
-  } else if (!range_deletes_.Admit(command, *engine(), clock_)) {
+  } else if (is_early || !range_deletes_.Admit(command, *engine(), clock_)) {
     waiter.OnReply({.status = CommandStatus::kOverloaded});
   } else {
     has_database_commands_ = has_database_commands_ || IsDatabaseCommand(command);

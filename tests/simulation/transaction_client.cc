@@ -196,7 +196,7 @@ Command TransactionClient::CommandOf(const Attempt& attempt) {
   for (const Mutation& mutation : attempt.commit.mutations) {
     if (mutation.span.end) {
       command.kind = Command::Kind::kDeleteRange;
-      EncodeRangeDelete(operations, mutation.span.start, *mutation.span.end);
+      EncodeRangeDelete(operations, mutation.span.start, mutation.span.end);
     } else if (mutation.kind == Mutation::Kind::kDelete) {
       EncodeDelete(operations, mutation.span.start);
     } else {

@@ -216,8 +216,8 @@ std::string CheckTransactions(const TransactionHistory& history) {
   for (const TransactionRecord& record : history.records) {
     order.push_back(&record);
   }
-  std::ranges::stable_sort(order, {}, [](const TransactionRecord* record) {
-    return std::tuple(record->revision, record->kind, record->time, record->start);
+  std::ranges::sort(order, {}, [](const TransactionRecord* record) {
+    return std::tuple(record->revision, record->kind, record->time, record->start, record);
   });
   SerialModel model;
   const TransactionRecord* latest = nullptr;  // The last one to start.

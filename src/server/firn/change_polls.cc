@@ -24,10 +24,10 @@ KeyIntervals PolledKeysOf(const std::optional<Span>& span) {
 }  // namespace
 
 std::optional<RpcError> ChangePolls::Park(Poll poll) {
-  constexpr std::uint64_t kRetryMs = 1'000;
+  constexpr std::uint64_t kPollRetryMs = 1'000;
   poll.slot = quota_.Acquire({poll.call->access().user(), poll.call->GetCredentials().address});
   if (poll.slot == nullptr) {
-    return Overloaded("too many calls wait for changes: " + quota_.Describe(), kRetryMs);
+    return Overloaded("too many calls wait for changes: " + quota_.Describe(), kPollRetryMs);
   }
   const std::uint64_t after = poll.after;
   {

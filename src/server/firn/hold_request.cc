@@ -83,7 +83,7 @@ void HoldRequest::Submit() {
 // client: each hold of a frozen one would otherwise be granted, and block writers until it times
 // out.
 void HoldRequest::OnReply(const CommandReply& reply) {
-  constexpr std::uint64_t kRetryMs = 50;
+  constexpr std::uint64_t kHoldRetryMs = 50;
   // The client's retry may have taken over that place, and a release would end it.
   needs_release_ = reply.status != CommandStatus::kOverloaded;
   if (reply.status == CommandStatus::kDone) {
@@ -93,7 +93,7 @@ void HoldRequest::OnReply(const CommandReply& reply) {
   } else if (!service_.availability.is_open()) {
     then_(StatusOf(service_.availability.WhyClosed()));
   } else {
-    then_(StatusOf(Overloaded("other transactions hold these keys", kRetryMs)));
+    then_(StatusOf(Overloaded("other transactions hold these keys", kHoldRetryMs)));
   }
 }
 

@@ -8,10 +8,10 @@ namespace firn::server {
 
 std::variant<std::string, RpcError> OpenSnapshots::Open(const PinnedState& state,
                                                         const ClientQuota::Client& client) {
-  constexpr std::uint64_t kRetryMs = 200;
+  constexpr std::uint64_t kSnapshotRetryMs = 200;
   ClientQuota::Slot slot = quota_.Acquire(client);
   if (slot == nullptr) {
-    return Overloaded("too many snapshots are open: " + quota_.Describe(), kRetryMs);
+    return Overloaded("too many snapshots are open: " + quota_.Describe(), kSnapshotRetryMs);
   }
   return seal_.Seal({.node = self_,
                      .pin = pins_.Add(state, {}, std::move(slot)),
