@@ -134,8 +134,10 @@ std::optional<ClusterTime> ClusterClock::Read() {
   const Time monotonic = ReadMonotonic();
   const Time own = setup_.clock.ExactUnixNow() - monotonic;
   const std::optional<Offsets> agreed = Agree(own);
-  is_known_ = agreed.has_value();
-  if (!agreed) {
+  unknown_at_ = agreed ? unknown_at_ : ticks_;
+  is_known_ = agreed &&
+              (agreed->low == agreed->high || ticks_ > unknown_at_ + setup_.config.election_ticks);
+  if (!is_known_) {
     offset_ = own;
     status_ = {};
     return std::nullopt;

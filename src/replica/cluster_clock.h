@@ -52,7 +52,8 @@ class ClusterClock {
   void ReceiveProbe(NodeId from, std::string_view bytes);
   void ReceiveReport(NodeId from, std::string_view bytes);
 
-  // Returns nullopt while the clocks of a majority are unknown.
+  // Returns nullopt while the clocks of a majority are unknown. If the first ones disagree, it does
+  // so for another election timeout, in which the others can answer.
   std::optional<ClusterTime> Read();
 
   // As of the last tick: what to add to the monotonic clock for ClusterTime::now, or for the wall
@@ -96,6 +97,7 @@ class ClusterClock {
 
   const Setup setup_;
   std::uint64_t ticks_ = 0;
+  std::uint64_t unknown_at_ = 0;  // The last tick without the readings of a majority.
   Time last_monotonic_{0};
   std::map<NodeId, Reading> readings_;
   AgreedClock agreed_;

@@ -91,6 +91,21 @@ TEST(ClusterClock, AWrongLeaderChangesNoLifetimeEvenIfAnotherMemberIsDown) {
   }
 }
 
+TEST(ClusterClock, AWrongLeaderAwaitsTheLastReadingBeforeItRefusesALifetime) {
+  ElectedCluster cluster(3);
+  TestReplica& leader = cluster.leader();
+  leader.scheduler().SetWallClockError(kYear);
+  cluster.world.isolated = {{leader.id().value % 3 + 1}};
+  Execute(cluster.world, leader, {.operations = EncodeClusterLevel(kLevelOfTransactions)});
+  const Mutation put{.span = Span::Key(0, "k"), .expiry = Mutation::Expiry::kAfter, .time = 1h};
+  const std::string commit = Encode(CommitCommand{.mutations = {put}});
+  leader.Submit({.kind = Command::Kind::kCommit, .operations = commit}, false,
+                [](const CommandReply&) {});
+  cluster.world.Steps(20);
+  cluster.world.isolated.clear();
+  EXPECT_TRUE(cluster.world.StepUntil([&] { return ValueAt(leader, "k").has_value(); }));
+}
+
 TEST(ClusterClock, AMemberDoesNotTrustItsOwnClockAfterAStart) {
   ExpiringCluster cluster(3);
   TestReplica& node = cluster.follower();
