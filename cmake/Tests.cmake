@@ -34,7 +34,7 @@ add_custom_target(concurrent_engine_tests)
 set(FIRN_ENGINE_FOLDERS "^(src/(base|env|format|wal|memtable|sstable|db|archive)|tests/(engine|readers))")
 # These Python tests also run against a server that is built with ThreadSanitizer.
 set(FIRN_CONCURRENT_PROCESS_TESTS
-  "^(interop.grpcio|etcd.(gateway|endings|twin)|access.session|usage.commands|cluster.specification.5)$")
+  "^(interop.grpcio|etcd.(gateway|endings|twin)|access.session|usage.commands|database.(calls|changes)|cluster.specification.5)$")
 set(FIRN_TSAN_ENVIRONMENT
   TSAN_OPTIONS=halt_on_error=1:suppressions=${PROJECT_SOURCE_DIR}/tests/tsan_suppressions.txt)
 
