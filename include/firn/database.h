@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Firn's main API: an ordered key-value store in a directory.
+// Firn's main API: an ordered key-value store in a directory or on a cluster.
 //
 //   firn::Result<firn::Database> database = firn::Database::Open("/var/lib/app");
 //   if (!database) {
@@ -30,6 +30,9 @@
 //
 // A forked child cannot use its parent's database: calls return kClosed and iterators stop moving.
 // Nothing it does with the inherited handles affects the parent. It may open its own databases.
+//
+// A program that links libfirn_client (CMake: firn::client) may pass a URL such as
+// "firn://db1,db2,db3" for the directory. docs/library/cluster.md lists what then differs.
 #pragma once
 
 #include <chrono>
@@ -95,6 +98,8 @@ class Snapshot {
  public:
   explicit Snapshot(std::shared_ptr<const internal::SnapshotHandle> handle);
   std::uint64_t sequence() const;
+  // Fails if a cluster did not open the snapshot. Its reads then fail too, and its sequence is 0.
+  Result<void> status() const;
 
   const internal::SnapshotHandle& handle() const { return *handle_; }
 
@@ -151,6 +156,9 @@ class Database {
   ~Database();  // Closes the database and ignores errors; call Close to check them.
 
   bool is_open() const;
+  // Whether it was opened by a URL. Calls about files and archives then return kUnsupported, or an
+  // empty report if they cannot fail.
+  bool is_remote() const;
 
   // Opens a keyspace, creating it if needed: an isolated set of keys with the full Database API. A
   // database can have thousands, and batches and snapshots span them. Flushes, level compactions,
@@ -290,6 +298,7 @@ class Database {
   std::uint64_t AppliedIndex() const;
 
  private:
+  friend class internal::DatabaseHandle;
   friend class Transaction;
   friend class WriteBatch;
   [[gnu::visibility("hidden")]] const internal::DatabaseHandle& handle() const;

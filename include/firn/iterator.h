@@ -28,11 +28,15 @@ namespace firn {
 
 namespace internal {
 class DatabaseIterator;
+class IteratorHandle;
+class RemoteIterator;
 }  // namespace internal
 
 class Iterator {
  public:
   explicit Iterator(std::unique_ptr<internal::DatabaseIterator> implementation);
+  [[gnu::visibility("hidden")]] explicit Iterator(
+      std::unique_ptr<internal::RemoteIterator> implementation);
   Iterator(Iterator&&) noexcept;
   Iterator& operator=(Iterator&&) noexcept;
   ~Iterator();
@@ -56,11 +60,11 @@ class Iterator {
   // When the value expires, if it does. Requires valid().
   std::optional<std::chrono::system_clock::time_point> expires() const;
 
-  // Returns the error that stopped the iterator (kCorruption or kIo), if any. A seek clears it.
+  // Returns the error that stopped the iterator, such as kCorruption or kIo. A seek clears it.
   Result<void> status() const;
 
  private:
-  std::unique_ptr<internal::DatabaseIterator> implementation_;
+  std::unique_ptr<internal::IteratorHandle> implementation_;
 };
 
 // for (auto [key, value] : database.Scan({.prefix = "user:"})) { … }

@@ -40,6 +40,7 @@
 
 namespace firn {
 class Engine;
+class ReaderHandle;
 }  // namespace firn
 
 #pragma GCC visibility push(default)
@@ -81,6 +82,7 @@ class Reader {
   // An empty handle, to be assigned later. Like a moved-from one, it behaves as a closed reader.
   Reader() noexcept = default;
   [[gnu::visibility("hidden")]] explicit Reader(std::shared_ptr<Engine> engine);
+  [[gnu::visibility("hidden")]] Reader(std::shared_ptr<ReaderHandle> handle, Database database);
 
   // Serves reads, snapshots, keyspaces and changes. Writes, checkpoints and backups return
   // kReadOnly. It may be moved elsewhere; closing or destroying it stops the reader.
@@ -100,7 +102,7 @@ class Reader {
   ReaderStatus GetStatus() const;
 
  private:
-  std::shared_ptr<Engine> engine_;
+  std::shared_ptr<ReaderHandle> handle_;
   Database database_;
 };
 

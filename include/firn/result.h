@@ -36,7 +36,9 @@ enum class ErrorCode : std::uint8_t {
   kUnsupported,      // The file or option needs another version or a missing system feature.
   kClosed,           // The database was closed, or belongs to the parent of a forked process.
   kConflict,     // Another writer changed data that the transaction read. Retry the transaction.
-  kUnavailable,  // The archive's object store is failing. Retry later; no need to reopen.
+  kUnavailable,  // The cluster or the archive's store is failing. Retry later; no need to reopen.
+  kUnknownOutcome,  // A cluster may or may not apply the write. Read before you repeat it.
+  kSnapshotLost,    // The member that held the snapshot has failed or dropped it. Start again.
 };
 
 // The name of a code as it appears in messages, such as "corruption".

@@ -18,8 +18,10 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "firn/iterator.h"
 #include "firn/options.h"
@@ -54,6 +56,7 @@ class Transaction {
   // those made before its creation. A scan conflicts only with writes to the range it has visited.
   // A value that expires before the commit counts as changed.
   Result<std::optional<std::string>> Get(std::string_view key);
+  Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys);
   Result<bool> Contains(std::string_view key);
   Result<std::uint64_t> Count(const ScanOptions& range = {});
   Iterator NewIterator(const ScanOptions& options = {});

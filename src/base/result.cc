@@ -24,6 +24,8 @@ std::string_view Name(ErrorCode code) {
     case ErrorCode::kClosed: return "closed";
     case ErrorCode::kConflict: return "conflict";
     case ErrorCode::kUnavailable: return "unavailable";
+    case ErrorCode::kUnknownOutcome: return "unknown outcome";
+    case ErrorCode::kSnapshotLost: return "snapshot lost";
   }
   return "unknown error";
 }

@@ -112,6 +112,8 @@ class Placement {
 
 }  // namespace
 
+Result<void> DatabaseHandle::CloseDatabase() const { return engine_->Close(); }
+
 Result<void> DatabaseHandle::CheckKeyspace() const {
   if (keyspace_ != nullptr && keyspace_->is_dropped.load(std::memory_order_relaxed)) {
     return DroppedKeyspace(*keyspace_);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a firn::Database refers to: an engine and one of its keyspaces. Translates the user's keys
-// to stored keys.
+// What a firn::Database refers to: an engine or a cluster, and one of its keyspaces. Translates the
+// user's keys to stored keys.
 #pragma once
 
 #include <memory>
@@ -17,6 +17,10 @@
 #include "db/read/scan_bounds.h"
 #include "db/write/keyspaces.h"
 #include "firn/database.h"
+
+namespace firn::remote {
+class RemoteDatabase;
+}  // namespace firn::remote
 
 namespace firn::internal {
 
@@ -44,12 +48,29 @@ class DatabaseHandle {
       : engine_(std::move(engine)),
         keyspace_(std::move(keyspace)),
         on_destruction_(on_destruction) {}
+  [[gnu::visibility("hidden")]] DatabaseHandle(std::shared_ptr<remote::RemoteDatabase> remote,
+                                               Keyspaces::Reference keyspace,
+                                               OnDestruction on_destruction)
+      : remote_(std::move(remote)),
+        keyspace_(std::move(keyspace)),
+        on_destruction_(on_destruction) {}
   // NOLINTNEXTLINE(bugprone-exception-escape): Close returns its failures; a throw is fatal.
   ~DatabaseHandle() {
     if (on_destruction_ == OnDestruction::kCloses) {
-      static_cast<void>(engine_->Close());
+      static_cast<void>(CloseDatabase());
     }
   }
+
+  static const DatabaseHandle& Of(const Database& database);
+
+  // Null unless the database is a cluster. It then has no engine.
+  const std::shared_ptr<remote::RemoteDatabase>& remote() const { return remote_; }
+  // On a cluster, returns kUnsupported: "<feature> is not supported on a cluster: <advice>".
+  [[gnu::visibility("hidden")]] Result<void> RequireEngine(std::string_view feature,
+                                                           std::string_view advice) const;
+  // Differs for each open of a database.
+  [[gnu::visibility("hidden")]] const void* identity() const;
+  [[gnu::visibility("hidden")]] Result<void> CloseDatabase() const;
 
   Engine& engine() const { return *engine_; }
   const std::shared_ptr<Engine>& engine_reference() const { return engine_; }
@@ -85,7 +106,12 @@ class DatabaseHandle {
   [[gnu::visibility("hidden")]] Result<void> CheckKeyspace() const;
 
  private:
+  // Calls `visit` with the operations for each keyspace of the batch, in order.
+  template <typename Visit>
+  Result<void> VisitSections(const WriteBatch& batch, const Visit& visit) const;
+
   const std::shared_ptr<Engine> engine_;
+  const std::shared_ptr<remote::RemoteDatabase> remote_;
   const Keyspaces::Reference keyspace_;
   const OnDestruction on_destruction_;
 };
@@ -108,4 +134,9 @@ Database DatabaseOf(std::shared_ptr<Engine> engine);
 
 inline const firn::internal::DatabaseHandle& firn::Database::handle() const {
   return handle_ != nullptr ? *handle_ : internal::ClosedHandle();
+}
+
+inline const firn::internal::DatabaseHandle& firn::internal::DatabaseHandle::Of(
+    const Database& database) {
+  return database.handle();
 }

@@ -22,6 +22,10 @@ struct OptionValues {
   // Null unless the database is archived. Only the archive's setters name the function, so a
   // program that calls none of them links none of the archive.
   Result<Database> (*open_archived)(const std::string& directory, OptionValues used) = nullptr;
+  // A thread that waits for a cluster calls this after a signal, and ten times a second. It holds
+  // no lock then, so the function may use the database. True ends the call with kUnavailable, or
+  // with kUnknownOutcome if it may have written.
+  bool (*is_interrupted)() = nullptr;
   Result<void> status{};  // The first failure of OpenOptions::Set.
 };
 

@@ -21,6 +21,15 @@
 #include "firn/open_options.h"
 
 namespace firn {
+
+// Has the members of firn::Reader.
+class ReaderHandle {
+ public:
+  virtual ~ReaderHandle() = default;
+  virtual Result<void> CatchUp(std::chrono::milliseconds timeout) = 0;
+  virtual ReaderStatus GetStatus() const = 0;
+};
+
 namespace {
 
 Result<void> CheckReaderOptions(const Options& options, const ReaderOptions& reader_options) {
@@ -44,8 +53,26 @@ Result<void> CheckReaderOptions(const Options& options, const ReaderOptions& rea
   return CheckOptions(options);
 }
 
-// Reader's layout is released, so it holds its engine by the base class.
-Follower& FollowerOf(Engine& engine) { return static_cast<ReaderEngine&>(engine).follower(); }
+class EngineReader final : public ReaderHandle {
+ public:
+  explicit EngineReader(std::shared_ptr<Engine> engine) : engine_(std::move(engine)) {}
+
+  Result<void> CatchUp(std::chrono::milliseconds timeout) override {
+    FIRN_TRY(engine_->CheckOpen());
+    return follower().CatchUp(timeout);
+  }
+  ReaderStatus GetStatus() const override {
+    const Result<void> open = engine_->CheckOpen();
+    return open ? follower().GetStatus() : ReaderStatus{.error = open.error()};
+  }
+
+ private:
+  Follower& follower() const { return static_cast<ReaderEngine&>(*engine_).follower(); }
+
+  const std::shared_ptr<Engine> engine_;
+};
+
+Error ClosedReader() { return internal::ClosedHandle().engine().CheckOpen().error(); }
 
 }  // namespace
 
@@ -87,17 +114,18 @@ Result<Reader> OpenOptions::OpenReader(const std::string& directory) const {
 }
 
 Reader::Reader(std::shared_ptr<Engine> engine)
-    : engine_(std::move(engine)), database_(std::make_unique<internal::DatabaseHandle>(engine_)) {}
+    : handle_(std::make_shared<EngineReader>(engine)),
+      database_(std::make_unique<internal::DatabaseHandle>(std::move(engine))) {}
+
+Reader::Reader(std::shared_ptr<ReaderHandle> handle, Database database)
+    : handle_(std::move(handle)), database_(std::move(database)) {}
 
 Result<void> Reader::CatchUp(std::chrono::milliseconds timeout) {
-  FIRN_TRY((engine_ != nullptr ? *engine_ : internal::ClosedHandle().engine()).CheckOpen());
-  return FollowerOf(*engine_).CatchUp(timeout);
+  return handle_ != nullptr ? handle_->CatchUp(timeout) : ClosedReader();
 }
 
 ReaderStatus Reader::GetStatus() const {
-  const Engine& engine = engine_ != nullptr ? *engine_ : internal::ClosedHandle().engine();
-  const Result<void> open = engine.CheckOpen();
-  return open ? FollowerOf(*engine_).GetStatus() : ReaderStatus{.error = open.error()};
+  return handle_ != nullptr ? handle_->GetStatus() : ReaderStatus{.error = ClosedReader()};
 }
 
 }  // namespace firn

@@ -161,6 +161,11 @@ std::string WithWriteTime(std::string_view operand, UnixTime written) {
   return Encode(parsed);
 }
 
+std::optional<std::chrono::milliseconds> LifetimeOf(std::string_view operand) {
+  const std::uint64_t stored = Parse(operand).lifetime;
+  return stored > 0 ? std::optional(std::chrono::milliseconds(stored - 1)) : std::nullopt;
+}
+
 std::string WithLifetime(std::string_view operand, std::chrono::milliseconds lifetime) {
   Operand parsed = Parse(operand);
   parsed.lifetime = 1 + static_cast<std::uint64_t>(std::max<std::int64_t>(lifetime.count(), 0));

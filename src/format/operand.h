@@ -38,6 +38,7 @@ std::string EncodeOperand(OperandKind kind, std::string_view operand);
 std::string WithWriteTime(std::string_view operand, UnixTime written);
 // Sets the lifetime of a value that the operand creates, counted from the write time.
 std::string WithLifetime(std::string_view operand, std::chrono::milliseconds lifetime);
+std::optional<std::chrono::milliseconds> LifetimeOf(std::string_view operand);
 bool HasTimes(std::string_view operand);
 
 // The user's original operand. Not valid for combined operands.

@@ -91,6 +91,8 @@ inline const char* CodeOf(ErrorCode code) {
     case ErrorCode::kAlreadyExists: return "FIRN_ALREADY_EXISTS";
     case ErrorCode::kConflict: return "FIRN_CONFLICT";
     case ErrorCode::kUnavailable: return "FIRN_UNAVAILABLE";
+    case ErrorCode::kUnknownOutcome: return "FIRN_UNKNOWN_OUTCOME";
+    case ErrorCode::kSnapshotLost: return "FIRN_SNAPSHOT_LOST";
     case ErrorCode::kInvalidArgument: return "FIRN_INVALID_ARGUMENT";
   }
   return "FIRN_ERROR";

@@ -14,6 +14,8 @@ ReplyCode ReplyCodeOf(ErrorCode code) {
     case ErrorCode::kReadOnly:
     case ErrorCode::kConflict:
     case ErrorCode::kUnavailable:
+    case ErrorCode::kUnknownOutcome:
+    case ErrorCode::kSnapshotLost:
     case ErrorCode::kClosed: return ReplyCode::kTemporarilyUnavailable;
     case ErrorCode::kCorruption:
     case ErrorCode::kIo: return ReplyCode::kCrash;

@@ -21,6 +21,8 @@ client::FailureKind FailureKindOf(ErrorCode code) {
     case ErrorCode::kReadOnly:
     case ErrorCode::kConflict:
     case ErrorCode::kUnsupported: return client::FailureKind::kRefused;
+    case ErrorCode::kUnknownOutcome: return client::FailureKind::kUnknownOutcome;
+    case ErrorCode::kSnapshotLost: return client::FailureKind::kScanExpired;
     case ErrorCode::kClosed: return client::FailureKind::kClosed;
     case ErrorCode::kCorruption:
     case ErrorCode::kIo: break;

@@ -49,6 +49,12 @@ bool IsNodeDirectory(FileSystem& files, const std::string& directory,
                                 : has_log && has_store;
 }
 
+bool IsClusterUrl(const std::string& location) {
+  const std::optional<UrlParts> url = SplitAtScheme(location);
+  return url && (url->scheme == "firn" || url->scheme == "firns" || url->scheme == "firn+unix") &&
+         !RequireLocalPath(*PosixFileSystem(), location);
+}
+
 Result<std::optional<std::string>> CheckDatabaseLocation(const std::string& location,
                                                          bool may_create) {
   FileSystem& files = *PosixFileSystem();

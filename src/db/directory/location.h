@@ -17,6 +17,10 @@ namespace firn {
 bool IsNodeDirectory(FileSystem& files, const std::string& directory,
                      const std::vector<std::string>& names);
 
+// Whether the location is the URL of a cluster. It is not if an earlier release has taken that URL
+// for a path, and made a database there.
+bool IsClusterUrl(const std::string& location);
+
 // Refuses a URL (kInvalidArgument) and a node's data directory (kAlreadyExists). Without
 // `may_create`, both are kNotFound. If an earlier release has already made a database there, it
 // passes, and the result is a warning for the user.

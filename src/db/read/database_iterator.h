@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/fork.h"
+#include "db/read/iterator_handle.h"
 #include "db/read/merged_value.h"
 #include "db/read/merging_cursor.h"
 #include "db/read/point_read.h"
@@ -30,7 +31,7 @@
 
 namespace firn::internal {
 
-class DatabaseIterator {
+class DatabaseIterator final : public IteratorHandle {
  public:
   struct Setup {
     ViewHold hold;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The public Iterator and ScanRange, which forward to a DatabaseIterator.
+// The public Iterator and ScanRange, which forward to an IteratorHandle.
 #include <cstdio>
 #include <cstdlib>
 #include <utility>
@@ -10,34 +10,70 @@
 #include "firn/iterator.h"
 
 namespace firn {
+namespace {
+
+template <typename Call>
+[[gnu::always_inline]] inline auto Forward(internal::IteratorHandle& handle, const Call& call) {
+  if (handle.is_remote()) [[unlikely]] {
+    return call(static_cast<internal::RemoteIterator&>(handle));
+  }
+  return call(static_cast<internal::DatabaseIterator&>(handle));
+}
+
+}  // namespace
 
 Iterator::Iterator(std::unique_ptr<internal::DatabaseIterator> implementation)
+    : implementation_(std::move(implementation)) {}
+Iterator::Iterator(std::unique_ptr<internal::RemoteIterator> implementation)
     : implementation_(std::move(implementation)) {}
 Iterator::Iterator(Iterator&&) noexcept = default;
 Iterator& Iterator::operator=(Iterator&&) noexcept = default;
 Iterator::~Iterator() = default;
 
-void Iterator::SkipValues() { implementation_->SkipValues(); }
-void Iterator::SeekToFirst() { implementation_->SeekToFirst(); }
-void Iterator::SeekToLast() { implementation_->SeekToLast(); }
-void Iterator::Seek(std::string_view target) { implementation_->Seek(target); }
-void Iterator::SeekForPrev(std::string_view target) { implementation_->SeekForPrev(target); }
+void Iterator::SkipValues() {
+  Forward(*implementation_, [](auto& to) { to.SkipValues(); });
+}
+void Iterator::SeekToFirst() {
+  Forward(*implementation_, [](auto& to) { to.SeekToFirst(); });
+}
+void Iterator::SeekToLast() {
+  Forward(*implementation_, [](auto& to) { to.SeekToLast(); });
+}
+void Iterator::Seek(std::string_view target) {
+  Forward(*implementation_, [target](auto& to) { to.Seek(target); });
+}
+void Iterator::SeekForPrev(std::string_view target) {
+  Forward(*implementation_, [target](auto& to) { to.SeekForPrev(target); });
+}
 void Iterator::Next() {
-  FIRN_CHECK(implementation_->valid());
-  implementation_->Next();
+  Forward(*implementation_, [](auto& to) {
+    FIRN_CHECK(to.valid());
+    to.Next();
+  });
 }
 void Iterator::Prev() {
-  FIRN_CHECK(implementation_->valid());
-  implementation_->Prev();
+  Forward(*implementation_, [](auto& to) {
+    FIRN_CHECK(to.valid());
+    to.Prev();
+  });
 }
-bool Iterator::valid() const { return implementation_->valid(); }
-std::string_view Iterator::key() const { return implementation_->key(); }
-std::string_view Iterator::value() const { return implementation_->value(); }
+bool Iterator::valid() const {
+  return Forward(*implementation_, [](auto& to) { return to.valid(); });
+}
+std::string_view Iterator::key() const {
+  return Forward(*implementation_, [](auto& to) { return to.key(); });
+}
+std::string_view Iterator::value() const {
+  return Forward(*implementation_, [](auto& to) { return to.value(); });
+}
 std::optional<std::chrono::system_clock::time_point> Iterator::expires() const {
-  const std::optional<UnixTime> time = implementation_->expires();
+  const std::optional<UnixTime> time =
+      Forward(*implementation_, [](auto& to) { return to.expires(); });
   return time ? std::optional(TimePointOf(*time)) : std::nullopt;
 }
-Result<void> Iterator::status() const { return implementation_->status(); }
+Result<void> Iterator::status() const {
+  return Forward(*implementation_, [](auto& to) { return to.status(); });
+}
 
 ScanRange::ScanRange(Iterator iterator, bool reverse)
     : iterator_(std::move(iterator)), reverse_(reverse) {}

@@ -16,6 +16,9 @@
 
 namespace firn {
 class Engine;
+namespace remote {
+class ReadView;
+}  // namespace remote
 }  // namespace firn
 
 namespace firn::internal {
@@ -28,12 +31,18 @@ class SnapshotHandle {
                  ViewHold hold, std::unique_ptr<SnapshotTime> time = nullptr)
       : engine_(std::move(engine)),
         lock_(std::move(hold.lock)),
-        list_(list),
+        list_(&list),
         taken_(taken),
         view_(std::move(hold.view)),
         sequence_(*view_ != nullptr ? std::max(taken, (*view_)->oldest_readable) : taken),
         time_(std::move(time)) {}
-  ~SnapshotHandle() { list_.Release(taken_); }
+  SnapshotHandle(std::shared_ptr<remote::ReadView> remote, SequenceNumber revision)
+      : taken_(revision), sequence_(revision), remote_(std::move(remote)) {}
+  ~SnapshotHandle() {
+    if (list_ != nullptr) {
+      list_->Release(taken_);
+    }
+  }
   SnapshotHandle(const SnapshotHandle&) = delete;
   SnapshotHandle& operator=(const SnapshotHandle&) = delete;
 
@@ -43,16 +52,19 @@ class SnapshotHandle {
   // Null if values expire while the snapshot is open.
   SnapshotTime* time() const { return time_.get(); }
   const Engine* engine() const { return engine_.get(); }
-  bool IsIn(const SnapshotList& list) const { return &list == &list_; }
+  bool IsIn(const SnapshotList& list) const { return &list == list_; }
+  // Null unless the snapshot is on a cluster. It then has no engine.
+  const std::shared_ptr<remote::ReadView>& remote() const { return remote_; }
 
  private:
   const std::shared_ptr<const Engine> engine_;
   const std::shared_ptr<const FileLock> lock_;
-  SnapshotList& list_;
+  SnapshotList* const list_ = nullptr;
   const SequenceNumber taken_;
   const ForkSafe<std::shared_ptr<const View>> view_;
   const SequenceNumber sequence_;
   const std::unique_ptr<SnapshotTime> time_;
+  const std::shared_ptr<remote::ReadView> remote_;
 };
 
 }  // namespace firn::internal

@@ -84,6 +84,22 @@ bool KeySet::IsWrittenBy(std::string_view operations) const {
   return false;
 }
 
+std::vector<ScanBounds> KeySet::RangesIn(const ScanBounds& bounds) const {
+  std::vector<ScanBounds> parts;
+  auto next = ranges_.upper_bound(bounds.lower);
+  if (next != ranges_.begin()) {
+    --next;
+  }
+  for (; next != ranges_.end() && IsBelow(next->first, bounds.upper); ++next) {
+    ScanBounds part{std::max(next->first, bounds.lower),
+                    IsBelow(next->second, bounds.upper) ? next->second : bounds.upper};
+    if (IsBelow(part.lower, part.upper)) {
+      parts.push_back(std::move(part));
+    }
+  }
+  return parts;
+}
+
 bool KeySet::OverlapsRange(std::string_view lower, std::optional<std::string_view> upper) const {
   const auto next = ranges_.upper_bound(lower);
   return IsBelow(lower, upper) &&

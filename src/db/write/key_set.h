@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "db/read/scan_bounds.h"
 
@@ -24,6 +25,8 @@ class KeySet {
   bool Contains(std::string_view key) const;
   bool Overlaps(const KeySet& other) const;
   bool IsWrittenBy(std::string_view operations) const;
+  // Returns the parts of the set that lie within `bounds`, in order.
+  std::vector<ScanBounds> RangesIn(const ScanBounds& bounds) const;
 
  private:
   bool OverlapsRange(std::string_view lower, std::optional<std::string_view> upper) const;

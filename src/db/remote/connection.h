@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The boundary between libfirn and libfirn_client. libfirn builds iterators and transactions from
+// the four calls of DatabaseService. A Connection makes those calls, and has all that needs another
+// library: sockets, TLS and encoding. proto/firn/v1/database.proto explains the fields.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "firn/options.h"
+#include "firn/result.h"
+#include "firn/write_batch.h"
+
+namespace firn::remote {
+
+// The views of a request stay valid during the call. Those of a response point into its buffer.
+using ResponseBuffer = std::shared_ptr<const std::string>;
+
+struct KeyspaceId {
+  std::string_view name{};  // Empty for the database's own keys.
+  std::uint32_t number = 0;
+};
+
+struct Span {
+  KeyspaceId keyspace{};
+  std::string_view lower{};
+  std::optional<std::string_view> upper{};  // Exclusive. Unset: through the last key.
+  bool is_key = false;                      // The span is only `lower`.
+};
+
+struct ReadPoint {
+  std::uint64_t cluster_id = 0;
+  std::uint64_t revision = 0;
+  std::uint64_t time_ms = 0;
+};
+
+// A snapshot on one member, and the hold that was taken with it. The connection renews both. The
+// destructor releases them, and does not wait for the network. Thread-safe.
+class ServerSnapshot {
+ public:
+  virtual ~ServerSnapshot() = default;
+  // Starts to release the hold, if there is one.
+  virtual void EndHold() = 0;
+};
+
+struct Query {
+  enum class Content : std::uint8_t { kValues, kKeys, kCount, kEstimate };
+
+  Span span{};
+  std::uint32_t limit = 0;
+  bool is_reverse = false;
+  Content content = Content::kValues;
+};
+
+// A linearizable read that allows a partial response.
+struct ReadRequest {
+  enum class Opens : std::uint8_t { kNever, kAlways, kIfRest };
+
+  std::vector<Query> queries{};
+  ServerSnapshot* snapshot = nullptr;
+  Opens opens = Opens::kNever;  // Ignored with a snapshot.
+  std::uint32_t page_bytes = 0;
+  std::vector<Span> hold{};                 // Requires kAlways.
+  std::chrono::milliseconds hold_limit{0};  // Counts from the grant.
+};
+
+struct Entry {
+  std::string_view key{};
+  std::string_view value{};
+  std::uint64_t expires_at_ms = 0;
+};
+
+struct QueryResult {
+  std::vector<Entry> entries{};
+  std::uint64_t count = 0;
+  std::uint64_t bytes = 0;
+  std::optional<Span> rest{};
+};
+
+// The connection has checked it against the request: each query has a result, entries are in order
+// and lie in the span but not in its rest, the first query has made progress, and a snapshot is
+// there if one was asked for.
+struct ReadResponse {
+  std::vector<QueryResult> results{};
+  ReadPoint point{};
+  std::shared_ptr<ServerSnapshot> snapshot{};
+  ResponseBuffer buffer{};
+};
+
+struct Check {
+  Span span{};
+  std::uint64_t count = 0;
+};
+
+struct Mutation {
+  KeyspaceId keyspace{};
+  BatchEntry::Kind kind = BatchEntry::Kind::kPut;  // Never kMerge.
+  std::string_view key{};
+  std::string_view value{};                 // For kPut and kAppend.
+  std::optional<std::string_view> upper{};  // For kDeleteRange.
+  std::int64_t delta = 0;                   // For kAdd.
+  // At most one is set. Otherwise the keyspace's lifetime applies.
+  std::uint64_t expire_after_ms = 0;
+  std::uint64_t expires_at_ms = 0;
+};
+
+struct CommitRequest {
+  ReadPoint point{};  // Ignored without checks.
+  std::vector<Check> checks{};
+  std::vector<Mutation> mutations{};
+  ServerSnapshot* snapshot = nullptr;  // The commit ends its hold.
+  bool releases_snapshot = false;      // Nothing reads from it afterwards.
+};
+
+struct ChangeRecord {
+  std::uint64_t revision = 0;
+  Mutation mutation{};
+  bool ends_commit = false;
+};
+
+struct ChangePage {
+  std::vector<ChangeRecord> changes{};
+  std::uint64_t revision = 0;
+  std::uint64_t cluster_id = 0;
+  bool has_more = false;
+  ResponseBuffer buffer{};
+};
+
+struct KeyspaceInfo {
+  std::uint32_t number = 0;
+  std::uint64_t expire_after_ms = 0;
+};
+
+// Thread-safe. Calls block, and retry on other members until their deadline. Errors:
+//   kUnavailable     nothing was written
+//   kUnknownOutcome  the write may or may not be applied
+//   kSnapshotLost    the snapshot's member has dropped it or cannot be reached
+//   kNotFound        a keyspace is missing, or changes are lost
+//   kConflict, kInvalidArgument, kNoSpace, kUnsupported, kCorruption, kIo, kClosed
+// A forked child gets its own sockets and sessions. Its parent's snapshots return kClosed there.
+class Connection {
+ public:
+  virtual ~Connection() = default;
+
+  virtual Result<ReadResponse> Read(const ReadRequest& request) = 0;
+  // Applies the request at most once.
+  virtual Result<void> Commit(const CommitRequest& request) = 0;
+  // Covers all keyspaces, and does not wait for a change.
+  virtual Result<ChangePage> Changes(std::uint64_t after_revision, std::uint64_t cluster_id) = 0;
+
+  // Writes only if the keyspace is missing or has other options.
+  virtual Result<KeyspaceInfo> OpenKeyspace(std::string_view name, bool may_create,
+                                            const KeyspaceOptions& options) = 0;
+  virtual Result<void> DropKeyspace(const KeyspaceId& keyspace) = 0;
+  virtual Result<std::vector<std::string>> ListKeyspaces() = 0;
+
+  // Ends the calls in flight that use no snapshot, and the sessions. Later calls return kClosed,
+  // except for reads from snapshots. Sockets and threads end with the last snapshot.
+  virtual void Close() = 0;
+};
+
+struct ConnectOptions {
+  std::chrono::milliseconds keep_changes_for{0};  // Raises the cluster's setting to this.
+  // See OptionValues::is_interrupted.
+  bool (*is_interrupted)() = nullptr;
+};
+
+// Returns once the cluster has proved that it serves DatabaseService to this user.
+using Connector = Result<std::shared_ptr<Connection>> (*)(std::string_view url,
+                                                          const ConnectOptions& options);
+
+// Changes with every edit of this file after a release, so that two libraries from different
+// releases refuse each other.
+inline constexpr int kConnectionVersion = 1;
+
+// libfirn_client calls this when it is loaded.
+[[gnu::visibility("default")]] void RegisterConnector(int version, Connector connector);
+
+}  // namespace firn::remote
