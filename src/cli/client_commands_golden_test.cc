@@ -15,7 +15,7 @@
 
 #include "cli/commands/commands.h"
 #include "cli/store/client_command.h"
-#include "client/transport_testing.h"
+#include "client/calls/transport_testing.h"
 #include "golden/golden.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_writer.h"
@@ -35,7 +35,7 @@ std::unique_ptr<proto::Message> NewMessage(const std::string& name) {
       proto::MessageFactory::generated_factory()->GetPrototype(type)->New());
 }
 
-class Nodes final : public client::Transport {
+class Nodes final : public client::PassiveTransport {
  public:
   void Send(client::OutgoingRequest outgoing, std::function<void(client::Attempt)> done) override {
     const std::string path = outgoing.path;
@@ -95,8 +95,8 @@ client::Attempt ParseFailure(std::istringstream& words) {
     attempt.text = text;
     return attempt;
   }
-  v1::ErrorDetail::Reason parsed = v1::ErrorDetail::REASON_UNSPECIFIED;
-  if (!v1::ErrorDetail::Reason_Parse(reason, &parsed)) {
+  const client::Reason parsed = client::ParseReason(reason);
+  if (parsed == client::Reason::kUnspecified) {
     client::Attempt attempt = client::FailsWith(rpc::RpcCode::kInvalidArgument);
     attempt.text = text;
     return attempt;

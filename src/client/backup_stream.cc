@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "client/retry_policy.h"
+#include "client/calls/retry_policy.h"
 #include "firn/v1/storage.pb.h"
 
 namespace firn::client {
@@ -83,7 +83,7 @@ Attempt BackupStream::OnStreamError(Attempt attempt) {
     failure_ = Failure{Diagnose(attempt).kind,
                        endpoint_ + ": the backup was interrupted: " + attempt.text};
     attempt.code = rpc::RpcCode::kDataLoss;  // Never retried.
-    attempt.detail.Clear();
+    attempt.detail = {};
   }
   return attempt;
 }

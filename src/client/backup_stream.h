@@ -15,7 +15,7 @@
 #include <optional>
 #include <string>
 
-#include "client/retry_loop.h"
+#include "client/calls/retry_loop.h"
 
 namespace firn::client {
 

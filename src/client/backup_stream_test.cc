@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "client/calls/transport_testing.h"
 #include "client/client.h"
-#include "client/transport_testing.h"
 #include "firn/v1/storage.pb.h"
 
 namespace firn::client::backup_stream_test {
@@ -62,8 +62,8 @@ TEST_F(BackupStreamTest, ReturnsChunksWithALongTimeoutOnceStarted) {
 }
 
 TEST_F(BackupStreamTest, RetriesUntilANodeStartsTheBackup) {
-  Script({FailsBecause(v1::ErrorDetail::NO_LEADER), FailsWith(rpc::RpcCode::kDeadlineExceeded),
-          Part(""), Part("x"), EndOfStream()});
+  Script({FailsBecause(Reason::kNoLeader), FailsWith(rpc::RpcCode::kDeadlineExceeded), Part(""),
+          Part("x"), EndOfStream()});
   BackupStream backup = client_->Backup();
   EXPECT_EQ(Drain(backup), "x |");
   EXPECT_EQ(transport_->sent.size(), 3U);
@@ -71,7 +71,7 @@ TEST_F(BackupStreamTest, RetriesUntilANodeStartsTheBackup) {
 
 TEST_F(BackupStreamTest, DoesNotRestartABrokenStream) {
   for (const Attempt& failure :
-       {FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(v1::ErrorDetail::DRAINING)}) {
+       {FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(Reason::kDraining)}) {
     Script({Part(""), Part("x"), failure, Part("y")});
     BackupStream backup = client_->Backup({.endpoint = "b:2"});
     const std::string end = "| unavailable: b:2: the backup was interrupted: as scripted";

@@ -5,9 +5,9 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "client/endpoint_text.h"
+#include "client/calls/endpoint_text.h"
+#include "client/calls/metadata.h"
 #include "client/grpc_transport.h"
-#include "client/metadata.h"
 
 namespace firn::client {
 

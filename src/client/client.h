@@ -23,9 +23,10 @@
 #include <vector>
 
 #include "client/backup_stream.h"
-#include "client/failure.h"
-#include "client/options.h"
-#include "client/retry_loop.h"
+#include "client/calls/failure.h"
+#include "client/calls/options.h"
+#include "client/calls/retry_loop.h"
+#include "client/methods.h"
 #include "client/scan_stream.h"
 #include "firn/result.h"
 

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/calls/transport_testing.h"
 #include "client/client.h"
-#include "client/transport_testing.h"
 
 namespace firn::client::concurrent_test {
 namespace {
@@ -69,7 +69,7 @@ class Workers {
 };
 
 // A node that applies each id once and drops every third response.
-class LossyNode final : public Transport, public Alarms {
+class LossyNode final : public PassiveTransport, public Alarms {
  public:
   explicit LossyNode(Workers& workers) : workers_(workers) {}
 

@@ -31,8 +31,8 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "client/transport.h"
-#include "client/wire_cause.h"
+#include "client/calls/transport.h"
+#include "client/calls/wire_cause.h"
 #include "rpc/library_log.h"
 
 #if defined(__SANITIZE_THREAD__)
@@ -85,24 +85,6 @@ void AddMetadataOf(const OutgoingRequest& outgoing, grpc::ClientContext& context
   }
 }
 
-std::uint64_t NumberOf(std::string_view text) {
-  std::uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
-
-v1::ErrorDetail DetailOf(const rpc::RpcStatus& status) {
-  v1::ErrorDetail detail;
-  v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
-  if (v1::ErrorDetail::Reason_Parse(std::string(TrailerOf(status, "firn-reason")), &reason)) {
-    detail.set_reason(reason);
-  }
-  detail.set_leader_id(NumberOf(TrailerOf(status, "firn-leader-id")));
-  detail.set_leader_address(std::string(TrailerOf(status, "firn-leader")));
-  detail.set_retry_after_ms(NumberOf(TrailerOf(status, "firn-retry-after-ms")));
-  return detail;
-}
-
 // Only gRPC's message proves that a call never had a connection. Its peer() does not: that
 // may stay unresolved until the node answers.
 bool WasSent(const rpc::RpcStatus& status) {
@@ -114,7 +96,7 @@ bool WasSent(const rpc::RpcStatus& status) {
 void Explain(const rpc::RpcStatus& status, Attempt& attempt) {
   const auto has = [&status](WireCause cause) { return HasCause(status.message, cause); };
   if (attempt.code == rpc::RpcCode::kResourceExhausted && has(WireCause::kMessageTooLarge)) {
-    attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // The node never received it.
+    attempt.detail.reason = Reason::kRefused;  // The node never received it.
     attempt.text = "the request exceeds the node's size limit: " + attempt.text;
   } else if (attempt.code == rpc::RpcCode::kDeadlineExceeded && has(WireCause::kDeadlinePassed)) {
     attempt.text = "timed out waiting for a response";
@@ -450,7 +432,33 @@ class GrpcTransport final : public Transport {
     }
   }
 
+  void Cancel(CancelFlag& flag) override { flag = true; }
+  bool Await(Waiter& waiter, const std::function<void()>& start,
+             InterruptCheck is_interrupted) override {
+    start();
+    for (;;) {
+      {
+        const MutexLock lock(waiters_mutex_);
+        if (!waiter.is_done) {
+          waiter.wakeup.WaitFor(waiters_mutex_, std::chrono::milliseconds(1));
+        }
+        if (waiter.is_done) {
+          return true;
+        }
+      }
+      if (is_interrupted != nullptr && is_interrupted()) {
+        return false;
+      }
+    }
+  }
+  void Notify(Waiter& waiter) override {
+    const MutexLock lock(waiters_mutex_);
+    waiter.is_done = true;
+    waiter.wakeup.NotifyOne();
+  }
+
  private:
+  Mutex waiters_mutex_;
   // One node's channels, used round robin.
   struct Node {
     std::vector<std::shared_ptr<grpc::GenericStub>> stubs;
@@ -574,7 +582,7 @@ Attempt AttemptOf(const rpc::RpcStatus& status) {
   Attempt attempt{.code = status.code};
   if (!status.ok()) {
     attempt.text = status.message;
-    attempt.detail = DetailOf(status);
+    attempt.detail = ReadErrorDetail(status.trailers);
     attempt.was_sent = WasSent(status);
     Explain(status, attempt);
   }

@@ -9,8 +9,9 @@
 #include <memory>
 #include <string_view>
 
-#include "client/options.h"
-#include "client/transport.h"
+#include "client/calls/options.h"
+#include "client/calls/transport.h"
+#include "rpc/rpc_status.h"
 
 namespace firn::client {
 

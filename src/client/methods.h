@@ -4,26 +4,13 @@
 // by its request type.
 #pragma once
 
-#include <cstdint>
-
+#include "client/calls/method_info.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/database.pb.h"
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"
 
 namespace firn::client {
-
-enum class RetryPolicy : std::uint8_t {
-  kAlways,         // Idempotent.
-  kWithRequestId,  // Idempotent because it carries a request id.
-  kIfNotApplied,   // Retried only if the previous attempt certainly had no effect.
-};
-
-struct MethodInfo {
-  const char* path;
-  RetryPolicy retry = RetryPolicy::kAlways;
-  bool is_slow = false;  // One attempt may use the whole call's timeout.
-};
 
 template <typename Request>
 struct MethodOf;

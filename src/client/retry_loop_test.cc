@@ -1,21 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tests how the client handles each kind of node failure, using scripted nodes and virtual time.
-#include "client/retry_loop.h"
+#include "client/calls/retry_loop.h"
 
 #include <gtest/gtest.h>
 
 #include <optional>
 
+#include "client/calls/transport_testing.h"
 #include "client/client.h"
 #include "client/snapshot_reader.h"
-#include "client/transport_testing.h"
 
 namespace firn::client::retry_loop_test {
 namespace {
 
 using std::chrono::milliseconds;
-using Detail = v1::ErrorDetail;
 
 v1::OpenSessionResponse Session(std::uint64_t id) {
   v1::OpenSessionResponse response;
@@ -73,7 +72,7 @@ class CallerTest : public ::testing::Test {
 };
 
 TEST_F(CallerTest, FollowsARedirectImmediatelyAndCachesTheLeader) {
-  Script({FailsBecause(Detail::NOT_LEADER, "x:9"), Answer(Found("1")), Answer(Found("2"))});
+  Script({FailsBecause(Reason::kNotLeader, "x:9"), Answer(Found("1")), Answer(Found("2"))});
   EXPECT_EQ(client().Get("k").value(), "1");
   EXPECT_EQ(client().Get("k").value(), "2");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "x:9", "x:9"}));
@@ -85,7 +84,7 @@ TEST_F(CallerTest, BacksOffInARedirectLoop) {
   std::vector<Attempt> script;
   script.reserve(4);
   for (int i = 0; i < 4; ++i) {
-    script.push_back(FailsBecause(Detail::NOT_LEADER, i % 2 == 0 ? "x:9" : "y:9"));
+    script.push_back(FailsBecause(Reason::kNotLeader, i % 2 == 0 ? "x:9" : "y:9"));
   }
   script.push_back(Answer(Found("v")));
   Script(script);
@@ -95,8 +94,8 @@ TEST_F(CallerTest, BacksOffInARedirectLoop) {
 }
 
 TEST_F(CallerTest, RotatesEndpointsWhileThereIsNoLeader) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsBecause(Detail::NO_LEADER),
-          FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(Detail::DRAINING),
+  Script({FailsBecause(Reason::kNoLeader), FailsBecause(Reason::kNoLeader),
+          FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(Reason::kDraining),
           Answer(Found("v"))});
   EXPECT_EQ(client().Get("k").value(), "v");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "c:3", "a:1", "b:2"}));
@@ -107,7 +106,7 @@ TEST_F(CallerTest, RotatesEndpointsWhileThereIsNoLeader) {
 }
 
 TEST_F(CallerTest, FailsOverWhenTheLeaderDies) {
-  Script({FailsBecause(Detail::NOT_LEADER, "x:9"), Answer(Found("1")),
+  Script({FailsBecause(Reason::kNotLeader, "x:9"), Answer(Found("1")),
           FailsWith(rpc::RpcCode::kUnavailable), Answer(Found("2"))});
   EXPECT_EQ(client().Get("k").value(), "1");
   EXPECT_EQ(client().Get("k").value(), "2");
@@ -116,7 +115,7 @@ TEST_F(CallerTest, FailsOverWhenTheLeaderDies) {
 
 TEST_F(CallerTest, GivesUpAtTheDeadline) {
   for (int i = 0; i < 1000; ++i) {
-    transport_->script.push_back(FailsBecause(Detail::NO_LEADER));
+    transport_->script.push_back(FailsBecause(Reason::kNoLeader));
   }
   const Reply<std::optional<std::string>> reply = client().Get("k");
   ASSERT_FALSE(reply);
@@ -127,7 +126,7 @@ TEST_F(CallerTest, GivesUpAtTheDeadline) {
 }
 
 TEST_F(CallerTest, TimeoutDoesNotHideTheOverloadReason) {
-  Attempt full = FailsBecause(Detail::OVERLOADED);
+  Attempt full = FailsBecause(Reason::kOverloaded);
   full.text = "the disk is full";
   Script({Answer(Session(7)), full});
   for (int i = 0; i < 1000; ++i) {
@@ -142,7 +141,7 @@ TEST_F(CallerTest, TimeoutDoesNotHideTheOverloadReason) {
 
 TEST_F(CallerTest, CapsAnAttemptByItsTimeoutAndTheDeadline) {
   options_.timeout = milliseconds(2'100);
-  Script({FailsBecause(Detail::OVERLOADED, "", 1'500), Answer(Found("v"))});
+  Script({FailsBecause(Reason::kOverloaded, "", 1'500), Answer(Found("v"))});
   EXPECT_EQ(client().Get("k").value(), "v");
   EXPECT_EQ(transport_->sent[0].timeout, milliseconds(2'000));
   EXPECT_LE(transport_->sent[1].timeout, milliseconds(600));
@@ -174,7 +173,7 @@ TEST_F(CallerTest, GivesSlowCallsTheFullDeadline) {
 }
 
 TEST_F(CallerTest, WaitsAsLongAsAnOverloadedNodeAsks) {
-  Script({FailsBecause(Detail::OVERLOADED, "", 700), Answer(Found("v"))});
+  Script({FailsBecause(Reason::kOverloaded, "", 700), Answer(Found("v"))});
   EXPECT_EQ(client().Get("k").value(), "v");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "a:1"}));
   ASSERT_EQ(alarms_->delays.size(), 1U);
@@ -182,14 +181,14 @@ TEST_F(CallerTest, WaitsAsLongAsAnOverloadedNodeAsks) {
 }
 
 TEST_F(CallerTest, HugeRetryHintDoesNotOutlastTheCall) {
-  Script({FailsBecause(Detail::OVERLOADED, "", ~std::uint64_t{0})});
+  Script({FailsBecause(Reason::kOverloaded, "", ~std::uint64_t{0})});
   EXPECT_EQ(client().Get("k").error().kind, FailureKind::kUnavailable);
   EXPECT_TRUE(alarms_->delays.empty());
 }
 
 TEST_F(CallerTest, RetriesAWriteWithTheSameId) {
-  Script({Answer(Session(7)), FailsBecause(Detail::OUTCOME_UNKNOWN),
-          FailsWith(rpc::RpcCode::kDeadlineExceeded), FailsBecause(Detail::NODE_STOPPED),
+  Script({Answer(Session(7)), FailsBecause(Reason::kOutcomeUnknown),
+          FailsWith(rpc::RpcCode::kDeadlineExceeded), FailsBecause(Reason::kNodeStopped),
           Answer(Written(5)), Answer(Written(6))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
   EXPECT_EQ(client().Put("k", "w").value(), 6U);
@@ -203,14 +202,14 @@ TEST_F(CallerTest, RetriesAWriteWithTheSameId) {
 
 TEST_F(CallerTest, DoesNotRetryAnAmbiguousWriteWithoutId) {
   options_.has_request_ids = false;
-  Script({FailsBecause(Detail::NO_LEADER), FailsBecause(Detail::OUTCOME_UNKNOWN)});
+  Script({FailsBecause(Reason::kNoLeader), FailsBecause(Reason::kOutcomeUnknown)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
   EXPECT_EQ(transport_->sent.size(), 2U);
   EXPECT_EQ(IdOf(1).session(), 0U);
 }
 
 TEST_F(CallerTest, DoesNotRetryAnAmbiguousMembershipChange) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(rpc::RpcCode::kUnavailable)});
+  Script({FailsBecause(Reason::kNoLeader), FailsWith(rpc::RpcCode::kUnavailable)});
   v1::RemoveMemberRequest request;
   request.set_node_id(3);
   EXPECT_EQ(client().Call(request).error().kind, FailureKind::kUnknownOutcome);
@@ -219,7 +218,7 @@ TEST_F(CallerTest, DoesNotRetryAnAmbiguousMembershipChange) {
 
 // This happens when the first endpoint is the dead node being removed.
 TEST_F(CallerTest, RetriesAnUnsentMembershipChange) {
-  Script({Unreachable(), FailsBecause(Detail::NOT_LEADER, "x:9"), Unreachable(),
+  Script({Unreachable(), FailsBecause(Reason::kNotLeader, "x:9"), Unreachable(),
           Answer(v1::RemoveMemberResponse())});
   v1::RemoveMemberRequest request;
   request.set_node_id(3);
@@ -237,7 +236,7 @@ TEST_F(CallerTest, AmbiguousWriteStaysUnknownAfterALaterRejection) {
   }
   client_.reset();
   Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable),
-          FailsBecause(Detail::NOT_LEADER, "x:9")});
+          FailsBecause(Reason::kNotLeader, "x:9")});
   v1::PutRequest request;
   EXPECT_EQ(client().Call(request, {.endpoint = "a:1"}).error().kind, FailureKind::kUnknownOutcome);
 }
@@ -257,7 +256,7 @@ TEST_F(CallerTest, AbsenceTimeoutFailsFastWhenNoNodeIsReachable) {
 TEST_F(CallerTest, KeepsRetryingWhileAnyNodeIsReachable) {
   options_.absence_timeout = milliseconds(100);
   for (int i = 0; i < 20; ++i) {
-    transport_->script.push_back(i % 3 == 2 ? FailsBecause(Detail::NO_LEADER) : Unreachable());
+    transport_->script.push_back(i % 3 == 2 ? FailsBecause(Reason::kNoLeader) : Unreachable());
   }
   transport_->script.push_back(Answer(Found("v")));
   EXPECT_EQ(client().Get("k").value(), "v");
@@ -266,13 +265,13 @@ TEST_F(CallerTest, KeepsRetryingWhileAnyNodeIsReachable) {
 TEST_F(CallerTest, AmbiguousWriteTimesOutWithUnknownOutcome) {
   Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable)});
   for (int i = 0; i < 1000; ++i) {
-    transport_->script.push_back(FailsBecause(Detail::NO_LEADER));
+    transport_->script.push_back(FailsBecause(Reason::kNoLeader));
   }
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
 }
 
 TEST_F(CallerTest, RenewsAnExpiredSessionIfNothingWasApplied) {
-  Script({Answer(Session(7)), FailsBecause(Detail::SESSION_EXPIRED), Answer(Session(8)),
+  Script({Answer(Session(7)), FailsBecause(Reason::kSessionExpired), Answer(Session(8)),
           Answer(Written(5))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
   EXPECT_EQ(IdOf(3).session(), 8U);
@@ -281,7 +280,7 @@ TEST_F(CallerTest, RenewsAnExpiredSessionIfNothingWasApplied) {
 
 TEST_F(CallerTest, NeverRetriesAnAmbiguousWriteInANewSession) {
   Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable),
-          FailsBecause(Detail::SESSION_EXPIRED)});
+          FailsBecause(Reason::kSessionExpired)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
   Script({Answer(Session(8)), Answer(Written(5))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
@@ -290,19 +289,19 @@ TEST_F(CallerTest, NeverRetriesAnAmbiguousWriteInANewSession) {
 TEST_F(CallerTest, DoesNotSpinWhenEverySessionExpires) {
   for (std::uint64_t i = 1; i < 2'000; ++i) {
     transport_->script.push_back(Answer(Session(i)));
-    transport_->script.push_back(FailsBecause(Detail::SESSION_EXPIRED));
+    transport_->script.push_back(FailsBecause(Reason::kSessionExpired));
   }
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnavailable);
   EXPECT_LT(transport_->sent.size(), 200U);
 }
 
 TEST_F(CallerTest, ReportsAForgottenResultAsUnknownOutcome) {
-  Script({Answer(Session(7)), FailsBecause(Detail::RESULT_FORGOTTEN)});
+  Script({Answer(Session(7)), FailsBecause(Reason::kResultForgotten)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
 }
 
 TEST_F(CallerTest, RetriesUntilASessionOpens) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(rpc::RpcCode::kUnavailable),
+  Script({FailsBecause(Reason::kNoLeader), FailsWith(rpc::RpcCode::kUnavailable),
           Answer(Session(7)), Answer(Written(5))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
   EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "c:3", "c:3"}));
@@ -320,14 +319,14 @@ TEST_F(CallerTest, DoesNotRetryPermanentErrors) {
     Script({FailsWith(code)});
     EXPECT_EQ(client().Get("k").error().kind, kind);
   }
-  Script({FailsBecause(Detail::SCAN_EXPIRED)});
+  Script({FailsBecause(Reason::kScanExpired)});
   EXPECT_EQ(client().Call(v1::ScanRequest()).error().kind, FailureKind::kScanExpired);
   EXPECT_TRUE(alarms_->delays.empty());
 }
 
 TEST_F(CallerTest, AConflictSettlesACommitWhoseFirstResponseWasLost) {
   Script(
-      {Answer(Session(7)), FailsBecause(Detail::OUTCOME_UNKNOWN), FailsBecause(Detail::CONFLICT)});
+      {Answer(Session(7)), FailsBecause(Reason::kOutcomeUnknown), FailsBecause(Reason::kConflict)});
   EXPECT_EQ(client().Call(v1::CommitRequest()).error().kind, FailureKind::kConflict);
   v1::CommitRequest resent;
   ASSERT_TRUE(resent.ParseFromString(transport_->sent.at(2).request));
@@ -339,7 +338,7 @@ TEST_F(CallerTest, CallsOfASnapshotStayOnItsMemberAndNeedNoSession) {
   v1::ReadResponse opened;
   opened.set_snapshot("token");
   Script({Unreachable(), Answer(opened), Unreachable(), Answer(v1::KeyspaceResponse()),
-          FailsBecause(Detail::SNAPSHOT_LOST), Answer(v1::ReadResponse())});
+          FailsBecause(Reason::kSnapshotLost), Answer(v1::ReadResponse())});
   {
     SnapshotReader reader(client(), {});
     ASSERT_TRUE(reader.Read({}));
@@ -358,8 +357,8 @@ TEST_F(CallerTest, FailsOnAMalformedResponse) {
 }
 
 TEST_F(CallerTest, PinnedCallUsesOnlyItsEndpoint) {
-  Script({FailsBecause(Detail::NO_LEADER), Answer(v1::GetStatusResponse()),
-          FailsBecause(Detail::NOT_LEADER, "x:9")});
+  Script({FailsBecause(Reason::kNoLeader), Answer(v1::GetStatusResponse()),
+          FailsBecause(Reason::kNotLeader, "x:9")});
   EXPECT_TRUE(client().Call(v1::GetStatusRequest(), {.endpoint = "c:3"}));
   EXPECT_EQ(client().Call(v1::GetRequest(), {.endpoint = "c:3"}).error().kind,
             FailureKind::kRefused);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/retry_policy.h"
+#include "client/calls/retry_policy.h"
 
 #include <gtest/gtest.h>
 
 #include "base/backoff.h"
 #include "base/random.h"
-#include "client/failure.h"
-#include "client/transport_testing.h"
+#include "client/calls/failure.h"
+#include "client/calls/transport_testing.h"
+#include "firn/v1/kv.pb.h"
 
 namespace firn::client::retry_policy_test {
 namespace {
@@ -15,12 +16,14 @@ using std::chrono::milliseconds;
 using Detail = v1::ErrorDetail;
 
 TEST(Diagnosis, OnlyExplicitRejectionsCountAsNotApplied) {
-  for (int reason = Detail::Reason_MIN; reason <= Detail::Reason_MAX; ++reason) {
-    const Diagnosis diagnosis = Diagnose(FailsBecause(static_cast<Detail::Reason>(reason)));
-    const bool maybe_applied = reason == Detail::REASON_UNSPECIFIED ||
-                               reason == Detail::OUTCOME_UNKNOWN ||
-                               reason == Detail::NODE_STOPPED || reason == Detail::RESULT_FORGOTTEN;
-    EXPECT_EQ(diagnosis.maybe_applied, maybe_applied) << reason;
+  for (int number = Detail::Reason_MIN; number <= Detail::Reason_MAX; ++number) {
+    const Reason reason = ParseReason(Detail::Reason_Name(number));
+    EXPECT_EQ(static_cast<int>(reason), number) << "Reason differs from kv.proto";
+    const Diagnosis diagnosis = Diagnose(FailsBecause(reason));
+    const bool maybe_applied = reason == Reason::kUnspecified ||
+                               reason == Reason::kOutcomeUnknown ||
+                               reason == Reason::kNodeStopped || reason == Reason::kResultForgotten;
+    EXPECT_EQ(diagnosis.maybe_applied, maybe_applied) << number;
   }
 }
 
@@ -43,12 +46,12 @@ TEST(Diagnosis, UnsentRequestWasNotApplied) {
 }
 
 TEST(Diagnosis, RedirectsOnlyIfALeaderIsNamed) {
-  EXPECT_EQ(Diagnose(FailsBecause(Detail::NOT_LEADER)).remedy, Remedy::kTryNextNode);
-  EXPECT_EQ(Diagnose(FailsBecause(Detail::NOT_LEADER, "a:1")).remedy, Remedy::kFollowRedirect);
+  EXPECT_EQ(Diagnose(FailsBecause(Reason::kNotLeader)).remedy, Remedy::kTryNextNode);
+  EXPECT_EQ(Diagnose(FailsBecause(Reason::kNotLeader, "a:1")).remedy, Remedy::kFollowRedirect);
 }
 
 TEST(Diagnosis, UnknownReasonsFallBackToTheStatusCode) {
-  Attempt attempt = FailsBecause(static_cast<Detail::Reason>(99));
+  Attempt attempt = FailsBecause(static_cast<Reason>(99));
   attempt.code = rpc::RpcCode::kInvalidArgument;
   EXPECT_EQ(Diagnose(attempt), (Diagnosis{.kind = FailureKind::kInvalid}));
 }

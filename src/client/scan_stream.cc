@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "client/retry_policy.h"
+#include "client/calls/retry_policy.h"
 
 namespace firn::client {
 

@@ -18,7 +18,8 @@
 #include <optional>
 #include <string>
 
-#include "client/retry_loop.h"
+#include "client/calls/retry_loop.h"
+#include "firn/v1/kv.pb.h"
 
 namespace firn::client {
 

@@ -5,14 +5,13 @@
 
 #include <gtest/gtest.h>
 
+#include "client/calls/transport_testing.h"
 #include "client/client.h"
-#include "client/transport_testing.h"
 
 namespace firn::client::scan_stream_test {
 namespace {
 
 using std::chrono::milliseconds;
-using Detail = v1::ErrorDetail;
 
 Attempt Page(const std::vector<std::string>& keys) {
   v1::ScanResponse page;
@@ -75,7 +74,7 @@ TEST_F(ScanStreamTest, EmptyScanEndsImmediately) {
 }
 
 TEST_F(ScanStreamTest, RetriesUntilTheFirstPageArrives) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(rpc::RpcCode::kUnavailable), Page({"a"}),
+  Script({FailsBecause(Reason::kNoLeader), FailsWith(rpc::RpcCode::kUnavailable), Page({"a"}),
           EndOfStream()});
   ScanStream stream = Open();
   EXPECT_EQ(Drain(stream), "a |");
@@ -97,7 +96,7 @@ TEST_F(ScanStreamTest, ReportsScanExpiredWhenTheStreamBreaks) {
 TEST_F(ScanStreamTest, ResumesAfterTheLastEntryIfAllowed) {
   scan_.set_start("a");
   scan_.set_end("x");
-  Script({Page({"a", "b"}), FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(Detail::DRAINING),
+  Script({Page({"a", "b"}), FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(Reason::kDraining),
           Page({"c"}), EndOfStream()});
   ScanStream stream = Open({.may_change_state = true});
   EXPECT_EQ(Drain(stream), "a b c |");

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "base/check.h"
+#include "client/calls/failure.h"
+#include "client/calls/metadata.h"
+#include "client/calls/retry_policy.h"
+#include "client/calls/wire_cause.h"
 #include "client/client.h"
-#include "client/failure.h"
 #include "client/grpc_transport.h"
-#include "client/metadata.h"
-#include "client/retry_policy.h"
-#include "client/wire_cause.h"
 #include "cluster/member/node_proof.h"
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.pb.h"

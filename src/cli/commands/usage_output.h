@@ -11,7 +11,7 @@
 
 #include "cli/common/command_line.h"
 #include "cli/common/text_table.h"
-#include "client/failure.h"
+#include "client/calls/failure.h"
 #include "server/usage/prefix_tree.h"
 
 namespace firn::cli {

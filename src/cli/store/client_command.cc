@@ -14,7 +14,7 @@
 #include "base/text/hex.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
-#include "client/endpoint_text.h"
+#include "client/calls/endpoint_text.h"
 #include "net/tls/pem_pair.h"
 
 namespace firn::cli {

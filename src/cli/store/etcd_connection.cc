@@ -8,17 +8,18 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/text/byte_size.h"
-#include "client/endpoint_text.h"
+#include "client/calls/endpoint_text.h"
+#include "client/calls/metadata.h"
+#include "client/calls/retry_policy.h"
+#include "client/calls/wire_cause.h"
 #include "client/grpc_transport.h"
-#include "client/metadata.h"
-#include "client/retry_policy.h"
-#include "client/wire_cause.h"
 #include "etcd/rpc.pb.h"
 
 namespace firn::cli {
 
 namespace {
 
+using client::Reason;
 using client::WireCause;
 
 // What to do about an error of etcd's API, or "".
@@ -42,33 +43,32 @@ std::string AdviceOnEtcdError(const client::Attempt& attempt, bool has_certifica
 }
 
 // Gives an error of etcd's API the reason that firn.v1 would send, on which retries depend.
-v1::ErrorDetail::Reason ReasonOfEtcdError(const client::Attempt& attempt) {
-  using Detail = v1::ErrorDetail;
+Reason ReasonOfEtcdError(const client::Attempt& attempt) {
   const auto has = [&](WireCause cause) { return HasCause(attempt.text, cause); };
   switch (attempt.code) {
     case rpc::RpcCode::kFailedPrecondition:
-    case rpc::RpcCode::kNotFound: return Detail::REFUSED;
+    case rpc::RpcCode::kNotFound: return Reason::kRefused;
     case rpc::RpcCode::kResourceExhausted:
-      return has(WireCause::kTooManyRequests) ? Detail::OVERLOADED : Detail::REFUSED;
+      return has(WireCause::kTooManyRequests) ? Reason::kOverloaded : Reason::kRefused;
     case rpc::RpcCode::kOutOfRange:
-      return has(WireCause::kCompacted) ? Detail::SCAN_EXPIRED : Detail::REASON_UNSPECIFIED;
+      return has(WireCause::kCompacted) ? Reason::kScanExpired : Reason::kUnspecified;
     case rpc::RpcCode::kUnavailable:
-      return has(WireCause::kNoLeader) ? Detail::NO_LEADER : Detail::REASON_UNSPECIFIED;
+      return has(WireCause::kNoLeader) ? Reason::kNoLeader : Reason::kUnspecified;
     case rpc::RpcCode::kUnknown:  // etcd's code for errors that it has no table entry for.
-      return has(WireCause::kAuthError) ? Detail::REFUSED : Detail::REASON_UNSPECIFIED;
+      return has(WireCause::kAuthError) ? Reason::kRefused : Reason::kUnspecified;
     default:
       return has(WireCause::kNoUser) || has(WireCause::kOutdatedToken) ||
                      has(WireCause::kInvalidAuthChange)
-                 ? Detail::REFUSED
-                 : Detail::REASON_UNSPECIFIED;
+                 ? Reason::kRefused
+                 : Reason::kUnspecified;
   }
 }
 
 client::Attempt TranslateEtcdError(client::Attempt attempt, bool has_certificate) {
-  if (attempt.code == rpc::RpcCode::kOk || attempt.detail.reason() != 0) {
+  if (attempt.code == rpc::RpcCode::kOk || attempt.detail.reason != Reason::kUnspecified) {
     return attempt;
   }
-  attempt.detail.set_reason(ReasonOfEtcdError(attempt));
+  attempt.detail.reason = ReasonOfEtcdError(attempt);
   if (const std::string advice = AdviceOnEtcdError(attempt, has_certificate); !advice.empty()) {
     attempt.text += "; " + advice;
   }

@@ -17,7 +17,7 @@
 #include "base/check.h"
 #include "cli/store/client_command.h"
 #include "cli/store/store.h"
-#include "client/retry_loop.h"
+#include "client/calls/retry_loop.h"
 
 namespace firn::cli {
 

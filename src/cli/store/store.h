@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/failure.h"
+#include "client/calls/failure.h"
 #include "firn/database.h"
 #include "firn/result.h"
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "client/failure.h"
+#include "client/calls/failure.h"
 
 namespace firn::client {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/endpoints.h"
+#include "client/calls/endpoints.h"
 
 #include <gtest/gtest.h>
 

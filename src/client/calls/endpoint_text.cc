@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/endpoint_text.h"
+#include "client/calls/endpoint_text.h"
 
 #include <charconv>
 #include <cstddef>

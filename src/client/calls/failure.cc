@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/failure.h"
+#include "client/calls/failure.h"
 
 #include <cstdio>
 #include <cstdlib>

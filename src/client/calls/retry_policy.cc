@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/retry_policy.h"
+#include "client/calls/retry_policy.h"
 
 namespace firn::client {
 
@@ -44,31 +44,31 @@ Diagnosis Diagnose(const Attempt& attempt) {
   if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod)) {
     return {.kind = FailureKind::kRefused};  // As by a newer member of the same cluster.
   }
-  switch (attempt.detail.reason()) {
-    case v1::ErrorDetail::NOT_LEADER:
-      return {.remedy = attempt.detail.leader_address().empty() ? Remedy::kTryNextNode
-                                                                : Remedy::kFollowRedirect,
+  switch (attempt.detail.reason) {
+    case Reason::kNotLeader:
+      return {.remedy = attempt.detail.leader_address.empty() ? Remedy::kTryNextNode
+                                                              : Remedy::kFollowRedirect,
               .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::NO_LEADER:
-    case v1::ErrorDetail::DRAINING:
-    case v1::ErrorDetail::TOO_STALE:
+    case Reason::kNoLeader:
+    case Reason::kDraining:
+    case Reason::kTooStale:
       return {.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::OVERLOADED:
+    case Reason::kOverloaded:
       return {.remedy = Remedy::kRetrySameNode, .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::OUTCOME_UNKNOWN:
-    case v1::ErrorDetail::NODE_STOPPED:
+    case Reason::kOutcomeUnknown:
+    case Reason::kNodeStopped:
       return {
           .remedy = Remedy::kTryNextNode, .maybe_applied = true, .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::SESSION_EXPIRED:
+    case Reason::kSessionExpired:
       return {.remedy = Remedy::kRenewSession, .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::RESULT_FORGOTTEN:
+    case Reason::kResultForgotten:
       return {.maybe_applied = true, .kind = FailureKind::kUnknownOutcome};
-    case v1::ErrorDetail::SCAN_EXPIRED:
-    case v1::ErrorDetail::SNAPSHOT_LOST:
-    case v1::ErrorDetail::CHANGES_LOST: return {.kind = FailureKind::kScanExpired};
-    case v1::ErrorDetail::CONFLICT: return {.kind = FailureKind::kConflict};
-    case v1::ErrorDetail::KEYSPACE_NOT_FOUND: return {.kind = FailureKind::kNoKeyspace};
-    case v1::ErrorDetail::REFUSED: return {.kind = FailureKind::kRefused};
+    case Reason::kScanExpired:
+    case Reason::kSnapshotLost:
+    case Reason::kChangesLost: return {.kind = FailureKind::kScanExpired};
+    case Reason::kConflict: return {.kind = FailureKind::kConflict};
+    case Reason::kKeyspaceNotFound: return {.kind = FailureKind::kNoKeyspace};
+    case Reason::kRefused: return {.kind = FailureKind::kRefused};
     default: return DiagnoseBareStatus(attempt.code);  // Includes reasons from newer versions.
   }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/metadata.h"
+#include "client/calls/metadata.h"
 
 #include <algorithm>
 

@@ -7,8 +7,8 @@
 
 #include <cstdint>
 
-#include "client/failure.h"
-#include "client/transport.h"
+#include "client/calls/failure.h"
+#include "client/calls/transport.h"
 
 namespace firn::client {
 

@@ -16,12 +16,12 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/random.h"
-#include "client/endpoints.h"
-#include "client/failure.h"
-#include "client/methods.h"
-#include "client/options.h"
-#include "client/sessions.h"
-#include "client/transport.h"
+#include "client/calls/endpoints.h"
+#include "client/calls/failure.h"
+#include "client/calls/method_info.h"
+#include "client/calls/options.h"
+#include "client/calls/sessions.h"
+#include "client/calls/transport.h"
 
 namespace firn::client {
 
@@ -32,14 +32,9 @@ struct CallSpec {
   CallOptions options{};
   // If set, replaces Transport::Send for each attempt.
   std::function<void(OutgoingRequest, std::function<void(Attempt)>)> send{};
-};
-
-// The client's injectable dependencies.
-struct Dependencies {
-  std::shared_ptr<Transport> transport;
-  std::shared_ptr<Alarms> alarms;
-  std::shared_ptr<const Clock> clock;
-  std::uint64_t seed = 0;
+  // If it returns true, Await fails with kUnavailable, or kUnknownOutcome if the call may have
+  // written.
+  InterruptCheck is_interrupted = nullptr;
 };
 
 class RetryLoop {
@@ -77,6 +72,7 @@ class RetryLoop {
   Sessions& SessionsAt(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   void OpenSession(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   bool AllUnreachable(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
+  std::shared_ptr<Call> NewCall(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
   void OnCallFinished() FIRN_EXCLUDES(mutex_);
 
   const ClientOptions options_;

@@ -2,17 +2,18 @@
 //
 // A call is kept alive by its pending callback in Sessions, Transport or Alarms. Only one is
 // outstanding at a time, so its members need no lock.
-#include "client/retry_loop.h"
+#include "client/calls/retry_loop.h"
 
 #include <algorithm>
-#include <optional>
+#include <atomic>
+#include <protozero/pbf_reader.hpp>
 #include <utility>
 
 #include "base/backoff.h"
 #include "base/random.h"
-#include "client/failure.h"
-#include "client/metadata.h"
-#include "client/retry_policy.h"
+#include "client/calls/failure.h"
+#include "client/calls/metadata.h"
+#include "client/calls/retry_policy.h"
 
 namespace firn::client {
 
@@ -31,6 +32,17 @@ constexpr int kForwardInterval = 4;
 // The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 constexpr std::size_t kBytesPerMillisecond = 1'000;
 constexpr int kDoublingsMax = 10;
+constexpr const char* kInterrupted = "the call was interrupted";
+
+// Returns the session of an OpenSessionResponse, or 0 if the message is malformed.
+std::uint64_t ParseSession(const std::string& response) {
+  try {
+    protozero::pbf_reader message(response);
+    return message.next(1, protozero::pbf_wire_type::varint) ? message.get_uint64() : 0;
+  } catch (const protozero::exception&) {
+    return 0;
+  }
+}
 
 }  // namespace
 
@@ -55,12 +67,48 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (!needs_id || tag_.session != 0) {
       return Send();
     }
-    retry_loop_.SessionsAt(spec_.options.endpoint)
-        .Take(
-            [self = shared_from_this()](const Reply<RequestTag>& tag) { self->OnRequestId(tag); });
+    Sessions& sessions = retry_loop_.SessionsAt(spec_.options.endpoint);
+    Park();
+    sessions.Take([self = shared_from_this(), &sessions](const Reply<RequestTag>& tag) {
+      if (self->Unpark()) {
+        return self->OnRequestId(tag);
+      }
+      if (tag) {
+        sessions.Return(*tag);
+      }
+      self->retry_loop_.OnCallFinished();
+    });
+  }
+
+  // Runs a call that has no callback.
+  Reply<Answer> Await() {
+    Transport& transport = retry_loop_.transport();
+    if (!transport.Await(waiter_, [this] { Prepare(); }, spec_.is_interrupted)) {
+      transport.Await(waiter_, [this] { Cancel(); }, nullptr);
+    }
+    return std::move(reply_);
+  }
+
+  // Ends the call promptly. Thread-safe.
+  void Cancel() {
+    retry_loop_.transport().Cancel(is_cancelled_);
+    DeliverIfCancelled();
   }
 
  private:
+  // A call is parked while it waits for an id or an alarm. The thread that unparks it continues it.
+  // After a cancellation, the late callback only tells the loop that the call has finished.
+  void Park() {
+    is_parked_ = true;
+    DeliverIfCancelled();
+  }
+  bool Unpark() { return is_parked_.exchange(false); }
+  void DeliverIfCancelled() {
+    if (is_cancelled_ && Unpark()) {
+      Deliver(FailureOf(FailureKind::kUnavailable, kInterrupted));
+    }
+  }
+
   milliseconds Remaining() const {
     return std::chrono::duration_cast<milliseconds>(deadline_ - retry_loop_.deps_.clock->Now());
   }
@@ -111,6 +159,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     }
     OutgoingRequest outgoing{
         .path = spec_.method.path, .endpoint = spec_.options.endpoint, .request = request_};
+    outgoing.is_cancelled = &is_cancelled_;
     outgoing.metadata = spec_.options.metadata;
     if (outgoing.endpoint.empty()) {
       const MutexLock lock(retry_loop_.mutex_);
@@ -149,6 +198,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (diagnosis.remedy == Remedy::kGiveUp) {
       return Fail(diagnosis.kind, last_error_);
     }
+    if (is_cancelled_) {
+      return Fail(FailureKind::kUnavailable, kInterrupted);
+    }
     if (maybe_applied_ && !MayRetry()) {
       return Fail(FailureKind::kUnknownOutcome, last_error_);
     }
@@ -165,7 +217,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod)) {
       last_error_ += "; upgrade this member to use keyspaces, expiry and changes";
     }
-    if (attempt.detail.reason() == v1::ErrorDetail::REASON_UNSPECIFIED) {
+    if (attempt.detail.reason == Reason::kUnspecified) {
       last_error_ += overload_reason_.empty() ? "" : "; previous error: " + overload_reason_;
     } else {
       overload_reason_ = diagnosis.remedy == Remedy::kRetrySameNode ? last_error_ : "";
@@ -185,16 +237,16 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     }
   }
 
-  void ApplyRemedy(Remedy remedy, const v1::ErrorDetail& detail) {
+  void ApplyRemedy(Remedy remedy, const ErrorDetail& detail) {
     switch (remedy) {
-      case Remedy::kFollowRedirect: return FollowRedirect(detail.leader_address());
+      case Remedy::kFollowRedirect: return FollowRedirect(detail.leader_address);
       case Remedy::kTryNextNode: return TryNextNode();
       case Remedy::kRenewSession: return RenewSession();
       case Remedy::kRetrySameNode:
       case Remedy::kGiveUp: break;
     }
     // Cap the hint: waiting for hours amounts to never retrying.
-    Wait(milliseconds(std::min<std::uint64_t>(detail.retry_after_ms(), 60'000)));
+    Wait(milliseconds(std::min<std::uint64_t>(detail.retry_after_ms, 60'000)));
   }
 
   void FollowRedirect(const std::string& leader) {
@@ -256,7 +308,13 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (wait >= Remaining()) {
       return TimeOut();
     }
-    retry_loop_.deps_.alarms->After(wait, [self = shared_from_this()] { self->Prepare(); });
+    Park();
+    retry_loop_.deps_.alarms->After(wait, [self = shared_from_this()] {
+      if (self->Unpark()) {
+        return self->Prepare();
+      }
+      self->retry_loop_.OnCallFinished();
+    });
   }
 
   void TimeOut() {
@@ -264,24 +322,38 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   // An earlier attempt may have been applied, regardless of how the last one failed.
-  void Fail(FailureKind kind, const std::string& context) {
+  Failure FailureOf(FailureKind kind, const std::string& context) const {
     const bool implies_not_applied = kind != FailureKind::kServer && kind != FailureKind::kClosed;
     const bool is_unknown =
         maybe_applied_ && spec_.method.retry != RetryPolicy::kAlways && implies_not_applied;
-    Finish(Failure{is_unknown ? FailureKind::kUnknownOutcome : kind, context});
+    return {is_unknown ? FailureKind::kUnknownOutcome : kind, context};
   }
 
+  void Fail(FailureKind kind, const std::string& context) { Finish(FailureOf(kind, context)); }
+
   void Finish(Reply<Answer> reply) {
+    Deliver(std::move(reply));
+    retry_loop_.OnCallFinished();
+  }
+
+  void Deliver(Reply<Answer> reply) {
     if (tag_.session != 0) {
       retry_loop_.SessionsAt(spec_.options.endpoint).Return(tag_);
     }
-    done_(std::move(reply));
-    retry_loop_.OnCallFinished();
+    if (done_) {
+      return done_(std::move(reply));
+    }
+    reply_ = std::move(reply);
+    retry_loop_.transport().Notify(waiter_);
   }
 
   RetryLoop& retry_loop_;  // Outlives every call.
   const CallSpec spec_;
-  const Done done_;
+  const Done done_;  // If null, Await returns the reply.
+  Waiter waiter_;
+  Reply<Answer> reply_{Answer()};
+  CancelFlag is_cancelled_{false};
+  std::atomic<bool> is_parked_{false};
   std::chrono::nanoseconds began_{0};
   std::chrono::nanoseconds deadline_{0};
   RequestTag tag_;
@@ -320,50 +392,37 @@ void RetryLoop::Close() {
   }
 }
 
-void RetryLoop::Start(CallSpec spec, Done done) {
-  {
-    const MutexLock lock(mutex_);
-    ++calls_;
-  }
-  std::make_shared<Call>(*this, std::move(spec), std::move(done))->Prepare();
+std::shared_ptr<RetryLoop::Call> RetryLoop::NewCall(CallSpec spec, Done done) {
+  auto call = std::make_shared<Call>(*this, std::move(spec), std::move(done));
+  const MutexLock lock(mutex_);
+  ++calls_;
+  return call;
 }
 
-// The state is shared because the callback may still be running when the waiter returns.
+void RetryLoop::Start(CallSpec spec, Done done) {
+  NewCall(std::move(spec), std::move(done))->Prepare();
+}
+
 Reply<RetryLoop::Answer> RetryLoop::Await(CallSpec spec) {
-  struct Waiter {
-    Mutex mutex;
-    ConditionVariable done;
-    std::optional<Reply<Answer>> answer FIRN_GUARDED_BY(mutex);
-  };
-  const auto waiter = std::make_shared<Waiter>();
-  Start(std::move(spec), [waiter](Reply<Answer> answer) {
-    const MutexLock lock(waiter->mutex);
-    waiter->answer = std::move(answer);
-    waiter->done.NotifyOne();
-  });
-  const MutexLock lock(waiter->mutex);
-  while (!waiter->answer) {
-    waiter->done.Wait(waiter->mutex);
-  }
-  return *std::move(waiter->answer);
+  return NewCall(std::move(spec), nullptr)->Await();
 }
 
 // Uses a single attempt's timeout, so that a write with a short deadline is not stuck behind one
 // with a long deadline. Each write retries on its own.
 void RetryLoop::OpenSession(const std::string& endpoint) {
-  CallSpec spec{.method = MethodOf<v1::OpenSessionRequest>::kInfo,
+  CallSpec spec{.method = {.path = "/firn.v1.KVService/OpenSession"},
                 .encode = [](const RequestTag&) { return std::string(); },
                 .options = {.timeout = options_.attempt_timeout, .endpoint = endpoint}};
   Start(std::move(spec), [&sessions = SessionsAt(endpoint)](const Reply<Answer>& reply) {
     if (!reply) {
       return sessions.Opened(reply.error());
     }
-    v1::OpenSessionResponse opened;
-    if (!opened.ParseFromString(reply->response) || opened.session() == 0) {
+    const std::uint64_t session = ParseSession(reply->response);
+    if (session == 0) {
       return sessions.Opened(
           Failure{FailureKind::kServer, reply->endpoint + ": malformed OpenSession response"});
     }
-    sessions.Opened(opened.session());
+    sessions.Opened(session);
   });
 }
 

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "client/wire_cause.h"
+#include "client/calls/wire_cause.h"
 
 namespace firn::client {
 

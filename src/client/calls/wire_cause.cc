@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/wire_cause.h"
+#include "client/calls/wire_cause.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/sessions.h"
+#include "client/calls/sessions.h"
 
 #include <algorithm>
 #include <utility>

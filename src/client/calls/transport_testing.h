@@ -11,20 +11,21 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "client/retry_loop.h"
+#include "client/calls/retry_loop.h"
 
 namespace firn::client {
 
-inline Attempt Answer(const google::protobuf::MessageLite& response) {
+template <typename Message>
+Attempt Answer(const Message& response) {
   return {.code = rpc::RpcCode::kOk, .response = response.SerializeAsString()};
 }
 
-inline Attempt FailsBecause(v1::ErrorDetail::Reason reason, const std::string& leader = "",
+inline Attempt FailsBecause(Reason reason, const std::string& leader = "",
                             std::uint64_t retry_after_ms = 0) {
   Attempt attempt{.code = rpc::RpcCode::kUnavailable, .text = "as scripted"};
-  attempt.detail.set_reason(reason);
-  attempt.detail.set_leader_address(leader);
-  attempt.detail.set_retry_after_ms(retry_after_ms);
+  attempt.detail.reason = reason;
+  attempt.detail.leader_address = leader;
+  attempt.detail.retry_after_ms = retry_after_ms;
   return attempt;
 }
 
@@ -43,9 +44,41 @@ inline Attempt EndOfStream() {
   return attempt;
 }
 
+// The base of test transports, which need no waiting thread to do their I/O.
+class PassiveTransport : public Transport {
+ public:
+  void Cancel(CancelFlag& flag) override { flag = true; }
+  bool Await(Waiter& waiter, const std::function<void()>& start,
+             InterruptCheck is_interrupted) override {
+    start();
+    for (;;) {
+      {
+        const MutexLock lock(waiters_mutex_);
+        if (!waiter.is_done) {
+          waiter.wakeup.WaitFor(waiters_mutex_, std::chrono::milliseconds(1));
+        }
+        if (waiter.is_done) {
+          return true;
+        }
+      }
+      if (is_interrupted != nullptr && is_interrupted()) {
+        return false;
+      }
+    }
+  }
+  void Notify(Waiter& waiter) override {
+    const MutexLock lock(waiters_mutex_);
+    waiter.is_done = true;
+    waiter.wakeup.NotifyOne();
+  }
+
+ private:
+  Mutex waiters_mutex_;
+};
+
 // Returns the scripted responses in order, then stops responding. Opening a stream is recorded in
 // `sent`, and its reads consume the same script.
-class ScriptedTransport final : public Transport {
+class ScriptedTransport final : public PassiveTransport {
  public:
   void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) override {
     sent.push_back(std::move(outgoing));
@@ -74,6 +107,11 @@ class ScriptedTransport final : public Transport {
     Attempt attempt = std::move(script.front());
     script.pop_front();
     done(std::move(attempt));
+  }
+  // Assumes that only one call is waiting.
+  void Cancel(CancelFlag& flag) override {
+    flag = true;
+    CancelAll();
   }
   void CancelAll() override {
     for (auto& done : std::exchange(waiting, {})) {

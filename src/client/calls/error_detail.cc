@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/calls/error_detail.h"
+
+#include <algorithm>
+#include <charconv>
+#include <iterator>
+
+namespace firn::client {
+
+Reason ParseReason(std::string_view name) {
+  static constexpr std::string_view kNames[] = {
+      "REASON_UNSPECIFIED", "NOT_LEADER",      "NO_LEADER",
+      "OVERLOADED",         "OUTCOME_UNKNOWN", "NODE_STOPPED",
+      "TOO_STALE",          "SESSION_EXPIRED", "RESULT_FORGOTTEN",
+      "SCAN_EXPIRED",       "REFUSED",         "DRAINING",
+      "CONFLICT",           "SNAPSHOT_LOST",   "KEYSPACE_NOT_FOUND",
+      "CHANGES_LOST"};
+  const auto* found = std::ranges::find(kNames, name);
+  return found == std::end(kNames) ? Reason::kUnspecified : static_cast<Reason>(found - kNames);
+}
+
+std::string_view TrailerOf(const rpc::MetadataList& trailers, std::string_view name) {
+  for (const auto& [each, value] : trailers) {
+    if (each == name) {
+      return value;
+    }
+  }
+  return {};
+}
+
+ErrorDetail ReadErrorDetail(const rpc::MetadataList& trailers) {
+  ErrorDetail detail{.reason = ParseReason(TrailerOf(trailers, "firn-reason")),
+                     .leader_address = std::string(TrailerOf(trailers, "firn-leader"))};
+  const std::string_view delay = TrailerOf(trailers, "firn-retry-after-ms");
+  std::from_chars(delay.data(), delay.data() + delay.size(), detail.retry_after_ms);
+  return detail;
+}
+
+}  // namespace firn::client

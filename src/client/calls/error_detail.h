@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A node's explanation of a failed call, as read from the trailers. It mirrors ErrorDetail in
+// kv.proto, which documents the reasons.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/rpc_code.h"
+
+namespace firn::client {
+
+enum class Reason : std::uint8_t {
+  kUnspecified,
+  kNotLeader,
+  kNoLeader,
+  kOverloaded,
+  kOutcomeUnknown,
+  kNodeStopped,
+  kTooStale,
+  kSessionExpired,
+  kResultForgotten,
+  kScanExpired,
+  kRefused,
+  kDraining,
+  kConflict,
+  kSnapshotLost,
+  kKeyspaceNotFound,
+  kChangesLost,
+};
+
+struct ErrorDetail {
+  Reason reason = Reason::kUnspecified;
+  std::string leader_address{};
+  std::uint64_t retry_after_ms = 0;
+};
+
+// Parses a name such as "NOT_LEADER". A reason from a newer version is kUnspecified.
+Reason ParseReason(std::string_view name);
+
+// Returns "" if there is no such trailer.
+std::string_view TrailerOf(const rpc::MetadataList& trailers, std::string_view name);
+
+ErrorDetail ReadErrorDetail(const rpc::MetadataList& trailers);
+
+}  // namespace firn::client

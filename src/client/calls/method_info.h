@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Describes an RPC to the retry loop.
+#pragma once
+
+#include <cstdint>
+
+namespace firn::client {
+
+enum class RetryPolicy : std::uint8_t {
+  kAlways,         // Idempotent.
+  kWithRequestId,  // Idempotent because it carries a request id.
+  kIfNotApplied,   // Retried only if the previous attempt certainly had no effect.
+};
+
+struct MethodInfo {
+  const char* path;
+  RetryPolicy retry = RetryPolicy::kAlways;
+  bool is_slow = false;  // One attempt may use the whole call's timeout.
+};
+
+}  // namespace firn::client

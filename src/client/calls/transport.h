@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The client's I/O interfaces: Transport makes a single attempt, and Alarms provides timers.
+// Production uses client/http2; tests use scripts and virtual time. Both are thread-safe and run
+// each callback exactly once, without a lock: inline, on their own thread, or on any thread that is
+// inside Await or cancels something. A callback must not block.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/clock.h"
+#include "base/mutex.h"
+#include "base/rpc_code.h"
+#include "client/calls/error_detail.h"
+
+namespace firn::client {
+
+// The result of sending a request to a node once.
+struct Attempt {
+  rpc::RpcCode code = rpc::RpcCode::kOk;
+  std::string text{};            // Error message.
+  ErrorDetail detail{};          // Set if the node gave a reason for the failure.
+  std::string response{};        // Set on success.
+  bool is_end = false;           // The stream ended cleanly; there is no response.
+  bool was_sent = true;          // False if the node certainly did not process the request.
+  bool has_begun = false;        // The node had started to respond.
+  std::string endpoint{};        // The responding node, if different from the target.
+  rpc::MetadataList trailers{};  // Set on failure.
+};
+
+// Identifies a call to Transport::Cancel, which sets it.
+using CancelFlag = std::atomic<bool>;
+
+// The parameters of one attempt.
+struct OutgoingRequest {
+  const char* path = "";   // Static.
+  std::string endpoint{};  // "host:port"
+  std::string request{};   // Serialised.
+  std::chrono::milliseconds timeout{0};
+  bool may_forward = false;  // A follower may forward the request to the leader.
+  rpc::MetadataList metadata{};
+  // Optional. Must be valid until the callback runs. Streams ignore it.
+  const CancelFlag* is_cancelled = nullptr;
+};
+
+// Returns true to end a wait. See OptionValues::is_interrupted.
+using InterruptCheck = bool (*)();
+inline constexpr std::chrono::milliseconds kInterruptCheckInterval{100};
+
+// The state of one blocking call. Only the transport uses the members, under its own lock.
+struct Waiter {
+  bool is_done = false;
+  ConditionVariable wakeup{};
+};
+
+// The responses to one request, read in order. Destruction cancels the rest.
+class ResponseStream {
+ public:
+  virtual ~ResponseStream() = default;
+  // Reads the next response or the end of the stream. Fails if nothing arrives within `timeout`.
+  // Any failure ends the stream. Only one read may be in flight.
+  virtual void Read(std::chrono::milliseconds timeout, std::function<void(Attempt)> done) = 0;
+};
+
+class Transport {
+ public:
+  virtual ~Transport() = default;
+  virtual void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) = 0;
+  // Starts a streaming call. Ignores `outgoing.timeout`; each read has its own.
+  virtual std::unique_ptr<ResponseStream> Open(OutgoingRequest outgoing) = 0;
+  // Makes all current and future calls fail promptly with kCancelled.
+  virtual void CancelAll() = 0;
+  // Sets the flag, and does the same for the requests that carry it. `was_sent` stays exact.
+  virtual void Cancel(CancelFlag& flag) = 0;
+
+  // Runs `start`, and then blocks until Notify(waiter). Meanwhile this thread may do the
+  // transport's I/O, so requests and alarms that `start` creates involve no other thread.
+  //
+  // Unless `is_interrupted` is null, it is called after a signal and at kInterruptCheckInterval,
+  // and may use the transport. If it returns true, Await returns false, and may be called again.
+  virtual bool Await(Waiter& waiter, const std::function<void()>& start,
+                     InterruptCheck is_interrupted) = 0;
+  // The waiter may be destroyed as soon as its Await has returned true.
+  virtual void Notify(Waiter& waiter) = 0;
+};
+
+class Alarms {
+ public:
+  virtual ~Alarms() = default;
+  virtual void After(std::chrono::milliseconds delay, std::function<void()> wake) = 0;
+  // Makes all pending and future alarms fire promptly.
+  virtual void CancelAll() = 0;
+};
+
+// The client's injectable dependencies.
+struct Dependencies {
+  std::shared_ptr<Transport> transport;
+  std::shared_ptr<Alarms> alarms;
+  std::shared_ptr<const Clock> clock;
+  std::uint64_t seed = 0;
+};
+
+}  // namespace firn::client
