@@ -85,9 +85,6 @@ if(FIRN_SERVER)
   endforeach()
   add_subdirectory(clients/python)
   add_subdirectory(bench/cluster)
-  # Generated code has the warnings of its generators.
-  set_target_properties(firn_messages firn_proto firn_etcd_messages
-    PROPERTIES COMPILE_WARNING_AS_ERROR OFF)
 endif()
 if(FIRN_TESTS AND FIRN_SERVER)
   add_subdirectory(tests/released)  # After the packages that it tests.
