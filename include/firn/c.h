@@ -17,6 +17,10 @@
  * function, which accepts NULL. A function named after a C++ method has the same behavior and
  * thread safety.
  *
+ * A program that links libfirn_client (pkg-config: firn-client) may pass a URL such as
+ * "firn://db1,db2,db3" to firn_open and firn_open_reader. docs/library/cluster.md lists what then
+ * differs.
+ *
  * Functions are added but never changed or removed. Before 1.0, the SONAME includes the minor
  * version, so a program must be relinked for each minor release. */
 #ifndef FIRN_C_H_
@@ -44,8 +48,10 @@ enum {
   FIRN_READ_ONLY = 8, /* Reopen the database. */
   FIRN_UNSUPPORTED = 9,
   FIRN_CLOSED = 10,
-  FIRN_CONFLICT = 11,   /* Retry the transaction. */
-  FIRN_UNAVAILABLE = 12 /* The archive's object store is failing. Retry later. */
+  FIRN_CONFLICT = 11,        /* Retry the transaction. */
+  FIRN_UNAVAILABLE = 12,     /* The cluster or the archive's store is failing. Retry later. */
+  FIRN_UNKNOWN_OUTCOME = 13, /* A cluster may or may not apply the write. Read before you repeat. */
+  FIRN_SNAPSHOT_LOST = 14    /* The member that held the snapshot has dropped it. Start again. */
 };
 
 typedef struct firn_error firn_error;
@@ -137,6 +143,12 @@ FIRN_API firn_error* firn_close(firn_database* database);
 FIRN_API void firn_database_free(firn_database* database); /* Also closes the database. */
 FIRN_API firn_error* firn_destroy(const char* directory);
 FIRN_API firn_error* firn_restore(const char* backup, const char* directory);
+/* Returns 1 if the database was opened by a cluster's URL, or else 0. */
+FIRN_API int firn_is_remote(const firn_database* database);
+
+/* This function is in libfirn_client. A call before firn_open keeps the linker from dropping that
+ * library, which the flags from CMake and pkg-config also do. Thread-safe, and may be repeated. */
+FIRN_API void firn_client_enable(void);
 
 /* Readers: see firn/reader.h. A reader is a database handle that follows a writer in another
  * process. Its options also include poll_interval. The other two functions take a reader or one of
@@ -206,6 +218,8 @@ FIRN_API firn_error* firn_count(const firn_database* database, const char* lower
                                 uint64_t* count);
 
 FIRN_API firn_snapshot* firn_take_snapshot(const firn_database* database);
+/* Fails if a cluster did not open the snapshot. Its reads then fail too, and its sequence is 0. */
+FIRN_API firn_error* firn_snapshot_status(const firn_snapshot* snapshot);
 FIRN_API uint64_t firn_snapshot_sequence(const firn_snapshot* snapshot);
 FIRN_API void firn_snapshot_free(firn_snapshot* snapshot);
 
@@ -285,6 +299,7 @@ FIRN_API const char* firn_iterator_key(const firn_iterator* iterator, size_t* si
 FIRN_API const char* firn_iterator_value(const firn_iterator* iterator, size_t* size);
 /* Returns Unix time in milliseconds, or 0 if the value does not expire. */
 FIRN_API uint64_t firn_iterator_expires(const firn_iterator* iterator);
+/* Call it when the iterator is not valid, to tell the end of the range from an error. */
 FIRN_API firn_error* firn_iterator_status(const firn_iterator* iterator);
 
 /* Transactions: see firn/transaction.h. Freeing an uncommitted transaction discards it. */
@@ -297,6 +312,9 @@ FIRN_API void firn_transaction_set_write_options(firn_transaction* transaction,
                                                  const firn_write_options* options);
 FIRN_API firn_error* firn_transaction_get(firn_transaction* transaction, const char* key,
                                           size_t key_size, firn_value** value);
+FIRN_API firn_error* firn_transaction_multi_get(firn_transaction* transaction, size_t count,
+                                                const char* const* keys, const size_t* key_sizes,
+                                                firn_value** values);
 FIRN_API firn_error* firn_transaction_contains(firn_transaction* transaction, const char* key,
                                                size_t key_size, int* found);
 FIRN_API firn_error* firn_transaction_count(firn_transaction* transaction, const char* lower,
@@ -321,7 +339,8 @@ FIRN_API void firn_transaction_append(firn_transaction* transaction, const char*
 FIRN_API firn_error* firn_transaction_commit(firn_transaction* transaction,
                                              const firn_write_options* options);
 /* Runs `body` in a transaction and commits it, retrying on conflict like Database::Transact. If
- * `body` returns an error, nothing is written, and the call returns that error. */
+ * `body` returns an error, nothing is written, and the call returns that error. But if a cluster
+ * has lost the transaction's snapshot, the call frees the error and runs `body` again. */
 FIRN_API firn_error* firn_transact(const firn_database* database,
                                    firn_error* (*body)(void* context, firn_transaction*),
                                    void* context, const firn_write_options* options);
@@ -345,7 +364,42 @@ FIRN_API firn_error* firn_changes_since(const firn_database* database, uint64_t 
 /* Sets `has_entry` to 0 if there is no new change. `entry` is valid until the next call. */
 FIRN_API firn_error* firn_change_stream_next(firn_change_stream* stream, firn_entry* entry,
                                              int* has_entry);
+/* Returns 1 if the entry from the last call was the last operation of an atomic batch, or else 0.
+ */
+FIRN_API int firn_change_stream_ends_batch(const firn_change_stream* stream);
 FIRN_API void firn_change_stream_free(firn_change_stream* stream);
+
+/* Tuple keys, which sort by their parts: see firn/tuple_key.h.
+ *
+ *   firn_tuple_part parts[] = {{.type = FIRN_TUPLE_TEXT, .data = "order", .size = 5},
+ *                              {.type = FIRN_TUPLE_INTEGER, .integer = 7}};
+ *   error = firn_tuple_key(parts, 2, &key); */
+
+enum {
+  FIRN_TUPLE_TEXT = 0,  /* In `data` and `size`. It equals a string of C++. */
+  FIRN_TUPLE_BYTES = 1, /* In `data` and `size`. It equals Python's bytes, and sorts before text. */
+  FIRN_TUPLE_INTEGER = 2,  /* In `integer`. */
+  FIRN_TUPLE_UNSIGNED = 3, /* In `unsigned_integer`. It equals an integer of the same value. */
+  FIRN_TUPLE_DOUBLE = 4,   /* In `real`. */
+  FIRN_TUPLE_BOOL = 5      /* In `integer`. */
+};
+typedef struct firn_tuple_part {
+  int type;
+  int is_null; /* The part has no value, and sorts first. */
+  const char* data;
+  size_t size;
+  int64_t integer;
+  uint64_t unsigned_integer;
+  double real;
+} firn_tuple_part;
+FIRN_API firn_error* firn_tuple_key(const firn_tuple_part* parts, size_t count, firn_value** key);
+/* Returns the bounds of all keys that begin with these parts. */
+FIRN_API firn_error* firn_tuple_range(const firn_tuple_part* parts, size_t count,
+                                      firn_value** lower, firn_value** upper);
+/* Fills in the parts, whose types the caller has set. Their `data` points into `storage`. Returns
+ * FIRN_INVALID_ARGUMENT if the key's parts differ in number or type. */
+FIRN_API firn_error* firn_parse_tuple_key(const char* key, size_t key_size, firn_tuple_part* parts,
+                                          size_t count, firn_value** storage);
 
 /* Archives: see firn/archive.h. Times are Unix time in milliseconds. */
 
@@ -404,7 +458,8 @@ FIRN_API firn_error* firn_open_archive_at(const firn_store* store, const char* s
 FIRN_API firn_error* firn_open_archive_reader(const firn_store* store, const char* cache_directory,
                                               const firn_options* options, firn_database** reader);
 
-/* Maintenance and inspection. */
+/* Maintenance and inspection. A cluster serves only firn_estimate. The other functions return
+ * FIRN_UNSUPPORTED there, or an empty report if they cannot fail. */
 
 FIRN_API firn_error* firn_flush(firn_database* database);
 /* Flushes, and compacts all tables that overlap [lower, upper); a NULL `upper` is no bound. Then

@@ -31,11 +31,12 @@ lint_rust() ( # without the bundled codecs and the benchmark's rivals, which are
   export CARGO_TARGET_DIR=$PWD/build/rust/lint DOCS_RS=1 # With DOCS_RS, build.rs builds no library.
   for crate in "${CRATES[@]}"; do
     (cd "$crate" && cargo fmt --check &&
-      cargo clippy --quiet --locked --all-targets --no-default-features --features=firn/s3 -- -D warnings)
+      cargo clippy --quiet --locked --all-targets --no-default-features \
+        --features=firn/client,firn/s3 -- -D warnings)
   done
   rustfmt --check --config-path clients/rust tests/install/rows/rows.rs tests/install/bundled_codecs.rs
   cd clients/rust || exit
-  RUSTDOCFLAGS='-D warnings' cargo doc --quiet --locked --no-deps --no-default-features --features=s3
+  RUSTDOCFLAGS='-D warnings' cargo doc --quiet --locked --no-deps --no-default-features --features=client,s3
 )
 
 lint_python() {

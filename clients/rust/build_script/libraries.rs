@@ -4,7 +4,7 @@
 use std::env;
 use std::path::PathBuf;
 
-use crate::{HAS_S3, Result, target, variable};
+use crate::{HAS_CLIENT, HAS_S3, Result, target, variable};
 
 const IS_BUNDLED: bool = cfg!(feature = "bundled");
 
@@ -18,6 +18,10 @@ struct Library {
 const CODECS: &[Library] = &[
     Library { name: "liblz4", oldest: "0", debian: "liblz4-dev" },
     Library { name: "libzstd", oldest: "0", debian: "libzstd-dev" },
+];
+const CLIENT: &[Library] = &[
+    Library { name: "libnghttp2", oldest: "0", debian: "libnghttp2-dev" },
+    Library { name: "openssl", oldest: "1.1.1", debian: "libssl-dev" },
 ];
 const S3: &[Library] = &[
     Library { name: "libcurl", oldest: "7.88", debian: "libcurl4-openssl-dev" },
@@ -51,7 +55,8 @@ pub fn link() -> Result {
 }
 
 fn linked() -> impl Iterator<Item = &'static Library> {
-    CODECS.iter().filter(|_| !IS_BUNDLED).chain(S3.iter().filter(|_| HAS_S3))
+    let groups = [(!IS_BUNDLED, CODECS), (HAS_CLIENT, CLIENT), (HAS_S3, S3)];
+    groups.into_iter().filter(|(is_linked, _)| *is_linked).flat_map(|(_, libraries)| libraries)
 }
 
 /// Returns the libraries' include folders, or names all that are missing.

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 type Result<T = ()> = std::result::Result<T, String>;
 
+const HAS_CLIENT: bool = cfg!(feature = "client");
 const HAS_S3: bool = cfg!(feature = "s3");
 
 fn main() {
@@ -32,6 +33,9 @@ fn link() -> Result {
     };
     let is_static = variable("FIRN_STATIC").is_some_and(|value| value != "0");
     println!("cargo::rustc-link-search=native={}", folder.display());
+    if HAS_CLIENT {
+        link_prebuilt(&folder, "firn_client", is_static)?;
+    }
     if HAS_S3 {
         link_prebuilt(&folder, "firn_s3", is_static)?;
     }

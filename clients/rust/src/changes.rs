@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 use std::mem::MaybeUninit;
-use std::ptr;
 use std::time::SystemTime;
+use std::{iter, ptr};
 
 use crate::error::{Error, Result, check};
 use crate::handle::Handle;
@@ -20,7 +20,9 @@ use crate::{Keyspace, ffi, time};
 ///
 /// let options = Options::new().in_memory(true).change_retention(Duration::from_secs(3600));
 /// let db = Database::open_with("feed", &options)?;
-/// let mut changes = db.changes_since(db.snapshot().sequence())?;
+/// let start = db.snapshot();
+/// start.status()?;
+/// let mut changes = db.changes_since(start.sequence())?;
 /// db.delete("user:1")?;
 /// assert_eq!(changes.next().unwrap()?.operation, Operation::Delete);
 /// assert!(changes.next().is_none());
@@ -42,6 +44,8 @@ pub struct Change {
     pub key: Vec<u8>,
     /// What was written.
     pub operation: Operation,
+    /// Whether it is the last operation of an atomic write, such as a batch or a transaction.
+    pub ends_batch: bool,
 }
 
 /// What a [`Change`] did.
@@ -80,13 +84,18 @@ impl<'a> Changes<'a> {
         }
     }
 
+    fn through_first_error(mut self) -> impl Iterator<Item = Result<Change>> + 'a {
+        iter::successors(self.next(), move |item| item.as_ref().ok().and_then(|_| self.next()))
+    }
+
     fn read(&mut self) -> Result<Option<Change>> {
         let (mut entry, mut has_entry) = (MaybeUninit::uninit(), 0);
         // SAFETY: The stream is live and borrowed exclusively. The call fills in the entry, whose
         // strings are valid until the next call.
         unsafe {
             check(ffi::firn_change_stream_next(self.0.raw(), entry.as_mut_ptr(), &mut has_entry))?;
-            (has_entry != 0).then(|| copy(&entry.assume_init())).transpose()
+            let ends_batch = ffi::firn_change_stream_ends_batch(self.0.raw()) != 0;
+            (has_entry != 0).then(|| copy(&entry.assume_init(), ends_batch)).transpose()
         }
     }
 }
@@ -97,12 +106,27 @@ impl Iterator for Changes<'_> {
     fn next(&mut self) -> Option<Self::Item> {
         self.read().transpose()
     }
+
+    /// Returns an error instead of skipping it.
+    fn nth(&mut self, n: usize) -> Option<Self::Item> {
+        self.enumerate().find(|(index, item)| *index == n || item.is_err()).map(|(_, item)| item)
+    }
+
+    /// Returns the first error, if there is one.
+    fn last(self) -> Option<Self::Item> {
+        self.through_first_error().last()
+    }
+
+    /// Stops at an error, which counts as an item.
+    fn count(self) -> usize {
+        self.through_first_error().count()
+    }
 }
 
 /// # Safety
 ///
 /// The entry's strings are valid.
-unsafe fn copy(entry: &ffi::firn_entry) -> Result<Change> {
+unsafe fn copy(entry: &ffi::firn_entry, ends_batch: bool) -> Result<Change> {
     // SAFETY: Guaranteed by the caller.
     let (keyspace, key, value) = unsafe {
         (
@@ -127,5 +151,5 @@ unsafe fn copy(entry: &ffi::firn_entry) -> Result<Change> {
             )));
         }
     };
-    Ok(Change { sequence: entry.sequence, keyspace, key, operation })
+    Ok(Change { sequence: entry.sequence, keyspace, key, operation, ends_batch })
 }

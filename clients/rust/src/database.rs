@@ -27,6 +27,7 @@ pub struct Database(Keyspace);
 
 impl Database {
     /// Opens or creates the database in a directory. After a crash, it first replays the log.
+    /// With the feature `client`, the path may be the URL of a [cluster](crate#clusters).
     pub fn open(path: impl AsRef<Path>) -> Result<Self> {
         Self::open_with(path, &Options::new())
     }
@@ -203,8 +204,11 @@ impl Database {
         unsafe { check(ffi::firn_set_scrub(self.raw(), bytes_per_second, pause)) }
     }
 
-    /// Returns the scrub's progress, and any known damage.
+    /// Returns the scrub's progress, and any known damage. On a cluster, it is empty.
     pub fn scrub_status(&self) -> ScrubStatus {
+        if self.is_remote() {
+            return ScrubStatus::default(); // The library's refusal is no damage.
+        }
         let (mut passes, mut bytes_read) = (0, 0);
         // SAFETY: The database and both results are live.
         let damage =
@@ -212,7 +216,7 @@ impl Database {
         ScrubStatus { passes, bytes_read, damage: damage.err() }
     }
 
-    /// Returns the engine's counters.
+    /// Returns the engine's counters. On a cluster, they are 0.
     pub fn statistics(&self) -> Statistics {
         Statistics::parse(&self.statistics_text())
     }
@@ -241,6 +245,11 @@ impl Database {
             *mut *mut ffi::firn_database,
         ) -> *mut ffi::firn_error,
     ) -> Result<Self> {
+        #[cfg(feature = "client")]
+        // SAFETY: The function is thread-safe, and may be repeated.
+        unsafe {
+            ffi::firn_client_enable()
+        };
         let (options, mut raw) = (options.to_handle(purpose)?, ptr::null_mut());
         // SAFETY: The options are live. On success the database is new, and it keeps the callbacks
         // that it may call.

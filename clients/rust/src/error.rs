@@ -42,14 +42,19 @@ pub enum ErrorKind {
     NoSpace,
     /// The database was opened read-only, or became so after a failure.
     ReadOnly,
-    /// A file needs another version, or the key's merge operator is missing or has failed.
+    /// A file needs another version, the key's merge operator is missing or has failed, or a
+    /// cluster does not offer the call.
     Unsupported,
     /// The database was closed.
     Closed,
     /// Another writer changed data that the transaction read. Retry the transaction.
     Conflict,
-    /// The archive's object store is failing. Retry later.
+    /// The cluster or the archive's object store is failing. Retry later.
     Unavailable,
+    /// A cluster may or may not apply the write. Read before you repeat it.
+    UnknownOutcome,
+    /// The member of a cluster that held the snapshot has failed or dropped it. Start again.
+    SnapshotLost,
 }
 
 impl Error {
@@ -105,6 +110,8 @@ fn kind_of(code: c_int) -> ErrorKind {
         ffi::FIRN_CLOSED => ErrorKind::Closed,
         ffi::FIRN_CONFLICT => ErrorKind::Conflict,
         ffi::FIRN_UNAVAILABLE => ErrorKind::Unavailable,
+        ffi::FIRN_UNKNOWN_OUTCOME => ErrorKind::UnknownOutcome,
+        ffi::FIRN_SNAPSHOT_LOST => ErrorKind::SnapshotLost,
         _ => ErrorKind::Unsupported, // From a later library.
     }
 }
@@ -129,6 +136,10 @@ pub(crate) unsafe fn check(error: *mut ffi::firn_error) -> Result<()> {
 /// Converts a path or name, which the error calls `what`.
 pub(crate) fn c_string(what: &str, bytes: &[u8]) -> Result<CString> {
     CString::new(bytes).map_err(|_| {
-        Error::invalid_argument(format_args!("{what} \"{}\" has a zero byte", bytes.escape_ascii()))
+        let mut shown = bytes.escape_ascii().to_string();
+        if let Some(scheme_end) = shown.find("://") {
+            shown.replace_range(scheme_end.., "://..."); // A URL may hold a secret.
+        }
+        Error::invalid_argument(format_args!("{what} \"{shown}\" has a zero byte"))
     })
 }

@@ -2,7 +2,8 @@
 //! The declarations of `firn/c.h` that the crate uses. `ffi/tests.rs` has a C compiler compare them
 //! with the header. `u8` stands for `char` where the bytes are not a C string.
 #![allow(non_camel_case_types)]
-#![cfg_attr(not(feature = "s3"), allow(dead_code))] // The functions of libfirn_s3.
+// The functions of libfirn_s3 and libfirn_client.
+#![cfg_attr(not(all(feature = "s3", feature = "client")), allow(dead_code))]
 
 use std::borrow::Cow;
 use std::ffi::{CStr, c_char, c_int, c_uint, c_void};
@@ -114,6 +115,8 @@ constants! {
     FIRN_CLOSED: c_int = 10,
     FIRN_CONFLICT: c_int = 11,
     FIRN_UNAVAILABLE: c_int = 12,
+    FIRN_UNKNOWN_OUTCOME: c_int = 13,
+    FIRN_SNAPSHOT_LOST: c_int = 14,
     FIRN_MERGE_FAILED: usize = usize::MAX,
     FIRN_KEEP: c_int = 0,
     FIRN_DELETE: c_int = 1,
@@ -202,6 +205,8 @@ functions! {
         database: *mut *mut firn_database) -> *mut firn_error;
     fn firn_close(database: *mut firn_database) -> *mut firn_error;
     fn firn_database_free(database: *mut firn_database);
+    fn firn_is_remote(database: *const firn_database) -> c_int;
+    fn firn_client_enable();
     fn firn_destroy(directory: *const c_char) -> *mut firn_error;
     fn firn_restore(backup: *const c_char, directory: *const c_char) -> *mut firn_error;
     fn firn_open_reader(directory: *const c_char, options: *const firn_options,
@@ -251,6 +256,7 @@ functions! {
         key_sizes: *const usize, snapshot: *const firn_snapshot, values: *mut *mut firn_value)
         -> *mut firn_error;
     fn firn_take_snapshot(database: *const firn_database) -> *mut firn_snapshot;
+    fn firn_snapshot_status(snapshot: *const firn_snapshot) -> *mut firn_error;
     fn firn_snapshot_sequence(snapshot: *const firn_snapshot) -> u64;
     fn firn_snapshot_free(snapshot: *mut firn_snapshot);
 
@@ -301,6 +307,9 @@ functions! {
         options: *const firn_write_options);
     fn firn_transaction_get(transaction: *mut firn_transaction, key: *const u8, key_size: usize,
         value: *mut *mut firn_value) -> *mut firn_error;
+    fn firn_transaction_multi_get(transaction: *mut firn_transaction, count: usize,
+        keys: *const *const u8, key_sizes: *const usize, values: *mut *mut firn_value)
+        -> *mut firn_error;
     fn firn_transaction_contains(transaction: *mut firn_transaction, key: *const u8,
         key_size: usize, found: *mut c_int) -> *mut firn_error;
     fn firn_transaction_count(transaction: *mut firn_transaction, lower: *const u8,
@@ -337,6 +346,7 @@ functions! {
         stream: *mut *mut firn_change_stream) -> *mut firn_error;
     fn firn_change_stream_next(stream: *mut firn_change_stream, entry: *mut firn_entry,
         has_entry: *mut c_int) -> *mut firn_error;
+    fn firn_change_stream_ends_batch(stream: *const firn_change_stream) -> c_int;
     fn firn_change_stream_free(stream: *mut firn_change_stream);
 
     fn firn_open_directory_store(directory: *const c_char, store: *mut *mut firn_store)

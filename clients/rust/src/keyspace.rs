@@ -193,9 +193,13 @@ impl Keyspace {
     /// Runs `body` in a transaction and commits it. On a conflict it runs `body` again, so avoid
     /// side effects in it. If `body` returns an error or panics, nothing is written.
     ///
-    /// After four conflicts, other threads' writes to what `body` has read wait, so that it commits.
+    /// After a few conflicts, others' writes to what `body` has read wait, so that it commits.
     /// It fails with [`Conflict`](crate::ErrorKind::Conflict) only if `body` keeps changing what
     /// it reads outside the transaction.
+    ///
+    /// If a cluster loses the transaction's snapshot, `body` also runs again, whichever error it has
+    /// returned. It never runs again after a panic or an
+    /// [`UnknownOutcome`](crate::ErrorKind::UnknownOutcome).
     ///
     /// Each write has the [options](Self::with) of the handle that names its keyspace, as in
     /// [`Transaction::commit`].
@@ -243,6 +247,12 @@ impl Keyspace {
         with_bounds(range, |lower, lower_size, upper, upper_size| unsafe {
             check(ffi::firn_compact_range(self.raw(), lower, lower_size, upper, upper_size))
         })
+    }
+
+    /// Returns whether the database is a [cluster](crate#clusters).
+    pub fn is_remote(&self) -> bool {
+        // SAFETY: The database is live.
+        unsafe { ffi::firn_is_remote(self.raw()) != 0 }
     }
 
     pub(crate) fn new(handle: Handle<'static, ffi::firn_database>) -> Self {
@@ -317,16 +327,11 @@ impl Keyspace {
         at: At<'_>,
         keys: impl IntoIterator<Item: AsRef<[u8]>>,
     ) -> Result<Vec<Option<Vec<u8>>>> {
-        let keys = Vec::from_iter(keys);
-        let (data, sizes): (Vec<_>, Vec<_>) =
-            keys.iter().map(AsRef::as_ref).map(|key| (key.as_ptr(), key.len())).unzip();
-        let mut values = vec![ptr::null_mut(); keys.len()];
-        // SAFETY: The handles are live, the three arrays have one element per key, and `keys` stays
-        // borrowed. Each value is new or null.
+        // SAFETY: The handles are live, and the function fills in the values.
         unsafe {
-            let (data, sizes, found) = (data.as_ptr(), sizes.as_ptr(), values.as_mut_ptr());
-            check(ffi::firn_multi_get(self.raw(), keys.len(), data, sizes, raw_at(at), found))?;
-            Ok(values.into_iter().map(|value| take_value(value)).collect())
+            multi_get_by(keys, |count, keys, sizes, values| {
+                ffi::firn_multi_get(self.raw(), count, keys, sizes, raw_at(at), values)
+            })
         }
     }
 
@@ -345,6 +350,31 @@ impl Keyspace {
         let (raw, options) = (self.raw(), self.options());
         // SAFETY: The handles are live, and both strings are slices.
         unsafe { check(write(raw, key.as_ptr(), key.len(), bytes.as_ptr(), bytes.len(), options)) }
+    }
+}
+
+/// Calls `read` with the number of keys, and with arrays of their bytes, sizes and values.
+///
+/// # Safety
+///
+/// `read` returns a new error, or stores a new value or null for each key.
+pub(crate) unsafe fn multi_get_by(
+    keys: impl IntoIterator<Item: AsRef<[u8]>>,
+    read: impl FnOnce(
+        usize,
+        *const *const u8,
+        *const usize,
+        *mut *mut ffi::firn_value,
+    ) -> *mut ffi::firn_error,
+) -> Result<Vec<Option<Vec<u8>>>> {
+    let keys = Vec::from_iter(keys);
+    let (data, sizes): (Vec<_>, Vec<_>) =
+        keys.iter().map(AsRef::as_ref).map(|key| (key.as_ptr(), key.len())).unzip();
+    let mut values = vec![ptr::null_mut(); keys.len()];
+    // SAFETY: Guaranteed by the caller.
+    unsafe {
+        check(read(keys.len(), data.as_ptr(), sizes.as_ptr(), values.as_mut_ptr()))?;
+        Ok(values.into_iter().map(|value| take_value(value)).collect())
     }
 }
 

@@ -21,6 +21,15 @@
 //! Keys (up to 64 KiB) and values (up to 64 MiB) are arbitrary bytes, and keys sort bytewise.
 //! Calls may block on the disk, so asynchronous programs run them on a thread for blocking work.
 //!
+//! # Clusters
+//!
+//! With the feature `client`, [`Database::open`] and [`Reader::open`] also take a URL such as
+//! `firn://db1,db2,db3`. Calls then block on the network, including those that create a snapshot,
+//! an iterator or a transaction. These three report a failure at their first read. A write can fail
+//! with [`UnknownOutcome`](ErrorKind::UnknownOutcome), and a read with
+//! [`SnapshotLost`](ErrorKind::SnapshotLost). The manual's `library/cluster.md` lists what else
+//! differs.
+//!
 //! # Ownership
 //!
 //! Iterators, cursors, snapshots, pinned values and transactions borrow their keyspace. Their method
@@ -95,6 +104,7 @@ mod statistics;
 mod time;
 mod transact;
 mod transaction;
+mod tuple_key;
 mod write_settings;
 mod xxh3;
 
@@ -126,6 +136,7 @@ pub use shared_database::SharedDatabase;
 pub use snapshot::Snapshot;
 pub use statistics::{Estimate, ScrubStatus, Statistics};
 pub use transaction::{Transaction, TransactionView};
+pub use tuple_key::{parse_tuple_key, tuple_key, tuple_range};
 
 /// Returns the version of the linked library.
 ///

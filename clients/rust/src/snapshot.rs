@@ -2,6 +2,7 @@
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use crate::error::check;
 use crate::handle::Handle;
 use crate::{Cursor, Iter, KeyRange, Keyspace, Pinned, Result, ffi};
 
@@ -45,7 +46,14 @@ impl<'a> Snapshot<'a> {
         Self { handle: self.handle.clone(), keyspace: keyspace.clone(), lifetime: PhantomData }
     }
 
-    /// Returns the number of the last write that it sees.
+    /// Fails if a cluster did not open the snapshot. Its reads then fail too.
+    pub fn status(&self) -> Result<()> {
+        // SAFETY: The snapshot is live, and the error is new.
+        unsafe { check(ffi::firn_snapshot_status(self.handle.raw())) }
+    }
+
+    /// Returns the number of the last write that it sees, or 0 if its [status](Self::status) is an
+    /// error.
     pub fn sequence(&self) -> u64 {
         // SAFETY: The snapshot is live.
         unsafe { ffi::firn_snapshot_sequence(self.handle.raw()) }

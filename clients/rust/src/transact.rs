@@ -17,11 +17,14 @@ pub(crate) fn transact<T, E: From<Error>>(
 ) -> Result<T, E> {
     let mut last: Option<thread::Result<Result<T, E>>> = None;
     let mut attempt: Attempt<'_> = &mut |raw| {
-        let conflicted = last.take();
+        if matches!(last, Some(Err(_))) {
+            return false; // The library retries any failure after a lost snapshot, but a panic is final.
+        }
+        let previous = last.take();
         // SAFETY: The library lends the transaction until this returns, and it is released below.
         let transaction = unsafe { Transaction::from_raw(home, raw) };
         let outcome = catch_unwind(AssertUnwindSafe(|| {
-            drop(conflicted); // It may hold a lock that the body takes.
+            drop(previous); // It may hold a lock that the body takes.
             body(&transaction)
         }));
         transaction.release();

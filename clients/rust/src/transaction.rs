@@ -5,6 +5,7 @@ use std::{mem, ptr};
 
 use crate::error::{Result, check};
 use crate::handle::Handle;
+use crate::keyspace::multi_get_by;
 use crate::pinned::take_value;
 use crate::range::with_bounds;
 use crate::write_settings::WriteSettings;
@@ -159,6 +160,19 @@ impl TransactionView<'_> {
             check(ffi::firn_transaction_get(raw, key.as_ptr(), key.len(), &mut value))?;
             Ok(take_value(value))
         })
+    }
+
+    /// See [`Keyspace::multi_get`]. On a cluster, the keys share a round trip.
+    pub fn multi_get(
+        &self,
+        keys: impl IntoIterator<Item: AsRef<[u8]>>,
+    ) -> Result<Vec<Option<Vec<u8>>>> {
+        // SAFETY: See `select`. The function fills in the values.
+        unsafe {
+            multi_get_by(keys, |count, keys, sizes, values| {
+                self.select(|raw| ffi::firn_transaction_multi_get(raw, count, keys, sizes, values))
+            })
+        }
     }
 
     /// See [`Keyspace::contains_key`].

@@ -9,16 +9,25 @@ use super::*;
 
 const HEADER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/engine/include/firn/c.h");
 
-/// The functions that the crate does not use.
+/// The constants and functions that the crate does not use.
 const UNUSED: &[&str] = &[
+    "FIRN_TUPLE_BOOL",
+    "FIRN_TUPLE_BYTES",
+    "FIRN_TUPLE_DOUBLE",
+    "FIRN_TUPLE_INTEGER",
+    "FIRN_TUPLE_TEXT",
+    "FIRN_TUPLE_UNSIGNED",
     "firn_batch_append_batch",
     "firn_batch_for_each",
     "firn_blob_files",
     "firn_compact_level",
     "firn_levels",
     "firn_multi_contains",
+    "firn_parse_tuple_key",
     "firn_resources_new",
     "firn_restore_archive",
+    "firn_tuple_key",
+    "firn_tuple_range",
 ];
 
 pub trait CType {

@@ -277,6 +277,7 @@ fn changes_report_every_operation() -> Result<()> {
     users.write(batch.delete_range("k"..).delete_range("k".."l"))?;
     let changes = db.changes_since(start)?.collect::<Result<Vec<_>>>()?;
     assert!(changes.iter().all(|c| c.keyspace == "users" && c.key == b"k" && c.sequence > start));
+    assert_eq!(changes.iter().position(|change| change.ends_batch), Some(changes.len() - 1));
     let expected = [
         Operation::Put { value: b"v".into(), expires: Some(expires) },
         Operation::Merge(b"m".into()),
@@ -287,6 +288,10 @@ fn changes_report_every_operation() -> Result<()> {
     ];
     assert_eq!(Vec::from_iter(changes.into_iter().map(|change| change.operation)), expected);
     assert_eq!(failure(db.changes_since(u64::MAX)?.next().unwrap()), NotFound);
+    assert_eq!(failure(db.changes_since(u64::MAX)?.nth(usize::MAX).unwrap()), NotFound);
+    assert_eq!(failure(db.changes_since(u64::MAX)?.last().unwrap()), NotFound);
+    assert_eq!((db.changes_since(u64::MAX)?.count(), db.changes_since(start)?.count()), (1, 6));
+    assert_eq!(db.changes_since(start)?.nth(2).unwrap()?.operation, expected[2]);
     Ok(())
 }
 

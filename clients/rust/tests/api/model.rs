@@ -62,6 +62,9 @@ fn ranges_of_keyspaces_snapshots_and_transactions_match_a_map() {
             }
             let range = bounds(random);
             compare(transaction.range(range.clone()), &model, |key| range.contains(key), random);
+            let keys = [key(random), key(random), key(random)];
+            let values = keys.each_ref().map(|key| model.get(key).cloned());
+            assert_eq!(transaction.multi_get(keys).unwrap(), values);
             transaction.commit().unwrap();
 
             let range = bounds(random);
