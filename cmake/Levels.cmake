@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # How much each part is optimised, in the builds that trade some speed for a shorter wait.
 
-set(FIRN_DB_PARTS version db_directory db_tree db_read compaction db_write db_repair db_follow db)
+set(FIRN_DB_PARTS version db_directory db_tree db_read compaction db_write db_repair db_follow
+  db_remote db)
 
 # FIRN_OPTIMIZE_HOT_PARTS: tests spend their time in these parts. A build for tests optimises nothing
 # else, which compiles 2.5 times faster under sanitizers.

@@ -81,10 +81,12 @@ Result<Database> Database::Open(const std::string& directory, const Options& opt
 }
 
 Result<void> Database::SyncArchive(std::chrono::milliseconds timeout) {
+  FIRN_TRY(handle().RequireEngine("a client's archive", "give the members the setting archive"));
   return SyncArchiveOf(handle().engine(), timeout);
 }
 
 Result<ArchiveStatus> Database::GetArchiveStatus() const {
+  FIRN_TRY(handle().RequireEngine("a client's archive", "give the members the setting archive"));
   return ArchiveStatusOf(handle().engine());
 }
 

@@ -92,6 +92,7 @@ Result<BulkLoad> StartBulkLoad(BulkLoadTarget target, Keyspaces::Reference keysp
 }
 
 Result<BulkLoad> Database::BeginBulkLoad() {
+  FIRN_TRY(handle().RequireEngine("a bulk load", "write batches, or run 'firn load'"));
   return handle().engine().BeginBulkLoad(handle().keyspace());
 }
 

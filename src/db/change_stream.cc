@@ -10,7 +10,9 @@
 
 #include "base/check.h"
 #include "db/database_handle.h"
+#include "db/read/change_reader.h"
 #include "db/read/database_iterator.h"
+#include "db/remote/remote_changes.h"
 #include "db/write/change_log.h"
 #include "format/keyspace.h"
 #include "wal/operations.h"
@@ -26,14 +28,12 @@ Error LostWrite(SequenceNumber seen) {
               "again from a snapshot"};
 }
 
-}  // namespace
-
-class internal::ChangeReader {
+class LocalChanges final : public internal::ChangeReader {
  public:
-  ChangeReader(std::shared_ptr<Engine> engine, SequenceNumber seen, bool is_ahead)
+  LocalChanges(std::shared_ptr<Engine> engine, SequenceNumber seen, bool is_ahead)
       : engine_(std::move(engine)), seen_(seen), is_ahead_(is_ahead) {}
 
-  Result<std::optional<Change>> Next() {
+  Result<std::optional<Change>> Next() override {
     if (is_ahead_) {
       return LostWrite(seen_);
     }
@@ -166,12 +166,16 @@ class internal::ChangeReader {
   std::string keyspace_;
 };
 
+}  // namespace
+
 Result<ChangeStream> Database::ChangesSince(std::uint64_t sequence) const {
+  if (is_remote()) {
+    return remote::RemoteChangesSince(handle().remote(), sequence);
+  }
   FIRN_TRY(handle().engine().CheckOpen());
   const SequenceNumber seen{sequence};
   FIRN_TRY_ASSIGN(const bool is_ahead, handle().engine().IsUnassigned(seen));
-  return ChangeStream(
-      std::make_unique<internal::ChangeReader>(handle().engine_reference(), seen, is_ahead));
+  return ChangeStream(std::make_unique<LocalChanges>(handle().engine_reference(), seen, is_ahead));
 }
 
 ChangeStream::ChangeStream(std::unique_ptr<internal::ChangeReader> implementation)

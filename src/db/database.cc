@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The public Database API. It forwards to Engine, through DatabaseHandle when user keys must be
-// translated to stored keys.
+// translated to stored keys, or to db/remote.
 #include "firn/database.h"
 
 #include <optional>
@@ -14,10 +14,14 @@
 #include "db/engine.h"
 #include "db/engine_core.h"
 #include "db/open.h"
+#include "db/open_remote.h"
 #include "db/option_values.h"
 #include "db/read/count_keys.h"
 #include "db/read/snapshot_handle.h"
 #include "db/recorded_options.h"
+#include "db/remote/read_view.h"
+#include "db/remote/remote_iterator.h"
+#include "db/remote/spans.h"
 #include "db/shared_resources.h"
 #include "db/write/write_path.h"
 #include "env/posix_file_system.h"
@@ -29,6 +33,30 @@
 #include "format/entry.h"
 
 namespace firn {
+namespace {
+
+[[gnu::noinline]] Result<std::optional<std::string>> GetRemotely(
+    const internal::DatabaseHandle& database, std::string_view key, const ReadOptions& options,
+    ReadMode mode) {
+  FIRN_TRY_ASSIGN(auto values, database.MultiGet({&key, 1}, options, mode));
+  return std::move(values.front());
+}
+
+[[gnu::noinline]] Result<std::optional<PinnedValue>> Pinned(
+    Result<std::optional<std::string>> read) {
+  FIRN_TRY_ASSIGN(std::optional<std::string> value, std::move(read));
+  if (!value) {
+    return std::optional<PinnedValue>();
+  }
+  auto owned = std::make_unique<const std::string>(*std::move(value));
+  const std::string_view view = *owned;
+  const auto destroy = [](const void* holder) {
+    std::default_delete<const std::string>()(static_cast<const std::string*>(holder));
+  };
+  return std::optional(PinnedValue(view, {owned.release(), destroy}));
+}
+
+}  // namespace
 
 const internal::DatabaseHandle& internal::ClosedHandle() {
   struct Closed {
@@ -44,9 +72,16 @@ Snapshot::Snapshot(std::shared_ptr<const internal::SnapshotHandle> handle)
 
 std::uint64_t Snapshot::sequence() const { return handle().sequence().value; }
 
+Result<void> Snapshot::status() const {
+  return handle().remote() != nullptr ? handle().remote()->status() : Result<void>();
+}
+
 Result<Database> OpenOptions::Open(const std::string& directory) const {
   FIRN_TRY(values_->status);
   if (!options().in_memory) {
+    if (IsClusterUrl(directory)) {
+      return OpenRemote(directory, *values_);
+    }
     FIRN_TRY(CheckDatabaseLocation(directory, options().create_if_missing && !options().read_only));
   }
   if (values_->open_archived != nullptr) {
@@ -96,9 +131,19 @@ Database::Database(Database&&) noexcept = default;
 Database& Database::operator=(Database&&) noexcept = default;
 Database::~Database() = default;
 
-bool Database::is_open() const { return handle_ != nullptr && handle_->engine().IsOpen(); }
+bool Database::is_remote() const { return handle_ != nullptr && handle_->remote() != nullptr; }
+
+bool Database::is_open() const {
+  if (is_remote()) {
+    return handle_->remote()->CheckOpen().has_value();
+  }
+  return handle_ != nullptr && handle_->engine().IsOpen();
+}
 
 Result<Database> Database::Keyspace(std::string_view name) const {
+  if (is_remote()) {
+    return Keyspace(name, {});
+  }
   FIRN_TRY_ASSIGN(firn::Keyspaces::Reference keyspace, handle().engine().keyspaces().Open(name));
   return Database(std::make_unique<internal::DatabaseHandle>(
       handle().engine_reference(), std::move(keyspace),
@@ -106,11 +151,21 @@ Result<Database> Database::Keyspace(std::string_view name) const {
 }
 
 Result<Database> Database::Keyspace(std::string_view name, const KeyspaceOptions& options) const {
+  if (is_remote()) {
+    FIRN_TRY_ASSIGN(firn::Keyspaces::Reference keyspace,
+                    handle().remote()->OpenKeyspace(name, options));
+    return Database(std::make_unique<internal::DatabaseHandle>(
+        handle().remote(), std::move(keyspace),
+        internal::DatabaseHandle::OnDestruction::kLeavesOpen));
+  }
   FIRN_TRY(handle().engine().keyspaces().SetOptions(name, options));
   return Keyspace(name);
 }
 
 Result<void> Database::DropKeyspace(std::string_view name) {
+  if (is_remote()) {
+    return handle().remote()->DropKeyspace(name);
+  }
   EngineCore& core = handle().engine().core();
   FIRN_TRY(core.state.CheckOpen());
   FIRN_TRY_ASSIGN(const std::string operations, core.keyspaces.DropOperations(name));
@@ -119,11 +174,14 @@ Result<void> Database::DropKeyspace(std::string_view name) {
 }
 
 Result<std::vector<std::string>> Database::Keyspaces() const {
+  if (is_remote()) {
+    return handle().remote()->connection().ListKeyspaces();
+  }
   return handle().engine().keyspaces().Names();
 }
 
 Result<void> Database::Close() {
-  return handle().keyspace() == nullptr ? handle().engine().Close() : Sync();
+  return handle().keyspace() == nullptr ? handle().CloseDatabase() : Sync();
 }
 
 Result<void> Database::Put(std::string_view key, std::string_view value,
@@ -183,18 +241,24 @@ Result<void> Database::Write(const WriteBatch& batch, const WriteOptions& option
 }
 
 Result<BackupInfo> Database::Backup(const std::string& folder) {
+  FIRN_TRY(handle().RequireEngine("a backup to a folder", "run 'firn backup'"));
   FIRN_TRY(RequireLocalPath(*PosixFileSystem(), folder));
   return handle().engine().Backup(folder);
 }
 
 Result<void> Database::SetOptions(const MutableOptions& changed) {
-  return handle().engine().SetOptions(changed);
+  return is_remote() ? handle().remote()->CheckOpen() : handle().engine().SetOptions(changed);
 }
 
-Result<void> Database::Sync() { return handle().engine().Sync(); }
+Result<void> Database::Sync() {
+  return is_remote() ? handle().remote()->CheckOpen() : handle().engine().Sync();
+}
 
 Result<std::optional<std::string>> Database::Get(std::string_view key,
                                                  const ReadOptions& options) const {
+  if (handle().remote() != nullptr) [[unlikely]] {
+    return GetRemotely(handle(), key, options, ReadMode::kValues);
+  }
   std::string buffer;
   FIRN_TRY_ASSIGN(key, handle().StoredKey(key, buffer));
   FIRN_TRY_ASSIGN(TracedRead read, handle().engine().Get(key, options));
@@ -203,6 +267,9 @@ Result<std::optional<std::string>> Database::Get(std::string_view key,
 
 Result<std::optional<PinnedValue>> Database::GetPinned(std::string_view key,
                                                        const ReadOptions& options) const {
+  if (handle().remote() != nullptr) [[unlikely]] {
+    return Pinned(GetRemotely(handle(), key, options, ReadMode::kValues));
+  }
   std::string buffer;
   FIRN_TRY_ASSIGN(key, handle().StoredKey(key, buffer));
   return handle().engine().GetPinned(key, options);
@@ -214,6 +281,10 @@ Result<std::vector<std::optional<std::string>>> Database::MultiGet(
 }
 
 Result<bool> Database::Contains(std::string_view key, const ReadOptions& options) const {
+  if (handle().remote() != nullptr) [[unlikely]] {
+    FIRN_TRY_ASSIGN(const auto value, GetRemotely(handle(), key, options, ReadMode::kKeysOnly));
+    return value.has_value();
+  }
   std::string buffer;
   FIRN_TRY_ASSIGN(key, handle().StoredKey(key, buffer));
   FIRN_TRY_ASSIGN(const TracedRead read, handle().engine().Get(key, options, ReadMode::kKeysOnly));
@@ -232,12 +303,31 @@ Result<std::vector<bool>> Database::MultiContains(std::span<const std::string_vi
 }
 
 Result<std::uint64_t> Database::Count(const ScanOptions& range) const {
+  if (is_remote()) {
+    FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(range));
+    return remote::RunOnView(handle().remote(), range.snapshot, [&](remote::ReadView& view) {
+      return view.Count(remote::IdOf(handle().keyspace()), bounds);
+    });
+  }
   return CountKeys(NewIterator(range));
 }
 
-Snapshot Database::TakeSnapshot() const { return handle().engine().TakeSnapshot(); }
+Snapshot Database::TakeSnapshot() const {
+  if (is_remote()) {
+    const auto view =
+        std::make_shared<remote::ReadView>(handle().remote(), remote::ReadView::Use::kLasting);
+    view->Open();
+    return Snapshot(
+        std::make_shared<internal::SnapshotHandle>(view, SequenceNumber{view->point().revision}));
+  }
+  return handle().engine().TakeSnapshot();
+}
 
 Iterator Database::NewIterator(const ScanOptions& options) const {
+  if (handle().remote() != nullptr) [[unlikely]] {
+    return remote::NewRemoteIterator(remote::ViewFor(handle().remote(), options.snapshot),
+                                     handle().keyspace(), options);
+  }
   return Iterator(handle().engine().core().reads.NewIterator(
       handle().Stored(options), handle().scope(), handle().CheckKeyspace()));
 }
@@ -246,9 +336,13 @@ ScanRange Database::Scan(const ScanOptions& options) const {
   return ScanRange(NewIterator(options), options.reverse);
 }
 
-Result<FlushResult> Database::Flush() { return handle().engine().Flush(); }
+Result<FlushResult> Database::Flush() {
+  FIRN_TRY(handle().RequireEngine("a flush", "every write is durable already"));
+  return handle().engine().Flush();
+}
 
 Result<CompactionResult> Database::CompactRange(const ScanOptions& range) {
+  FIRN_TRY(handle().RequireEngine("a manual compaction", "run 'firn compact'"));
   return handle().engine().CompactRange(handle().Stored(range));
 }
 
@@ -258,48 +352,70 @@ Result<CompactionResult> Database::CompactRange(std::string_view lower,
 }
 
 Result<CompactionResult> Database::CompactLevel(int level) {
+  FIRN_TRY(handle().RequireEngine("a manual compaction", "run 'firn compact'"));
   return handle().engine().CompactLevel(level);
 }
 
 Result<void> Database::Checkpoint(const std::string& directory) {
+  FIRN_TRY(handle().RequireEngine("a checkpoint", "run 'firn backup'"));
   FIRN_TRY(RequireLocalPath(*PosixFileSystem(), directory));
   FIRN_TRY(handle().engine().Checkpoint(directory));
   return {};
 }
 
-Result<std::uint64_t> Database::Verify() const { return handle().engine().Verify(); }
+Result<std::uint64_t> Database::Verify() const {
+  FIRN_TRY(handle().RequireEngine("verification", "the members check their own files"));
+  return handle().engine().Verify();
+}
 
 Result<void> Database::SetScrub(const ScrubOptions& options) {
+  FIRN_TRY(handle().RequireEngine("a scrub", "the members check their own files"));
   return handle().engine().SetScrub(options);
 }
 
 ScrubStatus Database::GetScrubStatus() const {
-  return handle().engine().is_inherited() ? ScrubStatus{} : handle().engine().GetScrubStatus();
+  return is_remote() || handle().engine().is_inherited() ? ScrubStatus{}
+                                                         : handle().engine().GetScrubStatus();
 }
 
 Result<RangeEstimate> Database::Estimate(std::string_view lower,
                                          std::optional<std::string_view> upper) const {
+  if (is_remote()) {
+    const remote::Query query{
+        .span = remote::SpanOf(remote::IdOf(handle().keyspace()), lower, upper),
+        .content = remote::Query::Content::kEstimate};
+    FIRN_TRY_ASSIGN(const auto read, handle().remote()->connection().Read({.queries = {query}}));
+    return RangeEstimate{.bytes = read.results.front().bytes,
+                         .entries = read.results.front().count};
+  }
   ScanOptions range;
   range.lower = lower;
   range.upper = upper;
   return handle().engine().Estimate(handle().Stored(range));
 }
 
-std::vector<LevelInfo> Database::Levels() const { return handle().engine().Levels(); }
-
-std::vector<BlobFileInfo> Database::BlobFiles() const { return handle().engine().BlobFiles(); }
-
-Statistics Database::GetStatistics() const {
-  return handle().engine().is_inherited() ? Statistics{} : handle().engine().GetStatistics();
+std::vector<LevelInfo> Database::Levels() const {
+  return is_remote() ? std::vector<LevelInfo>() : handle().engine().Levels();
 }
 
-std::uint64_t Database::AppliedIndex() const { return handle().engine().AppliedIndex(); }
+std::vector<BlobFileInfo> Database::BlobFiles() const {
+  return is_remote() ? std::vector<BlobFileInfo>() : handle().engine().BlobFiles();
+}
+
+Statistics Database::GetStatistics() const {
+  return is_remote() || handle().engine().is_inherited() ? Statistics{}
+                                                         : handle().engine().GetStatistics();
+}
+
+std::uint64_t Database::AppliedIndex() const {
+  return is_remote() ? 0 : handle().engine().AppliedIndex();
+}
 
 WriteBatch& WriteBatch::For(const Database& keyspace) {
   sections_.push_back({.begin = operations_.size(),
                        .is_for_writer = false,
                        .keyspace = keyspace.handle().keyspace(),
-                       .engine = keyspace.handle().engine().core().identity});
+                       .engine = keyspace.handle().identity()});
   return *this;
 }
 

@@ -7,6 +7,10 @@
 
 #include "base/check.h"
 #include "db/engine_core.h"
+#include "db/remote/mutations.h"
+#include "db/remote/read_view.h"
+#include "db/remote/spans.h"
+#include "db/remote/unsupported.h"
 #include "format/entry.h"
 #include "format/operand.h"
 #include "wal/operations.h"
@@ -110,9 +114,54 @@ class Placement {
   const std::optional<std::chrono::milliseconds> lifetime_;
 };
 
+[[gnu::noinline]] Result<void> WriteRemotely(const DatabaseHandle& database,
+                                             const CommitRequest& request,
+                                             const WriteOptions& options) {
+  const auto kind = request.kind == Kind::kPut ? BatchEntry::Kind::kPut : BatchEntry::Kind::kDelete;
+  return database.remote()->Write({{.keyspace = remote::IdOf(database.keyspace()),
+                                    .kind = kind,
+                                    .key = request.key,
+                                    .value = request.value}},
+                                  options);
+}
+
 }  // namespace
 
-Result<void> DatabaseHandle::CloseDatabase() const { return engine_->Close(); }
+Result<void> DatabaseHandle::CloseDatabase() const {
+  if (remote_ == nullptr) {
+    return engine_->Close();
+  }
+  remote_->Close();
+  return {};
+}
+
+const void* DatabaseHandle::identity() const {
+  return remote_ != nullptr ? remote_->identity() : engine_->core().identity;
+}
+
+Result<void> DatabaseHandle::RequireEngine(std::string_view feature,
+                                           std::string_view advice) const {
+  return remote_ != nullptr ? remote::Unsupported(feature, advice) : Result<void>();
+}
+
+template <typename Visit>
+Result<void> DatabaseHandle::VisitSections(const WriteBatch& batch, const Visit& visit) const {
+  const std::string_view operations = batch.encoded();
+  const auto add = [&](std::size_t begin, std::size_t end, const Keyspaces::Reference& keyspace) {
+    return visit(operations.substr(begin, end - begin), keyspace);
+  };
+  const auto& sections = batch.sections_;
+  FIRN_TRY(add(0, sections.empty() ? operations.size() : sections.front().begin, keyspace_));
+  for (std::size_t i = 0; i < sections.size(); ++i) {
+    const std::size_t end = i + 1 < sections.size() ? sections[i + 1].begin : operations.size();
+    if (!sections[i].is_for_writer && sections[i].engine != identity()) {
+      return OtherDatabase();
+    }
+    FIRN_TRY(
+        add(sections[i].begin, end, sections[i].is_for_writer ? keyspace_ : sections[i].keyspace));
+  }
+  return {};
+}
 
 Result<void> DatabaseHandle::CheckKeyspace() const {
   if (keyspace_ != nullptr && keyspace_->is_dropped.load(std::memory_order_relaxed)) {
@@ -122,6 +171,9 @@ Result<void> DatabaseHandle::CheckKeyspace() const {
 }
 
 Result<void> DatabaseHandle::Write(CommitRequest& request, const WriteOptions& options) const {
+  if (remote_ != nullptr) [[unlikely]] {
+    return WriteRemotely(*this, request, options);
+  }
   if (keyspace_ != nullptr && keyspace_->expire_after_ms > 0 && request.kind == Kind::kPut) {
     WriteBatch batch;
     batch.Put(request.key, request.value);
@@ -134,6 +186,13 @@ Result<void> DatabaseHandle::Write(CommitRequest& request, const WriteOptions& o
 }
 
 Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& options) const {
+  if (remote_ != nullptr) [[unlikely]] {
+    std::vector<remote::Mutation> mutations;
+    FIRN_TRY(VisitSections(batch, [&](std::string_view operations, const auto& keyspace) {
+      return remote::AppendMutations(operations, remote::IdOf(keyspace), mutations);
+    }));
+    return remote_->Write(std::move(mutations), options);
+  }
   CommitRequest request;
   request.operations = batch.encoded();
   if (keyspace_ == nullptr && batch.sections_.empty() && !batch.meets_keyspaces_ &&
@@ -151,30 +210,25 @@ Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& 
 
 Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch,
                                           std::optional<std::chrono::milliseconds> lifetime) const {
-  const std::string_view operations = batch.encoded();
-  Placement placement(operations.size(), engine_->UnixNow(), lifetime);
+  Placement placement(batch.bytes(), engine_->UnixNow(), lifetime);
   std::vector<Keyspaces::Reference> keyspaces;
-  const auto add = [&](std::size_t begin, std::size_t end, const Keyspaces::Reference& keyspace) {
-    if (keyspace != nullptr && begin < end) {
+  const auto add = [&](std::string_view operations, const Keyspaces::Reference& keyspace) {
+    if (keyspace != nullptr && !operations.empty()) {
       keyspaces.push_back(keyspace);
     }
-    return placement.Add(operations.substr(begin, end - begin), keyspace.get());
+    return placement.Add(operations, keyspace.get());
   };
-  const auto& sections = batch.sections_;
-  FIRN_TRY(add(0, sections.empty() ? operations.size() : sections.front().begin, keyspace_));
-  for (std::size_t i = 0; i < sections.size(); ++i) {
-    const std::size_t end = i + 1 < sections.size() ? sections[i + 1].begin : operations.size();
-    if (!sections[i].is_for_writer && sections[i].engine != engine_->core().identity) {
-      return OtherDatabase();
-    }
-    FIRN_TRY(
-        add(sections[i].begin, end, sections[i].is_for_writer ? keyspace_ : sections[i].keyspace));
-  }
+  FIRN_TRY(VisitSections(batch, add));
   return PlacedBatch{.operations = std::move(placement).Take(), .keyspaces = std::move(keyspaces)};
 }
 
 Result<std::vector<std::optional<std::string>>> DatabaseHandle::MultiGet(
     std::span<const std::string_view> keys, const ReadOptions& options, ReadMode mode) const {
+  if (remote_ != nullptr) [[unlikely]] {
+    return remote::RunOnView(remote_, options.snapshot, [&](remote::ReadView& view) {
+      return view.MultiGet(remote::IdOf(keyspace_), keys, mode);
+    });
+  }
   FIRN_TRY(CheckKeyspace());
   if (keyspace_ == nullptr) {
     if (std::ranges::any_of(keys, IsKeyspaceKey)) {

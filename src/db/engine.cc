@@ -12,18 +12,9 @@
 #include "db/read/snapshot_handle.h"
 #include "db/repair/verify.h"
 #include "db/statistics.h"
+#include "db/write/database_identity.h"
 
 namespace firn {
-
-namespace {
-
-// A serial number, as a pointer because the released layout of WriteBatch stores one.
-const void* NewEngineIdentity() {
-  static constinit std::atomic<std::uintptr_t> last{0};
-  return reinterpret_cast<const void*>(++last);
-}
-
-}  // namespace
 
 EngineCore::EngineCore(Engine& engine, EngineState::Start start,
                        EngineState::AfterInstall after_install)
@@ -36,7 +27,7 @@ EngineCore::EngineCore(Engine& engine, EngineState::Start start,
                   request.bypasses_gate = true;
                   return engine.Write(request, {});
                 }),
-      identity(NewEngineIdentity()) {}
+      identity(NewDatabaseIdentity()) {}
 
 Engine::Engine(std::unique_ptr<EngineCore> core) : core_(std::move(core)) {}
 Engine::~Engine() = default;

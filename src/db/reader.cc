@@ -13,6 +13,7 @@
 #include "db/follow/follower.h"
 #include "db/open.h"
 #include "db/open_reader.h"
+#include "db/open_remote.h"
 #include "db/option_table.h"
 #include "db/option_values.h"
 #include "db/reader_engine.h"
@@ -72,6 +73,33 @@ class EngineReader final : public ReaderHandle {
   const std::shared_ptr<Engine> engine_;
 };
 
+// A cluster's reads are always current.
+class RemoteReader final : public ReaderHandle {
+ public:
+  explicit RemoteReader(std::shared_ptr<remote::RemoteDatabase> remote)
+      : remote_(std::move(remote)) {}
+
+  Result<void> CatchUp(std::chrono::milliseconds /*timeout*/) override {
+    return remote_->CheckOpen();
+  }
+  ReaderStatus GetStatus() const override {
+    const Result<remote::ReadResponse> read = remote_->connection().Read({});
+    return read ? ReaderStatus{.sequence = read->point.revision}
+                : ReaderStatus{.error = read.error()};
+  }
+
+ private:
+  const std::shared_ptr<remote::RemoteDatabase> remote_;
+};
+
+Result<Reader> OpenRemoteReader(const std::string& url, OptionValues values) {
+  values.options.read_only = true;
+  values.open_archived = nullptr;
+  FIRN_TRY_ASSIGN(Database database, OpenRemote(url, values));
+  auto handle = std::make_shared<RemoteReader>(internal::DatabaseHandle::Of(database).remote());
+  return Reader(std::move(handle), std::move(database));
+}
+
 Error ClosedReader() { return internal::ClosedHandle().engine().CheckOpen().error(); }
 
 }  // namespace
@@ -104,6 +132,9 @@ Result<Reader> OpenOptions::OpenReader(const std::string& directory) const {
       values_->merge_operators};
   const Options& options = values_->options;
   FIRN_TRY(CheckReaderOptions(options, reader_options));
+  if (IsClusterUrl(directory)) {
+    return OpenRemoteReader(directory, *values_);
+  }
   FIRN_TRY(CheckDatabaseLocation(directory, /*may_create=*/false));
   const std::string path = PosixFileSystem()->CanonicalPath(directory);
   FIRN_TRY_ASSIGN(

@@ -16,7 +16,8 @@
 #include "base/check.h"
 #include "db/database_handle.h"
 #include "db/engine_core.h"
-#include "db/transaction_keys.h"
+#include "db/remote/remote_transaction.h"
+#include "db/transaction_attempts.h"
 #include "db/tree/event_log.h"
 #include "db/write/write_path.h"
 #include "firn/database.h"
@@ -27,6 +28,10 @@ namespace {
 
 // These attempts hold no writer back.
 constexpr std::uint64_t kOptimisticAttempts = 4;
+// On a cluster, a conflict costs as much as a commit.
+constexpr std::uint64_t kRemoteOptimisticAttempts = 2;
+// A proxy that spreads a client's calls over the members would lose snapshots for ever.
+constexpr int kLostSnapshotsMax = 16;
 // After this many holds that were too narrow, a transaction holds all keys.
 constexpr int kMissesMax = 4;
 // If holds have not helped by this attempt, they become exponentially rarer.
@@ -41,8 +46,12 @@ thread_local std::uint64_t fiber_switches = 0;
 // Learns from the attempts that conflicted what the next one must hold.
 class HoldPlan {
  public:
+  explicit HoldPlan(std::uint64_t optimistic_attempts)
+      : optimistic_attempts_(optimistic_attempts) {}
+
+  bool NeedsKeys(std::uint64_t attempt) const { return Holds(attempt) || Holds(attempt + 1); }
   bool Holds(std::uint64_t attempt) const {
-    return attempt > kOptimisticAttempts && timeouts_ < kHoldTimeoutsMax &&
+    return attempt > optimistic_attempts_ && timeouts_ < kHoldTimeoutsMax &&
            (attempt <= kUsualAttemptsMax || std::has_single_bit(attempt));
   }
 
@@ -80,6 +89,7 @@ class HoldPlan {
   }
 
  private:
+  const std::uint64_t optimistic_attempts_;
   Footprint keys_;
   int misses_ = 0;
   int timeouts_ = 0;
@@ -116,34 +126,108 @@ Event StarvationEvent(int timeouts) {
                                 : "reads values that expire, or yields to a fiber that writes")};
 }
 
-}  // namespace
+class RemoteAttempts final : public TransactionAttempts {
+ public:
+  explicit RemoteAttempts(const internal::DatabaseHandle& database)
+      : database_(database.remote()), keyspace_(database.keyspace()) {}
 
-void NoteRunningFiber(const void* fiber) {
-  if (std::exchange(running_fiber, fiber) != fiber) {
-    ++fiber_switches;
+  Transaction Begin() override {
+    hold_ = plan_.Holds(attempt_) ? std::make_shared<remote::Hold>(
+                                        plan_.keys(), used_keyspaces_,
+                                        std::chrono::ceil<std::chrono::milliseconds>(hold_limit_))
+                                  : nullptr;
+    Transaction transaction(
+        std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_));
+    transaction.handle().Select(keyspace_);
+    transaction.handle().records_scan_bounds = plan_.NeedsKeys(attempt_);
+    return transaction;
+  }
+
+  bool EndAttempt(Transaction& transaction, Result<void>& outcome) override {
+    auto& ended = static_cast<remote::RemoteTransaction&>(transaction.handle());
+    ended.EndHold();
+    if (outcome) {
+      return false;
+    }
+    if (!ended.has_conflicted()) {
+      return ended.is_lost() && ++lost_snapshots_ < kLostSnapshotsMax;
+    }
+    NoteConflict(ended);
+    if (attempt_++ == kUsualAttemptsMax) {
+      if (plan_.ConflictsWithItself() && fiber_switches == switches_) {
+        outcome = EndlessConflict();
+        return false;
+      }
+      database_->Report(StarvationEvent(plan_.timeouts()));
+    }
+    return true;
+  }
+
+  const std::shared_ptr<remote::Hold>& hold() const { return hold_; }
+
+ private:
+  void NoteConflict(const remote::RemoteTransaction& ended) {
+    std::optional<HoldOutcome> hold;
+    if (hold_ != nullptr) {
+      hold = hold_->outcome();
+      hold->has_timed_out = ended.run_time() >= hold_limit_ * 9 / 10;  // The grant came earlier.
+    }
+    plan_.NoteConflict(ended.records_scan_bounds ? std::optional(ended.UsedKeys()) : std::nullopt,
+                       hold);
+    hold_limit_ = std::max(hold_limit_, 2 * ended.run_time());
+    ended.AddUsedKeyspaces(used_keyspaces_);
+    likely_keys_ = ended.first_keys();
+  }
+
+  const std::shared_ptr<remote::RemoteDatabase> database_;
+  const Keyspaces::Reference keyspace_;
+  const std::uint64_t switches_ = fiber_switches;
+  HoldPlan plan_{kRemoteOptimisticAttempts};
+  std::uint64_t attempt_ = 1;
+  int lost_snapshots_ = 0;
+  std::shared_ptr<remote::Hold> hold_;
+  std::chrono::nanoseconds hold_limit_ = kHoldLimitMin;
+  remote::KeyspacesByNumber used_keyspaces_;  // A hold on all keys covers only these.
+  remote::RemoteTransaction::FirstKeys likely_keys_;
+};
+
+Result<void> TransactRemotely(const Database& database,
+                              const std::function<Result<void>(Transaction&)>& body,
+                              const WriteOptions& options) {
+  RemoteAttempts attempts(internal::DatabaseHandle::Of(database));
+  for (;;) {
+    Transaction transaction = attempts.Begin();
+    const remote::Hold::ThreadScope scope(attempts.hold());
+    Result<void> outcome = body(transaction);
+    if (outcome) {
+      outcome = transaction.Commit(options);
+    }
+    if (!attempts.EndAttempt(transaction, outcome)) {
+      return outcome;
+    }
   }
 }
 
-Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>& body,
-                                const WriteOptions& options) const {
-  const std::shared_ptr<Engine> engine = handle().engine_reference();  // The body may close it.
+Result<void> TransactLocally(const Database& database,
+                             const std::function<Result<void>(Transaction&)>& body,
+                             const WriteOptions& options) {
+  // The body may close the database.
+  const std::shared_ptr<Engine> engine = internal::DatabaseHandle::Of(database).engine_reference();
   std::optional<Result<void>> outcome;
   std::chrono::nanoseconds hold_limit = kHoldLimitMin;
   const std::uint64_t switches = fiber_switches;
-  HoldPlan plan;
+  HoldPlan plan(kOptimisticAttempts);
   for (std::uint64_t attempt = 1;; ++attempt) {
     std::optional<TransactionKeys> keys;
     const auto run = [&] {
-      const bool needs_keys = plan.Holds(attempt) || plan.Holds(attempt + 1);
+      const bool needs_keys = plan.NeedsKeys(attempt);
       const auto start = engine->clock().Now();
-      Transaction transaction = Begin();
-      if (needs_keys) {
-        RecordScanBounds(transaction);
-      }
+      Transaction transaction = database.Begin();
+      transaction.handle().records_scan_bounds = needs_keys;
       outcome = AttemptTransaction(transaction, body, options);
       if (!outcome) {
         hold_limit = std::max(hold_limit, 2 * (engine->clock().Now() - start));
-        keys = needs_keys ? std::optional(KeysUsedBy(transaction)) : std::nullopt;
+        keys = needs_keys ? std::optional(transaction.handle().UsedKeys()) : std::nullopt;
       }
     };
     std::optional<HoldOutcome> hold;
@@ -164,6 +248,24 @@ Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>&
       engine->core().events->Report(StarvationEvent(plan.timeouts()));
     }
   }
+}
+
+}  // namespace
+
+void NoteRunningFiber(const void* fiber) {
+  if (std::exchange(running_fiber, fiber) != fiber) {
+    ++fiber_switches;
+  }
+}
+
+Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>& body,
+                                const WriteOptions& options) const {
+  return is_remote() ? TransactRemotely(*this, body, options)
+                     : TransactLocally(*this, body, options);
+}
+
+std::unique_ptr<TransactionAttempts> RemoteAttemptsOf(const Database& database) {
+  return std::make_unique<RemoteAttempts>(internal::DatabaseHandle::Of(database));
 }
 
 }  // namespace firn

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys that one attempt of a transaction asks the leader to hold. Not thread-safe.
+//
+// The leader cannot tell a body's writes outside its transaction from those of other clients. It
+// would delay them until the hold times out. So a thread ends its own hold before it waits for it.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "db/remote/connection.h"
+#include "db/write/key_set.h"
+#include "db/write/keyspaces.h"
+#include "db/write/write_gate.h"
+
+namespace firn::remote {
+
+using KeyspacesByNumber = std::map<std::uint32_t, Keyspaces::Reference>;
+
+class Hold {
+ public:
+  // Covers the stored keys of `footprint` that lie in `keyspaces`.
+  Hold(const Footprint& footprint, KeyspacesByNumber keyspaces, std::chrono::milliseconds limit);
+
+  // Makes the request take this hold.
+  void AddTo(ReadRequest& request);
+  void NoteGranted(const std::shared_ptr<ServerSnapshot>& snapshot) { snapshot_ = snapshot; }
+  void End();
+
+  // Call before each commit.
+  static void MakeWayFor(const CommitRequest& request);
+
+  const HoldOutcome& outcome() const { return outcome_; }
+
+  // Marks a hold, which may be null, as this thread's. Fibers may end their scopes in any order.
+  class ThreadScope {
+   public:
+    explicit ThreadScope(std::shared_ptr<Hold> hold);
+    ~ThreadScope();
+    ThreadScope(const ThreadScope&) = delete;
+    ThreadScope& operator=(const ThreadScope&) = delete;
+
+   private:
+    const std::shared_ptr<Hold> hold_;
+  };
+
+ private:
+  void AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges);
+
+  const KeyspacesByNumber keyspaces_;
+  const std::chrono::milliseconds limit_;
+  std::deque<ScanBounds> ranges_;
+  std::vector<Span> spans_;  // They refer to keyspaces_ and ranges_.
+  KeySet keys_;
+  std::weak_ptr<ServerSnapshot> snapshot_;
+  HoldOutcome outcome_;
+  Hold* next_of_thread_ = nullptr;
+};
+
+}  // namespace firn::remote

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/remote/own_writes.h"
+
+#include <iterator>
+#include <utility>
+
+#include "base/check.h"
+#include "db/remote/spans.h"
+
+namespace firn::remote {
+
+Result<void> OwnWrites::Effect::ApplyTo(std::optional<std::string>& value) const {
+  if (replaces) {
+    value = base;
+  }
+  if (!operands.empty()) {
+    MergeResult merged{.bytes = std::move(value)};
+    FIRN_TRY(ApplyOperands(merged, operands, {}));
+    value = std::move(merged.bytes);
+  }
+  return {};
+}
+
+Result<void> OwnWrites::Add(std::string_view operations) {
+  return VisitOperations(operations, [this](const BatchOperation& operation) -> Result<void> {
+    (operation.kind == Kind::kRangeDelete ? range_deletes_ : by_key_[operation.key])
+        .push_back({++count_, operation});
+    return {};
+  });
+}
+
+OwnWrites::Effect OwnWrites::EffectOn(std::string_view key, std::size_t count) const {
+  std::size_t deleted_by = 0;
+  for (const auto& [number, range] : range_deletes_) {
+    if (number <= count && range.key <= key && Precedes(key, range.Tombstone({}).upper)) {
+      deleted_by = number;
+    }
+  }
+  Effect effect{.replaces = deleted_by > 0};
+  const auto found = by_key_.find(key);
+  if (found == by_key_.end()) {
+    return effect;
+  }
+  for (auto write = found->second.rbegin();
+       write != found->second.rend() && write->number > deleted_by; ++write) {
+    const BatchOperation& operation = write->operation;
+    if (write->number > count) {
+      continue;
+    }
+    if (operation.kind != Kind::kMerge) {
+      effect.replaces = true;
+      effect.base = operation.kind == Kind::kPut ? std::optional(operation.value) : std::nullopt;
+      break;
+    }
+    effect.operands.push_back(operation.value);
+  }
+  return effect;
+}
+
+std::optional<std::string_view> OwnWrites::FindKey(Cut from, bool is_forward) const {
+  const auto after = from ? by_key_.lower_bound(*from) : by_key_.end();
+  if (after == (is_forward ? by_key_.end() : by_key_.begin())) {
+    return std::nullopt;
+  }
+  return is_forward ? after->first : std::prev(after)->first;
+}
+
+}  // namespace firn::remote

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A transaction's writes to one keyspace, as its reads see them. Writes are numbered from 1, and an
+// iterator sees those up to the count at its creation. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <forward_list>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "db/remote/page_window.h"
+#include "format/operand.h"
+#include "wal/operations.h"
+
+namespace firn::remote {
+
+class OwnWrites {
+ public:
+  // What the writes do to one key.
+  struct Effect {
+    bool is_none() const { return !replaces && operands.empty(); }
+    // Replaces the stored value with the one that the transaction sees.
+    Result<void> ApplyTo(std::optional<std::string>& value) const;
+
+    bool replaces = false;                     // The stored value does not matter.
+    std::optional<std::string_view> base{};    // What replaces it.
+    std::vector<std::string_view> operands{};  // Newest first.
+  };
+
+  // Returns a copy of the operations that lives as long as this object.
+  std::string_view Keep(std::string_view operations) { return kept_.emplace_front(operations); }
+  // Takes operations from Keep.
+  Result<void> Add(std::string_view operations);
+
+  std::size_t count() const { return count_; }
+  Effect EffectOn(std::string_view key, std::size_t count) const;
+  // Returns the nearest key that any write names.
+  std::optional<std::string_view> FindKey(Cut from, bool is_forward) const;
+
+ private:
+  struct Write {
+    std::size_t number;
+    BatchOperation operation;
+  };
+
+  std::forward_list<std::string> kept_;
+  std::map<std::string_view, std::vector<Write>> by_key_;
+  std::vector<Write> range_deletes_;
+  std::size_t count_ = 0;
+};
+
+}  // namespace firn::remote

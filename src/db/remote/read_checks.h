@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a transaction has read from one keyspace: disjoint ranges, each with its number of stored
+// rows (decision 45). Reading a row again adds nothing to the commit. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "db/remote/connection.h"
+
+namespace firn::remote {
+
+class ReadChecks {
+ public:
+  // Records that [lower, upper) has no stored row but `row`, if that is set.
+  void AddRange(std::string_view lower, std::optional<std::string_view> upper,
+                std::optional<std::string_view> row);
+  void AddKey(std::string_view key, bool is_stored);
+
+  // The checks refer to this object.
+  void AppendTo(std::vector<Check>& checks, const KeyspaceId& keyspace) const;
+
+ private:
+  struct Range {
+    std::optional<std::string> upper;
+    std::uint64_t rows = 0;
+    bool is_key = false;  // A member checks a key faster than a range.
+  };
+  Range& Join(std::string_view lower, std::optional<std::string_view> upper,
+              std::optional<std::string_view> row);
+
+  std::map<std::string, Range, std::less<>> ranges_;  // By lower bound. None adjoins another.
+};
+
+}  // namespace firn::remote

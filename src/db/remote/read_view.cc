@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/remote/read_view.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "base/check.h"
+#include "db/read/snapshot_handle.h"
+#include "db/remote/spans.h"
+#include "firn/database.h"
+
+namespace firn::remote {
+namespace {
+
+constexpr std::size_t kKeysPerRequestMax = 4'096;
+
+// Asks for as many of the first keys as suit one request.
+ReadRequest RequestFor(const KeyspaceId& keyspace, std::span<const std::string_view> keys,
+                       ReadMode mode) {
+  constexpr std::size_t kRequestBytes = 256 << 10;
+  ReadRequest request;
+  request.queries.reserve(keys.size());
+  for (std::size_t bytes = 0; !keys.empty() && bytes < kRequestBytes; keys = keys.subspan(1)) {
+    bytes += keys.front().size() + keyspace.name.size();
+    request.queries.push_back(
+        {.span = {.keyspace = keyspace, .lower = keys.front(), .is_key = true},
+         .content = mode == ReadMode::kValues ? Query::Content::kValues : Query::Content::kKeys});
+  }
+  return request;
+}
+
+}  // namespace
+
+Result<void> ReadView::status() const {
+  if (is_inherited()) {
+    return Error{ErrorCode::kClosed,
+                 "the snapshot, iterator or transaction belongs to the parent of this forked "
+                 "process: start a new one"};
+  }
+  return status_;
+}
+
+void ReadView::Open() {
+  if (Result<ReadResponse> opened = Read({}); !opened) {
+    status_ = std::move(opened).error();
+  }
+}
+
+Result<ReadResponse> ReadView::Read(ReadRequest request) {
+  FIRN_TRY(status());
+  if (snapshot_ == nullptr) {
+    return ReadFirst(request);
+  }
+  request.snapshot = snapshot_.get();
+  Result<ReadResponse> response = database_->connection().Read(request);
+  if (!response && response.error().code == ErrorCode::kSnapshotLost) {
+    is_lost_ = true;
+  }
+  return response;
+}
+
+Result<ReadResponse> ReadView::ReadFirst(ReadRequest& request) {
+  FIRN_TRY(database_->CheckOpen());
+  if (use_ == Use::kLasting) {
+    request.opens = ReadRequest::Opens::kAlways;
+  }
+  if (hold_ != nullptr) {
+    hold_->AddTo(request);
+  }
+  FIRN_TRY_ASSIGN(ReadResponse response, database_->connection().Read(request));
+  point_ = response.point;
+  snapshot_ = std::move(response.snapshot);
+  if (use_ == Use::kLasting) {
+    opened_at_ = database_->clock().Now();
+  }
+  if (hold_ != nullptr) {
+    hold_->NoteGranted(snapshot_);
+  }
+  return response;
+}
+
+// A request has at most twice the keys that the last one returned, so that large values do not
+// cause the same keys to be sent over and over.
+Result<Values> ReadView::MultiGet(const KeyspaceId& keyspace,
+                                  std::span<const std::string_view> keys, ReadMode mode) {
+  using enum ReadRequest::Opens;
+  Values values;
+  values.reserve(keys.size());
+  for (std::size_t step = kKeysPerRequestMax; values.size() < keys.size();) {
+    const std::size_t done = values.size();
+    ReadRequest request =
+        RequestFor(keyspace, keys.subspan(done, std::min(step, keys.size() - done)), mode);
+    if (keys.size() > 1) {
+      request.opens = request.queries.size() < keys.size() ? kAlways : kIfRest;
+    }
+    FIRN_TRY_ASSIGN(const ReadResponse response, Read(std::move(request)));
+    for (const QueryResult& result : response.results) {
+      if (result.rest) {
+        break;
+      }
+      values.push_back(result.entries.empty()
+                           ? std::nullopt
+                           : std::optional<std::string>(result.entries.front().value));
+    }
+    step = std::clamp<std::size_t>(2 * (values.size() - done), 1, kKeysPerRequestMax);
+  }
+  return values;
+}
+
+Result<std::uint64_t> ReadView::Count(const KeyspaceId& keyspace, ScanBounds bounds) {
+  for (std::uint64_t count = 0;;) {
+    const Query query{.span = SpanOf(keyspace, bounds.lower, bounds.upper),
+                      .content = Query::Content::kCount};
+    FIRN_TRY_ASSIGN(const ReadResponse response,
+                    Read({.queries = {query}, .opens = ReadRequest::Opens::kIfRest}));
+    const QueryResult& result = response.results.front();
+    count += result.count;
+    if (!result.rest) {
+      return count;
+    }
+    bounds = BoundsOfSpan(*result.rest);
+  }
+}
+
+Result<std::shared_ptr<ReadView>> ViewFor(const std::shared_ptr<RemoteDatabase>& database,
+                                          const Snapshot* snapshot) {
+  FIRN_TRY(database->CheckOpen());
+  if (snapshot == nullptr) {
+    return std::make_shared<ReadView>(database, ReadView::Use::kSingleJob);
+  }
+  const std::shared_ptr<ReadView>& view = snapshot->handle().remote();
+  if (view == nullptr || &view->database() != database.get()) {
+    return Error{ErrorCode::kInvalidArgument, "the snapshot belongs to a different database"};
+  }
+  FIRN_TRY(view->status());
+  return view;
+}
+
+}  // namespace firn::remote

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One state of a cluster: that at the first read. A snapshot on one member keeps it for later
+// reads. Thread-safe after the first read.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/fork.h"
+#include "db/read/read_mode.h"
+#include "db/read/scan_bounds.h"
+#include "db/remote/hold.h"
+#include "db/remote/remote_database.h"
+
+namespace firn::remote {
+
+using Values = std::vector<std::optional<std::string>>;
+
+class ReadView {
+ public:
+  // A view for a single job opens a snapshot only if the job needs a second request.
+  enum class Use : std::uint8_t { kSingleJob, kLasting };
+
+  ReadView(std::shared_ptr<RemoteDatabase> database, Use use, std::shared_ptr<Hold> hold = nullptr)
+      : database_(std::move(database)), use_(use), hold_(std::move(hold)) {}
+
+  // Fixes the state now. If that fails, so does every read.
+  void Open();
+  Result<ReadResponse> Read(ReadRequest request);
+  Result<Values> MultiGet(const KeyspaceId& keyspace, std::span<const std::string_view> keys,
+                          ReadMode mode);
+  Result<std::uint64_t> Count(const KeyspaceId& keyspace, ScanBounds bounds);
+
+  // Fails if Open did, and in a forked child.
+  Result<void> status() const;
+  bool is_inherited() const { return mark_.is_inherited(); }
+  bool is_lost() const { return is_lost_; }
+  const RemoteDatabase& database() const { return *database_; }
+  // These are empty before the first read.
+  const ReadPoint& point() const { return point_; }
+  ServerSnapshot* snapshot() const { return snapshot_.get(); }
+  std::optional<std::chrono::nanoseconds> opened_at() const { return opened_at_; }
+
+ private:
+  Result<ReadResponse> ReadFirst(ReadRequest& request);
+
+  const std::shared_ptr<RemoteDatabase> database_;
+  const Use use_;
+  const std::shared_ptr<Hold> hold_;
+  const ProcessMark mark_;
+  Result<void> status_;
+  ReadPoint point_;
+  std::shared_ptr<ServerSnapshot> snapshot_;
+  std::optional<std::chrono::nanoseconds> opened_at_;
+  std::atomic<bool> is_lost_{false};
+};
+
+// Returns the snapshot's view, or a new one for a single job if it is null.
+Result<std::shared_ptr<ReadView>> ViewFor(const std::shared_ptr<RemoteDatabase>& database,
+                                          const Snapshot* snapshot);
+
+// Runs `job` on that view. Unless the caller chose the snapshot, a loss starts the job again.
+template <typename Job>
+auto RunOnView(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* snapshot,
+               const Job& job) -> decltype(job(std::declval<ReadView&>())) {
+  constexpr int kRunsMax = 4;
+  for (int run = 1;; ++run) {
+    const Result<std::shared_ptr<ReadView>> view = ViewFor(database, snapshot);
+    if (!view) {
+      return view.error();
+    }
+    auto result = job(**view);
+    if (!(*view)->is_lost() || snapshot != nullptr || run == kRunsMax) {
+      return result;
+    }
+  }
+}
+
+}  // namespace firn::remote

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/remote/remote_changes.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/check.h"
+#include "db/read/change_reader.h"
+#include "format/expiry.h"
+
+namespace firn::remote {
+namespace {
+
+class PagedChanges final : public internal::ChangeReader {
+ public:
+  PagedChanges(std::shared_ptr<RemoteDatabase> database, std::uint64_t revision)
+      : database_(std::move(database)), page_{.revision = revision} {}
+
+  Result<std::optional<Change>> Next() override {
+    FIRN_TRY(database_->CheckOpen());
+    while (next_ == page_.changes.size()) {
+      FIRN_TRY_ASSIGN(page_, database_->connection().Changes(page_.revision, page_.cluster_id));
+      next_ = 0;
+      if (page_.changes.empty() && !page_.has_more) {
+        return std::optional<Change>();
+      }
+    }
+    const ChangeRecord& record = page_.changes[next_++];
+    return std::optional(Change{.sequence = record.revision,
+                                .entry = EntryFor(record.mutation),
+                                .ends_batch = record.ends_commit});
+  }
+
+ private:
+  BatchEntry EntryFor(const Mutation& mutation) {
+    BatchEntry entry{.kind = mutation.kind,
+                     .key = mutation.key,
+                     .value = mutation.value,
+                     .upper = mutation.upper,
+                     .keyspace = mutation.keyspace.name};
+    if (mutation.kind == BatchEntry::Kind::kAdd) {
+      entry.value = delta_ = std::to_string(mutation.delta);
+    }
+    if (mutation.expires_at_ms != 0) {
+      entry.expires =
+          TimePointOf(UnixTime(std::min<std::uint64_t>(mutation.expires_at_ms, INT64_MAX)));
+    }
+    return entry;
+  }
+
+  const std::shared_ptr<RemoteDatabase> database_;
+  ChangePage page_;
+  std::size_t next_ = 0;
+  std::string delta_;  // Backs the last entry.
+};
+
+}  // namespace
+
+Result<ChangeStream> RemoteChangesSince(std::shared_ptr<RemoteDatabase> database,
+                                        std::uint64_t revision) {
+  FIRN_TRY(database->CheckOpen());
+  return ChangeStream(std::make_unique<PagedChanges>(std::move(database), revision));
+}
+
+}  // namespace firn::remote

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Follows a cluster's changes, a page at a time. The stream has the only cursor, so any member
+// serves it.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "db/remote/remote_database.h"
+#include "firn/change_stream.h"
+
+namespace firn::remote {
+
+Result<ChangeStream> RemoteChangesSince(std::shared_ptr<RemoteDatabase> database,
+                                        std::uint64_t revision);
+
+}  // namespace firn::remote

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What all handles of one open cluster share. Thread-safe. It has no lock, so a forked child can
+// use it.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "db/remote/connection.h"
+#include "db/write/database_identity.h"
+#include "db/write/keyspaces.h"
+#include "firn/event.h"
+
+namespace firn::remote {
+
+class RemoteDatabase {
+ public:
+  struct Setup {
+    std::shared_ptr<Connection> connection;
+    std::shared_ptr<const Clock> clock = std::make_shared<MonotonicClock>();
+    bool is_read_only = false;
+    std::function<void(const Event&)> on_event{};
+  };
+  explicit RemoteDatabase(Setup setup) : setup_(std::move(setup)) {}
+
+  Connection& connection() const { return *setup_.connection; }
+  const Clock& clock() const { return *setup_.clock; }
+  const void* identity() const { return identity_; }
+
+  Result<void> CheckOpen() const;
+  void Close();
+  void Report(const Event& event) const;
+
+  // Always asks the cluster, because another client may have dropped the keyspace.
+  Result<Keyspaces::Reference> OpenKeyspace(std::string_view name,
+                                            const KeyspaceOptions& options) const;
+  Result<void> DropKeyspace(std::string_view name) const;
+
+  Result<void> Write(std::vector<Mutation> mutations, const WriteOptions& options) const;
+  Result<void> Commit(const CommitRequest& request) const;
+
+ private:
+  Result<void> CheckWritable() const;
+
+  const Setup setup_;
+  const void* const identity_ = NewDatabaseIdentity();
+  std::atomic<bool> is_closed_{false};
+};
+
+}  // namespace firn::remote

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/remote/remote_iterator.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/check.h"
+#include "db/read/iterator_handle.h"
+#include "db/remote/page_window.h"
+#include "db/remote/spans.h"
+
+namespace firn::remote {
+namespace {
+
+class PagedIterator final : public internal::RemoteIterator {
+ public:
+  explicit PagedIterator(const Error& error) : stored_(nullptr, nullptr, {}), usable_(error) {}
+  PagedIterator(std::shared_ptr<ReadView> view, Keyspaces::Reference keyspace, ScanBounds bounds,
+                std::shared_ptr<KeyspaceInTransaction> transaction)
+      : stored_(std::move(view), std::move(keyspace), std::move(bounds)),
+        transaction_(std::move(transaction)),
+        visible_writes_(transaction_ != nullptr ? transaction_->writes.count() : 0) {}
+
+  void ReadFirstPage(bool is_forward) {
+    if (const auto read = stored_.Find(EdgeOf(!is_forward), is_forward); !read) {
+      usable_ = read.error();
+    }
+  }
+
+  void SkipValues() override {
+    stored_.SkipValues();
+    skips_values_ = true;
+  }
+  void SeekToFirst() override { SeekFrom("", /*is_forward=*/true); }
+  void SeekToLast() override { SeekFrom(std::nullopt, /*is_forward=*/false); }
+  void Seek(std::string_view target) override { SeekFrom(target, /*is_forward=*/true); }
+  void SeekForPrev(std::string_view target) override {
+    SeekFrom(KeyAfter(target), /*is_forward=*/false);
+  }
+  void Next() override { Move(PassKey(/*is_forward=*/true), /*is_forward=*/true); }
+  void Prev() override { Move(PassKey(/*is_forward=*/false), /*is_forward=*/false); }
+
+  bool valid() const override { return is_valid_; }
+  std::string_view key() const override { return current_.key; }
+  std::string_view value() const override {
+    return skips_values_ ? std::string_view() : current_.value;
+  }
+  std::optional<UnixTime> expires() const override {
+    const UnixTime time(std::min<std::uint64_t>(current_.expires_at_ms, INT64_MAX));
+    return time.count() != 0 ? std::optional(time) : std::nullopt;
+  }
+  Result<void> status() const override { return usable_ ? status_ : usable_; }
+
+ private:
+  // The cut at which a scan in this direction ends.
+  Cut EdgeOf(bool is_forward) const {
+    return is_forward ? Cut(stored_.bounds().upper) : Cut(stored_.bounds().lower);
+  }
+
+  // Returns the cut beyond the current key.
+  Cut PassKey(bool is_forward) {
+    return cut_.assign(current_.key).append(is_forward ? 1 : 0, '\0');
+  }
+
+  void SeekFrom(Cut from, bool is_forward) {
+    const Cut lower = stored_.bounds().lower;
+    const Cut upper = stored_.bounds().upper;
+    from = std::clamp(from, lower, upper, Precedes);
+    Move(from ? Cut(cut_.assign(*from)) : from, is_forward);  // The target may lie in the page.
+  }
+
+  void Move(Cut from, bool is_forward) {
+    is_valid_ = false;
+    if (usable_) {
+      status_ = stored_.view().is_inherited() ? stored_.view().status()
+                : transaction_ != nullptr     ? FindWithOwnWrites(from, is_forward)
+                                              : FindStored(from, is_forward);
+    }
+  }
+
+  Result<void> FindStored(Cut from, bool is_forward) {
+    FIRN_TRY_ASSIGN(const Entry* const row, stored_.Find(from, is_forward));
+    is_valid_ = row != nullptr;
+    current_ = is_valid_ ? *row : Entry{};
+    return {};
+  }
+
+  Result<void> FindWithOwnWrites(Cut from, bool is_forward) {
+    for (;; from = PassKey(is_forward)) {
+      FIRN_TRY_ASSIGN(const Entry* row, stored_.Find(from, is_forward));
+      if (const Cut own = FindNearerOwnKey(from, row, is_forward)) {
+        current_ = {.key = *own};
+        row = nullptr;
+      } else if (row != nullptr) {
+        current_ = *row;
+      } else {
+        NoteVisit(from, EdgeOf(is_forward), nullptr);
+        return {};
+      }
+      NoteVisit(from, is_forward ? KeyAfter(current_.key) : current_.key, row);
+      FIRN_TRY_ASSIGN(is_valid_, ApplyOwnWrites(row != nullptr));
+      if (is_valid_) {
+        return {};
+      }
+    }
+  }
+
+  // Returns the first written key that the search meets before `row` or the bound.
+  Cut FindNearerOwnKey(Cut from, const Entry* row, bool is_forward) const {
+    const Cut own = transaction_->writes.FindKey(from, is_forward);
+    const bool is_nearer = row != nullptr
+                               ? (is_forward ? Precedes(own, row->key) : Precedes(row->key, own))
+                               : Precedes(own, EdgeOf(is_forward)) == is_forward;
+    return is_nearer ? own : std::nullopt;
+  }
+
+  void NoteVisit(Cut from, Cut to, const Entry* row) {
+    if (Precedes(to, from)) {
+      std::swap(from, to);
+    }
+    transaction_->checks.AddRange(from.value_or(""), to,
+                                  row != nullptr ? Cut(row->key) : std::nullopt);
+  }
+
+  // Returns whether the current key exists for the transaction.
+  Result<bool> ApplyOwnWrites(bool is_stored) {
+    const OwnWrites::Effect effect = transaction_->writes.EffectOn(current_.key, visible_writes_);
+    if (effect.is_none()) {
+      return is_stored;
+    }
+    if (is_stored && !effect.replaces) {
+      own_value_ = current_.value;
+    } else {
+      own_value_.reset();
+      const auto lifetime = static_cast<std::uint64_t>(
+          transaction_->keyspace != nullptr ? transaction_->keyspace->expire_after_ms.load() : 0);
+      current_.expires_at_ms = lifetime > 0 ? stored_.view().point().time_ms + lifetime : 0;
+    }
+    FIRN_TRY(effect.ApplyTo(own_value_));
+    current_.value = own_value_ ? std::string_view(*own_value_) : std::string_view();
+    return own_value_.has_value();
+  }
+
+  PageWindow stored_;
+  const std::shared_ptr<KeyspaceInTransaction> transaction_;  // May be null.
+  const std::size_t visible_writes_ = 0;
+  Result<void> usable_;
+  Result<void> status_;  // Of the last move.
+  bool is_valid_ = false;
+  bool skips_values_ = false;
+  Entry current_;
+  std::string cut_;
+  std::optional<std::string> own_value_;
+};
+
+}  // namespace
+
+Iterator NewRemoteIterator(const Result<std::shared_ptr<ReadView>>& view,
+                           const Keyspaces::Reference& keyspace, const ScanOptions& options,
+                           std::shared_ptr<KeyspaceInTransaction> transaction) {
+  Result<ScanBounds> bounds = view ? BoundsOf(options) : view.error();
+  if (!bounds) {
+    return Iterator(std::make_unique<PagedIterator>(bounds.error()));
+  }
+  if (Precedes(bounds->upper, bounds->lower)) {
+    bounds->upper = bounds->lower;
+  }
+  const bool needs_state = transaction == nullptr && options.snapshot == nullptr;
+  auto iterator =
+      std::make_unique<PagedIterator>(*view, keyspace, *std::move(bounds), std::move(transaction));
+  if (needs_state) {
+    iterator->ReadFirstPage(!options.reverse);
+  }
+  return Iterator(std::move(iterator));
+}
+
+}  // namespace firn::remote

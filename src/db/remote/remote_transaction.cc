@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/remote/remote_transaction.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "db/remote/mutations.h"
+#include "db/remote/spans.h"
+
+namespace firn::remote {
+
+RemoteTransaction::RemoteTransaction(const std::shared_ptr<RemoteDatabase>& remote,
+                                     std::shared_ptr<Hold> hold, FirstKeys likely_keys)
+    : OpenTransaction(remote->identity()),
+      hold_(std::move(hold)),
+      view_(std::make_shared<ReadView>(remote, ReadView::Use::kLasting, hold_)),
+      likely_keys_(std::move(likely_keys)) {}
+
+void RemoteTransaction::EndHold() {
+  if (hold_ != nullptr) {
+    hold_->End();
+  }
+}
+
+void RemoteTransaction::Select(const Keyspaces::Reference& keyspace) { selected_ = keyspace; }
+
+void RemoteTransaction::SetWriteOptions(const WriteOptions& options) { write_options_ = options; }
+
+Result<void> RemoteTransaction::CheckUsable() const {
+  FIRN_TRY(failure);
+  FIRN_TRY(view_->database().CheckOpen());
+  if (view_->is_lost()) {  // The caller may have taken a failed scan for a complete one.
+    return Error{ErrorCode::kSnapshotLost,
+                 "the transaction has lost its snapshot: start a new one"};
+  }
+  return view_->status();
+}
+
+const std::shared_ptr<KeyspaceInTransaction>& RemoteTransaction::Current() {
+  std::shared_ptr<KeyspaceInTransaction>& current = keyspaces_[IdOf(selected_).number];
+  if (current == nullptr) {
+    current = std::make_shared<KeyspaceInTransaction>();
+    current->keyspace = selected_;
+  }
+  return current;
+}
+
+Result<std::optional<std::string>> RemoteTransaction::Get(std::string_view key, ReadMode mode) {
+  FIRN_TRY_ASSIGN(Values values, ReadKeys({&key, 1}, mode));
+  return std::move(values.front());
+}
+
+Result<Values> RemoteTransaction::MultiGet(std::span<const std::string_view> keys) {
+  return ReadKeys(keys, ReadMode::kValues);
+}
+
+Result<Values> RemoteTransaction::ReadKeys(std::span<const std::string_view> keys, ReadMode mode) {
+  FIRN_TRY(CheckUsable());
+  KeyspaceInTransaction& current = *Current();
+  std::vector<OwnWrites::Effect> effects;
+  std::vector<std::string_view> needed;
+  for (const std::string_view key : keys) {
+    if (!effects.emplace_back(current.writes.EffectOn(key, current.writes.count())).replaces) {
+      needed.push_back(key);
+    }
+  }
+  FIRN_TRY_ASSIGN(Values stored, ReadStored(needed, mode));
+  Values values(keys.size());
+  for (std::size_t i = 0, next = 0; i < keys.size(); ++i) {
+    if (!effects[i].replaces) {
+      values[i] = std::move(stored[next++]);
+      current.checks.AddKey(keys[i], values[i].has_value());
+    }
+    FIRN_TRY(effects[i].ApplyTo(values[i]));
+  }
+  return values;
+}
+
+Result<Values> RemoteTransaction::ReadStored(std::span<const std::string_view> keys,
+                                             ReadMode mode) {
+  constexpr std::size_t kFirstKeysMax = 16;
+  const KeyspaceId keyspace = IdOf(selected_);
+  if (keys.size() != 1 || mode != ReadMode::kValues) {
+    return view_->MultiGet(keyspace, keys, mode);
+  }
+  FIRN_TRY(Prefetch(keys.front()));
+  Values values;
+  if (auto found = prefetched_.extract({keyspace.number, std::string(keys.front())})) {
+    values.push_back(std::move(found.mapped()));
+  } else {
+    FIRN_TRY_ASSIGN(values, view_->MultiGet(keyspace, keys, mode));
+  }
+  if (std::vector<std::string>& first = first_keys_[keyspace.number];
+      first.size() < kFirstKeysMax) {
+    first.emplace_back(keys.front());
+  }
+  return values;
+}
+
+// A prefetched key gets its check only when the body reads it.
+Result<void> RemoteTransaction::Prefetch(std::string_view key) {
+  const KeyspaceId keyspace = IdOf(selected_);
+  const auto likely = likely_keys_.extract(keyspace.number);
+  if (!likely || std::ranges::count(likely.mapped(), key) == 0) {
+    return {};
+  }
+  const std::vector<std::string_view> keys(likely.mapped().begin(), likely.mapped().end());
+  FIRN_TRY_ASSIGN(Values values, view_->MultiGet(keyspace, keys, ReadMode::kValues));
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    prefetched_[{keyspace.number, std::string(keys[i])}] = std::move(values[i]);
+  }
+  return {};
+}
+
+Iterator RemoteTransaction::NewIterator(const ScanOptions& options) {
+  if (const Result<void> usable = CheckUsable(); !usable) {
+    return NewRemoteIterator(usable.error(), selected_, options);
+  }
+  if (const Result<ScanBounds> bounds = BoundsOf(options); bounds && records_scan_bounds) {
+    AddStoredKeys(SpanOf(IdOf(selected_), bounds->lower, bounds->upper), scan_bounds_);
+  }
+  return NewRemoteIterator(view_, selected_, options, Current());
+}
+
+void RemoteTransaction::Write(const WriteBatch& batch) {
+  if (failure) {
+    failure = AddWrites(batch.encoded());
+  }
+}
+
+Result<void> RemoteTransaction::AddWrites(std::string_view operations) {
+  KeyspaceInTransaction& current = *Current();
+  operations = current.writes.Keep(operations);
+  const std::size_t first = mutations_.size();
+  FIRN_TRY(AppendMutations(operations, IdOf(current.keyspace), mutations_));
+  if (write_options_) {
+    FIRN_TRY(ApplyWriteOptions(*write_options_, std::span(mutations_).subspan(first)));
+  } else {
+    mutations_without_options_ = mutations_.size();
+  }
+  return current.writes.Add(operations);
+}
+
+std::vector<Check> RemoteTransaction::Checks() const {
+  std::vector<Check> checks;
+  for (const auto& [number, used] : keyspaces_) {
+    used->checks.AppendTo(checks, IdOf(used->keyspace));
+  }
+  return checks;
+}
+
+Result<void> RemoteTransaction::Commit(const WriteOptions& options) {
+  if (mutations_.empty() && !view_->is_lost()) {
+    return {};  // Read-only: all reads came from one snapshot.
+  }
+  FIRN_TRY(CheckUsable());
+  FIRN_TRY(ApplyWriteOptions(options, std::span(mutations_).first(mutations_without_options_)));
+  if (const auto opened_at = view_->opened_at()) {
+    run_time_ = view_->database().clock().Now() - *opened_at;
+  }
+  has_sent_commit_ = true;
+  const Result<void> committed =
+      view_->database().Commit({.point = view_->point(),
+                                .checks = Checks(),
+                                .mutations = mutations_,
+                                .snapshot = view_->snapshot(),
+                                .releases_snapshot = view_.use_count() == 1});
+  has_conflicted_ = !committed && committed.error().code == ErrorCode::kConflict;
+  return committed;
+}
+
+TransactionKeys RemoteTransaction::UsedKeys() const {
+  TransactionKeys keys{.used = {.reads = {}, .writes = KeysWrittenBy(mutations_)},
+                       .scan_bounds = scan_bounds_};
+  for (const Check& check : Checks()) {
+    AddStoredKeys(check.span, keys.used.reads);
+  }
+  return keys;
+}
+
+void RemoteTransaction::AddUsedKeyspaces(KeyspacesByNumber& keyspaces) const {
+  for (const auto& [number, used] : keyspaces_) {
+    keyspaces.emplace(number, used->keyspace);
+  }
+}
+
+}  // namespace firn::remote
