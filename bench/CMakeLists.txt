@@ -69,6 +69,9 @@ target_link_libraries(firn_bench_records PRIVATE firn_build_flags firn_bench_par
 if(TARGET firn::s3)
   add_subdirectory(archive)
 endif()
+if(FIRN_SERVER)
+  add_subdirectory(rivals)
+endif()
 
 if(FIRN_TESTS)
   # Their tests assert no speed.

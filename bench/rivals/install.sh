@@ -1,0 +1,14 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+# install.sh [FOLDER] installs the rivals of measure.py and their clients. Needs micromamba and Go 1.26.
+set -euo pipefail
+here=$(dirname "$(realpath "$0")")
+folder=$(realpath -m "${1:-$here/../../build/rivals}")
+
+[ -x "$folder/bin/postgres" ] ||
+  micromamba create -y -p "$folder" -c conda-forge postgresql valkey-server >/dev/null
+/usr/bin/python3 -m pip install --quiet --upgrade --target "$folder/python" redis hiredis
+# Debian and conda-forge have only etcd 3.4. Without loads, this script just builds the current one.
+/usr/bin/python3 "$here/../requests/measure.py" firn --folder "$folder/requests" --loads >/dev/null
+ln -sf ../requests/etcd "$folder/bin/etcd"
+go build -C "$here/etcd" -buildvcs=false -o "$folder/bin/firn-bench-transfers-etcd"
