@@ -75,7 +75,7 @@ lane_endurance() {
 
 lane_outside() {
   # The last four build etcd's suites and earlier releases.
-  cmd_setup age chromium etcd-client postgresql python3-yaml systemd zstd \
+  cmd_setup age chromium etcd-client postgresql python3-pip python3-yaml systemd zstd \
     golang-go golang-etcd-server-dev libcpp-httplib-dev prometheus-cpp-dev
   provide_program javac default-jdk-headless
   provide_program mvn maven
