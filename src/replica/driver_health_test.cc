@@ -186,6 +186,25 @@ TEST_F(SlowMembers, ALeaderReadsOldEntriesForAPeerOnALane) {
   EXPECT_EQ(Follower().installs(), 0u);
 }
 
+TEST_F(SlowMembers, AFollowerThatAwaitsASnapshotIsUnhealthyAtOnce) {
+  const auto is_healthy = [&] { return WhyWritesFail(Follower().replica().Status()).empty(); };
+  ASSERT_TRUE(world_.StepUntil(is_healthy));
+  world_.isolated = {Follower().host()};
+  for (int i = 0; i < 100; ++i) {
+    cluster_.client.Put(first_, "key", std::string(4'000, 'v'));
+    world_.Step();
+  }
+  world_.Steps(kSecond);
+  world_.isolated.clear();
+  Follower().scheduler().HoldLane(kWholeStoreLane, true);
+  ASSERT_TRUE(world_.StepUntil([&] { return Follower().driver().is_fetching(); }));
+  world_.Steps(kSecond / 2);
+  EXPECT_FALSE(is_healthy());
+
+  Follower().scheduler().HoldLane(kWholeStoreLane, false);
+  EXPECT_TRUE(world_.StepUntil(is_healthy));
+}
+
 TEST_F(SlowMembers, ASlowSnapshotDoesNotPinTheLogWithoutLimit) {
   const auto write = [&](int count, int keys) {
     for (int i = 0; i < count; ++i) {

@@ -436,8 +436,12 @@ void Replica::Publish(std::optional<Error> failure) {
   clock_offset_max_.store(driver_->cluster_clock().offset_max(), std::memory_order_relaxed);
   status_.doubts = driver_->doubts();
   status_.doubt = driver_->doubt() != nullptr ? std::string_view(*driver_->doubt()) : "";
-  status_.is_catching_up =
-      catch_up_ != CatchUp::kDone || (status_.is_stale && driver_->is_fetching());
+  // A damaged store serves until its replacement is ready. An intact one is replaced because the
+  // log cannot advance it.
+  const bool awaits_snapshot =
+      driver_->is_fetching() &&
+      (status_.is_stale || (!damage && state.index < driver_->raft().known_commit()));
+  status_.is_catching_up = catch_up_ != CatchUp::kDone || awaits_snapshot;
   is_sole_member_ =
       !status_.is_catching_up && !failure && driver_->is_leader() && HasOneMember(state);
   status_.failure = std::move(failure);

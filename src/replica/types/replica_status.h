@@ -73,7 +73,7 @@ struct ReplicaStatus {
   bool needs_space = false;    // The disk is full.
   std::uint64_t checksum = 0;  // Covers all applied entries.
   // Writes that were acknowledged before this process started may still be missing here, or the
-  // node is stale and fetches a snapshot.
+  // node cannot advance until it has fetched a snapshot.
   bool is_catching_up = false;
   std::optional<Error> failure;  // Why the node stopped.
   // These name the file, and are empty if all is well.
