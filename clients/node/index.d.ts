@@ -9,7 +9,9 @@ import {
   AbstractClearOptions,
   AbstractDatabaseOptions,
   AbstractDelOptions,
+  AbstractGetManyOptions,
   AbstractGetOptions,
+  AbstractHasManyOptions,
   AbstractHasOptions,
   AbstractIterator,
   AbstractIteratorOptions,
@@ -31,8 +33,31 @@ type AnyLevel = Pick<AbstractLevel<Format>, 'status' | 'prefixKey'>
 
 /** What a database and its keyspaces have in common. */
 declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDefault, VDefault> {
+  get (key: KDefault): Promise<VDefault | undefined>
+  get<K = KDefault, V = VDefault> (key: K, options: GetOptions<K, V>): Promise<V | undefined>
+
+  /** On a cluster, it blocks the event loop for a round trip. */
   getSync (key: KDefault): VDefault | undefined
-  getSync<K = KDefault, V = VDefault> (key: K, options: AbstractGetOptions<K, V>): V | undefined
+  getSync<K = KDefault, V = VDefault> (key: K, options: GetOptions<K, V>): V | undefined
+
+  getMany (keys: KDefault[]): Promise<Array<VDefault | undefined>>
+  getMany<K = KDefault, V = VDefault> (keys: K[], options: GetManyOptions<K, V>): Promise<Array<V | undefined>>
+
+  has (key: KDefault): Promise<boolean>
+  has<K = KDefault> (key: K, options: HasOptions<K>): Promise<boolean>
+
+  hasMany (keys: KDefault[]): Promise<boolean[]>
+  hasMany<K = KDefault> (keys: K[], options: HasManyOptions<K>): Promise<boolean[]>
+
+  iterator (): Iterator<typeof this, KDefault, VDefault>
+  iterator<K = KDefault, V = VDefault> (options: IteratorOptions<K, V> & WithExpiry): ExpiryIterator<typeof this, K, V>
+  iterator<K = KDefault, V = VDefault> (options: IteratorOptions<K, V>): Iterator<typeof this, K, V>
+
+  keys (): KeyIterator<typeof this, KDefault>
+  keys<K = KDefault> (options: KeyIteratorOptions<K>): KeyIterator<typeof this, K>
+
+  values (): ValueIterator<typeof this, KDefault, VDefault>
+  values<K = KDefault, V = VDefault> (options: ValueIteratorOptions<K, V>): ValueIterator<typeof this, K, V>
 
   put (key: KDefault, value: VDefault): Promise<void>
   put<K = KDefault, V = VDefault> (key: K, value: V, options: PutOptions<K, V>): Promise<void>
@@ -40,8 +65,23 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
   del (key: KDefault): Promise<void>
   del<K = KDefault> (key: K, options: DelOptions<K>): Promise<void>
 
-  batch (operations: Array<BatchOperation<KDefault, VDefault>>): Promise<void>
-  batch<K = KDefault, V = VDefault> (operations: Array<BatchOperation<K, V>>, options: BatchOptions<K, V>): Promise<void>
+  /** Adds an integer to a number that is stored as text, without reading it. Any other value counts as 0. */
+  add<K = KDefault> (key: K, delta: number | bigint, options?: MergeOptions<K>): Promise<void>
+
+  /** Appends bytes to a value without reading it. They bypass the value encoding. */
+  append<K = KDefault> (key: K, bytes: string | Uint8Array, options?: MergeOptions<K>): Promise<void>
+
+  /**
+   * Writes entries directly into tables, all or none. Their encoded keys must ascend. It emits no event,
+   * and is not supported on a cluster.
+   */
+  bulkLoad<K = KDefault, V = VDefault> (
+    entries: Array<ExpiryEntry<K, V>> | Iterable<Readonly<ExpiryEntry<K, V>>> | AsyncIterable<Readonly<ExpiryEntry<K, V>>>,
+    options?: EncodingOptions<K, V>
+  ): Promise<void>
+
+  batch (operations: Array<PutOrDel<KDefault, VDefault> | MergeOperation<KDefault>>): Promise<void>
+  batch<K = KDefault, V = VDefault> (operations: Array<PutOrDel<K, V> | MergeOperation<K>>, options: BatchOptions<K, V>): Promise<void>
   batch (): ChainedBatch<typeof this, KDefault, VDefault>
 
   clear (): Promise<void>
@@ -63,7 +103,7 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
   ): Promise<T>
 
   /** The snapshot covers all keyspaces. */
-  snapshot (options?: any | undefined): AbstractSnapshot
+  snapshot (options?: any | undefined): FirnSnapshot
 
   /** Estimates the bytes that the keys in [start, end) use on disk and in memory. */
   approximateSize (start: KDefault, end: KDefault): Promise<number>
@@ -77,10 +117,11 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
   compactRange<K = KDefault> (start: K, end: K, options: RangeOptions<K>): Promise<void>
 }
 
-/** A database in a directory. KDefault and VDefault are the default key and value types. */
+/** A database in a directory, or on a cluster at a URL. KDefault and VDefault are the default key and value types. */
 declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {
   constructor (location: string, options?: DatabaseOptions<KDefault, VDefault> | undefined)
 
+  /** A cluster's URL is returned without its user, password and parameters. */
   get location (): string
 
   open (): Promise<void>
@@ -97,6 +138,12 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
 
   /** Deletes a keyspace and its contents. Its handles then fail with FIRN_NOT_FOUND. */
   dropKeyspace (name: string | Uint8Array): Promise<void>
+
+  /**
+   * Yields the writes to all keyspaces after `sequence`, and ends once it has caught up. Needs the option
+   * `changeRetention`, and rejects with FIRN_NOT_FOUND if changes are lost. Both encodings default to 'buffer'.
+   */
+  changesSince<K = Buffer, V = Buffer> (sequence: number, options?: EncodingOptions<K, V>): AsyncGenerator<Change<K, V>, void, unknown>
 
   /** Creates a copy that hard-links the tables. `location` is a new path on the same file system. */
   checkpoint (location: string): Promise<void>
@@ -146,7 +193,63 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
 
   /** Creates a database in a new or empty folder, as it was at a moment, by default the newest. */
   static restoreArchive (archive: string, location: string, moment?: Moment, options?: OpenOptions): Promise<ArchivePoint>
+
+  /** Lets a new key open an encrypted archive. Safe beside a writer, and may be repeated after a failure. */
+  static rotateArchiveKey (archive: string, options: RotateArchiveKeyOptions): Promise<void>
 }
+
+/** Memory and threads that several databases share through their option `resources`. */
+export class Resources {
+  constructor (options: { memoryBudgetBytes: number, backgroundThreads?: number | undefined })
+  private readonly brand: never
+}
+
+/** A bigint is stored as an integer, and a number as a double. All integers sort before all doubles. */
+export type Tuple = ReadonlyArray<null | Uint8Array | string | bigint | number | boolean>
+
+/** A `keyEncoding` for keys that sort by their parts. It has the same bytes in every language. */
+export const tupleEncoding: {
+  name: 'firn-tuple'
+  format: 'buffer'
+  encode (parts: Tuple): Buffer
+  decode (key: Uint8Array): Tuple
+}
+
+/** Returns the options for `iterator` or `clear` that select the keys that begin with `parts`. */
+export function tupleRange (parts: Tuple): { gte: Tuple, lt: Tuple, keyEncoding: typeof tupleEncoding }
+
+export interface FirnSnapshot extends AbstractSnapshot {
+  /** Resolves to the last write that the snapshot sees, for `changesSince`. */
+  sequence (): Promise<number>
+}
+
+/** One operation of a write. A dropped keyspace is a 'clear'. */
+export type Change<K = Buffer, V = Buffer> = {
+  /** Pass it to `changesSince` to resume after this change. */
+  sequence: number
+  /** Undefined for the database's own keys. */
+  keyspace: string | Buffer | undefined
+  /** Whether it is the last operation of an atomic write. Concurrent writes may be combined into one. */
+  endsBatch: boolean
+} & (
+  | { type: 'put', key: K, value: V, expires: Date | undefined }
+  | { type: 'del', key: K }
+  | { type: 'clear', gte: Buffer, lt: Buffer | undefined }
+  | { type: 'add', key: K, value: bigint }
+  | { type: 'append' | 'merge', key: K, value: Buffer }
+)
+
+/** Makes an iterator return each entry's expiry too. */
+interface WithExpiry { expiry: true }
+
+export type ExpiryEntry<K, V> = [key: K, value: V, expires?: Date | undefined]
+
+export type ExpiryIterator<TDatabase, K, V> = {
+  next (): Promise<ExpiryEntry<K, V> | undefined>
+  nextv (size: number, options?: {}): Promise<Array<ExpiryEntry<K, V>>>
+  all (options?: {}): Promise<Array<ExpiryEntry<K, V>>>
+  [Symbol.asyncIterator] (): AsyncGenerator<ExpiryEntry<K, V>, void, unknown>
+} & Omit<AbstractIterator<TDatabase, K, V>, 'next' | 'nextv' | 'all' | typeof Symbol.asyncIterator>
 
 /** A separate set of keys, with its own encodings, hooks and events. */
 export interface Keyspace<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {
@@ -165,9 +268,11 @@ export type Sublevel<TParent, KDefault = string, VDefault = string> =
   SublevelMethods<AbstractSublevel<TParent, Format, KDefault, VDefault>, KDefault, VDefault> &
   AbstractSublevel<TParent, Format, KDefault, VDefault>
 
-interface SublevelMethods<TSelf, KDefault, VDefault> extends Pick<BaseKeyspace<KDefault, VDefault>, 'put' | 'del' | 'clear'> {
-  batch (operations: Array<BatchOperation<KDefault, VDefault>>): Promise<void>
-  batch<K = KDefault, V = VDefault> (operations: Array<BatchOperation<K, V>>, options: BatchOptions<K, V>): Promise<void>
+interface SublevelMethods<TSelf, KDefault, VDefault> extends Pick<BaseKeyspace<KDefault, VDefault>, 'put' | 'del' | 'add' | 'append' | 'clear' | 'snapshot'> {
+  iterator<K = KDefault, V = VDefault> (options: IteratorOptions<K, V> & WithExpiry): ExpiryIterator<TSelf, K, V>
+
+  batch (operations: Array<PutOrDel<KDefault, VDefault> | MergeOperation<KDefault>>): Promise<void>
+  batch<K = KDefault, V = VDefault> (operations: Array<PutOrDel<K, V> | MergeOperation<K>>, options: BatchOptions<K, V>): Promise<void>
   batch (): ChainedBatch<TSelf, KDefault, VDefault>
 
   sublevel (name: string | string[]): Sublevel<TSelf, string, string>
@@ -189,12 +294,15 @@ export interface TransactionView<KDefault = string, VDefault = string> {
   hasMany (keys: KDefault[]): Promise<boolean[]>
 
   /** An iterator sees the writes before its creation, and closes with the transaction. */
+  iterator<K = KDefault, V = VDefault> (options: Unpinned<AbstractIteratorOptions<K, V>> & WithExpiry): ExpiryIterator<AnyLevel, K, V>
   iterator<K = KDefault, V = VDefault> (options?: Unpinned<AbstractIteratorOptions<K, V>>): AbstractIterator<AnyLevel, K, V>
   keys<K = KDefault> (options?: Unpinned<AbstractKeyIteratorOptions<K>>): AbstractKeyIterator<AnyLevel, K>
   values<K = KDefault, V = VDefault> (options?: Unpinned<AbstractValueIteratorOptions<K, V>>): AbstractValueIterator<AnyLevel, K, V>
 
   put: BaseKeyspace<KDefault, VDefault>['put']
   del: BaseKeyspace<KDefault, VDefault>['del']
+  add: BaseKeyspace<KDefault, VDefault>['add']
+  append: BaseKeyspace<KDefault, VDefault>['append']
   clear<K = KDefault> (options?: Omit<AbstractClearOptions<K>, 'snapshot' | 'limit' | 'reverse'>): Promise<void>
 }
 
@@ -220,12 +328,26 @@ export interface TransactOptions extends WriteOptions {
 export interface DatabaseOptions<K, V>
   extends AbstractDatabaseOptions<K, V>, Omit<OpenOptions, 'passive'> {}
 
+/** Firn accepts these options of classic-level and level, and ignores them. */
+interface IgnoredOptions {
+  cacheSize?: number | undefined
+  blockSize?: number | undefined
+  maxOpenFiles?: number | undefined
+  blockRestartInterval?: number | undefined
+  maxFileSize?: number | undefined
+  multithreading?: boolean | undefined
+  prefix?: string | undefined
+  version?: number | string | undefined
+}
+
 /** The manual's reference explains each option, in snake case. Durations are milliseconds. */
-export interface OpenOptions extends AbstractOpenOptions {
+export interface OpenOptions extends AbstractOpenOptions, IgnoredOptions {
   /** Defaults to true, which is 'dense'. Any other value is ignored with a warning. */
   compression?: boolean | 'none' | 'lz4' | 'zstd' | 'dense' | undefined
   /** Total memory budget in bytes. Defaults to 256 MiB. */
   memoryBudgetBytes?: number | undefined
+  /** Replaces `memoryBudgetBytes` and `backgroundThreads` with limits that other databases share. */
+  resources?: Resources | undefined
   /** Bytes buffered in memory before they are flushed to a table. Defaults to 64 MiB. */
   writeBufferSize?: number | undefined
   /** The same as `writeBufferSize`, which it overrides. */
@@ -262,7 +384,7 @@ export interface OpenOptions extends AbstractOpenOptions {
   compactWhenIdle?: boolean | undefined
   /** Rate limit for the writes of compactions. Defaults to 0: none. */
   backgroundBytesPerSecond?: number | undefined
-  /** How many milliseconds to retain changes, for readers in other languages. Defaults to 0. */
+  /** How many milliseconds to retain changes for `changesSince`. Defaults to 0. */
   changeRetention?: number | undefined
   /** The same as `changeRetention`, which overrides it. */
   keepChangesFor?: number | undefined
@@ -313,6 +435,14 @@ export interface Moment {
 
 export type ArchiveKeyOptions = Pick<OpenOptions, 'archiveKey' | 'archiveKeyFile' | 'strict'>
 
+/** Needs the current key and the new one, each as bytes or as a file. */
+export interface RotateArchiveKeyOptions extends ArchiveKeyOptions {
+  newArchiveKey?: Uint8Array | undefined
+  newArchiveKeyFile?: string | undefined
+  /** Keep the current key valid too. Defaults to false. */
+  keepOldKey?: boolean | undefined
+}
+
 export interface ArchivePoint {
   time: Date
   sequence: number
@@ -353,6 +483,35 @@ export interface ScrubOptions {
   pause?: number | undefined
 }
 
+export interface ReadOptions {
+  /** Whether to cache the blocks that are read. Defaults to true, but to false for iterators. */
+  fillCache?: boolean | undefined
+}
+
+export interface GetOptions<K, V> extends AbstractGetOptions<K, V>, ReadOptions {}
+export interface GetManyOptions<K, V> extends AbstractGetManyOptions<K, V>, ReadOptions {}
+export interface HasOptions<K> extends AbstractHasOptions<K>, ReadOptions {}
+export interface HasManyOptions<K> extends AbstractHasManyOptions<K>, ReadOptions {}
+
+export interface AdditionalIteratorOptions extends ReadOptions {
+  /** Ignored: an iterator reads at most 1 MiB ahead. */
+  highWaterMarkBytes?: number | undefined
+}
+
+export interface IteratorOptions<K, V> extends AbstractIteratorOptions<K, V>, AdditionalIteratorOptions {}
+export interface KeyIteratorOptions<K> extends AbstractKeyIteratorOptions<K>, AdditionalIteratorOptions {}
+export interface ValueIteratorOptions<K, V> extends AbstractValueIteratorOptions<K, V>, AdditionalIteratorOptions {}
+
+// Programs for classic-level import these names.
+export type Iterator<TDatabase, K, V> = AbstractIterator<TDatabase, K, V>
+export type KeyIterator<TDatabase, K> = AbstractKeyIterator<TDatabase, K>
+export type ValueIterator<TDatabase, K, V> = AbstractValueIterator<TDatabase, K, V>
+export type Snapshot = AbstractSnapshot
+export type ChainedBatchWriteOptions = WriteOptions
+export type StartEndOptions<K> = RangeOptions<K>
+
+export type EncodingOptions<K, V> = Pick<AbstractPutOptions<K, V>, 'keyEncoding' | 'valueEncoding'>
+
 export interface WriteOptions {
   /** Resolve only once the write is synced to disk and survives power loss. */
   sync?: boolean | undefined
@@ -367,14 +526,23 @@ export interface PutOptions<K, V> extends AbstractPutOptions<K, V>, WriteOptions
 
 export interface DelOptions<K> extends AbstractDelOptions<K>, WriteOptions {}
 
+/** `expireAfter` applies only if the call creates the value. */
+export interface MergeOptions<K> extends DelOptions<K>, ExpiryOptions {}
+
 /** Options for `batch()`. */
 export interface BatchOptions<K, V> extends AbstractBatchOptions<K, V>, WriteOptions, ExpiryOptions {}
 
 /** Lets an operation's `sublevel` be the database, or any of its keyspaces or sublevels. */
 type OnAnyLevel<TOperation> = Omit<TOperation, 'sublevel'> & { sublevel?: AnyLevel | undefined }
 
+/** Takes <K, V>, or <TDatabase, K, V> as in classic-level. */
+export type BatchOperation<A, B, C = never> = [C] extends [never] ? PutOrDel<A, B> : PutOrDel<B, C>
+
+export type MergeOperation<K> = OnAnyLevel<MergeOptions<K>> & ({ key: K } | { key: any, sublevel: AnyLevel }) &
+  ({ type: 'add', value: number | bigint } | { type: 'append', value: string | Uint8Array })
+
 /** An operation on another level has that level's types. */
-export type BatchOperation<K, V> =
+type PutOrDel<K, V> =
   | OnAnyLevel<AbstractBatchPutOperation<any, K, V>> & ExpiryOptions
   | OnAnyLevel<AbstractBatchDelOperation<any, K>>
   | OnAnyLevel<AbstractBatchPutOperation<any, any, any>> & ExpiryOptions & { sublevel: AnyLevel }
@@ -385,6 +553,8 @@ export interface ChainedBatch<TDatabase, KDefault, VDefault> extends AbstractCha
   put<K = KDefault, V = VDefault> (key: K, value: V, options: OnAnyLevel<AbstractChainedBatchPutOptions<any, K, V>> & ExpiryOptions): this
   del (key: KDefault): this
   del<K = KDefault> (key: K, options: OnAnyLevel<AbstractChainedBatchDelOptions<any, K>>): this
+  add<K = KDefault> (key: K, delta: number | bigint, options?: OnAnyLevel<MergeOptions<K>>): this
+  append<K = KDefault> (key: K, bytes: string | Uint8Array, options?: OnAnyLevel<MergeOptions<K>>): this
   write (options?: WriteOptions): Promise<void>
 }
 

@@ -1,4 +1,5 @@
 // Typical typed usage of the level API. It is compiled, not run.
+import * as firn from '..'
 import { AbstractBatchOperation, AbstractChainedBatch, AbstractLevel, AbstractSublevel } from 'abstract-level'
 import { ClassicLevel, FirnLevel, Keyspace, Level, TransactionView } from '..'
 
@@ -77,4 +78,28 @@ export async function useAbstractTypes (db: FirnLevel, operations: Array<Abstrac
   const general: Array<AbstractLevel<any, any, any>> = [db, db.sublevel('a'), await db.keyspace('a')]
   await db.batch(operations)
   return [level, sublevel, batch, nested, location, general]
+}
+
+export async function movedFromClassicLevel (read: firn.GetOptions<string, string>, range: firn.IteratorOptions<string, string>) {
+  const db = new firn.ClassicLevel('db', { cacheSize: 1 << 24 })
+  await Promise.all([db.get('a', { ...read, fillCache: false }), db.iterator({ ...range, highWaterMarkBytes: 1 }).all()])
+  const operations: Array<firn.BatchOperation<typeof db, string, string>> = [{ type: 'put', key: 'a', value: 'b' }]
+  await db.batch(operations)
+}
+
+export const writeAll = <K, V> (db: FirnLevel<K, V>, operations: Array<firn.BatchOperation<K, V>>) => db.batch(operations)
+
+export async function features () {
+  const resources = new firn.Resources({ memoryBudgetBytes: 1 << 28 })
+  const db = new FirnLevel<firn.Tuple, string>('db', { resources, keyEncoding: firn.tupleEncoding })
+  await db.batch([{ type: 'add', key: ['a', 1], value: 1 }, { type: 'del', key: [null] }])
+  await db.batch().add(['a'], 1).append(['b'], 'x', { expireAfter: 1 }).write()
+  await db.transact(transaction => transaction.add(['a'], 1))
+  await db.bulkLoad(db.iterator({ ...firn.tupleRange(['a']), expiry: true }))
+  await db.bulkLoad([[['a'], 'b']])
+  for await (const [, , expires] of db.sublevel('a').iterator({ expiry: true })) expires?.getTime()
+  for await (const change of db.changesSince(await db.snapshot().sequence())) {
+    if (change.type === 'put' && change.endsBatch) change.value.readUInt8()
+  }
+  await FirnLevel.rotateArchiveKey('archive', { archiveKeyFile: 'old', newArchiveKeyFile: 'new' })
 }
