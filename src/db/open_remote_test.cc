@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a Database asks of a cluster: round trips, checks, holds and repeated attempts.
+#include "db/open_remote.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "db/remote/connection_testing.h"
+
+namespace firn {
+namespace {
+
+class OnACluster : public ::testing::Test {
+ protected:
+  void Fill(int count) {
+    for (int i = 0; i < count; ++i) {
+      cluster_->rows[std::to_string(100'000 + i)] = "v";
+    }
+  }
+  static Result<void> ReadTwoAndWrite(Transaction& transaction) {
+    FIRN_TRY(transaction.Get("a"));
+    FIRN_TRY(transaction.Get("b"));
+    transaction.Put("z", "1");
+    return {};
+  }
+  Result<void> Transact(const std::function<Result<void>(Transaction&)>& body) {
+    attempts_ = 0;
+    return database_.Transact([&](Transaction& transaction) {
+      ++attempts_;
+      return body(transaction);
+    });
+  }
+
+  const std::shared_ptr<remote::ScriptedConnection> cluster_ =
+      std::make_shared<remote::ScriptedConnection>();
+  Database database_ =
+      DatabaseOf(std::make_shared<remote::RemoteDatabase>(remote::RemoteDatabase::Setup{
+          .connection = cluster_, .clock = std::make_shared<ManualClock>()}));
+  int attempts_ = 0;
+};
+
+TEST_F(OnACluster, AShortScanTakesOneRoundTripAndNoSnapshot) {
+  Fill(10);
+  Iterator rows = database_.NewIterator();
+  rows.SeekToLast();
+  rows.Prev();
+  EXPECT_EQ(rows.key(), "100008");
+  rows.Seek("100003");
+  EXPECT_EQ(rows.key(), "100003");
+  EXPECT_EQ(cluster_->reads, 1);
+  EXPECT_EQ(cluster_->open_snapshots, 0);
+}
+
+TEST_F(OnACluster, ALongScanReadsAheadInBothDirections) {
+  Fill(10'000);
+  for (const bool reverse : {false, true}) {
+    cluster_->reads = 0;
+    ScanRange rows = database_.Scan({.reverse = reverse});
+    EXPECT_EQ(std::ranges::distance(rows.begin(), rows.end()), 10'000);
+    EXPECT_EQ(cluster_->reads, 5);
+    EXPECT_EQ(cluster_->open_snapshots, 1);
+  }
+  EXPECT_EQ(cluster_->open_snapshots, 0);
+}
+
+TEST_F(OnACluster, AMultiGetOfLargeValuesSendsEachKeyOnlyAFewTimes) {
+  Fill(500);
+  cluster_->page_rows = 1;
+  std::vector<std::string_view> keys;
+  keys.reserve(cluster_->rows.size());
+  for (const auto& [key, value] : cluster_->rows) {
+    keys.push_back(key);
+  }
+  EXPECT_EQ(std::ranges::count(database_.MultiGet(keys).value(), "v"), 500);
+  EXPECT_LE(cluster_->queries, 1'500U);
+}
+
+TEST_F(OnACluster, ACountStartsAgainAfterALossUnlessTheCallerChoseItsSnapshot) {
+  Fill(100);
+  cluster_->page_rows = 30;
+  cluster_->losses = 1;
+  EXPECT_EQ(database_.Count().value(), 100U);
+  const Snapshot snapshot = database_.TakeSnapshot();
+  cluster_->losses = 1;
+  EXPECT_EQ(database_.Count({.snapshot = &snapshot}).error().code, ErrorCode::kSnapshotLost);
+}
+
+TEST_F(OnACluster, ACommitChecksEachVisitedRowOnce) {
+  cluster_->rows = {{"a", ""}, {"b", ""}, {"d", ""}, {"f", ""}, {"x", ""}};
+  Transaction transaction = database_.Begin();
+  transaction.Put("c", "own");
+  for (const char* expected : {"a", "b", "c"}) {
+    Iterator first = transaction.NewIterator();
+    first.SeekToFirst();
+    EXPECT_EQ(first.key(), expected);
+    transaction.Delete(first.key());
+  }
+  EXPECT_TRUE(transaction.Contains("f").value());
+  EXPECT_FALSE(transaction.Contains("g").value());
+  transaction.NewIterator().SeekToLast();
+  transaction.Commit().value();
+  EXPECT_EQ(cluster_->checked, "[,c+)=2 f=1 g=0 [x,)=1 ");
+}
+
+TEST_F(OnACluster, TransactRunsAgainAfterALossWhateverTheBodyMakesOfIt) {
+  for (const Result<void>& reaction : {Result<void>(), Result<void>(Error{ErrorCode::kIo})}) {
+    cluster_->losses = 1;
+    EXPECT_TRUE(Transact(
+        [&](Transaction& each) { return ReadTwoAndWrite(each) ? Result<void>() : reaction; }));
+    EXPECT_EQ(attempts_, 2);
+  }
+  cluster_->losses = 1'000;
+  EXPECT_EQ(Transact(ReadTwoAndWrite).error().code, ErrorCode::kSnapshotLost);
+}
+
+TEST_F(OnACluster, TransactNeverRunsAgainAfterAnUnknownOutcome) {
+  cluster_->commit_failures = 1;
+  cluster_->commit_error = ErrorCode::kUnknownOutcome;
+  EXPECT_EQ(Transact(ReadTwoAndWrite).error().code, ErrorCode::kUnknownOutcome);
+  EXPECT_EQ(attempts_, 1);
+}
+
+TEST_F(OnACluster, ARepeatedAttemptFetchesItsKeysTogether) {
+  cluster_->commit_failures = 1;
+  Transact(ReadTwoAndWrite).value();
+  EXPECT_EQ(cluster_->reads, 3);
+  EXPECT_EQ(cluster_->checked, "a=0 b=0 ");
+}
+
+TEST_F(OnACluster, AHoldCoversWholeScansAndEndsWithItsAttempt) {
+  cluster_->rows = {{"job1", ""}, {"job2", ""}};
+  cluster_->commit_failures = 2;
+  std::vector<std::string> holds;
+  Transact([&](Transaction& transaction) {
+    transaction.NewIterator({.prefix = "job"}).SeekToFirst();
+    holds.push_back(cluster_->held);
+    return ReadTwoAndWrite(transaction);
+  }).value();
+  EXPECT_EQ(holds.front(), "");
+  EXPECT_EQ(holds.back(), "[a,a+) [b,b+) [job,joc) [z,z+) ");
+  EXPECT_EQ(cluster_->held, "");
+}
+
+TEST_F(OnACluster, ABodyThatConflictsWithItselfNeitherWaitsForItsHoldNorRunsForEver) {
+  cluster_->commit_failures = 1'000;
+  const Result<void> outcome = Transact([&](Transaction& transaction) -> Result<void> {
+    FIRN_TRY(ReadTwoAndWrite(transaction));
+    return database_.Put("a", "outside");
+  });
+  EXPECT_EQ(outcome.error().code, ErrorCode::kConflict);
+  EXPECT_EQ(attempts_, 32);
+  EXPECT_EQ(cluster_->delayed_writes, 0);
+}
+
+TEST_F(OnACluster, HandlesOfADirectoryAndAClusterRefuseEachOther) {
+  Database local = Database::Open("local", {.in_memory = true}).value();
+  for (const auto& [own, other] : {std::pair(&local, &database_), std::pair(&database_, &local)}) {
+    const Snapshot snapshot = other->TakeSnapshot();
+    EXPECT_EQ(own->Get("a", {.snapshot = &snapshot}).error().code, ErrorCode::kInvalidArgument);
+    EXPECT_EQ(own->Count({.snapshot = &snapshot}).error().code, ErrorCode::kInvalidArgument);
+    EXPECT_EQ(own->Begin().For(*other).Get("a").error().code, ErrorCode::kInvalidArgument);
+    WriteBatch batch;
+    batch.For(*other).Put("a", "1");
+    EXPECT_EQ(own->Write(batch).error().code, ErrorCode::kInvalidArgument);
+  }
+}
+
+TEST_F(OnACluster, EachCallAboutFilesSaysThatItIsNotSupported) {
+  for (const Error& error :
+       {database_.Flush().error(), database_.CompactRange().error(),
+        database_.CompactLevel(0).error(), database_.Checkpoint("copy").error(),
+        database_.Backup("copy").error(), database_.Verify().error(), database_.SetScrub().error(),
+        database_.BeginBulkLoad().error(), database_.Merge("a", "1").error(),
+        database_.Put("a", "1", {.applied_index = 1}).error()}) {
+    EXPECT_EQ(error.code, ErrorCode::kUnsupported);
+    EXPECT_NE(error.context.find("is not supported on a cluster: "), std::string::npos);
+  }
+  EXPECT_TRUE(database_.Levels().empty());
+}
+
+}  // namespace
+}  // namespace firn
