@@ -6,7 +6,6 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,31 +20,11 @@
 #include "gil.h"
 #include "greenlet_tracker.h"
 #include "options.h"
+#include "synchronized.h"
 #include "values.h"
 
 namespace firn::python {
 namespace {
-
-// Lets Python threads share an engine object that is not thread-safe.
-template <typename T>
-class Synchronized {
- public:
-  explicit Synchronized(T value) : value_(std::move(value)) {}
-  Synchronized(Synchronized&& other) noexcept : value_(std::move(other.value_)) {}
-
-  // Calls `work` without the GIL. Unlocks before reacquiring the GIL, which may block forever.
-  template <typename Work>
-  auto Do(const Work& work) {
-    return Value(WithoutGil([&] {
-      const std::scoped_lock lock(mutex_);
-      return work(value_);
-    }));
-  }
-
- private:
-  std::mutex mutex_;
-  T value_;
-};
 
 constexpr const char* kDiscardedByInnerBlock =
     "an exception in the block of a keyspace's view has also discarded any writes before it: "
@@ -92,10 +71,13 @@ class Batch {
       MoveOperations(completed, batch);
     }
     MoveOperations(state_->batch, batch);
-    const Result<void> written = WithoutGil([&] { return (*writer)->Write(batch, options); });
+    Interruption interruption;
+    const Result<void> written =
+        WithoutGil(interruption, [&] { return (*writer)->Write(batch, options); });
     if (!written) {
       MoveOperations(batch, state_->failed);
     }
+    ThrowIfInterrupted(interruption);
     Value(written);
   }
   void Discard() {
@@ -172,11 +154,25 @@ class Batch {
   bool follows_writes_ = false;  // This object's block began after other writes.
 };
 
+struct TransactionSlot {
+  Transaction transaction;
+  bool is_spent = false;  // It was committed or moved out.
+};
+using SharedTransaction = Synchronized<TransactionSlot>;
+
+// Returns the slot as it was.
+TransactionSlot TakeSlot(SharedTransaction& shared) {
+  return shared.Do([](TransactionSlot& slot) {
+    return Result(TransactionSlot{std::move(slot.transaction), std::exchange(slot.is_spent, true)});
+  });
+}
+
 class HeldTransaction final : public Reader {
  public:
   HeldTransaction(const Database& database, Transaction transaction)
       : Reader(database.dependents()),
-        state_(dependents()->Add(State(std::move(transaction)), "transaction")),
+        state_(dependents()->Add(SharedTransaction(TransactionSlot{std::move(transaction)}),
+                                 "transaction")),
         keyspace_(database.held()) {}
   HeldTransaction(const HeldTransaction& other, const Database& keyspace)
       : Reader(other),
@@ -190,9 +186,8 @@ class HeldTransaction final : public Reader {
   auto Do(const Work& work) const {
     const auto state = state_->Use();
     const std::shared_ptr<OpenDatabase> keyspace = keyspace_->Use();
-    return state->Do([&](std::optional<Transaction>& transaction) {
-      return transaction ? work(transaction->For(**keyspace))
-                         : Error{ErrorCode::kClosed, "another thread has ended the transaction"};
+    return state->Do([&](TransactionSlot& slot) {
+      return slot.is_spent ? EndedElsewhere() : work(slot.transaction.For(**keyspace));
     });
   }
 
@@ -201,6 +196,14 @@ class HeldTransaction final : public Reader {
   }
   bool Contains(std::string_view key) const override {
     return Do([&](Transaction& transaction) { return transaction.Contains(key); });
+  }
+  py::list MultiGet(KeySpan keys) const override {
+    return ReadInChunks(keys, [this](KeySpan chunk) {
+      return Do([&](Transaction& transaction) { return transaction.MultiGet(chunk); });
+    });
+  }
+  std::uint64_t Count(const ScanOptions& range) const override {
+    return Do([&](Transaction& transaction) { return transaction.Count(range); });
   }
   Iterator NewIterator(const ScanOptions& options) const override {
     return Do([&](Transaction& transaction) { return Result(transaction.NewIterator(options)); });
@@ -216,20 +219,21 @@ class HeldTransaction final : public Reader {
     });
   }
   void Commit(const WriteOptions& options = {}) {
-    Transaction transaction = TakeForCommit();
-    Value(WithoutGil([&] { return transaction.Commit(options); }));
+    EndForCommit()->Do([&](TransactionSlot& slot) {
+      return std::exchange(slot.is_spent, true) ? EndedElsewhere()
+                                                : slot.transaction.Commit(options);
+    });
   }
   // Ends this object, and all its views.
-  Transaction TakeForCommit() {
-    const auto state = state_->Use();
+  std::shared_ptr<SharedTransaction> EndForCommit() {
+    std::shared_ptr<SharedTransaction> state = Use();
     state_->End();
     if (!keyspace_->released()) {
       keyspace_->Use()->BeforeWrite();
     }
-    return state->Do([](std::optional<Transaction>& transaction) {
-      return Result(*std::exchange(transaction, std::nullopt));
-    });
+    return state;
   }
+  std::shared_ptr<SharedTransaction> Use() const { return state_->Use(); }
   void Enter() { nesting_.Enter(); }
   void Exit(bool has_raised) {
     const bool is_inner = nesting_.Exit();
@@ -251,36 +255,57 @@ class HeldTransaction final : public Reader {
   bool has_ended() const { return state_->has_ended(); }
 
  private:
-  using State = Synchronized<std::optional<Transaction>>;  // Empty once taken.
+  static Error EndedElsewhere() {
+    return {ErrorCode::kClosed, "another thread has ended the transaction"};
+  }
 
-  std::shared_ptr<Held<State>> state_;
+  std::shared_ptr<Held<SharedTransaction>> state_;
   HeldDatabase keyspace_;
   BlockNesting nesting_;
   std::shared_ptr<bool> has_inner_failure_ = std::make_shared<bool>(false);
 };
 
+// How one run of the function of `transact` has ended.
+struct BodyOutcome {
+  py::object result{};
+  std::optional<py::error_already_set> exception{};
+  bool needs_commit = false;  // False if it has raised, or has ended the transaction itself.
+  bool may_rerun = true;
+};
+
 // Lends `transaction` to `body`. The Python object ends on return, even if the application keeps a
-// reference, for example in a generator. Returns false if `body` has ended the transaction itself.
-bool RunBody(const Database& database, const py::function& body, Transaction& transaction,
-             py::object& result) {
+// reference, for example in a generator.
+BodyOutcome RunBody(const Database& database, const py::function& body, Transaction& transaction) {
   struct DiscardGuard {
     ~DiscardGuard() { transaction.Discard(); }
     HeldTransaction& transaction;
   };
-  result = py::none();  // That of an attempt that conflicted.
   CheckSignals();
   database.held()->Use();  // Throws if it was closed while this thread waited.
   const py::object object =
       py::cast(std::make_unique<HeldTransaction>(database, std::move(transaction)));
   auto& lent = object.cast<HeldTransaction&>();
   const DiscardGuard ended{lent};
+  // On a cluster, the engine asks even a failed transaction whether its snapshot was lost. On a
+  // directory, this reference would keep the lock after a close.
+  const std::shared_ptr<SharedTransaction> kept = database.is_remote() ? lent.Use() : nullptr;
   lent.Enter();  // The body is the outer block.
-  result = Call(body, object);
-  if (!lent.NeedsCommit()) {
-    return false;
+  BodyOutcome outcome;
+  try {
+    outcome.result = Call(body, object);
+    outcome.needs_commit = lent.NeedsCommit();
+  } catch (const py::error_already_set& exception) {
+    outcome.exception = exception;
   }
-  transaction = lent.TakeForCommit();
-  return true;
+  if (outcome.needs_commit) {
+    transaction = TakeSlot(*lent.EndForCommit()).transaction;
+  } else if (kept != nullptr) {
+    TransactionSlot slot = TakeSlot(*kept);
+    transaction = std::move(slot.transaction);
+    outcome.may_rerun =
+        !slot.is_spent && outcome.exception && outcome.exception->matches(PyExc_Exception);
+  }
+  return outcome;
 }
 
 // The engine reports an event at the same point, which few Python programs would see.
@@ -298,24 +323,32 @@ void WarnIfStarving(std::uint64_t conflicts) {
 py::object Transact(const Database& self, const py::function& body) {
   const std::shared_ptr<OpenDatabase> database = self.held()->Use();
   const GreenletTracker tracker;
-  py::object result;
-  bool is_open = true;
+  BodyOutcome outcome{.needs_commit = true};
   std::uint64_t conflicts = 0;
+  Interruption interruption;
   Result<void> committed;
   {
-    const ReleasedGil released;
+    const ReleasedGil released(interruption);
     committed = (*database)->Transact([&](Transaction& transaction) -> Result<void> {
-      is_open = released.WithGil([&] {
-        WarnIfStarving(conflicts++);
-        return RunBody(self, body, transaction, result);
+      released.WithGil([&] {
+        ThrowIfInterrupted(interruption);
+        if (outcome.may_rerun) {
+          outcome = {};  // Frees what the last attempt has returned or raised.
+          WarnIfStarving(conflicts++);
+          outcome = RunBody(self, body, transaction);
+        }
       });
-      return is_open ? Result<void>() : Error{ErrorCode::kClosed, {}};
+      return outcome.needs_commit ? Result<void>() : Error{ErrorCode::kClosed, {}};
     });
   }
-  if (is_open) {
+  ThrowIfInterrupted(interruption);
+  if (outcome.exception) {
+    throw py::error_already_set(*outcome.exception);
+  }
+  if (outcome.needs_commit) {
     Value(std::move(committed));
   }
-  return result;
+  return outcome.result;
 }
 
 class HeldBulkLoad {
@@ -487,7 +520,7 @@ void DefineChanges(py::module_& module, DatabaseClass& database) {
   database.def("batch", [](const Database& self) { return Batch(self); })
       .def("transaction",
            [](const Database& self) {
-             return HeldTransaction(self, (*self.held()->UseToDerive())->Begin());
+             return HeldTransaction(self, self.held()->UseToDerive()->Begin());
            })
       .def("transact", &Transact, py::arg("body"))
       .def("bulk_load", [](const Database& self) { return HeldBulkLoad(self); })

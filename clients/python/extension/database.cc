@@ -6,12 +6,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "db/directory/location.h"
+#include "env/url.h"
 #include "firn/statistics.h"
 #include "gil.h"
 #include "lifetime.h"
@@ -24,58 +25,17 @@ namespace {
 
 using py::literals::operator""_a;
 
-Text TextOf(const py::handle& bytes) {
-  try {
-    return py::cast<Text>(bytes);
-  } catch (const py::cast_error&) {
-    throw py::type_error("keys and values must be bytes or str, not " +
-                         py::repr(bytes).cast<std::string>());
+// Removes the credentials and the parameters from a cluster's URL.
+std::string WithoutSecrets(const std::string& location) {
+  const std::optional<UrlParts> url = SplitAtScheme(location);
+  if (!url || !url->scheme.starts_with("firn")) {
+    return location;
   }
-}
-
-// Calls `visit` on each item, periodically yielding the GIL and checking for Ctrl-C.
-template <typename Visit>
-void ForEach(const py::handle& iterable, const Visit& visit) {
-  constexpr std::size_t kItemsBetweenSignals = 1024;
-  const py::object iterator = CallPython(PyObject_GetIter, iterable.ptr());
-  for (std::size_t count = 1;; ++count) {
-    const auto item =
-        py::reinterpret_steal<py::object>(SurviveExit([&] { return PyIter_Next(iterator.ptr()); }));
-    if (!item) {
-      break;
-    }
-    visit(item);
-    if (count % kItemsBetweenSignals == 0) {
-      WithoutGil([] {});
-      CheckSignals();
-    }
-  }
-  if (PyErr_Occurred() != nullptr) {
-    throw py::error_already_set();
-  }
-}
-
-// Reads from one snapshot in chunks, checking for Ctrl-C between them.
-py::list MultiGet(const Database& self, const py::object& keys) {
-  constexpr std::size_t kChunkSize = 1024;
-  if (py::isinstance<py::str>(keys) || py::isinstance<py::bytes>(keys)) {
-    throw py::type_error("multi_get takes an iterable of keys, not a single key");
-  }
-  std::vector<Text> held;
-  ForEach(keys, [&held](const py::object& key) { held.push_back(TextOf(key)); });
-  const std::vector<std::string_view> views(held.begin(), held.end());
-  const Snapshot snapshot = (*self.held()->Use())->TakeSnapshot();
-  py::list values;
-  for (std::size_t begin = 0; begin < views.size(); begin += kChunkSize) {
-    const auto part = std::span(views).subspan(begin, std::min(kChunkSize, views.size() - begin));
-    for (const auto& value : self.Do([&](firn::Database& database) {
-           return database.MultiGet(part, {.snapshot = &snapshot});
-         })) {
-      values.append(BytesOrNone(value));
-    }
-    CheckSignals();
-  }
-  return values;
+  // If a password has a '?' or a token an '@', nothing remains.
+  const std::size_t at = url->rest.rfind('@');
+  std::string_view hosts = url->rest.substr(0, url->rest.find('?'));
+  hosts.remove_prefix(at == std::string_view::npos ? 0 : std::min(at + 1, hosts.size()));
+  return url->scheme + "://" + std::string(hosts);
 }
 
 // Atomically deletes a key and returns its value, or nullopt if it does not exist.
@@ -259,6 +219,20 @@ py::list ReportOf(const std::vector<LevelInfo>& levels) {
   return report;
 }
 
+// On a cluster, C++ returns these reports empty.
+template <typename Report>
+void DefineReport(DatabaseClass& type, const char* name, Report (firn::Database::*get)() const) {
+  type.def(name, [name, get](const Database& self) {
+    const std::shared_ptr<OpenDatabase> database = self.held()->Use();
+    if (self.is_remote()) {
+      throw Failure({ErrorCode::kUnsupported,
+                     std::string(name) + " is not supported on a cluster: each member has its own "
+                                         "files, so see its status page or its metrics"});
+    }
+    return ReportOf((**database.*get)());
+  });
+}
+
 void DefineWrites(DatabaseClass& type) {
   type.def("__setitem__",
            [](const Database& self, const Text& key, const Text& value) {
@@ -316,6 +290,10 @@ void DefineWrites(DatabaseClass& type) {
 }
 
 void DefineMaintenance(DatabaseClass& type) {
+  DefineReport(type, "levels", &firn::Database::Levels);
+  DefineReport(type, "blob_files", &firn::Database::BlobFiles);
+  DefineReport(type, "statistics", &firn::Database::GetStatistics);
+  DefineReport(type, "scrub_status", &firn::Database::GetScrubStatus);
   type.def("flush",
            [](const Database& self) {
              self.DoInterruptibly([](firn::Database& database) { return database.Flush(); });
@@ -362,18 +340,11 @@ void DefineMaintenance(DatabaseClass& type) {
             return py::dict("bytes"_a = estimate.bytes, "entries"_a = estimate.entries);
           },
           py::arg("lower") = "", py::arg("upper") = py::none())
-      .def("levels", [](const Database& self) { return ReportOf((*self.held()->Use())->Levels()); })
-      .def("blob_files",
-           [](const Database& self) { return ReportOf((*self.held()->Use())->BlobFiles()); })
-      .def("statistics",
-           [](const Database& self) { return ReportOf((*self.held()->Use())->GetStatistics()); })
       .def("set_scrub",
            [](const Database& self, const py::kwargs& given) {
              const ScrubOptions options = ScrubOptionsOf(given);
              self.Do([&](firn::Database& database) { return database.SetScrub(options); });
            })
-      .def("scrub_status",
-           [](const Database& self) { return ReportOf((*self.held()->Use())->GetScrubStatus()); })
       .def("set_options", [](const Database& self, const py::kwargs& changed) {
         const MutableOptions options = MutableOptionsOf(changed);
         self.Do([&](firn::Database& database) { return database.SetOptions(options); });
@@ -412,6 +383,9 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
   if (!is_archived && (address.has_key() || HasOptionFor(arguments, OptionScope::kArchive))) {
     throw py::type_error("local_bytes_max and the archive_ options need the option archive");
   }
+  if (!is_archived && IsClusterUrl(path)) {
+    return Adopt(OpenDatabase(Value(WithoutGil([&] { return options.Open(path); }))), path);
+  }
   if (!options.options().in_memory) {
     // The open itself reports a location that is refused.
     const auto warning = Interruptible([path]() -> Result<std::optional<std::string>> {
@@ -429,7 +403,7 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
       error.context +=
           ". Only one process can open a database for writing: run a single worker process with "
           "threads, let the others read it with firn.open_reader, or start 'firn serve' and use "
-          "firn.Client";
+          "firn.Client or firn.open(\"firn://HOST\")";
       return error;
     }
     return database;
@@ -443,10 +417,23 @@ Database::~Database() {
   }
 }
 
-std::unique_ptr<Database> Database::Adopt(OpenDatabase database, std::string name) {
+std::unique_ptr<Database> Database::Adopt(OpenDatabase database, const std::string& location) {
   const auto lifetime = std::make_shared<Lifetime>(database.shared());
-  return std::unique_ptr<Database>(new Database(std::make_shared<Dependents>(lifetime),
-                                                std::move(database), std::move(name), true));
+  auto dependents = std::make_shared<Dependents>(lifetime, database->is_remote());
+  return std::unique_ptr<Database>(
+      new Database(std::move(dependents), std::move(database), WithoutSecrets(location), true));
+}
+
+py::list Database::MultiGet(KeySpan keys) const {
+  std::optional<Snapshot> snapshot;
+  if (FirstChunk(keys).size() < keys.size()) {
+    snapshot = held_->Use()->TakeSnapshot();
+  }
+  return ReadInChunks(keys, [&](KeySpan chunk) {
+    return held_->Use()->Read([&](const firn::Database& database) {
+      return database.MultiGet(chunk, {.snapshot = snapshot ? &*snapshot : nullptr});
+    });
+  });
 }
 
 std::unique_ptr<Database> Database::Keyspace(const std::string& name,
@@ -470,7 +457,7 @@ void Database::Close() {
     dependents()->Release();
   }
   held_->Release();
-  Interruptible([closed = database->shared()] { return closed->Close(); });
+  Interruptible(is_remote(), [closed = database->shared()] { return closed->Close(); });
 }
 
 DatabaseClass DefineDatabase(py::module_& module) {
@@ -493,7 +480,6 @@ DatabaseClass DefineDatabase(py::module_& module) {
   DefineWrites(database);
   DefineKeyspaces(database);
   DefineMaintenance(database);
-  database.def("multi_get", &MultiGet, py::arg("keys"));
 
   module.def("open", &Database::Open, py::arg("directory"), py::kw_only(),
              py::arg("archive") = py::none());

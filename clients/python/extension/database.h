@@ -7,10 +7,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -82,8 +85,10 @@ class Held final : public Dependent {
 // The objects to release when one database closes.
 class Dependents {
  public:
-  explicit Dependents(std::weak_ptr<Lifetime> lifetime) : lifetime_(std::move(lifetime)) {}
+  Dependents(std::weak_ptr<Lifetime> lifetime, bool is_remote)
+      : lifetime_(std::move(lifetime)), is_remote_(is_remote) {}
 
+  bool is_remote() const { return is_remote_; }
   std::shared_ptr<Lifetime> lifetime() const { return lifetime_.lock(); }
   // For a read that uses no Held.
   void NoteUse() const {
@@ -99,9 +104,13 @@ class Dependents {
     }
     auto held = std::make_shared<Held<T>>(lifetime(), std::move(value), name);
     members_.push_back(held);
+    if (is_released_) {  // Another thread has closed the database while this one created `value`.
+      held->Release();
+    }
     return held;
   }
   void Release() {
+    is_released_ = true;
     for (const auto& member : std::exchange(members_, {})) {
       if (const std::shared_ptr<Dependent> alive = member.lock()) {
         alive->Release();
@@ -113,9 +122,13 @@ class Dependents {
   static constexpr std::size_t kPruneAtMin = 64;
 
   std::weak_ptr<Lifetime> lifetime_;
+  bool is_remote_;
+  bool is_released_ = false;
   std::vector<std::weak_ptr<Dependent>> members_;
   std::size_t prune_at_ = kPruneAtMin;
 };
+
+using KeySpan = std::span<const std::string_view>;
 
 // The read-only mapping interface shared by databases, keyspaces, snapshots and transactions.
 class Reader {
@@ -128,6 +141,9 @@ class Reader {
   // Returns None if the key does not exist.
   virtual py::object Get(std::string_view key) const = 0;
   virtual bool Contains(std::string_view key) const = 0;
+  virtual py::list MultiGet(KeySpan keys) const = 0;
+  // Ctrl-C interrupts it only on a cluster.
+  virtual std::uint64_t Count(const ScanOptions& range) const = 0;
   virtual Iterator NewIterator(const ScanOptions& options) const = 0;
   // How many entries a scan reads before it yields the first. Each later fetch doubles that.
   virtual std::size_t InitialFetchSize() const { return 16; }
@@ -135,6 +151,27 @@ class Reader {
   Iterator NewKeyIterator(const ScanOptions& options) const;
   std::optional<std::string> FirstKey() const;
   const std::shared_ptr<Dependents>& dependents() const { return dependents_; }
+  bool is_remote() const { return dependents_->is_remote(); }
+
+ protected:
+  // Calls `read` on chunks of the keys, and checks for Ctrl-C between them.
+  template <typename Read>
+  py::list ReadInChunks(KeySpan keys, const Read& read) const {
+    py::list values;
+    do {  // Even without keys, a closed reader raises.
+      const KeySpan chunk = FirstChunk(keys);
+      for (const std::optional<std::string>& value : read(chunk)) {
+        values.append(BytesOrNone(value));
+      }
+      CheckSignals();
+      keys = keys.subspan(chunk.size());
+    } while (!keys.empty());
+    return values;
+  }
+  KeySpan FirstChunk(KeySpan keys) const {
+    constexpr std::size_t kChunkSize = 1024;
+    return is_remote() ? keys : keys.first(std::min(kChunkSize, keys.size()));
+  }
 
  private:
   std::shared_ptr<Dependents> dependents_;
@@ -159,7 +196,7 @@ class OpenDatabase {
   OpenDatabase& operator=(OpenDatabase&&) = delete;
   ~OpenDatabase() {
     if (database_ != nullptr) {
-      WithoutGil([this] {
+      DestroyWithoutGil([this] {
         database_.reset();
         reader_.reset();
       });
@@ -186,10 +223,32 @@ class OpenDatabase {
   template <typename Work>
   auto Do(const Work& work) const {
     BeforeWrite();
+    return Read(work);
+  }
+  template <typename Work>
+  auto Read(const Work& work) const {
     return Value(WithoutGil([&] { return work(*database_); }));
   }
 
+  Iterator NewIterator(const ScanOptions& options) const {
+    return WithoutGilIfRemote([&] { return database_->NewIterator(options); });
+  }
+  Snapshot TakeSnapshot() const {
+    Snapshot snapshot = WithoutGilIfRemote([this] { return database_->TakeSnapshot(); });
+    Value(snapshot.status());
+    return snapshot;
+  }
+  Transaction Begin() const {
+    return WithoutGilIfRemote([this] { return database_->Begin(); });
+  }
+
  private:
+  // For calls that never wait on a directory, where regaining the GIL could take far longer.
+  template <typename Work>
+  std::invoke_result_t<Work> WithoutGilIfRemote(const Work& work) const {
+    return database_->is_remote() ? WithoutGil(work) : work();
+  }
+
   std::shared_ptr<firn::Database> database_;
   std::shared_ptr<firn::Reader> reader_;
   bool is_archived_;
@@ -202,15 +261,20 @@ class Database final : public Reader {
  public:
   static std::unique_ptr<Database> Open(const py::object& directory, const py::object& archive,
                                         const py::kwargs& arguments);
-  static std::unique_ptr<Database> Adopt(OpenDatabase database, std::string name);
+  static std::unique_ptr<Database> Adopt(OpenDatabase database, const std::string& location);
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
   ~Database() override;
 
   py::object Get(std::string_view key) const override { return ReadOne(**held_->Use(), key, {}); }
   bool Contains(std::string_view key) const override { return ProbeOne(**held_->Use(), key, {}); }
+  py::list MultiGet(KeySpan keys) const override;
+  std::uint64_t Count(const ScanOptions& range) const override {
+    return held_->Use()->Read(
+        [&](const firn::Database& database) { return database.Count(range); });
+  }
   Iterator NewIterator(const ScanOptions& options) const override {
-    return (*held_->UseToDerive())->NewIterator(options);
+    return held_->UseToDerive()->NewIterator(options);
   }
 
   // Calls `work` with the database, without the GIL.
@@ -225,8 +289,9 @@ class Database final : public Reader {
   // Like Do, for slow work that Ctrl-C can interrupt. `work` must own everything it uses.
   template <typename Work>
   auto DoInterruptibly(Work work) const {
-    return Interruptible(
-        [database = held_->Use()->shared(), work = std::move(work)] { return work(*database); });
+    return Interruptible(is_remote(), [database = held_->Use()->shared(), work = std::move(work)] {
+      return work(*database);
+    });
   }
   std::unique_ptr<Database> Keyspace(const std::string& name, const KeyspaceOptions* options) const;
   void Close();

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "database.h"
+#include "db/directory/location.h"
 #include "firn/reader.h"
 #include "options.h"
 
@@ -25,12 +26,12 @@ std::shared_ptr<OpenDatabase> UseReader(const Database& self) {
 
 // Usually takes microseconds, so it starts a thread for Ctrl-C only if the first try is too short.
 void CatchUp(const Database& self, const py::object& timeout) {
-  constexpr std::chrono::milliseconds kFirstTry{20};
   const std::chrono::milliseconds limit = DurationOf(timeout);
   const std::shared_ptr<OpenDatabase> database = UseReader(self);
-  const Result<void> first =
-      WithoutGil([&] { return database->reader()->CatchUp(std::min(limit, kFirstTry)); });
-  if (first || first.error().code != ErrorCode::kBusy || limit <= kFirstTry) {
+  const std::chrono::milliseconds first_limit =
+      self.is_remote() ? limit : std::min(limit, kSignalInterval);
+  const Result<void> first = WithoutGil([&] { return database->reader()->CatchUp(first_limit); });
+  if (first || first.error().code != ErrorCode::kBusy || first_limit == limit) {
     Value(first);
   } else {
     Interruptible([reader = database->reader(), limit] { return reader->CatchUp(limit); });
@@ -38,7 +39,8 @@ void CatchUp(const Database& self, const py::object& timeout) {
 }
 
 py::dict GetReaderStatus(const Database& self) {
-  const ReaderStatus status = UseReader(self)->reader()->GetStatus();
+  const std::shared_ptr<OpenDatabase> database = UseReader(self);
+  const ReaderStatus status = WithoutGil([&] { return database->reader()->GetStatus(); });
   return py::dict(py::arg("sequence") = status.sequence,
                   py::arg("lag") = std::chrono::duration<double>(status.lag).count(),
                   py::arg("error") = TextOrNone(status.error));
@@ -47,7 +49,7 @@ py::dict GetReaderStatus(const Database& self) {
 std::unique_ptr<Database> OpenReader(const py::object& directory, const py::kwargs& arguments) {
   const std::string path = PathOf(directory);
   const OpenOptions options = OpenOptionsOf(arguments, {OptionScope::kReader});
-  firn::Reader reader = Interruptible([=] { return options.OpenReader(path); });
+  firn::Reader reader = Interruptible(IsClusterUrl(path), [=] { return options.OpenReader(path); });
   return Database::Adopt(OpenDatabase::Of(std::move(reader)), path);
 }
 

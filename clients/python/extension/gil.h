@@ -9,6 +9,7 @@
 #include <chrono>
 #include <future>
 #include <memory>
+#include <optional>
 #include <system_error>
 #include <thread>
 #include <type_traits>
@@ -20,6 +21,8 @@
 namespace firn::python {
 
 namespace py = pybind11;
+
+inline constexpr std::chrono::milliseconds kSignalInterval{20};
 
 // Wraps a Python call that may wait for the GIL. Up to 3.13, Python terminates a daemon thread that
 // requests the GIL during shutdown by unwinding its stack, which would release Python objects
@@ -66,9 +69,15 @@ inline void Warn(const char* text) {
   }
 }
 
+// The exception of a signal handler that ran while a call waited.
+using Interruption = std::optional<py::error_already_set>;
+
 class ReleasedGil {
  public:
-  ReleasedGil() : thread_(PyEval_SaveThread()) {}
+  explicit ReleasedGil(Interruption& interruption)
+      : thread_(PyEval_SaveThread()), interruption_(interruption) {
+    current_ = this;
+  }
   ReleasedGil(const ReleasedGil&) = delete;
   ReleasedGil& operator=(const ReleasedGil&) = delete;
   ~ReleasedGil() { Acquire(); }
@@ -77,26 +86,85 @@ class ReleasedGil {
   template <typename Work>
   auto WithGil(const Work& work) const {
     struct ReleaseGuard {
-      ~ReleaseGuard() { PyEval_SaveThread(); }
+      ~ReleaseGuard() {
+        PyEval_SaveThread();
+        current_ = released;
+      }
+      const ReleasedGil* released;
     };
     Acquire();
-    const ReleaseGuard guard;
+    const ReleaseGuard guard{this};
     return work();
+  }
+
+  // For OptionValues::is_interrupted. Runs the program's signal handlers, and returns whether one
+  // has raised since this thread released the GIL.
+  static bool IsInterrupted() {
+    const ReleasedGil* const released = current_;
+    return released != nullptr && released->WithGil([released] {
+      if (!released->interruption_ && SurviveExit([] { return PyErr_CheckSignals(); }) != 0) {
+        released->interruption_.emplace();
+      }
+      return released->interruption_.has_value();
+    });
   }
 
  private:
   void Acquire() const {
+    current_ = nullptr;
     SurviveExit([this] { PyEval_RestoreThread(thread_); });
   }
 
+  // Null while the thread has the GIL. It is no stack, because greenlets end calls out of order.
+  static inline thread_local const ReleasedGil* current_ = nullptr;
+
   PyThreadState* const thread_;
+  Interruption& interruption_;
 };
+
+inline void ThrowIfInterrupted(const Interruption& interruption) {
+  if (interruption) {
+    throw py::error_already_set(*interruption);
+  }
+}
 
 // Lets other Python threads run. `work` must not touch Python objects.
 template <typename Work>
-auto WithoutGil(const Work& work) {
-  const ReleasedGil released;
+auto WithoutGil(Interruption& interruption, const Work& work) {
+  const ReleasedGil released(interruption);
   return work();
+}
+
+// As above, but throws the interruption.
+template <typename Work>
+auto WithoutGil(const Work& work) {
+  Interruption interruption;
+  if constexpr (std::is_void_v<decltype(work())>) {
+    WithoutGil(interruption, work);
+    ThrowIfInterrupted(interruption);
+  } else {
+    auto result = WithoutGil(interruption, work);
+    ThrowIfInterrupted(interruption);
+    return result;
+  }
+}
+
+// As above, for a destructor. The interpreter raises the interruption soon afterwards.
+template <typename Work>
+void DestroyWithoutGil(const Work& work) {
+  Interruption interruption;
+  WithoutGil(interruption, work);
+  if (!interruption) {
+    return;
+  }
+  const auto raise = [](void* pending) {
+    const auto exception = py::reinterpret_steal<py::object>(static_cast<PyObject*>(pending));
+    PyErr_SetObject(PyExceptionInstance_Class(exception.ptr()), exception.ptr());
+    return -1;
+  };
+  if (Py_AddPendingCall(raise, interruption->value().ptr()) == 0) {
+    interruption->value().inc_ref();
+  }
 }
 
 // Runs `work`, which returns a Result, on a new thread while this one checks for signals. After a
@@ -105,7 +173,6 @@ auto WithoutGil(const Work& work) {
 template <typename Work>
 auto Interruptible(Work work) {
   using Outcome = std::invoke_result_t<Work&>;
-  constexpr std::chrono::milliseconds kSignalInterval{20};
   const auto task = std::make_shared<std::packaged_task<Outcome()>>(
       // Destroy the captures before publishing the result, so that the caller can immediately
       // reopen what it has closed. Moving `work` itself would leave its const captures behind.
@@ -124,6 +191,12 @@ auto Interruptible(Work work) {
     CheckSignals();
   }
   return Value(outcome.get());
+}
+
+// A call to a cluster needs no thread, because it checks for signals itself.
+template <typename Work>
+auto Interruptible(bool is_remote, Work work) {
+  return is_remote ? Value(WithoutGil(work)) : Interruptible(std::move(work));
 }
 
 }  // namespace firn::python

@@ -21,7 +21,7 @@ class Lifetime {
   Lifetime(const Lifetime&) = delete;
   Lifetime& operator=(const Lifetime&) = delete;
   ~Lifetime() {
-    WithoutGil([this] { database_.reset(); });
+    DestroyWithoutGil([this] { database_.reset(); });
   }
 
   void NoteUse() { is_used_ = true; }

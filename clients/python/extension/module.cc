@@ -14,10 +14,11 @@ namespace {
 
 // In the order of ErrorCode.
 constexpr std::array kExceptions = {
-    "InvalidArgument", "NotFound", "AlreadyExists", "Busy",   "Corruption", "IoError",
-    "NoSpace",         "ReadOnly", "Unsupported",   "Closed", "Conflict",   "StoreUnavailable",
+    "InvalidArgument", "NotFound",         "AlreadyExists",  "Busy",         "Corruption",
+    "IoError",         "NoSpace",          "ReadOnly",       "Unsupported",  "Closed",
+    "Conflict",        "StoreUnavailable", "UnknownOutcome", "SnapshotLost",
 };
-static_assert(kExceptions.size() == static_cast<std::size_t>(ErrorCode::kUnavailable) + 1);
+static_assert(kExceptions.size() == static_cast<std::size_t>(ErrorCode::kSnapshotLost) + 1);
 
 void Translate(std::exception_ptr thrown) {
   try {
@@ -49,6 +50,13 @@ void DisablePickling(const py::module_& module) {
   }
 }
 
+// pybind11's error for a wrong call quotes the arguments, which may hold a password or a key.
+void HideWrongArguments(py::module_& module, const char* name) {
+  const std::string text = std::string(name) + "(): incompatible function arguments: call " +
+                           module.attr(name).attr("__doc__").attr("strip")().cast<std::string>();
+  module.def(name, [text](const py::args&, const py::kwargs&) { throw py::type_error(text); });
+}
+
 }  // namespace
 }  // namespace firn::python
 
@@ -61,6 +69,9 @@ PYBIND11_MODULE(_engine, module) {
   firn::python::DefineArchive(module, database);
   firn::python::DefineFollowing(module, database);
   firn::python::DisablePickling(module);
+  for (const char* const name : {"open", "open_reader", "destroy", "restore"}) {
+    firn::python::HideWrongArguments(module, name);
+  }
   // Import eagerly: an import runs Python code, which may terminate a daemon thread (gil.h).
   for (const char* const used : {"datetime", "firn.change", "firn.errors", "firn.views"}) {
     pybind11::module_::import(used);

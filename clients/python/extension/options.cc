@@ -9,6 +9,7 @@
 #include <string>
 
 #include "db/option_field.h"
+#include "db/option_values.h"
 #include "failure.h"
 #include "gil.h"
 #include "values.h"
@@ -97,6 +98,7 @@ OpenOptions OpenOptionsOf(const py::kwargs& arguments, std::initializer_list<Opt
     throw py::type_error("keep_changes_for is an alias of change_retention: pass only one");
   }
   OpenOptions options;
+  options.values().is_interrupted = &ReleasedGil::IsInterrupted;
   ParseArguments(arguments, [&](const std::string& name) {
     const OptionRow* const row = FindOptionRow(name);
     const bool applies = row != nullptr && (row->scope == OptionScope::kAll ||

@@ -75,12 +75,14 @@ class Scan {
     }
     const std::shared_ptr<Iterator> iterator = iterator_->Use();
     is_fetching_ = true;
-    status_ = WithoutGil([&] { return FetchFrom(*iterator); });
+    Interruption interruption;
+    status_ = WithoutGil(interruption, [&] { return FetchFrom(*iterator); });
     is_fetching_ = false;
     if (!status_ || entries_.empty()) {
       iterator_ = nullptr;  // It pins obsolete tables.
       entries_.clear();
     }
+    ThrowIfInterrupted(interruption);
     Value(status_);
   }
 
@@ -125,7 +127,7 @@ class HeldSnapshot final : public Reader {
  public:
   explicit HeldSnapshot(const Database& database)
       : Reader(database.dependents()),
-        snapshot_(dependents()->Add((*database.held()->UseToDerive())->TakeSnapshot(), "snapshot")),
+        snapshot_(dependents()->Add(database.held()->UseToDerive()->TakeSnapshot(), "snapshot")),
         database_(database.held()) {}
   HeldSnapshot(const HeldSnapshot& other, const Database& keyspace)
       : Reader(other),
@@ -141,11 +143,26 @@ class HeldSnapshot final : public Reader {
     const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
     return ProbeOne(**database_->Use(), key, snapshot.get());
   }
+  py::list MultiGet(KeySpan keys) const override {
+    const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
+    return ReadInChunks(keys, [&](KeySpan chunk) {
+      return database_->Use()->Read([&](const firn::Database& database) {
+        return database.MultiGet(chunk, {.snapshot = snapshot.get()});
+      });
+    });
+  }
+  std::uint64_t Count(const ScanOptions& range) const override {
+    const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
+    ScanOptions with_snapshot = range;
+    with_snapshot.snapshot = snapshot.get();
+    return database_->Use()->Read(
+        [&](const firn::Database& database) { return database.Count(with_snapshot); });
+  }
   Iterator NewIterator(const ScanOptions& options) const override {
     const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
     ScanOptions with_snapshot = options;
     with_snapshot.snapshot = snapshot.get();
-    return (*database_->Use())->NewIterator(with_snapshot);
+    return database_->Use()->NewIterator(with_snapshot);
   }
   void Close() { snapshot_->Release(); }
   void Enter() { nesting_.Enter(); }
@@ -173,8 +190,20 @@ ScanOptions ScanOptionsOf(const Bound& lower, const Bound& upper, const Bound& p
   return options;
 }
 
+py::list MultiGet(const Reader& reader, const py::object& keys) {
+  if (py::isinstance<py::str>(keys) || py::isinstance<py::bytes>(keys)) {
+    throw py::type_error("multi_get takes an iterable of keys, not a single key");
+  }
+  std::vector<Text> held;
+  ForEach(keys, [&held](const py::object& key) { held.push_back(TextOf(key)); });
+  return reader.MultiGet(std::vector<std::string_view>(held.begin(), held.end()));
+}
+
 // Runs interruptibly, because a single step over many tombstones can be slow.
 std::size_t Count(const Reader& reader, const ScanOptions& options) {
+  if (reader.is_remote()) {
+    return reader.Count(options);
+  }
   struct Guard {
     ~Guard() { *cancelled = true; }
     std::shared_ptr<std::atomic<bool>> cancelled = std::make_shared<std::atomic<bool>>(false);
@@ -241,6 +270,7 @@ void DefineReader(py::module_& module) {
             return found.is_none() ? std::move(fallback) : found;
           },
           py::arg("key"), py::arg("default") = py::none())
+      .def("multi_get", &MultiGet, py::arg("keys"))
       .def("__iter__", [](const Reader& self) { return Scan(self, {}, Scan::Yields::kKeys); })
       .def("__reversed__",
            [](const Reader& self) {

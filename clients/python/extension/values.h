@@ -43,6 +43,28 @@ inline std::string PathOf(const py::object& path) {
   return Call(py::module_::import("os").attr("fsencode"), path).cast<std::string>();
 }
 
+// Calls `visit` on each item, periodically yielding the GIL and checking for Ctrl-C.
+template <typename Visit>
+void ForEach(const py::handle& iterable, const Visit& visit) {
+  constexpr std::size_t kItemsBetweenSignals = 1024;
+  const py::object iterator = CallPython(PyObject_GetIter, iterable.ptr());
+  for (std::size_t count = 1;; ++count) {
+    const auto item =
+        py::reinterpret_steal<py::object>(SurviveExit([&] { return PyIter_Next(iterator.ptr()); }));
+    if (!item) {
+      break;
+    }
+    visit(item);
+    if (count % kItemsBetweenSignals == 0) {
+      WithoutGil([] {});
+      CheckSignals();
+    }
+  }
+  if (PyErr_Occurred() != nullptr) {
+    throw py::error_already_set();
+  }
+}
+
 [[noreturn]] inline void ThrowKeyError(std::string_view key) {
   PyErr_SetObject(PyExc_KeyError, BytesOf(key).ptr());
   throw py::error_already_set();
@@ -80,3 +102,16 @@ struct type_caster<firn::python::Text> {
 };
 
 }  // namespace pybind11::detail
+
+namespace firn::python {
+
+inline Text TextOf(const py::handle& bytes) {
+  try {
+    return py::cast<Text>(bytes);
+  } catch (const py::cast_error&) {
+    throw py::type_error("keys and values must be bytes or str, not " +
+                         py::repr(bytes).cast<std::string>());
+  }
+}
+
+}  // namespace firn::python

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Firn, an ordered key-value store: in this process, or as a replicated cluster.
 
-    with firn.open("my.db") as database:
+    with firn.open("my.db") as database:  # Or a cluster: "firn://db1,db2,db3".
         database["user:1"] = "Alice"
         assert database["user:1"] == b"Alice"
 
@@ -24,7 +24,7 @@ __path__ = pkgutil.extend_path(__path__, __name__)
 from firn.change import Change  # noqa: E402
 from firn.errors import (AlreadyExists, Busy, Closed, Conflict, Corruption,  # noqa: E402
                          DatabaseError, InvalidArgument, IoError, NoSpace, NotFound, ReadOnly,
-                         StoreUnavailable, Unsupported)
+                         SnapshotLost, StoreUnavailable, Unsupported)
 from firn.failures import (FirnError, InvalidRequest, Refused, ScanExpired,  # noqa: E402
                            ServerFailure, Unavailable, UnknownOutcome)
 from firn.tuple_key import parse_tuple_key, tuple_key, tuple_range  # noqa: E402
@@ -45,10 +45,10 @@ __all__ = ["AlreadyExists", "BackOff", "Batch", "BulkLoad", "Busy", "Change", "C
            "Client", "Closed", "Conflict", "Corruption", "Database", "DatabaseError", "FirnError",
            "InvalidArgument", "InvalidRequest", "IoError", "NoSpace", "NotFound", "Options",
            "ReadOnly", "Reader", "Refused", "Scan", "ScanExpired", "ServerFailure", "Snapshot",
-           "StoreUnavailable", "SyncClient", "Tls", "Transaction", "Unavailable", "UnknownOutcome",
-           "Unsupported", "destroy", "find_leader", "list_archive", "open", "open_archive_at",
-           "open_archive_reader", "open_reader", "parse_tuple_key", "restore", "restore_archive",
-           "tuple_key", "tuple_range", "verify_archive"]
+           "SnapshotLost", "StoreUnavailable", "SyncClient", "Tls", "Transaction", "Unavailable",
+           "UnknownOutcome", "Unsupported", "destroy", "find_leader", "list_archive", "open",
+           "open_archive_at", "open_archive_reader", "open_reader", "parse_tuple_key", "restore",
+           "restore_archive", "tuple_key", "tuple_range", "verify_archive"]
 
 
 def _import_lazily(name: str) -> object:

@@ -44,6 +44,8 @@ class Reader:
     def get(self, key: _Text, default: None = None) -> bytes | None: ...
     @typing.overload
     def get(self, key: _Text, default: _Result) -> bytes | _Result: ...
+    def multi_get(self, keys: Iterable[_Text]) -> list[bytes | None]:
+        """Reads all keys from one state. On a cluster, they share a round trip."""
     def scan(self, lower: _Text | None = None, upper: _Text | None = None, *,
              prefix: _Text | None = None, reverse: bool = False) -> Scan[tuple[bytes, bytes]]: ...
     def items(self, lower: _Text | None = None, upper: _Text | None = None, *,
@@ -87,7 +89,6 @@ class Database(Reader):
         """Adds to a number stored as text, without reading it. A missing key counts as 0."""
     def append(self, key: _Text, bytes: _Text, *,
                durability: _Durability | None = None) -> None: ...
-    def multi_get(self, keys: Iterable[_Text]) -> list[bytes | None]: ...
     def batch(self) -> Batch: ...
     def snapshot(self) -> Snapshot: ...
     def transaction(self) -> Transaction: ...
@@ -209,7 +210,8 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          archive_retention: _Time = ..., archive_interval: _Time = 1, local_bytes_max: int = 0,
          archive_backlog_bytes_max: int = ..., archive_close_timeout: _Time = 30,
          archive_take_over: bool = False) -> Database:
-    """Opens the database in a directory, by default creating it if it is missing.
+    """Opens the database in a directory, by default creating it if it is missing, or the cluster at
+    a URL such as "firn://db1,db2,db3".
     `keep_changes_for` is an alias of `change_retention`. `archive` is a directory, or a URL such as
     "s3://bucket/prefix", in which the database is archived continuously. `archive_key`, which is 32
     random bytes, or `archive_key_file` encrypts the archive."""
@@ -217,7 +219,8 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
 def open_reader(directory: _Path, *, poll_interval: _Time = 0.002, memory_budget_bytes: int = ...,
                 memtable_bytes: int = ...) -> Database:
     """Opens a database that another process may be writing, and follows it. Give it the writer's
-    memory options. With a `poll_interval` of 0, only `catch_up` advances it."""
+    memory options. With a `poll_interval` of 0, only `catch_up` advances it. The URL of a cluster
+    gives a read-only database that is always current."""
 
 def destroy(directory: _Path) -> None:
     """Deletes a database, which must not be open."""

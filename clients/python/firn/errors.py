@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exceptions raised by the embedded database."""
+"""Exceptions raised by a Database, in a directory or on a cluster."""
+from firn import failures
 from firn.failures import FirnError
 
 
@@ -51,5 +52,15 @@ class Conflict(DatabaseError):
     """Another writer changed data that the transaction read. Retry the transaction."""
 
 
-class StoreUnavailable(DatabaseError):
-    """The archive's object store is failing. Retry later; there is no need to reopen."""
+class StoreUnavailable(DatabaseError, failures.Unavailable):
+    """The cluster or the archive's store is failing. Retry later; there is no need to reopen."""
+
+
+class UnknownOutcome(DatabaseError, failures.UnknownOutcome):
+    """A cluster may or may not apply the write. Read before you repeat it.
+
+    firn.UnknownOutcome is the base class, which Client raises too."""
+
+
+class SnapshotLost(DatabaseError):
+    """The member that held the snapshot of a read has failed or dropped it. Start again."""
