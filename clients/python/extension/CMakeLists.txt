@@ -11,7 +11,7 @@ else()
 endif()
 find_package(pybind11 REQUIRED)
 pybind11_add_module(firn_python ${extras}
-  archive.cc changes.cc database.cc following.cc module.cc options.cc reader.cc)
+  archive.cc changes.cc database.cc failure.cc following.cc module.cc options.cc reader.cc)
 set_target_properties(firn_python PROPERTIES OUTPUT_NAME _engine LIBRARY_OUTPUT_DIRECTORY ${folder}
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 target_include_directories(firn_python PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For the table of options.

@@ -11,11 +11,12 @@
 
 namespace firn::python {
 
-// Translated to the matching exception of firn/errors.py (see module.cc).
+// Translated to the matching exception of firn/errors.py.
 class Failure : public std::exception {
  public:
   explicit Failure(Error error) : error_(std::move(error)) {}
-  const Error& error() const { return error_; }
+  // Makes it the current exception of Python.
+  void Restore() const;
 
  private:
   Error error_;

@@ -2,7 +2,6 @@
 //
 // firn._engine: the embedded engine for Python. See firn/_engine.pyi for its types and the
 // package's README for documentation.
-#include <array>
 #include <exception>
 #include <string>
 
@@ -12,24 +11,11 @@
 namespace firn::python {
 namespace {
 
-// In the order of ErrorCode.
-constexpr std::array kExceptions = {
-    "InvalidArgument", "NotFound",         "AlreadyExists",  "Busy",         "Corruption",
-    "IoError",         "NoSpace",          "ReadOnly",       "Unsupported",  "Closed",
-    "Conflict",        "StoreUnavailable", "UnknownOutcome", "SnapshotLost",
-};
-static_assert(kExceptions.size() == static_cast<std::size_t>(ErrorCode::kSnapshotLost) + 1);
-
 void Translate(std::exception_ptr thrown) {
   try {
     std::rethrow_exception(std::move(thrown));
   } catch (const Failure& failure) {
-    const Error& error = failure.error();
-    const py::object type = py::module_::import("firn.errors")
-                                .attr(kExceptions.at(static_cast<std::size_t>(error.code)));
-    const py::object text = py::reinterpret_steal<py::object>(PyUnicode_DecodeUTF8(
-        error.context.data(), static_cast<Py_ssize_t>(error.context.size()), "backslashreplace"));
-    PyErr_SetObject(type.ptr(), text.ptr());
+    failure.Restore();
   }
 }
 

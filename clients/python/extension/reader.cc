@@ -5,7 +5,9 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,6 +36,7 @@ class Scan {
         yields_(yields),
         fetch_size_(reader.InitialFetchSize()) {}
 
+  // Returns null at the end.
   py::object Next() {
     if (is_fetching_) {
       throw py::value_error("another thread is using this iterator: create one per thread");
@@ -42,7 +45,7 @@ class Scan {
       Fetch();
     }
     if (entries_.empty()) {
-      throw py::stop_iteration();
+      return {};
     }
     const Ends ends = entries_[next_++];
     const std::string_view bytes = bytes_;
@@ -122,6 +125,25 @@ class Scan {
   std::size_t begin_ = 0;  // Offset of the next entry in bytes_.
 };
 
+// A method of pybind11 would end each scan with a C++ exception, which costs more than a short
+// scan.
+PyObject* NextOfScan(PyObject* self) {
+  try {
+    return py::handle(self).cast<Scan&>().Next().release().ptr();
+  } catch (const Failure& failure) {
+    failure.Restore();
+  } catch (py::error_already_set& error) {
+    error.restore();
+  } catch (const py::builtin_exception& error) {
+    error.set_error();
+  } catch (const std::bad_alloc&) {
+    PyErr_NoMemory();
+  } catch (const std::exception& error) {
+    PyErr_SetString(PyExc_RuntimeError, error.what());
+  }
+  return nullptr;
+}
+
 // A point-in-time view of a database and all its keyspaces.
 class HeldSnapshot final : public Reader {
  public:
@@ -200,25 +222,39 @@ py::list MultiGet(const Reader& reader, const py::object& keys) {
 }
 
 // Runs interruptibly, because a single step over many tombstones can be slow.
-std::size_t Count(const Reader& reader, const ScanOptions& options) {
-  if (reader.is_remote()) {
-    return reader.Count(options);
-  }
+std::size_t CountRest(Iterator rest) {
   struct Guard {
     ~Guard() { *cancelled = true; }
     std::shared_ptr<std::atomic<bool>> cancelled = std::make_shared<std::atomic<bool>>(false);
   };
   const Guard guard;
-  reader.dependents()->NoteUse();
-  const auto iterator = std::make_shared<Iterator>(reader.NewKeyIterator(options));
+  const auto iterator = std::make_shared<Iterator>(std::move(rest));
   return Interruptible([iterator, cancelled = guard.cancelled]() -> Result<std::size_t> {
     std::size_t count = 0;
-    for (iterator->SeekToFirst(); iterator->valid() && !*cancelled; iterator->Next()) {
+    for (; iterator->valid() && !*cancelled; iterator->Next()) {
       ++count;
     }
     const Result<void> status = iterator->status();
     return status ? Result<std::size_t>(count) : status.error();
   });
+}
+
+// list() counts a view before it reads it, so a short range must not cost a thread.
+std::size_t Count(const Reader& reader, const ScanOptions& options) {
+  constexpr std::size_t kShortRangeMax = 1024;
+  if (reader.is_remote()) {
+    return reader.Count(options);
+  }
+  reader.dependents()->NoteUse();
+  Iterator iterator = reader.NewKeyIterator(options);
+  std::size_t count = 0;
+  WithoutGil([&] {
+    for (iterator.SeekToFirst(); iterator.valid() && count < kShortRangeMax; iterator.Next()) {
+      ++count;
+    }
+  });
+  Value(iterator.status());
+  return iterator.valid() ? count + CountRest(std::move(iterator)) : count;
 }
 
 }  // namespace
@@ -248,9 +284,11 @@ bool ProbeOne(const firn::Database& database, std::string_view key, const Snapsh
 }
 
 void DefineReader(py::module_& module) {
-  py::class_<Scan>(module, "Scan", py::module_local())
-      .def("__iter__", [](py::object self) { return self; })
-      .def("__next__", &Scan::Next);
+  const py::custom_type_setup iterable([](PyHeapTypeObject* type) {
+    type->ht_type.tp_iter = PyObject_SelfIter;
+    type->ht_type.tp_iternext = NextOfScan;
+  });
+  py::class_<Scan>(module, "Scan", py::module_local(), iterable);
 
   py::class_<Reader> reader(module, "Reader", py::module_local());
   reader
@@ -305,11 +343,10 @@ void DefineReader(py::module_& module) {
        {std::pair("keys", "Keys"), {"items", "Items"}, {"values", "Values"}}) {
     reader.def(
         name,
-        [view = view](const py::object& self, const py::object& lower, const py::object& upper,
-                      const py::object& prefix, bool reverse) {
-          return Call(py::module_::import("firn.views").attr(view), self, lower, upper, prefix,
-                      reverse);
-        },
+        [type = py::object(py::module_::import("firn.views").attr(view))](
+            const py::object& self, const py::object& lower, const py::object& upper,
+            const py::object& prefix,
+            bool reverse) { return Call(type, self, lower, upper, prefix, reverse); },
         py::arg("lower") = py::none(), py::arg("upper") = py::none(), py::kw_only(),
         py::arg("prefix") = py::none(), py::arg("reverse") = false);
   }
