@@ -107,6 +107,18 @@ py::dict VerifyObjects(const py::object& archive, const py::kwargs& arguments) {
   return py::dict("objects"_a = report.objects, "bytes"_a = report.bytes, "damage"_a = damage);
 }
 
+void RotateKey(const py::object& archive, const py::object& keep_old_key,
+               const py::kwargs& arguments) {
+  const StoreAddress to = TakeStoreAddress(archive, arguments, "new_key");
+  const StoreAddress from = OnlyStoreAddress(archive, arguments);
+  if (!from.has_key() || !to.has_key()) {
+    throw py::type_error(
+        "rotate_archive_key needs archive_key or archive_key_file, and new_key or new_key_file");
+  }
+  const OldKey old = py::bool_(keep_old_key) ? OldKey::kKeep : OldKey::kRevoke;
+  Interruptible([=] { return RotateStoreKey(from, to, old); });
+}
+
 py::dict RestoreMoment(const py::object& archive, const py::object& directory,
                        const py::object& time, std::optional<std::uint64_t> sequence,
                        const py::kwargs& arguments) {
@@ -153,6 +165,8 @@ void DefineArchive(py::module_& module, DatabaseClass& database) {
       .def("sync_archive", &SyncArchive, py::arg("timeout") = kSyncSeconds);
   module.def("list_archive", &ListSpans, py::arg("archive"))
       .def("verify_archive", &VerifyObjects, py::arg("archive"))
+      .def("rotate_archive_key", &RotateKey, py::arg("archive"), py::kw_only(),
+           py::arg("keep_old_key") = false)
       .def("restore_archive", &RestoreMoment, py::arg("archive"), py::arg("directory"),
            py::kw_only(), py::arg("time") = py::none(), py::arg("sequence") = py::none())
       .def("open_archive_reader", &OpenFollowing, py::arg("archive"), py::kw_only(),

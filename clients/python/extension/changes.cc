@@ -12,11 +12,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "block_nesting.h"
 #include "database.h"
 #include "failure.h"
 #include "firn/bulk_load.h"
 #include "firn/change_stream.h"
+#include "format/expiry.h"
 #include "gil.h"
 #include "greenlet_tracker.h"
 #include "options.h"
@@ -38,6 +40,42 @@ void MoveOperations(WriteBatch& from, WriteBatch& to) {
   } else if (!moved.empty()) {
     to.Append(moved);
   }
+}
+
+// Batches and bulk loads store a time, so the lifetime of their puts starts before the commit.
+std::chrono::system_clock::time_point ExpiryAfter(std::chrono::milliseconds lifetime) {
+  return TimePointOf(EndAfter(MonotonicClock().UnixNow(), lifetime));
+}
+
+// Adds writes with a lifetime, under the names of the plain ones.
+struct ExpiringBatch {
+  void Put(std::string_view key, std::string_view value) const {
+    batch.Put(key, value, ExpiryAfter(lifetime));
+  }
+  void Add(std::string_view key, std::int64_t number) const {
+    batch.AddWithExpiry(key, number, lifetime);
+  }
+  void Append(std::string_view key, std::string_view bytes) const {
+    batch.AppendWithExpiry(key, bytes, lifetime);
+  }
+
+  WriteBatch& batch;
+  std::chrono::milliseconds lifetime;
+};
+
+template <typename Write>
+void WriteExpiring(WriteBatch& batch, std::chrono::milliseconds lifetime, const Write& write) {
+  const ExpiringBatch expiring{batch, lifetime};
+  write(expiring);
+}
+
+// The weakest durability leaves the choice to the commit.
+template <typename Write>
+void WriteExpiring(Transaction& transaction, std::chrono::milliseconds lifetime,
+                   const Write& write) {
+  write(
+      transaction.SetWriteOptions({.durability = Durability::kProcess, .expire_after = lifetime}));
+  transaction.SetWriteOptions({.durability = Durability::kProcess});
 }
 
 class Batch {
@@ -320,7 +358,8 @@ void WarnIfStarving(std::uint64_t conflicts) {
 }
 
 // The engine's loop runs without the GIL, because it may wait for the body of another thread.
-py::object Transact(const Database& self, const py::function& body) {
+py::object Transact(const Database& self, const py::function& body, const py::object& durability) {
+  const WriteOptions options = WriteOptionsOf(durability);
   const std::shared_ptr<OpenDatabase> database = self.held()->Use();
   const GreenletTracker tracker;
   BodyOutcome outcome{.needs_commit = true};
@@ -329,17 +368,19 @@ py::object Transact(const Database& self, const py::function& body) {
   Result<void> committed;
   {
     const ReleasedGil released(interruption);
-    committed = (*database)->Transact([&](Transaction& transaction) -> Result<void> {
-      released.WithGil([&] {
-        ThrowIfInterrupted(interruption);
-        if (outcome.may_rerun) {
-          outcome = {};  // Frees what the last attempt has returned or raised.
-          WarnIfStarving(conflicts++);
-          outcome = RunBody(self, body, transaction);
-        }
-      });
-      return outcome.needs_commit ? Result<void>() : Error{ErrorCode::kClosed, {}};
-    });
+    committed = (*database)->Transact(
+        [&](Transaction& transaction) -> Result<void> {
+          released.WithGil([&] {
+            ThrowIfInterrupted(interruption);
+            if (outcome.may_rerun) {
+              outcome = {};  // Frees what the last attempt has returned or raised.
+              WarnIfStarving(conflicts++);
+              outcome = RunBody(self, body, transaction);
+            }
+          });
+          return outcome.needs_commit ? Result<void>() : Error{ErrorCode::kClosed, {}};
+        },
+        options);
   }
   ThrowIfInterrupted(interruption);
   if (outcome.exception) {
@@ -358,8 +399,11 @@ class HeldBulkLoad {
     load_ = database.dependents()->Add(Synchronized(std::move(load)), "bulk load");
   }
 
-  void Put(const Text& key, const Text& value) const {
-    load_->Use()->Do([&](BulkLoad& load) { return load.Put(key, value); });
+  void Put(const Text& key, const Text& value, const py::object& expire_after) const {
+    const ExpireAfter lifetime = ExpireAfterOf(expire_after);
+    load_->Use()->Do([&](BulkLoad& load) {
+      return lifetime ? load.Put(key, value, ExpiryAfter(*lifetime)) : load.Put(key, value);
+    });
   }
   void Commit() {
     const auto state = load_->Use();
@@ -397,7 +441,7 @@ struct CopiedChange {
   std::string key;
   std::string value;
   std::optional<std::string> upper;
-  std::optional<std::chrono::system_clock::time_point> expires;
+  Expiry expires;
   std::string keyspace;
   bool ends_batch;
 };
@@ -405,18 +449,14 @@ struct CopiedChange {
 py::object ObjectOf(const CopiedChange& change) {
   // In the order of BatchEntry::Kind.
   constexpr std::array kKinds = {"put", "delete", "delete_range", "merge", "add", "append"};
-  std::optional<double> expires;
-  if (change.expires) {
-    expires = std::chrono::duration<double>(change.expires->time_since_epoch()).count();
-  }
   // The stream has moved on, so an error for a name that is not UTF-8 would lose the change.
   const py::object keyspace =
       CallPython(PyUnicode_DecodeUTF8, change.keyspace.data(),
                  static_cast<Py_ssize_t>(change.keyspace.size()), "surrogateescape");
   return Call(py::module_::import("firn.change").attr("Change"), change.sequence,
               kKinds.at(static_cast<std::size_t>(change.kind)), BytesOf(change.key),
-              BytesOf(change.value), BytesOrNone(change.upper), expires, keyspace,
-              change.ends_batch);
+              BytesOf(change.value), BytesOrNone(change.upper), UnixSecondsOf(change.expires),
+              keyspace, change.ends_batch);
 }
 
 // An iterator that can be resumed after exhaustion to get newer changes.
@@ -462,6 +502,23 @@ auto DefineContextManager(py::module_& module, const char* name) {
       });
 }
 
+// Defines a write of a batch or a transaction that takes expire_after.
+template <typename Operand, typename Class, typename Write>
+void DefineBufferedWrite(Class& type, const char* name, const char* operand_name, Write write) {
+  type.def(
+      name,
+      [write](typename Class::type& self, const Text& key, const Operand& operand,
+              const py::object& expire_after) {
+        const auto write_to = [&](auto& target) { write(target, key, operand); };
+        if (const ExpireAfter lifetime = ExpireAfterOf(expire_after)) {
+          self.Add([&](auto& target) { WriteExpiring(target, *lifetime, write_to); });
+        } else {
+          self.Add(write_to);
+        }
+      },
+      py::arg("key"), py::arg(operand_name), py::kw_only(), py::arg("expire_after") = py::none());
+}
+
 template <typename Class>
 void DefineAtomicWrites(Class type) {
   using Changes = typename Class::type;
@@ -471,9 +528,17 @@ void DefineAtomicWrites(Class type) {
   const auto remove = [](Changes& self, const Text& key) {
     self.Add([&](auto& target) { target.Delete(key); });
   };
+  DefineBufferedWrite<Text>(
+      type, "put", "value",
+      [](auto& target, const Text& key, const Text& value) { target.Put(key, value); });
+  DefineBufferedWrite<std::int64_t>(
+      type, "add", "number",
+      [](auto& target, const Text& key, std::int64_t number) { target.Add(key, number); });
+  DefineBufferedWrite<Text>(
+      type, "append", "bytes",
+      [](auto& target, const Text& key, const Text& bytes) { target.Append(key, bytes); });
   type.def("__setitem__", put)
       .def("__delitem__", remove)
-      .def("put", put, py::arg("key"), py::arg("value"))
       .def("delete", remove, py::arg("key"))
       .def(
           "delete_range",
@@ -481,18 +546,6 @@ void DefineAtomicWrites(Class type) {
             self.Add([&](auto& target) { target.DeleteRange(lower, ViewOf(upper)); });
           },
           py::arg("lower"), py::arg("upper"))
-      .def(
-          "add",
-          [](Changes& self, const Text& key, std::int64_t number) {
-            self.Add([&](auto& target) { target.Add(key, number); });
-          },
-          py::arg("key"), py::arg("number"))
-      .def(
-          "append",
-          [](Changes& self, const Text& key, const Text& bytes) {
-            self.Add([&](auto& target) { target.Append(key, bytes.view); });
-          },
-          py::arg("key"), py::arg("bytes"))
       .def(
           "keyspace",
           [](const Changes& self, const Database& keyspace) { return Changes(self, keyspace); },
@@ -511,8 +564,10 @@ void DefineChanges(py::module_& module, DatabaseClass& database) {
   DefineAtomicWrites(DefineContextManager<Batch>(module, "Batch").def("__len__", &Batch::size));
   DefineAtomicWrites(DefineContextManager<HeldTransaction, Reader>(module, "Transaction"));
   DefineContextManager<HeldBulkLoad>(module, "BulkLoad")
-      .def("__setitem__", &HeldBulkLoad::Put)
-      .def("put", &HeldBulkLoad::Put, py::arg("key"), py::arg("value"))
+      .def("__setitem__", [](const HeldBulkLoad& self, const Text& key,
+                             const Text& value) { self.Put(key, value, py::none()); })
+      .def("put", &HeldBulkLoad::Put, py::arg("key"), py::arg("value"), py::kw_only(),
+           py::arg("expire_after") = py::none())
       .def("finish", &HeldBulkLoad::Commit);
   py::class_<HeldChangeStream>(module, "ChangeStream", py::module_local())
       .def("__iter__", [](py::object self) { return self; })
@@ -522,7 +577,8 @@ void DefineChanges(py::module_& module, DatabaseClass& database) {
            [](const Database& self) {
              return HeldTransaction(self, self.held()->UseToDerive()->Begin());
            })
-      .def("transact", &Transact, py::arg("body"))
+      .def("transact", &Transact, py::arg("body"), py::kw_only(),
+           py::arg("durability") = py::none())
       .def("bulk_load", [](const Database& self) { return HeldBulkLoad(self); })
       .def(
           "changes_since",

@@ -233,26 +233,33 @@ void DefineReport(DatabaseClass& type, const char* name, Report (firn::Database:
   });
 }
 
+template <typename Operand, typename Write>
+void DefineExpiringWrite(DatabaseClass& type, const char* name, Write write,
+                         const char* operand_name) {
+  type.def(
+      name,
+      [write](const Database& self, const Text& key, const Operand& operand,
+              const py::object& durability, const py::object& expire_after) {
+        const WriteOptions options = WriteOptionsOf(durability, expire_after);
+        self.Do([&](firn::Database& database) { return (database.*write)(key, operand, options); });
+      },
+      py::arg("key"), py::arg(operand_name), py::kw_only(), py::arg("durability") = py::none(),
+      py::arg("expire_after") = py::none());
+}
+
 void DefineWrites(DatabaseClass& type) {
   type.def("__setitem__",
            [](const Database& self, const Text& key, const Text& value) {
              self.Do([&](firn::Database& database) { return database.Put(key, value); });
            })
-      .def("__delitem__",
-           [](const Database& self, const Text& key) {
-             if (!GetAndDelete(self, key)) {
-               ThrowKeyError(key);
-             }
-           })
-      .def(
-          "put",
-          [](const Database& self, const Text& key, const Text& value, const py::object& durability,
-             const py::object& expire_after) {
-            const WriteOptions options = WriteOptionsOf(durability, expire_after);
-            self.Do([&](firn::Database& database) { return database.Put(key, value, options); });
-          },
-          py::arg("key"), py::arg("value"), py::kw_only(), py::arg("durability") = py::none(),
-          py::arg("expire_after") = py::none());
+      .def("__delitem__", [](const Database& self, const Text& key) {
+        if (!GetAndDelete(self, key)) {
+          ThrowKeyError(key);
+        }
+      });
+  DefineExpiringWrite<Text>(type, "put", &firn::Database::Put, "value");
+  DefineExpiringWrite<std::int64_t>(type, "add", &firn::Database::Add, "number");
+  DefineExpiringWrite<Text>(type, "append", &firn::Database::Append, "bytes");
   const auto define = [&type](const char* name, auto write, const auto&... arguments) {
     type.def(name, write, arguments..., py::kw_only(), py::arg("durability") = py::none());
   };
@@ -273,20 +280,6 @@ void DefineWrites(DatabaseClass& type) {
         });
       },
       py::arg("lower"), py::arg("upper"));
-  define(
-      "add",
-      [](const Database& self, const Text& key, std::int64_t number, const py::object& durability) {
-        const WriteOptions options = WriteOptionsOf(durability);
-        self.Do([&](firn::Database& database) { return database.Add(key, number, options); });
-      },
-      py::arg("key"), py::arg("number"));
-  define(
-      "append",
-      [](const Database& self, const Text& key, const Text& bytes, const py::object& durability) {
-        const WriteOptions options = WriteOptionsOf(durability);
-        self.Do([&](firn::Database& database) { return database.Append(key, bytes, options); });
-      },
-      py::arg("key"), py::arg("bytes"));
 }
 
 void DefineMaintenance(DatabaseClass& type) {

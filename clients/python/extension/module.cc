@@ -7,6 +7,7 @@
 
 #include "database.h"
 #include "failure.h"
+#include "options.h"
 
 namespace firn::python {
 namespace {
@@ -48,6 +49,7 @@ void HideWrongArguments(py::module_& module, const char* name) {
 
 PYBIND11_MODULE(_engine, module) {
   pybind11::register_local_exception_translator(firn::python::Translate);
+  firn::python::DefineResources(module);
   firn::python::DefineReader(module);
   auto database = firn::python::DefineDatabase(module);
   firn::python::DefineSnapshot(module, database);
@@ -55,7 +57,8 @@ PYBIND11_MODULE(_engine, module) {
   firn::python::DefineArchive(module, database);
   firn::python::DefineFollowing(module, database);
   firn::python::DisablePickling(module);
-  for (const char* const name : {"open", "open_reader", "destroy", "restore"}) {
+  for (const char* const name : {"open", "open_reader", "destroy", "restore", "list_archive",
+                                 "verify_archive", "rotate_archive_key", "open_archive_reader"}) {
     firn::python::HideWrongArguments(module, name);
   }
   // Import eagerly: an import runs Python code, which may terminate a daemon thread (gil.h).

@@ -4,13 +4,16 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "db/option_field.h"
 #include "db/option_values.h"
 #include "failure.h"
+#include "firn/resources.h"
 #include "gil.h"
 #include "values.h"
 
@@ -82,6 +85,15 @@ Struct ParseOptions(const py::kwargs& arguments) {
   return options;
 }
 
+std::shared_ptr<Resources> TakeResources(const py::kwargs& arguments) {
+  const py::object given = arguments.attr("pop")("resources", py::none());
+  if (!given.is_none() && !py::isinstance<Resources>(given)) {
+    throw py::type_error("option resources must be a firn.Resources, not " +
+                         py::repr(given).cast<std::string>());
+  }
+  return given.cast<std::shared_ptr<Resources>>();
+}
+
 }  // namespace
 
 std::chrono::milliseconds DurationOf(const py::handle& seconds) {
@@ -93,12 +105,17 @@ std::chrono::milliseconds DurationOf(const py::handle& seconds) {
   }
 }
 
+ExpireAfter ExpireAfterOf(const py::handle& seconds_or_none) {
+  return seconds_or_none.is_none() ? std::nullopt : std::optional(CastDuration(seconds_or_none));
+}
+
 OpenOptions OpenOptionsOf(const py::kwargs& arguments, std::initializer_list<OptionScope> scopes) {
   if (arguments.contains("change_retention") && arguments.contains("keep_changes_for")) {
     throw py::type_error("keep_changes_for is an alias of change_retention: pass only one");
   }
   OpenOptions options;
   options.values().is_interrupted = &ReleasedGil::IsInterrupted;
+  options.options().resources = TakeResources(arguments);
   ParseArguments(arguments, [&](const std::string& name) {
     const OptionRow* const row = FindOptionRow(name);
     const bool applies = row != nullptr && (row->scope == OptionScope::kAll ||
@@ -114,15 +131,16 @@ bool HasOptionFor(const py::kwargs& arguments, OptionScope scope) {
   });
 }
 
-StoreAddress TakeStoreAddress(const py::object& archive, const py::kwargs& arguments) {
+StoreAddress TakeStoreAddress(const py::object& archive, const py::kwargs& arguments,
+                              const std::string& key_name) {
   StoreAddress address{.url = PathOf(archive)};
-  if (const py::object key = arguments.attr("pop")("archive_key", py::none()); !key.is_none()) {
+  if (const py::object key = arguments.attr("pop")(key_name, py::none()); !key.is_none()) {
     if (!py::isinstance<py::bytes>(key) && !py::isinstance<py::bytearray>(key)) {
-      throw py::type_error("archive_key must be 32 bytes; pass a path as archive_key_file");
+      throw py::type_error(key_name + " must be 32 bytes; pass a path as " + key_name + "_file");
     }
     address.key = key.cast<std::string>();
   }
-  if (const py::object path = arguments.attr("pop")("archive_key_file", py::none());
+  if (const py::object path = arguments.attr("pop")(key_name + "_file", py::none());
       !path.is_none()) {
     address.key_file = PathOf(path);
   }
@@ -146,10 +164,14 @@ WriteOptions WriteOptionsOf(const py::handle& durability, const py::handle& expi
   if (!durability.is_none()) {
     Parse(durability, &options.durability);
   }
-  if (!expire_after.is_none()) {
-    options.expire_after = CastDuration(expire_after);
-  }
+  options.expire_after = ExpireAfterOf(expire_after);
   return options;
+}
+
+void DefineResources(py::module_& module) {
+  py::class_<Resources, std::shared_ptr<Resources>>(module, "Resources", py::module_local())
+      .def(py::init(py::overload_cast<std::size_t, unsigned>(&Resources::Make)),
+           py::arg("memory_budget_bytes"), py::arg("background_threads") = 0);
 }
 
 }  // namespace firn::python

@@ -47,11 +47,12 @@ class Scan {
     if (entries_.empty()) {
       return {};
     }
-    const Ends ends = entries_[next_++];
+    const FetchedEntry entry = entries_[next_++];
     const std::string_view bytes = bytes_;
-    const std::string_view key = bytes.substr(begin_, ends.key - begin_);
-    const std::string_view value = bytes.substr(ends.key, ends.value - ends.key);
-    begin_ = ends.value;
+    const std::string_view key = bytes.substr(begin_, entry.key_end - begin_);
+    const std::string_view value = bytes.substr(entry.key_end, entry.value_end - entry.key_end);
+    begin_ = entry.value_end;
+    expires_ = entry.expires;
     switch (yields_) {
       case Yields::kKeys: return BytesOf(key);
       case Yields::kValues: return BytesOf(value);
@@ -59,14 +60,16 @@ class Scan {
     }
     return py::make_tuple(BytesOf(key), BytesOf(value));
   }
+  std::optional<double> expires() const { return UnixSecondsOf(expires_); }
 
  private:
   static constexpr std::size_t kFetchMax = 1024;
   static constexpr std::size_t kFetchBytes = std::size_t{256} << 10;
 
-  struct Ends {
-    std::size_t key;
-    std::size_t value;
+  struct FetchedEntry {
+    std::size_t key_end;
+    std::size_t value_end;
+    Expiry expires;
   };
 
   void Fetch() {
@@ -103,7 +106,7 @@ class Scan {
       bytes_.append(yields_ == Yields::kValues ? std::string_view() : iterator.key());
       const std::size_t key = bytes_.size();
       bytes_.append(iterator.value());
-      entries_.push_back({key, bytes_.size()});
+      entries_.push_back({key, bytes_.size(), iterator.expires()});
     }
     fetch_size_ = std::min(2 * fetch_size_, kFetchMax);
     // Entries read before an error are valid, so defer the error to the next fetch.
@@ -114,13 +117,14 @@ class Scan {
   const bool reverse_;
   const Yields yields_;
   Result<void> status_;
+  Expiry expires_;  // Belongs to the last entry that Next has returned.
   bool started_ = false;
   bool is_fetching_ = false;
   std::size_t fetch_size_;  // Entries per fetch. Starts small for short scans, then grows.
 
   // The fetched keys and values, concatenated.
   std::string bytes_;
-  std::vector<Ends> entries_;
+  std::vector<FetchedEntry> entries_;
   std::size_t next_ = 0;
   std::size_t begin_ = 0;  // Offset of the next entry in bytes_.
 };
@@ -186,6 +190,7 @@ class HeldSnapshot final : public Reader {
     with_snapshot.snapshot = snapshot.get();
     return database_->Use()->NewIterator(with_snapshot);
   }
+  std::uint64_t sequence() const { return snapshot_->UseToDerive()->sequence(); }
   void Close() { snapshot_->Release(); }
   void Enter() { nesting_.Enter(); }
   void Exit() {
@@ -288,7 +293,8 @@ void DefineReader(py::module_& module) {
     type->ht_type.tp_iter = PyObject_SelfIter;
     type->ht_type.tp_iternext = NextOfScan;
   });
-  py::class_<Scan>(module, "Scan", py::module_local(), iterable);
+  py::class_<Scan>(module, "Scan", py::module_local(), iterable)
+      .def_property_readonly("expires", &Scan::expires);
 
   py::class_<Reader> reader(module, "Reader", py::module_local());
   reader
@@ -360,6 +366,7 @@ void DefineSnapshot(py::module_& module, DatabaseClass& database) {
             return HeldSnapshot(self, keyspace);
           },
           py::arg("keyspace"))
+      .def_property_readonly("sequence", &HeldSnapshot::sequence)
       .def("close", &HeldSnapshot::Close)
       .def("__enter__",
            [](py::object self) {

@@ -3,6 +3,7 @@
 // Converts keys and values between Python objects and bytes.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -31,6 +32,13 @@ inline py::bytes BytesOf(std::string_view text) { return {text.data(), text.size
 
 inline py::object BytesOrNone(std::optional<std::string_view> text) {
   return text ? py::object(BytesOf(*text)) : py::none();
+}
+
+using Expiry = std::optional<std::chrono::system_clock::time_point>;
+
+inline std::optional<double> UnixSecondsOf(const Expiry& time) {
+  return time ? std::optional(std::chrono::duration<double>(time->time_since_epoch()).count())
+              : std::nullopt;
 }
 
 // An error's text may have a path, which need not be UTF-8.

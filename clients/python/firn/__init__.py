@@ -30,10 +30,10 @@ from firn.failures import (FirnError, InvalidRequest, Refused, ScanExpired,  # n
 from firn.tuple_key import parse_tuple_key, tuple_key, tuple_range  # noqa: E402
 
 if typing.TYPE_CHECKING:
-    from firn._engine import (Batch, BulkLoad, ChangeStream, Database, Reader, Scan, Snapshot,
-                              Transaction, destroy, list_archive, open, open_archive_at,
+    from firn._engine import (Batch, BulkLoad, ChangeStream, Database, Reader, Resources, Scan,
+                              Snapshot, Transaction, destroy, list_archive, open, open_archive_at,
                               open_archive_reader, open_reader, restore, restore_archive,
-                              verify_archive)
+                              rotate_archive_key, verify_archive)
     from firn.client import Client, find_leader
     from firn.options import BackOff, Options, Tls
     from firn.sync_client import SyncClient
@@ -44,11 +44,12 @@ _CLIENT = {"Client": "firn.client", "find_leader": "firn.client", "BackOff": "fi
 __all__ = ["AlreadyExists", "BackOff", "Batch", "BulkLoad", "Busy", "Change", "ChangeStream",
            "Client", "Closed", "Conflict", "Corruption", "Database", "DatabaseError", "FirnError",
            "InvalidArgument", "InvalidRequest", "IoError", "NoSpace", "NotFound", "Options",
-           "ReadOnly", "Reader", "Refused", "Scan", "ScanExpired", "ServerFailure", "Snapshot",
-           "SnapshotLost", "StoreUnavailable", "SyncClient", "Tls", "Transaction", "Unavailable",
-           "UnknownOutcome", "Unsupported", "destroy", "find_leader", "list_archive", "open",
-           "open_archive_at", "open_archive_reader", "open_reader", "parse_tuple_key", "restore",
-           "restore_archive", "tuple_key", "tuple_range", "verify_archive"]
+           "ReadOnly", "Reader", "Refused", "Resources", "Scan", "ScanExpired", "ServerFailure",
+           "Snapshot", "SnapshotLost", "StoreUnavailable", "SyncClient", "Tls", "Transaction",
+           "Unavailable", "UnknownOutcome", "Unsupported", "destroy", "find_leader",
+           "list_archive", "open", "open_archive_at", "open_archive_reader", "open_reader",
+           "parse_tuple_key", "restore", "restore_archive", "rotate_archive_key", "tuple_key",
+           "tuple_range", "verify_archive"]
 
 
 def _import_lazily(name: str) -> object:

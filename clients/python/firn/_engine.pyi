@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The embedded engine. Keys and values are bytes, or str as UTF-8, and come back as bytes."""
+"""A database in a directory or on a cluster. Keys and values are bytes, or str as UTF-8, and come
+back as bytes."""
 import datetime
 import os
 import types
 import typing
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
+
+from _typeshed import SupportsKeysAndGetItem
 
 from firn.change import Change
 from firn.reports import (ArchivePoint, ArchiveReport, ArchiveSpan, ArchiveStatus, BlobFileInfo,
@@ -22,15 +25,22 @@ _Key = typing.TypeVar("_Key", bound=_Text)  # A Mapping is invariant in its keys
 _Yielded = typing.TypeVar("_Yielded")
 _Result = typing.TypeVar("_Result")
 
+class Resources:
+    """One memory budget and one set of threads for all databases that are opened with it."""
+    def __init__(self, memory_budget_bytes: int, background_threads: int = 0) -> None: ...
+
 class Scan(Iterator[_Yielded]):
     """Iterates over the data as of its creation. After an error, each step raises it again."""
     def __iter__(self) -> Scan[_Yielded]: ...
     def __next__(self) -> _Yielded: ...
+    @property
+    def expires(self) -> float | None:
+        """When the last entry that it has yielded expires, in Unix seconds."""
 
-class Reader:
+class Reader(Mapping[bytes, bytes]):
     """A read-only mapping. Scans are in bytewise key order."""
     def __getitem__(self, key: _Text) -> bytes: ...
-    def __contains__(self, key: _Text) -> bool: ...
+    def __contains__(self, key: object) -> bool: ...
     def __iter__(self) -> Scan[bytes]: ...
     def __reversed__(self) -> Scan[bytes]: ...
     def __eq__(self, other: object) -> bool:
@@ -55,7 +65,7 @@ class Reader:
     def values(self, lower: _Text | None = None, upper: _Text | None = None, *,
                prefix: _Text | None = None, reverse: bool = False) -> Values: ...
 
-class Database(Reader):
+class Database(Reader, MutableMapping[bytes, bytes]):
     """A database or one of its keyspaces. Thread-safe."""
     def __setitem__(self, key: _Text, value: _Text) -> None: ...
     def __delitem__(self, key: _Text) -> None: ...
@@ -67,10 +77,10 @@ class Database(Reader):
         """Removes and returns the entry with the smallest key."""
     def setdefault(self, key: _Text, default: _Text = "") -> bytes: ...
     @typing.overload
-    def update(self, entries: Mapping[_Text, _Text], /, **named: _Text) -> None:
+    def update(self, entries: SupportsKeysAndGetItem[_Text, _Text], /, **named: _Text) -> None:
         """Writes all entries atomically."""
     @typing.overload
-    def update(self, entries: Mapping[_Key, _Text], /, **named: _Text) -> None: ...
+    def update(self, entries: SupportsKeysAndGetItem[_Key, _Text], /, **named: _Text) -> None: ...
     @typing.overload
     def update(self, entries: Iterable[tuple[_Text, _Text]] = ..., /, **named: _Text) -> None: ...
     def clear(self) -> None: ...
@@ -85,17 +95,21 @@ class Database(Reader):
     def delete_range(self, lower: _Text, upper: _Text | None, *,
                      durability: _Durability | None = None) -> None:
         """Deletes all keys in [lower, upper) at the cost of one write."""
-    def add(self, key: _Text, number: int, *, durability: _Durability | None = None) -> None:
-        """Adds to a number stored as text, without reading it. A missing key counts as 0."""
-    def append(self, key: _Text, bytes: _Text, *,
-               durability: _Durability | None = None) -> None: ...
+    def add(self, key: _Text, number: int, *, durability: _Durability | None = None,
+            expire_after: _Time | None = None) -> None:
+        """Adds to a number stored as text, without reading it. A missing key counts as 0.
+        Here and in `append`, `expire_after` applies only if the key is missing."""
+    def append(self, key: _Text, bytes: _Text, *, durability: _Durability | None = None,
+               expire_after: _Time | None = None) -> None: ...
     def batch(self) -> Batch: ...
     def snapshot(self) -> Snapshot: ...
     def transaction(self) -> Transaction: ...
-    def transact(self, body: Callable[[Transaction], _Result]) -> _Result:
-        """Calls `body` with a transaction and commits it, retrying on conflict. After four
-        conflicts, other threads' writes to what it has read wait for it. The transaction ends with
-        the call, so return values rather than a generator that reads them later."""
+    def transact(self, body: Callable[[Transaction], _Result], *,
+                 durability: _Durability | None = None) -> _Result:
+        """Calls `body` with a transaction and commits it. Calls it again after a conflict, or if a
+        cluster has lost its snapshot. After a few conflicts, other writes to what it has read wait
+        for it. The transaction ends with the call, so return values rather than a generator that
+        reads them later."""
     def bulk_load(self) -> BulkLoad: ...
     def changes_since(self, sequence: int = 0) -> ChangeStream:
         """Requires the change_retention option. Reading the stream raises NotFound if some of the
@@ -137,6 +151,9 @@ class Database(Reader):
 
 class Snapshot(Reader):
     """A point-in-time view of a database and its keyspaces. Close it soon: it pins old data."""
+    @property
+    def sequence(self) -> int:
+        """Given to `changes_since`, it yields the writes that this snapshot lacks."""
     def keyspace(self, keyspace: Database) -> Snapshot: ...
     def close(self) -> None: ...
     def __enter__(self) -> Snapshot: ...
@@ -147,11 +164,11 @@ class Batch:
     def __setitem__(self, key: _Text, value: _Text) -> None: ...
     def __delitem__(self, key: _Text) -> None: ...
     def __len__(self) -> int: ...
-    def put(self, key: _Text, value: _Text) -> None: ...
+    def put(self, key: _Text, value: _Text, *, expire_after: _Time | None = None) -> None: ...
     def delete(self, key: _Text) -> None: ...
     def delete_range(self, lower: _Text, upper: _Text | None) -> None: ...
-    def add(self, key: _Text, number: int) -> None: ...
-    def append(self, key: _Text, bytes: _Text) -> None: ...
+    def add(self, key: _Text, number: int, *, expire_after: _Time | None = None) -> None: ...
+    def append(self, key: _Text, bytes: _Text, *, expire_after: _Time | None = None) -> None: ...
     def keyspace(self, keyspace: Database) -> Batch:
         """Returns a view of this batch that writes to `keyspace`."""
     def commit(self, *, durability: _Durability | None = None) -> None:
@@ -165,7 +182,7 @@ class BulkLoad:
     """Writes ascending keys directly to tables. They become visible atomically when the `with`
     block exits without an exception."""
     def __setitem__(self, key: _Text, value: _Text) -> None: ...
-    def put(self, key: _Text, value: _Text) -> None: ...
+    def put(self, key: _Text, value: _Text, *, expire_after: _Time | None = None) -> None: ...
     def finish(self) -> None: ...
     def discard(self) -> None: ...
     def __enter__(self) -> BulkLoad: ...
@@ -182,11 +199,11 @@ class Transaction(Reader):
     data that the transaction read."""
     def __setitem__(self, key: _Text, value: _Text) -> None: ...
     def __delitem__(self, key: _Text) -> None: ...
-    def put(self, key: _Text, value: _Text) -> None: ...
+    def put(self, key: _Text, value: _Text, *, expire_after: _Time | None = None) -> None: ...
     def delete(self, key: _Text) -> None: ...
     def delete_range(self, lower: _Text, upper: _Text | None) -> None: ...
-    def add(self, key: _Text, number: int) -> None: ...
-    def append(self, key: _Text, bytes: _Text) -> None: ...
+    def add(self, key: _Text, number: int, *, expire_after: _Time | None = None) -> None: ...
+    def append(self, key: _Text, bytes: _Text, *, expire_after: _Time | None = None) -> None: ...
     def keyspace(self, keyspace: Database) -> Transaction:
         """Returns a view of this transaction that operates on `keyspace`."""
     def commit(self, *, durability: _Durability | None = None) -> None: ...
@@ -209,7 +226,7 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          archive_key: bytes | None = None, archive_key_file: _Path | None = None,
          archive_retention: _Time = ..., archive_interval: _Time = 1, local_bytes_max: int = 0,
          archive_backlog_bytes_max: int = ..., archive_close_timeout: _Time = 30,
-         archive_take_over: bool = False) -> Database:
+         archive_take_over: bool = False, resources: Resources | None = None) -> Database:
     """Opens the database in a directory, by default creating it if it is missing, or the cluster at
     a URL such as "firn://db1,db2,db3".
     `keep_changes_for` is an alias of `change_retention`. `archive` is a directory, or a URL such as
@@ -217,7 +234,7 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
     random bytes, or `archive_key_file` encrypts the archive."""
 
 def open_reader(directory: _Path, *, poll_interval: _Time = 0.002, memory_budget_bytes: int = ...,
-                memtable_bytes: int = ...) -> Database:
+                memtable_bytes: int = ..., resources: Resources | None = None) -> Database:
     """Opens a database that another process may be writing, and follows it. Give it the writer's
     memory options. With a `poll_interval` of 0, only `catch_up` advances it. The URL of a cluster
     gives a read-only database that is always current."""
@@ -236,6 +253,11 @@ def verify_archive(archive: _Path, *, archive_key: bytes | None = None,
                    archive_key_file: _Path | None = None) -> ArchiveReport:
     """Reads every object that any restore needs, and checks every checksum."""
 
+def rotate_archive_key(archive: _Path, *, archive_key: bytes | None = None,
+                       archive_key_file: _Path | None = None, new_key: bytes | None = None,
+                       new_key_file: _Path | None = None, keep_old_key: bool = False) -> None:
+    """Lets the new key open the archive, and by default revokes the old one. Uploads no data."""
+
 def restore_archive(archive: _Path, directory: _Path, *, time: _Moment | None = None,
                     sequence: int | None = None, background_threads: int = 0,
                     archive_key: bytes | None = None,
@@ -245,7 +267,8 @@ def restore_archive(archive: _Path, directory: _Path, *, time: _Moment | None = 
 def open_archive_at(archive: _Path, scratch_directory: _Path, *, time: _Moment | None = None,
                     sequence: int | None = None, memory_budget_bytes: int = ...,
                     memtable_bytes: int = ..., archive_key: bytes | None = None,
-                    archive_key_file: _Path | None = None) -> Database:
+                    archive_key_file: _Path | None = None,
+                    resources: Resources | None = None) -> Database:
     """Opens such a state read-only, and downloads only what it reads. Delete `scratch_directory`,
     which must be new or empty, after closing it."""
 
@@ -253,6 +276,7 @@ def open_archive_reader(archive: _Path, *, cache_directory: _Path | None = None,
                         cache_bytes: int = ..., poll_interval: _Time = 1,
                         memory_budget_bytes: int = ..., memtable_bytes: int = ...,
                         archive_key: bytes | None = None,
-                        archive_key_file: _Path | None = None) -> Database:
+                        archive_key_file: _Path | None = None,
+                        resources: Resources | None = None) -> Database:
     """Like `open_reader`, but follows the archive, on any machine. Without `cache_directory`, the
     blocks that it downloads are cached in memory."""
