@@ -234,7 +234,7 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
     random bytes, or `archive_key_file` encrypts the archive."""
 
 def open_reader(directory: _Path, *, poll_interval: _Time = 0.002, memory_budget_bytes: int = ...,
-                memtable_bytes: int = ..., resources: Resources | None = None) -> Database:
+                memtable_bytes: int = ...) -> Database:
     """Opens a database that another process may be writing, and follows it. Give it the writer's
     memory options. With a `poll_interval` of 0, only `catch_up` advances it. The URL of a cluster
     gives a read-only database that is always current."""
@@ -267,8 +267,7 @@ def restore_archive(archive: _Path, directory: _Path, *, time: _Moment | None = 
 def open_archive_at(archive: _Path, scratch_directory: _Path, *, time: _Moment | None = None,
                     sequence: int | None = None, memory_budget_bytes: int = ...,
                     memtable_bytes: int = ..., archive_key: bytes | None = None,
-                    archive_key_file: _Path | None = None,
-                    resources: Resources | None = None) -> Database:
+                    archive_key_file: _Path | None = None) -> Database:
     """Opens such a state read-only, and downloads only what it reads. Delete `scratch_directory`,
     which must be new or empty, after closing it."""
 
@@ -276,7 +275,6 @@ def open_archive_reader(archive: _Path, *, cache_directory: _Path | None = None,
                         cache_bytes: int = ..., poll_interval: _Time = 1,
                         memory_budget_bytes: int = ..., memtable_bytes: int = ...,
                         archive_key: bytes | None = None,
-                        archive_key_file: _Path | None = None,
-                        resources: Resources | None = None) -> Database:
+                        archive_key_file: _Path | None = None) -> Database:
     """Like `open_reader`, but follows the archive, on any machine. Without `cache_directory`, the
     blocks that it downloads are cached in memory."""

@@ -219,3 +219,17 @@ def test_a_database_whose_key_was_forgotten_opens_and_uploads_nothing(tmp_path):
     with pytest.raises(firn.InvalidArgument, match="not archived yet"):
         database.close()
     assert sorted(archive.glob("[!~]*/*")) == before
+
+
+def test_a_rotation_adds_the_new_key_and_revokes_the_old_one(tmp_path):
+    archive, old, new, new_file = tmp_path / "archive", bytes(32), bytes(range(32)), tmp_path / "key"
+    new_file.write_text(new.hex())
+    with firn.open(tmp_path / "a.db", archive=archive, archive_key=old) as database:
+        database["key"] = "value"
+    firn.rotate_archive_key(archive, archive_key=old, new_key_file=new_file, keep_old_key=True)
+    assert firn.list_archive(archive, archive_key=old) == firn.list_archive(archive, archive_key=new)
+    firn.rotate_archive_key(archive, archive_key=old, new_key=new)
+    with pytest.raises(firn.InvalidArgument, match="wrong key"):
+        firn.list_archive(archive, archive_key=old)
+    with pytest.raises(TypeError, match="new_key"):
+        firn.rotate_archive_key(archive, archive_key=new)

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 
 import pytest
 
@@ -438,3 +439,62 @@ def test_exits_cleanly_while_a_daemon_thread_writes(tmp_path):
     for _ in range(5):
         subprocess.run([sys.executable, "-c", program, str(tmp_path / "database")], check=True,
                        timeout=60)
+
+
+def hours_left(reader: firn.Reader) -> dict[bytes, int | None]:
+    scan = reader.scan()
+    return {key: scan.expires and round((scan.expires - time.time()) / 3600) for key, _ in scan}
+
+
+@pytest.mark.parametrize("kind", ["database", "batch", "transaction"])
+def test_each_write_has_its_own_expiry(database: firn.Database, kind: str) -> None:
+    with database.keyspace("keys", expire_after=9 * 3600) as keys:
+        target = keys if kind == "database" else getattr(keys, kind)()
+        target["before"] = "1"
+        target.put("put", "1", expire_after=3600)
+        target.add("add", 1, expire_after=datetime.timedelta(hours=2))
+        target.append("append", "1", expire_after=3 * 3600)
+        target.put("gone", "1", expire_after=-60)
+        target["after"] = "1"
+        if target is not keys:
+            target.commit()
+        assert hours_left(keys) == {b"before": 9, b"put": 1, b"add": 2, b"append": 3, b"after": 9}
+
+
+def test_a_bulk_load_takes_an_expiry(database: firn.Database) -> None:
+    with database.bulk_load() as load:
+        load.put("a", "1", expire_after=3600)
+        load["b"] = "2"
+    assert hours_left(database) == {b"a": 1, b"b": None}
+
+
+@pytest.mark.parametrize("default, durability", [("process", "disk"), ("disk", "process")])
+def test_transact_takes_a_durability(tmp_path: os.PathLike[str], default: str, durability: str) -> None:
+    with firn.open(tmp_path, durability=default, sync_interval=3600) as database:
+        before = database.statistics()["wal_syncs"]
+        database.transact(lambda t: (t.put("a", "1", expire_after=60), t.put("b", "2")), durability=durability)
+        assert database.statistics()["wal_syncs"] - before == (durability == "disk")
+
+
+def test_multi_get_reads_from_a_snapshot_or_a_transaction(database: firn.Database) -> None:
+    database["a"] = "1"
+    snapshot, transaction = database.snapshot(), database.transaction()
+    transaction["b"] = database["c"] = "2"
+    assert snapshot.multi_get(["a", "b", "c"] * 500) == [b"1", None, None] * 500
+    assert transaction.multi_get(["a", "b", "c"] * 500) == [b"1", b"2", None] * 500
+    with pytest.raises(firn.Conflict):
+        transaction.commit()
+
+
+def test_changes_continue_from_a_snapshot(tmp_path: os.PathLike[str]) -> None:
+    with firn.open(tmp_path, change_retention=3600) as database:
+        database["old"] = "1"
+        with database.snapshot() as snapshot:
+            database["new"] = "2"
+            assert [change.key for change in database.changes_since(snapshot.sequence)] == [b"new"]
+
+
+def test_counts_short_and_long_ranges(database: firn.Database) -> None:
+    database.update((f"{number:04}", "") for number in range(1100))
+    for size in (0, 1023, 1024, 1025, 1100):
+        assert len(database.keys(upper=f"{size:04}")) == size

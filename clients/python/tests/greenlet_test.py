@@ -36,7 +36,7 @@ CALLS = {
 }
 
 
-def run(program: str, path: pathlib.Path) -> None:
+def run(program: str, path: pathlib.Path | str) -> None:
     """Greenlets share and copy the stack, so ASan must keep all its guarded frames elsewhere."""
     options = os.environ.get("ASAN_OPTIONS", "") + ":detect_stack_use_after_return=1:max_uar_stack_size_log=23"
     misuse_test.run(program, path, ASAN_OPTIONS=options)

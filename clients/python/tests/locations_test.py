@@ -27,11 +27,13 @@ def _folder_of_the_scheme(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Pa
 
 
 def test_a_url_is_refused(folder: Path) -> None:
-    with firn.open(URL, in_memory=True) as database:
-        for call in (firn.open, firn.open_reader, firn.destroy, database.checkpoint, database.backup,
-                     lambda url: firn.open(url, archive="archive")):
+    with firn.open("db", in_memory=True) as database:
+        refused = [(call, URL) for call in (firn.destroy, database.checkpoint, database.backup)]
+        refused += [(call, URL.replace("firn", "redis"))
+                    for call in (firn.open, firn.open_reader, lambda url: firn.open(url, archive="archive"))]
+        for call, url in refused:
             with pytest.raises(firn.DatabaseError, match="not a URL") as refusal:
-                call(URL)
+                call(url)
             assert "secret" not in str(refusal.value)
     for words, code in ((["put", "--create", "k", "v"], 2), (["get", "k"], 2), (["load", "-"], 2),
                         (["verify"], 1), (["node"], 1)):
@@ -44,6 +46,7 @@ def test_a_database_that_a_release_made_at_a_url_stays_reachable(folder: Path) -
     firn.open("./" + URL).close()
     with firn.open(URL) as database:
         database["key"] = "value"
+        assert repr(database) == "<firn.Database 'firn://127.0.0.1'>"
     assert run("get", "key", "--data", URL).stdout.strip() == "value"
     firn.destroy(URL)
     assert not list(folder.iterdir())
@@ -80,3 +83,10 @@ def test_restores_refuse_a_url(folder: Path) -> None:
     for source in ("monday", "archive"):
         assert "not a URL" in run("restore", source, "--data", URL, exit_code=1).stderr
     assert not list(folder.iterdir())
+
+
+def test_a_wrong_call_does_not_quote_the_password() -> None:
+    for call in (lambda: firn.open(URL, "r"), lambda: firn.open(url=URL), lambda: firn.open_reader(URL, 1)):
+        with pytest.raises(TypeError, match="directory") as refusal:
+            call()
+        assert "secret" not in str(refusal.value)

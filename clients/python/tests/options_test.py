@@ -50,3 +50,17 @@ def test_option_takes_values_of_its_type(opener: Callable[..., None], row: list[
 def test_a_restore_takes_options(tmp_path: pathlib.Path) -> None:
     with pytest.raises(firn.InvalidArgument, match="background_threads is 1025"):
         firn.restore_archive(tmp_path / "store", tmp_path / "db", background_threads=1025)
+
+
+def test_databases_share_resources(tmp_path: pathlib.Path) -> None:
+    resources = firn.Resources(64 << 20, background_threads=2)
+    with firn.open(tmp_path / "db", resources=resources) as database:
+        database["key"] = "value"
+        with firn.open(tmp_path / "other", resources=resources) as other:
+            del resources
+            other.update(database)
+            assert other == database
+    with pytest.raises(firn.InvalidArgument, match="1025"):
+        firn.open(tmp_path / "db", resources=firn.Resources(64 << 20, 1025))
+    with pytest.raises(TypeError, match="firn.Resources"):
+        firn.open(tmp_path / "db", resources=64 << 20)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A user's program, which types_test.py type-checks and never runs. In strict mode an ignore
 comment is an error unless the line has the named mistake, so each one asserts a refusal."""
+from collections.abc import Mapping, MutableMapping
 from typing import assert_type
 
 import firn
@@ -29,6 +30,13 @@ def embedded(names: dict[str, str]) -> None:
     assert_type(firn.restore_archive("s3://bucket/app", "old.db", time=oldest)["sequence"], int)
     firn.open_archive_at("s3://bucket/app", "scratch", time="noon")  # type: ignore[arg-type]
     firn.opne("my.db")  # type: ignore[attr-defined]
+
+
+def mappings(database: firn.Database) -> tuple[MutableMapping[bytes, bytes], Mapping[bytes, bytes]]:
+    assert_type(database.transact(lambda t: t.multi_get(["a"]), durability="disk"), list[bytes | None])
+    assert_type(database.scan().expires, float | None)
+    assert_type(database.snapshot().sequence, int)
+    return database, database.snapshot()
 
 
 async def cluster() -> None:
