@@ -9,7 +9,6 @@
 
 #include "base/check.h"
 #include "base/text/ascii.h"
-#include "base/text/base64.h"
 #include "base/text/percent.h"
 
 namespace firn::rpc {
@@ -23,25 +22,7 @@ const unsigned char* Unsigned(const char* bytes) {
   return reinterpret_cast<const unsigned char*>(bytes);
 }
 
-std::string EncodeBinaryValue(std::string_view bytes) {
-  return std::string(text::TrimRight(text::Base64(bytes), "="));
-}
-
 }  // namespace
-
-std::string EncodeMessagePrefix(bool is_compressed, std::size_t length) {
-  return {static_cast<char>(is_compressed), static_cast<char>(length >> 24),
-          static_cast<char>(length >> 16), static_cast<char>(length >> 8),
-          static_cast<char>(length)};
-}
-
-std::size_t DecodeMessageLength(std::string_view prefix) {
-  std::size_t length = 0;
-  for (const char byte : prefix.substr(1, kMessagePrefixBytes - 1)) {
-    length = length << 8 | static_cast<unsigned char>(byte);
-  }
-  return length;
-}
 
 MessageEncoding ParseMessageEncoding(std::string_view name) {
   return name == "identity"  ? MessageEncoding::kIdentity
@@ -105,13 +86,6 @@ std::optional<std::chrono::nanoseconds> ParseTimeout(std::string_view text) {
     return std::nullopt;
   }
   return count * kUnits[unit];
-}
-
-std::string DecodeMetadataValue(std::string_view name, std::string_view value) {
-  if (!name.ends_with("-bin")) {
-    return std::string(value);
-  }
-  return text::ParseUnpaddedBase64(value.substr(0, value.find('='))).value_or("");
 }
 
 MetadataList EncodeTrailers(const RpcStatus& status) {

@@ -10,14 +10,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/rpc_encoding.h"
 #include "rpc/rpc_status.h"
 
 namespace firn::rpc {
-
-// Each message starts with a compression flag and a 32-bit big-endian length.
-inline constexpr std::size_t kMessagePrefixBytes = 5;
-std::string EncodeMessagePrefix(bool is_compressed, std::size_t length);
-std::size_t DecodeMessageLength(std::string_view prefix);
 
 enum class MessageEncoding : std::uint8_t { kIdentity, kGzip, kDeflate, kUnsupported };
 MessageEncoding ParseMessageEncoding(std::string_view name);
@@ -29,8 +25,6 @@ RpcStatus Inflate(std::string_view compressed, std::size_t bytes_max, std::strin
 // Parses a grpc-timeout such as "250m". Returns nothing if it is malformed or longer than a year.
 std::optional<std::chrono::nanoseconds> ParseTimeout(std::string_view text);
 
-// Returns the value of a request header as handlers see it. Invalid base64 becomes empty.
-std::string DecodeMetadataValue(std::string_view name, std::string_view value);
 // Returns the headers that end a call.
 MetadataList EncodeTrailers(const RpcStatus& status);
 

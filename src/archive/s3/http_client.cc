@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/text/ascii.h"
 #include "env/descriptor_table.h"
+#include "env/system_authorities.h"
 
 namespace firn::s3 {
 namespace {
@@ -22,19 +23,14 @@ namespace {
 // Returns the file with the system's certificate authorities, or null if libcurl knows where they
 // are. A release's libcurl does not, because it runs on every distribution.
 const char* SystemAuthorities() {
-  static constexpr std::array kFiles = {
-      "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch, Alpine
-      "/etc/pki/tls/certs/ca-bundle.crt",                   // RHEL, Amazon Linux
-      "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora
-      "/etc/ssl/ca-bundle.pem",                             // SUSE
-      "/etc/ssl/cert.pem"};
   const curl_version_info_data& built = *curl_version_info(CURLVERSION_NOW);
   if (built.cainfo != nullptr || built.capath != nullptr) {
     return nullptr;
   }
-  const auto* const found =
-      std::ranges::find_if(kFiles, [](const char* file) { return ::access(file, F_OK) == 0; });
-  return found == kFiles.end() ? kFiles.front() : *found;  // The error then names that file.
+  const auto* const found = std::ranges::find_if(
+      kSystemAuthorityFiles, [](const char* file) { return ::access(file, F_OK) == 0; });
+  // If none exists, the error names the first.
+  return found == kSystemAuthorityFiles.end() ? kSystemAuthorityFiles.front() : *found;
 }
 
 void InitializeCurl() {

@@ -3,8 +3,11 @@
 // The production Transport and Alarms: gRPC over nghttp2, OpenSSL and poll(2).
 #pragma once
 
+#include <memory>
+
 #include "client/calls/options.h"
 #include "client/calls/transport.h"
+#include "client/http2/target.h"
 
 namespace firn::client {
 
@@ -13,5 +16,12 @@ namespace firn::client {
 //
 // A forked child must neither use nor destroy what it inherited, and calls this again.
 Dependencies MakeHttp2Dependencies(const ClientOptions& options);
+// The same with injected dependencies.
+Dependencies MakeHttp2Dependencies(const ClientOptions& options,
+                                   const std::shared_ptr<const Clock>& clock,
+                                   http2::Resolver resolver);
+
+// Makes one attempt, without retries.
+Attempt SendAndWait(Transport& transport, OutgoingRequest outgoing);
 
 }  // namespace firn::client

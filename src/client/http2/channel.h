@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One connection to a node: it dials, and then moves bytes between the socket, TLS and a
+// ClientSession. A failed channel ends its exchanges and is never reused. Not thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/http2/client_session.h"
+#include "client/http2/dialer.h"
+#include "client/http2/tls_config.h"
+#include "client/http2/tls_session.h"
+
+namespace firn::client::http2 {
+
+// What the channels of one client share.
+struct ChannelContext {
+  Result<TlsConfig> tls;
+  std::string token;
+  Resolver resolver;
+  std::shared_ptr<Poller> poller = std::make_shared<Poller>();
+  ReadyList ready{};
+  std::vector<char> read_buffer = std::vector<char>(std::size_t{64} << 10);
+  Instant now{0};
+};
+
+class Channel {
+ public:
+  // `connect_timeout` limits each round trip until the server's SETTINGS. Requires a valid `tls`.
+  Channel(ChannelContext& context, const Target& target, std::chrono::milliseconds connect_timeout);
+
+  // Returns whether the channel accepts another request. Nobody polls for an idle client, so this
+  // first checks whether the server has closed the connection meanwhile.
+  bool CheckUsable();
+  // Does the I/O that is possible without blocking.
+  void Advance();
+  void Watch() const;
+  // Ends an exchange whose deadline has passed.
+  void TimeOut(Exchange& exchange);
+
+  ClientSession& session() { return session_; }
+  bool is_finished() const { return !accepts_requests() && session_.exchange_count() == 0; }
+
+ private:
+  bool accepts_requests() const { return !is_retired_ && session_.accepts_requests(); }
+  void Dial();
+  Result<void> Transfer();
+  // A short read usually means that no input is left. Only another read reveals a close behind it.
+  Result<void> Read(bool stops_at_short_read);
+  Result<void> Consume(std::string_view bytes);
+  Result<void> Write();
+  Result<void> RefillOutput();
+  void OnSocketError(const Error& error);
+  void Fail(const Error& error);
+
+  ChannelContext& context_;
+  const std::string host_;
+  const std::chrono::milliseconds connect_timeout_;
+  Dialer dialer_;
+  posix::Descriptor socket_;
+  std::optional<TlsSession> tls_;
+  ClientSession session_;
+  std::string output_;
+  std::size_t written_ = 0;
+  Instant heard_at_;  // The last input, or the last step of dialing.
+  bool is_retired_ = false;
+};
+
+}  // namespace firn::client::http2

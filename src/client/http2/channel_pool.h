@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// All channels and exchanges of one client. It assigns exchanges to channels, enforces their
+// deadlines and calls their readers. Not thread-safe: only the polling thread uses it.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "client/calls/options.h"
+#include "client/http2/channel.h"
+
+namespace firn::client::http2 {
+
+// A request from any thread to the polling thread.
+struct PoolCommand {
+  enum class Kind : std::uint8_t { kStart, kRead, kAbandon, kCancelFlagged, kCancelAll };
+
+  Kind kind;
+  ExchangePtr exchange{};
+  // Receives the exchange's next result within the timeout. Optional for kStart.
+  std::function<void(Attempt)> reader{};
+  std::chrono::milliseconds timeout{0};
+};
+
+class ChannelPool {
+ public:
+  ChannelPool(const ClientOptions& options, const Clock& clock, Resolver resolver);
+
+  // Runs and clears the commands, polls once, and calls readers. The poller must have been reset.
+  // It does not wait if it has called a reader. Returns true if a signal ended the wait.
+  bool RunRound(std::vector<PoolCommand>& commands, bool waits_if_idle);
+
+  std::size_t exchange_count() const;
+  bool has_readers() const { return !deadlines_.empty(); }
+  Poller& poller() const { return *context_.poller; }  // Thread-safe.
+
+ private:
+  struct Node {
+    std::vector<std::weak_ptr<Channel>> channels;  // Used round robin.
+    std::size_t turn = 0;
+    int failed_dials = 0;  // Since the last success.
+  };
+  struct OpenChannel {
+    std::shared_ptr<Channel> channel;
+    Node* node;
+  };
+
+  void Run(PoolCommand& command);
+  void Start(const ExchangePtr& exchange);
+  Result<Channel*> ChannelTo(const std::string& endpoint);
+  void ExpireDeadlines();
+  void AdvanceChannels();
+  // Returns whether it called any.
+  bool CallReaders();
+  Attempt TakeResult(Exchange& exchange) const;
+
+  const Clock& clock_;
+  const std::size_t channels_per_node_;
+  ChannelContext context_;
+  std::map<std::string, Node> nodes_;
+  std::vector<OpenChannel> channels_;
+  Deadlines deadlines_;  // Lists each exchange that has a reader.
+  ReadyList delivering_;
+  bool is_cancelled_ = false;
+};
+
+}  // namespace firn::client::http2

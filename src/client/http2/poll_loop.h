@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides which thread does a client's I/O. Thread-safe.
+//
+// At most one thread is the polling thread. It alone uses the ChannelPool and runs callbacks, and
+// holds no lock meanwhile. Other threads queue commands for it, so their requests share its writes.
+//
+// A thread in Await polls unless another one does, so a lone caller wakes nobody. Otherwise it
+// sleeps until its call is done, or until the polling thread leaves and picks it as the one
+// successor. The background thread polls only for work that no caller waits for. It waits for
+// alarms without polling, so a distant alarm does not take the sockets from callers.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "base/mutex.h"
+#include "client/http2/channel_pool.h"
+#include "env/owned_thread.h"
+
+namespace firn::client::http2 {
+
+class PollLoop : public std::enable_shared_from_this<PollLoop> {
+ public:
+  PollLoop(const ClientOptions& options, std::shared_ptr<const Clock> clock, Resolver resolver);
+
+  void Post(PoolCommand command) FIRN_EXCLUDES(mutex_);
+
+  // See Transport and Alarms.
+  void After(std::chrono::milliseconds delay, std::function<void()> wake) FIRN_EXCLUDES(mutex_);
+  bool Await(Waiter& waiter, const std::function<void()>& start, InterruptCheck is_interrupted)
+      FIRN_EXCLUDES(mutex_);
+  void Notify(Waiter& waiter) FIRN_EXCLUDES(mutex_);
+  void CancelAll() FIRN_EXCLUDES(mutex_);
+
+  // Cancels everything, and ends the background thread. A callback may call it.
+  void Stop() FIRN_EXCLUDES(mutex_);
+
+ private:
+  class Presence;
+
+  // Returns false at `until` or after a signal.
+  bool WaitUntil(Waiter& waiter, Instant until) FIRN_EXCLUDES(mutex_);
+  void SleepUntil(ConditionVariable& wakeup, Instant until) FIRN_REQUIRES(mutex_);
+  // Unlocks for one round as the polling thread. Returns true if a signal ended it.
+  bool Poll(Instant until, bool waits_if_idle) noexcept FIRN_REQUIRES(mutex_);
+  // Finds a thread for the remaining work. Returns false if the system refuses to start one.
+  bool HandOver() FIRN_REQUIRES(mutex_);
+  void ServeInBackground() FIRN_EXCLUDES(mutex_);
+  bool HasBackgroundWork() const FIRN_REQUIRES(mutex_);
+  Instant NextAlarm() const FIRN_REQUIRES(mutex_);
+
+  const std::shared_ptr<const Clock> clock_;
+  // Only the polling thread uses these two.
+  ChannelPool pool_;
+  std::vector<PoolCommand> running_;
+
+  Mutex mutex_;
+  std::vector<PoolCommand> commands_ FIRN_GUARDED_BY(mutex_);
+  std::multimap<Instant, std::function<void()>> alarms_ FIRN_GUARDED_BY(mutex_);
+  bool is_polling_ FIRN_GUARDED_BY(mutex_) = false;
+  // The threads in Await. Each one polls or calls HandOver soon, unless it is a sleeper.
+  std::size_t callers_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::size_t checking_ FIRN_GUARDED_BY(mutex_) = 0;  // The callers that run an InterruptCheck.
+  std::vector<Waiter*> sleepers_ FIRN_GUARDED_BY(mutex_);
+  bool is_cancelled_ FIRN_GUARDED_BY(mutex_) = false;
+  bool is_stopping_ FIRN_GUARDED_BY(mutex_) = false;
+
+  OwnedThread background_;  // Started under the mutex.
+  ConditionVariable background_wakeup_;
+  Instant background_wakes_at_ FIRN_GUARDED_BY(mutex_) = kNever;
+};
+
+}  // namespace firn::client::http2
