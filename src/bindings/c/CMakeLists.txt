@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # firn/c.h
-firn_part(c SOURCES archive.cc c.cc options.cc USES archive stores db format base)
+firn_part(c SOURCES archive.cc c.cc options.cc tuple_key.cc
+  USES archive stores db db_remote format base)
 target_compile_definitions(firn_c PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 # Its functions that are in libfirn_s3 (cmake/S3.cmake), and so hold machine code.
 add_library(firn_c_s3 OBJECT EXCLUDE_FROM_ALL encryption.cc s3.cc)

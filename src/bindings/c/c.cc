@@ -17,6 +17,7 @@
 
 #include "base/printable.h"
 #include "bindings/c/handles.h"
+#include "db/remote/unsupported.h"
 #include "firn/database.h"
 #include "firn/reader.h"
 #include "firn/resources.h"
@@ -42,6 +43,7 @@ struct firn_bulk_load {
 };
 struct firn_change_stream {
   firn::ChangeStream stream;
+  bool ends_batch = false;
 };
 
 namespace firn::c {
@@ -75,6 +77,14 @@ template <typename T, typename Out>
 firn_error* GiveNumber(const Result<T>& result, Out* out) {
   *out = result ? Out{*result} : 0;
   return ErrorOf(result);
+}
+// Sets each of `values`, to NULL for a missing key or on error.
+inline firn_error* GiveValues(Result<std::vector<std::optional<std::string>>> found,
+                              std::size_t count, firn_value** values) {
+  for (std::size_t i = 0; i < count; ++i) {
+    values[i] = found && (*found)[i] ? ValueOf(*std::move((*found)[i])) : nullptr;
+  }
+  return ErrorOf(found);
 }
 
 inline WriteOptions Or(const firn_write_options* options) {
@@ -115,7 +125,7 @@ firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
 using namespace firn;
 using namespace firn::c;
 
-static_assert(FIRN_UNAVAILABLE == static_cast<int>(ErrorCode::kUnavailable) + 1);
+static_assert(FIRN_SNAPSHOT_LOST == static_cast<int>(ErrorCode::kSnapshotLost) + 1);
 static_assert(FIRN_REPLACE == static_cast<int>(FilterVerdict::Action::kReplace));
 
 firn_error* firn_error_new(int code, const char* text) { return new firn_error{code, text}; }
@@ -139,6 +149,7 @@ firn_error* firn_destroy(const char* directory) { return ErrorOf(Database::Destr
 firn_error* firn_restore(const char* backup, const char* directory) {
   return ErrorOf(Database::Restore(backup, directory));
 }
+int firn_is_remote(const firn_database* database) { return database->database.is_remote() ? 1 : 0; }
 
 firn_error* firn_open_reader(const char* directory, const firn_options* options,
                              firn_database** reader) {
@@ -227,17 +238,8 @@ firn_error* firn_get(const firn_database* database, const char* key, size_t key_
 firn_error* firn_multi_get(const firn_database* database, size_t count, const char* const* keys,
                            const size_t* key_sizes, const firn_snapshot* snapshot,
                            firn_value** values) {
-  std::fill_n(values, count, nullptr);
-  auto found = database->database.MultiGet(Views(count, keys, key_sizes), At(snapshot));
-  if (!found) {
-    return ErrorOf(found.error());
-  }
-  for (size_t i = 0; i < count; ++i) {
-    if ((*found)[i]) {
-      values[i] = ValueOf(*std::move((*found)[i]));
-    }
-  }
-  return nullptr;
+  return GiveValues(database->database.MultiGet(Views(count, keys, key_sizes), At(snapshot)), count,
+                    values);
 }
 firn_error* firn_contains(const firn_database* database, const char* key, size_t key_size,
                           const firn_snapshot* snapshot, int* found) {
@@ -262,6 +264,9 @@ firn_error* firn_count(const firn_database* database, const char* lower, size_t 
 
 firn_snapshot* firn_take_snapshot(const firn_database* database) {
   return new firn_snapshot{database->database.TakeSnapshot()};
+}
+firn_error* firn_snapshot_status(const firn_snapshot* snapshot) {
+  return ErrorOf(snapshot->snapshot.status());
 }
 uint64_t firn_snapshot_sequence(const firn_snapshot* snapshot) {
   return snapshot->snapshot.sequence();
@@ -296,6 +301,9 @@ firn_error* firn_get_scrub_status(const firn_database* database, uint64_t* passe
   const firn::ScrubStatus status = database->database.GetScrubStatus();
   *passes = status.passes;
   *bytes_read = status.bytes_read;
+  if (database->database.is_remote()) {
+    return ErrorOf(remote::Unsupported("a scrub", "the members check their own files"));
+  }
   return status.damage ? ErrorOf(*status.damage) : nullptr;
 }
 firn_error* firn_estimate(const firn_database* database, const char* lower, size_t lower_size,
@@ -490,7 +498,11 @@ firn_error* firn_change_stream_next(firn_change_stream* stream, firn_entry* entr
   const Result<std::optional<Change>> change = stream->stream.Next();
   *has_entry = change && *change ? 1 : 0;
   *entry = *has_entry != 0 ? EntryOf((*change)->entry, (*change)->sequence) : firn_entry{};
+  stream->ends_batch = *has_entry != 0 && (*change)->ends_batch;
   return ErrorOf(change);
+}
+int firn_change_stream_ends_batch(const firn_change_stream* stream) {
+  return stream->ends_batch ? 1 : 0;
 }
 void firn_change_stream_free(firn_change_stream* stream) { delete stream; }
 
@@ -563,6 +575,12 @@ firn_error* firn_transaction_get(firn_transaction* transaction, const char* key,
                 return found ? ValueOf(*std::move(found)) : nullptr;
               });
 }
+firn_error* firn_transaction_multi_get(firn_transaction* transaction, size_t count,
+                                       const char* const* keys, const size_t* key_sizes,
+                                       firn_value** values) {
+  return GiveValues(transaction->transaction.MultiGet(Views(count, keys, key_sizes)), count,
+                    values);
+}
 firn_error* firn_transaction_contains(firn_transaction* transaction, const char* key,
                                       size_t key_size, int* found) {
   return GiveNumber(transaction->transaction.Contains(View(key, key_size)), found);
@@ -609,14 +627,14 @@ firn_error* firn_transaction_commit(firn_transaction* transaction,
 firn_error* firn_transact(const firn_database* database,
                           firn_error* (*body)(void* context, firn_transaction*), void* context,
                           const firn_write_options* options) {
-  firn_error* failed = nullptr;
+  std::unique_ptr<firn_error> failed;  // An attempt that failed may be followed by another.
   const Result<void> committed = database->database.Transact(
       [&](Transaction& transaction) -> Result<void> {
         firn_transaction lent{std::move(transaction)};
-        failed = body(context, &lent);
+        failed.reset(body(context, &lent));
         transaction = std::move(lent.transaction);
         return failed == nullptr ? Result<void>() : Error{ErrorCode::kInvalidArgument, {}};
       },
       Or(options));
-  return failed != nullptr ? failed : ErrorOf(committed);
+  return failed != nullptr ? failed.release() : ErrorOf(committed);
 }

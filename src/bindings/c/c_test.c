@@ -324,6 +324,7 @@ static void TestTree(firn_database* database, const char* directory) {
 
 static void TestChanges(firn_database* database) {
   firn_snapshot* snapshot = firn_take_snapshot(database);
+  OK(firn_snapshot_status(snapshot));
   firn_change_stream* changes = NULL;
   OK(firn_changes_since(database, firn_snapshot_sequence(snapshot), &changes));
   firn_snapshot_free(snapshot);
@@ -334,7 +335,75 @@ static void TestChanges(firn_database* database) {
   OK(firn_delete(database, "k", 1, NULL));
   OK(firn_change_stream_next(changes, &entry, &has_entry));
   CHECK(has_entry && entry.kind == FIRN_ENTRY_DELETE && *entry.key == 'k' && entry.sequence > 0);
+  firn_batch* batch = firn_batch_new();
+  firn_batch_delete(batch, "k", 1);
+  firn_batch_delete(batch, "l", 1);
+  OK(firn_write(database, batch, NULL));
+  firn_batch_free(batch);
+  for (int i = 0; i < 3; ++i) {
+    OK(firn_change_stream_next(changes, &entry, &has_entry));
+    CHECK(has_entry == (i < 2) && firn_change_stream_ends_batch(changes) == (i == 1));
+  }
   firn_change_stream_free(changes);
+}
+
+static int Equals(const firn_value* value, const char* bytes, size_t size) {
+  return value != NULL && firn_value_size(value) == size &&
+         memcmp(firn_value_data(value), bytes, size) == 0;
+}
+
+static void TestMultiGetInATransaction(firn_database* database) {
+  const char* const keys[] = {"mine", "theirs"};
+  const size_t sizes[] = {4, 6};
+  firn_value* values[2];
+  firn_transaction* transaction = firn_begin(database);
+  firn_transaction_put(transaction, "mine", 4, "1", 1);
+  OK(firn_put(database, "theirs", 6, "2", 1, NULL));
+  OK(firn_transaction_multi_get(transaction, 2, keys, sizes, values));
+  CHECK(Equals(values[0], "1", 1) && values[1] == NULL);
+  firn_value_free(values[0]);
+  FAILS(firn_transaction_commit(transaction, NULL), FIRN_CONFLICT);
+  firn_transaction_free(transaction);
+}
+
+static void TestTupleKeys(void) {
+  enum { kCount = 7 };
+  /* The upper bound from Python's tuple_range. The key lacks its last byte. */
+  static const char kUpper[] =
+      "\x02\x61\0\xff\0\x01\x62\0\x12\xfe\xff\x1c\xff\xff\xff\xff\xff\xff\xff\xff"
+      "\x21\x3f\xf3\xff\xff\xff\xff\xff\xff\x27\0\xff";
+  const size_t size = sizeof kUpper - 2;
+  firn_tuple_part parts[kCount] = {{.type = FIRN_TUPLE_TEXT, .data = "a", .size = 2},
+                                   {.type = FIRN_TUPLE_BYTES, .data = "b", .size = 1},
+                                   {.type = FIRN_TUPLE_INTEGER, .integer = -256},
+                                   {.type = FIRN_TUPLE_UNSIGNED, .unsigned_integer = UINT64_MAX},
+                                   {.type = FIRN_TUPLE_DOUBLE, .real = -3.5},
+                                   {.type = FIRN_TUPLE_BOOL, .integer = 1},
+                                   {.is_null = 1}};
+  firn_value* key = NULL;
+  firn_value* upper = NULL;
+  OK(firn_tuple_range(parts, kCount, &key, &upper));
+  CHECK(Equals(key, kUpper, size) && Equals(upper, kUpper, size + 1));
+  firn_value_free(key);
+  firn_value_free(upper);
+
+  for (int i = 0; i < kCount; ++i) {
+    parts[i] = (firn_tuple_part){.type = parts[i].type};
+  }
+  firn_value* storage = NULL;
+  OK(firn_parse_tuple_key(kUpper, size, parts, kCount, &storage));
+  OK(firn_tuple_key(parts, kCount, &key));
+  CHECK(Equals(key, kUpper, size));
+  firn_value_free(key);
+  firn_value_free(storage);
+
+  for (size_t cut = 0; cut < size; ++cut) {
+    FAILS(firn_parse_tuple_key(kUpper, cut, parts, kCount, &storage), FIRN_INVALID_ARGUMENT);
+  }
+  FAILS(firn_parse_tuple_key(kUpper, size, parts, 2, &storage), FIRN_INVALID_ARGUMENT);
+  parts[0].type = 99;
+  FAILS(firn_tuple_range(parts, 1, &key, &upper), FIRN_INVALID_ARGUMENT);
+  CHECK(key == NULL && upper == NULL && storage == NULL);
 }
 
 static void TestOptionLimits(void) {
@@ -578,6 +647,9 @@ int main(int argc, char** argv) {
   TestArchive(directory);
   TestChanges(database);
   TestReader(database, directory);
+  TestMultiGetInATransaction(database);
+  TestTupleKeys();
+  CHECK(!firn_is_remote(database));
   OK(firn_drop_keyspace(database, "users", 5));
   FAILS(firn_put(users, "k", 1, "1", 1, NULL), FIRN_NOT_FOUND);
   firn_database_free(users);
