@@ -2,10 +2,13 @@
 use std::iter::FusedIterator;
 use std::mem;
 
-use crate::{Cursor, Keyspace, Result};
+use crate::{Cursor, Error, Keyspace, Result};
 
 /// Iterates over copies of the keys and values in a range, from either end. It sees the state at
 /// its creation, and ends after an error. To avoid the copies, use a [`Cursor`].
+///
+/// `last` reads one entry. `nth`, `nth_back`, `skip` and `step_by` never skip an error, but may
+/// return it twice.
 ///
 /// ```
 /// # let db = firn::Database::in_memory()?;
@@ -25,6 +28,8 @@ pub struct Iter<'a, Source = Keyspace> {
     is_at_front: bool,
     // The last key that was returned from the end where the cursor is not.
     other_end: Option<Vec<u8>>,
+    // An error from `nth` is also the next item, because `Skip` may discard what `nth` returns.
+    repeated_error: Option<Error>,
 }
 
 type Pair = (Vec<u8>, Vec<u8>);
@@ -32,14 +37,14 @@ type Pair = (Vec<u8>, Vec<u8>);
 impl Iter<'_> {
     /// Returns it without the borrow, so that a task or a struct can [own](crate#ownership) it.
     pub fn into_owned(self) -> Iter<'static> {
-        let Self { cursor, is_at_front, other_end } = self;
-        Iter { cursor: cursor.map(Cursor::into_owned), is_at_front, other_end }
+        let Self { cursor, is_at_front, other_end, repeated_error } = self;
+        Iter { cursor: cursor.map(Cursor::into_owned), is_at_front, other_end, repeated_error }
     }
 }
 
 impl<'a, Source> Iter<'a, Source> {
     pub(crate) fn new(cursor: Cursor<'a, Source>) -> Self {
-        Self { cursor: Some(cursor), is_at_front: true, other_end: None }
+        Self { cursor: Some(cursor), is_at_front: true, other_end: None, repeated_error: None }
     }
 
     /// Iterates over the remaining keys, without reading their values.
@@ -59,9 +64,25 @@ impl<'a, Source> Iter<'a, Source> {
         item
     }
 
+    fn nth_from(&mut self, front: bool, n: usize) -> Option<Result<Pair>> {
+        if let Some(error) = self.repeated_error.take() {
+            return Some(Err(error));
+        }
+        let mut item = self.take_from(front)?;
+        for _ in 0..n {
+            if item.is_err() {
+                break;
+            }
+            item = self.take_from(front)?;
+        }
+        Some(item.inspect_err(|error| self.repeated_error = Some(error.clone())))
+    }
+
     #[inline]
     fn step(&mut self, front: bool) -> Result<Option<Pair>> {
-        let Some(cursor) = &mut self.cursor else { return Ok(None) };
+        let Some(cursor) = &mut self.cursor else {
+            return self.repeated_error.take().map_or(Ok(None), Err);
+        };
         let mut starts = false;
         if mem::replace(&mut self.is_at_front, front) != front {
             let here = cursor.current().map(|(key, _)| key.to_vec());
@@ -91,6 +112,14 @@ impl<Source> Iterator for Iter<'_, Source> {
         self.take_from(true)
     }
 
+    fn nth(&mut self, n: usize) -> Option<Self::Item> {
+        self.nth_from(true, n)
+    }
+
+    fn last(mut self) -> Option<Self::Item> {
+        self.next_back()
+    }
+
     /// Reads no values. An error counts as an item, so prefer [`Keyspace::count`].
     fn count(self) -> usize {
         self.keys().count()
@@ -101,6 +130,10 @@ impl<Source> DoubleEndedIterator for Iter<'_, Source> {
     #[inline]
     fn next_back(&mut self) -> Option<Self::Item> {
         self.take_from(false)
+    }
+
+    fn nth_back(&mut self, n: usize) -> Option<Self::Item> {
+        self.nth_from(false, n)
     }
 }
 
@@ -133,12 +166,24 @@ impl<Source> Iterator for Keys<'_, Source> {
     fn next(&mut self) -> Option<Self::Item> {
         Some(self.0.next()?.map(|(key, _)| key))
     }
+
+    fn nth(&mut self, n: usize) -> Option<Self::Item> {
+        Some(self.0.nth(n)?.map(|(key, _)| key))
+    }
+
+    fn last(mut self) -> Option<Self::Item> {
+        self.next_back()
+    }
 }
 
 impl<Source> DoubleEndedIterator for Keys<'_, Source> {
     #[inline]
     fn next_back(&mut self) -> Option<Self::Item> {
         Some(self.0.next_back()?.map(|(key, _)| key))
+    }
+
+    fn nth_back(&mut self, n: usize) -> Option<Self::Item> {
+        Some(self.0.nth_back(n)?.map(|(key, _)| key))
     }
 }
 

@@ -10,6 +10,7 @@ mod options;
 mod owned;
 mod package;
 mod released;
+mod skipping;
 mod tuple_keys;
 mod write_options;
 

@@ -35,9 +35,13 @@ fn compare<Source>(
 ) {
     let mut expected = model.clone().into_iter().filter(|(key, _)| contains(key));
     loop {
-        let (found, expected) = match random.bool() {
-            true => (entries.next(), expected.next()),
-            false => (entries.next_back(), expected.next_back()),
+        let n = random.usize(..4);
+        let (found, expected) = match random.u8(..41) {
+            0..16 => (entries.next(), expected.next()),
+            16..32 => (entries.next_back(), expected.next_back()),
+            32..36 => (entries.nth(n), expected.nth(n)),
+            36..40 => (entries.nth_back(n), expected.nth_back(n)),
+            _ => return assert_eq!(Iter::last(entries).transpose().unwrap(), expected.next_back()),
         };
         assert_eq!(found.transpose().unwrap(), expected);
         if expected.is_none() {
