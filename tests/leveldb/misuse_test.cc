@@ -69,6 +69,19 @@ TEST_F(LevelDBMisuse, AcceptsANullBatch) {
   EXPECT_TRUE(database->Write({}, nullptr).ok());
 }
 
+TEST_F(LevelDBMisuse, RefusesAClusterWithoutQuotingItsUrl) {
+  const std::string url = "firn+unix://ann:secret@" + folder_ + "/socket";
+  leveldb::DB* opened = nullptr;
+  for (const leveldb::Status& status :
+       {leveldb::DB::Open(options_, url, &opened), leveldb::DB::Open({}, url, &opened),
+        leveldb::DestroyDB(url, options_), leveldb::RepairDB(url, options_)}) {
+    const std::string text = status.ToString();
+    EXPECT_TRUE(status.IsInvalidArgument()) << text;
+    EXPECT_NE(text.find("cannot reach a cluster"), std::string::npos) << text;
+    EXPECT_EQ(text.find("secret"), std::string::npos) << text;
+  }
+}
+
 TEST_F(LevelDBMisuse, RefusesAComparatorByItsName) {
   const NewestFirst comparator("example.NewestFirst");
   options_.comparator = &comparator;

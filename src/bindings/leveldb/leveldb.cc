@@ -280,6 +280,16 @@ bool IsInMemory(const Env* env) {
   return env != nullptr && env != Env::Default() && ClassOf(*env) == in_memory;
 }
 
+// Runs before all other checks, because their errors quote the name, which may hold a password.
+Status RefuseCluster(const std::string& name, const Env* env) {
+  if (IsInMemory(env) || !firn::IsClusterUrl(name)) {
+    return Status::OK();
+  }
+  return Status::InvalidArgument(
+      "expected a path, not a URL",
+      "LevelDB's API cannot reach a cluster; name a local directory, or use Firn's own API");
+}
+
 // Rejects a custom Env: Firn would bypass any encryption, accounting or redirection that it does.
 Status CheckEnv(const std::string& place, const Env* env) {
   if (env == nullptr || env == Env::Default() || IsInMemory(env)) {
@@ -290,9 +300,14 @@ Status CheckEnv(const std::string& place, const Env* env) {
                               "(Options::env): open the database with Env::Default()");
 }
 
+Status CheckLocation(const std::string& place, const Env* env) {
+  const Status local = RefuseCluster(place, env);
+  return local.ok() ? CheckEnv(place, env) : local;
+}
+
 Status Check(const std::string& place, const Options& options) {
-  const Status env = CheckEnv(place, options.env);
-  return env.ok() ? CheckComparator(place, options.comparator) : env;
+  const Status location = CheckLocation(place, options.env);
+  return location.ok() ? CheckComparator(place, options.comparator) : location;
 }
 
 firn::Options OptionsOf(const Options& options) {
@@ -385,7 +400,8 @@ Status DB::Open(const Options& options, const std::string& name, DB** database) 
 // As in LevelDB, destroying a missing database succeeds.
 Status DestroyDB(const std::string& name, const Options& options) {
   // An in-memory database is already gone, and real files of the same name must not be deleted.
-  if (const Status usable = CheckEnv(name, options.env); !usable.ok() || IsInMemory(options.env)) {
+  if (const Status usable = CheckLocation(name, options.env);
+      !usable.ok() || IsInMemory(options.env)) {
     return usable;
   }
   if (const Status own = CheckFormat(name, FormatAt(name)); !own.ok()) {
