@@ -15,6 +15,7 @@
 #include "db/directory/directory.h"
 #include "db/directory/directory_format.h"
 #include "db/directory/file_jobs.h"
+#include "db/directory/location.h"
 #include "db/tree/engine_state.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
@@ -231,8 +232,14 @@ Result<void> RestoreBackup(FileSystem& files, Scheduler& scheduler, const std::s
 }
 
 Result<void> Database::Restore(const std::string& backup, const std::string& directory) {
-  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), backup));
-  FIRN_TRY(RequireLocalPath(*PosixFileSystem(), directory));
+  for (const std::string& location : {backup, directory}) {
+    if (const Result<void> local = RequireLocalPath(*PosixFileSystem(), location); !local) {
+      const char* const advice =
+          IsClusterUrl(location) ? "; to copy to or from a cluster, use 'firn dump' and 'firn load'"
+                                 : "";
+      return Error{local.error().code, local.error().context + advice};
+    }
+  }
   return RestoreBackup(*PosixFileSystem(), *MakeThreadScheduler(), backup, directory);
 }
 

@@ -23,7 +23,11 @@ namespace firn {
 Result<void> Database::Destroy(const std::string& directory) {
   // Callers take kNotFound to mean that the data is gone.
   if (const auto usable = CheckDatabaseLocation(directory, /*may_create=*/false); !usable) {
-    return Error{ErrorCode::kInvalidArgument, usable.error().context};
+    const char* const advice =
+        IsClusterUrl(directory)
+            ? "; to empty a cluster, open it, drop its keyspaces and delete its keys"
+            : "";
+    return Error{ErrorCode::kInvalidArgument, usable.error().context + advice};
   }
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
   const std::string path = files->CanonicalPath(directory);
