@@ -3,7 +3,10 @@
 
 mod archive;
 mod closing;
+#[cfg(feature = "client")]
+mod cluster;
 mod features;
+mod locations;
 mod misuse;
 mod model;
 mod options;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::{Bound, RangeBounds};
 
 use fastrand::Rng;
-use firn::{Iter, Options, Prefix};
+use firn::{Iter, Keyspace, Options, Prefix};
 
 use crate::in_memory;
 
@@ -55,45 +55,44 @@ fn ranges_of_keyspaces_snapshots_and_transactions_match_a_map() {
     let db = in_memory(Options::new());
     let random = &mut Rng::with_seed(1);
     for keyspace in [&*db, &db.keyspace("other").unwrap()] {
-        let mut model = Model::new();
-        for round in 0..150_u8 {
-            let (snapshot, before) = (keyspace.snapshot(), model.clone());
-            let transaction = keyspace.begin();
-            for _ in 0..8 {
-                let key = key(random);
-                transaction.put(&key, [round]);
-                model.insert(key, vec![round]);
-            }
-            let range = bounds(random);
-            compare(transaction.range(range.clone()), &model, |key| range.contains(key), random);
-            let keys = [key(random), key(random), key(random)];
-            let values = keys.each_ref().map(|key| model.get(key).cloned());
-            assert_eq!(transaction.multi_get(keys).unwrap(), values);
-            transaction.commit().unwrap();
+        compare_with_a_map(keyspace, random, || db.flush().unwrap());
+    }
+}
 
-            let range = bounds(random);
-            match keyspace.delete_range(range.clone()) {
-                Ok(()) => model.retain(|key, _| !range.contains(key)),
-                Err(_) => assert!(!model.keys().any(|key| range.contains(key))),
-            }
-            if round % 16 == 0 {
-                db.flush().unwrap();
-            }
-            let (range, prefix) = (bounds(random), key(random));
-            compare(keyspace.range(range.clone()), &model, |key| range.contains(key), random);
-            compare(snapshot.range(range.clone()), &before, |key| range.contains(key), random);
-            compare(
-                keyspace.range(Prefix(&prefix)),
-                &model,
-                |key| key.starts_with(&prefix),
-                random,
-            );
-            let keys = [key(random), key(random), key(random)];
-            let values = keys.each_ref().map(|key| before.get(key).cloned());
-            assert_eq!(snapshot.multi_get(keys).unwrap(), values);
-            let mut cursor = keyspace.cursor(..);
-            let floor = model.range(..=prefix.clone()).next_back().map(|(k, v)| (&k[..], &v[..]));
-            assert_eq!(cursor.seek_for_prev(&prefix).unwrap(), floor);
+pub fn compare_with_a_map(keyspace: &Keyspace, random: &mut Rng, flush: impl Fn()) {
+    let mut model = Model::new();
+    for round in 0..150_u8 {
+        let (snapshot, before) = (keyspace.snapshot(), model.clone());
+        let transaction = keyspace.begin();
+        for _ in 0..8 {
+            let key = key(random);
+            transaction.put(&key, [round]);
+            model.insert(key, vec![round]);
         }
+        let range = bounds(random);
+        compare(transaction.range(range.clone()), &model, |key| range.contains(key), random);
+        let keys = [key(random), key(random), key(random)];
+        let values = keys.each_ref().map(|key| model.get(key).cloned());
+        assert_eq!(transaction.multi_get(keys).unwrap(), values);
+        transaction.commit().unwrap();
+
+        let range = bounds(random);
+        match keyspace.delete_range(range.clone()) {
+            Ok(()) => model.retain(|key, _| !range.contains(key)),
+            Err(_) => assert!(!model.keys().any(|key| range.contains(key))),
+        }
+        if round % 16 == 0 {
+            flush();
+        }
+        let (range, prefix) = (bounds(random), key(random));
+        compare(keyspace.range(range.clone()), &model, |key| range.contains(key), random);
+        compare(snapshot.range(range.clone()), &before, |key| range.contains(key), random);
+        compare(keyspace.range(Prefix(&prefix)), &model, |key| key.starts_with(&prefix), random);
+        let keys = [key(random), key(random), key(random)];
+        let values = keys.each_ref().map(|key| before.get(key).cloned());
+        assert_eq!(snapshot.multi_get(keys).unwrap(), values);
+        let mut cursor = keyspace.cursor(..);
+        let floor = model.range(..=prefix.clone()).next_back().map(|(k, v)| (&k[..], &v[..]));
+        assert_eq!(cursor.seek_for_prev(&prefix).unwrap(), floor);
     }
 }
