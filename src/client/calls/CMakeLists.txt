@@ -3,6 +3,6 @@
 find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
 firn_part(client_calls
   SOURCES endpoint_text.cc error_detail.cc failure.cc metadata.cc retry_loop.cc retry_policy.cc
-    sessions.cc wire_cause.cc
+    sessions.cc tokens.cc wire_cause.cc
   USES base)
 target_include_directories(firn_client_calls SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})

@@ -16,7 +16,8 @@ enum class RetryPolicy : std::uint8_t {
 struct MethodInfo {
   const char* path;
   RetryPolicy retry = RetryPolicy::kAlways;
-  bool is_slow = false;  // One attempt may use the whole call's timeout.
+  bool is_slow = false;    // One attempt may use the whole call's timeout.
+  bool is_public = false;  // It needs no login.
 };
 
 }  // namespace firn::client

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A call is kept alive by its pending callback in Sessions, Transport or Alarms. Only one is
-// outstanding at a time, so its members need no lock.
+// A call is kept alive by its pending callback in Sessions, Tokens, Transport or Alarms. Only one
+// is outstanding at a time, so its members need no lock.
 #include "client/calls/retry_loop.h"
 
 #include <algorithm>
@@ -32,7 +32,9 @@ constexpr int kForwardInterval = 4;
 // The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 constexpr std::size_t kBytesPerMillisecond = 1'000;
 constexpr int kDoublingsMax = 10;
-constexpr const char* kInterrupted = "the call was interrupted";
+// The leader keeps a request in its queue of holds for 30 ticks, and a short tick is 10 ms. Other
+// overload has the same text, but is reported at once.
+constexpr milliseconds kQueuedTimeMin{250};
 
 // Returns the session of an OpenSessionResponse, or 0 if the message is malformed.
 std::uint64_t ParseSession(const std::string& response) {
@@ -50,16 +52,28 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
  public:
   Call(RetryLoop& retry_loop, CallSpec spec, Done done)
       : retry_loop_(retry_loop), spec_(std::move(spec)), done_(std::move(done)) {
-    const milliseconds timeout =
-        spec_.options.timeout.count() > 0 ? spec_.options.timeout : retry_loop_.options_.timeout;
-    began_ = retry_loop_.deps_.clock->Now();
-    deadline_ = began_ + timeout;
+    began_ = Now();
+    deadline_ = began_ + timeout();
   }
 
+  bool ends_at_drain() const { return spec_.ends_at_drain; }
+  // Its position in `calls_`, which the loop's mutex guards.
+  std::size_t index() const { return index_; }
+  void set_index(std::size_t index) { index_ = index; }
+
   void Prepare() {
+    if (is_cancelled_) {
+      return Fail(FailureKind::kUnavailable, kInterrupted);
+    }
     for (const auto& [name, value] : spec_.options.metadata) {
       if (const Result<void> valid = CheckMetadata(name, value); !valid) {
         return Fail(FailureKind::kInvalid, valid.error().context);
+      }
+    }
+    if (retry_loop_.tokens_.can_log_in() && !spec_.method.is_public) {
+      token_ = retry_loop_.tokens_.current();
+      if (token_ == nullptr) {
+        return LogIn();
       }
     }
     const bool needs_id =
@@ -76,7 +90,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       if (tag) {
         sessions.Return(*tag);
       }
-      self->retry_loop_.OnCallFinished();
+      self->retry_loop_.OnCallFinished(*self);
     });
   }
 
@@ -96,8 +110,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
  private:
-  // A call is parked while it waits for an id or an alarm. The thread that unparks it continues it.
-  // After a cancellation, the late callback only tells the loop that the call has finished.
+  // A call is parked while it waits for an id, a token or an alarm. The thread that unparks it
+  // continues it. After a cancellation, the late callback only tells the loop that the call has
+  // finished.
   void Park() {
     is_parked_ = true;
     DeliverIfCancelled();
@@ -109,8 +124,12 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     }
   }
 
+  std::chrono::nanoseconds Now() const { return retry_loop_.deps_.clock->Now(); }
+  milliseconds timeout() const {
+    return spec_.options.timeout.count() > 0 ? spec_.options.timeout : retry_loop_.options_.timeout;
+  }
   milliseconds Remaining() const {
-    return std::chrono::duration_cast<milliseconds>(deadline_ - retry_loop_.deps_.clock->Now());
+    return std::chrono::duration_cast<milliseconds>(deadline_ - Now());
   }
 
   // Returns the next attempt's timeout. The link may be slower than assumed, so the timeout doubles
@@ -123,13 +142,29 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       return remaining;
     }
     const bool is_brief = may_forward_ && MayRetry();
-    const milliseconds time = retry_loop_.options_.attempt_timeout / (is_brief ? 4 : 1) +
-                              milliseconds(request_.size() / kBytesPerMillisecond);
+    const milliseconds time =
+        retry_loop_.options_.attempt_timeout / (is_brief ? 4 : 1) + TransferTime();
     const int doublings = is_brief ? attempts_ / kForwardInterval - 1 : timeouts_;
     return std::min(remaining, time * (1 << std::min(doublings, kDoublingsMax)));
   }
 
+  milliseconds TransferTime() const { return milliseconds(request_.size() / kBytesPerMillisecond); }
   bool MayRetry() const { return spec_.method.retry == RetryPolicy::kAlways || tag_.session != 0; }
+
+  void LogIn() {
+    const milliseconds remaining = Remaining();
+    if (remaining.count() <= 0) {
+      return TimeOut();
+    }
+    Park();
+    retry_loop_.tokens_.Take(
+        remaining, [self = shared_from_this()](const Reply<Tokens::Token>& token) {
+          if (!self->Unpark()) {
+            return self->retry_loop_.OnCallFinished(*self);
+          }
+          token ? self->Prepare() : self->OnPreparationFailed("cannot log in: ", token.error());
+        });
+  }
 
   void OnRequestId(const Reply<RequestTag>& tag) {
     if (tag) {
@@ -137,9 +172,13 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       request_.clear();
       return Send();
     }
-    last_error_ = "cannot open a session: " + tag.error().context;
-    if (tag.error().kind != FailureKind::kUnavailable) {
-      return Fail(tag.error().kind, last_error_);
+    OnPreparationFailed("cannot open a session: ", tag.error());
+  }
+
+  void OnPreparationFailed(const char* step, const Failure& failure) {
+    last_error_ = step + failure.context;
+    if (failure.kind != FailureKind::kUnavailable) {
+      return Fail(failure.kind, last_error_);
     }
     if (retry_loop_.AllUnreachable(spec_.options.endpoint)) {
       return TimeOut();
@@ -161,12 +200,17 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
         .path = spec_.method.path, .endpoint = spec_.options.endpoint, .request = request_};
     outgoing.is_cancelled = &is_cancelled_;
     outgoing.metadata = spec_.options.metadata;
+    if (token_ != nullptr && !token_->empty()) {
+      outgoing.metadata.emplace_back("token", *token_);
+    }
+    sent_at_ = Now();
+    may_forward_ = ++attempts_ % kForwardInterval == 0;
+    outgoing.may_forward = may_forward_;
     if (outgoing.endpoint.empty()) {
       const MutexLock lock(retry_loop_.mutex_);
       outgoing.endpoint = retry_loop_.endpoints_.Next();
+      outgoing.may_forward = may_forward_ || retry_loop_.forwarding_.IsOn(sent_at_);
     }
-    may_forward_ = ++attempts_ % kForwardInterval == 0;
-    outgoing.may_forward = may_forward_;
     outgoing.timeout = AttemptTime();
     endpoint_ = outgoing.endpoint;
     auto done = [self = shared_from_this()](Attempt attempt) {
@@ -190,7 +234,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       }
       return Finish(Answer{.response = std::move(attempt.response), .endpoint = endpoint_});
     }
-    const Diagnosis diagnosis = Diagnose(attempt);
+    const Diagnosis diagnosis = Review(attempt);
     Describe(attempt, diagnosis);
     // A conflict is the result of the request's id, so no earlier attempt was applied either.
     maybe_applied_ =
@@ -208,6 +252,21 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       return TimeOut();
     }
     ApplyRemedy(diagnosis.remedy, attempt.detail);
+  }
+
+  Diagnosis Review(const Attempt& attempt) const {
+    Diagnosis diagnosis = Diagnose(attempt);
+    if (attempt.code == rpc::RpcCode::kUnauthenticated && token_ != nullptr) {
+      diagnosis.remedy = Remedy::kRenewToken;
+    } else if (spec_.waits_for_holds && diagnosis.remedy == Remedy::kRetrySameNode &&
+               HasCause(attempt.text, WireCause::kKeysHeld) &&
+               Now() - sent_at_ >= kQueuedTimeMin + TransferTime()) {
+      diagnosis.remedy = Remedy::kKeepPlace;
+    }
+    if (spec_.review && !is_cancelled_) {
+      spec_.review(attempt, diagnosis);
+    }
+    return diagnosis;
   }
 
   // Keeps a node's reason for pushing back (overload, full disk) in the error text, even if a later
@@ -230,10 +289,11 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     timeouts_ += timed_out && !may_forward_ ? 1 : 0;
     answer_is_slow_ = timed_out && attempt.has_begun;
     const MutexLock lock(retry_loop_.mutex_);
+    retry_loop_.forwarding_.OnAttempt(endpoint_, attempt.was_sent, sent_at_);
     if (attempt.was_sent) {
       retry_loop_.endpoints_.MarkReachable();
     } else {
-      retry_loop_.endpoints_.MarkUnreachable(endpoint_, retry_loop_.deps_.clock->Now());
+      retry_loop_.endpoints_.MarkUnreachable(endpoint_, Now());
     }
   }
 
@@ -242,6 +302,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       case Remedy::kFollowRedirect: return FollowRedirect(detail.leader_address);
       case Remedy::kTryNextNode: return TryNextNode();
       case Remedy::kRenewSession: return RenewSession();
+      case Remedy::kRenewToken: return RenewToken();
+      case Remedy::kKeepPlace: return KeepPlace();
       case Remedy::kRetrySameNode:
       case Remedy::kGiveUp: break;
     }
@@ -255,7 +317,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     }
     {
       const MutexLock lock(retry_loop_.mutex_);
-      retry_loop_.endpoints_.SetLeader(leader);
+      retry_loop_.forwarding_.OnRedirect(leader, Now());
+      retry_loop_.endpoints_.SetLeader(retry_loop_.forwarding_.IsOn(Now()) ? endpoint_ : leader);
     }
     if (leader != endpoint_ && immediate_redirects_++ < kImmediateRedirectsMax) {
       return Send();
@@ -264,16 +327,13 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   void TryNextNode() {
-    {
-      const MutexLock lock(retry_loop_.mutex_);
-      retry_loop_.endpoints_.OnFailure(endpoint_);
-    }
+    retry_loop_.Avoid(endpoint_);
     AwaitLeader();
   }
 
   void AwaitLeader() {
     ExponentialBackoff limits = retry_loop_.options_.back_off;
-    if (retry_loop_.deps_.clock->Now() - began_ < kElectionTime) {
+    if (Now() - began_ < kElectionTime) {
       limits.last = std::min(limits.last, kElectionWaitMax);
     }
     Wait(milliseconds(0), limits);
@@ -285,6 +345,23 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       return Fail(FailureKind::kUnknownOutcome, last_error_);
     }
     tag_ = {};
+    PrepareAgain();
+  }
+
+  void RenewToken() {
+    retry_loop_.tokens_.Expired(token_);
+    PrepareAgain();
+  }
+
+  void KeepPlace() {
+    began_ = Now();
+    deadline_ = began_ + timeout();
+    attempts_ = 0;  // A brief attempt would end before the leader answers.
+    waits_ = 0;
+    Prepare();
+  }
+
+  void PrepareAgain() {
     if (renewals_++ == 0) {
       return Prepare();
     }
@@ -313,7 +390,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       if (self->Unpark()) {
         return self->Prepare();
       }
-      self->retry_loop_.OnCallFinished();
+      self->retry_loop_.OnCallFinished(*self);
     });
   }
 
@@ -333,7 +410,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
 
   void Finish(Reply<Answer> reply) {
     Deliver(std::move(reply));
-    retry_loop_.OnCallFinished();
+    retry_loop_.OnCallFinished(*this);
   }
 
   void Deliver(Reply<Answer> reply) {
@@ -356,6 +433,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   std::atomic<bool> is_parked_{false};
   std::chrono::nanoseconds began_{0};
   std::chrono::nanoseconds deadline_{0};
+  std::chrono::nanoseconds sent_at_{0};
+  std::size_t index_ = 0;
+  Tokens::Token token_;
   RequestTag tag_;
   std::string request_;
   std::string endpoint_;         // Target of the last attempt.
@@ -371,9 +451,10 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   int waits_ = 0;
 };
 
-RetryLoop::RetryLoop(ClientOptions options, Dependencies dependencies)
+RetryLoop::RetryLoop(ClientOptions options, Dependencies dependencies, Tokens::LogIn log_in)
     : options_(std::move(options)),
       deps_(std::move(dependencies)),
+      tokens_(std::move(log_in)),
       endpoints_(options_.endpoints),
       random_(deps_.seed) {}
 
@@ -387,16 +468,62 @@ void RetryLoop::Close() {
   deps_.transport->CancelAll();
   deps_.alarms->CancelAll();
   const MutexLock lock(mutex_);
-  while (calls_ > 0) {
+  while (!calls_.empty()) {
     call_ended_.Wait(mutex_);
   }
 }
 
 std::shared_ptr<RetryLoop::Call> RetryLoop::NewCall(CallSpec spec, Done done) {
   auto call = std::make_shared<Call>(*this, std::move(spec), std::move(done));
-  const MutexLock lock(mutex_);
-  ++calls_;
+  {
+    const MutexLock lock(mutex_);
+    call->set_index(calls_.size());
+    calls_.push_back(call.get());
+    if (!is_drained_ || !call->ends_at_drain()) {
+      return call;
+    }
+  }
+  call->Cancel();
   return call;
+}
+
+std::vector<std::uint64_t> RetryLoop::Drain() {
+  std::vector<std::shared_ptr<Call>> ending;
+  {
+    const MutexLock lock(mutex_);
+    is_drained_ = true;
+    for (Call* call : calls_) {
+      if (call->ends_at_drain()) {
+        ending.push_back(call->shared_from_this());
+      }
+    }
+  }
+  for (const std::shared_ptr<Call>& call : ending) {
+    call->Cancel();
+  }
+  return SessionsAt("").Detach();
+}
+
+void RetryLoop::SetRoutes(const Routes& routes) {
+  const MutexLock lock(mutex_);
+  endpoints_.SetAddresses(routes.endpoints);
+  if (!routes.leader.empty()) {
+    endpoints_.SetLeader(routes.leader);
+  }
+  forwarding_.Force(!routes.follows_redirects);
+}
+
+void RetryLoop::Avoid(const std::string& endpoint) {
+  const MutexLock lock(mutex_);
+  endpoints_.OnFailure(endpoint);
+}
+
+std::vector<std::string> RetryLoop::endpoints() const {
+  const MutexLock lock(mutex_);
+  std::vector<std::string> all = endpoints_.addresses();
+  std::erase(all, endpoints_.Next());
+  all.insert(all.begin(), endpoints_.Next());
+  return all;
 }
 
 void RetryLoop::Start(CallSpec spec, Done done) {
@@ -441,9 +568,11 @@ bool RetryLoop::AllUnreachable(const std::string& endpoint) const {
          endpoints_.UnreachableFor(endpoint, deps_.clock->Now()) >= options_.absence_timeout;
 }
 
-void RetryLoop::OnCallFinished() {
+void RetryLoop::OnCallFinished(const Call& call) {
   const MutexLock lock(mutex_);
-  --calls_;
+  calls_[call.index()] = calls_.back();
+  calls_.back()->set_index(call.index());
+  calls_.pop_back();
   call_ended_.NotifyAll();
 }
 

@@ -12,15 +12,19 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/random.h"
 #include "client/calls/endpoints.h"
 #include "client/calls/failure.h"
+#include "client/calls/forwarding.h"
 #include "client/calls/method_info.h"
 #include "client/calls/options.h"
+#include "client/calls/retry_policy.h"
 #include "client/calls/sessions.h"
+#include "client/calls/tokens.h"
 #include "client/calls/transport.h"
 
 namespace firn::client {
@@ -35,6 +39,21 @@ struct CallSpec {
   // If it returns true, Await fails with kUnavailable, or kUnknownOutcome if the call may have
   // written.
   InterruptCheck is_interrupted = nullptr;
+  // If set, sees each failed attempt, and may change its diagnosis.
+  std::function<void(const Attempt&, Diagnosis&)> review{};
+  // The deadline starts anew whenever the leader has kept the request in its queue of holds.
+  bool waits_for_holds = false;
+  bool ends_at_drain = false;
+};
+
+// The context of a failure after an interrupt or a drain.
+inline constexpr const char* kInterrupted = "the call was interrupted";
+
+// What a client has learned about the way to its cluster.
+struct Routes {
+  std::vector<std::string> endpoints{};  // At least one.
+  std::string leader{};                  // Empty keeps the presumed leader.
+  bool follows_redirects = true;         // Otherwise followers forward each request.
 };
 
 class RetryLoop {
@@ -46,7 +65,8 @@ class RetryLoop {
   };
   using Done = std::function<void(Reply<Answer>)>;
 
-  RetryLoop(ClientOptions options, Dependencies dependencies);
+  // With `log_in`, calls carry its token, and get a new one whenever a node refuses it.
+  RetryLoop(ClientOptions options, Dependencies dependencies, Tokens::LogIn log_in = nullptr);
   // Calls Close.
   ~RetryLoop();
   RetryLoop(const RetryLoop&) = delete;
@@ -59,7 +79,13 @@ class RetryLoop {
   // Fails all current and future calls with kClosed, and waits for their callbacks. Must not be
   // called from such a callback.
   void Close() FIRN_EXCLUDES(mutex_);
+  // Interrupts the current and future calls that have `ends_at_drain`. Returns the sessions of
+  // unpinned calls, for the caller to close.
+  std::vector<std::uint64_t> Drain() FIRN_EXCLUDES(mutex_);
 
+  void SetRoutes(const Routes& routes) FIRN_EXCLUDES(mutex_);
+  // Starts with the node that the next call would try.
+  std::vector<std::string> endpoints() const FIRN_EXCLUDES(mutex_);
   std::string leader() const FIRN_EXCLUDES(mutex_);  // Empty if unknown.
   bool is_closing() const FIRN_EXCLUDES(mutex_);
   Transport& transport() const { return *deps_.transport; }
@@ -71,18 +97,22 @@ class RetryLoop {
   // one node must not depend on another for its id.
   Sessions& SessionsAt(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   void OpenSession(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
+  void Avoid(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   bool AllUnreachable(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
   std::shared_ptr<Call> NewCall(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
-  void OnCallFinished() FIRN_EXCLUDES(mutex_);
+  void OnCallFinished(const Call& call) FIRN_EXCLUDES(mutex_);
 
   const ClientOptions options_;
   const Dependencies deps_;
+  Tokens tokens_;
   mutable Mutex mutex_;
   ConditionVariable call_ended_;
   bool is_closing_ FIRN_GUARDED_BY(mutex_) = false;
-  std::uint64_t calls_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool is_drained_ FIRN_GUARDED_BY(mutex_) = false;
+  std::vector<Call*> calls_ FIRN_GUARDED_BY(mutex_);
   std::map<std::string, std::unique_ptr<Sessions>> sessions_ FIRN_GUARDED_BY(mutex_);
   Endpoints endpoints_ FIRN_GUARDED_BY(mutex_);
+  Forwarding forwarding_ FIRN_GUARDED_BY(mutex_);
   Random random_ FIRN_GUARDED_BY(mutex_);
 };
 

@@ -18,6 +18,8 @@ enum class Remedy : std::uint8_t {
   kRetrySameNode,   // The node is healthy but overloaded.
   kTryNextNode,     // The node cannot serve requests right now.
   kRenewSession,    // Retry in a new session, if nothing was applied in the old one.
+  kRenewToken,      // Log in again, and retry with the same request id.
+  kKeepPlace,       // Resend at once, to stay in the queue of holds.
 };
 
 struct Diagnosis {

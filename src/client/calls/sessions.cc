@@ -2,6 +2,7 @@
 #include "client/calls/sessions.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace firn::client {
@@ -87,6 +88,18 @@ void Sessions::Expired(std::uint64_t session) {
     must_open = Serve(grants);
   }
   Deliver(grants, must_open);
+}
+
+std::vector<std::uint64_t> Sessions::Detach() {
+  std::vector<std::uint64_t> ids;
+  {
+    const MutexLock lock(mutex_);
+    std::ranges::transform(sessions_, std::back_inserter(ids), &Session::id);
+  }
+  for (const std::uint64_t id : ids) {
+    Expired(id);
+  }
+  return ids;
 }
 
 std::uint64_t Sessions::current() const {

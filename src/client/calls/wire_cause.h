@@ -24,9 +24,14 @@ enum class WireCause : std::uint8_t {
   kUnknownDatabaseMethod,
   kUnknownEtcdMethod,
   kLevelLacksDeleteRange,
+  kLevelLacksDatabase,
+  kKeysHeld,
+  kOutOfSpace,
+  kClocksDisagree,
 
   // etcd's API.
   kAuthError,
+  kAuthDisabled,
   kNoUser,
   kInvalidToken,
   kOutdatedToken,
