@@ -59,6 +59,7 @@ endif()
 add_subdirectory(src)
 include(cmake/Library.cmake)
 include(cmake/S3.cmake)
+include(cmake/Client.cmake)
 if(PROJECT_IS_TOP_LEVEL AND NOT APPLE)
   add_subdirectory(src/bindings/leveldb)
 endif()
@@ -75,7 +76,7 @@ if(FIRN_SERVER)
   add_subdirectory(proto)
   foreach(part json limits net/tls net rpc rpc/http raft etcd
       replica/types replica/log replica/state replica/archive replica/node replica/snapshot
-      replica/backup replica peer client/calls client/http2 client
+      replica/backup replica peer client
       cluster/member cluster/takeover cluster/membership cluster
       server/config server/member server/access server/usage server/status/page server/status
       server/service server/firn server/etcd server
@@ -97,8 +98,8 @@ if(FIRN_FUZZ OR (FIRN_TESTS AND FIRN_SERVER))
 endif()
 if(FIRN_TESTS)
   # What the quick tests run besides the programs that firn_test and firn_python_test know.
-  foreach(target firn firn_shared firn_s3_static firn_s3_shared firn_leveldb firn_cli firn_python
-      firn_proto_python firn_node_module c_test leveldb_misuse_test)
+  foreach(target firn firn_shared firn_s3_static firn_s3_shared firn_client_static firn_client_shared
+      firn_leveldb firn_cli firn_python firn_proto_python firn_node_module c_test leveldb_misuse_test)
     if(TARGET ${target})
       add_dependencies(quick_tests ${target})
     endif()

@@ -2,13 +2,14 @@
 # libfirn_s3 for embedders: firn::s3 and firn::s3_shared, which bring in the matching libfirn. The
 # server needs it. Otherwise it is built if its dependencies are installed.
 
-# firn_link_stores(TARGET): lets a language's package open stores (clients/open_store.h).
+# firn_link_stores(TARGET): lets a language's package open stores (clients/open_store.h) and clusters.
 function(firn_link_stores target)
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/clients)
   if(TARGET firn_s3_static)
     target_compile_definitions(${target} PRIVATE FIRN_HAS_S3)
     target_link_libraries(${target} PRIVATE firn_s3_static)
   endif()
+  target_link_libraries(${target} PRIVATE $<TARGET_NAME_IF_EXISTS:firn_client_static>)
 endfunction()
 
 # Buckets work without OpenSSL. Tests encrypt without buckets.

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 # Retries, sessions and the choice of a node, without generated code. client_test has the tests.
-find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
 firn_part(client_calls
   SOURCES endpoint_text.cc error_detail.cc failure.cc metadata.cc retry_loop.cc retry_policy.cc
     sessions.cc tokens.cc wire_cause.cc

@@ -1,0 +1,7 @@
+# SPDX-License-Identifier: Apache-2.0
+# The Connection beneath a Database on a cluster.
+firn_part(client_database
+  SOURCES cluster_connection.cc cluster_link.cc cluster_url.cc connector.cc data_calls.cc discovery.cc
+    errors.cc leases.cc login.cc read_validation.cc requests.cc responses.cc
+  USES client_http2 client_calls db_remote env base)
+target_include_directories(firn_client_database SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})

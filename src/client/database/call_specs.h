@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The methods that a Connection calls, and the parts of a CallSpec that its calls share.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "client/calls/retry_loop.h"
+
+namespace firn::client {
+
+inline constexpr MethodInfo kReadMethod{.path = "/firn.v1.DatabaseService/Read"};
+inline constexpr MethodInfo kCommitMethod{.path = "/firn.v1.DatabaseService/Commit"};
+inline constexpr MethodInfo kChangesMethod{.path = "/firn.v1.DatabaseService/Changes"};
+inline constexpr MethodInfo kKeyspaceMethod{.path = "/firn.v1.DatabaseService/Keyspace"};
+inline constexpr MethodInfo kCloseSessionMethod{.path = "/firn.v1.KVService/CloseSession"};
+inline constexpr MethodInfo kStatusMethod{.path = "/firn.v1.ClusterService/GetStatus",
+                                          .is_public = true};
+inline constexpr MethodInfo kLoginMethod{
+    .path = "/etcdserverpb.Auth/Authenticate", .is_slow = true, .is_public = true};
+
+constexpr MethodInfo AsWrite(MethodInfo method) {
+  method.retry = RetryPolicy::kWithRequestId;
+  return method;
+}
+
+// Describes a call without a request id.
+inline CallSpec SpecOf(const MethodInfo& method, std::string request, CallOptions options = {}) {
+  return {.method = method,
+          .encode = [request = std::move(request)](const RequestTag&) { return request; },
+          .options = std::move(options)};
+}
+
+// A CallSpec::review that ends a call once enough attempts have found no working node. Elections
+// and overload do not count.
+struct GiveUpAfter {
+  void operator()(const Attempt& attempt, Diagnosis& diagnosis) {
+    const Reason reason = attempt.detail.reason;
+    if (diagnosis.remedy == Remedy::kTryNextNode && reason != Reason::kNoLeader &&
+        reason != Reason::kNotLeader && --failures == 0) {
+      diagnosis.remedy = Remedy::kGiveUp;
+    }
+  }
+
+  int failures = 3;  // The first may only reveal that an idle connection was closed.
+};
+
+}  // namespace firn::client

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/database/cluster_link.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "base/check.h"
+#include "client/database/call_specs.h"
+#include "client/database/discovery.h"
+#include "client/database/errors.h"
+#include "client/database/login.h"
+#include "client/database/requests.h"
+#include "client/database/responses.h"
+
+namespace firn::client {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr std::chrono::seconds kRoutesLifetime{30};
+constexpr milliseconds kCloseLinger{500};
+// Enough to write the release of a snapshot that outlived Close to its socket.
+constexpr milliseconds kFinalLinger{10};
+// A snapshot's member that has not answered by then must show that it is alive.
+constexpr milliseconds kSuspicionTime{2'000};
+
+ClientOptions ClientOptionsOf(const LinkSetup& setup) {
+  ClientOptions options{.endpoints = setup.url.endpoints,
+                        .timeout = setup.url.timeout,
+                        .tls = setup.tls,
+                        .token = setup.url.token};
+  options.attempt_timeout = std::min(options.attempt_timeout, options.timeout);
+  return options;
+}
+
+bool HasTimedOut(const Result<ClusterLink::Answer>& answer) {
+  return !answer && answer.error().code == ErrorCode::kUnavailable &&
+         answer.error().context != kInterrupted;
+}
+
+Error MemberLost(const std::string& cause) {
+  return {ErrorCode::kSnapshotLost,
+          "the snapshot's member has failed: " + cause + "; start again with a new snapshot"};
+}
+
+}  // namespace
+
+ClusterLink::ClusterLink(LinkSetup setup, const Routes& routes)
+    : setup_(std::move(setup)),
+      dependencies_(setup_.make_dependencies(ClientOptionsOf(setup_))),
+      loop_(
+          ClientOptionsOf(setup_), dependencies_,
+          setup_.url.user.empty() ? Tokens::LogIn() : std::bind_front(&ClusterLink::LogIn, this)) {
+  loop_.SetRoutes(routes);
+}
+
+ClusterLink::~ClusterLink() {
+  leases_.Stop();
+  leases_.Flush();
+  background_.Linger(kFinalLinger);
+  loop_.Close();
+}
+
+void ClusterLink::LogIn(milliseconds timeout, Tokens::Callback done) {
+  StartLogin({loop_, *dependencies_.clock, setup_.url}, timeout, std::move(done));
+}
+
+Result<Routes> ClusterLink::Connect() {
+  CallSpec spec = SpecOf(kStatusMethod, "");
+  spec.is_interrupted = setup_.is_interrupted;
+  spec.review = GiveUpAfter{2 * static_cast<int>(setup_.url.endpoints.size())};
+  const Reply<Answer> answer = loop_.Await(std::move(spec));
+  if (!answer) {
+    return ConnectErrorOf(answer.error(), setup_.url.has_tls);
+  }
+  FIRN_TRY_ASSIGN(const DecodedStatus status, FromMember(*answer, DecodeStatus(answer->response)));
+  Routes routes = RoutesOf(setup_.url, answer->endpoint, status);
+  loop_.SetRoutes(routes);
+  if (!status.members.empty()) {
+    routes_expire_at_ = dependencies_.clock->Now() + kRoutesLifetime;
+  }
+  return routes;
+}
+
+void ClusterLink::RefreshRoutesIfDue() {
+  const std::chrono::nanoseconds now = dependencies_.clock->Now();
+  std::chrono::nanoseconds due = routes_expire_at_.load(std::memory_order_relaxed);
+  if (now < due || !routes_expire_at_.compare_exchange_strong(due, now + kRoutesLifetime)) {
+    return;
+  }
+  loop_.Start(SpecOf(kStatusMethod, ""), [this](const Reply<Answer>& answer) {
+    if (!answer) {
+      return;
+    }
+    if (const auto status = DecodeStatus(answer->response); status && !status->members.empty()) {
+      Routes routes = RoutesOf(setup_.url, answer->endpoint, *status);
+      routes.leader.clear();  // Calls may have left the leader because they cannot reach it.
+      loop_.SetRoutes(routes);
+    }
+  });
+}
+
+Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder encode) {
+  CallErrors errors(method.retry != RetryPolicy::kAlways);
+  const auto review = [&errors](const Attempt& attempt, Diagnosis& diagnosis) {
+    errors.Review(attempt, diagnosis);
+  };
+  Reply<Answer> answer = loop_.Await({.method = method,
+                                      .encode = std::move(encode),
+                                      .is_interrupted = setup_.is_interrupted,
+                                      .review = review,
+                                      .waits_for_holds = true,
+                                      .ends_at_drain = true});
+  if (!answer) {
+    const bool was_drained = is_closed_ && answer.error().kind == FailureKind::kUnavailable;
+    return was_drained ? ClosedError() : errors.ErrorOf(answer.error());
+  }
+  RefreshRoutesIfDue();
+  return std::move(*answer);
+}
+
+// A member that is dead gives kSnapshotLost, and one that is silent kUnavailable.
+Result<ClusterLink::Answer> ClusterLink::TryMember(CallSpec spec, bool* has_begun) {
+  struct {
+    CallErrors errors{false};
+    GiveUpAfter patience{};
+  } state;
+  spec.method.is_slow = true;
+  spec.options.timeout = std::max(spec.options.timeout, milliseconds(1));
+  spec.is_interrupted = setup_.is_interrupted;
+  spec.review = [&state, has_begun](const Attempt& attempt, Diagnosis& diagnosis) {
+    state.errors.Review(attempt, diagnosis);
+    state.patience(attempt, diagnosis);
+    if (has_begun != nullptr) {
+      *has_begun = attempt.has_begun;
+    }
+  };
+  Reply<Answer> answer = loop_.Await(std::move(spec));
+  if (!answer) {
+    return state.patience.failures == 0 ? MemberLost(answer.error().context)
+                                        : state.errors.ErrorOf(answer.error());
+  }
+  return std::move(*answer);
+}
+
+// Only a second, cheap request can tell a slow read from a hung member.
+Result<ClusterLink::Answer> ClusterLink::ReadAt(const std::string& endpoint,
+                                                const Encoder& encode) {
+  const auto read_within = [&](milliseconds timeout) {
+    return CallSpec{.method = kReadMethod, .encode = encode, .options = {timeout, endpoint}};
+  };
+  const auto left = [this, deadline = dependencies_.clock->Now() + setup_.url.timeout] {
+    return std::chrono::floor<milliseconds>(deadline - dependencies_.clock->Now());
+  };
+  const milliseconds first = std::min(kSuspicionTime, setup_.url.timeout / 2);
+  bool has_begun = false;
+  Result<Answer> answer = TryMember(read_within(first), &has_begun);
+  if (!HasTimedOut(answer)) {
+    return answer;
+  }
+  // On a slow link, the probe waits behind the part of the page that is under way.
+  const milliseconds probe_time = has_begun ? std::min(left(), 2 * first) : first / 2;
+  answer = TryMember(SpecOf(kStatusMethod, "", {probe_time, endpoint}));
+  if (HasTimedOut(answer)) {
+    return MemberLost(answer.error().context);
+  }
+  return answer ? TryMember(read_within(left())) : answer;
+}
+
+void ClusterLink::Close() {
+  is_closed_ = true;
+  for (const std::uint64_t session : loop_.Drain()) {
+    background_.Start(SpecOf(kCloseSessionMethod, EncodeCloseSession(session)));
+  }
+  leases_.Flush();
+  background_.Linger(std::min(kCloseLinger, setup_.url.timeout));
+}
+
+}  // namespace firn::client

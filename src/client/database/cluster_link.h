@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What one process has of a Connection: sockets, sessions, the token and the leases. The
+// connection, its calls and its snapshots share it. No callback owns it, so it never ends on the
+// transport's thread. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/fork.h"
+#include "client/calls/retry_loop.h"
+#include "client/database/background_calls.h"
+#include "client/database/cluster_url.h"
+#include "client/database/leases.h"
+
+namespace firn::client {
+
+struct LinkSetup {
+  ClusterUrl url{};
+  TlsOptions tls{};
+  InterruptCheck is_interrupted = nullptr;
+  std::function<Dependencies(const ClientOptions&)> make_dependencies{};
+};
+
+class ClusterLink {
+ public:
+  using Answer = RetryLoop::Answer;
+  using Encoder = std::function<std::string(const RequestTag&)>;
+
+  ClusterLink(LinkSetup setup, const Routes& routes);
+  ~ClusterLink();
+
+  // Finds the members. Unlike other calls, it fails soon if every address refuses connections.
+  Result<Routes> Connect();
+  // Calls any member.
+  Result<Answer> Call(const MethodInfo& method, Encoder encode);
+  // Reads from a snapshot's member. Fails with kSnapshotLost if that member is dead or hung.
+  Result<Answer> ReadAt(const std::string& endpoint, const Encoder& encode);
+  // Afterwards only ReadAt works.
+  void Close();
+
+  Leases& leases() { return leases_; }
+  std::string next_endpoint() const { return loop_.leader(); }  // Empty if unknown.
+
+ private:
+  void LogIn(std::chrono::milliseconds timeout, Tokens::Callback done);
+  void RefreshRoutesIfDue();
+  Result<Answer> TryMember(CallSpec spec, bool* has_begun = nullptr);
+
+  const LinkSetup setup_;
+  const Dependencies dependencies_;
+  RetryLoop loop_;
+  BackgroundCalls background_{loop_};
+  Leases leases_{background_, dependencies_};
+  std::atomic<bool> is_closed_{false};
+  std::atomic<std::chrono::nanoseconds> routes_expire_at_{std::chrono::nanoseconds::min()};
+};
+
+using SharedLink = std::shared_ptr<ForkSafe<ClusterLink>>;
+
+}  // namespace firn::client

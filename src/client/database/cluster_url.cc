@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// People paste passwords and paths without encoding them, so any "@" may or may not end the
+// credentials. The parser tries each, and accepts the URL if exactly one reading is well-formed.
+// A guess could take part of a password for a host, which name servers and error messages then see.
+#include "client/database/cluster_url.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/check.h"
+#include "base/duration.h"
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
+#include "env/url.h"
+
+namespace firn::client {
+namespace {
+
+constexpr std::size_t kNowhere = std::string_view::npos;
+constexpr std::size_t kUrlBytesMax = 32'768;
+constexpr std::uint16_t kDefaultPort = 7101;
+constexpr std::chrono::hours kUrlTimeoutMax{24 * 365};
+
+struct UrlParameter {
+  std::string name;
+  std::string value;
+};
+
+struct UrlReading {
+  ClusterUrl url;
+  std::vector<UrlParameter> parameters{};
+};
+
+Error InvalidUrl(const std::string& problem) {
+  return {ErrorCode::kInvalidArgument, "invalid cluster URL: " + problem};
+}
+
+// Trims the items, and leaves out empty ones.
+std::vector<std::string_view> SplitUrlList(std::string_view list, char separator) {
+  std::vector<std::string_view> items;
+  while (!list.empty()) {
+    const std::string_view item = list.substr(0, list.find(separator));
+    list.remove_prefix(std::min(item.size() + 1, list.size()));
+    if (!text::Trim(item).empty()) {
+      items.push_back(text::Trim(item));
+    }
+  }
+  return items;
+}
+
+// A stray "%" shows that the text was never encoded.
+std::string DecodeUrlPart(std::string_view part) {
+  return text::PercentDecode(part).value_or(std::string(part));
+}
+
+bool IsWordWith(std::string_view word, std::string_view punctuation) {
+  return !word.empty() && std::ranges::all_of(word, [punctuation](char c) {
+    const char lower = text::LowerCaseOf(c);
+    return (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') ||
+           punctuation.find(c) != kNowhere;
+  });
+}
+
+// Detects a secret that a wrong separator has joined to another part.
+bool HasSecretParameter(std::string_view part) {
+  const std::string lower = text::LowerCase(part);
+  return lower.find("token=") != kNowhere || lower.find("password=") != kNowhere;
+}
+
+// Later errors quote paths.
+bool IsQuotablePath(std::string_view path) {
+  return !HasSecretParameter(path) && path.find("-----BEGIN") == kNowhere &&
+         path.find('\0') == kNowhere;
+}
+
+std::optional<std::string> ParseHostAndPort(std::string_view item) {
+  const bool is_ipv6 = item.starts_with('[');
+  const std::size_t colon = item.find(':', is_ipv6 ? item.find(']') : 0);
+  std::string host(item.substr(0, colon));
+  if (is_ipv6 ? !host.ends_with(']') || !IsWordWith(host.substr(1, host.size() - 2), ":.%-_")
+              : !IsWordWith(host, ".-_")) {
+    return std::nullopt;
+  }
+  if (const std::size_t zone = host.find("%25"); zone != kNowhere) {
+    host.erase(zone + 1, 2);
+  }
+  std::uint16_t port = kDefaultPort;
+  if (colon != kNowhere) {
+    const char* const end = item.data() + item.size();
+    const auto parsed = std::from_chars(item.data() + colon + 1, end, port);
+    if (parsed.ec != std::errc() || parsed.ptr != end || port == 0) {
+      return std::nullopt;
+    }
+  }
+  return host + ":" + std::to_string(port);
+}
+
+Result<void> ParseHosts(std::string_view hosts, ClusterUrl& url) {
+  for (std::size_t number = 1; std::string_view item : SplitUrlList(hosts, ',')) {
+    item = text::TrimRight(item, "/");
+    const std::string place = "address " + std::to_string(number++);
+    if (item.find('/') != kNowhere) {
+      return InvalidUrl(place +
+                        " has a path or a scheme: write firn://host1,host2, or firn+unix:///path "
+                        "for a socket");
+    }
+    const std::optional<std::string> endpoint = ParseHostAndPort(item);
+    if (!endpoint) {
+      return InvalidUrl(place + " is malformed: write host, host:port or [IPv6 address]:port");
+    }
+    if (std::ranges::find(url.endpoints, *endpoint) == url.endpoints.end()) {
+      url.endpoints.push_back(*endpoint);
+    }
+  }
+  if (url.endpoints.empty()) {
+    return InvalidUrl("it names no host: write firn://host1,host2");
+  }
+  return {};
+}
+
+Result<void> ParseSocketPath(std::string_view encoded, ClusterUrl& url) {
+  const std::string path = DecodeUrlPart(text::TrimRight(text::Trim(encoded), "/"));
+  const bool has_credentials = encoded.find('@', encoded.find(':')) != kNowhere;
+  if (!path.starts_with('/') || has_credentials || !IsQuotablePath(path)) {
+    return InvalidUrl(
+        "the socket's path is malformed: write firn+unix://[user:password@]/absolute/path");
+  }
+  url.endpoints.push_back("unix://" + path);
+  return {};
+}
+
+Result<void> ParseCredentials(std::string_view credentials, ClusterUrl& url) {
+  const std::size_t colon = credentials.find(':');
+  const std::string_view user = text::Trim(credentials.substr(0, colon));
+  if (colon == kNowhere || user.empty() || user.find_first_of("/?[") != kNowhere ||
+      HasSecretParameter(credentials)) {
+    return InvalidUrl("the part before \"@\" is not user:password; write any other \"@\" as %40");
+  }
+  url.user = DecodeUrlPart(user);
+  url.password = DecodeUrlPart(credentials.substr(colon + 1));
+  return {};
+}
+
+// `at` is the end of the credentials, or kNowhere.
+Result<UrlReading> ReadUrlAt(const UrlParts& parts, std::size_t at) {
+  UrlReading reading{
+      .url = {.has_tls = parts.scheme == "firns", .is_unix = parts.scheme == "firn+unix"}};
+  std::string_view rest = parts.rest;
+  if (at != kNowhere) {
+    FIRN_TRY(ParseCredentials(rest.substr(0, at), reading.url));
+    rest.remove_prefix(at + 1);
+  }
+  const std::string_view place = rest.substr(0, rest.find('?'));
+  FIRN_TRY(reading.url.is_unix ? ParseSocketPath(place, reading.url)
+                               : ParseHosts(place, reading.url));
+  rest.remove_prefix(std::min(place.size() + 1, rest.size()));
+  for (const std::string_view item : SplitUrlList(rest, '&')) {
+    const std::size_t equals = item.find('=');
+    const std::string_view name = text::Trim(item.substr(0, equals));
+    if (equals == kNowhere || !IsWordWith(name, ".-_")) {
+      return InvalidUrl("a parameter is malformed: write ?name=value&name=value");
+    }
+    reading.parameters.push_back(
+        {text::LowerCase(name), DecodeUrlPart(text::Trim(item.substr(equals + 1)))});
+  }
+  return reading;
+}
+
+Result<UrlReading> FindOnlyReading(const UrlParts& parts) {
+  Result<UrlReading> found = ReadUrlAt(parts, kNowhere);
+  for (std::size_t at = parts.rest.find('@'); at != kNowhere; at = parts.rest.find('@', at + 1)) {
+    Result<UrlReading> reading = ReadUrlAt(parts, at);
+    if (found && reading) {
+      return InvalidUrl(
+          "it is ambiguous: inside a password, path or parameter, write \"@\" as %40 and \"?\" as "
+          "%3F");
+    }
+    if (!found) {
+      found = std::move(reading);
+    }
+  }
+  return found;
+}
+
+Result<void> SetUrlParameter(const UrlParameter& parameter, std::size_t number, ClusterUrl& url) {
+  const auto& [name, value] = parameter;
+  if (name == "timeout") {
+    const auto timeout = ParseDuration(value, DurationSyntax::kSeconds, kUrlTimeoutMax);
+    if (!timeout || timeout->count() == 0) {
+      return InvalidUrl("the timeout is not between 1ms and 365d: use a value like 500ms or 10s");
+    }
+    url.timeout = *timeout;
+    return {};
+  }
+  if (name == "token") {
+    url.token = text::Trim(value);
+    const auto is_printable = [](char c) { return c >= ' ' && c <= '~'; };
+    if (url.token.empty() || !std::ranges::all_of(url.token, is_printable)) {
+      return InvalidUrl("the token is empty or malformed: get one with `firn etcd token`");
+    }
+    return {};
+  }
+  if (name != "ca" && name != "cert" && name != "key") {
+    return InvalidUrl("parameter " + std::to_string(number) +
+                      " is unknown: use timeout, token, ca, cert or key");
+  }
+  if (!url.has_tls) {
+    return InvalidUrl("ca, cert and key need TLS: write firns://");
+  }
+  if (value.empty() || !IsQuotablePath(value)) {
+    return InvalidUrl(name + " is not a path: name a PEM file, and separate parameters with \"&\"");
+  }
+  (name == "ca" ? url.ca_file : name == "cert" ? url.certificate_file : url.key_file) = value;
+  return {};
+}
+
+}  // namespace
+
+Result<ClusterUrl> ParseClusterUrl(std::string_view location) {
+  const std::optional<UrlParts> parts = SplitAtScheme(location);
+  if (!parts ||
+      (parts->scheme != "firn" && parts->scheme != "firns" && parts->scheme != "firn+unix")) {
+    return InvalidUrl("it must start with firn://, firns:// or firn+unix://");
+  }
+  if (location.size() > kUrlBytesMax) {
+    return InvalidUrl("it exceeds the limit of " + std::to_string(kUrlBytesMax) + " bytes");
+  }
+  FIRN_TRY_ASSIGN(UrlReading reading, FindOnlyReading(*parts));
+  ClusterUrl& url = reading.url;
+  std::set<std::string_view> names;
+  for (const UrlParameter& parameter : reading.parameters) {
+    FIRN_TRY(SetUrlParameter(parameter, names.size() + 1, url));
+    if (!names.insert(parameter.name).second) {
+      return InvalidUrl("it sets " + parameter.name + " twice: remove one");
+    }
+  }
+  if (!url.user.empty() && !url.token.empty()) {
+    return InvalidUrl("it has both a password and a token: remove one");
+  }
+  if (url.certificate_file.empty() != url.key_file.empty()) {
+    return InvalidUrl("a client certificate needs both cert and key, which may name one file");
+  }
+  return std::move(url);
+}
+
+}  // namespace firn::client

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Parses the URL of a cluster:
+//
+//   firn://[user:password@]host[:port],host[:port]...[?timeout=10s&token=...]
+//   firns://...[?ca=FILE&cert=FILE&key=FILE]
+//   firn+unix://[user:password@]/path/to/socket[?...]
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "firn/result.h"
+
+namespace firn::client {
+
+struct ClusterUrl {
+  std::vector<std::string> endpoints{};  // "host:port" or "unix:///path". At least one.
+  bool has_tls = false;
+  bool is_unix = false;
+  std::chrono::milliseconds timeout{10'000};
+  std::string user{};
+  std::string password{};
+  std::string token{};
+  std::string ca_file{};
+  std::string certificate_file{};
+  std::string key_file{};
+};
+
+// Fails with kInvalidArgument. The error quotes nothing, because any part of a malformed URL may
+// belong to a secret.
+Result<ClusterUrl> ParseClusterUrl(std::string_view location);
+
+}  // namespace firn::client
