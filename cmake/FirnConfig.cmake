@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-# find_package(Firn CONFIG) gives firn::firn (static) and firn::firn_shared, and firn::s3 and
-# firn::s3_shared if they were built.
+# find_package(Firn CONFIG) gives firn::firn (static) and firn::firn_shared. If they were built, it
+# also gives firn::s3, firn::s3_shared, firn::client and firn::client_shared.
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)
 # The static libraries need these. If pkg-config cannot find one, leave the search to the linker,
 # which affects only programs that link a static library.
 find_package(PkgConfig QUIET)
-foreach(firn_package liblz4 libzstd libcurl expat libcrypto)
+foreach(firn_package liblz4 libzstd libcurl expat libcrypto libssl libnghttp2)
   string(REGEX REPLACE "^lib" "" firn_library ${firn_package})
   if(PkgConfig_FOUND)
     pkg_check_modules(${firn_library} QUIET IMPORTED_TARGET ${firn_package})
@@ -17,7 +17,10 @@ foreach(firn_package liblz4 libzstd libcurl expat libcrypto)
   endif()
 endforeach()
 include("${CMAKE_CURRENT_LIST_DIR}/FirnTargets.cmake")
-# The shared library for buckets is a component of its own, which an installation may leave out.
-if(EXISTS "${CMAKE_CURRENT_LIST_DIR}/../../libfirn_s3.so")
-  include("${CMAKE_CURRENT_LIST_DIR}/FirnS3Targets.cmake" OPTIONAL)
-endif()
+# Each optional shared library is a component of its own, which an installation may leave out.
+foreach(firn_title S3 Client)
+  string(TOLOWER libfirn_${firn_title} firn_library)
+  if(EXISTS "${CMAKE_CURRENT_LIST_DIR}/../../${firn_library}${CMAKE_SHARED_LIBRARY_SUFFIX}")
+    include("${CMAKE_CURRENT_LIST_DIR}/Firn${firn_title}Targets.cmake" OPTIONAL)
+  endif()
+endforeach()

@@ -10,14 +10,6 @@ install(TARGETS firn firn_shared EXPORT FirnTargets
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library NAMELINK_COMPONENT development
   INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
   FILE_SET HEADERS DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
-if(TARGET firn_s3)
-  install(TARGETS firn_s3_static firn_s3_shared EXPORT FirnS3Targets
-    ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development
-    LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT s3 NAMELINK_COMPONENT development)
-  if(NOT CMAKE_INSTALL_PREFIX STREQUAL /usr)  # A program may link it without libfirn.so.
-    set_target_properties(firn_s3_shared PROPERTIES INSTALL_RPATH $ORIGIN)
-  endif()
-endif()
 if(TARGET firn_cli)
   install(TARGETS firn_cli RUNTIME DESTINATION bin COMPONENT program)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/proto/firn DESTINATION share/firn/proto COMPONENT program)
@@ -64,10 +56,30 @@ configure_file(cmake/firn.pc.in firn.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/firn.pc
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
 
-if(TARGET firn_s3)
-  install(EXPORT FirnS3Targets NAMESPACE firn:: DESTINATION ${FIRN_PACKAGE_DIR}
-    COMPONENT development)
-  configure_file(cmake/firn-s3.pc.in firn-s3.pc @ONLY)
-  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/firn-s3.pc
-    DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
+# A program uses no symbol of libfirn_client, so the linker would drop it. The flags are one word,
+# because pkg-config and the build systems that call it reorder words and remove repeated ones.
+if(APPLE)
+  set(FIRN_PC_KEEP_CLIENT -Wl,-u,_firn_client_enable)
+else()
+  string(JOIN , FIRN_PC_KEEP_CLIENT -Wl -u firn_client_enable
+    "-L\${libdir}" --push-state --no-as-needed -lfirn_client --pop-state)
 endif()
+
+# The optional libraries. Each shared one is a component of its own.
+foreach(title S3 Client)
+  string(TOLOWER ${title} name)
+  if(NOT TARGET firn_${name}_static)
+    continue()
+  endif()
+  install(TARGETS firn_${name}_static firn_${name}_shared EXPORT Firn${title}Targets
+    ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development
+    LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT ${name} NAMELINK_COMPONENT development)
+  if(NOT CMAKE_INSTALL_PREFIX STREQUAL /usr)  # A program may link it without libfirn.so.
+    set_target_properties(firn_${name}_shared PROPERTIES INSTALL_RPATH $ORIGIN)
+  endif()
+  install(EXPORT Firn${title}Targets NAMESPACE firn:: DESTINATION ${FIRN_PACKAGE_DIR}
+    COMPONENT development)
+  configure_file(cmake/firn-${name}.pc.in firn-${name}.pc @ONLY)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/firn-${name}.pc
+    DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
+endforeach()

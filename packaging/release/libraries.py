@@ -38,7 +38,7 @@ copy_headers() { cp -r "$@" "$prefix/include"; }
 
 EXPAT = "2.8.5"
 
-# What libfirn and libfirn_s3 need, besides Expat.
+# What libfirn, libfirn_s3 and libfirn_client need, besides Expat.
 ENGINE = [
     Library("xxhash", "with_cmake -S cmake_unofficial -DXXHASH_BUILD_XXHSUM=OFF"),
     Library("lz4", "with_cmake -S build/cmake -DLZ4_BUILD_CLI=OFF"),
@@ -58,6 +58,8 @@ ENGINE = [
       -DCURL_BROTLI=OFF -DCURL_ZSTD=OFF -DUSE_NGHTTP2=OFF -DUSE_LIBIDN2=OFF -DCURL_USE_LIBPSL=OFF \\
       -DCURL_USE_LIBSSH2=OFF -DCURL_DISABLE_COOKIES=ON -DCURL_DISABLE_DOH=ON -DBUILD_CURL_EXE=OFF \\
       -DBUILD_EXAMPLES=OFF -DBUILD_LIBCURL_DOCS=OFF -DBUILD_MISC_DOCS=OFF -DENABLE_CURL_MANUAL=OFF"""),
+    Library("nghttp2", "with_cmake -DENABLE_LIB_ONLY=ON -DBUILD_STATIC_LIBS=ON -DENABLE_DOC=OFF"),
+    Library("protozero", "copy_headers include/protozero"),
 ]
 
 # What the program needs besides, in the order of their dependencies.
@@ -80,7 +82,6 @@ PROGRAM = [
       -DgRPC_ZLIB_PROVIDER=package
       cmake --build out -j "$jobs" --target grpc++
       cp out/*.a "$prefix/lib"; copy_headers include/*"""),
-    Library("nghttp2", "with_cmake -DENABLE_LIB_ONLY=ON -DBUILD_STATIC_LIBS=ON -DENABLE_DOC=OFF"),
     Library("jemalloc", """configure --disable-shared --disable-doc
       make -j "$jobs" install_lib_static install_include"""),
     Library("libxcrypt", """./autogen.sh; with_autotools --disable-obsolete-api --disable-werror"""),

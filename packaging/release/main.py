@@ -33,11 +33,11 @@ def make_debian(release: pathlib.Path) -> list[notices.Notice]:
     for package in (TREE / "build/package/debian").glob("*.deb"):
         shutil.copy(package, release)
     folder = emptied(WORK / "library")
-    for component in "library", "s3", "development":
+    for component in "library", "s3", "client", "development":
         run("cmake", "--install", TREE / "build/package", "--component", component, "--prefix", folder)
     others = [notices.from_files(f"{package} (Debian; in the library)",
                                  [pathlib.Path("/usr/share/doc", package, "copyright")])
-              for package in ("libxxhash-dev", "nlohmann-json3-dev")]
+              for package in ("libprotozero-dev", "libxxhash-dev", "nlohmann-json3-dev")]
     notices.write(folder / "share/doc/libfirn", others)
     shutil.copy(TREE / "LICENSE", folder / "share/doc/libfirn")
     archive(folder, release, f"libfirn-{version()}-linux-{X86_64.name}")

@@ -27,6 +27,7 @@ set(CMAKE_CXX_STANDARD_INCLUDE_DIRECTORIES [[{prefix}/include]])
 set(CMAKE_SKIP_RPATH ON)
 set(PKG_CONFIG_ARGN --static)
 set(FIRN_S3 ON CACHE STRING "No package of a release may lack buckets")
+set(FIRN_CLIENT ON CACHE STRING "No package of a release may lack the client")
 """
 
 

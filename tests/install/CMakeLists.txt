@@ -36,6 +36,8 @@ firn_python_test(install.current_libraries systems PYTEST current_libraries_test
 firn_python_test(install.consumers extended
   PYTEST install_test.py ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 if(FIRN_SERVER)
+  firn_python_test(install.client processes
+    PYTEST client_test.py ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
   firn_python_test(install.packages full
     PYTEST packages_test.py ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 endif()

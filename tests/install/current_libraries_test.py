@@ -10,7 +10,7 @@ import pytest
 from clone import ROOT
 from shared_object import dynamic, run
 
-# llhttp comes from the host, because conda-forge lacks it.
+# llhttp and protozero come from the host.
 PACKAGES = """gcc_linux-64 gxx_linux-64 cmake ninja pkg-config libgrpc>=1.83 libprotobuf>=7.35 asio
     cli11 expat jemalloc leveldb libcurl libedit libnghttp2 libxcrypt lz4-c nlohmann_json openssl
     simdjson snappy spdlog tomlplusplus xxhash yaml zlib zstd""".split()
@@ -23,6 +23,7 @@ def test_the_server_builds_and_serves(tmp_path):
         pytest.skip("needs micromamba")
     prefix, build = tmp_path / "prefix", tmp_path / "build"
     run("micromamba", "create", "-y", "-p", prefix, "-c", "conda-forge", *PACKAGES)
+    shutil.copytree("/usr/include/protozero", prefix / "include/protozero")
     cmake = ("micromamba", "run", "-p", prefix, "cmake")
     run(*cmake, "-S", ROOT, "-B", build, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={prefix}",
         "-DFIRN_TESTS=OFF", "-DCMAKE_BUILD_TYPE=Release",

@@ -5,6 +5,7 @@ import re
 import tempfile
 
 from clone import ROOT, clean_clone
+from node_url import expecting_put
 from shared_object import run
 
 
@@ -19,8 +20,11 @@ def test_adds_only_the_library_and_leaves_the_project_unchanged():
         assert re.search("Firn brings tests '' and folders 'src;src/archive/encryption(;src/archive/s3)?'", said)
         built = run("cmake", "--build", build, "--verbose")
         assert "warning:" not in built
-        for not_requested in ("libfirn.so*", "libfirn_s3.*"):
+        for not_requested in ("libfirn.so*", "libfirn_s3.*", "libfirn_client*"):
             assert list(build.rglob(not_requested)) == []
         assert run(build / "consumer", root / "db") == "user:1=Alice\n"
+        assert "warning:" not in run("cmake", "--build", build, "--target", "client")
+        with expecting_put() as url:
+            run(build / "client", url)
         run("cmake", "--install", build, "--prefix", root / "prefix")
         assert not (root / "prefix").exists()  # The project has no install rules.

@@ -7,15 +7,15 @@ import re
 import tempfile
 
 from clone import ROOT
-from shared_object import defined, dynamic, exported, run, words_of_headers
+from node_url import expecting_put
+from shared_object import (ENGINE_LIBRARIES, defined, dynamic, exported, needed_besides, run,
+                           words_of_headers)
 
 SERVER_PACKAGES = ("CLI11", "GTest", "Protobuf", "gRPC")
-# The shared library's allowed dependencies. xxHash is compiled in.
-MAY_NEED = r"lib(lz4|zstd|stdc\+\+|m|gcc_s|c)\.so\.\d+|ld-linux-[\w-]+\.so\.\d+"
 INSTALLED = r"""include/firn/\w+\.h
-|lib/libfirn(_s3)?\.(a|so|so\.\d+\.\d+|so\.\d+\.\d+\.\d+)
-|lib/cmake/Firn/Firn(Config|ConfigVersion|(S3)?Targets(-\w+)?)\.cmake
-|lib/pkgconfig/firn(-s3)?\.pc"""
+|lib/libfirn(_s3|_client)?\.(a|so|so\.\d+\.\d+|so\.\d+\.\d+\.\d+)
+|lib/cmake/Firn/Firn(Config|ConfigVersion|(S3|Client)?Targets(-\w+)?)\.cmake
+|lib/pkgconfig/firn(-s3|-client)?\.pc"""
 
 
 class TestLibraryOnly:
@@ -46,7 +46,7 @@ class TestLibraryOnly:
 
     def test_the_shared_library_needs_nothing_but_the_codecs(self):
         needed = dynamic(self.library, "NEEDED")
-        assert [name for name in needed if not re.fullmatch(MAY_NEED, name)] == []
+        assert needed_besides(self.library, *ENGINE_LIBRARIES) == []
         assert any(name.startswith("liblz4.") for name in needed), needed
         assert dynamic(self.library, "SONAME") == ["libfirn.so.0.2"]
 
@@ -57,6 +57,8 @@ class TestLibraryOnly:
         for name in names:
             if name.startswith("firn_"):  # The C API.
                 assert name in declared
+                continue
+            if name.startswith("firn::remote::RegisterConnector("):  # For libfirn_client.
                 continue
             # Programs derive from classes such as ObjectStore.
             owner = re.sub(r"^(typeinfo|typeinfo name|vtable) for ", "", name)
@@ -96,6 +98,15 @@ class TestLibraryOnly:
             ROOT / "tests/install/consumer/bucket.cc", self.prefix / "lib/libfirn_s3.a",
             self.archive, "-lcurl", "-lexpat", "-llz4", "-lzstd", "-o", program)
         assert run(program) == "s3://bucket/app\n"
+
+    def test_another_compiler_links_the_static_client(self):
+        program = self.prefix.parent / "client"
+        run("clang++-19", "-std=c++20", "-I", self.prefix / "include",
+            ROOT / "tests/install/consumer/main.cc", "-Wl,-u,firn_client_enable",
+            self.prefix / "lib/libfirn_client.a", self.archive,
+            "-lnghttp2", "-lssl", "-lcrypto", "-llz4", "-lzstd", "-o", program)
+        with expecting_put() as url:
+            run(program, url)
 
     def test_builds_without_buckets_if_their_dependencies_are_missing(self):
         with tempfile.TemporaryDirectory() as build:

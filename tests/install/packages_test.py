@@ -14,7 +14,7 @@ from program import clean_environment
 from shared_object import run
 
 BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
-PACKAGES = ("firn", "firn-leveldb", "libfirn0.2", "libfirn-s3-0.2", "libfirn-dev")
+PACKAGES = ("firn", "firn-leveldb", "libfirn0.2", "libfirn-s3-0.2", "libfirn-client0.2", "libfirn-dev")
 OPTION = re.compile(r"^  (?:-\w,)?(--[\w-]+)", re.M)
 # Prints bash's completions for the last word.
 COMPLETE = """source "$1"; shift; compopt() { :; }
@@ -68,12 +68,15 @@ class TestPackages:
         for library in ("libc6", "libgrpc++1.51", "libtomlplusplus3", "libzstd1"):
             assert f"{library} (>=" in self.field("firn", "Depends")
         assert "libgrpc" not in self.field("libfirn0.2", "Depends")
-        assert "libcurl" not in self.field("libfirn0.2", "Depends")
+        assert not re.search("libcurl|libnghttp2|libssl", self.field("libfirn0.2", "Depends"))
+        for library in ("libfirn0.2 (=", "libnghttp2-14 (>=", "libssl3 (>="):
+            assert library in self.field("libfirn-client0.2", "Depends")
         for package in ("firn", "libfirn-s3-0.2"):
             assert "libcurl4 (>=" in self.field(package, "Depends")
         assert "libsnappy" in self.field("firn-leveldb", "Depends")
-        assert (f"libfirn0.2 (= {self.field('firn', 'Version')})"
-                in self.field("libfirn-dev", "Depends"))
+        for package in ("libfirn0.2", "libfirn-client0.2"):
+            assert (f"{package} (= {self.field('firn', 'Version')})"
+                    in self.field("libfirn-dev", "Depends"))
 
     def test_files_follow_the_debian_layout(self):
         files = "\n".join(str(path.relative_to(self.files)) for path in self.files.rglob("*")
@@ -81,7 +84,8 @@ class TestPackages:
         for pattern in ("usr/lib/.*libfirn-leveldb.so",
                         "usr/lib/.*libfirn.so.0.2", "usr/lib/.*libfirn.a", "usr/lib/.*/firn.pc",
                         "usr/include/firn/database.h", "usr/lib/systemd/system/firn.service",
-                        "etc/firn/firn.toml",
+                        "usr/lib/.*libfirn_client.so.0.2", "usr/lib/.*libfirn_client.a",
+                        "usr/lib/.*/firn-client.pc", "etc/firn/firn.toml",
                         *[f"usr/share/doc/{name}/copyright" for name in PACKAGES]):
             assert re.search(f"(?m)^{pattern}$", files)
         assert ".debug_info" not in run("readelf", "-SW", self.program)

@@ -56,7 +56,7 @@ def test_installs_machine_code_if_one_configuration_is_optimised(source, tmp_pat
     program = build(source, tmp_path, compiler,
                     "set(CMAKE_INTERPROCEDURAL_OPTIMIZATION_RELEASE ON)\nset(FIRN_INSTALL ON)")
     assert run(program) == ""
-    for library in ("libfirn.a", "libfirn_s3.a"):
+    for library in ("libfirn.a", "libfirn_s3.a", "libfirn_client.a"):
         assert ".gnu.lto_" not in run("readelf", "-SW", tmp_path / "build/firn" / library)
     assert "_ZN4firn7OptionsC1Ev.own" in run("nm", tmp_path / "build/firn/libfirn.a")
 

@@ -12,6 +12,7 @@ import tomllib
 import pytest
 from packaging.requirements import Requirement
 
+import node_url
 import rows
 from clone import ROOT, clean_clone
 from shared_object import run, shell_in
@@ -81,6 +82,8 @@ def test_the_example_runs_and_the_cluster_extra_provides_the_client(way):
         example = re.search(r"```python\n(.*?)```", README.read_text("utf-8"), re.S)[1]
         assert run(python, "-c", example, cwd=root) == SAID
         rows.check_stores_and_reads(shell_in(root), f"{python} {rows.PROGRAMS}/rows.py", root)
+        with node_url.expecting_put() as url:
+            shell_in(root)(f"{python} {node_url.PYTHON} {url}")
         assert "firn[cluster]" in run(python, "-c", WITHOUT_CLIENT, cwd=root)
 
         run(python, "-m", "pip", "--quiet", "install", f"{wheel}[cluster]")

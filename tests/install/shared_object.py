@@ -5,6 +5,7 @@ import re
 import subprocess
 
 MESSAGE_MAX = 4000
+ENGINE_LIBRARIES = ("lz4", "zstd")  # All that libfirn may need. xxHash is compiled in.
 
 
 def run(*command, **options):
@@ -25,6 +26,12 @@ def shell_in(folder):
 def dynamic(library, tag):
     """The values of one tag of the dynamic section: NEEDED, SONAME."""
     return re.findall(rf"\({tag}\).*\[(.*)\]", run("readelf", "-d", library))
+
+
+def needed_besides(library: pathlib.Path, *names: str) -> list[str]:
+    """Returns the dependencies other than these and the runtimes of C and C++."""
+    allowed = rf"(lib({'|'.join(names)}|stdc\+\+|m|gcc_s|c)|ld-linux-[\w-]+)\.so[.\d]+"
+    return [name for name in dynamic(library, "NEEDED") if not re.fullmatch(allowed, name)]
 
 
 def exported(library, demangled=True):

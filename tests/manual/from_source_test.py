@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import node_url
 import rows
 from clone import clean_clone
 from library_test import ALICE, CPP, NODEJS, PYTHON, check_linking, check_nodejs, save_files
@@ -59,6 +60,8 @@ def test_pip_installs_the_package(folder: pathlib.Path) -> None:
         output = shell.follow(PYTHON, "One worker with threads", "Several workers and a server")
         assert output == 2 * "visit 1\n"
         rows.check_stores_and_reads(shell.run, "python3 rows.py", folder)
+    with node_url.expecting_put() as url:
+        subprocess.run(f"venv/bin/python -I {node_url.PYTHON} {url}", shell=True, cwd=folder, check=True)
 
 
 def test_npm_installs_the_package(folder: pathlib.Path) -> None:
@@ -67,3 +70,5 @@ def test_npm_installs_the_package(folder: pathlib.Path) -> None:
     with Shell(folder) as shell:
         check_nodejs(shell)
         rows.check_stores_and_reads(shell.run, "node rows.mjs", folder)
+    with node_url.expecting_put() as url:
+        subprocess.run(f"node {node_url.NODEJS} {url}", shell=True, cwd=folder, check=True)

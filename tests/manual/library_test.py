@@ -58,7 +58,7 @@ def _shell(tmp_path: pathlib.Path) -> Iterator[Shell]:
 @pytest.fixture(name="installed")
 def _installed(shell: Shell) -> Shell:
     """A shell in which the libraries of FIRN_BUILD are installed."""
-    for component in ("library", "s3", "development", "leveldb"):
+    for component in ("library", "s3", "client", "development", "leveldb"):
         shell.run(f"cmake --install {shlex.quote(os.environ['FIRN_BUILD'])} --prefix ~/.local"
                   f" --component {component}")
     shell.follow(CPP, "Set the search paths")

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The package for Node.js, with Debian's own Node.js."""
+import node_url
 import rows
 from released import User
 from site_with_bucket import Site
@@ -20,6 +21,8 @@ def test_npm_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
     assert user.compilers() == []
     user.follow("Node.js")
     rows.check_stores_and_reads(user.shell, "node rows.mjs", user.folder)
+    with node_url.expecting_put() as url:
+        user.shell(f"node {node_url.NODEJS} {url}")
     (user.folder / "archiving.mjs").write_text(ARCHIVING, "utf-8")
     with Site(tmp_path / "site") as site:
         site.connect(system.root)

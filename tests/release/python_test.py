@@ -6,6 +6,7 @@ import shutil
 
 import pytest
 
+import node_url
 import rows
 from bare_debian import run
 from released import DIST, RELEASE, User, released, sysroot
@@ -29,6 +30,8 @@ def test_pip_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
     assert user.compilers() == []
     user.follow("Python")
     rows.check_stores_and_reads(user.shell, "venv/bin/python rows.py", user.folder)
+    with node_url.expecting_put() as url:
+        user.shell(f"venv/bin/python {node_url.PYTHON} {url}")
     with Site(tmp_path / "site") as site:
         site.connect(system.root)
         site.trust(system.root)
@@ -37,7 +40,7 @@ def test_pip_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
 
 
 @pytest.mark.parametrize("name", sorted(WHEELS))
-def test_each_wheel_stores_rows_and_archives(name, tmp_path):
+def test_each_wheel_stores_rows_opens_a_url_and_archives(name, tmp_path):
     tag, machine = name.split("-")
     number = f"3.{tag[3:]}"
     python = f"{DIST}/{machine}/python-{number}/bin/python3"
@@ -51,6 +54,8 @@ def test_each_wheel_stores_rows_and_archives(name, tmp_path):
     shell(f"{python} -m pip install --no-index --no-compile --target installed {WHEELS[name]}")
     shutil.copy(rows.PROGRAMS / "rows.py", tmp_path)
     rows.check_stores_and_reads(shell, f"{python} rows.py", tmp_path)
+    with node_url.expecting_put() as url:
+        shell(f"{python} {node_url.PYTHON} {url}")
     with Site(tmp_path / "site") as site:
         (tmp_path / "resolv.conf").write_text("nameserver 127.0.0.1\n", "utf-8")
         assert shell("unshare --mount sh -ec 'mount --bind resolv.conf /etc/resolv.conf;"

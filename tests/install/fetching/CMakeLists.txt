@@ -27,3 +27,5 @@ message(STATUS "Firn brings tests '${tests}' and folders '${folders}'")
 
 add_executable(consumer ../consumer/main.cc)
 target_link_libraries(consumer PRIVATE firn::firn)
+add_executable(client EXCLUDE_FROM_ALL ../consumer/main.cc)
+target_link_libraries(client PRIVATE firn::client)
