@@ -31,6 +31,7 @@ endif()
 set(FIRN_CLIENT_OBJECTS "")
 foreach(part calls http2 database)
   add_subdirectory(src/client/${part})
+  firn_disable_lto(firn_client_${part})  # The installed static library must hold machine code.
   list(APPEND FIRN_CLIENT_OBJECTS $<TARGET_OBJECTS:firn_client_${part}>)
 endforeach()
 
