@@ -28,7 +28,9 @@ Result<std::shared_ptr<Connection>> Connect(std::string_view url, const ConnectO
                                    "from different releases; install the same one"
                                  : "cannot open a cluster's URL without libfirn_client: link it "
                                    "(CMake: firn::client, pkg-config: firn-client, Rust: feature "
-                                   "\"client\"), or install a package that was built with it"};
+                                   "\"client\"), or install a package that was built with it; "
+                                   "a build from source needs libnghttp2-dev, libprotozero-dev "
+                                   "and libssl-dev"};
 }
 
 }  // namespace firn::remote
