@@ -13,6 +13,7 @@ from shared_object import ENGINE_LIBRARIES, dynamic, exported, needed_besides, r
 
 SOURCES = ROOT / "tests/install"
 COMPILERS = {"c": "gcc", "cpp": "g++"}
+PACKAGES = ("libnghttp2-dev", "libprotozero-dev", "libssl-dev")
 
 
 @pytest.fixture(name="prefix", scope="module")
@@ -69,8 +70,23 @@ def test_without_the_library_the_error_names_it(build: pathlib.Path, tmp_path: p
     done = subprocess.run([build / f"{language}_{target}", f"firn+unix://ann:secret@{tmp_path}/socket"],
                           cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode != 0
-    assert "libfirn_client" in done.stderr and "secret" not in done.stderr
+    assert all(name in done.stderr for name in ("libfirn_client", *PACKAGES)), done.stderr
+    assert "secret" not in done.stderr
     assert not list(tmp_path.glob("firn*"))
+
+
+def test_a_build_names_the_missing_packages(tmp_path: pathlib.Path) -> None:
+    for package in ("liblz4", "libzstd", "libxxhash"):
+        shutil.copy(run("pkg-config", "--path", package).strip(), tmp_path)
+    configure = ["cmake", "-S", str(ROOT), "-B", str(tmp_path / "build"), "-G", "Ninja",
+                 "-DFIRN_SERVER=OFF", "-DFIRN_TESTS=OFF", "-DCMAKE_IGNORE_PATH=/usr/include"]
+    environment = {**os.environ, "PKG_CONFIG_LIBDIR": str(tmp_path), "PKG_CONFIG_PATH": ""}
+    notice = run(*configure, env=environment).partition("without libfirn_client")[2]
+    required = subprocess.run([*configure, "-DFIRN_CLIENT=ON"], env=environment, capture_output=True,
+                              text=True, check=False)
+    assert required.returncode != 0
+    for package in PACKAGES:
+        assert package in notice and package in required.stderr
 
 
 def test_only_the_client_needs_nghttp2_and_openssl(libraries: pathlib.Path) -> None:

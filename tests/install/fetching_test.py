@@ -17,7 +17,8 @@ def test_adds_only_the_library_and_leaves_the_project_unchanged():
         said = run("cmake", "-S", ROOT / "tests/install/fetching", "-B", build, "-G", "Ninja",
                    f"-DFIRN_URL={url}")
         # firn::s3 exists where its dependencies are installed.
-        assert re.search("Firn brings tests '' and folders 'src;src/archive/encryption(;src/archive/s3)?'", said)
+        assert re.search("Firn brings tests '' and folders 'src;src/archive/encryption(;src/archive/s3)?"
+                         ";src/client/calls;src/client/http2;src/client/database'", said)
         built = run("cmake", "--build", build, "--verbose")
         assert "warning:" not in built
         for not_requested in ("libfirn.so*", "libfirn_s3.*", "libfirn_client*"):
