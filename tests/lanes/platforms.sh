@@ -57,3 +57,15 @@ provide_zig_target() { # musl|macos
   mv "$root.build/root" "$root"
   rm -r "$root.build"
 }
+
+# With Debian's headers, the client compiles for macOS. Linking it would take a build of OpenSSL.
+provide_client_headers() { # TARGET
+  local usr=build/roots/$1/usr package
+  mkdir -p "$usr"/{include,lib/pkgconfig}
+  cp -rp /usr/include/{nghttp2,openssl,protozero} "$usr/include"
+  cp -rp "/usr/include/$(gcc -print-multiarch)/openssl" "$usr/include"
+  for package in libnghttp2 libssl libcrypto; do
+    printf 'Name: %s\nDescription:\nVersion: %s\nCflags: -I/usr/include\n' \
+      "$package" "$(pkg-config --modversion "$package")" >"$usr/lib/pkgconfig/$package.pc"
+  done
+}
