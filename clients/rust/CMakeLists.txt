@@ -9,22 +9,32 @@ list(TRANSFORM flags PREPEND -Clink-arg=)
 string(JOIN " " flags -Clinker=${CMAKE_CXX_COMPILER} -Cdefault-linker-libraries ${flags})
 
 # What the build script must find: a line for each part, with paths within src.
+function(firn_list_sources output)
+  set(lines "")
+  foreach(part IN LISTS ARGN)
+    get_target_property(sources firn_${part} SOURCES)
+    get_target_property(folder firn_${part} SOURCE_DIR)
+    cmake_path(RELATIVE_PATH folder BASE_DIRECTORY ${PROJECT_SOURCE_DIR}/src)
+    list(TRANSFORM sources PREPEND ${folder}/)
+    list(JOIN sources " " line)
+    string(APPEND lines "${line}\n")
+  endforeach()
+  file(GENERATE OUTPUT ${output} CONTENT "${lines}")
+endfunction()
+
 set(parts ${FIRN_ENGINE_PARTS})
 set(features "")
 if(TARGET firn_s3_shared)
   list(APPEND parts s3 encryption c_s3)
-  set(features s3)
+  list(APPEND features s3)
 endif()
-set(lines "")
-foreach(part IN LISTS parts)
-  get_target_property(sources firn_${part} SOURCES)
-  get_target_property(folder firn_${part} SOURCE_DIR)
-  cmake_path(RELATIVE_PATH folder BASE_DIRECTORY ${PROJECT_SOURCE_DIR}/src)
-  list(TRANSFORM sources PREPEND ${folder}/)
-  list(JOIN sources " " line)
-  string(APPEND lines "${line}\n")
-endforeach()
-file(GENERATE OUTPUT sources.txt CONTENT "${lines}")
+firn_list_sources(sources.txt ${parts})
+if(TARGET firn_client_shared)  # The tests of earlier releases allow no more parts in sources.txt.
+  string(REGEX MATCHALL "client_[a-z0-9_]+" parts "${FIRN_CLIENT_OBJECTS}")
+  firn_list_sources(client_sources.txt ${parts})
+  list(APPEND features client)
+endif()
+list(JOIN features , features)
 
 set(environment
   FIRN_LIB_DIR=${PROJECT_BINARY_DIR} LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}
@@ -34,5 +44,8 @@ set(environment
   RUST_BACKTRACE=0 RUSTC_BOOTSTRAP=1)  # Only then does rustdoc check the codes of compile_fail.
 set_property(GLOBAL PROPERTY FIRN_RUST_ENVIRONMENT ${environment})  # For tests/released.
 firn_python_test(rust_client quick PYTEST tests/crate_test.py ENVIRONMENT ${environment})
+if(FIRN_SERVER)
+  firn_python_test(rust_cluster processes PYTEST tests/cluster_test.py ENVIRONMENT ${environment})
+endif()
 firn_python_test(compat.rust extended PYTEST ../../tests/compat/rust_programs_test.py
   ENVIRONMENT ${environment})

@@ -68,6 +68,13 @@ def test_a_missing_compiler_is_named_with_the_manuals_command(project):
     assert f"cannot run the C++ compiler absent-c++: on Debian, run `{command}`" in done.stderr
 
 
+def test_missing_libraries_of_the_client_are_named_as_in_the_manual(project):
+    done = cargo("build", "--features=firn/client", cwd=project,
+                 env={**OFFLINE, "CXXFLAGS": "-nostdinc"})  # Hides protozero.
+    packages, = re.findall(r"\| `client` \|.*`(pkg-config .*)`", rust_project.PAGE)
+    assert done.returncode != 0 and f"run `apt-get install {packages}`" in done.stderr
+
+
 def test_missing_packages_of_a_feature_are_named_as_in_the_manual(project):
     done = cargo("build", "--features=firn/s3", cwd=project, env=OFFLINE)
     packages, = re.findall(r"\| `s3` \|.*`(pkg-config .*)`", rust_project.PAGE)

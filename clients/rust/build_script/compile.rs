@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use crate::sources::{self, Part};
-use crate::{HAS_S3, Result};
+use crate::{HAS_CLIENT, HAS_S3, Result};
 
 pub fn engine(include_folders: &[PathBuf]) -> Result {
     let root = cargo_folder("CARGO_MANIFEST_DIR").join("engine");
@@ -39,11 +39,24 @@ pub fn engine(include_folders: &[PathBuf]) -> Result {
     if compiler.is_like_gnu() {
         objects = vec![optimize_whole(&compiler, &objects)?];
     }
+    if HAS_CLIENT {
+        let parts = sources::of_client(&src).map_err(unreadable)?;
+        objects.extend(compile(&build, &root, "client", &parts, false)?);
+    }
     if HAS_S3 {
         let parts = sources::of_s3(&src).map_err(unreadable)?;
         objects.extend(compile(&build, &root, "s3", &parts, false)?);
     }
     build.objects(objects).try_compile("firn").map_err(|error| error.to_string())
+}
+
+/// Returns whether the compiler runs, and does not find the header.
+pub fn lacks_header(header: &str) -> bool {
+    let unit = cargo_folder("OUT_DIR").join("probe.cc");
+    let source = format!("#if !__has_include(<{header}>)\nheader_is_missing\n#endif\n");
+    let expand = |()| cc::Build::new().cpp(true).file(&unit).try_expand().ok();
+    let expanded = fs::write(&unit, source).ok().and_then(expand).unwrap_or_default();
+    String::from_utf8_lossy(&expanded).contains("header_is_missing")
 }
 
 fn compile(

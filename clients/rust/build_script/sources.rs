@@ -15,6 +15,11 @@ pub fn of_engine(src: &Path) -> io::Result<Vec<Part>> {
     calls.filter_map(|call| call.split(')').next()).map(|name| part(&src.join(name))).collect()
 }
 
+/// Returns the parts of libfirn_client.
+pub fn of_client(src: &Path) -> io::Result<Vec<Part>> {
+    ["calls", "http2", "database"].iter().map(|name| part(&src.join("client").join(name))).collect()
+}
+
 /// Returns the parts of libfirn_s3.
 pub fn of_s3(src: &Path) -> io::Result<Vec<Part>> {
     let binding = ["bindings/c/encryption.cc", "bindings/c/s3.cc"].map(|name| src.join(name));
