@@ -70,7 +70,7 @@ def test_a_missing_compiler_is_named_with_the_manuals_command(project):
 
 def test_missing_libraries_of_the_client_are_named_as_in_the_manual(project):
     done = cargo("build", "--features=firn/client", cwd=project,
-                 env={**OFFLINE, "CXXFLAGS": "-nostdinc"})  # Hides protozero.
+                 env={**OFFLINE, "CXXFLAGS": "-nostdinc -I."})  # Hides protozero.
     packages, = re.findall(r"\| `client` \|.*`(pkg-config .*)`", rust_project.PAGE)
     assert done.returncode != 0 and f"run `apt-get install {packages}`" in done.stderr
 
