@@ -6,3 +6,11 @@ firn_python_test(database.limits processes PYTEST limits_test.py)
 firn_python_test(database.manual processes PYTEST manual_test.py)
 firn_python_test(database.members processes PYTEST members_test.py)
 firn_python_test(database.users processes PYTEST users_test.py)
+
+# The engine's model, through the library's client.
+add_executable(model_client model/main.cc)
+target_include_directories(model_client PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(model_client PRIVATE firn_build_flags firn::client)
+firn_cold_code(model_client)
+firn_python_test(database.model processes PYTEST model_test.py
+  ENVIRONMENT FIRN_MODEL_CLIENT=$<TARGET_FILE:model_client>)

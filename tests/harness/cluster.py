@@ -2,9 +2,12 @@
 """A cluster of `firn serve` processes for asyncio tests, on loopback or a partitionable network,
 with ephemeral ports and a temporary directory."""
 import asyncio
+import contextlib
 import pathlib
 import re
 import tempfile
+from collections.abc import Iterator
+from typing import Any
 
 import firn
 from program import PROGRAM
@@ -65,6 +68,11 @@ class Cluster:
     def endpoints(self):
         return [node.client_address for node in self.nodes]
 
+    @property
+    def url(self) -> str:
+        """What the library opens. The timeout allows for a busy machine."""
+        return f"firn://{','.join(self.endpoints)}?timeout={SECONDS_MAX}s"
+
     def client(self, **options):
         return firn.Client(self.endpoints, tls=self._tls, **options)
 
@@ -114,3 +122,13 @@ class Cluster:
         for node in self.nodes:
             node.kill()
         self._parent.cleanup()
+
+
+@contextlib.contextmanager
+def running_cluster(size: int = 3, **settings: Any) -> Iterator[Cluster]:
+    """A small, quick cluster for a test without an event loop."""
+    cluster = Cluster(**{"tick": "20ms", "memory": "128MiB", "durability": "process", **settings})
+    try:
+        yield asyncio.run(cluster.grow(size))
+    finally:
+        cluster.end()
