@@ -143,6 +143,8 @@ class RemoteAttempts final : public TransactionAttempts {
     return transaction;
   }
 
+  bool AwaitsHold() const override { return hold_ != nullptr && !hold_->is_granted(); }
+
   bool EndAttempt(Transaction& transaction, Result<void>& outcome) override {
     auto& ended = static_cast<remote::RemoteTransaction&>(transaction.handle());
     ended.EndHold();

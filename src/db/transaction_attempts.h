@@ -12,7 +12,7 @@
 //     }
 //   }
 //
-// Neither call waits for the network. Not thread-safe, but it may move between threads.
+// No call waits for the network. Not thread-safe, but it may move between threads.
 #pragma once
 
 #include <memory>
@@ -26,6 +26,9 @@ class TransactionAttempts {
   virtual ~TransactionAttempts() = default;
   // The first read takes the snapshot, and waits for the hold if this attempt has one.
   virtual Transaction Begin() = 0;
+  // Whether the next read may wait for other holds. A binding with few threads must keep some for
+  // the holders.
+  virtual bool AwaitsHold() const = 0;
   // Ends the hold. Returns whether to run the body again: after a commit that conflicted, or after
   // any error if the snapshot was lost. May replace the outcome with the reason to give up.
   virtual bool EndAttempt(Transaction& transaction, Result<void>& outcome) = 0;

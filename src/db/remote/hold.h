@@ -31,6 +31,7 @@ class Hold {
   // Makes the request take this hold.
   void AddTo(ReadRequest& request);
   void NoteGranted(const std::shared_ptr<ServerSnapshot>& snapshot) { snapshot_ = snapshot; }
+  bool is_granted() const { return !snapshot_.expired(); }
   void End();
 
   // Call before each commit.
