@@ -33,3 +33,7 @@ set_tests_properties(cluster.upgrade cluster.keyspace_commands.mixed PROPERTIES 
 firn_cluster_test(upgrade.older upgrade outside -k "not 0.4.0")
 firn_cluster_test(random_faults.timed random_faults timed)
 firn_cluster_test(serializability.timed serializability timed)
+if(FIRN_NODE)
+  firn_python_test(cluster.nodejs processes PYTEST nodejs_test.py ENVIRONMENT
+    FIRN_NODE_PACKAGE=${FIRN_NODE_PACKAGE} FIRN_PRELOAD=${FIRN_SANITIZER_RUNTIME})
+endif()

@@ -205,6 +205,8 @@ def test_workers_read_a_live_database_without_a_server(web: Shell) -> None:
 def check_nodejs(shell: Shell) -> None:
     assert shell.follow(NODEJS, "Store and read data") == "alice@example.com is Alice\n"
     assert shell.follow(NODEJS, "Keyspaces and expiry") == "accounts\n"
+    assert (shell.follow(NODEJS, "Counters, tuple keys, bulk loads and changes") ==
+            "4,7\nadd stock false\nappend log true\n")
     assert shell.follow(NODEJS, "Transactions") == "FIRN_CONFLICT\n35\n"
     assert shell.follow(NODEJS, "Backups and read-only") == "LEVEL_READONLY\n" * 2
     assert shell.follow(NODEJS, "Unknown options").startswith("The option 'ttl' has no effect")

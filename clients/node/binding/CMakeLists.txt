@@ -3,8 +3,9 @@
 # it, and `npm install` provides the headers.
 cmake_path(GET CMAKE_CURRENT_SOURCE_DIR PARENT_PATH package)
 set(packages ${package}/node_modules)
-add_library(firn_node_module MODULE archive.cc database.cc directory.cc keyspace.cc module.cc open.cc
-  options.cc scan.cc transaction.cc work_queue.cc)
+add_library(firn_node_module MODULE archive.cc bulk_load.cc changes.cc database.cc directory.cc
+  dispatcher.cc keyspace.cc module.cc open.cc operation.cc options.cc scan.cc task.cc thread_pool.cc
+  transaction.cc work_queue.cc)
 target_include_directories(firn_node_module PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For the options and the clock.
 target_include_directories(firn_node_module SYSTEM PRIVATE
   ${packages}/node-addon-api ${packages}/node-api-headers/include)
@@ -21,7 +22,8 @@ endif()
 if(FIRN_TESTS)
   firn_cold_code(firn_node_module)
   # Tests get a copy of the package, so that their module never replaces the one that users pack.
-  file(GLOB files CONFIGURE_DEPENDS RELATIVE ${package} ../*.js ../lib/*.js ../package.json ../test/*.js)
+  file(GLOB files CONFIGURE_DEPENDS RELATIVE ${package} ../*.js ../lib/*.js ../package.json ../test/*.js
+    ../test/cluster/*.js)
   foreach(file IN LISTS files)
     configure_file(${package}/${file} ${FIRN_NODE_PACKAGE}/${file} COPYONLY)
   endforeach()

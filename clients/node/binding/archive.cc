@@ -87,6 +87,15 @@ Napi::Value RestoreMoment(const Napi::CallbackInfo& info) {  // URL, directory, 
       PointOf);
 }
 
+Napi::Value RotateKey(const Napi::CallbackInfo& info) {  // URL, old key, new key, keeps the old one
+  return std::make_shared<WorkQueue>(1)->Add(
+      info.Env(), [from = StoreAddressOf(info[0], info[1].As<Napi::Object>()),
+                   to = StoreAddressOf(info[0], info[2].As<Napi::Object>()),
+                   old = info[3].ToBoolean() ? OldKey::kKeep : OldKey::kRevoke] {
+        return RotateStoreKey(from, to, old);
+      });
+}
+
 }  // namespace
 
 std::shared_ptr<ObjectStore> TakeStore(const Napi::Value& handle) {
@@ -127,6 +136,7 @@ void DefineArchive(Napi::Env env, Napi::Object& exports) {
   exports.Set("openStore", Napi::Function::New(env, NewStoreHandle));
   exports.Set("listArchive", Napi::Function::New(env, ListSpans));
   exports.Set("verifyArchive", Napi::Function::New(env, VerifyObjects));
+  exports.Set("rotateArchiveKey", Napi::Function::New(env, RotateKey));
   exports.Set("restoreArchive", Napi::Function::New(env, RestoreMoment));
 }
 

@@ -21,7 +21,7 @@ std::shared_ptr<ObjectStore> TakeStore(const Napi::Value& handle);
 Moment MomentOf(const Napi::Object& given);
 Napi::Object ReportOf(Napi::Env env, const ArchiveStatus& status);
 
-// Adds openStore, listArchive, verifyArchive and restoreArchive.
+// Adds openStore, listArchive, verifyArchive, restoreArchive and rotateArchiveKey.
 void DefineArchive(Napi::Env env, Napi::Object& exports);
 
 }  // namespace firn::node

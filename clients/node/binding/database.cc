@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "database.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -9,9 +10,13 @@
 #include <vector>
 
 #include "archive.h"
+#include "base/clock.h"
+#include "changes.h"
+#include "classes.h"
 #include "firn/database.h"
 #include "keyspace.h"
 #include "open.h"
+#include "queues.h"
 #include "transaction.h"
 #include "values.h"
 #include "work_queue.h"
@@ -21,25 +26,50 @@ namespace {
 
 using Info = Napi::CallbackInfo;
 
+// Closing a connection takes a round trip, for which the garbage collector must not wait.
+std::shared_ptr<Database> Share(Database database, const std::shared_ptr<ThreadPool>& pool) {
+  if (!database.is_remote()) {
+    return std::make_shared<Database>(std::move(database));
+  }
+  return {std::make_unique<Database>(std::move(database)).release(),
+          [pool](Database* unused) { pool->Submit([unused] { delete unused; }); }};
+}
+
+// Returns a function that tells what remains of a timeout, so that the time in a queue counts.
+auto StartTimeout(const Napi::Value& milliseconds) {
+  using std::chrono::duration_cast;
+  using Duration = std::chrono::milliseconds;
+  return [timeout = Duration(milliseconds.ToNumber().Int64Value()),
+          start = MonotonicClock().Now()] {
+    return std::max(Duration(0), timeout - duration_cast<Duration>(MonotonicClock().Now() - start));
+  };
+}
+
 class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
  public:
   static Napi::Function Define(Napi::Env env) {
     using Self = HeldDatabase;
-    return DefineClass(
-        env, "Database",
-        {InstanceMethod<&Self::Open>("open"), InstanceMethod<&Self::Close>("close"),
-         InstanceMethod<&Self::OpenKeyspace>("openKeyspace"),
-         InstanceMethod<&Self::ListKeyspaces>("keyspaces"),
-         InstanceMethod<&Self::DropKeyspace>("dropKeyspace"), InstanceMethod<&Self::Begin>("begin"),
-         InstanceMethod<&Self::HoldWrites>("holdWrites"),
-         InstanceMethod<&Self::ResumeWrites>("resumeWrites"),
-         InstanceMethod<&Self::Checkpoint>("checkpoint"), InstanceMethod<&Self::Backup>("backup"),
-         InstanceMethod<&Self::Verify>("verify"), InstanceMethod<&Self::Describe>("describe"),
-         InstanceMethod<&Self::SetScrub>("setScrub"), InstanceMethod<&Self::CatchUp>("catchUp"),
-         InstanceMethod<&Self::GetReaderStatus>("readerStatus"),
-         InstanceMethod<&Self::SyncArchive>("syncArchive"),
-         InstanceMethod<&Self::GetArchiveStatus>("archiveStatus"),
-         InstanceMethod<&Self::GetScrubStatus>("scrubStatus")});
+    return DefineClass(env, "Database",
+                       {InstanceMethod<&Self::Open>("open"),
+                        InstanceMethod<&Self::Close>("close"),
+                        InstanceMethod<&Self::OpenKeyspace>("openKeyspace"),
+                        InstanceMethod<&Self::ListKeyspaces>("keyspaces"),
+                        InstanceMethod<&Self::DropKeyspace>("dropKeyspace"),
+                        InstanceMethod<&Self::Begin>("begin"),
+                        InstanceMethod<&Self::IsRemote>("isRemote"),
+                        InstanceMethod<&Self::NewChanges>("changes"),
+                        InstanceMethod<&Self::HoldWrites>("holdWrites"),
+                        InstanceMethod<&Self::ResumeWrites>("resumeWrites"),
+                        InstanceMethod<&Self::Checkpoint>("checkpoint"),
+                        InstanceMethod<&Self::Backup>("backup"),
+                        InstanceMethod<&Self::Verify>("verify"),
+                        InstanceMethod<&Self::Describe>("describe"),
+                        InstanceMethod<&Self::SetScrub>("setScrub"),
+                        InstanceMethod<&Self::CatchUp>("catchUp"),
+                        InstanceMethod<&Self::GetReaderStatus>("readerStatus"),
+                        InstanceMethod<&Self::SyncArchive>("syncArchive"),
+                        InstanceMethod<&Self::GetArchiveStatus>("archiveStatus"),
+                        InstanceMethod<&Self::GetScrubStatus>("scrubStatus")});
   }
   explicit HeldDatabase(const Info& info) : Napi::ObjectWrap<HeldDatabase>(info) {}
 
@@ -48,10 +78,27 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return CheckOpen(Env(), &database_, "LEVEL_DATABASE_NOT_OPEN");
   }
 
+  // For the reports that the library leaves empty on a cluster.
+  const Database& local_database(const std::string& feature) const {
+    if (database()->is_remote()) {
+      throw ErrorOf(
+          Env(),
+          {ErrorCode::kUnsupported,
+           feature +
+               " is not supported on a cluster: run 'firn status', or read the members' metrics"});
+    }
+    return *database();
+  }
+
+  Napi::Value IsRemote(const Info& /*info*/) {
+    return Napi::Boolean::New(Env(), queues_->is_remote);
+  }
+
   // Resolves to the handle of the database's own keys.
   Napi::Value Open(const Info& info) {  // location, options
     const auto self = std::make_shared<Napi::Reference<Napi::Value>>(Napi::Persistent(info.This()));
-    return queues_.writes->AddWithValue(
+    const bool syncs = BytesOf(info[1].As<Napi::Object>().Get("durability")) == "disk";
+    return queues_->writes->AddWithValue(
         Env(),
         [open = OpenerOf(BytesOf(info[0]), info[1].As<Napi::Object>())]() -> Result<Opened> {
           Result<Opened> opened = open();
@@ -61,33 +108,31 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
           }
           return opened;
         },
-        [this, self](Napi::Env env, Opened& opened) {
-          database_ = std::make_shared<Database>(std::move(opened.database));
+        [this, self, syncs](Napi::Env env, Opened& opened) {
+          database_ = Share(std::move(opened.database), Classes::Of(env).dispatcher->pool());
+          queues_ = std::make_shared<Queues>(
+              Queues{.is_remote = database_->is_remote(), .syncs_each_write = syncs});
           reader_ = std::move(opened.reader);
           return HeldKeyspace::New(env, database_, queues_);
         });
   }
 
   // Closes after all pending operations. The JavaScript side issues no new ones.
-  Napi::Value Close(const Info& info) {
-    const Napi::Env env = info.Env();
-    const auto deferred = Napi::Promise::Deferred::New(env);
-    const auto self = std::make_shared<Napi::Reference<Napi::Value>>(Napi::Persistent(info.This()));
-    const auto close = [this, env, deferred, self] {
-      reader_ = nullptr;
-      auto close_engine = [database = std::exchange(database_, {})]() mutable {
-        // Drops the reference here, off the JavaScript thread.
-        return database ? std::exchange(database, {})->Close() : Result<void>();
-      };
-      deferred.Resolve(queues_.writes->Add(env, std::move(close_engine)));
+  Napi::Value Close(const Info& /*info*/) {
+    reader_ = nullptr;
+    auto close = [database = std::exchange(database_, {})]() mutable {
+      // Drops the reference here, off the JavaScript thread.
+      return database ? std::exchange(database, {})->Close() : Result<void>();
     };
-    maintenance_->WhenIdle([reads = queues_.reads, close] { reads->WhenIdle(close); });
-    return deferred.Promise();
+    const Queues& all = *queues_;
+    return all.writes->AddTask(Env(), {.run = std::move(close)},
+                               {all.reads.get(), all.remote_gets.get(), all.remote_opens.get(),
+                                all.backups.get(), all.compactions.get(), all.waits.get()});
   }
 
   // Runs on the read queue, so that a transaction that holds writes back can open a keyspace.
   Napi::Value OpenKeyspace(const Info& info) {  // name, options
-    return queues_.reads->AddWithValue(
+    return queues_->reads->AddWithValue(
         Env(),
         [database = database(),
          open = KeyspaceOpenerOf(BytesOf(info[0]), info[1].As<Napi::Object>())] {
@@ -99,7 +144,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   }
 
   Napi::Value ListKeyspaces(const Info& /*info*/) {
-    return queues_.reads->AddWithValue(
+    return queues_->reads->AddWithValue(
         Env(), [database = database()] { return database->Keyspaces(); },
         [](Napi::Env env, const std::vector<std::string>& names) {
           return ArrayOf(env, names, ValueConverter(false));
@@ -107,27 +152,34 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   }
 
   Napi::Value DropKeyspace(const Info& info) {  // name
-    return queues_.writes->Add(Env(), [database = database(), name = BytesOf(info[0])] {
+    auto drop = [database = database(), name = BytesOf(info[0])] {
       return database->DropKeyspace(name);
-    });
+    };
+    return queues_->AddWrite(Env(), {.run = std::move(drop)});
   }
 
-  Napi::Value Begin(const Info& info) {  // whether the caller holds writes back
-    return HeldTransaction::New(Env(), *database(), info[0].ToBoolean() ? nullptr : queues_.writes);
+  Napi::Value Begin(const Info& info) {  // whether it is for transact, the previous attempt
+    return HeldTransaction::New(Env(), database(), queues_, info[0].ToBoolean(), info[1]);
+  }
+
+  Napi::Value NewChanges(const Info& info) {  // sequence
+    std::uint64_t sequence = 0;
+    ReadCount(info[0], sequence);
+    return HeldChanges::New(Env(), database(), sequence, queues_->reads);
   }
 
   // Resolves after the pending writes. Later ones wait for ResumeWrites.
-  Napi::Value HoldWrites(const Info& /*info*/) { return queues_.writes->Pause(Env()); }
-  void ResumeWrites(const Info& /*info*/) { queues_.writes->Resume(Env()); }
+  Napi::Value HoldWrites(const Info& /*info*/) { return queues_->writes->Pause(Env()); }
+  void ResumeWrites(const Info& /*info*/) { queues_->writes->Resume(Env()); }
 
   Napi::Value Checkpoint(const Info& info) {  // directory
-    return maintenance_->Add(Env(), [database = database(), directory = BytesOf(info[0])] {
+    return queues_->backups->Add(Env(), [database = database(), directory = BytesOf(info[0])] {
       return database->Checkpoint(directory);
     });
   }
 
   Napi::Value Backup(const Info& info) {  // folder
-    return maintenance_->AddWithValue(
+    return queues_->backups->AddWithValue(
         Env(),
         [database = database(), folder = BytesOf(info[0])] { return database->Backup(folder); },
         [](Napi::Env env, const BackupInfo& backup) {
@@ -136,15 +188,13 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   }
 
   Napi::Value Verify(const Info& /*info*/) {
-    return maintenance_->AddWithValue(
-        Env(), [database = database()] { return database->Verify(); },
-        [](Napi::Env env, std::uint64_t bytes) {
-          return Napi::Number::New(env, static_cast<double>(bytes));
-        });
+    return queues_->backups->AddWithValue(
+        Env(), [database = database()] { return database->Verify(); }, NumberOf);
   }
 
   Napi::Value Describe(const Info& info) {
-    return Napi::String::New(info.Env(), firn::Describe(database()->GetStatistics()));
+    return Napi::String::New(info.Env(),
+                             firn::Describe(local_database("getProperty()").GetStatistics()));
   }
 
   void SetScrub(const Info& info) {  // bytes per second, pause in milliseconds
@@ -157,7 +207,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   }
 
   Napi::Value GetScrubStatus(const Info& info) {
-    const ScrubStatus status = database()->GetScrubStatus();
+    const ScrubStatus status = local_database("scrubStatus()").GetScrubStatus();
     const Napi::Object report = Napi::Object::New(info.Env());
     report.Set("passes", static_cast<double>(status.passes));
     report.Set("bytesRead", static_cast<double>(status.bytes_read));
@@ -176,9 +226,9 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   }
 
   Napi::Value CatchUp(const Info& info) {  // timeout in milliseconds
-    const std::chrono::milliseconds timeout(info[0].ToNumber().Int64Value());
-    return queues_.reads->Add(
-        Env(), [following = reader(), timeout] { return following->CatchUp(timeout); });
+    return queues_->waits->Add(Env(), [following = reader(), remaining = StartTimeout(info[0])] {
+      return following->CatchUp(remaining());
+    });
   }
 
   Napi::Value GetReaderStatus(const Info& info) {
@@ -192,11 +242,10 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return report;
   }
 
-  // Runs on the read queue, so that it does not block writes.
   Napi::Value SyncArchive(const Info& info) {  // timeout in milliseconds
-    const std::chrono::milliseconds timeout(info[0].ToNumber().Int64Value());
-    return queues_.reads->Add(
-        Env(), [database = database(), timeout] { return database->SyncArchive(timeout); });
+    return queues_->waits->Add(Env(), [database = database(), remaining = StartTimeout(info[0])] {
+      return database->SyncArchive(remaining());
+    });
   }
 
   Napi::Value GetArchiveStatus(const Info& info) {
@@ -209,9 +258,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
 
   std::shared_ptr<Database> database_;  // Null unless open.
   std::shared_ptr<Reader> reader_;      // Null unless open as a reader.
-  const Queues queues_{};
-  // Backups and the like take minutes, so they share one thread of the pool and delay no read.
-  const std::shared_ptr<WorkQueue> maintenance_ = std::make_shared<WorkQueue>(1);
+  std::shared_ptr<const Queues> queues_ = std::make_shared<Queues>();  // Each open has its own.
 };
 
 }  // namespace

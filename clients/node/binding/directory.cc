@@ -23,6 +23,10 @@ Napi::Value CheckLocation(const Napi::CallbackInfo& info) {  // location, whethe
       ValueConverter(true));
 }
 
+Napi::Value NamesCluster(const Napi::CallbackInfo& info) {  // location
+  return Napi::Boolean::New(info.Env(), IsClusterUrl(BytesOf(info[0])));
+}
+
 Napi::Value CheckLocalPath(const Napi::CallbackInfo& info) {  // path
   return std::make_shared<WorkQueue>(1)->Add(
       info.Env(), [path = BytesOf(info[0])] { return RequireLocalPath(*PosixFileSystem(), path); });
@@ -48,6 +52,7 @@ Napi::Value RestoreBackup(const Napi::CallbackInfo& info) {  // backup, director
 void DefineDirectory(Napi::Env env, Napi::Object& exports) {
   exports.Set("checkLocation", Napi::Function::New(env, CheckLocation));
   exports.Set("checkLocalPath", Napi::Function::New(env, CheckLocalPath));
+  exports.Set("isClusterUrl", Napi::Function::New(env, NamesCluster));
   exports.Set("destroy", Napi::Function::New(env, Destroy));
   exports.Set("restore", Napi::Function::New(env, RestoreBackup));
 }

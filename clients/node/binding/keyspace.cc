@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "keyspace.h"
 
-#include <chrono>
+#include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
+#include "bulk_load.h"
 #include "classes.h"
 #include "operation.h"
 #include "scan.h"
@@ -20,10 +19,42 @@
 namespace firn::node {
 namespace {
 
-// Returns the snapshot passed from JavaScript, or takes a new one.
-Snapshot SnapshotOf(const Napi::Value& value, const Database& database) {
+// Returns null for undefined.
+SharedSnapshot SnapshotOf(const Napi::Value& value) {
   const HeldSnapshot* const held = HeldSnapshot::Of(value);
-  return held != nullptr ? held->snapshot() : database.TakeSnapshot();
+  return held != nullptr ? held->snapshot() : nullptr;
+}
+
+// Returns an empty value for each key that exists.
+Result<ReadRequest::Values> FindKeys(const Database& keyspace, ReadRequest::Keys keys,
+                                     const ReadOptions& options) {
+  const Result<std::vector<bool>> found = keyspace.MultiContains(keys, options);
+  if (!found) {
+    return found.error();
+  }
+  ReadRequest::Values values(keys.size());
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if ((*found)[i]) {
+      values[i].emplace();
+    }
+  }
+  return values;
+}
+
+Operation OperationOf(const Napi::Object& given) {
+  Operation operation{.key = BytesOf(given.Get("key"))};
+  const std::string type = BytesOf(given.Get("type"));
+  if (type == "del") {
+    operation.kind = Operation::Kind::kDelete;
+  } else if (type == "add") {
+    bool is_exact = false;
+    operation.kind = Operation::Kind::kAdd;
+    operation.delta = given.Get("value").As<Napi::BigInt>().Int64Value(&is_exact);
+  } else {
+    operation.kind = type == "append" ? Operation::Kind::kAppend : Operation::Kind::kPut;
+    operation.value = BytesOf(given.Get("value"));
+  }
+  return operation;
 }
 
 // Deletes the first `limit` keys of the scan, or all if negative.
@@ -43,6 +74,25 @@ Result<void> ClearSome(Database& database, const ScanOptions& scan, std::int64_t
 
 }  // namespace
 
+std::vector<Operation> OperationsOf(const Napi::CallbackInfo& info,
+                                    const std::shared_ptr<Database>& own) {
+  const auto given = info[0].As<Napi::Array>();
+  const bool has_keyspaces = info[1].IsArray();
+  const bool has_expiry = info[2].IsArray();
+  std::vector<Operation> operations;
+  operations.reserve(given.Length());
+  for (std::uint32_t i = 0, count = given.Length(); i < count; ++i) {
+    const Napi::HandleScope scope(info.Env());
+    Operation& operation = operations.emplace_back(OperationOf(given.Get(i).As<Napi::Object>()));
+    const Napi::Value keyspace = has_keyspaces ? info[1].As<Napi::Array>().Get(i) : Napi::Value();
+    operation.keyspace = keyspace.IsObject() ? HeldKeyspace::Of(keyspace) : own;
+    if (has_expiry) {
+      operation.expire_after = DurationOf(info[2].As<Napi::Array>().Get(i));
+    }
+  }
+  return operations;
+}
+
 Napi::Function HeldKeyspace::Define(Napi::Env env) {
   using Self = HeldKeyspace;
   return DefineClass(
@@ -53,15 +103,16 @@ Napi::Function HeldKeyspace::Define(Napi::Env env) {
        InstanceMethod<&Self::Delete>("del"), InstanceMethod<&Self::Write>("write"),
        InstanceMethod<&Self::Clear>("clear"), InstanceMethod<&Self::Estimate>("estimate"),
        InstanceMethod<&Self::Compact>("compact"), InstanceMethod<&Self::NewScan>("scan"),
-       InstanceMethod<&Self::NewSnapshot>("snapshot")});
+       InstanceMethod<&Self::NewSnapshot>("snapshot"),
+       InstanceMethod<&Self::NewBulkLoad>("bulkLoad")});
 }
 
 Napi::Object HeldKeyspace::New(Napi::Env env, std::shared_ptr<Database> keyspace,
-                               const Queues& queues) {
+                               std::shared_ptr<const Queues> queues) {
   const Napi::Object object = Classes::Of(env).keyspace.New({});
   HeldKeyspace& held = *Unwrap(object);
   held.keyspace_ = std::move(keyspace);
-  held.queues_ = queues;
+  held.queues_ = std::move(queues);
   return object;
 }
 
@@ -75,135 +126,119 @@ const std::shared_ptr<Database>& HeldKeyspace::keyspace() const {
 
 // Resolves after the pending writes.
 Napi::Value HeldKeyspace::Close(const Napi::CallbackInfo& /*info*/) {
-  return queues_.writes->Add(Env(), [keyspace = std::exchange(keyspace_, {})]() mutable {
+  return queues_->writes->Add(Env(), [keyspace = std::exchange(keyspace_, {})]() mutable {
     keyspace = nullptr;
     return Result<void>();
   });
 }
 
+Task HeldKeyspace::NewRead(const Napi::CallbackInfo& info, std::vector<std::string> keys,
+                           bool skips_values) const {
+  SharedSnapshot snapshot = SnapshotOf(info[1]);
+  if (snapshot == nullptr && !queues_->is_remote) {
+    snapshot = OpenSnapshot(Env(), keyspace(), *queues_);
+  }
+  auto fetch = [keyspace = keyspace(), snapshot, skips_values,
+                fill = info[2].ToBoolean().Value()](ReadRequest::Keys all) {
+    const ReadOptions options{.snapshot = PointerTo(snapshot), .fill_cache = fill};
+    return skips_values ? FindKeys(*keyspace, all, options) : keyspace->MultiGet(all, options);
+  };
+  return ReadTask({keyspace().get(), snapshot, skips_values, std::move(keys), std::move(fetch)},
+                  info[3].ToBoolean());
+}
+
+Napi::Value HeldKeyspace::AddRead(Task task) const {
+  return (queues_->is_remote ? queues_->remote_gets : queues_->reads)
+      ->AddTask(Env(), std::move(task));
+}
+
 Napi::Value HeldKeyspace::Get(const Napi::CallbackInfo& info) {  // key, snapshot, fill, as text
-  auto get = [keyspace = keyspace(), key = BytesOf(info[0]),
-              snapshot = SnapshotOf(info[1], *keyspace()), fill = info[2].ToBoolean().Value()] {
+  const auto convert = ValueConverter(info[3].ToBoolean());
+  if (queues_->is_remote) {
+    Task task = NewRead(info, {BytesOf(info[0])}, false);
+    task.make_value = [read = task.read, convert](Napi::Env env) {
+      return convert(env, read->values.front());
+    };
+    return AddRead(std::move(task));
+  }
+  const SharedSnapshot given = SnapshotOf(info[1]);
+  auto get = [keyspace = keyspace(), key = BytesOf(info[0]), fill = info[2].ToBoolean().Value(),
+              snapshot = given ? given->Get() : keyspace()->TakeSnapshot()] {
     return keyspace->Get(key, {.snapshot = &snapshot, .fill_cache = fill});
   };
-  return queues_.reads->AddWithValue(Env(), std::move(get), ValueConverter(info[3].ToBoolean()));
+  return AddRead(TaskWithValue(std::move(get), convert));
 }
 
 Napi::Value HeldKeyspace::GetSync(const Napi::CallbackInfo& info) {  // As for Get.
   const std::string key = BytesOf(info[0]);
-  const HeldSnapshot* const held = HeldSnapshot::Of(info[1]);
-  const auto got =
-      keyspace()->GetPinned(key, {.snapshot = held != nullptr ? &held->snapshot() : nullptr,
-                                  .fill_cache = info[2].ToBoolean()});
+  const auto got = keyspace()->GetPinned(
+      key, {.snapshot = PointerTo(SnapshotOf(info[1])), .fill_cache = info[2].ToBoolean()});
   if (!got) {
     throw ErrorOf(info.Env(), got.error());
   }
   return *got ? ValueOf(info.Env(), (*got)->view(), info[3].ToBoolean()) : info.Env().Undefined();
 }
 
-// `read` is Database::MultiGet or Database::MultiContains.
-template <typename Read, typename Convert>
-Napi::Value HeldKeyspace::ReadMany(const Napi::CallbackInfo& info, Read read, Convert convert) {
-  return queues_.reads->AddWithValue(
-      Env(),
-      [read, keyspace = keyspace(), keys = KeysOf(info[0]),
-       snapshot = SnapshotOf(info[1], *keyspace()), fill = info[2].ToBoolean().Value()] {
-        const std::vector<std::string_view> views(keys.begin(), keys.end());
-        return std::invoke(read, *keyspace, views,
-                           ReadOptions{.snapshot = &snapshot, .fill_cache = fill});
-      },
-      [convert](Napi::Env env, const auto& values) { return ArrayOf(env, values, convert); });
-}
-
 Napi::Value HeldKeyspace::GetMany(const Napi::CallbackInfo& info) {  // As for Get.
-  return ReadMany(info, &Database::MultiGet, ValueConverter(info[3].ToBoolean()));
+  return AddRead(NewRead(info, KeysOf(info[0]), false));
 }
 
 Napi::Value HeldKeyspace::HasMany(const Napi::CallbackInfo& info) {  // keys, snapshot, fill
-  return ReadMany(info, &Database::MultiContains, [](Napi::Env, bool found) { return found; });
+  return AddRead(NewRead(info, KeysOf(info[0]), true));
 }
 
-template <typename Work>
-Napi::Value HeldKeyspace::AddWrite(Work work) {
-  return queues_.writes->Add(
-      Env(), [keyspace = keyspace(), work = std::move(work)]() mutable { return work(*keyspace); });
+Napi::Value HeldKeyspace::AddWrite(Operation operation, bool sync) const {
+  std::vector<Operation> operations;
+  operations.emplace_back(std::move(operation)).keyspace = keyspace();
+  return queues_->AddWrite(Env(), WriteTask(std::move(operations), sync));
 }
 
 Napi::Value HeldKeyspace::Put(const Napi::CallbackInfo& info) {  // key, value, sync, time to live
-  WriteOptions options = WriteOptionsOf(info[2]);
-  options.expire_after = DurationOf(info[3]);
-  return AddWrite([key = BytesOf(info[0]), value = BytesOf(info[1]), options](Database& keyspace) {
-    return keyspace.Put(key, value, options);
-  });
+  return AddWrite(
+      {.key = BytesOf(info[0]), .value = BytesOf(info[1]), .expire_after = DurationOf(info[3])},
+      info[2].ToBoolean());
 }
 
 Napi::Value HeldKeyspace::Delete(const Napi::CallbackInfo& info) {  // key, sync
-  return AddWrite([key = BytesOf(info[0]), options = WriteOptionsOf(info[1])](Database& keyspace) {
-    return keyspace.Delete(key, options);
-  });
+  return AddWrite({.kind = Operation::Kind::kDelete, .key = BytesOf(info[0])}, info[1].ToBoolean());
 }
 
-Napi::Value HeldKeyspace::Write(const Napi::CallbackInfo& info) {  // See ForEachOperation; sync
-  WriteBatch batch;
-  const Database* const own = keyspace().get();
-  const Database* current = own;
-  const std::chrono::system_clock::time_point now(MonotonicClock().UnixNow());
-  ForEachOperation(info, [&](const Operation& operation) {
-    const Database* const target = operation.keyspace ? operation.keyspace.get() : own;
-    if (std::exchange(current, target) != target) {
-      batch.For(*target);
-    }
-    if (!operation.value) {
-      batch.Delete(operation.key);
-    } else if (operation.expire_after) {
-      batch.Put(operation.key, *operation.value, now + *operation.expire_after);
-    } else {
-      batch.Put(operation.key, *operation.value);
-    }
-  });
-  return AddWrite([batch = std::move(batch), options = WriteOptionsOf(info[3])](
-                      Database& keyspace) { return keyspace.Write(batch, options); });
+Napi::Value HeldKeyspace::Write(const Napi::CallbackInfo& info) {  // See OperationsOf; sync
+  return queues_->AddWrite(Env(), WriteTask(OperationsOf(info, keyspace()), info[3].ToBoolean()));
 }
 
 Napi::Value HeldKeyspace::Clear(const Napi::CallbackInfo& info) {  // options, snapshot
   const auto given = info[0].As<Napi::Object>();
   ScanOptions range = RangeOf(given);
-  const WriteOptions options = WriteOptionsOf(given.Get("sync"));
+  const bool sync = given.Get("sync").ToBoolean();
   const std::int64_t limit = given.Get("limit").ToNumber().Int64Value();
   if (IsEmptyRange(range)) {
-    return AddWrite([](Database&) { return Result<void>(); });
-  }
-  const HeldSnapshot* const held = HeldSnapshot::Of(info[1]);
-  if (limit < 0 && held == nullptr) {
-    return AddWrite([range, options](Database& keyspace) {
-      return keyspace.DeleteRange(range.lower, range.upper, options);
-    });
+    return queues_->AddWrite(Env(), WriteTask({}, false));
   }
   // A snapshot taken here would lack the earlier writes that are still queued.
-  std::optional<Snapshot> snapshot;
-  if (held != nullptr) {
-    snapshot.emplace(held->snapshot());
+  const SharedSnapshot snapshot = SnapshotOf(info[1]);
+  if (limit < 0 && snapshot == nullptr) {
+    return AddWrite(
+        {.kind = Operation::Kind::kDeleteRange, .key = range.lower, .value = range.upper}, sync);
   }
-  return AddWrite([range, limit, options, snapshot](Database& keyspace) mutable {
-    range.snapshot = snapshot ? &*snapshot : nullptr;
-    return ClearSome(keyspace, range, limit, options);
-  });
+  auto clear = [keyspace = keyspace(), range, limit, sync, snapshot]() mutable {
+    range.snapshot = PointerTo(snapshot);
+    return ClearSome(*keyspace, range, limit, WriteOptionsOf(sync));
+  };
+  return queues_->AddWrite(Env(), {.run = std::move(clear)});
 }
 
 Napi::Value HeldKeyspace::Estimate(const Napi::CallbackInfo& info) {  // lower, upper
-  return queues_.reads->AddWithValue(
+  return queues_->reads->AddWithValue(
       Env(),
       [keyspace = keyspace(), lower = BytesOf(info[0]), upper = BytesOf(info[1])] {
         return keyspace->Estimate(lower, upper);
       },
-      [](Napi::Env env, const RangeEstimate& estimate) {
-        return Napi::Number::New(env, static_cast<double>(estimate.bytes));
-      });
+      [](Napi::Env env, const RangeEstimate& estimate) { return NumberOf(env, estimate.bytes); });
 }
 
-// Runs on the read queue, so that it does not block writes.
 Napi::Value HeldKeyspace::Compact(const Napi::CallbackInfo& info) {  // lower, upper
-  return queues_.reads->Add(
+  return queues_->compactions->Add(
       Env(), [keyspace = keyspace(), lower = BytesOf(info[0]), upper = BytesOf(info[1])] {
         const auto compacted = keyspace->CompactRange(lower, upper);
         return compacted ? Result<void>() : compacted.error();
@@ -215,16 +250,22 @@ Napi::Value HeldKeyspace::NewScan(const Napi::CallbackInfo& info) {  // options,
   if (const HeldSnapshot* const held = HeldSnapshot::Of(info[1]); held && !held->is_open()) {
     return Scan::New(Env());
   }
-  const Snapshot snapshot = SnapshotOf(info[1], *keyspace());
   auto state = std::make_shared<ScanState>(info[0].As<Napi::Object>());
-  ScanOptions options = state->options;
-  options.snapshot = &snapshot;
-  state->iterator = keyspace()->NewIterator(options);
-  return Scan::New(Env(), std::move(state), queues_.reads);
+  auto open = [keyspace = keyspace(), options = state->options,
+               snapshot = SnapshotOf(info[1])]() mutable {
+    options.snapshot = PointerTo(snapshot);
+    return CheckOpened(keyspace->NewIterator(options));
+  };
+  state->iterator = OpenBeforeWrites(Env(), *queues_, std::move(open));
+  return Scan::New(Env(), std::move(state), queues_->reads);
 }
 
 Napi::Value HeldKeyspace::NewSnapshot(const Napi::CallbackInfo& /*info*/) {
-  return HeldSnapshot::New(Env(), *keyspace());
+  return HeldSnapshot::New(Env(), keyspace(), *queues_);
+}
+
+Napi::Value HeldKeyspace::NewBulkLoad(const Napi::CallbackInfo& /*info*/) {
+  return HeldBulkLoad::New(Env(), keyspace(), queues_);
 }
 
 }  // namespace firn::node

@@ -8,32 +8,29 @@
 #include <napi.h>
 
 #include <memory>
+#include <vector>
 
 #include "firn/database.h"
-#include "work_queue.h"
+#include "operation.h"
+#include "queues.h"
 
 namespace firn::node {
-
-// A database's keyspaces share its queues.
-struct Queues {
-  std::shared_ptr<WorkQueue> reads = std::make_shared<WorkQueue>(4);
-  std::shared_ptr<WorkQueue> writes = std::make_shared<WorkQueue>(1);
-};
 
 class HeldKeyspace final : public Napi::ObjectWrap<HeldKeyspace> {
  public:
   static Napi::Function Define(Napi::Env env);
-  static Napi::Object New(Napi::Env env, std::shared_ptr<Database> keyspace, const Queues& queues);
+  static Napi::Object New(Napi::Env env, std::shared_ptr<Database> keyspace,
+                          std::shared_ptr<const Queues> queues);
   // Throws if the handle is closed.
   static const std::shared_ptr<Database>& Of(const Napi::Value& value);
   explicit HeldKeyspace(const Napi::CallbackInfo& info) : Napi::ObjectWrap<HeldKeyspace>(info) {}
 
  private:
   const std::shared_ptr<Database>& keyspace() const;
-  template <typename Read, typename Convert>
-  Napi::Value ReadMany(const Napi::CallbackInfo& info, Read read, Convert convert);
-  template <typename Work>
-  Napi::Value AddWrite(Work work);
+  Task NewRead(const Napi::CallbackInfo& info, std::vector<std::string> keys,
+               bool skips_values) const;
+  Napi::Value AddRead(Task task) const;
+  Napi::Value AddWrite(Operation operation, bool sync) const;
 
   Napi::Value Close(const Napi::CallbackInfo& info);
   Napi::Value Get(const Napi::CallbackInfo& info);
@@ -46,11 +43,18 @@ class HeldKeyspace final : public Napi::ObjectWrap<HeldKeyspace> {
   Napi::Value Clear(const Napi::CallbackInfo& info);
   Napi::Value Estimate(const Napi::CallbackInfo& info);
   Napi::Value Compact(const Napi::CallbackInfo& info);
+  Napi::Value NewBulkLoad(const Napi::CallbackInfo& info);
   Napi::Value NewScan(const Napi::CallbackInfo& info);
   Napi::Value NewSnapshot(const Napi::CallbackInfo& info);
 
   std::shared_ptr<Database> keyspace_;  // Null once closed.
-  Queues queues_{.reads = nullptr, .writes = nullptr};
+  std::shared_ptr<const Queues> queues_;
 };
+
+// Converts the operations of a batch, which are the first argument. The next two have each one's
+// keyspace and time to live. They are sparse arrays or undefined, so that a plain batch needs no
+// further lookups.
+std::vector<Operation> OperationsOf(const Napi::CallbackInfo& info,
+                                    const std::shared_ptr<Database>& own);
 
 }  // namespace firn::node

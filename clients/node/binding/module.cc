@@ -6,6 +6,8 @@
 #include <memory>
 
 #include "archive.h"
+#include "bulk_load.h"
+#include "changes.h"
 #include "classes.h"
 #include "database.h"
 #include "directory.h"
@@ -20,12 +22,16 @@ namespace {
 
 Napi::Object Init(Napi::Env env, Napi::Object exports) {
   auto classes = std::make_unique<Classes>();
+  classes->dispatcher = Dispatcher::New(env);
+  classes->bulk_load = Napi::Persistent(HeldBulkLoad::Define(env));
+  classes->changes = Napi::Persistent(HeldChanges::Define(env));
   classes->keyspace = Napi::Persistent(HeldKeyspace::Define(env));
   classes->scan = Napi::Persistent(Scan::Define(env));
   classes->snapshot = Napi::Persistent(HeldSnapshot::Define(env));
   classes->transaction = Napi::Persistent(HeldTransaction::Define(env));
   env.SetInstanceData(classes.release());
   exports.Set("checkOptions", Napi::Function::New(env, CheckGivenOptions));
+  exports.Set("newResources", Napi::Function::New(env, NewResources));
   exports.Set("optionNames", OptionNames(env));
   DefineArchive(env, exports);
   DefineDirectory(env, exports);

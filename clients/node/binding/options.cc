@@ -4,12 +4,16 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "db/option_field.h"
 #include "db/option_table.h"
+#include "db/option_values.h"
+#include "firn/resources.h"
+#include "thread_pool.h"
 #include "values.h"
 
 namespace firn::node {
@@ -80,7 +84,21 @@ OpenOptions OpenOptionsOf(const Napi::Object& given) {
       throw InvalidValue(row, field, value);
     }
   }
+  if (const Napi::Value resources = given.Get("resources"); resources.IsExternal()) {
+    options.options().resources =
+        *resources.As<Napi::External<std::shared_ptr<Resources>>>().Data();
+  }
+  options.values().is_interrupted = ThreadPool::IsInterrupted;
   return options;
+}
+
+Napi::Value NewResources(const Napi::CallbackInfo& info) {
+  using Shared = std::shared_ptr<Resources>;
+  const Options limits = OpenOptionsOf(info[0].As<Napi::Object>()).options();
+  auto shared = std::make_unique<Shared>(
+      Resources::Make(limits.memory_budget_bytes, limits.background_threads));
+  return Napi::External<Shared>::New(info.Env(), shared.release(),
+                                     [](Napi::Env, Shared* held) { delete held; });
 }
 
 KeyspaceOptions KeyspaceOptionsOf(const Napi::Object& given) {

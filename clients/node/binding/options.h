@@ -15,6 +15,9 @@ namespace firn::node {
 OpenOptions OpenOptionsOf(const Napi::Object& given);
 KeyspaceOptions KeyspaceOptionsOf(const Napi::Object& given);
 
+// Takes { memoryBudgetBytes, backgroundThreads }. Returns a handle for the option `resources`.
+Napi::Value NewResources(const Napi::CallbackInfo& info);
+
 // The names of the options in the table.
 Napi::Array OptionNames(Napi::Env env);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "scan.h"
 
+#include <chrono>
 #include <cstddef>
 #include <string_view>
 #include <utility>
@@ -12,7 +13,12 @@
 namespace firn::node {
 namespace {
 
-using Entries = std::vector<std::pair<std::string, std::string>>;
+struct ScannedEntry {
+  std::string key;
+  std::string value;
+  std::optional<std::chrono::system_clock::time_point> expires;
+};
+using Entries = std::vector<ScannedEntry>;
 
 // Moves to the next entry to return.
 void Advance(ScanState& state, Iterator& iterator) {
@@ -36,18 +42,24 @@ Result<Entries> Step(ScanState& state, std::size_t count) {
   constexpr std::size_t kStepBytesMax = std::size_t{1} << 20;
   const ScanOptions& range = state.options;
   Entries entries;
-  if (!state.iterator || (state.target && (state.target < range.lower ||
-                                           (range.upper && state.target >= range.upper)))) {
+  if (state.target &&
+      (state.target < range.lower || (range.upper && state.target >= range.upper))) {
     return entries;
   }
-  Iterator& iterator = *state.iterator;
+  Result<Iterator>& opened = state.iterator->Get();
+  if (!opened) {
+    return opened.error();
+  }
+  Iterator& iterator = *opened;
   for (std::size_t bytes = 0; entries.size() < count && bytes < kStepBytesMax;) {
     Advance(state, iterator);
     if (!iterator.valid()) {
       break;
     }
-    entries.emplace_back(state.keys ? iterator.key() : std::string_view(), iterator.value());
-    bytes += entries.back().first.size() + entries.back().second.size();
+    entries.push_back({std::string(state.keys ? iterator.key() : std::string_view()),
+                       std::string(iterator.value()),
+                       state.expiry ? iterator.expires() : std::nullopt});
+    bytes += entries.back().key.size() + entries.back().value.size();
   }
   const Result<void> status = iterator.status();
   return status ? Result<Entries>(std::move(entries)) : status.error();
@@ -55,10 +67,16 @@ Result<Entries> Step(ScanState& state, std::size_t count) {
 
 }  // namespace
 
+Result<Iterator> CheckOpened(Iterator iterator) {
+  const Result<void> status = iterator.status();
+  return status ? Result<Iterator>(std::move(iterator)) : status.error();
+}
+
 ScanState::ScanState(const Napi::Object& given)
     : options(RangeOf(given)),
       keys(given.Get("keys").ToBoolean()),
       values(given.Get("values").ToBoolean()),
+      expiry(given.Get("expiry").StrictEquals(Napi::Boolean::New(given.Env(), true))),
       key_as_text(BytesOf(given.Get("keyEncoding")) == "utf8"),
       value_as_text(BytesOf(given.Get("valueEncoding")) == "utf8") {
   options.fill_cache = given.Get("fillCache").ToBoolean();
@@ -87,8 +105,11 @@ Napi::Value Scan::Next(const Napi::CallbackInfo& info) {  // count
   const std::size_t count = info[0].ToNumber().Uint32Value();
   const auto convert = [scan = state()](Napi::Env env, const auto& entry) {
     const Napi::Array pair = Napi::Array::New(env, 2);
-    pair.Set(0U, scan->keys ? ValueOf(env, entry.first, scan->key_as_text) : env.Undefined());
-    pair.Set(1U, scan->values ? ValueOf(env, entry.second, scan->value_as_text) : env.Undefined());
+    pair.Set(0U, scan->keys ? ValueOf(env, entry.key, scan->key_as_text) : env.Undefined());
+    pair.Set(1U, scan->values ? ValueOf(env, entry.value, scan->value_as_text) : env.Undefined());
+    if (scan->expiry) {
+      pair.Set(2U, DateOf(env, entry.expires));
+    }
     return pair;
   };
   return queue_->AddWithValue(

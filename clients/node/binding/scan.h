@@ -11,9 +11,13 @@
 
 #include "firn/iterator.h"
 #include "firn/options.h"
+#include "lazy.h"
 #include "work_queue.h"
 
 namespace firn::node {
+
+// Fails if the iterator did not open. A seek would retry that, and so see later writes.
+Result<Iterator> CheckOpened(Iterator iterator);
 
 struct ScanState {
   // Converts the options of an abstract-level iterator.
@@ -22,9 +26,10 @@ struct ScanState {
   ScanOptions options;
   bool keys;
   bool values;
+  bool expiry;
   bool key_as_text;
   bool value_as_text;
-  std::optional<Iterator> iterator{};  // The scan's creator sets it before the first step runs.
+  std::shared_ptr<Lazy<Result<Iterator>>> iterator{};  // The scan's creator sets it.
   bool started = false;
   std::optional<std::string> target{};  // Pending seek, applied before the next step.
 };

@@ -1,19 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "transaction.h"
 
-#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 
 #include "classes.h"
 #include "keyspace.h"
-#include "operation.h"
 #include "scan.h"
 #include "values.h"
 
 namespace firn::node {
+namespace {
+
+// Returns an empty value for each key that exists, and reads no large value.
+Result<ReadRequest::Values> FindEach(Transaction& transaction, ReadRequest::Keys keys) {
+  ReadRequest::Values values;
+  for (const std::string_view key : keys) {
+    const Result<bool> found = transaction.Contains(key);
+    if (!found) {
+      return found.error();
+    }
+    values.push_back(*found ? std::optional(std::string()) : std::nullopt);
+  }
+  return values;
+}
+
+Result<void> EndAttempt(RemoteAttempts* attempts, Transaction& transaction, Result<void> outcome) {
+  if (attempts != nullptr) {
+    attempts->should_rerun = attempts->policy->EndAttempt(transaction, outcome);
+  }
+  return outcome;
+}
+
+}  // namespace
+
+Transaction& HeldTransaction::Step::Enter() {
+  Transaction& entered = transaction->Get();
+  for (const Operation& write : std::exchange(writes, {})) {
+    ApplyOperation(write, entered);
+  }
+  return entered;
+}
 
 Napi::Function HeldTransaction::Define(Napi::Env env) {
   using Self = HeldTransaction;
@@ -22,121 +51,177 @@ Napi::Function HeldTransaction::Define(Napi::Env env) {
       {InstanceMethod<&Self::GetMany>("getMany"), InstanceMethod<&Self::HasMany>("hasMany"),
        InstanceMethod<&Self::NewScan>("scan"), InstanceMethod<&Self::Write>("write"),
        InstanceMethod<&Self::Clear>("clear"), InstanceMethod<&Self::Commit>("commit"),
-       InstanceMethod<&Self::Discard>("discard")});
+       InstanceMethod<&Self::Discard>("discard"), InstanceMethod<&Self::AwaitStart>("started"),
+       InstanceMethod<&Self::ShouldRerun>("shouldRerun")});
 }
 
-Napi::Object HeldTransaction::New(Napi::Env env, const Database& database,
-                                  std::shared_ptr<WorkQueue> commits) {
+Napi::Object HeldTransaction::New(Napi::Env env, const std::shared_ptr<Database>& database,
+                                  std::shared_ptr<const Queues> queues, bool is_attempt,
+                                  const Napi::Value& previous) {
   const Napi::Object object = Classes::Of(env).transaction.New({});
   HeldTransaction& held = *Unwrap(object);
-  held.transaction_ = std::make_shared<Transaction>(database.Begin());
-  held.commits_ = std::move(commits);
+  held.step_ = std::make_shared<Step>();
+  if (is_attempt && queues->is_remote) {
+    held.attempts_ =
+        previous.IsObject()
+            ? Unwrap(previous.As<Napi::Object>())->attempts_
+            : std::make_shared<RemoteAttempts>(RemoteAttempts{RemoteAttemptsOf(*database)});
+    held.attempts_->should_rerun = false;
+    held.step_->transaction = std::make_shared<Lazy<Transaction>>(
+        [attempts = held.attempts_] { return attempts->policy->Begin(); });
+    held.step_->transaction->Get();
+    held.holds_keys_ = held.attempts_->policy->AwaitsHold();
+  } else {
+    held.step_->transaction =
+        OpenBeforeWrites(env, *queues, [database] { return database->Begin(); });
+  }
+  held.queue_->SetDefaultLimit([queues, attempts = held.holds_keys_ ? held.attempts_ : nullptr] {
+    return attempts && attempts->policy->AwaitsHold() ? queues->hold_requests
+                                                      : queues->transaction_calls;
+  });
+  held.is_attempt_ = is_attempt;
+  held.queues_ = std::move(queues);
   return object;
 }
 
-void HeldTransaction::CheckActive() const {
-  CheckOpen(Env(), &transaction_, "FIRN_TRANSACTION_NOT_OPEN");
-}
+void HeldTransaction::CheckActive() const { CheckOpen(Env(), &step_, "FIRN_TRANSACTION_NOT_OPEN"); }
 
-template <typename Work>
-auto HeldTransaction::AfterWrites(Work work) {
+std::shared_ptr<HeldTransaction::Step> HeldTransaction::CurrentStep() {
   CheckActive();
-  return
-      [transaction = transaction_, writes = std::exchange(unapplied_, {}), work = std::move(work)] {
-        for (const auto& write : writes) {
-          write(*transaction);
-        }
-        return work(*transaction);
-      };
+  if (!unapplied_.empty()) {
+    step_ = std::make_shared<Step>(Step{step_->transaction, std::exchange(unapplied_, {})});
+  }
+  return step_;
 }
 
-// `read` is Transaction::Get or Transaction::Contains.
-template <typename Read, typename Convert>
-Napi::Value HeldTransaction::ReadMany(const Napi::CallbackInfo& info, Read read, Convert convert) {
-  using Answer = std::invoke_result_t<Read, Transaction&, std::string_view>;
-  using Answers = std::vector<std::remove_cvref_t<decltype(std::declval<Answer>().value())>>;
-  auto read_all = [read, keyspace = HeldKeyspace::Of(info[0]),
-                   keys = KeysOf(info[1])](Transaction& transaction) -> Result<Answers> {
-    transaction.For(*keyspace);
-    Answers answers;
-    for (const std::string& key : keys) {
-      Answer answer = std::invoke(read, transaction, key);
-      if (!answer) {
-        return std::move(answer).error();
-      }
-      answers.push_back(*std::move(answer));
-    }
-    return answers;
+Napi::Value HeldTransaction::AddRead(Task task) {
+  has_reads_ = true;
+  return queue_->AddTask(Env(), std::move(task));
+}
+
+// Resolves once the transaction has its snapshot. If that has failed, so do its reads.
+Napi::Value HeldTransaction::AwaitStart(const Napi::CallbackInfo& /*info*/) {
+  CheckActive();
+  const auto start = [transaction = step_->transaction] {
+    transaction->Get();
+    return Result<void>();
   };
-  return queue_->AddWithValue(
-      Env(), AfterWrites(std::move(read_all)),
-      [convert](Napi::Env env, const Answers& answers) { return ArrayOf(env, answers, convert); });
+  return queue_->Add(Env(), start);
+}
+
+Napi::Value HeldTransaction::ReadMany(const Napi::CallbackInfo& info, bool skips_values) {
+  const std::shared_ptr<Database>& keyspace = HeldKeyspace::Of(info[0]);
+  std::vector<std::string> keys = KeysOf(info[1]);
+  const std::shared_ptr<Step> step = CurrentStep();
+  auto fetch = [keyspace, step, skips_values](ReadRequest::Keys all) {
+    Transaction& transaction = step->Enter().For(*keyspace);
+    const bool saves_round_trips = keyspace->is_remote() && all.size() > 1;
+    return skips_values && !saves_round_trips ? FindEach(transaction, all)
+                                              : transaction.MultiGet(all);
+  };
+  return AddRead(ReadTask({keyspace.get(), step, skips_values, std::move(keys), std::move(fetch)},
+                          info[2].ToBoolean()));
 }
 
 Napi::Value HeldTransaction::GetMany(const Napi::CallbackInfo& info) {  // keyspace, keys, as text
-  return ReadMany(info, &Transaction::Get, ValueConverter(info[2].ToBoolean()));
+  return ReadMany(info, false);
 }
 
 Napi::Value HeldTransaction::HasMany(const Napi::CallbackInfo& info) {  // keyspace, keys
-  return ReadMany(info, &Transaction::Contains, [](Napi::Env, bool found) { return found; });
+  return ReadMany(info, true);
 }
 
 Napi::Value HeldTransaction::NewScan(const Napi::CallbackInfo& info) {  // keyspace, options
   // abstract-level creates an iterator late if its sublevel is opening, and expects no exception.
-  if (transaction_ == nullptr) {
+  if (step_ == nullptr) {
     return Scan::New(Env());
   }
+  const std::shared_ptr<Database>& keyspace = HeldKeyspace::Of(info[0]);
   const auto state = std::make_shared<ScanState>(info[1].As<Napi::Object>());
-  queue_->Add(Env(),
-              AfterWrites([keyspace = HeldKeyspace::Of(info[0]), state](Transaction& transaction) {
-                state->iterator = transaction.For(*keyspace).NewIterator(state->options);
-                return Result<void>();
-              }));
+  has_scans_ = true;
+  state->iterator = std::make_shared<Lazy<Result<Iterator>>>(
+      [keyspace, step = CurrentStep(), options = state->options] {
+        return CheckOpened(step->Enter().For(*keyspace).NewIterator(options));
+      });
+  AddRead({.run = [iterator = state->iterator] {
+    static_cast<void>(iterator->Get());  // The first step reports a failure.
+    return Result<void>();
+  }});
   return Scan::New(Env(), state, queue_);
 }
 
-void HeldTransaction::Write(const Napi::CallbackInfo& info) {  // See ForEachOperation; keyspace
+void HeldTransaction::Write(const Napi::CallbackInfo& info) {  // See OperationsOf; keyspace
   CheckActive();
-  const std::shared_ptr<Database>& own = HeldKeyspace::Of(info[3]);
-  ForEachOperation(info, [&](Operation operation) {
-    if (operation.keyspace == nullptr) {
-      operation.keyspace = own;
-    }
+  for (Operation& operation : OperationsOf(info, HeldKeyspace::Of(info[3]))) {
     has_writes_ = true;
-    unapplied_.emplace_back([write = std::move(operation)](Transaction& transaction) {
-      transaction.For(*write.keyspace).SetWriteOptions({.expire_after = write.expire_after});
-      write.value ? transaction.Put(write.key, *write.value) : transaction.Delete(write.key);
-    });
-  });
+    unapplied_.push_back(std::move(operation));
+  }
 }
 
 void HeldTransaction::Clear(const Napi::CallbackInfo& info) {  // keyspace, options
   CheckActive();
   if (const ScanOptions range = RangeOf(info[1].As<Napi::Object>()); !IsEmptyRange(range)) {
     has_writes_ = true;
-    unapplied_.emplace_back(
-        [keyspace = HeldKeyspace::Of(info[0]), range](Transaction& transaction) {
-          transaction.For(*keyspace).DeleteRange(range.lower, range.upper);
-        });
+    unapplied_.push_back(
+        {HeldKeyspace::Of(info[0]), Operation::Kind::kDeleteRange, range.lower, range.upper});
   }
 }
 
-Napi::Value HeldTransaction::Commit(const Napi::CallbackInfo& info) {  // sync
-  auto commit = AfterWrites([options = WriteOptionsOf(info[0])](Transaction& transaction) {
-    return Transaction(std::move(transaction)).Commit(options);  // Frees it on this thread.
-  });
-  transaction_ = nullptr;
-  return has_writes_ && commits_ ? commits_->AddAfter(Env(), *queue_, std::move(commit))
-                                 : queue_->Add(Env(), std::move(commit));
+// A transaction that has read nothing cannot conflict, so it is combined with other writes.
+Task HeldTransaction::NewCommit(bool sync) {
+  CheckActive();
+  if (has_writes_ && !has_reads_) {
+    return WriteTask(std::exchange(unapplied_, {}), sync);
+  }
+  return {.run = [step = CurrentStep(), attempts = attempts_, sync] {
+    Transaction transaction = std::move(step->Enter());  // Frees it on this thread.
+    return EndAttempt(attempts.get(), transaction, transaction.Commit(WriteOptionsOf(sync)));
+  }};
+}
+
+// The commits of `transact` that follow reads have no order among each other, because reads end in
+// any order. They run side by side where that shares syncs or round trips.
+Napi::Value HeldTransaction::Commit(const Napi::CallbackInfo& info) {  // sync, passes the queue
+  const bool sync = info[0].ToBoolean();
+  Task commit = NewCommit(sync);
+  step_ = nullptr;
+  if (!has_writes_) {
+    commit.limit = queues_->transaction_calls;
+    return queue_->AddTask(Env(), std::move(commit));
+  }
+  if (info[1].ToBoolean() || (has_reads_ && holds_keys_)) {
+    commit.limit = queues_->holder_commits;
+    return queues_->AddWriteTo(*queue_, Env(), std::move(commit), nullptr);
+  }
+  if (has_reads_ && attempts_) {  // In the write queue, it would make all writes wait for a hold.
+    commit.limit = queues_->optimistic_commits;
+    return queues_->AddWriteTo(*queue_, Env(), std::move(commit), queues_->writes.get());
+  }
+  commit.is_concurrent = has_reads_ && is_attempt_ && (sync || queues_->syncs_each_write);
+  const Napi::Value committed = queues_->AddWrite(Env(), std::move(commit), queue_.get());
+  if (has_scans_) {  // An iterator must not record its reads while the commit checks them.
+    queue_->AddTask(Env(), {.run = [] { return Result<void>(); }}, {queues_->writes.get()});
+  }
+  return committed;
 }
 
 // Resolves once the pending reads have finished and the snapshot is released.
 Napi::Value HeldTransaction::Discard(const Napi::CallbackInfo& /*info*/) {
   unapplied_.clear();
-  return queue_->Add(Env(), [transaction = std::exchange(transaction_, {})]() mutable {
-    transaction = nullptr;
+  const auto discard = [step = std::exchange(step_, {}), attempts = attempts_] {
+    if (step != nullptr) {
+      Transaction transaction = std::move(step->transaction->Get());
+      static_cast<void>(EndAttempt(attempts.get(), transaction,
+                                   Error{ErrorCode::kInvalidArgument, "the body has failed"}));
+    }
     return Result<void>();
-  });
+  };
+  return queue_->AddTask(Env(), {.run = discard, .limit = queues_->transaction_calls});
+}
+
+// Call it once the commit or the discard has settled.
+Napi::Value HeldTransaction::ShouldRerun(const Napi::CallbackInfo& /*info*/) {
+  return Napi::Boolean::New(Env(), attempts_ && attempts_->should_rerun);
 }
 
 }  // namespace firn::node

@@ -6,32 +6,50 @@
 
 #include <napi.h>
 
-#include <functional>
 #include <memory>
 #include <vector>
 
+#include "db/transaction_attempts.h"
 #include "firn/database.h"
-#include "work_queue.h"
+#include "lazy.h"
+#include "operation.h"
+#include "queues.h"
 
 namespace firn::node {
+
+// What the attempts of one `transact` on a cluster share.
+struct RemoteAttempts {
+  std::unique_ptr<TransactionAttempts> policy;
+  bool should_rerun = false;
+};
 
 class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
  public:
   static Napi::Function Define(Napi::Env env);
-  // The commit takes its turn in `commits`. If that is null, it waits for no other write.
-  static Napi::Object New(Napi::Env env, const Database& database,
-                          std::shared_ptr<WorkQueue> commits);
+  // `previous` is the last attempt of the same `transact`, or undefined.
+  static Napi::Object New(Napi::Env env, const std::shared_ptr<Database>& database,
+                          std::shared_ptr<const Queues> queues, bool is_attempt,
+                          const Napi::Value& previous);
   explicit HeldTransaction(const Napi::CallbackInfo& info)
       : Napi::ObjectWrap<HeldTransaction>(info) {}
 
  private:
-  // Returns a task that applies the writes so far, and then calls `work` with the transaction.
-  template <typename Work>
-  auto AfterWrites(Work work);
-  template <typename Read, typename Convert>
-  Napi::Value ReadMany(const Napi::CallbackInfo& info, Read read, Convert convert);
-  void CheckActive() const;
+  // The transaction as a call sees it.
+  struct Step {
+    // Applies the writes that were called since the previous step.
+    Transaction& Enter();
 
+    std::shared_ptr<Lazy<Transaction>> transaction;
+    std::vector<Operation> writes;
+  };
+
+  void CheckActive() const;
+  std::shared_ptr<Step> CurrentStep();
+  Napi::Value AddRead(Task task);
+  Napi::Value ReadMany(const Napi::CallbackInfo& info, bool skips_values);
+  Task NewCommit(bool sync);
+
+  Napi::Value AwaitStart(const Napi::CallbackInfo& info);
   Napi::Value GetMany(const Napi::CallbackInfo& info);
   Napi::Value HasMany(const Napi::CallbackInfo& info);
   Napi::Value NewScan(const Napi::CallbackInfo& info);
@@ -39,12 +57,18 @@ class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
   void Clear(const Napi::CallbackInfo& info);
   Napi::Value Commit(const Napi::CallbackInfo& info);
   Napi::Value Discard(const Napi::CallbackInfo& info);
+  Napi::Value ShouldRerun(const Napi::CallbackInfo& info);
 
-  std::shared_ptr<Transaction> transaction_;  // Null once ended.
-  std::vector<std::function<void(Transaction&)>> unapplied_;
+  std::shared_ptr<RemoteAttempts> attempts_;  // Null except for `transact` on a cluster.
+  std::shared_ptr<Step> step_;                // Null once ended.
+  std::vector<Operation> unapplied_;
+  bool is_attempt_ = false;
+  bool holds_keys_ = false;  // On a cluster.
+  bool has_reads_ = false;
+  bool has_scans_ = false;
   bool has_writes_ = false;
+  std::shared_ptr<const Queues> queues_;
   const std::shared_ptr<WorkQueue> queue_ = std::make_shared<WorkQueue>(1);
-  std::shared_ptr<WorkQueue> commits_;
 };
 
 }  // namespace firn::node

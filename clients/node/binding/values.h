@@ -73,8 +73,22 @@ inline std::optional<std::chrono::milliseconds> DurationOf(const Napi::Value& va
                           : std::nullopt;
 }
 
-inline WriteOptions WriteOptionsOf(const Napi::Value& sync) {
-  return {.durability = sync.ToBoolean() ? std::optional(Durability::kDisk) : std::nullopt};
+// Returns a Date, or undefined for a value that does not expire.
+inline Napi::Value DateOf(Napi::Env env,
+                          std::optional<std::chrono::system_clock::time_point> time) {
+  if (!time) {
+    return env.Undefined();
+  }
+  const auto since = std::chrono::floor<std::chrono::milliseconds>(time->time_since_epoch());
+  return Napi::Date::New(env, static_cast<double>(since.count()));
+}
+
+inline Napi::Value NumberOf(Napi::Env env, std::uint64_t count) {
+  return Napi::Number::New(env, static_cast<double>(count));
+}
+
+inline WriteOptions WriteOptionsOf(bool sync) {
+  return {.durability = sync ? std::optional(Durability::kDisk) : std::nullopt};
 }
 
 // Uses abstract-level's error codes where they exist.

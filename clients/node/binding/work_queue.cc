@@ -1,129 +1,135 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "work_queue.h"
 
-#include <algorithm>
 #include <cstddef>
-#include <utility>
 
+#include "classes.h"
 #include "values.h"
 
 namespace firn::node {
+namespace {
 
-// Deletes itself on completion.
-class WorkQueue::Worker final : public Napi::AsyncWorker {
- public:
-  Worker(Napi::Env env, std::shared_ptr<WorkQueue> queue, std::vector<Pending> pending)
-      : Napi::AsyncWorker(env), queue_(std::move(queue)), pending_(std::move(pending)) {}
+bool IsCombinable(const Task& task) { return task.write || task.read; }
 
-  Worker(const Worker&) = delete;
-  Worker& operator=(const Worker&) = delete;
-  // Abandoned tasks may refer to their queue, and would then keep the database locked.
-  ~Worker() override {
-    if (!has_ended_) {
-      queue_->waiting_.clear();
-      queue_->when_idle_.clear();
-    }
+// A result that JavaScript cannot represent rejects only its own promise.
+void Settle(Napi::Env env, const Task& task, const Napi::Promise::Deferred& promise) {
+  const Napi::HandleScope scope(env);
+  if (!task.status) {
+    promise.Reject(ErrorOf(env, task.status.error()).Value());
+    return;
   }
-
-  void Execute() override {
-    for (Pending& task : pending_) {
-      task.status = task.run ? task.run() : Result<void>();
-    }
+  try {
+    promise.Resolve(task.make_value ? task.make_value(env) : env.Undefined());
+  } catch (const Napi::Error& error) {
+    promise.Reject(error.Value());
   }
-  // During environment teardown every call throws, which abandons this batch and all queued tasks.
-  void OnOK() override {
-    for (const Pending& task : pending_) {
-      const Napi::HandleScope scope(Env());
-      Settle(task);
-    }
-    pending_.clear();
-    queue_->End(Env());
-    has_ended_ = true;
-  }
-
- private:
-  // A result that JavaScript cannot represent rejects only its own promise.
-  void Settle(const Pending& task) const {
-    if (!task.status) {
-      task.promise.Reject(ErrorOf(Env(), task.status.error()).Value());
-      return;
-    }
-    try {
-      task.promise.Resolve(task.make_value ? task.make_value(Env()) : Env().Undefined());
-    } catch (const Napi::Error& error) {
-      task.promise.Reject(error.Value());
-    }
-  }
-
-  std::shared_ptr<WorkQueue> queue_;
-  std::vector<Pending> pending_;
-  bool has_ended_ = false;
-};
-
-Napi::Value WorkQueue::Add(Napi::Env env, std::function<Result<void>()> run,
-                           std::function<Napi::Value(Napi::Env)> make_value) {
-  waiting_.push_back({std::move(run), std::move(make_value), Napi::Promise::Deferred::New(env)});
-  const Napi::Promise promise = waiting_.back().promise.Promise();
-  StartIfPossible(env);
-  return promise;
 }
 
-Napi::Value WorkQueue::AddAfter(Napi::Env env, WorkQueue& other,
-                                std::function<Result<void>()> run) {
+}  // namespace
+
+Napi::Value WorkQueue::AddTask(Napi::Env env, Task task, std::initializer_list<WorkQueue*> after) {
   const auto promise = Napi::Promise::Deferred::New(env);
-  const auto is_ready = std::make_shared<bool>(false);
-  waiting_.push_back({std::move(run), nullptr, promise, {}, is_ready});
-  other.WhenIdle([self = shared_from_this(), env, is_ready] {
-    *is_ready = true;
-    self->StartIfPossible(env);
-  });
+  if (is_idle()) {
+    Classes::Of(env).dispatcher->Retain(this, [self = shared_from_this()] { self->Abandon(); });
+  }
+  waiting_.push_back({std::move(task), promise});
+  for (WorkQueue* const other : after) {
+    if (other != nullptr && !other->is_idle()) {
+      ++waiting_.back().awaited_queues;
+      other->dependents_.push_back(
+          {other->started_ + other->waiting_.size(), shared_from_this(), &waiting_.back()});
+    }
+  }
+  StartReadyTasks(env);
   return promise.Promise();
 }
 
-Napi::Value WorkQueue::Pause(Napi::Env env) { return Add(env, nullptr); }
+Napi::Value WorkQueue::Pause(Napi::Env env) { return AddTask(env, {}); }
 
 void WorkQueue::Resume(Napi::Env env) {
   is_paused_ = false;
-  StartIfPossible(env);
+  StartReadyTasks(env);
 }
 
-void WorkQueue::WhenIdle(std::function<void()> then) {
-  if (workers_ == 0) {
-    then();
-  } else {
-    when_idle_.push_back(std::move(then));
+bool WorkQueue::IsNextReady() const {
+  return !waiting_.empty() && !is_paused_ && waiting_.front().awaited_queues == 0;
+}
+
+bool WorkQueue::HasWorkerFor(const Task& task) const {
+  constexpr std::size_t kConcurrentMax = 32;
+  return running_.size() < workers_max_ ||
+         (task.is_concurrent && running_.size() < kConcurrentMax &&
+          running_.begin()->second.tasks.front().is_concurrent);
+}
+
+bool WorkQueue::CanBatch(const Task& first, const Task& next) const {
+  return !first.is_concurrent && !next.is_concurrent && first.limit == next.limit &&
+         (!has_slow_tasks_ || (IsCombinable(first) && IsCombinable(next)));
+}
+
+void WorkQueue::StartReadyTasks(Napi::Env env) {
+  while (IsNextReady() && HasWorkerFor(waiting_.front().task)) {
+    StartBatch(env);
   }
 }
 
-bool WorkQueue::CanStartNext() const {
-  return !waiting_.empty() && !is_paused_ &&
-         (waiting_.front().is_ready == nullptr || *waiting_.front().is_ready);
-}
-
-void WorkQueue::StartIfPossible(Napi::Env env) {
+void WorkQueue::StartBatch(Napi::Env env) {
   constexpr std::size_t kTasksMax = 256;  // Bounds the latency of the batch's first task.
-  if (!CanStartNext() || workers_ == workers_max_) {
-    return;
-  }
-  std::vector<Pending> pending;
-  pending.reserve(std::min(kTasksMax, waiting_.size()));
-  while (CanStartNext() && pending.size() < kTasksMax) {
-    is_paused_ = !waiting_.front().run;
-    pending.push_back(std::move(waiting_.front()));
+  const Number first = started_;
+  Batch& batch = running_[first];
+  while (IsNextReady() && batch.tasks.size() < kTasksMax &&
+         (batch.tasks.empty() || CanBatch(batch.tasks.front(), waiting_.front().task))) {
+    Pending& next = waiting_.front();
+    is_paused_ = !next.task.run && !IsCombinable(next.task);
+    batch.tasks.push_back(std::move(next.task));
+    batch.promises.push_back(next.promise);
     waiting_.pop_front();
+    ++started_;
   }
-  ++workers_;
-  (new Worker(env, shared_from_this(), std::move(pending)))->Queue();
+  // The dispatcher retains this queue until it is idle.
+  const auto start = [this, env, first, &batch] {
+    Classes::Of(env).dispatcher->Run(
+        [&batch] { RunTasks(batch.tasks); },
+        [self = shared_from_this(), env, first] { self->FinishBatch(env, first); });
+  };
+  std::shared_ptr<ThreadLimit>& limit = batch.tasks.front().limit;
+  if (limit == nullptr && default_limit_) {
+    limit = default_limit_();
+  }
+  limit ? limit->Acquire(start) : start();
 }
 
-void WorkQueue::End(Napi::Env env) {
-  --workers_;
-  StartIfPossible(env);
-  if (workers_ == 0) {
-    for (const auto& then : std::exchange(when_idle_, {})) {
-      then();
-    }
+// During a teardown Settle throws, which leaves this batch and all later tasks to Abandon.
+void WorkQueue::FinishBatch(Napi::Env env, Number first) {
+  const Batch& batch = running_.at(first);
+  for (std::size_t i = 0; i < batch.tasks.size(); ++i) {
+    Settle(env, batch.tasks[i], batch.promises[i]);
   }
+  if (const std::shared_ptr<ThreadLimit>& limit = batch.tasks.front().limit) {
+    limit->Release();
+  }
+  running_.erase(first);
+  // All dependents become ready before one starts, so that they can be combined.
+  std::vector<std::shared_ptr<WorkQueue>> unblocked;
+  const Number finished = running_.empty() ? started_ : running_.begin()->first;
+  for (; !dependents_.empty() && dependents_.front().end <= finished; dependents_.pop_front()) {
+    --dependents_.front().pending->awaited_queues;
+    unblocked.push_back(std::move(dependents_.front().queue));
+  }
+  for (const std::shared_ptr<WorkQueue>& queue : unblocked) {
+    queue->StartReadyTasks(env);
+  }
+  StartReadyTasks(env);
+  if (is_idle()) {
+    Classes::Of(env).dispatcher->Release(this);
+  }
+}
+
+// Tasks may refer to their queue, and would then keep the database locked.
+void WorkQueue::Abandon() {
+  dependents_.clear();
+  waiting_.clear();
+  running_.clear();
 }
 
 }  // namespace firn::node

@@ -7,19 +7,20 @@
 const { AbstractChainedBatch } = require('abstract-level')
 const { copyBytes } = require('./copies')
 const { kDatabase, kNative, kOptionChecker, keyspaceOf, checkOpen, invalidArgument } = require('./internal')
+const { markMerge, unmarkMerge } = require('./merges')
 const { PLACES } = require('./option-names')
 const { toExpireAfter } = require('./option-values')
 
 // Marks a chained delete with its level, if that is neither the batch's nor a descendant of it.
 const kOutsideTarget = Symbol('outsideTarget')
 
-// Completes the operations' keys. Returns their native keyspaces and times to live as sparse arrays,
-// and whether an operation asks for a sync.
+// Completes the operations' keys and types. Returns their native keyspaces and times to live as sparse
+// arrays, and whether an operation asks for a sync.
 function prepareOperations (operations, database) {
   const checker = database[kOptionChecker]
   const prepared = { keyspaces: undefined, lifetimes: undefined, sync: false }
   for (let i = 0; i < operations.length; i++) {
-    const operation = operations[i]
+    const operation = operations[i] = unmarkMerge(operations[i])
     checker.check(operation, PLACES.batch)
     if (operation.sync) prepared.sync = true
     if (operation.expireAfter != null) {
@@ -65,6 +66,14 @@ class FirnChainedBatch extends AbstractChainedBatch {
     return this.#isObserved ? super.put(copyBytes(key), copyBytes(value), options) : super.put(key, value, options)
   }
 
+  add (key, delta, options) {
+    return this.put(key, '', markMerge(this.db, { ...options, type: 'add', value: delta }))
+  }
+
+  append (key, bytes, options) {
+    return this.put(key, '', markMerge(this.db, { ...options, type: 'append', value: bytes }))
+  }
+
   // abstract-level 3.1 takes any sublevel for a descendant here, and so would delete the wrong key.
   del (key, options) {
     if (this.#isObserved) key = copyBytes(key)
@@ -102,6 +111,6 @@ class FirnChainedBatch extends AbstractChainedBatch {
 }
 
 // Returns the operations of a write event without those outside the level, most of which are holes.
-const ownOperations = operations => operations.filter(operation => operation[kOutsideTarget] === undefined)
+const ownOperations = operations => operations.filter(operation => operation[kOutsideTarget] === undefined).map(unmarkMerge)
 
 module.exports = { FirnChainedBatch, prepareOperations, ownOperations }

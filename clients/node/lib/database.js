@@ -5,6 +5,8 @@
 
 const { mkdir, mkdtemp, rm } = require('fs/promises')
 const path = require('path')
+const ModuleError = require('module-error')
+const { readChanges } = require('./changes')
 const { copyShallow } = require('./copies')
 const {
   kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
@@ -17,7 +19,8 @@ const native = require('./native')
 const { OptionChecker, checkStaticCall } = require('./option-checker')
 const { PLACES } = require('./option-names')
 const {
-  checkText, checkCounts, checkArchive, toKeyspaceName, fromKeyspaceName, toMoment, fromClassicOptions, toDatabaseOptions
+  checkText, checkCounts, checkArchive, toKeyspaceName, fromKeyspaceName, toMoment, toArchiveKey, fromClassicOptions,
+  toDatabaseOptions
 } = require('./option-values')
 const { WriteGate } = require('./write-gate')
 
@@ -26,8 +29,15 @@ function checkArchiveCall (archive, options) {
   return checkStaticCall(options, PLACES.archive)
 }
 
+// Drops the user, the password and the parameters. If it is unclear where they end, drops the hosts too.
+function withoutSecrets (url) {
+  const [, scheme, rest] = /^(.*?:\/\/)(.*)$/s.exec(url)
+  return scheme + rest.split('?')[0].slice(rest.lastIndexOf('@') + 1)
+}
+
 class FirnLevel extends BaseKeyspace {
   #location
+  #isClusterUrl
   #scratch // The folder of a database that is open at a moment of its archive.
   #keyspaceCalls = new Map() // By name: resolves after the last keyspace() or dropKeyspace() in progress.
 
@@ -36,6 +46,7 @@ class FirnLevel extends BaseKeyspace {
     const checker = new OptionChecker(options) // Sublevels and iterators need it before the open.
     super(copySettings(options))
     this.#location = location
+    this.#isClusterUrl = native.isClusterUrl(location)
     this[kNativeDatabase] = new native.Database()
     this[kWriteGate] = new WriteGate(this[kNativeDatabase])
     this[kTag] = keyspaceTag('')
@@ -52,14 +63,14 @@ class FirnLevel extends BaseKeyspace {
   }
 
   get location () {
-    return this.#location
+    return this.#isClusterUrl ? withoutSecrets(this.#location) : this.#location
   }
 
   async [kOpen] (options) {
     this[kOptionChecker].configure(options)
     this[kOptionChecker].check(options, PLACES.database)
-    const nativeOptions = toDatabaseOptions(this.#location, options, this[kOptionChecker])
-    const mayCreate = options.createIfMissing && !options.reader && !options.readOnly && !options.inMemory
+    const nativeOptions = toDatabaseOptions(this.#isClusterUrl ? undefined : this.#location, options, this[kOptionChecker])
+    const mayCreate = options.createIfMissing && !options.reader && !options.readOnly && !options.inMemory && !this.#isClusterUrl
     // The library judges the location and the archive before any folder is created.
     await this.#checkLocation(options, mayCreate)
     if (options.archive) nativeOptions.archive = await native.openStore(options.archive, nativeOptions)
@@ -74,8 +85,11 @@ class FirnLevel extends BaseKeyspace {
   }
 
   async #checkLocation ({ at, archive, reader, inMemory }, mayCreate) {
+    if (this.#isClusterUrl && archive) {
+      throw new ModuleError("The option 'archive' is not supported on a cluster: set the archive on its members", { code: 'LEVEL_NOT_SUPPORTED' })
+    }
     if (at) return native.checkLocalPath(this.#location)
-    if (inMemory || (archive && reader)) return // The location holds no database.
+    if (this.#isClusterUrl || inMemory || (archive && reader)) return // No directory holds the database.
     const warning = await native.checkLocation(this.#location, mayCreate)
     if (warning !== undefined) this[kOptionChecker].warnOrThrow(warning, 'FIRN_AMBIGUOUS_LOCATION')
   }
@@ -126,6 +140,14 @@ class FirnLevel extends BaseKeyspace {
       this[kWriteGate].admit(() => [rangeOfBounds(keyspaceTag(name), {})])
       return this[kNativeDatabase].dropKeyspace(name)
     }))
+  }
+
+  changesSince (sequence, options) {
+    if (!Number.isSafeInteger(sequence) || sequence < 0) {
+      throw invalidArgument("The first argument 'sequence' must be a non-negative integer, such as await snapshot.sequence()")
+    }
+    this[kOptionChecker].checkUnobserved(options, PLACES.changes)
+    return readChanges(this, sequence, { ...options })
   }
 
   async checkpoint (location, options) {
@@ -219,6 +241,13 @@ class FirnLevel extends BaseKeyspace {
   static async verifyArchive (archive, options) {
     checkArchiveCall(archive, options)
     return native.verifyArchive(archive, { ...options })
+  }
+
+  // Always strict, because a misspelled 'keepOldKey' would revoke the key.
+  static async rotateArchiveKey (archive, options) {
+    checkArchive(archive)
+    checkStaticCall({ ...options, strict: true }, PLACES.rotation)
+    return native.rotateArchiveKey(archive, toArchiveKey(options, 'archiveKey'), toArchiveKey(options, 'newArchiveKey'), options.keepOldKey)
   }
 
   static async restoreArchive (archive, location, moment = {}, options) {

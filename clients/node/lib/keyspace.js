@@ -5,6 +5,7 @@
 
 const { AbstractLevel } = require('abstract-level')
 const { prepareOperations } = require('./batch')
+const { bulkLoad } = require('./bulk-load')
 const {
   kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
   TRANSACTION, keyspaceOf, checkOpen, whenOpen, invalidArgument
@@ -17,7 +18,7 @@ const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
 const { recordOriginals } = require('./overrides')
 const { FirnSnapshot, snapshotOf } = require('./snapshot')
 const { transact } = require('./transact')
-const { Transaction } = require('./transaction')
+const { Transaction, kState } = require('./transaction')
 
 const isText = options => options.valueEncoding === 'utf8'
 
@@ -138,7 +139,17 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
 
   async transaction (options) {
     this[kDatabase][kOptionChecker].checkUnobserved(options, PLACES.transaction)
-    return whenOpen(this, () => new Transaction(this))
+    return whenOpen(this, () => {
+      const transaction = new Transaction(this)
+      const isRemote = this[kDatabase][kNativeDatabase].isRemote()
+      return isRemote ? transaction[kState].native.started().then(() => transaction) : transaction
+    })
+  }
+
+  async bulkLoad (entries, options) {
+    this[kDatabase][kOptionChecker].checkUnobserved(options, PLACES.bulkLoad)
+    const encodings = { ...options }
+    return whenOpen(this, () => bulkLoad(this, entries, encodings))
   }
 
   async transact (body, options) {

@@ -7,6 +7,7 @@ const { AbstractLevel, AbstractSublevel } = require('abstract-level')
 const { FirnChainedBatch, ownOperations } = require('./batch')
 const { copyBytes, copyShallow, copyProperties, copyBounds, copyEntry, copyOperations } = require('./copies')
 const { kDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, keyspaceOf } = require('./internal')
+const { isMerge, markMerge } = require('./merges')
 const { PLACES, SETTINGS } = require('./option-names')
 const { recordOriginals } = require('./overrides')
 const { snapshotOf } = require('./snapshot')
@@ -100,10 +101,28 @@ const firnLevel = Base => class extends Base {
     return this.#defersWrites ? this.#defer('del', [key], options) : super.del(this.#forEvent(key), options)
   }
 
+  add (key, delta, options) {
+    return this.#merge({ type: 'add', key, value: delta }, options)
+  }
+
+  append (key, bytes, options) {
+    return this.#merge({ type: 'append', key, value: bytes }, options)
+  }
+
+  async #merge (operation, options) {
+    this[kDatabase][kOptionChecker].check(withoutSublevel(options, this), PLACES.merge, this)
+    return this.batch([markMerge(this, operation)], options)
+  }
+
   batch (...args) {
     if (!Array.isArray(args[0])) return super.batch(...args)
+    if (args[0].some(isMerge)) return this.#batchWithMerges(...args)
     const write = (operations, options) => super.batch(this.listenerCount('write') > 0 ? operations.map(copyEntry) : operations, options)
     return this.status === 'opening' ? this.#callWhenOpen(write, [args[0]], args[1], copyOperations) : write(...args)
+  }
+
+  async #batchWithMerges (operations, options) {
+    return this.batch(operations.map(operation => markMerge(this, operation)), options)
   }
 
   async clear (options) {

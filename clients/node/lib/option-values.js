@@ -4,7 +4,8 @@
 // Checks the values of arguments and options, and converts them for the native module.
 
 const native = require('./native')
-const { invalidArgument } = require('./internal')
+const { kNative, invalidArgument } = require('./internal')
+const { Resources } = require('./resources')
 
 // The engine's clock has no room for much more.
 const EXPIRE_AFTER_MAX = 100 * 365.25 * 86_400_000
@@ -72,6 +73,18 @@ function toCodec (compression, checker) {
   }
 }
 
+function toResources (resources, checker) {
+  return resources instanceof Resources ? resources[kNative] : checker.ignoreValue('resources', resources, 'an instance of Resources')
+}
+
+// Returns the key that an option or its file names, as the native module takes it.
+function toArchiveKey (options, name) {
+  const [archiveKey, archiveKeyFile] = [options?.[name], options?.[`${name}File`]]
+  if (archiveKey instanceof Uint8Array && archiveKeyFile == null) return { archiveKey }
+  if (typeof archiveKeyFile === 'string' && archiveKey == null) return { archiveKeyFile }
+  throw invalidArgument(`Pass either the option '${name}' with a Buffer of 32 bytes, or '${name}File' with a path`)
+}
+
 // These options are as lenient as classic-level's: an unknown kind of value is ignored, and a size
 // loses its fraction.
 function fromClassicOptions (options, checker) {
@@ -86,7 +99,8 @@ function fromClassicOptions (options, checker) {
     compression: toCodec(options.compression, checker),
     memoryBudgetBytes: toSize('memoryBudgetBytes'),
     memtableBytes: options.memtableBytes ?? toSize('writeBufferSize'),
-    backgroundThreads: toNumber('backgroundThreads')
+    backgroundThreads: toNumber('backgroundThreads'),
+    resources: toResources(options.resources, checker)
   }
 }
 
@@ -123,6 +137,7 @@ module.exports = {
   fromKeyspaceName,
   toExpireAfter,
   toMoment,
+  toArchiveKey,
   fromClassicOptions,
   toDatabaseOptions,
   toKeyspaceOptions

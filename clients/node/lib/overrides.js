@@ -18,14 +18,24 @@ function recordOriginals ({ prototype }) {
 }
 
 // A sublevel forwards its operations to its parents.
-function checkNoOverrides (level) {
+function checkNoOverrides (level, user = 'A transaction') {
   for (; level != null; level = level.parent) {
     for (const name of METHODS) {
       if (originals.has(level[name])) continue
-      throw new ModuleError(`A transaction cannot use a level whose ${name}() is overridden by a subclass or a plugin: ` +
+      throw new ModuleError(`${user} cannot use a level whose ${name}() is overridden by a subclass or a plugin: ` +
         'use hooks, events or encodings instead', { code: 'LEVEL_NOT_SUPPORTED' })
     }
   }
 }
 
-module.exports = { recordOriginals, checkNoOverrides }
+// For the writes that no hook can see. Skipping one could leave an index stale.
+function checkNoHooks (level, user) {
+  for (; level != null; level = level.parent) {
+    if (level.hooks.prewrite.noop) continue
+    throw new ModuleError(`${user} cannot use a level that has a prewrite hook: use put(), in a transaction if it needs the old value`, {
+      code: 'LEVEL_NOT_SUPPORTED'
+    })
+  }
+}
+
+module.exports = { recordOriginals, checkNoHooks, checkNoOverrides }

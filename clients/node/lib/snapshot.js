@@ -13,6 +13,11 @@ class FirnSnapshot extends AbstractSnapshot {
     this[kNative] = snapshot
   }
 
+  async sequence () {
+    this.ref()
+    return this[kNative].sequence().finally(() => this.unref())
+  }
+
   async _close () {
     this[kNative].close()
   }

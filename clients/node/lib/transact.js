@@ -3,9 +3,10 @@
 //
 // Retries a transaction that conflicts. It follows Database::Transact, which cannot run an
 // asynchronous body: after a few conflicts, writes to what it has read wait, so that it commits.
+// In a directory, the WriteGate holds them back. A cluster has its own holds, which the library takes.
 
 const ModuleError = require('module-error')
-const { kDatabase, kOptionChecker, kWriteGate, checkOpen, whenOpen, invalidArgument } = require('./internal')
+const { kDatabase, kNativeDatabase, kOptionChecker, kWriteGate, checkOpen, whenOpen, invalidArgument } = require('./internal')
 const { ALL_KEYS, KeySet } = require('./key-set')
 const { PLACES } = require('./option-names')
 const { TransactionView, kState } = require('./transaction')
@@ -21,48 +22,63 @@ const HOLD_LIMIT_MIN = 1000
 
 const NO_KEYS = new KeySet()
 
-// Resolves to the body's value, or to the conflict, the body's duration and the transaction's state.
-// An error of the body is final, whatever its code.
-async function attemptOnce (keyspace, body, { sync, hold, recordsReads }) {
+// Resolves to the body's value, or to the error, the transaction's state and the body's duration.
+async function attemptOnce (keyspace, body, attempt) {
   checkOpen(keyspace)
-  const state = new TransactionState(keyspace, hold, recordsReads)
+  const state = new TransactionState(keyspace, attempt)
   const transaction = new TransactionView(keyspace, state) // Collecting it would discard the state.
-  const takeTurn = () => keyspace[kDatabase][kWriteGate].hold(NO_KEYS, new KeySet(state.writtenRanges), HOLD_LIMIT_MIN)
+  let duration
   try {
     const start = performance.now()
     const value = await body(transaction)
-    const duration = performance.now() - start
-    return await state.commit(sync, takeTurn).then(() => ({ value }), (error) => {
-      if (error?.code !== 'FIRN_CONFLICT') throw error
-      return { conflict: error, duration, state }
-    })
+    duration = performance.now() - start
+    await state.commit(attempt.sync, attempt.takeTurn)
+    return { isCommitted: true, value }
+  } catch (error) {
+    return { error, isConflict: duration !== undefined && error?.code === 'FIRN_CONFLICT', duration, state }
   } finally {
     await transaction[kState].discard()
   }
 }
 
-async function retry (keyspace, body, sync, attempts) {
+function keptConflicting (attempts, cause) {
+  const advice = attempts <= OPTIMISTIC_ATTEMPTS
+    ? "raise the option 'attempts'"
+    : 'it must not read what expires meanwhile, or what it changes outside the transaction'
+  return new ModuleError(`The transaction conflicted in each of ${attempts} attempt(s): ${advice}`, { code: 'FIRN_CONFLICT', cause })
+}
+
+// Also reruns a body that has failed after its snapshot was lost.
+async function retryOnCluster (keyspace, body, sync, attempts) {
+  for (let attempt = 1, previous; ; attempt++) {
+    const { isCommitted, value, error, isConflict, state } = await attemptOnce(keyspace, body, { sync, previous })
+    if (isCommitted) return value
+    if (!state.native.shouldRerun()) throw error
+    if (attempt === attempts) throw isConflict ? keptConflicting(attempt, error) : error
+    previous = state
+  }
+}
+
+// An error of the body is final, whatever its code.
+async function retryInDirectory (keyspace, body, sync, attempts) {
   const gate = keyspace[kDatabase][kWriteGate]
+  const place = gate.arrive()
+  const takeTurn = written => written.length > 0 && (gate.stops(written) || gate.isPausedAfter(place))
+    ? gate.hold(NO_KEYS, new KeySet(written), HOLD_LIMIT_MIN, place)
+    : undefined
   let holdLimit = HOLD_LIMIT_MIN
   let reads = NO_KEYS
   let writes = NO_KEYS
   for (let attempt = 1, timeouts = 0; ; attempt++) {
     if (attempt > NARROW_ATTEMPTS || attempt === attempts) reads = writes = new KeySet([ALL_KEYS])
-    const hold = attempt > OPTIMISTIC_ATTEMPTS ? await gate.hold(reads, writes, holdLimit) : undefined
+    const hold = attempt > OPTIMISTIC_ATTEMPTS ? await gate.hold(reads, writes, holdLimit, place) : undefined
     const recordsReads = attempt >= OPTIMISTIC_ATTEMPTS
-    const { value, conflict, duration, state } =
-      await attemptOnce(keyspace, body, { sync, hold, recordsReads }).finally(() => hold?.release())
-    if (conflict === undefined) return value
+    const { isCommitted, value, error, isConflict, duration, state } =
+      await attemptOnce(keyspace, body, { sync, hold, recordsReads, takeTurn }).finally(() => hold?.release())
+    if (isCommitted) return value
+    if (!isConflict) throw error
     if (hold?.hasTimedOut) timeouts++
-    if (attempt === attempts || timeouts === HOLD_TIMEOUTS_MAX) {
-      const advice = hold === undefined
-        ? "raise the option 'attempts'"
-        : 'it must not read what expires meanwhile, or what it changes outside the transaction'
-      throw new ModuleError(`The transaction conflicted in each of ${attempt} attempt(s): ${advice}`, {
-        code: 'FIRN_CONFLICT',
-        cause: conflict
-      })
-    }
+    if (attempt === attempts || timeouts === HOLD_TIMEOUTS_MAX) throw keptConflicting(attempt, error)
     holdLimit = Math.max(holdLimit, 2 * duration)
     if (recordsReads) {
       reads = reads.with(state.readRanges)
@@ -79,7 +95,10 @@ function transact (keyspace, body, options) {
     throw invalidArgument("The option 'attempts' must be a positive integer")
   }
   const sync = options?.sync
-  return whenOpen(keyspace, () => retry(keyspace, body, sync, attempts))
+  return whenOpen(keyspace, () => {
+    const retry = keyspace[kDatabase][kNativeDatabase].isRemote() ? retryOnCluster : retryInDirectory
+    return retry(keyspace, body, sync, attempts)
+  })
 }
 
 module.exports = { transact }

@@ -30,13 +30,14 @@ class TransactionState {
   #committing
   #ending // Set once the native transaction is committed or discarded. Never rejects.
 
-  // `hold` is the WriteHold under which the transaction runs, if any.
-  constructor (keyspace, hold, recordsReads) {
-    if (recordsReads) this.readRanges = []
+  // `attempt` is set for `transact`. It may have the WriteHold under which the transaction runs, and
+  // the state of the previous attempt.
+  constructor (keyspace, attempt) {
+    if (attempt?.recordsReads) this.readRanges = []
     this.#database = keyspace[kDatabase]
-    this.#hold = hold
+    this.#hold = attempt?.hold
     checkOpen(this.#database)
-    this.native = this.#database[kNativeDatabase].begin(hold !== undefined)
+    this.native = this.#database[kNativeDatabase].begin(attempt !== undefined, attempt?.previous?.native)
     this.#database.attachResource(this)
   }
 
@@ -82,7 +83,7 @@ class TransactionState {
   }
 
   // If a hold would stop the commit, `takeTurn` lets it wait outside the write queue, where it
-  // delays no other write. It resolves to a WriteHold.
+  // delays no other write. It returns the promise of a WriteHold, or undefined.
   async commit (sync, takeTurn) {
     this.checkOpen()
     this.#isOpen = false
@@ -97,11 +98,13 @@ class TransactionState {
     let turn
     try {
       if (this.#writes.size > 0) await Promise.all(this.#writes)
-      if (takeTurn && gate?.stops(this.writtenRanges)) turn = await takeTurn()
+      const waiting = gate && takeTurn?.(this.writtenRanges)
+      if (waiting) turn = await waiting
       if (this.#ending) throw notOpen()
       if (this.#failure) throw this.#failure
-      gate?.admit(() => this.writtenRanges)
-      const committed = this.native.commit(sync || this.#sync)
+      const passesQueue = gate === undefined || turn?.hasPassedQueue
+      if (!passesQueue) gate.admit(() => this.writtenRanges)
+      const committed = this.native.commit(sync || this.#sync, passesQueue)
       this.#end(committed)
       await committed
       for (const emit of this.#events.splice(0)) emit()

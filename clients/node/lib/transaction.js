@@ -83,6 +83,14 @@ class TransactionView {
     return this[kState].write(async () => this.#level.del(key, this.#options(options)))
   }
 
+  add (key, delta, options) {
+    return this[kState].write(async () => this.#level.batch([{ type: 'add', key, value: delta }], this.#options(options)))
+  }
+
+  append (key, bytes, options) {
+    return this[kState].write(async () => this.#level.batch([{ type: 'append', key, value: bytes }], this.#options(options)))
+  }
+
   clear (options) {
     return this[kState].write(async () => {
       checkClearArgument(options)

@@ -4,12 +4,16 @@
 // Holds back the writes to the keys that a transaction reads, like the library's WriteGate. Writes
 // are applied in call order, so the first one that touches a hold pauses the database's write queue.
 // A holder's commit bypasses that queue. Holds take turns if one writes what the other reads.
+//
+// A `transact` that was called before the waiting writes need not follow them. Its holds and commits
+// pass them, unless they share a key.
 
 const { HoldIndex } = require('./hold-index')
 
 class WriteHold {
   hasTimedOut = false
   hasPausedQueue = false
+  hasPassedQueue = false
   release
   released = new Promise((resolve) => { this.release = resolve })
 
@@ -18,6 +22,10 @@ class WriteHold {
     this.ranges = reads.ranges.concat(writes.ranges)
     this.reads = reads
     this.writes = writes
+  }
+
+  touches (ranges) {
+    return this.reads.overlaps(ranges) || this.writes.overlaps(ranges)
   }
 
   conflictsWith (other) {
@@ -30,6 +38,7 @@ class WriteGate {
   #arrivals = 0
   #holds = new HoldIndex() // Queued or granted, in order of arrival.
   #granted = new HoldIndex()
+  #pauses = [] // Each has the ranges of the writes between it and the next, until those can run.
 
   constructor (nativeDatabase) {
     this.#native = nativeDatabase
@@ -39,10 +48,20 @@ class WriteGate {
     return this.#holds.size > 0
   }
 
+  // Returns a `transact` call's place among the writes.
+  arrive () {
+    return ++this.#arrivals
+  }
+
+  // Whether writes are waiting, and all of them were called after `place`.
+  isPausedAfter (place) {
+    return this.#pauses[0]?.arrival > place
+  }
+
   // Resolves after the earlier writes and conflicting holds. The hold lasts until it is released, or
   // for `limit` milliseconds.
-  async hold (reads, writes, limit) {
-    const hold = new WriteHold(++this.#arrivals, reads, writes)
+  async hold (reads, writes, limit, place) {
+    const hold = new WriteHold(this.arrive(), reads, writes)
     this.#holds.add(hold)
     hold.released.then(() => {
       clearTimeout(timer)
@@ -51,7 +70,8 @@ class WriteGate {
     })
     for (let earlier; (earlier = this.#lastConflictBefore(hold));) await earlier.released
     this.#granted.add(hold)
-    await this.afterWrites()
+    hold.hasPassedQueue = this.isPausedAfter(place) && !this.#pauses.some(({ ranges }) => hold.touches(ranges))
+    await (hold.hasPassedQueue ? this.#pauses[0].reached : this.afterWrites())
     const timer = setTimeout(() => {
       hold.hasTimedOut = true
       hold.release()
@@ -69,12 +89,22 @@ class WriteGate {
 
   // Call right before queuing a write. `getRanges` returns its keys.
   admit (getRanges) {
-    if (this.#granted.size === 0) return
-    for (const hold of this.#holdsOn(getRanges())) {
-      if (hold.hasPausedQueue) continue
-      hold.hasPausedQueue = true
-      this.#native.holdWrites().then(() => hold.released).then(() => this.#native.resumeWrites())
+    if (this.#granted.size === 0 && this.#pauses.length === 0) return
+    const ranges = getRanges()
+    for (const hold of this.#holdsOn(ranges)) {
+      if (!hold.hasPausedQueue) this.#pauseFor(hold)
     }
+    for (const range of ranges) this.#pauses.at(-1)?.ranges.push(range)
+  }
+
+  async #pauseFor (hold) {
+    hold.hasPausedQueue = true
+    const reached = this.#native.holdWrites()
+    this.#pauses.push({ arrival: this.arrive(), reached, ranges: [] })
+    await reached
+    await hold.released
+    this.#pauses.shift()
+    this.#native.resumeWrites()
   }
 
   #holdsOn (ranges) {

@@ -121,3 +121,20 @@ test('a body that reads another key in each attempt commits', async function (t)
     t.is(runs, expected)
   }
 })
+
+test('a transact passes a held write only if it was called before it and has other keys', async function (t) {
+  const db = await openWithoutTimeouts(t)
+  let proceed, waiting
+  const held = new Promise((resolve) => { proceed = resolve })
+  const write = key => db.transact(transaction => held.then(() => transaction.put(key, 'transact')))
+  const [passing, overlapping] = [write('a'), write('b')]
+  await starve(db, 'k', async () => {
+    waiting = [db.put('k', 'held'), db.put('b', 'put'), overlapping, write('c')]
+    proceed()
+    await passing
+    await readSeveralTimes(db)
+    t.same(await db.hasMany(['a', 'b', 'c']), [true, false, false])
+  })
+  await Promise.all(waiting)
+  t.same(await db.getMany(['k', 'b', 'c']), ['held', 'transact', 'transact'])
+})

@@ -215,3 +215,18 @@ test('writes through temporary handles reach the keyspaces that they name', (t) 
     console.log(seen.join(' ') === 'a,a b,b c,c' ? 'right' : seen)
   }
   main()`))
+
+test("calls do not need libuv's threads", (t) => run(t, `
+  const fs = require('fs')
+  async function main () {
+    const db = new FirnLevel(location, { archive: location + '-archive' })
+    await db.open()
+    const pipe = location + '-pipe'
+    require('child_process').execFileSync('mkfifo', [pipe])
+    for (let i = 0; i < 4; i++) fs.open(pipe, 'r', () => {}) // Each blocks a thread until the pipe has a writer.
+    await Promise.all([db.put('a', '1'), db.get('a'), db.keys().all(), db.syncArchive(), db.verify(), db.transact((view) => view.get('a'))])
+    await db.close()
+    fs.openSync(pipe, 'w')
+    console.log('right')
+  }
+  main()`))

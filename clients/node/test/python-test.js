@@ -4,7 +4,7 @@
 const { execFile } = require('child_process')
 const { promisify } = require('util')
 const test = require('tape')
-const { FirnLevel } = require('..')
+const { FirnLevel, tupleEncoding } = require('..')
 const { newPath, newDatabase, contents, expiry } = require('./helpers')
 
 const PYTHON = process.env.FIRN_PYTHON
@@ -87,4 +87,9 @@ test('Python reads what Node.js wrote', { skip }, async function (t) {
   await db.close()
   const expected = [{ visits: '42' }, { üsers: { 1: '{"name":"Ann"}', '!names!Ann': '1' } }]
   t.same((await python(READ, db.location, backup, newPath())).split('\n').map(line => JSON.parse(line)), [expected, expected])
+})
+
+test('tuple keys have the same bytes in Python', { skip }, async function (t) {
+  const key = tupleEncoding.encode([null, true, false, 'é\0', Buffer.from([0]), 0n, -256n, 2n ** 64n - 1n, -3.5, 2])
+  t.is(key.toString('hex'), await python('import firn; print(firn.tuple_key(None, True, False, "é\\0", bytes(1), 0, -256, 2**64 - 1, -3.5, 2.0).hex())'))
 })

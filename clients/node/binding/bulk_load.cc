@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "bulk_load.h"
+
+#include <utility>
+
+#include "classes.h"
+#include "values.h"
+
+namespace firn::node {
+
+Napi::Function HeldBulkLoad::Define(Napi::Env env) {
+  using Self = HeldBulkLoad;
+  return DefineClass(
+      env, "BulkLoad",
+      {InstanceMethod<&Self::Put>("put"), InstanceMethod<&Self::Flush>("flush"),
+       InstanceMethod<&Self::Finish>("finish"), InstanceMethod<&Self::Close>("close")});
+}
+
+Napi::Object HeldBulkLoad::New(Napi::Env env, const std::shared_ptr<Database>& keyspace,
+                               std::shared_ptr<const Queues> queues) {
+  const Napi::Object object = Classes::Of(env).bulk_load.New({});
+  HeldBulkLoad& held = *Unwrap(object);
+  held.load_ =
+      std::make_shared<Load::element_type>([keyspace] { return keyspace->BeginBulkLoad(); });
+  held.queues_ = std::move(queues);
+  return object;
+}
+
+const HeldBulkLoad::Load& HeldBulkLoad::load() const {
+  return CheckOpen(Env(), &load_, "LEVEL_DATABASE_NOT_OPEN");
+}
+
+void HeldBulkLoad::Put(const Napi::CallbackInfo& info) {  // key, value, time of expiry
+  rows_.push_back({BytesOf(info[0]), BytesOf(info[1]), DurationOf(info[2])});
+}
+
+Napi::Value HeldBulkLoad::Flush(const Napi::CallbackInfo& /*info*/) {
+  using Time = std::chrono::system_clock::time_point;
+  return queue_->Add(Env(), [lazy = load(), rows = std::exchange(rows_, {})] {
+    Result<BulkLoad>& begun = lazy->Get();
+    Result<void> status = begun ? Result<void>() : begun.error();
+    for (auto row = rows.begin(); status && row != rows.end(); ++row) {
+      const auto expires = row->expires;
+      status = expires ? begun->Put(row->key, row->value, Time(*expires))
+                       : begun->Put(row->key, row->value);
+    }
+    return status;
+  });
+}
+
+// Call it once the last flush has resolved.
+Napi::Value HeldBulkLoad::Finish(const Napi::CallbackInfo& /*info*/) {
+  auto finish = [lazy = load()] {
+    Result<BulkLoad> begun = std::move(lazy->Get());
+    return begun ? begun->Finish() : begun.error();
+  };
+  load_ = nullptr;
+  return queues_->AddWrite(Env(), {.run = std::move(finish)}, queue_.get());
+}
+
+// Deletes the tables of an unfinished load.
+Napi::Value HeldBulkLoad::Close(const Napi::CallbackInfo& /*info*/) {
+  return queue_->Add(Env(), [lazy = std::exchange(load_, {})]() mutable {
+    lazy = nullptr;
+    return Result<void>();
+  });
+}
+
+}  // namespace firn::node

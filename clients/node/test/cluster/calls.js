@@ -1,0 +1,126 @@
+'use strict'
+// tests/cluster/nodejs_test.py starts the server, which takes at most 100 operations in a call.
+
+const { execFile } = require('child_process')
+const { once } = require('events')
+const fs = require('fs')
+const { setImmediate } = require('timers/promises')
+const { inspect, promisify } = require('util')
+const { Worker } = require('worker_threads')
+const test = require('tape')
+const { FirnLevel } = require('../..')
+const { failure, codeOf, contents, newPath } = require('../helpers')
+const { testFeatures } = require('../features')
+
+const { FIRN_URL, FIRN_PID, FIRN_METRICS } = process.env
+const OPEN = `const db = new (require(${JSON.stringify(require.resolve('../..'))}).FirnLevel)(process.env.FIRN_URL);`
+
+const times = (length, call) => Promise.all(Array.from({ length }, (_, i) => call(i)))
+const signal = name => process.kill(Number(FIRN_PID), name)
+
+async function open (t, options) {
+  const db = new FirnLevel(FIRN_URL, options)
+  t.teardown(() => db.close())
+  await db.clear()
+  for (const name of await db.keyspaces()) await db.dropKeyspace(name)
+  return db
+}
+
+async function countCalls () {
+  const metrics = await (await fetch(FIRN_METRICS)).text()
+  return [...metrics.matchAll(/^firn_client_calls_total\S* (\d+)/gm)].reduce((sum, [, count]) => sum + Number(count), 0)
+}
+
+testFeatures(open)
+
+test('no call blocks the event loop, and reads see no later write', async function (t) {
+  const db = await open(t)
+  await db.put('k', 'old')
+  for (const write of [() => db.put('k', 'new'), () => db.clear(), () => db.transact(async view => view.put('k', await view.get('k') + '!'))]) {
+    signal('SIGSTOP')
+    const [snapshot, iterator] = [db.snapshot(), db.values()]
+    const reads = times(100, () => Promise.all([db.get('k'), db.values().all(), db.transaction().then(view => view.get('k'))]))
+    const others = Promise.all([write(), snapshot.sequence(), db.keyspace('a'), db.approximateSize('a', 'b'), db.snapshot().close()])
+    await setImmediate()
+    await fs.promises.stat('.')
+    signal('SIGCONT')
+    await others
+    t.same([...new Set([await reads, await iterator.next(), db.getSync('k', { snapshot })].flat(3))], ['old'], String(write))
+    await db.put('k', 'old')
+  }
+})
+
+test('concurrent calls share round trips, and one bad call fails alone', async function (t) {
+  const db = await open(t)
+  const transaction = await db.transaction()
+  const keyOf = i => i === 123 ? 'k'.repeat(70_000) : String(i)
+  for (const call of [key => db.put(key, key, { expireAfter: 3_600_000 }), key => db.get(key), key => db.has(key), key => transaction.get(key)]) {
+    const [expected, before] = [await codeOf(call(keyOf(123))), await countCalls()]
+    const codes = await times(500, i => codeOf(call(keyOf(i))))
+    const calls = await countCalls() - before
+    t.ok(calls > 0 && calls < 100, `${call} made ${calls} calls`)
+    t.same([codes.splice(123, 1), codes.filter(Boolean)], [[expected], []])
+  }
+  t.same(await times(100, i => db.get(String(i))), await times(100, String))
+})
+
+test('hundreds of contending bodies all commit', async function (t) {
+  const db = await open(t, { valueEncoding: 'json' })
+  await db.put('count', 0)
+  const reads = [view => view.get('count'), view => view.values({ lte: 'count' }).next()]
+  const counts = await times(300, i => db.transact(async (transaction) => {
+    const count = await reads[i % 2](transaction)
+    await Promise.all([transaction.get('other'), db.get('other')]) // The holder needs threads too.
+    await transaction.put('count', count + 1)
+    return count
+  }))
+  t.same([await db.get('count'), new Set(counts).size], [300, 300])
+})
+
+test("transact follows earlier writes, and reports its last conflict or its body's error", async function (t) {
+  const db = await open(t)
+  times(1000, i => db.put('k', String(i)))
+  await db.transact(async transaction => transaction.put('k', await transaction.get('none') ?? 'last'))
+  t.same(await contents(db), { k: 'last' })
+  const conflict = view => view.get('k').then(() => db.put('k', '')).then(() => view.del('k'))
+  t.match((await failure(db.transact(conflict, { attempts: 2 }))).message, /each of 2 attempt/)
+  const error = new Error('of the body')
+  t.is(await failure(db.transact(view => view.get('k').then(() => { throw error }))), error)
+})
+
+test('calls about files say that they are not supported', async function (t) {
+  const db = await open(t)
+  for (const call of [() => db.backup(newPath()), () => db.checkpoint(newPath()), () => db.verify(), () => db.compactRange('a', 'b'),
+    () => db.setScrub(), () => db.scrubStatus(), () => db.getProperty(''), () => db.syncArchive(), () => db.archiveStatus(),
+    () => db.bulkLoad([]), () => new FirnLevel(FIRN_URL, { archive: newPath() }).open().catch(error => { throw error.cause })]) {
+    t.is(await codeOf(call), 'LEVEL_NOT_SUPPORTED', String(call))
+  }
+  t.ok(await codeOf(FirnLevel.destroy(FIRN_URL)))
+  t.notOk(fs.existsSync('firn:'))
+})
+
+test('nothing shows a password or a token', async function (t) {
+  const { host } = new URL(FIRN_URL)
+  for (const url of [`firn://ann:secret@${host}`, `firn://${host}?token=secret`, `FIRN://ann:secret@${host}?unknown=1`]) {
+    for (const options of [{}, { reader: true }, { archive: newPath(), at: {} }]) {
+      const db = new FirnLevel(url, options)
+      const shown = [db, db.location, db.sublevel('a'), await failure(db.get('k')), await failure(FirnLevel.destroy(url))]
+      t.doesNotMatch(inspect(shown, { depth: 8, showHidden: true, getters: true }), /secret/)
+      t.is(db.location.toLowerCase(), `firn://${host}`)
+      await db.close()
+    }
+  }
+})
+
+test('a process and a worker thread end while the server does not answer', async function (t) {
+  t.teardown(() => signal('SIGCONT'))
+  const STALL = `db.transaction().then(() => db.put('k', '')).then(() => process.kill(${FIRN_PID}, 'SIGSTOP'))`
+  const CALLS = "db.put('k', ''); db.get('k'); db.keys().all(); db.snapshot(); db.transact(view => view.get('k'))"
+  for (const end of ['', `.then(() => { ${CALLS}; setImmediate(process.exit) })`]) {
+    await promisify(execFile)(process.execPath, ['-e', OPEN + STALL + end])
+    signal('SIGCONT')
+  }
+  const worker = new Worker(`${OPEN} ${STALL}.then(() => { ${CALLS}; require('worker_threads').parentPort.postMessage('') })`, { eval: true })
+  await once(worker, 'message')
+  t.is(await worker.terminate(), 1)
+})

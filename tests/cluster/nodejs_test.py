@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Starts the servers for clients/node/test/cluster."""
+import asyncio
+import os
+import re
+import subprocess
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager
+
+from cluster import Cluster
+from waiting import LONG_SECONDS_MAX
+
+Grown = Callable[[Cluster, int], AbstractAsyncContextManager[Cluster]]
+
+
+def run_tape(file: str, cluster: Cluster) -> None:
+    first = cluster.nodes[0]
+    environment = {
+        # No timeout ends a call that hangs before the test fails.
+        "FIRN_URL": f"firn://{','.join(cluster.endpoints)}?timeout=1h",
+        "FIRN_PID": str(first.pid), "FIRN_METRICS": f"http://{first.addresses['http']}/metrics",
+        "LD_PRELOAD": os.environ.get("FIRN_PRELOAD", ""), "ASAN_OPTIONS": "detect_leaks=0"}
+    done = subprocess.run(["node", f"test/cluster/{file}"], cwd=os.environ["FIRN_NODE_PACKAGE"],
+                          env=os.environ | environment, stdout=subprocess.PIPE, text=True,
+                          errors="replace", timeout=LONG_SECONDS_MAX, check=False)
+    print(re.sub(r"(?m)^ok \d+ .*\n", "", done.stdout))
+    assert done.returncode == 0 and "\n# ok\n" in done.stdout
+
+
+async def test_calls_share_round_trips_and_never_block(grown: Grown) -> None:
+    async with grown(Cluster(batch_operations_max="100"), 1) as cluster:
+        await asyncio.to_thread(run_tape, "calls.js", cluster)
+
+
+async def test_the_suite_of_abstract_level_passes(grown: Grown) -> None:
+    async with grown(Cluster(), 3) as cluster:
+        await asyncio.to_thread(run_tape, "abstract-level.js", cluster)
