@@ -210,6 +210,24 @@ def test_every_greenlet_commits_to_a_hot_key(node: Firn) -> None:
     """, url_of(node))
 
 
+@pytest.mark.parametrize("call", ["database['k1']", "database.put('k2', '2')"])
+def test_a_call_completes_while_its_signal_handler_has_yielded(node: Firn, call: str) -> None:
+    """Another greenlet then occupies the stack of that call."""
+    greenlet_test.run(greenlet_test.SCHEDULER + f"""
+        def wait():
+            os.kill({node.pid}, signal.SIGSTOP)
+            signal.setitimer(signal.ITIMER_REAL, 0.01)
+            while not handled:
+                {call}
+        def resume():
+            os.kill({node.pid}, signal.SIGCONT)
+            database["k3"] = database["k4"]
+        handled = []
+        signal.signal(signal.SIGALRM, lambda *_: handled.append(pause()))
+        interleave(wait, resume)
+    """, url_of(node))
+
+
 def test_nothing_shows_a_password(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("LD_PRELOAD", raising=False)
     with Node(tick="10ms") as node:
