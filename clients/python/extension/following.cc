@@ -26,12 +26,12 @@ std::shared_ptr<OpenDatabase> UseReader(const Database& self) {
 
 // Usually takes microseconds, so it starts a thread for Ctrl-C only if the first try is too short.
 void CatchUp(const Database& self, const py::object& timeout) {
+  constexpr std::chrono::milliseconds kFirstTry{20};
   const std::chrono::milliseconds limit = DurationOf(timeout);
   const std::shared_ptr<OpenDatabase> database = UseReader(self);
-  const std::chrono::milliseconds first_limit =
-      self.is_remote() ? limit : std::min(limit, kSignalInterval);
-  const Result<void> first = WithoutGil([&] { return database->reader()->CatchUp(first_limit); });
-  if (first || first.error().code != ErrorCode::kBusy || first_limit == limit) {
+  const Result<void> first =
+      WithoutGil([&] { return database->reader()->CatchUp(std::min(limit, kFirstTry)); });
+  if (first || first.error().code != ErrorCode::kBusy || limit <= kFirstTry) {
     Value(first);
   } else {
     Interruptible([reader = database->reader(), limit] { return reader->CatchUp(limit); });

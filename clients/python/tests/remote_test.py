@@ -96,7 +96,7 @@ def test_ctrl_c_interrupts_every_call(node: Firn, database: firn.Database) -> No
     batch["c"] = writing["d"] = "3"
     with paused(node):
         for call in (
-                lambda: firn.open(url), lambda: firn.open_reader(url), lambda: reader.catch_up(3600),
+                lambda: firn.open(url), lambda: firn.open_reader(url), lambda: reader.reader_status(),
                 lambda: keys["a"], lambda: "a" in keys, lambda: keys.multi_get(["a"]),
                 lambda: len(keys), lambda: bool(keys), lambda: keys.estimate(),
                 lambda: keys.put("a", "1"), lambda: keys.pop("a"), lambda: batch.commit(),
