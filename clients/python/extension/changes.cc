@@ -367,7 +367,7 @@ py::object Transact(const Database& self, const py::function& body, const py::ob
   Interruption interruption;
   Result<void> committed;
   {
-    const ReleasedGil released(interruption);
+    const ReleasedGil released(&interruption);
     committed = (*database)->Transact(
         [&](Transaction& transaction) -> Result<void> {
           released.WithGil([&] {

@@ -74,7 +74,8 @@ using Interruption = std::optional<py::error_already_set>;
 
 class ReleasedGil {
  public:
-  explicit ReleasedGil(Interruption& interruption)
+  // With null, nothing interrupts the thread.
+  explicit ReleasedGil(Interruption* interruption)
       : thread_(PyEval_SaveThread()), interruption_(interruption) {
     current_ = this;
   }
@@ -101,11 +102,14 @@ class ReleasedGil {
   // has raised since this thread released the GIL.
   static bool IsInterrupted() {
     const ReleasedGil* const released = current_;
-    return released != nullptr && released->WithGil([released] {
-      if (!released->interruption_ && SurviveExit([] { return PyErr_CheckSignals(); }) != 0) {
-        released->interruption_.emplace();
+    if (released == nullptr || released->interruption_ == nullptr) {
+      return false;
+    }
+    return released->WithGil([&interruption = *released->interruption_] {
+      if (!interruption && SurviveExit([] { return PyErr_CheckSignals(); }) != 0) {
+        interruption.emplace();
       }
-      return released->interruption_.has_value();
+      return interruption.has_value();
     });
   }
 
@@ -119,7 +123,7 @@ class ReleasedGil {
   static inline thread_local const ReleasedGil* current_ = nullptr;
 
   PyThreadState* const thread_;
-  Interruption& interruption_;
+  Interruption* const interruption_;
 };
 
 inline void ThrowIfInterrupted(const Interruption& interruption) {
@@ -131,7 +135,7 @@ inline void ThrowIfInterrupted(const Interruption& interruption) {
 // Lets other Python threads run. `work` must not touch Python objects.
 template <typename Work>
 auto WithoutGil(Interruption& interruption, const Work& work) {
-  const ReleasedGil released(interruption);
+  const ReleasedGil released(&interruption);
   return work();
 }
 
@@ -149,22 +153,11 @@ auto WithoutGil(const Work& work) {
   }
 }
 
-// As above, for a destructor. The interpreter raises the interruption soon afterwards.
+// For a destructor, which cannot throw. Signal handlers run after it.
 template <typename Work>
 void DestroyWithoutGil(const Work& work) {
-  Interruption interruption;
-  WithoutGil(interruption, work);
-  if (!interruption) {
-    return;
-  }
-  const auto raise = [](void* pending) {
-    const auto exception = py::reinterpret_steal<py::object>(static_cast<PyObject*>(pending));
-    PyErr_SetObject(PyExceptionInstance_Class(exception.ptr()), exception.ptr());
-    return -1;
-  };
-  if (Py_AddPendingCall(raise, interruption->value().ptr()) == 0) {
-    interruption->value().inc_ref();
-  }
+  const ReleasedGil released(nullptr);
+  work();
 }
 
 // Runs `work`, which returns a Result, on a new thread while this one checks for signals. After a

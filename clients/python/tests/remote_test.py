@@ -85,12 +85,11 @@ def interrupt(call: Callable[[], object], on_signal: Callable[[], object] = lamb
 
 
 def test_ctrl_c_interrupts_every_call(node: Firn, database: firn.Database) -> None:
-    """With this timeout, a call that ignores the signal hangs."""
+    """With this timeout, a call that ignores the signal hangs. `close` waits only briefly."""
     url = url_of(node, "1h")
-    whole, closed, reader = firn.open(url), firn.open(url), firn.open_reader(url)
+    whole, reader = firn.open(url), firn.open_reader(url)
     keys = whole.keyspace("interrupted")
     keys.update((str(number), bytes(100_000)) for number in range(50))
-    closed["session"] = "is open"
     snapshot, reading, writing = keys.snapshot(), keys.transaction(), keys.transaction()
     batch, scan, changes = keys.batch(), keys.scan(), whole.changes_since(snapshot.sequence)
     batch["c"] = writing["d"] = "3"
@@ -104,7 +103,7 @@ def test_ctrl_c_interrupts_every_call(node: Firn, database: firn.Database) -> No
                 lambda: whole.keyspace("new"), lambda: whole.keyspaces(),
                 lambda: keys.snapshot(), lambda: snapshot["a"], lambda: snapshot.scan(),
                 lambda: keys.transaction(), lambda: reading["a"], lambda: writing.commit(),
-                lambda: keys.transact(len), lambda: closed.close()):
+                lambda: keys.transact(len)):
             interrupt(call)
     assert len(batch) == 1 and len(snapshot) == 50 and keys["0"] and database["a"] == b"1"
     with pytest.raises(firn.Unavailable):  # It must not look complete.
