@@ -77,6 +77,7 @@ def interrupt(call: Callable[[], object], on_signal: Callable[[], object] = lamb
         with pytest.raises(KeyboardInterrupt) as raised:
             started.set()
             call()
+            pytest.fail(f"this call did not wait: {call.__code__.co_names} of {call.__code__.co_freevars}")
         assert raised.value.__context__ is None
     finally:
         handled.set()
@@ -101,7 +102,7 @@ def test_ctrl_c_interrupts_every_call(node: Firn, database: firn.Database) -> No
                 lambda: keys.put("a", "1"), lambda: keys.pop("a"), lambda: batch.commit(),
                 lambda: keys.scan(), lambda: list(scan), lambda: next(changes),
                 lambda: whole.keyspace("new"), lambda: whole.keyspaces(),
-                lambda: keys.snapshot(), lambda: snapshot["a"], lambda: snapshot.scan(),
+                lambda: keys.snapshot(), lambda: snapshot["a"], lambda: next(snapshot.scan()),
                 lambda: keys.transaction(), lambda: reading["a"], lambda: writing.commit(),
                 lambda: keys.transact(len)):
             interrupt(call)
