@@ -102,8 +102,8 @@ std::optional<std::string> ParseHostAndPort(std::string_view item) {
 }
 
 Result<void> ParseHosts(std::string_view hosts, ClusterUrl& url) {
-  for (std::size_t number = 1; std::string_view item : SplitUrlList(hosts, ',')) {
-    item = text::TrimRight(item, "/");
+  hosts = text::TrimRight(hosts, "/ ");
+  for (std::size_t number = 1; const std::string_view item : SplitUrlList(hosts, ',')) {
     const std::string place = "address " + std::to_string(number++);
     if (item.find('/') != kNowhere) {
       return InvalidUrl(place +
@@ -137,6 +137,9 @@ Result<void> ParseSocketPath(std::string_view encoded, ClusterUrl& url) {
 
 Result<void> ParseCredentials(std::string_view credentials, ClusterUrl& url) {
   const std::size_t colon = credentials.find(':');
+  if (credentials.find(",firn") != kNowhere && credentials.find("://") != kNowhere) {
+    return InvalidUrl("it is a list of URLs: write firn://user:password@host1,host2");
+  }
   const std::string_view user = text::Trim(credentials.substr(0, colon));
   if (colon == kNowhere || user.empty() || user.find_first_of("/?[") != kNowhere ||
       HasSecretParameter(credentials)) {

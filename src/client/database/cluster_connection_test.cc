@@ -1,0 +1,314 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/database/cluster_connection.h"
+
+#include <gtest/gtest.h>
+
+#include "client/database/virtual_cluster_testing.h"
+#include "firn/v1/cluster.pb.h"
+#include "firn/v1/database.pb.h"
+
+namespace firn::client::cluster_connection_test {
+namespace {
+
+using namespace std::chrono_literals;
+using rpc::RpcCode;
+using Step = VirtualCluster::Step;
+using Snapshot = std::shared_ptr<remote::ServerSnapshot>;
+
+bool is_interrupted = false;
+
+Attempt Says(RpcCode code, const char* text, Reason reason = Reason::kUnspecified) {
+  return {.code = code, .text = text, .detail = {.reason = reason}};
+}
+
+Attempt Overloaded(const char* text) {
+  return Says(RpcCode::kResourceExhausted, text, Reason::kOverloaded);
+}
+
+class ClusterConnectionTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    is_interrupted = false;
+    cluster_->serve = std::bind_front(&ClusterConnectionTest::Serve, this);
+    ASSERT_TRUE(Open("firn://a:1"));
+    cluster_->sent.clear();
+  }
+
+  Result<void> Open(const char* url) {
+    connection_.reset();
+    const LinkSetup setup{.url = ParseClusterUrl(url).value(),
+                          .is_interrupted = [] { return is_interrupted; },
+                          .make_dependencies =
+                              [this](const ClientOptions&) {
+                                return Dependencies{cluster_, cluster_, cluster_->clock, 1};
+                              }};
+    FIRN_TRY_ASSIGN(connection_, OpenConnection(setup, 0ms));
+    return {};
+  }
+
+  Step Serve(const std::string& method, const OutgoingRequest& outgoing) {
+    for (const std::string& key : {outgoing.endpoint, method}) {
+      if (faults_.contains(key)) {
+        return faults_[key];
+      }
+    }
+    if (method == "GetStatus") {
+      return {Answer(status_)};
+    }
+    if (method == "Authenticate") {  // Each token is one letter.
+      return {{.response = std::string("\x12\x01") + next_token_++}};
+    }
+    if (method == "Read") {
+      return {ServeRead(FromBytes<v1::ReadRequest>(outgoing.request))};
+    }
+    if (redirects_ && !outgoing.may_forward) {
+      return {FailsBecause(Reason::kNotLeader, "a:1")};
+    }
+    return {Answer(FromText<v1::OpenSessionResponse>(method == "OpenSession" ? "session: 7" : ""))};
+  }
+
+  Attempt ServeRead(const v1::ReadRequest& request) {
+    if (std::max(request.release_snapshots_size(), request.renew_snapshots_size()) > list_max_) {
+      return FailsWith(RpcCode::kInvalidArgument);
+    }
+    for (const std::string& token : request.release_snapshots()) {
+      open_snapshots_.erase(token);
+    }
+    v1::ReadResponse response;
+    if (request.has_open_snapshot()) {
+      response.set_snapshot(*open_snapshots_.insert(std::to_string(++snapshots_)).first);
+      response.set_snapshot_timeout_ms(60'000);
+    }
+    return Answer(response);
+  }
+
+  Snapshot TakeSnapshot(std::chrono::milliseconds hold_limit = 0ms) {
+    return connection_
+        ->Read({.opens = remote::ReadRequest::Opens::kAlways,
+                .hold = std::vector<remote::Span>(hold_limit > 0ms ? 1 : 0),
+                .hold_limit = hold_limit})
+        .value()
+        .snapshot;
+  }
+  Result<remote::ReadResponse> Read(const Snapshot& snapshot = nullptr) {
+    return connection_->Read({.snapshot = snapshot.get()});
+  }
+  Result<void> Write(const Snapshot& snapshot = nullptr) {
+    return connection_->Commit(
+        {.mutations = {{.key = "k"}}, .snapshot = snapshot.get(), .releases_snapshot = true});
+  }
+  const std::vector<OutgoingRequest>& Sent(const char* method) { return cluster_->sent[method]; }
+  v1::ReadRequest LastRead() { return FromBytes<v1::ReadRequest>(Sent("Read").back().request); }
+  std::chrono::nanoseconds Now() const { return cluster_->clock->Now(); }
+
+  v1::GetStatusResponse status_ = FromText<v1::GetStatusResponse>(R"(
+      node_id: 1 leader_id: 1 etcd_urls: 'http://a:2'
+      members { node_id: 1 client_address: 'a:1' } members { node_id: 2 client_address: 'b:1' })");
+  std::map<std::string, Step> faults_;  // By endpoint or method.
+  std::set<std::string> open_snapshots_;
+  int snapshots_ = 0;
+  int list_max_ = 10'000;
+  char next_token_ = 'a';
+  bool redirects_ = false;
+  const std::shared_ptr<VirtualCluster> cluster_ = std::make_shared<VirtualCluster>();
+  std::shared_ptr<remote::Connection> connection_;
+};
+
+TEST_F(ClusterConnectionTest, OpenFailsSoon) {
+  faults_ = {{"GetStatus", {Unreachable()}}};
+  EXPECT_EQ(Open("firn://a,b,c").error().code, ErrorCode::kUnavailable);
+  faults_ = {{"Authenticate", {FailsWith(RpcCode::kInvalidArgument)}}};
+  EXPECT_EQ(Open("firn://ann:x@a:1").error().code, ErrorCode::kInvalidArgument);
+  EXPECT_EQ(Sent("Authenticate").size(), 1);
+  faults_ = {
+      {"Read", {Says(RpcCode::kUnimplemented, "unknown method /firn.v1.DatabaseService/Read")}}};
+  EXPECT_EQ(Open("firn://a:1").error().code, ErrorCode::kUnsupported);
+  EXPECT_LT(Now(), 500ms);
+}
+
+TEST_F(ClusterConnectionTest, FailsOverToAMemberThatJoinedLater) {
+  *status_.add_members() = FromText<v1::Member>("node_id: 3 client_address: 'c:1'");
+  cluster_->PassTime(1min);
+  ASSERT_TRUE(Read());
+  faults_ = {{"a:1", {Unreachable()}}, {"b:1", {Unreachable()}}};
+  EXPECT_TRUE(Read());
+}
+
+TEST_F(ClusterConnectionTest, AFollowerForwardsIfOnlyThisClientCannotReachTheLeader) {
+  faults_["a:1"] = {Unreachable()};
+  redirects_ = true;
+  ASSERT_TRUE(Write());
+  const auto before = Now();
+  EXPECT_TRUE(Write());
+  EXPECT_EQ(Now(), before);
+}
+
+TEST_F(ClusterConnectionTest, LogsInAgainAmidTheRetriesOfAWrite) {
+  ASSERT_TRUE(Open("firn://ann:x@a:1"));
+  const std::deque<Step> lost_then_expired{{FailsWith(RpcCode::kUnavailable)},
+                                           {FailsWith(RpcCode::kUnauthenticated)}};
+  cluster_->script["Commit"] = lost_then_expired;
+  ASSERT_TRUE(Write());
+  EXPECT_EQ(Sent("Commit").at(2).request, Sent("Commit")[0].request);
+  EXPECT_EQ(Sent("Commit")[0].metadata.at(0).second + Sent("Commit")[2].metadata.at(0).second,
+            "ab");
+  cluster_->script["Commit"] = lost_then_expired;
+  faults_["Authenticate"] = {FailsWith(RpcCode::kInvalidArgument)};
+  EXPECT_EQ(Write().error().code, ErrorCode::kUnknownOutcome);
+  EXPECT_EQ(Write().error().code, ErrorCode::kInvalidArgument);
+  faults_.clear();
+}
+
+TEST_F(ClusterConnectionTest, MapsEachFailureToItsCode) {
+  using enum ErrorCode;
+  struct Case {
+    Attempt attempt;
+    ErrorCode of_read;
+    ErrorCode of_write = of_read;
+  };
+  const auto refused = [](const char* text) {
+    return Says(RpcCode::kFailedPrecondition, text, Reason::kRefused);
+  };
+  for (const Case& each :
+       std::vector<Case>{{FailsBecause(Reason::kConflict), kConflict},
+                         {FailsBecause(Reason::kKeyspaceNotFound), kNotFound},
+                         {FailsBecause(Reason::kChangesLost), kNotFound},
+                         {FailsBecause(Reason::kSnapshotLost), kSnapshotLost},
+                         {FailsBecause(Reason::kNoLeader), kUnavailable},
+                         {FailsBecause(Reason::kNodeStopped), kUnavailable, kUnknownOutcome},
+                         {FailsWith(RpcCode::kPermissionDenied), kInvalidArgument},
+                         {FailsWith(RpcCode::kUnauthenticated), kInvalidArgument},
+                         {FailsWith(RpcCode::kDataLoss), kCorruption, kUnknownOutcome},
+                         {Overloaded("the leader's disk is full"), kNoSpace},
+                         {Overloaded("too many snapshots are open"), kNoSpace},
+                         {Overloaded("while a transaction holds its keys"), kUnavailable},
+                         {refused("DatabaseService needs cluster level 7"), kUnsupported},
+                         {refused("no majority of the voters' clocks agrees"), kUnavailable},
+                         {refused("an append would exceed the size limit"), kInvalidArgument}}) {
+    faults_ = {{"Read", {each.attempt}}, {"Commit", {each.attempt}}};
+    const auto before = Now();
+    EXPECT_EQ(Read().error().code, each.of_read) << each.attempt.text;
+    EXPECT_EQ(Write().error().code, each.of_write) << each.attempt.text;
+    EXPECT_LE(Now() - before, 20s);
+  }
+}
+
+TEST_F(ClusterConnectionTest, LosesASnapshotSoonIfItsMemberIsHungOrDead) {
+  const Snapshot snapshot = TakeSnapshot();
+  faults_["a:1"] = {.delay = 1h};
+  EXPECT_EQ(Read(snapshot).error().code, ErrorCode::kSnapshotLost);
+  EXPECT_TRUE(Read());
+  EXPECT_EQ(Now(), 3s);
+  faults_["a:1"] = {Unreachable()};
+  EXPECT_EQ(Read(snapshot).error().code, ErrorCode::kSnapshotLost);
+  EXPECT_LT(Now(), 3100ms);
+}
+
+TEST_F(ClusterConnectionTest, KeepsASnapshotThroughASlowPageAndABrokenConnection) {
+  const Snapshot snapshot = TakeSnapshot();
+  cluster_->script["Read"] = {{FailsWith(RpcCode::kUnavailable)}, {.delay = 7s}, {.delay = 7s}};
+  EXPECT_TRUE(Read(snapshot));
+  EXPECT_EQ(Sent("Read").back().endpoint, "a:1");
+}
+
+TEST_F(ClusterConnectionTest, ReleasesTravelWithTheNextRequestOrFollowSoon) {
+  for (int i = 0; i < 100; ++i) {
+    TakeSnapshot();
+    cluster_->PassTime(i % 2 * 1ms);
+  }
+  EXPECT_EQ(Sent("Read").size(), 100);
+  EXPECT_EQ(open_snapshots_.size(), 1);
+  EXPECT_EQ(cluster_->alarms, 2);
+  cluster_->script["Read"] = {{FailsWith(RpcCode::kPermissionDenied)}};
+  EXPECT_FALSE(Read());
+  cluster_->PassTime(100ms);
+  EXPECT_TRUE(open_snapshots_.empty());
+}
+
+TEST_F(ClusterConnectionTest, RenewsAndReleasesInBatchesThatTheMemberTakes) {
+  std::vector<Snapshot> snapshots(20);
+  std::ranges::generate(snapshots, [this] { return TakeSnapshot(); });
+  cluster_->PassTime(60s);
+  EXPECT_EQ(Sent("Read").size(), 24);
+  EXPECT_EQ(LastRead().renew_snapshots_size(), 20);
+  list_max_ = 1;
+  snapshots.clear();
+  EXPECT_TRUE(Read());
+  cluster_->PassTime(100ms);
+  EXPECT_TRUE(open_snapshots_.empty());
+}
+
+TEST_F(ClusterConnectionTest, ACommitEndsItsHoldAndSnapshot) {
+  ASSERT_TRUE(Write(TakeSnapshot(5s)));
+  cluster_->PassTime(1min);
+  EXPECT_EQ(Sent("Read").size(), 1);
+  const auto commit = FromBytes<v1::CommitRequest>(Sent("Commit").at(0).request);
+  EXPECT_EQ(commit.hold_id(), LastRead().hold().id());
+  EXPECT_EQ(commit.release_snapshots_size(), 1);
+}
+
+TEST_F(ClusterConnectionTest, RenewsAHoldUpToItsLimit) {
+  const Snapshot snapshot = TakeSnapshot(3100ms);
+  cluster_->PassTime(10s);
+  EXPECT_EQ(Sent("Read").size(), 1 + 9);
+  EXPECT_EQ(LastRead().hold().timeout_ms(), 3100 - 9 * 250);
+}
+
+TEST_F(ClusterConnectionTest, ReleasesAHoldAtOnceUnlessItCommits) {
+  faults_["Commit"] = {FailsWith(RpcCode::kPermissionDenied)};
+  Snapshot snapshot;
+  for (const auto& end : std::vector<std::function<void()>>{
+           [&] { snapshot->EndHold(); }, [&] { snapshot.reset(); },
+           [&] { EXPECT_FALSE(Write(snapshot)); }, [&] { connection_->Close(); }}) {
+    snapshot = TakeSnapshot(5s);
+    const std::uint64_t id = LastRead().hold().id();
+    cluster_->PassTime(100ms);
+    end();
+    EXPECT_EQ(LastRead().release_hold_id(), id);
+  }
+}
+
+TEST_F(ClusterConnectionTest, KeepsItsPlaceAmongHoldsBeyondTheDeadline) {
+  cluster_->script["Read"].assign(20, {Overloaded("other transactions hold these keys"), 1500ms});
+  cluster_->script["Commit"].assign(20, {Overloaded("while a transaction holds its keys"), 1500ms});
+  const Snapshot snapshot = TakeSnapshot(1s);
+  EXPECT_EQ(Sent("Read").back().request, Sent("Read").front().request);
+  EXPECT_TRUE(Write());
+  EXPECT_EQ(Now(), 60s);
+}
+
+TEST_F(ClusterConnectionTest, OpensNoSessionUnlessItWrites) {
+  faults_["Keyspace"] = {Answer(FromText<v1::KeyspaceResponse>(R"(keyspaces {
+      id { name: 'n' number: 4 } options { expire_after_ms: 5 compression: COMPRESSION_LZ4 } })"))};
+  EXPECT_EQ(connection_->OpenKeyspace("n", true, {Compression::kLz4, 5ms})->number, 4);
+  EXPECT_TRUE(connection_->ListKeyspaces() && connection_->Commit({.checks = {{}}}));
+  EXPECT_TRUE(Sent("OpenSession").empty());
+  EXPECT_TRUE(connection_->OpenKeyspace("n", true, {.expire_after = 6ms}));
+  connection_.reset();
+  EXPECT_EQ(Sent("CloseSession").size(), 1);
+}
+
+TEST_F(ClusterConnectionTest, CloseEndsCallsButNotSnapshots) {
+  Snapshot snapshot = TakeSnapshot();
+  cluster_->script["Read"] = {{.delay = 1h}};
+  cluster_->After(5ms, [this] { connection_->Close(); });
+  EXPECT_EQ(Read().error().code, ErrorCode::kClosed);
+  EXPECT_EQ(Write().error().code, ErrorCode::kClosed);
+  EXPECT_EQ(Now(), 5ms);
+  EXPECT_TRUE(Read(snapshot));
+  snapshot.reset();
+  EXPECT_TRUE(open_snapshots_.empty());
+  EXPECT_EQ(cluster_.use_count(), 1);
+}
+
+TEST_F(ClusterConnectionTest, AnInterruptSaysWhetherTheCallMayHaveWritten) {
+  const Snapshot snapshot = TakeSnapshot();
+  is_interrupted = true;
+  cluster_->script["Read"] = cluster_->script["Commit"] = {{.delay = 1h}};
+  EXPECT_EQ(Read(snapshot).error().code, ErrorCode::kUnavailable);
+  EXPECT_EQ(Write().error().code, ErrorCode::kUnknownOutcome);
+  EXPECT_EQ(Now(), 0s);
+}
+
+}  // namespace
+}  // namespace firn::client::cluster_connection_test

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/database/cluster_url.h"
+
+#include <gtest/gtest.h>
+
+namespace firn::client::cluster_url_test {
+namespace {
+
+using Addresses = std::vector<std::string>;
+
+ClusterUrl Parsed(const std::string& url) { return ParseClusterUrl(url).value(); }
+
+TEST(ClusterUrl, TakesHostsAsPeopleWriteThem) {
+  EXPECT_EQ(Parsed(" FIRN://a, b_2.example:80 ,[::1],[fe80::1%25eth0]:2,a:7101,/\n").endpoints,
+            (Addresses{"a:7101", "b_2.example:80", "[::1]:7101", "[fe80::1%eth0]:2"}));
+  EXPECT_EQ(Parsed("firn+unix:///run/user@1/a b%3F/?timeout=1s").endpoints,
+            Addresses{"unix:///run/user@1/a b?"});
+}
+
+TEST(ClusterUrl, TakesParameters) {
+  const ClusterUrl url =
+      Parsed("firns://a:1/?timeout=2.5 & token=a+b==&ca=users/a@b/ca&cert=c%26&key=k&");
+  EXPECT_TRUE(url.has_tls);
+  EXPECT_EQ(url.timeout.count(), 2'500);
+  EXPECT_EQ((Addresses{url.token, url.ca_file, url.certificate_file, url.key_file}),
+            (Addresses{"a+b==", "users/a@b/ca", "c&", "k"}));
+  EXPECT_EQ(Parsed("firn://a:1?token=ann@example.org").token, "ann@example.org");
+}
+
+TEST(ClusterUrl, TakesPasswordsWithOrWithoutEncoding) {
+  for (const std::string password :
+       {"p@ss", "a/b?c#d", "@", "1/2", "1?2", "a?b=c&d", "x@y/z", " :, ", "100%", ""}) {
+    for (const char* rest : {"@a,b:2", "@a/?timeout=1s"}) {
+      const ClusterUrl url = Parsed("firn://ann@example.org:" + password + rest);
+      EXPECT_EQ((Addresses{url.user, url.password, url.endpoints[0]}),
+                (Addresses{"ann@example.org", password, "a:7101"}));
+    }
+    EXPECT_EQ(Parsed("firn+unix://ann:" + password + "@/s").password, password);
+  }
+  EXPECT_EQ(Parsed("firn://ann:%40%25+@a").password, "@%+");
+}
+
+TEST(ClusterUrl, RefusesMistakesWithoutQuotingThem) {
+  for (const char* url : {"firn://",
+                          "zq://a",
+                          "firn://ann:zq",
+                          "firn://ann:zq@",
+                          "firn://zq@a",
+                          "firn://:zq@a",
+                          "firn://a:0",
+                          "firn://a:65536",
+                          "firn://a:",
+                          "firn://::1",
+                          "firn://[::1",
+                          "firn://[]",
+                          "firn://a zq",
+                          "firn://a/zq",
+                          "firn://a#zq",
+                          "firn://a,firn://ann:zq@b",
+                          "firn://ann:zq@a,firn://ann:zq@b",
+                          "firn://a?zq",
+                          "firn://a?token=x&zq=",
+                          "firn://a?password=zq",
+                          "firn://a:1?tokn=x@zq",
+                          "firn://a:1/db?token=x@zq",
+                          "firn://a?token=",
+                          "firn://a?token=zq%0Azq",
+                          "firn://a?token=zq&token=zq",
+                          "firn://ann:zq@a?token=zq",
+                          "firn://a?timeout=1s?token=zq",
+                          "firn://a?timeout=0",
+                          "firn://a?ca=zq",
+                          "firns://a?ca=x;token=zq",
+                          "firns://a?cert=zq",
+                          "firns://a?cert=c&key=-----BEGIN zq",
+                          "firn+unix://zq",
+                          "firn+unix:///ann:zq@/s",
+                          "firn+unix:///s&token=zq",
+                          "firn+unix://ann:x@/zq@/s"}) {
+    const Result<ClusterUrl> parsed = ParseClusterUrl(url);
+    ASSERT_FALSE(parsed) << url;
+    EXPECT_EQ(parsed.error().code, ErrorCode::kInvalidArgument);
+    EXPECT_EQ(parsed.error().context.find("zq"), std::string::npos) << url;
+  }
+}
+
+}  // namespace
+}  // namespace firn::client::cluster_url_test

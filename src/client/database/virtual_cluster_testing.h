@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A single-threaded transport whose responses and alarms take virtual time, and messages as text.
+#pragma once
+
+#include <google/protobuf/text_format.h>
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "client/calls/transport_testing.h"
+
+namespace firn::client {
+
+template <typename Message>
+Message FromText(const std::string& text) {
+  Message message;
+  FIRN_CHECK(google::protobuf::TextFormat::ParseFromString(text, &message));
+  return message;
+}
+
+template <typename Message>
+Message FromBytes(const std::string& bytes) {
+  Message message;
+  FIRN_CHECK(message.ParseFromString(bytes));
+  return message;
+}
+
+class VirtualCluster final : public Transport, public Alarms {
+ public:
+  struct Step {
+    Attempt attempt{};
+    std::chrono::milliseconds delay{0};
+  };
+
+  void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) override {
+    const std::string path = outgoing.path;
+    const std::string method = path.substr(path.rfind('/') + 1);
+    sent[method].push_back(outgoing);
+    Step step;
+    if (std::deque<Step>& steps = script[method]; steps.empty()) {
+      step = serve(method, outgoing);
+    } else {
+      step = steps.front();
+      steps.pop_front();
+    }
+    if (step.delay.count() == 0) {
+      return done(step.attempt);
+    }
+    if (step.delay > outgoing.timeout) {
+      step = {FailsWith(rpc::RpcCode::kDeadlineExceeded), outgoing.timeout};
+    }
+    const auto finish = [step, done, flag = outgoing.is_cancelled] {
+      done(*flag ? FailsWith(rpc::RpcCode::kCancelled) : step.attempt);
+    };
+    events_.emplace(clock->Now() + step.delay, Event{finish, outgoing.is_cancelled});
+  }
+  std::unique_ptr<ResponseStream> Open(OutgoingRequest) override { return nullptr; }
+  void CancelAll() override {
+    while (!events_.empty()) {
+      events_.extract(events_.begin()).mapped().run();
+    }
+  }
+  void Cancel(CancelFlag& flag) override {
+    flag = true;
+    for (auto event = events_.begin(); event != events_.end(); ++event) {
+      if (event->second.flag == &flag) {
+        return events_.extract(event).mapped().run();
+      }
+    }
+  }
+  bool Await(Waiter& waiter, const std::function<void()>& start,
+             InterruptCheck is_interrupted) override {
+    for (start(); !waiter.is_done; RunNextEvent()) {
+      if (is_interrupted != nullptr && is_interrupted()) {
+        return false;
+      }
+    }
+    return true;
+  }
+  void Notify(Waiter& waiter) override { waiter.is_done = true; }
+  void After(std::chrono::milliseconds delay, std::function<void()> wake) override {
+    ++alarms;
+    events_.emplace(clock->Now() + delay, Event{std::move(wake)});
+  }
+
+  void PassTime(std::chrono::milliseconds time) {
+    const std::chrono::nanoseconds end = clock->Now() + time;
+    while (!events_.empty() && events_.begin()->first <= end) {
+      RunNextEvent();
+    }
+    clock->Advance(end - clock->Now());
+  }
+
+  const std::shared_ptr<ManualClock> clock = std::make_shared<ManualClock>();
+  // Both are keyed by a method's name. `serve` answers once its script is used up.
+  std::map<std::string, std::deque<Step>> script;
+  std::map<std::string, std::vector<OutgoingRequest>> sent;
+  std::function<Step(const std::string& method, const OutgoingRequest&)> serve;
+  int alarms = 0;
+
+ private:
+  struct Event {
+    std::function<void()> run;
+    const CancelFlag* flag = nullptr;
+  };
+
+  void RunNextEvent() {
+    FIRN_CHECK(!events_.empty(), "a call waits for nothing");
+    const auto event = events_.extract(events_.begin());
+    clock->Advance(event.key() - clock->Now());
+    event.mapped().run();
+  }
+
+  std::multimap<std::chrono::nanoseconds, Event> events_;
+};
+
+}  // namespace firn::client

@@ -1,0 +1,200 @@
+# SPDX-License-Identifier: Apache-2.0
+"""libfirn_client against real servers, through the Python package: credentials, sockets and
+failures. The tests in src/client/database check its timing."""
+import contextlib
+import pathlib
+import select
+import socket
+import socketserver
+import subprocess
+import sys
+import threading
+import urllib.request
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import firn
+from firn.v1 import cluster_pb2
+from program import run
+from servers import ANY_PORT, Firn, free_port
+from waiting import SECONDS_MAX, until
+
+PASSWORD = "zq@/?#zq"
+
+
+class Node(Firn):
+    wrapper = ("env", "-u", "LD_PRELOAD")  # The program has its own sanitizer runtime.
+
+    def __init__(self, **settings: object) -> None:
+        super().__init__(**{"tick": "10ms", "memory": "64MiB", "durability": "process",
+                            "http_listen": ANY_PORT, **settings})
+        self.client: str = self.addresses["client"]
+
+    def url(self, start: str = "firn://") -> str:
+        return f"{start}{self.client}?timeout={SECONDS_MAX}"
+
+    def status(self) -> cluster_pb2.GetStatusResponse:
+        with firn.SyncClient([self.client]) as client:
+            return client.GetStatus(endpoint=self.client)
+
+    def has_metric(self, line: str) -> bool:
+        with urllib.request.urlopen(f"http://{self.addresses['http']}/metrics") as response:
+            return line in response.read().decode().splitlines()
+
+    def command(self, words: str, **environment: str) -> str:
+        return run(*words.split(), given=PASSWORD + "\n", FIRN_ENDPOINTS=self.client, LD_PRELOAD="",
+                   **environment).stdout.strip()
+
+    def enable_users(self, **environment: str) -> None:
+        for words in ("user add root", "user grant root root", "user add ann", "auth enable"):
+            self.command(words, **environment)
+
+
+def refused(url: str, error: type[Exception] | tuple[type[Exception], ...], words: str) -> None:
+    with pytest.raises(error, match=words) as caught:
+        firn.open(url)
+    assert "zq" not in str(caught.value)
+
+
+def test_open_explains_a_wrong_address() -> None:
+    refused(f"firn://ann:zq@127.0.0.1:{free_port()}", firn.Unavailable, "check the address")
+    with Node() as node:
+        refused(node.url("firns://"), firn.InvalidArgument, "write firn://")
+        refused(f"firn://{node.address}", firn.InvalidArgument, "--listen")
+        refused(f"firn://{node.addresses['http']}", (firn.InvalidArgument, firn.Unavailable), "port")
+
+
+def test_users_log_in_whenever_they_need_a_token() -> None:
+    with Node() as node, firn.open(node.url(f"firn://root:{PASSWORD}@")) as db:
+        db.add("n", 1)
+        node.enable_users()
+        db.add("n", 1)
+        token = node.command("etcd token --user root")
+        with firn.open(f"{node.url()}&token={token}") as other:
+            other.add("n", 1)
+            node.command("user passwd root", FIRN_CLIENT_TOKEN=token)
+            with pytest.raises(firn.InvalidArgument, match="token is not valid"):
+                other.get("n")
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(db.add, "nnnn", [1] * 4))
+        assert db["n"] == b"7"
+        with firn.open(node.url(f"firn://ann:{PASSWORD}@")) as other:
+            with pytest.raises(firn.InvalidArgument, match="permission denied"):
+                other["n"] = "0"
+        refused(node.url(), firn.InvalidArgument, "user:password@")
+        refused(node.url("firn://root:zq@"), firn.InvalidArgument, "password")
+
+
+def test_tls_with_a_client_certificate_and_a_password(tmp_path: pathlib.Path) -> None:
+    run("cert", "dev", "--nodes", 1, "--directory", tmp_path, LD_PRELOAD="")
+    ca, cert, key = (str(tmp_path / name) for name in ("ca.pem", "client.pem", "client.key"))
+    with Node(tls_certificate=tmp_path / "node-1.pem", tls_key=tmp_path / "node-1.key",
+              tls_client_ca=ca, tls_client_certificates="required") as node:
+        url, files = node.url("firns://"), f"&ca={ca}&cert={cert}&key={key}"
+        with firn.open(url + files) as db:
+            db["k"] = "v"
+        refused(node.url(), firn.Unavailable, "firns://")
+        refused(url, firn.InvalidArgument, "certificate")
+        refused(f"{url}&ca={ca}", (firn.InvalidArgument, firn.Unavailable), "cert and key")
+        refused(f"{url}&ca={ca}.missing", firn.InvalidArgument, "missing")
+        node.enable_users(FIRN_CLIENT_TLS_CA=ca, FIRN_CLIENT_TLS_CERT=cert, FIRN_CLIENT_TLS_KEY=key)
+        refused(url + files, firn.InvalidArgument, "is not a user")
+        with firn.open(node.url(f"firns://root:{PASSWORD}@") + files) as db:
+            assert db["k"] == b"v"
+
+
+def test_a_unix_socket(tmp_path: pathlib.Path) -> None:
+    peer = f"http://127.0.0.1:{free_port()}"
+    with Node(listen=f"unix://{tmp_path}/s", etcd_listen=f"unix://{tmp_path}/etcd", name="a",
+              peer_listen=peer, initial_cluster=f"a={peer}"):
+        with firn.open(f"firn+unix://root:{PASSWORD}@{tmp_path}/s") as db:
+            db["k"] = "v"
+            assert dict(db) == {b"k": b"v"}
+
+
+@pytest.mark.parametrize("fail", [Node.kill, Node.pause])
+def test_writes_apply_once_when_the_only_named_member_fails(fail: Callable[[Node], None]) -> None:
+    with (Node(tick="30ms") as leader, Node(tick="30ms", join=leader.client),
+          Node(tick="30ms", join=leader.client)):
+        until(lambda: sum(not each.is_learner for each in leader.status().members) == 3, "voters")
+        with firn.open(leader.url()) as db, ThreadPoolExecutor(4) as pool:
+            snapshot = db.snapshot()
+            is_on_leader = leader.has_metric("firn_open_snapshots 1")
+            writes = pool.map(lambda i: fail(leader) if i == 50 else db.add("n", 1), range(201))
+            assert len(list(writes)) == 201 and db["n"] == b"200"
+            with pytest.raises(firn.SnapshotLost) if is_on_leader else contextlib.nullcontext():
+                snapshot.get("n")
+
+
+@contextlib.contextmanager
+def lossy_proxy(node: Node, must_lose: Callable[[], bool]) -> Iterator[str]:
+    """Closes a connection in place of a response."""
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            host, port = node.client.split(":")
+            with socket.create_connection((host, int(port))) as far, contextlib.suppress(OSError):
+                while True:
+                    source = select.select([self.request, far], [], [])[0][0]
+                    data = source.recv(1 << 16)
+                    if not data or (source is far and must_lose()):
+                        return
+                    (self.request if source is far else far).sendall(data)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        try:
+            yield f"firn://127.0.0.1:{server.server_address[1]}?timeout={SECONDS_MAX}"
+        finally:
+            server.shutdown()
+
+
+def test_a_commit_whose_response_is_lost_applies_once() -> None:
+    with Node() as node, firn.open(node.url()) as direct:
+        seen: set[bytes | None] = {None}
+
+        def has_new_value() -> bool:
+            count = len(seen)
+            seen.add(direct.get("n"))
+            return len(seen) > count
+
+        with lossy_proxy(node, has_new_value) as url, firn.open(url) as db:
+            db.add("n", 1)
+            db.transact(lambda tx: tx.put("n", str(int(tx["n"]) + 1)))
+        assert seen == {None, b"1", b"2"}
+
+
+def test_a_snapshot_outlives_one_that_nobody_renews() -> None:
+    with Node(scan_idle="2s") as node, firn.open(node.url()) as db, db.snapshot() as snapshot:
+        script(node, "snapshot = db.snapshot(); os._exit(0)")
+        until(lambda: node.has_metric("firn_open_snapshots 1"), "an idle snapshot ends", node)
+        assert snapshot.get("k") is None
+
+
+def script(node: Node, text: str) -> None:
+    subprocess.run([sys.executable, "-c", f"import os, firn; db = firn.open('{node.url()}')\n{text}"],
+                   check=True, timeout=SECONDS_MAX)
+
+
+def test_forks_and_exits_with_open_handles_leave_no_snapshot() -> None:
+    with Node(scan_idle="1h") as node:
+        script(node, """
+db.add("n", 1)
+snapshot = db.snapshot()
+for _ in range(3):
+    if os.fork() == 0:
+        db.add("n", 1)
+        db.snapshot()
+        raise SystemExit
+    assert os.wait()[1] == 0
+db.add("n", 1)
+assert (snapshot["n"], db["n"]) == (b"1", b"5")""")
+        until(lambda: node.has_metric("firn_open_snapshots 0"), "all releases", node)
+
+
+def test_close_returns_while_the_cluster_hangs() -> None:
+    with Node() as node, firn.open(f"firn://{node.client}?timeout=1d") as db:
+        db["k"] = "v"
+        with db.snapshot():
+            node.pause()
