@@ -9,8 +9,6 @@ find_path(GRPCPP_HEADERS grpcpp/grpcpp.h HINTS ${grpc_includes} REQUIRED)
 set_property(TARGET re2::re2 PROPERTY INTERFACE_COMPILE_OPTIONS)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 find_program(GRPC_PYTHON_PLUGIN grpc_python_plugin REQUIRED)
-add_library(firn_grpc INTERFACE)  # An imported target is visible only in this folder.
-target_link_libraries(firn_grpc INTERFACE gRPC::grpc++)
 
 firn_protoc(PROTO_SERVICES ${PROTO_CPP} PROTOS ${FIRN_PROTOS} grpc/health/v1/health
   SUFFIXES .grpc.pb.cc .grpc.pb.h

@@ -83,9 +83,6 @@ int Main(int argc, char** argv) {
 int main(int argc, char** argv) {
   firn::cli::OpenMissingStreams();
   firn::cli::WaitOnPipes();
-  // gRPC's own resolver waits for DNS even if /etc/hosts has the name, for longer than a probe
-  // lasts.
-  ::setenv("GRPC_DNS_RESOLVER", "native", 0);
   try {
     return firn::cli::FinishOutput(firn::cli::Main(argc, argv));
   } catch (const std::exception& error) {  // Thrown by libraries, such as std::bad_alloc.

@@ -4,16 +4,15 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/random.h"
 #include "client/calls/endpoint_text.h"
 #include "client/calls/metadata.h"
-#include "client/grpc_transport.h"
+#include "client/http2/http2_transport.h"
 
 namespace firn::client {
 
 namespace {
 
-// Validates the options and normalizes the endpoints and the token for gRPC.
+// Validates the options and normalizes the endpoints and the token.
 Result<void> Check(ClientOptions& options) {
   const auto invalid = [](std::string what) {
     return Error{ErrorCode::kInvalidArgument, "client: " + std::move(what)};
@@ -45,10 +44,7 @@ Result<void> Check(ClientOptions& options) {
 
 Result<std::unique_ptr<Client>> Client::Make(ClientOptions options) {
   FIRN_TRY(Check(options));
-  Dependencies dependencies{.transport = MakeGrpcTransport(options),
-                            .alarms = MakeGrpcAlarms(),
-                            .clock = std::make_shared<MonotonicClock>(),
-                            .seed = EntropySeed()};
+  Dependencies dependencies = MakeHttp2Dependencies(options);
   return Make(std::move(options), std::move(dependencies));
 }
 

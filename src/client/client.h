@@ -51,7 +51,7 @@ class Client {
   Reply<ResponseTo<Request>> Call(const Request& request, const CallOptions& options = {},
                                   std::string* answered_by = nullptr);
 
-  // Asynchronous version of Call. `done` runs exactly once, on a gRPC thread, and must be quick.
+  // Asynchronous version of Call. `done` runs exactly once, on any thread, and must be quick.
   template <typename Request>
   void Start(Request request, const CallOptions& options,
              std::function<void(Reply<ResponseTo<Request>>)> done);

@@ -14,14 +14,14 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "client/grpc_transport.h"
+#include "client/http2/advice.h"
+#include "client/http2/http2_transport.h"
 #include "firn/v1/kv.grpc.pb.h"
 
 namespace firn::client::client_test {
 namespace {
 
 using std::chrono::milliseconds;
-using Detail = v1::ErrorDetail;
 
 struct Scripted {
   grpc::StatusCode code = grpc::StatusCode::OK;
@@ -213,7 +213,9 @@ TEST(ClientOverGrpc, ReportsAnUnsentRequestAsNotApplied) {
 
 TEST(ClientOverGrpc, ExplainsGrpcErrorMessages) {
   const auto text = [](rpc::RpcCode code, const std::string& words) {
-    return AttemptOf({code, words}).text;
+    Attempt attempt{.code = code, .text = words, .was_sent = false};
+    http2::AddAdvice(attempt);
+    return attempt.text;
   };
   EXPECT_EQ(text(rpc::RpcCode::kDeadlineExceeded, "Deadline Exceeded"),
             "timed out waiting for a response");
@@ -222,16 +224,11 @@ TEST(ClientOverGrpc, ExplainsGrpcErrorMessages) {
             unconnected + "Socket closed; the node may require TLS or a client certificate");
   EXPECT_EQ(text(rpc::RpcCode::kUnavailable, unconnected + "wrong version number"),
             unconnected + "wrong version number; the node does not use TLS");
-  EXPECT_TRUE(text(rpc::RpcCode::kUnavailable, unconnected + "Endpoint read failed")
+  EXPECT_TRUE(text(rpc::RpcCode::kUnavailable, unconnected + "TLS handshake failed")
                   .ends_with("from another authority"));
 }
 
-TEST(ClientOverGrpc, ACallThatGetsNoAnswerMayHaveBeenSent) {
-  EXPECT_TRUE(AttemptOf({rpc::RpcCode::kDeadlineExceeded, "Deadline Exceeded"}).was_sent);
-  EXPECT_TRUE(AttemptOf({rpc::RpcCode::kUnavailable, "Socket closed"}).was_sent);
-}
-
-TEST(ClientOverGrpc, SendOnceReturnsTheTrailersAndDoesNotRetry) {
+TEST(ClientOverGrpc, SendAndWaitReturnsTheTrailersAndDoesNotRetry) {
   FakeNode node;
   const std::string proof("\0\xff", 2);
   node.Fail({.code = grpc::StatusCode::UNAVAILABLE, .trailers = {{"proof-bin", proof}}});
@@ -239,11 +236,12 @@ TEST(ClientOverGrpc, SendOnceReturnsTheTrailersAndDoesNotRetry) {
                                  .endpoint = node.address(),
                                  .timeout = std::chrono::minutes(1)};
   v1::OpenSessionResponse response;
-  const rpc::RpcStatus failed = SendOnce({}, outgoing, response);
+  const std::shared_ptr<Transport> transport = MakeHttp2Dependencies({}).transport;
+  const Attempt failed = SendAndWait(*transport, outgoing);
   EXPECT_EQ(failed.code, rpc::RpcCode::kUnavailable);
-  EXPECT_EQ(failed.message, "as scripted");
-  EXPECT_EQ(TrailerOf(failed, "proof-bin"), proof);
-  EXPECT_TRUE(SendOnce({}, outgoing, response).ok());
+  EXPECT_EQ(failed.text, "as scripted");
+  EXPECT_EQ(TrailerOf(failed.trailers, "proof-bin"), proof);
+  EXPECT_TRUE(response.ParseFromString(SendAndWait(*transport, outgoing).response));
   EXPECT_EQ(response.session(), 77U);
 }
 
@@ -268,7 +266,7 @@ TEST(ClientOverGrpc, ASilentNodeCostsOneAttempt) {
 // A unary call to a stalled stream simulates a partial response.
 TEST(ClientOverGrpc, DistinguishesAPartialResponseFromNoResponse) {
   FakeNode node;
-  const std::shared_ptr<Transport> transport = MakeGrpcTransport({});
+  const std::shared_ptr<Transport> transport = MakeHttp2Dependencies({}).transport;
   const auto has_begun = [&](const char* path, const std::string& request, milliseconds timeout) {
     std::promise<Attempt> landed;
     transport->Send(
@@ -309,7 +307,6 @@ TEST(ClientOverGrpc, DestructorCancelsUnansweredCalls) {
   EXPECT_EQ(ends, (std::vector<FailureKind>(3, FailureKind::kClosed)));
 }
 
-// A call releases its channel last, and a channel must not be destroyed on a gRPC thread.
 TEST(ClientOverGrpc, CanBeDestroyedRightAfterACall) {
   FakeNode node;
   for (int i = 0; i < 100; ++i) {

@@ -31,9 +31,7 @@ class ScanStream {
         options_(std::move(options)) {}
   ScanStream(ScanStream&&) noexcept = default;
   ScanStream& operator=(ScanStream&&) noexcept = default;
-  // Cancels the rest of the scan. The transport's destructor waits for open streams, so stream_
-  // must be released before retry_loop_, both here and on assignment.
-  ~ScanStream() { stream_.reset(); }
+  ~ScanStream() = default;  // Cancels the rest of the scan.
 
   // Returns the next entry, or nullopt at the end. May block. After kUnavailable it may be called
   // again, and resumes if the options allow it. kScanExpired is permanent.

@@ -8,18 +8,18 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/rpc_code.h"
 #include "client/calls/failure.h"
 #include "client/calls/metadata.h"
 #include "client/calls/retry_policy.h"
 #include "client/calls/wire_cause.h"
 #include "client/client.h"
-#include "client/grpc_transport.h"
+#include "client/http2/http2_transport.h"
 #include "cluster/member/node_proof.h"
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.pb.h"
 #include "replica/replica.h"
 #include "replica/types/member_addresses.h"
-#include "rpc/rpc_status.h"
 
 namespace firn::cluster {
 
@@ -62,7 +62,6 @@ Result<std::string> JoinTokenOf(const ClusterSettings& config) {
 }
 
 Result<client::TlsOptions> TlsOptionsOf(const ClusterSettings& config) {
-  client::CaptureGrpcLog();
   client::TlsOptions tls;
   if (config.tls.is_on()) {
     const auto files = PosixFileSystem();
@@ -75,6 +74,17 @@ Result<client::TlsOptions> TlsOptionsOf(const ClusterSettings& config) {
     }
   }
   return tls;
+}
+
+// Uses a new connection, because the host name may resolve differently by now.
+client::Attempt SendOnce(const client::TlsOptions& tls, client::OutgoingRequest outgoing,
+                         google::protobuf::MessageLite& response) {
+  client::Attempt attempt = client::SendAndWait(
+      *client::MakeHttp2Dependencies({.tls = tls}).transport, std::move(outgoing));
+  if (attempt.code == rpc::RpcCode::kOk && !response.ParseFromString(attempt.response)) {
+    return {.code = rpc::RpcCode::kInternal, .text = "malformed response"};
+  }
+  return attempt;
 }
 
 template <typename Response>
@@ -90,21 +100,20 @@ PeerReply ViewIn(const Response& response) {
 // Older releases report no directory id and no peer address.
 Result<PeerReply> ProbeClientPort(const client::TlsOptions& tls, const std::string& endpoint) {
   v1::GetStatusResponse response;
-  const rpc::RpcStatus status =
-      client::SendOnce(tls,
-                       {.path = client::MethodOf<v1::GetStatusRequest>::kInfo.path,
-                        .endpoint = endpoint,
-                        .timeout = kProbeTimeout,
-                        .may_forward = true},
-                       response);
-  if (!status.ok()) {
-    const bool has_tls_failed =
-        client::HasCause(status.message, tls.is_on ? client::WireCause::kTlsFailed
-                                                   : client::WireCause::kPeerNeedsTls);
-    return Error{!IsUnreachable(status.code) ? ErrorCode::kInvalidArgument
-                 : has_tls_failed            ? ErrorCode::kUnavailable
-                                             : ErrorCode::kIo,
-                 endpoint + ": " + client::AttemptOf(status).text};
+  const client::Attempt attempt =
+      SendOnce(tls,
+               {.path = client::MethodOf<v1::GetStatusRequest>::kInfo.path,
+                .endpoint = endpoint,
+                .timeout = kProbeTimeout,
+                .may_forward = true},
+               response);
+  if (attempt.code != rpc::RpcCode::kOk) {
+    const bool has_tls_failed = client::HasCause(
+        attempt.text, tls.is_on ? client::WireCause::kTlsFailed : client::WireCause::kPeerNeedsTls);
+    return Error{!IsUnreachable(attempt.code) ? ErrorCode::kInvalidArgument
+                 : has_tls_failed             ? ErrorCode::kUnavailable
+                                              : ErrorCode::kIo,
+                 endpoint + ": " + attempt.text};
   }
   PeerReply view = ViewIn(response);
   view.supported_level = response.supported_level();
@@ -195,22 +204,22 @@ Result<v1::AddMemberResponse> ClientPortCaller::Attempt::SendWithToken(
   std::string problem;
   for (const std::string& endpoint : call.addresses) {
     v1::AddMemberResponse response;
-    const rpc::RpcStatus status =
-        client::SendOnce(tls,
-                         {.path = client::MethodOf<v1::AddMemberRequest>::kInfo.path,
-                          .endpoint = endpoint,
-                          .request = request.SerializeAsString(),
-                          .timeout = kAttemptMax,
-                          .may_forward = true,
-                          .metadata = {{"token", token}}},
-                         response);
-    if (status.ok()) {
+    const client::Attempt attempt =
+        SendOnce(tls,
+                 {.path = client::MethodOf<v1::AddMemberRequest>::kInfo.path,
+                  .endpoint = endpoint,
+                  .request = request.SerializeAsString(),
+                  .timeout = kAttemptMax,
+                  .may_forward = true,
+                  .metadata = {{"token", token}}},
+                 response);
+    if (attempt.code == rpc::RpcCode::kOk) {
       return response;
     }
-    if (const auto proof = client::TrailerOf(status, kNodeProofMetadata); !proof.empty()) {
+    if (const auto proof = client::TrailerOf(attempt.trailers, kNodeProofMetadata);
+        !proof.empty()) {
       return Send(request, std::string(proof));
     }
-    const client::Attempt attempt = client::AttemptOf(status);
     problem = endpoint + ": " + attempt.text;
     if (const client::FailureKind kind = client::Diagnose(attempt).kind;
         kind == client::FailureKind::kInvalid || kind == client::FailureKind::kRefused) {

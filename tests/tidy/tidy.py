@@ -59,9 +59,8 @@ GUARDED_HEADERS = [
                   "fuzz/request_fuzz.cc")),
     ("toml++/", ("src/server/config/config_loader.cc",)),
 ]
-# Of the program, one source includes gRPC's library or stubs, so that no header passes them on.
+# Only tests and benchmarks use gRPC's library or stubs, as an independent peer.
 GRPC_LIBRARY = re.compile(r"^grpc(?!.*\.pb\.h$)|\.grpc\.pb\.h$")
-GRPC_TRANSPORT = "src/client/grpc_transport.cc"
 # What lies behind the fronts of the engine and the replica. No product code outside the folder
 # reaches these headers, so an edit to one recompiles nothing above it.
 BEHIND_FRONTS = {
@@ -239,8 +238,8 @@ def check_include(tree: Tree, path: str, number: int, kind: str, name: str) -> N
             tree.report(path, number, "public-header", f"{name}: only the standard and firn/")
     elif path.startswith("src/") and not is_test(path):
         check_uses(tree, path, number, name)
-        if GRPC_LIBRARY.search(name) and path != GRPC_TRANSPORT:
-            tree.report(path, number, "third-party", f"{name}: call through {GRPC_TRANSPORT}")
+        if GRPC_LIBRARY.search(name):
+            tree.report(path, number, "third-party", f"{name}: call through src/client/http2")
     if path.startswith("src/") and kind == '"':
         check_order(tree, path, number, name)
     if path.startswith(("src/", "include/", "bench/")) and not is_test(path) and (

@@ -193,7 +193,6 @@ Result<void> ConnectionFlags::Connect(const ClientEnvironment& environment,
   if (!node_.empty()) {
     FIRN_TRY_ASSIGN(context.options.endpoint, client::ReadEndpoint(node_, options_.tls.is_on));
   }
-  ::setenv("GRPC_VERBOSITY", "NONE", 0);  // Our error text already includes gRPC's.
   context.client_options = options_;
   FIRN_TRY_ASSIGN(context.client, environment.connect(options_));
   return {};

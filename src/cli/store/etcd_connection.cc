@@ -5,14 +5,12 @@
 #include <string_view>
 #include <utility>
 
-#include "base/clock.h"
-#include "base/random.h"
 #include "base/text/byte_size.h"
 #include "client/calls/endpoint_text.h"
 #include "client/calls/metadata.h"
 #include "client/calls/retry_policy.h"
 #include "client/calls/wire_cause.h"
-#include "client/grpc_transport.h"
+#include "client/http2/http2_transport.h"
 #include "etcd/rpc.pb.h"
 
 namespace firn::cli {
@@ -155,10 +153,7 @@ Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Discover(
 EtcdConnection::EtcdConnection(const client::ClientOptions& options, std::string token)
     : options_(options),
       token_(std::move(token)),
-      retry_loop_(options, {.transport = client::MakeGrpcTransport(options),
-                            .alarms = client::MakeGrpcAlarms(),
-                            .clock = std::make_shared<MonotonicClock>(),
-                            .seed = EntropySeed()}) {}
+      retry_loop_(options, client::MakeHttp2Dependencies(options)) {}
 
 std::vector<std::pair<std::string, std::string>> EtcdConnection::Metadata() const {
   if (token_.empty()) {

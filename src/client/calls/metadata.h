@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks text before it becomes gRPC metadata. gRPC aborts the process on an invalid name or value.
+// Checks text before it becomes gRPC metadata. A server resets a call with an invalid name or
+// value.
 #pragma once
 
 #include <string>

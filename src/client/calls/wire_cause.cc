@@ -24,17 +24,11 @@ struct WireText {
 };
 
 constexpr WireText kWireTexts[] = {
-    {WireCause::kNeverConnected, "failed to connect to all addresses", WireText::kStart},
-    {WireCause::kNeverConnected, "DNS resolution failed", WireText::kStart},
     {WireCause::kConnectionClosed, "Socket closed"},
     {WireCause::kConnectionClosed, "Connection reset"},
     {WireCause::kPeerLacksTls, "wrong version number"},
     {WireCause::kPeerNeedsTls, "Trying to connect an http1.x server"},
     {WireCause::kTlsFailed, "handshake failed"},
-    {WireCause::kTlsFailed, "is not in peer certificate"},
-    // In TLS 1.3, a server refuses a certificate after the client's handshake has ended.
-    {WireCause::kTlsFailed, "Endpoint read failed"},
-    {WireCause::kTlsFailed, "Unwrap failed"},
     {WireCause::kDeadlinePassed, "Deadline Exceeded"},
     {WireCause::kMessageTooLarge, "message larger than max"},
     {WireCause::kUnknownFirnMethod, "unknown method /firn.v1."},

@@ -10,8 +10,7 @@
 namespace firn::client {
 
 enum class WireCause : std::uint8_t {
-  // gRPC's client.
-  kNeverConnected,
+  // The transport, and gRPC's servers.
   kConnectionClosed,
   kPeerLacksTls,
   kPeerNeedsTls,
@@ -45,7 +44,7 @@ enum class WireCause : std::uint8_t {
   kLeaseNotFound,
 };
 
-// One message may have several causes, such as kNeverConnected and kPeerLacksTls.
+// One message may have several causes, such as kTlsFailed and kPeerLacksTls.
 bool HasCause(std::string_view message, WireCause cause);
 
 }  // namespace firn::client

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tests the transport against a peer on a Unix socket, which the test's own thread plays.
+#include "client/http2/http2_transport.h"
+
+#include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <filesystem>
+#include <future>
+#include <thread>
+
+#include "base/check.h"
+#include "base/random.h"
+#include "client/calls/retry_loop.h"
+#include "client/http2/frames_testing.h"
+#include "env/posix_descriptor.h"
+
+namespace firn::client::http2::http2_transport_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct Peer {
+  std::string Read(std::size_t size) const {
+    std::string bytes(size, '\0');
+    FIRN_CHECK(size == 0 ||
+               ::recv(socket.get(), bytes.data(), size, MSG_WAITALL) == std::ssize(bytes));
+    return bytes;
+  }
+  void Write(const std::string& bytes) const {
+    FIRN_CHECK(::send(socket.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL) == std::ssize(bytes));
+  }
+  // Returns the stream and payload of the next frame of this type.
+  std::pair<std::size_t, std::string> Await(char type) const {
+    for (;;) {
+      const std::string header = Read(9);
+      std::string payload = Read(rpc::DecodeMessageLength(std::string(2, '\0') + header));
+      if (header[3] == type) {
+        return {rpc::DecodeMessageLength(header.substr(4)), std::move(payload)};
+      }
+    }
+  }
+  void Echo() const {
+    const auto [stream, message] = Await(NGHTTP2_DATA);
+    Write(frames::Response(stream, message.substr(rpc::kMessagePrefixBytes)));
+  }
+
+  posix::Descriptor socket;
+};
+
+class Http2Client : public testing::Test {
+ public:
+  Http2Client() {
+    FIRN_CHECK(::bind(listener.get(), reinterpret_cast<const sockaddr*>(&address.storage),
+                      address.size) == 0);
+    FIRN_CHECK(::listen(listener.get(), 8) == 0);
+  }
+  ~Http2Client() override { ::unlink(path.c_str()); }
+
+  Peer AcceptSilently() const {
+    Peer peer{posix::Descriptor(::accept(listener.get(), nullptr, nullptr))};
+    peer.Read(NGHTTP2_CLIENT_MAGIC_LEN);
+    return peer;
+  }
+  Peer Accept() const {
+    Peer peer = AcceptSilently();
+    peer.Write(frames::Settings());
+    return peer;
+  }
+  OutgoingRequest Request(const std::string& text, const std::string& to = "") const {
+    return {
+        .path = "/a/b", .endpoint = to.empty() ? endpoint : to, .request = text, .timeout = 30s};
+  }
+  // Makes a blocking call on a new thread.
+  std::future<Attempt> Call(const std::string& text, const std::string& to = "") const {
+    return std::async(std::launch::async, SendAndWait, std::ref(*deps.transport),
+                      Request(text, to));
+  }
+  // The alarm makes the polling thread look at the clock.
+  void Advance(std::chrono::seconds step) const {
+    clock->Advance(step);
+    deps.alarms->After(0ms, [] {});
+  }
+
+  const std::string path =
+      std::filesystem::temp_directory_path() / ("firn-" + std::to_string(EntropySeed()));
+  const std::string endpoint = "unix:" + path;
+  const Address address = ParseTarget(endpoint)->addresses.front();
+  const posix::Descriptor listener{::socket(AF_UNIX, SOCK_STREAM, 0)};
+  const std::shared_ptr<ManualClock> clock = std::make_shared<ManualClock>();
+  Dependencies deps = MakeHttp2Dependencies({}, clock, nullptr);
+};
+
+TEST_F(Http2Client, ALoneCallerDoesItsOwnIoBesideADistantAlarm) {
+  deps.alarms->After(1h, [] {});
+  const std::jthread server([this] { Accept().Echo(); });
+  Waiter waiter;
+  const auto done = [&, caller = std::this_thread::get_id()](const Attempt& attempt) {
+    EXPECT_EQ(attempt.response, "a");
+    EXPECT_EQ(std::this_thread::get_id(), caller);
+    deps.transport->Notify(waiter);
+  };
+  deps.transport->Await(waiter, [&] { deps.transport->Send(Request("a"), done); }, nullptr);
+}
+
+TEST_F(Http2Client, BlockingAndAsynchronousCallersShareOneConnection) {
+  constexpr int kThreads = 6;
+  constexpr int kCalls = 100;
+  const auto call = [this](const std::string& text, bool is_blocking) {
+    if (is_blocking) {
+      return SendAndWait(*deps.transport, Request(text));
+    }
+    const auto result = std::make_shared<std::promise<Attempt>>();
+    std::future<Attempt> future = result->get_future();
+    deps.alarms->After(0ms, [=, this] {
+      deps.transport->Send(Request(text),
+                           [result](const Attempt& attempt) { result->set_value(attempt); });
+    });
+    return future.get();
+  };
+  std::vector<std::jthread> callers(kThreads);
+  std::atomic<int> next = 0;
+  for (std::jthread& caller : callers) {
+    caller = std::jthread([&] {
+      for (int i = 0; i < kCalls; ++i) {
+        const std::string text = std::to_string(next++);
+        EXPECT_EQ(call(text, i % 5 != 0).response, text);
+      }
+    });
+  }
+  const Peer peer = Accept();
+  for (int i = 0; i < kThreads * kCalls; ++i) {
+    peer.Echo();
+  }
+  callers.clear();
+}
+
+TEST_F(Http2Client, ReplacesAConnectionThatClosedWhileIdle) {
+  for (int i = 0; i < 2; ++i) {
+    auto call = Call("a");
+    const Peer peer = Accept();
+    peer.Echo();
+    EXPECT_EQ(call.get().response, "a");
+    peer.Write(frames::Frame(NGHTTP2_PING, 0, 0, "12345678"));
+    clock->Advance(1s);
+  }
+}
+
+TEST_F(Http2Client, AWriteToAClosedSocketRaisesNoSignal) {
+  auto call = Call("a");
+  {
+    const Peer peer = Accept();
+    peer.Echo();
+    call.get();
+  }
+  EXPECT_EQ(Call("b").get().code, rpc::RpcCode::kUnavailable);
+}
+
+TEST_F(Http2Client, ACallThatGetsNoAnswerMayHaveBeenSent) {
+  auto call = Call("a");
+  Accept().Await(NGHTTP2_DATA);
+  EXPECT_TRUE(call.get().was_sent);
+}
+
+TEST_F(Http2Client, ReplacesASilentConnection) {
+  auto call = Call("a");
+  const Peer silent = Accept();
+  silent.Await(NGHTTP2_DATA);
+  Advance(30s);
+  const Attempt lost = call.get();
+  EXPECT_EQ(lost.code, rpc::RpcCode::kDeadlineExceeded);
+  EXPECT_TRUE(lost.was_sent);
+  call = Call("b");
+  Accept().Echo();
+  EXPECT_EQ(call.get().response, "b");
+}
+
+TEST_F(Http2Client, TriesEveryAddressOfAName) {
+  deps = MakeHttp2Dependencies({}, clock, [this](const Target&) {
+    return std::vector{ParseTarget(endpoint + "-missing")->addresses.front(), address, address,
+                       address};
+  });
+  auto call = Call("a", "db.test:1");
+  AcceptSilently().Write("HTTP/1.1 400 Bad Request\r\n\r\n");
+  const Peer frozen = AcceptSilently();
+  Advance(1s);
+  Accept().Echo();
+  EXPECT_EQ(call.get().response, "a");
+}
+
+TEST_F(Http2Client, AStuckResolverDelaysNeitherCallsNorDestruction) {
+  std::promise<void> release;
+  const auto entered = std::make_shared<std::promise<void>>();
+  const std::future<void> has_entered = entered->get_future();
+  deps = MakeHttp2Dependencies({}, clock,
+                               [entered, released = release.get_future().share()](const Target&) {
+                                 entered->set_value();
+                                 released.wait();
+                                 return Error{ErrorCode::kIo, "too late"};
+                               });
+  auto stuck = Call("a", "db.test:1");
+  has_entered.wait();
+  auto other = Call("b");
+  Accept().Echo();
+  EXPECT_EQ(other.get().response, "b");
+  Advance(30s);
+  const Attempt attempt = stuck.get();
+  EXPECT_EQ(attempt.text, "timed out resolving db.test");
+  EXPECT_FALSE(attempt.was_sent);
+  deps = {};
+  release.set_value();
+}
+
+TEST_F(Http2Client, AnInterruptCheckMayCallAndThenCancelsOnlyItsOwnCall) {
+  static const Http2Client* test = nullptr;
+  test = this;
+  RetryLoop loop({.endpoints = {endpoint}}, deps);
+  const CallSpec spec{
+      .method = {.path = "/a/b", .retry = RetryPolicy::kIfNotApplied},
+      .encode = [](const RequestTag&) { return std::string("a"); },
+      .is_interrupted =
+          [] {
+            return SendAndWait(*test->deps.transport, test->Request("stop")).response == "stop";
+          }};
+  auto write = std::async(std::launch::async, [&] { return loop.Await(spec); });
+  const Peer peer = Accept();
+  peer.Await(NGHTTP2_DATA);
+  auto other = Call("b");
+  peer.Await(NGHTTP2_DATA);
+  Advance(1s);
+  peer.Echo();
+  EXPECT_EQ(write.get().error().kind, FailureKind::kUnknownOutcome);
+  EXPECT_EQ(peer.Await(NGHTTP2_RST_STREAM).first, 1U);
+  peer.Write(frames::Response(3, "b"));
+  EXPECT_EQ(other.get().response, "b");
+}
+
+TEST_F(Http2Client, AnUnreadStreamAnswersPingsUntilItIsAbandoned) {
+  auto stream = deps.transport->Open(Request("a"));
+  const Peer peer = Accept();
+  peer.Await(NGHTTP2_DATA);
+  peer.Write(frames::Frame(NGHTTP2_PING, 0, 0, "12345678"));
+  EXPECT_EQ(peer.Await(NGHTTP2_PING).second, "12345678");
+  stream.reset();
+  EXPECT_EQ(peer.Await(NGHTTP2_RST_STREAM).first, 1U);
+}
+
+TEST_F(Http2Client, ACallbackMayDestroyTheTransport) {
+  const auto fired = std::make_shared<std::promise<void>>();
+  const std::future<void> has_fired = fired->get_future();
+  deps.alarms->After(1h, [fired] { fired->set_value(); });
+  deps.transport->Send(Request("a"), [last = deps.transport](const Attempt&) {});
+  deps = {};
+  Accept().Echo();
+  has_fired.wait();
+}
+
+}  // namespace
+}  // namespace firn::client::http2::http2_transport_test
