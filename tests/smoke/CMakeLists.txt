@@ -10,6 +10,7 @@ firn_python_test(smoke.sample_conversation quick SCRIPT sample_conversation.py $
 firn_python_test(smoke.bench_cluster.rows bench PYTEST bench_cluster_test.py -k every_row)
 firn_python_test(smoke.output quick PYTEST output_test.py)
 firn_python_test(smoke.terminal extended PYTEST terminal_test.py)
+firn_python_test(smoke.client_transport processes PYTEST client_transport_test.py)
 firn_python_test(smoke.lost_disk processes PYTEST lost_disk_test.py)
 firn_python_test(smoke.kill.timed timed PYTEST kill_test.py)
 firn_python_test(smoke.bench_pods outside PYTEST bench_pods_test.py)

@@ -148,6 +148,8 @@ Result<TlsConfig> MakeTlsConfig(const TlsOptions& options) {
     return Error{ErrorCode::kIo, "cannot set up OpenSSL: " + TakeOpenSslError()};
   }
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
+  // Every certificate in a CA file is trusted, even an intermediate one or the node's own.
+  X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
   const std::string ciphers = VariableOr("GRPC_SSL_CIPHER_SUITES", "ECDHE+AESGCM:ECDHE+CHACHA20");
   if (SSL_CTX_set_cipher_list(context, ciphers.c_str()) != 1) {
     return Error{ErrorCode::kInvalidArgument,
