@@ -65,8 +65,10 @@ class FakeNode final : public v1::KVService::Service {
 
   grpc::Status OpenSession(grpc::ServerContext* context, const v1::OpenSessionRequest*,
                            v1::OpenSessionResponse* response) override {
-    response->set_session(77);
-    return NextStatus(*context);
+    grpc::Status status = NextStatus(*context);
+    const MutexLock lock(mutex_);
+    response->set_session(status.ok() ? next_session_++ : 0);
+    return status;
   }
 
   // Applies the write before failing, so the client cannot know the outcome.
@@ -74,7 +76,8 @@ class FakeNode final : public v1::KVService::Service {
                    v1::PutResponse* response) override {
     {
       const MutexLock lock(mutex_);
-      std::uint64_t& revision = results_[request->request_id().sequence()];
+      const v1::RequestId& id = request->request_id();
+      std::uint64_t& revision = results_[id.session()][id.sequence()];
       revision = revision == 0 ? ++revision_ : revision;
       value_ = request->value();
       response->set_revision(revision);
@@ -142,7 +145,8 @@ class FakeNode final : public v1::KVService::Service {
   ConditionVariable cancelled_;
   ConditionVariable script_ended_;
   std::deque<Scripted> script_ FIRN_GUARDED_BY(mutex_);
-  std::map<std::uint64_t, std::uint64_t> results_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t next_session_ FIRN_GUARDED_BY(mutex_) = 77;
+  std::map<std::uint64_t, std::map<std::uint64_t, std::uint64_t>> results_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t revision_ FIRN_GUARDED_BY(mutex_) = 0;
   std::string value_ FIRN_GUARDED_BY(mutex_);
 };
