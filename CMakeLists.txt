@@ -88,7 +88,8 @@ if(FIRN_SERVER)
   add_subdirectory(bench/cluster)
 endif()
 if(FIRN_TESTS AND FIRN_SERVER)
-  add_subdirectory(tests/released)  # After the packages that it tests.
+  add_subdirectory(tests/released)  # These come after the packages that they test.
+  add_subdirectory(tests/scenarios)
 endif()
 if(FIRN_BENCH)
   add_subdirectory(bench)

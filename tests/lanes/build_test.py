@@ -80,7 +80,7 @@ def test_each_python_case_is_run_by_some_test(tests):
         for word in test["command"][1:]:
             path = pathlib.Path(os.path.normpath(os.path.join(test["WORKING_DIRECTORY"], word)))
             if "-k" not in test["command"]:
-                whole.update(path.glob("*_test.py") if word == "tests" else [path])
+                whole.update(path.glob("*_test.py") if path.is_dir() else [path])
             elif word.endswith("_test.py"):
                 in_part[path].append(test)
     files = {path for folder in ("bench", "clients", "tests")

@@ -9,14 +9,14 @@ files() { # that match these patterns of git, committed or not
   done
 }
 
-sources() { files '*.cc' '*.h'; }
+sources() { files '*.cc' '*.h' 'tests/scenarios/*.c'; }
 
 shell_scripts() {
   files '*.sh'
   git grep --untracked -nIE '^#!.*\b(ba)?sh\b' -- ':!*.sh' | awk -F: '$2 == 1 {print $1}'
 }
 
-readonly CRATES=(clients/rust bench/rust)
+readonly CRATES=(clients/rust bench/rust tests/scenarios/agents/rust)
 
 format_sources() {
   local crate
@@ -77,7 +77,7 @@ lint() { # [--all]
   say "JavaScript"
   provide_node_modules
   npm --prefix clients/node run --silent lint
-  npx --yes standard@17 src/server/status/page/*.js tests/install/rows/*.mjs
+  npx --yes standard@17 src/server/status/page/*.js tests/install/rows/*.mjs tests/scenarios/agents/*.js
   say "Rust"
   lint_rust
   say "clang-tidy"

@@ -1,0 +1,134 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reads, writes, keyspaces, expiry and changes are the same in every language and place."""
+import time
+
+import pytest
+
+from agent import Agent, Change, Code, Target, fails
+from waiting import until
+
+HOUR = 3_600_000
+EVERY_BYTE = "".join(map(chr, range(256)))
+
+
+def begin(db: Agent, writer: str) -> Target:
+    return db.batch() if writer == "batch" else db.transaction()
+
+
+def test_any_bytes_survive_a_reopen(db: Agent, location: str) -> None:
+    db.put(EVERY_BYTE, EVERY_BYTE * 400)
+    db.put("empty", "")
+    db.put("deleted", "1")
+    db.delete("deleted")
+    db.keyspace("named").put("", "empty key")
+    db.open(location, "resources")
+    assert db.get(EVERY_BYTE) == EVERY_BYTE * 400
+    assert (db.get("empty"), db.get("deleted")) == ("", None)
+    assert db.multi_get("empty", "deleted", "empty") == ["", None, ""]
+    assert db.keyspace("named").scan() == [("", "empty key")]
+
+
+@pytest.mark.parametrize("writer", ["batch", "transaction"])
+def test_rows_from_reused_buffers_scan_across_pages(db: Agent, writer: str) -> None:
+    rows = [(f"{number:03}", str(number)) for number in range(100)]
+    writes = begin(db, writer)
+    for key, value in rows:
+        writes.put(key, value)
+    assert db.scan() == []
+    writes.commit()
+    assert db.scan() == rows
+    assert db.scan("010", "090", "reverse") == rows[89:9:-1]
+    db.delete_range("005", "040")
+    db.delete_range("095", None)
+    assert db.scan(direction="reverse") == (rows[:5] + rows[40:95])[::-1]
+
+
+@pytest.mark.parametrize("writer", ["batch", "transaction"])
+def test_temporary_handles_write_to_their_own_keyspaces(db: Agent, writer: str) -> None:
+    names = ["users", "orders", "", "items"]
+    for name in names:
+        db.keyspace(name).add("count", 2**40)
+        db.keyspace(name).append("log", "to ")
+    writes = begin(db, writer)
+    for name in names:
+        writes.keyspace(name).put("name", name)
+        writes.keyspace(name).add("count", -len(name))
+        writes.keyspace(name).append("log", name)
+    writes.keyspace("orders").delete("name")
+    writes.commit()
+    for name in names:
+        assert db.keyspace(name).multi_get("count", "log", "name") == [
+            str(2**40 - len(name)), f"to {name}", None if name == "orders" else name]
+
+
+def test_keyspaces_are_cleared_and_dropped_separately(db: Agent) -> None:
+    for name in "", "a", "b":
+        db.keyspace(name).put("key", name)
+    db.delete_range("", None)
+    db.call("drop_keyspace", "a")
+    assert db.call("keyspaces") == ["b"]
+    assert [db.keyspace(name).get("key") for name in ("", "a", "b")] == [None, None, "b"]
+
+
+@pytest.mark.parametrize("writer", ["batch", "transaction"])
+def test_each_put_has_its_own_expiry(db: Agent, writer: str) -> None:
+    db.put("alone", "", expire_after=3 * HOUR)
+    writes = begin(db, writer)
+    writes.put("brief", "", expire_after=1)
+    writes.put("hour", "", expire_after=HOUR)
+    writes.put("lasting", "")
+    writes.commit()
+    until(lambda: db.get("brief") is None, "the key expires")
+    hours = {key: expires and round((expires - time.time() * 1000) / HOUR)
+             for key, expires in db.expiries().items()}
+    assert hours == {"alone": 3, "hour": 1, "lasting": 0}
+
+
+def test_snapshot_keeps_the_state_of_all_keyspaces(db: Agent) -> None:
+    for name in "", "named":
+        db.keyspace(name).put("old", name)
+    snapshot = db.snapshot()
+    for name in "", "named":
+        db.keyspace(name).delete("old")
+        db.keyspace(name).put("new", name)
+        assert snapshot.keyspace(name).get("old") == name
+        assert snapshot.keyspace(name).multi_get("new", "old") == [None, name]
+        assert snapshot.keyspace(name).scan() == [("old", name)]
+
+
+def test_changes_mark_ends_of_batches_and_resume_inside_one(agent: Agent, location: str) -> None:
+    agent.open(location, "changes")
+    agent.keyspace("named").put("earlier", "")
+    start = agent.sequence()
+    batch = agent.batch()
+    batch.put("a", "1")
+    batch.keyspace("named").add("b", -2)
+    batch.append("c", "3")
+    batch.commit()
+    agent.delete("a")
+    agent.delete_range("c", "d")
+    agent.keyspace("named").delete_range("b", None)
+    changes = agent.changes_since(start)
+    assert list(changes.values()) == [
+        Change("put", "", "a", "1", False), Change("add", "named", "b", "-2", False),
+        Change("append", "", "c", "3", True), Change("delete", "", "a", "", True),
+        Change("delete_range", "", "c", "d", True),
+        Change("delete_range", "named", "b", None, True)]
+    assert list(agent.changes_since(min(changes)).items()) == list(changes.items())[1:]
+    assert agent.changes_since(max(changes)) == {}
+
+
+@pytest.mark.parametrize("variant", ["read_only", "reader"])
+def test_readers_cannot_write(db: Agent, location: str, variant: str) -> None:
+    db.keyspace("named").put("key", "1")
+    db.open(location, variant)
+    with fails(Code.READ_ONLY):
+        db.keyspace("named").put("key", "2")
+    with fails(Code.NOT_FOUND):
+        db.keyspace("missing").get("key")
+    assert db.keyspace("named").get("key") == "1"
+
+
+def test_tuple_keys_have_the_same_bytes(agent: Agent) -> None:
+    for number, encoded in (-256, "\x12\xfe\xff"), (0, "\x14"), (2**62, "\x1c\x40" + "\0" * 7):
+        assert agent.call("tuple_key", "a\0b", number) == ["\x02a\0\xffb\0" + encoded]
