@@ -158,9 +158,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return queues_->AddWrite(Env(), {.run = std::move(drop)});
   }
 
-  Napi::Value Begin(const Info& info) {  // whether it is for transact, the previous attempt
-    return HeldTransaction::New(Env(), database(), queues_, info[0].ToBoolean(), info[1]);
-  }
+  Napi::Value Begin(const Info& info) { return HeldTransaction::New(info, database(), queues_); }
 
   Napi::Value NewChanges(const Info& info) {  // sequence
     std::uint64_t sequence = 0;

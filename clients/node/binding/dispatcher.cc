@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "values.h"
+
 namespace firn::node {
 namespace {
 
@@ -29,6 +31,9 @@ class ExitGuard {
 std::shared_ptr<Dispatcher> Dispatcher::New(Napi::Env env) {
   auto self = std::make_shared<Dispatcher>();
   self->env_ = env;
+  if (const Result<void> started = self->pool_->Start(); !started) {
+    throw ErrorOf(env, started.error());
+  }
   if (napi_create_threadsafe_function(env, nullptr, nullptr, Napi::String::New(env, "firn-level"),
                                       0, 1, nullptr, nullptr, self.get(), OnFinished,
                                       &self->finished_) != napi_ok) {

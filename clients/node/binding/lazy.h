@@ -22,12 +22,12 @@ class Lazy {
   explicit Lazy(std::function<T()> create) : create_(std::move(create)) {}
 
   T& Get() {
-    const std::scoped_lock lock(mutex_);
-    return value_ ? *value_ : value_.emplace(std::exchange(create_, {})());
+    std::call_once(once_, [this] { value_.emplace(std::exchange(create_, {})()); });
+    return *value_;
   }
 
  private:
-  std::mutex mutex_;
+  std::once_flag once_;
   std::function<T()> create_;
   std::optional<T> value_;
 };

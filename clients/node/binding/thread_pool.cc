@@ -2,8 +2,9 @@
 #include "thread_pool.h"
 
 #include <chrono>
-#include <system_error>
 #include <utility>
+
+#include "base/clock.h"
 
 namespace firn::node {
 namespace {
@@ -18,75 +19,41 @@ const ThreadPool*& CurrentPool() {
 bool ThreadPool::IsInterrupted() { return CurrentPool() != nullptr && CurrentPool()->is_stopping_; }
 
 void ThreadPool::Submit(std::function<void()> job) {
-  std::unique_lock lock(mutex_);
-  if (!is_stopping_ && idle_threads_ <= jobs_.size()) {
-    StartThread();
+  {
+    const MutexLock lock(mutex_);
+    ++jobs_;
   }
-  if (threads_.empty()) {
-    lock.unlock();
-    RunJob(std::move(job));
-    return;
+  if (is_stopping_) {
+    RunJob(job);
+  } else {
+    threads_.Submit(strand_, LaneQueue::kUnbounded, [this, job = std::move(job)] { RunJob(job); });
   }
-  jobs_.push_back(std::move(job));
-  lock.unlock();
-  has_job_.notify_one();
 }
 
 void ThreadPool::Stop() {
-  std::unique_lock lock(mutex_);
   is_stopping_ = true;
-  has_job_.notify_all();
-  thread_ended_.wait(lock, [this] { return threads_.empty(); });
-  if (ended_.joinable()) {
-    ended_.join();
-  }
+  threads_.Drain(strand_);
+  threads_.Stop();
 }
 
 void ThreadPool::StopForExit() {
-  std::unique_lock lock(mutex_);
   is_stopping_ = true;
-  has_job_.notify_all();
-  thread_ended_.wait_for(lock, std::chrono::seconds(1), [this] { return threads_.empty(); });
-}
-
-void ThreadPool::StartThread() {
-  const auto self = threads_.emplace(threads_.end());
-  try {
-    *self = std::thread([this, self] { Serve(self); });
-    ++idle_threads_;
-  } catch (const std::system_error&) {
-    threads_.erase(self);
+  const MonotonicClock clock;
+  const auto deadline = clock.Now() + std::chrono::seconds(1);
+  const MutexLock lock(mutex_);
+  for (auto now = clock.Now(); jobs_ > 0 && now < deadline; now = clock.Now()) {
+    is_idle_.WaitFor(mutex_, deadline - now);
   }
 }
 
-void ThreadPool::Serve(Threads::iterator self) {
-  constexpr std::chrono::seconds kIdleMax(10);
-  std::unique_lock lock(mutex_);
-  for (;; ++idle_threads_) {
-    has_job_.wait_for(lock, kIdleMax, [this] { return is_stopping_ || !jobs_.empty(); });
-    --idle_threads_;
-    if (jobs_.empty()) {
-      break;
-    }
-    std::function<void()> job = std::move(jobs_.front());
-    jobs_.pop_front();
-    lock.unlock();
-    RunJob(std::exchange(job, {}));
-    lock.lock();
-  }
-  std::thread previous = std::exchange(ended_, std::move(*self));
-  threads_.erase(self);
-  thread_ended_.notify_all();
-  lock.unlock();
-  if (previous.joinable()) {
-    previous.join();
-  }
-}
-
-void ThreadPool::RunJob(std::function<void()> job) const {
+void ThreadPool::RunJob(const std::function<void()>& job) {
   const ThreadPool* const outer = std::exchange(CurrentPool(), this);
-  std::exchange(job, {})();
+  job();
   CurrentPool() = outer;
+  const MutexLock lock(mutex_);
+  if (--jobs_ == 0) {
+    is_idle_.NotifyAll();
+  }
 }
 
 }  // namespace firn::node

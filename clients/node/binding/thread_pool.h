@@ -6,22 +6,23 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstddef>
-#include <deque>
+#include <cstdint>
 #include <functional>
-#include <list>
-#include <mutex>
-#include <thread>
+
+#include "base/mutex.h"
+#include "env/thread_group.h"
+#include "firn/result.h"
 
 namespace firn::node {
 
 // Thread-safe.
 class ThreadPool {
  public:
-  ~ThreadPool() { Stop(); }
+  // Starts the one thread that stays, so that a job runs even if no other can start.
+  Result<void> Start() { return threads_.Start(1); }
 
-  // Runs the job on this thread if the pool has stopped, or cannot start any thread.
+  // Runs the job on this thread if the pool has stopped.
   void Submit(std::function<void()> job);
   // Interrupts the calls that wait for a cluster, and waits for all jobs.
   void Stop();
@@ -32,20 +33,14 @@ class ThreadPool {
   static bool IsInterrupted();
 
  private:
-  using Threads = std::list<std::thread>;
-
-  void StartThread();
-  void Serve(Threads::iterator self);
-  void RunJob(std::function<void()> job) const;
+  void RunJob(const std::function<void()>& job);
 
   std::atomic<bool> is_stopping_ = false;
-  std::mutex mutex_;
-  std::condition_variable has_job_;
-  std::condition_variable thread_ended_;
-  std::deque<std::function<void()>> jobs_;
-  std::size_t idle_threads_ = 0;
-  Threads threads_;
-  std::thread ended_;  // Each thread joins the one that ended before it.
+  Mutex mutex_;
+  ConditionVariable is_idle_;
+  std::size_t jobs_ FIRN_GUARDED_BY(mutex_) = 0;
+  ThreadGroup::Strand strand_;
+  ThreadGroup threads_{{.name = "firn-level", .threads_max = INT32_MAX}, nullptr};
 };
 
 }  // namespace firn::node

@@ -55,9 +55,12 @@ Napi::Function HeldTransaction::Define(Napi::Env env) {
        InstanceMethod<&Self::ShouldRerun>("shouldRerun")});
 }
 
-Napi::Object HeldTransaction::New(Napi::Env env, const std::shared_ptr<Database>& database,
-                                  std::shared_ptr<const Queues> queues, bool is_attempt,
-                                  const Napi::Value& previous) {
+Napi::Object HeldTransaction::New(const Napi::CallbackInfo& info,
+                                  const std::shared_ptr<Database>& database,
+                                  std::shared_ptr<const Queues> queues) {
+  const Napi::Env env = info.Env();
+  const bool is_attempt = info[0].ToBoolean();
+  const Napi::Value previous = info[1];
   const Napi::Object object = Classes::Of(env).transaction.New({});
   HeldTransaction& held = *Unwrap(object);
   held.step_ = std::make_shared<Step>();

@@ -26,10 +26,9 @@ struct RemoteAttempts {
 class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
  public:
   static Napi::Function Define(Napi::Env env);
-  // `previous` is the last attempt of the same `transact`, or undefined.
-  static Napi::Object New(Napi::Env env, const std::shared_ptr<Database>& database,
-                          std::shared_ptr<const Queues> queues, bool is_attempt,
-                          const Napi::Value& previous);
+  // The arguments are whether it is an attempt of `transact`, and the previous attempt, if any.
+  static Napi::Object New(const Napi::CallbackInfo& info, const std::shared_ptr<Database>& database,
+                          std::shared_ptr<const Queues> queues);
   explicit HeldTransaction(const Napi::CallbackInfo& info)
       : Napi::ObjectWrap<HeldTransaction>(info) {}
 
