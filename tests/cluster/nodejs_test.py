@@ -35,3 +35,10 @@ async def test_calls_share_round_trips_and_never_block(grown: Grown) -> None:
 async def test_the_suite_of_abstract_level_passes(grown: Grown) -> None:
     async with grown(Cluster(), 3) as cluster:
         await asyncio.to_thread(run_tape, "abstract-level.js", cluster)
+
+
+async def test_writes_and_transactions_survive_the_leader(grown: Grown) -> None:
+    async with grown(Cluster(), 3) as cluster:
+        leader = await cluster.leader()
+        cluster.nodes.sort(key=lambda node: node is not leader)
+        await asyncio.to_thread(run_tape, "failover.js", cluster)

@@ -10,6 +10,4 @@ const { FirnKeyspace } = require('../../lib/keyspace')
 const db = new FirnLevel(process.env.FIRN_URL)
 let count = 0
 
-test.onFinish(() => db.close())
-
 suite({ test, factory: (options) => new FirnKeyspace(db, String(++count), options) })
