@@ -85,7 +85,9 @@ if(FIRN_SERVER)
     add_subdirectory(src/${part})
   endforeach()
   add_subdirectory(clients/python)
-  add_subdirectory(bench/cluster)
+  if(TARGET firn_proto)  # It makes its calls with gRPC's library.
+    add_subdirectory(bench/cluster)
+  endif()
 endif()
 if(FIRN_TESTS AND FIRN_SERVER)
   add_subdirectory(tests/released)  # These come after the packages that they test.

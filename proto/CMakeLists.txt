@@ -52,4 +52,6 @@ target_precompile_headers(firn_etcd_messages REUSE_FROM firn_messages)
 # The generated sources define conflicting file-local names.
 set_target_properties(firn_messages firn_etcd_messages PROPERTIES UNITY_BUILD OFF)
 
-include(${PROJECT_SOURCE_DIR}/cmake/GrpcStubs.cmake)
+if(FIRN_TESTS OR FIRN_BENCH)
+  include(${PROJECT_SOURCE_DIR}/cmake/GrpcStubs.cmake)
+endif()

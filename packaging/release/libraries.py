@@ -65,23 +65,10 @@ ENGINE = [
 # What the program needs besides, in the order of their dependencies.
 PROGRAM = [
     Library("zlib", "configure --static; make -j \"$jobs\" libz.a; make install"),
-    Library("abseil", "with_cmake -DABSL_PROPAGATE_CXX_STD=ON -DCMAKE_CXX_FLAGS_RELEASE='-O2 -DNDEBUG'"),
     # Debian's protoc has the same version. CMake looks for it if protobuf has no package file.
     Library("protobuf", """with_cmake -Dprotobuf_BUILD_TESTS=OFF -Dprotobuf_WITH_ZLIB=OFF \\
       -Dprotobuf_BUILD_PROTOC_BINARIES=OFF -DCMAKE_CXX_FLAGS_RELEASE='-O2 -DNDEBUG'
       rm -r "$prefix"/lib/cmake/protobuf"""),
-    Library("re2", "with_cmake -DCMAKE_CXX_FLAGS_RELEASE='-Os -DNDEBUG'"),
-    Library("c-ares", "with_cmake -DCARES_SHARED=OFF -DCARES_STATIC=ON -DCARES_BUILD_TOOLS=OFF"),
-    # Only the command line's client uses it. Its own installation needs a second, plain-text build.
-    # Headers take most of its time, so the common ones are precompiled.
-    Library("grpc", """echo 'target_precompile_headers(grpc PRIVATE
-      $<$<COMPILE_LANGUAGE:CXX>:${PROJECT_SOURCE_DIR}/src/core/lib/channel/channel_stack.h>)' >>CMakeLists.txt
-      configure_with_cmake -DCMAKE_CXX_FLAGS_RELEASE='-O1 -DNDEBUG' -DProtobuf_PROTOC_LIBRARY=unused \\
-      -DgRPC_BUILD_CODEGEN=OFF -DgRPC_ABSL_PROVIDER=package -DgRPC_CARES_PROVIDER=package \\
-      -DgRPC_PROTOBUF_PROVIDER=package -DgRPC_RE2_PROVIDER=package -DgRPC_SSL_PROVIDER=package \\
-      -DgRPC_ZLIB_PROVIDER=package
-      cmake --build out -j "$jobs" --target grpc++
-      cp out/*.a "$prefix/lib"; copy_headers include/*"""),
     Library("jemalloc", """configure --disable-shared --disable-doc
       make -j "$jobs" install_lib_static install_include"""),
     Library("libxcrypt", """./autogen.sh; with_autotools --disable-obsolete-api --disable-werror"""),

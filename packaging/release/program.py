@@ -26,8 +26,6 @@ def make(release: pathlib.Path) -> list[notices.Notice]:
     used = libraries.ENGINE + libraries.PROGRAM
     libraries.provide(X86_64, used)
     others = [*notices.of_libraries(used), *_unpack_sources()]
-    (X86_64.prefix / "lib/cmake/grpc").mkdir(exist_ok=True)
-    shutil.copy2(TREE / "packaging/release/gRPCConfig.cmake", X86_64.prefix / "lib/cmake/grpc")
     say("building the program")
     # Anew, because the files of an updated package may be older than the last build.
     build = emptied(X86_64.folder / "program")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds the program with conda-forge's compiler and libraries, which are much newer than Debian's,
-and runs those tests on it that depend most on protobuf and gRPC."""
+and runs those tests on it that depend most on protobuf, nghttp2 and OpenSSL."""
 import os
 import shutil
 import sys
@@ -11,7 +11,7 @@ from clone import ROOT
 from shared_object import dynamic, run
 
 # llhttp and protozero come from the host.
-PACKAGES = """gcc_linux-64 gxx_linux-64 cmake ninja pkg-config libgrpc>=1.83 libprotobuf>=7.35 asio
+PACKAGES = """gcc_linux-64 gxx_linux-64 cmake ninja pkg-config libprotobuf>=7.35 asio
     cli11 expat jemalloc leveldb libcurl libedit libnghttp2 libxcrypt lz4-c nlohmann_json openssl
     simdjson snappy spdlog tomlplusplus xxhash yaml zlib zstd""".split()
 TESTS = (("smoke/serve_test.py",), ("smoke/tls_test.py",), ("etcd/gateway_test.py",),

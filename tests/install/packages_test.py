@@ -65,9 +65,10 @@ class TestPackages:
 
     def test_each_component_has_a_package_that_declares_its_dependencies(self):
         assert sorted(self.paths) == sorted(PACKAGES)
-        for library in ("libc6", "libgrpc++1.51", "libtomlplusplus3", "libzstd1"):
+        for library in ("libc6", "libnghttp2-14", "libtomlplusplus3", "libzstd1"):
             assert f"{library} (>=" in self.field("firn", "Depends")
-        assert "libgrpc" not in self.field("libfirn0.2", "Depends")
+        for package in PACKAGES:
+            assert not re.search("libgrpc|libabsl|libre2|libc-ares", self.field(package, "Depends"))
         assert not re.search("libcurl|libnghttp2|libssl", self.field("libfirn0.2", "Depends"))
         for library in ("libfirn0.2 (=", "libnghttp2-14 (>=", "libssl3 (>="):
             assert library in self.field("libfirn-client0.2", "Depends")

@@ -27,18 +27,24 @@ def compile_commands(build):
 
 
 def configure(preset, folder):
+    """Configures a build for users, who need no gRPC."""
     found = re.findall(r"(?m)^LLHTTP_\w+_DIR:.*", (BUILD / "CMakeCache.txt").read_text())
-    subprocess.run(["cmake", "--preset", preset, "-B", folder, *(f"-D{each}" for each in found)],
-                   cwd=ROOT, check=True)
+    subprocess.run(["cmake", "--preset", preset, "-B", folder, "-DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON",
+                    *(f"-D{each}" for each in found)], cwd=ROOT, check=True)
     return compile_commands(folder)
 
 
 def test_the_program_of_dev_run_is_compiled_with_the_same_commands(tmp_path):
-    # The cluster benchmark is a program of its own, which ./dev run does not build.
-    commands = {each for each in configure("program", tmp_path) if "BUILD/bench/" not in each}
+    commands = configure("program", tmp_path)
     assert any("firn_cli" in command for command in commands)
     assert commands - compile_commands(BUILD) == set()
     assert not any("-Werror" in command for command in commands)
+
+
+def test_the_program_links_no_grpc() -> None:
+    libraries = subprocess.check_output(["ldd", BUILD / "bin/firn"], text=True)
+    assert "libnghttp2" in libraries
+    assert re.findall(r"lib(?:grpc|gpr|re2|cares|absl)\S*", libraries) == []
 
 
 def test_warnings_do_not_stop_the_packages(tmp_path):

@@ -37,7 +37,7 @@ def texts_in(archive):
 
 
 @pytest.mark.parametrize("pattern, inside", [
-    ("firn-*-linux-x86_64.tar.gz", "curl expat grpc jemalloc libxcrypt node-llhttp openssl"),
+    ("firn-*-linux-x86_64.tar.gz", "curl expat jemalloc libxcrypt nghttp2 node-llhttp openssl protozero"),
     ("firn-*-cp311-*x86_64.whl", "curl expat libstdc++ libzstd lz4 nghttp2 openssl protozero pybind11"),
     ("firn-*-cp311-*aarch64.whl", "curl expat libstdc++ libzstd lz4 nghttp2 openssl protozero pybind11"),
     ("firn-level-*.tgz", "curl expat libstdc++ libzstd lz4 nghttp2 node-addon-api openssl protozero"),
@@ -48,3 +48,8 @@ def test_each_file_carries_the_licences_of_its_contents(pattern, inside):
     for name in inside.split():
         assert f"\n==== {name} " in texts["NOTICES.txt"]
         assert f"\n==== {name} " in (RELEASE / "NOTICES.txt").read_text("utf-8")
+
+
+def test_no_file_carries_grpc() -> None:
+    notices = (RELEASE / "NOTICES.txt").read_text("utf-8")
+    assert re.findall(r"(?m)^==== (grpc|abseil|re2|c-ares) ", notices) == []
