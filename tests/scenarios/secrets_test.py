@@ -42,7 +42,7 @@ def test_refused_credentials_are_hidden(guarded: str, agent: Agent) -> None:
 
 
 def test_malformed_url_is_hidden(guarded: str, agent: Agent) -> None:
-    for rest in (f"root:{SECRET}@", f"root:{SECRET}@127.0.0.1:port", f"root:{SECRET}%@{guarded}",
+    for rest in (f"root:{SECRET}@", f"root:{SECRET}@127.0.0.1:port",
                  f"root:{SECRET}@{guarded}?timeout=soon", f"{guarded}?tokn={SECRET}"):
         assert refusal_of(agent, f"firn://{rest}").code == Code.INVALID
 

@@ -33,7 +33,7 @@ struct Failure : std::exception {
 };
 
 template <typename T>
-T Check(Result<T> result) {
+T Check(Result<T>&& result) {
   if (!result) {
     throw Failure(result.error());
   }
