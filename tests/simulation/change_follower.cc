@@ -24,8 +24,10 @@ void ChangeFollower::CatchUpAndCompare(TestReplica& node) {
 }
 
 Result<bool> ChangeFollower::ReadPage(const StoreView& view, bool compares) {
-  const ChangeQuery query{
-      .after = revision_, .span = span_, .count_max = random_.OneIn(3) ? 2 : SIZE_MAX};
+  // Without a revision it must copy the keys. Revision 0 would claim that its copy is empty.
+  const ChangeQuery query{.after = std::max<std::uint64_t>(revision_, 1),
+                          .span = span_,
+                          .count_max = random_.OneIn(3) ? 2 : SIZE_MAX};
   FIRN_TRY_ASSIGN(const ChangePage page,
                   ReadChanges(view, query, std::bind_front(&ChangeFollower::Apply, this)));
   if (page.loss == ChangePage::Loss::kMissed) {

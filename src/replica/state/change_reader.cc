@@ -19,8 +19,9 @@ constexpr std::size_t kFoundChangeBytes = 48;
 // Holds each change back until it knows whether another one of the same commit follows.
 class ChangePager {
  public:
-  ChangePager(const ChangeQuery& query, const std::function<void(const FoundChange&)>& visit)
-      : query_(query), visit_(visit), revision_(query.after) {}
+  ChangePager(const ChangeQuery& query, std::uint64_t after,
+              const std::function<void(const FoundChange&)>& visit)
+      : query_(query), visit_(visit), revision_(after) {}
 
   // Returns the page if it ends in or before this row.
   Result<std::optional<ChangePage>> AddRow(std::string_view value) {
@@ -122,10 +123,12 @@ Result<ChangePage> ReadChanges(const StoreView& view, const ChangeQuery& query,
   if (!database.keeps_changes()) {
     return ChangePage{.loss = ChangePage::Loss::kNotKept};
   }
-  ChangePager pager(query, visit);
-  if (query.after < database.last_change) {
+  // A follower at revision 0 has an empty copy.
+  const std::uint64_t after = query.after == 0 ? database.empty_at : query.after;
+  ChangePager pager(query, after, visit);
+  if (after < database.last_change) {
     ScanOptions options;
-    options.lower = ChangeRowKey(query.after + 1);
+    options.lower = ChangeRowKey(after + 1);
     options.upper = ChangeRowKey(database.last_change + 1);
     options.snapshot = &view.snapshot();
     Iterator rows = view.engine().NewIterator(options);

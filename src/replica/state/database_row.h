@@ -25,6 +25,8 @@ struct DatabaseRow {
   std::chrono::milliseconds keep_changes_for{0};
   // While changes are kept: the revision of the last one, or the one at which the feed starts.
   std::uint64_t last_change = 0;
+  // The revision at which the feed was turned on, if the database was empty then. Otherwise 0.
+  std::uint64_t empty_at = 0;
 
   bool keeps_changes() const { return keep_changes_for.count() > 0; }
   friend bool operator==(const DatabaseRow&, const DatabaseRow&) = default;

@@ -245,7 +245,7 @@ Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& comman
       row_.keep_changes_for = command.keep_changes_for;
     }
     if (!has_kept) {
-      RestartChanges(batch);
+      FIRN_TRY(StartChanges(batch));
     } else if (!row_.keeps_changes()) {
       batch.Write({Kind::kRangeDelete, ChangeRowKey(0), ChangeRowKey(batch.NextRevision())});
     }
@@ -270,6 +270,16 @@ Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& comman
       {.drops_keyspace = true,
        .commit = {.keyspaces = {{row->number, command.name}}, .mutations = {all}}},
       batch);
+}
+
+Result<void> DatabaseWriter::StartChanges(GroupBatch& batch) {
+  RestartChanges(batch);
+  if (row_.keeps_changes() && keyspace_count() == 0) {
+    const CommitCommand no_keys{.checks = {{Span{.is_range = true}}}};
+    FIRN_TRY_ASSIGN(const bool is_empty, AreReadsCurrent(no_keys, batch, row_.has_keyspaces));
+    row_.empty_at = is_empty ? row_.last_change : 0;
+  }
+  return {};
 }
 
 std::optional<KeyspaceRow> DatabaseWriter::FindKeyspace(std::string_view name) const {
@@ -317,6 +327,7 @@ Outcome DatabaseWriter::WriteKeyspace(std::string_view name, const KeyspaceRow& 
 void DatabaseWriter::RestartChanges(const GroupBatch& batch) {
   if (row_.keeps_changes()) {
     row_.last_change = batch.LastRevision();
+    row_.empty_at = 0;
   }
 }
 

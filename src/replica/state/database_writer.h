@@ -49,6 +49,7 @@ class DatabaseWriter {
   void WriteMutation(const Mutation& mutation, GroupBatch& batch);
 
   Result<Outcome> RunKeyspaceCommand(const KeyspaceCommand& command, GroupBatch& batch);
+  Result<void> StartChanges(GroupBatch& batch);
   std::optional<KeyspaceRow> FindKeyspace(std::string_view name) const;
   void RememberKeyspace(std::string_view name, const KeyspaceRow& row);
   Result<Outcome> CreateKeyspace(const KeyspaceCommand& command, GroupBatch& batch);

@@ -348,7 +348,27 @@ TEST_F(DatabaseWriterTest, AFollowerGetsEachChangeOnceWhateverItsPages) {
   }
 }
 
+TEST_F(DatabaseWriterTest, AFollowerStartsAtZeroIfTheFeedBeganWithoutKeys) {
+  Mutate({{kPut, Key("deleted"), "1"}});
+  const std::uint64_t copied = View().revision();
+  Mutate({{kDelete, kAll}});
+  KeepChanges(1h);
+  Mutate({{kPut, Key("a"), "1"}});
+  EXPECT_EQ(Follow({}), "a.");
+  Follow({.after = copied}, Loss::kMissed);
+  PassTime(1h);
+  Follow({}, Loss::kMissed);
+}
+
+TEST_F(DatabaseWriterTest, AKeyEarlierInTheGroupPrecedesTheFeed) {
+  const KeyspaceCommand keep{.kind = KeyspaceCommand::Kind::kKeepChanges, .keep_changes_for = 1h};
+  ApplyGroup({CommitOf({.mutations = {{kPut, Key("a"), "1"}}}),
+              {.kind = Command::Kind::kKeyspace, .operations = Keep(Encode(keep))}});
+  Follow({}, Loss::kMissed);
+}
+
 TEST_F(DatabaseWriterTest, AFollowerLearnsOfEveryGap) {
+  Mutate({{kPut, Key("old"), "1"}});
   Follow({}, Loss::kNotKept);
   KeepChanges(1h);
   Follow({}, Loss::kMissed);

@@ -119,10 +119,14 @@ void NeededRows::Add(const Command& command) {
   }
   if (command.kind == Command::Kind::kCommit) {
     AddRowsOf(DecodeCommit(command.operations).value(), *this);
-  } else if (command.kind == Command::Kind::kKeyspace &&
-             DecodeKeyspaceCommand(command.operations).value().kind ==
-                 KeyspaceCommand::Kind::kCreate) {
-    AddRowsOf({.checks = {{kKeysUnderMark}}}, *this);
+  } else if (command.kind == Command::Kind::kKeyspace) {
+    using enum KeyspaceCommand::Kind;
+    const KeyspaceCommand::Kind kind = DecodeKeyspaceCommand(command.operations).value().kind;
+    if (kind == kCreate) {
+      AddRowsOf({.checks = {{kKeysUnderMark}}}, *this);
+    } else if (kind == kKeepChanges || kind == kKeepChangesAtLeast) {
+      AddRowsOf({.checks = {{Span{.is_range = true}}}}, *this);
+    }
   }
   if (command.kind != Command::Kind::kEtcd) {
     return;
