@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "base/check.h"
@@ -105,6 +106,29 @@ TEST_F(OnACluster, ACommitChecksEachVisitedRowOnce) {
   transaction.NewIterator().SeekToLast();
   transaction.Commit().value();
   EXPECT_EQ(cluster_->checked, "[,c+)=2 f=1 g=0 [x,)=1 ");
+}
+
+TEST_F(OnACluster, IteratorsOfATransactionMoveOnOtherThreads) {
+  Fill(30);
+  Transaction transaction = database_.Begin();
+  std::vector<std::thread> threads;
+  for (int i = 0; i < 4; ++i) {
+    Iterator rows = transaction.NewIterator({.upper = "2"});
+    rows.SeekToFirst();
+    threads.emplace_back([rows = std::move(rows)]() mutable {
+      for (int seek = 0; seek < 500; ++seek) {
+        rows.Seek(std::to_string(100'000 + seek * 7 % 30));
+        rows.Next();
+      }
+    });
+  }
+  for (int i = 0; i < 500; ++i) {
+    transaction.Put("2" + std::to_string(i), "own");
+    transaction.DeleteRange("3", "4");
+  }
+  std::ranges::for_each(threads, &std::thread::join);
+  transaction.Commit().value();
+  EXPECT_EQ(cluster_->checked, "[,2)=30 ");
 }
 
 TEST_F(OnACluster, TransactRunsAgainAfterALossWhateverTheBodyMakesOfIt) {

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 use std::fmt;
 use std::marker::PhantomData;
-use std::sync::Mutex;
 use std::time::SystemTime;
 
 use crate::error::{Result, check};
 use crate::handle::Handle;
-use crate::transaction::{self, State};
 use crate::{Keyspace, ffi, time};
 
 /// A key and its value, borrowed from a [`Cursor`] until it moves.
@@ -40,8 +38,6 @@ pub type Entry<'a> = (&'a [u8], &'a [u8]);
 pub struct Cursor<'a, Source = Keyspace> {
     handle: Handle<'a, ffi::firn_iterator>,
     position: Position,
-    // On a cluster, a move uses the state of its transaction, which is not thread-safe.
-    transaction: Option<&'a Mutex<State>>,
     source: PhantomData<&'a Source>,
 }
 
@@ -57,8 +53,7 @@ type Move = unsafe extern "C" fn(*mut ffi::firn_iterator);
 impl Cursor<'_> {
     /// Returns it without the borrow, so that a task or a struct can [own](crate#ownership) it.
     pub fn into_owned(self) -> Cursor<'static> {
-        let Self { handle, position, .. } = self;
-        Cursor { handle: handle.into_owned(), position, transaction: None, source: PhantomData }
+        Cursor { handle: self.handle.into_owned(), position: self.position, source: PhantomData }
     }
 }
 
@@ -66,12 +61,9 @@ impl<'a, Source> Cursor<'a, Source> {
     /// # Safety
     ///
     /// The iterator has not moved yet. Its merge operators stay alive: the handle keeps them, or a
-    /// transaction that is borrowed for `'a`. `transaction` is set for a transaction on a cluster.
-    pub(crate) unsafe fn new(
-        handle: Handle<'a, ffi::firn_iterator>,
-        transaction: Option<&'a Mutex<State>>,
-    ) -> Self {
-        Self { handle, position: Position::New, transaction, source: PhantomData }
+    /// transaction that is borrowed for `'a`.
+    pub(crate) unsafe fn new(handle: Handle<'a, ffi::firn_iterator>) -> Self {
+        Self { handle, position: Position::New, source: PhantomData }
     }
 
     /// Makes all values empty from now on, so that moves read no large value and call no merge
@@ -109,16 +101,16 @@ impl<'a, Source> Cursor<'a, Source> {
     pub fn seek(&mut self, key: impl AsRef<[u8]>) -> Result<Option<Entry<'_>>> {
         let key = key.as_ref();
         // SAFETY: The iterator is live, no entry is borrowed, and the key is a slice.
-        self.move_with(|raw| unsafe { ffi::firn_iterator_seek(raw, key.as_ptr(), key.len()) })
+        unsafe { ffi::firn_iterator_seek(self.handle.raw(), key.as_ptr(), key.len()) };
+        self.land()
     }
 
     /// Moves to the last entry of the range at or before `key`.
     pub fn seek_for_prev(&mut self, key: impl AsRef<[u8]>) -> Result<Option<Entry<'_>>> {
         let key = key.as_ref();
         // SAFETY: The iterator is live, no entry is borrowed, and the key is a slice.
-        self.move_with(|raw| unsafe {
-            ffi::firn_iterator_seek_for_prev(raw, key.as_ptr(), key.len())
-        })
+        unsafe { ffi::firn_iterator_seek_for_prev(self.handle.raw(), key.as_ptr(), key.len()) };
+        self.land()
     }
 
     /// Returns the entry that the cursor is on.
@@ -148,17 +140,12 @@ impl<'a, Source> Cursor<'a, Source> {
             Position::Stopped => return Ok(None),
         };
         // SAFETY: The iterator is live, no entry is borrowed, and only a valid iterator advances.
-        self.move_with(|raw| unsafe { step(raw) })
+        unsafe { step(self.handle.raw()) };
+        self.land()
     }
 
     #[inline]
-    fn move_with(
-        &mut self,
-        call: impl FnOnce(*mut ffi::firn_iterator),
-    ) -> Result<Option<Entry<'_>>> {
-        let guard = self.transaction.map(transaction::lock);
-        call(self.handle.raw());
-        drop(guard);
+    fn land(&mut self) -> Result<Option<Entry<'_>>> {
         // SAFETY: The iterator is live.
         if unsafe { ffi::firn_iterator_valid(self.handle.raw()) } != 0 {
             self.position = Position::OnEntry;

@@ -341,7 +341,7 @@ impl Keyspace {
         with_bounds(range, |lower, lower_size, upper, upper_size| unsafe {
             let (raw, at) = (self.raw(), raw_at(at));
             let iterator = ffi::firn_iterator_new(raw, lower, lower_size, upper, upper_size, at);
-            Cursor::new(Handle::new(iterator).keeping(self.handle.callbacks().cloned()), None)
+            Cursor::new(Handle::new(iterator).keeping(self.handle.callbacks().cloned()))
         })
     }
 

@@ -51,7 +51,7 @@ pub struct Transaction<'a>(TransactionView<'a>);
 /// What the views of a transaction share. The library's transaction is not thread-safe, so this is
 /// kept in a mutex.
 #[derive(Debug)]
-pub(crate) struct State {
+struct State {
     handle: Handle<'static, ffi::firn_transaction>,
     home: Keyspace, // Selected between calls. It keeps the merge operators alive.
     settings: WriteSettings, // What the library gives the next write.
@@ -208,12 +208,11 @@ impl TransactionView<'_> {
     /// Like [`range`](Self::range), without copies.
     pub fn cursor(&self, range: impl KeyRange) -> Cursor<'_, Self> {
         with_bounds(range, |lower, lower_size, upper, upper_size| {
-            let mut state = lock(&self.state);
-            let shared = state.home.is_remote().then_some(&*self.state);
             // SAFETY: See `select`. The new iterator copies the bounds, and borrows this view.
-            state.select(&self.keyspace, |raw| unsafe {
-                let raw = ffi::firn_transaction_iterator(raw, lower, lower_size, upper, upper_size);
-                Cursor::new(Handle::new(raw), shared)
+            self.select(|raw| unsafe {
+                Cursor::new(Handle::new(ffi::firn_transaction_iterator(
+                    raw, lower, lower_size, upper, upper_size,
+                )))
             })
         })
     }
@@ -267,7 +266,7 @@ impl TransactionView<'_> {
     }
 
     fn write(&self, call: impl FnOnce(*mut ffi::firn_transaction)) {
-        let mut state = lock(&self.state);
+        let mut state = self.lock();
         if state.settings != self.keyspace.settings() {
             state.settings = self.keyspace.settings();
             // SAFETY: See `select`. The options are live or null, and the library copies them.
@@ -281,13 +280,13 @@ impl TransactionView<'_> {
     /// Passes the transaction to `call`, with this view's keyspace selected. The transaction is live
     /// and in no other call, because this thread holds the mutex.
     fn select<T>(&self, call: impl FnOnce(*mut ffi::firn_transaction) -> T) -> T {
-        lock(&self.state).select(&self.keyspace, call)
+        self.lock().select(&self.keyspace, call)
     }
-}
 
-pub(crate) fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
-    callbacks::assert_outside(); // A merge operator runs while its read holds the mutex.
-    state.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, State> {
+        callbacks::assert_outside(); // A merge operator runs while its read holds the mutex.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl State {

@@ -64,7 +64,7 @@ void Hold::AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges)
 // ahead of this one in the queue.
 void Hold::AddTo(ReadRequest& request) {
   for (Hold* other = first_hold_of_thread; other != nullptr; other = other->next_of_thread_) {
-    if (other != this && !other->snapshot_.expired()) {
+    if (other != this && other->is_granted()) {
       other->outcome_.is_disturbed = true;
       other->End();
     }
@@ -74,14 +74,14 @@ void Hold::AddTo(ReadRequest& request) {
 }
 
 void Hold::End() {
-  if (const std::shared_ptr<ServerSnapshot> snapshot = snapshot_.lock()) {
+  if (const std::shared_ptr<ServerSnapshot> snapshot = LockSnapshot()) {
     snapshot->EndHold();
   }
 }
 
 void Hold::MakeWayFor(const CommitRequest& request) {
   for (Hold* hold = first_hold_of_thread; hold != nullptr; hold = hold->next_of_thread_) {
-    const std::shared_ptr<ServerSnapshot> snapshot = hold->snapshot_.lock();
+    const std::shared_ptr<ServerSnapshot> snapshot = hold->LockSnapshot();
     if (snapshot == nullptr || snapshot.get() == request.snapshot) {
       continue;
     }

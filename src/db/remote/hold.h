@@ -6,6 +6,7 @@
 // would delay them until the hold times out. So a thread ends its own hold before it waits for it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -30,8 +31,12 @@ class Hold {
 
   // Makes the request take this hold.
   void AddTo(ReadRequest& request);
-  void NoteGranted(const std::shared_ptr<ServerSnapshot>& snapshot) { snapshot_ = snapshot; }
-  bool is_granted() const { return !snapshot_.expired(); }
+  // Call at most once. An iterator may do so on another thread.
+  void NoteGranted(const std::shared_ptr<ServerSnapshot>& snapshot) {
+    snapshot_ = snapshot;
+    is_granted_ = true;
+  }
+  bool is_granted() const { return is_granted_; }
   void End();
 
   // Call before each commit.
@@ -52,6 +57,9 @@ class Hold {
   };
 
  private:
+  std::shared_ptr<ServerSnapshot> LockSnapshot() const {
+    return is_granted_ ? snapshot_.lock() : nullptr;
+  }
   void AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges);
 
   const KeyspacesByNumber keyspaces_;
@@ -60,6 +68,7 @@ class Hold {
   std::vector<Span> spans_;  // They refer to keyspaces_ and ranges_.
   KeySet keys_;
   std::weak_ptr<ServerSnapshot> snapshot_;
+  std::atomic<bool> is_granted_{false};
   HoldOutcome outcome_;
   Hold* next_of_thread_ = nullptr;
 };

@@ -21,8 +21,19 @@ Result<void> OwnWrites::Effect::ApplyTo(std::optional<std::string>& value) const
   return {};
 }
 
+std::string_view OwnWrites::Keep(std::string_view operations) {
+  const MutexLock lock(mutex_);
+  return kept_.emplace_front(operations);
+}
+
+std::size_t OwnWrites::count() const {
+  const MutexLock lock(mutex_);
+  return count_;
+}
+
 Result<void> OwnWrites::Add(std::string_view operations) {
   return VisitOperations(operations, [this](const BatchOperation& operation) -> Result<void> {
+    const MutexLock lock(mutex_);
     (operation.kind == Kind::kRangeDelete ? range_deletes_ : by_key_[operation.key])
         .push_back({++count_, operation});
     return {};
@@ -30,6 +41,7 @@ Result<void> OwnWrites::Add(std::string_view operations) {
 }
 
 OwnWrites::Effect OwnWrites::EffectOn(std::string_view key, std::size_t count) const {
+  const MutexLock lock(mutex_);
   std::size_t deleted_by = 0;
   for (const auto& [number, range] : range_deletes_) {
     if (number <= count && range.key <= key && Precedes(key, range.Tombstone({}).upper)) {
@@ -58,6 +70,7 @@ OwnWrites::Effect OwnWrites::EffectOn(std::string_view key, std::size_t count) c
 }
 
 std::optional<std::string_view> OwnWrites::FindKey(Cut from, bool is_forward) const {
+  const MutexLock lock(mutex_);
   const auto after = from ? by_key_.lower_bound(*from) : by_key_.end();
   if (after == (is_forward ? by_key_.end() : by_key_.begin())) {
     return std::nullopt;

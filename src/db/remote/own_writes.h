@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A transaction's writes to one keyspace, as its reads see them. Writes are numbered from 1, and an
-// iterator sees those up to the count at its creation. Not thread-safe.
+// iterator sees those up to the count at its creation. Thread-safe, because it may move on another
+// thread.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/mutex.h"
 #include "db/remote/page_window.h"
 #include "format/operand.h"
 #include "wal/operations.h"
@@ -32,11 +34,11 @@ class OwnWrites {
   };
 
   // Returns a copy of the operations that lives as long as this object.
-  std::string_view Keep(std::string_view operations) { return kept_.emplace_front(operations); }
+  std::string_view Keep(std::string_view operations);
   // Takes operations from Keep.
   Result<void> Add(std::string_view operations);
 
-  std::size_t count() const { return count_; }
+  std::size_t count() const;
   Effect EffectOn(std::string_view key, std::size_t count) const;
   // Returns the nearest key that any write names.
   std::optional<std::string_view> FindKey(Cut from, bool is_forward) const;
@@ -47,10 +49,11 @@ class OwnWrites {
     BatchOperation operation;
   };
 
-  std::forward_list<std::string> kept_;
-  std::map<std::string_view, std::vector<Write>> by_key_;
-  std::vector<Write> range_deletes_;
-  std::size_t count_ = 0;
+  mutable Mutex mutex_;
+  std::forward_list<std::string> kept_ FIRN_GUARDED_BY(mutex_);
+  std::map<std::string_view, std::vector<Write>> by_key_ FIRN_GUARDED_BY(mutex_);
+  std::vector<Write> range_deletes_ FIRN_GUARDED_BY(mutex_);
+  std::size_t count_ FIRN_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace firn::remote

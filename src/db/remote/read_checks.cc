@@ -10,12 +10,17 @@ namespace firn::remote {
 
 void ReadChecks::AddRange(std::string_view lower, std::optional<std::string_view> upper,
                           std::optional<std::string_view> row) {
-  if (Precedes(lower, upper)) {
+  const MutexLock lock(mutex_);
+  if (!is_finished_ && Precedes(lower, upper)) {
     Join(lower, upper, row).is_key = false;
   }
 }
 
 void ReadChecks::AddKey(std::string_view key, bool is_stored) {
+  const MutexLock lock(mutex_);
+  if (is_finished_) {
+    return;
+  }
   const std::string end = KeyAfter(key);
   Range& range = Join(key, end, is_stored ? std::optional(key) : std::nullopt);
   range.is_key = range.upper == end && ranges_.contains(key);
@@ -44,7 +49,9 @@ ReadChecks::Range& ReadChecks::Join(std::string_view lower, std::optional<std::s
   return joined;
 }
 
-void ReadChecks::AppendTo(std::vector<Check>& checks, const KeyspaceId& keyspace) const {
+void ReadChecks::Finish(const KeyspaceId& keyspace, std::vector<Check>& checks) {
+  const MutexLock lock(mutex_);
+  is_finished_ = true;
   for (const auto& [lower, range] : ranges_) {
     checks.push_back({.span = {.keyspace = keyspace,
                                .lower = lower,

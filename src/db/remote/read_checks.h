@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a transaction has read from one keyspace: disjoint ranges, each with its number of stored
-// rows (decision 45). Reading a row again adds nothing to the commit. Not thread-safe.
+// rows (decision 45). Reading a row again adds nothing to the commit. Thread-safe, like OwnWrites.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/mutex.h"
 #include "db/remote/connection.h"
 
 namespace firn::remote {
@@ -23,8 +24,8 @@ class ReadChecks {
                 std::optional<std::string_view> row);
   void AddKey(std::string_view key, bool is_stored);
 
-  // The checks refer to this object.
-  void AppendTo(std::vector<Check>& checks, const KeyspaceId& keyspace) const;
+  // The checks refer to this object, so it ignores later reads.
+  void Finish(const KeyspaceId& keyspace, std::vector<Check>& checks);
 
  private:
   struct Range {
@@ -33,9 +34,12 @@ class ReadChecks {
     bool is_key = false;  // A member checks a key faster than a range.
   };
   Range& Join(std::string_view lower, std::optional<std::string_view> upper,
-              std::optional<std::string_view> row);
+              std::optional<std::string_view> row) FIRN_REQUIRES(mutex_);
 
-  std::map<std::string, Range, std::less<>> ranges_;  // By lower bound. None adjoins another.
+  Mutex mutex_;
+  // By lower bound. None adjoins another.
+  std::map<std::string, Range, std::less<>> ranges_ FIRN_GUARDED_BY(mutex_);
+  bool is_finished_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace firn::remote

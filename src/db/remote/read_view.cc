@@ -48,8 +48,11 @@ void ReadView::Open() {
 
 Result<ReadResponse> ReadView::Read(ReadRequest request) {
   FIRN_TRY(status());
-  if (snapshot_ == nullptr) {
-    return ReadFirst(request);
+  if (!has_snapshot_) {
+    const std::scoped_lock lock(first_read_mutex_);
+    if (!has_snapshot_) {
+      return ReadFirst(request);
+    }
   }
   request.snapshot = snapshot_.get();
   Result<ReadResponse> response = database_->connection().Read(request);
@@ -68,13 +71,18 @@ Result<ReadResponse> ReadView::ReadFirst(ReadRequest& request) {
     hold_->AddTo(request);
   }
   FIRN_TRY_ASSIGN(ReadResponse response, database_->connection().Read(request));
-  point_ = response.point;
-  snapshot_ = std::move(response.snapshot);
-  if (use_ == Use::kLasting) {
-    opened_at_ = database_->clock().Now();
+  if (has_snapshot_) {  // A signal handler was first.
+    request.hold.clear();
+    return Read(std::move(request));
   }
-  if (hold_ != nullptr) {
-    hold_->NoteGranted(snapshot_);
+  if (response.snapshot != nullptr) {
+    point_ = response.point;
+    snapshot_ = std::move(response.snapshot);
+    opened_at_ = database_->clock().Now();
+    has_snapshot_ = true;
+    if (hold_ != nullptr) {
+      hold_->NoteGranted(snapshot_);
+    }
   }
   return response;
 }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One state of a cluster: that at the first read. A snapshot on one member keeps it for later
-// reads. Thread-safe after the first read.
+// reads. Thread-safe, except for Open.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -45,10 +46,12 @@ class ReadView {
   bool is_inherited() const { return mark_.is_inherited(); }
   bool is_lost() const { return is_lost_; }
   const RemoteDatabase& database() const { return *database_; }
-  // These are empty before the first read.
-  const ReadPoint& point() const { return point_; }
-  ServerSnapshot* snapshot() const { return snapshot_.get(); }
-  std::optional<std::chrono::nanoseconds> opened_at() const { return opened_at_; }
+  // These are empty until a read has opened the snapshot.
+  ReadPoint point() const { return has_snapshot_ ? point_ : ReadPoint{}; }
+  ServerSnapshot* snapshot() const { return has_snapshot_ ? snapshot_.get() : nullptr; }
+  std::optional<std::chrono::nanoseconds> opened_at() const {
+    return has_snapshot_ ? std::optional(opened_at_) : std::nullopt;
+  }
 
  private:
   Result<ReadResponse> ReadFirst(ReadRequest& request);
@@ -58,9 +61,11 @@ class ReadView {
   const std::shared_ptr<Hold> hold_;
   const ProcessMark mark_;
   Result<void> status_;
+  std::recursive_mutex first_read_mutex_;  // A signal handler may read while its thread waits.
+  std::atomic<bool> has_snapshot_{false};  // The next three are constant once it is set.
   ReadPoint point_;
   std::shared_ptr<ServerSnapshot> snapshot_;
-  std::optional<std::chrono::nanoseconds> opened_at_;
+  std::chrono::nanoseconds opened_at_{0};
   std::atomic<bool> is_lost_{false};
 };
 

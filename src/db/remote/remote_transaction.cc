@@ -129,6 +129,7 @@ void RemoteTransaction::Write(const WriteBatch& batch) {
 }
 
 Result<void> RemoteTransaction::AddWrites(std::string_view operations) {
+  FIRN_TRY(view_->status());
   KeyspaceInTransaction& current = *Current();
   operations = current.writes.Keep(operations);
   const std::size_t first = mutations_.size();
@@ -144,7 +145,7 @@ Result<void> RemoteTransaction::AddWrites(std::string_view operations) {
 std::vector<Check> RemoteTransaction::Checks() const {
   std::vector<Check> checks;
   for (const auto& [number, used] : keyspaces_) {
-    used->checks.AppendTo(checks, IdOf(used->keyspace));
+    used->checks.Finish(IdOf(used->keyspace), checks);
   }
   return checks;
 }
@@ -158,10 +159,11 @@ Result<void> RemoteTransaction::Commit(const WriteOptions& options) {
   if (const auto opened_at = view_->opened_at()) {
     run_time_ = view_->database().clock().Now() - *opened_at;
   }
+  std::vector<Check> checks = Checks();  // If there is one, the point is known.
   has_sent_commit_ = true;
   const Result<void> committed =
       view_->database().Commit({.point = view_->point(),
-                                .checks = Checks(),
+                                .checks = std::move(checks),
                                 .mutations = mutations_,
                                 .snapshot = view_->snapshot(),
                                 .releases_snapshot = view_.use_count() == 1});

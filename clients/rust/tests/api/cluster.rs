@@ -197,25 +197,6 @@ fn threads_scan_and_write_in_one_transaction() -> Result<()> {
 }
 
 #[test]
-fn a_moving_cursor_locks_its_transaction() -> Result<()> {
-    let mut node = Node::start();
-    let db = node.open();
-    node.kill(); // The first read waits for the restart.
-    db.transact(|transaction| {
-        let mut cursor = transaction.cursor(..);
-        thread::scope(|threads| {
-            let moving = threads.spawn(move || cursor.move_next().map(drop));
-            while !format!("{transaction:?}").contains("<locked>") {
-                assert!(!moving.is_finished(), "the cursor moved without the lock");
-                thread::park_timeout(Duration::from_millis(5));
-            }
-            node.restart();
-            moving.join().unwrap()
-        })
-    })
-}
-
-#[test]
 fn calls_without_a_result_report_an_outage_later() -> Result<()> {
     let mut node = Node::start();
     node.open().put("k", "v")?; // The short timeout need not cover the election.
