@@ -63,6 +63,9 @@ void Hold::AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges)
 // An outer hold of this thread ends even if it has other keys: a third hold may wait for it, and be
 // ahead of this one in the queue.
 void Hold::AddTo(ReadRequest& request) {
+  if (is_requested_.exchange(true)) {
+    return;
+  }
   for (Hold* other = first_hold_of_thread; other != nullptr; other = other->next_of_thread_) {
     if (other != this && other->is_granted()) {
       other->outcome_.is_disturbed = true;

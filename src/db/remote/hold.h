@@ -29,7 +29,7 @@ class Hold {
   // Covers the stored keys of `footprint` that lie in `keyspaces`.
   Hold(const Footprint& footprint, KeyspacesByNumber keyspaces, std::chrono::milliseconds limit);
 
-  // Makes the request take this hold.
+  // Makes the first request take this hold. A second one would wait for the first.
   void AddTo(ReadRequest& request);
   // Call at most once. An iterator may do so on another thread.
   void NoteGranted(const std::shared_ptr<ServerSnapshot>& snapshot) {
@@ -68,6 +68,7 @@ class Hold {
   std::vector<Span> spans_;  // They refer to keyspaces_ and ranges_.
   KeySet keys_;
   std::weak_ptr<ServerSnapshot> snapshot_;
+  std::atomic<bool> is_requested_{false};
   std::atomic<bool> is_granted_{false};
   HoldOutcome outcome_;
   Hold* next_of_thread_ = nullptr;

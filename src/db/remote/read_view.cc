@@ -49,10 +49,11 @@ void ReadView::Open() {
 Result<ReadResponse> ReadView::Read(ReadRequest request) {
   FIRN_TRY(status());
   if (!has_snapshot_) {
-    const std::scoped_lock lock(first_read_mutex_);
-    if (!has_snapshot_) {
-      return ReadFirst(request);
+    Result<ReadResponse> first = ReadCurrent(request);
+    if (!first || first->snapshot == nullptr || AdoptState(*first)) {
+      return first;
     }
+    request.hold.clear();
   }
   request.snapshot = snapshot_.get();
   Result<ReadResponse> response = database_->connection().Read(request);
@@ -62,7 +63,7 @@ Result<ReadResponse> ReadView::Read(ReadRequest request) {
   return response;
 }
 
-Result<ReadResponse> ReadView::ReadFirst(ReadRequest& request) {
+Result<ReadResponse> ReadView::ReadCurrent(ReadRequest& request) {
   FIRN_TRY(database_->CheckOpen());
   if (use_ == Use::kLasting) {
     request.opens = ReadRequest::Opens::kAlways;
@@ -70,21 +71,22 @@ Result<ReadResponse> ReadView::ReadFirst(ReadRequest& request) {
   if (hold_ != nullptr) {
     hold_->AddTo(request);
   }
-  FIRN_TRY_ASSIGN(ReadResponse response, database_->connection().Read(request));
-  if (has_snapshot_) {  // A signal handler was first.
-    request.hold.clear();
-    return Read(std::move(request));
+  return database_->connection().Read(request);
+}
+
+bool ReadView::AdoptState(const ReadResponse& response) {
+  const MutexLock lock(adoption_mutex_);
+  if (has_snapshot_) {
+    return false;
   }
-  if (response.snapshot != nullptr) {
-    point_ = response.point;
-    snapshot_ = std::move(response.snapshot);
-    opened_at_ = database_->clock().Now();
-    has_snapshot_ = true;
-    if (hold_ != nullptr) {
-      hold_->NoteGranted(snapshot_);
-    }
+  point_ = response.point;
+  snapshot_ = response.snapshot;
+  opened_at_ = database_->clock().Now();
+  has_snapshot_ = true;
+  if (hold_ != nullptr) {
+    hold_->NoteGranted(snapshot_);
   }
-  return response;
+  return true;
 }
 
 // A request has at most twice the keys that the last one returned, so that large values do not

@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,6 +16,7 @@
 #include <vector>
 
 #include "base/fork.h"
+#include "base/mutex.h"
 #include "db/read/read_mode.h"
 #include "db/read/scan_bounds.h"
 #include "db/remote/hold.h"
@@ -54,14 +54,16 @@ class ReadView {
   }
 
  private:
-  Result<ReadResponse> ReadFirst(ReadRequest& request);
+  Result<ReadResponse> ReadCurrent(ReadRequest& request);
+  // Returns false if another thread or a signal handler has fixed the state meanwhile.
+  bool AdoptState(const ReadResponse& response);
 
   const std::shared_ptr<RemoteDatabase> database_;
   const Use use_;
   const std::shared_ptr<Hold> hold_;
   const ProcessMark mark_;
   Result<void> status_;
-  std::recursive_mutex first_read_mutex_;  // A signal handler may read while its thread waits.
+  Mutex adoption_mutex_;
   std::atomic<bool> has_snapshot_{false};  // The next three are constant once it is set.
   ReadPoint point_;
   std::shared_ptr<ServerSnapshot> snapshot_;
