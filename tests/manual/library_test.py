@@ -224,3 +224,8 @@ def test_nodejs_programs_store_lock_and_migrate(shell: Shell) -> None:
     preload = shlex.quote(os.environ.get("FIRN_PRELOAD", ""))
     shell.run(f'node() {{ LD_PRELOAD={preload} ASAN_OPTIONS=detect_leaks=0 command node "$@"; }}')
     check_nodejs(shell)
+
+
+def test_a_program_moves_from_a_directory_to_a_cluster(web: Shell) -> None:
+    save_files("library/cluster.md", web.directory)
+    assert re.findall(r"visit \d", web.follow("library/cluster.md")) == ["visit 1", "visit 2"]
