@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/http2/poller.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -27,6 +28,23 @@ int PollTimeout(Instant now, Instant deadline) {
   return static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, INT_MAX));
 }
 
+// Returns true if a signal ended the wait. poll(2) fails if it gets more entries than
+// RLIMIT_NOFILE, or lacks memory. Open descriptors still work then, and none of them blocks, so all
+// are reported as ready after a pause.
+bool PollOrPause(std::vector<pollfd>& watched, int timeout_ms) {
+  constexpr int kPauseMs = 2;
+  if (::poll(watched.data(), static_cast<nfds_t>(watched.size()), timeout_ms) >= 0) {
+    return false;
+  }
+  if (errno == EINTR) {
+    return true;
+  }
+  for (pollfd& each : watched) {
+    each.revents = each.fd < 0 ? short{0} : each.events;
+  }
+  return ::poll(nullptr, 0, timeout_ms == 0 ? 0 : kPauseMs) < 0 && errno == EINTR;
+}
+
 }  // namespace
 
 void Poller::Reset() {
@@ -42,7 +60,7 @@ void Poller::OpenPipe() {
   }
   posix::Descriptor read_end(posix::OpenInTable([&] { return ends[0]; }));
   posix::Descriptor write_end(posix::OpenInTable([&] { return ends[1]; }));
-  if (read_end.valid() && write_end.valid()) {
+  if (read_end.valid() && write_end.valid() && ::fcntl(read_end.get(), F_SETFL, O_NONBLOCK) == 0) {
     read_end_ = std::move(read_end);
     write_end_ = std::move(write_end);
   }
@@ -58,9 +76,7 @@ bool Poller::Wait(Instant now) {
     WakeAt(now);
   }
   Watch(read_end_.get(), POLLIN);
-  const bool is_signalled = ::poll(watched_.data(), static_cast<nfds_t>(watched_.size()),
-                                   PollTimeout(now, deadline_)) < 0 &&
-                            errno == EINTR;
+  const bool is_signalled = PollOrPause(watched_, PollTimeout(now, deadline_));
   state_ = State::kAwake;
   if (watched_.back().revents != 0) {
     std::array<char, 64> bytes{};
