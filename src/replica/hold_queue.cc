@@ -8,6 +8,7 @@
 #include "limits/limit.h"
 #include "replica/state/session_table.h"
 #include "replica/types/database_commands.h"
+#include "replica/types/held_reply.h"
 
 namespace firn {
 namespace {
@@ -60,6 +61,13 @@ void ReplyIfWaiting(CommandWaiter* waiter, CommandStatus status) {
   if (waiter != nullptr) {
     waiter->OnReply({.status = status});
   }
+}
+
+// An active hold waits only for pending writes. So does every claim while no hold is granted. Those
+// writes may be stalled for ever, whereas a granted hold ends unless its holder renews it.
+CommandReply ReplyToResend(bool is_active_hold, std::size_t granted_count) {
+  return is_active_hold || granted_count == 0 ? CommandReply{.status = CommandStatus::kOverloaded}
+                                              : HeldReply();
 }
 
 }  // namespace
@@ -245,7 +253,7 @@ void HoldQueue::AwaitTurn(Claim& claim, const Command& command, CommandWaiter& w
   if (unanswered_bytes_ + command.queued_bytes() > kUnansweredBytesMax) {
     NoteLimitOf(claim);
     KeepTicket(claim);
-    return waiter.OnReply({.status = CommandStatus::kOverloaded});
+    return waiter.OnReply(ReplyToResend(claim.stage == Stage::kActiveHold, granted_count_));
   }
   unanswered_bytes_ += command.queued_bytes();
   claim.command = command;
@@ -277,7 +285,9 @@ void HoldQueue::EndClaim(ClaimId id) {
        wait = waits_.erase(wait)) {
     woken_.emplace(claims_.at(wait->second).ticket, wait->second);
   }
-  ReplyIfWaiting(TakeWaiter(claim), CommandStatus::kOverloaded);
+  if (CommandWaiter* waiter = TakeWaiter(claim)) {
+    waiter->OnReply(ReplyToResend(claim.stage == Stage::kActiveHold, granted_count_));
+  }
 }
 
 HoldQueue::ClaimId HoldQueue::FindBlocker(const Claim& claim) {

@@ -17,6 +17,7 @@
 #include "replica/elected_cluster_testing.h"
 #include "replica/state/session_table.h"
 #include "replica/types/database_commands.h"
+#include "replica/types/held_reply.h"
 
 namespace firn::hold_queue_test {
 namespace {
@@ -168,6 +169,21 @@ class HoldQueueTest : public HoldRequests {
                         },
                     .on_blocked = [] {}}};
 };
+
+TEST_F(HoldQueueTest, BlamesOnlyAGrantedHoldForAWait) {
+  const auto is_held = [this](const Request& request) {
+    PassTime(kLongestWait);
+    EXPECT_EQ(request.status, kOverloaded);
+    return request.outcome == HeldReply().outcome;
+  };
+  Put("a");  // It stalls.
+  Hold(1, {kA});
+  EXPECT_FALSE(is_held(Put("a")));
+  Hold(2, {kB});
+  EXPECT_FALSE(is_held(Hold(1, {kA})));
+  EXPECT_TRUE(is_held(Put("b")));
+  EXPECT_TRUE(is_held(Put("b", std::string(HoldQueue::kUnansweredBytesMax, 'v'))));
+}
 
 TEST_F(HoldQueueTest, OverlappingHoldsAndWritesTakeTurnsInOrder) {
   EXPECT_EQ(Hold(1, {kA}).status, kDone);

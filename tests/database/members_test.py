@@ -78,10 +78,10 @@ def test_holder_commits_before_other_writers_and_the_next_holder_reads_that(memb
     span = key(b"k", space)
     read = second.read(span, hold={"id": 1, "spans": [span], "timeout_ms": 5000})
     request = {"queries": [{"span": span}], "hold": {"id": 2, "spans": [span]}}
-    for _ in range(2):
+    for writer in (leader, second):
         queued = third.start("Read", **request)
         with refused("OVERLOADED", "a transaction holds its keys"):
-            leader.commit(put(b"k", b"other", space))
+            writer.commit(put(b"k", b"other", space))
         with refused("OVERLOADED", "hold these keys"):  # Only a live client stays in the queue.
             queued.result()
         third.read(hold={"id": 1, "timeout_ms": 5000})

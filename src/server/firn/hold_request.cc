@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/hold_request.h"
 
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "replica/types/held_reply.h"
 #include "server/firn/level_wait.h"
 #include "server/firn/span_access.h"
 #include "server/member/replica_failure.h"
@@ -83,7 +83,6 @@ void HoldRequest::Submit() {
 // client: each hold of a frozen one would otherwise be granted, and block writers until it times
 // out.
 void HoldRequest::OnReply(const CommandReply& reply) {
-  constexpr std::uint64_t kHoldRetryMs = 50;
   // The client's retry may have taken over that place, and a release would end it.
   needs_release_ = reply.status != CommandStatus::kOverloaded;
   if (reply.status == CommandStatus::kDone) {
@@ -93,7 +92,8 @@ void HoldRequest::OnReply(const CommandReply& reply) {
   } else if (!service_.availability.is_open()) {
     then_(StatusOf(service_.availability.WhyClosed()));
   } else {
-    then_(StatusOf(Overloaded("other transactions hold these keys", kHoldRetryMs)));
+    then_(StatusOfFailure(reply.status, RequestKind::kRead, service_.replica,
+                          reply == HeldReply() ? "other transactions hold these keys" : ""));
   }
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "replica/types/held_reply.h"
 #include "server/firn/level_wait.h"
 #include "server/member/replica_failure.h"
 
@@ -27,7 +28,9 @@ void PendingWrite::OnReply(const CommandReply& reply) {
   reply_ = reply;
   call_->Post([this] {
     if (reply_.status != CommandStatus::kDone) {
-      call_->End(StatusOfFailure(reply_.status, RequestKind::kWrite, *replica_));
+      const char* reason =
+          reply_ == HeldReply() ? "a write must wait while a transaction holds its keys" : "";
+      call_->End(StatusOfFailure(reply_.status, RequestKind::kWrite, *replica_, reason));
     } else if (reply_.outcome.code == Outcome::Code::kAuthChanged) {
       call_->Restart();
     } else {

@@ -100,15 +100,9 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
   };
   switch (status) {
     case CommandStatus::kNotLeader: return NotLeader(leader);
-    case CommandStatus::kOverloaded: {
-      RpcError error =
-          Overloaded(reason_or("too many requests are waiting for the disk or for a quorum"),
-                     kOverloadRetryMs);
-      if (kind == RequestKind::kWrite && reason.empty()) {
-        error.text += "; a write also gets this while a transaction holds its keys";
-      }
-      return error;
-    }
+    case CommandStatus::kOverloaded:
+      return Overloaded(reason_or("too many requests are waiting for the disk or for a quorum"),
+                        kOverloadRetryMs);
     case CommandStatus::kStopped:
       return {.code = rpc::RpcCode::kUnavailable,
               .reason = Reason::NODE_STOPPED,
