@@ -81,20 +81,23 @@ bool IsLoopbackHost(const std::string& host) {
 
 }  // namespace
 
-// A wildcard or loopback address means the node's machine, not ours.
+// A socket, a wildcard or a loopback address means the node's machine. That is known to be ours
+// only if `endpoint` is a socket.
 std::string EtcdUrlOf(const v1::GetStatusResponse& status, const std::string& endpoint) {
+  const bool is_local = endpoint.starts_with("unix:");
+  const std::string machine = is_local ? "localhost" : HostOf(endpoint);
+  std::string socket;
   for (const std::string& url : status.etcd_urls()) {
-    const Result<std::string> address = client::ReadEndpoint(url, true);
-    if (!address || url.starts_with("unix:")) {
-      continue;  // A Unix socket.
+    if (url.starts_with("unix:")) {
+      socket = url;
+    } else if (const Result<std::string> address = client::ReadEndpoint(url, true)) {
+      const std::string host = HostOf(*address);
+      const bool is_relative =
+          host == "0.0.0.0" || host == "[::]" || (IsLoopbackHost(host) && !IsLoopbackHost(machine));
+      return is_relative ? std::string(url).replace(url.find(host), host.size(), machine) : url;
     }
-    const std::string host = HostOf(*address);
-    const bool is_relative = host == "0.0.0.0" || host == "[::]" ||
-                             (IsLoopbackHost(host) && !IsLoopbackHost(HostOf(endpoint)));
-    return is_relative ? std::string(url).replace(url.find(host), host.size(), HostOf(endpoint))
-                       : url;
   }
-  return "";
+  return is_local ? socket : "";
 }
 
 Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Open(client::ClientOptions options,

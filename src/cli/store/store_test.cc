@@ -75,6 +75,8 @@ TEST(EtcdUrl, NamesTheNodesMachineAndNotOurs) {
   EXPECT_EQ(url_of("http://localhost:2379", "db1:7101"), "http://db1:2379");
   EXPECT_EQ(url_of("http://127.0.0.2:2379", "localhost:7101"), "http://127.0.0.2:2379");
   EXPECT_EQ(url_of("unix:other.sock", "db1:7101"), "");
+  EXPECT_EQ(url_of("unix:///e", "unix:///s"), "unix:///e");
+  EXPECT_EQ(url_of("http://127.0.0.1:2379", "unix:///s"), "http://127.0.0.1:2379");
 }
 
 }  // namespace
