@@ -38,6 +38,7 @@
 #include "server/archive_opener.h"
 #include "server/bound_ports.h"
 #include "server/component_settings.h"
+#include "server/config/config_validation.h"
 #include "server/etcd/etcd_api.h"
 #include "server/etcd/etcd_services.h"
 #include "server/firn/firn_services.h"
@@ -89,6 +90,7 @@ class RunningServer final : public Server {
   Result<std::unique_ptr<Replica>> StartOnceReadable(const ReplicaSetup& setup);
   Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
   void CreateRuntime(const std::optional<JwtCodec>& jwt);
+  void CreateEtcdServices();
   Result<void> StartFirn(std::unique_ptr<net::ClientListener> listener);
   void StartMonitors();
   Result<void> StartEtcd(std::unique_ptr<net::ClientListener> listener);
@@ -124,7 +126,7 @@ class RunningServer final : public Server {
 
   // Startup fills these in as it proceeds. The replica's last callbacks use the first three.
   std::unique_ptr<ApiRuntime> runtime_;
-  std::unique_ptr<EtcdServices> etcd_services_;  // Null unless enabled, as are hub_ and etcd_.
+  std::unique_ptr<EtcdServices> etcd_services_;
   std::unique_ptr<PeerTransport> transport_;
   std::unique_ptr<Replica> replica_;
   std::unique_ptr<cluster::NodeMembership> membership_;
@@ -132,7 +134,7 @@ class RunningServer final : public Server {
   std::unique_ptr<FirnServices> firn_services_;
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<NodeReporter> reporter_;
-  std::unique_ptr<EtcdApi> etcd_;
+  std::unique_ptr<EtcdApi> etcd_;  // Null unless enabled.
   std::unique_ptr<MetricsPorts> metrics_ports_;
   std::unique_ptr<HealthMonitor> health_;
   std::unique_ptr<Sweeper> sweeper_;
@@ -146,16 +148,18 @@ RunningServer::~RunningServer() {
   }
   sweeper_.reset();
   health_.reset();
+  if (etcd_services_) {
+    etcd_services_->passwords().Stop();
+  }
   // Each port waits for its calls. The etcd ports use the reporter, which uses port_.
   metrics_ports_.reset();
   etcd_.reset();
   reporter_.reset();
   port_.reset();
   if (runtime_) {
+    hub_->Stop();
     replica_->Stop();
-    if (etcd_services_) {
-      etcd_services_->passwords().Drain();
-    }
+    etcd_services_->passwords().Drain();
     runtime_->DrainLanes();
   }
   // These pin the replica's store.
@@ -186,6 +190,7 @@ Result<void> RunningServer::Open() {
   }
   FIRN_TRY(StartMember(ports));
   CreateRuntime(jwt);
+  CreateEtcdServices();
   FIRN_TRY(StartFirn(std::move(ports.client)));
   StartMonitors();
   FIRN_TRY(membership_->Start(runtime_->proofs));
@@ -336,6 +341,10 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
     net::Log(net::LogLevel::kWarning, "log recovery", {{"what", replica_->notice()}});
   }
   const ReplicaStatus status = replica_->Status();
+  if (IsLocalServer(config_) && status.members.size() > 1) {
+    return InvalidConfig(SpellSettings(
+        config_, "set {listen} to host:port: the other members cannot reach a Unix socket"));
+  }
   if (const MemberStatus* self = cluster::FindMember(status, identity().node);
       keeps_peer_address_ && self != nullptr && !self->member.peer_address.empty()) {
     advertised_.peer = self->member.peer_address;
@@ -378,6 +387,18 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                                 .has_archive = archive_ != nullptr});
 }
 
+// A node without an etcd port needs them too, for logins on its client port.
+void RunningServer::CreateEtcdServices() {
+  hub_ = NewWatchHub(*replica_, scheduler_, config_.etcd_progress);
+  etcd_services_ = std::make_unique<EtcdServices>(
+      *runtime_,
+      EtcdServices::Setup{.hub = *hub_,
+                          .password_threads = RpcOptions().loops,
+                          .seed = EntropySeed(),
+                          .change_at_leader = std::bind_front(
+                              &cluster::NodeMembership::ChangeAtLeader, membership_.get())});
+}
+
 Result<void> RunningServer::StartFirn(std::unique_ptr<net::ClientListener> listener) {
   const NodeFacts facts{
       .version = FIRN_VERSION,
@@ -391,7 +412,8 @@ Result<void> RunningServer::StartFirn(std::unique_ptr<net::ClientListener> liste
   firn_services_->table().AddTo(options.session.methods);
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(listener),
                                              .server = std::move(options),
-                                             .reflection = config_.reflection}));
+                                             .reflection = config_.reflection,
+                                             .unlisted_methods = etcd_services_->LoginMethods()}));
   port_->Listen(FitConnections(config_.limits, descriptors_));
   return {};
 }
@@ -403,9 +425,11 @@ void RunningServer::StartMonitors() {
                      .archive = archive_,
                      .page_url = PageUrl(config_, addresses_.http, advertised_.client),
                      .database = [this] { return firn_services_->database_counts(); }});
-  health_ = std::make_unique<HealthMonitor>(
-      *runtime_, port_->health(),
-      [this](const ReplicaStatus& status) { reporter_->NoteStatus(status); });
+  health_ = std::make_unique<HealthMonitor>(*runtime_, port_->health(),
+                                            [this](const ReplicaStatus& status) {
+                                              reporter_->NoteStatus(status);
+                                              etcd_services_->passwords().Poll();
+                                            });
   // etcd's operators renew certificates without sending a signal.
   sweeper_ = std::make_unique<Sweeper>(*runtime_, *firn_services_,
                                        /*reloads_certificates=*/config_.acts_as_etcd);
@@ -413,18 +437,11 @@ void RunningServer::StartMonitors() {
 
 Result<void> RunningServer::StartEtcd(std::unique_ptr<net::ClientListener> listener) {
   if (!listener) {
+    hub_->Stop();
     return {};
   }
   listener->SetDescriptors(descriptors_.ForPortWithSpares());
   const rpc::RpcServer::Options options = RpcOptions();
-  hub_ = NewWatchHub(*replica_, scheduler_, config_.etcd_progress);
-  etcd_services_ = std::make_unique<EtcdServices>(
-      *runtime_,
-      EtcdServices::Setup{.hub = *hub_,
-                          .password_threads = options.loops,
-                          .seed = EntropySeed(),
-                          .change_at_leader = std::bind_front(
-                              &cluster::NodeMembership::ChangeAtLeader, membership_.get())});
   const auto render_metrics = [this] {
     return RenderMetrics(reporter_->Report()) + etcd_services_->RenderMetrics();
   };
@@ -478,6 +495,7 @@ void RunningServer::OnProgress(const cluster::Progress& progress) {
 // etcd clients stick to a node as long as it accepts connections, and would hang here.
 void RunningServer::OnRemoved() {
   availability_.NoteRemoved();
+  etcd_services_->passwords().Stop();
   const MutexLock lock(etcd_shutdown_mutex_);
   if (etcd_) {
     etcd_->StopAccepting();
@@ -542,6 +560,7 @@ Result<void> RunningServer::Drain() {
   availability_.NoteStopping();
   port_->health().SetServing(false);
   port_->listener().Stop();
+  etcd_services_->passwords().Stop();
   if (etcd_) {
     const MutexLock lock(etcd_shutdown_mutex_);
     etcd_->StopAccepting();

@@ -57,7 +57,8 @@ def test_health_is_public_and_so_is_reflection_unless_disabled(start_guarded, st
     guarded = start_guarded()
     for address in (guarded.own, guarded.etcd):
         assert NOBODY.call_raw(address, HEALTH, b"").is_ok
-    assert b"firn.v1.KVService" in NOBODY.call_raw(guarded.own, REFLECTION, LIST_SERVICES).said
+    services = NOBODY.call_raw(guarded.own, REFLECTION, LIST_SERVICES).said
+    assert b"firn.v1.KVService" in services and b"etcdserverpb" not in services
     silent = start_node(reflection="false")
     assert NOBODY.call_raw(silent.addresses["client"], REFLECTION,
                            LIST_SERVICES).code == "UNIMPLEMENTED"

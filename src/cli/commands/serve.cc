@@ -32,6 +32,7 @@
 #include "net/bound_socket.h"
 #include "net/log.h"
 #include "server/config/config.h"
+#include "server/config/config_validation.h"
 #include "server/config/settings.h"
 #include "server/etcd/etcd_version.h"
 #include "server/process_limits.h"
@@ -128,12 +129,16 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
   std::printf(
       "Try it from another terminal:\n"
       "  firn put --endpoints %s greeting hello\n"
-      "  firn get --endpoints %s greeting\n"
-      "Add nodes in pairs, because a cluster of two stops if either node fails:\n"
-      "  firn serve --data firn-data-2 --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 "
-      "--http-listen '' --join %s%s --bootstrap majority\n"
-      "Press Ctrl-C to stop this node.\n",
-      client.c_str(), client.c_str(), endpoint.c_str(), NodeTlsFlags(config).c_str());
+      "  firn get --endpoints %s greeting\n",
+      client.c_str(), client.c_str());
+  if (!server::IsLocalServer(config)) {
+    std::printf(
+        "Add nodes in pairs, because a cluster of two stops if either node fails:\n"
+        "  firn serve --data firn-data-2 --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 "
+        "--http-listen '' --join %s%s --bootstrap majority\n",
+        endpoint.c_str(), NodeTlsFlags(config).c_str());
+  }
+  std::printf("Press Ctrl-C to stop this node.\n");
   std::fflush(stdout);
 }
 

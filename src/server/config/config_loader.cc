@@ -16,6 +16,7 @@
 #include "db/option_field.h"
 #include "env/posix_file_system.h"
 #include "firn/limits.h"
+#include "net/endpoint.h"
 #include "server/config/config.h"
 #include "server/config/config_validation.h"
 #include "server/config/exposed_ports.h"
@@ -226,6 +227,22 @@ void FitToMemory(LoadedConfig& loaded) {
   }
 }
 
+// Default TCP ports would collide with those of another local server, and bypass the permissions of
+// the socket.
+void FitToSocket(LoadedConfig& loaded) {
+  const auto replace_default = [&loaded](const char* name, std::string& value,
+                                         const std::string& fitting) {
+    if (std::string& origin = loaded.origins.at(name); origin == kDefaultOrigin) {
+      value = fitting;
+      origin = "default for a Unix socket";
+    }
+  };
+  Config& config = loaded.config;
+  replace_default("peer-listen", config.peer_listen,
+                  net::UrlOfAddress(config.listen + ".peer", config.peer_port_has_tls()));
+  replace_default("http-listen", config.http_listen, "");
+}
+
 }  // namespace
 
 std::string SettingName(std::string_view variable) {
@@ -269,6 +286,9 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
     FitToContainer(loaded, *sources.memory_limit);
   }
   FitToMemory(loaded);
+  if (IsLocalServer(loaded.config)) {
+    FitToSocket(loaded);
+  }
   FIRN_TRY(CheckConfig(loaded.config));
   FIRN_TRY(CheckExposure(loaded.config, loaded.warnings));
   return loaded;

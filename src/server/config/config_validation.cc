@@ -189,10 +189,8 @@ Result<void> CheckSettings(const Config& config) {
     return InvalidConfig("{listen} and {peer-listen} must be set to host:port");
   }
   // Only members that have peer URLs do without each other's client ports.
-  if (net::UnixPathOf(config.listen) &&
-      (!config.join.empty() || (config.initial_cluster + config.discovery_srv).empty())) {
-    return InvalidConfig(
-        "set {listen} to host:port: a Unix socket needs {initial-cluster}, and excludes {join}");
+  if (net::UnixPathOf(config.listen) && !config.join.empty()) {
+    return InvalidConfig("set {listen} to host:port: a Unix socket excludes {join}");
   }
   FIRN_TRY(CheckAdvertisedAddress("", config.listen, config.advertise));
   FIRN_TRY(CheckPeerAddresses(config));
@@ -225,6 +223,10 @@ Result<void> CheckSettings(const Config& config) {
 
 std::string SpellSettings(const Config& config, const std::string& message) {
   return SpellNames(message, [&](const std::string& setting) { return config.NameOf(setting); });
+}
+
+bool IsLocalServer(const Config& config) {
+  return net::UnixPathOf(config.listen) && (config.initial_cluster + config.discovery_srv).empty();
 }
 
 Result<void> CheckConfig(const Config& config) {

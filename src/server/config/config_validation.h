@@ -22,4 +22,8 @@ std::string SpellSettings(const Config& config, const std::string& message);
 // Returns kInvalidArgument with the names of the settings to change.
 Result<void> CheckConfig(const Config& config);
 
+// Whether the node listens on a Unix socket and has no peer URLs, so that it must be the only
+// member.
+bool IsLocalServer(const Config& config);
+
 }  // namespace firn::server

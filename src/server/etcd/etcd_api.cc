@@ -145,7 +145,6 @@ EtcdApi::~EtcdApi() {
   gate_.Abandon();
   setup_.node.replica.SetWatchHub(nullptr);
   setup_.hub.Stop();
-  setup_.services.passwords().Stop();
   if (port_) {
     port_->listener().Stop();
   }
@@ -157,7 +156,6 @@ EtcdApi::~EtcdApi() {
 void EtcdApi::StopAccepting() {
   gate_.Abandon();
   port_->listener().Stop();
-  setup_.services.passwords().Stop();
 }
 
 // Sends GOAWAY before ending streams. Otherwise clients would reopen their streams on the same
@@ -177,7 +175,6 @@ void EtcdApi::Poll(bool serves) {
     has_caught_up_ = true;
   }
   gate_.Poll(has_caught_up_);
-  setup_.services.passwords().Poll();
   // The watchers of a stale member would hear nothing, just as without a leader.
   setup_.services.open_streams().NoteLeader(status.raft.leader != NodeId{} && !status.is_stale);
   if (status.is_unfit) {

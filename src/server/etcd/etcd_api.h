@@ -18,7 +18,6 @@
 #include "server/etcd/etcd_monitor.h"
 #include "server/etcd/etcd_services.h"
 #include "server/etcd/json_gateway.h"
-#include "server/etcd/password_workers.h"
 #include "server/service/client_port.h"
 
 namespace firn::server {
@@ -26,7 +25,7 @@ namespace firn::server {
 class EtcdApi {
  public:
   struct Setup {
-    // These must outlive the port, which also stops the hub and the password workers.
+    // These must outlive the port, which also stops the hub.
     const ServedNode& node;
     EtcdServices& services;
     etcd::WatchHub& hub;

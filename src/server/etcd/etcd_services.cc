@@ -95,6 +95,15 @@ EtcdServices::EtcdServices(ApiRuntime& runtime, const Setup& setup)
 
 EtcdServices::~EtcdServices() = default;
 
+rpc::MethodMap EtcdServices::LoginMethods() const {
+  rpc::MethodMap methods;
+  table_.AddTo(methods);
+  std::erase_if(methods, [](const auto& method) {
+    return method.first != "/etcdserverpb.Auth/Authenticate";
+  });
+  return methods;
+}
+
 bool EtcdServices::AdmitStream(const IncomingCall& call, const std::shared_ptr<Outbox>& outbox) {
   const bool needs_leader = call.Metadata("hasleader") == "true";
   if (needs_leader && replica_.etcd().leader.value == 0 && open_streams_.has_had_leader()) {

@@ -45,6 +45,8 @@ class EtcdServices {
   ~EtcdServices();
 
   const MethodTable& table() const { return table_; }
+  // The part of the table that the client port serves too.
+  rpc::MethodMap LoginMethods() const;
   const EtcdNode& node() const { return node_; }
   const EtcdKvService& kv() const { return kv_; }
   PasswordWorkers& passwords() { return passwords_; }

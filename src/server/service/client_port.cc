@@ -28,6 +28,7 @@ ClientPort::ClientPort(Setup& setup)
 
 Result<std::unique_ptr<ClientPort>> ClientPort::Create(Setup setup) {
   std::unique_ptr<ClientPort> port(new ClientPort(setup));
+  setup.server.session.methods.merge(setup.unlisted_methods);
   FIRN_TRY_ASSIGN(port->server_, rpc::RpcServer::Start(std::move(setup.server)));
   return port;
 }

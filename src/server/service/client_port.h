@@ -28,6 +28,7 @@ class ClientPort {
     std::set<std::string> health_of = {"firn.v1.KVService", "firn.v1.DatabaseService",
                                        "firn.v1.StorageService", "firn.v1.ClusterService"};
     bool reflection = false;
+    rpc::MethodMap unlisted_methods{};  // Reflection omits their services, which are incomplete.
   };
   // Health reports NOT_SERVING at first. Fails like RpcServer::Start.
   static Result<std::unique_ptr<ClientPort>> Create(Setup setup);
