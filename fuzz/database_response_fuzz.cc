@@ -44,7 +44,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto status = client::DecodeStatus(input)) {
     const client::ClusterUrl url{.endpoints = {"a:1"}};
     FIRN_CHECK(client::RoutesOf(url, "a:1", *status).endpoints.front() == "a:1");
-    static_cast<void>(client::LoginEndpointOf(url, "a:1", *status));
   }
   return 0;
 }

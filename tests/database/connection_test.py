@@ -13,12 +13,13 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
+import grpc
 import pytest
 
 import firn
-from firn.v1 import cluster_pb2
+from firn.v1 import cluster_pb2, database_pb2, database_pb2_grpc
 from program import run
-from servers import ANY_PORT, Firn, free_port
+from servers import ANY_PORT, Firn, FirnServer, free_port
 from waiting import SECONDS_MAX, until
 
 PASSWORD = "zq@/?#zq"
@@ -87,6 +88,21 @@ def test_users_log_in_whenever_they_need_a_token() -> None:
         refused(node.url("firn://root:zq@"), firn.InvalidArgument, "password")
 
 
+def test_a_password_needs_no_etcd_port() -> None:
+    with Node() as node:
+        node.enable_users()
+        node.stop()
+        node.serve({"tick": "10ms"})
+        node.await_ready()
+        for _ in range(4):  # Enough to delay the next login.
+            refused(node.url("firn://root:zq@"), firn.InvalidArgument, "invalid user ID or password")
+        with firn.open(node.url(f"firn://root:{PASSWORD}@")) as db:
+            db["k"] = "v"
+        with grpc.insecure_channel(node.client) as channel:
+            with pytest.raises(grpc.RpcError, match="UNIMPLEMENTED"):
+                channel.unary_unary("/etcdserverpb.Auth/AuthStatus")(b"")
+
+
 def test_tls_with_a_client_certificate_and_a_password(tmp_path: pathlib.Path) -> None:
     run("cert", "dev", "--nodes", 1, "--directory", tmp_path, LD_PRELOAD="")
     ca, cert, key = (str(tmp_path / name) for name in ("ca.pem", "client.pem", "client.key"))
@@ -108,10 +124,47 @@ def test_tls_with_a_client_certificate_and_a_password(tmp_path: pathlib.Path) ->
 def test_a_unix_socket(tmp_path: pathlib.Path) -> None:
     peer = f"http://127.0.0.1:{free_port()}"
     with Node(listen=f"unix://{tmp_path}/s", etcd_listen=f"unix://{tmp_path}/etcd", name="a",
-              peer_listen=peer, initial_cluster=f"a={peer}"):
+              peer_listen=peer, initial_cluster=f"a={peer}") as node:
+        node.enable_users()
         with firn.open(f"firn+unix://root:{PASSWORD}@{tmp_path}/s") as db:
             db["k"] = "v"
             assert dict(db) == {b"k": b"v"}
+
+
+def test_a_local_server_needs_only_a_socket_and_can_grow(tmp_path: pathlib.Path) -> None:
+    address = f"unix://{tmp_path}/s"
+    with FirnServer() as node:
+        node.wrapper = Node.wrapper
+        words = [node.program, "serve", "--data", node.directory / "data", "--listen", address,
+                 "--ready-file", node.ready_file]
+        for count in "12":
+            node.launch(words)
+            node.await_ready()
+            assert (node.addresses["peer"], node.addresses["http"]) == (address + ".peer", "")
+            with firn.open(f"firn+{address}?timeout={SECONDS_MAX}") as db:
+                db.add("n", 1)
+            assert run("get", "n", FIRN_ENDPOINTS=address, LD_PRELOAD="").stdout.strip() == count
+            run("status", FIRN_ENDPOINTS=address, LD_PRELOAD="")
+            node.kill()
+            node.ready_file.unlink()
+        assert "--join" not in node.log()
+        node.serve({"tick": "10ms"})
+        node.await_ready()
+        with Node(join=node.addresses["client"]) as other, firn.open(other.url()) as db:
+            assert db["n"] == b"2"
+            node.stop()
+        node.launch(words)
+        node.wait()
+        assert "the other members cannot reach a Unix socket" in node.log()
+
+
+def test_writes_wait_beyond_their_deadline_until_an_abandoned_hold_ends() -> None:
+    with (Node(tick="5ms") as node, grpc.insecure_channel(node.client) as channel,
+          firn.open(f"firn://{node.client}?timeout=3s") as db, ThreadPoolExecutor(3) as pool):
+        database_pb2_grpc.DatabaseServiceStub(channel).Read(database_pb2.ReadRequest(
+            hold={"id": 1, "spans": [{"keyspace": {}, "prefix": b""}], "timeout_ms": 5000}))
+        list(pool.map(db.put, "abc", [bytes(size) for size in (1, 1_500_000, 3_000_000)]))
+        assert all(key in db for key in "abc")
 
 
 @pytest.mark.parametrize("fail", [Node.kill, Node.pause])
@@ -191,6 +244,15 @@ for _ in range(3):
 db.add("n", 1)
 assert (snapshot["n"], db["n"]) == (b"1", b"5")""")
         until(lambda: node.has_metric("firn_open_snapshots 0"), "all releases", node)
+
+
+def test_an_open_connection_works_when_no_descriptor_is_allowed() -> None:
+    with Node() as node:
+        script(node, """
+import resource
+resource.setrlimit(resource.RLIMIT_NOFILE, (0, 0))
+db.transact(lambda tx: tx.put("k", bytes(1 << 20)))
+assert len(db["k"]) == 1 << 20""")
 
 
 def test_close_returns_while_the_cluster_hangs() -> None:

@@ -32,9 +32,10 @@ constexpr int kForwardInterval = 4;
 // The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 constexpr std::size_t kBytesPerMillisecond = 1'000;
 constexpr int kDoublingsMax = 10;
-// The leader keeps a request in its queue of holds for 30 ticks, and a short tick is 10 ms. Other
-// overload has the same text, but is reported at once.
-constexpr milliseconds kQueuedTimeMin{250};
+// Behind a hold, the leader answers at once if it has no room for the request. Such a request is
+// resent at an interval that grows with its size, but soon enough to keep its place.
+constexpr milliseconds kHeldIntervalMin{50};
+constexpr milliseconds kHeldIntervalMax{250};
 
 // Returns the session of an OpenSessionResponse, or 0 if the message is malformed.
 std::uint64_t ParseSession(const std::string& response) {
@@ -145,7 +146,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     const milliseconds time =
         retry_loop_.options_.attempt_timeout / (is_brief ? 4 : 1) + TransferTime();
     const int doublings = is_brief ? attempts_ / kForwardInterval - 1 : timeouts_;
-    return std::min(remaining, time * (1 << std::min(doublings, kDoublingsMax)));
+    return std::min(remaining, std::max(spec_.attempt_time_min,
+                                        time * (1 << std::min(doublings, kDoublingsMax))));
   }
 
   milliseconds TransferTime() const { return milliseconds(request_.size() / kBytesPerMillisecond); }
@@ -259,8 +261,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (attempt.code == rpc::RpcCode::kUnauthenticated && token_ != nullptr) {
       diagnosis.remedy = Remedy::kRenewToken;
     } else if (spec_.waits_for_holds && diagnosis.remedy == Remedy::kRetrySameNode &&
-               HasCause(attempt.text, WireCause::kKeysHeld) &&
-               Now() - sent_at_ >= kQueuedTimeMin + TransferTime()) {
+               HasCause(attempt.text, WireCause::kKeysHeld)) {
       diagnosis.remedy = Remedy::kKeepPlace;
     }
     if (spec_.review && !is_cancelled_) {
@@ -354,11 +355,13 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   void KeepPlace() {
-    began_ = Now();
+    const std::chrono::nanoseconds now = Now();
+    began_ =
+        std::max(now, sent_at_ + std::clamp(TransferTime(), kHeldIntervalMin, kHeldIntervalMax));
     deadline_ = began_ + timeout();
     attempts_ = 0;  // A brief attempt would end before the leader answers.
     waits_ = 0;
-    Prepare();
+    began_ == now ? Prepare() : Wait(std::chrono::ceil<milliseconds>(began_ - now));
   }
 
   void PrepareAgain() {
@@ -516,14 +519,6 @@ void RetryLoop::SetRoutes(const Routes& routes) {
 void RetryLoop::Avoid(const std::string& endpoint) {
   const MutexLock lock(mutex_);
   endpoints_.OnFailure(endpoint);
-}
-
-std::vector<std::string> RetryLoop::endpoints() const {
-  const MutexLock lock(mutex_);
-  std::vector<std::string> all = endpoints_.addresses();
-  std::erase(all, endpoints_.Next());
-  all.insert(all.begin(), endpoints_.Next());
-  return all;
 }
 
 void RetryLoop::Start(CallSpec spec, Done done) {

@@ -41,9 +41,10 @@ struct CallSpec {
   InterruptCheck is_interrupted = nullptr;
   // If set, sees each failed attempt, and may change its diagnosis.
   std::function<void(const Attempt&, Diagnosis&)> review{};
-  // The deadline starts anew whenever the leader has kept the request in its queue of holds.
+  // The deadline starts anew whenever the leader says that the request waits behind a hold.
   bool waits_for_holds = false;
   bool ends_at_drain = false;
+  std::chrono::milliseconds attempt_time_min{0};  // For a method that a healthy node delays.
 };
 
 // The context of a failure after an interrupt or a drain.
@@ -84,8 +85,6 @@ class RetryLoop {
   std::vector<std::uint64_t> Drain() FIRN_EXCLUDES(mutex_);
 
   void SetRoutes(const Routes& routes) FIRN_EXCLUDES(mutex_);
-  // Starts with the node that the next call would try.
-  std::vector<std::string> endpoints() const FIRN_EXCLUDES(mutex_);
   std::string leader() const FIRN_EXCLUDES(mutex_);  // Empty if unknown.
   bool is_closing() const FIRN_EXCLUDES(mutex_);
   Transport& transport() const { return *deps_.transport; }

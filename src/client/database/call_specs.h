@@ -17,8 +17,8 @@ inline constexpr MethodInfo kKeyspaceMethod{.path = "/firn.v1.DatabaseService/Ke
 inline constexpr MethodInfo kCloseSessionMethod{.path = "/firn.v1.KVService/CloseSession"};
 inline constexpr MethodInfo kStatusMethod{.path = "/firn.v1.ClusterService/GetStatus",
                                           .is_public = true};
-inline constexpr MethodInfo kLoginMethod{
-    .path = "/etcdserverpb.Auth/Authenticate", .is_slow = true, .is_public = true};
+inline constexpr MethodInfo kLoginMethod{.path = "/etcdserverpb.Auth/Authenticate",
+                                         .is_public = true};
 
 constexpr MethodInfo AsWrite(MethodInfo method) {
   method.retry = RetryPolicy::kWithRequestId;

@@ -102,7 +102,7 @@ class ClusterConnectionTest : public ::testing::Test {
   std::chrono::nanoseconds Now() const { return cluster_->clock->Now(); }
 
   v1::GetStatusResponse status_ = FromText<v1::GetStatusResponse>(R"(
-      node_id: 1 leader_id: 1 etcd_urls: 'http://a:2'
+      node_id: 1 leader_id: 1
       members { node_id: 1 client_address: 'a:1' } members { node_id: 2 client_address: 'b:1' })");
   std::map<std::string, Step> faults_;  // By endpoint or method.
   std::set<std::string> open_snapshots_;
@@ -123,6 +123,9 @@ TEST_F(ClusterConnectionTest, OpenFailsSoon) {
   faults_ = {
       {"Read", {Says(RpcCode::kUnimplemented, "unknown method /firn.v1.DatabaseService/Read")}}};
   EXPECT_EQ(Open("firn://a:1").error().code, ErrorCode::kUnsupported);
+  faults_["Authenticate"] = {
+      Says(RpcCode::kUnimplemented, "unknown method /etcdserverpb.Auth/Authenticate")};
+  EXPECT_EQ(Open("firn://ann:x@a:1").error().code, ErrorCode::kUnsupported);
   EXPECT_LT(Now(), 500ms);
 }
 
@@ -141,6 +144,22 @@ TEST_F(ClusterConnectionTest, AFollowerForwardsIfOnlyThisClientCannotReachTheLea
   const auto before = Now();
   EXPECT_TRUE(Write());
   EXPECT_EQ(Now(), before);
+}
+
+TEST_F(ClusterConnectionTest, ALoginLeavesAHungMemberAndWaitsForAThrottlingOne) {
+  cluster_->script["Authenticate"] = {{.delay = 1h}, {{.response = "\x12\x01t"}, 4500ms}};
+  ASSERT_TRUE(Open("firn://ann:x@a:1"));
+  ASSERT_EQ(Sent("Authenticate").size(), 2);
+  EXPECT_EQ(Sent("Authenticate")[1].endpoint, "b:1");
+}
+
+TEST_F(ClusterConnectionTest, APasswordNeverLeavesTheSocketOfItsUrl) {
+  faults_["Authenticate"] = {Unreachable()};
+  EXPECT_FALSE(Open("firn+unix://ann:x@/s"));
+  EXPECT_GT(Sent("Authenticate").size(), 1);
+  for (const OutgoingRequest& login : Sent("Authenticate")) {
+    EXPECT_EQ(login.endpoint, "unix:///s");
+  }
 }
 
 TEST_F(ClusterConnectionTest, LogsInAgainAmidTheRetriesOfAWrite) {
@@ -181,7 +200,7 @@ TEST_F(ClusterConnectionTest, MapsEachFailureToItsCode) {
                          {FailsWith(RpcCode::kDataLoss), kCorruption, kUnknownOutcome},
                          {Overloaded("the leader's disk is full"), kNoSpace},
                          {Overloaded("too many snapshots are open"), kNoSpace},
-                         {Overloaded("while a transaction holds its keys"), kUnavailable},
+                         {Overloaded("too many requests are waiting"), kUnavailable},
                          {refused("DatabaseService needs cluster level 7"), kUnsupported},
                          {refused("no majority of the voters' clocks agrees"), kUnavailable},
                          {refused("an append would exceed the size limit"), kInvalidArgument}}) {
@@ -266,6 +285,12 @@ TEST_F(ClusterConnectionTest, ReleasesAHoldAtOnceUnlessItCommits) {
     end();
     EXPECT_EQ(LastRead().release_hold_id(), id);
   }
+}
+
+TEST_F(ClusterConnectionTest, PacesAHeldWriteThatIsAnsweredAtOnce) {
+  cluster_->script["Commit"].assign(400, {Overloaded("while a transaction holds its keys")});
+  EXPECT_TRUE(Write());
+  EXPECT_GE(Now(), 20s);
 }
 
 TEST_F(ClusterConnectionTest, KeepsItsPlaceAmongHoldsBeyondTheDeadline) {

@@ -63,7 +63,7 @@ ClusterLink::~ClusterLink() {
 }
 
 void ClusterLink::LogIn(milliseconds timeout, Tokens::Callback done) {
-  StartLogin({loop_, *dependencies_.clock, setup_.url}, timeout, std::move(done));
+  StartLogin(loop_, setup_.url, timeout, std::move(done));
 }
 
 Result<Routes> ClusterLink::Connect() {

@@ -67,22 +67,4 @@ Routes RoutesOf(const ClusterUrl& url, const std::string& endpoint, const Decode
   return routes;
 }
 
-std::string LoginEndpointOf(const ClusterUrl& url, const std::string& endpoint,
-                            const DecodedStatus& status) {
-  std::string best;
-  for (const std::string_view etcd_url : status.etcd_urls) {
-    const Result<std::string> address = ReadEndpoint(etcd_url, url.has_tls);
-    if (!address || etcd_url.starts_with("https:") != url.has_tls ||
-        (IsSocketPath(*address) && !url.is_unix)) {
-      continue;
-    }
-    if (!IsWildcard(*address) && IsMachineLocal(*address) == IsMachineLocal(endpoint)) {
-      return *address;
-    }
-    const std::string host(url.is_unix ? "localhost" : HostPart(endpoint));
-    best = IsMachineLocal(*address) ? host + std::string(PortPart(*address)) : *address;
-  }
-  return best;
-}
-
 }  // namespace firn::client

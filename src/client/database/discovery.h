@@ -15,8 +15,4 @@ namespace firn::client {
 // `endpoint` has returned the status.
 Routes RoutesOf(const ClusterUrl& url, const std::string& endpoint, const DecodedStatus& status);
 
-// Returns where that member takes passwords, or "". With TLS, it never returns a port without.
-std::string LoginEndpointOf(const ClusterUrl& url, const std::string& endpoint,
-                            const DecodedStatus& status);
-
 }  // namespace firn::client

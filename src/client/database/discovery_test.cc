@@ -18,11 +18,6 @@ std::string RoutesFor(const char* location, const char* own, const char* leader)
   return text;
 }
 
-std::string LoginFor(const char* location, std::vector<std::string_view> etcd_urls) {
-  const ClusterUrl url = ParseClusterUrl(location).value();
-  return LoginEndpointOf(url, url.endpoints[0], {.etcd_urls = std::move(etcd_urls)});
-}
-
 TEST(Discovery, AddsTheOtherMembers) {
   EXPECT_EQ(RoutesFor("firn://a:1", "a:1", "b:1"), "follows a:1 *b:1");
   EXPECT_EQ(RoutesFor("firn://localhost:1", "127.0.0.1:1", "127.0.0.1:2"),
@@ -36,14 +31,6 @@ TEST(Discovery, StaysOnATunnelAndAvoidsTheLoopbackOfAnotherMachine) {
   EXPECT_EQ(RoutesFor("firn://localhost:9", "127.0.0.1:1", "127.0.0.1:2"), "forwards localhost:9");
   EXPECT_EQ(RoutesFor("firn+unix:///s", "a:1", "b:1"), "forwards unix:///s");
   EXPECT_EQ(RoutesFor("firn://a:1,a:2", "127.0.0.1:1", "127.0.0.1:2"), "forwards a:1 a:2");
-}
-
-TEST(Discovery, SendsAPasswordOnlyToTheMembersMachineAndKeepsTls) {
-  EXPECT_EQ(LoginFor("firn://a", {"http://127.0.0.1:2", "http://a.example:3"}), "a.example:3");
-  EXPECT_EQ(LoginFor("firn://a", {"unix:///e", "http://127.0.0.1:2"}), "a:2");
-  EXPECT_EQ(LoginFor("firn+unix:///s", {"http://0.0.0.0:2"}), "localhost:2");
-  EXPECT_EQ(LoginFor("firns://a", {"http://a:2"}), "");
-  EXPECT_EQ(LoginFor("firns://a", {"http://a:2", "https://a:3"}), "a:3");
 }
 
 }  // namespace

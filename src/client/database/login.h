@@ -1,25 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Exchanges a password for a token. Only the port of the etcd API does that, so the login asks one
-// member after another for that port.
+// Exchanges a password for a token. The login uses the same connections as all other calls, and
+// therefore the TLS settings of the URL.
 #pragma once
 
 #include <chrono>
 
-#include "base/clock.h"
 #include "client/calls/retry_loop.h"
 #include "client/database/cluster_url.h"
 
 namespace firn::client {
 
-// These must outlive the login.
-struct LoginSetup {
-  RetryLoop& loop;
-  const Clock& clock;
-  const ClusterUrl& url;
-};
-
 // See Tokens::LogIn.
-void StartLogin(const LoginSetup& setup, std::chrono::milliseconds timeout, Tokens::Callback done);
+void StartLogin(RetryLoop& loop, const ClusterUrl& url, std::chrono::milliseconds timeout,
+                Tokens::Callback done);
 
 }  // namespace firn::client

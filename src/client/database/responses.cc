@@ -292,7 +292,6 @@ DecodedStatus ParseStatus(pbf_reader message) {
       case Delimited(field::kMembers):
         status.members.push_back(ParseMember(message.get_message()));
         break;
-      case Delimited(field::kEtcdUrls): status.etcd_urls.push_back(GetBytes(message)); break;
       default: message.skip();
     }
   }

@@ -46,7 +46,6 @@ struct DecodedStatus {
   std::uint64_t node_id = 0;
   std::uint64_t leader_id = 0;
   std::vector<Member> members{};
-  std::vector<std::string_view> etcd_urls{};
 };
 Result<DecodedStatus> DecodeStatus(std::string_view bytes);
 
