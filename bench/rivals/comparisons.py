@@ -22,6 +22,8 @@ class Row:
 ROWS = {
     "python-gets": Row({"firn": PYTHON_GETS, "valkey": PYTHON_GETS},
                        nodes=1, keys=10_000, clients=1),
+    "python-gets-tuned": Row({"firn": PYTHON_GETS, "valkey": [*PYTHON_GETS, "--tuned"]},
+                             nodes=1, keys=10_000, clients=1),
     "transfers": Row({**TRANSFERS, "etcd": ["firn-bench-transfers-etcd"]},
                      nodes=3, keys=10_000, clients=32),
     "hot-transfers": Row(TRANSFERS, nodes=3, keys=10, clients=32),

@@ -21,12 +21,13 @@ def fill_firn(url: str, rows: dict[bytes, bytes]) -> Get:
     return database.get
 
 
-def fill_valkey(url: str, rows: dict[bytes, bytes]) -> Get:
+def fill_valkey(url: str, rows: dict[bytes, bytes], is_tuned: bool) -> Get:
     redis = importlib.import_module("redis")  # Only install.sh provides it.
     if not redis.utils.HIREDIS_AVAILABLE:
         sys.exit("redis-py would parse replies in Python: install hiredis")
     # The default connection pool and timeout both slow each call down.
-    client = redis.Redis.from_url(url, single_connection_client=True, socket_timeout=None)
+    tuning = {"single_connection_client": True, "socket_timeout": None} if is_tuned else {}
+    client = redis.Redis.from_url(url, **tuning)
     client.mset(rows)
     return client.get
 
@@ -43,13 +44,14 @@ def run_and_report(get: Get, rows: dict[bytes, bytes], seconds: float) -> None:
 
 
 def main() -> None:
-    url, keys, clients = sys.argv[1:]
+    *flags, url, keys, clients = sys.argv[1:]
     if clients != "1":
         sys.exit("this workload has only one client")
     generator = random.Random(0)
     rows = {generator.randbytes(8).hex().encode(): generator.randbytes(100)
             for _ in range(int(keys))}
-    get = (fill_firn if url.startswith("firn") else fill_valkey)(url, rows)
+    get = (fill_firn(url, rows) if url.startswith("firn")
+           else fill_valkey(url, rows, is_tuned="--tuned" in flags))
     for line in sys.stdin:
         run_and_report(get, rows, float(line))
 

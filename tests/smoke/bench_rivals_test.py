@@ -27,7 +27,8 @@ def measure(*flags):
 
 def test_firn_runs_every_row():
     rows = measure("--systems=firn")
-    assert [row[0] for row in rows] == ["python-gets", "transfers", "hot-transfers"]
+    assert [row[0] for row in rows] == [
+        "python-gets", "python-gets-tuned", "transfers", "hot-transfers"]
     for *_, attempts, _, client_cpu, server_cpu in rows:
         assert float(attempts) >= 1 and "0.0" not in (client_cpu, server_cpu)
 
@@ -54,4 +55,4 @@ def test_installed_rivals_get_a_ratio(monkeypatch):
         os.chmod(folder, 0o755)  # PostgreSQL may run as another user.
         subprocess.run([SOURCE / "install.sh", f"{folder}/rivals"], check=True)
         rows = measure(f"--rivals={folder}/rivals")
-    assert [row[1] for row in rows if row[3]] == ["valkey", "postgres", "etcd", "postgres"]
+    assert [row[1] for row in rows if row[3]] == ["valkey", "valkey", "postgres", "etcd", "postgres"]
