@@ -41,24 +41,42 @@ HoldRequest::~HoldRequest() {
 void HoldRequest::Start(std::function<void(const rpc::RpcStatus&)> then) {
   then_ = std::move(then);
   holder_ = call().access();
-  ReadCurrent({}, call().is_fresh() || plan_.hold_keyspaces.empty());
+  ReadCurrent({}, call().is_fresh());
+}
+
+bool HoldRequest::MayBeInMemory() const {
+  constexpr std::size_t kFewSpans = 16;
+  return plan_.hold.spans.size() <= kFewSpans;
+}
+
+bool HoldRequest::ReadInMemory(const StoreView& view) {
+  if (!service_.keyspaces.VerifyInMemory(view, plan_.hold_keyspaces)) {
+    return false;
+  }
+  ChooseSpans(plan_.hold_keyspaces);
+  return true;
 }
 
 // A keyspace that is gone has no writers. A query or the commit reports it.
 std::optional<RpcError> HoldRequest::Read(const StoreView& view) {
-  KeyspaceNames verified{{kDefaultKeyspace, ""}};
+  KeyspaceNames verified;
   for (const auto& keyspace : plan_.hold_keyspaces) {
     if (!service_.keyspaces.Verify(view, {keyspace})) {
       verified.insert(keyspace);
     }
   }
+  ChooseSpans(std::move(verified));
+  return std::nullopt;
+}
+
+void HoldRequest::ChooseSpans(KeyspaceNames verified) {
+  verified.emplace(kDefaultKeyspace, "");
   hold_ = plan_.hold;
   std::erase_if(hold_.spans, [&](const Span& span) {
     const auto name = verified.find(span.keyspace);
     return name == verified.end() || MayAccess(holder_, etcd::Permission::Kind::kWrite,
                                                name->second, span) != Access::Denial::kNone;
   });
-  return std::nullopt;
 }
 
 void HoldRequest::Finish(const PinnedState&) {

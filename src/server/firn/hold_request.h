@@ -23,16 +23,20 @@ class HoldRequest final : public ViewRead {
       : ViewRead(service, call, response), service_(service), plan_(plan) {}
   ~HoldRequest() override;
 
+  // Confirms that the store is current, before other writers have to wait.
   // Calls `then` on the call's loop, with OK once the hold is granted. Or it ends or restarts the
   // call.
   void Start(std::function<void(const rpc::RpcStatus&)> then);
   void Keep() { needs_release_ = false; }
 
  private:
-  // Chooses the spans.
+  // These choose the spans.
+  bool MayBeInMemory() const override;
+  bool ReadInMemory(const StoreView& view) override;
   std::optional<RpcError> Read(const StoreView& view) override;
   void Finish(const PinnedState& state) override;
   void Fail(const rpc::RpcStatus& status) override;
+  void ChooseSpans(KeyspaceNames verified);
   void Submit();
   void OnReply(const CommandReply& reply);
 

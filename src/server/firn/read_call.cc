@@ -25,9 +25,10 @@ void ReadCall::Start() {
     if (hold_ == nullptr) {
       hold_ = std::make_unique<HoldRequest>(service_, call(), plan_, response_);
     }
-    // The read must see the writes that preceded the grant.
+    // The read must see the writes that preceded the grant. A leader has applied them.
     return hold_->Start([this](const rpc::RpcStatus& status) {
-      status.ok() ? ReadCurrent({}, false) : Fail(status);
+      const bool leads = service_.replica.Status().raft.leader == service_.replica.identity().node;
+      status.ok() ? ReadCurrent({}, leads) : Fail(status);
     });
   }
   SendHoldUpdate(service_.replica, access, plan_.hold);
