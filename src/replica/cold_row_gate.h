@@ -49,6 +49,10 @@ class ColdRowGate {
            const std::function<void()>& on_overdue = {});
   void AbortPending();
   void VisitPending(const std::function<void(const Command&)>& visit) const;
+  // Whether Add would put the command at the end of the queue of small proposals.
+  bool KeepsOrder(const Command& command) const {
+    return cold_members_.empty() && command.queued_bytes() <= config_.group_bytes_max;
+  }
 
   void ReceiveAnnouncement(NodeId from, std::string_view bytes);
   void ReceiveRequests(NodeId from, std::string_view bytes);

@@ -322,11 +322,13 @@ class Driver final : private RaftHost {
                              HandOver(successor);
                            }
                          }}};
-  HoldQueue holds_{{.clock = clock_,
-                    .pass_on = [this](const Command& command,
-                                      CommandWaiter& waiter) { gate_.Add(command, waiter); },
-                    .visit_pending = [this](const auto& visit) { gate_.VisitPending(visit); },
-                    .on_blocked = [this] { proposals_.StopBatching(); }}};
+  HoldQueue holds_{
+      {.clock = clock_,
+       .pass_on = [this](const Command& command,
+                         CommandWaiter& waiter) { gate_.Add(command, waiter); },
+       .visit_pending = [this](const auto& visit) { gate_.VisitPending(visit); },
+       .on_blocked = [this] { proposals_.StopBatching(); },
+       .keeps_order = [this](const Command& command) { return gate_.KeepsOrder(command); }}};
   RangeDeleteThrottle range_deletes_;
   ReadIndexQueue reads_{context_};
   LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, gate_, reads_}};

@@ -112,6 +112,7 @@ void HoldQueue::SubmitWrite(const Command& command, CommandWaiter& waiter) {
   }
   AdvanceWoken();  // Writes whose hold has just ended go first.
   Claim write = NewClaim(Stage::kParkedWrite, FingerprintOf(command), std::move(written.intervals));
+  write.keeps_order = setup_.keeps_order(command);
   if (const Claim* hold = FindHold(name); hold != nullptr && hold->is_granted) {
     write.own_hold = hold->id;
     write.ticket = hold->ticket;
@@ -281,12 +282,16 @@ void HoldQueue::EndClaim(ClaimId id) {
   draining_.erase(id);
   woken_.erase({claim.ticket, id});
   SetBlocker(claim, 0);
-  for (auto wait = waits_.lower_bound({id, 0}); wait != waits_.end() && wait->first == id;
-       wait = waits_.erase(wait)) {
-    woken_.emplace(claims_.at(wait->second).ticket, wait->second);
-  }
+  WakeBlockedBy(id);
   if (CommandWaiter* waiter = TakeWaiter(claim)) {
     waiter->OnReply(ReplyToResend(claim.stage == Stage::kActiveHold, granted_count_));
+  }
+}
+
+void HoldQueue::WakeBlockedBy(ClaimId blocker) {
+  for (auto wait = waits_.lower_bound({blocker, 0}); wait != waits_.end() && wait->first == blocker;
+       wait = waits_.erase(wait)) {
+    woken_.emplace(claims_.at(wait->second).ticket, wait->second);
   }
 }
 
@@ -301,7 +306,11 @@ HoldQueue::ClaimId HoldQueue::FindBlocker(const Claim& claim) {
   if (blocker == 0 && !claim.is_write()) {
     blocker = parked_writes_.FindOverlap(claim.intervals, earlier);
   }
-  return blocker != 0 ? blocker : active_holds_.FindOverlap(claim.intervals, {});
+  const auto may_overtake = [&](ClaimId hold) {
+    return !claim.keeps_order || !claims_.at(hold).keeps_order;
+  };
+  return blocker != 0 ? blocker
+                      : active_holds_.FindOverlap(claim.intervals, {.accepts = may_overtake});
 }
 
 void HoldQueue::SetBlocker(Claim& claim, ClaimId blocker) {
@@ -351,6 +360,7 @@ void HoldQueue::Advance(Claim& claim) {
 
 // The hold lasts until its commit is applied, because small writes overtake one that is large or
 // needs cold rows. It also outlasts a reply after which the same commit is sent again.
+// Writes that cannot overtake the commit follow it at once, and share its sync.
 void HoldQueue::PassOn(const Command& command, CommandWaiter& waiter, ClaimId own_hold) {
   EndWritesFarBehind(command.tag);
   if (own_hold == 0) {
@@ -360,9 +370,15 @@ void HoldQueue::PassOn(const Command& command, CommandWaiter& waiter, ClaimId ow
     if (reply.status != CommandStatus::kOverloaded &&
         reply.outcome.code != Outcome::Code::kAuthChanged) {
       EndClaim(own_hold);
+    } else if (Claim* hold = FindClaim(own_hold)) {
+      hold->keeps_order = false;
     }
     waiter.OnReply(reply);
   };
+  if (Claim* hold = FindClaim(own_hold); hold != nullptr && setup_.keeps_order(command)) {
+    hold->keeps_order = true;
+    WakeBlockedBy(own_hold);
+  }
   setup_.pass_on(command, NewWaiter(finish));
 }
 

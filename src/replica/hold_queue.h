@@ -52,6 +52,8 @@ class HoldQueue {
     // Visits the commands that were passed on and have no reply yet.
     std::function<void(const std::function<void(const Command&)>&)> visit_pending;
     std::function<void()> on_blocked;  // A client has to wait, so no batch should expect it.
+    // Commands for which this holds enter the log in the order in which they are passed on.
+    std::function<bool(const Command&)> keeps_order;
   };
   explicit HoldQueue(Setup setup) : setup_(std::move(setup)) {}
 
@@ -91,6 +93,8 @@ class HoldQueue {
     std::uint64_t waits_until = 0;    // A tick.
 
     ClaimId own_hold = 0;  // For a holder's commit.
+    // See Setup. For a hold, it describes a commit that was passed on and has no reply yet.
+    bool keeps_order = false;
 
     // For a hold.
     HoldName name{};
@@ -126,6 +130,7 @@ class HoldQueue {
   void EndClaim(ClaimId id);
 
   ClaimId FindBlocker(const Claim& claim);
+  void WakeBlockedBy(ClaimId blocker);
   void SetBlocker(Claim& claim, ClaimId blocker);
   // Whether `hold` is `other`, or its commit waits for `other`, possibly through more commits.
   bool DependsOn(ClaimId hold, ClaimId other);

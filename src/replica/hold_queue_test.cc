@@ -167,7 +167,8 @@ class HoldQueueTest : public HoldRequests {
                             visit(command);
                           }
                         },
-                    .on_blocked = [] {}}};
+                    .on_blocked = [] {},
+                    .keeps_order = [](const Command&) { return false; }}};
 };
 
 TEST_F(HoldQueueTest, BlamesOnlyAGrantedHoldForAWait) {
@@ -418,6 +419,21 @@ TEST_F(ClusterHolds, ASlowTransactionCommitsBesideABusyWriter) {
   EXPECT_EQ(commit.outcome.code, Outcome::Code::kApplied);
   EXPECT_EQ(Await(Hold(2, {kA})), kDone);
   EXPECT_EQ(ValueAt(leader_, "a"), "later");
+}
+
+TEST_F(ClusterHolds, ParkedWritesShareTheEntryOfTheHoldersCommitUnlessTheyCouldOvertakeIt) {
+  entrance_ = &leader_;
+  for (const std::uint64_t entries : {1U, 2U}) {
+    const Request& earlier = Put("a");
+    ASSERT_EQ(Await(Hold(entries, {kA})), kDone);
+    const LogIndex before = leader_.driver().raft().log().LastIndex();
+    const Request& parked = Put("a", std::string(entries == 1 ? 1 : (1 << 20) + 1, 'v'));
+    cluster_.world.Step();
+    const Request& commit = Commit(entries, kA, {{kA, 1, earlier.outcome.revision}});
+    ASSERT_EQ(Await(parked), kDone);
+    EXPECT_EQ(commit.outcome.code, Outcome::Code::kApplied);
+    EXPECT_EQ(leader_.driver().raft().log().LastIndex().value, before.value + entries);
+  }
 }
 
 TEST_F(ClusterHolds, AGrantAwaitsOnlyOverlappingWritesAndNeedsNoEntry) {
