@@ -60,6 +60,21 @@ bool PermittedKeys::Overlaps(const KeyInterval& keys) const {
   return next != ranges_.end() && KeyBoundary::Before(next->first->key) < KeyBoundary::EndOf(keys);
 }
 
+PermittedKeys::Parts PermittedKeys::PartsOf(std::string_view lower, std::string_view upper) const {
+  auto next = std::ranges::partition_point(ranges_, [lower](const Joined& range) {
+    return KeyBoundary::EndOf(*range.last) <= KeyBoundary::Before(lower);
+  });
+  Parts parts;
+  for (; next != ranges_.end() && next->first->key < upper; ++next) {
+    const KeyBoundary end = std::min(KeyBoundary::EndOf(*next->last), KeyBoundary::Before(upper));
+    const std::string_view start = std::max<std::string_view>(next->first->key, lower);
+    if (KeyBoundary::Before(start) < end) {
+      parts.emplace_back(start, std::string(end.key).append(end.is_after ? 1 : 0, '\0'));
+    }
+  }
+  return parts;
+}
+
 const PermittedKeys* PermissionIndex::Find(const Entry& entry) {
   MutexLock lock(mutex_);
   const auto found = keys_.find(entry);

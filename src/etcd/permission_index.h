@@ -36,6 +36,9 @@ class PermittedKeys {
   // Even an empty range needs permission for its start key.
   bool Contains(const KeyInterval& keys) const;
   bool Overlaps(const KeyInterval& keys) const;
+  // Returns the permitted parts of [lower, upper), in order, with the same kind of bounds.
+  using Parts = std::vector<std::pair<std::string, std::string>>;
+  Parts PartsOf(std::string_view lower, std::string_view upper) const;
 
  private:
   // From the key of `first` to the end of `last`.

@@ -90,6 +90,19 @@ def test_grant_on_a_prefix_allows_nothing_else(users):
         ann.call("Changes", span=key(b"p/1", {**others[0], "name": b"a"}), after_revision=revision)
 
 
+@pytest.mark.parametrize("name", [b"", b"a"])
+def test_hold_covers_the_writable_parts_of_a_span(users, name):
+    root = users.root
+    space = root.open(name) if name else {}
+    users.grant("readwrite --prefix p/" + (" --keyspace a" if name else ""))
+    hold = {"id": 1, "spans": [prefix(b"", space)], "timeout_ms": 5000}
+    users.ann.read(hold=hold)
+    root.commit(put(b"p", keyspace=space), put(b"p0", keyspace=space))
+    users.ann.read(hold=hold)
+    with refused("OVERLOADED"):
+        root.start("Commit", mutations=[put(b"p/1", keyspace=space)], may_apply_twice=True).result()
+
+
 def test_hold_is_not_renewed_without_permission(users):
     users.grant("readwrite --all")
     users.ann.read(hold={"id": 1, "spans": [key(b"k")]})

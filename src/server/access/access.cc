@@ -28,6 +28,11 @@ Access::Denial Access::May(etcd::Permission::Kind kind, const etcd::KeyInterval&
                                                                               : Denial::kDenied;
 }
 
+const etcd::PermittedKeys* Access::WritableKeys(etcd::Permission::Scope scope) const {
+  const etcd::User* user = state_ == nullptr ? nullptr : FindUser();
+  return user != nullptr ? &state_->KeysOf(*user, etcd::Permission::Kind::kWrite, scope) : nullptr;
+}
+
 Access::Denial Access::MayUseKeyspace(std::string_view name) const {
   if (state_ == nullptr) {
     return denial_;

@@ -37,6 +37,8 @@ class Access {
   const cluster::NodeProof* node() const { return node_.get(); }
   Denial May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys,
              etcd::Permission::Scope scope = etcd::Permission::Scope::kKeys) const;
+  // Null unless the caller is a user, and auth is enabled.
+  const etcd::PermittedKeys* WritableKeys(etcd::Permission::Scope scope) const;
   // Whether the caller may read or write any key of the named keyspace.
   Denial MayUseKeyspace(std::string_view name) const;
   Denial MayAdminister() const;

@@ -72,11 +72,14 @@ std::optional<RpcError> HoldRequest::Read(const StoreView& view) {
 void HoldRequest::ChooseSpans(KeyspaceNames verified) {
   verified.emplace(kDefaultKeyspace, "");
   hold_ = plan_.hold;
-  std::erase_if(hold_.spans, [&](const Span& span) {
+  hold_.spans.clear();
+  for (const Span& span : plan_.hold.spans) {
     const auto name = verified.find(span.keyspace);
-    return name == verified.end() || MayAccess(holder_, etcd::Permission::Kind::kWrite,
-                                               name->second, span) != Access::Denial::kNone;
-  });
+    if (name != verified.end() && hold_.spans.size() < service_.limits.batch_operations_max) {
+      const std::vector<Span> parts = WritablePartsOf(holder_, name->second, span, bounds_);
+      hold_.spans.insert(hold_.spans.end(), parts.begin(), parts.end());
+    }
+  }
 }
 
 void HoldRequest::Finish(const PinnedState&) {

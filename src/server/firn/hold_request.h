@@ -44,6 +44,7 @@ class HoldRequest final : public ViewRead {
   const ReadPlan& plan_;
   std::function<void(const rpc::RpcStatus&)> then_;
   HoldCommand hold_;
+  PrefixEnds bounds_;  // Backs the spans that were cut to the holder's permissions.
   Access holder_;
   bool needs_release_ = false;
 };
