@@ -50,6 +50,31 @@ def test_failed_commit_writes_nothing_and_its_retry_fails_too(db: Agent) -> None
         assert db.scan() == []
 
 
+def test_keyspace_that_is_newer_than_a_transaction_is_empty_in_it(db: Agent) -> None:
+    def commit_in(name: str, other_key: str) -> None:
+        transaction = db.transaction()
+        assert transaction.get("key") is None
+        db.keyspace(name).put(other_key, "later")
+        assert transaction.keyspace(name).get("key") is None
+        assert transaction.keyspace(name).scan("a", "l") == []
+        transaction.keyspace(name).put("key", "1")
+        transaction.commit()
+
+    commit_in("first", "unread")
+    with fails(Code.CONFLICT):
+        commit_in("second", "key")
+
+
+def test_drop_of_a_keyspace_that_was_only_read_is_a_conflict(db: Agent) -> None:
+    db.keyspace("old").put("key", "1")
+    transaction = db.transaction()
+    assert transaction.keyspace("old").get("key") == "1"
+    transaction.put("copy", "1")
+    db.call("drop_keyspace", "old")
+    with fails(Code.CONFLICT):
+        transaction.commit()
+
+
 def test_oversized_key_fails_the_whole_transaction(db: Agent) -> None:
     def body(transaction: Target, _: int) -> None:
         transaction.put("key", "1")

@@ -59,6 +59,13 @@ Result<ReadResponse> ReadView::Read(ReadRequest request) {
   Result<ReadResponse> response = database_->connection().Read(request);
   if (!response && response.error().code == ErrorCode::kSnapshotLost) {
     is_lost_ = true;
+  } else if (!response && response.error().code == ErrorCode::kNotFound &&
+             !request.queries.empty()) {
+    FIRN_TRY_ASSIGN(const bool is_newer_than_snapshot,
+                    database_->HasKeyspace(request.queries.front().span.keyspace));
+    if (is_newer_than_snapshot) {
+      return ReadResponse{.results = std::vector<QueryResult>(request.queries.size())};
+    }
   }
   return response;
 }

@@ -36,6 +36,7 @@ class ReadView {
 
   // Fixes the state now. If that fails, so does every read.
   void Open();
+  // All queries must be in one keyspace.
   Result<ReadResponse> Read(ReadRequest request);
   Result<Values> MultiGet(const KeyspaceId& keyspace, std::span<const std::string_view> keys,
                           ReadMode mode);

@@ -47,6 +47,18 @@ Result<Keyspaces::Reference> RemoteDatabase::OpenKeyspace(std::string_view name,
   return keyspace;
 }
 
+Result<bool> RemoteDatabase::HasKeyspace(const KeyspaceId& keyspace) const {
+  if (keyspace.number == 0) {
+    return true;
+  }
+  const Result<KeyspaceInfo> info =
+      connection().OpenKeyspace(keyspace.name, /*may_create=*/false, {});
+  if (!info && info.error().code != ErrorCode::kNotFound) {
+    return info.error();
+  }
+  return info && info->number == keyspace.number;
+}
+
 Result<void> RemoteDatabase::DropKeyspace(std::string_view name) const {
   FIRN_TRY(CheckWritable());
   FIRN_TRY_ASSIGN(const KeyspaceInfo info,

@@ -41,6 +41,7 @@ class RemoteDatabase {
   // Always asks the cluster, because another client may have dropped the keyspace.
   Result<Keyspaces::Reference> OpenKeyspace(std::string_view name,
                                             const KeyspaceOptions& options) const;
+  Result<bool> HasKeyspace(const KeyspaceId& keyspace) const;
   Result<void> DropKeyspace(std::string_view name) const;
 
   Result<void> Write(std::vector<Mutation> mutations, const WriteOptions& options) const;

@@ -150,6 +150,14 @@ std::vector<Check> RemoteTransaction::Checks() const {
   return checks;
 }
 
+bool RemoteTransaction::WritesOnlyToLiveKeyspaces() const {
+  return std::ranges::all_of(keyspaces_, [this](const auto& numbered) {
+    const KeyspaceInTransaction& used = *numbered.second;
+    return used.writes.count() == 0 ||
+           view_->database().HasKeyspace(IdOf(used.keyspace)).value_or(false);
+  });
+}
+
 Result<void> RemoteTransaction::Commit(const WriteOptions& options) {
   if (mutations_.empty() && !view_->is_lost()) {
     return {};  // Read-only: all reads came from one snapshot.
@@ -161,12 +169,16 @@ Result<void> RemoteTransaction::Commit(const WriteOptions& options) {
   }
   std::vector<Check> checks = Checks();  // If there is one, the point is known.
   has_sent_commit_ = true;
-  const Result<void> committed =
-      view_->database().Commit({.point = view_->point(),
-                                .checks = std::move(checks),
-                                .mutations = mutations_,
-                                .snapshot = view_->snapshot(),
-                                .releases_snapshot = view_.use_count() == 1});
+  Result<void> committed = view_->database().Commit({.point = view_->point(),
+                                                     .checks = std::move(checks),
+                                                     .mutations = mutations_,
+                                                     .snapshot = view_->snapshot(),
+                                                     .releases_snapshot = view_.use_count() == 1});
+  if (!committed && committed.error().code == ErrorCode::kNotFound && WritesOnlyToLiveKeyspaces()) {
+    committed = Error{
+        ErrorCode::kConflict,
+        "a keyspace that the transaction read was dropped; nothing was written, run it again"};
+  }
   has_conflicted_ = !committed && committed.error().code == ErrorCode::kConflict;
   return committed;
 }

@@ -60,6 +60,7 @@ class RemoteTransaction final : public internal::OpenTransaction {
   Result<Values> ReadStored(std::span<const std::string_view> keys, ReadMode mode);
   Result<void> Prefetch(std::string_view key);
   Result<void> AddWrites(std::string_view operations);
+  bool WritesOnlyToLiveKeyspaces() const;
   std::vector<Check> Checks() const;
 
   const std::shared_ptr<Hold> hold_;
