@@ -108,6 +108,19 @@ TEST_F(OnACluster, ACommitChecksEachVisitedRowOnce) {
   EXPECT_EQ(cluster_->checked, "[,c+)=2 f=1 g=0 [x,)=1 ");
 }
 
+TEST_F(OnACluster, ATransactionDoesNotReadTheRangesThatItHasDeleted) {
+  Fill(1'000);
+  Transaction transaction = database_.Begin();
+  transaction.DeleteRange("", "100999");
+  transaction.DeleteRange("2", std::nullopt);
+  transaction.Put("100500", "own");
+  EXPECT_EQ(transaction.Count().value(), 2U);
+  ScanRange rows = transaction.Scan({.lower = "2", .reverse = true});
+  EXPECT_TRUE(rows.begin() == rows.end());
+  transaction.Commit().value();
+  EXPECT_EQ(cluster_->checked, "[100999,)=1 ");
+}
+
 TEST_F(OnACluster, IteratorsOfATransactionMoveOnOtherThreads) {
   Fill(30);
   Transaction transaction = database_.Begin();

@@ -78,4 +78,19 @@ std::optional<std::string_view> OwnWrites::FindKey(Cut from, bool is_forward) co
   return is_forward ? after->first : std::prev(after)->first;
 }
 
+Cut OwnWrites::SkipDeleted(Cut from, bool is_forward, std::size_t count) const {
+  const MutexLock lock(mutex_);
+  for (bool has_moved = true; std::exchange(has_moved, false);) {
+    for (const auto& [number, range] : range_deletes_) {
+      const Cut upper = range.Tombstone({}).upper;
+      const Cut end = is_forward ? upper : range.key;
+      if (number <= count && from != end && !Precedes(from, range.key) && !Precedes(upper, from)) {
+        from = end;
+        has_moved = true;
+      }
+    }
+  }
+  return from;
+}
+
 }  // namespace firn::remote

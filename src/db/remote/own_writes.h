@@ -42,6 +42,8 @@ class OwnWrites {
   Effect EffectOn(std::string_view key, std::size_t count) const;
   // Returns the nearest key that any write names.
   std::optional<std::string_view> FindKey(Cut from, bool is_forward) const;
+  // Returns the first cut from this one beyond which no range delete hides the stored rows.
+  Cut SkipDeleted(Cut from, bool is_forward, std::size_t count) const;
 
  private:
   struct Write {

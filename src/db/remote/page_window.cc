@@ -12,6 +12,9 @@ namespace firn::remote {
 Result<const Entry*> PageWindow::Find(Cut from, bool is_forward) {
   constexpr std::uint32_t kPageKeysMax = 1 << 16;
   constexpr std::uint32_t kPageGrowth = 4;
+  if (is_forward && !from) {
+    return static_cast<const Entry*>(nullptr);
+  }
   if (!has_page_ || Precedes(from, covered_.lower) || Precedes(covered_.upper, from)) {
     page_keys_ = kFirstPageKeys;
     FIRN_TRY(Fetch(from, from, is_forward));

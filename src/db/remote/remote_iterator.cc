@@ -67,10 +67,12 @@ class PagedIterator final : public internal::RemoteIterator {
     return cut_.assign(current_.key).append(is_forward ? 1 : 0, '\0');
   }
 
+  Cut WithinBounds(Cut cut) const {
+    return std::clamp(cut, EdgeOf(/*is_forward=*/false), EdgeOf(/*is_forward=*/true), Precedes);
+  }
+
   void SeekFrom(Cut from, bool is_forward) {
-    const Cut lower = stored_.bounds().lower;
-    const Cut upper = stored_.bounds().upper;
-    from = std::clamp(from, lower, upper, Precedes);
+    from = WithinBounds(from);
     Move(from ? Cut(cut_.assign(*from)) : from, is_forward);  // The target may lie in the page.
   }
 
@@ -92,17 +94,19 @@ class PagedIterator final : public internal::RemoteIterator {
 
   Result<void> FindWithOwnWrites(Cut from, bool is_forward) {
     for (;; from = PassKey(is_forward)) {
-      FIRN_TRY_ASSIGN(const Entry* row, stored_.Find(from, is_forward));
+      const Cut start =
+          WithinBounds(transaction_->writes.SkipDeleted(from, is_forward, visible_writes_));
+      FIRN_TRY_ASSIGN(const Entry* row, stored_.Find(start, is_forward));
       if (const Cut own = FindNearerOwnKey(from, row, is_forward)) {
         current_ = {.key = *own};
         row = nullptr;
       } else if (row != nullptr) {
         current_ = *row;
       } else {
-        NoteVisit(from, EdgeOf(is_forward), nullptr);
+        NoteVisit(start, EdgeOf(is_forward), nullptr, is_forward);
         return {};
       }
-      NoteVisit(from, is_forward ? KeyAfter(current_.key) : current_.key, row);
+      NoteVisit(start, is_forward ? KeyAfter(current_.key) : current_.key, row, is_forward);
       FIRN_TRY_ASSIGN(is_valid_, ApplyOwnWrites(row != nullptr));
       if (is_valid_) {
         return {};
@@ -119,12 +123,20 @@ class PagedIterator final : public internal::RemoteIterator {
     return is_nearer ? own : std::nullopt;
   }
 
-  void NoteVisit(Cut from, Cut to, const Entry* row) {
-    if (Precedes(to, from)) {
-      std::swap(from, to);
+  // The range is empty if `to` lies in a part that the search has skipped.
+  void NoteVisit(Cut from, Cut to, const Entry* row, bool is_forward) {
+    if (const Cut lower = is_forward ? from : to) {
+      transaction_->checks.AddRange(*lower, is_forward ? to : from,
+                                    row != nullptr ? Cut(row->key) : std::nullopt);
     }
-    transaction_->checks.AddRange(from.value_or(""), to,
-                                  row != nullptr ? Cut(row->key) : std::nullopt);
+  }
+
+  // Without a read, the transaction does not know the cluster's time.
+  std::uint64_t NowMs() const {
+    const ReadView& view = stored_.view();
+    return view.snapshot() != nullptr
+               ? view.point().time_ms
+               : static_cast<std::uint64_t>(view.database().clock().UnixNow().count());
   }
 
   // Returns whether the current key exists for the transaction.
@@ -139,7 +151,7 @@ class PagedIterator final : public internal::RemoteIterator {
       own_value_.reset();
       const auto lifetime = static_cast<std::uint64_t>(
           transaction_->keyspace != nullptr ? transaction_->keyspace->expire_after_ms.load() : 0);
-      current_.expires_at_ms = lifetime > 0 ? stored_.view().point().time_ms + lifetime : 0;
+      current_.expires_at_ms = lifetime > 0 ? NowMs() + lifetime : 0;
     }
     FIRN_TRY(effect.ApplyTo(own_value_));
     current_.value = own_value_ ? std::string_view(*own_value_) : std::string_view();
