@@ -194,6 +194,15 @@ TEST_F(OnACluster, ABodyThatConflictsWithItselfNeitherWaitsForItsHoldNorRunsForE
   EXPECT_EQ(cluster_->delayed_writes, 0);
 }
 
+TEST_F(OnACluster, OnlyLateHoldsOutlastAWriteOutsideTheTransaction) {
+  cluster_->commit_failures = 12;
+  Transact([&](Transaction& transaction) -> Result<void> {
+    FIRN_TRY(ReadTwoAndWrite(transaction));
+    return database_.Put("log", "outside");
+  }).value();
+  EXPECT_EQ(cluster_->delayed_writes, 1);
+}
+
 TEST_F(OnACluster, HandlesOfADirectoryAndAClusterRefuseEachOther) {
   Database local = Database::Open("local", {.in_memory = true}).value();
   for (const auto& [own, other] : {std::pair(&local, &database_), std::pair(&database_, &local)}) {

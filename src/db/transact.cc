@@ -30,6 +30,9 @@ namespace {
 constexpr std::uint64_t kOptimisticAttempts = 4;
 // On a cluster, a conflict costs as much as a commit.
 constexpr std::uint64_t kRemoteOptimisticAttempts = 2;
+// The leader cannot see a deadlock of bodies that write outside their transactions, which then
+// costs a timeout. So only later attempts keep their hold during such a write.
+constexpr std::uint64_t kYieldingAttempts = 12;
 // A proxy that spreads a client's calls over the members would lose snapshots for ever.
 constexpr int kLostSnapshotsMax = 16;
 // After this many holds that were too narrow, a transaction holds all keys.
@@ -136,6 +139,9 @@ class RemoteAttempts final : public TransactionAttempts {
                                         plan_.keys(), used_keyspaces_,
                                         std::chrono::ceil<std::chrono::milliseconds>(hold_limit_))
                                   : nullptr;
+    if (hold_ != nullptr && attempt_ <= kYieldingAttempts) {
+      hold_->YieldToAnyWrite();
+    }
     Transaction transaction(
         std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_));
     transaction.handle().Select(keyspace_);

@@ -91,6 +91,8 @@ void Hold::MakeWayFor(const CommitRequest& request) {
     if (const KeySet written = KeysWrittenBy(request.mutations); written.Overlaps(hold->keys_)) {
       hold->outcome_.own_writes.AddAll(written);
       snapshot->EndHold();
+    } else if (hold->yields_to_any_write_) {
+      snapshot->EndHold();
     }
   }
 }

@@ -38,6 +38,9 @@ class Hold {
   }
   bool is_granted() const { return is_granted_; }
   void End();
+  // Makes any write of this thread end the hold. That write may wait for another thread's hold,
+  // whose body waits for this one.
+  void YieldToAnyWrite() { yields_to_any_write_ = true; }
 
   // Call before each commit.
   static void MakeWayFor(const CommitRequest& request);
@@ -70,6 +73,7 @@ class Hold {
   std::weak_ptr<ServerSnapshot> snapshot_;
   std::atomic<bool> is_requested_{false};
   std::atomic<bool> is_granted_{false};
+  bool yields_to_any_write_ = false;
   HoldOutcome outcome_;
   Hold* next_of_thread_ = nullptr;
 };
