@@ -36,7 +36,8 @@ Result<void> CheckRemoteOptions(const OptionValues& values) {
 Result<Database> OpenRemote(const std::string& url, const OptionValues& values) {
   FIRN_TRY(CheckRemoteOptions(values));
   const Options& options = values.options;
-  remote::ConnectOptions connect{.is_interrupted = values.is_interrupted};
+  remote::ConnectOptions connect{.is_interrupted = values.is_interrupted,
+                                 .call_age = values.call_age};
   if (!options.read_only && options.keep_changes_for.count() > 0) {
     connect.keep_changes_for = options.keep_changes_for;
   }

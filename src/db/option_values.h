@@ -3,6 +3,7 @@
 // The contents of a firn::OpenOptions.
 #pragma once
 
+#include <chrono>
 #include <string>
 
 #include "db/tree/extended_options.h"
@@ -26,6 +27,9 @@ struct OptionValues {
   // no lock then, so the function may use the database. True ends the call with kUnavailable, or
   // with kUnknownOutcome if it may have written.
   bool (*is_interrupted)() = nullptr;
+  // For a binding that queues calls: how long ago the program made the one that this thread runs.
+  // While a cluster does not answer, that time counts against the timeout.
+  std::chrono::nanoseconds (*call_age)() = nullptr;
   Result<void> status{};  // The first failure of OpenOptions::Set.
 };
 

@@ -102,6 +102,8 @@ void ClusterLink::RefreshRoutesIfDue() {
 }
 
 Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder encode) {
+  const std::chrono::nanoseconds start = dependencies_.clock->Now();
+  FIRN_TRY(outage_.Admit(start));
   CallErrors errors(method.retry != RetryPolicy::kAlways);
   const auto review = [&errors](const Attempt& attempt, Diagnosis& diagnosis) {
     errors.Review(attempt, diagnosis);
@@ -112,6 +114,9 @@ Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder 
                                       .review = review,
                                       .waits_for_holds = true,
                                       .ends_at_drain = true});
+  const bool is_unanswered = !answer && (answer.error().kind == FailureKind::kUnavailable ||
+                                         answer.error().kind == FailureKind::kUnknownOutcome);
+  is_unanswered ? outage_.NoteNoAnswer(start) : outage_.NoteAnswer();
   if (!answer) {
     const bool was_drained = is_closed_ && answer.error().kind == FailureKind::kUnavailable;
     return was_drained ? ClosedError() : errors.ErrorOf(answer.error());
@@ -141,16 +146,19 @@ Result<ClusterLink::Answer> ClusterLink::TryMember(CallSpec spec, bool* has_begu
     return state.patience.failures == 0 ? MemberLost(answer.error().context)
                                         : state.errors.ErrorOf(answer.error());
   }
+  outage_.NoteAnswer();
   return std::move(*answer);
 }
 
 // Only a second, cheap request can tell a slow read from a hung member.
 Result<ClusterLink::Answer> ClusterLink::ReadAt(const std::string& endpoint,
                                                 const Encoder& encode) {
+  const std::chrono::nanoseconds start = dependencies_.clock->Now();
+  FIRN_TRY(outage_.Admit(start));
   const auto read_within = [&](milliseconds timeout) {
     return CallSpec{.method = kReadMethod, .encode = encode, .options = {timeout, endpoint}};
   };
-  const auto left = [this, deadline = dependencies_.clock->Now() + setup_.url.timeout] {
+  const auto left = [this, deadline = start + setup_.url.timeout] {
     return std::chrono::floor<milliseconds>(deadline - dependencies_.clock->Now());
   };
   const milliseconds first = std::min(kSuspicionTime, setup_.url.timeout / 2);
@@ -163,6 +171,7 @@ Result<ClusterLink::Answer> ClusterLink::ReadAt(const std::string& endpoint,
   const milliseconds probe_time = has_begun ? std::min(left(), 2 * first) : first / 2;
   answer = TryMember(SpecOf(kStatusMethod, "", {probe_time, endpoint}));
   if (HasTimedOut(answer)) {
+    outage_.NoteNoAnswer(start);
     return MemberLost(answer.error().context);
   }
   return answer ? TryMember(read_within(left())) : answer;

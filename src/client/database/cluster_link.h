@@ -16,6 +16,7 @@
 #include "client/database/background_calls.h"
 #include "client/database/cluster_url.h"
 #include "client/database/leases.h"
+#include "client/database/outage.h"
 
 namespace firn::client {
 
@@ -23,6 +24,7 @@ struct LinkSetup {
   ClusterUrl url{};
   TlsOptions tls{};
   InterruptCheck is_interrupted = nullptr;
+  std::chrono::nanoseconds (*call_age)() = nullptr;
   std::function<Dependencies(const ClientOptions&)> make_dependencies{};
 };
 
@@ -56,6 +58,7 @@ class ClusterLink {
   RetryLoop loop_;
   BackgroundCalls background_{loop_};
   Leases leases_{background_, dependencies_};
+  Outage outage_{setup_.url.timeout, setup_.call_age};
   std::atomic<bool> is_closed_{false};
   std::atomic<std::chrono::nanoseconds> routes_expire_at_{std::chrono::nanoseconds::min()};
 };

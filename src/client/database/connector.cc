@@ -32,6 +32,7 @@ Result<std::string> ReadPemFile(const std::string& parameter, const std::string&
 Result<std::shared_ptr<remote::Connection>> ConnectToUrl(std::string_view url,
                                                          const remote::ConnectOptions& options) {
   LinkSetup setup{.is_interrupted = options.is_interrupted,
+                  .call_age = options.call_age,
                   .make_dependencies = [](const ClientOptions& client) {
                     return MakeHttp2Dependencies(client);
                   }};

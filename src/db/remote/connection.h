@@ -167,8 +167,9 @@ class Connection {
 
 struct ConnectOptions {
   std::chrono::milliseconds keep_changes_for{0};  // Raises the cluster's setting to this.
-  // See OptionValues::is_interrupted.
+  // See OptionValues for these two.
   bool (*is_interrupted)() = nullptr;
+  std::chrono::nanoseconds (*call_age)() = nullptr;
 };
 
 // Returns once the cluster has proved that it serves DatabaseService to this user.
