@@ -2,11 +2,13 @@
 """Starts the servers for clients/node/test/cluster."""
 import asyncio
 import os
+import pathlib
 import re
 import subprocess
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 
+import node_url
 from cluster import Cluster
 from waiting import LONG_SECONDS_MAX
 
@@ -15,12 +17,15 @@ Grown = Callable[[Cluster, int], AbstractAsyncContextManager[Cluster]]
 
 def run_tape(file: str, cluster: Cluster) -> None:
     first = cluster.nodes[0]
-    environment = {
-        # No timeout ends a call that hangs before the test fails.
-        "FIRN_URL": f"firn://{','.join(cluster.endpoints)}?timeout=1h",
-        "FIRN_PID": str(first.pid), "FIRN_METRICS": f"http://{first.addresses['http']}/metrics",
-        "LD_PRELOAD": os.environ.get("FIRN_PRELOAD", ""), "ASAN_OPTIONS": "detect_leaks=0"}
-    done = subprocess.run(["node", f"test/cluster/{file}"], cwd=os.environ["FIRN_NODE_PACKAGE"],
+    # No timeout ends a call that hangs before the test fails.
+    run_tape_in(None, file, FIRN_URL=f"firn://{','.join(cluster.endpoints)}?timeout=1h",
+                FIRN_PID=str(first.pid), FIRN_METRICS=f"http://{first.addresses['http']}/metrics")
+
+
+def run_tape_in(folder: pathlib.Path | None, file: str, **environment: str) -> None:
+    package = os.environ["FIRN_NODE_PACKAGE"]
+    environment |= {"LD_PRELOAD": os.environ.get("FIRN_PRELOAD", ""), "ASAN_OPTIONS": "detect_leaks=0"}
+    done = subprocess.run(["node", f"{package}/test/cluster/{file}"], cwd=folder or package,
                           env=os.environ | environment, stdout=subprocess.PIPE, text=True,
                           errors="replace", timeout=LONG_SECONDS_MAX, check=False)
     print(re.sub(r"(?m)^ok \d+ .*\n", "", done.stdout))
@@ -42,3 +47,8 @@ async def test_writes_and_transactions_survive_the_leader(grown: Grown) -> None:
         leader = await cluster.leader()
         cluster.nodes.sort(key=lambda node: node is not leader)
         await asyncio.to_thread(run_tape, "failover.js", cluster)
+
+
+def test_tls_works_beside_the_openssl_of_nodejs(tmp_path: pathlib.Path) -> None:
+    with node_url.expecting_put_with_tls(tmp_path) as url:
+        run_tape_in(tmp_path, "tls.js", FIRN_URL=url)

@@ -23,6 +23,8 @@ def test_npm_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
     rows.check_stores_and_reads(user.shell, "node rows.mjs", user.folder)
     with node_url.expecting_put() as url:
         user.shell(f"node {node_url.NODEJS} {url}")
+    with node_url.expecting_put_with_tls(user.folder) as url:
+        user.shell(f"node {node_url.NODEJS} '{url}'")
     (user.folder / "archiving.mjs").write_text(ARCHIVING, "utf-8")
     with Site(tmp_path / "site") as site:
         site.connect(system.root)

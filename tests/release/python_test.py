@@ -56,6 +56,8 @@ def test_each_wheel_stores_rows_opens_a_url_and_archives(name, tmp_path):
     rows.check_stores_and_reads(shell, f"{python} rows.py", tmp_path)
     with node_url.expecting_put() as url:
         shell(f"{python} {node_url.PYTHON} {url}")
+    with node_url.expecting_put_with_tls(tmp_path) as url:
+        shell(f"{python} {node_url.PYTHON} '{url}'")
     with Site(tmp_path / "site") as site:
         (tmp_path / "resolv.conf").write_text("nameserver 127.0.0.1\n", "utf-8")
         assert shell("unshare --mount sh -ec 'mount --bind resolv.conf /etc/resolv.conf;"
