@@ -149,7 +149,9 @@ class RemoteAttempts final : public TransactionAttempts {
     return transaction;
   }
 
-  bool AwaitsHold() const override { return hold_ != nullptr && !hold_->is_granted(); }
+  const KeySet* AwaitedKeys() const override {
+    return hold_ != nullptr && !hold_->is_granted() ? &hold_->keys() : nullptr;
+  }
 
   bool EndAttempt(Transaction& transaction, Result<void>& outcome) override {
     auto& ended = static_cast<remote::RemoteTransaction&>(transaction.handle());
@@ -274,6 +276,12 @@ Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>&
 
 std::unique_ptr<TransactionAttempts> RemoteAttemptsOf(const Database& database) {
   return std::make_unique<RemoteAttempts>(internal::DatabaseHandle::Of(database));
+}
+
+Result<std::vector<std::optional<std::string>>> FindRemoteKeys(
+    Transaction& transaction, std::span<const std::string_view> keys) {
+  return static_cast<remote::RemoteTransaction&>(transaction.handle())
+      .ReadKeys(keys, ReadMode::kKeysOnly);
 }
 
 }  // namespace firn

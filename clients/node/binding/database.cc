@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -223,8 +224,17 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return reader_;
   }
 
+  // A teardown would close the directory anyway. Doing so first ends the wait.
+  Napi::Value AddWait(std::function<Result<void>()> wait) {
+    Task task{.run = std::move(wait)};
+    if (!queues_->is_remote) {
+      task.interrupt = [database = database()] { static_cast<void>(database->Close()); };
+    }
+    return queues_->waits->AddTask(Env(), std::move(task));
+  }
+
   Napi::Value CatchUp(const Info& info) {  // timeout in milliseconds
-    return queues_->waits->Add(Env(), [following = reader(), remaining = StartTimeout(info[0])] {
+    return AddWait([following = reader(), remaining = StartTimeout(info[0])] {
       return following->CatchUp(remaining());
     });
   }
@@ -241,7 +251,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   }
 
   Napi::Value SyncArchive(const Info& info) {  // timeout in milliseconds
-    return queues_->waits->Add(Env(), [database = database(), remaining = StartTimeout(info[0])] {
+    return AddWait([database = database(), remaining = StartTimeout(info[0])] {
       return database->SyncArchive(remaining());
     });
   }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "directory.h"
 
+#include <filesystem>
 #include <memory>
+#include <system_error>
 
 #include "db/directory/location.h"
 #include "env/posix_file_system.h"
@@ -32,6 +34,18 @@ Napi::Value CheckLocalPath(const Napi::CallbackInfo& info) {  // path
       info.Env(), [path = BytesOf(info[0])] { return RequireLocalPath(*PosixFileSystem(), path); });
 }
 
+// Also creates its parents. Resolves to whether that has succeeded.
+Napi::Value TryCreateFolder(const Napi::CallbackInfo& info) {  // path
+  return std::make_shared<WorkQueue>(1)->AddWithValue(
+      info.Env(),
+      [path = BytesOf(info[0])] {
+        std::error_code error;
+        std::filesystem::create_directories(path, error);
+        return Result<bool>(!error);
+      },
+      [](Napi::Env env, bool exists) { return Napi::Boolean::New(env, exists); });
+}
+
 // As in classic-level, destroying a missing database succeeds.
 Napi::Value Destroy(const Napi::CallbackInfo& info) {  // directory
   return std::make_shared<WorkQueue>(1)->Add(info.Env(), [directory = BytesOf(info[0])] {
@@ -53,6 +67,7 @@ void DefineDirectory(Napi::Env env, Napi::Object& exports) {
   exports.Set("checkLocation", Napi::Function::New(env, CheckLocation));
   exports.Set("checkLocalPath", Napi::Function::New(env, CheckLocalPath));
   exports.Set("isClusterUrl", Napi::Function::New(env, NamesCluster));
+  exports.Set("tryCreateFolder", Napi::Function::New(env, TryCreateFolder));
   exports.Set("destroy", Napi::Function::New(env, Destroy));
   exports.Set("restore", Napi::Function::New(env, RestoreBackup));
 }

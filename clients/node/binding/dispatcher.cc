@@ -47,11 +47,12 @@ std::shared_ptr<Dispatcher> Dispatcher::New(Napi::Env env) {
   return self;
 }
 
-void Dispatcher::Run(std::function<void()> work, std::function<void()> finish) {
+void Dispatcher::Run(std::function<void()> work, std::function<void()> finish,
+                     std::function<void()> interrupt) {
   if (jobs_.empty()) {
     napi_ref_threadsafe_function(env_, finished_);
   }
-  auto owned = std::make_unique<Job>(Job{std::move(work), std::move(finish)});
+  auto owned = std::make_unique<Job>(Job{std::move(work), std::move(finish), std::move(interrupt)});
   Job* const job = owned.get();
   jobs_.emplace(job, std::move(owned));
   pool_->Submit([job, finished = finished_] {
@@ -88,6 +89,11 @@ void Dispatcher::OnFinished(napi_env env, napi_value /*callback*/, void* dispatc
 }
 
 void Dispatcher::Stop() {
+  for (const auto& [address, job] : jobs_) {
+    if (job->interrupt) {
+      job->interrupt();
+    }
+  }
   pool_->Stop();
   jobs_.clear();
   for (const auto& [owner, abandon] : std::exchange(retained_, {})) {

@@ -22,9 +22,10 @@ class Dispatcher {
 
   const std::shared_ptr<ThreadPool>& pool() const { return pool_; }
 
-  // Keeps the event loop alive until `finish` is called. A teardown skips that call. Both functions
-  // are destroyed on this thread.
-  void Run(std::function<void()> work, std::function<void()> finish);
+  // Keeps the event loop alive until `finish` is called. A teardown calls `interrupt` instead,
+  // unless that is null, and waits for `work`. All functions are destroyed on this thread.
+  void Run(std::function<void()> work, std::function<void()> finish,
+           std::function<void()> interrupt);
 
   // Keeps `abandon` until Release, and calls it if the environment is torn down before.
   void Retain(const void* owner, std::function<void()> abandon);
@@ -34,6 +35,7 @@ class Dispatcher {
   struct Job {
     std::function<void()> work;
     std::function<void()> finish;
+    std::function<void()> interrupt;
   };
 
   static void OnFinished(napi_env env, napi_value callback, void* dispatcher, void* job);

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "keyspace.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -57,19 +59,41 @@ Operation OperationOf(const Napi::Object& given) {
   return operation;
 }
 
+// Uses one batch, unless a cluster limits its size.
+Result<void> DeleteKeys(Database& database, std::span<const std::string> keys,
+                        const WriteOptions& options) {
+  constexpr std::size_t kDefaultOperationsMax = 10'000;
+  for (std::size_t step = database.is_remote() ? kDefaultOperationsMax : keys.size();;) {
+    step = std::min(step, keys.size());
+    WriteBatch batch;
+    for (const std::string& key : keys.first(step)) {
+      batch.Delete(key);
+    }
+    Result<void> written = database.Write(batch, options);
+    if (written && step < keys.size()) {
+      keys = keys.subspan(step);
+    } else if (!written && written.error().code == ErrorCode::kInvalidArgument &&
+               database.is_remote() && step > 1) {
+      step /= 2;
+    } else {
+      return written;
+    }
+  }
+}
+
 // Deletes the first `limit` keys of the scan, or all if negative.
 Result<void> ClearSome(Database& database, const ScanOptions& scan, std::int64_t limit,
                        const WriteOptions& options) {
-  WriteBatch batch;
+  std::vector<std::string> keys;
   Iterator iterator = database.NewIterator(scan);
   iterator.SkipValues();
   for (scan.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
        iterator.valid() && limit != 0; scan.reverse ? iterator.Prev() : iterator.Next()) {
-    batch.Delete(iterator.key());
+    keys.emplace_back(iterator.key());
     --limit;
   }
   const Result<void> read = iterator.status();
-  return read ? database.Write(batch, options) : read;
+  return read ? DeleteKeys(database, keys, options) : read;
 }
 
 }  // namespace

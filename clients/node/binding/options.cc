@@ -13,6 +13,7 @@
 #include "db/option_table.h"
 #include "db/option_values.h"
 #include "firn/resources.h"
+#include "task.h"
 #include "thread_pool.h"
 #include "values.h"
 
@@ -89,6 +90,7 @@ OpenOptions OpenOptionsOf(const Napi::Object& given) {
         *resources.As<Napi::External<std::shared_ptr<Resources>>>().Data();
   }
   options.values().is_interrupted = ThreadPool::IsInterrupted;
+  options.values().call_age = CallAge;
   return options;
 }
 

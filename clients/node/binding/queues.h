@@ -13,6 +13,7 @@
 #include <memory>
 #include <utility>
 
+#include "hold_request.h"
 #include "task.h"
 #include "thread_limit.h"
 #include "work_queue.h"
@@ -45,7 +46,7 @@ struct Queues {
   // limits, so that they never use up the threads that the holder needs to finish.
   std::shared_ptr<ThreadLimit> transaction_calls =
       std::make_shared<ThreadLimit>(is_remote ? 64 : 4);
-  std::shared_ptr<ThreadLimit> hold_requests = std::make_shared<ThreadLimit>(32);
+  std::shared_ptr<HoldRequest::Queue> hold_requests = std::make_shared<HoldRequest::Queue>();
   std::shared_ptr<ThreadLimit> optimistic_commits = std::make_shared<ThreadLimit>(64);
   std::shared_ptr<ThreadLimit> holder_commits = std::make_shared<ThreadLimit>(32);
 };

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "task.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <iterator>
 
+#include "base/clock.h"
 #include "thread_pool.h"
 #include "values.h"
 
@@ -13,6 +15,11 @@ namespace {
 // A group stays far below a server's default limits. If they were lowered, it is split.
 constexpr std::size_t kGroupKeysMax = 1000;
 constexpr std::size_t kGroupBytesMax = std::size_t{1} << 20;
+
+std::optional<std::chrono::nanoseconds>& RunningCallTime() {
+  thread_local std::optional<std::chrono::nanoseconds> time;
+  return time;
+}
 
 struct GroupSize {
   // Returns whether the group is still within its limits.
@@ -43,49 +50,63 @@ bool CanCombine(const Task& a, const Task& b) {
   return a.write && b.write;
 }
 
-std::size_t FirstGroupLength(std::span<const Task> tasks) {
-  GroupSize size;
-  size.Add(tasks.front());
-  std::size_t length = 1;
-  while (length < tasks.size() && CanCombine(tasks.front(), tasks[length]) &&
-         size.Add(tasks[length])) {
-    ++length;
+bool IsRemoteRequest(const Task& task) {
+  if (task.write) {
+    return !task.write->operations.empty() && task.write->operations.front().keyspace->is_remote();
   }
-  return length;
+  return task.read && task.read->keyspace->is_remote();
 }
 
-Result<void> WriteGroup(std::span<const Task> group) {
+// A transaction's read passes none of its writes, because each write starts a new state.
+std::span<Task*> GatherFirstGroup(std::span<Task*> tasks) {
+  const Task& first = *tasks.front();
+  const auto combines = [&first](const Task* task) { return CanCombine(first, *task); };
+  if (first.read && IsRemoteRequest(first)) {
+    const auto reads_end =
+        std::ranges::find_if(tasks, [](const Task* task) { return !task->read; });
+    std::stable_partition(tasks.begin(), reads_end, combines);
+  }
+  GroupSize size;
+  size.Add(first);
+  std::size_t length = 1;
+  while (length < tasks.size() && combines(tasks[length]) && size.Add(*tasks[length])) {
+    ++length;
+  }
+  return tasks.first(length);
+}
+
+Result<void> WriteGroup(std::span<Task*> group) {
   std::vector<const Operation*> operations;
   bool sync = false;
-  for (const Task& task : group) {
-    sync = sync || task.write->sync;
-    for (const Operation& operation : task.write->operations) {
+  for (const Task* task : group) {
+    sync = sync || task->write->sync;
+    for (const Operation& operation : task->write->operations) {
       operations.push_back(&operation);
     }
   }
   return WriteOperations(operations, WriteOptionsOf(sync));
 }
 
-Result<void> ReadGroup(std::span<const Task> group) {
+Result<void> ReadGroup(std::span<Task*> group) {
   std::vector<std::string_view> keys;
-  for (const Task& task : group) {
-    keys.insert(keys.end(), task.read->keys.begin(), task.read->keys.end());
+  for (const Task* task : group) {
+    keys.insert(keys.end(), task->read->keys.begin(), task->read->keys.end());
   }
-  Result<ReadRequest::Values> values = group.front().read->fetch(keys);
+  Result<ReadRequest::Values> values = group.front()->read->fetch(keys);
   if (!values) {
     return values.error();
   }
   auto next = std::make_move_iterator(values->begin());
-  for (const Task& task : group) {
-    const auto end = next + std::ssize(task.read->keys);
-    task.read->values.assign(next, end);
+  for (const Task* task : group) {
+    const auto end = next + std::ssize(task->read->keys);
+    task->read->values.assign(next, end);
     next = end;
   }
   return {};
 }
 
-Result<void> RunGroup(std::span<const Task> group) {
-  const Task& first = group.front();
+Result<void> RunGroup(std::span<Task*> group) {
+  const Task& first = *group.front();
   if (first.write) {
     return WriteGroup(group);
   }
@@ -109,18 +130,18 @@ bool ShouldSplit(const Task& first, ErrorCode code) {
 }
 
 // Halves a group that fails, until only the tasks at fault fail.
-void RunOrSplit(std::span<Task> whole) {
-  for (std::vector<std::span<Task>> stack{whole}; !stack.empty();) {
-    const std::span<Task> group = stack.back();
+void RunOrSplit(std::span<Task*> whole) {
+  for (std::vector<std::span<Task*>> stack{whole}; !stack.empty();) {
+    const std::span<Task*> group = stack.back();
     stack.pop_back();
     const Result<void> status = RunGroup(group);
-    if (!status && group.size() > 1 && ShouldSplit(group.front(), status.error().code)) {
+    if (!status && group.size() > 1 && ShouldSplit(*group.front(), status.error().code)) {
       stack.push_back(group.subspan(group.size() / 2));
       stack.push_back(group.first(group.size() / 2));
       continue;
     }
-    for (Task& task : group) {
-      task.status = status;
+    for (Task* task : group) {
+      task->status = status;
     }
   }
 }
@@ -140,15 +161,22 @@ Task WriteTask(std::vector<Operation> operations, bool sync) {
   return {.write = std::make_shared<WriteRequest>(WriteRequest{std::move(operations), sync})};
 }
 
-void RunTasks(std::span<Task> tasks) {
-  while (!tasks.empty()) {
-    const std::size_t length = FirstGroupLength(tasks);
-    RunOrSplit(tasks.first(length));
-    if (ThreadPool::IsInterrupted()) {  // Nobody receives the results.
-      return;
+std::size_t RunFirstTasks(std::span<Task*> tasks) {
+  for (std::size_t count = 0;;) {
+    const std::span<Task*> group = GatherFirstGroup(tasks.subspan(count));
+    RunningCallTime() = group.back()->called_at;
+    RunOrSplit(group);
+    RunningCallTime().reset();
+    count += group.size();
+    if (count == tasks.size() || IsRemoteRequest(*group.front()) || ThreadPool::IsInterrupted()) {
+      return count;
     }
-    tasks = tasks.subspan(length);
   }
+}
+
+std::chrono::nanoseconds CallAge() {
+  const std::chrono::nanoseconds now = MonotonicClock().Now();
+  return now - RunningCallTime().value_or(now);
 }
 
 }  // namespace firn::node

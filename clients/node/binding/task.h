@@ -6,6 +6,8 @@
 
 #include <napi.h>
 
+#include <chrono>
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -47,7 +49,10 @@ struct Task {
   std::shared_ptr<ReadRequest> read{};
   // Returns the promise's value, on the JavaScript thread. If it is null, that is undefined.
   std::function<Napi::Value(Napi::Env)> make_value{};
-  std::shared_ptr<ThreadLimit> limit{};
+  std::shared_ptr<TaskLimit> limit{};
+  // Makes `run` return soon. A teardown calls it on the JavaScript thread. Only for slow tasks.
+  std::function<void()> interrupt{};
+  std::chrono::nanoseconds called_at{0};
   // Whether it may run beside its neighbours that say so too, even in a queue with one worker.
   bool is_concurrent = false;
   Result<void> status{};
@@ -71,7 +76,12 @@ Task ReadTask(ReadRequest request, bool as_text);
 
 Task WriteTask(std::vector<Operation> operations, bool sync);
 
-// Runs the tasks in order, and sets each one's status.
-void RunTasks(std::span<Task> tasks);
+// Runs the first tasks, sets each one's status, and returns their number. It stops after a group
+// that went to a cluster, whose results must not wait for the next. Neighbouring reads from a
+// cluster may change places.
+std::size_t RunFirstTasks(std::span<Task*> tasks);
+
+// How long ago the newest of the tasks that this thread runs was called. Zero if it runs none.
+std::chrono::nanoseconds CallAge();
 
 }  // namespace firn::node

@@ -10,12 +10,20 @@
 namespace firn::node {
 
 // Use only from the JavaScript thread.
-class ThreadLimit {
+class TaskLimit {
+ public:
+  virtual ~TaskLimit() = default;
+  // Calls `start` once the task may run. Release must follow its end.
+  virtual void Acquire(std::function<void()> start) = 0;
+  virtual void Release() = 0;
+};
+
+// Starts tasks in order of arrival.
+class ThreadLimit final : public TaskLimit {
  public:
   explicit ThreadLimit(int threads) : free_(threads) {}
 
-  // Calls `start` once a thread is free, in order of arrival.
-  void Acquire(std::function<void()> start) {
+  void Acquire(std::function<void()> start) override {
     if (free_ == 0) {
       waiting_.push_back(std::move(start));
       return;
@@ -24,7 +32,7 @@ class ThreadLimit {
     start();
   }
 
-  void Release() {
+  void Release() override {
     if (waiting_.empty()) {
       ++free_;
       return;

@@ -73,14 +73,18 @@ Napi::Object HeldTransaction::New(const Napi::CallbackInfo& info,
     held.step_->transaction = std::make_shared<Lazy<Transaction>>(
         [attempts = held.attempts_] { return attempts->policy->Begin(); });
     held.step_->transaction->Get();
-    held.holds_keys_ = held.attempts_->policy->AwaitsHold();
+    held.holds_keys_ = held.attempts_->policy->AwaitedKeys() != nullptr;
   } else {
     held.step_->transaction =
         OpenBeforeWrites(env, *queues, [database] { return database->Begin(); });
   }
-  held.queue_->SetDefaultLimit([queues, attempts = held.holds_keys_ ? held.attempts_ : nullptr] {
-    return attempts && attempts->policy->AwaitsHold() ? queues->hold_requests
-                                                      : queues->transaction_calls;
+  held.queue_->SetDefaultLimit([queues, attempts = held.holds_keys_
+                                                       ? held.attempts_
+                                                       : nullptr]() -> std::shared_ptr<TaskLimit> {
+    if (const KeySet* const keys = attempts ? attempts->policy->AwaitedKeys() : nullptr) {
+      return std::make_shared<HoldRequest>(queues->hold_requests, *keys);
+    }
+    return queues->transaction_calls;
   });
   held.is_attempt_ = is_attempt;
   held.queues_ = std::move(queues);
@@ -118,9 +122,10 @@ Napi::Value HeldTransaction::ReadMany(const Napi::CallbackInfo& info, bool skips
   const std::shared_ptr<Step> step = CurrentStep();
   auto fetch = [keyspace, step, skips_values](ReadRequest::Keys all) {
     Transaction& transaction = step->Enter().For(*keyspace);
-    const bool saves_round_trips = keyspace->is_remote() && all.size() > 1;
-    return skips_values && !saves_round_trips ? FindEach(transaction, all)
-                                              : transaction.MultiGet(all);
+    if (!skips_values) {
+      return transaction.MultiGet(all);
+    }
+    return keyspace->is_remote() ? FindRemoteKeys(transaction, all) : FindEach(transaction, all);
   };
   return AddRead(ReadTask({keyspace.get(), step, skips_values, std::move(keys), std::move(fetch)},
                           info[2].ToBoolean()));

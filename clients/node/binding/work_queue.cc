@@ -3,6 +3,7 @@
 
 #include <cstddef>
 
+#include "base/clock.h"
 #include "classes.h"
 #include "values.h"
 
@@ -32,6 +33,7 @@ Napi::Value WorkQueue::AddTask(Napi::Env env, Task task, std::initializer_list<W
   if (is_idle()) {
     Classes::Of(env).dispatcher->Retain(this, [self = shared_from_this()] { self->Abandon(); });
   }
+  task.called_at = MonotonicClock().Now();
   waiting_.push_back({std::move(task), promise});
   for (WorkQueue* const other : after) {
     if (other != nullptr && !other->is_idle()) {
@@ -86,26 +88,40 @@ void WorkQueue::StartBatch(Napi::Env env) {
     waiting_.pop_front();
     ++started_;
   }
+  batch.unsettled.reserve(batch.tasks.size());
+  for (Task& task : batch.tasks) {
+    batch.unsettled.push_back(&task);
+  }
   // The dispatcher retains this queue until it is idle.
-  const auto start = [this, env, first, &batch] {
-    Classes::Of(env).dispatcher->Run(
-        [&batch] { RunTasks(batch.tasks); },
-        [self = shared_from_this(), env, first] { self->FinishBatch(env, first); });
-  };
-  std::shared_ptr<ThreadLimit>& limit = batch.tasks.front().limit;
+  const auto start = [this, env, first] { RunBatch(env, first); };
+  std::shared_ptr<TaskLimit>& limit = batch.tasks.front().limit;
   if (limit == nullptr && default_limit_) {
     limit = default_limit_();
   }
   limit ? limit->Acquire(start) : start();
 }
 
+void WorkQueue::RunBatch(Napi::Env env, Number first) {
+  Batch& batch = running_.at(first);
+  Classes::Of(env).dispatcher->Run(
+      [&batch] { batch.ended = RunFirstTasks(batch.unsettled); },
+      [self = shared_from_this(), env, first] { self->SettleEndedTasks(env, first); },
+      batch.tasks.front().interrupt);
+}
+
 // During a teardown Settle throws, which leaves this batch and all later tasks to Abandon.
-void WorkQueue::FinishBatch(Napi::Env env, Number first) {
-  const Batch& batch = running_.at(first);
-  for (std::size_t i = 0; i < batch.tasks.size(); ++i) {
-    Settle(env, batch.tasks[i], batch.promises[i]);
+void WorkQueue::SettleEndedTasks(Napi::Env env, Number first) {
+  Batch& batch = running_.at(first);
+  const std::span<Task*> ended = std::span(batch.unsettled).first(batch.ended);
+  for (const Task* task : ended) {
+    Settle(env, *task, batch.promises[static_cast<std::size_t>(task - batch.tasks.data())]);
   }
-  if (const std::shared_ptr<ThreadLimit>& limit = batch.tasks.front().limit) {
+  batch.unsettled.erase(batch.unsettled.begin(), batch.unsettled.begin() + std::ssize(ended));
+  batch.unsettled.empty() ? FinishBatch(env, first) : RunBatch(env, first);
+}
+
+void WorkQueue::FinishBatch(Napi::Env env, Number first) {
+  if (const std::shared_ptr<TaskLimit>& limit = running_.at(first).tasks.front().limit) {
     limit->Release();
   }
   running_.erase(first);

@@ -27,7 +27,7 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
       : workers_max_(workers_max), has_slow_tasks_(has_slow_tasks) {}
 
   // `choose` returns the limit for the tasks that have none, just before they start.
-  void SetDefaultLimit(std::function<std::shared_ptr<ThreadLimit>()> choose) {
+  void SetDefaultLimit(std::function<std::shared_ptr<TaskLimit>()> choose) {
     default_limit_ = std::move(choose);
   }
 
@@ -58,6 +58,8 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
   struct Batch {
     std::vector<Task> tasks;
     std::vector<Napi::Promise::Deferred> promises;
+    std::vector<Task*> unsettled;
+    std::size_t ended = 0;  // So many of the first unsettled tasks have run.
   };
   // A task of another queue that waits for this queue's tasks below `end`.
   struct Dependent {
@@ -72,12 +74,14 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
   bool CanBatch(const Task& first, const Task& next) const;
   void StartReadyTasks(Napi::Env env);
   void StartBatch(Napi::Env env);
+  void RunBatch(Napi::Env env, Number first);
+  void SettleEndedTasks(Napi::Env env, Number first);
   void FinishBatch(Napi::Env env, Number first);
   void Abandon();
 
   const std::size_t workers_max_;
   const bool has_slow_tasks_;
-  std::function<std::shared_ptr<ThreadLimit>()> default_limit_;
+  std::function<std::shared_ptr<TaskLimit>()> default_limit_;
   bool is_paused_ = false;
   Number started_ = 0;
   std::deque<Pending> waiting_;

@@ -35,6 +35,11 @@ function withoutSecrets (url) {
   return scheme + rest.split('?')[0].slice(rest.lastIndexOf('@') + 1)
 }
 
+// Only a failure waits for libuv's threads, to get the error that programs expect of Node.js.
+async function createFolder (folder) {
+  if (folder.includes('\0') || !await native.tryCreateFolder(folder)) await mkdir(folder, { recursive: true })
+}
+
 class FirnLevel extends BaseKeyspace {
   #location
   #isClusterUrl
@@ -74,7 +79,7 @@ class FirnLevel extends BaseKeyspace {
     // The library judges the location and the archive before any folder is created.
     await this.#checkLocation(options, mayCreate)
     if (options.archive) nativeOptions.archive = await native.openStore(options.archive, nativeOptions)
-    if (options.at || mayCreate) await mkdir(this.#location, { recursive: true })
+    if (options.at || mayCreate) await createFolder(this.#location)
     if (options.at) this.#scratch = await mkdtemp(path.join(this.#location, 'scratch-'))
     try {
       this[kNative] = await this[kNativeDatabase].open(this.#scratch ?? this.#location, nativeOptions)

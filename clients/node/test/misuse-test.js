@@ -219,14 +219,29 @@ test('writes through temporary handles reach the keyspaces that they name', (t) 
 test("calls do not need libuv's threads", (t) => run(t, `
   const fs = require('fs')
   async function main () {
-    const db = new FirnLevel(location, { archive: location + '-archive' })
-    await db.open()
     const pipe = location + '-pipe'
     require('child_process').execFileSync('mkfifo', [pipe])
     for (let i = 0; i < 4; i++) fs.open(pipe, 'r', () => {}) // Each blocks a thread until the pipe has a writer.
+    const db = new FirnLevel(location + '/new/db', { archive: location + '-archive' })
     await Promise.all([db.put('a', '1'), db.get('a'), db.keys().all(), db.syncArchive(), db.verify(), db.transact((view) => view.get('a'))])
     await db.close()
     fs.openSync(pipe, 'w')
     console.log('right')
   }
   main()`))
+
+test('a worker ends while it waits for an archive that fails', (t) => run(t, `
+  const worker = new (require('worker_threads').Worker)(\`
+    const fs = require('fs')
+    const { parentPort, workerData: location } = require('worker_threads')
+    const archive = location + '-archive'
+    fs.symlinkSync(fs.mkdtempSync(archive), archive)
+    const db = new (require(${PACKAGE}).FirnLevel)(location, { archive, archiveCloseTimeout: 1 })
+    db.syncArchive().then(async () => {
+      fs.symlinkSync('/dev/null', archive + '-broken')
+      fs.renameSync(archive + '-broken', archive)
+      await db.put('a', '1')
+      db.syncArchive({ timeout: 3_600_000 })
+      await db.syncArchive({ timeout: 1 }).catch(() => parentPort.postMessage('waiting'))
+    })\`, { eval: true, workerData: location })
+  worker.on('message', () => worker.terminate().then(() => new FirnLevel(location, { readOnly: true }).get('a')).then(() => console.log('right')))`))

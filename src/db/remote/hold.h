@@ -45,6 +45,7 @@ class Hold {
   // Call before each commit.
   static void MakeWayFor(const CommitRequest& request);
 
+  const KeySet& keys() const { return keys_; }
   const HoldOutcome& outcome() const { return outcome_; }
 
   // Marks a hold, which may be null, as this thread's. Fibers may end their scopes in any order.

@@ -42,6 +42,7 @@ class RemoteTransaction final : public internal::OpenTransaction {
   Result<void> Commit(const WriteOptions& options) override;
   TransactionKeys UsedKeys() const override;
 
+  Result<Values> ReadKeys(std::span<const std::string_view> keys, ReadMode mode);
   void EndHold();
   ReadView& view() const { return *view_; }
   // Whether the snapshot was lost before a commit was sent, so that nothing is written.
@@ -56,7 +57,6 @@ class RemoteTransaction final : public internal::OpenTransaction {
   Result<void> CheckUsable() const;
   // Marks the selected keyspace as used.
   const std::shared_ptr<KeyspaceInTransaction>& Current();
-  Result<Values> ReadKeys(std::span<const std::string_view> keys, ReadMode mode);
   Result<Values> ReadStored(std::span<const std::string_view> keys, ReadMode mode);
   Result<void> Prefetch(std::string_view key);
   Result<void> AddWrites(std::string_view operations);

@@ -4,6 +4,8 @@
 const { execFile } = require('child_process')
 const { once } = require('events')
 const fs = require('fs')
+const net = require('net')
+const { pipeline } = require('stream')
 const { setImmediate } = require('timers/promises')
 const { inspect, promisify } = require('util')
 const { Worker } = require('worker_threads')
@@ -62,6 +64,81 @@ test('concurrent calls share round trips, and one bad call fails alone', async f
     t.same([codes.splice(123, 1), codes.filter(Boolean)], [[expected], []])
   }
   t.same(await times(100, i => db.get(String(i))), await times(100, String))
+})
+
+test('reads of different kinds share round trips, and pass no write of their transaction', async function (t) {
+  const db = await open(t)
+  const other = await db.keyspace('other')
+  await Promise.all([db.put('k', 'old'), other.put('k', 'other')])
+  const [snapshot, view] = [db.snapshot(), await db.transaction()]
+  await db.put('k', 'new')
+  const before = await countCalls()
+  const read = () => Promise.all([db.get('k'), other.get('k'), db.has('k'), db.get('k', { snapshot }), view.get('k'), view.has('k')])
+  const rows = await Promise.all([times(50, read), view.del('k'), times(50, read)])
+  t.same([...new Set(rows.flat().filter(Boolean).map(String))], ['new,other,true,old,old,true', 'new,other,true,old,,false'])
+  t.ok(await countCalls() - before < 50)
+})
+
+test("a transaction's hasMany downloads no values", async function (t) {
+  const sockets = []
+  const proxy = net.createServer((client) => {
+    const { port, hostname } = new URL(FIRN_URL)
+    const server = net.connect(port, hostname)
+    sockets.push(server)
+    pipeline(client, server, client, () => {})
+  }).listen(newPath())
+  await once(proxy, 'listening')
+  const db = new FirnLevel(`firn+unix://${proxy.address()}`)
+  await db.put('large', Buffer.alloc(500_000))
+  t.same(await db.transact(view => view.hasMany(['large', 'none'])), [true, false])
+  const total = name => sockets.reduce((sum, socket) => sum + socket[name], 0)
+  t.ok(total('bytesWritten') > 500_000 && total('bytesRead') < 100_000)
+  await db.close()
+  proxy.close()
+  for (const socket of sockets) socket.destroy()
+})
+
+test('clear deletes more keys than fit into a call', async function (t) {
+  const db = await open(t)
+  await times(500, i => db.put(String(1000 + i), ''))
+  await db.clear({ limit: 251 })
+  t.same(await db.keys({ limit: 1 }).all(), ['1251'])
+  const snapshot = db.snapshot()
+  await db.put('later', '')
+  await db.clear({ snapshot })
+  t.same(await db.keys().all(), ['later'])
+})
+
+test('in an outage, queued calls do not wait for one timeout after another', async function (t) {
+  const db = new FirnLevel(FIRN_URL.replace('1h', '500ms'))
+  t.teardown(() => { signal('SIGCONT'); return db.close() })
+  while (await codeOf(db.open()));
+  signal('SIGSTOP')
+  const calls = [() => db.get('k'), () => db.keys().all(), () => db.transact(view => view.get('k')), () => db.put('unsent', '')]
+  const errors = await Promise.all(calls.map(call => times(300, () => failure(call()))))
+  t.same([...new Set(errors.flat().map(error => error.code))], ['FIRN_UNAVAILABLE'])
+  for (const each of errors.slice(1)) t.match(each.at(-1).message, /was not sent/)
+  signal('SIGCONT')
+  while (await codeOf(db.get('k')));
+  t.notOk(await new FirnLevel(FIRN_URL).has('unsent'))
+})
+
+test('the transactions that wait for a hot key delay neither other holds nor writes', async function (t) {
+  const db = await open(t, { valueEncoding: 'json' })
+  const increment = (key, work) => db.transact(async (view) => {
+    const count = await view.get(key) ?? 0
+    await work?.(count)
+    await view.put(key, count + 1)
+  })
+  let nested, added
+  let holders = 0
+  await times(150, () => increment('hot', async (count) => {
+    holders = Math.max(holders, count)
+    if (count === 20) await (nested ??= times(5, () => increment('cold')).then(() => holders - count))
+    if (count === 40) added ??= db.add('hot', 0).then(() => holders - count)
+  }))
+  t.ok(await nested < 20 && await added < 20, `they waited for ${await nested} and ${await added} holders`)
+  t.same(await db.getMany(['hot', 'cold']), [150, 5])
 })
 
 test('hundreds of contending bodies all commit', async function (t) {
