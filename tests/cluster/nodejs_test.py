@@ -38,7 +38,7 @@ async def test_calls_share_round_trips_and_never_block(grown: Grown) -> None:
 
 
 async def test_the_suite_of_abstract_level_passes(grown: Grown) -> None:
-    async with grown(Cluster(), 3) as cluster:
+    async with grown(Cluster(durability="process"), 3) as cluster:
         await asyncio.to_thread(run_tape, "abstract-level.js", cluster)
 
 
