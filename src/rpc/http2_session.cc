@@ -419,7 +419,7 @@ RpcStatus Http2Session::CheckHead() {
   if (head_.factory == nullptr) {
     return {RpcCode::kUnimplemented, "unknown method " + Printable(head_.unknown_path, 128)};
   }
-  return options_.admit ? options_.admit() : RpcStatus{};
+  return options_.admit ? options_.admit(head_.metadata) : RpcStatus{};
 }
 
 std::shared_ptr<ServerCall> Http2Session::NewCall(bool is_admitted) const {

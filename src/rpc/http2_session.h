@@ -36,8 +36,9 @@ using HttpCallFactory = std::function<std::shared_ptr<ServerCall>(const HttpTarg
 
 struct SessionOptions {
   MethodMap methods{};
-  HttpCallFactory http{};              // Without it, such requests get a 415.
-  std::function<RpcStatus()> admit{};  // Optional. May refuse any gRPC call before it starts.
+  HttpCallFactory http{};  // Without it, such requests get a 415.
+  // Optional. May refuse any gRPC call before it starts.
+  std::function<RpcStatus(const MetadataList&)> admit{};
   std::size_t message_bytes_max = std::size_t{4} << 20;
   std::size_t metadata_bytes_max = std::size_t{8} << 10;
   std::uint32_t streams_max = 1'024;

@@ -81,7 +81,7 @@ Result<void> EtcdApi::Listen() {
   server.session.renews_connections = false;
   server.session.enforces_deadlines = false;
   server.session.overloaded = kErrTooManyRequests;
-  server.session.admit = [this] {
+  server.session.admit = [this](const rpc::MetadataList&) {
     return has_caught_up_ ? rpc::RpcStatus{}
                           : rpc::RpcStatus{rpc::RpcCode::kUnavailable, kNotCaughtUp};
   };

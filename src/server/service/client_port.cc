@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text/hex.h"
 #include "rpc/rpc_server.h"
 #include "server/member/rpc_error.h"
 
@@ -18,6 +19,20 @@ rpc::SessionOptions SessionOptionsFor(const Limits& limits, rpc::MethodMap metho
           .handshake_timeout = limits.handshake_max,
           .overloaded = StatusOf(
               Overloaded("in-flight calls have used up --request-memory", kBudgetRetryMs))};
+}
+
+void RefuseOtherClusters(std::uint64_t cluster_id, rpc::SessionOptions& options) {
+  options.admit = [own = text::HexNumber(cluster_id, 16)](const rpc::MetadataList& metadata) {
+    for (const auto& [name, value] : metadata) {
+      if (std::string_view(name) == "firn-cluster" && value != own) {
+        return rpc::RpcStatus{
+            rpc::RpcCode::kFailedPrecondition,
+            "this node belongs to another cluster, " + own + ": check the address",
+            {{name, own}}};
+      }
+    }
+    return rpc::RpcStatus{};
+  };
 }
 
 ClientPort::ClientPort(Setup& setup)

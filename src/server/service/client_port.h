@@ -19,6 +19,9 @@ namespace firn::server {
 // The transport's settings for firn.v1.
 rpc::SessionOptions SessionOptionsFor(const Limits& limits, rpc::MethodMap methods);
 
+// Makes a port refuse each call whose metadata `firn-cluster` names another cluster.
+void RefuseOtherClusters(std::uint64_t cluster_id, rpc::SessionOptions& options);
+
 class ClientPort {
  public:
   struct Setup {
