@@ -6,6 +6,27 @@
 #include "base/text/ascii.h"
 
 namespace firn {
+namespace {
+
+// Detects a cluster's URL with a damaged "://". Path libraries reduce it to ":/".
+bool IsMistypedUrl(FileSystem& files, const std::string& location) {
+  const std::string lower = text::LowerCase(text::Trim(location, " \t\r\n'\""));
+  const std::string scheme = lower.substr(0, lower.find_first_of(":/"));
+  if (scheme != "firn" && scheme != "firns" && scheme != "firn+unix") {
+    return false;
+  }
+  const std::string_view rest = std::string_view(lower).substr(scheme.size());
+  const bool has_secret = rest.find('@', rest.find(':', 1)) != std::string_view::npos ||
+                          rest.find("token=", rest.find('?')) != std::string_view::npos;
+  const bool has_slashes = rest.starts_with(":/") || rest.starts_with("//");
+  if (has_secret && (has_slashes || rest.starts_with(':'))) {
+    return !files.List(location);
+  }
+  // "firn//db" is a plausible path if the directory "firn" exists.
+  return (has_secret || has_slashes) && !files.List(location.substr(0, location.find('/')));
+}
+
+}  // namespace
 
 std::optional<UrlParts> SplitAtScheme(std::string_view location) {
   constexpr std::string_view kAfterScheme = "://";
@@ -20,6 +41,12 @@ std::optional<UrlParts> SplitAtScheme(std::string_view location) {
 
 Result<void> RequireLocalPath(FileSystem& files, const std::string& location) {
   const std::optional<UrlParts> url = SplitAtScheme(location);
+  if (!url && IsMistypedUrl(files, location)) {
+    return Error{
+        ErrorCode::kInvalidArgument,
+        "expected a path, not a URL with a mistyped \"://\": pass a cluster's URL as a string that "
+        "starts with firn://, firns:// or firn+unix://, or put ./ before a directory"};
+  }
   if (!url) {
     return {};
   }

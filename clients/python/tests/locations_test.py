@@ -41,6 +41,18 @@ def test_a_url_is_refused(folder: Path) -> None:
     assert not list(folder.iterdir())
 
 
+def test_a_mistyped_url_is_refused_unless_it_exists(folder: Path) -> None:
+    for url in (str(Path(URL)), "firns:/host", "firns//ann:secret@host", "firns/ann:secret@host",
+                "firn:ann:secret@host", " FIRN:host?token=secret", "firn+unix:/run/s"):
+        with pytest.raises(firn.InvalidArgument, match="mistyped") as refusal:
+            firn.open(url)
+        assert "secret" not in str(refusal.value)
+    for name in ("firn", "firn:a:b@c"):
+        Path(name).mkdir()
+    for name in ("firn:1", "firn/db", "firn//db2", "firn/a@b", "firn:a:b@c", f"{folder}/db"):
+        firn.open(name).close()
+
+
 @pytest.mark.filterwarnings("ignore:.*local directory")
 def test_a_database_that_a_release_made_at_a_url_stays_reachable(folder: Path) -> None:
     firn.open("./" + URL).close()
