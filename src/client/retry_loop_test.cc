@@ -405,6 +405,7 @@ TEST_F(CallerTest, UsesAShortTimeoutForForwardedAttempts) {
 }
 
 TEST_F(CallerTest, CloseFailsCallsInFlight) {
+  alarms_->is_paused = true;
   std::vector<FailureKind> ends;
   for (int i = 0; i < 2; ++i) {
     v1::PutRequest request;

@@ -121,6 +121,42 @@ def test_tls_with_a_client_certificate_and_a_password(tmp_path: pathlib.Path) ->
             assert db["k"] == b"v"
 
 
+def test_new_connections_use_renewed_certificates(tmp_path: pathlib.Path,
+                                                  monkeypatch: pytest.MonkeyPatch) -> None:
+    address = f"127.0.0.1:{free_port()}"
+
+    def serve(name: str) -> Node:
+        return Node(listen=address, tls_certificate=tmp_path / name / "node-1.pem",
+                    tls_key=tmp_path / name / "node-1.key")
+
+    for name in ("old", "new"):
+        run("cert", "dev", "--nodes", 1, "--directory", tmp_path / name, LD_PRELOAD="")
+    with serve("old") as node, monkeypatch.context() as patch:
+        patch.chdir(tmp_path)
+        db = firn.open(node.url("firns://") + "&ca=old/ca.pem")
+    with db:
+        for pem in ((tmp_path / "new/ca.pem").read_text(), "damaged"):
+            (tmp_path / "old/ca.pem").write_text(pem)
+            with serve("new"):  # This is a new cluster too, as after a restore.
+                assert "k" not in db
+                db["k"] = "v"
+
+
+def test_a_member_refuses_calls_for_another_cluster() -> None:
+    with Node() as node, grpc.insecure_channel(node.client) as channel:
+        for path in ("/firn.v1.DatabaseService/Commit", "/firn.v1.KVService/OpenSession",
+                     "/etcdserverpb.Auth/Authenticate"):
+            with pytest.raises(grpc.RpcError, match=f"another cluster, {node.status().cluster_id:016x}"):
+                channel.unary_unary(path)(b"", metadata=(("firn-cluster", "1" * 16),))
+
+
+def test_a_request_with_too_many_fields_is_invalid() -> None:
+    with Node() as node, firn.open(node.url()) as db:
+        with pytest.raises(firn.InvalidArgument, match="fields"), db.transaction() as transaction:
+            transaction.multi_get([str(i) for i in range(150_000)])
+            transaction.put("k", "v")
+
+
 def test_a_unix_socket(tmp_path: pathlib.Path) -> None:
     peer = f"http://127.0.0.1:{free_port()}"
     with Node(listen=f"unix://{tmp_path}/s", etcd_listen=f"unix://{tmp_path}/etcd", name="a",

@@ -21,6 +21,7 @@ class Endpoints {
 
   const std::string& Next() const { return leader_.empty() ? addresses_[turn_] : leader_; }
   const std::string& leader() const { return leader_; }  // Empty if unknown.
+  const std::vector<std::string>& addresses() const { return addresses_; }
 
   void SetAddresses(std::vector<std::string> addresses) {
     addresses_ = std::move(addresses);

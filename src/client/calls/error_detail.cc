@@ -33,6 +33,8 @@ ErrorDetail ReadErrorDetail(const rpc::MetadataList& trailers) {
                      .leader_address = std::string(TrailerOf(trailers, "firn-leader"))};
   const std::string_view delay = TrailerOf(trailers, "firn-retry-after-ms");
   std::from_chars(delay.data(), delay.data() + delay.size(), detail.retry_after_ms);
+  const std::string_view cluster = TrailerOf(trailers, kClusterMetadata);
+  std::from_chars(cluster.data(), cluster.data() + cluster.size(), detail.foreign_cluster, 16);
   return detail;
 }
 

@@ -31,10 +31,15 @@ enum class Reason : std::uint8_t {
   kChangesLost,
 };
 
+// Names the expected cluster in a request, and the actual one in a refusal, in 16 hex digits.
+inline constexpr const char* kClusterMetadata = "firn-cluster";
+
 struct ErrorDetail {
   Reason reason = Reason::kUnspecified;
   std::string leader_address{};
   std::uint64_t retry_after_ms = 0;
+  // The node's cluster, if it refused a call that was meant for another one. Only a trailer has it.
+  std::uint64_t foreign_cluster = 0;
 };
 
 // Parses a name such as "NOT_LEADER". A reason from a newer version is kUnspecified.

@@ -4,11 +4,13 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/backoff.h"
+#include "firn/result.h"
 
 namespace firn::client {
 
@@ -18,6 +20,8 @@ struct TlsOptions {
   std::string authorities{};  // CA certificates. Empty uses the system's trust store.
   std::string certificate{};  // Client certificate, if the cluster requires one. Needs `key`.
   std::string key{};
+
+  friend bool operator==(const TlsOptions&, const TlsOptions&) = default;
 };
 
 struct ClientOptions {
@@ -26,8 +30,8 @@ struct ClientOptions {
   std::vector<std::string> endpoints{"127.0.0.1:7101"};
   // Covers a whole call, including retries.
   std::chrono::milliseconds timeout{10'000};
-  // Time before an attempt is abandoned and another node is tried. Extended for large requests and
-  // after each timeout.
+  // Silence before an attempt is abandoned and another node is tried. Extended for large requests
+  // and after each timeout.
   std::chrono::milliseconds attempt_timeout{2'000};
   // Calls fail once all endpoints have been unreachable for this long. With 0 they retry until
   // their deadline, and so survive a full cluster restart.
@@ -41,6 +45,8 @@ struct ClientOptions {
   // response is lost fails immediately with kUnknownOutcome.
   bool has_request_ids = true;
   TlsOptions tls{};
+  // Optional. Runs before each new connection. Its result replaces `tls` if it is usable.
+  std::function<Result<TlsOptions>()> reload_tls{};
   // Auth token from `firn etcd token`, if authentication is enabled.
   std::string token{};
 };

@@ -11,6 +11,8 @@
 
 #include "base/backoff.h"
 #include "base/random.h"
+#include "base/text/hex.h"
+#include "client/calls/cluster_search.h"
 #include "client/calls/failure.h"
 #include "client/calls/metadata.h"
 #include "client/calls/retry_policy.h"
@@ -36,6 +38,11 @@ constexpr int kDoublingsMax = 10;
 // resent at an interval that grows with its size, but soon enough to keep its place.
 constexpr milliseconds kHeldIntervalMin{50};
 constexpr milliseconds kHeldIntervalMax{250};
+// The leader reports within this time that a request waits behind a hold.
+constexpr milliseconds kHoldReportTime{1'750};
+// A login or OpenSession with the same deadline as its waiter gets this long to report its error.
+constexpr milliseconds kQueueGrace{20};
+constexpr std::chrono::nanoseconds kNotQueued = std::chrono::nanoseconds::max();
 
 // Returns the session of an OpenSessionResponse, or 0 if the message is malformed.
 std::uint64_t ParseSession(const std::string& response) {
@@ -58,6 +65,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   bool ends_at_drain() const { return spec_.ends_at_drain; }
+  bool is_write() const { return spec_.method.retry != RetryPolicy::kAlways; }
   // Its position in `calls_`, which the loop's mutex guards.
   std::size_t index() const { return index_; }
   void set_index(std::size_t index) { index_ = index; }
@@ -71,6 +79,10 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
         return Fail(FailureKind::kInvalid, valid.error().context);
       }
     }
+    if (!FollowCluster()) {
+      return Fail(FailureKind::kUnavailable,
+                  "another cluster has replaced the one that was called");
+    }
     if (retry_loop_.tokens_.can_log_in() && !spec_.method.is_public) {
       token_ = retry_loop_.tokens_.current();
       if (token_ == nullptr) {
@@ -82,17 +94,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (!needs_id || tag_.session != 0) {
       return Send();
     }
-    Sessions& sessions = retry_loop_.SessionsAt(spec_.options.endpoint);
-    Park();
-    sessions.Take([self = shared_from_this(), &sessions](const Reply<RequestTag>& tag) {
-      if (self->Unpark()) {
-        return self->OnRequestId(tag);
-      }
-      if (tag) {
-        sessions.Return(*tag);
-      }
-      self->retry_loop_.OnCallFinished(*self);
-    });
+    TakeRequestId();
   }
 
   // Runs a call that has no callback.
@@ -110,15 +112,43 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     DeliverIfCancelled();
   }
 
+  // Fails the call if it is queued beyond its deadline. Returns when to ask again. Thread-safe.
+  std::chrono::nanoseconds ExpireIfQueued() {
+    if (const std::chrono::nanoseconds until = queued_until_; Now() < until) {
+      return until;
+    }
+    if (Unpark()) {
+      Deliver(FailureOf(
+          FailureKind::kUnavailable,
+          last_error_.empty() ? "timed out waiting for a session or a login" : last_error_));
+    }
+    return kNotQueued;
+  }
+
  private:
   // A call is parked while it waits for an id, a token or an alarm. The thread that unparks it
-  // continues it. After a cancellation, the late callback only tells the loop that the call has
-  // finished.
+  // continues it. After a cancellation or an expiry, the late callback only tells the loop that the
+  // call has finished.
   void Park() {
     is_parked_ = true;
     DeliverIfCancelled();
   }
-  bool Unpark() { return is_parked_.exchange(false); }
+  bool Unpark() {
+    queued_until_ = kNotQueued;
+    return is_parked_.exchange(false);
+  }
+  // Parks the call behind work that it shares with others, and that may outlast its deadline.
+  void Queue(const std::function<void()>& enqueue) {
+    if (Remaining().count() <= 0) {
+      return TimeOut();
+    }
+    retry_loop_.BeginTask();
+    const std::chrono::nanoseconds until = deadline_ + kQueueGrace;
+    Park();
+    queued_until_ = until;
+    enqueue();
+    retry_loop_.EndTask(queued_until_);
+  }
   void DeliverIfCancelled() {
     if (is_cancelled_ && Unpark()) {
       Deliver(FailureOf(FailureKind::kUnavailable, kInterrupted));
@@ -137,35 +167,107 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   // after each expiry, and covers all remaining time if the response had started to arrive.
   // Forwarded attempts start with a short timeout, because the node may be waiting for a dead
   // leader.
-  milliseconds AttemptTime() const {
-    const milliseconds remaining = Remaining();
+  milliseconds WantedAttemptTime() const {
     if (spec_.method.is_slow || answer_is_slow_) {
-      return remaining;
+      return milliseconds::max();
     }
     const bool is_brief = may_forward_ && MayRetry();
     const milliseconds time =
         retry_loop_.options_.attempt_timeout / (is_brief ? 4 : 1) + TransferTime();
     const int doublings = is_brief ? attempts_ / kForwardInterval - 1 : timeouts_;
-    return std::min(remaining, std::max(spec_.attempt_time_min,
-                                        time * (1 << std::min(doublings, kDoublingsMax))));
+    return std::max(spec_.attempt_time_min, time * (1 << std::min(doublings, kDoublingsMax)));
+  }
+
+  // An attempt that can be repeated leaves time for the nodes that the call has not tried.
+  milliseconds AttemptTime(milliseconds remaining) const {
+    const milliseconds wanted = WantedAttemptTime();
+    if (wanted < remaining || spec_.method.is_slow || !MayRetry() || !HasUntriedNode()) {
+      return std::min(wanted, remaining);
+    }
+    const bool awaits_report = spec_.waits_for_holds && remaining > kHoldReportTime;
+    return std::max(remaining / 2, awaits_report ? kHoldReportTime : milliseconds(1));
+  }
+
+  bool HasUntriedNode() const {
+    const MutexLock lock(retry_loop_.mutex_);
+    return spec_.options.endpoint.empty() &&
+           std::ranges::any_of(retry_loop_.endpoints_.addresses(), [this](const std::string& each) {
+             return each != endpoint_ && !tried_.contains(each);
+           });
   }
 
   milliseconds TransferTime() const { return milliseconds(request_.size() / kBytesPerMillisecond); }
   bool MayRetry() const { return spec_.method.retry == RetryPolicy::kAlways || tag_.session != 0; }
 
-  void LogIn() {
-    const milliseconds remaining = Remaining();
-    if (remaining.count() <= 0) {
-      return TimeOut();
+  Sessions& sessions() const { return retry_loop_.SessionsAt(cluster_id_, spec_.options.endpoint); }
+
+  // Moves the call to the client's current cluster, if that is safe. A request id means nothing
+  // there, and the backup that it was restored from may contain an earlier attempt.
+  bool FollowCluster() {
+    const std::uint64_t current = retry_loop_.cluster_id_;
+    if (current == cluster_id_) {
+      return true;
     }
-    Park();
-    retry_loop_.tokens_.Take(
-        remaining, [self = shared_from_this()](const Reply<Tokens::Token>& token) {
-          if (!self->Unpark()) {
-            return self->retry_loop_.OnCallFinished(*self);
-          }
-          token ? self->Prepare() : self->OnPreparationFailed("cannot log in: ", token.error());
-        });
+    if (spec_.only_cluster || (maybe_applied_ && is_write())) {
+      return false;
+    }
+    if (tag_.session != 0) {
+      sessions().Return(std::exchange(tag_, {}));
+    }
+    cluster_id_ = current;
+    search_ = {};
+    return true;
+  }
+
+  void SearchCluster(const Attempt& attempt) {
+    const std::vector<std::string>& named = retry_loop_.options_.endpoints;
+    // A timeout just before the deadline says nothing about the node.
+    const bool was_cut_short =
+        attempt.code != rpc::RpcCode::kUnavailable && Now() - sent_at_ < timeout() / 16;
+    if (attempt.detail.foreign_cluster != 0) {
+      if (search_.cluster_id() == 0) {
+        tried_ = {endpoint_};  // A search visits each node anew.
+      }
+      search_.OnForeignNode(endpoint_, attempt.detail.foreign_cluster,
+                            std::ranges::find(named, endpoint_) != named.end());
+    } else if (attempt.was_sent) {
+      search_ = {};
+    } else if (!was_cut_short) {
+      search_.OnUnreachable(endpoint_);
+    }
+    const MutexLock lock(retry_loop_.mutex_);
+    // After a drain, the old cluster's sessions are being closed.
+    if (search_.NextOf(retry_loop_.endpoints_.addresses()) == nullptr &&
+        retry_loop_.cluster_id_ == cluster_id_ && !retry_loop_.is_drained_) {
+      retry_loop_.cluster_id_ = search_.cluster_id();
+      retry_loop_.endpoints_.SetLeader(search_.address());
+    }
+  }
+
+  void LogIn() {
+    Queue([this, remaining = Remaining()] {
+      retry_loop_.tokens_.Take(
+          remaining, [self = shared_from_this()](const Reply<Tokens::Token>& token) {
+            if (!self->Unpark()) {
+              return self->retry_loop_.OnCallFinished(*self);
+            }
+            token ? self->Prepare() : self->OnPreparationFailed("cannot log in: ", token.error());
+          });
+    });
+  }
+
+  void TakeRequestId() {
+    Queue([this] {
+      sessions().Take([self = shared_from_this()](const Reply<RequestTag>& tag) {
+        if (self->Unpark()) {
+          return self->OnRequestId(tag);
+        }
+        if (tag) {
+          self->sessions().Return(*tag);
+        }
+        self->retry_loop_.OnCallFinished(*self);
+      });
+    });
   }
 
   void OnRequestId(const Reply<RequestTag>& tag) {
@@ -205,16 +307,25 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (token_ != nullptr && !token_->empty()) {
       outgoing.metadata.emplace_back("token", *token_);
     }
+    if (cluster_id_ != 0) {
+      outgoing.metadata.emplace_back(kClusterMetadata, text::HexNumber(cluster_id_, 16));
+    }
     sent_at_ = Now();
     may_forward_ = ++attempts_ % kForwardInterval == 0;
     outgoing.may_forward = may_forward_;
     if (outgoing.endpoint.empty()) {
       const MutexLock lock(retry_loop_.mutex_);
-      outgoing.endpoint = retry_loop_.endpoints_.Next();
+      const Endpoints& endpoints = retry_loop_.endpoints_;
+      const std::string* searched =
+          search_.cluster_id() == 0 ? nullptr : search_.NextOf(endpoints.addresses());
+      outgoing.endpoint = searched != nullptr ? *searched : endpoints.Next();
       outgoing.may_forward = may_forward_ || retry_loop_.forwarding_.IsOn(sent_at_);
     }
-    outgoing.timeout = AttemptTime();
     endpoint_ = outgoing.endpoint;
+    const auto remaining = std::chrono::duration_cast<milliseconds>(deadline_ - sent_at_);
+    outgoing.timeout = AttemptTime(remaining);
+    outgoing.timeout_max =
+        remaining + std::max(spec_.transfer_timeout - timeout(), milliseconds(0));
     auto done = [self = shared_from_this()](Attempt attempt) {
       self->OnAttemptDone(std::move(attempt));
     };
@@ -235,6 +346,10 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
         retry_loop_.endpoints_.OnSuccess(endpoint_);
       }
       return Finish(Answer{.response = std::move(attempt.response), .endpoint = endpoint_});
+    }
+    if (spec_.options.endpoint.empty() && !is_cancelled_) {
+      tried_.insert(endpoint_);
+      SearchCluster(attempt);
     }
     const Diagnosis diagnosis = Review(attempt);
     Describe(attempt, diagnosis);
@@ -290,7 +405,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     timeouts_ += timed_out && !may_forward_ ? 1 : 0;
     answer_is_slow_ = timed_out && attempt.has_begun;
     const MutexLock lock(retry_loop_.mutex_);
-    retry_loop_.forwarding_.OnAttempt(endpoint_, attempt.was_sent, sent_at_);
+    retry_loop_.forwarding_.OnAttempt(
+        endpoint_, attempt.was_sent && attempt.detail.foreign_cluster == 0, sent_at_);
     if (attempt.was_sent) {
       retry_loop_.endpoints_.MarkReachable();
     } else {
@@ -328,6 +444,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   void TryNextNode() {
+    if (retry_loop_.cluster_id_ != cluster_id_) {
+      return PrepareAgain();
+    }
     retry_loop_.Avoid(endpoint_);
     AwaitLeader();
   }
@@ -341,7 +460,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   void RenewSession() {
-    retry_loop_.SessionsAt(spec_.options.endpoint).Expired(tag_.session);
+    sessions().Expired(tag_.session);
     if (maybe_applied_ || tag_.session == 0) {
       return Fail(FailureKind::kUnknownOutcome, last_error_);
     }
@@ -404,8 +523,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   // An earlier attempt may have been applied, regardless of how the last one failed.
   Failure FailureOf(FailureKind kind, const std::string& context) const {
     const bool implies_not_applied = kind != FailureKind::kServer && kind != FailureKind::kClosed;
-    const bool is_unknown =
-        maybe_applied_ && spec_.method.retry != RetryPolicy::kAlways && implies_not_applied;
+    const bool is_unknown = maybe_applied_ && is_write() && implies_not_applied;
     return {is_unknown ? FailureKind::kUnknownOutcome : kind, context};
   }
 
@@ -418,7 +536,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
 
   void Deliver(Reply<Answer> reply) {
     if (tag_.session != 0) {
-      retry_loop_.SessionsAt(spec_.options.endpoint).Return(tag_);
+      sessions().Return(tag_);
     }
     if (done_) {
       return done_(std::move(reply));
@@ -434,6 +552,10 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   Reply<Answer> reply_{Answer()};
   CancelFlag is_cancelled_{false};
   std::atomic<bool> is_parked_{false};
+  std::atomic<std::chrono::nanoseconds> queued_until_{kNotQueued};
+  std::uint64_t cluster_id_ = spec_.only_cluster.value_or(retry_loop_.cluster_id_.load());
+  ClusterSearch search_;
+  std::set<std::string> tried_;
   std::chrono::nanoseconds began_{0};
   std::chrono::nanoseconds deadline_{0};
   std::chrono::nanoseconds sent_at_{0};
@@ -471,7 +593,7 @@ void RetryLoop::Close() {
   deps_.transport->CancelAll();
   deps_.alarms->CancelAll();
   const MutexLock lock(mutex_);
-  while (!calls_.empty()) {
+  while (!calls_.empty() || tasks_ > 0) {
     call_ended_.Wait(mutex_);
   }
 }
@@ -490,25 +612,73 @@ std::shared_ptr<RetryLoop::Call> RetryLoop::NewCall(CallSpec spec, Done done) {
   return call;
 }
 
-std::vector<std::uint64_t> RetryLoop::Drain() {
-  std::vector<std::shared_ptr<Call>> ending;
+std::vector<std::shared_ptr<RetryLoop::Call>> RetryLoop::CallsInFlight() const {
+  const MutexLock lock(mutex_);
+  std::vector<std::shared_ptr<Call>> calls(calls_.size());
+  std::ranges::transform(calls_, calls.begin(),
+                         [](Call* call) { return call->shared_from_this(); });
+  return calls;
+}
+
+std::vector<std::uint64_t> RetryLoop::Drain(milliseconds grace) {
   {
     const MutexLock lock(mutex_);
     is_drained_ = true;
-    for (Call* call : calls_) {
-      if (call->ends_at_drain()) {
-        ending.push_back(call->shared_from_this());
+    for (const Call* call : calls_) {
+      if (call->ends_at_drain() && call->is_write()) {
+        draining_writes_.insert(call);
       }
     }
+    if (!draining_writes_.empty()) {
+      writes_drained_.WaitFor(mutex_, grace);
+    }
   }
-  for (const std::shared_ptr<Call>& call : ending) {
-    call->Cancel();
+  for (const std::shared_ptr<Call>& call : CallsInFlight()) {
+    if (call->ends_at_drain()) {
+      call->Cancel();
+    }
   }
-  return SessionsAt("").Detach();
+  return SessionsAt(cluster_id_, "").Detach();
+}
+
+void RetryLoop::BeginTask() {
+  const MutexLock lock(mutex_);
+  ++tasks_;
+}
+
+void RetryLoop::EndTask(std::chrono::nanoseconds expiry) {
+  {
+    const MutexLock lock(mutex_);
+    if (is_closing_ || expiry >= next_expiry_) {
+      --tasks_;
+      return call_ended_.NotifyAll();
+    }
+    next_expiry_ = expiry;
+  }
+  // The alarm inherits the task.
+  deps_.alarms->After(std::chrono::ceil<milliseconds>(expiry - deps_.clock->Now()),
+                      [this] { ExpireQueuedCalls(); });
+}
+
+void RetryLoop::ExpireQueuedCalls() {
+  {
+    const MutexLock lock(mutex_);
+    next_expiry_ = next_expiry_ <= deps_.clock->Now() ? kNotQueued : next_expiry_;
+  }
+  std::chrono::nanoseconds next = kNotQueued;
+  for (const std::shared_ptr<Call>& call : CallsInFlight()) {
+    next = std::min(next, call->ExpireIfQueued());
+  }
+  EndTask(next);
 }
 
 void RetryLoop::SetRoutes(const Routes& routes) {
   const MutexLock lock(mutex_);
+  if (cluster_id_ != 0 && cluster_id_ != routes.cluster_id) {
+    return;
+  }
+  cluster_id_ = routes.cluster_id;
+  has_one_member_ = routes.has_one_member;
   endpoints_.SetAddresses(routes.endpoints);
   if (!routes.leader.empty()) {
     endpoints_.SetLeader(routes.leader);
@@ -529,30 +699,31 @@ Reply<RetryLoop::Answer> RetryLoop::Await(CallSpec spec) {
   return NewCall(std::move(spec), nullptr)->Await();
 }
 
-// Uses a single attempt's timeout, so that a write with a short deadline is not stuck behind one
-// with a long deadline. Each write retries on its own.
-void RetryLoop::OpenSession(const std::string& endpoint) {
+void RetryLoop::OpenSession(std::uint64_t cluster_id, const std::string& endpoint) {
   CallSpec spec{.method = {.path = "/firn.v1.KVService/OpenSession"},
                 .encode = [](const RequestTag&) { return std::string(); },
-                .options = {.timeout = options_.attempt_timeout, .endpoint = endpoint}};
-  Start(std::move(spec), [&sessions = SessionsAt(endpoint)](const Reply<Answer>& reply) {
-    if (!reply) {
-      return sessions.Opened(reply.error());
-    }
-    const std::uint64_t session = ParseSession(reply->response);
-    if (session == 0) {
-      return sessions.Opened(
-          Failure{FailureKind::kServer, reply->endpoint + ": malformed OpenSession response"});
-    }
-    sessions.Opened(session);
-  });
+                .options = {.endpoint = endpoint},
+                .only_cluster = cluster_id};
+  Start(
+      std::move(spec), [&sessions = SessionsAt(cluster_id, endpoint)](const Reply<Answer>& reply) {
+        if (!reply) {
+          return sessions.Opened(reply.error());
+        }
+        const std::uint64_t session = ParseSession(reply->response);
+        if (session == 0) {
+          return sessions.Opened(
+              Failure{FailureKind::kServer, reply->endpoint + ": malformed OpenSession response"});
+        }
+        sessions.Opened(session);
+      });
 }
 
-Sessions& RetryLoop::SessionsAt(const std::string& endpoint) {
+Sessions& RetryLoop::SessionsAt(std::uint64_t cluster_id, const std::string& endpoint) {
   const MutexLock lock(mutex_);
-  std::unique_ptr<Sessions>& sessions = sessions_[endpoint];
+  std::unique_ptr<Sessions>& sessions = sessions_[{cluster_id, endpoint}];
   if (!sessions) {
-    sessions = std::make_unique<Sessions>([this, endpoint] { OpenSession(endpoint); });
+    sessions = std::make_unique<Sessions>(
+        [this, cluster_id, endpoint] { OpenSession(cluster_id, endpoint); });
   }
   return *sessions;
 }
@@ -568,7 +739,15 @@ void RetryLoop::OnCallFinished(const Call& call) {
   calls_[call.index()] = calls_.back();
   calls_.back()->set_index(call.index());
   calls_.pop_back();
+  if (draining_writes_.erase(&call) > 0 && draining_writes_.empty()) {
+    writes_drained_.NotifyAll();
+  }
   call_ended_.NotifyAll();
+}
+
+bool RetryLoop::has_one_member() const {
+  const MutexLock lock(mutex_);
+  return has_one_member_;
 }
 
 bool RetryLoop::is_closing() const {

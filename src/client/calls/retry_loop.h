@@ -7,11 +7,15 @@
 // Thread-safe. It holds no lock while sending or running callbacks.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -45,6 +49,9 @@ struct CallSpec {
   bool waits_for_holds = false;
   bool ends_at_drain = false;
   std::chrono::milliseconds attempt_time_min{0};  // For a method that a healthy node delays.
+  // If this exceeds the call's timeout, an attempt may use it while a transfer makes progress.
+  std::chrono::milliseconds transfer_timeout{0};
+  std::optional<std::uint64_t> only_cluster{};  // The call fails once this cluster is replaced.
 };
 
 // The context of a failure after an interrupt or a drain.
@@ -55,6 +62,8 @@ struct Routes {
   std::vector<std::string> endpoints{};  // At least one.
   std::string leader{};                  // Empty keeps the presumed leader.
   bool follows_redirects = true;         // Otherwise followers forward each request.
+  std::uint64_t cluster_id = 0;  // 0 if unknown. Otherwise nodes of other clusters refuse calls.
+  bool has_one_member = false;
 };
 
 class RetryLoop {
@@ -80,12 +89,14 @@ class RetryLoop {
   // Fails all current and future calls with kClosed, and waits for their callbacks. Must not be
   // called from such a callback.
   void Close() FIRN_EXCLUDES(mutex_);
-  // Interrupts the current and future calls that have `ends_at_drain`. Returns the sessions of
-  // unpinned calls, for the caller to close.
-  std::vector<std::uint64_t> Drain() FIRN_EXCLUDES(mutex_);
+  // Interrupts the current and future calls that have `ends_at_drain`. Current writes first get up
+  // to `grace` to finish. Returns the sessions of unpinned calls, for the caller to close.
+  std::vector<std::uint64_t> Drain(std::chrono::milliseconds grace) FIRN_EXCLUDES(mutex_);
 
+  // Ignores the routes of another cluster than the known one.
   void SetRoutes(const Routes& routes) FIRN_EXCLUDES(mutex_);
   std::string leader() const FIRN_EXCLUDES(mutex_);  // Empty if unknown.
+  bool has_one_member() const FIRN_EXCLUDES(mutex_);
   bool is_closing() const FIRN_EXCLUDES(mutex_);
   Transport& transport() const { return *deps_.transport; }
 
@@ -94,8 +105,15 @@ class RetryLoop {
 
   // Returns the id allocator for a node, or for the leader if `endpoint` is empty. A call pinned to
   // one node must not depend on another for its id.
-  Sessions& SessionsAt(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
-  void OpenSession(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
+  Sessions& SessionsAt(std::uint64_t cluster_id, const std::string& endpoint) FIRN_EXCLUDES(mutex_);
+  void OpenSession(std::uint64_t cluster_id, const std::string& endpoint) FIRN_EXCLUDES(mutex_);
+  // Fails the calls that wait for an id or a token beyond their deadline. They share one alarm.
+  void ExpireQueuedCalls() FIRN_EXCLUDES(mutex_);
+  // Close waits for tasks, which use the loop outside a call. A task ends by making sure that
+  // ExpireQueuedCalls runs no later than `expiry`.
+  void BeginTask() FIRN_EXCLUDES(mutex_);
+  void EndTask(std::chrono::nanoseconds expiry) FIRN_EXCLUDES(mutex_);
+  std::vector<std::shared_ptr<Call>> CallsInFlight() const FIRN_EXCLUDES(mutex_);
   void Avoid(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   bool AllUnreachable(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
   std::shared_ptr<Call> NewCall(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
@@ -109,7 +127,14 @@ class RetryLoop {
   bool is_closing_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_drained_ FIRN_GUARDED_BY(mutex_) = false;
   std::vector<Call*> calls_ FIRN_GUARDED_BY(mutex_);
-  std::map<std::string, std::unique_ptr<Sessions>> sessions_ FIRN_GUARDED_BY(mutex_);
+  std::set<const Call*> draining_writes_ FIRN_GUARDED_BY(mutex_);
+  ConditionVariable writes_drained_;
+  int tasks_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::chrono::nanoseconds next_expiry_ FIRN_GUARDED_BY(mutex_) = std::chrono::nanoseconds::max();
+  std::atomic<std::uint64_t> cluster_id_{0};  // Changes under the mutex.
+  bool has_one_member_ FIRN_GUARDED_BY(mutex_) = false;
+  std::map<std::pair<std::uint64_t, std::string>, std::unique_ptr<Sessions>> sessions_
+      FIRN_GUARDED_BY(mutex_);
   Endpoints endpoints_ FIRN_GUARDED_BY(mutex_);
   Forwarding forwarding_ FIRN_GUARDED_BY(mutex_);
   Random random_ FIRN_GUARDED_BY(mutex_);

@@ -37,12 +37,21 @@ Diagnosis DiagnoseBareStatus(rpc::RpcCode code) {
 
 }  // namespace
 
+bool IsTimeout(const Attempt& attempt) {
+  return attempt.code == rpc::RpcCode::kDeadlineExceeded ||
+         (!attempt.was_sent && HasCause(attempt.text, WireCause::kTimedOut));
+}
+
 Diagnosis Diagnose(const Attempt& attempt) {
-  if (!attempt.was_sent) {
+  if (!attempt.was_sent || attempt.detail.foreign_cluster != 0) {
     return {.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable};
   }
   if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod)) {
     return {.kind = FailureKind::kRefused};  // As by a newer member of the same cluster.
+  }
+  if (attempt.code == rpc::RpcCode::kResourceExhausted &&
+      HasCause(attempt.text, WireCause::kRequestOverLimit)) {
+    return {.kind = FailureKind::kInvalid};
   }
   switch (attempt.detail.reason) {
     case Reason::kNotLeader:

@@ -33,4 +33,7 @@ struct Diagnosis {
 // Requires a failed attempt.
 Diagnosis Diagnose(const Attempt& attempt);
 
+// Whether the attempt timed out, while connecting or later.
+bool IsTimeout(const Attempt& attempt);
+
 }  // namespace firn::client

@@ -42,6 +42,9 @@ struct OutgoingRequest {
   std::string endpoint{};  // "host:port"
   std::string request{};   // Serialised.
   std::chrono::milliseconds timeout{0};
+  // If this is longer, `timeout` starts anew whenever a transfer on the connection makes progress,
+  // up to this total. Streams ignore it.
+  std::chrono::milliseconds timeout_max{0};
   bool may_forward = false;  // A follower may forward the request to the leader.
   rpc::MetadataList metadata{};
   // Optional. Must be valid until the callback runs. Streams ignore it.

@@ -129,16 +129,25 @@ class InstantAlarms final : public Alarms {
  public:
   explicit InstantAlarms(std::shared_ptr<ManualClock> clock) : clock_(std::move(clock)) {}
   void After(std::chrono::milliseconds delay, std::function<void()> wake) override {
+    if (is_paused) {
+      return pending_.push_back(std::move(wake));
+    }
     delays.push_back(delay);
     clock_->Advance(delay);
     wake();
   }
-  void CancelAll() override {}
+  void CancelAll() override {
+    for (const auto& wake : std::exchange(pending_, {})) {
+      wake();
+    }
+  }
 
+  bool is_paused = false;  // Alarms then wait for CancelAll.
   std::vector<std::chrono::milliseconds> delays;
 
  private:
   std::shared_ptr<ManualClock> clock_;
+  std::vector<std::function<void()>> pending_;
 };
 
 }  // namespace firn::client

@@ -30,6 +30,7 @@ constexpr WireText kWireTexts[] = {
     {WireCause::kPeerNeedsTls, "Trying to connect an http1.x server"},
     {WireCause::kTlsFailed, "handshake failed"},
     {WireCause::kDeadlinePassed, "Deadline Exceeded"},
+    {WireCause::kTimedOut, "timed out"},
     {WireCause::kMessageTooLarge, "message larger than max"},
     {WireCause::kUnknownFirnMethod, "unknown method /firn.v1."},
     {WireCause::kUnknownFirnMethod, "unknown service firn.v1."},  // Go's gRPC.
@@ -38,6 +39,9 @@ constexpr WireText kWireTexts[] = {
     {WireCause::kUnknownEtcdMethod, "unknown method /etcdserverpb."},
     {WireCause::kLevelLacksDeleteRange, "DeleteRange needs cluster level"},
     {WireCause::kLevelLacksDatabase, "DatabaseService needs cluster level"},
+    {WireCause::kRequestOverLimit, "the request has more than ", WireText::kStart},
+    {WireCause::kRequestOverLimit, "the request is larger than ", WireText::kStart},
+    {WireCause::kRequestOverLimit, " bytes of metadata, the limit is "},
     {WireCause::kKeysHeld, "other transactions hold these keys"},
     {WireCause::kKeysHeld, "while a transaction holds its keys"},
     {WireCause::kOutOfSpace, "the leader's disk is full"},

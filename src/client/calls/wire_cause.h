@@ -16,6 +16,7 @@ enum class WireCause : std::uint8_t {
   kPeerNeedsTls,
   kTlsFailed,
   kDeadlinePassed,
+  kTimedOut,
   kMessageTooLarge,
 
   // Released servers.
@@ -24,6 +25,7 @@ enum class WireCause : std::uint8_t {
   kUnknownEtcdMethod,
   kLevelLacksDeleteRange,
   kLevelLacksDatabase,
+  kRequestOverLimit,
   kKeysHeld,
   kOutOfSpace,
   kClocksDisagree,

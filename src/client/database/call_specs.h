@@ -33,17 +33,20 @@ inline CallSpec SpecOf(const MethodInfo& method, std::string request, CallOption
 }
 
 // A CallSpec::review that ends a call once enough attempts have found no working node. Elections
-// and overload do not count.
+// and overload do not count. A timeout restarts the count, because that node may only be slow.
 struct GiveUpAfter {
   void operator()(const Attempt& attempt, Diagnosis& diagnosis) {
     const Reason reason = attempt.detail.reason;
-    if (diagnosis.remedy == Remedy::kTryNextNode && reason != Reason::kNoLeader &&
-        reason != Reason::kNotLeader && --failures == 0) {
+    if (IsTimeout(attempt)) {
+      failures = 0;
+    } else if (diagnosis.remedy == Remedy::kTryNextNode && reason != Reason::kNoLeader &&
+               reason != Reason::kNotLeader && ++failures == limit) {
       diagnosis.remedy = Remedy::kGiveUp;
     }
   }
 
-  int failures = 3;  // The first may only reveal that an idle connection was closed.
+  int limit = 3;  // The first may only reveal that an idle connection was closed.
+  int failures = 0;
 };
 
 }  // namespace firn::client

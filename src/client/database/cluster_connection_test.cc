@@ -25,6 +25,14 @@ Attempt Overloaded(const char* text) {
   return Says(RpcCode::kResourceExhausted, text, Reason::kOverloaded);
 }
 
+std::uint64_t ClusterOf(const OutgoingRequest& outgoing) {
+  return ReadErrorDetail(outgoing.metadata).foreign_cluster;
+}
+
+Step SlowHandshake() {
+  return {{.code = RpcCode::kUnavailable, .text = "timed out", .was_sent = false}, 400ms};
+}
+
 class ClusterConnectionTest : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -51,6 +59,10 @@ class ClusterConnectionTest : public ::testing::Test {
       if (faults_.contains(key)) {
         return faults_[key];
       }
+    }
+    if (const auto own = clusters_.find(outgoing.endpoint);
+        own != clusters_.end() && ClusterOf(outgoing) != own->second) {
+      return {{.code = RpcCode::kFailedPrecondition, .detail = {.foreign_cluster = own->second}}};
     }
     if (method == "GetStatus") {
       return {Answer(status_)};
@@ -102,9 +114,10 @@ class ClusterConnectionTest : public ::testing::Test {
   std::chrono::nanoseconds Now() const { return cluster_->clock->Now(); }
 
   v1::GetStatusResponse status_ = FromText<v1::GetStatusResponse>(R"(
-      node_id: 1 leader_id: 1
+      cluster_id: 1 node_id: 1 leader_id: 1
       members { node_id: 1 client_address: 'a:1' } members { node_id: 2 client_address: 'b:1' })");
-  std::map<std::string, Step> faults_;  // By endpoint or method.
+  std::map<std::string, Step> faults_;             // By endpoint or method.
+  std::map<std::string, std::uint64_t> clusters_;  // The endpoints of other clusters.
   std::set<std::string> open_snapshots_;
   int snapshots_ = 0;
   int list_max_ = 10'000;
@@ -127,6 +140,86 @@ TEST_F(ClusterConnectionTest, OpenFailsSoon) {
       Says(RpcCode::kUnimplemented, "unknown method /etcdserverpb.Auth/Authenticate")};
   EXPECT_EQ(Open("firn://ann:x@a:1").error().code, ErrorCode::kUnsupported);
   EXPECT_LT(Now(), 500ms);
+}
+
+TEST_F(ClusterConnectionTest, StaysWithItsClusterWhileAnyMemberAnswers) {
+  clusters_["a:1"] = 2;
+  faults_["b:1"] = {FailsBecause(Reason::kNoLeader)};
+  EXPECT_FALSE(Read());
+  faults_.clear();
+  ASSERT_TRUE(Write());
+  EXPECT_EQ(Sent("Commit").back().endpoint, "b:1");
+  EXPECT_EQ(ClusterOf(Sent("Commit").back()), 1);
+}
+
+TEST_F(ClusterConnectionTest, RefusesAnotherClusterAtADiscoveredAddress) {
+  clusters_["b:1"] = 2;
+  faults_["a:1"] = {Unreachable()};
+  EXPECT_EQ(Read().error().code, ErrorCode::kUnavailable);
+}
+
+TEST_F(ClusterConnectionTest, FollowsARestoreInANewSession) {
+  faults_["b:1"] = {Unreachable()};
+  for (const std::uint64_t id : {2U, 3U}) {
+    clusters_["a:1"] = id;
+    ASSERT_TRUE(Write());
+    EXPECT_EQ(ClusterOf(Sent("OpenSession").back()), id);
+    EXPECT_EQ(FromBytes<v1::CommitRequest>(Sent("Commit").back().request).request_id().sequence(),
+              1);
+  }
+}
+
+TEST_F(ClusterConnectionTest, NeverResendsAnAmbiguousWriteToARestoredCluster) {
+  ASSERT_TRUE(Write());
+  clusters_ = {{"a:1", 2}, {"b:1", 2}};
+  cluster_->script["Commit"] = {{FailsWith(RpcCode::kUnavailable)}};
+  EXPECT_EQ(Write().error().code, ErrorCode::kUnknownOutcome);
+  EXPECT_EQ(ClusterOf(Sent("Commit").back()), 1);
+  EXPECT_TRUE(Read());
+  connection_.reset();
+  EXPECT_TRUE(Sent("CloseSession").empty());
+}
+
+TEST_F(ClusterConnectionTest, AShortTimeoutLeavesTimeForOtherMembers) {
+  for (const char* method : {"GetStatus", "Authenticate", "Read", "OpenSession", "Commit"}) {
+    cluster_->script[method] = {{.delay = 1h}};
+  }
+  ASSERT_TRUE(Open("firn://ann:x@a:1,b:1?timeout=500ms"));
+  EXPECT_TRUE(Write());
+}
+
+TEST_F(ClusterConnectionTest, AShortTimeoutStillAwaitsTheReportOfAHold) {
+  ASSERT_TRUE(Open("firn://a:1?timeout=2s"));
+  cluster_->script["Commit"].assign(20, {Overloaded("while a transaction holds its keys"), 1500ms});
+  EXPECT_TRUE(Write());
+}
+
+TEST_F(ClusterConnectionTest, OpenAndTheFirstWriteWaitForASlowProxy) {
+  cluster_->script["GetStatus"].assign(5, SlowHandshake());
+  faults_["OpenSession"] = {Answer(FromText<v1::OpenSessionResponse>("session: 7")), 3s};
+  ASSERT_TRUE(Open("firn://a:1"));
+  EXPECT_TRUE(Write());
+}
+
+TEST_F(ClusterConnectionTest, WaitingForASessionEndsAtTheDeadline) {
+  RetryLoop loop({}, {cluster_, cluster_, cluster_->clock, 1});
+  faults_["OpenSession"] = {.delay = 1h};
+  for (const auto timeout : {300ms, 3000ms}) {
+    const auto before = Now();
+    EXPECT_EQ(loop.Await(SpecOf(AsWrite(kCommitMethod), "", {timeout})).error().kind,
+              FailureKind::kUnavailable);
+    EXPECT_LT(Now() - before, timeout + 50ms);
+  }
+}
+
+TEST_F(ClusterConnectionTest, KeepsASnapshotWhileTheOnlyMemberStalls) {
+  status_.mutable_members()->RemoveLast();
+  ASSERT_TRUE(Open("firn://a:1"));
+  const Snapshot snapshot = TakeSnapshot();
+  faults_["a:1"] = SlowHandshake();
+  cluster_->After(18s, [this] { faults_.clear(); });
+  EXPECT_EQ(Read(snapshot).error().code, ErrorCode::kUnavailable);
+  EXPECT_TRUE(Read(snapshot));
 }
 
 TEST_F(ClusterConnectionTest, FailsOverToAMemberThatJoinedLater) {
@@ -198,6 +291,12 @@ TEST_F(ClusterConnectionTest, MapsEachFailureToItsCode) {
                          {FailsWith(RpcCode::kPermissionDenied), kInvalidArgument},
                          {FailsWith(RpcCode::kUnauthenticated), kInvalidArgument},
                          {FailsWith(RpcCode::kDataLoss), kCorruption, kUnknownOutcome},
+                         {Says(RpcCode::kResourceExhausted, "the request has more than 5 fields"),
+                          kInvalidArgument},
+                         {Says(RpcCode::kResourceExhausted, "the request is larger than 5 bytes"),
+                          kInvalidArgument},
+                         {Says(RpcCode::kResourceExhausted, "6 bytes of metadata, the limit is 5"),
+                          kInvalidArgument},
                          {Overloaded("the leader's disk is full"), kNoSpace},
                          {Overloaded("too many snapshots are open"), kNoSpace},
                          {Overloaded("too many requests are waiting"), kUnavailable},

@@ -26,12 +26,11 @@ constexpr milliseconds kFinalLinger{10};
 constexpr milliseconds kSuspicionTime{2'000};
 
 ClientOptions ClientOptionsOf(const LinkSetup& setup) {
-  ClientOptions options{.endpoints = setup.url.endpoints,
-                        .timeout = setup.url.timeout,
-                        .tls = setup.tls,
-                        .token = setup.url.token};
-  options.attempt_timeout = std::min(options.attempt_timeout, options.timeout);
-  return options;
+  return {.endpoints = setup.url.endpoints,
+          .timeout = setup.url.timeout,
+          .tls = setup.tls,
+          .reload_tls = setup.reload_tls,
+          .token = setup.url.token};
 }
 
 bool HasTimedOut(const Result<ClusterLink::Answer>& answer) {
@@ -126,25 +125,23 @@ Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder 
 }
 
 // A member that is dead gives kSnapshotLost, and one that is silent kUnavailable.
-Result<ClusterLink::Answer> ClusterLink::TryMember(CallSpec spec, bool* has_begun) {
+Result<ClusterLink::Answer> ClusterLink::TryMember(CallSpec spec, milliseconds transfer_timeout) {
   struct {
     CallErrors errors{false};
     GiveUpAfter patience{};
   } state;
   spec.method.is_slow = true;
+  spec.transfer_timeout = transfer_timeout;
   spec.options.timeout = std::max(spec.options.timeout, milliseconds(1));
   spec.is_interrupted = setup_.is_interrupted;
-  spec.review = [&state, has_begun](const Attempt& attempt, Diagnosis& diagnosis) {
+  spec.review = [&state](const Attempt& attempt, Diagnosis& diagnosis) {
     state.errors.Review(attempt, diagnosis);
     state.patience(attempt, diagnosis);
-    if (has_begun != nullptr) {
-      *has_begun = attempt.has_begun;
-    }
   };
   Reply<Answer> answer = loop_.Await(std::move(spec));
   if (!answer) {
-    return state.patience.failures == 0 ? MemberLost(answer.error().context)
-                                        : state.errors.ErrorOf(answer.error());
+    return state.patience.failures == state.patience.limit ? MemberLost(answer.error().context)
+                                                           : state.errors.ErrorOf(answer.error());
   }
   outage_.NoteAnswer();
   return std::move(*answer);
@@ -162,28 +159,31 @@ Result<ClusterLink::Answer> ClusterLink::ReadAt(const std::string& endpoint,
     return std::chrono::floor<milliseconds>(deadline - dependencies_.clock->Now());
   };
   const milliseconds first = std::min(kSuspicionTime, setup_.url.timeout / 2);
-  bool has_begun = false;
-  Result<Answer> answer = TryMember(read_within(first), &has_begun);
-  if (!HasTimedOut(answer)) {
+  Result<Answer> answer = TryMember(read_within(first), setup_.url.timeout);
+  if (!HasTimedOut(answer) || left() < first / 2) {
     return answer;
   }
-  // On a slow link, the probe waits behind the part of the page that is under way.
-  const milliseconds probe_time = has_begun ? std::min(left(), 2 * first) : first / 2;
-  answer = TryMember(SpecOf(kStatusMethod, "", {probe_time, endpoint}));
+  const bool is_alone = loop_.has_one_member();  // A new snapshot would wait for the same member.
+  answer = is_alone ? TryMember(read_within(left()), {})
+                    : TryMember(SpecOf(kStatusMethod, "", {first / 2, endpoint}), left());
   if (HasTimedOut(answer)) {
     outage_.NoteNoAnswer(start);
-    return MemberLost(answer.error().context);
+    return is_alone ? answer.error() : MemberLost(answer.error().context);
   }
-  return answer ? TryMember(read_within(left())) : answer;
+  return answer && !is_alone ? TryMember(read_within(left()), {}) : answer;
 }
 
 void ClusterLink::Close() {
   is_closed_ = true;
-  for (const std::uint64_t session : loop_.Drain()) {
+  const milliseconds limit = std::min(kCloseLinger, setup_.url.timeout);
+  const std::chrono::nanoseconds deadline = dependencies_.clock->Now() + limit;
+  leases_.Flush();  // A write may be waiting for one of these holds.
+  for (const std::uint64_t session : loop_.Drain(limit)) {
     background_.Start(SpecOf(kCloseSessionMethod, EncodeCloseSession(session)));
   }
   leases_.Flush();
-  background_.Linger(std::min(kCloseLinger, setup_.url.timeout));
+  background_.Linger(std::max(
+      kFinalLinger, std::chrono::floor<milliseconds>(deadline - dependencies_.clock->Now())));
 }
 
 }  // namespace firn::client

@@ -23,6 +23,7 @@ namespace firn::client {
 struct LinkSetup {
   ClusterUrl url{};
   TlsOptions tls{};
+  std::function<Result<TlsOptions>()> reload_tls{};
   InterruptCheck is_interrupted = nullptr;
   std::chrono::nanoseconds (*call_age)() = nullptr;
   std::function<Dependencies(const ClientOptions&)> make_dependencies{};
@@ -40,7 +41,8 @@ class ClusterLink {
   Result<Routes> Connect();
   // Calls any member.
   Result<Answer> Call(const MethodInfo& method, Encoder encode);
-  // Reads from a snapshot's member. Fails with kSnapshotLost if that member is dead or hung.
+  // Reads from a snapshot's member. Fails with kSnapshotLost if that member is dead, or if it hangs
+  // and the cluster has others.
   Result<Answer> ReadAt(const std::string& endpoint, const Encoder& encode);
   // Afterwards only ReadAt works.
   void Close();
@@ -51,7 +53,7 @@ class ClusterLink {
  private:
   void LogIn(std::chrono::milliseconds timeout, Tokens::Callback done);
   void RefreshRoutesIfDue();
-  Result<Answer> TryMember(CallSpec spec, bool* has_begun = nullptr);
+  Result<Answer> TryMember(CallSpec spec, std::chrono::milliseconds transfer_timeout);
 
   const LinkSetup setup_;
   const Dependencies dependencies_;

@@ -59,6 +59,11 @@ std::string DecodeUrlPart(std::string_view part) {
   return text::PercentDecode(part).value_or(std::string(part));
 }
 
+// The transport decodes an endpoint, as gRPC does.
+std::string EncodeEndpoint(const std::string& endpoint) {
+  return DecodeUrlPart(endpoint) == endpoint ? endpoint : text::PercentEncodeUrl(endpoint, "/:[]");
+}
+
 bool IsWordWith(std::string_view word, std::string_view punctuation) {
   return !word.empty() && std::ranges::all_of(word, [punctuation](char c) {
     const char lower = text::LowerCaseOf(c);
@@ -98,7 +103,7 @@ std::optional<std::string> ParseHostAndPort(std::string_view item) {
       return std::nullopt;
     }
   }
-  return host + ":" + std::to_string(port);
+  return EncodeEndpoint(host + ":" + std::to_string(port));
 }
 
 Result<void> ParseHosts(std::string_view hosts, ClusterUrl& url) {
@@ -131,7 +136,7 @@ Result<void> ParseSocketPath(std::string_view encoded, ClusterUrl& url) {
     return InvalidUrl(
         "the socket's path is malformed: write firn+unix://[user:password@]/absolute/path");
   }
-  url.endpoints.push_back("unix://" + path);
+  url.endpoints.push_back(EncodeEndpoint("unix://" + path));
   return {};
 }
 

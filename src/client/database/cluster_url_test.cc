@@ -15,6 +15,8 @@ TEST(ClusterUrl, TakesHostsAsPeopleWriteThem) {
             (Addresses{"a:7101", "b_2.example:80", "[::1]:7101", "[fe80::1%eth0]:2"}));
   EXPECT_EQ(Parsed("firn+unix:///run/user@1/a b%3F/?timeout=1s").endpoints,
             Addresses{"unix:///run/user@1/a b?"});
+  EXPECT_EQ(Parsed("firn+unix:///a%2541").endpoints, Addresses{"unix:///a%2541"});
+  EXPECT_EQ(Parsed("firn://[fe80::1%2512]").endpoints, Addresses{"[fe80::1%2512]:7101"});
 }
 
 TEST(ClusterUrl, TakesParameters) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The entry point of libfirn_client, which gives libfirn connections over real sockets.
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -29,6 +30,24 @@ Result<std::string> ReadPemFile(const std::string& parameter, const std::string&
   return pem;
 }
 
+Result<TlsOptions> ReadTlsFiles(const ClusterUrl& url) {
+  TlsOptions tls{.is_on = url.has_tls};
+  FIRN_TRY_ASSIGN(tls.authorities, ReadPemFile("ca", url.ca_file));
+  FIRN_TRY_ASSIGN(tls.certificate, ReadPemFile("cert", url.certificate_file));
+  FIRN_TRY_ASSIGN(tls.key, ReadPemFile("key", url.key_file));
+  return tls;
+}
+
+// The program may change its directory. Symbolic links stay, because a renewal may redirect them.
+ClusterUrl WithAbsolutePaths(ClusterUrl url) {
+  for (std::string* path : {&url.ca_file, &url.certificate_file, &url.key_file}) {
+    if (!path->empty() && !path->starts_with('/')) {
+      *path = JoinPath(PosixFileSystem()->CanonicalPath("."), *path);
+    }
+  }
+  return url;
+}
+
 Result<std::shared_ptr<remote::Connection>> ConnectToUrl(std::string_view url,
                                                          const remote::ConnectOptions& options) {
   LinkSetup setup{.is_interrupted = options.is_interrupted,
@@ -37,10 +56,8 @@ Result<std::shared_ptr<remote::Connection>> ConnectToUrl(std::string_view url,
                     return MakeHttp2Dependencies(client);
                   }};
   FIRN_TRY_ASSIGN(setup.url, ParseClusterUrl(url));
-  setup.tls.is_on = setup.url.has_tls;
-  FIRN_TRY_ASSIGN(setup.tls.authorities, ReadPemFile("ca", setup.url.ca_file));
-  FIRN_TRY_ASSIGN(setup.tls.certificate, ReadPemFile("cert", setup.url.certificate_file));
-  FIRN_TRY_ASSIGN(setup.tls.key, ReadPemFile("key", setup.url.key_file));
+  FIRN_TRY_ASSIGN(setup.tls, ReadTlsFiles(setup.url));
+  setup.reload_tls = std::bind_front(ReadTlsFiles, WithAbsolutePaths(setup.url));
   return OpenConnection(std::move(setup), options.keep_changes_for);
 }
 

@@ -46,7 +46,9 @@ Routes RoutesOf(const ClusterUrl& url, const std::string& endpoint, const Decode
   const bool is_alias =
       url.endpoints.size() > 1 && !IsMachineLocal(endpoint) && !IsMachineLocal(own);
   Routes routes{.endpoints = url.endpoints,
-                .follows_redirects = !url.is_unix && (is_direct || is_alias)};
+                .follows_redirects = !url.is_unix && (is_direct || is_alias),
+                .cluster_id = status.cluster_id,
+                .has_one_member = status.members.size() == 1};
   // A socket or a tunnel may be what keeps the traffic private.
   if (url.is_unix || (!is_direct && IsMachineLocal(endpoint))) {
     return routes;

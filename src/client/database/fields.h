@@ -94,7 +94,7 @@ namespace close_session_request {
 inline constexpr unsigned kSession = 1;
 }
 namespace status_response {
-inline constexpr unsigned kNodeId = 2, kLeaderId = 5, kMembers = 10;
+inline constexpr unsigned kClusterId = 1, kNodeId = 2, kLeaderId = 5, kMembers = 10;
 }
 namespace member {
 inline constexpr unsigned kNodeId = 1, kClientAddress = 4;

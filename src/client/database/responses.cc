@@ -287,6 +287,7 @@ DecodedStatus ParseStatus(pbf_reader message) {
   DecodedStatus status;
   while (message.next()) {
     switch (message.tag_and_type()) {
+      case Varint(field::kClusterId): status.cluster_id = message.get_uint64(); break;
       case Varint(field::kNodeId): status.node_id = message.get_uint64(); break;
       case Varint(field::kLeaderId): status.leader_id = message.get_uint64(); break;
       case Delimited(field::kMembers):

@@ -3,6 +3,7 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <system_error>
 #include <utility>
@@ -18,6 +19,8 @@ constexpr std::chrono::microseconds kUncheckedIdleTime{200};
 // After a minute, the server expects an answer to its ping, and a NAT may have dropped the
 // connection.
 constexpr std::chrono::seconds kIdleTimeMax{55};
+// TCP resends a SYN ever more seldom, so a new socket finds a returning node sooner.
+constexpr std::chrono::milliseconds kDialTimeMax{4'000};
 // Keeps a fast sender from delaying other channels and deadlines.
 constexpr int kReadsPerRoundMax = 16;
 
@@ -43,7 +46,7 @@ Channel::Channel(ChannelContext& context, const Target& target,
     : context_(context),
       host_(target.host),
       connect_timeout_(connect_timeout),
-      dialer_(target, context.resolver, context.poller, connect_timeout),
+      dialer_(target, context.resolver, context.poller, std::min(connect_timeout, kDialTimeMax)),
       session_({target.authority, *context.tls != nullptr, context.token}, context.ready),
       heard_at_(context.now) {}
 
@@ -93,9 +96,16 @@ Result<void> Channel::Transfer() {
     FIRN_TRY(Read(true));
   }
   if (!session_.is_established() && context_.now >= heard_at_ + connect_timeout_) {
+    has_slow_handshake_ = true;
     return Error{ErrorCode::kIo, "timed out waiting for the node's handshake"};
   }
-  return Write();
+  FIRN_TRY(Write());
+  const bool has_sent =
+      context_.now >= backlog_.next_sample() && backlog_.Sample(socket_.get(), context_.now);
+  if (session_.TakeProgress() || has_sent) {
+    progress_at_ = context_.now;
+  }
+  return {};
 }
 
 Result<void> Channel::Read(bool stops_at_short_read) {
@@ -159,6 +169,7 @@ Result<void> Channel::Write() {
       return SocketError(error);
     }
     written_ += static_cast<std::size_t>(size);
+    backlog_.OnWrite(static_cast<std::size_t>(size));
   }
 }
 
@@ -189,6 +200,7 @@ void Channel::Watch() const {
     return dialer_.Watch(poller);
   }
   poller.Watch(socket_.get(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
+  poller.WakeAt(backlog_.next_sample());
   if (!session_.is_established()) {
     poller.WakeAt(heard_at_ + connect_timeout_);
   }

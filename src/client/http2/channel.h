@@ -13,6 +13,7 @@
 
 #include "client/http2/client_session.h"
 #include "client/http2/dialer.h"
+#include "client/http2/send_backlog.h"
 #include "client/http2/tls_config.h"
 #include "client/http2/tls_session.h"
 
@@ -44,6 +45,9 @@ class Channel {
   void TimeOut(Exchange& exchange);
 
   ClientSession& session() { return session_; }
+  // The last progress of a long transfer, behind which any exchange may have to wait.
+  Instant progress_at() const { return progress_at_; }
+  bool has_slow_handshake() const { return has_slow_handshake_; }
   bool is_finished() const { return !accepts_requests() && session_.exchange_count() == 0; }
 
  private:
@@ -68,6 +72,9 @@ class Channel {
   std::string output_;
   std::size_t written_ = 0;
   Instant heard_at_;  // The last input, or the last step of dialing.
+  SendBacklog backlog_;
+  Instant progress_at_ = Instant::min();
+  bool has_slow_handshake_ = false;
   bool is_retired_ = false;
 };
 

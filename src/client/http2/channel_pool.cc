@@ -14,6 +14,7 @@ namespace {
 // A call soon moves on from a dead node. The timeout doubles after a failure, for slow networks.
 constexpr std::chrono::milliseconds kConnectTimeout{1'000};
 constexpr int kConnectDoublingsMax = 2;
+constexpr int kHandshakeDoublingsMax = 6;  // A proxy may accept long before its node is ready.
 
 Attempt Cancelled() {
   return {.code = rpc::RpcCode::kCancelled, .text = "the call was cancelled", .was_sent = false};
@@ -35,6 +36,8 @@ void CancelExchange(Exchange& exchange) {
 ChannelPool::ChannelPool(const ClientOptions& options, const Clock& clock, Resolver resolver)
     : clock_(clock),
       channels_per_node_(static_cast<std::size_t>(std::max(options.connections, 1))),
+      reload_tls_(options.reload_tls),
+      tls_options_(options.tls),
       context_{.tls = MakeTlsConfig(options.tls),
                .token = options.token,
                .resolver = std::move(resolver)} {}
@@ -68,8 +71,12 @@ void ChannelPool::Run(PoolCommand& command) {
     FIRN_CHECK(!exchange->reader);
     exchange->reader = std::move(command.reader);
     exchange->read_at = context_.now;
-    exchange->deadline = InstantAfter(context_.now, command.timeout);
-    exchange->timer = deadlines_.emplace(exchange->deadline, exchange);
+    const Instant due = InstantAfter(context_.now, command.timeout);
+    exchange->deadline =
+        exchange->is_streaming
+            ? due
+            : std::max(due, InstantAfter(context_.now, exchange->outgoing.timeout_max));
+    exchange->timer = deadlines_.emplace(due, exchange);
   }
   switch (command.kind) {
     case PoolCommand::Kind::kStart: return Start(exchange);
@@ -116,11 +123,24 @@ Result<Channel*> ChannelPool::ChannelTo(const std::string& endpoint) {
     return channel.get();
   }
   FIRN_TRY_ASSIGN(const Target target, ParseTarget(endpoint));
+  ReloadTls();
   const auto channel =
       std::make_shared<Channel>(context_, target, kConnectTimeout * (1 << node.failed_dials));
   slot = channel;
   channels_.push_back({channel, &node});
   return channel.get();
+}
+
+// Amid a renewal, a file may be missing or may not match the others.
+void ChannelPool::ReloadTls() {
+  Result<TlsOptions> options = reload_tls_ ? reload_tls_() : tls_options_;
+  if (!options || *options == tls_options_) {
+    return;
+  }
+  if (Result<TlsConfig> config = MakeTlsConfig(*options)) {
+    context_.tls = std::move(config);
+    tls_options_ = std::move(*options);
+  }
 }
 
 void ChannelPool::AdvanceChannels() {
@@ -131,20 +151,31 @@ void ChannelPool::AdvanceChannels() {
     if (channel->session().is_established()) {
       node->failed_dials = 0;
     } else if (channel->is_finished()) {
-      node->failed_dials = std::min(node->failed_dials + 1, kConnectDoublingsMax);
+      node->failed_dials =
+          std::min(node->failed_dials + 1,
+                   channel->has_slow_handshake() ? kHandshakeDoublingsMax : kConnectDoublingsMax);
     }
   }
   std::erase_if(channels_, [](const OpenChannel& open) { return open.channel->is_finished(); });
 }
 
 void ChannelPool::ExpireDeadlines() {
-  const auto last = deadlines_.upper_bound(context_.now);
-  for (auto each = deadlines_.begin(); each != last; ++each) {
-    if (Exchange& exchange = *each->second; !exchange.has_result()) {
-      exchange.channel->TimeOut(exchange);
+  bool has_expired = false;
+  for (auto each = deadlines_.begin(); each != deadlines_.end() && each->first <= context_.now;) {
+    const ExchangePtr exchange = (each++)->second;
+    if (exchange->has_result()) {
+      continue;
+    }
+    const Instant due = std::min(exchange->deadline, InstantAfter(exchange->channel->progress_at(),
+                                                                  exchange->outgoing.timeout));
+    if (due > context_.now) {
+      deadlines_.erase(std::exchange(exchange->timer, deadlines_.emplace(due, exchange)));
+    } else {
+      exchange->channel->TimeOut(*exchange);
+      has_expired = true;
     }
   }
-  if (last != deadlines_.begin()) {
+  if (has_expired) {
     AdvanceChannels();  // Sends the resets, because this may be the last round for long.
   }
 }

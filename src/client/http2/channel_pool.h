@@ -56,6 +56,7 @@ class ChannelPool {
   void Run(PoolCommand& command);
   void Start(const ExchangePtr& exchange);
   Result<Channel*> ChannelTo(const std::string& endpoint);
+  void ReloadTls();
   void ExpireDeadlines();
   void AdvanceChannels();
   // Returns whether it called any.
@@ -64,6 +65,8 @@ class ChannelPool {
 
   const Clock& clock_;
   const std::size_t channels_per_node_;
+  const std::function<Result<TlsOptions>()> reload_tls_;
+  TlsOptions tls_options_;
   ChannelContext context_;
   std::map<std::string, Node> nodes_;
   std::vector<OpenChannel> channels_;

@@ -71,6 +71,7 @@ struct ClientSession::Callbacks {
     if (Exchange* exchange = Self(self).Find(stream)) {
       exchange->response.AddData(TextOf(bytes, size));
       exchange->unacknowledged_bytes += size;
+      Self(self).has_progress_ |= !exchange->response.has_message();
     }
     return 0;
   };

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "client/http2/exchange.h"
@@ -52,6 +53,9 @@ class ClientSession {
   // Appends a bounded amount of output, or nothing if there is none.
   Result<void> Produce(Instant now, std::string& out);
 
+  // Returns whether a part of an incomplete message has arrived since the last call.
+  bool TakeProgress() { return std::exchange(has_progress_, false); }
+
   bool is_established() const { return is_established_; }
   bool accepts_requests() const;
   std::size_t exchange_count() const { return queue_.size() + streams_.size(); }
@@ -72,6 +76,7 @@ class ClientSession {
   std::unordered_map<std::int32_t, ExchangePtr> streams_;
   std::vector<nghttp2_nv> headers_;  // Reused by each request.
   bool is_established_ = false;
+  bool has_progress_ = false;
   bool has_goaway_ = false;
   std::uint32_t protocol_error_ = NGHTTP2_NO_ERROR;
 };

@@ -45,7 +45,7 @@ struct Exchange {
   std::function<void(Attempt)> reader;
   Instant read_at{0};
   Instant deadline = kNever;
-  Deadlines::iterator timer;  // Valid while there is a reader.
+  Deadlines::iterator timer;  // Valid while there is a reader. May precede the deadline.
 
   // Set by the ClientSession.
   std::list<ExchangePtr>::iterator queued;  // Valid until there is a stream.

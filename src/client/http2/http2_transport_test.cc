@@ -16,6 +16,7 @@
 #include "base/random.h"
 #include "client/calls/retry_loop.h"
 #include "client/http2/frames_testing.h"
+#include "client/http2/send_backlog.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::client::http2::http2_transport_test {
@@ -176,6 +177,57 @@ TEST_F(Http2Client, ReplacesASilentConnection) {
   call = Call("b");
   Accept().Echo();
   EXPECT_EQ(call.get().response, "b");
+}
+
+TEST_F(Http2Client, TheTimeoutMeasuresSilenceUpToItsMaximum) {
+  OutgoingRequest request = Request("a");
+  request.timeout_max = 70s;
+  auto call = std::async(std::launch::async, SendAndWait, std::ref(*deps.transport), request);
+  const Peer peer = Accept();
+  peer.Await(NGHTTP2_DATA);
+  peer.Write(frames::Head(1) + frames::Data(1, '\0' + frames::Word(100)));
+  for (int i = 0; i < 3; ++i) {
+    clock->Advance(20s);
+    peer.Write(frames::Data(1, "x"));
+    auto other = Call("b");
+    peer.Echo();
+    other.get();
+    ASSERT_EQ(call.wait_for(0s), std::future_status::timeout);
+  }
+  Advance(10s);
+  EXPECT_EQ(call.get().code, rpc::RpcCode::kDeadlineExceeded);
+}
+
+TEST(SendBacklog, MovesOnlyWhileThePeerReads) {
+  int ends[2];
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+  const Peer client{posix::Descriptor(ends[0])};
+  const Peer server{posix::Descriptor(ends[1])};
+  SendBacklog backlog;
+  client.Write(std::string(20'000, 'x'));
+  backlog.OnWrite(20'000);
+  EXPECT_FALSE(backlog.Sample(ends[0], 0s));
+  EXPECT_FALSE(backlog.Sample(ends[0], 1s));
+  server.Read(20'000);
+  EXPECT_TRUE(backlog.Sample(ends[0], 2s));
+  EXPECT_EQ(backlog.next_sample(), kNever);
+}
+
+TEST_F(Http2Client, ADrainLetsAWriteFinish) {
+  RetryLoop loop({.endpoints = {endpoint}}, deps);
+  CallSpec spec{.method = {.path = "/a/b", .retry = RetryPolicy::kIfNotApplied},
+                .encode = [](const RequestTag&) { return std::string("a"); },
+                .ends_at_drain = true};
+  auto write = std::async(std::launch::async, &RetryLoop::Await, &loop, spec);
+  const Peer peer = Accept();
+  peer.Await(NGHTTP2_DATA);
+  const std::jthread closer([&loop] { loop.Drain(1h); });
+  spec.options.metadata = {{"invalid name", ""}};
+  while (loop.Await(spec).error().context != kInterrupted) {
+    std::this_thread::yield();
+  }
+  peer.Write(frames::Response(1, "a"));
+  EXPECT_TRUE(write.get());
 }
 
 TEST_F(Http2Client, TriesEveryAddressOfAName) {

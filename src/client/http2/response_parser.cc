@@ -33,6 +33,8 @@ rpc::RpcCode CodeOfHttpStatus(unsigned status) {
     case 401: return rpc::RpcCode::kUnauthenticated;
     case 403: return rpc::RpcCode::kPermissionDenied;
     case 404: return rpc::RpcCode::kUnimplemented;
+    case 413:  // A proxy refuses the size of the body or the headers.
+    case 431: return rpc::RpcCode::kInvalidArgument;
     case 429:
     case 502:
     case 503:
