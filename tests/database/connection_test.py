@@ -152,8 +152,8 @@ def test_a_member_refuses_calls_for_another_cluster() -> None:
 
 def test_a_request_with_too_many_fields_is_invalid() -> None:
     with Node() as node, firn.open(node.url()) as db:
-        with pytest.raises(firn.InvalidArgument, match="fields"), db.transaction() as transaction:
-            transaction.multi_get([str(i) for i in range(150_000)])
+        with pytest.raises(firn.InvalidArgument, match="fields"), db.keyspace("k").transaction() as transaction:
+            transaction.multi_get([str(i) for i in range(90_000)])
             transaction.put("k", "v")
 
 

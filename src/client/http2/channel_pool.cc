@@ -204,6 +204,9 @@ Attempt ChannelPool::TakeResult(Exchange& exchange) const {
     result.code = rpc::RpcCode::kDeadlineExceeded;
     result.text = "timed out waiting for a response";
   }
+  if (result.code == rpc::RpcCode::kDeadlineExceeded && !exchange.is_streaming) {
+    result.has_begun = exchange.response.has_data();  // A status alone is no partial response.
+  }
   AddAdvice(result);
   return result;
 }
