@@ -138,7 +138,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     return is_parked_.exchange(false);
   }
   // Parks the call behind work that it shares with others, and that may outlast its deadline.
-  void Queue(const std::function<void()>& enqueue) {
+  // `enqueue` returns true if that work ends in time. This saves the alarm, and thus a thread.
+  void Queue(const std::function<bool()>& enqueue) {
     if (Remaining().count() <= 0) {
       return TimeOut();
     }
@@ -146,8 +147,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     const std::chrono::nanoseconds until = deadline_ + kQueueGrace;
     Park();
     queued_until_ = until;
-    enqueue();
-    retry_loop_.EndTask(queued_until_);
+    retry_loop_.EndTask(enqueue() ? kNotQueued : queued_until_.load());
   }
   void DeliverIfCancelled() {
     if (is_cancelled_ && Unpark()) {
@@ -246,7 +246,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
 
   void LogIn() {
     Queue([this, remaining = Remaining()] {
-      retry_loop_.tokens_.Take(
+      return retry_loop_.tokens_.Take(
           remaining, [self = shared_from_this()](const Reply<Tokens::Token>& token) {
             if (!self->Unpark()) {
               return self->retry_loop_.OnCallFinished(*self);
@@ -257,8 +257,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   void TakeRequestId() {
-    Queue([this] {
-      sessions().Take([self = shared_from_this()](const Reply<RequestTag>& tag) {
+    Queue([this, has_full_time = Remaining() + kQueueGrace >= retry_loop_.options_.timeout] {
+      const bool opens = sessions().Take([self = shared_from_this()](const Reply<RequestTag>& tag) {
         if (self->Unpark()) {
           return self->OnRequestId(tag);
         }
@@ -267,6 +267,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
         }
         self->retry_loop_.OnCallFinished(*self);
       });
+      return opens && has_full_time;
     });
   }
 

@@ -35,7 +35,7 @@ void Sessions::Deliver(const std::vector<Grant>& grants, bool must_open) {
   }
 }
 
-void Sessions::Take(Callback callback) {
+bool Sessions::Take(Callback callback) {
   std::vector<Grant> grants;
   bool must_open = false;
   {
@@ -44,6 +44,7 @@ void Sessions::Take(Callback callback) {
     must_open = Serve(grants);
   }
   Deliver(grants, must_open);
+  return must_open;
 }
 
 void Sessions::Return(const RequestTag& tag) {

@@ -39,7 +39,8 @@ class Sessions {
   // and at most one is in flight.
   explicit Sessions(std::function<void()> open) : open_(std::move(open)) {}
 
-  void Take(Callback callback) FIRN_EXCLUDES(mutex_);
+  // Returns whether it has called `open`.
+  bool Take(Callback callback) FIRN_EXCLUDES(mutex_);
   // Releases the id of a finished request, which must not be retried.
   void Return(const RequestTag& tag) FIRN_EXCLUDES(mutex_);
   // A failure is reported to all waiters.

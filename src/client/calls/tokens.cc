@@ -8,17 +8,18 @@ Tokens::Token Tokens::current() const {
   return current_;
 }
 
-void Tokens::Take(std::chrono::milliseconds timeout, Callback callback) {
+bool Tokens::Take(std::chrono::milliseconds timeout, Callback callback) {
   Token token;
   {
     const MutexLock lock(mutex_);
     waiting_.push_back(std::move(callback));
     if (waiting_.size() > 1) {
-      return;
+      return false;
     }
     token = current_;
   }
   token ? OnLogin(token) : log_in_(timeout, std::bind_front(&Tokens::OnLogin, this));
+  return true;
 }
 
 void Tokens::Expired(const Token& token) {

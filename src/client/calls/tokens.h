@@ -30,7 +30,8 @@ class Tokens {
   bool can_log_in() const { return log_in_ != nullptr; }
   Token current() const FIRN_EXCLUDES(mutex_);  // Null if a login is needed.
   // Passes the current token, after a login if there is none.
-  void Take(std::chrono::milliseconds timeout, Callback callback) FIRN_EXCLUDES(mutex_);
+  // Returns false if it joins an earlier login, which has its own timeout.
+  bool Take(std::chrono::milliseconds timeout, Callback callback) FIRN_EXCLUDES(mutex_);
   // Records that a node has refused this token.
   void Expired(const Token& token) FIRN_EXCLUDES(mutex_);
 

@@ -201,6 +201,13 @@ TEST_F(ClusterConnectionTest, OpenAndTheFirstWriteWaitForASlowProxy) {
   EXPECT_TRUE(Write());
 }
 
+TEST_F(ClusterConnectionTest, ALoneWriterNeedsNoAlarm) {
+  faults_["Authenticate"] = {{.response = "\x12\x01t"}, 1ms};
+  faults_["OpenSession"] = {Answer(FromText<v1::OpenSessionResponse>("session: 7")), 1ms};
+  ASSERT_TRUE(Open("firn://ann:x@a:1") && Write());
+  EXPECT_EQ(cluster_->alarms, 0);
+}
+
 TEST_F(ClusterConnectionTest, WaitingForASessionEndsAtTheDeadline) {
   RetryLoop loop({}, {cluster_, cluster_, cluster_->clock, 1});
   faults_["OpenSession"] = {.delay = 1h};
