@@ -387,6 +387,7 @@ void Http2Session::AddHeader(std::string_view name, std::string_view value) {
       head_.deadline = now() + *timeout;
     }
   } else if (IsMetadata(name)) {
+    head_.metadata.reserve(3);  // As many as Firn's clients send.
     head_.metadata.emplace_back(name, DecodeMetadataValue(name, value));
   }
 }

@@ -18,6 +18,7 @@ struct MethodInfo {
   RetryPolicy retry = RetryPolicy::kAlways;
   bool is_slow = false;    // One attempt may use the whole call's timeout.
   bool is_public = false;  // It needs no login.
+  bool is_local = false;   // No node forwards it, so it needs no header that forbids that.
 };
 
 }  // namespace firn::client

@@ -295,11 +295,13 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (retry_loop_.is_closing()) {
       return Fail(FailureKind::kClosed, "the client was closed");
     }
-    if (Remaining().count() <= 0) {
-      return TimeOut();
-    }
     if (request_.empty()) {
       request_ = spec_.encode(tag_);
+    }
+    sent_at_ = Now();
+    const auto remaining = std::chrono::duration_cast<milliseconds>(deadline_ - sent_at_);
+    if (remaining.count() <= 0) {
+      return TimeOut();
     }
     OutgoingRequest outgoing{
         .path = spec_.method.path, .endpoint = spec_.options.endpoint, .request = request_};
@@ -311,7 +313,6 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (cluster_id_ != 0) {
       outgoing.metadata.emplace_back(kClusterMetadata, text::HexNumber(cluster_id_, 16));
     }
-    sent_at_ = Now();
     may_forward_ = ++attempts_ % kForwardInterval == 0;
     outgoing.may_forward = may_forward_;
     if (outgoing.endpoint.empty()) {
@@ -320,10 +321,10 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       const std::string* searched =
           search_.cluster_id() == 0 ? nullptr : search_.NextOf(endpoints.addresses());
       outgoing.endpoint = searched != nullptr ? *searched : endpoints.Next();
-      outgoing.may_forward = may_forward_ || retry_loop_.forwarding_.IsOn(sent_at_);
+      outgoing.may_forward =
+          may_forward_ || spec_.method.is_local || retry_loop_.forwarding_.IsOn(sent_at_);
     }
     endpoint_ = outgoing.endpoint;
-    const auto remaining = std::chrono::duration_cast<milliseconds>(deadline_ - sent_at_);
     outgoing.timeout = AttemptTime(remaining);
     outgoing.timeout_max =
         remaining + std::max(spec_.transfer_timeout - timeout(), milliseconds(0));

@@ -78,7 +78,8 @@ Result<remote::ReadResponse> ReadAnyMember(const SharedLink& shared,
                            .hold_timeout = Leases::HoldTimeout(request.hold_limit),
                            .releases = release.tokens()};
   const auto encode = [&](const RequestTag&) { return EncodeRead(request, leases); };
-  FIRN_TRY_ASSIGN(ClusterLink::Answer answer, link.Call(kReadMethod, encode));
+  const MethodInfo method{.path = kReadMethod.path, .is_local = hold_id == 0};
+  FIRN_TRY_ASSIGN(ClusterLink::Answer answer, link.Call(method, encode));
   release.OnAnswer(answer);
   remote::ReadResponse response;
   FIRN_TRY_ASSIGN(const DecodedRead read, DecodeInto(response, answer, request));

@@ -210,6 +210,9 @@ std::int32_t ClientSession::Submit(const Exchange& exchange, Instant now) {
               HeaderOf(":authority", options_.authority),
               HeaderOf("te", "trailers"),
               HeaderOf("content-type", "application/grpc")};
+  for (nghttp2_nv& header : headers_) {  // These outlive the session.
+    header.flags = NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
+  }
   std::string timeout;
   if (!exchange.is_streaming) {
     timeout = EncodeTimeout(exchange.deadline - now);
