@@ -65,8 +65,8 @@ Result<std::optional<LogIndex>> SurveyLogTail(FileSystem& files, const std::stri
 
 // The bound has the term of the vote even if the lost entries are older: they may have replaced
 // entries of a later term, which the damage has brought back.
-Result<LogLoss> AssessLogLoss(const RaftLogSetup& setup, const RaftLog& log,
-                              const VoteRecord& vote) {
+Result<RaftLogLoss> AssessLogLoss(const RaftLogSetup& setup, const RaftLog& log,
+                                  const VoteRecord& vote) {
   using enum PossibleLoss::Kind;
   const LogMark& readable = log.replayed_end();
   // A record from before the last snapshot says nothing about the log that followed it.
@@ -81,19 +81,19 @@ Result<LogLoss> AssessLogLoss(const RaftLogSetup& setup, const RaftLog& log,
   if (log.damage()) {
     const LogIndex bound =
         synced.segment == WalNumber{} ? PossibleLoss::kAnyIndex : last.value_or(from.index);
-    return LogLoss{{kLog, {term, bound}}, log.damage()->context};
+    return RaftLogLoss{{kLog, {term, bound}}, log.damage()->context};
   }
   if (is_cut ||
       (is_open_ended && from.segment == synced.segment && synced.segment != WalNumber{})) {
-    return LogLoss{
+    return RaftLogLoss{
         {kLog, {term, last.value_or(from.index)}},
         place + ": VOTE records that the log was synced up to here, but it is missing or damaged"};
   }
   // A segment that was never synced may be short or missing.
   if (!last || (is_open_ended && from.segment > synced.segment) || from.segment == WalNumber{}) {
-    return LogLoss{};
+    return RaftLogLoss{};
   }
-  return LogLoss{{kTail, {term, *last}}, place + ": the last write is torn or damaged"};
+  return RaftLogLoss{{kTail, {term, *last}}, place + ": the last write is torn or damaged"};
 }
 
 Result<PossibleLoss> LossOfWholeLog(const RaftLogSetup& setup, const VoteRecord& vote) {

@@ -21,14 +21,14 @@ namespace firn {
 Result<std::optional<LogIndex>> SurveyLogTail(FileSystem& files, const std::string& directory,
                                               const LogMark& from);
 
-struct LogLoss {
+struct RaftLogLoss {
   PossibleLoss loss;
   std::string reason;  // Names the file.
 };
 
 // `log` was just inspected in `setup`.
-Result<LogLoss> AssessLogLoss(const RaftLogSetup& setup, const RaftLog& log,
-                              const VoteRecord& vote);
+Result<RaftLogLoss> AssessLogLoss(const RaftLogSetup& setup, const RaftLog& log,
+                                  const VoteRecord& vote);
 
 // For a log that is given up as a whole.
 Result<PossibleLoss> LossOfWholeLog(const RaftLogSetup& setup, const VoteRecord& vote);

@@ -230,7 +230,7 @@ Result<void> NodeOpener::StartBlank() {
 Result<void> NodeOpener::InspectLog(const ReplicaState& flushed, LogIndex last) {
   const RaftLogSetup log = LogSetupOf(setup_, flushed);
   FIRN_TRY_ASSIGN(parts_.log, RaftLog::Inspect(log));
-  FIRN_TRY_ASSIGN(LogLoss found, AssessLogLoss(log, *parts_.log, record_));
+  FIRN_TRY_ASSIGN(RaftLogLoss found, AssessLogLoss(log, *parts_.log, record_));
   const LogPosition end{parts_.log->TermAt(parts_.log->LastIndex()), parts_.log->LastIndex()};
   found.loss.bound.index = std::min(found.loss.bound.index, last);
   if (found.loss.kind == LossKind::kLog && found.loss.IsRepairedAt(end)) {

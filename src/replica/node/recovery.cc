@@ -101,7 +101,7 @@ Result<void> Recovery::ReadLog() {
   const RaftLogSetup log = LogSetupOf(from_, flushed);
   FIRN_TRY_ASSIGN(log_, RaftLog::Inspect(log));
   last_ = {.index = log_->LastIndex(), .term = log_->TermAt(log_->LastIndex())};
-  FIRN_TRY_ASSIGN(const LogLoss found, AssessLogLoss(log, *log_, vote));
+  FIRN_TRY_ASSIGN(const RaftLogLoss found, AssessLogLoss(log, *log_, vote));
   if (found.loss.kind == PossibleLoss::Kind::kLog && found.loss.bound.index > last_.index) {
     damage_ = found.reason;
   } else if (vote.loss.kind >= PossibleLoss::Kind::kLog) {
