@@ -36,7 +36,7 @@ void LoopMailbox::Post(std::function<void()> task) {
     tasks_.push_back(std::move(task));
     wakes = std::exchange(is_asleep_, false);
   }
-  if (wakes) {
+  if (wakes && !IsLoopThread()) {  // The loop runs its tasks after reading its sockets.
     static_cast<void>(::eventfd_write(wake_.get(), 1));
   }
 }
