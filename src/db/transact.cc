@@ -29,7 +29,7 @@ namespace {
 // These attempts hold no writer back.
 constexpr std::uint64_t kOptimisticAttempts = 4;
 // On a cluster, a conflict costs as much as a commit.
-constexpr std::uint64_t kRemoteOptimisticAttempts = 2;
+constexpr std::uint64_t kRemoteOptimisticAttempts = 1;
 // The leader cannot see a deadlock of bodies that write outside their transactions, which then
 // costs a timeout. So only later attempts keep their hold during such a write.
 constexpr std::uint64_t kYieldingAttempts = 12;
