@@ -36,7 +36,7 @@ void HeldBulkLoad::Put(const Napi::CallbackInfo& info) {  // key, value, time of
 
 Napi::Value HeldBulkLoad::Flush(const Napi::CallbackInfo& /*info*/) {
   using Time = std::chrono::system_clock::time_point;
-  return queue_->Add(Env(), [lazy = load(), rows = std::exchange(rows_, {})] {
+  auto flush = [lazy = load(), rows = std::exchange(rows_, {})] {
     Result<BulkLoad>& begun = lazy->Get();
     Result<void> status = begun ? Result<void>() : begun.error();
     for (auto row = rows.begin(); status && row != rows.end(); ++row) {
@@ -45,7 +45,9 @@ Napi::Value HeldBulkLoad::Flush(const Napi::CallbackInfo& /*info*/) {
                        : begun->Put(row->key, row->value);
     }
     return status;
-  });
+  };
+  // A write that ran after the load had begun could win against it.
+  return queue_->AddTask(Env(), {.run = std::move(flush)}, {queues_->writes.get()});
 }
 
 // Call it once the last flush has resolved.

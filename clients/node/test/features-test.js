@@ -33,7 +33,7 @@ test('a bulk load writes all of its entries or none', async function (t) {
     t.ok((await failure(db.bulkLoad(followedBy(last)))).message, String(last))
     t.same(await contents(db), {})
   }
-  await Promise.all([db.put('b', 'earlier'), db.bulkLoad(entries)])
+  await Promise.all([db.put('a', 'slow'.repeat(1 << 20), { sync: true }), db.put('b', 'earlier'), db.bulkLoad(entries)])
   const copy = await db.keyspace('copy')
   await copy.bulkLoad(db.iterator({ expiry: true }))
   t.same(await copy.transact(transaction => transaction.iterator({ expiry: true }).all()), entries)
