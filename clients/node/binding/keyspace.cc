@@ -63,6 +63,7 @@ Operation OperationOf(const Napi::Object& given) {
 Result<void> DeleteKeys(Database& database, std::span<const std::string> keys,
                         const WriteOptions& options) {
   constexpr std::size_t kDefaultOperationsMax = 10'000;
+  const std::size_t count = keys.size();
   for (std::size_t step = database.is_remote() ? kDefaultOperationsMax : keys.size();;) {
     step = std::min(step, keys.size());
     WriteBatch batch;
@@ -73,8 +74,12 @@ Result<void> DeleteKeys(Database& database, std::span<const std::string> keys,
     if (written && step < keys.size()) {
       keys = keys.subspan(step);
     } else if (!written && written.error().code == ErrorCode::kInvalidArgument &&
-               database.is_remote() && step > 1) {
+               written.error().context.find("; split ") != std::string::npos && step > 1) {
       step /= 2;
+    } else if (!written && keys.size() < count) {
+      return Error{ErrorCode::kUnknownOutcome, "clear failed after deleting " +
+                                                   std::to_string(count - keys.size()) +
+                                                   " keys: " + written.error().Describe()};
     } else {
       return written;
     }
