@@ -115,7 +115,7 @@ Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder 
                                       .ends_at_drain = true});
   const bool is_unanswered = !answer && (answer.error().kind == FailureKind::kUnavailable ||
                                          answer.error().kind == FailureKind::kUnknownOutcome);
-  is_unanswered ? outage_.NoteNoAnswer(start) : outage_.NoteAnswer();
+  is_unanswered ? outage_.NoteNoAnswer(start) : outage_.NoteAnswer(dependencies_.clock->Now());
   if (!answer) {
     const bool was_drained = is_closed_ && answer.error().kind == FailureKind::kUnavailable;
     return was_drained ? ClosedError() : errors.ErrorOf(answer.error());
@@ -143,7 +143,7 @@ Result<ClusterLink::Answer> ClusterLink::TryMember(CallSpec spec, milliseconds t
     return state.patience.failures == state.patience.limit ? MemberLost(answer.error().context)
                                                            : state.errors.ErrorOf(answer.error());
   }
-  outage_.NoteAnswer();
+  outage_.NoteAnswer(dependencies_.clock->Now());
   return std::move(*answer);
 }
 

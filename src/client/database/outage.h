@@ -19,10 +19,13 @@ class Outage {
   // See OptionValues::call_age, which may be null.
   Outage(Time timeout, Time (*call_age)()) : timeout_(timeout), call_age_(call_age) {}
 
-  void NoteAnswer() { since_ = Time::max(); }
+  void NoteAnswer(Time now) {
+    answered_at_ = now;
+    since_ = Time::max();
+  }
   void NoteNoAnswer(Time sent_at) {
     Time none = Time::max();
-    since_.compare_exchange_strong(none, sent_at);
+    since_.compare_exchange_strong(none, std::max(sent_at, answered_at_.load()));
   }
 
   // The margin covers the calls that were made just after the one that has timed out.
@@ -38,6 +41,7 @@ class Outage {
  private:
   const Time timeout_;
   Time (*const call_age_)();
+  std::atomic<Time> answered_at_{Time::min()};
   std::atomic<Time> since_{Time::max()};
 };
 

@@ -114,10 +114,11 @@ test('in an outage, queued calls do not wait for one timeout after another', asy
   t.teardown(() => { signal('SIGCONT'); return db.close() })
   while (await codeOf(db.open()));
   signal('SIGSTOP')
+  while (!await codeOf(db.get('k'))); // The signal takes a moment.
   const calls = [() => db.get('k'), () => db.keys().all(), () => db.transact(view => view.get('k')), () => db.put('unsent', '')]
   const errors = await Promise.all(calls.map(call => times(300, () => failure(call()))))
   t.same([...new Set(errors.flat().map(error => error.code))], ['FIRN_UNAVAILABLE'])
-  for (const each of errors.slice(1)) t.match(each.at(-1).message, /was not sent/)
+  for (const each of errors.slice(1)) t.ok(each.some(error => /was not sent/.test(error.message)))
   signal('SIGCONT')
   while (await codeOf(db.get('k')));
   t.notOk(await new FirnLevel(FIRN_URL).has('unsent'))
