@@ -65,9 +65,9 @@ void ReplyIfWaiting(CommandWaiter* waiter, CommandStatus status) {
 
 // An active hold waits only for pending writes. So does every claim while no hold is granted. Those
 // writes may be stalled for ever, whereas a granted hold ends unless its holder renews it.
-CommandReply ReplyToResend(bool is_active_hold, std::size_t granted_count) {
-  return is_active_hold || granted_count == 0 ? CommandReply{.status = CommandStatus::kOverloaded}
-                                              : HeldReply();
+CommandReply ReplyToResend(bool is_active_hold, bool had_holder) {
+  return is_active_hold || !had_holder ? CommandReply{.status = CommandStatus::kOverloaded}
+                                       : HeldReply();
 }
 
 }  // namespace
@@ -254,7 +254,7 @@ void HoldQueue::AwaitTurn(Claim& claim, const Command& command, CommandWaiter& w
   if (unanswered_bytes_ + command.queued_bytes() > kUnansweredBytesMax) {
     NoteLimitOf(claim);
     KeepTicket(claim);
-    return waiter.OnReply(ReplyToResend(claim.stage == Stage::kActiveHold, granted_count_));
+    return waiter.OnReply(ReplyToResend(claim.stage == Stage::kActiveHold, had_holder()));
   }
   unanswered_bytes_ += command.queued_bytes();
   claim.command = command;
@@ -277,14 +277,17 @@ void HoldQueue::EndClaim(ClaimId id) {
   IndexOf(claim).Erase(claim.intervals, id);
   Usage& usage = UsageOf(claim);
   usage = {.claims = usage.claims - 1, .bytes = usage.bytes - MemoryBytesOf(claim.intervals)};
-  granted_count_ -= claim.is_granted ? 1 : 0;
+  if (claim.is_granted) {
+    --granted_count_;
+    holder_blamed_until_ = ticks_ + kWaitTicksMax;
+  }
   holds_.erase(claim.name);
   draining_.erase(id);
   woken_.erase({claim.ticket, id});
   SetBlocker(claim, 0);
   WakeBlockedBy(id);
   if (CommandWaiter* waiter = TakeWaiter(claim)) {
-    waiter->OnReply(ReplyToResend(claim.stage == Stage::kActiveHold, granted_count_));
+    waiter->OnReply(ReplyToResend(claim.stage == Stage::kActiveHold, had_holder()));
   }
 }
 

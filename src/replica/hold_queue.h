@@ -114,6 +114,8 @@ class HoldQueue {
     std::uint64_t bytes = 0;
   };
 
+  // Includes the gaps between two holders.
+  bool had_holder() const { return granted_count_ > 0 || ticks_ < holder_blamed_until_; }
   Claim* FindClaim(ClaimId id);
   Claim* FindHold(const HoldName& name);
   ClaimIndex& IndexOf(const Claim& claim);
@@ -160,6 +162,7 @@ class HoldQueue {
   Usage write_usage_;
   std::uint64_t unanswered_bytes_ = 0;
   std::size_t granted_count_ = 0;
+  std::uint64_t holder_blamed_until_ = 0;  // A tick.
 };
 
 }  // namespace firn

@@ -186,6 +186,13 @@ TEST_F(HoldQueueTest, BlamesOnlyAGrantedHoldForAWait) {
   EXPECT_TRUE(is_held(Put("b", std::string(HoldQueue::kUnansweredBytesMax, 'v'))));
 }
 
+TEST_F(HoldQueueTest, BlamesAHolderThatHasLeftDuringTheWait) {
+  Hold(1, {kA}, kLongestWait);
+  const Request& write = Put("a");
+  PassTime(kLongestWait);
+  EXPECT_EQ(write.outcome, HeldReply().outcome);
+}
+
 TEST_F(HoldQueueTest, OverlappingHoldsAndWritesTakeTurnsInOrder) {
   EXPECT_EQ(Hold(1, {kA}).status, kDone);
   const Request& second = Hold(2, {kA, kB});
