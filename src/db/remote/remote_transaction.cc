@@ -150,12 +150,18 @@ std::vector<Check> RemoteTransaction::Checks() const {
   return checks;
 }
 
-bool RemoteTransaction::WritesOnlyToLiveKeyspaces() const {
-  return std::ranges::all_of(keyspaces_, [this](const auto& numbered) {
-    const KeyspaceInTransaction& used = *numbered.second;
-    return used.writes.count() == 0 ||
-           view_->database().HasKeyspace(IdOf(used.keyspace)).value_or(false);
-  });
+Result<void> RemoteTransaction::ExplainDrop(const Error& not_found) const {
+  for (const auto& [number, used] : keyspaces_) {
+    if (used->writes.count() > 0) {
+      FIRN_TRY_ASSIGN(const bool exists, view_->database().HasKeyspace(IdOf(used->keyspace)));
+      if (!exists) {
+        return not_found;
+      }
+    }
+  }
+  return Error{
+      ErrorCode::kConflict,
+      "a keyspace that the transaction read was dropped; nothing was written, run it again"};
 }
 
 Result<void> RemoteTransaction::Commit(const WriteOptions& options) {
@@ -174,10 +180,8 @@ Result<void> RemoteTransaction::Commit(const WriteOptions& options) {
                                                      .mutations = mutations_,
                                                      .snapshot = view_->snapshot(),
                                                      .releases_snapshot = view_.use_count() == 1});
-  if (!committed && committed.error().code == ErrorCode::kNotFound && WritesOnlyToLiveKeyspaces()) {
-    committed = Error{
-        ErrorCode::kConflict,
-        "a keyspace that the transaction read was dropped; nothing was written, run it again"};
+  if (!committed && committed.error().code == ErrorCode::kNotFound) {
+    committed = ExplainDrop(committed.error());
   }
   has_conflicted_ = !committed && committed.error().code == ErrorCode::kConflict;
   return committed;

@@ -60,7 +60,8 @@ class RemoteTransaction final : public internal::OpenTransaction {
   Result<Values> ReadStored(std::span<const std::string_view> keys, ReadMode mode);
   Result<void> Prefetch(std::string_view key);
   Result<void> AddWrites(std::string_view operations);
-  bool WritesOnlyToLiveKeyspaces() const;
+  // Returns a conflict unless the transaction has written to the dropped keyspace.
+  Result<void> ExplainDrop(const Error& not_found) const;
   std::vector<Check> Checks() const;
 
   const std::shared_ptr<Hold> hold_;
