@@ -90,7 +90,8 @@ def test_stub_has_every_option_with_its_type(function, struct):
         expected |= {name: PYTHON_TYPES[kind]
                      for name, (kind, _) in members("ExtendedOptions", EXTENDED).items()
                      if re.search(rf"(?m)^{name} \w+ (all|archive) ", LISTED)}
-        expected |= {"archive": "_Path", "archive_key": "bytes", "archive_key_file": "_Path"}
+        expected |= {"archive": "_Path", "archive_key": "bytes", "archive_key_file": "_Path",
+                     "resources": "Resources"}
     assert keywords(function) == expected
 
 
