@@ -64,7 +64,9 @@ std::span<Task*> GatherFirstGroup(std::span<Task*> tasks) {
   if (first.read && IsRemoteRequest(first)) {
     const auto reads_end =
         std::ranges::find_if(tasks, [](const Task* task) { return !task->read; });
-    std::stable_partition(tasks.begin(), reads_end, combines);
+    std::vector<Task*> others;
+    std::remove_copy_if(tasks.begin(), reads_end, std::back_inserter(others), combines);
+    std::ranges::copy(others, std::remove_if(tasks.begin(), reads_end, std::not_fn(combines)));
   }
   GroupSize size;
   size.Add(first);

@@ -369,10 +369,10 @@ static void TestMultiGetInATransaction(firn_database* database) {
 static void TestTupleKeys(void) {
   enum { kCount = 7 };
   /* The upper bound from Python's tuple_range. The key lacks its last byte. */
-  static const char kUpper[] =
+  static const char bound[] =
       "\x02\x61\0\xff\0\x01\x62\0\x12\xfe\xff\x1c\xff\xff\xff\xff\xff\xff\xff\xff"
       "\x21\x3f\xf3\xff\xff\xff\xff\xff\xff\x27\0\xff";
-  const size_t size = sizeof kUpper - 2;
+  const size_t size = sizeof bound - 2;
   firn_tuple_part parts[kCount] = {{.type = FIRN_TUPLE_TEXT, .data = "a", .size = 2},
                                    {.type = FIRN_TUPLE_BYTES, .data = "b", .size = 1},
                                    {.type = FIRN_TUPLE_INTEGER, .integer = -256},
@@ -383,7 +383,7 @@ static void TestTupleKeys(void) {
   firn_value* key = NULL;
   firn_value* upper = NULL;
   OK(firn_tuple_range(parts, kCount, &key, &upper));
-  CHECK(Equals(key, kUpper, size) && Equals(upper, kUpper, size + 1));
+  CHECK(Equals(key, bound, size) && Equals(upper, bound, size + 1));
   firn_value_free(key);
   firn_value_free(upper);
 
@@ -391,16 +391,16 @@ static void TestTupleKeys(void) {
     parts[i] = (firn_tuple_part){.type = parts[i].type};
   }
   firn_value* storage = NULL;
-  OK(firn_parse_tuple_key(kUpper, size, parts, kCount, &storage));
+  OK(firn_parse_tuple_key(bound, size, parts, kCount, &storage));
   OK(firn_tuple_key(parts, kCount, &key));
-  CHECK(Equals(key, kUpper, size));
+  CHECK(Equals(key, bound, size));
   firn_value_free(key);
   firn_value_free(storage);
 
   for (size_t cut = 0; cut < size; ++cut) {
-    FAILS(firn_parse_tuple_key(kUpper, cut, parts, kCount, &storage), FIRN_INVALID_ARGUMENT);
+    FAILS(firn_parse_tuple_key(bound, cut, parts, kCount, &storage), FIRN_INVALID_ARGUMENT);
   }
-  FAILS(firn_parse_tuple_key(kUpper, size, parts, 2, &storage), FIRN_INVALID_ARGUMENT);
+  FAILS(firn_parse_tuple_key(bound, size, parts, 2, &storage), FIRN_INVALID_ARGUMENT);
   parts[0].type = 99;
   FAILS(firn_tuple_range(parts, 1, &key, &upper), FIRN_INVALID_ARGUMENT);
   CHECK(key == NULL && upper == NULL && storage == NULL);

@@ -172,7 +172,7 @@ bool PollLoop::HandOver() {
   background_wakeup_.NotifyOne();
   return background_.is_started() ||
          background_
-             .Start("firn-client", [self = shared_from_this()] { self->ServeInBackground(); })
+             .Start("firn-client", [self = weak_from_this().lock()] { self->ServeInBackground(); })
              .has_value();
 }
 
