@@ -317,10 +317,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     outgoing.may_forward = may_forward_;
     if (outgoing.endpoint.empty()) {
       const MutexLock lock(retry_loop_.mutex_);
-      const Endpoints& endpoints = retry_loop_.endpoints_;
       const std::string* searched =
-          search_.cluster_id() == 0 ? nullptr : search_.NextOf(endpoints.addresses());
-      outgoing.endpoint = searched != nullptr ? *searched : endpoints.Next();
+          search_.cluster_id() == 0 ? nullptr : search_.NextOf(retry_loop_.endpoints_.addresses());
+      outgoing.endpoint = searched != nullptr ? *searched : retry_loop_.endpoints_.Next();
       outgoing.may_forward =
           may_forward_ || spec_.method.is_local || retry_loop_.forwarding_.IsOn(sent_at_);
     }
