@@ -125,15 +125,15 @@ class DatabaseIterator final : public IteratorHandle {
   // Longer walks are rare, and justify using the skip cache.
   static constexpr unsigned kShortWalk = 32;
 
-  bool MayMove() {
-    if (merge_.is_inherited()) [[unlikely]] {
-      usable_ = BelongsToParent();
-    }
-    if (lacks_value_) [[unlikely]] {
-      lacks_value_ = false;
-      usable_ = {};
+  [[gnu::always_inline]] bool MayMove() {
+    if (merge_.is_inherited() || lacks_value_) [[unlikely]] {
+      UpdateUsable();
     }
     return usable_.has_value();
+  }
+  [[gnu::noinline]] void UpdateUsable() {
+    lacks_value_ = false;
+    usable_ = merge_.is_inherited() ? BelongsToParent() : Result<void>();
   }
   std::string_view Stored(std::string_view target) {
     if (prefix_bytes_ == 0) {
