@@ -254,7 +254,7 @@ def test_a_commit_whose_response_is_lost_applies_once() -> None:
         assert seen == {None, b"1", b"2"}
 
 
-def test_a_snapshot_outlives_one_that_nobody_renews() -> None:
+def test_a_snapshot_outlives_one_that_is_not_renewed() -> None:
     with Node(scan_idle="2s") as node, firn.open(node.url()) as db, db.snapshot() as snapshot:
         script(node, "snapshot = db.snapshot(); os._exit(0)")
         until(lambda: node.has_metric("firn_open_snapshots 1"), "an idle snapshot ends", node)

@@ -35,7 +35,7 @@ class Channel {
   // `connect_timeout` limits each round trip until the server's SETTINGS. Requires a valid `tls`.
   Channel(ChannelContext& context, const Target& target, std::chrono::milliseconds connect_timeout);
 
-  // Returns whether the channel accepts another request. Nobody polls for an idle client, so this
+  // Returns whether the channel accepts another request. An idle client does not poll, so this
   // first checks whether the server has closed the connection meanwhile.
   bool CheckUsable();
   // Does the I/O that is possible without blocking.

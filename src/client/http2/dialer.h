@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Connects a socket to one of a target's addresses, without blocking. A name is resolved on a
-// thread of its own, which nobody waits for. If an address is slow, the next one is tried in
+// thread of its own, which is never joined. If an address is slow, the next one is tried in
 // parallel (RFC 8305). Not thread-safe.
 #pragma once
 

@@ -144,7 +144,7 @@ Instant PollLoop::NextAlarm() const {
   return is_cancelled_ ? Instant(0) : alarms_.begin()->first;
 }
 
-// An open stream is work even if nobody reads it, because the server's pings need answers.
+// An open stream is work even without a reader, because the server's pings need answers.
 bool PollLoop::HasBackgroundWork() const {
   if (is_polling_) {
     return false;

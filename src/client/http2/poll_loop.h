@@ -5,7 +5,7 @@
 // At most one thread is the polling thread. It alone uses the ChannelPool and runs callbacks, and
 // holds no lock meanwhile. Other threads queue commands for it, so their requests share its writes.
 //
-// A thread in Await polls unless another one does, so a lone caller wakes nobody. Otherwise it
+// A thread in Await polls unless another one does, so a lone caller wakes no thread. Otherwise it
 // sleeps until its call is done, or until the polling thread leaves and picks it as the one
 // successor. The background thread polls only for work that no caller waits for. It waits for
 // alarms without polling, so a distant alarm does not take the sockets from callers.
