@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "env/deferral_scope.h"
 #include "net/network_address.h"
 #include "net/socket_address.h"
 #include "peer/peer_acceptor.h"
@@ -167,14 +168,18 @@ void IncomingConnection::Read() {
       const bool is_cut = !decoder_.is_between_frames();
       Disconnect(LossCause::kClosed,
                  Describe(error) + (is_cut ? ", in the middle of a frame" : ""));
+    } else if (const Result<void> delivered = Deliver({input_.data(), bytes}); !delivered) {
+      Disconnect(LossCause::kMalformed, delivered.error().context);
     } else {
-      OnRead({input_.data(), bytes});
+      Read();
     }
   });
 }
 
-// Event handlers at most queue messages, so they cannot close this connection.
-void IncomingConnection::OnRead(std::string_view bytes) {
+// Event handlers and their deferred work cannot close this connection: the transport's methods only
+// write to outgoing connections or post tasks.
+Result<void> IncomingConnection::Deliver(std::string_view bytes) {
+  const DeferralScope scope;
   has_read_ = true;
   unreported_bytes_ += bytes.size();
   if (hello_.channel == PeerChannel::kData && unreported_bytes_ >= kLinkProgressBytes) {
@@ -182,7 +187,7 @@ void IncomingConnection::OnRead(std::string_view bytes) {
     core_.events.progressed(hello_.from);
   }
   std::uint64_t messages = 0;
-  const Result<void> fed = decoder_.Feed(bytes, [&](PeerMessageKind kind, std::string payload) {
+  Result<void> fed = decoder_.Feed(bytes, [&](PeerMessageKind kind, std::string payload) {
     ++messages;
     core_.events.receive(hello_.from, kind, std::move(payload));
   });
@@ -191,11 +196,7 @@ void IncomingConnection::OnRead(std::string_view bytes) {
     all.by_peer[hello_.from].bytes_received += bytes.size();
     all.frames_received += messages;
   });
-  if (fed) {
-    Read();
-  } else {
-    Disconnect(LossCause::kMalformed, fed.error().context);
-  }
+  return fed;
 }
 
 void IncomingConnection::Refuse(HandshakeError why, const std::string& text) {

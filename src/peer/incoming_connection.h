@@ -34,7 +34,7 @@ class IncomingConnection final : public PeerStream {
   Answer AnswerTo(const Hello& hello);
   void SendAnswer(const Answer& answer);
   void Read();
-  void OnRead(std::string_view bytes);
+  Result<void> Deliver(std::string_view bytes);
   void StartIdleTimer();
   void End();
 

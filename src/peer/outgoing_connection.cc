@@ -9,18 +9,9 @@
 
 #include <utility>
 
-#include "peer/frame.h"
 #include "peer/peer_link.h"
 
 namespace firn {
-
-namespace {
-
-// Frames are dequeued in batches of this size, so that those of a higher class never wait long.
-constexpr std::size_t kTakeBytes = std::size_t{256} << 10;
-constexpr std::size_t kBuffersMax = 64;  // Asio's limit per write.
-
-}  // namespace
 
 OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& peer,
                                        PeerChannel channel, PeerLink& link)
@@ -89,89 +80,62 @@ void OutgoingConnection::OnAnswer() {
 }
 
 void OutgoingConnection::Open() {
+  const auto paused = [this, &io = core_.io, weak = weak_from_this()](std::error_code error) {
+    asio::post(io, [this, weak, error] {
+      if (const auto alive = weak.lock(); alive && !is_closed_) {
+        OnWriterPaused(error);
+      }
+    });
+  };
+  writer_ = std::make_shared<FrameWriter>(
+      core_, FrameWriter::Connection{peer_, socket_.native_handle(), native_tls(), paused});
   is_open_ = true;
-  core_.stats.Update([this](PeerTransportStatistics& all) { ++all.OutgoingOpen(hello_.channel); });
   WatchForEnd();
   SetTimer(core_.config.heartbeat, [this] { OnHeartbeat(); });
+  link_->RouteFrames();
+  core_.stats.Update([this](PeerTransportStatistics& all) { ++all.OutgoingOpen(hello_.channel); });
   link_->OnOpened(hello_.channel);
-  Pump();
 }
 
+// Bypasses TLS, which belongs to the writer. Session tickets would have preceded the answer, so a
+// record here is normally the alert with which the peer closes the connection.
 void OutgoingConnection::WatchForEnd() {
-  input_.resize(1);
-  ReadSome([this](const asio::error_code& error, std::size_t) {
+  const auto ended = [this](const asio::error_code& error, std::size_t) {
     if (error) {
-      // Let a failed write report first: only one gets the cause.
-      asio::post(core_.io, UnlessClosed([this, error] { OnIoError(error); }));
+      OnIoError(error);
+    } else if (native_tls() != nullptr) {
+      Disconnect(LossCause::kClosed, "a TLS alert or unexpected data after the handshake");
     } else {
       Disconnect(LossCause::kMalformed, "unexpected data after the handshake");
     }
-  });
+  };
+  input_.resize(1);
+  socket_.async_read_some(asio::buffer(input_), UnlessClosed(ended));
 }
 
-void OutgoingConnection::Pump() {
-  if (!is_open_ || is_writing_) {
-    return;
+void OutgoingConnection::OnWriterPaused(const std::error_code& error) {
+  if (error) {
+    return OnIoError(error);
   }
-  core_.queues.Take(peer_, link_->ClassesOf(hello_.channel), kTakeBytes, frames_);
-  if (!frames_.empty()) {
-    Write();
-  }
-}
-
-void OutgoingConnection::Write() {
-  is_writing_ = true;
-  buffers_.clear();
-  std::size_t skipped = sent_;
-  for (const std::string& frame : frames_) {
-    if (buffers_.size() == kBuffersMax) {
-      break;
-    }
-    buffers_.push_back(asio::buffer(frame) + std::exchange(skipped, 0));
-  }
-  WriteSome(buffers_, [this](const asio::error_code& error, std::size_t bytes) {
-    if (error) {
-      OnIoError(error);
-    } else {
-      OnWritten(bytes);
-    }
-  });
-}
-
-void OutgoingConnection::OnWritten(std::size_t bytes) {
-  has_written_ = true;
-  std::uint64_t messages = 0;
-  sent_ += bytes;
-  while (!frames_.empty() && sent_ >= frames_.front().size()) {
-    sent_ -= frames_.front().size();
-    messages += IsHeartbeat(frames_.front()) ? 0 : 1;
-    frames_.pop_front();
-  }
-  core_.stats.Update([&](PeerTransportStatistics& all) {
-    all.bytes_sent += bytes;
-    all.by_peer[peer_].bytes_sent += bytes;
-    all.frames_sent += messages;
-  });
-  if (!frames_.empty()) {
-    Write();
-    return;
-  }
-  is_writing_ = false;
-  Pump();
+  const auto resume = [this](const asio::error_code& wait_error) {
+    is_waiting_for_room_ = false;
+    wait_error ? OnIoError(wait_error) : writer_->Resume();
+  };
+  is_waiting_for_room_ = true;
+  socket_.async_wait(PeerSocket::wait_write, UnlessClosed(resume));
 }
 
 void OutgoingConnection::OnHeartbeat() {
-  if (std::exchange(has_written_, false)) {
+  if (writer_->TakeProgress()) {
     stalled_ = {};
-  } else if (is_writing_) {
+  } else if (is_waiting_for_room_) {
     stalled_ += core_.config.heartbeat;
     if (stalled_ >= core_.config.stall_max) {
       OnStalled();
       return;
     }
   } else {
-    frames_.push_back(EncodeHeartbeat());
-    Write();
+    writer_->SendHeartbeat();
   }
   SetTimer(core_.config.heartbeat, [this] { OnHeartbeat(); });
 }
@@ -190,10 +154,12 @@ void OutgoingConnection::Disconnect(LossCause cause, const std::string& text) {
 
 // The kernel applies the same timeout to unacknowledged data, and may fire first.
 void OutgoingConnection::OnIoError(const asio::error_code& error) {
-  if (error == asio::error::timed_out) {
+  // The kernel reports the cause only once, either to a write or to the read.
+  const std::error_code write_error = writer_->Close();
+  if (error == asio::error::timed_out || write_error == std::errc::timed_out) {
     OnStalled();
   } else {
-    Disconnect(LossCause::kClosed, Describe(error));
+    Disconnect(LossCause::kClosed, Describe(write_error ? write_error : error));
   }
 }
 
@@ -216,6 +182,7 @@ void OutgoingConnection::Close() {
 
 void OutgoingConnection::End(const ConnectionEnd& end) {
   if (std::exchange(is_open_, false)) {
+    writer_->Close();
     core_.stats.Update(
         [this](PeerTransportStatistics& all) { --all.OutgoingOpen(hello_.channel); });
   }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One attempt to reach a peer: resolve, connect, TLS, handshake, then send frames. It is never
-// reopened. Runs on the transport's thread.
+// reopened. Runs on the transport's thread, but any thread may use its FrameWriter.
 #pragma once
 
 #include <chrono>
-#include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "peer/frame_writer.h"
 #include "peer/handshake.h"
 #include "peer/peer_statistics.h"
 #include "peer/peer_stream.h"
@@ -45,10 +46,10 @@ class OutgoingConnection final : public PeerStream {
 
   // Connects to `endpoint` if there is one, and otherwise resolves the peer's address.
   void Dial(const std::optional<PeerEndpoint>& endpoint);
-  // Starts sending the peer's queued frames, if the connection is open and idle.
-  void Pump();
   void Close();
 
+  // Null until the connection opens.
+  const std::shared_ptr<FrameWriter>& writer() const { return writer_; }
   // Where it is connected. Nothing if it is not.
   std::optional<PeerEndpoint> endpoint() const;
 
@@ -58,8 +59,7 @@ class OutgoingConnection final : public PeerStream {
   void OnAnswer();
   void Open();
   void WatchForEnd();
-  void Write();
-  void OnWritten(std::size_t bytes);
+  void OnWriterPaused(const std::error_code& error);
   void OnHeartbeat();
 
   void Refuse(HandshakeError why, const std::string& text) override;
@@ -74,11 +74,8 @@ class OutgoingConnection final : public PeerStream {
   PeerLink* link_;  // Null after Close.
   bool is_open_ = false;
 
-  std::deque<std::string> frames_;
-  std::size_t sent_ = 0;  // Bytes of the first frame already written.
-  std::vector<asio::const_buffer> buffers_;
-  bool is_writing_ = false;
-  bool has_written_ = false;  // Bytes were written since the last OnHeartbeat.
+  std::shared_ptr<FrameWriter> writer_;
+  bool is_waiting_for_room_ = false;
   std::chrono::milliseconds stalled_{0};
 };
 

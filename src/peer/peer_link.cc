@@ -82,11 +82,22 @@ void PeerLink::ConnectLater(PeerChannel channel) {
   });
 }
 
-SendClasses PeerLink::ClassesOf(PeerChannel channel) const {
-  if (channel == PeerChannel::kControl) {
-    return {.last = SendClass::kControl};
+PeerQueues::Writers PeerLink::OpenWriters() const {
+  return {.data = data_.connection ? data_.connection->writer() : nullptr,
+          .control = control_.connection ? control_.connection->writer() : nullptr};
+}
+
+// A Flush must follow, because a sender may still hold the writer that carried its class before.
+void PeerLink::RouteFrames() {
+  PeerQueues::Writers writers = OpenWriters();
+  if (writers.control) {
+    writers.control->SetClasses({.last = SendClass::kControl});
   }
-  return {.first = control_.is_open ? SendClass::kEntries : SendClass::kControl};
+  if (writers.data) {
+    writers.data->SetClasses(
+        {.first = writers.control ? SendClass::kEntries : SendClass::kControl});
+  }
+  core_.queues.SetWriters(peer_.id, std::move(writers));
 }
 
 void PeerLink::OnOpened(PeerChannel channel) {
@@ -108,6 +119,7 @@ void PeerLink::OnOpened(PeerChannel channel) {
                                                           : "connected");
     Connect(PeerChannel::kControl);
   }
+  Flush();
 }
 
 void PeerLink::OnEnded(PeerChannel channel, const ConnectionEnd& end) {
@@ -140,7 +152,8 @@ void PeerLink::OnDataEnded(const ConnectionEnd& end) {
 // Nothing is reported as lost: the next heartbeat, or a timeout, makes up for any control message.
 void PeerLink::OnControlEnded(const ConnectionEnd& end) {
   control_.is_open = false;
-  Pump();
+  RouteFrames();
+  Flush();
   if (end.refusal == HandshakeError::kVersion) {  // An upgrade ends the data connection too.
     return Report(PeerChannel::kControl,
                   "it runs an earlier release, so heartbeats share a connection with data");
@@ -151,10 +164,11 @@ void PeerLink::OnControlEnded(const ConnectionEnd& end) {
   ConnectLater(PeerChannel::kControl);
 }
 
-void PeerLink::Pump() {
-  for (const ChannelState* state : {&control_, &data_}) {
-    if (state->connection != nullptr) {
-      state->connection->Pump();
+void PeerLink::Flush() {
+  const PeerQueues::Writers writers = OpenWriters();
+  for (FrameWriter* writer : {writers.control.get(), writers.data.get()}) {
+    if (writer != nullptr) {
+      writer->Flush();
     }
   }
 }
@@ -170,10 +184,12 @@ void PeerLink::RedialNow() {
 
 void PeerLink::Close() {
   is_closed_ = true;
+  Flush();  // A sender's DeferralScope may not have ended yet.
   CloseConnections();
 }
 
 void PeerLink::CloseConnections() {
+  core_.queues.SetWriters(peer_.id, {});
   if (data_.is_open) {
     core_.reach.Update(peer_.id, [](PeerReach& reach) { reach.address.clear(); });
   }

@@ -27,14 +27,13 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // Updates the peer's details. Returns false if they need a new link.
   bool Adopt(const PeerToDial& peer);
   void Dial();
-  // Sends the peer's queued frames.
-  void Pump();
   // Skips the pause after a failed dial, because the peer is known to be up or has a new address.
   void RedialNow();
+  // First writes the queued frames, as far as one flush does.
   void Close();
 
   // For its connections.
-  SendClasses ClassesOf(PeerChannel channel) const;
+  void RouteFrames();  // Assigns the classes of frames to the open connections.
   void OnOpened(PeerChannel channel);
   void OnEnded(PeerChannel channel, const ConnectionEnd& end);
 
@@ -51,6 +50,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   ChannelState& StateOf(PeerChannel channel) {
     return channel == PeerChannel::kData ? data_ : control_;
   }
+  PeerQueues::Writers OpenWriters() const;
+  void Flush();
   std::string NextAddress() const;
   bool NeedsTls() const;
   void Connect(PeerChannel channel);

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/wait_testing.h"
+#include "env/deferral_scope.h"
 #include "net/name_resolver_testing.h"
 #include "peer/frame.h"
 #include "peer/peer_testing.h"
@@ -114,6 +115,44 @@ TEST_F(PeerLinkTest, RedialsAtOnceAfterEveryConnectionThatLasted) {
     EXPECT_EQ(AcceptData().Read(kFrameHeaderBytes), EncodeHeartbeat());
   }
   EXPECT_FALSE(one->was_unreachable(kTwo));
+}
+
+TEST_F(PeerLinkTest, WritesOnTheCallingThreadAtOnceOrAtTheEndOfItsScope) {
+  Start();
+  const net::RawSocket data = AcceptData();
+  const net::RawSocket control = AcceptControl();
+  DialsOnceThePeerConnects();  // The transport's thread has finished opening the connections.
+  std::string frames = Send(kAppend, "at once");
+  EXPECT_EQ(one->statistics().frames_sent, 1u);
+  {
+    const DeferralScope scope;
+    frames += Send(kAppend, "first");
+    frames += Send(kAppend, "second");
+    Send(kHeartbeat, "control");
+    EXPECT_EQ(one->statistics().frames_sent, 1u);
+  }
+  EXPECT_EQ(one->statistics().frames_sent, 4u);
+  EXPECT_EQ(data.Read(frames.size()), frames);
+}
+
+TEST_F(PeerLinkTest, WritesDeferredMessagesBeforeItDropsARemovedMember) {
+  Start();
+  const net::RawSocket data = AcceptData();
+  const net::RawSocket control = AcceptControl();
+  const DeferralScope scope;
+  const std::string frame = Send(kAppend, "committed");
+  one->transport().SetMembers({});
+  EXPECT_EQ(data.Read(frame.size()), frame);
+}
+
+TEST_F(PeerLinkTest, AScopeMayOutliveTheTransport) {
+  Start();
+  const net::RawSocket data = AcceptData();
+  const net::RawSocket control = AcceptControl();
+  const DeferralScope scope;
+  const std::string frame = Send(kAppend, "last");
+  one.reset();
+  EXPECT_EQ(data.Read(frame.size()), frame);
 }
 
 TEST_F(PeerLinkTest, ControlMessagesPassDataThatIsStuck) {

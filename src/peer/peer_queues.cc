@@ -35,23 +35,25 @@ PeerQueues::PushResult PeerQueues::Add(Push push) {
     return {.pushed = Pushed::kUnknownPeer};
   }
   Peer& peer = found->second;
-  const bool is_taken = peer.queue.Push(push.send_class, std::move(push.frame));
-  peer.is_touched = true;
-  peer.has_lost = peer.has_lost || (!is_taken && push.send_class != SendClass::kBulk);
-  return {.pushed = is_taken ? Pushed::kTaken : Pushed::kFull,
-          .is_first = !std::exchange(is_touched_, true)};
+  if (peer.queue.Push(push.send_class, std::move(push.frame))) {
+    const bool uses_control = push.send_class == SendClass::kControl && peer.writers.control;
+    return {.pushed = Pushed::kTaken,
+            .writer = uses_control ? peer.writers.control : peer.writers.data};
+  }
+  const bool is_new_loss = push.send_class != SendClass::kBulk && losses_.insert(push.to).second;
+  return {.pushed = Pushed::kFull, .is_first_loss = is_new_loss && losses_.size() == 1};
 }
 
-std::vector<PeerQueues::Touched> PeerQueues::TakeTouched() {
+std::set<NodeId> PeerQueues::TakeLosses() {
   MutexLock lock(mutex_);
-  is_touched_ = false;
-  std::vector<Touched> touched;
-  for (auto& [id, peer] : peers_) {
-    if (std::exchange(peer.is_touched, false)) {
-      touched.push_back({.peer = id, .has_lost = std::exchange(peer.has_lost, false)});
-    }
+  return std::exchange(losses_, {});
+}
+
+void PeerQueues::SetWriters(NodeId peer, Writers writers) {
+  MutexLock lock(mutex_);
+  if (const auto found = peers_.find(peer); found != peers_.end()) {
+    found->second.writers = std::move(writers);
   }
-  return touched;
 }
 
 void PeerQueues::Take(NodeId peer, SendClasses classes, std::size_t bytes,

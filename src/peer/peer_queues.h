@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-// Per-peer send queues between the sending thread and the transport's thread. Thread-safe.
+// Per-peer send queues, and the writers that drain them. Thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "base/mutex.h"
 #include "base/node_id.h"
@@ -16,6 +16,8 @@
 #include "replica/types/peer_message.h"
 
 namespace firn {
+
+class FrameWriter;
 
 class PeerQueues {
  public:
@@ -29,11 +31,13 @@ class PeerQueues {
   };
   struct PushResult {
     Pushed pushed{};
-    bool is_first = false;  // First push since TakeTouched, so the consumer must be woken.
+    bool is_first_loss = false;  // Since TakeLosses, so the transport's thread must be woken.
+    std::shared_ptr<FrameWriter> writer{};  // The one to flush. Null without a connection.
   };
-  struct Touched {
-    NodeId peer;
-    bool has_lost = false;  // A frame other than a bulk one was dropped.
+  // Each is null unless its connection is open.
+  struct Writers {
+    std::shared_ptr<FrameWriter> data;
+    std::shared_ptr<FrameWriter> control;
   };
 
   // A peer has a queue while it is a member or has a link. So a new member has one before the
@@ -41,8 +45,10 @@ class PeerQueues {
   void SetMembers(std::set<NodeId> members) FIRN_EXCLUDES(mutex_);
   void SetLinked(std::set<NodeId> linked) FIRN_EXCLUDES(mutex_);
   PushResult Add(Push push) FIRN_EXCLUDES(mutex_);
-  // Returns the peers passed to Add since the last call, even if the frame was rejected.
-  std::vector<Touched> TakeTouched() FIRN_EXCLUDES(mutex_);
+  // Returns the peers for which Add has rejected a frame since the last call, except for bulk
+  // frames.
+  std::set<NodeId> TakeLosses() FIRN_EXCLUDES(mutex_);
+  void SetWriters(NodeId peer, Writers writers) FIRN_EXCLUDES(mutex_);
 
   // As in SendQueue. No-ops for an unknown peer.
   void Take(NodeId peer, SendClasses classes, std::size_t bytes, std::deque<std::string>& frames)
@@ -52,8 +58,7 @@ class PeerQueues {
  private:
   struct Peer {
     SendQueue queue;
-    bool is_touched = false;
-    bool has_lost = false;
+    Writers writers{};
   };
 
   void ReconcileQueues() FIRN_REQUIRES(mutex_);
@@ -63,7 +68,7 @@ class PeerQueues {
   std::set<NodeId> members_ FIRN_GUARDED_BY(mutex_);
   std::set<NodeId> linked_ FIRN_GUARDED_BY(mutex_);
   std::map<NodeId, Peer> peers_ FIRN_GUARDED_BY(mutex_);
-  bool is_touched_ FIRN_GUARDED_BY(mutex_) = false;
+  std::set<NodeId> losses_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn

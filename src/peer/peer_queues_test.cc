@@ -14,14 +14,17 @@ constexpr SendQueueLimits kLimits{.urgent_bytes_max = 10, .bulk_bytes_max = 4};
 TEST(PeerQueues, CoalesceWakeups) {
   PeerQueues queues(kLimits);
   queues.SetMembers({{1}, {2}, {3}});
-  EXPECT_TRUE(queues.Add({{1}, SendClass::kEntries, "a"}).is_first);
-  EXPECT_FALSE(queues.Add({{2}, SendClass::kEntries, "b"}).is_first);
-  const auto touched = queues.TakeTouched();
-  ASSERT_EQ(touched.size(), 2u);
-  EXPECT_EQ(touched[0].peer, NodeId{1});
-  EXPECT_EQ(touched[1].peer, NodeId{2});
-  EXPECT_TRUE(queues.TakeTouched().empty());
-  EXPECT_TRUE(queues.Add({{2}, SendClass::kEntries, "c"}).is_first);
+  const auto wakes = [&](NodeId peer) {
+    return queues.Add({peer, SendClass::kEntries, std::string(20, 'x')}).is_first_loss;
+  };
+  EXPECT_FALSE(wakes({1}));
+  EXPECT_FALSE(wakes({2}));
+  EXPECT_TRUE(wakes({1}));
+  EXPECT_FALSE(wakes({1}));
+  EXPECT_FALSE(wakes({2}));
+  EXPECT_EQ(queues.TakeLosses(), (std::set{NodeId{1}, NodeId{2}}));
+  EXPECT_TRUE(queues.TakeLosses().empty());
+  EXPECT_TRUE(wakes({2}));
 }
 
 TEST(PeerQueues, ReportDroppedRaftMessages) {
@@ -33,10 +36,7 @@ TEST(PeerQueues, ReportDroppedRaftMessages) {
         {{peer}, peer == 1 ? SendClass::kEntries : SendClass::kBulk, std::string(20, 'y')});
     EXPECT_EQ(second.pushed, Pushed::kFull);
   }
-  const auto touched = queues.TakeTouched();
-  ASSERT_EQ(touched.size(), 2u);
-  EXPECT_TRUE(touched[0].has_lost);
-  EXPECT_FALSE(touched[1].has_lost);
+  EXPECT_EQ(queues.TakeLosses(), std::set{NodeId{1}});
 }
 
 TEST(PeerQueues, RejectUnknownPeers) {

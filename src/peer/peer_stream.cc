@@ -202,11 +202,6 @@ void PeerStream::ReadSome(IoHandler done) {
   });
 }
 
-void PeerStream::WriteSome(const std::vector<asio::const_buffer>& buffers, IoHandler done) {
-  WithStream(
-      [&](auto& stream) { stream.async_write_some(buffers, UnlessClosed(std::move(done))); });
-}
-
 // No TLS shutdown is needed, since frames carry their length.
 void PeerStream::Shutdown() {
   is_closed_ = true;

@@ -73,9 +73,9 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   void WriteHandshake(std::string bytes, IoHandler done);
   // Reads into input_.
   void ReadSome(IoHandler done);
-  void WriteSome(const std::vector<asio::const_buffer>& buffers, IoHandler done);
   void Shutdown();
 
+  SSL* native_tls() { return tls_ ? tls_->native_handle() : nullptr; }
   // Whether the handshake has failed as it does between nodes whose TLS settings do not match.
   bool has_tls_mismatch() const { return has_tls_mismatch_; }
   // Always true without TLS. Node 0 stands for any node.

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <memory>
 #include <optional>
+#include <thread>
 
 #include "env/testing/temporary_directory.h"
 #include "net/socket_testing.h"
@@ -56,6 +57,32 @@ TEST_F(PeerTlsTest, NodesWithTheSameCaConnect) {
   }
   for (int i = 0; i < 2000; ++i) {
     ASSERT_EQ(one.Take().bytes, std::to_string(i));
+  }
+}
+
+TEST_F(PeerTlsTest, KeepsTheOrderOfEachOfSeveralSendingThreads) {
+  constexpr std::size_t kThreads = 3;
+  constexpr std::size_t kMessages = 300;
+  TestNode one(Config(1, Files("node-1", Pair(1))));
+  TestNode two(Config(2, Files("node-2", Pair(2))));
+  Introduce({&one, &two});
+  one.AwaitLog("connected");
+  const auto message = [](std::size_t thread, std::size_t i) {
+    return std::string(i % 100 == 50 ? 600'000 : 1, static_cast<char>(thread)) + std::to_string(i);
+  };
+  std::array<std::jthread, kThreads> senders;
+  for (std::size_t thread = 0; thread < kThreads; ++thread) {
+    senders.at(thread) = std::jthread([&, thread] {
+      for (std::size_t i = 0; i < kMessages; ++i) {
+        one.Send(kTwo, PeerMessageKind::kRaft, message(thread, i));
+      }
+    });
+  }
+  std::array<std::size_t, kThreads> received{};
+  for (std::size_t i = 0; i < kThreads * kMessages; ++i) {
+    const std::string bytes = two.Take().bytes;
+    const std::size_t thread = static_cast<unsigned char>(bytes.front());
+    ASSERT_TRUE(bytes == message(thread, received.at(thread)++));
   }
 }
 

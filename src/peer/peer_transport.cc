@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Other threads only add messages to the queues or post tasks to the transport's thread, which owns
-// everything else. One wakeup covers all messages queued since the last.
+// Other threads only add messages to the queues, flush FrameWriters, or post tasks to the
+// transport's thread, which owns everything else.
 #include "peer/peer_transport.h"
 
 #include <algorithm>
@@ -13,8 +13,10 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/coding.h"
+#include "env/deferral_scope.h"
 #include "limits/limit.h"
 #include "peer/frame.h"
+#include "peer/frame_writer.h"
 #include "peer/peer_acceptor.h"
 #include "peer/peer_link.h"
 #include "peer/peer_tls.h"
@@ -145,8 +147,11 @@ void PeerTransport::Send(NodeId to, PeerMessageKind kind, SendClass send_class,
       Drop(send_class == SendClass::kBulk ? DropCause::kBulkFull : DropCause::kUrgentFull);
       break;
   }
-  if (result.is_first) {
-    asio::post(core_->io, [this] { Flush(); });
+  if (result.writer != nullptr && !DeferralScope::Defer(*result.writer)) {
+    result.writer->Flush();
+  }
+  if (result.is_first_loss) {
+    asio::post(core_->io, [this] { ReportLosses(); });
   }
 }
 
@@ -185,17 +190,11 @@ void PeerTransport::Drop(DropCause cause) {
   core_->stats.Update([&](PeerTransportStatistics& all) { ++all.Of(cause); });
 }
 
-void PeerTransport::Flush() {
-  for (const PeerQueues::Touched& touched : core_->queues.TakeTouched()) {
-    const auto link = links_.find(touched.peer);
-    if (link == links_.end()) {
-      continue;
-    }
-    link->second->Pump();
-    if (touched.has_lost) {
-      core_->stats.Update(
-          [&](PeerTransportStatistics& all) { ++all.by_peer[touched.peer].send_failures; });
-      core_->events.lost(touched.peer);
+void PeerTransport::ReportLosses() {
+  for (const NodeId peer : core_->queues.TakeLosses()) {
+    if (links_.contains(peer)) {
+      core_->stats.Update([&](PeerTransportStatistics& all) { ++all.by_peer[peer].send_failures; });
+      core_->events.lost(peer);
     }
   }
 }
@@ -279,14 +278,7 @@ void PeerTransport::ReconcileLinks() {
                     .is_member = true};
     }
   }
-  std::set<NodeId> linked;
-  for (const auto& [id, peer] : wanted) {
-    linked.insert(id);
-  }
-  core_->queues.SetLinked(std::move(linked));
-  core_->stats.Update([&](PeerTransportStatistics& all) {
-    std::erase_if(all.by_peer, [&](const auto& entry) { return !wanted.contains(entry.first); });
-  });
+  // Links are closed first, because their last writes use the queues and the statistics.
   std::erase_if(links_, [&](const auto& entry) {
     const auto peer = wanted.find(entry.first);
     const bool is_kept = peer != wanted.end() && entry.second->Adopt(peer->second);
@@ -294,6 +286,14 @@ void PeerTransport::ReconcileLinks() {
       entry.second->Close();
     }
     return !is_kept;
+  });
+  std::set<NodeId> linked;
+  for (const auto& [id, peer] : wanted) {
+    linked.insert(id);
+  }
+  core_->queues.SetLinked(std::move(linked));
+  core_->stats.Update([&](PeerTransportStatistics& all) {
+    std::erase_if(all.by_peer, [&](const auto& entry) { return !wanted.contains(entry.first); });
   });
   for (const auto& [id, peer] : wanted) {
     if (!links_.contains(id)) {

@@ -6,8 +6,9 @@
 // Messages to an unreachable or slow peer are dropped. Each peer's queue is bounded in bytes, so a
 // stalled peer delays no other.
 //
-// Thread-safe. All I/O runs on one dedicated thread, and TLS handshakes on another. Send costs a
-// copy, a checksum and a brief lock.
+// Thread-safe. Send writes to the socket on the calling thread and never blocks: at the end of the
+// caller's DeferralScope, which may outlive the transport, or at once without a scope. Large
+// amounts and all other I/O run on one dedicated thread, and TLS handshakes on another.
 #pragma once
 
 #include <atomic>
@@ -75,6 +76,7 @@ struct PeerTransportConfig {
 
 // Called on the transport's thread; must be quick.
 struct PeerEvents {
+  // The messages of one read share a DeferralScope. Its work may call anything but Stop.
   std::function<void(NodeId from, PeerMessageKind kind, std::string bytes)> receive;
   // The peer is probably down: a dial failed, or it stopped reading. Messages to it were dropped.
   std::function<void(NodeId)> unreachable;
@@ -145,7 +147,7 @@ class PeerTransport final : public PeerSender {
   void Send(NodeId to, PeerMessageKind kind, SendClass send_class, std::string_view bytes);
   void OnPing(NodeId from, std::string payload);
   void Drop(DropCause cause);
-  void Flush();
+  void ReportLosses();
   bool IsPeer(NodeId id, const Member& member) const;
   void OnPeer(NodeId peer);
   // Keeps exactly one link to each peer that can be dialled.

@@ -9,8 +9,10 @@
 #include <thread>
 
 #include "base/wait_testing.h"
+#include "env/deferral_scope.h"
 #include "limits/limit_testing.h"
 #include "net/name_resolver_testing.h"
+#include "peer/frame.h"
 #include "peer/peer_testing.h"
 
 namespace firn::peer_transport_test {
@@ -190,6 +192,26 @@ TEST(PeerTransport, DeliversWhatIsQueuedForARemovedMember) {
   two.Send(kOne, PeerMessageKind::kRaft, "appended");
   EXPECT_EQ(two.Take().bytes, "committed");
   one->Stop();
+}
+
+TEST(PeerTransport, RunsDeferredWorkAfterAllMessagesOfARead) {
+  struct Turn final : DeferredWork, std::enable_shared_from_this<Turn> {
+    void RunDeferred() override { handled = received; }
+    int received = 0;
+    std::atomic<int> handled = 0;
+  };
+  const auto turn = std::make_shared<Turn>();
+  const auto receive = [&](NodeId, PeerMessageKind, const std::string&) {
+    ++turn->received;
+    EXPECT_EQ(turn->handled, 0);
+    EXPECT_TRUE(DeferralScope::Defer(*turn));
+  };
+  const auto one = PeerTransport::Listen(TestNode::Config(1)).value();
+  one->Start({.receive = receive, .unreachable = [](NodeId) {}});
+  const net::RawSocket socket = net::RawSocket::Connect(one->address());
+  const std::string frame = EncodeFrame(PeerMessageKind::kRaft, "append");
+  EXPECT_TRUE(socket.Write(Encode(TestHello(2, 1)) + frame + frame));
+  WaitUntil([&] { return turn->handled == 2; });
 }
 
 TEST(PeerTransport, FollowsAMemberToItsNewAddress) {
