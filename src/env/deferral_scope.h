@@ -36,19 +36,25 @@ class DeferralScope {
   // there is no scope.
   template <typename Work>
   static bool Defer(Work& work) {
-    if (innermost_ != nullptr && !innermost_->Contains(work)) {
+    if (innermost_ == nullptr) {
+      return false;
+    }
+    ++innermost_->requests_;
+    if (!innermost_->Contains(work)) {
       innermost_->work_.emplace_back(work.shared_from_this(), &work);
     }
-    return innermost_ != nullptr;
+    return true;
   }
 
-  bool has_work() const { return !work_.empty(); }
+  // The calls of Defer that are waiting for RunWork.
+  std::size_t requests() const { return requests_; }
   // Runs the work in order, and any that it defers.
   void RunWork() {
     for (std::size_t i = 0; i < work_.size(); ++i) {  // The list may grow.
       std::exchange(work_[i], nullptr)->RunDeferred();
     }
     work_.clear();
+    requests_ = 0;
   }
 
  private:
@@ -64,6 +70,7 @@ class DeferralScope {
   static constinit inline thread_local DeferralScope* innermost_ = nullptr;
   DeferralScope* const outer_;
   std::vector<std::shared_ptr<DeferredWork>> work_;
+  std::size_t requests_ = 0;
 };
 
 }  // namespace firn

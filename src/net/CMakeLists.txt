@@ -11,7 +11,8 @@ firn_part(net
 if(FIRN_TESTS)
   firn_test(net_test
     SOURCES bound_endpoints_test.cc client_listener_test.cc connection_limiter_test.cc
-      descriptor_budget_test.cc endpoint_test.cc name_resolver_test.cc network_address_test.cc
+      descriptor_budget_test.cc endpoint_test.cc event_loop_test.cc
+      name_resolver_test.cc network_address_test.cc
     LINKS firn_net
     CONCURRENT *)
 endif()

@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::size_t kEventsMax = 256;  // Per round.
 constexpr std::chrono::milliseconds kSleepMax{60'000};
+// How long deferred work may wait while more keeps arriving.
+constexpr std::chrono::microseconds kGatherTimeMax{500};
 
 thread_local const LoopMailbox* mailbox_of_thread = nullptr;
 
@@ -34,11 +36,23 @@ void LoopMailbox::Post(std::function<void()> task) {
       return;
     }
     tasks_.push_back(std::move(task));
-    wakes = std::exchange(is_asleep_, false);
+    wakes = is_asleep_;
   }
-  if (wakes && !IsLoopThread()) {  // The loop runs its tasks after reading its sockets.
-    static_cast<void>(::eventfd_write(wake_.get(), 1));
+  if (wakes && !DeferralScope::Defer(*this)) {
+    RunDeferred();
   }
+}
+
+void LoopMailbox::RunDeferred() {
+  if (const MutexLock lock(mutex_); tasks_.empty() || !std::exchange(is_asleep_, false)) {
+    return;
+  }
+  static_cast<void>(::eventfd_write(wake_.get(), 1));
+}
+
+void LoopMailbox::NoteAwake() {
+  MutexLock lock(mutex_);
+  is_asleep_ = false;
 }
 
 bool LoopMailbox::PrepareSleep() {
@@ -50,7 +64,6 @@ bool LoopMailbox::PrepareSleep() {
 bool LoopMailbox::RunTasks() {
   {
     MutexLock lock(mutex_);
-    is_asleep_ = false;
     running_.swap(tasks_);
   }
   for (std::function<void()>& task : running_) {
@@ -74,7 +87,8 @@ Result<std::unique_ptr<EventLoop>> EventLoop::Start(std::string_view name, Sched
                                                     const Clock& clock) {
   posix::Descriptor epoll(::epoll_create1(EPOLL_CLOEXEC));
   posix::Descriptor wake(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  epoll_event event{.events = EPOLLIN, .data = {.ptr = nullptr}};
+  // Each write is an edge, so the counter is never read.
+  epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
   if (!epoll.valid() || !wake.valid() ||
       ::epoll_ctl(epoll.get(), EPOLL_CTL_ADD, wake.get(), &event) != 0) {
     return posix::SystemError("create an event loop for", "connections", errno);
@@ -108,6 +122,7 @@ void EventLoop::PostAndWait(const std::function<void()>& task) {
     is_done = true;
     changed.NotifyAll();
   });
+  mailbox_->RunDeferred();
   MutexLock lock(mutex);
   while (!is_done) {
     changed.Wait(mutex);
@@ -168,27 +183,36 @@ int EventLoop::SleepMs() const {
 void EventLoop::Run() {
   mailbox_of_thread = mailbox_.get();
   BlockSigpipe();
-  std::array<epoll_event, kEventsMax> events{};
+  DeferralScope scope;
   while (!is_ending_) {
-    const int count = ::epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
-                                   mailbox_->PrepareSleep() ? SleepMs() : 0);
-    now_ = clock_.Now();
-    for (int i = 0; i < count; ++i) {
-      const epoll_event& event = events[static_cast<std::size_t>(i)];
-      if (auto* connection = static_cast<Connection*>(event.data.ptr)) {
-        connection->OnReady(event.events);
-        Touch(*connection);
-      } else {
-        eventfd_t ignored = 0;
-        static_cast<void>(::eventfd_read(mailbox_->wake_.get(), &ignored));
-      }
+    RunRound(true);
+    const std::chrono::nanoseconds limit = now_ + kGatherTimeMax;
+    for (std::size_t seen = 0; seen < scope.requests() && clock_.Now() < limit && !is_ending_;) {
+      seen = scope.requests();
+      RunRound(false);
     }
-    mailbox_->RunTasks();
-    FireDeadlines();
-    FlushTouched();
+    scope.RunWork();
   }
   mailbox_->Close();
   connections_.clear();
+}
+
+void EventLoop::RunRound(bool may_sleep) {
+  std::array<epoll_event, kEventsMax> events;
+  const int count = ::epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
+                                 may_sleep && mailbox_->PrepareSleep() ? SleepMs() : 0);
+  mailbox_->NoteAwake();
+  now_ = clock_.Now();
+  for (int i = 0; i < count; ++i) {
+    const epoll_event& event = events[static_cast<std::size_t>(i)];
+    if (auto* connection = static_cast<Connection*>(event.data.ptr)) {
+      connection->OnReady(event.events);
+      Touch(*connection);
+    }
+  }
+  mailbox_->RunTasks();
+  FireDeadlines();
+  FlushTouched();
 }
 
 void EventLoop::FireDeadlines() {

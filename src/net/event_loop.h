@@ -2,6 +2,7 @@
 //
 // A protocol-independent event loop on a lane of its own. Each round it reads from ready sockets,
 // runs posted tasks, and flushes each touched connection once. Nothing may block in it.
+// Rounds run in a DeferralScope, whose work waits briefly while further rounds add to it.
 //
 // Post, PostAndWait and the mailbox are thread-safe. Use everything else on the loop's thread.
 #pragma once
@@ -21,6 +22,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "env/deferral_scope.h"
 #include "env/owned_lane.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
@@ -28,10 +30,11 @@
 namespace firn::net {
 
 // A loop's task queue. It may outlive the loop; tasks posted after that are dropped.
-class LoopMailbox {
+class LoopMailbox final : public DeferredWork, public std::enable_shared_from_this<LoopMailbox> {
  public:
   explicit LoopMailbox(posix::Descriptor wake) : wake_(std::move(wake)) {}
 
+  // Within a DeferralScope, wakes the loop at the end of that scope.
   void Post(std::function<void()> task) FIRN_EXCLUDES(mutex_);
   // Runs the tasks posted so far. Returns whether there were any.
   bool RunTasks() FIRN_EXCLUDES(mutex_);
@@ -42,6 +45,8 @@ class LoopMailbox {
 
   // Whether the loop may sleep. If so, the next task wakes it.
   bool PrepareSleep() FIRN_EXCLUDES(mutex_);
+  void NoteAwake() FIRN_EXCLUDES(mutex_);
+  void RunDeferred() override FIRN_EXCLUDES(mutex_);
   void Close() FIRN_EXCLUDES(mutex_);
 
   const posix::Descriptor wake_;  // An eventfd, written only while the loop sleeps.
@@ -111,6 +116,7 @@ class EventLoop {
   EventLoop(std::string_view name, Scheduler& scheduler, const Clock& clock,
             posix::Descriptor epoll, std::shared_ptr<LoopMailbox> mailbox);
   void Run();
+  void RunRound(bool may_sleep);
   int SleepMs() const;
   void FireDeadlines();
   void FlushTouched();

@@ -7,39 +7,34 @@ namespace firn::adaptive_batcher_test {
 namespace {
 
 TEST(AdaptiveBatcher, SingleRequestNeverWaits) {
-  for (const bool delays_when_idle : {false, true}) {
-    AdaptiveBatcher batcher(delays_when_idle);
-    for (int i = 0; i < 10; ++i) {
-      EXPECT_TRUE(batcher.IsDue(1, 0));
-      batcher.RecordBatch(1);
-    }
-    EXPECT_FALSE(batcher.IsDue(0, 0));
+  AdaptiveBatcher batcher;
+  for (const std::size_t previous : {1U, 4U, 1'000U}) {
+    batcher.RecordBatch(previous);
+    EXPECT_TRUE(batcher.IsDue(1, 0));
   }
+  EXPECT_FALSE(batcher.IsDue(0, 0));
 }
 
 TEST(AdaptiveBatcher, BatchWaitsUntilItMatchesTheRequestsInFlight) {
-  const AdaptiveBatcher batcher(true);
+  const AdaptiveBatcher batcher;
   EXPECT_FALSE(batcher.IsDue(4, 5));
-  EXPECT_EQ(batcher.Missing(4, 5), 0U) << "it waits for those under way";
   EXPECT_TRUE(batcher.IsDue(5, 5));
 }
 
 TEST(AdaptiveBatcher, WaitsForMostOfTheRecentBatchSize) {
-  AdaptiveBatcher batcher(true);
+  AdaptiveBatcher batcher;
   batcher.RecordBatch(100);
-  EXPECT_FALSE(batcher.IsDue(74, 0));
-  EXPECT_EQ(batcher.Missing(74, 0), 1U);
-  EXPECT_EQ(batcher.Missing(0, 0), 0U);
-  EXPECT_TRUE(batcher.IsDue(75, 0));
+  EXPECT_FALSE(batcher.IsDue(74, 1));
+  EXPECT_TRUE(batcher.IsDue(75, 1));
   batcher.End();
-  EXPECT_TRUE(batcher.IsDue(1, 0));
+  EXPECT_TRUE(batcher.IsDue(1, 1));
 }
 
 TEST(AdaptiveBatcher, ExpectedSizeDecaysWithSmallBatches) {
-  AdaptiveBatcher batcher(true);
+  AdaptiveBatcher batcher;
   batcher.RecordBatch(1'000);
   int groups = 0;
-  for (; !batcher.IsDue(1, 0); ++groups) {
+  for (; !batcher.IsDue(1, 1); ++groups) {
     batcher.RecordBatch(1);
   }
   EXPECT_LT(groups, 60);

@@ -9,6 +9,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "engine/engine_testing.h"
+#include "env/deferral_scope.h"
 #include "replica/replica_testing.h"
 #include "replica/safety_testing.h"
 #include "replica/state/replica_state.h"
@@ -113,8 +115,9 @@ class TestCluster {
   // The machine that gets a node's messages for a member, if any. Find by default.
   std::function<TestReplica*(const TestReplica&, NodeId)> route =
       [this](const TestReplica&, NodeId member) { return Find(member); };
-  std::set<NodeId> copies;  // Hosts with cloned disks. Their history is not that of the cluster.
-  int tasks_per_step = 4;   // On each node.
+  std::set<NodeId> copies;     // Hosts with cloned disks. Their history is not that of the cluster.
+  int tasks_per_step = 4;      // On each node.
+  bool admits_guests = false;  // Turns also run at the end of tasks and of deliveries.
 
   TestReplica& node(std::uint64_t id) { return *nodes_.at({id}); }
   const std::vector<TestReplica*>& hosts() const { return hosts_; }
@@ -290,6 +293,9 @@ class TestCluster {
   }
   // The lanes stay held until the next step, also while a test waits for something else.
   void RunTasks(TestReplica& node) {
+    if (admits_guests && node.is_up()) {
+      node.replica().AdmitGuests();
+    }
     SteppedScheduler& scheduler = node.scheduler();
     scheduler.HoldLane(kApplyLane, node.apply_idle > 0 && random_.Below(100) < node.apply_idle);
     const auto write_age = node.is_up() ? node.inspect().write_overdue_ticks() * kTickMs : 0;
@@ -300,6 +306,12 @@ class TestCluster {
       if (!scheduler.RunOne()) {
         break;
       }
+      CheckGuestTurns(node);
+    }
+  }
+  void CheckGuestTurns(TestReplica& node) {
+    if (admits_guests && node.is_up()) {
+      Report(node, SafetyOf(node).CheckTurn(node));
     }
   }
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }
@@ -398,7 +410,15 @@ class TestCluster {
         continue;
       }
       chunks_ += letter.message.kind == PeerMessageKind::kChunk ? 1 : 0;
+      std::optional<DeferralScope> scope;
+      if (admits_guests && to->can_run() && random_.OneIn(2)) {
+        scope.emplace();
+      }
       to->replica().Receive(letter.sender, letter.message.kind, std::move(letter.message.bytes));
+      if (scope) {
+        scope.reset();
+        CheckGuestTurns(*to);
+      }
       if (random_.OneIn(2)) {  // Otherwise it shares a turn with the next ones.
         Turn(*to);
       }

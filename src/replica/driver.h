@@ -110,15 +110,8 @@ class Driver final : private RaftHost {
   // Does all pending work without waiting. Errors are fatal: the node must stop.
   Result<void> Turn();
 
-  MissingRequests missing() const {
-    return {.commands = is_leader() ? proposals_.missing_from_batch() : 0,
-            .reads = reads_.missing_from_batch()};
-  }
-  // The next Turn sends the partial batch.
-  void StopBatching() {
-    proposals_.StopBatching();
-    reads_.StopBatching();
-  }
+  // Whether the next Turn may have to wait for a file.
+  bool may_use_files() const { return is_maintenance_due_ || is_fetching(); }
 
   bool is_leader() const { return state_.role == RaftRole::kLeader; }
   const RaftState& state() const { return state_; }

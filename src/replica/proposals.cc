@@ -56,10 +56,6 @@ bool Proposals::IsGroupDue() const {
          batcher_.IsDue(waiting_.size() + large_.size(), proposed_count_);
 }
 
-std::size_t Proposals::missing_from_batch() const {
-  return IsGroupDue() ? 0 : batcher_.Missing(waiting_.size(), proposed_count_);
-}
-
 std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now,
                                   std::optional<ClusterTime> time) {
   GroupBuilder group({.proposal = config_.boot + ++groups_,

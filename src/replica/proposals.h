@@ -26,16 +26,13 @@ namespace firn {
 
 class Proposals {
  public:
-  explicit Proposals(const DriverConfig& config)
-      : config_(config), batcher_(config.delays_batches) {}
+  explicit Proposals(const DriverConfig& config) : config_(config) {}
 
   // The command's views must stay valid until the reply.
   void Add(const Command& command, CommandWaiter& waiter);
   std::uint64_t waiting_bytes() const { return waiting_bytes_; }
   // Whether a group should be proposed now.
   bool IsGroupDue() const;
-  // See AdaptiveBatcher::Missing.
-  std::size_t missing_from_batch() const;
   void StopBatching() { batcher_.End(); }
   void Tick(std::uint64_t elapsed_ms) { elapsed_ms_ += elapsed_ms; }
 

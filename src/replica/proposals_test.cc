@@ -8,7 +8,7 @@
 namespace firn::proposals_test {
 namespace {
 
-class ProposalsTest : public testing::TestWithParam<bool>, public CommandWaiter {
+class ProposalsTest : public testing::Test, public CommandWaiter {
  protected:
   void OnReply(const CommandReply& reply) override {
     EXPECT_EQ(reply.status, CommandStatus::kDone);
@@ -45,26 +45,21 @@ class ProposalsTest : public testing::TestWithParam<bool>, public CommandWaiter 
     EncodePut(operations, "key", "value");
     return operations;
   }();
-  Proposals proposals_{{.boot = 1,
-                        .group_bytes_max = 1 << 20,
-                        .waiting_bytes_max = 1 << 20,
-                        .delays_batches = GetParam()}};
+  Proposals proposals_{{.boot = 1, .group_bytes_max = 1 << 20, .waiting_bytes_max = 1 << 20}};
   std::deque<StateMachine::Applied> groups_;
   int answered_ = 0;
 };
-INSTANTIATE_TEST_SUITE_P(WithAndWithoutDelay, ProposalsTest, testing::Bool());
 
-TEST_P(ProposalsTest, SingleCommandNeverWaits) {
+TEST_F(ProposalsTest, SingleCommandNeverWaits) {
   for (int i = 0; i < 10; ++i) {
     Add(1);
-    EXPECT_EQ(proposals_.missing_from_batch(), 0U);
     EXPECT_EQ(ProposeIfDue(), 1U);
     ApplyOldest();
   }
   EXPECT_EQ(answered_, 10);
 }
 
-TEST_P(ProposalsTest, GroupWaitsUntilItMatchesTheCommandsInFlight) {
+TEST_F(ProposalsTest, GroupWaitsUntilItMatchesTheCommandsInFlight) {
   Add(1);
   EXPECT_EQ(ProposeIfDue(), 1U);
   Add(1);
@@ -79,7 +74,7 @@ TEST_P(ProposalsTest, GroupWaitsUntilItMatchesTheCommandsInFlight) {
   EXPECT_EQ(ProposeIfDue(), 3U) << "three are under way";
 }
 
-TEST_P(ProposalsTest, ProposesQueuedCommandsWhenNoneAreInFlight) {
+TEST_F(ProposalsTest, ProposesQueuedCommandsWhenNoneAreInFlight) {
   Add(5);
   EXPECT_EQ(ProposeIfDue(), 5U);
   Add(4);
@@ -88,21 +83,19 @@ TEST_P(ProposalsTest, ProposesQueuedCommandsWhenNoneAreInFlight) {
   EXPECT_EQ(ProposeIfDue(), 4U);
 }
 
-TEST_P(ProposalsTest, WaitsForTheExpectedBatchUntilBatchingStops) {
+TEST_F(ProposalsTest, WaitsForTheExpectedBatchOnlyBehindAnother) {
   Add(100);
   EXPECT_EQ(ProposeIfDue(), 100U);
   ApplyOldest();
+  Add(1);
+  EXPECT_EQ(ProposeIfDue(), 1U);
   Add(10);
-  EXPECT_EQ(proposals_.missing_from_batch(), GetParam() ? 65U : 0U);
-  if (GetParam()) {
-    EXPECT_EQ(ProposeIfDue(), 0U);
-    proposals_.StopBatching();
-  }
+  EXPECT_EQ(ProposeIfDue(), 0U);
+  proposals_.StopBatching();
   EXPECT_EQ(ProposeIfDue(), 10U);
-  EXPECT_EQ(proposals_.missing_from_batch(), 0U);
 }
 
-TEST_P(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
+TEST_F(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
   Add(2);
   proposals_.BuildGroup(false);
   proposals_.OnProposed(ProposalStatus::kThrottled);
@@ -116,8 +109,7 @@ TEST_P(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
 }
 
 TEST(Proposals, LargeCommandsAlternateWithSmallOnes) {
-  Proposals proposals(
-      {.boot = 1, .group_bytes_max = 1'000, .waiting_bytes_max = 10'000, .delays_batches = false});
+  Proposals proposals({.boot = 1, .group_bytes_max = 1'000, .waiting_bytes_max = 10'000});
   std::string small;
   std::string large;
   EncodePut(small, "key", "value");
@@ -147,7 +139,7 @@ TEST(Proposals, LargeCommandsAlternateWithSmallOnes) {
   proposals.AbortPending();
 }
 
-TEST_P(ProposalsTest, GroupHasNoSpareCapacity) {
+TEST_F(ProposalsTest, GroupHasNoSpareCapacity) {
   const std::string text(200, 't');
   using enum Command::Kind;
   for (const Command::Kind kind : {kOpenSession, kCloseSession, kWrite, kEtcd, kDeleteRange}) {
@@ -163,7 +155,7 @@ TEST_P(ProposalsTest, GroupHasNoSpareCapacity) {
   EXPECT_LT(group.capacity(), group.size() + 16);
 }
 
-TEST_P(ProposalsTest, LargeBatchDoesNotWait) {
+TEST_F(ProposalsTest, LargeBatchDoesNotWait) {
   Add(100);
   EXPECT_EQ(ProposeIfDue(), 100U);
   operations_.clear();

@@ -35,7 +35,7 @@ std::optional<std::string> ReadIndexQueue::StartRound(Term term, NodeId leader) 
     std::ranges::move(round_->replies, std::back_inserter(new_));
     round_.reset();
   }
-  if (round_ || !batcher_.IsDue(new_.size(), 0)) {
+  if (round_ || new_.empty()) {
     return std::nullopt;
   }
   if (leader == NodeId{}) {
@@ -46,7 +46,6 @@ std::optional<std::string> ReadIndexQueue::StartRound(Term term, NodeId leader) 
     }
     return std::nullopt;
   }
-  batcher_.RecordBatch(new_.size());
   std::string context;
   PutLittle(context, context_.config.id.value);
   PutLittle(context, context_.config.boot);

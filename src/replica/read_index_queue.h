@@ -20,7 +20,6 @@
 #include <vector>
 
 #include "raft/raft.h"
-#include "replica/adaptive_batcher.h"
 #include "replica/node/driver_context.h"
 #include "replica/types/requests.h"
 
@@ -47,10 +46,6 @@ class ReadIndexQueue {
   // While the node is unfit, nothing waits for it to apply entries: reads get kUnfit, and
   // AwaitIndex gets kUnknown at the next tick.
   void SetUnfit(bool is_unfit);
-
-  // See AdaptiveBatcher::Missing.
-  std::size_t missing_from_batch() const { return round_ ? 0 : batcher_.Missing(new_.size(), 0); }
-  void StopBatching() { batcher_.End(); }
 
   // Returns the context to pass to Raft if a round is due. Contexts never repeat, so a reply cannot
   // confirm the wrong round (I-R7).
@@ -84,7 +79,6 @@ class ReadIndexQueue {
 
   const DriverContext& context_;
   const std::uint64_t timeout_ticks_ = context_.config.election_ticks;  // For one round.
-  AdaptiveBatcher batcher_{context_.config.delays_batches};
   std::uint64_t contexts_ = 0;
   std::vector<ReadCallback> new_;
   std::uint64_t new_ticks_ = 0;  // How long new_ has waited for a round.

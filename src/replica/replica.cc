@@ -13,8 +13,11 @@
 #include "replica/backup/backup_source.h"
 #include "replica/driver.h"
 #include "replica/node/node_opener.h"
+#include "replica/published_store.h"
+#include "replica/read_inbox.h"
 #include "replica/replica_setup.h"
 #include "replica/state/store_view.h"
+#include "replica/turn_arbiter.h"
 #include "replica/types/lanes.h"
 
 namespace firn {
@@ -24,10 +27,6 @@ namespace {
 
 // Limit on queued peer messages, which pile up while the node is busy with its disk.
 constexpr std::size_t kReceivedBytesMax = std::size_t{32} << 20;
-
-// Maximum batching delay: one or two round trips, which larger batches soon win back. Commands that
-// come one at a time are not delayed.
-constexpr std::chrono::microseconds kBatchDelayMax{2'000};
 
 bool HasOneMember(const ReplicaState& state) {
   return state.membership.voters.size() == 1 && state.membership.learners.empty() &&
@@ -60,6 +59,7 @@ std::vector<MemberStatus> DescribeMembers(const ReplicaState& state,
 Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
   FIRN_TRY_ASSIGN(std::unique_ptr<Replica> replica, Open(std::move(setup)));
   replica->has_task_ = true;
+  replica->AdmitGuests();
   replica->setup_->node.environment.scheduler->Submit(kReplicaLane,
                                                       [self = replica.get()] { self->Run(); });
   return replica;
@@ -70,7 +70,6 @@ Result<std::unique_ptr<Replica>> Replica::Open(ReplicaSetup setup) {
   setup.driver.waiting_bytes_max = std::max(setup.driver.waiting_bytes_max, quarter);
   FIRN_TRY_ASSIGN(NodeParts parts, OpenNode(setup.node));
   setup.driver.id = parts.identity.node;
-  setup.driver.delays_batches = true;
   std::uint64_t seed = setup.node.environment.seed;
   setup.driver.seed = SplitMix64(seed);
   setup.driver.boot = SplitMix64(seed);
@@ -89,7 +88,18 @@ Result<std::unique_ptr<Replica>> Replica::Open(ReplicaSetup setup) {
 
 Replica::Replica(ReplicaSetup setup, NodeParts parts)
     : setup_(std::make_unique<const ReplicaSetup>(std::move(setup))),
-      parts_(std::make_unique<NodeParts>(std::move(parts))) {}
+      parts_(std::make_unique<NodeParts>(std::move(parts))),
+      store_(std::make_unique<PublishedStore>()),
+      reads_(std::make_unique<ReadInbox>()) {
+  const auto turn = [this](TurnArbiter::Runner runner) -> TurnArbiter::Next {
+    last_turn_ = Turn(runner == TurnArbiter::Runner::kTask);
+    if (!last_turn_) {
+      arbiter_->Close();
+    }
+    return {.deadline = tick_due_, .admits_guests = MayAdmitGuests()};
+  };
+  arbiter_ = std::make_shared<TurnArbiter>(*setup_->node.environment.scheduler, turn);
+}
 
 // NOLINTNEXTLINE(bugprone-exception-escape): the std::get in Dispatch cannot fail.
 Replica::~Replica() { Stop(); }
@@ -99,6 +109,7 @@ const Identity& Replica::identity() const { return parts_->identity; }
 const std::string& Replica::notice() const { return parts_->notice; }
 
 void Replica::Stop() {
+  arbiter_->Close();
   if (!has_task_) {
     if (driver_ != nullptr) {
       Finish();
@@ -106,51 +117,31 @@ void Replica::Stop() {
     return;
   }
   MutexLock lock(mutex_);
-  stopping_ = true;
-  changed_.NotifyAll();
   setup_->node.environment.scheduler->Wait(mutex_, changed_,
                                            [this]() FIRN_REQUIRES(mutex_) { return has_ended_; });
 }
 
-// Coalesces wakeups, and notifies after unlocking so that the task does not block on the mutex. The
-// caller keeps the replica alive.
-void Replica::Wake() {
-  bool sleeps = false;
-  {
-    MutexLock lock(mutex_);
-    sleeps = !std::exchange(woken_, true);
-  }
-  if (sleeps) {
-    changed_.NotifyOne();
-  }
-}
+void Replica::Wake() { arbiter_->Request(); }
 
 bool Replica::Enqueue(Input input) {
-  bool sleeps = false;
   {
     MutexLock lock(mutex_);
     if (stopped_) {
       return false;
     }
-    // A command or read wakes the task only if it completes its batch.
-    std::size_t* missing = std::holds_alternative<QueuedCommand>(input)  ? &missing_.commands
-                           : std::holds_alternative<ReadCallback>(input) ? &missing_.reads
-                                                                         : nullptr;
-    const bool can_wait = missing != nullptr && *missing > 0 && --*missing > 0;
     inputs_.push_back(std::move(input));
-    sleeps = !can_wait && !std::exchange(woken_, true);
   }
-  if (sleeps) {
-    changed_.NotifyOne();
-  }
+  arbiter_->Request();
   return true;
+}
+
+void Replica::EnqueueRead(const ReadCallback& reply, std::optional<std::uint64_t> age_ms_max) {
+  reads_->Add({reply, age_ms_max}) ? arbiter_->Request() : reply(CommandStatus::kStopped);
 }
 
 void Replica::Dispatch() {
   {
     MutexLock lock(mutex_);
-    woken_ = false;
-    missing_ = {};
     received_bytes_ = 0;
     std::swap(dispatching_, inputs_);
     for (const NodeId peer : progressed_links_) {
@@ -162,8 +153,6 @@ void Replica::Dispatch() {
     if (const auto* queued = std::get_if<QueuedCommand>(&input)) {
       const auto route = queued->may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal;
       driver_->Submit(queued->command, route, *queued->waiter);
-    } else if (auto* read = std::get_if<ReadCallback>(&input)) {
-      driver_->Read(std::move(*read));
     } else if (const auto* message = std::get_if<PeerInput>(&input)) {
       driver_->Receive(message->from, message->kind, message->bytes);
     } else {
@@ -171,6 +160,20 @@ void Replica::Dispatch() {
     }
   }
   dispatching_.clear();
+  DispatchReads();
+}
+
+void Replica::DispatchReads() {
+  for (auto& [queued, age_ms_max] : reads_->Take()) {
+    ReadCallback reply = std::exchange(queued, nullptr);
+    if (!age_ms_max) {
+      driver_->Read(std::move(reply));
+    } else if (*age_ms_max == 0 && catch_up_ != CatchUp::kDone) {
+      ReadWhileCatchingUp(reply);
+    } else {
+      driver_->ReadStale(*age_ms_max, reply);
+    }
+  }
 }
 
 void Replica::Submit(const Command& command, bool may_forward, CommandWaiter& waiter) {
@@ -182,22 +185,13 @@ void Replica::Submit(const Command& command, bool may_forward, CommandWaiter& wa
 void Replica::Read(const ReadCallback& reply) {
   if (is_sole_member_) {
     reply(CommandStatus::kDone);
-  } else if (!Enqueue(reply)) {
-    reply(CommandStatus::kStopped);
+  } else {
+    EnqueueRead(reply, std::nullopt);
   }
 }
 
 void Replica::ReadStale(std::uint64_t age_ms_max, const ReadCallback& reply) {
-  const auto input = [this, age_ms_max, reply] {
-    if (age_ms_max == 0 && catch_up_ != CatchUp::kDone) {
-      ReadWhileCatchingUp(reply);
-    } else {
-      driver_->ReadStale(age_ms_max, reply);
-    }
-  };
-  if (!Enqueue(input)) {
-    reply(CommandStatus::kStopped);
-  }
+  EnqueueRead(reply, age_ms_max);
 }
 
 // Without a quorum a stale read is the only way to get at a member's data, so it has to work.
@@ -354,15 +348,7 @@ void Replica::GiveUpWaiting() {
 }
 
 void Replica::OnStoreChanged(const StateMachine& machine) {
-  {
-    MutexLock lock(mutex_);
-    engine_ = machine.shared_engine();
-    key_counts_ = machine.key_counts();
-    etcd_ = machine.state().etcd;
-    is_auth_enabled_ = etcd_.auth_enabled;
-    cluster_level_ = machine.cluster_level();
-    keyspace_count_ = machine.keyspace_count();
-  }
+  store_->SetStore(machine);
   MutexLock lock(hub_mutex_);
   if (hub_ != nullptr) {
     hub_->NoteRevision();
@@ -380,19 +366,11 @@ void Replica::SetWatchHub(etcd::WatchHub* hub) {
   hub_ = hub;
 }
 
-EtcdNow Replica::etcd() const {
-  MutexLock lock(mutex_);
-  return {.engine = engine_,
-          .state = etcd_,
-          .term = status_.raft.hard.term,
-          .leader = status_.raft.leader,
-          .key_counts = key_counts_};
-}
-
-std::shared_ptr<Engine> Replica::engine() const {
-  MutexLock lock(mutex_);
-  return engine_;
-}
+EtcdNow Replica::etcd() const { return store_->etcd(); }
+std::shared_ptr<Engine> Replica::engine() const { return store_->engine(); }
+bool Replica::is_auth_enabled() const { return store_->is_auth_enabled(); }
+std::uint64_t Replica::cluster_level() const { return store_->cluster_level(); }
+std::size_t Replica::keyspace_count() const { return store_->keyspace_count(); }
 
 Result<std::unique_ptr<BackupSource>> Replica::BeginBackup() const {
   const std::shared_ptr<Engine> store = engine();
@@ -414,7 +392,10 @@ ReplicaStatus Replica::Status() const {
 void Replica::Publish(std::optional<Error> failure) {
   const ReplicaState& state = driver_->replica_state();
   MutexLock lock(mutex_);
-  status_.raft = driver_->state();
+  const RaftState before = std::exchange(status_.raft, driver_->state());
+  if (status_.raft.hard.term != before.hard.term || status_.raft.leader != before.leader) {
+    store_->SetLeader(status_.raft.hard.term, status_.raft.leader);
+  }
   status_.applied = state.index;
   status_.durable = driver_->durable_last();
   status_.waiting_bytes = driver_->waiting_bytes();
@@ -452,22 +433,16 @@ void Replica::Publish(std::optional<Error> failure) {
 }
 
 void Replica::Run() {
-  while (last_turn_ && Await()) {
-    last_turn_ = Turn();
+  while (arbiter_->Await()) {
+    arbiter_->RunIfDue();
   }
   Finish();
 }
 
 Result<bool> Replica::Poll() {
+  const bool has_run = arbiter_->RunIfDue();
   FIRN_TRY(last_turn_);
-  if (const MutexLock lock(mutex_); !woken_ && TimeUntilDeadline() > nanoseconds(0)) {
-    return false;
-  }
-  last_turn_ = Turn();
-  FIRN_TRY(last_turn_);
-  MutexLock lock(mutex_);
-  PrepareToSleep();
-  return true;
+  return has_run;
 }
 
 void Replica::Finish() {
@@ -478,6 +453,7 @@ void Replica::Finish() {
     stopped_ = true;
     is_sole_member_ = false;
   }
+  reads_->Close();
   Dispatch();  // The driver's destructor replies to late requests.
   driver_.reset();
   RunRetries();
@@ -492,21 +468,18 @@ void Replica::Finish() {
   changed_.NotifyAll();
 }
 
-Result<void> Replica::Turn() {
+Result<void> Replica::Turn(bool may_tick) {
   const Clock& clock = setup_->node.environment.scheduler->clock();
   const NodeId leader_before = driver_->state().leader;
   Dispatch();
   const nanoseconds now = clock.Now();
-  const bool is_tick = now >= tick_due_;
+  const bool is_tick = may_tick && now >= tick_due_;
   if (is_tick) {
     const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(now - reported_until_);
     reported_until_ += elapsed;
     FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
     are_members_stale_ = true;
     tick_due_ = std::max(tick_due_ + setup_->tick, now);
-  }
-  if (batch_deadline_ <= clock.Now()) {
-    driver_->StopBatching();
   }
   FIRN_TRY(driver_->Turn());
   CheckCatchUp();
@@ -518,30 +491,12 @@ Result<void> Replica::Turn() {
   if (!write_waiters_.empty()) {
     WakeWriteWaiters(engine()->LatestSequence().value);
   }
-  if (!driver_->missing().any()) {
-    batch_deadline_ = nanoseconds::max();
-  } else if (batch_deadline_ == nanoseconds::max()) {
-    batch_deadline_ = clock.Now() + kBatchDelayMax;
-  }
   return {};
 }
 
-void Replica::PrepareToSleep() {
-  missing_ = inputs_.empty() ? driver_->missing() : MissingRequests();
-}
-
-nanoseconds Replica::TimeUntilDeadline() const {
-  const nanoseconds now = setup_->node.environment.scheduler->clock().Now();
-  return std::max(std::min(tick_due_, batch_deadline_) - now, nanoseconds(0));
-}
-
-bool Replica::Await() {
-  Scheduler& scheduler = *setup_->node.environment.scheduler;
-  MutexLock lock(mutex_);
-  PrepareToSleep();
-  scheduler.WaitFor(mutex_, changed_, TimeUntilDeadline(),
-                    [this]() FIRN_REQUIRES(mutex_) { return stopping_ || woken_; });
-  return !stopping_;
+// A guest may be an event loop, which must not wait for a disk.
+bool Replica::MayAdmitGuests() const {
+  return admits_guests_ && catch_up_ == CatchUp::kDone && !driver_->may_use_files();
 }
 
 }  // namespace firn

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// A running node: its open directory, and its driver on a dedicated task. All input goes through
-// one queue, which is drained before each turn so that concurrent requests are batched.
-// Thread-safe.
+// A running node: its open directory and its driver. Input is queued, and drained before each turn
+// so that concurrent requests are batched. TurnArbiter picks the thread for each turn. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -37,7 +36,10 @@ class WatchHub;
 class BackupSource;
 class Driver;
 class Engine;
+class PublishedStore;
+class ReadInbox;
 class StoreView;
+class TurnArbiter;
 struct NodeParts;
 struct ReplicaSetup;
 
@@ -65,9 +67,9 @@ class Replica final : private DriverHost {
   // finished. The store stays readable.
   void Stop() FIRN_EXCLUDES(mutex_);
 
-  // Callbacks run exactly once, on the node's task, and must be quick. The command's views must
-  // stay valid until then. A follower forwards the command if `may_forward`, and otherwise replies
-  // kNotLeader.
+  // Callbacks run exactly once, in a turn on any thread, and must be quick. The command's views
+  // must stay valid until then. A follower forwards the command if `may_forward`, and otherwise
+  // replies kNotLeader.
   void Submit(const Command& command, bool may_forward, CommandWaiter& waiter);
   void Submit(const Command& command, bool may_forward, CommandCallback reply) {
     Submit(command, may_forward, NewWaiter(std::move(reply)));
@@ -79,7 +81,7 @@ class Replica final : private DriverHost {
   // started catches up first, unless it has data and finds no leader.
   void ReadStale(std::uint64_t age_ms_max, const ReadCallback& reply);
   // The applied state, to be read after Read or ReadStale.
-  StoreView OpenView() const FIRN_EXCLUDES(mutex_);
+  StoreView OpenView() const;
   // Call if the view must be read again. With kDone, the reply has a view that need not be. It may
   // come at once, on the calling thread.
   enum class ViewUse : std::uint8_t {
@@ -116,13 +118,13 @@ class Replica final : private DriverHost {
   // A startup warning for the operator; usually empty.
   const std::string& notice() const;
   // The current store. A snapshot may replace it at any time, but the returned one stays readable.
-  std::shared_ptr<Engine> engine() const FIRN_EXCLUDES(mutex_);
-  EtcdNow etcd() const FIRN_EXCLUDES(mutex_);
+  std::shared_ptr<Engine> engine() const;
+  EtcdNow etcd() const;
   // A cheap way to read this field of EtcdNow::state.
-  bool is_auth_enabled() const { return is_auth_enabled_.load(std::memory_order_relaxed); }
+  bool is_auth_enabled() const;
   // The locally applied cluster level (command.h). Cheap.
-  std::uint64_t cluster_level() const { return cluster_level_.load(std::memory_order_relaxed); }
-  std::size_t keyspace_count() const { return keyspace_count_.load(std::memory_order_relaxed); }
+  std::uint64_t cluster_level() const;
+  std::size_t keyspace_count() const;
   // Backs up the applied state. See BackupSource::Begin. Damage that it finds gets repaired.
   Result<std::unique_ptr<BackupSource>> BeginBackup() const FIRN_EXCLUDES(mutex_);
 
@@ -130,9 +132,11 @@ class Replica final : private DriverHost {
 
   // Runs a turn if the task would wake up now, and returns whether it did. Errors are fatal.
   Result<bool> Poll();
+  // Lets turns also run outside Poll, as they do after Start.
+  void AdmitGuests() { admits_guests_ = true; }
   // Call Wake after giving it an input.
   Driver& driver() { return *driver_; }
-  void Wake() override FIRN_EXCLUDES(mutex_);
+  void Wake() override;
   const NodeParts& parts() const { return *parts_; }
 
  private:
@@ -147,7 +151,7 @@ class Replica final : private DriverHost {
     std::string bytes;
   };
   using Task = std::function<void()>;  // For rare requests.
-  using Input = std::variant<QueuedCommand, ReadCallback, PeerInput, Task>;
+  using Input = std::variant<QueuedCommand, PeerInput, Task>;
 
   Replica(ReplicaSetup setup, NodeParts parts);
 
@@ -157,15 +161,14 @@ class Replica final : private DriverHost {
 
   // False once the node has stopped.
   bool Enqueue(Input input) FIRN_EXCLUDES(mutex_);
+  void EnqueueRead(const ReadCallback& reply, std::optional<std::uint64_t> age_ms_max);
   // Hands the queued inputs to the driver.
   void Dispatch() FIRN_EXCLUDES(mutex_);
+  void DispatchReads();
   void Run();
-  // Tells Enqueue which requests may wait for their batch.
-  void PrepareToSleep() FIRN_REQUIRES(mutex_);
-  std::chrono::nanoseconds TimeUntilDeadline() const;
-  // Waits for input, a deadline or shutdown. Returns false on shutdown.
-  bool Await() FIRN_EXCLUDES(mutex_);
-  Result<void> Turn() FIRN_EXCLUDES(mutex_);
+  // Only the task ticks, because a tick uses files.
+  Result<void> Turn(bool may_tick) FIRN_EXCLUDES(mutex_);
+  bool MayAdmitGuests() const;
   // Answers all requests, and closes the node unless it has failed.
   void Finish() FIRN_EXCLUDES(mutex_);
   void RunRetries() FIRN_EXCLUDES(mutex_);
@@ -177,15 +180,18 @@ class Replica final : private DriverHost {
 
   const std::unique_ptr<const ReplicaSetup> setup_;
   const std::unique_ptr<NodeParts> parts_;
+  const std::unique_ptr<PublishedStore> store_;
+  const std::unique_ptr<ReadInbox> reads_;
+  std::shared_ptr<TurnArbiter> arbiter_;
   bool has_task_ = false;
-  // Used only by the task.
+  bool admits_guests_ = false;
+  // Used only in turns.
   std::unique_ptr<Driver> driver_;
   std::vector<Input> dispatching_;
   std::multimap<std::uint64_t, Task> write_waiters_;  // By revision.
   Result<void> last_turn_;
   std::chrono::nanoseconds reported_until_{0};  // Time reported to the driver.
   std::chrono::nanoseconds tick_due_{0};
-  std::chrono::nanoseconds batch_deadline_ = std::chrono::nanoseconds::max();
   bool are_members_stale_ = true;
   enum class CatchUp : std::uint8_t { kBehind, kConfirming, kDone };
   CatchUp catch_up_ = CatchUp::kBehind;
@@ -196,9 +202,6 @@ class Replica final : private DriverHost {
 
   mutable Mutex mutex_;
   ConditionVariable changed_;
-  bool woken_ FIRN_GUARDED_BY(mutex_) = false;
-  MissingRequests missing_ FIRN_GUARDED_BY(mutex_);  // Requests to collect before a wakeup.
-  bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;    // Inputs are refused.
   bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;  // The task has exited.
   std::vector<Input> inputs_ FIRN_GUARDED_BY(mutex_);
@@ -206,15 +209,9 @@ class Replica final : private DriverHost {
   std::vector<Task> retries_ FIRN_GUARDED_BY(mutex_);
   std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Peer messages in inputs_.
   ReplicaStatus status_ FIRN_GUARDED_BY(mutex_);
-  std::shared_ptr<Engine> engine_ FIRN_GUARDED_BY(mutex_);
-  std::shared_ptr<etcd::KeyCounts> key_counts_ FIRN_GUARDED_BY(mutex_);
-  etcd::StoreState etcd_ FIRN_GUARDED_BY(mutex_);
   // Whatever any client has seen was applied here first, so reads need no read index. Cleared
   // before a second member receives anything.
   std::atomic<bool> is_sole_member_{false};
-  std::atomic<bool> is_auth_enabled_{false};
-  std::atomic<std::uint64_t> cluster_level_{0};
-  std::atomic<std::size_t> keyspace_count_{0};
   std::atomic<std::chrono::microseconds> clock_offset_{};  // See ClusterClock::offset.
   std::atomic<std::chrono::microseconds> clock_offset_max_{};
 };

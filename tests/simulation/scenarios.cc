@@ -240,8 +240,7 @@ void EndLeasesWhileLeadersChange(World& world) {
   EndScenario(world);
 }
 
-// A step each to propose, send, write, acknowledge and apply. A write that follows a larger batch
-// first waits one more for others.
+// A step each to propose, send, write, acknowledge and apply.
 void CheckWakeUps(World& world) {
   constexpr int kRounds = 5;
   constexpr int kWriteSteps = 5;
@@ -263,8 +262,8 @@ void CheckWakeUps(World& world) {
     cluster.Steps(round);
     if (steps_for(32) > kWriteSteps) {
       world.Violation("a complete batch waits for a tick");
-    } else if (steps_for(1) > kWriteSteps + 1) {
-      world.Violation("an incomplete batch waits beyond its deadline");
+    } else if (steps_for(1) > kWriteSteps) {
+      world.Violation("a lone write waits for others");
     }
   }
   cluster.tasks_per_step = usual_tasks;

@@ -42,7 +42,9 @@ World::World(const SimulationSetup& setup)
                 .has_users = setup.seed % 4 == 0,
                 .has_transactions = HasTransactions(setup),
                 .violation = std::bind_front(&World::Violation, this),
-                .on_revealed = std::bind_front(&QuorumMonitor::CheckDurable, &quorums)}) {}
+                .on_revealed = std::bind_front(&QuorumMonitor::CheckDurable, &quorums)}) {
+  cluster.admits_guests = setup.seed % 7 < 4;
+}
 
 // Nodes reply to clients as they stop.
 World::~World() {

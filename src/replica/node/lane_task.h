@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "env/deferral_scope.h"
 #include "env/scheduler.h"
 #include "replica/node/driver_context.h"
 
@@ -30,9 +31,14 @@ class LaneTask {
     FIRN_CHECK(!is_in_flight_);
     is_in_flight_ = true;
     context_.scheduler.Submit(
-        lane_, [&host = context_.host, box = box_, work = std::move(work)]() mutable {
+        lane_, [&host = context_.host, is_short = lane_.work == Lane::Work::kShort, box = box_,
+                work = std::move(work)]() mutable {
           T result = work();
           work = nullptr;  // Release its captures before the owner sees the result.
+          std::optional<DeferralScope> scope;  // The turn runs at its end, after the unlock.
+          if (is_short) {
+            scope.emplace();
+          }
           MutexLock lock(box->mutex);
           box->result = std::move(result);
           box->changed.NotifyAll();

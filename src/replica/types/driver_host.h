@@ -3,20 +3,10 @@
 // What the driver expects of its owner.
 #pragma once
 
-#include <cstddef>
-
 namespace firn {
 
 class StateMachine;
 struct ReplicaState;
-
-// How many more requests would complete the current batch; 0 if it is not waiting for any.
-struct MissingRequests {
-  std::size_t commands = 0;
-  std::size_t reads = 0;
-
-  bool any() const { return commands + reads > 0; }
-};
 
 // The driver's owner: a Replica, or a simulated node in tests.
 class DriverHost {

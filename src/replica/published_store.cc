@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/published_store.h"
+
+#include <utility>
+
+#include "replica/state/state_machine.h"
+
+namespace firn {
+namespace {
+
+template <typename T>
+void ShareWithOwnCount(const std::shared_ptr<T>& shared, std::shared_ptr<T>& own) {
+  if (own != shared) {
+    own = std::shared_ptr<T>(std::make_shared<std::shared_ptr<T>>(shared), shared.get());
+  }
+}
+
+}  // namespace
+
+void PublishedStore::SetStore(const StateMachine& machine) {
+  {
+    MutexLock lock(mutex_);
+    ++version_;
+    now_.state = machine.state().etcd;
+    is_auth_enabled_ = now_.state.auth_enabled;
+    cluster_level_ = machine.cluster_level();
+    keyspace_count_ = machine.keyspace_count();
+    now_.key_counts = machine.key_counts();
+    if (std::exchange(now_.engine, machine.shared_engine()) == machine.shared_engine()) {
+      return;
+    }
+  }
+  for (Copy& copy : copies_) {
+    MutexLock lock(copy.mutex);
+    if (copy.version != 0) {
+      Refresh(copy);
+    }
+  }
+}
+
+void PublishedStore::SetLeader(Term term, NodeId leader) {
+  MutexLock lock(mutex_);
+  ++version_;
+  now_.term = term;
+  now_.leader = leader;
+}
+
+std::shared_ptr<Engine> PublishedStore::engine() {
+  Copy& copy = copies_[internal::ThreadStripe()];
+  MutexLock lock(copy.mutex);
+  Refresh(copy);
+  return copy.now.engine;
+}
+
+EtcdNow PublishedStore::etcd() {
+  Copy& copy = copies_[internal::ThreadStripe()];
+  MutexLock lock(copy.mutex);
+  Refresh(copy);
+  return copy.now;
+}
+
+void PublishedStore::Refresh(Copy& copy) {
+  if (copy.version == version_) {
+    return;
+  }
+  MutexLock lock(mutex_);
+  copy.version = version_;
+  ShareWithOwnCount(now_.engine, copy.now.engine);
+  ShareWithOwnCount(now_.key_counts, copy.now.key_counts);
+  copy.now.state = now_.state;
+  copy.now.term = now_.term;
+  copy.now.leader = now_.leader;
+}
+
+}  // namespace firn
