@@ -14,7 +14,7 @@ endif()
 if(FIRN_TESTS)
   firn_test(env_test
     SOURCES cgroup_test.cc memory_file_system_test.cc owned_lane_test.cc parallel_test.cc
-      posix_file_system_test.cc repeating_task_test.cc
+      posix_file_system_test.cc prewrite_policy_test.cc repeating_task_test.cc
       scheduler_test.cc usable_cpus_test.cc
     LINKS firn_env
     CONCURRENT *

@@ -146,15 +146,31 @@ char* MapForAppends(int file, std::uint64_t length) {
   return static_cast<char*>(memory);
 }
 
-bool GuaranteesAllocation(int file) {
-  constexpr long kExt4 = 0xEF53;       // EXT4_SUPER_MAGIC
-  constexpr long kTmpfs = 0x01021994;  // TMPFS_MAGIC
+namespace {
+
+constexpr long kExt4Magic = 0xEF53;
+constexpr long kTmpfsMagic = 0x01021994;
+constexpr long kXfsMagic = 0x58465342;
+
+// Returns 0 on failure.
+long FileSystemMagic(int file) {
   struct statfs status;
   if (RetryOnEintr([&] { return ::fstatfs(file, &status); }) != 0) {
-    return false;
+    return 0;
   }
-  const auto magic = static_cast<long>(status.f_type);
-  return magic == kExt4 || magic == kTmpfs;
+  return static_cast<long>(status.f_type);
+}
+
+}  // namespace
+
+bool GuaranteesAllocation(int file) {
+  const long magic = FileSystemMagic(file);
+  return magic == kExt4Magic || magic == kTmpfsMagic;
+}
+
+bool OverwritesInPlace(int file) {
+  const long magic = FileSystemMagic(file);
+  return magic == kExt4Magic || magic == kXfsMagic;
 }
 
 ssize_t ReadIfCached(int file, std::uint64_t offset, std::span<char> out) {
@@ -180,6 +196,7 @@ int RenameNoReplace(const char* /*from*/, const char* /*to*/) { return ResultOf(
 
 char* MapForAppends(int /*file*/, std::uint64_t /*length*/) { return nullptr; }
 bool GuaranteesAllocation(int /*file*/) { return false; }
+bool OverwritesInPlace(int /*file*/) { return false; }
 
 ssize_t ReadIfCached(int /*file*/, std::uint64_t /*offset*/, std::span<char> /*out*/) {
   return ResultOf(ENOSYS);

@@ -40,6 +40,9 @@ int RenameNoReplace(const char* from, const char* to);
 char* MapForAppends(int file, std::uint64_t length);
 // Whether stores to reserved space can never run out of space.
 bool GuaranteesAllocation(int file);
+// Whether syncing a block changes metadata only the first time. That is false on copy-on-write file
+// systems, and assumed to be false on unknown ones.
+bool OverwritesInPlace(int file);
 
 // Hints about reads. They never block.
 void DisableReadahead(int file);

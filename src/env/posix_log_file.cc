@@ -6,8 +6,9 @@
 //
 // Segments are allocated with fallocate(2), which leaves blocks unwritten until their first sync
 // and lets a mapping dirty single pages. posix_fallocate(3) may fall back to writing a byte per
-// block, and a prewritten segment is cached in large folios, so that each small sync writes 1 MiB
-// instead of 4 KiB.
+// block, and a segment that is zeroed at once is cached in large folios, so that each small sync
+// writes 1 MiB instead of 4 KiB. While syncs are small, the writer instead prewrites a short range
+// in small pieces (prewrite_policy.h).
 //
 // Two kinds of records bypass the mapping and use pwrite. Large records do in unprepared space,
 // where each mapped page costs a fault and is zeroed first. So do the first records after a sync:
@@ -51,6 +52,7 @@
 #include "base/page.h"
 #include "env/file_calls.h"
 #include "env/posix_descriptor.h"
+#include "env/prewrite_policy.h"
 
 namespace firn::posix {
 namespace {
@@ -78,12 +80,12 @@ constexpr int kPwritesAfterSync = 32;
 // Writes that use pwrite in a new file: the header, a marker and a record.
 constexpr int kFirstPwrites = 3;
 
-Result<void> WriteZeros(int descriptor, const std::string& path, std::uint64_t begin,
-                        std::uint64_t end) {
+Result<void> WriteZeros(int descriptor, const std::string& path, const ZeroFill& fill) {
   // Never modified and trivially destructible, since writes may continue until the process exits.
   static char zeros[kZerosBytes];
-  for (std::uint64_t piece_end = begin; begin < end; begin = piece_end) {
-    piece_end = std::min((begin / kZerosBytes + 1) * kZerosBytes, end);
+  const std::uint64_t piece_bytes = std::min(fill.piece_bytes, kZerosBytes);
+  for (std::uint64_t begin = fill.begin, piece_end = 0; begin < fill.end; begin = piece_end) {
+    piece_end = std::min((begin / piece_bytes + 1) * piece_bytes, fill.end);
     FIRN_TRY(WriteAt(descriptor, path, begin, std::string_view(zeros, piece_end - begin)));
   }
   return {};
@@ -92,13 +94,17 @@ Result<void> WriteZeros(int descriptor, const std::string& path, std::uint64_t b
 class PwriteLogFile final : public LogFile {
  public:
   PwriteLogFile(std::string path, Descriptor descriptor, std::uint64_t capacity)
-      : path_(std::move(path)), descriptor_(std::move(descriptor)), capacity_(capacity) {}
+      : path_(std::move(path)),
+        descriptor_(std::move(descriptor)),
+        capacity_(capacity),
+        prewrite_policy_(OverwritesInPlace(descriptor_.get()) ? capacity : 0) {}
 
   ~PwriteLogFile() override { UnmapBuffer(); }
   PwriteLogFile(const PwriteLogFile&) = delete;
   PwriteLogFile& operator=(const PwriteLogFile&) = delete;
 
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
+    PrewriteAfter(offset + length);
     if (buffer_.size() < length) {
       UnmapBuffer();
       const std::size_t bytes = std::bit_ceil(SystemPageUp(length));
@@ -113,8 +119,20 @@ class PwriteLogFile final : public LogFile {
                    {buffer_.data() + (offset - lent_at_), length});
   }
 
-  Result<void> Sync() override { return SyncData(descriptor_.get(), path_); }
+  Result<void> Sync() override {
+    prewrite_policy_.NoteSync();
+    return SyncData(descriptor_.get(), path_);
+  }
   std::uint64_t capacity() const override { return capacity_; }
+
+  // Only the writer calls this, so the zeros cannot overwrite a record (I-E10). They replace zeros,
+  // so a failure loses nothing.
+  void PrewriteAfter(std::uint64_t record_end) {
+    if (const ZeroFill fill = prewrite_policy_.NoteRecord(record_end); fill.begin < fill.end)
+        [[unlikely]] {
+      static_cast<void>(WriteZeros(descriptor_.get(), path_, fill).has_value());
+    }
+  }
 
   const std::string& path() const { return path_; }
   int descriptor() const { return descriptor_.get(); }
@@ -131,6 +149,7 @@ class PwriteLogFile final : public LogFile {
   const std::uint64_t capacity_;
   std::span<char> buffer_;  // Mapped, because malloc would retain one for each writing thread.
   std::uint64_t lent_at_ = 0;
+  PrewritePolicy prewrite_policy_;
 };
 
 class MappedLogFile final : public LogFile {
@@ -161,6 +180,7 @@ class MappedLogFile final : public LogFile {
       pwrites_left_ = std::max(pwrites_left_ - 1, 0);
       return pwrite_file_.Lend(offset, length);
     }
+    pwrite_file_.PrewriteAfter(offset + length);
     return std::span(memory_ + offset, length);
   }
 
@@ -325,7 +345,8 @@ class MappedLogFile final : public LogFile {
   }
 
   bool WriteZeros(std::uint64_t begin, std::uint64_t end) {
-    return posix::WriteZeros(pwrite_file_.descriptor(), pwrite_file_.path(), begin, end)
+    return posix::WriteZeros(pwrite_file_.descriptor(), pwrite_file_.path(),
+                             {begin, end, kZerosBytes})
         .has_value();
   }
 
@@ -385,7 +406,7 @@ Result<bool> Fill(int descriptor, const std::string& path, std::uint64_t capacit
   const int result = RetryOnEintr([&] { return AllocateSpace(descriptor, capacity); });
   FIRN_TRY_ASSIGN(const bool allocated, WasAllocated(result, path));
   if (!allocated) {
-    FIRN_TRY(WriteZeros(descriptor, path, 0, capacity));
+    FIRN_TRY(WriteZeros(descriptor, path, {0, capacity, kZerosBytes}));
   }
   return allocated;
 }
