@@ -7,6 +7,7 @@ import pytest_asyncio
 
 import firn
 import network
+import small_disk
 from cluster import Cluster
 
 # The specification's memtable is 4 MiB. With this one, ten thousand small keys cause about twenty
@@ -37,6 +38,14 @@ def _grown(request):
 async def _cluster(request, grown):
     async with grown(Cluster(**SETTINGS), request.config.getoption("--nodes")) as cluster:
         yield cluster
+
+
+@pytest.fixture(name="mounts", scope="session")
+def _mounts():
+    try:
+        small_disk.mount_apart()
+    except small_disk.Unavailable as unavailable:
+        pytest.skip(str(unavailable))
 
 
 @pytest.fixture(name="hosts", scope="session")

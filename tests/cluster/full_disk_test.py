@@ -26,14 +26,6 @@ WRITES = 100
 SETTINGS = {"memtable": "1MiB", "memory": "16MiB", "log_segment": "1MiB", "log_kept": "2MiB"}
 
 
-@pytest.fixture(name="mounts", scope="session")
-def _mounts():
-    try:
-        small_disk.mount_apart()
-    except small_disk.Unavailable as unavailable:
-        pytest.skip(str(unavailable))
-
-
 @pytest.fixture(name="disk")
 def _disk(mounts):  # pylint: disable=unused-argument
     with tempfile.TemporaryDirectory(prefix="firn-disk-") as directory:
