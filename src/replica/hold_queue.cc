@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/no_wait_hold.h"
 #include "limits/limit.h"
 #include "replica/state/session_table.h"
 #include "replica/types/database_commands.h"
@@ -119,6 +120,8 @@ void HoldQueue::SubmitWrite(const Command& command, CommandWaiter& waiter) {
   }
   if (FindBlocker(write) == 0) {
     PassOn(command, waiter, write.own_hold);
+  } else if (written.hold == kNoWaitHoldId && write.own_hold == 0) {
+    waiter.OnReply(HeldReply());
   } else {
     Enqueue(std::move(write), command, waiter);
   }
