@@ -55,10 +55,9 @@ struct OutgoingRequest {
 using InterruptCheck = bool (*)();
 inline constexpr std::chrono::milliseconds kInterruptCheckInterval{100};
 
-// The state of one blocking call. Only the transport uses the members, under its own lock.
+// The state of one blocking call. Only the transport uses it, under its own lock.
 struct Waiter {
   bool is_done = false;
-  ConditionVariable wakeup{};
 };
 
 // The responses to one request, read in order. Destruction cancels the rest.

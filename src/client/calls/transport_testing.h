@@ -55,7 +55,7 @@ class PassiveTransport : public Transport {
       {
         const MutexLock lock(waiters_mutex_);
         if (!waiter.is_done) {
-          waiter.wakeup.WaitFor(waiters_mutex_, std::chrono::milliseconds(1));
+          notified_.WaitFor(waiters_mutex_, std::chrono::milliseconds(1));
         }
         if (waiter.is_done) {
           return true;
@@ -69,11 +69,12 @@ class PassiveTransport : public Transport {
   void Notify(Waiter& waiter) override {
     const MutexLock lock(waiters_mutex_);
     waiter.is_done = true;
-    waiter.wakeup.NotifyOne();
+    notified_.NotifyAll();
   }
 
  private:
   Mutex waiters_mutex_;
+  ConditionVariable notified_;
 };
 
 // Returns the scripted responses in order, then stops responding. Opening a stream is recorded in

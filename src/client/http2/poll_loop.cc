@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/http2/poll_loop.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace firn::client::http2 {
@@ -21,13 +22,21 @@ class PollLoop::Presence {
     }
   }
   ~Presence() {
-    const MutexLock lock(loop_.mutex_);
-    if (kind_ == kCalling) {
+    Wakeup successor;
+    {
+      const MutexLock lock(loop_.mutex_);
+      if (kind_ == kChecking) {
+        --loop_.checking_;
+        return;
+      }
       --loop_.callers_;
-      loop_.HandOver();
-    } else {
-      --loop_.checking_;
+      successor = loop_.TakeSuccessor();
+      if (successor == nullptr) {
+        loop_.HandOver();
+        return;
+      }
     }
+    successor->Set();
   }
   Presence(const Presence&) = delete;
   Presence& operator=(const Presence&) = delete;
@@ -87,9 +96,7 @@ bool PollLoop::WaitUntil(Waiter& waiter, Instant until) {
   while (!waiter.is_done) {
     bool is_signalled = false;
     if (is_polling_) {
-      sleepers_.push_back(&waiter);
-      SleepUntil(waiter.wakeup, until);
-      std::erase(sleepers_, &waiter);
+      SleepUntil(waiter, until);
     } else {
       is_signalled = Poll(until, true);
     }
@@ -100,22 +107,47 @@ bool PollLoop::WaitUntil(Waiter& waiter, Instant until) {
   return true;
 }
 
-void PollLoop::SleepUntil(ConditionVariable& wakeup, Instant until) {
+void PollLoop::SleepUntil(const Waiter& waiter, Instant until) {
+  const auto wakeup = std::make_shared<OneShotEvent>();
+  sleepers_.push_back({&waiter, wakeup});
+  mutex_.Unlock();
   if (until == kNever) {
-    wakeup.Wait(mutex_);
+    wakeup->Wait(std::nullopt);
   } else if (const Instant now = clock_->Now(); now < until) {
-    wakeup.WaitFor(mutex_, until - now);
+    wakeup->Wait(until - now);
   }
+  mutex_.Lock();
+  TakeSleeper(waiter);
+}
+
+PollLoop::Wakeup PollLoop::TakeSleeper(const Waiter& waiter) {
+  const auto sleeper = std::ranges::find(sleepers_, &waiter, &Sleeper::waiter);
+  if (sleeper == sleepers_.end()) {
+    return nullptr;
+  }
+  Wakeup wakeup = std::move(sleeper->wakeup);
+  sleepers_.erase(sleeper);
+  return wakeup;
+}
+
+PollLoop::Wakeup PollLoop::TakeSuccessor() {
+  if (sleepers_.empty() || HasActiveThread()) {
+    return nullptr;
+  }
+  return TakeSleeper(*sleepers_.back().waiter);  // The newest call probably ends last.
 }
 
 void PollLoop::Notify(Waiter& waiter) {
-  const MutexLock lock(mutex_);
-  waiter.is_done = true;
-  if (std::erase(sleepers_, &waiter) > 0) {
-    waiter.wakeup.NotifyOne();
-  } else {
-    pool_.poller().Wake();
+  Wakeup wakeup;
+  {
+    const MutexLock lock(mutex_);
+    waiter.is_done = true;
+    wakeup = TakeSleeper(waiter);
+    if (wakeup == nullptr) {
+      return pool_.poller().Wake();
+    }
   }
+  wakeup->Set();
 }
 
 bool PollLoop::Poll(Instant until, bool waits_if_idle) noexcept {
@@ -156,14 +188,17 @@ bool PollLoop::HasBackgroundWork() const {
   return pool_.exchange_count() + commands_.size() > callers_;
 }
 
+// A caller that is awake will poll or hand over in turn.
+bool PollLoop::HasActiveThread() const {
+  return is_polling_ || callers_ > checking_ + sleepers_.size();
+}
+
 bool PollLoop::HandOver() {
-  // A caller that is awake will poll or hand over in turn.
-  if (is_polling_ || callers_ > checking_ + sleepers_.size()) {
+  if (HasActiveThread()) {
     return true;
   }
-  if (!sleepers_.empty()) {
-    sleepers_.back()->wakeup.NotifyOne();  // The newest call probably ends last.
-    sleepers_.pop_back();
+  if (const Wakeup successor = TakeSuccessor()) {
+    successor->Set();
     return true;
   }
   if (is_stopping_ || (!HasBackgroundWork() && NextAlarm() >= background_wakes_at_)) {
@@ -190,7 +225,8 @@ void PollLoop::ServeInBackground() {
     // An alarm that is already due belongs to a caller.
     background_wakes_at_ = NextAlarm() > now ? NextAlarm() : kNever;
     HandOver();
-    SleepUntil(background_wakeup_, background_wakes_at_);
+    background_wakes_at_ == kNever ? background_wakeup_.Wait(mutex_)
+                                   : background_wakeup_.WaitFor(mutex_, background_wakes_at_ - now);
   }
 }
 

@@ -20,6 +20,7 @@
 
 #include "base/mutex.h"
 #include "client/http2/channel_pool.h"
+#include "env/one_shot_event.h"
 #include "env/owned_thread.h"
 
 namespace firn::client::http2 {
@@ -42,15 +43,25 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
 
  private:
   class Presence;
+  // Shared, so that it can be set after unlocking. Otherwise its thread would block on the mutex.
+  using Wakeup = std::shared_ptr<OneShotEvent>;
+  struct Sleeper {
+    const Waiter* waiter;
+    Wakeup wakeup;
+  };
 
   // Returns false at `until` or after a signal.
   bool WaitUntil(Waiter& waiter, Instant until) FIRN_EXCLUDES(mutex_);
-  void SleepUntil(ConditionVariable& wakeup, Instant until) FIRN_REQUIRES(mutex_);
+  void SleepUntil(const Waiter& waiter, Instant until) FIRN_REQUIRES(mutex_);
+  // These two return null if no thread is to be woken.
+  Wakeup TakeSleeper(const Waiter& waiter) FIRN_REQUIRES(mutex_);
+  Wakeup TakeSuccessor() FIRN_REQUIRES(mutex_);
   // Unlocks for one round as the polling thread. Returns true if a signal ended it.
   bool Poll(Instant until, bool waits_if_idle) noexcept FIRN_REQUIRES(mutex_);
   // Finds a thread for the remaining work. Returns false if the system refuses to start one.
   bool HandOver() FIRN_REQUIRES(mutex_);
   void ServeInBackground() FIRN_EXCLUDES(mutex_);
+  bool HasActiveThread() const FIRN_REQUIRES(mutex_);
   bool HasBackgroundWork() const FIRN_REQUIRES(mutex_);
   Instant NextAlarm() const FIRN_REQUIRES(mutex_);
 
@@ -66,7 +77,7 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   // The threads in Await. Each one polls or calls HandOver soon, unless it is a sleeper.
   std::size_t callers_ FIRN_GUARDED_BY(mutex_) = 0;
   std::size_t checking_ FIRN_GUARDED_BY(mutex_) = 0;  // The callers that run an InterruptCheck.
-  std::vector<Waiter*> sleepers_ FIRN_GUARDED_BY(mutex_);
+  std::vector<Sleeper> sleepers_ FIRN_GUARDED_BY(mutex_);
   bool is_cancelled_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_stopping_ FIRN_GUARDED_BY(mutex_) = false;
 
