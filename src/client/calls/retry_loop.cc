@@ -58,9 +58,9 @@ std::uint64_t ParseSession(const std::string& response) {
 
 class RetryLoop::Call : public std::enable_shared_from_this<Call> {
  public:
-  Call(RetryLoop& retry_loop, CallSpec spec, Done done)
+  Call(RetryLoop& retry_loop, CallSpec&& spec, Done done)
       : retry_loop_(retry_loop), spec_(std::move(spec)), done_(std::move(done)) {
-    began_ = Now();
+    began_ = Now() - spec_.time_spent;
     deadline_ = began_ + timeout();
   }
 
@@ -257,6 +257,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   void TakeRequestId() {
+    if (const std::optional<RequestTag> tag = sessions().TryTake()) {
+      return OnRequestId(*tag);
+    }
     Queue([this, has_full_time = Remaining() + kQueueGrace >= retry_loop_.options_.timeout] {
       const bool opens = sessions().Take([self = shared_from_this()](const Reply<RequestTag>& tag) {
         if (self->Unpark()) {
@@ -327,7 +330,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     outgoing.timeout = AttemptTime(remaining);
     outgoing.timeout_max =
         remaining + std::max(spec_.transfer_timeout - timeout(), milliseconds(0));
-    auto done = [self = shared_from_this()](Attempt attempt) {
+    auto done = [self = shared_from_this()](Attempt&& attempt) {
       self->OnAttemptDone(std::move(attempt));
     };
     if (spec_.send) {
@@ -336,7 +339,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     retry_loop_.deps_.transport->Send(std::move(outgoing), std::move(done));
   }
 
-  void OnAttemptDone(Attempt attempt) {
+  void OnAttemptDone(Attempt&& attempt) {
     if (!attempt.endpoint.empty()) {
       endpoint_ = attempt.endpoint;
     }
@@ -530,12 +533,12 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
 
   void Fail(FailureKind kind, const std::string& context) { Finish(FailureOf(kind, context)); }
 
-  void Finish(Reply<Answer> reply) {
+  void Finish(Reply<Answer>&& reply) {
     Deliver(std::move(reply));
     retry_loop_.OnCallFinished(*this);
   }
 
-  void Deliver(Reply<Answer> reply) {
+  void Deliver(Reply<Answer>&& reply) {
     if (tag_.session != 0) {
       sessions().Return(tag_);
     }

@@ -52,6 +52,7 @@ struct CallSpec {
   // If this exceeds the call's timeout, an attempt may use it while a transfer makes progress.
   std::chrono::milliseconds transfer_timeout{0};
   std::optional<std::uint64_t> only_cluster{};  // The call fails once this cluster is replaced.
+  std::chrono::nanoseconds time_spent{0};       // The call began this much earlier.
 };
 
 // The context of a failure after an interrupt or a drain.

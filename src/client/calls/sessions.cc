@@ -7,23 +7,38 @@
 
 namespace firn::client {
 
-bool Sessions::Serve(std::vector<Grant>& grants) {
+std::size_t Sessions::CountInFlight() const {
   std::size_t in_flight = 0;
   for (const Session& session : sessions_) {
     in_flight += session.in_use.size();
   }
-  for (; !waiting_.empty() && in_flight < kWindow; ++in_flight) {
-    const auto session = std::ranges::find_if(sessions_, &Session::has_room);
-    if (session == sessions_.end()) {
-      return in_flight <= kWindow / 2 && sessions_.size() < kSessionsMax &&
+  return in_flight;
+}
+
+std::optional<RequestTag> Sessions::Allocate() {
+  const auto session = std::ranges::find_if(sessions_, &Session::has_room);
+  if (session == sessions_.end() || CountInFlight() >= kWindow) {
+    return std::nullopt;
+  }
+  session->in_use.insert(session->in_use.end(), ++session->last_sequence);
+  return RequestTag{.session = session->id, .sequence = session->last_sequence};
+}
+
+bool Sessions::Serve(std::vector<Grant>& grants) {
+  for (; !waiting_.empty(); waiting_.pop_front()) {
+    const std::optional<RequestTag> tag = Allocate();
+    if (!tag) {
+      return CountInFlight() <= kWindow / 2 && sessions_.size() < kSessionsMax &&
              !std::exchange(is_opening_, true);
     }
-    session->in_use.insert(session->in_use.end(), ++session->last_sequence);
-    grants.push_back({std::move(waiting_.front()),
-                      RequestTag{.session = session->id, .sequence = session->last_sequence}});
-    waiting_.pop_front();
+    grants.push_back({std::move(waiting_.front()), *tag});
   }
   return false;
+}
+
+std::optional<RequestTag> Sessions::TryTake() {
+  const MutexLock lock(mutex_);
+  return waiting_.empty() ? Allocate() : std::nullopt;
 }
 
 void Sessions::Deliver(const std::vector<Grant>& grants, bool must_open) {

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -41,6 +42,8 @@ class Sessions {
 
   // Returns whether it has called `open`.
   bool Take(Callback callback) FIRN_EXCLUDES(mutex_);
+  // Returns an id if Take would grant one at once.
+  std::optional<RequestTag> TryTake() FIRN_EXCLUDES(mutex_);
   // Releases the id of a finished request, which must not be retried.
   void Return(const RequestTag& tag) FIRN_EXCLUDES(mutex_);
   // A failure is reported to all waiters.
@@ -66,6 +69,8 @@ class Sessions {
     std::uint64_t last_sequence = 0;
     std::set<std::uint64_t> in_use{};
   };
+  std::size_t CountInFlight() const FIRN_REQUIRES(mutex_);
+  std::optional<RequestTag> Allocate() FIRN_REQUIRES(mutex_);
   // Grants ids to waiters as the windows allow. Returns whether a session must be opened.
   bool Serve(std::vector<Grant>& grants) FIRN_REQUIRES(mutex_);
   void Deliver(const std::vector<Grant>& grants, bool must_open) FIRN_EXCLUDES(mutex_);
