@@ -217,6 +217,59 @@ def test_writes_apply_once_when_the_only_named_member_fails(fail: Callable[[Node
                 snapshot.get("n")
 
 
+def test_grouped_calls_apply_once_and_read_their_writes_across_a_failover() -> None:
+    with (Node(tick="30ms") as leader, Node(tick="30ms", join=leader.client),
+          Node(tick="30ms", join=leader.client)):
+        until(lambda: sum(not each.is_learner for each in leader.status().members) == 3, "voters")
+        with firn.open(leader.url()) as db, ThreadPoolExecutor(48) as pool:
+            def count(thread: int) -> None:
+                for step in range(1, 41):
+                    if (thread, step) == (47, 10):
+                        leader.kill()
+                    db.add(str(thread), 1)
+                    assert int(db[str(thread)]) == step
+
+            list(pool.map(count, range(48)))
+
+
+def test_a_held_key_delays_no_other_write_of_its_group() -> None:
+    # With this tick, a write that waits for the hold gets no answer before the hold ends.
+    with (Node(tick="200ms") as node, grpc.insecure_channel(node.client) as channel,
+          firn.open(node.url()) as db, ThreadPoolExecutor(48) as pool):
+        db["held"] = "0"
+        read = database_pb2_grpc.DatabaseServiceStub(channel).Read
+        read(database_pb2.ReadRequest(
+            hold={"id": 1, "spans": [{"keyspace": {}, "key": b"held"}], "timeout_ms": 5000}))
+        writes = [pool.submit(db.add, "free" if i % 20 else "held", 1) for i in range(400)]
+        for i, write in enumerate(writes):
+            if i % 20:
+                write.result()
+                read(database_pb2.ReadRequest(hold={"id": 1, "timeout_ms": 5000}))
+        assert (db["free"], db["held"]) == (b"380", b"0")
+        read(database_pb2.ReadRequest(release_hold_id=1))
+        pool.shutdown()
+        assert db["held"] == b"20"
+
+
+def test_grouped_calls_keep_their_own_outcomes() -> None:
+    with Node() as node, firn.open(node.url()) as db, ThreadPoolExecutor(48) as pool:
+        dropped = db.keyspace("dropped")
+        db.drop_keyspace("dropped")
+        db["large"] = large = bytes(1 << 20)
+
+        def call(number: int) -> None:
+            db[str(number)] = str(number)
+            if number % 300 == 100:
+                pytest.raises(firn.NotFound, dropped.put, "k", "v")
+                assert db["large"] == large
+            elif number % 300 == 200:
+                pytest.raises(firn.InvalidArgument, db.put, "", "v")
+                pytest.raises(firn.InvalidArgument, db.get, "")
+            assert int(db[str(number)]) == number
+
+        list(pool.map(call, range(2000)))
+
+
 @contextlib.contextmanager
 def lossy_proxy(node: Node, must_lose: Callable[[], bool]) -> Iterator[str]:
     """Closes a connection in place of a response."""

@@ -9,6 +9,7 @@
 #include "client/database/call_specs.h"
 #include "client/database/discovery.h"
 #include "client/database/errors.h"
+#include "client/database/group_call.h"
 #include "client/database/login.h"
 #include "client/database/requests.h"
 #include "client/database/responses.h"
@@ -82,8 +83,7 @@ Result<Routes> ClusterLink::Connect() {
   return routes;
 }
 
-void ClusterLink::RefreshRoutesIfDue() {
-  const std::chrono::nanoseconds now = dependencies_.clock->Now();
+void ClusterLink::RefreshRoutesIfDue(std::chrono::nanoseconds now) {
   std::chrono::nanoseconds due = routes_expire_at_.load(std::memory_order_relaxed);
   if (now < due || !routes_expire_at_.compare_exchange_strong(due, now + kRoutesLifetime)) {
     return;
@@ -100,7 +100,8 @@ void ClusterLink::RefreshRoutesIfDue() {
   });
 }
 
-Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder encode) {
+Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder encode,
+                                              std::chrono::nanoseconds time_spent) {
   const std::chrono::nanoseconds start = dependencies_.clock->Now();
   FIRN_TRY(outage_.Admit(start));
   CallErrors errors(method.retry != RetryPolicy::kAlways);
@@ -112,15 +113,41 @@ Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder 
                                       .is_interrupted = setup_.is_interrupted,
                                       .review = review,
                                       .waits_for_holds = true,
-                                      .ends_at_drain = true});
+                                      .ends_at_drain = true,
+                                      .time_spent = time_spent});
+  return FinishCall(std::move(answer), errors, start - time_spent);
+}
+
+CallGrouper::Setup ClusterLink::GrouperSetup(bool is_write) {
+  return {.dependencies = dependencies_,
+          .is_interrupted = setup_.is_interrupted,
+          .is_write = is_write,
+          .start = std::bind_front(&ClusterLink::StartGroup, this, is_write)};
+}
+
+void ClusterLink::StartGroup(bool is_write, std::string parts, CallGrouper::Done done) {
+  const auto call = std::make_shared<GroupCall>(is_write, std::move(parts));
+  const std::chrono::nanoseconds start = dependencies_.clock->Now();
+  auto finish = [this, call, start, done = std::move(done)](Reply<Answer> answer) {
+    if (!answer && call->ShouldSplit(answer.error())) {
+      return done({});
+    }
+    done(call->ReplyOf(FinishCall(std::move(answer), call->errors(), start)));
+  };
+  loop_.Start(call->Spec(loop_.transport()), std::move(finish));
+}
+
+Result<ClusterLink::Answer> ClusterLink::FinishCall(Reply<Answer> answer, const CallErrors& errors,
+                                                    std::chrono::nanoseconds start) {
+  const std::chrono::nanoseconds now = dependencies_.clock->Now();
   const bool is_unanswered = !answer && (answer.error().kind == FailureKind::kUnavailable ||
                                          answer.error().kind == FailureKind::kUnknownOutcome);
-  is_unanswered ? outage_.NoteNoAnswer(start) : outage_.NoteAnswer(dependencies_.clock->Now());
+  is_unanswered ? outage_.NoteNoAnswer(start) : outage_.NoteAnswer(now);
   if (!answer) {
     const bool was_drained = is_closed_ && answer.error().kind == FailureKind::kUnavailable;
     return was_drained ? ClosedError() : errors.ErrorOf(answer.error());
   }
-  RefreshRoutesIfDue();
+  RefreshRoutesIfDue(now);
   return std::move(*answer);
 }
 

@@ -14,7 +14,9 @@
 #include "base/fork.h"
 #include "client/calls/retry_loop.h"
 #include "client/database/background_calls.h"
+#include "client/database/call_grouper.h"
 #include "client/database/cluster_url.h"
+#include "client/database/errors.h"
 #include "client/database/leases.h"
 #include "client/database/outage.h"
 
@@ -39,20 +41,29 @@ class ClusterLink {
 
   // Finds the members. Unlike other calls, it fails soon if every address refuses connections.
   Result<Routes> Connect();
-  // Calls any member.
-  Result<Answer> Call(const MethodInfo& method, Encoder encode);
+  // Calls any member. `time_spent` counts against the deadline.
+  Result<Answer> Call(const MethodInfo& method, Encoder encode,
+                      std::chrono::nanoseconds time_spent = {});
   // Reads from a snapshot's member. Fails with kSnapshotLost if that member is dead, or if it hangs
   // and the cluster has others.
   Result<Answer> ReadAt(const std::string& endpoint, const Encoder& encode);
   // Afterwards only ReadAt works.
   void Close();
 
+  // During an outage, each call must pass Outage::Admit on its own.
+  bool may_group() const { return !outage_.is_ongoing(); }
+  CallGrouper& gets() { return gets_; }
+  CallGrouper& writes() { return writes_; }
   Leases& leases() { return leases_; }
   std::string next_endpoint() const { return loop_.leader(); }  // Empty if unknown.
 
  private:
   void LogIn(std::chrono::milliseconds timeout, Tokens::Callback done);
-  void RefreshRoutesIfDue();
+  void RefreshRoutesIfDue(std::chrono::nanoseconds now);
+  Result<Answer> FinishCall(Reply<Answer> answer, const CallErrors& errors,
+                            std::chrono::nanoseconds start);
+  CallGrouper::Setup GrouperSetup(bool is_write);
+  void StartGroup(bool is_write, std::string parts, CallGrouper::Done done);
   Result<Answer> TryMember(CallSpec spec, std::chrono::milliseconds transfer_timeout);
 
   const LinkSetup setup_;
@@ -61,6 +72,8 @@ class ClusterLink {
   BackgroundCalls background_{loop_};
   Leases leases_{background_, dependencies_};
   Outage outage_{setup_.url.timeout, setup_.call_age};
+  CallGrouper gets_{GrouperSetup(false)};
+  CallGrouper writes_{GrouperSetup(true)};
   std::atomic<bool> is_closed_{false};
   std::atomic<std::chrono::nanoseconds> routes_expire_at_{std::chrono::nanoseconds::min()};
 };

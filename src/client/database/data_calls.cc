@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/database/data_calls.h"
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -70,7 +71,8 @@ Result<DecodedRead> DecodeInto(remote::ReadResponse& response, ClusterLink::Answ
 
 Result<remote::ReadResponse> ReadAnyMember(const SharedLink& shared,
                                            const remote::ReadRequest& request,
-                                           std::uint64_t hold_id) {
+                                           std::uint64_t hold_id,
+                                           std::chrono::nanoseconds time_spent = {}) {
   ClusterLink& link = **shared;
   // A release would have to wait for the hold.
   CarriedRelease release(link, hold_id == 0 ? NextRelease(link) : std::nullopt);
@@ -79,7 +81,7 @@ Result<remote::ReadResponse> ReadAnyMember(const SharedLink& shared,
                            .releases = release.tokens()};
   const auto encode = [&](const RequestTag&) { return EncodeRead(request, leases); };
   const MethodInfo method{.path = kReadMethod.path, .is_local = hold_id == 0};
-  FIRN_TRY_ASSIGN(ClusterLink::Answer answer, link.Call(method, encode));
+  FIRN_TRY_ASSIGN(ClusterLink::Answer answer, link.Call(method, encode, time_spent));
   release.OnAnswer(answer);
   remote::ReadResponse response;
   FIRN_TRY_ASSIGN(const DecodedRead read, DecodeInto(response, answer, request));
@@ -105,17 +107,82 @@ Result<void> CheckCommitSize(const remote::CommitRequest& request) {
   return {};
 }
 
-Result<void> CommitAtLeader(ClusterLink& link, const remote::CommitRequest& request,
-                            std::uint64_t hold_id, CarriedRelease& release) {
+Result<ClusterLink::Answer> CommitAtLeader(ClusterLink& link, const remote::CommitRequest& request,
+                                           const LeaseFields& leases,
+                                           std::chrono::nanoseconds time_spent) {
   FIRN_TRY(CheckCommitSize(request));
-  const LeaseFields leases{.hold_id = hold_id, .releases = release.tokens()};
   const auto encode = [&](const RequestTag& tag) {
     return WithRequestId(EncodeCommit(request, leases), RequestIdField::kCommit, tag);
   };
   const MethodInfo method = request.mutations.empty() ? kCommitMethod : AsWrite(kCommitMethod);
-  FIRN_TRY_ASSIGN(const ClusterLink::Answer answer, link.Call(method, encode));
-  release.OnAnswer(answer);
+  return link.Call(method, encode, time_spent);
+}
+
+Result<void> CommitAlone(ClusterLink& link, const remote::CommitRequest& request,
+                         std::chrono::nanoseconds time_spent) {
+  auto* const snapshot = static_cast<MemberSnapshot*>(request.snapshot);
+  if (snapshot != nullptr && snapshot->is_inherited()) {
+    return InheritedSnapshot();
+  }
+  const bool releases =
+      snapshot != nullptr && request.releases_snapshot && snapshot->ClaimRelease();
+  CarriedRelease release(link, releases ? snapshot->name() : NextRelease(link));
+  const std::uint64_t hold_id = snapshot == nullptr ? 0 : snapshot->ClaimHold();
+  const Result<ClusterLink::Answer> committed =
+      CommitAtLeader(link, request, {.hold_id = hold_id, .releases = release.tokens()}, time_spent);
+  if (hold_id != 0) {
+    const bool has_ended = committed || committed.error().code == ErrorCode::kConflict;
+    has_ended ? link.leases().ForgetHold(hold_id) : link.leases().ReleaseHold(hold_id);
+  }
+  if (!committed) {
+    return committed.error();
+  }
+  release.OnAnswer(*committed);
   return {};
+}
+
+// Larger operations gain little from a group, and would delay it.
+constexpr std::size_t kGroupedBytesMax = 4 << 10;
+
+bool IsPlainGet(const remote::ReadRequest& request) {
+  return request.opens == remote::ReadRequest::Opens::kNever && request.queries.size() == 1 &&
+         request.queries.front().span.is_key &&
+         request.queries.front().span.lower.size() <= kGroupedBytesMax;
+}
+
+// A batch keeps its own commit, whose bounds a stream of changes shows. An append may have to wait
+// for the disk, because the members check the size of its value.
+bool IsPlainWrite(const remote::CommitRequest& request) {
+  using enum BatchEntry::Kind;
+  if (request.snapshot != nullptr || !request.checks.empty() || request.mutations.size() != 1) {
+    return false;
+  }
+  const remote::Mutation& mutation = request.mutations.front();
+  return (mutation.kind == kPut || mutation.kind == kDelete || mutation.kind == kAdd) &&
+         mutation.key.size() + mutation.value.size() <= kGroupedBytesMax;
+}
+
+Result<remote::ReadResponse> GetInGroup(const SharedLink& shared,
+                                        const remote::ReadRequest& request) {
+  CallGrouper& gets = (*shared)->gets();
+  CallGrouper::Caller caller(
+      gets, [&](std::string& parts) { AppendQuery(parts, request.queries.front()); });
+  FIRN_TRY_ASSIGN(const GroupReply* const reply, caller.Await());
+  if (reply != nullptr && reply->read.results.size() == caller.group_size()) {
+    if (Result<DecodedRead> read = DecodeRead(reply->read.results[caller.index()], request)) {
+      return remote::ReadResponse{
+          .results = std::move(read->results), .point = reply->read.point, .buffer = reply->buffer};
+    }
+    gets.Pause();  // Large values have filled the page before this key.
+  }
+  return ReadAnyMember(shared, request, 0, caller.time_spent());
+}
+
+Result<void> WriteInGroup(ClusterLink& link, const remote::CommitRequest& request) {
+  CallGrouper::Caller caller(
+      link.writes(), [&](std::string& parts) { AppendMutation(parts, request.mutations.front()); });
+  FIRN_TRY_ASSIGN(const GroupReply* const reply, caller.Await());
+  return reply != nullptr ? Result<void>() : CommitAlone(link, request, caller.time_spent());
 }
 
 }  // namespace
@@ -123,7 +190,8 @@ Result<void> CommitAtLeader(ClusterLink& link, const remote::CommitRequest& requ
 Result<remote::ReadResponse> ReadCurrent(const SharedLink& shared,
                                          const remote::ReadRequest& request) {
   if (request.hold.empty()) {
-    return ReadAnyMember(shared, request, 0);
+    return IsPlainGet(request) && (*shared)->may_group() ? GetInGroup(shared, request)
+                                                         : ReadAnyMember(shared, request, 0);
   }
   FIRN_CHECK(request.opens == remote::ReadRequest::Opens::kAlways);
   Leases& leases = (*shared)->leases();
@@ -151,20 +219,8 @@ Result<remote::ReadResponse> ReadSnapshot(const remote::ReadRequest& request) {
 }
 
 Result<void> SendCommit(ClusterLink& link, const remote::CommitRequest& request) {
-  auto* const snapshot = static_cast<MemberSnapshot*>(request.snapshot);
-  if (snapshot != nullptr && snapshot->is_inherited()) {
-    return InheritedSnapshot();
-  }
-  const bool releases =
-      snapshot != nullptr && request.releases_snapshot && snapshot->ClaimRelease();
-  CarriedRelease release(link, releases ? snapshot->name() : NextRelease(link));
-  const std::uint64_t hold_id = snapshot == nullptr ? 0 : snapshot->ClaimHold();
-  Result<void> committed = CommitAtLeader(link, request, hold_id, release);
-  if (hold_id != 0) {
-    const bool has_ended = committed || committed.error().code == ErrorCode::kConflict;
-    has_ended ? link.leases().ForgetHold(hold_id) : link.leases().ReleaseHold(hold_id);
-  }
-  return committed;
+  return IsPlainWrite(request) && link.may_group() ? WriteInGroup(link, request)
+                                                   : CommitAlone(link, request, {});
 }
 
 }  // namespace firn::client

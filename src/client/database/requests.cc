@@ -174,6 +174,16 @@ std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields
   });
 }
 
+void AppendQuery(std::string& request, const remote::Query& query) {
+  Writer message(request);
+  AddQuery(message, query);
+}
+
+void AppendMutation(std::string& request, const remote::Mutation& mutation) {
+  Writer message(request);
+  AddMutation(message, mutation);
+}
+
 std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id) {
   return BuildRequest([&](Writer& message) {
     message.add_uint64(fields::changes_request::kAfterRevision, after_revision);

@@ -23,6 +23,12 @@ struct DecodedRead {
 };
 Result<DecodedRead> DecodeRead(std::string_view bytes, const remote::ReadRequest& request);
 
+struct ReadParts {
+  std::vector<std::string_view> results{};  // Each is a response with one result, for DecodeRead.
+  remote::ReadPoint point{};
+};
+Result<ReadParts> SplitRead(std::string_view bytes);
+
 // Leaves the page's buffer unset. An operation of a newer release is kUnsupported.
 Result<remote::ChangePage> DecodeChanges(std::string_view bytes, std::uint64_t after_revision);
 

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The request of a group (call_grouper.h). It is retried like any other, but ends at a failure that
+// one caller may have caused, so that each caller can get its own outcome.
+#pragma once
+
+#include <string>
+
+#include "client/calls/retry_loop.h"
+#include "client/database/call_grouper.h"
+#include "client/database/errors.h"
+
+namespace firn::client {
+
+class GroupCall {
+ public:
+  GroupCall(bool is_write, std::string parts);
+
+  // This object must outlive the call.
+  CallSpec Spec(Transport& transport);
+  // Whether nothing was written, and some callers may succeed on their own.
+  bool ShouldSplit(const Failure& failure) const;
+  GroupReply ReplyOf(Result<RetryLoop::Answer> answer) const;
+  const CallErrors& errors() const { return errors_; }
+
+ private:
+  void Review(const Attempt& attempt, Diagnosis& diagnosis);
+
+  const bool is_write_;
+  const std::string parts_;
+  CallErrors errors_{is_write_};
+  bool may_have_written_ = false;  // Then only the same request id may carry these writes.
+  bool lacks_keyspace_ = false;  // The log says so, and thus no earlier attempt has written either.
+};
+
+}  // namespace firn::client
