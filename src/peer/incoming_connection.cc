@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "peer/incoming_connection.h"
 
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
 #include <asio/post.hpp>
 #include <cstring>
 #include <utility>
@@ -15,6 +18,7 @@ namespace firn {
 namespace {
 
 constexpr std::size_t kReadBytes = std::size_t{64} << 10;
+constexpr std::size_t kReadsPerAckDelay = 64;  // See DelayAcks.
 
 std::string RemoteAddress(PeerSocket& socket) {
   asio::error_code error;
@@ -35,6 +39,7 @@ IncomingConnection::IncomingConnection(TransportCore& core, PeerSocket socket, b
                                        PeerAcceptor& acceptor)
     : PeerStream(core, std::move(socket), has_tls),
       acceptor_(acceptor),
+      descriptor_(socket_.native_handle()),
       from_(RemoteAddress(socket_)),
       decoder_(core.config.frame_bytes_max) {}
 
@@ -176,11 +181,21 @@ void IncomingConnection::Read() {
   });
 }
 
+// Linux acknowledges every small segment on a connection that carries no replies. This makes it
+// acknowledge every second one, as on other connections. It forgets the option after a pause.
+void IncomingConnection::DelayAcks() {
+  if (++reads_ % kReadsPerAckDelay == 0) {
+    const int off = 0;
+    static_cast<void>(::setsockopt(descriptor_, IPPROTO_TCP, TCP_QUICKACK, &off, sizeof off));
+  }
+}
+
 // Event handlers and their deferred work cannot close this connection: the transport's methods only
 // write to outgoing connections or post tasks.
 Result<void> IncomingConnection::Deliver(std::string_view bytes) {
   const DeferralScope scope;
   has_read_ = true;
+  DelayAcks();
   unreported_bytes_ += bytes.size();
   if (hello_.channel == PeerChannel::kData && unreported_bytes_ >= kLinkProgressBytes) {
     unreported_bytes_ = 0;

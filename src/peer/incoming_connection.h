@@ -35,16 +35,19 @@ class IncomingConnection final : public PeerStream {
   void SendAnswer(const Answer& answer);
   void Read();
   Result<void> Deliver(std::string_view bytes);
+  void DelayAcks();
   void StartIdleTimer();
   void End();
 
   PeerAcceptor& acceptor_;
+  const int descriptor_;
   std::string from_;         // The other side's address, for the log.
   bool is_open_ = false;     // Admitted; the answer may still be in flight.
   bool is_reading_ = false;  // Reading frames.
   bool has_read_ = false;    // Data arrived since the timer was last set.
   Hello hello_;
   FrameDecoder decoder_;
+  std::size_t reads_ = 0;
   std::size_t unreported_bytes_ = 0;  // See PeerEvents::progressed.
 };
 
