@@ -55,6 +55,7 @@ TEST(PeerTransport, PreservesOrderWithinAPriority) {
   for (int i = 0; i < 5000; ++i) {
     ASSERT_EQ(two.Take().bytes, std::to_string(i));
   }
+  WaitUntil([&] { return one.statistics().frames_sent >= 5000; });  // Counted after the write.
   EXPECT_EQ(one.statistics().frames_sent, 5000u);
   EXPECT_EQ(two.statistics().incoming_open, 1u);
 }
