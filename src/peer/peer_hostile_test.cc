@@ -270,6 +270,19 @@ TEST(PeerFrames, TruncatedFrameIsNotDelivered) {
   EXPECT_FALSE(one.has_received());
 }
 
+TEST(PeerFrames, AnEndThatArrivesWithTheLastFrameIsNoticed) {
+  auto config = TestNode::Config(1);
+  config.silence_max = std::chrono::hours(1);
+  const auto one = PeerTransport::Listen(config).value();
+  const net::RawSocket socket = net::RawSocket::Connect(one->address());
+  EXPECT_TRUE(socket.Write(Encode(TestHello(2, 1)) + EncodeHeartbeat()));
+  socket.EndWriting();
+  one->Start({.receive = nullptr, .unreachable = nullptr});
+  EXPECT_TRUE(ReadAnswer(socket));
+  socket.AwaitEnd();
+  EXPECT_EQ(one->Statistics().Of(LossCause::kClosed), 1u);
+}
+
 TEST(PeerFrames, FrameFromTheAcceptorClosesTheConnection) {
   TestNode one(1);
   const net::RawSocket listener = net::RawSocket::Listen();
