@@ -13,6 +13,8 @@ namespace firn {
 namespace {
 
 constexpr std::size_t kChecksumAt = 5;  // After the length and kind, which it covers.
+// A payload's buffer grows to this multiple of the bytes received, so it is seldom copied.
+constexpr std::size_t kGrowthFactor = 32;
 constexpr auto kKindMax = static_cast<std::uint8_t>(PeerMessageKind::kRowsLoaded);
 
 // Earlier releases close the connection at an unknown kind, but ignore an unknown checksum message.
@@ -94,6 +96,9 @@ Result<void> FrameDecoder::Feed(std::string_view bytes, const Take& take) {
       FIRN_TRY(CheckHeader());
     }
     const std::size_t part = std::min(length() - payload_.size(), bytes.size());
+    if (const std::size_t received = payload_.size() + part; received > payload_.capacity()) {
+      payload_.reserve(std::min<std::size_t>(length(), kGrowthFactor * received));
+    }
     payload_.append(bytes.substr(0, part));
     bytes.remove_prefix(part);
     if (payload_.size() < length()) {
