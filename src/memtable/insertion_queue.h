@@ -2,7 +2,8 @@
 //
 // A random insert spends most of its time on a cache miss for the leaf. So the first step finds and
 // prefetches the leaf, and the second inserts after the caller has done other work. InsertionQueue
-// is for callers with many entries and no other work.
+// is for callers with many entries and no other work. An overwrite also misses on the key's record
+// and on its newest version, so the queue prefetches those in turn.
 #pragma once
 
 #include <array>
@@ -38,12 +39,23 @@ class InsertionQueue {
 
  private:
   static constexpr std::size_t kDepth = 8;  // 104 cache lines: more than a CPU keeps in flight.
+  static constexpr std::size_t kRecordsAhead = 4;
+  static constexpr std::size_t kVersionsAhead = 2;
   struct Waiting {
     Entry entry;
     InsertionPoint point;
+    ArenaRef overwritten = kNoRef;
   };
 
   void InsertOldest() {
+    if (inserted_ + kRecordsAhead < added_) {
+      Waiting& later = waiting_[(inserted_ + kRecordsAhead) % kDepth];
+      later.overwritten = memtable_.PrefetchOverwritten(later.entry.key, later.point);
+    }
+    const Waiting& soon = waiting_[(inserted_ + kVersionsAhead) % kDepth];
+    if (soon.overwritten != kNoRef) {
+      memtable_.PrefetchNewestVersion(soon.overwritten);
+    }
     const Waiting& oldest = waiting_[inserted_ % kDepth];
     memtable_.Insert(oldest.entry, oldest.point);
     ++inserted_;

@@ -33,6 +33,12 @@ class Memtable {
   // Insert in two steps, so that prefetches can complete in between. Inserting thread only.
   InsertionPoint Expect(std::string_view key) const { return tree_.Expect(key); }
   void Insert(const Entry& entry, const InsertionPoint& expected) { tree_.Insert(entry, expected); }
+  // Optional steps between those two. The first prefetches and returns the record that the key
+  // probably has, or returns kNoRef. The second takes that record.
+  ArenaRef PrefetchOverwritten(std::string_view key, const InsertionPoint& expected) const {
+    return tree_.PrefetchOverwritten(key, expected);
+  }
+  void PrefetchNewestVersion(ArenaRef record) const { tree_.PrefetchNewestVersion(record); }
 
   // Deletes all earlier writes in a key range. One thread at a time, like Insert.
   void DeleteRange(const RangeTombstone& tombstone) { ranges_.Add(tombstone); }

@@ -285,6 +285,13 @@ void PrefetchAhead(const MemtableTree& tree, const LeafView& leaf, unsigned slot
   } else if (slot + kSlotsAhead == leaf.count) {
     tree.PrefetchLeaf(leaf.next);
   }
+  // The record of this nearer key has arrived, and leads to the value that a flush keeps.
+  if (slot + kSlotsAhead / 2 < leaf.count) {
+    const KeyRecord& record = tree.Record(leaf.keys[slot + kSlotsAhead / 2]);
+    if (const ArenaRef newest = record.newest.load(std::memory_order_acquire); newest != kNoRef) {
+      PrefetchRecord(tree, newest);
+    }
+  }
 }
 
 }  // namespace
@@ -318,6 +325,12 @@ void Memtable::Scan::LoadKey() {
   PrefetchAhead(*tree_, leaf_, slot_);
   record_ = &tree_->Record(leaf_.keys[slot_]);
   version_ = record_->newest.load(std::memory_order_acquire);
+  if (version_ != kNoRef) {  // The older version arrives while the caller writes the newest.
+    const Arena& records = tree_->records();
+    if (const ArenaRef older = records.At<const VersionRecord>(version_)->older; older != kNoRef) {
+      __builtin_prefetch(records.At<const char>(older));
+    }
+  }
 }
 
 Entry Memtable::Scan::entry() const {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "memtable/node.h"
 
+#include <bit>
 #include <cstring>
 #include <new>
 
@@ -18,13 +19,14 @@ ArenaRef JumpOf(const Arena& arena, ArenaRef version) {
   return version == kNoRef ? kNoRef : arena.At<const VersionRecord>(version)->jump;
 }
 
+// A jump spans the smallest term of the depth as a skew-binary number. Computing that term saves
+// reading old versions, each of which is a cache miss.
 ArenaRef JumpAfter(const Arena& arena, ArenaRef predecessor) {
-  const ArenaRef jump = JumpOf(arena, predecessor);
-  const ArenaRef second_jump = JumpOf(arena, jump);
-  const std::uint32_t middle = DepthOf(arena, jump);
-  const bool spans_are_equal =
-      DepthOf(arena, predecessor) - middle == middle - DepthOf(arena, second_jump);
-  return spans_are_equal ? second_jump : predecessor;
+  std::uint32_t span = DepthOf(arena, predecessor) + 1;
+  while ((span & (span + 1)) != 0) {
+    span -= std::bit_floor(span) - 1;
+  }
+  return span == 1 ? predecessor : JumpOf(arena, JumpOf(arena, predecessor));
 }
 
 void CopyBytes(char* out, std::string_view bytes) {

@@ -116,11 +116,13 @@ inline std::uint64_t BitsBelow(unsigned slot) { return (std::uint64_t{1} << slot
 // line, then the position in it.
 inline unsigned CountBelow(const Node& node, std::uint64_t head) {
   unsigned full_lines = 0;
+#pragma GCC unroll 8
   for (unsigned i = 0; i < 8; ++i) {
     full_lines += node.heads[8 * i + 7].load(std::memory_order_acquire) < head;
   }
   const unsigned line = full_lines - (full_lines >> 3);  // Clamp to the last line.
   unsigned below = 8 * line;
+#pragma GCC unroll 8
   for (unsigned i = 0; i < 8; ++i) {
     below += node.heads[8 * line + i].load(std::memory_order_acquire) < head;
   }

@@ -587,7 +587,7 @@ void MemtableTree::CheckHidden(const Node& node, SequenceNumber as_of) const {
   }
 }
 
-// Checks that sequences decrease along the chain and that jumps lead to older versions.
+// Checks that sequences decrease along the chain and that each jump leads 2^k - 1 versions back.
 void MemtableTree::CheckVersions(const KeyRecord& record, SubtreeCheck& check) const {
   std::uint64_t newer_tag = ~std::uint64_t{0};
   ArenaRef ref = record.newest.load(std::memory_order_acquire);
@@ -601,7 +601,8 @@ void MemtableTree::CheckVersions(const KeyRecord& record, SubtreeCheck& check) c
     FIRN_CHECK(version.tag < newer_tag && version.tag <= MakeTag(last_sequence_, Kind{0xFF}));
     FIRN_CHECK(version.depth == depth && depth > 0, version.depth, depth);
     if (version.jump != kNoRef) {
-      FIRN_CHECK(records_.At<const VersionRecord>(version.jump)->depth < depth, depth);
+      const std::uint32_t target = records_.At<const VersionRecord>(version.jump)->depth;
+      FIRN_CHECK(target < depth && std::has_single_bit(depth - target + 1), depth, target);
     }
     check.tombstones += TagKind(version.tag) == Kind::kDelete ? 1 : 0;
     check.bytes += version.value_bytes;

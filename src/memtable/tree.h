@@ -41,6 +41,8 @@ class MemtableTree {
 
   // See Memtable for the contracts.
   InsertionPoint Expect(std::string_view key) const;
+  ArenaRef PrefetchOverwritten(std::string_view key, const InsertionPoint& expected) const;
+  void PrefetchNewestVersion(ArenaRef record) const;
   void Insert(const Entry& entry, const InsertionPoint& expected);
   Found Find(const Lookup& lookup) const;
   void VisitVersions(const Lookup& lookup, const VersionVisitor& visit) const;

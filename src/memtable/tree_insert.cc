@@ -42,6 +42,34 @@ InsertionPoint MemtableTree::Expect(std::string_view key) const {
   return point;
 }
 
+// Compares only heads, and ignores splits. A wrong guess merely wastes the prefetch.
+ArenaRef MemtableTree::PrefetchOverwritten(std::string_view key,
+                                           const InsertionPoint& expected) const {
+  if (expected.leaf == kNoRef || !filter_.MayContain(expected.hash)) {
+    return kNoRef;
+  }
+  const Node& leaf = *NodeAt(expected.leaf);
+  const std::size_t prefix_bytes = leaf.prefix_bytes.load(std::memory_order_relaxed);
+  const unsigned slot = CountBelow(leaf, KeyHead(key, std::min(prefix_bytes, key.size())));
+  if (slot >= leaf.count.load(std::memory_order_relaxed)) {
+    return kNoRef;
+  }
+  const ArenaRef ref = leaf.keys[slot].load(std::memory_order_relaxed);
+  const char* const record = records_.At<const char>(ref);
+  __builtin_prefetch(record);
+  __builtin_prefetch(record + 64);
+  return ref;
+}
+
+void MemtableTree::PrefetchNewestVersion(ArenaRef record) const {
+  const ArenaRef newest = Record(record).newest.load(std::memory_order_acquire);
+  if (newest != kNoRef) {
+    const char* const version = records_.At<const char>(newest);
+    __builtin_prefetch(version);
+    __builtin_prefetch(version + VersionRecord::kHeaderBytes - 1);
+  }
+}
+
 void MemtableTree::Insert(const Entry& entry, const InsertionPoint& expected) {
   FIRN_CHECK(entry.sequence >= last_sequence_ && entry.sequence <= kSequenceMax, entry.sequence,
              last_sequence_);
