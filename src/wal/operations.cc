@@ -2,6 +2,7 @@
 #include "wal/operations.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 
 #include "base/check.h"
@@ -64,12 +65,46 @@ Result<BatchOperation> DecodeRangeDelete(Decoder& decoder, std::string_view& res
   return operation;
 }
 
+[[gnu::noinline]] Result<BatchOperation> DecodeAnyOperation(std::string_view& rest) {
+  Decoder decoder(rest);
+  auto kind = decoder.Little<std::uint8_t>();
+  if (kind == static_cast<std::uint8_t>(Kind::kRangeDelete)) {
+    return DecodeRangeDelete(decoder, rest);
+  }
+  std::size_t value_bytes_max = kValueBytesMax;
+  if (kind == static_cast<std::uint8_t>(Kind::kMergeWithTimes)) {
+    kind = static_cast<std::uint8_t>(Kind::kMerge);
+    value_bytes_max = kStoredValueBytesMax;
+  }
+  if (!IsMemtableKind(static_cast<Kind>(kind))) {
+    return UnknownKind(kind);
+  }
+  const bool has_value = static_cast<Kind>(kind) != Kind::kDelete;
+  const std::uint64_t key_bytes = decoder.Varint();
+  const std::uint64_t value_bytes = has_value ? decoder.Varint() : 0;
+  if (decoder.ok() && key_bytes > kKeyBytesMax) {
+    return Damaged("key of " + std::to_string(key_bytes) + " bytes");
+  }
+  if (decoder.ok() && value_bytes > value_bytes_max) {
+    return Damaged("value of " + std::to_string(value_bytes) + " bytes");
+  }
+  const BatchOperation operation = {.kind = static_cast<Kind>(kind),
+                                    .key = decoder.Bytes(key_bytes),
+                                    .value = decoder.Bytes(value_bytes)};
+  if (!decoder.ok()) {
+    return Damaged("ends after " + std::to_string(rest.size()) + " bytes");
+  }
+  rest = decoder.rest();
+  return operation;
+}
+
 }  // namespace
 
 void EncodePut(std::string& out, std::string_view key, std::string_view value, Kind kind) {
-  EncodeHead(out, kind == Kind::kMerge && HasTimes(value) ? Kind::kMergeWithTimes : kind, key);
-  PutVarint(out, value.size());
-  out.append(key).append(value);
+  const Kind stored = kind == Kind::kMerge && HasTimes(value) ? Kind::kMergeWithTimes : kind;
+  std::array<char, kOperationHeadBytesMax> head{static_cast<char>(stored)};
+  const char* end = StoreVarint(StoreVarint(&head[1], key.size()), value.size());
+  out.append(std::string_view(head.data(), end)).append(key).append(value);
 }
 
 std::string WithWriteTimes(std::string_view operations, UnixTime now) {
@@ -113,37 +148,19 @@ void EncodeRangeDelete(std::string& out, std::string_view lower,
   out.append(lower).append(upper.value_or(""));
 }
 
-Result<BatchOperation> DecodeOperation(std::string_view& rest) {
+// A write is decoded several times, and most operations are puts. Their path needs no calls.
+[[gnu::flatten]] Result<BatchOperation> DecodeOperation(std::string_view& rest) {
   Decoder decoder(rest);
-  auto kind = decoder.Little<std::uint8_t>();
-  if (kind == static_cast<std::uint8_t>(Kind::kRangeDelete)) {
-    return DecodeRangeDelete(decoder, rest);
+  if (decoder.Little<std::uint8_t>() == static_cast<std::uint8_t>(Kind::kPut)) {
+    const std::uint64_t key_bytes = decoder.Varint();
+    const std::uint64_t value_bytes = decoder.Varint();
+    const BatchOperation put{.key = decoder.Bytes(key_bytes), .value = decoder.Bytes(value_bytes)};
+    if (decoder.ok() && key_bytes <= kKeyBytesMax && value_bytes <= kValueBytesMax) {
+      rest = decoder.rest();
+      return put;
+    }
   }
-  std::size_t value_bytes_max = kValueBytesMax;
-  if (kind == static_cast<std::uint8_t>(Kind::kMergeWithTimes)) {
-    kind = static_cast<std::uint8_t>(Kind::kMerge);
-    value_bytes_max = kStoredValueBytesMax;
-  }
-  if (!IsMemtableKind(static_cast<Kind>(kind))) {
-    return UnknownKind(kind);
-  }
-  const bool has_value = static_cast<Kind>(kind) != Kind::kDelete;
-  const std::uint64_t key_bytes = decoder.Varint();
-  const std::uint64_t value_bytes = has_value ? decoder.Varint() : 0;
-  if (decoder.ok() && key_bytes > kKeyBytesMax) {
-    return Damaged("key of " + std::to_string(key_bytes) + " bytes");
-  }
-  if (decoder.ok() && value_bytes > value_bytes_max) {
-    return Damaged("value of " + std::to_string(value_bytes) + " bytes");
-  }
-  const BatchOperation operation = {.kind = static_cast<Kind>(kind),
-                                    .key = decoder.Bytes(key_bytes),
-                                    .value = decoder.Bytes(value_bytes)};
-  if (!decoder.ok()) {
-    return Damaged("ends after " + std::to_string(rest.size()) + " bytes");
-  }
-  rest = decoder.rest();
-  return operation;
+  return DecodeAnyOperation(rest);
 }
 
 }  // namespace firn
