@@ -7,6 +7,7 @@
 #include "replica/state/session_table.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/check.h"
 #include "base/coding.h"
@@ -20,12 +21,6 @@ namespace {
 // Each entry closes a few at most, since a session may have a thousand results.
 constexpr int kClosedAtOnce = 3;
 
-void PutBig(std::string& out, std::uint64_t value, int bytes) {
-  for (int shift = (bytes - 1) * 8; shift >= 0; shift -= 8) {
-    out.push_back(static_cast<char>(value >> shift));
-  }
-}
-
 std::uint64_t TakeBig(std::string_view bytes) {
   std::uint64_t value = 0;
   for (const char byte : bytes) {
@@ -38,15 +33,31 @@ std::string KeyStart(char kind) { return std::string(kReservedPrefix) + kind; }
 
 std::string SessionKey(std::uint64_t id) {
   std::string key = KeyStart('s');
-  PutBig(key, id, 8);
+  PutLittle(key, __builtin_bswap64(id));
   return key;
 }
 
-std::string ResultKey(std::uint64_t id, std::uint64_t sequence) {
-  std::string key = KeyStart('r');
-  PutBig(key, id, 8);
-  PutBig(key, sequence % SessionTable::kResultsMax, 2);
-  return key;
+class ResultKey {
+ public:
+  ResultKey(std::uint64_t id, std::uint64_t sequence) {
+    const auto slot = static_cast<std::uint16_t>(sequence % SessionTable::kResultsMax);
+    char* out = std::ranges::copy(kReservedPrefix, bytes_.data()).out;
+    *out++ = 'r';
+    StoreLittle(out, __builtin_bswap64(id));
+    StoreLittle(out + sizeof id, __builtin_bswap16(slot));
+  }
+  std::string_view view() const { return {bytes_.data(), bytes_.size()}; }
+
+ private:
+  std::array<char, kReservedPrefix.size() + 1 + 8 + 2> bytes_{};
+};
+
+void EncodeResultRow(std::string& operations, const RequestTag& tag, const Outcome& outcome) {
+  std::array<char, 2 * kVarintBytesMax + 1> row{};
+  char* end = StoreVarint(row.data(), tag.sequence);
+  *end++ = static_cast<char>(outcome.code);
+  end = StoreVarint(end, outcome.revision);
+  EncodePut(operations, ResultKey(tag.session, tag.sequence).view(), {row.data(), end});
 }
 
 Error BadRow(std::string_view what) {
@@ -111,24 +122,37 @@ Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const 
   if (session->second.overtaken[tag.sequence % kResultsMax]) {
     return std::optional<Outcome>();
   }
-  const std::string key = ResultKey(tag.session, tag.sequence);
-  Remembered stored;
-  if (const auto found = unwritten_.find(key); found != unwritten_.end()) {
-    stored = found->second;
-  } else {
-    FIRN_TRY_ASSIGN(const TracedRead read, engine_->Get(key, {}));
-    if (!read.value) {
-      return std::optional<Outcome>();
-    }
-    Decoder in(*read.value);
-    stored.sequence = in.Varint();
-    stored.outcome.code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
-    stored.outcome.revision = in.Varint();
-    if (!in.ok()) {
-      return BadRow("result row");
-    }
+  FIRN_TRY_ASSIGN(const std::optional<Remembered> stored, ReadSlot(session->second, tag));
+  if (!stored || stored->sequence < tag.sequence) {
+    return std::optional<Outcome>();
   }
-  return stored.sequence < tag.sequence ? std::nullopt : std::optional(stored.outcome);
+  return std::optional(Outcome{.code = stored->code, .revision = stored->revision});
+}
+
+// Only a retry or a late request gets here. It is among the session's last kResultsMax requests,
+// which bounds the walk to about twice as many steps.
+Result<std::optional<SessionTable::Remembered>> SessionTable::ReadSlot(
+    const Session& session, const RequestTag& tag) const {
+  for (std::uint64_t number = session.newest_result; number >= first_unwritten_;) {
+    const Unwritten& unwritten = unwritten_[number - first_unwritten_];
+    if (unwritten.result.sequence % kResultsMax == tag.sequence % kResultsMax) {
+      return std::optional(unwritten.result);
+    }
+    number = unwritten.previous;
+  }
+  FIRN_TRY_ASSIGN(const TracedRead read,
+                  engine_->Get(ResultKey(tag.session, tag.sequence).view(), {}));
+  if (!read.value) {
+    return std::optional<Remembered>();
+  }
+  Decoder in(*read.value);
+  const Remembered stored{.sequence = in.Varint(),
+                          .code = static_cast<Outcome::Code>(in.Little<std::uint8_t>()),
+                          .revision = in.Varint()};
+  if (!in.ok()) {
+    return BadRow("result row");
+  }
+  return std::optional(stored);
 }
 
 bool SessionTable::IsOwnedByOtherUser(std::uint64_t id, std::string_view user) const {
@@ -160,9 +184,7 @@ std::uint64_t SessionTable::Close(std::uint64_t id, std::string& operations) {
   }
   const std::uint64_t results = std::min(session->second.last_sequence, kResultsMax);
   for (std::uint64_t back = 0; back < results; ++back) {
-    const std::string key = ResultKey(id, session->second.last_sequence - back);
-    EncodeDelete(operations, key);
-    unwritten_.erase(key);
+    EncodeDelete(operations, ResultKey(id, session->second.last_sequence - back).view());
   }
   EncodeDelete(operations, SessionKey(id));
   by_use_.erase({session->second.used_ms, id});
@@ -179,13 +201,10 @@ std::uint64_t SessionTable::Remember(const RequestTag& tag, const Outcome& outco
   }
   session.overtaken.reset(tag.sequence % kResultsMax);
   session.last_sequence = std::max(session.last_sequence, tag.sequence);
-  std::string row;
-  PutVarint(row, tag.sequence);
-  row.push_back(static_cast<char>(outcome.code));
-  PutVarint(row, outcome.revision);
-  std::string key = ResultKey(tag.session, tag.sequence);
-  EncodePut(operations, key, row);
-  unwritten_[std::move(key)] = {.sequence = tag.sequence, .outcome = outcome};
+  EncodeResultRow(operations, tag, outcome);
+  unwritten_.push_back({.result = {tag.sequence, outcome.code, outcome.revision},
+                        .previous = session.newest_result});
+  session.newest_result = first_unwritten_ + unwritten_.size() - 1;
   const bool gets_owner = session.owner.empty() && !use.user.empty();
   if (!gets_owner && use.now_ms < session.used_ms + kUseGranuleMs) {
     return 1;

@@ -10,7 +10,6 @@
 
 #include <bitset>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -18,6 +17,7 @@
 #include <string_view>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "firn/result.h"
 #include "replica/types/command.h"
@@ -59,7 +59,10 @@ class SessionTable {
   std::uint64_t Expire(std::uint64_t now_ms, std::string& operations);
 
   // Call once a group is written. Its results are then read from the engine.
-  void GroupWritten() { unwritten_.clear(); }
+  void GroupWritten() {
+    first_unwritten_ += unwritten_.size();
+    unwritten_.clear();
+  }
 
   std::size_t size() const { return sessions_.size(); }
 
@@ -67,6 +70,7 @@ class SessionTable {
   struct Session {
     std::uint64_t used_ms = 0;        // As stored in its row.
     std::uint64_t last_sequence = 0;  // The highest with a recorded result.
+    std::uint64_t newest_result = 0;  // The number of the result that it recorded last.
     std::string owner{};              // Empty if unowned.
     // The slots of requests that were overtaken since the start and have no result yet. This only
     // saves reading them, which may need the archive's store.
@@ -74,13 +78,23 @@ class SessionTable {
   };
   struct Remembered {
     std::uint64_t sequence = 0;
-    Outcome outcome;
+    Outcome::Code code = Outcome::Code::kApplied;
+    std::uint64_t revision = 0;
   };
+  struct Unwritten {
+    Remembered result;
+    std::uint64_t previous = 0;  // The number of the session's previous result.
+  };
+
+  // Returns the result in the request's slot, which may be that of an older request.
+  Result<std::optional<Remembered>> ReadSlot(const Session& session, const RequestTag& tag) const;
 
   Engine* engine_;
   std::unordered_map<std::uint64_t, Session> sessions_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> by_use_;  // (used_ms, id)
-  std::map<std::string, Remembered, std::less<>> unwritten_;  // By key of the result row.
+  // The results of the current group. Results are numbered from 1 since the table was loaded.
+  std::vector<Unwritten> unwritten_;
+  std::uint64_t first_unwritten_ = 1;
 };
 
 }  // namespace firn
