@@ -98,8 +98,7 @@ Result<void> CheckRangeDelete(std::string_view operations) {
   return {};
 }
 
-Result<Command> DecodeCommand(Decoder& in) {
-  Command command;
+Result<void> DecodeCommand(Decoder& in, Command& command) {
   auto kind = in.Little<std::uint8_t>();
   if (kind == kAuthorKind) {
     command.author.user = in.String();
@@ -141,7 +140,7 @@ Result<Command> DecodeCommand(Decoder& in) {
                                                       : Result<void>();
         }));
   }
-  return in.ok() ? Result<Command>(command) : Corrupt("truncated command");
+  return in.ok() ? Result<void>() : Corrupt("truncated command");
 }
 
 }  // namespace
@@ -241,7 +240,8 @@ Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& co
     return Corrupt("no commands");
   }
   while (!in.done()) {
-    FIRN_TRY_ASSIGN(const Command command, DecodeCommand(in));
+    Command command;
+    FIRN_TRY(DecodeCommand(in, command));
     commands.push_back(command);
   }
   return header;

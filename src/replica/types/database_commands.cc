@@ -11,7 +11,7 @@
 namespace firn {
 namespace {
 
-Error MalformedCommand(std::string_view what) {
+[[gnu::cold, gnu::noinline]] Error MalformedCommand(std::string_view what) {
   return {ErrorCode::kCorruption, std::string("group: malformed ").append(what)};
 }
 
@@ -46,37 +46,97 @@ bool FitsEngine(const Mutation& mutation) {
          mutation.value.size() <= kValueBytesMax - kExpiryBytes;
 }
 
-Result<Mutation> TakeMutation(Decoder& in, const Span& span) {
+// Decodes what follows the span. Returns false if it is malformed.
+bool TakeMutation(Decoder& in, Mutation& mutation) {
   const auto head = in.Little<std::uint8_t>();
-  Mutation mutation{.kind = static_cast<Mutation::Kind>(head & 15),
-                    .span = span,
-                    .expiry = static_cast<Mutation::Expiry>(head >> 4)};
+  mutation.kind = static_cast<Mutation::Kind>(head & 15);
+  mutation.expiry = static_cast<Mutation::Expiry>(head >> 4);
   const bool is_delete = mutation.kind == Mutation::Kind::kDelete;
   const bool has_time = mutation.expiry >= Mutation::Expiry::kAfter;
   mutation.value = is_delete ? std::string_view() : in.String();
   mutation.time = has_time ? TakeDuration(in) : mutation.time;
   const auto expiry_max =
       mutation.kind == Mutation::Kind::kPut ? Mutation::Expiry::kAt : Mutation::Expiry::kAfter;
-  if (mutation.kind > Mutation::Kind::kAppend || mutation.expiry > expiry_max ||
-      (span.is_range && !is_delete) || (has_time && mutation.time.count() == 0) ||
-      !FitsEngine(mutation)) {
-    return MalformedCommand("mutation");
-  }
-  return mutation;
+  return mutation.kind <= Mutation::Kind::kAppend && mutation.expiry <= expiry_max &&
+         (!mutation.span.is_range || is_delete) && (!has_time || mutation.time.count() != 0) &&
+         FitsEngine(mutation);
 }
 
-Result<Span> TakeSpanOf(const CommitCommand& commit, Decoder& in) {
-  const std::optional<Span> span = TakeSpan(in);
-  if (!span || (span->keyspace != kDefaultKeyspace && !commit.keyspaces.contains(span->keyspace))) {
-    return MalformedCommand("span");
+bool NamesKeyspaceOf(const CommitCommand& commit, const Span& span) {
+  return span.keyspace == kDefaultKeyspace || commit.keyspaces.contains(span.keyspace);
+}
+
+// Decodes what precedes the mutations.
+Result<void> TakeCommitHead(Decoder& in, CommitCommand& commit) {
+  commit.hold = in.Varint();
+  commit.read_time = TakeDuration(in);
+  commit.value_bytes_max = in.Varint();
+  for (std::uint64_t count = in.Varint(); count > 0; --count) {
+    const std::uint64_t number = in.Varint();
+    const std::string_view name = in.String();
+    if (number == kDefaultKeyspace || number >= kChangesNumber || !IsKeyspaceName(name) ||
+        !commit.keyspaces.emplace(static_cast<std::uint32_t>(number), name).second) {
+      return MalformedCommand("keyspace");
+    }
   }
-  return *span;
+  for (std::uint64_t count = in.Varint(); count > 0; --count) {
+    const std::optional<Span> span = TakeSpan(in);
+    if (!span || !NamesKeyspaceOf(commit, *span)) {
+      return MalformedCommand("span");
+    }
+    commit.checks.push_back({.span = *span, .count = in.Varint(), .revision = in.Varint()});
+  }
+  return {};
+}
+
+// Decodes a commit, but passes each mutation and their declared count to `visit`. Most callers need
+// no list of them. Flattened, because the calls cost more than the decoding.
+template <typename Visit>
+[[gnu::flatten]] Result<void> VisitCommit(std::string_view bytes, CommitCommand& head,
+                                          const Visit& visit) {
+  Decoder in(bytes);
+  FIRN_TRY(TakeCommitHead(in, head));
+  const std::uint64_t total = in.Varint();
+  for (std::uint64_t i = 0; i < total; ++i) {
+    const std::optional<Span> span = TakeSpan(in);
+    if (!span || !NamesKeyspaceOf(head, *span)) {
+      return MalformedCommand("span");
+    }
+    Mutation mutation{.span = *span};
+    if (!TakeMutation(in, mutation)) {
+      return MalformedCommand("mutation");
+    }
+    visit(mutation, total);
+  }
+  if (!in.ok() || !in.done()) {
+    return MalformedCommand("commit");
+  }
+  return {};
+}
+
+std::size_t EstimateEncodedBytes(const CommitCommand& commit) {
+  constexpr std::size_t kFramingBytes = 16;
+  const auto bytes_of = [](const Span& span) {
+    return kFramingBytes + span.start.size() + (span.end ? span.end->size() : 0);
+  };
+  std::size_t bytes = 2 * kFramingBytes;
+  for (const auto& [number, name] : commit.keyspaces) {
+    bytes += kFramingBytes + name.size();
+  }
+  for (const ReadCheck& check : commit.checks) {
+    bytes += bytes_of(check.span);
+  }
+  for (const Mutation& mutation : commit.mutations) {
+    bytes += bytes_of(mutation.span) + mutation.value.size();
+  }
+  return bytes;
 }
 
 }  // namespace
 
 std::string Encode(const CommitCommand& commit) {
   std::string out;
+  out.reserve(EstimateEncodedBytes(commit));
   PutVarint(out, commit.hold);
   PutDuration(out, commit.read_time);
   PutVarint(out, commit.value_bytes_max);
@@ -99,29 +159,11 @@ std::string Encode(const CommitCommand& commit) {
 }
 
 Result<CommitCommand> DecodeCommit(std::string_view bytes) {
-  Decoder in(bytes);
-  CommitCommand commit{
-      .hold = in.Varint(), .read_time = TakeDuration(in), .value_bytes_max = in.Varint()};
-  for (std::uint64_t count = in.Varint(); count > 0; --count) {
-    const std::uint64_t number = in.Varint();
-    const std::string_view name = in.String();
-    if (number == kDefaultKeyspace || number >= kChangesNumber || !IsKeyspaceName(name) ||
-        !commit.keyspaces.emplace(static_cast<std::uint32_t>(number), name).second) {
-      return MalformedCommand("keyspace");
-    }
-  }
-  for (std::uint64_t count = in.Varint(); count > 0; --count) {
-    FIRN_TRY_ASSIGN(const Span span, TakeSpanOf(commit, in));
-    commit.checks.push_back({.span = span, .count = in.Varint(), .revision = in.Varint()});
-  }
-  for (std::uint64_t count = in.Varint(); count > 0; --count) {
-    FIRN_TRY_ASSIGN(const Span span, TakeSpanOf(commit, in));
-    FIRN_TRY_ASSIGN(const Mutation mutation, TakeMutation(in, span));
+  CommitCommand commit;
+  FIRN_TRY(VisitCommit(bytes, commit, [&commit](const Mutation& mutation, std::uint64_t total) {
+    commit.mutations.reserve(std::min(total, kGroupOperationsMax));
     commit.mutations.push_back(mutation);
-  }
-  if (!in.ok() || !in.done()) {
-    return MalformedCommand("commit");
-  }
+  }));
   return commit;
 }
 
@@ -188,7 +230,8 @@ Result<HoldCommand> DecodeHold(std::string_view bytes) {
 
 Result<void> CheckDatabaseCommand(const Command& command) {
   if (command.kind == Command::Kind::kCommit) {
-    FIRN_TRY(DecodeCommit(command.operations));
+    CommitCommand head;
+    FIRN_TRY(VisitCommit(command.operations, head, [](const Mutation&, std::uint64_t) {}));
   } else if (command.kind == Command::Kind::kKeyspace) {
     FIRN_TRY(DecodeKeyspaceCommand(command.operations));
   } else {
@@ -207,8 +250,7 @@ WriteEstimate EstimateWrites(const Command& command) {
                 .range_delete_bytes = kind == KeyspaceCommand::Kind::kDrop ? kBoundBytes : 0,
                 .consumes_space = kind == KeyspaceCommand::Kind::kCreate};
   } else if (command.kind == Command::Kind::kCommit) {
-    const CommitCommand commit = DecodeCommit(command.operations).value();
-    for (const Mutation& mutation : commit.mutations) {
+    const auto add = [&estimate](const Mutation& mutation, std::uint64_t) {
       const Span& span = mutation.span;
       estimate.operations += span.is_range ? 2 : 1;
       estimate.consumes_space |= mutation.kind != Mutation::Kind::kDelete;
@@ -216,7 +258,9 @@ WriteEstimate EstimateWrites(const Command& command) {
         estimate.range_delete_bytes +=
             kBoundBytes + span.start.size() + span.end.value_or("").size();
       }
-    }
+    };
+    CommitCommand head;
+    VisitCommit(command.operations, head, add).value();
   }
   return estimate;
 }

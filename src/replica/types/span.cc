@@ -79,10 +79,10 @@ std::optional<Span> TakeSpan(Decoder& in) {
   if (shape == SpanShape::kBounded) {
     span.end = in.String();
   }
-  const bool is_reserved =
-      span.keyspace == kDefaultKeyspace && !span.is_range && span.start >= kReservedPrefix;
+  const bool is_reserved = span.keyspace == kDefaultKeyspace && !span.is_range &&
+                           span.start.starts_with(kReservedPrefix);
   if (!in.ok() || shape > SpanShape::kUnbounded || head >> 2 >= kChangesNumber || is_reserved ||
-      span.end.value_or(span.start) < span.start) {
+      (span.end && *span.end < span.start)) {
     return std::nullopt;
   }
   return span;
