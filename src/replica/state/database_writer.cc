@@ -123,8 +123,7 @@ Result<Outcome> DatabaseWriter::Run(const Command& command, GroupBatch& batch) {
     return Error{ErrorCode::kCorruption, "group: a hold, or a transaction without a time"};
   }
   if (command.kind == Command::Kind::kCommit) {
-    FIRN_TRY_ASSIGN(CommitCommand commit, DecodeCommit(command.operations));
-    return RunCommit(std::move(commit), batch);
+    return RunCommit(command.operations, batch);
   }
   FIRN_TRY_ASSIGN(const KeyspaceCommand decoded, DecodeKeyspaceCommand(command.operations));
   return RunKeyspaceCommand(decoded, batch);
@@ -140,26 +139,25 @@ Result<Outcome> DatabaseWriter::RunWrite(const Command& command, GroupBatch& bat
     return batch.OutcomeOf(Outcome::Code::kConditionFailed);
   }
   ChangeRow changes;
+  std::uint64_t count = 0;
   ForEachOperation(command, [&](const BatchOperation& operation) {
-    if (batch.has_later_reader) {
-      batch.written.Record(operation, batch.NextRevision());
-    }
     if (operation.key == kClusterLevelKey) {
       batch.cluster_level_row = operation.value;
     } else if (row_.keeps_changes() && !operation.key.starts_with(kReservedPrefix)) {
       changes.commit.mutations.push_back(MutationOf(operation));
-      changes.revisions.push_back(batch.NextRevision());
+      changes.revisions.push_back(batch.NextRevision() + count);
     }
     append_limit_.NoteWrite(operation);
-    ++batch.count;
+    ++count;
   });
-  batch.operations += command.operations;
+  batch.WriteEncoded(command.operations, count);
   Outcome outcome = batch.OutcomeOf(Outcome::Code::kApplied);
   WriteChanges(changes, row_, batch);
   return outcome;
 }
 
-Result<Outcome> DatabaseWriter::RunCommit(CommitCommand commit, GroupBatch& batch) {
+Result<Outcome> DatabaseWriter::RunCommit(std::string_view encoded, GroupBatch& batch) {
+  FIRN_TRY_ASSIGN(CommitCommand commit, DecodeCommit(encoded));
   std::map<std::uint32_t, std::chrono::milliseconds> lifetimes;
   for (const auto& [number, name] : commit.keyspaces) {
     const std::optional<KeyspaceRow> row = FindKeyspace(name);
@@ -187,7 +185,10 @@ Result<Outcome> DatabaseWriter::RunCommit(CommitCommand commit, GroupBatch& batc
     ++batch.count;
   }
   for (Mutation& mutation : commit.mutations) {
-    if (!ResolveExpiry(mutation, lifetimes[mutation.span.keyspace], batch)) {
+    const std::uint32_t keyspace = mutation.span.keyspace;
+    const auto lifetime =
+        keyspace == kDefaultKeyspace ? std::chrono::milliseconds(0) : lifetimes.at(keyspace);
+    if (!ResolveExpiry(mutation, lifetime, batch)) {
       return batch.OutcomeOf(Outcome::Code::kClocksDisagree);
     }
   }
@@ -195,10 +196,11 @@ Result<Outcome> DatabaseWriter::RunCommit(CommitCommand commit, GroupBatch& batc
 }
 
 Outcome DatabaseWriter::WriteMutations(ChangeRow changes, GroupBatch& batch) {
-  changes.revisions.reserve(changes.commit.mutations.size());
   for (const Mutation& mutation : changes.commit.mutations) {
     WriteMutation(mutation, batch);
-    changes.revisions.push_back(batch.LastRevision());
+    if (row_.keeps_changes()) {
+      changes.revisions.push_back(batch.LastRevision());
+    }
   }
   Outcome outcome = batch.OutcomeOf(Outcome::Code::kApplied);
   if (row_.keeps_changes()) {
@@ -220,9 +222,12 @@ void DatabaseWriter::WriteMutation(const Mutation& mutation, GroupBatch& batch) 
     }
     return;
   }
-  const std::string key = StoredKeyOf(mutation.span.keyspace, mutation.span.start);
+  BatchOperation operation{.kind = Kind::kPut, .key = mutation.span.start, .value = mutation.value};
+  std::string key;
+  if (mutation.span.keyspace != kDefaultKeyspace) {
+    operation.key = key = StoredKeyOf(mutation.span.keyspace, mutation.span.start);
+  }
   std::string stored;
-  BatchOperation operation{.kind = Kind::kPut, .key = key, .value = mutation.value};
   if (mutation.kind == Mutation::Kind::kDelete) {
     operation.kind = Kind::kDelete;
   } else if (mutation.kind != Mutation::Kind::kPut) {
@@ -305,7 +310,7 @@ Result<Outcome> DatabaseWriter::CreateKeyspace(const KeyspaceCommand& command, G
     FIRN_TRY_ASSIGN(const bool is_free, batch.stored->retry().Run([this] {
       return HoldInStore({ReadCheck{kKeysUnderMark}}, engine_, false);
     }));
-    if (!is_free || batch.written.HasValueIn(kKeyspaceMark, kKeyspacesEnd)) {
+    if (!is_free || batch.IndexWrites().HasValueIn(kKeyspaceMark, kKeyspacesEnd)) {
       return batch.OutcomeOf(Outcome::Code::kKeysUnderMark);
     }
     // Expired keys would return if the time were turned back.

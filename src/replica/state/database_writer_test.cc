@@ -111,6 +111,44 @@ class DatabaseWriterTest : public testing::Test {
   std::deque<std::string> bytes_;
 };
 
+TEST_F(DatabaseWriterTest, ConditionsSeeTheRevisionsOfWritesBetweenOtherRows) {
+  KeepChanges(1h);
+  const std::uint64_t session = ApplyGroup({{.kind = Command::Kind::kOpenSession}}).at(0).revision;
+  const std::uint64_t first = FirstRevisionAfter(replica_.machine().state());
+  const auto put_if = [&](std::string_view key, std::uint64_t ordinal) {
+    return WriteOf(Keep(PutOf("e", "1")), {},
+                   {.kind = Condition::Kind::kRevision, .key = key, .revision = first + ordinal});
+  };
+  // Each command adds a row of changes, and each request of the session a result.
+  const std::vector<Outcome> outcomes = ApplyGroup(
+      {WriteOf(Keep(PutOf("a", "1") + PutOf("b", "1")), {session, 1}),
+       CommitOf({.mutations = {{kPut, Key("c"), "1"}, {kPut, Key("d"), "1"}}}, {session, 2}),
+       put_if("b", 1), put_if("d", 5), put_if("e", 10), put_if("e", 10)});
+  EXPECT_EQ(outcomes.at(4), (Outcome{.code = kApplied, .revision = first + 12}));
+  EXPECT_EQ(outcomes.at(5).code, kConditionFailed);
+}
+
+TEST_F(DatabaseWriterTest, RetriesFindTheirResultsAmongThoseOfOtherSessions) {
+  const auto sessions = ApplyGroup(std::vector<Command>(2, {.kind = Command::Kind::kOpenSession}));
+  std::vector<Command> sent;
+  std::vector<Outcome> results;
+  // Each group has six new requests, and then retries those of all groups so far.
+  for (const std::uint64_t base : {0u, 3u, 1021u}) {
+    for (const std::uint64_t sequence : {base + 2, base + 1, base + 3}) {
+      for (const Outcome& session : sessions) {
+        sent.push_back(
+            CommitOf({.mutations = {{kAdd, Key("n"), "1"}}}, {session.revision, sequence}));
+      }
+    }
+    std::vector<Command> group(sent.end() - 6, sent.end());
+    group.insert(group.end(), sent.begin(), sent.end());
+    const std::vector<Outcome> outcomes = ApplyGroup(group);
+    results.insert(results.end(), outcomes.begin(), outcomes.begin() + 6);
+    EXPECT_EQ(std::vector(outcomes.begin() + 6, outcomes.end()), results);
+  }
+  EXPECT_EQ(Content(View()), "n=18 ");
+}
+
 TEST_F(DatabaseWriterTest, AnyChangeOfWhatWasReadIsAConflict) {
   const std::vector<std::vector<Mutation>> changes = {{{kPut, Key("b"), "1"}},
                                                       {{kAdd, Key("b"), "0"}},

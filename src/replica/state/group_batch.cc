@@ -18,15 +18,38 @@ void GroupBatch::Write(const BatchOperation& operation) {
   } else {
     EncodePut(operations, operation.key, operation.value, operation.kind);
   }
-  if (has_later_reader) {
-    std::string_view copy = copies.emplace_front(operations, start);
-    written.Record(DecodeOperation(copy).value(), NextRevision());
-  }
+  NoteUnindexed(start);
   ++count;
 }
 
+void GroupBatch::WriteEncoded(std::string_view encoded, std::uint64_t operation_count) {
+  const std::size_t start = operations.size();
+  operations += encoded;
+  NoteUnindexed(start);
+  count += operation_count;
+}
+
+void GroupBatch::NoteUnindexed(std::size_t begin) {
+  if (unindexed_.empty() || unindexed_.back().end != begin) {
+    unindexed_.push_back({.begin = begin, .first_revision = NextRevision()});
+  }
+  unindexed_.back().end = operations.size();
+}
+
+const GroupWrites& GroupBatch::IndexWrites() {
+  for (const Extent& extent : unindexed_) {
+    std::string_view rest =
+        copies_.emplace_front(operations, extent.begin, extent.end - extent.begin);
+    for (std::uint64_t revision = extent.first_revision; !rest.empty(); ++revision) {
+      index_.Record(DecodeOperation(rest).value(), revision);
+    }
+  }
+  unindexed_.clear();
+  return index_;
+}
+
 Result<TracedRead> GroupBatch::Read(std::string_view key, ReadMode mode) {
-  std::optional<GroupWrites::Written> own = written.Find(key);
+  std::optional<GroupWrites::Written> own = IndexWrites().Find(key);
   if (!own) {
     return stored->Get(key, mode);
   }

@@ -5,11 +5,13 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <forward_list>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "replica/state/group_reader.h"
 #include "replica/state/group_writes.h"
@@ -24,6 +26,10 @@ struct GroupBatch {
 
   // Appends an operation that later commands may read.
   void Write(const BatchOperation& operation);
+  // The same for operations that are encoded and valid.
+  void WriteEncoded(std::string_view encoded, std::uint64_t operation_count);
+  // Indexes those operations on demand, so a group that reads nothing builds no index.
+  const GroupWrites& IndexWrites();
   // Returns the live value, with its revision and expiry.
   Result<TracedRead> Read(std::string_view key, ReadMode mode = ReadMode::kValues);
 
@@ -34,9 +40,20 @@ struct GroupBatch {
   std::chrono::milliseconds uncertainty{0};  // See ClusterTime.
   std::optional<GroupReader> stored;
   std::optional<std::string_view> cluster_level_row;  // If the last command wrote it.
-  bool has_later_reader = false;                      // Otherwise `written` is not kept up.
-  GroupWrites written;
-  std::forward_list<std::string> copies;  // `written` points into these.
+
+ private:
+  // Consecutive operations, as offsets into `operations`.
+  struct Extent {
+    std::size_t begin = 0;
+    std::size_t end = 0;
+    std::uint64_t first_revision = 0;
+  };
+
+  void NoteUnindexed(std::size_t begin);
+
+  std::vector<Extent> unindexed_;
+  GroupWrites index_;
+  std::forward_list<std::string> copies_;  // `index_` points into these.
 };
 
 }  // namespace firn

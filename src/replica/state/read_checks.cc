@@ -56,9 +56,9 @@ Result<bool> HoldForRows(std::span<ReadCheck> checks, SpanCursor rows) {
   return std::ranges::none_of(checks, &ReadCheck::count);
 }
 
-bool IsWrittenByGroup(const Span& span, const GroupBatch& batch, bool has_keyspaces) {
+bool IsWrittenByGroup(const Span& span, GroupBatch& batch, bool has_keyspaces) {
   return std::ranges::any_of(StoredRangesOf(span, has_keyspaces), [&](const StoredRange& range) {
-    return batch.written.Overlaps(range.lower, range.upper);
+    return batch.IndexWrites().Overlaps(range.lower, range.upper);
   });
 }
 
@@ -114,6 +114,9 @@ Result<bool> AreReadsCurrent(const CommitCommand& commit, GroupBatch& batch, boo
   // A row that had expired for the read would be live again, and could stand in for a deleted one.
   if (commit.read_time > batch.time) {
     return false;
+  }
+  if (commit.checks.empty()) {
+    return true;
   }
   std::vector<ReadCheck> keys;
   std::vector<ReadCheck> ranges;

@@ -65,7 +65,10 @@ std::uint8_t VersionOf(const ReplicaState& state) {
 
 std::string Encode(const ReplicaState& state) {
   const std::uint8_t version = VersionOf(state);
-  std::string out(1, static_cast<char>(version));
+  constexpr std::size_t kTypicalPartBytes = 112;  // For a member, and for the other fields.
+  std::string out;
+  out.reserve((state.members.size() + 1) * kTypicalPartBytes);
+  out.push_back(static_cast<char>(version));
   PutVarint(out, state.index.value);
   PutVarint(out, state.term.value);
   PutIds(out, state.membership.voters);

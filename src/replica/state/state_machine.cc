@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "base/check.h"
 #include "base/hash.h"
@@ -35,9 +36,6 @@ Stamp StampAfter(const Stamp& last, const LeaderTime& now) {
 struct StateMachine::Group : GroupBatch {
   // Call for every command before the first one runs.
   void Reserve(const Command& command) {
-    if (command.condition.kind != Condition::Kind::kNone || IsDatabaseCommand(command)) {
-      last_reader = &command;
-    }
     if (command.kind != Command::Kind::kEtcd) {
       // An operation is at least two bytes; recording a result adds two operations.
       etcd_count_max -= std::min<std::uint64_t>(etcd_count_max, command.operations.size() / 2 + 2);
@@ -45,7 +43,7 @@ struct StateMachine::Group : GroupBatch {
   }
 
   std::optional<Stamp> stamp;
-  const Command* last_reader = nullptr;
+  std::vector<Command> commands;
   bool is_wide = false;
   bool trims_history = false;
   std::uint64_t etcd_count_max = kGroupOperationsMax;  // What the other commands leave.
@@ -126,8 +124,10 @@ Result<StateMachine::Applied> StateMachine::Apply(
   Applied applied;
   Group group;
   group.first_revision = FirstRevisionAfter(state_);
+  group.commands.swap(spare_commands_);
+  group.operations.swap(spare_operations_);
   if (!entry.data.empty()) {
-    std::vector<Command> commands;
+    std::vector<Command>& commands = group.commands;
     FIRN_TRY_ASSIGN(const GroupHeader header, DecodeGroup(entry.data, commands));
     for (const Command& command : commands) {
       group.Reserve(command);
@@ -146,7 +146,6 @@ Result<StateMachine::Applied> StateMachine::Apply(
     SetTime(header, group);
     applied.outcomes.resize(commands.size());
     for (std::size_t i = 0; i < commands.size(); ++i) {
-      group.has_later_reader = group.last_reader != nullptr && &commands[i] < group.last_reader;
       FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
     }
     database_->FinishGroup(group);
@@ -165,7 +164,19 @@ Result<StateMachine::Applied> StateMachine::Apply(
   if (group.trims_history) {
     engine_->for_replica().NoteHistoryTrimmed(RetentionOf(state_));
   }
+  KeepBuffers(group);
   return applied;
+}
+
+// The limit also bounds the commands, because each reserves kAddedBytesPerCommand.
+void StateMachine::KeepBuffers(Group& group) {
+  constexpr std::size_t kSpareBytesMax = std::size_t{256} << 10;
+  if (group.operations.capacity() <= kSpareBytesMax) {
+    group.commands.clear();
+    group.operations.clear();
+    spare_commands_ = std::move(group.commands);
+    spare_operations_ = std::move(group.operations);
+  }
 }
 
 void StateMachine::SetTime(const GroupHeader& header, Group& group) {

@@ -102,6 +102,7 @@ class StateMachine {
   }
   Result<Outcome> RunEtcd(const Command& command, Group& group);
   Result<void> Commit(const Group& group);
+  void KeepBuffers(Group& group);
   void Advance(const LogEntry& entry, const Applied& applied);
   // Hands the state to the engine without a write. The next flush persists it.
   Result<void> NoteApplied();
@@ -115,6 +116,9 @@ class StateMachine {
   const std::shared_ptr<etcd::KeyCounts> key_counts_ =
       std::make_shared<etcd::KeyCounts>(state_.etcd);
   std::uint64_t cluster_level_ = 0;  // Cached from its row.
+  // Empty buffers that the next entry reuses.
+  std::vector<Command> spare_commands_;
+  std::string spare_operations_;
 };
 
 }  // namespace firn
