@@ -56,7 +56,9 @@ Result<bool> FitsOneEntry(const Command& command) {
   if (IsDatabaseCommand(command)) {
     FIRN_TRY(CheckDatabaseCommand(command));
     constexpr std::size_t kGrowthMax = std::size_t{8} << 20;  // By prefixes and times.
-    return EstimateWrites(command).operations <= kGroupOperationsMax &&
+    // A small command needs no counting, because it has more bytes than operations.
+    return (command.operations.size() <= kGroupOperationsMax ||
+            EstimateWrites(command).operations <= kGroupOperationsMax) &&
            command.operations.size() <= kBatchBytesMax - kGrowthMax;
   }
   if (command.kind == Command::Kind::kEtcd ||  // Its size is checked when it is applied.
