@@ -5,7 +5,7 @@ find_path(ASIO_HEADERS asio.hpp REQUIRED)
 firn_part(peer
   SOURCES asio.cc frame.cc frame_writer.cc handshake.cc incoming_connection.cc
     outgoing_connection.cc peer_acceptor.cc peer_call.cc peer_link.cc peer_queues.cc
-    peer_statistics.cc peer_stream.cc peer_tls.cc peer_transport.cc send_queue.cc socket_reader.cc
+    peer_statistics.cc peer_stream.cc peer_tls.cc peer_transport.cc send_queue.cc
   USES replica_types net tls env raft base LINKS OpenSSL::SSL)
 target_include_directories(firn_peer SYSTEM PUBLIC ${ASIO_HEADERS})
 # Asio uses aligned_alloc depending on include order, which would mismatch allocation and release

@@ -168,13 +168,15 @@ void IncomingConnection::StartIdleTimer() {
 }
 
 void IncomingConnection::Read() {
-  KeepReading([this](const asio::error_code& error, std::size_t bytes) {
+  ReadSome([this](const asio::error_code& error, std::size_t bytes) {
     if (error) {
       const bool is_cut = !decoder_.is_between_frames();
       Disconnect(LossCause::kClosed,
                  Describe(error) + (is_cut ? ", in the middle of a frame" : ""));
     } else if (const Result<void> delivered = Deliver({input_.data(), bytes}); !delivered) {
       Disconnect(LossCause::kMalformed, delivered.error().context);
+    } else {
+      Read();
     }
   });
 }

@@ -196,21 +196,10 @@ void PeerStream::WriteHandshake(std::string bytes, IoHandler done) {
   });
 }
 
-void PeerStream::KeepReading(const IoHandler& on_read) {
-  if (tls_) {
-    const auto repeat = [this, on_read](const asio::error_code& error, std::size_t bytes) {
-      on_read(error, bytes);
-      if (!is_closed_) {
-        KeepReading(on_read);
-      }
-    };
-    return tls_->async_read_some(asio::buffer(input_), UnlessClosed(repeat));
-  }
-  reader_ = std::make_shared<SocketReader>(core_.io, posix::Descriptor(socket_.release()), input_,
-                                           UnlessClosed(on_read));
-  if (const asio::error_code error = reader_->Start()) {
-    on_read(error, 0);
-  }
+void PeerStream::ReadSome(IoHandler done) {
+  WithStream([&](auto& stream) {
+    stream.async_read_some(asio::buffer(input_), UnlessClosed(std::move(done)));
+  });
 }
 
 // No TLS shutdown is needed, since frames carry their length.
@@ -219,9 +208,6 @@ void PeerStream::Shutdown() {
   timer_.cancel();
   lookup_.reset();
   registration_.reset();
-  if (const auto reader = std::exchange(reader_, nullptr)) {
-    reader->Close();
-  }
   CloseAttempts(0);
   if (is_in_tls_handshake_) {  // This ends the handshake, and the destructor closes the socket.
     ::shutdown(socket_.native_handle(), SHUT_RDWR);

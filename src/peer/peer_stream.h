@@ -17,7 +17,6 @@
 
 #include "net/name_resolver.h"
 #include "peer/handshake.h"
-#include "peer/socket_reader.h"
 #include "peer/transport_core.h"
 #include "raft/types.h"
 
@@ -72,8 +71,8 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   // Reads exactly `bytes` into input_.
   void ReadHandshake(std::size_t bytes, std::function<void()> next);
   void WriteHandshake(std::string bytes, IoHandler done);
-  // Reads into input_ repeatedly, until Shutdown. Nothing else may use the socket afterwards.
-  void KeepReading(const IoHandler& on_read);
+  // Reads into input_.
+  void ReadSome(IoHandler done);
   void Shutdown();
 
   SSL* native_tls() { return tls_ ? tls_->native_handle() : nullptr; }
@@ -106,7 +105,6 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   }
 
   std::optional<asio::ssl::stream<PeerSocket&>> tls_;
-  std::shared_ptr<SocketReader> reader_;  // Takes over the descriptor of `socket_`.
   net::RevocationWatch::Registration registration_;
   bool is_in_tls_handshake_ = false;  // Another thread may be using socket_ and tls_.
   bool has_tls_mismatch_ = false;

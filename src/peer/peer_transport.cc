@@ -97,10 +97,7 @@ void PeerTransport::Start(PeerEvents events) {
   lane_ = std::make_unique<OwnedLane>(*core_->config.scheduler, LaneOptions{.name = "firn-peers"});
   lane_->Submit([this] {
     const auto work = asio::make_work_guard(core_->io);
-    DeferralScope scope;
-    while (core_->io.run_one() > 0) {
-      scope.RunWork();
-    }
+    core_->io.run();
   });
 }
 

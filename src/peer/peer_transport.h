@@ -74,10 +74,9 @@ struct PeerTransportConfig {
   std::function<void(const std::string& line, bool is_refusal)> log;
 };
 
-// Called on the transport's thread, in a DeferralScope whose work may call anything but Stop.
-// They must be quick.
+// Called on the transport's thread; must be quick.
 struct PeerEvents {
-  // The messages of one read share a scope.
+  // The messages of one read share a DeferralScope. Its work may call anything but Stop.
   std::function<void(NodeId from, PeerMessageKind kind, std::string bytes)> receive;
   // The peer is probably down: a dial failed, or it stopped reading. Messages to it were dropped.
   std::function<void(NodeId)> unreachable;
