@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A Prometheus-style histogram with fixed bucket bounds. Add costs two relaxed atomic additions.
+// A Prometheus-style histogram with fixed bucket bounds. Each thread adds to its own stripe.
 #pragma once
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <span>
+
+#include "base/striped_counters.h"
 
 namespace firn {
 
@@ -59,24 +60,24 @@ class Histogram {
   explicit Histogram(std::span<const std::uint64_t> bounds) : bounds_(bounds) {}
 
   void Add(std::uint64_t value) {
-    const auto bucket =
-        static_cast<std::size_t>(std::ranges::lower_bound(bounds_, value) - bounds_.begin());
-    counts_[bucket].fetch_add(1, std::memory_order_relaxed);
-    sum_.fetch_add(value, std::memory_order_relaxed);
+    counters_.Add(static_cast<Counter>(std::ranges::lower_bound(bounds_, value) - bounds_.begin()));
+    counters_.Add(Counter::kSum, value);
   }
 
   Values Get() const {
-    Values values{.bounds = bounds_, .counts = {}, .sum = sum_.load(std::memory_order_relaxed)};
-    for (std::size_t i = 0; i < counts_.size(); ++i) {
-      values.counts[i] = counts_[i].load(std::memory_order_relaxed);
+    Values values{.bounds = bounds_, .counts = {}, .sum = counters_.Sum(Counter::kSum)};
+    for (std::size_t i = 0; i <= bounds_.size(); ++i) {
+      values.counts[i] = counters_.Sum(static_cast<Counter>(i));
     }
     return values;
   }
 
  private:
+  // The lower values are the buckets.
+  enum class Counter : std::uint8_t { kSum = kBoundsMax + 1, kCount };
+
+  StripedCounters<Counter> counters_;
   const std::span<const std::uint64_t> bounds_;
-  std::array<std::atomic<std::uint64_t>, kBoundsMax + 1> counts_{};
-  std::atomic<std::uint64_t> sum_{0};
 };
 
 }  // namespace firn
