@@ -234,8 +234,7 @@ Result<std::uint64_t> NodeKeys::Generation() {
 }
 
 std::optional<std::uint64_t> NodeKeys::GenerationInMemory() const {
-  const std::shared_ptr<const Peers> peers = PeersInMemory();
-  return peers == nullptr ? std::nullopt : std::optional(peers->generation);
+  return clock_.Now() < fresh_until_.load() ? std::optional(generation_.load()) : std::nullopt;
 }
 
 // Returns null if the cache has expired.
@@ -264,6 +263,8 @@ Result<std::shared_ptr<const NodeKeys::Peers>> NodeKeys::RefreshPeers() {
     peers->generation = peers_->generation + (peers->public_keys == peers_->public_keys ? 0 : 1);
   }
   peers_ = peers;
+  generation_ = peers->generation;
+  fresh_until_ = peers->read_at + kRefreshInterval;
   return peers_;
 }
 

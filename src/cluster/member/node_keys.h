@@ -12,6 +12,7 @@
 // recovered cluster ignores the old keys. Older releases store it like any other row. Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -62,8 +63,8 @@ class NodeKeys {
   // Changes when a member's key is added, removed or replaced, which invalidates earlier
   // verifications. Cheap; lags by at most kRefreshInterval.
   Result<std::uint64_t> Generation() FIRN_EXCLUDES(peers_mutex_);
-  // Like Generation, but returns nullopt instead of reading the store.
-  std::optional<std::uint64_t> GenerationInMemory() const FIRN_EXCLUDES(peers_mutex_);
+  // Like Generation, but returns nullopt instead of reading the store. Lock-free.
+  std::optional<std::uint64_t> GenerationInMemory() const;
 
   static constexpr std::chrono::milliseconds kRefreshInterval{200};
 
@@ -87,6 +88,9 @@ class NodeKeys {
   std::shared_ptr<const OwnKey> own_ FIRN_GUARDED_BY(own_mutex_);  // Null until it is published.
   mutable Mutex peers_mutex_;
   std::shared_ptr<const Peers> peers_ FIRN_GUARDED_BY(peers_mutex_);
+  // Copied from peers_. They are written in this order, and read in the opposite one.
+  std::atomic<std::uint64_t> generation_{0};
+  std::atomic<std::chrono::nanoseconds> fresh_until_{std::chrono::nanoseconds::min()};
 };
 
 }  // namespace firn::cluster
