@@ -68,24 +68,60 @@ Result<AccessControl::Known> AccessControl::Get() const {
   return read;
 }
 
-bool AccessControl::CanIdentifyWithoutBlocking(const Credentials& caller) const {
+bool AccessControl::UpdateCopy(Known& copy) const {
   const std::uint64_t revision = replica_.etcd().state.auth_revision;
-  {
-    MutexLock lock(mutex_);
-    if (known_.state == nullptr || known_.revision != revision) {
-      return false;
-    }
-  }
-  if (caller.token.empty()) {
+  if (copy.state != nullptr && copy.revision == revision) [[likely]] {
     return true;
   }
+  copy = {};
+  MutexLock lock(mutex_);
+  if (known_.state == nullptr || known_.revision != revision) {
+    return false;
+  }
+  // Every call holds the state, so the copy gets a reference count of its own.
+  copy = {.revision = revision, .state = {std::make_shared<Known>(known_), known_.state.get()}};
+  return true;
+}
+
+const TokenClaims* AccessControl::FindClaims(const std::string& token, std::uint64_t revision,
+                                             Verified& copy) const {
   const std::optional<std::uint64_t> generation = keys_.GenerationInMemory();
+  if (!generation) {
+    return nullptr;
+  }
+  const Basis basis{
+      .revision = revision, .generation = *generation, .is_raised = level_.is_raised()};
+  if (copy.basis != basis || copy.tokens.size() > kVerifiedPerThreadMax) {
+    copy = {.basis = basis, .tokens = {}};
+  }
+  if (const auto found = copy.tokens.find(token); found != copy.tokens.end()) [[likely]] {
+    return &found->second;
+  }
   MutexLock lock(verified_mutex_);
-  return generation &&
-         verified_.basis == Basis{.revision = revision,
-                                  .generation = *generation,
-                                  .is_raised = level_.is_raised()} &&
-         verified_.tokens.contains(caller.token);
+  const auto found = verified_.tokens.find(token);
+  return verified_.basis == basis && found != verified_.tokens.end()
+             ? &copy.tokens.insert(*found).first->second
+             : nullptr;
+}
+
+std::optional<Access> AccessControl::IdentifyInMemory(const Credentials& caller,
+                                                      bool is_admitted) const {
+  if (!is_on()) {
+    return Access();
+  }
+  ThreadCache& cache = thread_caches_.OfThisThread();
+  MutexLock lock(cache.mutex);
+  if (!UpdateCopy(cache.known)) {
+    return std::nullopt;
+  }
+  if (caller.token.empty()) {
+    return AccessByCertificate(caller.certificate_name, cache.known);
+  }
+  const TokenClaims* claims = FindClaims(caller.token, cache.known.revision, cache.verified);
+  if (claims == nullptr) {
+    return std::nullopt;
+  }
+  return AccessByClaims(*claims, cache.known, is_admitted);
 }
 
 Result<std::shared_ptr<const etcd::AuthState>> AccessControl::State() const {
@@ -98,20 +134,28 @@ Result<Access> AccessControl::Identify(const Credentials& caller, bool is_admitt
     return Access();
   }
   FIRN_TRY_ASSIGN(const Known known, Get());
-  const std::string& name = caller.certificate_name;
   if (caller.token.empty()) {
-    return known.state->users.contains(name) ? Access(known.state, known.revision, name)
-                                             : Access(Access::Denial::kNobody);
+    return AccessByCertificate(caller.certificate_name, known);
   }
   FIRN_TRY_ASSIGN(const std::optional<TokenClaims> claims, ClaimsOf(caller.token, known));
+  return claims ? AccessByClaims(*claims, known, is_admitted) : Access(Access::Denial::kBadToken);
+}
+
+Access AccessControl::AccessByCertificate(const std::string& name, const Known& known) {
+  return known.state->users.contains(name) ? Access(known.state, known.revision, name)
+                                           : Access(Access::Denial::kNobody);
+}
+
+Access AccessControl::AccessByClaims(const TokenClaims& claims, const Known& known,
+                                     bool is_admitted) const {
   const auto now = std::chrono::floor<std::chrono::seconds>(tokens_.clock.UnixNow());
-  if (!claims || (!is_admitted && (now < claims->not_before || now >= claims->expires))) {
+  if (!is_admitted && (now < claims.not_before || now >= claims.expires)) {
     return Access(Access::Denial::kBadToken);
   }
-  if (!is_admitted && claims->auth_revision < known.revision) {
+  if (!is_admitted && claims.auth_revision < known.revision) {
     return Access(Access::Denial::kOldRevision);
   }
-  return Access(known.state, known.revision, claims->user);
+  return {known.state, known.revision, claims.user};
 }
 
 Result<std::optional<TokenClaims>> AccessControl::ClaimsOf(const std::string& token,

@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "base/striped.h"
 #include "cluster/member/node_keys.h"
 #include "etcd/auth.h"
 #include "replica/replica.h"
@@ -41,13 +42,14 @@ class AccessControl {
 
   // Cheap.
   bool is_on() const { return replica_.is_auth_enabled(); }
-  // Whether Identify neither reads the store nor verifies a signature.
-  bool CanIdentifyWithoutBlocking(const Credentials& caller) const
-      FIRN_EXCLUDES(mutex_, verified_mutex_);
   // A stream cannot replace its token, so once it `is_admitted`, it no longer matters whether the
   // token has expired or its issuer has left. May fail with kCorruption or kIo.
   Result<Access> Identify(const Credentials& caller, bool is_admitted = false) const
       FIRN_EXCLUDES(mutex_);
+  // Like Identify, but returns nullopt instead of reading the store or verifying a signature. For
+  // event loops: it takes no shared lock for a caller whom this thread has seen.
+  std::optional<Access> IdentifyInMemory(const Credentials& caller, bool is_admitted) const
+      FIRN_EXCLUDES(mutex_, verified_mutex_);
   // Returns the current users and roles.
   Result<std::shared_ptr<const etcd::AuthState>> State() const FIRN_EXCLUDES(mutex_);
 
@@ -75,7 +77,20 @@ class AccessControl {
     std::unordered_map<std::string, TokenClaims> tokens;
   };
   static constexpr std::size_t kVerifiedMax = 10'000;
+  // One thread's copies from known_ and verified_, which are valid under the same conditions.
+  struct ThreadCache {
+    Mutex mutex;
+    Known known FIRN_GUARDED_BY(mutex);
+    Verified verified FIRN_GUARDED_BY(mutex);
+  };
+  static constexpr std::size_t kVerifiedPerThreadMax = 1'000;
 
+  // These return false or null if the shared cache has nothing to copy either.
+  bool UpdateCopy(Known& copy) const FIRN_EXCLUDES(mutex_);
+  const TokenClaims* FindClaims(const std::string& token, std::uint64_t revision,
+                                Verified& copy) const FIRN_EXCLUDES(verified_mutex_);
+  static Access AccessByCertificate(const std::string& name, const Known& known);
+  Access AccessByClaims(const TokenClaims& claims, const Known& known, bool is_admitted) const;
   Result<Known> Get() const FIRN_EXCLUDES(mutex_);
   // Returns nullopt if the token is invalid.
   Result<std::optional<TokenClaims>> ClaimsOf(const std::string& token, const Known& known) const
@@ -90,6 +105,7 @@ class AccessControl {
   mutable Known known_ FIRN_GUARDED_BY(mutex_);
   mutable Mutex verified_mutex_;
   mutable Verified verified_ FIRN_GUARDED_BY(verified_mutex_);
+  mutable Striped<ThreadCache> thread_caches_;
 };
 
 }  // namespace firn::server

@@ -7,6 +7,7 @@
 #include <grpcpp/impl/codegen/client_unary_call.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
 
+#include <array>
 #include <filesystem>
 
 #include "base/wait_testing.h"
@@ -114,6 +115,27 @@ class UsersTest : public ServerTest {
 
   grpc::Status status_;
 };
+
+TEST_F(UsersTest, EveryLoopRejectsATokenOnceThePasswordChanges) {
+  StartWithUsers();
+  const std::string token = LogIn("root", "root");
+  const std::array channels = {channel_, NewChannel(), NewChannel()};
+  const auto expect_on_each_loop = [&](StatusCode code) {
+    for (std::size_t i = 0; i < 2 * channels.size(); ++i) {
+      grpc::ClientContext context;
+      context.AddMetadata("token", token);
+      v1::GetRequest request;
+      request.set_key("warm");
+      v1::GetResponse response;
+      EXPECT_EQ(
+          v1::KVService::NewStub(channels[i / 2])->Get(&context, request, &response).error_code(),
+          code);
+    }
+  };
+  expect_on_each_loop(StatusCode::OK);
+  ASSERT_EQ(ChangePassword("root", "new", token), StatusCode::OK);
+  expect_on_each_loop(StatusCode::UNAUTHENTICATED);
+}
 
 TEST_F(UsersTest, TokenIsValidOnEveryMemberUntilPasswordChanges) {
   Start();

@@ -134,14 +134,18 @@ void AccessGuard::Decide(const std::shared_ptr<const Pending>& pending, bool is_
 std::optional<Verdict> AccessGuard::TryToDecide(const Question& question, bool may_wait) const {
   const bool is_by_proof = question.method.rule.who == Who::kAdministratorOrMember &&
                            !question.credentials.node_proof.empty();
-  if (!may_wait &&
-      (is_by_proof || !setup_.control.CanIdentifyWithoutBlocking(question.credentials))) {
+  if (is_by_proof) {
+    return may_wait ? std::optional(DecideByProof(question)) : std::nullopt;
+  }
+  std::optional<Access> cached =
+      may_wait ? std::nullopt
+               : setup_.control.IdentifyInMemory(question.credentials, question.is_admitted);
+  if (!may_wait && !cached) {
     return std::nullopt;
   }
-  if (is_by_proof) {
-    return DecideByProof(question);
-  }
-  Result<Access> access = setup_.control.Identify(question.credentials, question.is_admitted);
+  Result<Access> access = cached
+                              ? *std::move(cached)
+                              : setup_.control.Identify(question.credentials, question.is_admitted);
   if (!access) {
     return Verdict{.status = dialect_.status_of_store_error(access.error())};
   }
@@ -182,8 +186,8 @@ Verdict AccessGuard::DecideNow(const Question& question) const {
 // A known caller waits for no quorum. An unknown one may be a user whom this node has yet to apply.
 void AccessGuard::AdmitLargeMessage(Sender sender,
                                     std::function<void(const rpc::RpcStatus&)> then) const {
-  if (!is_on() ||
-      (setup_.control.CanIdentifyWithoutBlocking(sender.credentials) && IsKnown(sender))) {
+  if (const auto access = setup_.control.IdentifyInMemory(sender.credentials, sender.is_admitted);
+      access && access->IsKnown() == Access::Denial::kNone) {
     return then({});
   }
   setup_.workers.Submit([this, sender = std::move(sender), then = std::move(then)] {

@@ -6,12 +6,12 @@
 
 namespace firn::server {
 
-std::string TokenFrom(const std::string& token, const std::string& authorization) {
+std::string TokenFrom(std::string_view token, std::string_view authorization) {
   constexpr std::string_view kBearer = "bearer ";
-  const std::string& given = token.empty() ? authorization : token;
+  const std::string_view given = token.empty() ? authorization : token;
   const bool has_scheme = given.size() > kBearer.size() &&
                           text::EqualsIgnoringCase(given.substr(0, kBearer.size()), kBearer);
-  return has_scheme ? given.substr(kBearer.size()) : given;
+  return std::string(has_scheme ? given.substr(kBearer.size()) : given);
 }
 
 }  // namespace firn::server

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 namespace firn::server {
 
@@ -17,6 +18,6 @@ struct Credentials {
 };
 
 // Either value may include the scheme (RFC 6750) or be a bare token, as etcd clients send it.
-std::string TokenFrom(const std::string& token, const std::string& authorization);
+std::string TokenFrom(std::string_view token, std::string_view authorization);
 
 }  // namespace firn::server
