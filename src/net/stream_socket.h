@@ -39,6 +39,14 @@ class StreamSocket {
   // Like recv(2) and send(2): -1 with EAGAIN means retry later, and Read returns 0 at EOF.
   ssize_t Read(std::span<char> buffer);
   ssize_t Write(std::string_view bytes);  // Requires !is_handshaking().
+  // With read-ahead, one system call reads a TLS record's header, its body and any records behind
+  // it. The owner must then read until HasBufferedInput is false or Read fails. Has no effect
+  // during the handshake.
+  void SetReadAhead(bool is_on) {
+    if (SSL* const established = tls()) {
+      SSL_set_read_ahead(established, is_on ? 1 : 0);
+    }
+  }
   // Whether OpenSSL has buffered input, which epoll cannot see.
   bool HasBufferedInput() const { return tls() != nullptr && SSL_has_pending(tls()) == 1; }
   // Whether TLS needs the socket to become writable before Read can continue.

@@ -40,10 +40,12 @@ class CallMetrics {
     counters_.Add(Counter::kSentBytes, bytes);
   }
   void NoteEnded(RpcCode code, std::chrono::nanoseconds started_at) {
+    NoteEndedAfter(code, clock_.Now() - started_at);
+  }
+  void NoteEndedAfter(RpcCode code, std::chrono::nanoseconds latency) {
     const bool is_known = static_cast<std::uint8_t>(code) < kCodeCount;
     counters_.Add(static_cast<Counter>(is_known ? code : RpcCode::kUnknown));
-    latency_.Add(
-        static_cast<std::uint64_t>((clock_.Now() - started_at) / std::chrono::microseconds(1)));
+    latency_.Add(static_cast<std::uint64_t>(latency / std::chrono::microseconds(1)));
   }
 
   std::uint64_t Sum(Counter counter) const { return counters_.Sum(counter); }
@@ -57,8 +59,8 @@ class CallMetrics {
       500'000, 1'000'000, 2'500'000, 5'000'000, 10'000'000};
 
   StripedCounters<Counter> counters_;
-  const Clock& clock_;
   Histogram latency_{kBuckets};
+  const Clock& clock_;
 };
 
 }  // namespace firn::rpc

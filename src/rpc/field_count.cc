@@ -12,12 +12,12 @@
 #include <vector>
 
 #include "limits/limit.h"
+#include "rpc/message_layout.h"
 
 namespace firn::rpc {
 namespace {
 
 using google::protobuf::Descriptor;
-using google::protobuf::FieldDescriptor;
 using google::protobuf::internal::WireFormatLite;
 
 RpcStatus TooManyFields(std::size_t fields_max) {
@@ -30,70 +30,95 @@ RpcStatus TooManyFields(std::size_t fields_max) {
 // Each method returns false if the request must not be parsed.
 class FieldCounter {
  public:
-  FieldCounter(std::string_view message, const FieldLimits& limits)
-      : in_(reinterpret_cast<const std::uint8_t*>(message.data()),
-            static_cast<int>(message.size())),
-        limits_(limits) {}
+  explicit FieldCounter(const FieldLimits& limits) : limits_(limits) {}
 
-  FieldCount Count(const Descriptor& type) && {
-    if (!CountMessage(&type) && count_.status.ok()) {
+  FieldCount Count(std::string_view message, const Descriptor& type) && {
+    if (!CountMessage(message, &MessageLayout::Of(type)) && count_.status.ok()) {
       count_.status = MalformedRequest(type);
     }
     return std::move(count_);
   }
 
  private:
+  using Field = MessageLayout::Field;
+
+  // Like the parser, this accepts padding and ignores excess bits.
+  static bool ReadVarint(std::string_view& in, std::uint64_t& value) {
+    value = 0;
+    for (int shift = 0; shift < 64 && !in.empty(); shift += 7) {
+      const std::uint64_t byte = static_cast<std::uint8_t>(in.front());
+      in.remove_prefix(1);
+      value |= (byte & 0x7f) << shift;
+      if (byte < 0x80) [[likely]] {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  static bool Skip(std::string_view& in, std::size_t bytes) {
+    const bool fits = bytes <= in.size();
+    in.remove_prefix(fits ? bytes : 0);
+    return fits;
+  }
+
   // A null type stands for an unknown group, which ends with a tag instead of a length.
-  bool CountMessage(const Descriptor* type) {
+  bool CountMessage(std::string_view& in, const MessageLayout* type) {
+    static constexpr Field kUnknown;
     std::array<std::uint32_t, 16> lengths{};  // By field. No request has more fields than this.
-    while (in_.BytesUntilLimit() > 0) {
-      const std::uint32_t tag = in_.ReadTagNoLastTag();
+    while (!in.empty()) {
+      std::uint64_t varint = 0;
+      const auto tag = static_cast<std::uint32_t>(ReadVarint(in, varint) ? varint : 0);
       if (WireFormatLite::GetTagWireType(tag) == WireFormatLite::WIRETYPE_END_GROUP) {
         return type == nullptr;
       }
-      const FieldDescriptor* field =
-          type == nullptr ? nullptr
-                          : type->FindFieldByNumber(WireFormatLite::GetTagFieldNumber(tag));
-      if (field != nullptr && field->is_repeated() &&
-          ++lengths[static_cast<std::size_t>(field->index()) % lengths.size()] >
-              limits_.list.length_max) {
+      const std::uint32_t number = tag >> WireFormatLite::kTagTypeBits;
+      const Field& field = type == nullptr ? kUnknown : type->Find(number);
+      if (field.is_repeated && ++lengths[field.index % lengths.size()] > limits_.list.length_max) {
         NoteLimitReached(Limit::kOperations);
         count_.status = limits_.list.refusal;
         return false;
       }
-      if (!Add(1) || !CountValue(tag, field)) {
+      if (tag != field.known_tag) {
+        count_.are_all_known = false;
+      }
+      if (!Add(1) || number == 0 || !CountValue(in, tag, field)) {
         return false;
       }
     }
     return type != nullptr;
   }
 
-  bool CountValue(std::uint32_t tag, const FieldDescriptor* field) {
+  bool CountValue(std::string_view& in, std::uint32_t tag, const Field& field) {
     const WireFormatLite::WireType wire_type = WireFormatLite::GetTagWireType(tag);
-    if (wire_type == WireFormatLite::WIRETYPE_START_GROUP) {
-      return CountNested(nullptr);
+    if (wire_type == WireFormatLite::WIRETYPE_LENGTH_DELIMITED) {
+      return CountContents(in, field);
     }
-    if (wire_type != WireFormatLite::WIRETYPE_LENGTH_DELIMITED || field == nullptr) {
-      return WireFormatLite::SkipField(&in_, tag);
+    if (std::uint64_t value = 0;
+        wire_type == WireFormatLite::WIRETYPE_VARINT && ReadVarint(in, value)) {
+      count_.are_all_known = count_.are_all_known && value <= field.known_value_max;
+      return true;
     }
-    int length = 0;
-    if (!in_.ReadVarintSizeAsInt(&length) || length > in_.BytesUntilLimit()) {
-      return false;
-    }
-    if (const Descriptor* type = field->message_type()) {
-      const auto outer = in_.PushLimit(length);
-      const bool is_counted = CountNested(type);
-      in_.PopLimit(outer);
-      return is_counted;
-    }
-    // Each byte of a packed list can be an element.
-    return Add(field->is_packable() ? static_cast<std::size_t>(length) : 0) && in_.Skip(length);
+    return (wire_type == WireFormatLite::WIRETYPE_FIXED64 && Skip(in, sizeof(std::uint64_t))) ||
+           (wire_type == WireFormatLite::WIRETYPE_FIXED32 && Skip(in, sizeof(std::uint32_t))) ||
+           (wire_type == WireFormatLite::WIRETYPE_START_GROUP && CountNested(in, nullptr));
   }
 
-  // The stream's recursion limit is that of the parser.
-  bool CountNested(const Descriptor* type) {
-    const bool is_counted = in_.IncrementRecursionDepth() && CountMessage(type);
-    in_.DecrementRecursionDepth();
+  bool CountContents(std::string_view& in, const Field& field) {
+    std::uint64_t length = 0;
+    if (!ReadVarint(in, length) || length > in.size()) {
+      return false;
+    }
+    std::string_view contents = in.substr(0, length);
+    in.remove_prefix(length);
+    // Each byte of a packed list can be an element.
+    return field.message != nullptr ? CountNested(contents, field.message)
+                                    : !field.is_packable || Add(length);
+  }
+
+  bool CountNested(std::string_view& in, const MessageLayout* type) {
+    const bool is_counted = --depth_left_ >= 0 && CountMessage(in, type);
+    ++depth_left_;
     return is_counted;
   }
 
@@ -106,10 +131,10 @@ class FieldCounter {
     return true;
   }
 
-  google::protobuf::io::CodedInputStream in_;
+  int depth_left_ = google::protobuf::io::CodedInputStream::GetDefaultRecursionLimit();
   const FieldLimits& limits_;
   const std::size_t fields_max_ = limits_.FieldsMax();
-  FieldCount count_;
+  FieldCount count_{.are_all_known = true};
 };
 
 // Returns the position of the quote that closes the string, or one beyond the text.
@@ -130,7 +155,7 @@ std::size_t FieldLimits::FieldsMax() const {
 
 FieldCount CountFields(std::string_view message, const Descriptor& type,
                        const FieldLimits& limits) {
-  return FieldCounter(message, limits).Count(type);
+  return FieldCounter(limits).Count(message, type);
 }
 
 // A comma or an opening bracket precedes every field. protobuf also accepts single quotes.

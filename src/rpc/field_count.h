@@ -39,6 +39,8 @@ struct FieldLimits {
 struct FieldCount {
   std::size_t fields = 0;
   RpcStatus status{};  // Unless this is OK, the request must not be parsed.
+  // If true, the schema has every field and enum value. If false, it may still have them.
+  bool are_all_known = false;
 };
 
 FieldCount CountFields(std::string_view message, const google::protobuf::Descriptor& type,

@@ -98,9 +98,28 @@ TEST(CountFields, AcceptsWhateverTheParserAcceptsAndCountsEveryElement) {
           CountFields(bytes, *ListValue::descriptor(), {.list = any, .budget_bytes = SIZE_MAX});
       ASSERT_TRUE(count.status.ok()) << testing::PrintToString(bytes);
       ASSERT_GE(count.fields, static_cast<std::size_t>(list.values_size()));
+      const std::size_t size = list.ByteSizeLong();
+      list.DiscardUnknownFields();
+      ASSERT_TRUE(!count.are_all_known || list.ByteSizeLong() == size)
+          << testing::PrintToString(bytes);
     }
   }
   EXPECT_GT(parsed, 500);
+}
+
+TEST(CountFields, NotesUnknownFieldsAndEnumValuesAtAnyDepth) {
+  const auto is_known = [](const std::string& value) {
+    const FieldCount count = CountFields("\n"s + static_cast<char>(value.size()) + value,
+                                         *ListValue::descriptor(), kTwenty);
+    EXPECT_TRUE(count.status.ok());
+    return count.are_all_known;
+  };
+  EXPECT_TRUE(is_known("\x08\0"s));
+  EXPECT_TRUE(is_known("\x1a\x01x"));
+  EXPECT_TRUE(is_known("\x11" + Repeat("x", 8)));
+  EXPECT_FALSE(is_known("\x08\x01")) << "an enum value";
+  EXPECT_FALSE(is_known("\x38\x01")) << "a field number";
+  EXPECT_FALSE(is_known("\x15xxxx")) << "a wire type";
 }
 
 TEST(CountJsonFields, LimitsListsAndTheTotal) {

@@ -4,6 +4,7 @@
 #include <nghttp2/nghttp2.h>
 
 #include <charconv>
+#include <cstring>
 #include <utility>
 
 namespace firn::rpc {
@@ -19,12 +20,24 @@ const std::uint8_t* OctetsOf(std::string_view text) {
   return reinterpret_cast<const std::uint8_t*>(text.data());
 }
 
+// Skips eight printable bytes at a time, because a token has hundreds. nghttp2 checks the rest.
+bool IsValidValue(std::string_view value) {
+  constexpr std::uint64_t kOnes = 0x0101'0101'0101'0101;
+  for (std::uint64_t word = 0; value.size() >= sizeof word; value.remove_prefix(sizeof word)) {
+    std::memcpy(&word, value.data(), sizeof word);
+    if ((((word - ' ' * kOnes) | (word + kOnes)) & 0x80 * kOnes) != 0) {
+      break;
+    }
+  }
+  return value.empty() || nghttp2_check_header_value(OctetsOf(value), value.size()) != 0;
+}
+
 }  // namespace
 
-void HeaderValidator::Add(std::string_view name, std::string_view value) {
+void HeaderValidator::Add(HeaderName known, std::string_view name, std::string_view value) {
   const bool is_valid =
-      nghttp2_check_header_value(OctetsOf(value), value.size()) != 0 &&
-      (name.starts_with(':') ? AddPseudoHeader(name, value) : AddRegularHeader(name, value));
+      IsValidValue(value) && (name.starts_with(':') ? AddPseudoHeader(known, value)
+                                                    : AddRegularHeader(known, name, value));
   is_malformed_ = is_malformed_ || !is_valid;
 }
 
@@ -33,29 +46,29 @@ bool HeaderValidator::IsValidRequest() const {
          (pseudo_headers_ & ~kAuthorityBit) == (kMethodBit | kSchemeBit | kPathBit);
 }
 
-bool HeaderValidator::AddPseudoHeader(std::string_view name, std::string_view value) {
-  const unsigned bit = name == ":method"      ? kMethodBit
-                       : name == ":scheme"    ? kSchemeBit
-                       : name == ":path"      ? kPathBit
-                       : name == ":authority" ? kAuthorityBit
-                                              : 0;
+bool HeaderValidator::AddPseudoHeader(HeaderName known, std::string_view value) {
+  const unsigned bit = known == HeaderName::kMethod      ? kMethodBit
+                       : known == HeaderName::kScheme    ? kSchemeBit
+                       : known == HeaderName::kPath      ? kPathBit
+                       : known == HeaderName::kAuthority ? kAuthorityBit
+                                                         : 0;
   const bool is_new = (bit & ~std::exchange(pseudo_headers_, pseudo_headers_ | bit)) != 0;
   return is_new && !has_regular_header_ && (!value.empty() || bit == kAuthorityBit);
 }
 
-bool HeaderValidator::AddRegularHeader(std::string_view name, std::string_view value) {
+bool HeaderValidator::AddRegularHeader(HeaderName known, std::string_view name,
+                                       std::string_view value) {
   has_regular_header_ = true;
-  if (name == "te") {
+  if (known == HeaderName::kTe) {
     return value == "trailers";
   }
-  if (name == "content-length") {
+  if (known == HeaderName::kContentLength) {
     std::uint64_t length = 0;
     const auto [end, error] = std::from_chars(value.begin(), value.end(), length);
     return error == std::errc() && end == value.end() && !std::exchange(content_length_, length);
   }
-  return nghttp2_check_header_name(OctetsOf(name), name.size()) != 0 && name != "connection" &&
-         name != "keep-alive" && name != "proxy-connection" && name != "transfer-encoding" &&
-         name != "upgrade";
+  return known == HeaderName::kOther ? nghttp2_check_header_name(OctetsOf(name), name.size()) != 0
+                                     : known != HeaderName::kConnectionSpecific;
 }
 
 }  // namespace firn::rpc

@@ -8,19 +8,21 @@
 #include <optional>
 #include <string_view>
 
+#include "rpc/header_name.h"
+
 namespace firn::rpc {
 
 class HeaderValidator {
  public:
-  void Add(std::string_view name, std::string_view value);
+  void Add(HeaderName known, std::string_view name, std::string_view value);
 
   bool IsValidRequest() const;
   bool IsValidTrailer() const { return !is_malformed_ && pseudo_headers_ == 0; }
   std::optional<std::uint64_t> content_length() const { return content_length_; }
 
  private:
-  bool AddPseudoHeader(std::string_view name, std::string_view value);
-  bool AddRegularHeader(std::string_view name, std::string_view value);
+  bool AddPseudoHeader(HeaderName known, std::string_view value);
+  bool AddRegularHeader(HeaderName known, std::string_view name, std::string_view value);
 
   unsigned pseudo_headers_ = 0;  // One bit for each that was seen.
   bool has_regular_header_ = false;

@@ -69,9 +69,7 @@ nghttp2_nv Header(std::string_view name, std::string_view value, std::uint8_t fl
 
 // The JSON gateway's clients may prefix their metadata with grpc-metadata-.
 bool IsMetadata(std::string_view name) {
-  return !name.starts_with(':') &&
-         (!name.starts_with("grpc-") || name.starts_with("grpc-metadata-")) && name != "te" &&
-         name != "user-agent" && name != "content-length";
+  return !name.starts_with("grpc-") || name.starts_with("grpc-metadata-");
 }
 
 nghttp2_nv StaticHeader(std::string_view name, std::string_view value) {
@@ -97,7 +95,9 @@ struct Http2Session::Callbacks {
 
   static int OnBeginHeaders(nghttp2_session*, const nghttp2_frame*, void* session) {
     Self(session).head_ = {};
+    Self(session).other_method_.clear();
     Self(session).authority_.clear();
+    Self(session).unknown_path_.clear();
     return 0;
   }
 
@@ -113,9 +113,9 @@ struct Http2Session::Callbacks {
     return 0;
   }
 
-  static int OnData(nghttp2_session* handle, std::uint8_t, std::int32_t stream_id,
+  static int OnData(nghttp2_session*, std::uint8_t, std::int32_t stream_id,
                     const std::uint8_t* bytes, std::size_t size, void* session) {
-    nghttp2_session_consume_connection(handle, size);
+    Self(session).received_data_bytes_ += size;
     if (ServerCall* call = Self(session).FindCall(stream_id)) {
       call->http2().received_bytes += size;
       if (call->http2().received_bytes > call->http2().content_length.value_or(UINT64_MAX)) {
@@ -231,13 +231,12 @@ struct Http2Session::Callbacks {
     return static_cast<ssize_t>(count);
   }
 
-  // Fills in the header, and pauses so that Produce can check its limit. Frames are never padded.
+  // Fills in the header, and pauses at the limit of Produce. Frames are never padded.
   static int FinishDataFrame(nghttp2_session*, nghttp2_frame*, const std::uint8_t* header,
                              std::size_t size, nghttp2_data_source*, void* session) {
     std::string& out = *Self(session).output_;
-    out.replace(out.size() - size - kFrameHeaderBytes, kFrameHeaderBytes,
-                ViewOf(header, kFrameHeaderBytes));
-    return NGHTTP2_ERR_PAUSE;
+    std::copy_n(header, kFrameHeaderBytes, &out[out.size() - size - kFrameHeaderBytes]);
+    return out.size() < Self(session).output_bytes_max_ ? 0 : NGHTTP2_ERR_PAUSE;
   }
 
   static bool IsWellFormed(const nghttp2_headers& frame, const RequestHead& head) {
@@ -326,6 +325,9 @@ void Http2Session::Receive(std::string_view bytes) {
   const ssize_t parsed = nghttp2_session_mem_recv(
       session_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
   has_failed_ = parsed < 0;
+  if (received_data_bytes_ >= kFrameBytes && !has_failed_) {
+    nghttp2_session_consume_connection(session_, std::exchange(received_data_bytes_, 0));
+  }
   if (parsed == NGHTTP2_ERR_FLOODED || parsed == NGHTTP2_ERR_TOO_MANY_CONTINUATIONS) {
     NoteLimitReached(Limit::kOverheadFrames);
   }
@@ -359,42 +361,66 @@ bool Http2Session::MayHaveHeaders(std::int32_t stream_id) {
 
 void Http2Session::AddHeader(std::string_view name, std::string_view value) {
   constexpr std::size_t kOverheadBytes = 32;  // RFC 9113, section 6.5.2.
-  head_.validator.Add(name, value);
+  const HeaderName known = FindHeaderName(name);
+  head_.validator.Add(known, name, value);
   head_.bytes += name.size() + value.size() + kOverheadBytes;
   if (head_.bytes > options_.metadata_bytes_max) {
     return;
   }
-  if (name == ":path") {
-    auto found = options_.methods.find(value);
-    if (found == options_.methods.end()) {
-      head_.unknown_path = value;
-      found = options_.methods.find("");
-    }
-    head_.factory = found == options_.methods.end() ? nullptr : &found->second;
-  } else if (name == ":method") {
-    head_.method = value;
-  } else if (name == ":authority") {
-    authority_ = value;
-  } else if (name == "content-type") {
-    head_.is_grpc =
-        value.starts_with("application/grpc") && !value.starts_with("application/grpc-");
-  } else if (name == "grpc-encoding") {
-    head_.encoding = ParseMessageEncoding(value);
-  } else if (name == "grpc-accept-encoding") {
-    head_.accepts_gzip = head_.accepts_gzip || value.find("gzip") != std::string_view::npos;
-  } else if (name == "grpc-timeout") {
-    if (const auto timeout = options_.enforces_deadlines ? ParseTimeout(value) : std::nullopt) {
-      head_.deadline = now() + *timeout;
-    }
-  } else if (IsMetadata(name)) {
-    head_.metadata.reserve(3);  // As many as Firn's clients send.
-    head_.metadata.emplace_back(name, DecodeMetadataValue(name, value));
+  switch (known) {
+    case HeaderName::kPath: head_.factory = FindFactory(value); break;
+    case HeaderName::kMethod:
+      head_.is_post = value == "POST";
+      if (!head_.is_post) {
+        other_method_ = value;
+      }
+      break;
+    case HeaderName::kAuthority:
+      if (options_.http) {
+        authority_ = value;
+      }
+      break;
+    case HeaderName::kContentType:
+      head_.is_grpc =
+          value.starts_with("application/grpc") && !value.starts_with("application/grpc-");
+      break;
+    case HeaderName::kGrpcEncoding: head_.encoding = ParseMessageEncoding(value); break;
+    case HeaderName::kGrpcAcceptEncoding:
+      head_.accepts_gzip = head_.accepts_gzip || value.find("gzip") != std::string_view::npos;
+      break;
+    case HeaderName::kGrpcTimeout:
+      if (const auto timeout = options_.enforces_deadlines ? ParseTimeout(value) : std::nullopt) {
+        head_.deadline = now() + *timeout;
+      }
+      break;
+    case HeaderName::kOther:
+      if (IsMetadata(name)) {
+        head_.metadata.reserve(3);  // As many as Firn's clients send.
+        head_.metadata.emplace_back(name, DecodeMetadataValue(name, value));
+      }
+      break;
+    case HeaderName::kScheme:
+    case HeaderName::kTe:
+    case HeaderName::kContentLength:
+    case HeaderName::kUserAgent:
+    case HeaderName::kConnectionSpecific: break;
   }
 }
 
+const CallFactory* Http2Session::FindFactory(std::string_view path) {
+  const MethodMap& methods = options_.methods;
+  if (last_method_ == methods.end() || last_method_->first != path) {
+    last_method_ = methods.find(path);
+  }
+  if (last_method_ == methods.end()) {
+    unknown_path_ = path;
+    last_method_ = methods.find("");
+  }
+  return last_method_ == methods.end() ? nullptr : &last_method_->second;
+}
+
 bool Http2Session::IsGrpcCall() const {
-  return head_.is_grpc && std::string_view(head_.method) == "POST" &&
-         state_->list != net::AddressList::kSecond;
+  return head_.is_grpc && head_.is_post && state_->list != net::AddressList::kSecond;
 }
 
 RpcStatus Http2Session::CheckHead() {
@@ -418,7 +444,7 @@ RpcStatus Http2Session::CheckHead() {
             {{"grpc-accept-encoding", "identity,gzip,deflate"}}};
   }
   if (head_.factory == nullptr) {
-    return {RpcCode::kUnimplemented, "unknown method " + Printable(head_.unknown_path, 128)};
+    return {RpcCode::kUnimplemented, "unknown method " + Printable(unknown_path_, 128)};
   }
   return options_.admit ? options_.admit(head_.metadata) : RpcStatus{};
 }
@@ -429,7 +455,8 @@ std::shared_ptr<ServerCall> Http2Session::NewCall(bool is_admitted) const {
   }
   if (is_admitted && options_.http && head_.factory == nullptr &&
       state_->list != net::AddressList::kFirst) {
-    return options_.http({head_.method, authority_, head_.unknown_path});
+    return options_.http(
+        {head_.is_post ? "POST" : std::string_view(other_method_), authority_, unknown_path_});
   }
   return std::make_shared<ServerCall>(ServerCall::Shape::kUnary);
 }
@@ -453,6 +480,7 @@ void Http2Session::StartCall(std::int32_t stream_id) {
   stream.index = calls_.size() - 1;
   busy_at_ = stream.progress_at;
   nghttp2_session_set_stream_user_data(session_, stream_id, &call);
+  last_call_ = &call;
   stream.is_grpc = admission.ok() ? is_grpc : !is_refused_as_http;
   if (!admission.ok()) {
     return stream.is_grpc ? call.Finish(std::move(admission))
@@ -469,7 +497,11 @@ void Http2Session::StartCall(std::int32_t stream_id) {
 }
 
 ServerCall* Http2Session::FindCall(std::int32_t stream_id) const {
-  return static_cast<ServerCall*>(nghttp2_session_get_stream_user_data(session_, stream_id));
+  if (last_call_ == nullptr || last_call_->http2().id != stream_id) {
+    last_call_ =
+        static_cast<ServerCall*>(nghttp2_session_get_stream_user_data(session_, stream_id));
+  }
+  return last_call_;
 }
 
 void Http2Session::FeedCall(ServerCall& call, std::string_view bytes) {
@@ -508,6 +540,7 @@ void Http2Session::CloseCall(ServerCall& call) {
   calls_.back()->http2().index = call.http2().index;
   std::swap(calls_[call.http2().index], calls_.back());
   call.Close();
+  last_call_ = nullptr;
   calls_.pop_back();
 }
 
@@ -532,15 +565,15 @@ void Http2Session::Park(std::function<void()> task) {
 }
 
 bool Http2Session::Produce(std::string& out, std::size_t bytes_max) {
-  for (bool has_produced = !has_failed_; has_produced;) {
+  output_bytes_max_ = bytes_max;
+  for (bool may_resume = !has_failed_; may_resume;) {
     ResumeProducers();
-    has_produced = false;
+    const std::size_t bytes_before = out.size();
     for (;;) {
       if (out.size() >= bytes_max) {
         return true;
       }
       const std::uint8_t* frame = nullptr;
-      const std::size_t bytes_before = out.size();
       output_ = &out;
       const ssize_t size = nghttp2_session_mem_send(session_, &frame);
       output_ = nullptr;
@@ -548,12 +581,13 @@ bool Http2Session::Produce(std::string& out, std::size_t bytes_max) {
         has_failed_ = true;
         return false;
       }
-      out.append(ViewOf(frame, static_cast<std::size_t>(size)));
-      if (out.size() == bytes_before) {
+      if (size == 0 && out.size() < bytes_max) {
         break;
       }
-      has_produced = true;
+      out.append(ViewOf(frame, static_cast<std::size_t>(size)));
     }
+    may_resume = out.size() > bytes_before &&
+                 (!writable_.empty() || !parked_.empty() || !scheduled_.empty());
   }
   return false;
 }

@@ -109,8 +109,7 @@ class Http2Session {
   // The header block being received. HTTP/2 does not interleave them.
   struct RequestHead {
     const CallFactory* factory = nullptr;
-    std::string unknown_path{};
-    std::string method{};
+    bool is_post = false;
     bool is_grpc = false;
     bool accepts_gzip = false;
     MessageEncoding encoding = MessageEncoding::kIdentity;
@@ -122,6 +121,7 @@ class Http2Session {
 
   bool MayHaveHeaders(std::int32_t stream_id);
   void AddHeader(std::string_view name, std::string_view value);
+  const CallFactory* FindFactory(std::string_view path);
   bool IsGrpcCall() const;
   RpcStatus CheckHead();
   std::shared_ptr<ServerCall> NewCall(bool is_admitted) const;
@@ -152,7 +152,13 @@ class Http2Session {
   nghttp2_session* session_ = nullptr;
 
   RequestHead head_;
-  std::string authority_;  // Part of head_, but reused to save an allocation.
+  // Parts of head_ that a call of a known method does not need.
+  std::string other_method_;  // Unless it is POST.
+  std::string authority_;
+  std::string unknown_path_;
+  MethodMap::const_iterator last_method_ = options_.methods.end();  // Clients tend to repeat it.
+  mutable ServerCall* last_call_ = nullptr;  // Consecutive frames tend to belong to one call.
+  std::size_t received_data_bytes_ = 0;      // Not yet returned to the connection's window.
   std::int32_t last_stream_id_ = 0;
   std::int32_t last_reset_id_ = 0;
   std::vector<std::shared_ptr<ServerCall>> calls_;
@@ -161,6 +167,7 @@ class Http2Session {
   std::list<std::function<void()>> parked_;  // Tasks that wait for the backlog to shrink.
 
   std::string* output_ = nullptr;  // Set while nghttp2 produces a frame.
+  std::size_t output_bytes_max_ = 0;
   ResponseCharge unsent_;
   std::uint64_t shortages_seen_ = state_->budget.total().shortages;  // At the last timer.
   ReadPace pace_;

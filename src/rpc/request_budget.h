@@ -38,6 +38,41 @@ struct RequestBudget {
   ResponseQueue queue{};
 };
 
+// Memory that one event loop has charged to the budget in advance, so that its small calls write to
+// no counter that other loops use. The budget therefore counts up to `spare_max` too much, and
+// never too little.
+class LoopBudget {
+ public:
+  LoopBudget(RequestBudget& total, std::size_t spare_max) : total_(total), spare_max_(spare_max) {}
+  ~LoopBudget() { total_.used -= spare_; }
+  LoopBudget(const LoopBudget&) = delete;
+  LoopBudget& operator=(const LoopBudget&) = delete;
+
+  void Charge(std::size_t bytes) {
+    for (std::size_t spare = spare_; spare >= bytes;) {
+      if (spare_.compare_exchange_weak(spare, spare - bytes)) {
+        return;
+      }
+    }
+    total_.used += bytes + spare_max_ / 4;
+    Release(spare_max_ / 4);
+  }
+  void Release(std::size_t bytes) {
+    const std::size_t kept = spare_max_ / 4 * 3;
+    for (std::size_t spare = spare_ += bytes; spare > spare_max_;) {
+      if (spare_.compare_exchange_weak(spare, kept)) {
+        total_.used -= spare - kept;
+        return;
+      }
+    }
+  }
+
+ private:
+  alignas(64) std::atomic<std::size_t> spare_{0};
+  RequestBudget& total_;
+  const std::size_t spare_max_;
+};
+
 // One connection's share of the budget, or one JSON request's.
 class ConnectionBudget {
  public:
@@ -45,7 +80,8 @@ class ConnectionBudget {
   static constexpr std::size_t kGuaranteedBytes = std::size_t{16} << 10;
   static constexpr std::size_t kBacklogBytesMax = std::size_t{16} << 20;
 
-  explicit ConnectionBudget(RequestBudget& total) : total_(total) {}
+  explicit ConnectionBudget(RequestBudget& total, LoopBudget* loop = nullptr)
+      : total_(total), loop_(loop) {}
 
   RequestBudget& total() const { return total_; }
   std::size_t total_limit() const { return total_.limit; }
@@ -77,11 +113,19 @@ class ConnectionBudget {
   }
   void Charge(std::size_t bytes) {
     used_ += bytes;
-    total_.used += bytes;
+    if (loop_ != nullptr) {
+      loop_->Charge(bytes);
+    } else {
+      total_.used += bytes;
+    }
   }
   void Release(std::size_t bytes) {
     used_ -= bytes;
-    total_.used -= bytes;
+    if (loop_ != nullptr) {
+      loop_->Release(bytes);
+    } else {
+      total_.used -= bytes;
+    }
   }
 
   // The backlog is the unary responses that the client has not taken yet. While it is large, the
@@ -95,6 +139,7 @@ class ConnectionBudget {
 
  private:
   RequestBudget& total_;
+  LoopBudget* const loop_;
   std::atomic<std::size_t> used_{0};
   std::atomic<std::size_t> backlog_{0};
 };

@@ -39,7 +39,7 @@ class Rope {
   }
 
   // Requires that nothing was read from `other`.
-  void Append(Rope other) {
+  void Append(Rope&& other) {
     if (empty()) {
       *this = std::move(other);
       return;

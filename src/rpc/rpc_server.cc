@@ -4,6 +4,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <optional>
 #include <utility>
@@ -32,14 +33,15 @@ class RpcServer::Connection final : public net::EventLoop::Connection,
     is_closed_ = true;
     session_.reset();
     loop_.connections.erase(this);
+    --loop_.assigned;
   }
 
   int descriptor() const override { return socket_.descriptor(); }
   Http2Session* session() { return session_ ? &*session_ : nullptr; }
   void Close() { is_closed_ = true; }
 
-  // Reads at most one buffer a round, so that a busy connection cannot starve the others. TLS
-  // yields one record at a time; the buffer holds a whole one, so OpenSSL never keeps bytes back.
+  // Reads about one buffer a round, so that a busy connection cannot starve the others. TLS yields
+  // one record at a time. epoll cannot see what OpenSSL has read ahead, so that is always consumed.
   void OnReady(std::uint32_t events) override {
     if (socket_.is_busy()) {  // Only a hang-up or an error is reported.
       return Close();
@@ -50,6 +52,7 @@ class RpcServer::Connection final : public net::EventLoop::Connection,
     const std::span<char> buffer = loop_.events->buffer();
     std::size_t total = 0;
     do {
+      socket_.SetReadAhead(total < buffer.size());
       const ssize_t size =
           session_ ? socket_.Read(buffer) : ::read(descriptor(), buffer.data(), buffer.size());
       if (size <= 0) {
@@ -58,7 +61,7 @@ class RpcServer::Connection final : public net::EventLoop::Connection,
       }
       total += static_cast<std::size_t>(size);
       Receive({buffer.data(), static_cast<std::size_t>(size)});
-    } while (socket_.has_tls() && total < buffer.size());
+    } while (session_ && socket_.HasBufferedInput());
   }
 
   void OnDeadline() override { session_ ? session_->OnTimer() : Close(); }
@@ -157,10 +160,13 @@ Result<std::unique_ptr<RpcServer>> RpcServer::Start(Options options) {
   const Options& used = server->options_;
   const net::TlsSetup tls{
       .files = used.tls, .client_certificates = used.client_certificates, .protocol = "h2"};
-  FIRN_TRY_ASSIGN(server->tls_,
-                  net::TlsAcceptor::Start({tls, used.loops, used.scheduler, used.clock, "grpc"}));
+  FIRN_TRY_ASSIGN(server->tls_, net::TlsAcceptor::Start(
+                                    {tls, used.tls_threads, used.scheduler, used.clock, "grpc"}));
+  // Enough for a hundred small calls, but the loops together keep at most 1/128 of the budget.
+  const std::size_t spare_max =
+      std::min(std::size_t{256} << 10, used.budget.limit / 128 / used.loops);
   for (std::size_t i = 0; i < used.loops; ++i) {
-    auto loop = std::make_unique<Loop>();
+    std::unique_ptr<Loop> loop(new Loop{.budget = {used.budget, spare_max}});
     FIRN_TRY_ASSIGN(loop->events, net::EventLoop::Start("firn-calls", used.scheduler, used.clock));
     server->loops_.push_back(std::move(loop));
   }
@@ -169,8 +175,21 @@ Result<std::unique_ptr<RpcServer>> RpcServer::Start(Options options) {
 
 RpcServer::~RpcServer() { Shutdown(std::chrono::milliseconds(0)); }
 
+// Round robin only breaks ties. By itself it would put all long-lived connections on a few loops if
+// short ones, such as probes or a client's search for the leader, arrive between them.
+RpcServer::Loop& RpcServer::ChooseLoop() {
+  const std::size_t first = next_loop_++;
+  Loop* chosen = loops_[first % loops_.size()].get();
+  for (std::size_t i = 1; i < loops_.size(); ++i) {
+    Loop* const loop = loops_[(first + i) % loops_.size()].get();
+    chosen = loop->assigned < chosen->assigned ? loop : chosen;
+  }
+  return *chosen;
+}
+
 void RpcServer::Serve(std::shared_ptr<net::AcceptedSocket> socket) {
-  Loop& loop = *loops_[next_loop_++ % loops_.size()];
+  Loop& loop = ChooseLoop();
+  ++loop.assigned;
   loop.events->Post([this, &loop, socket = std::move(socket)] {
     if (!is_going_away_) {
       loop.events->Add(std::make_unique<Connection>(*this, loop, socket), EPOLLIN);
@@ -178,7 +197,7 @@ void RpcServer::Serve(std::shared_ptr<net::AcceptedSocket> socket) {
   });
 }
 
-std::shared_ptr<ConnectionState> RpcServer::NewConnectionState(const Loop& loop) {
+std::shared_ptr<ConnectionState> RpcServer::NewConnectionState(Loop& loop) {
   const auto destroy = [this](ConnectionState* state) {
     const std::unique_ptr<ConnectionState> destroyed(state);
     MutexLock lock(mutex_);
@@ -187,7 +206,7 @@ std::shared_ptr<ConnectionState> RpcServer::NewConnectionState(const Loop& loop)
   };
   MutexLock lock(mutex_);
   ++connection_count_;
-  return {new ConnectionState{.budget = ConnectionBudget(options_.budget),
+  return {new ConnectionState{.budget = ConnectionBudget(options_.budget, &loop.budget),
                               .mailbox = loop.events->mailbox()},
           destroy};
 }

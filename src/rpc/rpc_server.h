@@ -33,7 +33,8 @@ class RpcServer {
     const Clock& clock;     // Outlives the server.
     RequestBudget& budget;  // Outlives the server.
     SessionOptions session{};
-    std::size_t loops = 1;  // Also the number of threads for TLS handshakes.
+    std::size_t loops = 1;
+    std::size_t tls_threads = 1;  // For handshakes.
     net::TlsFiles tls{};
     net::ClientCertificates client_certificates = net::ClientCertificates::kIgnored;
   };
@@ -44,7 +45,7 @@ class RpcServer {
   RpcServer(const RpcServer&) = delete;
   RpcServer& operator=(const RpcServer&) = delete;
 
-  // Takes over a connection from a ClientListener.
+  // Takes over a connection from a ClientListener, on the loop that has the fewest.
   void Serve(std::shared_ptr<net::AcceptedSocket> socket);
   std::size_t connection_count() const FIRN_EXCLUDES(mutex_);
   // For other protocols on the same port.
@@ -61,13 +62,16 @@ class RpcServer {
  private:
   class Connection;
   struct Loop {
-    std::unordered_set<Connection*> connections;
-    std::string output;  // Scratch space for the connection that is being flushed.
-    std::unique_ptr<net::EventLoop> events;
+    LoopBudget budget;
+    std::atomic<std::size_t> assigned{0};  // Its connections, including those in its mailbox.
+    std::unordered_set<Connection*> connections{};
+    std::string output{};  // Scratch space for the connection that is being flushed.
+    std::unique_ptr<net::EventLoop> events{};
   };
 
   explicit RpcServer(Options options) : options_(std::move(options)) {}
-  std::shared_ptr<ConnectionState> NewConnectionState(const Loop& loop) FIRN_EXCLUDES(mutex_);
+  std::shared_ptr<ConnectionState> NewConnectionState(Loop& loop) FIRN_EXCLUDES(mutex_);
+  Loop& ChooseLoop();
   void ForEachConnection(const std::function<void(Connection&)>& visit);
 
   const Options options_;

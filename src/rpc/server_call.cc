@@ -241,6 +241,7 @@ std::optional<std::size_t> ServerCall::Parse(std::string_view bytes,
     Finish(std::move(count.status));
     return std::nullopt;
   }
+  are_fields_known_ = count.are_all_known;
   const std::size_t objects = count.fields * kParsedFieldBytes;
   if (count.fields > kFewFields && !ReserveInput(std::max(input_bytes_, bytes.size()) + objects)) {
     return std::nullopt;
@@ -258,9 +259,13 @@ bool ServerCall::Compresses(std::size_t bytes) const {
 }
 
 Rope ServerCall::Frame(const google::protobuf::MessageLite& message) const {
-  const std::size_t length = message.ByteSizeLong();
-  std::string framed = EncodeMessagePrefix(false, length);
-  framed.resize(kMessagePrefixBytes + length);
+  return FrameSized(message, message.ByteSizeLong());
+}
+
+Rope ServerCall::FrameSized(const google::protobuf::MessageLite& message,
+                            std::size_t length) const {
+  std::string framed(kMessagePrefixBytes + length, '\0');
+  std::ranges::copy(EncodeMessagePrefix(false, length), framed.begin());
   message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(framed.data()) +
                                           kMessagePrefixBytes);
   if (Compresses(length)) [[unlikely]] {
@@ -270,21 +275,26 @@ Rope ServerCall::Frame(const google::protobuf::MessageLite& message) const {
   return Rope(std::move(framed));
 }
 
-void ServerCall::Respond(RpcStatus status, const google::protobuf::MessageLite& response) {
-  if (status.ok() && response.ByteSizeLong() > INT32_MAX) [[unlikely]] {
+void ServerCall::Respond(const RpcStatus& status, const google::protobuf::MessageLite& response,
+                         std::optional<std::chrono::nanoseconds> now) {
+  const std::size_t length = status.ok() ? response.ByteSizeLong() : 0;
+  if (length > INT32_MAX) [[unlikely]] {
     NoteLimitReached(Limit::kResponseSize);
-    status = {RpcCode::kResourceExhausted, "the response exceeds 2 GiB: ask for fewer keys"};
+    return Respond({RpcCode::kResourceExhausted, "the response exceeds 2 GiB: ask for fewer keys"},
+                   response);
   }
-  Rope framed = status.ok() ? Frame(response) : Rope();
+  Rope framed = status.ok() ? FrameSized(response, length) : Rope();
   if (connection_->mailbox->IsLoopThread() && session_ != nullptr) {
     SendFramed(std::move(framed));
-    return Finish(std::move(status));
+    if (now && metrics_ != nullptr) {
+      std::exchange(metrics_, nullptr)->NoteEndedAfter(status.code, *now - started_at_);
+    }
+    return Finish(status);
   }
   // The response counts at once, so that other workers see it. The task's reference also keeps a
   // call whose stream has closed alive until its handler has returned.
   connection_->budget.AddBacklog(framed.size());
-  PostToLoop([self = shared_from_this(), framed = std::move(framed),
-              status = std::move(status)]() mutable {
+  PostToLoop([self = shared_from_this(), framed = std::move(framed), status = status]() mutable {
     self->connection_->budget.RemoveBacklog(framed.size());
     self->SendFramed(std::move(framed));
     self->Finish(std::move(status));
@@ -303,14 +313,14 @@ void ServerCall::SendSerialized(Rope message) {
   AppendOutput(std::move(message));
 }
 
-void ServerCall::SendFramed(Rope framed) {
+void ServerCall::SendFramed(Rope&& framed) {
   if (metrics_ != nullptr && !framed.empty()) {
     metrics_->NoteSent(framed.size() - kMessagePrefixBytes);
   }
   AppendOutput(std::move(framed));
 }
 
-void ServerCall::AppendOutput(Rope bytes) {
+void ServerCall::AppendOutput(Rope&& bytes) {
   if (!is_open() || bytes.empty()) {
     return;
   }
@@ -404,7 +414,9 @@ const std::shared_ptr<ResponseAccount>& ServerCall::OpenAccount() {
 void ServerCall::Close() {
   CountEnd(RpcCode::kCancelled);
   session_ = nullptr;
-  ReleaseOutput(std::exchange(output_, {}).size());
+  if (!output_.empty()) {
+    ReleaseOutput(std::exchange(output_, {}).size());
+  }
   OnClose();
 }
 

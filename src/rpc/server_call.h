@@ -81,14 +81,16 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   const ConnectionState& connection() const { return *connection_; }
   std::weak_ptr<const ConnectionState> weak_connection() const { return connection_; }
   void PostToLoop(std::function<void()> task) const;
-  // Answers a unary call, once. The response is ignored unless the status is OK.
-  void Respond(RpcStatus status, const google::protobuf::MessageLite& response);
+  // Answers a unary call, once. The response is ignored unless the status is OK. A caller that has
+  // just read the clock passes `now`.
+  void Respond(const RpcStatus& status, const google::protobuf::MessageLite& response,
+               std::optional<std::chrono::nanoseconds> now = std::nullopt);
   // Serializes a response for SendFramed.
   Rope Frame(const google::protobuf::MessageLite& message) const;
 
   // These belong to the loop. Sending to a call that has ended does nothing.
 
-  void SendFramed(Rope framed);
+  void SendFramed(Rope&& framed);
   void SendSerialized(Rope message);
   // Ends the call after the messages sent so far.
   void Finish(RpcStatus status);
@@ -150,6 +152,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Counts the fields, charges them to the budget, and only then parses. Returns the memory that
   // the request takes. Finishes the call and returns nullopt if it is invalid or above a limit.
   std::optional<std::size_t> Parse(std::string_view bytes, google::protobuf::Message& request);
+  // See FieldCount::are_all_known. Refers to the last request that was parsed.
+  bool are_fields_known() const { return are_fields_known_; }
   // Opens the account on first use, which must precede all output. Without one the output counts
   // against the connection, which suits short responses. For the thread that owns the call.
   const std::shared_ptr<ResponseAccount>& OpenAccount();
@@ -191,8 +195,10 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   void Deliver(std::string_view message, std::size_t bytes_behind);
   bool ReserveInput(std::size_t bytes);
   void ResumeInput();
+  // `length` is what ByteSizeLong has just returned.
+  Rope FrameSized(const google::protobuf::MessageLite& message, std::size_t length) const;
   bool Compresses(std::size_t bytes) const;
-  void AppendOutput(Rope bytes);
+  void AppendOutput(Rope&& bytes);
   void CountEnd(RpcCode code);
   void ReleaseOutput(std::size_t bytes);
   void ChargeOutput();
@@ -217,6 +223,7 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   LargeMessages large_messages_ = LargeMessages::kUnasked;
   bool is_throttled_ = false;
   bool has_all_input_ = false;
+  bool are_fields_known_ = false;
 
   Rope output_;
   ResponseCharge output_charge_;

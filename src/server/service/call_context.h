@@ -59,6 +59,8 @@ class CallContext : public IncomingCall, public TaskRunner {
   // Like End, for a handler that has not reserved its response and may run again.
   void EndRead(const rpc::RpcStatus& status);
 
+  // False if the transport has found every field and enum value of the request in the schema.
+  virtual bool MayHaveUnknownFields() const { return true; }
   // Tells the calls of one connection from those of others, if the transport can.
   virtual std::weak_ptr<const void> IdentifyConnection() const { return {}; }
   // The caller's permissions; unrestricted if auth is disabled.

@@ -57,6 +57,12 @@ void CallCounts::RecordSuccess(RequestGroup group, std::chrono::nanoseconds late
   }
 }
 
+std::int64_t CallCounts::in_flight() const {
+  std::int64_t count = 0;
+  in_flight_.ForEach([&count](const std::atomic<std::int64_t>& stripe) { count += stripe; });
+  return count;
+}
+
 std::vector<OperationTotals> CallCounts::ByGroup() const {
   std::vector<OperationTotals> groups(kGroupCount);
   for (std::size_t i = 0; i < kGroupCount; ++i) {

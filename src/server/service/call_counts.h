@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/histogram.h"
 #include "base/mutex.h"
+#include "base/striped.h"
 #include "rpc/call_metrics.h"
 #include "server/service/method.h"
 #include "server/status/activity_tracker.h"
@@ -42,10 +43,20 @@ class CallCounts {
   // Records the latency of a unary gRPC call that succeeded, for the latency diagnosis.
   void RecordSuccess(RequestGroup group, std::chrono::nanoseconds latency);
 
-  // Bracket a gRPC call, from its request until its response has been sent.
-  void Begin() { in_flight_.fetch_add(1, std::memory_order_relaxed); }
-  void Done() { in_flight_.fetch_sub(1, std::memory_order_relaxed); }
-  std::int64_t in_flight() const { return in_flight_.load(std::memory_order_relaxed); }
+  // A gRPC call holds one from its request until its response has been sent.
+  class InFlight {
+   public:
+    explicit InFlight(CallCounts& counts) : stripe_(counts.in_flight_.OfThisThread()) {
+      stripe_.fetch_add(1, std::memory_order_relaxed);
+    }
+    ~InFlight() { stripe_.fetch_sub(1, std::memory_order_relaxed); }
+    InFlight(const InFlight&) = delete;
+    InFlight& operator=(const InFlight&) = delete;
+
+   private:
+    std::atomic<std::int64_t>& stripe_;
+  };
+  std::int64_t in_flight() const;
 
   LoadSampler& load() { return load_; }
 
@@ -74,7 +85,7 @@ class CallCounts {
 
   const Clock& clock_;
   NodeTimings& timings_;
-  std::atomic<std::int64_t> in_flight_{0};
+  Striped<std::atomic<std::int64_t>> in_flight_;
   std::array<Latencies, kGroupCount> latencies_;
   LoadSampler load_{clock_};
   mutable Mutex mutex_;

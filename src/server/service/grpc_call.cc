@@ -15,13 +15,10 @@ namespace {
 constexpr int kKeptResponseBytesMax = 512;
 
 Credentials CredentialsOf(const rpc::ServerCall& call) {
-  const auto metadata = [&call](std::string_view name) {
-    return std::string(call.FindMetadata(name));
-  };
-  return {.token = TokenFrom(metadata("token"), metadata("authorization")),
+  return {.token = TokenFrom(call.FindMetadata("token"), call.FindMetadata("authorization")),
           .certificate_name = call.connection().certificate_name,
           .address = call.connection().address,
-          .node_proof = metadata(cluster::kNodeProofMetadata)};
+          .node_proof = std::string(call.FindMetadata(cluster::kNodeProofMetadata))};
 }
 
 // Identifies the caller, then calls `accept` on the loop or ends the call.
@@ -42,11 +39,7 @@ GrpcUnaryCall::GrpcUnaryCall(const BoundMethod& method)
   SetResponseCost({.free_bytes = rpc::ResponseAccount::kSmallBytes, .copies = 2});
 }
 
-GrpcUnaryCall::~GrpcUnaryCall() {
-  if (begun_) {
-    method().counts->Done();
-  }
-}
+GrpcUnaryCall::~GrpcUnaryCall() = default;
 
 Credentials GrpcUnaryCall::GetCredentials() const { return CredentialsOf(*this); }
 
@@ -60,11 +53,16 @@ void GrpcUnaryCall::OnMessage(std::string_view bytes) {
   }
   self_ = shared_from_this();
   if (CallCounts* counts = method().counts) {
-    begun_ = counts->Now();
-    counts->Begin();
+    begun_ = http2().progress_at;  // The loop's time, which saves a read of the clock.
+    in_flight_.emplace(*counts);
   }
+  is_in_on_message_ = true;
   // The client may leave while the call is queued.
   RunWhenWritable([this] { is_open() ? Start() : End(StatusOf(Cancelled())); });
+  is_in_on_message_ = false;  // The session keeps the call alive, even if it has ended.
+  if (next_task_) {
+    RunWhenWritable(std::exchange(next_task_, nullptr));
+  }
 }
 
 void GrpcUnaryCall::OnClose() {
@@ -83,6 +81,10 @@ void GrpcUnaryCall::BeginWait(const std::function<void()>& wait) {
 
 // A call that has been granted memory must not keep it idle behind the backlog.
 void GrpcUnaryCall::Post(std::function<void()> task) {
+  if (connection().mailbox->IsLoopThread() && is_in_on_message_ && !next_task_) {
+    next_task_ = std::move(task);
+    return;
+  }
   PostToLoop([this, task = std::move(task)]() mutable {
     has_waited_ ? task() : RunWhenWritable(std::move(task));
   });
@@ -101,16 +103,19 @@ void GrpcUnaryCall::PostRead(OwnedLane& workers, std::function<void()> task) {
 }
 
 void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
-  if (begun_) {
+  std::optional<std::chrono::nanoseconds> now;
+  if (in_flight_) {
     CallCounts& counts = *method().counts;
-    const std::chrono::nanoseconds latency = counts.Now() - *begun_;
+    now = counts.Now();
+    const std::chrono::nanoseconds latency = *now - begun_;
     RecordEnd(status, latency);
     if (status.ok()) {
       counts.RecordSuccess(method().row.group, latency);
     }
   }
   const std::shared_ptr<rpc::ServerCall> self = std::exchange(self_, nullptr);
-  Respond(IsAbandoned() ? rpc::RpcStatus{rpc::RpcCode::kCancelled} : status, exchange().response());
+  IsAbandoned() ? Respond({rpc::RpcCode::kCancelled}, exchange().response())
+                : Respond(status, exchange().response(), now);
   if (reservation().bytes() > 0) [[unlikely]] {
     exchange().DropResponse();
     ReturnFreedMemory(reservation());
@@ -122,12 +127,6 @@ void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
 
 GrpcStreamCall::GrpcStreamCall(const BoundMethod& method, Shape shape)
     : rpc::ServerCall(shape), IncomingCall(method), is_duplex_(shape == Shape::kBidirectional) {}
-
-GrpcStreamCall::~GrpcStreamCall() {
-  if (is_in_flight_) {
-    method().counts->Done();
-  }
-}
 
 Credentials GrpcStreamCall::GetCredentials() const { return CredentialsOf(*this); }
 
@@ -141,8 +140,7 @@ void GrpcStreamCall::OnStart() {
 // The session keeps the call alive until OnClose, which removes the callbacks.
 void GrpcStreamCall::Open() {
   if (method().counts != nullptr) {
-    is_in_flight_ = true;
-    method().counts->Begin();
+    in_flight_.emplace(*method().counts);
   }
   stream_ = GuardedStream::Open(*this, outbox_, is_duplex_ ? nullptr : shared_from_this());
   const auto wake = [this] { PostToLoop([this, self = shared_from_this()] { OnWritable(); }); };

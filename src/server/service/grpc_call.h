@@ -29,6 +29,7 @@ class GrpcUnaryCall : public rpc::ServerCall, public CallContext {
   Credentials GetCredentials() const final;
   void Post(std::function<void()> task) final;
   bool IsAbandoned() const final { return is_abandoned_.load(std::memory_order_relaxed); }
+  bool MayHaveUnknownFields() const final { return !are_fields_known(); }
   std::weak_ptr<const void> IdentifyConnection() const final { return weak_connection(); }
   void PostRead(OwnedLane& workers, std::function<void()> task) final;
   void End(const rpc::RpcStatus& status) final;
@@ -41,7 +42,11 @@ class GrpcUnaryCall : public rpc::ServerCall, public CallContext {
   void BeginWait(const std::function<void()>& wait) final;
 
   std::shared_ptr<rpc::ServerCall> self_;
-  std::optional<std::chrono::nanoseconds> begun_;  // Set if the call counts as in flight.
+  std::optional<CallCounts::InFlight> in_flight_;
+  std::chrono::nanoseconds begun_{0};
+  // A task that is posted from within OnMessage runs at its end, and bypasses the loop's mailbox.
+  std::function<void()> next_task_;
+  bool is_in_on_message_ = false;  // Only the loop uses these two.
   std::atomic<bool> is_abandoned_{false};
   bool has_waited_ = false;  // For memory. Only the loop changes it, while it owns the call.
 };
@@ -51,7 +56,6 @@ class GrpcStreamCall final : public rpc::ServerCall, private IncomingCall {
  public:
   // With kServerStreaming, the stream opens when its only request has arrived.
   GrpcStreamCall(const BoundMethod& method, Shape shape);
-  ~GrpcStreamCall() override;
 
  private:
   std::string_view Metadata(std::string_view name) const override { return FindMetadata(name); }
@@ -69,7 +73,7 @@ class GrpcStreamCall final : public rpc::ServerCall, private IncomingCall {
   const bool is_duplex_;
   std::shared_ptr<Outbox> outbox_;         // Set from OnStart on.
   std::shared_ptr<GuardedStream> stream_;  // Null unless the stream is open.
-  bool is_in_flight_ = false;
+  std::optional<CallCounts::InFlight> in_flight_;
 };
 
 }  // namespace firn::server
