@@ -21,8 +21,9 @@ void CommitCall::Start() {
   }
   const std::optional<RpcError> too_early = CheckExpiryTimes(
       request_, replica.ClusterNow(), [&replica] { return replica.Status().clock.time_ahead; });
-  WriteOrError write =
-      too_early ? *too_early : Validate(request_, service_.limits, replica.identity().cluster);
+  WriteOrError write = too_early ? *too_early
+                                 : Validate(request_, service_.limits, replica.identity().cluster,
+                                            call_.MayHaveUnknownFields());
   if (std::holds_alternative<RpcError>(write)) {
     SendHoldUpdate(replica, call_.access(), {.id = request_.hold_id()});
   }

@@ -101,11 +101,11 @@ void PlanHold(const v1::ReadRequest& request, RequestChecker& checker, ReadPlan&
 }  // namespace
 
 WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
-                      std::uint64_t cluster_id) {
+                      std::uint64_t cluster_id, bool may_have_unknown_fields) {
   if (auto error = CheckCommitCounts(request, limits)) {
     return *std::move(error);
   }
-  RequestChecker checker(request, limits);
+  RequestChecker checker(request, limits, may_have_unknown_fields);
   const bool omits_retries = request.retries_case() == v1::CommitRequest::RETRIES_NOT_SET;
   checker.Require(
       request.request_id().session() != 0 || request.may_apply_twice() ||
@@ -200,9 +200,9 @@ WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits) 
 }
 
 std::optional<RpcError> PlanRead(const v1::ReadRequest& request, const Limits& limits,
-                                 ReadPlan& plan) {
+                                 ReadPlan& plan, bool may_have_unknown_fields) {
   plan = {};
-  RequestChecker checker(request, limits);
+  RequestChecker checker(request, limits, may_have_unknown_fields);
   if (request.has_hold()) {
     PlanHold(request, checker, plan);
   }

@@ -22,7 +22,7 @@ namespace firn::server {
 inline constexpr std::uint64_t kCheckedKeysMax = 100'000;
 
 WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
-                      std::uint64_t cluster_id);
+                      std::uint64_t cluster_id, bool may_have_unknown_fields = true);
 // Refuses a put that would delete its key only because the cluster's time, `now`, is far ahead of
 // the clocks. Calls `time_ahead` only for a time in the past.
 std::optional<RpcError> CheckExpiryTimes(const v1::CommitRequest& request, UnixTime now,
@@ -38,7 +38,7 @@ struct ReadPlan {
   KeyspaceNames hold_keyspaces;
 };
 std::optional<RpcError> PlanRead(const v1::ReadRequest& request, const Limits& limits,
-                                 ReadPlan& plan);
+                                 ReadPlan& plan, bool may_have_unknown_fields = true);
 
 struct ChangesPlan {
   PrefixEnds ends;

@@ -13,7 +13,8 @@
 namespace firn::server {
 
 void ReadCall::Start() {
-  if (const std::optional<RpcError> error = PlanRead(request_, service_.limits, plan_)) {
+  if (const std::optional<RpcError> error =
+          PlanRead(request_, service_.limits, plan_, call().MayHaveUnknownFields())) {
     return call().End(StatusOf(*error));
   }
   has_few_keys_ = AreFewKeys(request_, plan_.spans);

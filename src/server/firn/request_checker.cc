@@ -29,9 +29,12 @@ std::optional<std::string_view> RoundUpToKey(std::string_view bound, std::size_t
 
 }  // namespace
 
-RequestChecker::RequestChecker(const google::protobuf::Message& request, const Limits& limits)
+RequestChecker::RequestChecker(const google::protobuf::Message& request, const Limits& limits,
+                               bool may_have_unknown_fields)
     : limits_(limits) {
-  CheckFieldsAreKnown(request);
+  if (may_have_unknown_fields) {
+    CheckFieldsAreKnown(request);
+  }
 }
 
 void RequestChecker::Refuse(const std::string& text) {

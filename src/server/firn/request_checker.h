@@ -31,8 +31,10 @@ using KeyspaceNames = std::map<std::uint32_t, std::string_view>;
 
 class RequestChecker {
  public:
-  // Refuses unknown fields and enum values, at any depth.
-  RequestChecker(const google::protobuf::Message& request, const Limits& limits);
+  // Refuses unknown fields and enum values, at any depth. The search takes longer than parsing, so
+  // frequent calls pass CallContext::MayHaveUnknownFields.
+  RequestChecker(const google::protobuf::Message& request, const Limits& limits,
+                 bool may_have_unknown_fields = true);
 
   const std::optional<RpcError>& error() const { return error_; }
   // Later errors start with this, as in "query 3: ".
