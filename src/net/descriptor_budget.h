@@ -36,6 +36,9 @@ class DescriptorBudget {
   // `limit` is the process's limit on open files. At most `ports` ports ask for a share.
   DescriptorBudget(std::size_t limit, std::size_t ports);
 
+  // The most event loops that each of the two gRPC ports may have at this limit.
+  static std::size_t LoopsMax(std::size_t limit);
+
   // For incoming and outgoing connections together.
   std::size_t for_peers() const { return for_peers_; }
   // The most connections that one port can have, without spares.

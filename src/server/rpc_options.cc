@@ -4,19 +4,29 @@
 #include <algorithm>
 
 #include "env/usable_cpus.h"
+#include "net/descriptor_budget.h"
+#include "server/process_limits.h"
 #include "server/service/client_port.h"
 
 namespace firn::server {
 
+// A get spends three quarters of its CPU time on its loop. Raft, the log and the store need the
+// rest.
+std::size_t EventLoopsFor(std::size_t cpus, std::size_t descriptor_limit) {
+  return std::clamp<std::size_t>(cpus * 3 / 4, 1,
+                                 net::DescriptorBudget::LoopsMax(descriptor_limit));
+}
+
 rpc::RpcServer::Options RpcOptionsOf(const Config& config, Scheduler& scheduler, const Clock& clock,
                                      rpc::RequestBudget& budget) {
-  // When a loop saturates a CPU, its calls cause about as much work in the rest of the node.
-  constexpr std::size_t kProcessorsPerLoop = 4;
+  const std::size_t cpus = UsableCpus();
   return {.scheduler = scheduler,
           .clock = clock,
           .budget = budget,
           .session = SessionOptionsFor(config.limits, {}),
-          .loops = std::max<std::size_t>(1, UsableCpus() / kProcessorsPerLoop),
+          .loops =
+              config.event_loops != 0 ? config.event_loops : EventLoopsFor(cpus, DescriptorLimit()),
+          .tls_threads = std::max<std::size_t>(1, cpus / 4),  // A flood must not take every CPU.
           .tls = config.tls,
           .client_certificates = config.client_certificates};
 }

@@ -393,7 +393,7 @@ void RunningServer::CreateEtcdServices() {
   etcd_services_ = std::make_unique<EtcdServices>(
       *runtime_,
       EtcdServices::Setup{.hub = *hub_,
-                          .password_threads = RpcOptions().loops,
+                          .password_threads = RpcOptions().tls_threads,
                           .seed = EntropySeed(),
                           .change_at_leader = std::bind_front(
                               &cluster::NodeMembership::ChangeAtLeader, membership_.get())});

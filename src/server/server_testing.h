@@ -26,6 +26,7 @@ class ServerTest : public testing::Test {
     config_.listen = "127.0.0.1:0";
     config_.peer_listen = "127.0.0.1:0";
     config_.http_listen = "";
+    config_.event_loops = 3;
     config_.tick = std::chrono::milliseconds(10);
     config_.engine.memory_budget_bytes = std::size_t{32} << 20;
     config_.engine.memtable_bytes = std::size_t{1} << 20;

@@ -100,7 +100,7 @@ Result<void> EtcdApi::Listen() {
                                           .budget = &setup_.server.budget,
                                           .tls = setup_.server.tls,
                                           .client_certificates = setup_.server.client_certificates,
-                                          .tls_threads = setup_.server.loops}));
+                                          .tls_threads = setup_.server.tls_threads}));
   mux_ = std::make_unique<rpc::ConnectionMux>(
       rpc::ConnectionMux::Setup{.loop = loop,
                                 .has_tls = setup_.server.tls.is_on(),
