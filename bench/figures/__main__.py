@@ -2,7 +2,8 @@
 """Measures all that docs/performance.md shows, and writes its tables, its chart and README's table.
 
 Without a PART, it measures those that have no results for these sources on this machine, so it
-resumes after an interruption. The pages are written once all parts have such results."""
+resumes after an interruption. The pages are written once all parts have such results.
+The parts rivals and sustained run only if they are named, and each write a file of tables."""
 import argparse
 import contextlib
 import pathlib
@@ -13,7 +14,7 @@ from collections.abc import Sequence
 
 from . import conditions
 from .pages import render
-from .parts import PARTS, version_of
+from .parts import ALL_PARTS, PARTS, version_of
 from .results import FiguresError, Result, Results, read_results, write_results
 from .runner import ROOT, TOOLS, Runner
 
@@ -41,8 +42,8 @@ class Measurement:
             for name, result in read_results(path).items() if self._is_current(name, result)}
 
     def _is_current(self, name: str, result: Result) -> bool:
-        return name in PARTS and (result.sources, result.machine, result.sizes) == (
-            self._sources, self._machine, PARTS[name].sizes(self._is_trial))
+        return name in ALL_PARTS and (result.sources, result.machine, result.sizes) == (
+            self._sources, self._machine, ALL_PARTS[name].sizes(self._is_trial))
 
     def missing(self) -> list[str]:
         return [name for name in PARTS if name not in self._results]
@@ -51,7 +52,7 @@ class Measurement:
         """Returns the parts that failed. A failure does not stop the others."""
         self._runner.clear_data()
         if not self._is_trial:
-            conditions.require_disk(self._runner.folder, max(PARTS[n].gigabytes for n in names))
+            conditions.require_disk(self._runner.folder, max(ALL_PARTS[n].gigabytes for n in names))
         if self._builds:  # The machine may still be busy.
             print(f"building; the output of all programs is in {self._runner.folder}/log", flush=True)
             self._runner.build_firn("dev" if self._is_trial else "release")
@@ -59,7 +60,7 @@ class Measurement:
         for name in names:
             if not self._is_trial:
                 conditions.require_quiet_machine()
-            print(name if self._is_trial else f"{name}: about {PARTS[name].minutes} minutes",
+            print(name if self._is_trial else f"{name}: about {ALL_PARTS[name].minutes} minutes",
                   flush=True)
             try:
                 self._results[name] = self._measure_part(name)
@@ -72,13 +73,16 @@ class Measurement:
         return failed
 
     def _measure_part(self, name: str) -> Result:
-        start, sizes = time.monotonic(), PARTS[name].sizes(self._is_trial)
+        start, sizes = time.monotonic(), ALL_PARTS[name].sizes(self._is_trial)
         version = version_of(self._runner.programs / "firn")
         with contextlib.nullcontext() if self._is_trial else conditions.undisturbed():
-            measured = PARTS[name].measure(self._runner, sizes)
-        return Result(version, self._commit, self._sources, self._machine,
-                      measured.checked_rivals(version), sizes, round(time.monotonic() - start),
-                      measured.grouped_runs())
+            measured = ALL_PARTS[name].measure(self._runner, sizes)
+        rivals = measured.checked_rivals(version)
+        if measured.markdown:
+            (path := self._runner.folder / f"{name}.md").write_text(measured.markdown, "utf-8")
+            print("wrote", path, flush=True)
+        return Result(version, self._commit, self._sources, self._machine, rivals, sizes,
+                      round(time.monotonic() - start), measured.grouped_runs())
 
     def write_pages(self) -> None:
         results = {name: self._results[name] for name in PARTS}
@@ -106,14 +110,14 @@ def parse_arguments() -> argparse.Namespace:
         return pathlib.Path(text).resolve()
 
     parser = argparse.ArgumentParser("./dev figures", description=__doc__)
-    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
+    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(ALL_PARTS))
     parser.add_argument("--trial", type=path, metavar="FOLDER",
                         help="run at tiny sizes on any machine, and write only to this folder")
     parser.add_argument("--programs", type=path, metavar="FOLDER",
                         help="give a trial these programs instead of building them")
     options = parser.parse_args()
-    if unknown := [name for name in options.parts if name not in PARTS]:
-        parser.error(f"unknown part '{unknown[0]}': use {', '.join(PARTS)}")
+    if unknown := [name for name in options.parts if name not in ALL_PARTS]:
+        parser.error(f"unknown part '{unknown[0]}': use {', '.join(ALL_PARTS)}")
     if options.programs and not options.trial:
         parser.error("--programs needs --trial: the page shows only the release build")
     if options.trial == TOOLS or options.trial and (options.trial / ".git").exists():

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The parts of the measurement: which benchmark each runs, and at which sizes."""
+import collections
 import dataclasses
 import pathlib
 import re
@@ -21,6 +22,7 @@ DEFAULT_TICK_MS = 50
 class Measured:
     versions: dict[str, str]
     runs: list[dict[str, Any]]  # Each has a name, a system and figures.
+    markdown: str = ""  # Of a part that makes its own tables.
 
     def grouped_runs(self) -> Runs:
         grouped: Runs = {}
@@ -42,7 +44,7 @@ class Measured:
 
 def version_of(program: pathlib.Path) -> str:
     said = subprocess.check_output([program, "--version"], text=True)
-    if not (found := re.search(r"\d+\.\d+\.\d+|RELEASE\.\S+|DEVELOPMENT\.\S+", said)):
+    if not (found := re.search(r"\d+\.\d+(\.\d+)?|RELEASE\.\S+|DEVELOPMENT\.\S+", said)):
         raise FiguresError(f"{program} --version names no version: {said}")
     return found[0]
 
@@ -147,6 +149,21 @@ def kubernetes(runner: Runner, sizes: Sizes) -> Measured:
         "--folder", runner.data, *flags(sizes))["runs"])
 
 
+def run_rivals(runner: Runner, sizes: Sizes, *words: object) -> Measured:
+    report = runner.report(*script("rivals/measure.py"), "--build", runner.programs.parent,
+                           "--data", runner.data, *words, *flags(sizes))
+    return Measured(report["versions"], report["runs"], report["markdown"])
+
+
+def rivals(runner: Runner, sizes: Sizes) -> Measured:
+    return run_rivals(runner, sizes, "--rivals", runner.install_rivals(), "--rows", "three-nodes",
+                      "one-node", "five-nodes", "tls", "libraries", "compacting")
+
+
+def sustained(runner: Runner, sizes: Sizes) -> Measured:
+    return run_rivals(runner, sizes, "--rows", "sustained", "joining")
+
+
 @dataclasses.dataclass(frozen=True)
 class Part:
     measure: Callable[[Runner, Sizes], Measured]
@@ -190,3 +207,9 @@ PARTS = {
     "kubernetes": Part(kubernetes, 7, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
                        {"runs": 1, "nodes": 5, "pods": 10}),
 }
+TRIAL_RIVALS: Sizes = {"rounds": 1, "seconds": 0.05, "keys-max": 5000}
+# These run only if they are named. No page is rendered from them: they make the tables of
+# bench/README.md.
+EXTRA_PARTS = {"rivals": Part(rivals, 12, 8, {"rounds": 5}, TRIAL_RIVALS),
+               "sustained": Part(sustained, 6, 14, {"memory": DEFAULT_MEMORY_MIB}, TRIAL_RIVALS)}
+ALL_PARTS = collections.ChainMap(EXTRA_PARTS, PARTS)

@@ -17,7 +17,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOOLS = ROOT / "build/figures"
 ROCKSDB = ROOT / "build/rocksdb"  # ./dev installs it.
 TARGETS = ("firn_cli", "firn_bench", "firn_bench_archive", "firn_bench_cluster_program",
-           "firn_bench_load", "firn_bench_records")
+           "firn_bench_load", "firn_bench_records", "firn_bench_rivals")
 TIMEOUT_SECONDS = 3600
 LOG_LINES_SHOWN = 15
 
@@ -85,6 +85,11 @@ class Runner:
         self.run(*script("requests/measure.py"), self.programs / "firn", "--folder", folder,
                  "--loads")
         return folder / "etcd"
+
+    def install_rivals(self) -> pathlib.Path:
+        folder = (ROOT / "build/rivals").resolve()
+        self.run(ROOT / "bench/rivals/install.sh", folder)
+        return folder
 
     def build_pods(self) -> pathlib.Path:
         self.run("go", "build", "-C", "bench/pods", "-buildvcs=false", "-o", TOOLS / "pods")

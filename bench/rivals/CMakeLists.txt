@@ -1,28 +1,37 @@
 # SPDX-License-Identifier: Apache-2.0
-# The compiled clients of measure.py. firn_bench_rivals builds all that it needs from this build.
+# The compiled programs of measure.py. firn_bench_rivals builds all that it needs from this build.
 add_custom_target(firn_bench_rivals)
 add_dependencies(firn_bench_rivals firn_cli firn_proto_python)
 
-add_library(firn_bench_transfer_loop STATIC transfers.cc)
-target_include_directories(firn_bench_transfer_loop PUBLIC .. ${PROJECT_SOURCE_DIR}/src
+add_library(firn_bench_rival_parts STATIC transfers.cc ../documents.cc)
+target_include_directories(firn_bench_rival_parts PUBLIC .. ${PROJECT_SOURCE_DIR}/src
   ${PROJECT_SOURCE_DIR}/include)
-target_link_libraries(firn_bench_transfer_loop PUBLIC firn_build_flags Threads::Threads)
+target_link_libraries(firn_bench_rival_parts PUBLIC firn_build_flags Threads::Threads)
 
-function(firn_transfer_client target source library)
-  add_executable(${target} ${source})
+function(firn_rival_program target library)  # The sources follow.
+  add_executable(${target} ${ARGN})
   string(REPLACE _ - name ${target})
   set_target_properties(${target} PROPERTIES
     OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
-  target_link_libraries(${target} PRIVATE firn_bench_transfer_loop ${library})
+  target_link_libraries(${target} PRIVATE firn_bench_rival_parts ${library})
   add_dependencies(firn_bench_rivals ${target})
 endfunction()
 
+add_library(firn_bench_socket STATIC wire/socket.cc)
+target_link_libraries(firn_bench_socket PUBLIC firn_bench_rival_parts firn_env PkgConfig::ssl)
+firn_rival_program(firn_bench_floor firn_bench_socket wire/floor.cc)
+firn_rival_program(firn_bench_wire firn_bench_socket wire/firn_connection.cc
+  wire/grpc_connection.cc wire/main.cc wire/postgres_connection.cc wire/resp_connection.cc)
+target_include_directories(firn_bench_wire SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})
+target_link_libraries(firn_bench_wire PRIVATE PkgConfig::nghttp2)
+
 if(TARGET firn::client)
-  firn_transfer_client(firn_bench_transfers firn_transfers.cc firn::client)
+  firn_rival_program(firn_bench_transfers firn::client firn_transfers.cc)
+  firn_rival_program(firn_bench_threads firn::client firn_threads.cc)
 endif()
 pkg_check_modules(libpq QUIET IMPORTED_TARGET libpq>=14)
 if(libpq_FOUND)
-  firn_transfer_client(firn_bench_transfers_postgres postgres_transfers.cc PkgConfig::libpq)
+  firn_rival_program(firn_bench_transfers_postgres PkgConfig::libpq postgres_transfers.cc)
 else()
   message(STATUS "bench/rivals is built without PostgreSQL: install libpq-dev")
 endif()

@@ -2,37 +2,62 @@
 """Starts each system on loopback with the launcher of tests/harness. All of them acknowledge a write
 once a majority of the nodes has synced it."""
 import abc
+import collections
 import contextlib
 import http.client
 import json
 import os
 import pathlib
 import pwd
+import re
+import shutil
 import signal
 import subprocess
+import tempfile
+from collections.abc import Sequence
 from typing import Any
 
+import pki
+from comparisons import Setup
+from program import run
 from servers import ANY_PORT, FirnServer, Server, free_port
-from waiting import until
+from waiting import SECONDS_MAX, until
+
+LEADER_LEASE = "100ms"
 
 
 def read_page(address: str, path: str) -> str:
-    with contextlib.closing(http.client.HTTPConnection(address, timeout=10)) as connection:
-        connection.request("GET", path)
-        return connection.getresponse().read().decode()
+    with contextlib.closing(http.client.HTTPConnection(address, timeout=SECONDS_MAX)) as link:
+        link.request("GET", path)
+        return link.getresponse().read().decode()
 
 
 class Cluster(contextlib.ExitStack, abc.ABC):
     """Closing it ends its servers."""
 
-    def __init__(self, program: pathlib.Path) -> None:
+    protocol = "resp"  # For the wire client.
+    replicas_awaited = 0  # By the client, after each write.
+
+    def __init__(self, program: pathlib.Path, setup: Setup) -> None:
         super().__init__()
-        self.program = program
+        self.program, self.setup = program, setup
         self.servers: list[Server] = []
+        self.address = ""  # For the system's own client library.
+        self.port = 0  # The leader's.
+        if setup.has_tls:
+            folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
+            stem = pki.issue(folder, "node", "IP:127.0.0.1")
+            self.certificate, self.key, self.ca = f"{stem}.pem", f"{stem}.key", f"{folder}/ca.pem"
 
     @abc.abstractmethod
-    def start(self, nodes: int) -> str:
-        """Waits until all nodes replicate, and returns the address for the system's client."""
+    def start(self) -> None:
+        """Waits until all nodes replicate, and sets `address` and `port`."""
+
+    def compact(self) -> None:
+        """Does the background work that a fill leaves behind."""
+
+    def wire_address(self) -> str:
+        return f"{self.protocol} {self.port} {self.replicas_awaited} {self.setup.has_tls:d}"
 
     def add_server(self, server: Server) -> Server:
         self.servers.append(self.enter_context(server))
@@ -49,57 +74,155 @@ class Cluster(contextlib.ExitStack, abc.ABC):
 
 
 class FirnCluster(Cluster):
-    def start(self, nodes: int) -> str:
-        for index in range(nodes):
-            join = {"join": self.servers[0].addresses["client"]} if index else {}
-            server = self.add_server(FirnServer())
-            server.program = self.program
-            server.serve({"http_listen": ANY_PORT, **join})
+    protocol = "h2"
+    flags: Sequence[str] = ()
+
+    def start(self) -> None:
+        for _ in range(self.setup.nodes):
+            server = self.launch_node()
             server.await_ready()
             server.await_condition(self._all_vote, "the new node's promotion")
-        return "firn://" + ",".join(server.addresses["client"] for server in self.servers)
+        hosts = ",".join(server.addresses["client"] for server in self.servers)
+        self.address = f"firns://{hosts}?ca={self.ca}" if self.setup.has_tls else f"firn://{hosts}"
+        self._leader = until(self._find_leader, "a leader", *self.servers)
+        self.port = int(self._leader.addresses["client"].rpartition(":")[2])
+
+    def launch_node(self) -> Server:
+        settings = {"http_listen": ANY_PORT}
+        if self.servers:
+            settings["join"] = self.servers[0].addresses["client"]
+        if self.setup.has_lease:
+            settings["leader_lease"] = LEADER_LEASE
+        for prefix in ("tls", "peer_tls") if self.setup.has_tls else ():
+            settings |= {f"{prefix}_certificate": self.certificate, f"{prefix}_key": self.key,
+                         f"{prefix}_ca": self.ca}
+        server = self.add_server(FirnServer())
+        server.program = self.program
+        server.serve(settings, *self.flags)
+        return server
+
+    def compact(self) -> None:
+        tls = ["--tls-ca", self.ca] if self.setup.has_tls else []
+        for address in (server.addresses["client"] for server in self.servers):
+            for command in (["flush"], ["compact", "--all"]):
+                run(*command, "--endpoints", address, "--node", address, "--timeout", SECONDS_MAX,
+                    *tls, program=self.program)
+
+    def metrics(self) -> list[dict[str, float]]:
+        """Covers the initial nodes. A name without labels has the sum of all its series."""
+        nodes: list[dict[str, float]] = []
+        for server in self.servers[:self.setup.nodes]:
+            nodes.append(collections.defaultdict(float))
+            for name, labels, value in re.findall(r"(?m)^(\w+)(.*) (\S+)$",
+                                                  self._read_page(server, "/metrics")):
+                for series in {name, name + labels}:
+                    nodes[-1][series] += float(value)
+        return nodes
+
+    @property
+    def has_new_member(self) -> bool:
+        return len(self.servers) > self.setup.nodes
+
+    def describe_new_member(self) -> str:
+        self.servers[-1].check_alive()
+        status = self._status(self._leader)
+        if len(status["members"]) < len(self.servers):
+            return "a node starts"
+        member = status["members"][-1]
+        role = "the learner" if member["is_learner"] else "the new voter"
+        if member.get("gets_snapshot"):
+            return f"{role} gets a snapshot"
+        return f"{role} lags by {max(status['commit'] - member.get('match', 0), 0):,} entries"
+
+    def _read_page(self, server: Server, path: str) -> str:
+        return read_page(server.addresses["http"].removeprefix("http://").rstrip("/"), path)
+
+    def _status(self, server: Server) -> Any:
+        return json.loads(self._read_page(server, "/api/v1/status"))
+
+    def _find_leader(self) -> Server | None:
+        return next((node for node in self.servers if self._status(node)["role"] == "leader"), None)
 
     def _all_vote(self) -> bool:
-        address = self.servers[-1].addresses["http"].removeprefix("http://").rstrip("/")
-        status = json.loads(read_page(address, "/api/v1/status"))
+        status = self._status(self.servers[-1])
         voters = sum(not member["is_learner"] for member in status["members"])
         return status["is_ready"] and voters == len(self.servers)
 
 
+class FloorCluster(Cluster):
+    def start(self) -> None:
+        followers = [self._start_node("follower") for _ in range(self.setup.nodes - 1)]
+        self.port = self._start_node("leaseholder" if self.setup.has_lease else "leader", *followers)
+
+    def _start_node(self, role: str, *followers: int) -> int:
+        server = self.add_server(Server())
+        server.launch([self.program, role, server.directory / "log", *followers])
+        server.await_log("listening on port")
+        return int(server.log().split()[-1])
+
+
 class ValkeyCluster(Cluster):
-    def start(self, nodes: int) -> str:
-        assert nodes == 1, "replicas would need clients that send WAIT after each write"
+    REPLICA_IS_READY = {"master_link_status:up", "aof_enabled:1", "aof_rewrite_in_progress:0",
+                        "aof_rewrite_scheduled:0"}
+
+    def start(self) -> None:
+        self.port = self._start_node()
+        self.address, self.replicas_awaited = f"redis://127.0.0.1:{self.port}", self.setup.nodes // 2
+        ports = [self._start_node("--replicaof", "127.0.0.1", self.port)
+                 for _ in range(self.setup.nodes - 1)]
+        until(lambda: all(map(self._syncs_writes, ports)), "the replicas", *self.servers)
+
+    def _start_node(self, *flags: object) -> int:
         server, port = self.add_server(Server()), free_port()
-        server.launch([self.program, "--bind", "127.0.0.1", "--port", port,
+        listener = ["--port", port] if not self.setup.has_tls else [
+            "--port", 0, "--tls-port", port, "--tls-replication", "yes", "--tls-auth-clients", "no",
+            "--tls-cert-file", self.certificate, "--tls-key-file", self.key,
+            "--tls-ca-cert-file", self.ca]
+        server.launch([self.program, "--bind", "127.0.0.1", *listener,
                        "--dir", server.directory, "--save", "", "--appendonly", "yes",
-                       "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0])
+                       "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0,
+                       "--repl-diskless-sync-delay", 0, *flags])
         server.await_log("Ready to accept")
-        return f"redis://127.0.0.1:{port}"
+        return port
+
+    def _syncs_writes(self, port: int) -> bool:
+        tool = self.program.with_name(self.program.name.replace("server", "cli"))
+        tls = ["--tls", "--cacert", self.ca] if self.setup.has_tls else []
+        info = run("-h", "127.0.0.1", "-p", port, *tls, "INFO", program=tool).stdout
+        return self.REPLICA_IS_READY <= set(info.split())
 
 
 class PostgresCluster(Cluster):
+    protocol = "postgresql"
     SETTINGS = (
         "listen_addresses=127.0.0.1", "unix_socket_directories=", "synchronous_commit=on",
         "shared_buffers=256MB", "max_wal_size=4GB", "wal_keep_size=1GB", "jit=off",
         "plan_cache_mode=force_generic_plan", "random_page_cost=1.1",
+        "max_parallel_workers_per_gather=0",
         "enable_seqscan=off",  # A sequential scan would conflict with every write to the table.
         "log_min_messages=log",  # Does not log each conflict.
     )
 
-    def start(self, nodes: int) -> str:
-        port = free_port()
-        address = (f"hostaddr=127.0.0.1 port={port} user=bench dbname=postgres "
-                   "sslmode=disable gssencmode=disable")
+    def start(self) -> None:
+        nodes, self.port = self.setup.nodes, free_port()
+        self.address = (f"hostaddr=127.0.0.1 port={self.port} user=bench dbname=postgres "
+                        f"sslmode={'require' if self.setup.has_tls else 'disable'} gssencmode=disable")
         quorum = f"ANY {nodes // 2} (*)" if nodes > 1 else ""
         self._start_node(["initdb", "-U", "bench", "-A", "trust", "--no-locale"],
-                         f"port={port}", f"synchronous_standby_names={quorum}")
+                         f"port={self.port}", f"synchronous_standby_names={quorum}")
         for _ in range(nodes - 1):
-            self._start_node(["pg_basebackup", "-d", address, "-R", "-c", "fast"],
+            self._start_node(["pg_basebackup", "-d", self.address, "-R", "-c", "fast"],
                              f"port={free_port()}")
         query = "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'"
-        until(lambda: int(self._run_tool("psql", "-XAtc", query, address)) == nodes - 1,
-              "the synchronous standbys", *self.servers)
-        return address
+        until(lambda: int(self._query(query)) == nodes - 1, "the synchronous standbys", *self.servers)
+        # With free space in each page, an update need not change the index.
+        self._query("CREATE TABLE kv (k bytea PRIMARY KEY, v bytea NOT NULL) WITH (fillfactor = 80)")
+
+    def compact(self) -> None:
+        self._query("VACUUM ANALYZE kv")
+
+    def _query(self, statement: str) -> bytes:
+        return self._run_tool("psql", "-XAtc", statement, self.address)
 
     def _start_node(self, create_data: list[str], *settings: str) -> None:
         server = self.add_server(Server())
@@ -107,8 +230,12 @@ class PostgresCluster(Cluster):
             user = pwd.getpwnam("nobody")
             os.chown(server.directory, user.pw_uid, user.pw_gid)
             server.wrapper = ("setpriv", f"--reuid={user.pw_uid}", f"--regid={user.pw_gid}",
-                              "--clear-groups", "--pdeathsig=keep", "--")
+                              "--clear-groups", "--pdeathsig=keep", "--reset-env", "--")
         self._run_tool(*create_data, "--no-sync", "-D", server.directory)
+        if self.setup.has_tls:
+            settings += ("ssl=on",)
+            for source, name in ((self.certificate, "server.crt"), (self.key, "server.key")):
+                shutil.chown(shutil.copy(source, server.directory / name), server.directory.owner())
         server.launch([self.program, "-D", server.directory,
                        *(f"--{setting}" for setting in (*self.SETTINGS, *settings))])
         self.callback(server.stop, signal.SIGQUIT)  # SIGKILL would leak its shared memory.
@@ -120,8 +247,8 @@ class PostgresCluster(Cluster):
 
 
 class EtcdCluster(Cluster):
-    def start(self, nodes: int) -> str:
-        peers = {f"n{index}": f"http://127.0.0.1:{free_port()}" for index in range(nodes)}
+    def start(self) -> None:
+        peers = {f"n{index}": f"http://127.0.0.1:{free_port()}" for index in range(self.setup.nodes)}
         for name, peer in peers.items():
             server = self.add_server(Server())
             server.address = f"127.0.0.1:{free_port()}"
@@ -134,12 +261,12 @@ class EtcdCluster(Cluster):
                 "--logger=zap", "--log-level=error"])
         for server in self.servers:
             server.await_answer()
-        return until(self._leader_address, "a leader", *self.servers)
+        self.address = until(self._leader_address, "a leader", *self.servers)
 
     def _leader_address(self) -> str | None:
         return next((server.address for server in self.servers
                      if "etcd_server_is_leader 1" in read_page(server.address, "/metrics")), None)
 
 
-CLUSTERS = {"firn": FirnCluster, "valkey": ValkeyCluster, "postgres": PostgresCluster,
-            "etcd": EtcdCluster}
+CLUSTERS = {"firn": FirnCluster, "before": FirnCluster, "valkey": ValkeyCluster,
+            "postgres": PostgresCluster, "etcd": EtcdCluster, "floor": FloorCluster}

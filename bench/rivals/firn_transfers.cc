@@ -3,6 +3,7 @@
 // Transfers through Database::Transact. The address is the URL of a cluster.
 #include "firn/database.h"
 #include "keys.h"
+#include "rivals/client_program.h"
 #include "rivals/transfers.h"
 #include "system.h"
 
@@ -10,13 +11,6 @@ namespace firn::bench {
 namespace {
 
 constexpr std::size_t kAccountsPerBatch = 100;
-
-template <typename T>
-void ThrowIfFailed(const Result<T>& result) {
-  if (!result) {
-    throw std::runtime_error(result.error().Describe());
-  }
-}
 
 std::string AccountKey(std::size_t account) {
   std::string key(8, '0');

@@ -7,7 +7,8 @@ folder=$(realpath -m "${1:-$here/../../build/rivals}")
 
 [ -x "$folder/bin/postgres" ] ||
   micromamba create -y -p "$folder" -c conda-forge postgresql=18.6 valkey-server=9.1.0 >/dev/null
-/usr/bin/python3 -m pip install --quiet --upgrade --target "$folder/python" redis==8.2.1 hiredis==3.5.0
+/usr/bin/python3 -m pip install --quiet --upgrade --target "$folder/python" redis==8.2.1 hiredis==3.5.0 \
+  'psycopg[binary]==3.3.11'
 # Debian and conda-forge have only etcd 3.4. Without loads, this script just builds the current one.
 /usr/bin/python3 "$here/../requests/measure.py" firn --folder "$folder/requests" --loads >/dev/null
 ln -sf ../requests/etcd "$folder/bin/etcd"

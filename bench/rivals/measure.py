@@ -1,133 +1,116 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares a Firn cluster with Valkey, PostgreSQL and etcd, through each system's own client and with
-equal durability. Prints the medians of interleaved runs. bench/README.md has the method."""
+"""Compares a Firn cluster with Valkey, PostgreSQL, etcd and a minimal server, with equal durability.
+Prints the medians of interleaved runs as Markdown. bench/README.md has the method."""
 import argparse
 import contextlib
-import dataclasses
+import io
 import json
 import os
 import pathlib
-import shutil
-import statistics
-import subprocess
 import sys
 import tempfile
 
-from comparisons import ROWS, Row
-from runs import ClientProgram, Run
+from comparisons import GROUPS, LOADS, ROWS
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SERVERS = {"firn": "firn", "valkey": "valkey-server", "postgres": "postgres", "etcd": "etcd"}
-WARM_UP_SECONDS_MAX = 1
-TABLE_HEAD = ("| row | system | operations/s (range) | Firn / rival | attempts | slowest client "
-              "| client CPU, µs | server CPU, µs |\n|---|---" + "|--:" * 6 + "|")
+SERVERS = {"firn": "firn", "valkey": "valkey-server", "postgres": "postgres", "etcd": "etcd",
+           "floor": "firn-bench-floor"}
+
+
+class Transcript(io.StringIO):
+    """Keeps a copy of what it passes on to the standard output."""
+
+    def write(self, text: str) -> int:
+        print(text, end="", file=sys.__stdout__, flush=True)
+        return super().write(text)
 
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rows", nargs="+", choices=ROWS, default=list(ROWS))
+    parser.add_argument("--rows", nargs="+", choices=[*GROUPS, *ROWS, *LOADS], metavar="ROW",
+                        default=["three-nodes", "one-node", "compacting"],
+                        help="rows or groups of rows: %(choices)s")
     parser.add_argument("--systems", nargs="+", choices=SERVERS, default=list(SERVERS))
-    parser.add_argument("--seconds", type=float, default=3, help="the length of each run")
-    parser.add_argument("--rounds", type=int, default=7)
+    parser.add_argument("--seconds", type=float,
+                        help="the length of each run, or of each step of a load; depends on the row")
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--keys-max", type=int, default=sys.maxsize, metavar="N",
+                        help="shrink the data of all rows, for a trial")
+    parser.add_argument("--before", metavar="PROGRAM",
+                        help="a second build of firn, which takes turns with the other systems")
+    parser.add_argument("--memory", type=int, default=256, metavar="MIB",
+                        help="the memory budget of each Firn node")
+    parser.add_argument("--firn-flags", default="", metavar="FLAGS", help="more flags for firn serve")
+    parser.add_argument("--nodejs", type=pathlib.Path, default=ROOT / "clients/node",
+                        metavar="FOLDER", help="Firn's built package for Node.js")
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/release",
                         help="the build that has Firn, its Python module and the C++ clients")
     parser.add_argument("--rivals", type=pathlib.Path, default=ROOT / "build/rivals",
-                        help="has the other programs in bin/, and redis-py in python/")
+                        help="has the other programs in bin/, and the Python clients in python/")
     for system, program in SERVERS.items():
         parser.add_argument(f"--{system}", default=program, metavar="PROGRAM",
                             help=f"another build of {program}")
     parser.add_argument("--data", default="/var/tmp", help="a folder on the disk to measure")
     parser.add_argument("--json", type=pathlib.Path, help="also write every run to this file")
     options = parser.parse_args()
-    if options.seconds <= 0 or options.rounds <= 0:
-        parser.error("--seconds and --rounds must be positive")
+    for name in ("seconds", "rounds", "keys_max", "memory"):
+        if (value := getattr(options, name)) is not None and value <= 0:
+            parser.error(f"--{name.replace('_', '-')} must be positive")
+    options.rows = [row for name in options.rows for row in GROUPS.get(name, [name])]
+    if options.before:
+        options.systems.insert(1, "before")
     return options
 
 
 def configure_paths(options: argparse.Namespace) -> None:
     packages = [str(ROOT / "clients/python"), f"{options.build}/proto/python"]
     sys.path[:0] = [str(ROOT / "tests/harness"), *packages]
+    sys.path += [str(ROOT), str(ROOT / "tests/etcd")]
+    os.environ["FIRN_LEVEL"] = str(options.nodejs.absolute())
     os.environ["PYTHONPATH"] = os.pathsep.join([*packages, f"{options.rivals}/python"])
     os.environ["PATH"] = os.pathsep.join(
         [f"{options.build}/bin", f"{options.rivals}/bin", *os.get_exec_path()])
     tempfile.tempdir = os.path.abspath(options.data)
 
 
-def find_program(name: str) -> pathlib.Path:
-    if not (path := shutil.which(name)):
-        sys.exit(f"cannot find {name}: bench/README.md says how to build or install it")
-    return pathlib.Path(path).absolute()
+def measure(options: argparse.Namespace) -> dict[str, object]:
+    """Prints the tables, and returns every run. Its imports need configure_paths."""
+    import tables
+    from bench.figures.parts import version_of
+    from interleaving import measure_rows, select_rows
+    from launcher import find_program
+    from loads import measure_load
 
-
-def select_rows(options: argparse.Namespace) -> dict[str, Row]:
-    """Keeps only the chosen systems. Fails before any run if a client is missing."""
-    rows = {}
-    for name in options.rows:
-        workload = {system: [str(find_program(program)), *words]
-                    for system, (program, *words) in ROWS[name].workload.items()
-                    if system in options.systems}
-        if workload:
-            rows[name] = dataclasses.replace(ROWS[name], workload=workload)
-    if not rows:
+    rows = select_rows(options)
+    builds = [system for system in options.systems if system in ("firn", "before")]
+    loads = [name for name in LOADS if name in options.rows and builds]
+    if not rows and not loads:
         sys.exit("none of --rows runs on any of --systems")
-    return rows
-
-
-def measure(row: Row, servers: dict[str, pathlib.Path],
-            options: argparse.Namespace) -> dict[str, list[Run]]:
-    from clusters import CLUSTERS  # Needs configure_paths.
-    with contextlib.ExitStack() as stack:
-        clients = {}
-        for system, command in row.workload.items():
-            cluster = stack.enter_context(CLUSTERS[system](servers[system]))
-            arguments = [cluster.start(row.nodes), str(row.keys), str(row.clients)]
-            clients[system] = client = ClientProgram(command + arguments, cluster.pids)
-            stack.callback(client.close)
-            client.run(min(options.seconds, WARM_UP_SECONDS_MAX))
-        subprocess.run(["sync", "--file-system", options.data], check=True)
-        order = list(clients)
-        runs: dict[str, list[Run]] = {system: [] for system in order}
-        for _ in range(options.rounds):
-            for system in order:
-                runs[system].append(clients[system].run(options.seconds))
-            order.append(order.pop(0))
-        for client in clients.values():
-            client.verify()
-    return runs
-
-
-def print_row(name: str, runs: dict[str, list[Run]]) -> None:
-    medians = {system: Run(*map(statistics.median, zip(*map(dataclasses.astuple, runs[system]))))
-               for system in runs}
-    for system, median in medians.items():
-        rate, ratio = median.operations_per_second, ""
-        if system != "firn" and "firn" in medians:
-            ratio = f"{medians['firn'].operations_per_second / rate:.2f}"
-        rates = [run.operations_per_second for run in runs[system]]
-        print(f"| {name} | {system} | {rate:,.0f} ({min(rates):,.0f} to {max(rates):,.0f}) "
-              f"| {ratio} | {median.attempts_per_operation:.2f} "
-              f"| {min(run.slowest_share for run in runs[system]):.0%} "
-              f"| {median.client_cpu_us:,.1f} | {median.server_cpu_us:,.1f} |", flush=True)
+    systems = [*builds, *(system for row in rows.values() for system in row.workload)]
+    programs = {system: find_program(getattr(options, system)) for system in systems}
+    versions = {system: version_of(programs[system]) for system in programs if system != "floor"}
+    tables.print_conditions(pathlib.Path(options.data), versions)
+    results = {}
+    if rows:
+        print(f"Figures are medians of interleaved runs, {options.rounds} for each system.\n\n"
+              + tables.DETAILS_HEAD)
+    for name, runs in measure_rows(rows, options):
+        tables.print_details(name, runs)
+        results[name] = runs
+    tables.print_summary(results)
+    results |= {name: measure_load(name, builds, options) for name in loads}
+    return {"versions": versions, "runs": [
+        {"name": name, "system": system, "figures": figures}
+        for name, runs in results.items() for system in runs for figures in runs[system]]}
 
 
 def main() -> None:
     options = parse_options()
     configure_paths(options)
-    rows = select_rows(options)
-    servers = {system: find_program(getattr(options, system))
-               for row in rows.values() for system in row.workload}
-    versions = {system: subprocess.check_output([program, "--version"], text=True).splitlines()[0]
-                for system, program in servers.items()}
-    print(*versions.values(), f"load average {os.getloadavg()[0]:.1f}", "", TABLE_HEAD, sep="\n",
-          flush=True)
-    report: list[dict[str, object]] = []
-    for name, row in rows.items():
-        runs = measure(row, servers, options)
-        print_row(name, runs)
-        report += ({"name": name, "system": system, "figures": dataclasses.asdict(run)}
-                   for system in runs for run in runs[system])
+    with contextlib.redirect_stdout(Transcript()) as transcript:
+        report = measure(options)
     if options.json:
-        options.json.write_text(json.dumps({"versions": versions, "runs": report}))
+        options.json.write_text(json.dumps(report | {"markdown": transcript.getvalue()}))
 
 
 if __name__ == "__main__":

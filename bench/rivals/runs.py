@@ -2,49 +2,44 @@
 """Drives a client program, and measures its runs.
 
 A client program takes the arguments ADDRESS KEYS CLIENTS, fills the store and connects. Each line
-of its input is a number of seconds. It runs for that long, and then prints a line of JSON with the
-elapsed `seconds`, the total `attempts`, and a list of each client's `operations`. At the end of its
+of its input is a number of seconds, followed by the row's request, if any: OPERATION CONNECTIONS
+DEPTH BATCH. It runs for that long, and then prints a Report as a line of JSON. At the end of its
 input it verifies the store. After any error or wrong answer, its exit code is not zero."""
-import collections
 import contextlib
 import dataclasses
 import json
 import select
 import statistics
 import subprocess
-import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
+
+from usage import await_idle, cpu_nanoseconds, system_calls_per_operation
 
 TIMEOUT_SECONDS = 120
-IDLE_CORES_MAX = 0.15
-SETTLE_POLL_SECONDS = 0.05
-SETTLE_POLLS_MAX = 40
+VERIFY_TIMEOUT_SECONDS = 900
+
+Figures = dict[str, float]
+Runs = dict[str, list[Figures]]  # By system.
 
 
 @dataclasses.dataclass(frozen=True)
-class Run:
-    operations_per_second: float
-    attempts_per_operation: float
-    slowest_share: float  # The slowest client's operations, divided by the mean of all clients.
-    client_cpu_us: float  # For each operation.
-    server_cpu_us: float
+class Report:
+    seconds: float
+    attempts: int
+    operations: list[int]  # By client.
+    latencies: Figures  # All other fields, such as p99_us.
 
+    @property
+    def total(self) -> int:
+        return sum(self.operations)
 
-def cpu_nanoseconds(pids: Iterable[int]) -> collections.Counter[int]:
-    times = collections.Counter[int]()
-    for pid in pids:
-        with contextlib.suppress(OSError):  # The process has exited.
-            times[pid] = time.clock_gettime_ns(~pid << 3 | 2)  # Linux's clock_getcpuclockid.
-    return times
-
-
-def await_idle(pids: list[int]) -> None:
-    """Lets background work end, so that it counts for this system and does not slow the next."""
-    for _ in range(SETTLE_POLLS_MAX):
-        before = cpu_nanoseconds(pids)
-        time.sleep(SETTLE_POLL_SECONDS)
-        if (cpu_nanoseconds(pids) - before).total() / 1e9 < IDLE_CORES_MAX * SETTLE_POLL_SECONDS:
-            return
+    def figures(self) -> Figures:
+        if not self.total:
+            raise SystemExit("a run completed no operation: raise --seconds")
+        return {"operations_per_second": self.total / self.seconds,
+                "attempts_per_operation": self.attempts / self.total,
+                "slowest_share": min(self.operations) / statistics.mean(self.operations),
+                **self.latencies}
 
 
 class ClientProgram:
@@ -52,33 +47,45 @@ class ClientProgram:
         self._name, self._server_pids = " ".join(command), server_pids
         self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                          bufsize=0)
+        self._seconds = 0.0
 
-    def run(self, seconds: float) -> Run:
+    def run(self, seconds: float, request: str) -> Figures:
+        """Adds the CPU time for each operation to the report's figures."""
         pid = self._process.pid
         before = cpu_nanoseconds([pid, *self._server_pids()])
-        report = json.loads(self._request_run(seconds))
+        self.start_run(seconds, request)
+        report = self.await_report()
         pids = [pid, *self._server_pids()]
         await_idle(pids)
         cpu = cpu_nanoseconds(pids) - before
-        counts = report["operations"]
-        if not (total := sum(counts)):
-            raise SystemExit(f"{self._name} completed no operation: raise --seconds")
-        return Run(total / report["seconds"], report["attempts"] / total,
-                   min(counts) / statistics.mean(counts),
-                   cpu[pid] / 1000 / total, (cpu.total() - cpu[pid]) / 1000 / total)
+        return report.figures() | {"client_cpu_us": cpu[pid] / 1000 / report.total,
+                                   "server_cpu_us": (cpu.total() - cpu[pid]) / 1000 / report.total}
 
-    def _request_run(self, seconds: float) -> bytes:
-        assert self._process.stdin and self._process.stdout
-        with contextlib.suppress(BrokenPipeError):  # Reported below.
-            self._process.stdin.write(f"{seconds}\n".encode())
-        if not select.select([self._process.stdout], [], [], seconds + TIMEOUT_SECONDS)[0]:
+    def count_system_calls(self, seconds: float, request: str) -> Figures:
+        def run() -> int:
+            self.start_run(seconds, request)
+            return self.await_report().total
+
+        calls = system_calls_per_operation(self._server_pids(), run)
+        return {"system_calls": calls} if calls else {}
+
+    def start_run(self, seconds: float, request: str) -> None:
+        assert self._process.stdin
+        self._seconds = seconds
+        with contextlib.suppress(BrokenPipeError):  # await_report reports it.
+            self._process.stdin.write(f"{seconds} {request}".rstrip().encode() + b"\n")
+
+    def await_report(self) -> Report:
+        assert self._process.stdout
+        if not select.select([self._process.stdout], [], [], self._seconds + TIMEOUT_SECONDS)[0]:
             raise SystemExit(f"{self._name} is {TIMEOUT_SECONDS} s late with its report")
         if not (line := self._process.stdout.readline()):
             raise SystemExit(f"{self._name} exited with {self._process.wait()}")
-        return line
+        fields = json.loads(line)
+        return Report(fields.pop("seconds"), fields.pop("attempts"), fields.pop("operations"), fields)
 
     def verify(self) -> None:
-        self._process.communicate(timeout=TIMEOUT_SECONDS)
+        self._process.communicate(timeout=VERIFY_TIMEOUT_SECONDS)
         if self._process.returncode:
             raise SystemExit(f"{self._name} failed its verification")
 

@@ -7,6 +7,7 @@
 #include <numeric>
 
 #include "base/random.h"
+#include "rivals/client_program.h"
 #include "stats.h"
 #include "system.h"
 
@@ -60,16 +61,14 @@ void RunAndReport(std::vector<TransferLoop>& loops, double seconds) {
   for (TransferLoop& loop : loops) {
     threads.push_back(std::async(std::launch::async, &TransferLoop::Run, &loop, start, seconds));
   }
-  std::uint64_t attempts = 0;
-  std::string commits;
+  RunReport report;
   for (auto& thread : threads) {
     const TransferCounts counts = thread.get();
-    attempts += counts.attempts;
-    commits += (commits.empty() ? "" : ",") + std::to_string(counts.commits);
+    report.operations.push_back(counts.commits);
+    report.retries += counts.attempts - counts.commits;
   }
-  std::cout << R"({"seconds":)" << SecondsSince(start) << R"(,"attempts":)" << attempts
-            << R"(,"operations":[)" << commits << "]}\n"
-            << std::flush;
+  report.seconds = SecondsSince(start);
+  report.Print();
 }
 
 void VerifyBalances(const std::vector<std::int64_t>& balances,

@@ -15,7 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT))
 
 from bench.figures import __main__ as command, conditions, markdown, pages
-from bench.figures.parts import PARTS, Measured
+from bench.figures.parts import EXTRA_PARTS, PARTS, Measured
 from bench.figures.results import FiguresError, Result, read_results, write_results
 from bench.figures.runner import Runner
 
@@ -236,6 +236,15 @@ def test_a_run_resumes_after_a_failure_and_measures_stale_parts_again(
     write_results(tmp_path / command.RESULTS, saved)
     (tmp_path / "progress.json").unlink()
     assert run() == ["load", "node", "cluster"]
+
+
+def test_an_extra_part_writes_its_tables_and_no_page_waits_for_it(tmp_path, monkeypatch):
+    monkeypatch.setitem(EXTRA_PARTS, "rivals", dataclasses.replace(
+        EXTRA_PARTS["rivals"], measure=lambda *_: Measured({}, [], "| table |")))
+    measurement = command.Measurement(tmp_path, pathlib.Path(os.environ["FIRN_PROGRAM"]).parent)
+    assert measurement.missing() == list(PARTS)
+    command.run(["rivals"], measurement)
+    assert (tmp_path / "rivals.md").read_text() == "| table |"
 
 
 @pytest.mark.parametrize("arguments, message", [

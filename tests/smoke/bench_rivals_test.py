@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""bench/rivals: each system runs its rows, and the verification notices wrong balances."""
+"""bench/rivals: each system runs its rows, and the verification notices wrong answers."""
+import contextlib
 import os
 import pathlib
 import shutil
@@ -19,32 +20,78 @@ BUILD = pathlib.Path(PROGRAM).parents[1]
 
 
 def measure(*flags):
-    """Returns the cells of the table's rows."""
-    output = subprocess.check_output([sys.executable, SOURCE / "measure.py", f"--build={BUILD}",
-                                      "--seconds=0.3", "--rounds=1", *flags], text=True)
-    return [line[2:-2].split(" | ") for line in output.splitlines() if line.startswith("| ")][1:]
+    """Returns the cells of each table's rows, by the table's first heading."""
+    output = subprocess.check_output(
+        [sys.executable, SOURCE / "measure.py", f"--build={BUILD}", "--seconds=0.01", "--rounds=1",
+         "--keys-max=2000", "--firn-flags=--election-ticks 100", *flags], text=True)
+    assert "cores" in output and "journal" in output
+    tables = [[[cell.strip() for cell in line.split("|")[1:-1]] for line in block.splitlines()]
+              for block in output.split("\n\n") if block.startswith("|")]
+    return {head[0]: rows for head, _, *rows in tables}
 
 
-def test_firn_runs_every_row():
-    rows = measure("--systems=firn")
+def test_firn_runs_every_row_of_its_libraries():
+    rows = measure("--systems=firn", "--rows=libraries", "--seconds=0.3")["row"]
     assert [row[0] for row in rows] == [
         "python-gets", "python-gets-tuned", "transfers", "hot-transfers"]
-    for *_, attempts, _, client_cpu, server_cpu in rows:
-        assert float(attempts) >= 1 and "0.0" not in (client_cpu, server_cpu)
+    for *_, attempts, _, client_cpu, server_cpu, _, _ in rows:
+        assert float(attempts) >= 1 and "0" not in (client_cpu, server_cpu)
+
+
+def test_firn_and_the_floor_run_the_rows_of_shared_clusters():
+    tables = measure("--systems", "firn", "floor", "--rows", "three-nodes", "put-tls")
+    rates = {row[0].strip("`"): row[1:3] for row in tables["records a second"]}
+    assert all(firn for name, (firn, _) in rates.items() if name != "get-lease")
+    assert [name for name in rates if not rates[name][1]] == ["scan", "python-puts", "put-tls"]
+    assert all(tables["median latency, in lone gets"][0])
+
+
+def test_a_second_build_gets_a_ratio():
+    rows = measure("--systems=firn", f"--before={PROGRAM}", "--rows=put-connections-1-node")["row"]
+    assert [(row[1], bool(row[3])) for row in rows] == [("firn", False), ("before", True)]
+
+
+def test_a_load_reports_its_new_member_and_no_ratio_without_compactions():
+    tables = measure("--rows", "compacting", "joining",
+                     "--firn-flags=--election-ticks 100 --auto-compaction false")
+    [(_, at_rest, _, ratio, compactions, *_)] = tables["`compacting`"]
+    assert at_rest and (ratio, compactions) == ("", "0")
+    steps = tables["`joining`, Firn"]
+    assert "lone gets; " in steps[-2][0]
+    assert len(tables["threads running"]) == len(tables["threads queued"]) == len(steps)
+
+
+@contextlib.contextmanager
+def client_that_must_fail(command, request, message):
+    """The body runs between the client's first run and its verification."""
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE, text=True) as client:
+        print(request, file=client.stdin, flush=True)
+        assert client.stdout.readline(), client.stderr.read()
+        yield
+        assert message in client.communicate(timeout=SECONDS_MAX)[1]
+        assert client.returncode == 1
+
+
+@pytest.mark.parametrize("program, address", [("wire", "h2 {} 0 0"),
+                                              ("threads", "firn://127.0.0.1:{}")])
+def test_a_wrong_value_fails_the_verification(tmp_path, program, address):
+    key = f"{program[0]}{999:015}"
+    with FirnWithStubs(tmp_path) as node:
+        node.put(b"has", b"a leader")
+        command = [BUILD / f"bin/firn-bench-{program}",
+                   address.format(node.addresses["client"].split(":")[1]), "1000", "8"]
+        with client_that_must_fail(command, "0 put 1 1 1", f"wrong value for {key}"):
+            node.put(key.encode(), node.get(key.encode()).value[::-1])
 
 
 @pytest.mark.parametrize("changes, message", [((1, 0), "off by 1"), ((1, -1), "do not match")])
 def test_wrong_balances_fail_the_verification(tmp_path, changes, message):
-    with FirnWithStubs(tmp_path) as node, subprocess.Popen(
+    with FirnWithStubs(tmp_path) as node, client_that_must_fail(
             [BUILD / "bin/firn-bench-transfers", f"firn://{node.addresses['client']}", "2", "1"],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-            text=True) as client:
-        print(0.01, file=client.stdin, flush=True)
-        assert client.stdout.readline(), client.stderr.read()
+            0.01, message):
         for key, change in zip((b"00000000", b"00000001"), changes):
             node.put(key, b"%d" % (int(node.get(key).value) + change))
-        assert message in client.communicate(timeout=SECONDS_MAX)[1]
-        assert client.returncode == 1
 
 
 def test_installed_rivals_get_a_ratio(monkeypatch):
@@ -54,5 +101,8 @@ def test_installed_rivals_get_a_ratio(monkeypatch):
     with tempfile.TemporaryDirectory() as folder:
         os.chmod(folder, 0o755)  # PostgreSQL may run as another user.
         subprocess.run([SOURCE / "install.sh", f"{folder}/rivals"], check=True)
-        rows = measure(f"--rivals={folder}/rivals")
+        rows = measure(f"--rivals={folder}/rivals", "--rows=libraries", "--seconds=0.3")["row"]
+        shared = measure(f"--rivals={folder}/rivals", "--rows", "three-nodes", "one-node",
+                         "five-nodes", "tls")["records a second"]
+    assert all(ratio for name, *_, ratio, _ in shared if name != "`get-lease`")
     assert [row[1] for row in rows if row[3]] == ["valkey", "valkey", "postgres", "etcd", "postgres"]

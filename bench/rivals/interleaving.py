@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Measures the rows of comparisons.py. The systems take turns, while the others are idle."""
+import argparse
+import dataclasses
+import subprocess
+import sys
+from collections.abc import Iterator
+
+from comparisons import ROWS, Client, Row, Setup, request
+from launcher import Launcher, find_program, rotations
+from runs import ClientProgram, Runs
+
+WARM_UP_SHARE = 1 / 3  # Of a run.
+WARM_UP_READS_PER_KEY = 2
+WARM_UP_STEP_SECONDS = 0.05
+
+
+def supports_leases(program: str) -> bool:
+    return b"--leader-lease" in subprocess.check_output([find_program(program), "serve", "--help"])
+
+
+def select_rows(options: argparse.Namespace) -> dict[str, Row]:
+    """Keeps only the chosen rows and systems. Fails before any run if a client is missing."""
+    rows = {}
+    for name, row in ((name, row) for name, row in ROWS.items() if name in options.rows):
+        clients = row.workload | {"before": row.workload["firn"]}
+        workload = {system: clients[system] for system in options.systems if system in clients}
+        for system in workload.keys() & {"firn", "before"}:
+            if row.setup.has_lease and not supports_leases(program := getattr(options, system)):
+                print(f"{name} skips {program}, which has no --leader-lease", file=sys.stderr)
+                del workload[system]
+        for client in workload.values():
+            find_program(client.command[0])
+        if workload:
+            rows[name] = dataclasses.replace(row, workload=workload,
+                                             seconds=options.seconds or row.seconds)
+    return rows
+
+
+def measure_row(row: Row, clients: dict[str, ClientProgram], rounds: int) -> Runs:
+    runs: Runs = {system: [] for system in clients}
+    for client in clients.values():
+        client.run(row.seconds * WARM_UP_SHARE, row.request)
+    for system in rotations(clients, rounds):
+        reference = clients[system].run(row.seconds, row.reference) if row.reference else {}
+        runs[system].append(run := clients[system].run(row.seconds, row.request))
+        if reference:
+            run["p50_over_reference"] = run["p50_us"] / reference["p50_us"]
+    if row.counts_system_calls:  # In a separate run, because counting slows the servers down.
+        for system, client in clients.items():
+            runs[system][0] |= client.count_system_calls(row.seconds, row.request)
+    return runs
+
+
+def warm_cache(program: ClientProgram, keys: int) -> None:
+    """Reads in batches, because lone gets would miss the cache for many runs."""
+    records = 0
+    while records < WARM_UP_READS_PER_KEY * keys:
+        program.start_run(WARM_UP_STEP_SECONDS, request("get", batch=100))
+        records += program.await_report().total
+
+
+def fill_clusters(launcher: Launcher, setup: Setup,
+                  rows: list[Row]) -> dict[tuple[str, Client], ClientProgram]:
+    programs = {}
+    for system in dict.fromkeys(system for row in rows for system in row.workload):
+        cluster = launcher.start_cluster(system, setup)
+        for row in rows:
+            if (client := row.workload.get(system)) and (system, client) not in programs:
+                programs[system, client] = program = launcher.start_client(client, cluster)
+                program.start_run(0, row.request)
+                program.await_report()  # It follows the fill.
+        if not setup.only_for:
+            cluster.compact()
+    launcher.sync_disk()
+    readers = {pair for row in rows if not row.writes for pair in row.workload.items()}
+    for system, client in () if setup.only_for else readers:
+        warm_cache(programs[system, client], launcher.keys_of(client))
+    return programs
+
+
+def measure_rows(rows: dict[str, Row], options: argparse.Namespace) -> Iterator[tuple[str, Runs]]:
+    for setup in dict.fromkeys(row.setup for row in rows.values()):
+        # Reads come first, so that they do not depend on how much each system could write.
+        names = sorted((name for name in rows if rows[name].setup == setup),
+                       key=lambda name: rows[name].writes)
+        with Launcher(options) as launcher:
+            programs = fill_clusters(launcher, setup, [rows[name] for name in names])
+            for name in names:
+                clients = {system: programs[system, client]
+                           for system, client in rows[name].workload.items()}
+                yield name, measure_row(rows[name], clients, options.rounds)
+            for program in programs.values():
+                program.verify()

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Prints the results as Markdown."""
+import os
+import pathlib
+import statistics
+from collections.abc import Sequence
+
+from bench.figures.conditions import describe_machine
+from bench.figures.markdown import number, table
+from comparisons import ROWS
+from runs import Figures, Runs
+
+RATE = "operations_per_second"
+NAMES = {"firn": "Firn", "before": "Firn before", "valkey": "Valkey", "postgres": "PostgreSQL",
+         "etcd": "etcd", "floor": "the floor"}
+RIVALS = ("valkey", "postgres", "etcd")
+DETAILS_HEAD = table(["row", "system", "operations/s (range)", "Firn / rival", "attempts",
+                      "slowest client", "client CPU, µs", "server CPU, µs", "p50, µs", "p99, µs"],
+                     [], text_columns=2)
+
+
+def describe_journal(folder: pathlib.Path) -> str:
+    device = folder.stat().st_dev
+    name = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}").resolve().name
+    try:
+        task = pathlib.Path(f"/sys/fs/ext4/{name}/journal_task").read_text()
+    except OSError:
+        return "whose journal is unknown"
+    return "without a journal" if "none" in task else "with a journal"
+
+
+def print_conditions(folder: pathlib.Path, versions: dict[str, str]) -> None:
+    machine = describe_machine(folder)
+    print(f"All nodes and the client share {machine['cores']} cores ({machine['cpu']}), and one "
+          f"disk: {machine['file_system']}, {describe_journal(folder)}.\n"
+          + "".join(f"{NAMES[system]} is {version}. " for system, version in versions.items())
+          + f"The load average was {os.getloadavg()[0]:.1f} at the start.")
+
+
+def medians(runs: Sequence[Figures]) -> Figures:
+    return {name: statistics.median(run[name] for run in runs if name in run)
+            for name in set().union(*runs)}
+
+
+def cell(value: float | None) -> str:
+    return "" if value is None else number(value)
+
+
+def quotient(dividend: float | None, divisor: float | None) -> str:
+    return f"{dividend / divisor:.2f}" if dividend and divisor else ""
+
+
+def print_table(head: Sequence[str], lines: Sequence[Sequence[str]]) -> None:
+    if lines:
+        print("\n" + table(head, lines))
+
+
+def print_details(name: str, runs: Runs) -> None:
+    """Prints the lines of one row below DETAILS_HEAD."""
+    firn_rate = medians(runs.get("firn", [])).get(RATE)
+    for system, own in runs.items():
+        median, rates = medians(own), [run[RATE] for run in own]
+        print(f"| {name} | {system} | {median[RATE]:,.0f} ({min(rates):,.0f} to {max(rates):,.0f})",
+              "" if system == "firn" else quotient(firn_rate, median[RATE]),
+              f"{median['attempts_per_operation']:.2f}",
+              f"{min(run['slowest_share'] for run in own):.0%}",
+              *(cell(median.get(figure))
+                for figure in ("client_cpu_us", "server_cpu_us", "p50_us", "p99_us")),
+              sep=" | ", end=" |\n")
+
+
+def print_summary(results: dict[str, Runs]) -> None:
+    systems = [system for system in NAMES if any(system in runs for runs in results.values())]
+    names = [NAMES[system] for system in systems]
+    compared = [system for system in systems if system not in RIVALS]
+
+    def values(name: str, figure: str) -> dict[str, float | None]:
+        return {system: medians(results[name].get(system, [])).get(figure) for system in systems}
+
+    def line(name: str, figure: str) -> list[str]:
+        return [f"`{name}`", *map(cell, values(name, figure).values())]
+
+    def ratios(name: str) -> list[str]:
+        rates = values(name, RATE)
+        best = max(rates.get(system) or 0 for system in RIVALS)
+        return [quotient(rates[system], best) for system in compared]
+
+    print_table(["records a second", *names, *(f"{NAMES[s]} / best rival" for s in compared)],
+                [line(name, RATE) + ratios(name) for name in results if not ROWS[name].reference])
+    print_table(["median latency, in lone gets", *names],
+                [line(name, "p50_over_reference") for name in results if ROWS[name].reference])
+    counted = [name for name in results if ROWS[name].counts_system_calls]
+    print_table(["system calls of all nodes", *names],
+                [line(name, "system_calls") for name in counted])
+    if any("system_calls" not in medians(own) for name in counted for own in results[name].values()):
+        print("\nperf could not count system calls. It needs the package linux-perf, and root.")
