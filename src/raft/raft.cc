@@ -24,6 +24,13 @@ constexpr std::string_view kVoteLostContext = "VoteIsLost";
 constexpr LogIndex kGrantedInDoubtHint{1};
 constexpr LogIndex kDamagedHint{2};
 
+// The hints of an append and of an acknowledgement. Earlier releases neither send nor read them.
+constexpr LogIndex kCommitNoticeHint{1};
+constexpr LogIndex kCanAwaitCommitHint{1};
+
+// After a read, a follower asks for the prompt commit of this many entries.
+constexpr std::uint64_t kPromptEntries = 32;
+
 // Election timeouts for which a write that a power loss has torn counts as possible damage. If the
 // other voters return meanwhile, the election is safe even against a disk that has zeroed a sector.
 constexpr std::uint64_t kTornWriteTimeout = 4;
@@ -139,7 +146,7 @@ Raft::Raft(const RaftConfig& config, const RecoveredState& recovered, RaftStorag
 
 void Raft::Step(const RaftMessage& message) {
   if (message.kind == kReadIndex) {  // It has no term.
-    return OnReadRequest(message.from, ReadContextOf(message));
+    return OnReadRequest(message.from, message.log_term, ReadContextOf(message));
   }
   PeerProgress* const peer = FindPeer(message.from);
   const bool is_reply = IsReply(message.kind);
@@ -209,7 +216,12 @@ void Raft::OnReply(PeerProgress& peer, const RaftMessage& reply) {
   };
   if (is(RaftRole::kLeader, kAppendReply)) {
     peer.recently_active = true;
+    const bool could_await_commit = std::exchange(
+        peer.can_await_commit, !reply.is_rejection && reply.hint == kCanAwaitCommitHint);
     reply.is_rejection ? OnAppendRejected(peer, reply) : OnAppendAccepted(peer, reply.index);
+    if (could_await_commit && LacksCommit(peer)) {
+      AnnounceCommit(peer);
+    }
   } else if (is(RaftRole::kLeader, kHeartbeatReply)) {
     peer.recently_active = reply.context != kVoteLostContext;
     if (reply.is_rejection) {
@@ -220,7 +232,7 @@ void Raft::OnReply(PeerProgress& peer, const RaftMessage& reply) {
     }
     OnHeartbeatReply(peer, reply);
   } else if (is(RaftRole::kFollower, kReadIndexReply)) {
-    host_.OnReadIndex(reply.index, ReadContextOf(reply));
+    OnReadReply(reply);
   } else if (is(RaftRole::kCandidate, kVoteReply) || is(RaftRole::kPreCandidate, kPreVoteReply)) {
     CountVote(peer, BallotOf(reply));
   }
@@ -319,7 +331,8 @@ void Raft::ChangeRole(RaftRole role, Term new_term) {
   }
   transferee_ = {};
   unapplied_bytes_ = 0;
-  read_round_ = 0;
+  read_round_ = race_round_ = overdue_round_ = 0;
+  has_deferred_ = false;
   reads_.clear();
   read_contexts_.clear();
 }
@@ -375,6 +388,14 @@ void Raft::TickLeader() {
     if (std::exchange(transferee_, {}) != NodeId{}) {  // The transfer has timed out.
       LeaveJointWhenDue();
     }
+  }
+  SendHeartbeats();
+}
+
+void Raft::SendHeartbeats() {
+  if (config_.defers_messages) {
+    ++read_round_;
+    race_round_ = race_round_ == 0 ? read_round_ : race_round_;
   }
   BroadcastHeartbeat();
 }
@@ -524,6 +545,7 @@ void Raft::TransferLeadership(NodeId to) {
   }
   transferee_ = to;
   elapsed_ = 0;
+  AnnounceDeferredCommits();
   if (PeerProgress& peer = *FindPeer(to); peer.match == log_.LastIndex()) {
     Send(MessageTo(to, kTimeoutNow));
   } else {
@@ -533,8 +555,13 @@ void Raft::TransferLeadership(NodeId to) {
 
 // §3.5
 void Raft::OnAppend(const RaftMessage& message) {
+  const auto acknowledge = [&](LogIndex index) {
+    if (message.hint != kCommitNoticeHint) {
+      Acknowledge(message.from, index);
+    }
+  };
   if (message.index < commit()) {
-    return Acknowledge(message.from, commit());
+    return acknowledge(commit());
   }
   const LogPosition previous{message.log_term, message.index};
   if (!log_.Contains(previous)) {
@@ -555,7 +582,7 @@ void Raft::OnAppend(const RaftMessage& message) {
   }
   // Entries beyond this message may still be another leader's.
   CommitUpTo(std::min(message.commit, last));
-  Acknowledge(message.from, last);
+  acknowledge(last);
 }
 
 void Raft::OnHeartbeat(const RaftMessage& message) {
@@ -583,7 +610,19 @@ void Raft::OnSnapshot(const RaftMessage& message) {
 void Raft::Acknowledge(NodeId leader, LogIndex index) {
   RaftMessage reply = MessageTo(leader, kAppendReply);
   reply.index = index;
+  if (config_.defers_messages && leader != id() && index > prompt_until_) {
+    reply.hint = kCanAwaitCommitHint;
+  }
   SendAfterWrite(reply);
+}
+
+// If the last acknowledgement has allowed the leader to wait, another one takes that back.
+void Raft::RequestPromptCommits() {
+  const LogIndex last = log_.LastIndex();
+  const bool has_allowed = std::exchange(prompt_until_, {last.value + kPromptEntries}) < last;
+  if (has_allowed && !is_leader() && state_.leader != NodeId{} && !loss_) {
+    Acknowledge(state_.leader, commit());
+  }
 }
 
 void Raft::CommitUpTo(LogIndex index) { state_.hard.commit = std::max(commit(), index); }
@@ -624,32 +663,37 @@ void Raft::BroadcastAppend() {
   }
 }
 
-// A heartbeat checks no log position, so it may only commit what the peer has acknowledged.
 void Raft::BroadcastHeartbeat() {
+  for (PeerProgress& peer : peers_) {
+    SendHeartbeat(peer);
+  }
+}
+
+// A heartbeat checks no log position, so it may only commit what the peer has acknowledged.
+void Raft::SendHeartbeat(PeerProgress& peer) {
+  peer.asked_round = read_round_;
+  if (peer.id == id()) {
+    peer.read_round = read_round_;
+    return;
+  }
   std::array<char, sizeof read_round_> round{};
   StoreLittle(round.data(), read_round_);
-  const bool has_rounds = !reads_.empty() || std::ranges::any_of(peers_, [](const auto& peer) {
-    return peer.doubt.vote_round != 0;
-  });
-  for (PeerProgress& peer : peers_) {
-    if (peer.id == id()) {
-      peer.read_round = read_round_;
-      continue;
-    }
-    RaftMessage heartbeat = MessageTo(peer.id, kHeartbeat);
-    heartbeat.commit = peer.sent_commit = std::min(commit(), peer.match);
-    if (has_rounds && read_round_ > 0) {
-      heartbeat.context = {round.data(), round.size()};
-    }
-    if (peer.doubt.id != 0 && IsTermConfirmedFor(peer)) {
-      heartbeat.hint = {peer.doubt.id};
-      heartbeat.log_term = log_.last().term;
-      heartbeat.index = log_.last().index;
-    } else if (config_.heartbeats_carry_progress) {
-      heartbeat.index = commit();
-    }
-    Send(heartbeat);
+  const bool has_rounds =
+      race_round_ != 0 || !reads_.empty() ||
+      std::ranges::any_of(peers_, [](const auto& each) { return each.doubt.vote_round != 0; });
+  RaftMessage heartbeat = MessageTo(peer.id, kHeartbeat);
+  heartbeat.commit = peer.sent_commit = std::min(commit(), peer.match);
+  if (has_rounds && read_round_ > 0) {
+    heartbeat.context = {round.data(), round.size()};
   }
+  if (peer.doubt.id != 0 && IsTermConfirmedFor(peer)) {
+    heartbeat.hint = {peer.doubt.id};
+    heartbeat.log_term = log_.last().term;
+    heartbeat.index = log_.last().index;
+  } else if (config_.heartbeats_carry_progress) {
+    heartbeat.index = commit();
+  }
+  Send(heartbeat);
 }
 
 bool Raft::IsWindowFull(const PeerProgress& peer) const {
@@ -667,7 +711,7 @@ bool Raft::HasEntriesFor(const PeerProgress& peer) const {
 
 // Returns whether it sent an append. One without entries carries the commit index, and its
 // rejection shows that earlier ones were lost.
-bool Raft::SendAppend(PeerProgress& peer, bool may_carry_entries) {
+bool Raft::SendAppend(PeerProgress& peer, AppendKind kind) {
   if (peer.id == id() || peer.is_paused()) {
     return false;
   }
@@ -675,7 +719,7 @@ bool Raft::SendAppend(PeerProgress& peer, bool may_carry_entries) {
     SendSnapshot(peer);
     return false;
   }
-  const bool has_entries = may_carry_entries && HasEntriesFor(peer);
+  const bool has_entries = kind == AppendKind::kEntries && HasEntriesFor(peer);
   if (has_entries && !log_.Prepare(peer.next)) {
     return false;
   }
@@ -683,6 +727,7 @@ bool Raft::SendAppend(PeerProgress& peer, bool may_carry_entries) {
   message.index = Previous(peer.next);
   message.log_term = log_.TermAt(message.index);
   message.commit = commit();
+  message.hint = kind == AppendKind::kCommitNotice ? kCommitNoticeHint : LogIndex{};
   MessageWriter writer(message, buffer_);
   PeerProgress::InFlight sent{.last = message.index};
   while (has_entries && sent.last < log_.LastIndex() && log_.Prepare(sent.last.Next())) {
@@ -754,8 +799,8 @@ void Raft::OnAppendAccepted(PeerProgress& peer, LogIndex index) {
   } else if (peer.state == ReplicationState::kProbe || index.Next() >= log_.FirstIndex()) {
     peer.Restart(ReplicationState::kReplicate);
   }
-  if (!AdvanceCommit() && peer.sent_commit < std::min(commit(), Previous(peer.next))) {
-    SendAppend(peer);
+  if (!AdvanceCommit() && LacksCommit(peer)) {
+    AnnounceCommit(peer);
   }
   while (HasEntriesFor(peer) && SendAppend(peer)) {
   }
@@ -771,12 +816,13 @@ void Raft::OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply) {
                                peer.state == ReplicationState::kProbe &&
                                config_.probe_retry_ticks > 0;
     if (peer.match < log_.LastIndex() || peer.state == ReplicationState::kProbe) {
-      SendAppend(peer, !repeats_probe);
+      SendAppend(peer, repeats_probe ? AppendKind::kEmpty : AppendKind::kEntries);
     }
   }
   if (const std::uint64_t answered = RoundOf(reply); answered != 0) {
     peer.read_round = std::clamp(answered, peer.read_round, read_round_);
     peer.seen_round = std::max(peer.seen_round, peer.read_round);
+    ChooseQuickVoters();
     ReleaseReads();
   }
 }
@@ -790,8 +836,51 @@ bool Raft::AdvanceCommit() {
   FIRN_INVARIANT("I-R39", log_.TermAt(index) == term(), index, term());
   CommitUpTo(index);
   StartReadRounds();
-  BroadcastAppend();
+  for (PeerProgress& peer : peers_) {
+    AnnounceCommit(peer);
+  }
   return true;
+}
+
+bool Raft::LacksCommit(const PeerProgress& peer) const {
+  return peer.sent_commit < std::min(commit(), Previous(peer.next));
+}
+
+// Every member hears at once of a new term, of a membership change, and before a hand-over.
+void Raft::AnnounceCommit(PeerProgress& peer) {
+  if (!config_.defers_messages || peer.state != ReplicationState::kReplicate ||
+      HasEntriesFor(peer)) {
+    SendAppend(peer);
+  } else if (peer.can_await_commit && transferee_ == NodeId{} &&
+             peer.sent_commit >= std::max({term_start_, last_change_, overdue_commit_})) {
+    has_deferred_ = true;
+  } else {
+    SendAppend(peer, AppendKind::kCommitNotice);
+  }
+}
+
+void Raft::AnnounceDeferredCommits() {
+  for (PeerProgress& peer : peers_) {
+    if (peer.can_await_commit && LacksCommit(peer)) {
+      AnnounceCommit(peer);
+    }
+  }
+}
+
+void Raft::SendOverdue() {
+  if (!is_leader()) {
+    return;
+  }
+  AnnounceDeferredCommits();
+  const std::uint64_t oldest = reads_.empty() ? 0 : reads_.front().round;
+  if (oldest != 0 && oldest <= overdue_round_ && AskRemainingVoters()) {
+    for (PeerProgress& peer : peers_) {
+      peer.is_quick = false;  // The next round asks all voters, and so chooses again.
+    }
+  }
+  has_deferred_ = overdue_round_ != read_round_ || overdue_commit_ != commit();
+  overdue_round_ = read_round_;
+  overdue_commit_ = commit();
 }
 
 void Raft::ResumeReplication() {
@@ -804,6 +893,7 @@ void Raft::ResumeReplication() {
 void Raft::ReportUnreachable(NodeId peer_id) {
   if (PeerProgress* peer = FindPeer(peer_id)) {
     peer->retry_tick = 0;
+    peer->is_quick = false;
     if (peer->state == ReplicationState::kReplicate) {
       peer->Restart(ReplicationState::kProbe);
     }
@@ -910,13 +1000,25 @@ void Raft::OnRestored(LogIndex applied, Membership membership) {
 // new round, so old replies never confirm a new read.
 void Raft::ReadIndex(std::string_view context) {
   if (is_leader()) {
-    OnReadRequest(id(), context);
+    OnReadRequest(id(), term(), context);
   } else if (state_.leader != NodeId{}) {
-    SendWithContext({.kind = kReadIndex, .to = state_.leader, .from = id()}, context);
+    prompt_until_ = {log_.LastIndex().value + kPromptEntries};
+    RaftMessage request{.kind = kReadIndex, .to = state_.leader, .from = id()};
+    if (config_.defers_messages && !loss_) {
+      request.log_term = term();  // It proves as much as a heartbeat reply, for this read (I-R53).
+    }
+    SendWithContext(request, context);
   }
 }
 
-void Raft::OnReadRequest(NodeId from, std::string_view context) {
+void Raft::OnReadReply(const RaftMessage& reply) {
+  if (!loss_ && reply.commit <= log_.LastIndex()) {
+    CommitUpTo(reply.commit);
+  }
+  host_.OnReadIndex(reply.index, ReadContextOf(reply));
+}
+
+void Raft::OnReadRequest(NodeId from, Term sender_term, std::string_view context) {
   if (!is_leader()) {
     return;
   }
@@ -926,7 +1028,11 @@ void Raft::OnReadRequest(NodeId from, std::string_view context) {
   if (membership_.IsSoleVoter(id())) {  // Its first entry may never be written on a full disk.
     return AnswerRead(from, std::max(commit(), Previous(term_start_)), context);
   }
-  reads_.push_back({.from = from, .index = {}, .round = 0, .context_size = context.size()});
+  reads_.push_back({.from = from,
+                    .index = {},
+                    .round = 0,
+                    .context_size = context.size(),
+                    .witness = sender_term == term() ? from : NodeId{}});
   read_contexts_ += context;
   if (commit() >= term_start_) {
     StartReadRounds();
@@ -938,16 +1044,70 @@ void Raft::StartReadRounds() {
     if (read.round == 0) {
       read.index = commit();
       read.round = ++read_round_;
-      BroadcastHeartbeat();
+      config_.defers_messages ? AskQuorum(read) : BroadcastHeartbeat();
     }
+  }
+  if (config_.defers_messages) {
+    ReleaseReads();  // The leader and a witness may be a quorum.
   }
 }
 
+// A reader of an earlier release is always asked, because the heartbeat brings it the commit index.
+void Raft::AskQuorum(const PendingRead& read) {
+  for (PeerProgress& peer : peers_) {
+    if (peer.id == id() || (peer.id == read.from && peer.id != read.witness)) {
+      SendHeartbeat(peer);
+    }
+  }
+  for (PeerProgress& peer : peers_) {
+    if (peer.is_quick && peer.id != read.witness && peer.asked_round < read.round &&
+        !HasQuorum(read, &PeerProgress::asked_round)) {
+      SendHeartbeat(peer);
+    }
+  }
+  if (!HasQuorum(read, &PeerProgress::asked_round)) {
+    AskRemainingVoters();
+    race_round_ = race_round_ == 0 ? read_round_ : race_round_;
+  } else if (!HasQuorum(read, &PeerProgress::read_round)) {
+    has_deferred_ = true;
+  }
+}
+
+// Returns whether there were any.
+bool Raft::AskRemainingVoters() {
+  bool has_asked = false;
+  for (PeerProgress& peer : peers_) {
+    if (!peer.is_learner && peer.asked_round < read_round_) {
+      SendHeartbeat(peer);
+      has_asked = true;
+    }
+  }
+  return has_asked;
+}
+
+void Raft::ChooseQuickVoters() {
+  if (race_round_ != 0 &&
+      Quorum([](const PeerProgress& peer) { return peer.read_round; }) >= race_round_) {
+    for (PeerProgress& peer : peers_) {
+      peer.is_quick = !peer.is_learner && peer.read_round >= race_round_;
+    }
+    race_round_ = 0;
+  }
+}
+
+// Whether the witness and the members whose `round` has reached that of the read are a quorum.
+bool Raft::HasQuorum(const PendingRead& read, std::uint64_t PeerProgress::* round) {
+  const auto reached = [&](const PeerProgress& peer) {
+    return peer.id == read.witness ? read.round : peer.*round;
+  };
+  return Quorum(reached) >= read.round;
+}
+
 void Raft::ReleaseReads() {
-  const std::uint64_t confirmed = Quorum([](const PeerProgress& peer) { return peer.read_round; });
   std::string_view contexts = read_contexts_;
   auto read = reads_.begin();
-  for (; read != reads_.end() && read->round != 0 && read->round <= confirmed; ++read) {
+  for (; read != reads_.end() && read->round != 0 && HasQuorum(*read, &PeerProgress::read_round);
+       ++read) {
     FIRN_INVARIANT("I-R39", read->index >= term_start_, read->index, term_start_);
     AnswerRead(read->from, read->index, contexts.substr(0, read->context_size));
     contexts.remove_prefix(read->context_size);
@@ -962,6 +1122,12 @@ void Raft::AnswerRead(NodeId to, LogIndex index, std::string_view context) {
   }
   RaftMessage reply = MessageTo(to, kReadIndexReply);
   reply.index = index;
+  if (PeerProgress* peer = FindPeer(to); peer != nullptr && config_.defers_messages) {
+    reply.commit = std::min(commit(), peer->match);  // As in a heartbeat.
+    if (std::exchange(peer->can_await_commit, false) && reply.commit < commit()) {
+      AnnounceCommit(*peer);
+    }
+  }
   SendWithContext(reply, context);
 }
 
@@ -1045,7 +1211,8 @@ PeerProgress* Raft::FindPeer(NodeId peer_id) {
   return peer == peers_.end() ? nullptr : &*peer;
 }
 
-std::uint64_t Raft::Quorum(std::uint64_t (*value_of)(const PeerProgress&)) {
+template <typename ValueOf>
+std::uint64_t Raft::Quorum(const ValueOf& value_of) {
   const auto value_by_id = [&](NodeId member) { return value_of(*FindPeer(member)); };
   return QuorumValue(membership_, value_by_id);
 }

@@ -56,6 +56,9 @@ struct RaftConfig {
   bool rejections_carry_commit = true;  // Of votes. etcd's Raft has no such rule.
   // Heartbeats carry the leader's commit index, and their replies the applied index. Not in etcd's.
   bool heartbeats_carry_progress = true;
+  // A commit waits for the next append unless the follower needs it, and its announcement gets no
+  // reply. A read round asks only a quorum. See Raft::SendOverdue. Not in etcd's.
+  bool defers_messages = true;
 
   // Byte limits count the data of entries, and one entry always fits.
   std::uint64_t message_bytes_max = std::uint64_t{1} << 20;
@@ -102,6 +105,14 @@ class Raft {
   ProposalStatus ProposeChange(const MembershipChange& change);
   // Asks for RaftHost::OnReadIndex, which may never come. A context is never reused (I-R7).
   void ReadIndex(std::string_view context);
+  // Someone reads from this node, so its leader should announce the next commits at once.
+  void RequestPromptCommits();
+  // Sends what was already deferred at the previous call, and is still needed. The owner calls it
+  // at short intervals while has_deferred(). Otherwise the next tick makes up for those messages.
+  void SendOverdue();
+  bool has_deferred() const { return has_deferred_; }
+  // Starts a round that all members get, as a leader does at each tick.
+  void SendHeartbeats();
 
   // Writes finish in the order in which they begin. Another thread may read one until it finishes.
   // The owner may move the entries into the storage right before FinishWrite.
@@ -170,6 +181,12 @@ class Raft {
     LogIndex index;
     std::uint64_t round = 0;  // 0 until the leader has committed an entry of its term.
     std::size_t context_size = 0;
+    NodeId witness;  // A member that was in this term after the read began, and need not be asked.
+  };
+  enum class AppendKind : std::uint8_t {
+    kEntries,
+    kEmpty,
+    kCommitNotice,  // Empty, and answered only by a rejection.
   };
 
   Raft(const RaftConfig& config, const RecoveredState& recovered, RaftStorage& storage,
@@ -207,9 +224,13 @@ class Raft {
   void AppendAsLeader(EntryKind kind, std::string data);
   void BroadcastAppend();
   void BroadcastHeartbeat();
+  void SendHeartbeat(PeerProgress& peer);
+  void AnnounceCommit(PeerProgress& peer);
+  void AnnounceDeferredCommits();
+  bool LacksCommit(const PeerProgress& peer) const;
   bool IsWindowFull(const PeerProgress& peer) const;
   bool HasEntriesFor(const PeerProgress& peer) const;
-  bool SendAppend(PeerProgress& peer, bool may_carry_entries = true);
+  bool SendAppend(PeerProgress& peer, AppendKind kind = AppendKind::kEntries);
   void SendSnapshot(PeerProgress& peer);
   void OnAppendRejected(PeerProgress& peer, const RaftMessage& reply);
   void OnAppendAccepted(PeerProgress& peer, LogIndex index);
@@ -222,8 +243,13 @@ class Raft {
   void OnDoubtReported(PeerProgress& peer, const RaftMessage& reply);
   bool IsTermConfirmedFor(const PeerProgress& doubter);
 
-  void OnReadRequest(NodeId from, std::string_view context);
+  void OnReadRequest(NodeId from, Term sender_term, std::string_view context);
+  void OnReadReply(const RaftMessage& reply);
   void StartReadRounds();
+  void AskQuorum(const PendingRead& read);
+  bool AskRemainingVoters();
+  void ChooseQuickVoters();
+  bool HasQuorum(const PendingRead& read, std::uint64_t PeerProgress::* round);
   void ReleaseReads();
   void AnswerRead(NodeId to, LogIndex index, std::string_view context);
   void SendWithContext(const RaftMessage& message, std::string_view context);
@@ -231,7 +257,8 @@ class Raft {
   void SetMembership(Membership membership);
   void LeaveJointWhenDue();
   PeerProgress* FindPeer(NodeId peer_id);
-  std::uint64_t Quorum(std::uint64_t (*value_of)(const PeerProgress&));
+  template <typename ValueOf>
+  std::uint64_t Quorum(const ValueOf& value_of);
 
   const RaftConfig config_;
   RaftHost& host_;
@@ -241,6 +268,7 @@ class Raft {
   LogOverlay log_;
   LogIndex applied_;
   LogIndex announced_commit_;
+  LogIndex prompt_until_;  // This node wants to hear at once of commits up to here.
   Membership membership_;
   std::vector<PeerProgress> peers_;
   std::string buffer_;  // The message being sent.
@@ -263,6 +291,10 @@ class Raft {
   NodeId transferee_;
   std::uint64_t unapplied_bytes_ = 0;
   std::uint64_t read_round_ = 0;
+  std::uint64_t race_round_ = 0;  // All voters got it at once, and no quorum has answered. Or 0.
+  bool has_deferred_ = false;
+  std::uint64_t overdue_round_ = 0;  // The read round at the last SendOverdue.
+  LogIndex overdue_commit_;          // The commit index at that time.
   std::vector<PendingRead> reads_;
   std::string read_contexts_;  // Those of reads_, one after the other.
 };

@@ -278,6 +278,9 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
       return;
     }
   }
+  if (config_.needs_prompt_commits) {
+    NoteReader();
+  }
   raft_->Step(*message);
   NoteState();
 }
@@ -348,6 +351,7 @@ void Driver::Forward(const Command& command, CommandWaiter& waiter) {
   const auto send = [&](CommandWaiter& then) {
     forwarder_.Send(command, state_.hard.term, state_.leader, then);
   };
+  NoteReader();
   if (!is_unfit()) {
     send(needs_store ? OnceAppliedHere(waiter) : waiter);
   } else if (needs_store || repair_.is_blank()) {
@@ -586,8 +590,23 @@ Result<void> Driver::Turn() {
   RecordChange();
   ProposeGroup();
   BeginWrite();
+  SendOverdue();
   prefetcher_.Turn(engine());
   return checker_.Turn(replica_state().membership);
+}
+
+// The timer keeps its pace under load, so that no single request has to set or cancel it.
+void Driver::SendOverdue() {
+  if (!raft_->has_deferred()) {
+    overdue_at_ = std::chrono::nanoseconds::max();
+    return;
+  }
+  const std::chrono::nanoseconds now = clock_.Now();
+  if (now >= overdue_at_ || overdue_at_ == std::chrono::nanoseconds::max()) {
+    raft_->SendOverdue();
+    overdue_at_ =
+        raft_->has_deferred() ? now + config_.overdue_interval : std::chrono::nanoseconds::max();
+  }
 }
 
 // While an uncommitted entry is being written, only a large group is worth another.

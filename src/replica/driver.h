@@ -89,8 +89,11 @@ class Driver final : private RaftHost {
   // call, or kUnknown if that cannot be confirmed.
   void Read(ReadCallback reply);
   void ReadStale(std::uint64_t age_ms_max, const ReadCallback& reply) {
+    NoteReader();
     reads_.AddStale(age_ms_max, applied(), reply);
   }
+  // Someone reads or follows this node's store, so the node should learn of commits at once.
+  void NoteReader() { raft_->RequestPromptCommits(); }
   // See TimeMarker::Advance.
   void AdvanceTime(ReadCallback reply) { time_marker_.Advance(std::move(reply)); }
   // One change at a time. Replies once it is applied.
@@ -109,6 +112,8 @@ class Driver final : private RaftHost {
 
   // Does all pending work without waiting. Errors are fatal: the node must stop.
   Result<void> Turn();
+  // When a Turn is due even without input. It rarely moves to an earlier time.
+  std::chrono::nanoseconds deadline() const { return overdue_at_; }
 
   // Whether the next Turn may have to wait for a file.
   bool may_use_files() const { return is_maintenance_due_ || is_fetching(); }
@@ -197,6 +202,7 @@ class Driver final : private RaftHost {
   bool IsActive(NodeId peer) const;
 
   void TickRaft();
+  void SendOverdue();
   void WatchApplying();
   void WatchCommitting();
   void WatchLinks(bool is_disk_stalled);
@@ -259,6 +265,7 @@ class Driver final : private RaftHost {
   std::vector<PeerProgress> progress_;
   std::optional<std::chrono::nanoseconds> stall_counted_to_;  // Set while applying is stalled.
   std::optional<std::chrono::nanoseconds> throttled_until_;   // See Throttle.
+  std::chrono::nanoseconds overdue_at_ = std::chrono::nanoseconds::max();
 
   LogWrite* writing_ = nullptr;       // From Raft::BeginWrite to FinishWrite.
   std::uint64_t proposed_bytes_ = 0;  // Since the last write began.

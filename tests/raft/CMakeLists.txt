@@ -7,7 +7,7 @@ if(FIRN_OPTIMIZE_HOT_PARTS)
 endif()
 firn_test(raft_test
   SOURCES etcd_data_test.cc invariants_test.cc message_test.cc raft_test.cc random_cluster_test.cc
-    recovery_test.cc twin_test.cc
+    deferred_messages_test.cc recovery_test.cc twin_test.cc
   LINKS firn_random_cluster
   SLOW *InFiveThousandSeeds
   CONCURRENT RandomSchedules.*)

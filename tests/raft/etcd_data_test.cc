@@ -420,6 +420,7 @@ class InteractionRunner {
                               .check_quorum = given.Is("checkquorum"),
                               .rejections_carry_commit = false,
                               .heartbeats_carry_progress = false,
+                              .defers_messages = false,
                               .in_flight_messages_max = given.Number("inflight", 1'000),
                               .probe_retry_ticks = 0};
       members_.emplace_back(config, initial, given);

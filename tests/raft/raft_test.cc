@@ -47,6 +47,9 @@ class RaftTest : public testing::Test {
         if (node != stuck) {
           node->Work();
         }
+        while (node->raft->has_deferred()) {
+          node->raft->SendOverdue();
+        }
         for (const std::string& bytes : std::exchange(node->outbox, {})) {
           const RaftMessage message = DecodeRaftMessage(bytes).value();
           is_busy = true;

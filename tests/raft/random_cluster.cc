@@ -150,6 +150,7 @@ RandomCluster::RandomCluster(const Options& options) : options_(options), random
                     .check_quorum = !random_.OneIn(3),
                     .rejections_carry_commit = !options.has_twin,
                     .heartbeats_carry_progress = !options.has_twin,
+                    .defers_messages = !options.has_twin,
                     .in_flight_messages_max = 1 + random_.Below(8),
                     .probe_retry_ticks = options.has_twin ? 0 : random_.Below(6)};
   if (random_.OneIn(2)) {  // etcd's Raft counts the framing too, so sizes between would differ.

@@ -25,6 +25,10 @@ struct DriverConfig {
   std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
   // A learner that has more of the log than this to write or apply is not promoted.
   std::uint64_t promotion_lag_bytes_max = std::uint64_t{16} << 20;
+  // A message that Raft has deferred leaves after one to two times this, if it is still needed.
+  std::chrono::milliseconds overdue_interval{2};
+  // Set if clients read or watch the store without the driver's knowledge, as those of etcd do.
+  bool needs_prompt_commits = false;
   std::uint64_t disk_timeout_ticks = 600;           // See DiskHealth::Tick.
   std::uint64_t history_checksum_interval = 1'024;  // Entries between checksum comparisons.
   std::uint64_t row_checksum_interval = std::uint64_t{1} << 20;  // See RowHashInterval.
