@@ -96,7 +96,8 @@ Replica::Replica(ReplicaSetup setup, NodeParts parts)
     if (!last_turn_) {
       arbiter_->Close();
     }
-    return {.deadline = tick_due_, .admits_guests = MayAdmitGuests()};
+    return {.deadline = std::min(tick_due_, driver_->deadline()),
+            .admits_guests = MayAdmitGuests()};
   };
   arbiter_ = std::make_shared<TurnArbiter>(*setup_->node.environment.scheduler, turn);
 }
@@ -265,7 +266,11 @@ void Replica::Refresh(const StoreView& view, ViewUse use,
 }
 
 void Replica::AwaitWrite(std::uint64_t revision, const std::function<void()>& wake) {
-  if (!Enqueue(Task([this, revision, wake] { write_waiters_.emplace(revision, wake); }))) {
+  const Task await = [this, revision, wake] {
+    driver_->NoteReader();
+    write_waiters_.emplace(revision, wake);
+  };
+  if (!Enqueue(await)) {
     wake();
   }
 }
