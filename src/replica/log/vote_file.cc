@@ -24,6 +24,7 @@ constexpr SlotFormat kVoteInDoubtFormat{.name = kVoteFormat.name,
 constexpr std::size_t kTrailerOffset = 64;
 constexpr std::size_t kSummedBytes = 48;  // The head without its checksum.
 constexpr std::size_t kTrailerFieldBytes = 8 * 8 + 2;
+constexpr std::size_t kLeaseOffset = kTrailerOffset + kTrailerFieldBytes + 4;
 
 std::string EncodeTrailer(const VoteRecord& record, std::string_view head) {
   std::string out;
@@ -37,6 +38,21 @@ std::string EncodeTrailer(const VoteRecord& record, std::string_view head) {
   out.push_back(record.has_other_voters ? '\1' : '\0');
   PutLittle(out, Crc32c(out, Crc32c(head)));
   return out;
+}
+
+// Without a lease, the checksum is 0 too.
+std::string EncodeLease(std::chrono::milliseconds lease) {
+  std::string out;
+  PutLittle(out, static_cast<std::uint32_t>(lease.count()));
+  PutLittle(out, lease.count() == 0 ? std::uint32_t{0} : Crc32c(out));
+  return out;
+}
+
+// Returns false if the field is damaged.
+bool DecodeLease(std::string_view slot_bytes, VoteRecord& record) {
+  const std::string_view rest = slot_bytes.substr(std::min(kLeaseOffset, slot_bytes.size()));
+  record.lease = std::chrono::milliseconds(Decoder(rest).Little<std::uint32_t>());
+  return rest.starts_with(EncodeLease(record.lease));
 }
 
 // Returns false if the trailer is damaged.
@@ -88,7 +104,8 @@ std::string Encode(const VoteSlot& slot, std::size_t slot_index) {
                                  slot.generation, fields, slot_index);
   if (slot.is_mirrored) {
     const std::string trailer =
-        EncodeTrailer(slot.record, std::string_view(bytes).substr(0, kSummedBytes));
+        EncodeTrailer(slot.record, std::string_view(bytes).substr(0, kSummedBytes)) +
+        EncodeLease(slot.record.lease);
     bytes.replace(kTrailerOffset, trailer.size(), trailer);
   }
   return bytes;
@@ -108,7 +125,8 @@ Result<std::optional<VoteSlot>> DecodeVoteSlot(std::string_view bytes, std::size
   vote.record.term = {fields.Little<std::uint64_t>()};
   vote.record.vote = {fields.Little<std::uint64_t>()};
   vote.record.store = fields.Little<std::uint64_t>();
-  return DecodeTrailer(bytes, vote) ? std::optional(vote) : std::nullopt;
+  return DecodeTrailer(bytes, vote) && DecodeLease(bytes, vote.record) ? std::optional(vote)
+                                                                       : std::nullopt;
 }
 
 Result<std::unique_ptr<VoteFile>> VoteFile::Create(FileSystem& files, const std::string& directory,

@@ -7,6 +7,7 @@
 // the same record, or a neighbour of a write that never finished.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -36,6 +37,7 @@ struct VoteRecord {
   LogMark log_end{};
   PossibleLoss loss{};
   bool has_other_voters = false;
+  std::chrono::milliseconds lease{0};  // No promise to a leader is longer (lease_promise.h).
 
   friend bool operator==(const VoteRecord&, const VoteRecord&) = default;
 };
