@@ -24,7 +24,8 @@ struct MessageField {
     kSnapshot,
     kRejection,
     kHint,
-    kContext
+    kContext,
+    kLeaseStamp = 15  // etcd uses 13 and 14.
   };
 };
 struct EntryField {
@@ -120,7 +121,7 @@ class Fields {
   std::string_view bytes(unsigned id) const { return fields_[id].bytes; }
 
  private:
-  std::array<Field, MessageField::kContext + 1> fields_;
+  std::array<Field, MessageField::kLeaseStamp + 1> fields_;
   bool ok_ = false;
 };
 
@@ -270,6 +271,9 @@ RaftMessage MessageWriter::Finish(const StateSnapshot* snapshot) {
   PutNumber(out_, MessageField::kRejection, message_.is_rejection);
   PutNumber(out_, MessageField::kHint, message_.hint.value);
   PutBytes(out_, MessageField::kContext, message_.context);
+  if (message_.lease_stamp != 0) {
+    PutNumber(out_, MessageField::kLeaseStamp, message_.lease_stamp);
+  }
   message_.bytes = out_;
   return message_;
 }
@@ -287,6 +291,7 @@ std::optional<RaftMessage> DecodeRaftMessage(std::string_view bytes) {
                             .is_rejection = fields.number(MessageField::kRejection) != 0,
                             .hint = {fields.number(MessageField::kHint)},
                             .context = fields.bytes(MessageField::kContext),
+                            .lease_stamp = fields.number(MessageField::kLeaseStamp),
                             .bytes = bytes};
   if (!fields.ok() || message.term.value > INT64_MAX || !HasValidPayload(message)) {
     return std::nullopt;

@@ -42,6 +42,7 @@ struct RaftMessage {
   bool is_rejection = false;
   LogIndex hint{};
   std::string_view context{};
+  std::uint64_t lease_stamp = 0;  // For leader leases. Raft neither sets nor reads it.
   std::string_view bytes{};  // The whole encoding, which also holds the entries or the snapshot.
 };
 

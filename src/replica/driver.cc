@@ -137,6 +137,7 @@ Result<void> Driver::StartRaft() {
 }
 
 Driver::~Driver() {
+  leader_lease_.Revoke();
   write_.Await();
   GiveUpWaiting();
   FinishChange(CommandStatus::kUnknown);
@@ -281,6 +282,8 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
   if (config_.needs_prompt_commits) {
     NoteReader();
   }
+  leader_lease_.Receive(*message, *raft_);
+  promise_.Receive(*message);
   raft_->Step(*message);
   NoteState();
 }
@@ -297,7 +300,15 @@ void Driver::Send(const RaftMessage& message) {
   if (message.kind == RaftMessageKind::kSnapshot) {
     source_.NoteSent(message.to);
   }
-  context_.peers.Send(message);
+  SendStamped(message);
+}
+
+// Only messages without entries get a stamp.
+void Driver::SendStamped(RaftMessage message) {
+  leader_lease_.Stamp(message, *raft_);
+  promise_.Stamp(message);
+  std::string bytes;
+  context_.peers.Send(message.lease_stamp == 0 ? message : MessageWriter(message, bytes).Finish());
 }
 
 void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
@@ -435,6 +446,7 @@ void Driver::NoteState() {
     config_.timings->etcd.NoteLeaderIn(state.hard.term.value);
   }
   if (lost) {
+    leader_lease_.Revoke();
     GiveUpWaiting();
     FinishChange(CommandStatus::kUnknown);
   }
@@ -574,9 +586,7 @@ Result<void> Driver::Turn() {
   }
   BeginWrite();  // The disk works while entries are applied.
   time_marker_.Turn();
-  if (const auto context = reads_.StartRound(state_.hard.term, state_.leader)) {
-    raft_->ReadIndex(*context);
-  }
+  StartReadRound();
   FIRN_TRY(ApplyCommitted());
   if (repair_.is_store_broken()) {
     GiveUpWaiting();
@@ -591,8 +601,23 @@ Result<void> Driver::Turn() {
   ProposeGroup();
   BeginWrite();
   SendOverdue();
+  leader_lease_.UpdateGate(*raft_, !is_unfit());
   prefetcher_.Turn(engine());
   return checker_.Turn(replica_state().membership);
+}
+
+void Driver::StartReadRound() {
+  const std::optional<std::string> context = reads_.StartRound(state_.hard.term, state_.leader);
+  if (!context) {
+    return;
+  }
+  if (!leader_lease_.Holds(*raft_)) {
+    return raft_->ReadIndex(*context);
+  }
+  reads_.Confirm(raft_->commit(), *context);
+  if (leader_lease_.IsRenewalDue(*raft_)) {
+    raft_->SendHeartbeats();
+  }
 }
 
 // The timer keeps its pace under load, so that no single request has to set or cancel it.
@@ -651,7 +676,9 @@ void Driver::Throttle(std::uint64_t bytes) {
 
 // A fetched snapshot is stepped right before a write begins, so that write has no entries.
 void Driver::BeginWrite() {
-  if (writing_ != nullptr) {
+  const std::optional<std::chrono::nanoseconds> promise_end = promise_.BlocksUntil(raft_->term());
+  promise_ends_at_ = promise_end.value_or(std::chrono::nanoseconds::max());
+  if (writing_ != nullptr || promise_end) {
     return;
   }
   if (const CheckpointFetcher::Fetched* fetched = replacer_.undecided();
@@ -693,17 +720,20 @@ void Driver::CheckWrite(const LogWrite& write) const {
 }
 
 void Driver::StartWrite() {
-  write_.Start([this, last = log().LastIndex(), others = has_other_voters()] {
-    return node_.log_reserve->Retry([&] { return Write(last, others); });
+  write_.Start([this, last = log().LastIndex(), others = has_other_voters(),
+                lease = promise_.DurationToStore()] {
+    return node_.log_reserve->Retry([&] { return Write(last, others, lease); });
   });
 }
 
 // Runs on the log lane.
-Result<RaftLog::Places> Driver::Write(LogIndex durable_last, bool has_other_voters) const {
+Result<RaftLog::Places> Driver::Write(LogIndex durable_last, bool has_other_voters,
+                                      std::chrono::milliseconds lease) const {
   VoteRecord record = node_.vote_file->record();
   record.term = writing_->hard.term;
   record.vote = writing_->hard.vote;
   record.loss = writing_->loss;
+  record.lease = lease;
   record.has_other_voters = has_other_voters || record.loss;
   RaftLog::Places places;
   if (writing_->snapshot) {

@@ -18,6 +18,7 @@
 // numbered in docs/invariants.md.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -42,7 +43,9 @@
 #include "replica/forwarder.h"
 #include "replica/hand_over.h"
 #include "replica/hold_queue.h"
+#include "replica/leader_lease.h"
 #include "replica/lease_keeper.h"
+#include "replica/lease_promise.h"
 #include "replica/link_monitor.h"
 #include "replica/log_read_ahead.h"
 #include "replica/log_scrubber.h"
@@ -113,7 +116,7 @@ class Driver final : private RaftHost {
   // Does all pending work without waiting. Errors are fatal: the node must stop.
   Result<void> Turn();
   // When a Turn is due even without input. It rarely moves to an earlier time.
-  std::chrono::nanoseconds deadline() const { return overdue_at_; }
+  std::chrono::nanoseconds deadline() const { return std::min(overdue_at_, promise_ends_at_); }
 
   // Whether the next Turn may have to wait for a file.
   bool may_use_files() const { return is_maintenance_due_ || is_fetching(); }
@@ -159,6 +162,8 @@ class Driver final : private RaftHost {
   std::chrono::milliseconds behind_for() const { return entry_clock_.BehindFor(); }
   const ClusterClock& cluster_clock() const { return cluster_clock_; }
   bool awaits_cold_row() const { return applier_.awaits_cold_row(); }
+  // It may outlive the driver, and is closed then.
+  std::shared_ptr<const LeaseGate> lease_gate() const { return leader_lease_.gate(); }
   HoldStatus hold_status() const { return holds_.status(); }
 
  private:
@@ -203,6 +208,8 @@ class Driver final : private RaftHost {
 
   void TickRaft();
   void SendOverdue();
+  void StartReadRound();
+  void SendStamped(RaftMessage message);
   void WatchApplying();
   void WatchCommitting();
   void WatchLinks(bool is_disk_stalled);
@@ -221,7 +228,8 @@ class Driver final : private RaftHost {
   // Asserts that the write undoes nothing that this node has promised or applied.
   void CheckWrite(const LogWrite& write) const;
   void StartWrite();
-  Result<RaftLog::Places> Write(LogIndex durable_last, bool has_other_voters) const;
+  Result<RaftLog::Places> Write(LogIndex durable_last, bool has_other_voters,
+                                std::chrono::milliseconds lease) const;
   Result<RaftLog::Places> WriteEntries(LogIndex durable_last) const;
   Result<void> FinishWrite(Result<RaftLog::Places> written);
 
@@ -287,6 +295,11 @@ class Driver final : private RaftHost {
   std::uint64_t snapshotless_ticks_ = 0;  // See StepDownWithoutSnapshot.
   bool is_maintenance_due_ = false;
   bool has_database_commands_ = false;  // This node has accepted one as the leader.
+
+  LeaderLease leader_lease_{config_, clock_};
+  LeasePromise promise_{config_.leader_lease, clock_, durable_vote_};
+  // Set while a write waits for that promise.
+  std::chrono::nanoseconds promise_ends_at_ = std::chrono::nanoseconds::max();
 
   Applier applier_{context_, node_};
   RowPrefetcher prefetcher_{context_};

@@ -78,6 +78,7 @@ Result<std::unique_ptr<Replica>> Replica::Open(ReplicaSetup setup) {
   replica->OnStoreChanged(*replica->parts_->machine);
   FIRN_TRY_ASSIGN(replica->driver_,
                   Driver::Start({own.driver, own.node, *own.peers, *replica}, *replica->parts_));
+  replica->lease_gate_ = replica->driver_->lease_gate();
   replica->Publish(std::nullopt);
   const nanoseconds now = own.node.environment.scheduler->clock().Now();
   replica->reported_until_ = now;
@@ -184,7 +185,7 @@ void Replica::Submit(const Command& command, bool may_forward, CommandWaiter& wa
 }
 
 void Replica::Read(const ReadCallback& reply) {
-  if (is_sole_member_) {
+  if (is_sole_member_ || lease_gate_->AdmitRead()) {
     reply(CommandStatus::kDone);
   } else {
     EnqueueRead(reply, std::nullopt);

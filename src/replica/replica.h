@@ -36,6 +36,7 @@ class WatchHub;
 class BackupSource;
 class Driver;
 class Engine;
+class LeaseGate;
 class PublishedStore;
 class ReadInbox;
 class StoreView;
@@ -75,7 +76,7 @@ class Replica final : private DriverHost {
     Submit(command, may_forward, NewWaiter(std::move(reply)));
   }
   // kDone: the store holds every write that was acknowledged anywhere before the call. The only
-  // member of a cluster replies at once, on the calling thread.
+  // member of a cluster replies at once, on the calling thread, and so may a leader with a lease.
   void Read(const ReadCallback& reply);
   // kDone: the store is at most `age_ms_max` stale. 0 accepts any age, but a member that has just
   // started catches up first, unless it has data and finds no leader.
@@ -212,6 +213,7 @@ class Replica final : private DriverHost {
   // Whatever any client has seen was applied here first, so reads need no read index. Cleared
   // before a second member receives anything.
   std::atomic<bool> is_sole_member_{false};
+  std::shared_ptr<const LeaseGate> lease_gate_;  // Set once, by Open.
   std::atomic<std::chrono::microseconds> clock_offset_{};  // See ClusterClock::offset.
   std::atomic<std::chrono::microseconds> clock_offset_max_{};
 };

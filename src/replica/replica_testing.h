@@ -63,6 +63,9 @@ class TestReplica {
   unsigned disk_idle = 0;   // Overrides FaultRates::disk_idle if higher.
   unsigned sync_ms = 0;     // How long a write of the log takes, rounded to ticks.
   unsigned apply_idle = 0;  // Chance that applying waits for a read in a step, in percent.
+  // If set, the clocks are fast and slow in turns of this length. The rates of two machines then
+  // differ by up to 10%, but their times stay close to the true one.
+  std::chrono::nanoseconds drift_swing{0};
 
   bool may_be_damaged = false;  // Set by a test that has damaged its files: reads may fail.
   std::vector<std::string> warnings;
@@ -152,6 +155,12 @@ class TestReplica {
   // A task that waits moves the process's clock ahead. The whole process is then blocked until the
   // cluster's time has caught up.
   void PassTime(std::chrono::nanoseconds duration) {
+    if (drift_swing.count() > 0) {
+      const bool is_fast =
+          (static_cast<std::uint64_t>(true_time_ / drift_swing) + host().value) % 2 == 0;
+      true_time_ += duration;
+      duration += duration * (is_fast ? 47 : -47) / 1'000;
+    }
     time_ += duration;
     if (is_running()) {
       const auto spent = std::min(duration, scheduler_->waited() - blocked_);
@@ -265,7 +274,8 @@ class TestReplica {
   SimulatedDisk disk_;
   std::uint64_t disks_ = 0;
   std::chrono::nanoseconds time_{0};
-  std::chrono::nanoseconds blocked_{0};  // The part of the scheduler's waits that has passed.
+  std::chrono::nanoseconds true_time_{0};  // Since the drift began.
+  std::chrono::nanoseconds blocked_{0};    // The part of the scheduler's waits that has passed.
   Identity identity_;
   LogIndex durable_last_;
   std::uint64_t installs_ = 0;

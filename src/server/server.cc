@@ -326,6 +326,7 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
   replica.peers = transport_.get();
   replica.tick = config_.tick;
   replica.driver.election_ticks = config_.election_ticks;
+  replica.driver.leader_lease = config_.leader_lease;
   replica.driver.needs_prompt_commits = !config_.etcd_listen.empty();
   replica.driver.log_bytes_kept = config_.log_kept_bytes;
   replica.on_failure = events_.on_failure;

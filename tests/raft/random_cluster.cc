@@ -122,6 +122,9 @@ bool IsHandledDifferently(const Raft& raft, const RaftMessage& message) {
 // The twin draws no timeouts of its own, and campaigns when ours does.
 std::string Tick(Raft& raft) {
   const bool is_due = raft.ticks_until_election() <= 1;
+  if (raft.has_deferred()) {
+    raft.SendOverdue();
+  }
   raft.Tick();
   return Cat("tick ", is_due);
 }

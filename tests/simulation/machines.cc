@@ -54,6 +54,9 @@ Machines::Machines(TestCluster& cluster, Archives& archives, MachinesSetup setup
 TestReplica& Machines::Add() {
   TestReplica& node = cluster_.AddHost({cluster_.size() + 1});
   states_[node.host()] = {};
+  if (setup_.has_leader_leases) {
+    node.drift_swing = kLeaderLeaseMax;
+  }
   node.configure = [this, &node](ReplicaSetup& setup) { Configure(node, setup); };
   node.on_stop = [this, &node] {
     ProcessOf(node).Stop();
@@ -70,6 +73,14 @@ void Machines::Configure(const TestReplica& node, ReplicaSetup& setup) {
   const std::uint64_t variant = setup_.seed + node.host().value;
   setup.node.engine.memtable_bytes <<= variant % 2;
   setup.node.engine.level0_tables_max = static_cast<unsigned>(2 + variant % 3 * 2);
+  // A round trip takes two steps, so only the longer intervals let a quorum answer in time.
+  setup.driver.overdue_interval = kStep * (1 + variant % 4);
+  setup.driver.needs_prompt_commits = variant % 5 == 0;
+  if (setup_.has_leader_leases) {  // Some starts have a shorter lease, or none.
+    setup.driver.leader_lease = random_.OneIn(4)
+                                    ? kLeaderLeaseMax / 5 * static_cast<int>(random_.Below(3))
+                                    : kLeaderLeaseMax;
+  }
   if (setup_.scrubs_often) {
     ScrubOften(setup);
   }

@@ -22,9 +22,12 @@
 
 namespace firn::simulation {
 
+inline constexpr std::chrono::milliseconds kLeaderLeaseMax{250};
+
 struct MachinesSetup {
   std::uint64_t seed = 0;
   bool has_archives = false;
+  bool has_leader_leases = false;
   bool scrubs_often = false;
   std::function<void(const std::string&)> violation;
   std::function<void(TestReplica&)> on_stop;
@@ -65,6 +68,9 @@ class Machines {
   bool IsRetired(const TestReplica& node) const { return states_.at(node.host()).is_retired; }
   // What happened how often: "crashes".
   const std::map<std::string, std::uint64_t>& counts() const { return counts_; }
+  std::uint64_t lease_reads() const {
+    return timings_.counters.Sum(ReplicaTimings::Counter::kLeaseReads);
+  }
   // A line for each node.
   std::string Describe() const;
 

@@ -7,6 +7,7 @@
 #include "simulation/administrator.h"
 #include "simulation/clock_trials.h"
 #include "simulation/identity_trials.h"
+#include "simulation/leader_leases.h"
 #include "simulation/liveness.h"
 #include "simulation/random_faults.h"
 #include "simulation/restore_trial.h"
@@ -74,6 +75,7 @@ SimulationReport ReportOf(World& world) {
   const Observations& seen = world.workload.seen();
   report.counts["acknowledged writes"] = seen.acknowledged;
   report.counts["reads"] = seen.reads;
+  report.counts["reads under a leader lease"] = world.machines.lease_reads();
   report.counts["scans"] = seen.scans;
   report.counts.insert(world.machines.counts().begin(), world.machines.counts().end());
   if (DatabaseClients* database = world.workload.database()) {
@@ -118,6 +120,9 @@ SimulationReport Simulate(const SimulationSetup& setup) {
   }
   if (setup.damages_files && setup.seed % 7 == 0) {
     run(RepairTables);
+  }
+  if (world.has_leader_leases) {
+    run(DeposeLeaseHolders);
   }
   run(CheckHistories);
   if (database != nullptr && setup.exports_history) {

@@ -83,6 +83,7 @@ void RunSeeds(const Seeds& seeds) {
     return;  // Too few for averages.
   }
   ExpectCasesOfTransactions(sums, runs);
+  EXPECT_GE(sums["reads under a leader lease"], 5 * runs);
   EXPECT_GE(sums["log writes torn by a power loss"], runs / 5);
   EXPECT_GE(sums["liveness trials"], runs * 3 / 2);
   for (const char* event :

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "base/hash.h"
+#include "simulation/leader_leases.h"
 
 namespace firn::simulation {
 namespace {
@@ -21,6 +22,7 @@ bool HasTransactions(const SimulationSetup& setup) { return Mix64(setup.seed, 3)
 
 World::World(const SimulationSetup& setup)
     : has_archives(setup.seed % 5 == 0),
+      has_leader_leases(Mix64(setup.seed, 5) % 3 == 0),
       random(setup.seed),
       cluster({.nodes = 0,
                .seed = random.Next(),
@@ -30,6 +32,7 @@ World::World(const SimulationSetup& setup)
       machines(cluster, archives,
                {.seed = random.Next(),
                 .has_archives = has_archives,
+                .has_leader_leases = has_leader_leases,
                 .scrubs_often = setup.damages_files,
                 .violation = std::bind_front(&World::Violation, this),
                 .on_stop = [this](TestReplica& node) { workload.Disconnect(node); }}),
@@ -68,6 +71,9 @@ void World::Step(bool is_ending) {
   machines.Step();
   quorums.Step();
   clocks.Step();
+  if (has_leader_leases) {
+    CheckLeaderLeases(*this);
+  }
 }
 
 void World::CorrectClocks() {

@@ -44,6 +44,7 @@ class World {
   std::vector<TestReplica*> Members() const;
 
   const bool has_archives;
+  const bool has_leader_leases;
   SimulationReport report;
   Random random;
   TestCluster cluster;

@@ -18,6 +18,7 @@ struct DriverConfig {
   // Random per run, so that proposal ids, read contexts and checkpoint ids never repeat.
   std::uint64_t boot = 0;
   std::uint64_t election_ticks = 10;
+  std::chrono::milliseconds leader_lease{0};  // 0 is off. See LeaderLease.
   std::uint64_t group_bytes_max = std::uint64_t{1} << 20;
   std::uint64_t waiting_bytes_max = std::uint64_t{32} << 20;  // Limit on queued commands.
   std::uint64_t log_bytes_kept = std::uint64_t{64} << 20;     // Retained for peers to catch up.

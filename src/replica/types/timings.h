@@ -129,6 +129,9 @@ class EtcdMeasurements {
 };
 
 struct ReplicaTimings {
+  enum class Counter : std::uint8_t { kLeaseReads, kCount };
+
+  StripedCounters<Counter> counters;
   EtcdMeasurements etcd;
   Histogram log_writes{kMicroseconds};  // Until the configured durability is reached.
   Histogram applies{kMicroseconds};     // Per entry.

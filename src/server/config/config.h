@@ -82,6 +82,7 @@ struct Config {
   std::chrono::milliseconds drain{10'000};
   std::chrono::milliseconds tick{50};
   std::uint64_t election_ticks = 10;
+  std::chrono::milliseconds leader_lease{0};
   std::size_t workers = 0;      // Threads; 0 means two per CPU, at least four.
   std::size_t event_loops = 0;  // For each port; 0 means EventLoopsFor. Only tests set it.
   bool reflection = true;

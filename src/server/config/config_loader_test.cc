@@ -39,6 +39,16 @@ TEST_F(ConfigTest, DefaultsAreValid) {
   }
 }
 
+TEST_F(ConfigTest, ALeaderLeaseIsAtMostHalfOfTheElectionTimeout) {
+  ConfigSources sources;
+  for (const char* lease : {"0", "250ms"}) {
+    sources.flags = {{"leader-lease", lease}};
+    EXPECT_EQ(ErrorOf(sources), "");
+  }
+  sources.flags = {{"leader-lease", "251ms"}};
+  EXPECT_NE(ErrorOf(sources).find("must be at most 250ms"), std::string::npos);
+}
+
 TEST_F(ConfigTest, FlagsOverrideEnvironmentWhichOverridesFile) {
   const std::string file =
       File("data = \"of-file\"\nmemory = \"1GiB\"\nworkers = 3\nlearner = true\n");

@@ -144,6 +144,14 @@ Result<void> CheckLimits(const Config& config) {
   if (config.election_ticks < kElectionTicksMin) {
     return InvalidConfig("{election-ticks} must be at least " + std::to_string(kElectionTicksMin));
   }
+  // A longer lease would delay elections beyond their timeout.
+  const std::chrono::duration<double, std::milli> tick = config.tick;
+  const auto lease_max = std::chrono::floor<std::chrono::milliseconds>(
+      std::min<decltype(tick)>(tick * config.election_ticks / 2, std::chrono::minutes(1)));
+  if (config.leader_lease > lease_max) {
+    return InvalidConfig("{leader-lease} must be at most " + FormatDuration(lease_max) +
+                         ": half of {tick} times {election-ticks}, up to a minute");
+  }
   if (limits.page_bytes_max < kPageMin) {
     return InvalidConfig("{page-max} must be at least " + text::ExactSize(kPageMin));
   }

@@ -39,7 +39,7 @@ Result<std::size_t> ParseBytes(std::string_view text) {
 }
 
 Result<std::chrono::milliseconds> ParseTime(std::string_view text) {
-  if (const auto duration = ParseDuration(text)) {
+  if (const auto duration = ParseDuration(text == "0" ? "0s" : text)) {
     return *duration;
   }
   return InvalidInput(text, kDurationAdvice);

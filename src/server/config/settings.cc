@@ -348,6 +348,10 @@ std::span<const Setting> Settings() {
       Define("tick", kDuration, "Heartbeat interval", &Config::tick),
       Define("election-ticks", kCount, "Election timeout, in heartbeat intervals",
              &Config::election_ticks),
+      Define("leader-lease", kDuration,
+             "Time for which a leader answers reads without a quorum, trusting the rates of "
+             "clocks; 0 is off, 100ms is typical",
+             &Config::leader_lease),
       Define("workers", kCount,
              "Threads for requests that read from disk; 0 means two per CPU, at least four, or 64 "
              "with "

@@ -29,7 +29,8 @@ Measured Measured::Since(const Measured& earlier) const {
           .groups = groups.Since(earlier.groups),
           .reads = reads.Since(earlier.reads),
           .writes = writes.Since(earlier.writes),
-          .write_stalls = write_stalls - earlier.write_stalls};
+          .write_stalls = write_stalls - earlier.write_stalls,
+          .lease_reads = lease_reads - earlier.lease_reads};
 }
 
 Measured Measure(const NodeTimings& timings, const Statistics& engine) {
@@ -38,7 +39,8 @@ Measured Measure(const NodeTimings& timings, const Statistics& engine) {
           .groups = timings.replica.groups.Get(),
           .reads = timings.reads.Get(),
           .writes = timings.writes.Get(),
-          .write_stalls = engine.delay_memtables + engine.delay_level0 + engine.delay_debt};
+          .write_stalls = engine.delay_memtables + engine.delay_level0 + engine.delay_debt,
+          .lease_reads = timings.replica.counters.Sum(ReplicaTimings::Counter::kLeaseReads)};
 }
 
 std::vector<std::string> DiagnoseLatency(const Measured& recent, std::chrono::nanoseconds time,

@@ -31,6 +31,7 @@ struct Measured {
   Histogram::Values reads{};
   Histogram::Values writes{};
   std::chrono::nanoseconds write_stalls{0};  // Write stalls due to flush or compaction backlog.
+  std::uint64_t lease_reads = 0;
 
   Measured Since(const Measured& earlier) const;
 };

@@ -69,6 +69,8 @@ void AddTimes(MetricsText& out, const Measured& times) {
   out.Histogram("firn_raft_group_commands", "Commands per log entry.", 1).Add(times.groups);
   out.Histogram("firn_client_write_seconds", "Latency of client writes.").Add(times.writes);
   out.Histogram("firn_client_read_seconds", "Latency of client reads.").Add(times.reads);
+  out.Counter("firn_leader_lease_reads_total", "Reads answered at once under a leader lease.")
+      .Add(times.lease_reads);
 }
 
 void AddWrites(MetricsText& out, const Statistics& engine) {
