@@ -11,7 +11,7 @@ firn_part(db
 if(FIRN_TESTS)
   firn_test(db_test
     SOURCES cache_use_test.cc open_remote_test.cc
-      option_field_test.cc option_table_test.cc prepared_memory_test.cc
+      option_field_test.cc option_table_test.cc prepared_memory_test.cc read/cached_reads_test.cc
       directory/file_jobs_test.cc directory/reserve_files_test.cc tree/memory_shares_test.cc
       tree/tombstone_skip_cache_test.cc tree/tree_test.cc tree/view_test.cc
       version/level_sizing_test.cc write/commit_queue_test.cc

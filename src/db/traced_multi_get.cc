@@ -12,4 +12,9 @@ Result<std::vector<TracedRead>> MultiGetTraced(const Snapshot& snapshot,
   return snapshot.handle().engine()->core().reads.MultiGetTraced(keys, snapshot, bytes_max, mode);
 }
 
+CachedReads::Outcome MultiGetInMemory(const Engine& engine, const Snapshot* snapshot,
+                                      CachedReads& batch) {
+  return engine.core().reads.MultiGetInMemory(batch, snapshot);
+}
+
 }  // namespace firn

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads many keys from a snapshot, at its time, with each value's sequence and expiry.
+// Reads many keys from one state, at its time, with each value's sequence and expiry.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "db/engine.h"
+#include "db/read/cached_reads.h"
 
 namespace firn {
 
@@ -16,5 +17,9 @@ namespace firn {
 Result<std::vector<TracedRead>> MultiGetTraced(const Snapshot& snapshot,
                                                std::span<const std::string_view> keys,
                                                std::size_t bytes_max, ReadMode mode);
+
+// Runs the batch, once. Without a snapshot it reads the latest state, and takes no lock.
+CachedReads::Outcome MultiGetInMemory(const Engine& engine, const Snapshot* snapshot,
+                                      CachedReads& batch);
 
 }  // namespace firn

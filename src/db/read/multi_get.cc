@@ -10,8 +10,6 @@ namespace firn {
 
 namespace {
 
-// The size of a group, which exceeds a CPU's outstanding cache misses.
-constexpr std::size_t kReadsAtOnce = 16;
 // Enough to fill a device's queue. Each suspended read may pin an index partition.
 constexpr std::size_t kSuspendedMax = 128;
 

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "db/read/cached_reads.h"
 #include "db/read/database_iterator.h"
 #include "db/read/point_read.h"
 #include "db/read/read_mode.h"
@@ -46,6 +47,8 @@ class ReadPath {
   Result<std::vector<TracedRead>> MultiGetTraced(std::span<const std::string_view> keys,
                                                  const Snapshot& snapshot, std::size_t bytes_max,
                                                  ReadMode mode) const;
+  // See db/traced_multi_get.h.
+  CachedReads::Outcome MultiGetInMemory(CachedReads& batch, const Snapshot* snapshot) const;
 
   // Reads in a transaction's view, at its snapshot.
   Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,
@@ -66,7 +69,12 @@ class ReadPath {
   const ReadCounters& counters() const { return counters_; }
 
  private:
+  class CachedReadCall;
   class MultiGetCall;
+
+  // The keys of a batch start in groups of this size, which exceeds a CPU's outstanding cache
+  // misses.
+  static constexpr std::size_t kReadsAtOnce = 16;
 
   Result<void> CheckReadable(const Snapshot* snapshot) const;
   // Returns the View to read, and sets `sequence`.
