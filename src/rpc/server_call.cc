@@ -258,16 +258,18 @@ bool ServerCall::Compresses(std::size_t bytes) const {
   return sends_gzip_ && bytes >= kCompressedBytesMin;
 }
 
-Rope ServerCall::Frame(const google::protobuf::MessageLite& message) const {
-  return FrameSized(message, message.ByteSizeLong());
+Rope ServerCall::Frame(const google::protobuf::MessageLite& message,
+                       std::string_view encoded_fields) const {
+  return FrameSized(message, encoded_fields, encoded_fields.size() + message.ByteSizeLong());
 }
 
 Rope ServerCall::FrameSized(const google::protobuf::MessageLite& message,
-                            std::size_t length) const {
-  std::string framed(kMessagePrefixBytes + length, '\0');
-  std::ranges::copy(EncodeMessagePrefix(false, length), framed.begin());
+                            std::string_view encoded_fields, std::size_t length) const {
+  std::string framed = EncodeMessagePrefix(false, length);
+  framed.reserve(kMessagePrefixBytes + length);
+  framed.append(encoded_fields).resize(kMessagePrefixBytes + length);
   message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(framed.data()) +
-                                          kMessagePrefixBytes);
+                                          kMessagePrefixBytes + encoded_fields.size());
   if (Compresses(length)) [[unlikely]] {
     const std::string compressed = Gzip(std::string_view(framed).substr(kMessagePrefixBytes));
     framed = EncodeMessagePrefix(true, compressed.size()) + compressed;
@@ -276,14 +278,15 @@ Rope ServerCall::FrameSized(const google::protobuf::MessageLite& message,
 }
 
 void ServerCall::Respond(const RpcStatus& status, const google::protobuf::MessageLite& response,
-                         std::optional<std::chrono::nanoseconds> now) {
-  const std::size_t length = status.ok() ? response.ByteSizeLong() : 0;
+                         std::optional<std::chrono::nanoseconds> now,
+                         std::string_view encoded_fields) {
+  const std::size_t length = status.ok() ? encoded_fields.size() + response.ByteSizeLong() : 0;
   if (length > INT32_MAX) [[unlikely]] {
     NoteLimitReached(Limit::kResponseSize);
     return Respond({RpcCode::kResourceExhausted, "the response exceeds 2 GiB: ask for fewer keys"},
                    response);
   }
-  Rope framed = status.ok() ? FrameSized(response, length) : Rope();
+  Rope framed = status.ok() ? FrameSized(response, encoded_fields, length) : Rope();
   if (connection_->mailbox->IsLoopThread() && session_ != nullptr) {
     SendFramed(std::move(framed));
     if (now && metrics_ != nullptr) {

@@ -84,9 +84,11 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Answers a unary call, once. The response is ignored unless the status is OK. A caller that has
   // just read the clock passes `now`.
   void Respond(const RpcStatus& status, const google::protobuf::MessageLite& response,
-               std::optional<std::chrono::nanoseconds> now = std::nullopt);
-  // Serializes a response for SendFramed.
-  Rope Frame(const google::protobuf::MessageLite& message) const;
+               std::optional<std::chrono::nanoseconds> now = std::nullopt,
+               std::string_view encoded_fields = {});
+  // Serializes a response for SendFramed. Its `encoded_fields` precede those of `message`.
+  Rope Frame(const google::protobuf::MessageLite& message,
+             std::string_view encoded_fields = {}) const;
 
   // These belong to the loop. Sending to a call that has ended does nothing.
 
@@ -196,7 +198,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   bool ReserveInput(std::size_t bytes);
   void ResumeInput();
   // `length` is what ByteSizeLong has just returned.
-  Rope FrameSized(const google::protobuf::MessageLite& message, std::size_t length) const;
+  Rope FrameSized(const google::protobuf::MessageLite& message, std::string_view encoded_fields,
+                  std::size_t length) const;
   bool Compresses(std::size_t bytes) const;
   void AppendOutput(Rope&& bytes);
   void CountEnd(RpcCode code);

@@ -42,6 +42,7 @@ bool CallContext::ReserveMore(std::size_t response_bytes) {
 
 void CallContext::RetryWithMemory(std::function<void()> task) {
   exchange().DropResponse();
+  std::string().swap(encoded_fields_);
   ReturnFreedMemory(reservation_);
   if (!task) {
     task = [this] { Start(); };
@@ -68,17 +69,16 @@ void CallContext::AwaitMemory(const std::function<void()>& task) {
 }
 
 void CallContext::EndRead(const rpc::RpcStatus& status) {
-  !status.ok() || Reserve(exchange().response().ByteSizeLong()) ? End(status) : RetryWithMemory();
+  !status.ok() || Reserve(ResponseBytes()) ? End(status) : RetryWithMemory();
 }
 
 // Locks and manual compactions block by design, so their time is no load.
 void CallContext::NoteLoad(const rpc::RpcStatus& status, std::chrono::nanoseconds latency) {
   const bool is_timed = method().row.group != RequestGroup::kOther;
-  const LoadAmount amount{
-      .requests = 1,
-      .bytes_in = static_cast<double>(exchange().request().ByteSizeLong()),
-      .bytes_out = status.ok() ? static_cast<double>(exchange().response().ByteSizeLong()) : 0,
-      .seconds = is_timed ? std::chrono::duration<double>(latency).count() : 0};
+  const LoadAmount amount{.requests = 1,
+                          .bytes_in = static_cast<double>(exchange().request().ByteSizeLong()),
+                          .bytes_out = status.ok() ? static_cast<double>(ResponseBytes()) : 0,
+                          .seconds = is_timed ? std::chrono::duration<double>(latency).count() : 0};
   method().counts->load().Note(amount, [this] {
     RequestKey found = KeyOfRequest(exchange().request());
     return LoadSource{.method = method().row.name(),

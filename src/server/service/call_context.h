@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "env/owned_lane.h"
@@ -46,6 +47,10 @@ class CallContext : public IncomingCall, public TaskRunner {
   virtual void PostRead(OwnedLane& workers, std::function<void()> task) {
     workers.Submit(std::move(task));
   }
+
+  // Fields of the response that the handler has encoded itself. They are sent before those of the
+  // response object. Not for a method that has a JSON route.
+  std::string& encoded_fields() { return encoded_fields_; }
 
   // Reserves memory for a response of this size in all. A handler whose response may be large calls
   // this as the response grows. If it fails, the handler stops and calls RetryWithMemory.
@@ -106,12 +111,16 @@ class CallContext : public IncomingCall, public TaskRunner {
  private:
   void NoteLoad(const rpc::RpcStatus& status, std::chrono::nanoseconds latency);
   void Authorize(bool has_changed);
+  std::size_t ResponseBytes() {
+    return encoded_fields_.size() + exchange().response().ByteSizeLong();
+  }
   bool ReserveMore(std::size_t response_bytes);
   void AwaitMemory(const std::function<void()>& task);
 
   Access access_;
   bool is_fresh_ = false;
 
+  std::string encoded_fields_;
   rpc::ResponseCharge reservation_;
   std::size_t copies_ = 1;
   std::uint64_t ticket_ = 0;

@@ -115,7 +115,8 @@ void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
   }
   const std::shared_ptr<rpc::ServerCall> self = std::exchange(self_, nullptr);
   IsAbandoned() ? Respond({rpc::RpcCode::kCancelled}, exchange().response())
-                : Respond(status, exchange().response(), now);
+                : Respond(status, exchange().response(), now, encoded_fields());
+  std::string().swap(encoded_fields());
   if (reservation().bytes() > 0) [[unlikely]] {
     exchange().DropResponse();
     ReturnFreedMemory(reservation());
