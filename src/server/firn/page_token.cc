@@ -4,9 +4,9 @@
 
 #include "server/firn/page_token.h"
 
+#include <openssl/core_names.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 
 #include <algorithm>
 #include <string_view>
@@ -25,17 +25,35 @@ constexpr std::size_t kHeadBytes = 1 + 4 * sizeof(std::uint64_t);
 
 }  // namespace
 
-PageTokenSeal::PageTokenSeal() : key_{EntropySeed(), EntropySeed(), EntropySeed(), EntropySeed()} {}
+PageTokenSeal::PageTokenSeal() : keyed_(nullptr, EVP_MAC_CTX_free) {
+  const std::unique_ptr<EVP_MAC, void (*)(EVP_MAC*)> hmac(EVP_MAC_fetch(nullptr, "HMAC", nullptr),
+                                                          EVP_MAC_free);
+  FIRN_CHECK(hmac != nullptr);
+  keyed_.reset(EVP_MAC_CTX_new(hmac.get()));
+  const std::array key{EntropySeed(), EntropySeed(), EntropySeed(), EntropySeed()};
+  std::string digest = "SHA256";
+  const std::array parameters{
+      OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest.data(), 0),
+      OSSL_PARAM_construct_end()};
+  const bool is_keyed =
+      keyed_ != nullptr &&
+      EVP_MAC_init(keyed_.get(), reinterpret_cast<const unsigned char*>(key.data()), sizeof key,
+                   parameters.data()) == 1;
+  FIRN_CHECK(is_keyed);
+}
 
+// The head has a fixed length, so the concatenation is unambiguous.
 PageTokenSeal::Mac PageTokenSeal::MacOf(std::string_view head, std::string_view last_key) const {
-  std::string sealed(head);  // Fixed length, so the concatenation is unambiguous.
-  sealed.append(last_key);
+  const MacContext context(EVP_MAC_CTX_dup(keyed_.get()), EVP_MAC_CTX_free);
+  const auto update = [&context](std::string_view part) {
+    return EVP_MAC_update(context.get(), reinterpret_cast<const unsigned char*>(part.data()),
+                          part.size()) == 1;
+  };
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
-  unsigned int length = 0;
-  const unsigned char* made = HMAC(EVP_sha256(), key_.data(), static_cast<int>(sizeof key_),
-                                   reinterpret_cast<const unsigned char*>(sealed.data()),
-                                   sealed.size(), digest.data(), &length);
-  FIRN_CHECK(made != nullptr && length >= kMacBytes, length);
+  std::size_t length = 0;
+  const bool is_made = context != nullptr && update(head) && update(last_key) &&
+                       EVP_MAC_final(context.get(), digest.data(), &length, digest.size()) == 1;
+  FIRN_CHECK(is_made && length >= kMacBytes, length);
   Mac mac;
   std::copy_n(digest.begin(), kMacBytes, mac.begin());
   return mac;

@@ -7,9 +7,12 @@
 // version:u8=1 node:u64le pin:u64le revision:u64le query:u64le mac:byte[16] last_key:byte[…]
 #pragma once
 
+#include <openssl/types.h>
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -46,10 +49,12 @@ class PageTokenSeal {
  private:
   static constexpr std::size_t kMacBytes = 16;
   using Mac = std::array<unsigned char, kMacBytes>;
+  using MacContext = std::unique_ptr<EVP_MAC_CTX, void (*)(EVP_MAC_CTX*)>;
 
   Mac MacOf(std::string_view head, std::string_view last_key) const;
 
-  std::array<std::uint64_t, 4> key_;
+  // Each MAC starts from a copy, because looking up the algorithm costs more than running it.
+  MacContext keyed_;
 };
 
 }  // namespace firn::server
