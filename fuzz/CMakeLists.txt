@@ -62,7 +62,7 @@ endif()
 if(FIRN_SERVER AND FIRN_FUZZ)
   # Only the sources that validate requests, which is far less to build than their parts.
   foreach(name firn/operator_validation firn/page_token firn/scan_plan firn/query_reader
-      firn/database_validation firn/request_checker firn/span_messages
+      firn/database_validation firn/read_encoder firn/request_checker firn/span_messages
       firn/snapshot_reads firn/write_validation member/rpc_error)
     target_sources(request_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/server/${name}.cc)
   endforeach()

@@ -216,6 +216,14 @@ void Get(const std::string& wire) {
   FIRN_CHECK(!read->value || *read->value == request.key() + " has a value");
 }
 
+// The server's encoders must produce the bytes of the generated code.
+template <typename Response>
+Response ParseEncoded(const std::string& encoded) {
+  Response response;
+  FIRN_CHECK(response.ParseFromString(encoded) && response.SerializeAsString() == encoded);
+  return response;
+}
+
 template <typename Request, typename Response>
 void ReadSnapshot(const std::string& wire) {
   Request request;
@@ -226,9 +234,10 @@ void ReadSnapshot(const std::string& wire) {
     return CheckRefusal(*refusal);
   }
   static Store store;  // Read-only.
-  Response response;
+  std::string encoded;
   const firn::server::ReadLimits limits{kLimits, [](std::size_t) { return true; }};
-  FIRN_CHECK(!ReadAt(store.Pin(), request, limits, response));
+  FIRN_CHECK(!ReadAt(store.Pin(), request, limits, encoded));
+  const auto response = ParseEncoded<Response>(encoded);
   if constexpr (requires { response.results(); }) {
     FIRN_CHECK(response.results_size() == request.keys_size());
     for (int i = 0; i < request.keys_size(); ++i) {
@@ -243,8 +252,9 @@ std::vector<std::string> KeysOf(const StoreView& state, ScanPlan plan,
                                 const v1::ScanRequest& request, const PageTokenSeal& seal) {
   std::vector<std::string> keys;
   while (!plan.is_empty()) {
-    v1::ScanResponse page;
-    const bool has_more = FillPage(state, plan, kLimits.page_bytes_max, page).value();
+    std::string encoded;
+    const auto end = FillPage(state, plan, kLimits.page_bytes_max, encoded).value();
+    const auto page = ParseEncoded<v1::ScanResponse>(encoded);
     for (const v1::KeyValue& entry : page.entries()) {
       FIRN_CHECK(entry.key() >= plan.lower && entry.key() < plan.upper);
       FIRN_CHECK(!plan.keys_only || entry.value().empty());
@@ -252,9 +262,10 @@ std::vector<std::string> KeysOf(const StoreView& state, ScanPlan plan,
     }
     FIRN_CHECK(plan.entries_max == 0 ||
                static_cast<std::size_t>(page.entries_size()) <= plan.entries_max);
-    if (!has_more) {
+    if (!end.last_key) {
       break;
     }
+    FIRN_CHECK(end.last_key == keys.back());
     v1::ScanRequest next = request;
     next.set_page_token(seal.Seal({.node = kSelf,
                                    .pin = 1,
@@ -289,8 +300,9 @@ void Scan(const std::string& wire) {
   std::vector<std::string> all;
   if (!in_one.is_empty()) {
     in_one.entries_max = 0;
-    v1::ScanResponse page;
-    FIRN_CHECK(!FillPage(state, in_one, std::size_t{1} << 20, page).value());
+    std::string encoded;
+    FIRN_CHECK(!FillPage(state, in_one, std::size_t{1} << 20, encoded).value().last_key);
+    const auto page = ParseEncoded<v1::ScanResponse>(encoded);
     for (const v1::KeyValue& entry : page.entries()) {
       all.push_back(entry.key());
     }
@@ -332,16 +344,17 @@ void ReadAndCommit(const std::string& wire) {
   Store store;
   store.AddKeyspace();
   request.set_omit_read_set(false);
-  v1::ReadResponse response;
+  std::string encoded;
+  firn::server::ReadEncoder encoder(request, kOwnCluster, encoded);
   if (const auto refusal = ReadQueries({.view = store.Pin(),
                                         .request = request,
                                         .spans = plan.spans,
                                         .limits = {kLimits, [](std::size_t) { return true; }},
-                                        .clock = store.engine().clock(),
-                                        .cluster_id = kOwnCluster},
-                                       response)) {
+                                        .clock = store.engine().clock()},
+                                       encoder)) {
     return CheckRefusal(*refusal);
   }
+  const auto response = ParseEncoded<v1::ReadResponse>(encoded);
   FIRN_CHECK(response.results_size() == request.queries_size());
   v1::CommitRequest commit;
   *commit.add_read_sets() = response.read_set();

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads, commits, snapshots, keyspaces and expiry on one node."""
 import itertools
+import pathlib
 import time
 
-from database_client import (ALWAYS, COUNT, DEFAULT, ESTIMATE, HOUR_MS, IF_REST, KEYS, MARK, delete,
-                             key, keys_of, prefix, put, refused)
+from database_client import (ALWAYS, COUNT, DEFAULT, ESTIMATE, HOUR_MS, IF_REST, KEYS, MARK, Client,
+                             delete, key, keys_of, prefix, put, refused)
 from firn.v1 import database_pb2, kv_pb2, kv_pb2_grpc
 from program import run
 from waiting import until
@@ -52,6 +53,31 @@ def test_keys_and_ranges_return_the_same_entries_from_memory_and_disk(db):
             read = db.read(*[key(entry.key, space) for entry in entries] * copies)
             assert [result.entries[0] for result in read.results] == entries * copies
         run("flush", "--endpoints", db.node.addresses["client"])
+
+
+def worker_runs(db: Client) -> int:
+    """Returns how often the node's workers have gone to sleep."""
+    threads = [path.read_text() for path in pathlib.Path(f"/proc/{db.node.pid}/task").glob("*/status")]
+    return sum(int(status.split("\nvoluntary_ctxt_switches:")[1].split()[0])
+               for status in threads if "firn-worker" in status)
+
+
+def test_loop_answers_a_batch_of_cached_keys_as_a_worker_does(db: Client) -> None:
+    space = db.open(b"space")
+    names = [b"empty", b"long", b"absent"]
+    for where in space, DEFAULT:
+        db.commit(put(b"empty", b"", where), put(b"long", bytes(200), where))
+    queries = [{"span": key(name, where), "content": content} for name, where, content
+               in itertools.product(names, (space, DEFAULT), (0, KEYS, COUNT))]
+    # These two are too long for the loop.
+    read, got = db.call("Read", queries=queries * 15), db.call("MultiGet", keys=names * 90)
+    runs, rounds = worker_runs(db), 10
+    for _ in range(rounds):
+        short = db.call("Read", queries=queries)
+        assert list(short.results) * 15 == list(read.results)
+        assert list(short.read_set.checks) * 15 == list(read.read_set.checks)
+        assert list(db.call("MultiGet", keys=names * 30).results) * 3 == list(got.results)
+    assert worker_runs(db) - runs < rounds
 
 
 def test_pages_and_their_checks_cover_each_key_once(db):

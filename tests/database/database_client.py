@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Calls DatabaseService and KVService with requests that are given as dictionaries."""
 import contextlib
+import functools
 
 import grpc
 import pytest
+from google.protobuf.message import Message
 
 from firn.v1 import database_pb2, kv_pb2
 from waiting import SECONDS_MAX
@@ -40,6 +42,13 @@ def reason_of(error):
     return dict(error.trailing_metadata()).get("firn-reason", error.code().name)
 
 
+def parse_exactly(kind: type[Message], encoded: bytes) -> Message:
+    """The server encodes records itself, and must produce the bytes of the generated code."""
+    response = kind.FromString(encoded)
+    assert response.SerializeToString() == encoded
+    return response
+
+
 @contextlib.contextmanager
 def refused(reason, text=""):
     with pytest.raises(grpc.RpcError) as raised:
@@ -60,7 +69,7 @@ class Client(contextlib.ExitStack):
         module = database_pb2 if hasattr(database_pb2, method + "Request") else kv_pb2
         service, = module.DESCRIPTOR.services_by_name
         request = fill(request or getattr(module, method + "Request")(), fields)
-        parse = getattr(module, method + "Response").FromString
+        parse = functools.partial(parse_exactly, getattr(module, method + "Response"))
         return self.channel.unary_unary(f"/firn.v1.{service}/{method}", None, parse).future(
             request.SerializeToString(), SECONDS_MAX, self._metadata)
 

@@ -127,6 +127,7 @@ WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
           {checker.CheckSpan(check.span(), owned), check.count(), point.revision()});
     }
   }
+  commit.mutations.reserve(static_cast<std::size_t>(request.mutations_size()));
   for (const v1::Mutation& mutation : request.mutations()) {
     checker.SetPlace("mutation", commit.mutations.size());
     commit.mutations.push_back(CheckMutation(mutation, commit.value_bytes_max, checker, owned));

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/keyspace_verifier.h"
 
-#include <algorithm>
 #include <cstddef>
 
 #include "base/printable.h"
+#include "db/traced_multi_get.h"
 
 namespace firn::server {
 
@@ -33,15 +33,27 @@ std::optional<RpcError> KeyspaceVerifier::Verify(const StoreView& view,
 }
 
 bool KeyspaceVerifier::VerifyInMemory(const StoreView& view, const KeyspaceNames& keyspaces) const {
-  return std::ranges::all_of(keyspaces, [&](const auto& keyspace) {
-    const auto& [number, name] = keyspace;
-    const auto read = view.engine().GetInMemory(KeyspaceRowKey(name), &view.snapshot());
-    if (view.revision() < has_keyspaces_at_ || !read || !*read) {
+  CachedReads reads(keyspaces.size());
+  AddRows(keyspaces, reads);
+  return MultiGetInMemory(view.engine(), &view.snapshot(), reads) == CachedReads::Outcome::kRead &&
+         VerifyRows(keyspaces, reads);
+}
+
+void KeyspaceVerifier::AddRows(const KeyspaceNames& keyspaces, CachedReads& reads) {
+  for (const auto& [number, name] : keyspaces) {
+    reads.AddKey(KeyspaceRowKey(name));
+  }
+}
+
+bool KeyspaceVerifier::VerifyRows(const KeyspaceNames& keyspaces, const CachedReads& reads) const {
+  std::size_t index = reads.size() - keyspaces.size();
+  for (const auto& [number, name] : keyspaces) {
+    const Result<std::optional<KeyspaceRow>> row = DecodeKeyspaceRow(name, reads[index++].value);
+    if (reads.sequence().value < has_keyspaces_at_ || !row || !*row || (*row)->number != number) {
       return false;
     }
-    const Result<std::optional<KeyspaceRow>> row = DecodeKeyspaceRow(name, (*read)->value);
-    return row && *row && (*row)->number == number;
-  });
+  }
+  return true;
 }
 
 }  // namespace firn::server

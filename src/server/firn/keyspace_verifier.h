@@ -9,6 +9,7 @@
 #include <optional>
 #include <string_view>
 
+#include "db/read/cached_reads.h"
 #include "replica/state/store_view.h"
 #include "server/firn/request_checker.h"
 
@@ -22,6 +23,9 @@ class KeyspaceVerifier {
   std::optional<RpcError> Verify(const StoreView& view, const KeyspaceNames& keyspaces);
   // Returns false if Verify must decide.
   bool VerifyInMemory(const StoreView& view, const KeyspaceNames& keyspaces) const;
+  // The same in two steps, for a batch that reads other keys too. The rows must be its last keys.
+  static void AddRows(const KeyspaceNames& keyspaces, CachedReads& reads);
+  bool VerifyRows(const KeyspaceNames& keyspaces, const CachedReads& reads) const;
 
  private:
   // A revision that has a keyspace. Before the first one, a client's key can look like its row.

@@ -2,8 +2,8 @@
 //
 // A write is validated, encoded and submitted to the replica, and completes once applied. A read
 // waits until the store is fresh enough, then runs on the call's loop if the data is in memory and
-// on a worker otherwise. Scans, MultiGet and Estimate always read on a worker. A scan holds at most
-// one page in memory.
+// on a worker otherwise. Scans, long MultiGets and Estimate always read on a worker. A scan holds
+// at most one page in memory.
 //
 // A write whose deadline passes may still be applied.
 //
@@ -11,14 +11,15 @@
 // each call to a loop or a worker.
 #include "server/firn/kv_service.h"
 
+#include <algorithm>
 #include <cstddef>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 
+#include "db/traced_multi_get.h"
 #include "firn/v1/kv.pb.h"
 #include "server/firn/pending_write.h"
 #include "server/firn/request_range.h"
@@ -206,30 +207,55 @@ class GetCall final : public ViewRead {
   v1::GetResponse& response_;
 };
 
-template <typename Request, typename Response>
-class SnapshotReadCall final : public ViewRead {
+template <typename Request>
+class SnapshotReadCall : public ViewRead {
  public:
   SnapshotReadCall(KvService& service, CallContext& call, const Request& request,
-                   Response& response)
-      : ViewRead(service, call, response),
-        limits_(service.limits),
-        request_(request),
-        response_(response) {}
+                   google::protobuf::Message& response)
+      : ViewRead(service, call, response), service_(service), request_(request) {}
 
   void Start() {
-    const std::optional<RpcError> error = CheckRead(request_, limits_);
+    const std::optional<RpcError> error = CheckRead(request_, service_.limits);
     error ? call().End(StatusOf(*error)) : ReadCurrent(request_.consistency(), call().is_fresh());
   }
 
+ protected:
+  KvService& service_;
+  const Request& request_;
+
  private:
-  std::optional<RpcError> Read(const StoreView& view) override {
-    return ReadAt(view, request_, {limits_, std::bind_front(&CallContext::Reserve, &call())},
-                  response_);
+  std::optional<RpcError> Read(const StoreView& view) final {
+    return ReadAt(view, request_, read_limits(), call().encoded_fields());
+  }
+};
+
+class MultiGetCall final : public SnapshotReadCall<v1::MultiGetRequest> {
+ public:
+  using SnapshotReadCall::SnapshotReadCall;
+
+ private:
+  bool MayBeInMemory() const override { return has_few_keys_; }
+  CachedReads::Outcome ReadWithoutView() override {
+    return ReadCached(*service_.replica.engine(), nullptr);
+  }
+  bool ReadInMemory(const StoreView& view) override {
+    return ReadCached(view.engine(), &view.snapshot()) == CachedReads::Outcome::kRead;
   }
 
-  const Limits& limits_;
-  const Request& request_;
-  Response& response_;
+  CachedReads::Outcome ReadCached(const Engine& engine, const Snapshot* snapshot) {
+    CachedReads reads(static_cast<std::size_t>(request_.keys_size()));
+    for (const std::string& key : request_.keys()) {
+      reads.AddKey(key);
+    }
+    const CachedReads::Outcome outcome = MultiGetInMemory(engine, snapshot, reads);
+    return outcome != CachedReads::Outcome::kRead ||
+                   EncodeMultiGet(reads, read_limits(), call().encoded_fields())
+               ? outcome
+               : CachedReads::Outcome::kGaveUp;
+  }
+
+  const bool has_few_keys_ = std::cmp_less_equal(request_.keys_size(), CachedReads::kKeysMax) &&
+                             std::ranges::none_of(request_.keys(), IsKeyspaceKey);
 };
 
 // Returns one page, with a token for the next.
@@ -270,19 +296,19 @@ class ScanCall final : public ViewRead {
   }
 
   std::optional<RpcError> Read(const StoreView& view) override {
-    const Result<bool> has_more = FillPage(view, plan_, service_.limits.page_bytes_max, response_);
-    if (!has_more) {
-      return RpcErrorOf(has_more.error());
+    std::string& page = call().encoded_fields();
+    Result<PageEnd> end = FillPage(view, plan_, service_.limits.page_bytes_max, page);
+    if (!end) {
+      return RpcErrorOf(end.error());
     }
-    has_more_ = *has_more;
-    call().Reserve(response_.ByteSizeLong());
+    end_ = *std::move(end);
+    call().Reserve(page.size());
     return std::nullopt;
   }
 
   void Finish(const PinnedState& state) override {
-    const bool has_enough =
-        request_.stop_at_limit() && std::cmp_equal(response_.entries_size(), request_.limit());
-    if (has_more_ && !has_enough) {
+    const bool has_enough = request_.stop_at_limit() && end_.entries == request_.limit();
+    if (end_.last_key && !has_enough) {
       if (pin_ == 0) {
         pin_ = service_.pins.Add(state, call().IdentifyConnection());
       }
@@ -290,7 +316,7 @@ class ScanCall final : public ViewRead {
                             .pin = pin_,
                             .revision = state.view.revision(),
                             .query = QueryHash(request_),
-                            .last_key = response_.entries().rbegin()->key()};
+                            .last_key = *end_.last_key};
       response_.set_next_page_token(service_.seal.Seal(token));
     } else if (pin_ != 0) {
       service_.pins.Finish(pin_);
@@ -303,10 +329,10 @@ class ScanCall final : public ViewRead {
   v1::ScanResponse& response_;
   ScanPlan plan_;
   std::uint64_t pin_ = 0;  // 0 for the first page.
-  bool has_more_ = false;
+  PageEnd end_;
 };
 
-template <typename Request, typename Response, typename Call = SnapshotReadCall<Request, Response>>
+template <typename Request, typename Response, typename Call = SnapshotReadCall<Request>>
 constexpr MethodHandler KvRead() {
   return Unary<StartCall<Call, KvService, Request, Response>>();
 }
@@ -372,23 +398,23 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
   // Each page has its own iterator, which would otherwise pin memtables while the client stalls.
   void SendPage() {
     const UnixTime time = view_->time();
-    v1::ScanResponse page;
-    const Result<bool> has_more = FillPage(*view_, plan_, service_.limits.page_bytes_max, page);
-    if (!has_more) {
-      return Refuse(RpcErrorOf(has_more.error()));
+    std::string page;
+    const Result<PageEnd> end = FillPage(*view_, plan_, service_.limits.page_bytes_max, page);
+    if (!end) {
+      return Refuse(RpcErrorOf(end.error()));
     }
     if (view_->MustReadAgain(time)) {
       return Refresh();
     }
-    const std::optional<rpc::ResponseCharge> admitted = outbox_->Admit(page.ByteSizeLong());
+    const std::optional<rpc::ResponseCharge> admitted = outbox_->Admit(page.size());
     if (!admitted) {
       return;
     }
-    if (!*has_more) {
-      return SendLast(page);
+    if (!end->last_key) {
+      return SendLast({}, page);
     }
-    plan_.ContinueAfter(page.entries().rbegin()->key());
-    Send(page);
+    plan_.ContinueAfter(*end->last_key);
+    Send({}, page);
   }
 
   // Keeps the view, and hides its expired keys.
@@ -424,7 +450,7 @@ std::span<const Method> KvService::Methods() {
       {.path = "/firn.v1.KVService/MultiGet",
        .rule = OrStale(ByRequest<AuthorizeMultiGet>("read access to each key"),
                        IsStale<v1::MultiGetRequest>),
-       .handler = KvRead<v1::MultiGetRequest, v1::MultiGetResponse>(),
+       .handler = KvRead<v1::MultiGetRequest, v1::MultiGetResponse, MultiGetCall>(),
        .group = RequestGroup::kGet,
        .list_limit = MultiGetListLimit},
       {.path = "/firn.v1.KVService/Put",

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "firn/v1/database.pb.h"
 #include "replica/state/store_view.h"
+#include "server/firn/read_encoder.h"
 #include "server/firn/snapshot_reads.h"
 
 namespace firn::server {
@@ -27,14 +28,16 @@ struct QuerySetup {
   std::span<const Span> spans;  // One for each query.
   ReadLimits limits;
   const Clock& clock;
-  std::uint64_t cluster_id = 0;
-  bool stays_in_memory = false;  // Fails instead of waiting for the disk. Needs AreFewKeys.
 };
 
-// Whether the queries are cheap enough for the call's loop.
-bool AreFewKeys(const v1::ReadRequest& request, std::span<const Span> spans);
+std::optional<RpcError> ReadQueries(const QuerySetup& setup, ReadEncoder& response);
 
-// Fills in the results, the point and the read set.
-std::optional<RpcError> ReadQueries(const QuerySetup& setup, v1::ReadResponse& response);
+// Whether the queries are cheap enough for the call's loop. The functions below require that.
+bool AreFewKeys(const v1::ReadRequest& request, std::span<const Span> spans);
+void AddQueryKeys(const v1::ReadRequest& request, std::span<const Span> spans, CachedReads& reads);
+// Like ReadQueries, for keys that have been read. They come first in `reads`. Returns false if
+// ReadQueries must decide about a limit.
+bool EncodeQueries(const v1::ReadRequest& request, const CachedReads& reads,
+                   const ReadLimits& limits, ReadEncoder& response);
 
 }  // namespace firn::server

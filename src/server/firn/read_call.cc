@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/read_call.h"
 
-#include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
 #include <variant>
 
+#include "db/traced_multi_get.h"
 #include "server/firn/query_reader.h"
 
 namespace firn::server {
@@ -18,6 +17,7 @@ void ReadCall::Start() {
     return call().End(StatusOf(*error));
   }
   has_few_keys_ = AreFewKeys(request_, plan_.spans);
+  has_rest_ = false;
   const Access& access = call().access();
   for (const std::string& token : request_.renew_snapshots()) {
     service_.snapshots.Renew(token, access.user());
@@ -41,31 +41,51 @@ void ReadCall::Start() {
   error != nullptr ? Fail(StatusOf(*error)) : ReadPinned(std::get<PinnedState>(state));
 }
 
+CachedReads::Outcome ReadCall::ReadWithoutView() {
+  return OpensSnapshot() ? CachedReads::Outcome::kNeedsSnapshot
+                         : ReadCached(*service_.replica.engine(), nullptr);
+}
+
 bool ReadCall::ReadInMemory(const StoreView& view) {
-  return service_.keyspaces.VerifyInMemory(view, plan_.keyspaces) && !RunQueries(view, true);
+  return ReadCached(view.engine(), &view.snapshot()) == CachedReads::Outcome::kRead;
+}
+
+CachedReads::Outcome ReadCall::ReadCached(const Engine& engine, const Snapshot* snapshot) {
+  using enum CachedReads::Outcome;
+  CachedReads reads(plan_.spans.size() + plan_.keyspaces.size());
+  AddQueryKeys(request_, plan_.spans, reads);
+  KeyspaceVerifier::AddRows(plan_.keyspaces, reads);
+  if (const auto outcome = MultiGetInMemory(engine, snapshot, reads); outcome != kRead) {
+    return outcome;
+  }
+  ReadEncoder encoder = NewEncoder();
+  const bool is_answered = service_.keyspaces.VerifyRows(plan_.keyspaces, reads) &&
+                           EncodeQueries(request_, reads, read_limits(), encoder);
+  return is_answered ? kRead : kGaveUp;
 }
 
 std::optional<RpcError> ReadCall::Read(const StoreView& view) {
-  const std::optional<RpcError> error = service_.keyspaces.Verify(view, plan_.keyspaces);
-  return error ? error : RunQueries(view, false);
+  if (std::optional<RpcError> error = service_.keyspaces.Verify(view, plan_.keyspaces)) {
+    return error;
+  }
+  ReadEncoder encoder = NewEncoder();
+  std::optional<RpcError> error = ReadQueries({.view = view,
+                                               .request = request_,
+                                               .spans = plan_.spans,
+                                               .limits = read_limits(),
+                                               .clock = service_.clock},
+                                              encoder);
+  has_rest_ = encoder.has_rest();
+  return error;
 }
 
-std::optional<RpcError> ReadCall::RunQueries(const StoreView& view, bool stays_in_memory) {
-  const auto reserve = [this](std::size_t bytes) { return call().Reserve(bytes); };
-  return ReadQueries({.view = view,
-                      .request = request_,
-                      .spans = plan_.spans,
-                      .limits = {service_.limits, reserve},
-                      .clock = service_.clock,
-                      .cluster_id = service_.replica.identity().cluster,
-                      .stays_in_memory = stays_in_memory},
-                     response_);
+ReadEncoder ReadCall::NewEncoder() const {
+  return {request_, service_.replica.identity().cluster, call().encoded_fields()};
 }
 
 bool ReadCall::OpensSnapshot() const {
   return request_.open_snapshot() == v1::ReadRequest::OPEN_SNAPSHOT_ALWAYS ||
-         (request_.open_snapshot() == v1::ReadRequest::OPEN_SNAPSHOT_IF_REST &&
-          std::ranges::any_of(response_.results(), &v1::QueryResult::has_rest));
+         (request_.open_snapshot() == v1::ReadRequest::OPEN_SNAPSHOT_IF_REST && has_rest_);
 }
 
 void ReadCall::Finish(const PinnedState& state) {
@@ -82,6 +102,10 @@ void ReadCall::Finish(const PinnedState& state) {
     response_.set_snapshot_timeout_ms(
         static_cast<std::uint64_t>(service_.limits.scan_idle_max.count()));
   }
+  FinishWithoutView();
+}
+
+void ReadCall::FinishWithoutView() {
   if (hold_ != nullptr) {
     hold_->Keep();
   }

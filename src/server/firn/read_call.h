@@ -9,6 +9,7 @@
 #include "server/firn/database_service.h"
 #include "server/firn/database_validation.h"
 #include "server/firn/hold_request.h"
+#include "server/firn/read_encoder.h"
 #include "server/firn/view_read.h"
 
 namespace firn::server {
@@ -26,11 +27,14 @@ class ReadCall final : public ViewRead {
 
  private:
   bool MayBeInMemory() const override { return has_few_keys_; }
+  CachedReads::Outcome ReadWithoutView() override;
   bool ReadInMemory(const StoreView& view) override;
   std::optional<RpcError> Read(const StoreView& view) override;
   void Finish(const PinnedState& state) override;
+  void FinishWithoutView() override;
   void Fail(const rpc::RpcStatus& status) override;
-  std::optional<RpcError> RunQueries(const StoreView& view, bool stays_in_memory);
+  CachedReads::Outcome ReadCached(const Engine& engine, const Snapshot* snapshot);
+  ReadEncoder NewEncoder() const;
   bool OpensSnapshot() const;
   void ReleaseAndEnd(const rpc::RpcStatus& status);
 
@@ -39,6 +43,7 @@ class ReadCall final : public ViewRead {
   v1::ReadResponse& response_;
   ReadPlan plan_;
   bool has_few_keys_ = false;
+  bool has_rest_ = false;
   std::unique_ptr<HoldRequest> hold_;  // Null without held spans.
 };
 

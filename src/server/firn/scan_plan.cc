@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "server/firn/request_range.h"
+#include "server/firn/wire_fields.h"
 
 namespace firn::server {
 
@@ -66,10 +67,11 @@ std::variant<PageToken, RpcError> TokenOf(const v1::ScanRequest& request, const 
   return *std::move(opened.token);
 }
 
-Result<bool> FillPage(const StoreView& view, const ScanPlan& plan, std::size_t bytes_max,
-                      v1::ScanResponse& page) {
+Result<PageEnd> FillPage(const StoreView& view, const ScanPlan& plan, std::size_t bytes_max,
+                         std::string& page) {
   std::size_t bytes = 0;
   std::size_t entries = 0;
+  std::string_view last_key;  // Points into the page.
   SpanCursor rows = view.Scan(
       Span::Range(kDefaultKeyspace, plan.lower, plan.upper),
       {.reverse = plan.reverse, .mode = plan.keys_only ? ReadMode::kKeysOnly : ReadMode::kValues});
@@ -80,16 +82,17 @@ Result<bool> FillPage(const StoreView& view, const ScanPlan& plan, std::size_t b
     const bool is_full = (plan.entries_max != 0 && entries >= plan.entries_max) ||
                          (entries > 0 && bytes + entry_bytes > bytes_max);
     if (is_full) {
-      return true;
+      return PageEnd{entries, std::string(last_key)};
     }
-    v1::KeyValue& entry = *page.add_entries();
-    entry.set_key(key.data(), key.size());
-    entry.set_value(value.data(), value.size());
+    const wire::Bytes<v1::KeyValue::kKeyFieldNumber> key_field{key};
+    const wire::Bytes<v1::KeyValue::kValueFieldNumber> value_field{value};
+    AppendField(page, wire::Nested<v1::ScanResponse::kEntriesFieldNumber>(key_field, value_field));
+    last_key = {page.data() + page.size() - value_field.size() - key.size(), key.size()};
     bytes += entry_bytes;
     ++entries;
   }
   FIRN_TRY(rows.status());
-  return false;
+  return PageEnd{entries};
 }
 
 }  // namespace firn::server

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -37,9 +38,14 @@ std::uint64_t QueryHash(const v1::ScanRequest& request);
 std::variant<PageToken, RpcError> TokenOf(const v1::ScanRequest& request, const PageTokenSeal& seal,
                                           NodeId self);
 
-// Copies entries into `page` until a limit is reached. Returns true if more remain. May fail with
+struct PageEnd {
+  std::size_t entries = 0;
+  std::optional<std::string> last_key{};  // Set if more entries remain.
+};
+
+// Encodes entries of a v1::ScanResponse into `page` until a limit is reached. May fail with
 // kCorruption or kIo.
-Result<bool> FillPage(const StoreView& view, const ScanPlan& plan, std::size_t bytes_max,
-                      v1::ScanResponse& page);
+Result<PageEnd> FillPage(const StoreView& view, const ScanPlan& plan, std::size_t bytes_max,
+                         std::string& page);
 
 }  // namespace firn::server

@@ -124,9 +124,9 @@ TEST(ScanPlan, KeysOnlyReadsNoValues) {
   engine.Flush().value();
   const std::uint64_t before = engine.GetStatistics().table_bytes_read;
   const ScanPlan plan{.upper = "z", .keys_only = true};
-  v1::ScanResponse page;
-  FillPage(StoreView(engine.shared_from_this()), plan, SIZE_MAX, page).value();
-  EXPECT_EQ(page.entries_size(), 1);
+  std::string page;
+  EXPECT_EQ(FillPage(StoreView(engine.shared_from_this()), plan, SIZE_MAX, page).value().entries,
+            1U);
   EXPECT_LT(engine.GetStatistics().table_bytes_read - before, kValueBytes / 4);
 }
 

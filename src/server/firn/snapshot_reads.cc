@@ -11,9 +11,22 @@
 
 #include "limits/limit.h"
 #include "server/firn/request_range.h"
+#include "server/firn/wire_fields.h"
 #include "server/firn/write_validation.h"
 
 namespace firn::server {
+namespace {
+
+constexpr std::size_t kResultBytes = 48;  // Reserved besides the value.
+
+void AppendKeyResult(std::optional<std::string_view> value, std::string& response) {
+  using KeyResult = v1::MultiGetResponse::Result;
+  AppendField(response, wire::Nested<v1::MultiGetResponse::kResultsFieldNumber>(
+                            wire::Varint<KeyResult::kFoundFieldNumber>{value ? 1U : 0U},
+                            wire::Bytes<KeyResult::kValueFieldNumber>{value.value_or("")}));
+}
+
+}  // namespace
 
 RpcError TooManyKeys(const Limits& limits) {
   return InvalidRequest("the request exceeds the limit of " +
@@ -39,9 +52,8 @@ std::optional<RpcError> CheckRead(const v1::EstimateRequest& request, const Limi
 }
 
 std::optional<RpcError> ReadAt(const StoreView& view, const v1::MultiGetRequest& request,
-                               const ReadLimits& limits, v1::MultiGetResponse& response) {
+                               const ReadLimits& limits, std::string& response) {
   constexpr std::size_t kUnreservedBytes = std::size_t{1} << 20;
-  constexpr std::size_t kResultBytes = 48;
   const std::size_t bytes_max = limits.configured.batch_bytes_max;
   std::vector<Span> keys;
   keys.reserve(static_cast<std::size_t>(request.keys_size()));
@@ -55,13 +67,8 @@ std::optional<RpcError> ReadAt(const StoreView& view, const v1::MultiGetRequest&
     if (!values) {
       return RpcErrorOf(values.error());
     }
-    for (TracedRead& read : *values) {
-      v1::MultiGetResponse::Result& result = *response.add_results();
-      if (read.value) {
-        bytes += read.value->size();
-        result.set_found(true);
-        result.set_value(*std::move(read.value));
-      }
+    for (const TracedRead& read : *values) {
+      bytes += read.value ? read.value->size() : 0;
       if (bytes > bytes_max && done > 0) {
         NoteLimitReached(Limit::kResponseSize);
         return InvalidRequest("the values exceed the limit of " + std::to_string(bytes_max) +
@@ -73,8 +80,13 @@ std::optional<RpcError> ReadAt(const StoreView& view, const v1::MultiGetRequest&
     // The values so far predict the rest.
     const std::size_t rest =
         std::min(bytes * (keys.size() - done) / done, bytes_max - std::min(bytes, bytes_max));
-    if (!limits.reserve(bytes + rest + keys.size() * kResultBytes)) {
+    const std::size_t expected = bytes + rest + keys.size() * kResultBytes;
+    if (!limits.reserve(expected)) {
       break;
+    }
+    response.reserve(expected);
+    for (TracedRead& read : *values) {
+      AppendKeyResult(std::exchange(read.value, std::nullopt), response);
     }
     step = rest + kUnreservedBytes;
   }
@@ -82,16 +94,30 @@ std::optional<RpcError> ReadAt(const StoreView& view, const v1::MultiGetRequest&
 }
 
 std::optional<RpcError> ReadAt(const StoreView& view, const v1::EstimateRequest& request,
-                               const ReadLimits&, v1::EstimateResponse& response) {
+                               const ReadLimits&, std::string& response) {
   const RequestRange range(request.start(), request.end());
   const Result<RangeEstimate> estimate =
       view.Estimate(Span::Range(kDefaultKeyspace, range.lower, range.upper));
   if (!estimate) {
     return RpcErrorOf(estimate.error());
   }
-  response.set_bytes(estimate->bytes);
-  response.set_keys(estimate->entries);
+  AppendField(response, wire::Varint<v1::EstimateResponse::kBytesFieldNumber>{estimate->bytes});
+  AppendField(response, wire::Varint<v1::EstimateResponse::kKeysFieldNumber>{estimate->entries});
   return std::nullopt;
+}
+
+bool EncodeMultiGet(const CachedReads& reads, const ReadLimits& limits, std::string& response) {
+  if (reads.value_bytes() > limits.configured.batch_bytes_max) {
+    return false;
+  }
+  if (const std::size_t bytes = reads.value_bytes() + reads.size() * kResultBytes;
+      limits.reserve(bytes)) {
+    response.reserve(bytes);
+    for (std::size_t i = 0; i < reads.size(); ++i) {
+      AppendKeyResult(reads[i].value, response);
+    }
+  }
+  return true;
 }
 
 }  // namespace firn::server

@@ -8,7 +8,9 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <string>
 
+#include "db/read/cached_reads.h"
 #include "firn/v1/kv.pb.h"
 #include "replica/state/store_view.h"
 #include "server/config/limits.h"
@@ -28,10 +30,14 @@ struct ReadLimits {
   std::function<bool(std::size_t response_bytes)> reserve;
 };
 
-// Stops reading once the values exceed the size of a batch. A single key always fits.
+// Encodes the response. Stops reading once the values exceed the size of a batch. A single key
+// always fits.
 std::optional<RpcError> ReadAt(const StoreView& view, const v1::MultiGetRequest& request,
-                               const ReadLimits& limits, v1::MultiGetResponse& response);
+                               const ReadLimits& limits, std::string& response);
 std::optional<RpcError> ReadAt(const StoreView& view, const v1::EstimateRequest& request,
-                               const ReadLimits& limits, v1::EstimateResponse& response);
+                               const ReadLimits& limits, std::string& response);
+
+// Like ReadAt, for keys that have been read. Returns false if ReadAt must decide about the limit.
+bool EncodeMultiGet(const CachedReads& reads, const ReadLimits& limits, std::string& response);
 
 }  // namespace firn::server

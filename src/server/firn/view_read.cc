@@ -19,11 +19,10 @@ void AwaitFreshness(Replica& replica, bool is_fresh, const v1::Consistency& cons
 void ViewRead::ReadCurrent(const v1::Consistency& consistency, bool is_fresh) {
   use_ = consistency.has_stale() ? Replica::ViewUse::kStaleRead : Replica::ViewUse::kFirstRead;
   if (is_fresh && MayBeInMemory()) {
-    return OpenView(CommandStatus::kDone);
+    return StartOnLoop(CommandStatus::kDone);
   }
   AwaitFreshness(service_.replica, is_fresh, consistency, [this](CommandStatus status) {
-    const auto open = [this, status] { OpenView(status); };
-    MayBeInMemory() ? call_.Post(open) : call_.PostRead(service_.workers, open);
+    MayBeInMemory() ? call_.Post([this, status] { StartOnLoop(status); }) : StartOnWorker(status);
   });
 }
 
@@ -32,21 +31,46 @@ void ViewRead::ReadPinned(const PinnedState& state) {
   ReadOnLoop(state.view);
 }
 
-void ViewRead::OpenView(CommandStatus status) {
-  const StoreView view = service_.replica.OpenView();
-  if (MayProceed(status)) {
-    MayBeInMemory() ? ReadOnLoop(view) : ReadOnWorker(view);
+void ViewRead::StartOnLoop(CommandStatus status) {
+  using enum CachedReads::Outcome;
+  if (!MayProceed(status)) {
+    return;
+  }
+  const CachedReads::Outcome outcome = ReadWithoutView();
+  if (outcome == kGaveUp) {
+    StartOnWorker(status);
+  } else if (outcome == kNeedsSnapshot) {
+    if (const StoreView view = service_.replica.OpenView(); MayProceed(status)) {
+      ReadOnLoop(view);
+    }
+  } else if (call_.is_over_budget()) {
+    call_.RetryWithMemory();
+  } else if (MayProceed(status)) {
+    FinishWithoutView();
   }
 }
 
-// Call after choosing the view, which must be of the auth revision that permitted the read.
+void ViewRead::StartOnWorker(CommandStatus status) {
+  call_.PostRead(service_.workers, [this, status] {
+    if (const StoreView view = service_.replica.OpenView(); MayProceed(status)) {
+      ReadOnWorker(view);
+    }
+  });
+}
+
+void ViewRead::ClearResponse() {
+  response_.Clear();
+  call_.encoded_fields().clear();
+}
+
+// Call after choosing the state, which must be of the auth revision that permitted the read.
 bool ViewRead::MayProceed(CommandStatus status) {
   if (call_.IsAbandoned()) {
     Fail(StatusOf(Cancelled()));
   } else if (status != CommandStatus::kDone) {
     Fail(StatusOfFailure(status, RequestKind::kRead, service_.replica));
   } else if (call_.NeedsRestart()) {
-    response_.Clear();
+    ClearResponse();
     call_.Post([&call = call_] { call.Restart(); });
   } else {
     return true;
@@ -56,7 +80,7 @@ bool ViewRead::MayProceed(CommandStatus status) {
 
 void ViewRead::ReadOnLoop(const StoreView& view) {
   const UnixTime time = view.time();
-  response_.Clear();
+  ClearResponse();
   if (MayBeInMemory() && (ReadInMemory(view) || call_.is_over_budget())) {
     return Conclude(view, time, std::nullopt);
   }
@@ -65,7 +89,7 @@ void ViewRead::ReadOnLoop(const StoreView& view) {
 
 void ViewRead::ReadOnWorker(const StoreView& view) {
   const UnixTime time = view.time();
-  response_.Clear();
+  ClearResponse();
   Conclude(view, time, Read(view));
 }
 

@@ -4,13 +4,19 @@
 // reads again if it has met an expired key (I-R46), and restarts the call if the permissions have
 // changed or the response needs more memory. It is part of the call, and one task at a time uses
 // it.
+//
+// Opening a view takes locks that all reads share. So a few cached keys that have no expiry are
+// read from the latest state without one.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 
+#include "db/read/cached_reads.h"
 #include "firn/v1/kv.pb.h"
 #include "server/firn/key_service.h"
 #include "server/firn/scan_pins.h"
+#include "server/firn/snapshot_reads.h"
 #include "server/service/call_context.h"
 
 namespace firn::server {
@@ -33,18 +39,25 @@ class ViewRead {
 
  protected:
   CallContext& call() const { return call_; }
+  ReadLimits read_limits() const {
+    return {service_.limits, [this](std::size_t bytes) { return call_.Reserve(bytes); }};
+  }
 
  private:
-  // These two fill the empty response, and may run several times. The first runs on the call's loop
-  // if MayBeInMemory, and returns false to leave the read to the second, on a worker.
+  // These three fill the empty response, and may run several times. The first two run on the call's
+  // loop if MayBeInMemory, and may leave the read to a later one. The third runs on a worker.
+  virtual CachedReads::Outcome ReadWithoutView() { return CachedReads::Outcome::kNeedsSnapshot; }
   virtual bool ReadInMemory(const StoreView&) { return false; }
   virtual std::optional<RpcError> Read(const StoreView& view) = 0;
   virtual bool MayBeInMemory() const { return false; }
   // These run on any thread.
   virtual void Finish(const PinnedState&) { call_.End({}); }
+  virtual void FinishWithoutView() { call_.End({}); }
   virtual void Fail(const rpc::RpcStatus& status) { call_.End(status); }
 
-  void OpenView(CommandStatus status);
+  void StartOnLoop(CommandStatus status);
+  void StartOnWorker(CommandStatus status);
+  void ClearResponse();
   void ReadOnLoop(const StoreView& view);
   void ReadOnWorker(const StoreView& view);
   bool MayProceed(CommandStatus status);

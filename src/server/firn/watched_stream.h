@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "server/member/rpc_error.h"
 #include "server/service/stream_handler.h"
@@ -27,13 +28,15 @@ class WatchedStream : public TypedStream<Service, Request, Response> {
   }
 
   // These compress on the calling thread, because a page would hold up the loop.
-  void Send(const Response& response) {
+  void Send(const Response& response, std::string_view encoded_fields = {}) {
     watch_->Touch(*slot_);
-    this->outbox_->PutAndPause(this->stream_.call->Frame(response), Outbox::Framing::kFramed);
+    this->outbox_->PutAndPause(this->stream_.call->Frame(response, encoded_fields),
+                               Outbox::Framing::kFramed);
   }
-  void SendLast(const Response& response) {
+  void SendLast(const Response& response, std::string_view encoded_fields = {}) {
     watch_->Touch(*slot_);
-    this->outbox_->Put(this->stream_.call->Frame(response), Outbox::Framing::kFramed);
+    this->outbox_->Put(this->stream_.call->Frame(response, encoded_fields),
+                       Outbox::Framing::kFramed);
     this->outbox_->End({});
   }
   void Refuse(const RpcError& error) { this->outbox_->End(StatusOf(error)); }
