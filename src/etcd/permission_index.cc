@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/random.h"
+
 namespace firn::etcd {
 namespace {
 
@@ -75,15 +77,32 @@ PermittedKeys::Parts PermittedKeys::PartsOf(std::string_view lower, std::string_
   return parts;
 }
 
+auto PermissionIndex::Search(const Entry& entry) -> std::pair<Node*, std::atomic<Node*>*> {
+  std::uint64_t seed = std::hash<const User*>()(std::get<const User*>(entry));
+  std::atomic<Node*>* link = &root_;
+  for (std::uint64_t path = SplitMix64(seed);; path /= 2) {
+    Node* const node = link->load(std::memory_order_acquire);
+    if (node == nullptr || node->entry == entry) {
+      return {node, link};
+    }
+    link = &node->children[path % 2];
+  }
+}
+
 const PermittedKeys* PermissionIndex::Find(const Entry& entry) {
-  MutexLock lock(mutex_);
-  const auto found = keys_.find(entry);
-  return found == keys_.end() ? nullptr : &found->second;
+  const Node* const node = Search(entry).first;
+  return node == nullptr ? nullptr : &node->keys;
 }
 
 const PermittedKeys& PermissionIndex::Add(const Entry& entry, PermittedKeys keys) {
   MutexLock lock(mutex_);
-  return keys_.emplace(entry, std::move(keys)).first->second;
+  auto [node, link] = Search(entry);
+  if (node == nullptr) {
+    std::unique_ptr<Node> added(new Node{.entry = entry, .keys = std::move(keys)});
+    node = nodes_.emplace_back(std::move(added)).get();
+    link->store(node, std::memory_order_release);
+  }
+  return node->keys;
 }
 
 }  // namespace firn::etcd

@@ -3,10 +3,13 @@
 // Joins a user's permissions into disjoint ranges, so that a check is one binary search.
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <cstdint>
-#include <map>
+#include <memory>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -58,13 +61,24 @@ class PermissionIndex {
   PermissionIndex& operator=(const PermissionIndex&) = delete;
 
   using Entry = std::tuple<const User*, Permission::Kind, Permission::Scope>;
-  // The results live as long as the index. The first Add wins.
-  const PermittedKeys* Find(const Entry& entry) FIRN_EXCLUDES(mutex_);
+  // The results live as long as the index. The first Add wins. Find takes no lock.
+  const PermittedKeys* Find(const Entry& entry);
   const PermittedKeys& Add(const Entry& entry, PermittedKeys keys) FIRN_EXCLUDES(mutex_);
 
  private:
+  // A digital search tree: the bits of an entry's hash choose its path, so no node ever moves.
+  struct Node {
+    Entry entry;
+    PermittedKeys keys;
+    std::array<std::atomic<Node*>, 2> children{};
+  };
+
+  // Returns the entry's node or null, and the link at which the search has ended.
+  std::pair<Node*, std::atomic<Node*>*> Search(const Entry& entry);
+
+  std::atomic<Node*> root_{nullptr};
   Mutex mutex_;
-  std::map<Entry, PermittedKeys> keys_ FIRN_GUARDED_BY(mutex_);
+  std::vector<std::unique_ptr<Node>> nodes_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn::etcd
