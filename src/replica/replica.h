@@ -213,7 +213,7 @@ class Replica final : private DriverHost {
   // Whatever any client has seen was applied here first, so reads need no read index. Cleared
   // before a second member receives anything.
   std::atomic<bool> is_sole_member_{false};
-  std::shared_ptr<const LeaseGate> lease_gate_;  // Set once, by Open.
+  std::shared_ptr<const LeaseGate> lease_gate_;            // Set once, by Open.
   std::atomic<std::chrono::microseconds> clock_offset_{};  // See ClusterClock::offset.
   std::atomic<std::chrono::microseconds> clock_offset_max_{};
 };

@@ -15,7 +15,7 @@ namespace firn {
 
 struct ReplicaSetup {
   NodeSetup node;
-  PeerSender* peers = nullptr;  // Called in the node's task. Outlives the replica.
+  PeerSender* peers = nullptr;  // Called in turns. Outlives the replica.
   std::chrono::milliseconds tick{50};
   DriverConfig driver;  // Start fills in `id` and `boot`.
   // Called once on the node's task after a fatal error. All requests then get kStopped.

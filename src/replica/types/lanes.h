@@ -7,7 +7,7 @@
 
 namespace firn {
 
-// The main loop: one task for the replica's whole lifetime.
+// Ticks, and the turns that no guest runs: one task for the replica's whole lifetime.
 inline constexpr Lane kReplicaLane{"firn-replica", Lane::Work::kLong};
 // Applies committed entries, which may wait for the store's disk.
 inline constexpr Lane kApplyLane{"firn-apply"};

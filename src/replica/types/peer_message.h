@@ -87,7 +87,7 @@ inline Error MalformedMessage(std::string_view what, std::string_view bytes) {
           "malformed " + std::string(what) + " (" + std::to_string(bytes.size()) + " bytes)"};
 }
 
-// Called only on the node's task. Must not block.
+// Called only in the driver's turns. Must not block.
 class PeerSender {
  public:
   virtual ~PeerSender() = default;

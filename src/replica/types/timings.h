@@ -84,7 +84,7 @@ class EtcdMeasurements {
   Histogram::Values log_syncs() const { return log_syncs_.Get(); }
   Histogram::Values commits() const { return commits_.Get(); }
 
-  // Only the node's task may call the rest.
+  // Only the driver may call the rest.
 
   void NoteLeaderIn(std::uint64_t term) {
     if (std::exchange(leader_term_, term) != term) {

@@ -40,7 +40,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
   }
 
  private:
-  // Runs in the node's task.
+  // Runs in the driver's turn.
   void Take(const CommandReply& reply) {
     if (node_.availability.is_open() &&
         node_.clock.Now() < began_ + RetryTimeoutFor(reply.status)) {
