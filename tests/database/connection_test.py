@@ -307,6 +307,43 @@ def test_a_commit_whose_response_is_lost_applies_once() -> None:
         assert seen == {None, b"1", b"2"}
 
 
+@pytest.mark.parametrize("other", [b"valid", b"held", b"", bytes.fromhex("fff1524ea73c9be4") + b"k"])
+def test_grouped_writes_keep_their_own_outcomes_after_a_lost_response(other: bytes) -> None:
+    armed, started = threading.Event(), threading.Semaphore(0)
+
+    def loses_once() -> bool:
+        if not armed.is_set():
+            return False
+        armed.clear()
+        return all(started.acquire(timeout=SECONDS_MAX) for _ in range(48))
+
+    with (Node() as node, grpc.insecure_channel(node.client) as channel,
+          lossy_proxy(node, loses_once) as url, firn.open(url) as db,
+          ThreadPoolExecutor(48) as pool):
+        db.keyspace("any")
+        read = database_pb2_grpc.DatabaseServiceStub(channel).Read
+        read(database_pb2.ReadRequest(
+            hold={"id": 1, "spans": [{"keyspace": {}, "key": b"held"}], "timeout_ms": 5000}))
+        barrier = threading.Barrier(48, armed.set)
+
+        def add(key: bytes) -> None:
+            barrier.wait()
+            started.release()
+            db.add(key, 1)
+
+        writes = [pool.submit(add, key) for key in [b"free", other] * 24]
+        for write in writes[::2]:
+            write.result()
+        assert (db["free"], db.get("held")) == (b"24", None)
+        read(database_pb2.ReadRequest(release_hold_id=1))
+        pool.shutdown()
+        if other.isalpha():
+            assert db[other] == b"24"
+        else:
+            for write in writes[1::2]:  # The first few calls join no group, and get no fence.
+                pytest.raises((firn.InvalidArgument, firn.UnknownOutcome), write.result)
+
+
 def test_a_snapshot_outlives_one_that_is_not_renewed() -> None:
     with Node(scan_idle="2s") as node, firn.open(node.url()) as db, db.snapshot() as snapshot:
         script(node, "snapshot = db.snapshot(); os._exit(0)")

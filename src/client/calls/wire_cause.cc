@@ -49,6 +49,7 @@ constexpr WireText kWireTexts[] = {
     {WireCause::kOutOfSpace, "(ulimit -n)"},
     {WireCause::kOutOfSpace, "too many snapshots are open"},
     {WireCause::kClocksDisagree, "no majority of the voters' clocks agrees"},
+    {WireCause::kReservedKey, "are reserved for keyspaces"},
     {WireCause::kAuthDisabled, "authentication is not enabled"},
     {WireCause::kAuthError, "auth: "},
     {WireCause::kNoUser, "user name is empty"},

@@ -29,6 +29,7 @@ enum class WireCause : std::uint8_t {
   kKeysHeld,
   kOutOfSpace,
   kClocksDisagree,
+  kReservedKey,
 
   // etcd's API.
   kAuthError,

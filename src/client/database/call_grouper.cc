@@ -16,6 +16,9 @@ struct CallGrouper::Group {
 
   OneShotEvent due;  // Wakes the sender.
 
+  bool has_probe = false;  // Only the sender uses it.
+  std::atomic<Time> probe_ended_at{Time::max()};
+
   std::atomic<bool> is_settled{false};
   GroupReply reply;
   Waiter sender;
@@ -97,8 +100,7 @@ bool CallGrouper::Caller::SendGroup() {
   while (!setup.dependencies.transport->Await(group_->sender, start, [] { return true; })) {
     start = [] {};
     const bool is_interrupted = grouper_.IsInterrupted();
-    if (!setup.is_write && (is_interrupted || time_spent() >= kSlowTime) &&
-        !grouper_.mark_.is_inherited()) {
+    if (!setup.is_write && (is_interrupted || IsDelayedByKey()) && !grouper_.mark_.is_inherited()) {
       grouper_.Settle(*group_, {});
     }
     if (is_interrupted) {
@@ -106,6 +108,17 @@ bool CallGrouper::Caller::SendGroup() {
     }
   }
   return true;
+}
+
+// The probe is a read without keys, so a slow link or member delays it as much as the group. The
+// margin covers a member that answers both at once after a stall.
+bool CallGrouper::Caller::IsDelayedByKey() {
+  if (time_spent() >= kSlowTime && !std::exchange(group_->has_probe, true)) {
+    grouper_.setup_.start("", [&grouper = grouper_, group = group_](const GroupReply&) {
+      group->probe_ended_at = grouper.Now();
+    });
+  }
+  return group_->probe_ended_at.load() <= grouper_.Now() - kSlowTime / 2;
 }
 
 bool CallGrouper::Caller::SleepUntilReply() const {

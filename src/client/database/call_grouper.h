@@ -41,8 +41,10 @@ class CallGrouper {
   static constexpr std::size_t kGroupCallersMax = 256;
   static constexpr std::size_t kGroupBytesMax = 64 << 10;  // The last caller may exceed it.
   static constexpr std::chrono::microseconds kDelayMax{500};
-  // A group of gets is split after this time, because one cold key may be delaying it.
+  // After this time, a group of gets finds out whether one of its keys is delaying it.
   static constexpr std::chrono::milliseconds kSlowTime = kInterruptCheckInterval;
+  // A shorter timeout would leave a caller too little time after a split.
+  static constexpr std::chrono::seconds kTimeoutMin{1};
   // After a split or a slow call, no group forms for this long, because it would be split too.
   static constexpr std::chrono::milliseconds kPauseTime{100};
 
@@ -50,7 +52,7 @@ class CallGrouper {
     const Dependencies& dependencies;
     InterruptCheck is_interrupted = nullptr;
     bool is_write = false;
-    // Starts the request for the callers' concatenated parts.
+    // Starts the request for the callers' concatenated parts. A probe has none.
     std::function<void(std::string parts, Done)> start;
   };
   // All requests must end before the grouper is destroyed.
@@ -75,6 +77,7 @@ class CallGrouper {
     // These two return false after an interrupt.
     bool SendGroup();
     bool SleepUntilReply() const;
+    bool IsDelayedByKey();
 
     CallGrouper& grouper_;
     std::shared_ptr<Group> group_;

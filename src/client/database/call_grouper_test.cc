@@ -177,16 +177,55 @@ TEST_F(CallGrouperTest, ARefusalSplitsTheGroupAndPausesGrouping) {
 
 TEST_F(CallGrouperTest, WritesThatMayBeAppliedKeepTheirRequestId) {
   const Attempt lost = FailsWith(RpcCode::kUnavailable);
-  EXPECT_EQ(RunPair(link_.writes(), {lost, Held(), {}}), "shared");
+  EXPECT_EQ(RunPair(link_.writes(), {lost, Pushback("busy"), {}}), "shared");
   EXPECT_EQ(SentCommit(2).request_id().sequence(), SentCommit(0).request_id().sequence());
-  EXPECT_EQ(SentCommit(2).hold_id(), 0U);
-  EXPECT_EQ(RunPair(link_.writes(), {lost, FailsBecause(Reason::kKeyspaceNotFound)}), "alone");
-  EXPECT_EQ(RunPair(link_.writes(), {lost, FailsWith(RpcCode::kPermissionDenied)}), "unknown");
+  EXPECT_EQ(SentCommit(2).mutations_size(), 0);
+  EXPECT_EQ(SentCommit(2).read_sets_size(), 1);
 }
 
-TEST_F(CallGrouperTest, SlowGetsAreSplitAndKeepTheirDeadlines) {
+TEST_F(CallGrouperTest, OnlyTheLogSplitsWritesThatMayBeApplied) {
+  const Attempt lost = FailsWith(RpcCode::kUnavailable);
+  for (const Attempt& result :
+       {FailsBecause(Reason::kConflict), FailsBecause(Reason::kKeyspaceNotFound),
+        Attempt{.code = RpcCode::kInvalidArgument, .text = "are reserved for keyspaces"},
+        Attempt{.code = RpcCode::kFailedPrecondition,
+                .text = "no majority of the voters' clocks agrees"}}) {
+    EXPECT_EQ(RunPair(link_.writes(), {lost, result}), "alone");
+  }
+  for (const Attempt& refusal :
+       {FailsWith(RpcCode::kPermissionDenied), FailsWith(RpcCode::kInvalidArgument),
+        FailsBecause(Reason::kRefused), FailsBecause(Reason::kSessionExpired)}) {
+    EXPECT_EQ(RunPair(link_.writes(), {lost, refusal}), "unknown");
+  }
+}
+
+TEST_F(CallGrouperTest, GetsStayTogetherWhileTheirProbeIsSlowToo) {
+  int checks = 0;
+  interrupt_check = [&] {
+    clock_->Advance(CallGrouper::kSlowTime);
+    if (++checks >= 4) {  // The probe's response arrives just before the group's.
+      transport_->waiting.back()(Results("results {} results {}"));
+      transport_->waiting.pop_back();
+    }
+    return false;
+  };
+  EXPECT_EQ(RunPair(link_.gets(), {}), "shared");
+  ASSERT_EQ(transport_->sent.size(), 2U);
+  EXPECT_EQ(FromBytes<v1::ReadRequest>(transport_->sent.back().request).queries_size(), 0);
+}
+
+TEST_F(CallGrouperTest, CallsWithAShortTimeoutFormNoGroups) {
+  const ClusterLink link(
+      {.url = ParseClusterUrl("firn://a:1?timeout=220ms").value(),
+       .make_dependencies = [this](const ClientOptions&) { return dependencies_; }},
+      {.endpoints = {"a:1"}});
+  EXPECT_FALSE(link.may_group());
+}
+
+TEST_F(CallGrouperTest, GetsThatTheirProbeOvertakesAreSplitAndKeepTheirDeadlines) {
   interrupt_check = [this] {
-    clock_->Advance(1s);
+    clock_->Advance(500ms);
+    transport_->script.resize(transport_->sent.size() == 1 ? 1 : 0);
     return false;
   };
   EXPECT_EQ(RunPair(link_.gets(), {}), "alone");

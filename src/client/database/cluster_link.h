@@ -51,7 +51,9 @@ class ClusterLink {
   void Close();
 
   // During an outage, each call must pass Outage::Admit on its own.
-  bool may_group() const { return !outage_.is_ongoing(); }
+  bool may_group() const {
+    return setup_.url.timeout >= CallGrouper::kTimeoutMin && !outage_.is_ongoing();
+  }
   CallGrouper& gets() { return gets_; }
   CallGrouper& writes() { return writes_; }
   Leases& leases() { return leases_; }

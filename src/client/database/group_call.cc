@@ -10,6 +10,16 @@
 #include "client/database/requests.h"
 
 namespace firn::client {
+namespace {
+
+// Whether this is the remembered result of the request's id, rather than a refusal of one attempt.
+bool IsRejectionByLog(const Attempt& attempt, const Diagnosis& diagnosis) {
+  return diagnosis.kind == FailureKind::kConflict || diagnosis.kind == FailureKind::kNoKeyspace ||
+         HasCause(attempt.text, WireCause::kReservedKey) ||
+         HasCause(attempt.text, WireCause::kClocksDisagree);
+}
+
+}  // namespace
 
 GroupCall::GroupCall(bool is_write, std::string parts)
     : is_write_(is_write), parts_(std::move(parts)) {}
@@ -24,11 +34,13 @@ CallSpec GroupCall::Spec(Transport& transport) {
   if (is_write_) {
     spec.method = AsWrite(kCommitMethod);
     spec.encode = [this](const RequestTag& tag) {
-      return WithRequestId(parts_, RequestIdField::kCommit, tag);
+      tag_ = tag;
+      return WithRequestId(parts_ + EncodeCommit({}, {.hold_id = kNoWaitHoldId}),
+                           RequestIdField::kCommit, tag);
     };
     spec.send = [this, &transport](OutgoingRequest outgoing, std::function<void(Attempt)> done) {
-      if (!may_have_written_) {  // A group that cannot be split must queue, or it could starve.
-        outgoing.request += EncodeCommit({}, {.hold_id = kNoWaitHoldId});
+      if (may_have_written_) {
+        outgoing.request = WithRequestId(EncodeFence(), RequestIdField::kCommit, tag_);
       }
       transport.Send(std::move(outgoing), std::move(done));
     };
@@ -40,7 +52,7 @@ CallSpec GroupCall::Spec(Transport& transport) {
 void GroupCall::Review(const Attempt& attempt, Diagnosis& diagnosis) {
   errors_.Review(attempt, diagnosis);
   may_have_written_ = may_have_written_ || (is_write_ && diagnosis.maybe_applied);
-  lacks_keyspace_ = diagnosis.kind == FailureKind::kNoKeyspace;
+  is_rejected_ = IsRejectionByLog(attempt, diagnosis);
   const bool is_selective = diagnosis.remedy == Remedy::kRetrySameNode ||
                             diagnosis.remedy == Remedy::kKeepPlace ||
                             attempt.code == rpc::RpcCode::kDataLoss;
@@ -54,7 +66,7 @@ bool GroupCall::ShouldSplit(const Failure& failure) const {
     case FailureKind::kInvalid:
     case FailureKind::kRefused: return true;
     case FailureKind::kServer: return !is_write_;
-    default: return lacks_keyspace_;
+    default: return is_rejected_;
   }
 }
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The request of a group (call_grouper.h). It is retried like any other, but ends at a failure that
-// one caller may have caused, so that each caller can get its own outcome.
+// one caller may have caused, so that each caller can get its own outcome. Writes that may be
+// applied are not sent again: a fence (requests.h) with their request id finds out whether they
+// are.
 #pragma once
 
 #include <string>
@@ -29,8 +31,9 @@ class GroupCall {
   const bool is_write_;
   const std::string parts_;
   CallErrors errors_{is_write_};
-  bool may_have_written_ = false;  // Then only the same request id may carry these writes.
-  bool lacks_keyspace_ = false;  // The log says so, and thus no earlier attempt has written either.
+  RequestTag tag_;
+  bool may_have_written_ = false;  // Then each further attempt is the fence.
+  bool is_rejected_ = false;       // The log says so, and thus no attempt can ever write.
 };
 
 }  // namespace firn::client

@@ -174,6 +174,11 @@ std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields
   });
 }
 
+// No cluster has the id 0, and a point of another cluster is a conflict.
+std::string EncodeFence() {
+  return BuildRequest([](Writer& message) { AddReadSet(message, {}); });
+}
+
 void AppendQuery(std::string& request, const remote::Query& query) {
   Writer message(request);
   AddQuery(message, query);

@@ -28,6 +28,9 @@ struct LeaseFields {
 std::string EncodeRead(const remote::ReadRequest& request, const LeaseFields& leases);
 // Uses only `hold_id` and `releases`.
 std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields& leases);
+// A commit that always conflicts, and names no key. It uses up its request id, or gets the result
+// of an earlier commit with that id.
+std::string EncodeFence();
 // These add one field to a ReadRequest and to a CommitRequest.
 void AppendQuery(std::string& request, const remote::Query& query);
 void AppendMutation(std::string& request, const remote::Mutation& mutation);
