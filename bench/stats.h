@@ -55,9 +55,7 @@ class Histogram {
     for (std::size_t bucket = 0; bucket < counts_.size(); ++bucket) {
       rank -= static_cast<double>(counts_[bucket]);
       if (rank <= 0) {
-        const std::size_t shift = std::max<std::size_t>(bucket >> kBits, 1) - 1;
-        const std::uint64_t last = ((bucket - (shift << kBits) + 1) << shift) - 1;
-        return std::min(std::chrono::nanoseconds(last), max_);
+        return EndOf(bucket);
       }
     }
     return max_;
@@ -68,8 +66,22 @@ class Histogram {
             {"p999_us", Micros(Quantile(0.999))},
             {"max_us", Micros(max_)}};
   }
+  // Passes the end and the count of each bucket that is not empty.
+  void ForEachBucket(const auto& visit) const {
+    for (std::size_t bucket = 0; bucket < counts_.size(); ++bucket) {
+      if (counts_[bucket] > 0) {
+        visit(EndOf(bucket), counts_[bucket]);
+      }
+    }
+  }
 
  private:
+  std::chrono::nanoseconds EndOf(std::size_t bucket) const {
+    const std::size_t shift = std::max<std::size_t>(bucket >> kBits, 1) - 1;
+    const std::uint64_t last = ((bucket - (shift << kBits) + 1) << shift) - 1;
+    return std::min(std::chrono::nanoseconds(last), max_);
+  }
+
   static constexpr unsigned kBits = 7;
   std::array<std::uint64_t, (64 - kBits + 1) << kBits> counts_{};
   std::uint64_t count_ = 0;

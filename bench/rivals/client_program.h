@@ -42,7 +42,11 @@ struct RunReport {
     for (const auto& [name, value] : latencies.count() > 0 ? latencies.Quantiles() : Figures()) {
       std::cout << ",\"" << name << "\":" << value;
     }
-    std::cout << "}\n" << std::flush;
+    Strings buckets;
+    latencies.ForEachBucket([&](std::chrono::nanoseconds end, std::uint64_t count) {
+      buckets.push_back('[' + std::to_string(end.count()) + ',' + std::to_string(count) + ']');
+    });
+    std::cout << R"(,"histogram":[)" << Join(buckets) << "]}\n" << std::flush;
   }
 
   double seconds = 0;

@@ -19,6 +19,7 @@ from typing import Any
 
 import pki
 from comparisons import Setup
+from deferred_work import seconds_until_work
 from program import run
 from servers import ANY_PORT, FirnServer, Server, free_port
 from waiting import SECONDS_MAX, until
@@ -56,6 +57,10 @@ class Cluster(contextlib.ExitStack, abc.ABC):
     def compact(self) -> None:
         """Does the background work that a fill leaves behind."""
 
+    def seconds_until_work(self) -> float:
+        """Returns how soon the idle cluster may start work that it has deferred, or 0 for none."""
+        return 0
+
     def wire_address(self) -> str:
         return f"{self.protocol} {self.port} {self.replicas_awaited} {self.setup.has_tls:d}"
 
@@ -78,6 +83,7 @@ class FirnCluster(Cluster):
     flags: Sequence[str] = ()
 
     def start(self) -> None:
+        self._last_metrics: list[dict[str, float]] = [{}] * self.setup.nodes
         for _ in range(self.setup.nodes):
             server = self.launch_node()
             server.await_ready()
@@ -107,6 +113,10 @@ class FirnCluster(Cluster):
             for command in (["flush"], ["compact", "--all"]):
                 run(*command, "--endpoints", address, "--node", address, "--timeout", SECONDS_MAX,
                     *tls, program=self.program)
+
+    def seconds_until_work(self) -> float:
+        before, self._last_metrics = self._last_metrics, self.metrics()
+        return max(map(seconds_until_work, before, self._last_metrics))
 
     def metrics(self) -> list[dict[str, float]]:
         """Covers the initial nodes. A name without labels has the sum of all its series."""

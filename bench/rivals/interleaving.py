@@ -25,10 +25,9 @@ def select_rows(options: argparse.Namespace) -> dict[str, Row]:
     for name, row in ((name, row) for name, row in ROWS.items() if name in options.rows):
         clients = row.workload | {"before": row.workload["firn"]}
         workload = {system: clients[system] for system in options.systems if system in clients}
-        for system in workload.keys() & {"firn", "before"}:
-            if row.setup.has_lease and not supports_leases(program := getattr(options, system)):
-                print(f"{name} skips {program}, which has no --leader-lease", file=sys.stderr)
-                del workload[system]
+        if row.setup.has_lease and options.before and not supports_leases(options.before):
+            print(f"{name} skips {options.before}, which has no --leader-lease", file=sys.stderr)
+            del workload["before"]
         for client in workload.values():
             find_program(client.command[0])
         if workload:
@@ -76,6 +75,8 @@ def fill_clusters(launcher: Launcher, setup: Setup,
     readers = {pair for row in rows if not row.writes for pair in row.workload.items()}
     for system, client in () if setup.only_for else readers:
         warm_cache(programs[system, client], launcher.keys_of(client))
+    for program in programs.values():
+        program.await_idle()
     return programs
 
 

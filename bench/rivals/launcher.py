@@ -47,7 +47,7 @@ class Launcher(contextlib.ExitStack):
     def start_client(self, client: Client, cluster: Cluster) -> ClientProgram:
         address = cluster.wire_address() if client.command == WIRE.command else cluster.address
         program = ClientProgram([*client.command, address, str(self.keys_of(client)),
-                                 str(client.clients), *client.last_arguments], cluster.pids)
+                                 str(client.clients), *client.last_arguments], cluster)
         self.callback(program.close)
         return program
 

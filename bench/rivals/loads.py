@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from clusters import FirnCluster
 from comparisons import CONCURRENCY, WIRE, Setup, request
+from latencies import Histogram, pooled_latencies
 from launcher import Launcher, rotations
 from runs import Figures, Runs
 from tables import NAMES, RATE, cell, medians, print_table
@@ -42,12 +43,15 @@ class DocumentLoad:
         self.cluster, self.client = cluster, launcher.start_client(client, cluster)
         self.records, self.loaded = launcher.keys_of(client), 0
         self._threads, self._counters = ThreadMeter(), dict.fromkeys(COUNTERS, 0.0)
+        self.last_histogram: Histogram = []
         launcher.sync_disk()
         self.step(0, request("put"))  # Waits until the client has made its documents.
 
     def step(self, seconds: float, what: str) -> Figures:
         self.client.start_run(seconds, what)
-        return self.client.await_report().figures() | self._sample_nodes()
+        report = self.client.await_report()
+        self.last_histogram = report.histogram
+        return report.figures() | self._sample_nodes()
 
     def load(self, step_seconds: float) -> Iterator[Figures]:
         self.client.start_run(step_seconds, LOAD)
@@ -75,25 +79,37 @@ def puts_beside_compactions(load: DocumentLoad, seconds: float) -> Figures:
     def is_compacting(step: Figures) -> bool:
         return step["compacting"] >= COMPACTING_CORES_MIN
 
-    at_rest = medians([load.step(seconds, request("put")) for _ in range(STEPS_AT_REST)])
+    at_rest, while_compacting = [], []
+    for _ in range(STEPS_AT_REST):
+        load.step(seconds, request("put"))
+        at_rest.append(load.last_histogram)
     list(load.load(seconds))
     steps: list[Figures] = []
     idle_steps = 0
     for _ in range(COMPACTING_STEPS_MAX):
         steps.append(load.step(seconds, request("put")))
+        if is_compacting(steps[-1]):
+            while_compacting.append(load.last_histogram)
         totals = {name: sum(step[name] for step in steps) for name in COUNTERS}
         idle_steps = 0 if is_compacting(steps[-1]) else idle_steps + 1
         has_finished = idle_steps and totals["compacted_bytes"] and not steps[-1]["pending"]
         if has_finished or idle_steps == IDLE_STEPS_MAX:
             break
     load.client.verify()
-    figures = {"rest_p99_us": at_rest["p99_us"], "compactions": totals["compactions"],
-               "compacted_mb": totals["compacted_bytes"] / 1e6}
+    figures = {f"rest_{name}": value for name, value in pooled_latencies(at_rest).items()}
+    figures |= {"compactions": totals["compactions"], "compacted_mb": totals["compacted_bytes"] / 1e6}
     if totals["compacted_bytes"] and (busy := list(filter(is_compacting, steps))):
-        median = medians(busy)
-        figures |= {"p99_us": median["p99_us"], "p99_ratio": median["p99_us"] / at_rest["p99_us"],
-                    "seconds": len(busy) * seconds, "compacting": median["compacting"]}
+        figures |= pooled_latencies(while_compacting)
+        figures |= {"p99_ratio": figures["p99_us"] / figures["rest_p99_us"],
+                    "worst_p99_us": max(step["p99_us"] for step in busy),
+                    "seconds": len(busy) * seconds, "compacting": medians(busy)["compacting"]}
     return figures
+
+
+def summarize_rounds(rounds: list[Figures]) -> Figures:
+    figures = medians(rounds)
+    return figures | {name: max(run.get(name, 0) for run in rounds)
+                      for name in figures.keys() & {"worst_p99_us", "max_us"}}
 
 
 def print_columns(title: str, columns: dict[str, str], lines: list[tuple[str, Figures]]) -> None:
@@ -110,8 +126,10 @@ def measure_compacting(systems: list[str], options: argparse.Namespace) -> Runs:
     print_columns("`compacting`", {
         "rest_p99_us": "p99 at rest, µs", "p99_us": "p99 while compacting, µs", "p99_ratio": "ratio",
         "compactions": "compactions", "compacted_mb": "MB that they read",
-        "seconds": "their seconds", "compacting": "their cores"},
-        [(NAMES[system], medians(runs[system])) for system in systems])
+        "seconds": "their seconds", "compacting": "their cores", "rest_p50_us": "p50 at rest, µs",
+        "p50_us": "p50 while compacting, µs", "worst_p99_us": "p99 of the worst step, µs",
+        "max_us": "slowest put, µs"},
+        [(NAMES[system], summarize_rounds(runs[system])) for system in systems])
     for system in systems:
         if missing := sum("p99_ratio" not in run for run in runs[system]):
             print(f"\n{NAMES[system]} did not compact during the puts of {missing} of its runs.")
@@ -139,8 +157,8 @@ def sustain(load: DocumentLoad, seconds: float, adds_member: bool) -> list[tuple
 def print_steps(title: str, steps: list[tuple[str, Figures]]) -> None:
     print_columns(title, {
         RATE: "records a second", "p50_us": "get p50, µs", "p99_us": "get p99, µs",
-        "level0": "level 0, tables", "stall_seconds": "stalls, s", "running": "threads running",
-        "queued": "threads queued"}, steps)
+        "max_us": "slowest get, µs", "level0": "level 0, tables", "stall_seconds": "stalls, s",
+        "running": "threads running", "queued": "threads queued"}, steps)
     peaks = {name.removeprefix("running "): max(figures.get(name, 0) for _, figures in steps)
              for _, step in steps for name in step if name.startswith("running ")}
     names = sorted(peaks, key=lambda name: -peaks[name])[:THREADS_SHOWN]

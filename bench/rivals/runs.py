@@ -7,12 +7,15 @@ DEPTH BATCH. It runs for that long, and then prints a Report as a line of JSON. 
 input it verifies the store. After any error or wrong answer, its exit code is not zero."""
 import contextlib
 import dataclasses
+import io
 import json
 import select
 import statistics
 import subprocess
-from collections.abc import Callable
+import typing
 
+from clusters import Cluster
+from latencies import Histogram
 from usage import await_idle, cpu_nanoseconds, system_calls_per_operation
 
 TIMEOUT_SECONDS = 120
@@ -27,6 +30,7 @@ class Report:
     seconds: float
     attempts: int
     operations: list[int]  # By client.
+    histogram: Histogram  # Optional.
     latencies: Figures  # All other fields, such as p99_us.
 
     @property
@@ -43,31 +47,36 @@ class Report:
 
 
 class ClientProgram:
-    def __init__(self, command: list[str], server_pids: Callable[[], list[int]]) -> None:
-        self._name, self._server_pids = " ".join(command), server_pids
+    def __init__(self, command: list[str], cluster: Cluster) -> None:
+        self._name, self._cluster = " ".join(command), cluster
         self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                          bufsize=0)
+        self._reports = io.BufferedReader(typing.cast(io.RawIOBase, self._process.stdout))
         self._seconds = 0.0
 
     def run(self, seconds: float, request: str) -> Figures:
         """Adds the CPU time for each operation to the report's figures."""
         pid = self._process.pid
-        before = cpu_nanoseconds([pid, *self._server_pids()])
+        before = cpu_nanoseconds(self._pids())
         self.start_run(seconds, request)
         report = self.await_report()
-        pids = [pid, *self._server_pids()]
-        await_idle(pids)
-        cpu = cpu_nanoseconds(pids) - before
+        idling_seconds = self.await_idle()
+        cpu = cpu_nanoseconds(self._pids()) - before
+        server_cpu = cpu.total() - cpu[pid] - idling_seconds * 1e9
         return report.figures() | {"client_cpu_us": cpu[pid] / 1000 / report.total,
-                                   "server_cpu_us": (cpu.total() - cpu[pid]) / 1000 / report.total}
+                                   "server_cpu_us": server_cpu / 1000 / report.total}
 
     def count_system_calls(self, seconds: float, request: str) -> Figures:
         def run() -> int:
             self.start_run(seconds, request)
             return self.await_report().total
 
-        calls = system_calls_per_operation(self._server_pids(), run)
+        calls = system_calls_per_operation(self._cluster.pids(), run)
+        self.await_idle()
         return {"system_calls": calls} if calls else {}
+
+    def await_idle(self) -> float:
+        return await_idle(self._pids(), self._cluster.seconds_until_work)
 
     def start_run(self, seconds: float, request: str) -> None:
         assert self._process.stdin
@@ -76,13 +85,13 @@ class ClientProgram:
             self._process.stdin.write(f"{seconds} {request}".rstrip().encode() + b"\n")
 
     def await_report(self) -> Report:
-        assert self._process.stdout
-        if not select.select([self._process.stdout], [], [], self._seconds + TIMEOUT_SECONDS)[0]:
+        if not select.select([self._reports], [], [], self._seconds + TIMEOUT_SECONDS)[0]:
             raise SystemExit(f"{self._name} is {TIMEOUT_SECONDS} s late with its report")
-        if not (line := self._process.stdout.readline()):
+        if not (line := self._reports.readline()):
             raise SystemExit(f"{self._name} exited with {self._process.wait()}")
         fields = json.loads(line)
-        return Report(fields.pop("seconds"), fields.pop("attempts"), fields.pop("operations"), fields)
+        return Report(fields.pop("seconds"), fields.pop("attempts"), fields.pop("operations"),
+                      fields.pop("histogram", []), fields)
 
     def verify(self) -> None:
         self._process.communicate(timeout=VERIFY_TIMEOUT_SECONDS)
@@ -92,3 +101,6 @@ class ClientProgram:
     def close(self) -> None:
         with self._process:
             self._process.kill()
+
+    def _pids(self) -> list[int]:
+        return [self._process.pid, *self._cluster.pids()]

@@ -2,17 +2,20 @@
 """What processes use, as the kernel counts it: CPU time, waits for a core and system calls."""
 import collections
 import contextlib
+import math
 import os
 import pathlib
 import shutil
 import signal
+import statistics
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterable
 
 IDLE_CORES_MAX = 0.15
 SETTLE_POLL_SECONDS = 0.05
-SETTLE_POLLS_MAX = 40
+SETTLE_SECONDS_MAX = 30
 
 
 def cpu_nanoseconds(pids: Iterable[int]) -> collections.Counter[int]:
@@ -23,13 +26,26 @@ def cpu_nanoseconds(pids: Iterable[int]) -> collections.Counter[int]:
     return times
 
 
-def await_idle(pids: list[int]) -> None:
-    """Lets background work end, so that it counts for this system and does not slow the next."""
-    for _ in range(SETTLE_POLLS_MAX):
-        before = cpu_nanoseconds(pids)
-        time.sleep(SETTLE_POLL_SECONDS)
-        if (cpu_nanoseconds(pids) - before).total() / 1e9 < IDLE_CORES_MAX * SETTLE_POLL_SECONDS:
-            return
+def poll_cpu_seconds(pids: list[int]) -> float:
+    before = cpu_nanoseconds(pids)
+    time.sleep(SETTLE_POLL_SECONDS)
+    return (cpu_nanoseconds(pids) - before).total() / 1e9
+
+
+def await_idle(pids: list[int], seconds_until_work: Callable[[], float]) -> float:
+    """Lets background work end, so that it counts for this system and does not slow the next.
+    Returns the CPU seconds that mere idling, such as heartbeats, took in the waits for such work."""
+    deadline = time.monotonic() + SETTLE_SECONDS_MAX
+    idle_max = IDLE_CORES_MAX * SETTLE_POLL_SECONDS
+    polls: list[float] = []
+    while time.monotonic() < deadline:
+        if poll_cpu_seconds(pids) < idle_max:
+            if not (seconds := seconds_until_work()):
+                idle_polls = [cpu for cpu in polls if cpu < idle_max]
+                return len(idle_polls) * statistics.median_low(idle_polls or [0])
+            polls += [poll_cpu_seconds(pids) for _ in range(math.ceil(seconds / SETTLE_POLL_SECONDS))]
+    sys.exit(f"the processes {pids} are still busy after {SETTLE_SECONDS_MAX} s, and would disturb "
+             "the next run: lower --seconds")
 
 
 class ThreadMeter:

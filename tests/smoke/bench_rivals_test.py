@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import runpy
 import shutil
 import subprocess
 import sys
@@ -41,7 +42,7 @@ def test_firn_runs_every_row_of_its_libraries():
 def test_firn_and_the_floor_run_the_rows_of_shared_clusters():
     tables = measure("--systems", "firn", "floor", "--rows", "three-nodes", "put-tls")
     rates = {row[0].strip("`"): row[1:3] for row in tables["records a second"]}
-    assert all(firn for name, (firn, _) in rates.items() if name != "get-lease")
+    assert all(firn for firn, _ in rates.values())
     assert [name for name in rates if not rates[name][1]] == ["scan", "python-puts", "put-tls"]
     assert all(tables["median latency, in lone gets"][0])
 
@@ -59,6 +60,23 @@ def test_a_load_reports_its_new_member_and_no_ratio_without_compactions():
     steps = tables["`joining`, Firn"]
     assert "lone gets; " in steps[-2][0]
     assert len(tables["threads running"]) == len(tables["threads queued"]) == len(steps)
+
+
+def test_a_stall_in_one_step_reaches_the_pooled_p99():
+    pooled_latencies = runpy.run_path(SOURCE / "latencies.py")["pooled_latencies"]
+    steps = [[(1000, 40)], [(2000, 18), (70_000, 1), (90_000, 1)], [(1000, 40)]]
+    assert pooled_latencies(steps) == {"p50_us": 1, "p99_us": 70, "max_us": 90}
+
+
+@pytest.mark.parametrize("changes, seconds", [
+    ({}, 0), ({"user_bytes_total": 9e6}, 2.2), ({"user_bytes_total": 9e6, "memtable_bytes": 1e6}, 0),
+    ({"flushes_total": 2}, 0.45), ({"compactions_pending": 1}, 0.45)])
+def test_a_turn_waits_only_if_firn_may_have_deferred_work(changes, seconds):
+    seconds_until_work = runpy.run_path(SOURCE / "deferred_work.py")["seconds_until_work"]
+    before = {"user_bytes_total": 8e6, "memtable_bytes": 5e6, "flushes_total": 1,
+              "compactions_pending": 0}
+    assert seconds_until_work(*({f"firn_engine_{name}": value for name, value in metrics.items()}
+                                for metrics in (before, before | changes))) == seconds
 
 
 @contextlib.contextmanager
@@ -104,5 +122,5 @@ def test_installed_rivals_get_a_ratio(monkeypatch):
         rows = measure(f"--rivals={folder}/rivals", "--rows=libraries", "--seconds=0.3")["row"]
         shared = measure(f"--rivals={folder}/rivals", "--rows", "three-nodes", "one-node",
                          "five-nodes", "tls")["records a second"]
-    assert all(ratio for name, *_, ratio, _ in shared if name != "`get-lease`")
+    assert all(ratio for *_, ratio, _ in shared)
     assert [row[1] for row in rows if row[3]] == ["valkey", "valkey", "postgres", "etcd", "postgres"]

@@ -9,7 +9,8 @@
 //   get, put, scan  Each call is followed by the next, in a closed loop.
 //   burst           All gets are sent at once, and then a lone one. Only that one is timed.
 //   load            Writes the next records, until all exist. The first connection instead gets an
-//                   acknowledged record every 10 ms. Only the writes count, and the gets are timed.
+//                   acknowledged record 10 ms after each answer. Only the writes count, and the
+//                   gets are timed.
 #include <numbers>
 
 #include "rivals/client_program.h"
