@@ -41,6 +41,50 @@ std::string_view ReasonOf(Access::Denial denial) {
   return refusal_reason::kPermissionDenied;
 }
 
+bool MayBeStale(const AccessGuard::Question& question) {
+  const AccessRule& rule = question.method.rule;
+  return !question.has_changed && rule.may_be_stale != nullptr &&
+         rule.may_be_stale(question.request);
+}
+
+// Whether the local auth state decides if no quorum answers.
+bool WorksWithoutQuorum(const AccessGuard::Question& question) {
+  return IsQuorumOptional(question.method.rule.freshness) || MayBeStale(question);
+}
+
+struct Finding {
+  Access access;
+  Access::Denial denial;
+};
+
+// Checks against the local auth state, and logs nothing. Returns nullopt if that could block and
+// `may_wait` is false.
+std::optional<Result<Finding>> Examine(const AccessGuard::Setup& setup,
+                                       const AccessGuard::Question& question, bool may_wait) {
+  std::optional<Access> cached =
+      may_wait ? std::nullopt
+               : setup.control.IdentifyInMemory(question.credentials, question.is_admitted);
+  if (!may_wait && !cached) {
+    return std::nullopt;
+  }
+  Result<Access> access = cached
+                              ? *std::move(cached)
+                              : setup.control.Identify(question.credentials, question.is_admitted);
+  if (!access) {
+    return Result<Finding>(access.error());
+  }
+  const std::shared_ptr<Engine> engine = may_wait ? setup.replica.engine() : nullptr;
+  const AccessQuery query(*access, engine.get());
+  const Access::Denial denial = Check(question.method.rule, query, question.request);
+  if (!query.status()) {
+    return Result<Finding>(query.status().error());
+  }
+  if (denial == Access::Denial::kNone && query.needs_store() && !may_wait) {
+    return std::nullopt;
+  }
+  return Result<Finding>(Finding{.access = *std::move(access), .denial = denial});
+}
+
 }  // namespace
 
 struct AccessGuard::Pending {
@@ -56,12 +100,15 @@ void AccessGuard::Admit(Question question, TaskRunner& runner, Then then) const 
   }
   const bool is_checked_in_log = rule.freshness == AuthFreshness::kLog &&
                                  (dialect_.is_checked_by_every_release || setup_.level.is_raised());
-  const bool is_local =
-      !question.has_changed &&
-      (is_checked_in_log || (rule.may_be_stale != nullptr && rule.may_be_stale(question.request)) ||
-       (IsQuorumOptional(rule.freshness) && setup_.replica.etcd().leader == NodeId{}));
+  const bool may_admit_locally =
+      !question.has_changed && (is_checked_in_log || MayBeStale(question));
+  const bool is_local = !question.has_changed && IsQuorumOptional(rule.freshness) &&
+                        setup_.replica.etcd().leader == NodeId{};
   const auto pending = std::make_shared<const Pending>(
       Pending{.question = std::move(question), .runner = runner, .then = std::move(then)});
+  if (may_admit_locally) {
+    return AdmitLocallyOrRead(pending);
+  }
   if (is_local) {
     return Decide(pending, false);
   }
@@ -98,16 +145,29 @@ void AccessGuard::DecideAfterPromptRead(const std::shared_ptr<const Pending>& pe
 
 // A refusal may come from a grant that this node has yet to apply.
 void AccessGuard::AdmitLocallyOrRead(const std::shared_ptr<const Pending>& pending) const {
-  const auto then = [this, pending](const Verdict& verdict) {
-    verdict.status.ok() ? pending->then(verdict) : DecideAfterRead(pending);
+  const auto proceed = [this](const std::shared_ptr<const Pending>& call, Result<Finding> found) {
+    if (!found) {
+      call->then({.status = dialect_.status_of_store_error(found.error())});
+    } else if (found->denial == Access::Denial::kNone) {
+      call->then({.access = std::move(found->access)});
+    } else if (MayBeStale(call->question) && setup_.replica.etcd().leader == NodeId{}) {
+      Decide(call, false);
+    } else {
+      DecideAfterRead(call);
+    }
   };
-  Decide(std::make_shared<const Pending>(
-             Pending{.question = pending->question, .runner = pending->runner, .then = then}),
-         false);
+  if (auto found = Examine(setup_, pending->question, false)) {
+    return proceed(pending, *std::move(found));
+  }
+  setup_.workers.Submit([this, pending, proceed] {
+    pending->runner.Post([pending, proceed, found = *Examine(setup_, pending->question, true)] {
+      proceed(pending, found);
+    });
+  });
 }
 
 void AccessGuard::DecideAfterRead(const std::shared_ptr<const Pending>& pending) const {
-  const bool is_strict = !IsQuorumOptional(pending->question.method.rule.freshness);
+  const bool is_strict = !WorksWithoutQuorum(pending->question);
   setup_.replica.Read([this, pending, is_strict](CommandStatus status) {
     pending->runner.Post([this, pending, is_strict, status] {
       if (status != CommandStatus::kDone && is_strict) {
@@ -137,31 +197,18 @@ std::optional<Verdict> AccessGuard::TryToDecide(const Question& question, bool m
   if (is_by_proof) {
     return may_wait ? std::optional(DecideByProof(question)) : std::nullopt;
   }
-  std::optional<Access> cached =
-      may_wait ? std::nullopt
-               : setup_.control.IdentifyInMemory(question.credentials, question.is_admitted);
-  if (!may_wait && !cached) {
+  std::optional<Result<Finding>> examined = Examine(setup_, question, may_wait);
+  if (!examined) {
     return std::nullopt;
   }
-  Result<Access> access = cached
-                              ? *std::move(cached)
-                              : setup_.control.Identify(question.credentials, question.is_admitted);
-  if (!access) {
-    return Verdict{.status = dialect_.status_of_store_error(access.error())};
+  Result<Finding>& found = *examined;
+  if (!found) {
+    return Verdict{.status = dialect_.status_of_store_error(found.error())};
   }
-  const std::shared_ptr<Engine> engine = may_wait ? setup_.replica.engine() : nullptr;
-  const AccessQuery query(*access, engine.get());
-  const Access::Denial denial = Check(question.method.rule, query, question.request);
-  if (!query.status()) {
-    return Verdict{.status = dialect_.status_of_store_error(query.status().error())};
+  if (found->denial != Access::Denial::kNone) {
+    return Refuse(question.method, question.credentials, found->access, found->denial);
   }
-  if (denial != Access::Denial::kNone) {
-    return Refuse(question.method, question.credentials, *access, denial);
-  }
-  if (query.needs_store() && !may_wait) {
-    return std::nullopt;
-  }
-  return Verdict{.status = rpc::RpcStatus{}, .access = *std::move(access)};
+  return Verdict{.status = rpc::RpcStatus{}, .access = std::move(found->access)};
 }
 
 Verdict AccessGuard::DecideByProof(const Question& question) const {

@@ -327,22 +327,33 @@ void MeasureAndEnd(StorageService& service, CallContext& call, SpaceQuery query,
   call.EndRead({});
 }
 
+void QueueMeasurement(StorageService& service, CallContext& call, const SpaceQuery& query,
+                      v1::GetSpaceUsageResponse& response) {
+  constexpr std::size_t kWaitingMax = 8;
+  constexpr std::uint64_t kMeasureRetryMs = 1'000;
+  if (!service.measuring.TrySubmit(kWaitingMax, [&service, &call, &response, query] {
+        MeasureAndEnd(service, call, query, response);
+      })) {
+    NoteLimitReached(Limit::kEstimateQueue);
+    call.End(StatusOf(Overloaded("too many estimates of space are queued", kMeasureRetryMs)));
+  }
+}
+
 void AnswerGetSpaceUsage(StorageService& service, CallContext& call,
                          const v1::GetSpaceUsageRequest& request,
                          v1::GetSpaceUsageResponse& response) {
-  constexpr std::size_t kWaitingMax = 8;
-  constexpr std::uint64_t kMeasureRetryMs = 1'000;
   auto query = Validate(request);
   if (const auto* error = std::get_if<RpcError>(&query)) {
     return call.End(StatusOf(*error));
   }
-  if (!service.measuring.TrySubmit(
-          kWaitingMax, [&service, &call, &response, asked = std::get<SpaceQuery>(query)] {
-            MeasureAndEnd(service, call, asked, response);
-          })) {
-    NoteLimitReached(Limit::kEstimateQueue);
-    call.End(StatusOf(Overloaded("too many estimates of space are queued", kMeasureRetryMs)));
+  const auto measure = [&service, &call, &response, asked = std::get<SpaceQuery>(query)] {
+    QueueMeasurement(service, call, asked, response);
+  };
+  if (request.keyspace().empty() || call.is_fresh() || service.replica.etcd().leader == NodeId{}) {
+    return measure();
   }
+  // This node may have yet to apply the creation of the keyspace.
+  service.replica.Read([&call, measure](CommandStatus) { call.Post(measure); });
 }
 
 // Leaves out its own calls, whose responses would otherwise top the list of an idle node.
