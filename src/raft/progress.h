@@ -51,7 +51,7 @@ struct PeerProgress {
   bool awaits_reply = false;  // A probe is unanswered, or the window is full.
   std::vector<InFlight> in_flight{};
   LogIndex sent_commit{};
-  bool can_await_commit = false;  // Its last acknowledgement said that nobody reads from it.
+  bool can_await_commit = false;  // Its last acknowledgement said that no client reads from it.
   bool is_quick = false;  // It was in the first quorum to answer a round that all voters got.
   std::uint64_t asked_round = 0;  // The newest read round that the member was sent.
   std::uint64_t retry_tick = 0;   // Before it, a heartbeat reply triggers no append.

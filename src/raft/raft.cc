@@ -28,8 +28,8 @@ constexpr LogIndex kDamagedHint{2};
 constexpr LogIndex kCommitNoticeHint{1};
 constexpr LogIndex kCanAwaitCommitHint{1};
 
-// After a read, a follower asks for the prompt commit of this many entries.
-constexpr std::uint64_t kPromptEntries = 32;
+// Election timeouts after a read for which a follower asks for prompt commits.
+constexpr std::uint64_t kPromptTimeout = 10;
 
 // Election timeouts for which a write that a power loss has torn counts as possible damage. If the
 // other voters return meanwhile, the election is safe even against a disk that has zeroed a sector.
@@ -610,7 +610,8 @@ void Raft::OnSnapshot(const RaftMessage& message) {
 void Raft::Acknowledge(NodeId leader, LogIndex index) {
   RaftMessage reply = MessageTo(leader, kAppendReply);
   reply.index = index;
-  if (config_.defers_messages && leader != id() && index > prompt_until_) {
+  can_await_commit_ = config_.defers_messages && leader != id() && ticks_ >= prompt_until_;
+  if (can_await_commit_) {
     reply.hint = kCanAwaitCommitHint;
   }
   SendAfterWrite(reply);
@@ -618,9 +619,8 @@ void Raft::Acknowledge(NodeId leader, LogIndex index) {
 
 // If the last acknowledgement has allowed the leader to wait, another one takes that back.
 void Raft::RequestPromptCommits() {
-  const LogIndex last = log_.LastIndex();
-  const bool has_allowed = std::exchange(prompt_until_, {last.value + kPromptEntries}) < last;
-  if (has_allowed && !is_leader() && state_.leader != NodeId{} && !loss_) {
+  prompt_until_ = ticks_ + kPromptTimeout * config_.election_ticks;
+  if (can_await_commit_ && !is_leader() && state_.leader != NodeId{} && !loss_) {
     Acknowledge(state_.leader, commit());
   }
 }
@@ -1002,7 +1002,7 @@ void Raft::ReadIndex(std::string_view context) {
   if (is_leader()) {
     OnReadRequest(id(), term(), context);
   } else if (state_.leader != NodeId{}) {
-    prompt_until_ = {log_.LastIndex().value + kPromptEntries};
+    prompt_until_ = ticks_ + kPromptTimeout * config_.election_ticks;
     RaftMessage request{.kind = kReadIndex, .to = state_.leader, .from = id()};
     if (config_.defers_messages && !loss_) {
       request.log_term = term();  // It proves as much as a heartbeat reply, for this read (I-R53).

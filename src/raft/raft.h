@@ -268,7 +268,8 @@ class Raft {
   LogOverlay log_;
   LogIndex applied_;
   LogIndex announced_commit_;
-  LogIndex prompt_until_;  // This node wants to hear at once of commits up to here.
+  std::uint64_t prompt_until_ = 0;  // Until this tick, this node wants to hear of commits at once.
+  bool can_await_commit_ = false;   // What its last acknowledgement said.
   Membership membership_;
   std::vector<PeerProgress> peers_;
   std::string buffer_;  // The message being sent.

@@ -82,9 +82,11 @@ TEST_F(DeferredMessagesTest, AFollowerWithARecentReaderLearnsOfCommitsAtOnce) {
   Write();
   raft(3).RequestPromptCommits();
   Settle();
-  for (int i = 0; i < 32; ++i) {
+  for (int tick = 0; tick < 100; ++tick) {
     EXPECT_TRUE(IsCurrent(3));
     EXPECT_EQ(Write(), 5);
+    EXPECT_EQ(Write(), 5);
+    raft(3).Tick();
   }
   Write();
   EXPECT_EQ(Write(), 4);
