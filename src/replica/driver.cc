@@ -202,7 +202,10 @@ void Driver::TickRaft() {
     --vote_ticks_;
   } else {
     vote_ticks_ = 0;
-    raft_->Tick();
+    // Campaigns that began during a promise would all resume at its end, and split the vote.
+    if (state_.leader != NodeId{} || !promise_.BlocksUntil(raft_->term().Next())) {
+      raft_->Tick();
+    }
   }
   // A campaign does this sooner, but learners and some voters never campaign.
   if (ticks_ - leader_heard_at_ > kSilentLeaderTimeout * config_.election_ticks) {
@@ -719,9 +722,11 @@ void Driver::CheckWrite(const LogWrite& write) const {
   }
 }
 
+// A node that has always been the only voter records no lease, so its next start does not wait.
 void Driver::StartWrite() {
+  const bool may_promise = has_other_voters() || durable_vote_.lease.count() > 0;
   write_.Start([this, last = log().LastIndex(), others = has_other_voters(),
-                lease = promise_.DurationToStore()] {
+                lease = may_promise ? promise_.DurationToStore() : std::chrono::milliseconds(0)] {
     return node_.log_reserve->Retry([&] { return Write(last, others, lease); });
   });
 }

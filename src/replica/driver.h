@@ -170,7 +170,7 @@ class Driver final : private RaftHost {
   struct PendingChange {
     NodeId node;
     std::optional<LogIndex> index;  // The reply waits for this entry. See RecordChange.
-    std::function<void(const MembershipReply&)> reply;  // Null if nobody waits.
+    std::function<void(const MembershipReply&)> reply;  // Null if no caller waits.
     std::uint64_t ticks = 0;
   };
 

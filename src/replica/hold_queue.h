@@ -9,8 +9,8 @@
 // hold is granted once none of the writes that were passed on overlaps it.
 //
 // A claim that has waited too long is answered kOverloaded and leaves the queue, so a dead client
-// blocks nobody. A client that sends it again gets the same ticket, so a live one does not starve.
-// A write also leaves before later ones push it out of its session's window of results.
+// blocks no writer. A client that sends it again gets the same ticket, so a live one does not
+// starve. A write also leaves before later ones push it out of its session's window of results.
 //
 // A holder's commit skips the queue. If it writes into another active hold, it waits for that one,
 // unless the two would deadlock. Otherwise any hold would entitle a writer to ignore all others.

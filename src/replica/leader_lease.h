@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Lets a leader answer reads without a round of messages (Raft dissertation §6.4.1).
 //
-// The leader stamps each heartbeat with its clock. A member may answer with a promise to help elect
-// nobody for some time (lease_promise.h). The leader counts that time from the stamp, so a delayed
-// message or a paused process only shortens it. The lease holds while the promises of a quorum of
-// the current voters do.
+// The leader stamps each heartbeat with its clock. A member may answer with a promise to elect no
+// successor for some time (lease_promise.h). The leader counts that time from the stamp, so a
+// delayed message or a paused process only shortens it. The lease holds while the promises of a
+// quorum of the current voters do.
 //
 // Raft knows nothing of leases: the driver passes each message through this class. Not thread-safe.
 #pragma once

@@ -56,6 +56,13 @@ TEST_F(LeasePromiseTest, SurvivesARestartWithoutTheSetting) {
   EXPECT_FALSE(LeasePromise(0ms, clock, vote).BlocksUntil({3}));
 }
 
+TEST_F(LeasePromiseTest, AStartGoesByTheSettingOnlyIfTheRecordIsLost) {
+  vote = {};
+  EXPECT_FALSE(LeasePromise(100ms, clock, vote).BlocksUntil({3}));
+  vote.loss.kind = PossibleLoss::Kind::kVote;
+  EXPECT_TRUE(LeasePromise(100ms, clock, vote).BlocksUntil({3}));
+}
+
 TEST_F(LeasePromiseTest, IsNoLongerThanItsRecordAndOnlyForALeaderThatAsks) {
   LeasePromise restarted(200ms, clock, vote);
   EXPECT_EQ(Answer(restarted, 0), 0U);
@@ -137,6 +144,27 @@ TEST_F(LeaderLeaseTest, AReadWaitsForWhatAFollowerHasAppliedButNeedsNoMessage) {
   holder.apply_idle = 0;
   world.Steps(2);
   EXPECT_TRUE(*is_done);
+}
+
+TEST_F(LeaderLeaseTest, CampaignsStayApartAfterALongPromise) {
+  for (TestReplica* node : world.hosts()) {
+    Restart(*node, 2000ms);
+  }
+  Put("key", "new");
+  world.Steps(60);
+  TestReplica& holder = leader();
+  const Term term = holder.driver().state().hard.term;
+  TestReplica& one = world.node(holder.id().value % 3 + 1);
+  TestReplica& other = world.node(one.id().value % 3 + 1);
+  holder.Kill();
+  world.Steps(3);
+  one.driver().PeerUnreachable(holder.id());
+  other.driver().PeerUnreachable(holder.id());
+  world.Steps(170);
+  EXPECT_EQ(one.driver().state().hard.term, term);
+  EXPECT_EQ(other.driver().state().hard.term, term);
+  ASSERT_TRUE(world.StepUntil([&] { return world.Leader() != nullptr; }));
+  EXPECT_EQ(one.driver().state().hard.term, term.Next());
 }
 
 TEST_F(LeaderLeaseTest, AHandOverRevokesItAndWaitsForNoPromise) {

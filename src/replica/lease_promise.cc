@@ -11,6 +11,12 @@ namespace {
 // The manual allows this member's clock to run 10% faster than the leader's.
 nanoseconds WithDriftMargin(nanoseconds duration) { return duration + duration / 8; }
 
+// No promise is longer than its record. The setting stands in for a record that is lost.
+nanoseconds LongestEarlierPromise(std::chrono::milliseconds setting, const VoteRecord& durable) {
+  return durable.loss.kind == PossibleLoss::Kind::kVote ? std::max(setting, durable.lease)
+                                                        : durable.lease;
+}
+
 }  // namespace
 
 LeasePromise::LeasePromise(std::chrono::milliseconds duration, const Clock& clock,
@@ -18,7 +24,7 @@ LeasePromise::LeasePromise(std::chrono::milliseconds duration, const Clock& cloc
     : duration_(duration),
       clock_(clock),
       durable_(durable),
-      inherited_until_(clock.Now() + WithDriftMargin(std::max(duration, durable.lease))) {}
+      inherited_until_(clock.Now() + WithDriftMargin(LongestEarlierPromise(duration, durable))) {}
 
 void LeasePromise::Receive(const RaftMessage& message) {
   using enum RaftMessageKind;

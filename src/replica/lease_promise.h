@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A member's side of a leader lease (leader_lease.h): its promise to help elect nobody for a time.
+// A member's side of a leader lease (leader_lease.h): its promise to elect no successor for a time.
 //
 // Every vote, also a candidate's own, waits until its term is on disk. So one rule keeps the
 // promise, whatever has started the election: the member writes no later term until the promise

@@ -23,6 +23,7 @@ firn_cluster_test(encryption encryption processes)
 firn_cluster_test(identity identity processes)
 firn_python_test(cluster.journal processes PYTEST journal_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
+firn_cluster_test(leader_lease leader_lease processes)
 firn_cluster_test(partition partition processes)
 firn_cluster_test(repair repair processes)
 firn_cluster_test(serializability serializability processes)
