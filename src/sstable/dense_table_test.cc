@@ -309,6 +309,27 @@ class DenseCache : public DenseTable {
     EXPECT_TRUE(reading.Find(*table_, entries_[i].key).value() == entries_[i]) << i;
     return reading.trace().file_reads == 0;
   }
+  // Returns false if the read has given up.
+  bool GetInMemory(std::size_t i) {
+    Reading reading;
+    reading.read_context().StayInMemory();
+    const auto found = reading.Find(*table_, entries_[i].key);
+    EXPECT_TRUE(reading.read_context().has_given_up() || found.value() == entries_[i]);
+    EXPECT_TRUE(reading.read_context().in_epoch());
+    return found.has_value();
+  }
+  // Caches the entry, and reads it often as a server does.
+  int CountRepeatedReads(std::size_t i) {
+    Get(i);
+    int repeated = 0;
+    for (int read = 0; read < 300; ++read) {
+      if (!GetInMemory(i)) {
+        Get(i);
+        ++repeated;
+      }
+    }
+    return repeated;
+  }
   // An expanded page serves the value in place, and a stored one decodes it anew for each read.
   bool IsExpanded(std::size_t i) {
     const auto find = [&](Reading& reading) {
@@ -405,11 +426,22 @@ TEST_F(DenseCache, AReadThatMustStayInItsEpochExpandsNothing) {
   OpenWith(1 << 20, true);
   Get(500);
   for (int i = 0; i < 100; ++i) {
-    Reading reading;
-    reading.read_context().StayInMemory();
-    EXPECT_TRUE(reading.Find(*table_, entries_[500].key).value() == entries_[500]);
-    EXPECT_TRUE(reading.read_context().in_epoch());
+    GetInMemory(500);
   }
+  EXPECT_FALSE(IsExpanded(500));
+}
+
+TEST_F(DenseCache, AReadInMemoryGivesUpOnceToHaveAHotPageExpanded) {
+  OpenWith(1 << 20, true);
+  EXPECT_EQ(CountRepeatedReads(500), 1);
+  EXPECT_TRUE(IsExpanded(500));
+}
+
+TEST_F(DenseCache, AReadInMemoryKeepsDecodingAPageThatIsTooLargeToExpand) {
+  OpenWith(1 << 20, true);
+  Get(500);
+  cache_->SetCapacity(16 * cache_->used_bytes());
+  EXPECT_EQ(CountRepeatedReads(500), 0);
   EXPECT_FALSE(IsExpanded(500));
 }
 

@@ -17,6 +17,8 @@
 namespace firn {
 
 constexpr std::size_t kPrefetchedPageBytes = 4608;
+// At least as many as a page counts, and few enough for the counter's byte.
+constexpr unsigned kUsesOfDuePage = 128;
 
 Table::Table(std::shared_ptr<const TableSource> source, TableIndex index, BloomFilter filter)
     : source_(std::move(source)),
@@ -188,8 +190,14 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
                                                    std::uint32_t entry,
                                                    ReadContext& read_context) const {
   const Block& keys = page.block();
-  if (read_context.fill_cache() && !read_context.stays_in_memory() && page.TakeUses()) {
-    read_context.LeaveEpoch();
+  if (read_context.fill_cache() && page.TakeUses() &&
+      cache_->Accepts(CachedBlock::ChargeFor(index_.extent(number).raw_bytes))) {
+    // Making room collects epochs, which may close files. So a read that must not wait gives up,
+    // and leaves the page due for its repetition.
+    if (read_context.stays_in_memory()) {
+      page.MarkUsed(kUsesOfDuePage);
+    }
+    FIRN_TRY(read_context.PrepareForDisk());
     FIRN_TRY_ASSIGN(BlockReference block, Promote(number, page));
     const KeyState state = block->block().state(entry);
     read_context.KeepBlock(std::move(block));
