@@ -79,6 +79,7 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Returns the first value of a request header, or an empty string.
   std::string_view FindMetadata(std::string_view name) const;
   const ConnectionState& connection() const { return *connection_; }
+  ConnectionBudget& budget() { return connection_->budget; }
   std::weak_ptr<const ConnectionState> weak_connection() const { return connection_; }
   void PostToLoop(std::function<void()> task) const;
   // Answers a unary call, once. The response is ignored unless the status is OK. A caller that has
@@ -197,7 +198,7 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   void Deliver(std::string_view message, std::size_t bytes_behind);
   bool ReserveInput(std::size_t bytes);
   void ResumeInput();
-  // `length` is what ByteSizeLong has just returned.
+  // `length` is the size of `encoded_fields` plus what ByteSizeLong has just returned.
   Rope FrameSized(const google::protobuf::MessageLite& message, std::string_view encoded_fields,
                   std::size_t length) const;
   bool Compresses(std::size_t bytes) const;

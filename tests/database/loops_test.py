@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Counts the locks and socket calls of event loops, in a node that sees four CPUs."""
+"""Counts the locks, socket calls and compressions of event loops, in a node that sees four CPUs."""
 import collections
 import pathlib
 import subprocess
@@ -8,7 +8,7 @@ from collections.abc import Callable
 import grpc
 import pytest
 
-from database_client import Client, key, put
+from database_client import ALWAYS, Client, key, put
 from program import run
 from users_test import Users
 from waiting import until
@@ -41,6 +41,7 @@ TRACER = r"""
     }
     TRACED(pthread_mutex_lock, "lock") TRACED(pthread_rwlock_rdlock, "lock")
     TRACED(read, "read") TRACED(recv, "read") TRACED(write, "write") TRACED(send, "write")
+    TRACED(deflate, "compress")
     int sched_getaffinity(int process, size_t bytes, char* mask) {
       *(char*)memset(mask, 0, bytes) = 15;
       return 0;
@@ -85,6 +86,21 @@ def test_reads_on_different_loops_share_no_lock(trace: pathlib.Path, start: Call
     mutexes = [mutex for _, call, mutex, _ in events if call == "lock"]
     assert mutexes and len(mutexes) == len(set(mutexes)), events
     assert {count for _, call, _, count in events if call != "lock"} == {2}
+
+
+def test_a_loop_compresses_only_short_responses(trace: pathlib.Path,
+                                                start: Callable[..., Client]) -> None:
+    db = start()
+    short, long = bytes(1000), bytes(8000)
+    db.commit(put(b"short", short), put(b"long", long))
+    db.channel = db.enter_context(grpc.insecure_channel(db.node.addresses["client"],
+                                                        compression=grpc.Compression.Gzip))
+    assert db.call("Get", key=b"long").value == long
+    assert [each.value for each in db.call("MultiGet", keys=[b"short"] * 8).results] == [short] * 8
+    assert db.keys(key(b"long")) == db.keys(key(b"long"), open_snapshot=ALWAYS) == [b"long"]
+    assert trace.read_text().count("compress") == 0
+    assert db.call("Get", key=b"short").value == short
+    assert trace.read_text().count("compress") == 1
 
 
 def test_a_lone_tls_call_takes_one_read_and_one_write(trace: pathlib.Path,

@@ -13,6 +13,8 @@ namespace {
 
 // A call lives until its client has read the encoded response, which alone counts in the budget.
 constexpr int kKeptResponseBytesMax = 512;
+// Compressing more would hold up the other connections of the loop (I-S3).
+constexpr std::size_t kLoopGzipBytesMax = 4096;
 
 Credentials CredentialsOf(const rpc::ServerCall& call) {
   return {.token = TokenFrom(call.FindMetadata("token"), call.FindMetadata("authorization")),
@@ -94,7 +96,7 @@ void GrpcUnaryCall::PostRead(OwnedLane& workers, std::function<void()> task) {
   workers.Submit([this, &workers, task = std::move(task)] {
     if (IsAbandoned()) {
       End(StatusOf(Cancelled()));
-    } else if (!has_waited_ && connection().budget.IsBacklogged()) {
+    } else if (!has_waited_ && budget().IsBacklogged()) {
       Post([this, &workers, task] { PostRead(workers, task); });
     } else {
       task();
@@ -103,6 +105,17 @@ void GrpcUnaryCall::PostRead(OwnedLane& workers, std::function<void()> task) {
 }
 
 void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
+  if (sends_gzip() && status.ok() && method().guard != nullptr &&
+      connection().mailbox->IsLoopThread()) [[unlikely]] {
+    if (const std::size_t bytes = encoded_fields().size() + exchange().response().ByteSizeLong();
+        bytes > kLoopGzipBytesMax) {
+      budget().AddBacklog(bytes);  // Or the loop could outrun the workers without bound.
+      return method().guard->workers().Submit([this, bytes, status] {
+        budget().RemoveBacklog(bytes);
+        End(status);
+      });
+    }
+  }
   std::optional<std::chrono::nanoseconds> now;
   if (in_flight_) {
     CallCounts& counts = *method().counts;
