@@ -9,4 +9,8 @@ namespace firn {
 
 inline constexpr std::uint64_t kNoWaitHoldId = UINT64_MAX;
 
+// Turns random bits into the id of a hold, which is neither 0 nor kNoWaitHoldId.
+constexpr std::uint64_t HoldIdFrom(std::uint64_t random) { return (random >> 1U) | 1U; }
+static_assert(HoldIdFrom(0) != 0 && HoldIdFrom(UINT64_MAX) != kNoWaitHoldId);
+
 }  // namespace firn

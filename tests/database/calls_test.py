@@ -191,6 +191,7 @@ def test_invalid_requests_are_refused_with_their_cause(db):
             ("no point", "Commit", {"read_sets": [{}]}), ("no scope", "Changes", {}),
             ("no action", "Keyspace", {}), ("default keyspace", "Keyspace", {"drop": DEFAULT}),
             ("open_snapshot is 9", "Read", {"open_snapshot": 9}), ("id is 0", "Read", {"hold": {}}),
+            ("all bits set", "Read", {"hold": {"id": 2**64 - 1}}),
             ("linearizable", "Read", {"hold": {"id": 1, "spans": [key(b"k")]}, "snapshot": b"s"})):
         with refused("INVALID_ARGUMENT", text):
             db.call(method, **fields)

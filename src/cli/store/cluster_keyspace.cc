@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/no_wait_hold.h"
 #include "base/random.h"
 #include "cli/store/keyspace_catalog.h"
 #include "format/expiry.h"
@@ -166,7 +167,7 @@ Reply<WriteOutcome> ClusterKeyspace::WriteIf(const KeyCondition& condition,
   for (int attempt = 1;; ++attempt) {
     v1::ReadRequest lookup = RequestFor({&entry.key, 1});
     if (attempt > kOptimisticAttempts) {
-      lookup.mutable_hold()->set_id(EntropySeed() | 1U);
+      lookup.mutable_hold()->set_id(HoldIdFrom(EntropySeed()));
       *lookup.mutable_hold()->add_spans() = lookup.queries(0).span();
     }
     FIRN_TRY_ASSIGN(v1::ReadResponse read, client_.Call(lookup, options_));

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/no_wait_hold.h"
 #include "client/database/requests.h"
 
 namespace firn::client {
@@ -79,7 +80,7 @@ std::optional<SnapshotName> Leases::TakeRelease(const std::string& endpoint) {
 
 std::uint64_t Leases::NewHoldId() {
   const MutexLock lock(mutex_);
-  return random_.Next() | 1;
+  return HoldIdFrom(random_.Next());
 }
 
 std::chrono::milliseconds Leases::HoldTimeout(std::chrono::milliseconds left) {

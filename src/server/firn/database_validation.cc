@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/no_wait_hold.h"
 #include "limits/limit.h"
 
 namespace firn::server {
@@ -83,6 +84,8 @@ void PlanHold(const v1::ReadRequest& request, RequestChecker& checker, ReadPlan&
   constexpr std::uint32_t kTimeoutMsMax = 5'000;
   const v1::Hold& hold = request.hold();
   checker.Require(hold.id() != 0, "the hold's id is 0: choose a random one");
+  checker.Require(hold.id() != kNoWaitHoldId,
+                  "the hold's id has all bits set: choose a random one");
   checker.Require(hold.timeout_ms() <= kTimeoutMsMax,
                   "the hold's timeout exceeds 5000 ms: renew the hold instead");
   checker.Require(
