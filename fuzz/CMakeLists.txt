@@ -57,7 +57,7 @@ if(FIRN_SERVER)
   firn_fuzz(s3_fuzz.cc firn_s3)
   find_package(GTest REQUIRED)
   find_package(OpenSSL REQUIRED)
-  firn_fuzz(request_fuzz.cc firn_messages firn_replica OpenSSL::Crypto GTest::gtest)
+  firn_fuzz(request_fuzz.cc firn_messages firn_replica firn_rpc OpenSSL::Crypto GTest::gtest)
 endif()
 if(FIRN_SERVER AND FIRN_FUZZ)
   # Only the sources that validate requests, which is far less to build than their parts.

@@ -6,24 +6,29 @@
 //
 // A rejection must have a status and message that fit in a response. Otherwise commands must
 // round-trip through their group and match the request, pages must stay within bounds, and
-// consecutive pages must equal a single scan.
+// consecutive pages must equal a single scan. The shortcuts of the loop must change no result.
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
 
 #include "base/check.h"
+#include "db/traced_multi_get.h"
 #include "engine/engine_testing.h"
 #include "etcd/range.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"
+#include "format/keyspace.h"
 #include "replica/state/state_machine.h"
+#include "rpc/field_count.h"
 #include "server/firn/database_validation.h"
 #include "server/firn/operator_validation.h"
 #include "server/firn/query_reader.h"
@@ -224,6 +229,49 @@ Response ParseEncoded(const std::string& encoded) {
   return response;
 }
 
+const firn::server::ReadLimits kReadLimits{kLimits, [](std::size_t) { return true; }};
+
+void CheckLoopAgrees(Store& store, const v1::MultiGetRequest& request,
+                     const std::string& expected) {
+  if (std::ranges::any_of(request.keys(), IsKeyspaceKey)) {
+    return;
+  }
+  CachedReads reads(0);
+  for (const std::string& key : request.keys()) {
+    reads.AddKey(key);
+  }
+  FIRN_CHECK(MultiGetInMemory(store.engine(), nullptr, reads) == CachedReads::Outcome::kRead);
+  std::string encoded;
+  FIRN_CHECK(EncodeMultiGet(reads, kReadLimits, encoded) && encoded == expected);
+}
+
+// Returns nothing if the loop leaves the request to a worker.
+std::optional<std::string> AnswerOnLoop(Store& store, const v1::ReadRequest& request,
+                                        const ReadPlan& plan) {
+  if (!AreFewKeys(request, plan.spans)) {
+    return std::nullopt;
+  }
+  CachedReads reads(0);
+  AddQueryKeys(request, plan.spans, reads);
+  FIRN_CHECK(MultiGetInMemory(store.engine(), nullptr, reads) == CachedReads::Outcome::kRead);
+  std::string encoded;
+  firn::server::ReadEncoder encoder(request, kOwnCluster, encoded);
+  return EncodeQueries(request, reads, kReadLimits, encoder) ? std::optional(encoded)
+                                                             : std::nullopt;
+}
+
+// Validation skips its search for unknown fields if the transport has found none.
+bool ParseDatabaseRequest(const std::string& wire, google::protobuf::Message& request) {
+  const rpc::FieldCount count = rpc::CountFields(
+      wire, *request.GetDescriptor(), {.list = {}, .budget_bytes = std::size_t{1} << 30});
+  if (!request.ParseFromString(wire)) {
+    return false;
+  }
+  FIRN_CHECK(!count.status.ok() || !count.are_all_known ||
+             !RequestChecker(request, kLimits).error());
+  return true;
+}
+
 template <typename Request, typename Response>
 void ReadSnapshot(const std::string& wire) {
   Request request;
@@ -235,10 +283,10 @@ void ReadSnapshot(const std::string& wire) {
   }
   static Store store;  // Read-only.
   std::string encoded;
-  const firn::server::ReadLimits limits{kLimits, [](std::size_t) { return true; }};
-  FIRN_CHECK(!ReadAt(store.Pin(), request, limits, encoded));
+  FIRN_CHECK(!ReadAt(store.Pin(), request, kReadLimits, encoded));
   const auto response = ParseEncoded<Response>(encoded);
   if constexpr (requires { response.results(); }) {
+    CheckLoopAgrees(store, request, encoded);
     FIRN_CHECK(response.results_size() == request.keys_size());
     for (int i = 0; i < request.keys_size(); ++i) {
       const auto& result = response.results(i);
@@ -314,7 +362,7 @@ void Scan(const std::string& wire) {
 template <typename Request, auto... Cluster>
 void WriteDatabase(const std::string& wire) {
   Request request;
-  if (!request.ParseFromString(wire)) {
+  if (!ParseDatabaseRequest(wire, request)) {
     return;
   }
   const WriteOrError validated = Validate(request, kLimits, Cluster...);
@@ -333,7 +381,7 @@ void WriteDatabase(const std::string& wire) {
 // The read set must pass validation, and must not conflict with the state that it came from.
 void ReadAndCommit(const std::string& wire) {
   v1::ReadRequest request;
-  if (!request.ParseFromString(wire)) {
+  if (!ParseDatabaseRequest(wire, request)) {
     return;
   }
   ReadPlan plan;
@@ -344,16 +392,19 @@ void ReadAndCommit(const std::string& wire) {
   Store store;
   store.AddKeyspace();
   request.set_omit_read_set(false);
+  const std::optional<std::string> on_loop = AnswerOnLoop(store, request, plan);
   std::string encoded;
   firn::server::ReadEncoder encoder(request, kOwnCluster, encoded);
   if (const auto refusal = ReadQueries({.view = store.Pin(),
                                         .request = request,
                                         .spans = plan.spans,
-                                        .limits = {kLimits, [](std::size_t) { return true; }},
+                                        .limits = kReadLimits,
                                         .clock = store.engine().clock()},
                                        encoder)) {
+    FIRN_CHECK(!on_loop);
     return CheckRefusal(*refusal);
   }
+  FIRN_CHECK(!on_loop || on_loop == encoded);
   const auto response = ParseEncoded<v1::ReadResponse>(encoded);
   FIRN_CHECK(response.results_size() == request.queries_size());
   v1::CommitRequest commit;
@@ -364,7 +415,7 @@ void ReadAndCommit(const std::string& wire) {
 
 void FollowChanges(const std::string& wire) {
   v1::ChangesRequest request;
-  if (!request.ParseFromString(wire)) {
+  if (!ParseDatabaseRequest(wire, request)) {
     return;
   }
   ChangesPlan plan;

@@ -3,6 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <chrono>
+#include <thread>
+
 #include "db/traced_multi_get.h"
 #include "engine/engine_testing.h"
 
@@ -73,6 +77,46 @@ TEST_F(CachedReadsTest, BoundsItsBytesAndItsMergedKeys) {
   EXPECT_EQ(reads_[0].value, "3");
   sums.emplace_back("sum");
   EXPECT_EQ(Read(sums, &snapshot), Outcome::kGaveUp);
+}
+
+TEST_F(CachedReadsTest, ReadsAnExpiringKeyOnlyFromASnapshot) {
+  const UnixTime expires = std::chrono::years(100);
+  WriteBatch batch;
+  batch.Put("live", "v", std::chrono::system_clock::time_point(expires));
+  batch.Put("expired", "v", std::chrono::system_clock::time_point(UnixTime{1}));
+  test_.Write(batch).value();
+  EXPECT_EQ(Read({"absent", "live"}), Outcome::kNeedsSnapshot);
+  EXPECT_EQ(Read({"expired"}), Outcome::kNeedsSnapshot);
+  const Snapshot snapshot = test_.engine().TakeSnapshot();
+  ASSERT_EQ(Read({"live", "expired"}, &snapshot), Outcome::kRead);
+  EXPECT_EQ(reads_[0].value, "v");
+  EXPECT_EQ(reads_[0].expires, expires);
+  EXPECT_FALSE(reads_[1].value);
+}
+
+// Only the writer uses the simulated scheduler.
+TEST_F(CachedReadsTest, ReadsOneStateBesideAWriter) {
+  std::vector<std::string> keys(CachedReads::kKeysMax, "first");
+  keys.back() = "last";
+  std::atomic<int> reads_left = 200;
+  std::atomic<std::uint64_t> written = 0;
+  std::thread reader([&] {
+    for (written.wait(0); reads_left > 0; --reads_left) {
+      const std::uint64_t before = written;
+      EXPECT_EQ(Read(keys), Outcome::kRead);
+      EXPECT_EQ(reads_[0].value, reads_[keys.size() - 1].value);
+      EXPECT_GE(std::stoull(std::string(reads_[0].value.value_or("0"))), before);
+    }
+  });
+  while (reads_left > 0 && written < 20'000) {  // These fit one memtable.
+    WriteBatch batch;
+    batch.Put("first", std::to_string(written + 1));
+    batch.Put("last", std::to_string(written + 1));
+    test_.Write(batch).value();
+    ++written;
+    written.notify_one();
+  }
+  reader.join();
 }
 
 }  // namespace
