@@ -21,6 +21,12 @@ class Striped {
       visit(stripe.value);
     }
   }
+  template <typename Visit>
+  void ForEach(const Visit& visit) {
+    for (Stripe& stripe : stripes_) {
+      visit(stripe.value);
+    }
+  }
 
  private:
   struct alignas(64) Stripe {

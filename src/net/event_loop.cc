@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <csignal>
 
+#include "base/striped_counters.h"
+
 namespace firn::net {
 namespace {
 
@@ -110,6 +112,7 @@ EventLoop::EventLoop(std::string_view name, Scheduler& scheduler, const Clock& c
 
 EventLoop::~EventLoop() {
   Post([this] { is_ending_ = true; });
+  mailbox_->RunDeferred();
 }
 
 void EventLoop::PostAndWait(const std::function<void()>& task) {
@@ -183,6 +186,7 @@ int EventLoop::SleepMs() const {
 void EventLoop::Run() {
   mailbox_of_thread = mailbox_.get();
   BlockSigpipe();
+  internal::ThreadStripe();  // Claims one before the workers have taken them all.
   DeferralScope scope;
   while (!is_ending_) {
     RunRound(true);
@@ -191,7 +195,10 @@ void EventLoop::Run() {
       seen = scope.requests();
       RunRound(false);
     }
-    scope.RunWork();
+    do {  // Each may cause more of the other.
+      scope.RunWork();
+      FlushTouched();
+    } while (scope.requests() > 0);
   }
   mailbox_->Close();
   connections_.clear();

@@ -2,6 +2,7 @@
 #include "net/event_loop.h"
 
 #include <gtest/gtest.h>
+#include <sys/eventfd.h>
 
 #include <future>
 
@@ -14,10 +15,12 @@ namespace {
 struct Batch final : DeferredWork, std::enable_shared_from_this<Batch> {
   void RunDeferred() override {
     if (!std::exchange(has_run, true)) {
+      on_run();
       size.set_value(requests);
     }
   }
 
+  std::function<void()> on_run = [] {};
   int requests = 0;
   bool has_run = false;
   std::promise<int> size;
@@ -52,6 +55,35 @@ TEST_F(EventLoopTest, DeferredWorkWaitsOnlyWhileRequestsArrive) {
 TEST_F(EventLoopTest, DeferredWorkWaitsForALimitedTime) {
   Bring(5, std::chrono::milliseconds(1));
   EXPECT_EQ(batch_->size.get_future().get(), 1);
+}
+
+// Reports the first flush after it has got output.
+struct Output final : EventLoop::Connection {
+  int descriptor() const override { return file.get(); }
+  void OnReady(std::uint32_t /*events*/) override {}
+  void OnDeadline() override {}
+  bool Flush() override {
+    if (std::exchange(has_output, false)) {
+      flushed.set_value(true);
+    }
+    return true;
+  }
+
+  posix::Descriptor file{::eventfd(0, EFD_CLOEXEC)};
+  bool has_output = false;
+  std::promise<bool> flushed;
+};
+
+TEST_F(EventLoopTest, FlushesWhatDeferredWorkHasWritten) {
+  auto owned = std::make_unique<Output>();
+  Output& output = *owned;
+  loop_.PostAndWait([&] { loop_.Add(std::move(owned), 0); });
+  batch_->on_run = [&] {
+    output.has_output = true;
+    loop_.Touch(output);
+  };
+  Bring(1, std::chrono::milliseconds(0));
+  EXPECT_TRUE(output.flushed.get_future().get());
 }
 
 TEST_F(EventLoopTest, WakesForEveryPostFromAScope) {

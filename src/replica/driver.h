@@ -128,6 +128,9 @@ class Driver final : private RaftHost {
   LogIndex applied() const { return applier_.state().index; }
   LogIndex durable_last() const { return log().LastIndex(); }
   std::uint64_t waiting_bytes() const { return proposals_.waiting_bytes(); }
+  std::uint64_t unapplied_bytes() const {
+    return log().BytesOf(applied().Next(), durable_last().Next());
+  }
   // The leader's view of its peers; may be a few ticks old.
   const std::vector<PeerProgress>& progress() const { return progress_; }
   // Whether a snapshot is being installed.

@@ -30,12 +30,12 @@ void PublishedStore::SetStore(const StateMachine& machine) {
       return;
     }
   }
-  for (Copy& copy : copies_) {
+  copies_.ForEach([this](Copy& copy) {
     MutexLock lock(copy.mutex);
     if (copy.version != 0) {
       Refresh(copy);
     }
-  }
+  });
 }
 
 void PublishedStore::SetLeader(Term term, NodeId leader) {
@@ -46,14 +46,14 @@ void PublishedStore::SetLeader(Term term, NodeId leader) {
 }
 
 std::shared_ptr<Engine> PublishedStore::engine() {
-  Copy& copy = copies_[internal::ThreadStripe()];
+  Copy& copy = copies_.OfThisThread();
   MutexLock lock(copy.mutex);
   Refresh(copy);
   return copy.now.engine;
 }
 
 EtcdNow PublishedStore::etcd() {
-  Copy& copy = copies_[internal::ThreadStripe()];
+  Copy& copy = copies_.OfThisThread();
   MutexLock lock(copy.mutex);
   Refresh(copy);
   return copy.now;

@@ -4,14 +4,13 @@
 // so readers write to no shared memory until it changes. Thread-safe.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 
 #include "base/mutex.h"
-#include "base/striped_counters.h"
+#include "base/striped.h"
 #include "replica/replica.h"
 
 namespace firn {
@@ -29,7 +28,7 @@ class PublishedStore {
   std::size_t keyspace_count() const { return keyspace_count_; }
 
  private:
-  struct alignas(64) Copy {
+  struct Copy {
     Mutex mutex;  // Taken before mutex_.
     std::uint64_t version FIRN_GUARDED_BY(mutex) = 0;
     EtcdNow now FIRN_GUARDED_BY(mutex){};
@@ -37,7 +36,7 @@ class PublishedStore {
 
   void Refresh(Copy& copy) FIRN_REQUIRES(copy.mutex) FIRN_EXCLUDES(mutex_);
 
-  std::array<Copy, internal::kNoStripe> copies_;
+  Striped<Copy> copies_;
   // Written under the mutex, the version first.
   std::atomic<std::uint64_t> version_{0};
   std::atomic<bool> is_auth_enabled_{false};

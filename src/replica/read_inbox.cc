@@ -8,7 +8,7 @@
 namespace firn {
 
 bool ReadInbox::Add(Read read) {
-  Stripe& stripe = stripes_[internal::ThreadStripe()];
+  Stripe& stripe = stripes_.OfThisThread();
   MutexLock lock(stripe.mutex);
   if (stripe.is_closed) {
     return false;
@@ -34,10 +34,10 @@ std::vector<ReadInbox::Read>& ReadInbox::Take() {
 }
 
 void ReadInbox::Close() {
-  for (Stripe& stripe : stripes_) {
+  stripes_.ForEach([](Stripe& stripe) {
     MutexLock lock(stripe.mutex);
     stripe.is_closed = true;
-  }
+  });
 }
 
 }  // namespace firn

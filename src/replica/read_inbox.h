@@ -4,14 +4,13 @@
 // for its first read after a turn. Thread-safe.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <optional>
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/striped_counters.h"
+#include "base/striped.h"
 #include "replica/types/requests.h"
 
 namespace firn {
@@ -31,14 +30,14 @@ class ReadInbox {
   void Close();
 
  private:
-  struct alignas(64) Stripe {
+  struct Stripe {
     Mutex mutex;
     std::vector<Read> reads FIRN_GUARDED_BY(mutex);
     bool is_closed FIRN_GUARDED_BY(mutex) = false;
     Stripe* next = nullptr;  // In filled_. Written only while `reads` is empty.
   };
 
-  std::array<Stripe, internal::kNoStripe> stripes_;
+  Striped<Stripe> stripes_;
   std::atomic<Stripe*> filled_{nullptr};  // A stack of the stripes that have reads.
   std::vector<Read> taken_;
 };

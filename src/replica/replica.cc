@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "env/deferral_scope.h"
 #include "etcd/watch_hub.h"
 #include "limits/limit.h"
 #include "replica/backup/backup_source.h"
@@ -27,6 +28,9 @@ namespace {
 
 // Limit on queued peer messages, which pile up while the node is busy with its disk.
 constexpr std::size_t kReceivedBytesMax = std::size_t{32} << 20;
+
+// A turn copies entries several times. Above this size, a guest's other work would notice.
+constexpr std::size_t kGuestBytesMax = std::size_t{1} << 20;
 
 bool HasOneMember(const ReplicaState& state) {
   return state.membership.voters.size() == 1 && state.membership.learners.empty() &&
@@ -125,7 +129,7 @@ void Replica::Stop() {
 
 void Replica::Wake() { arbiter_->Request(); }
 
-bool Replica::Enqueue(Input input) {
+bool Replica::Enqueue(Input input, std::size_t bytes) {
   {
     MutexLock lock(mutex_);
     if (stopped_) {
@@ -133,7 +137,7 @@ bool Replica::Enqueue(Input input) {
     }
     inputs_.push_back(std::move(input));
   }
-  arbiter_->Request();
+  bytes > kGuestBytesMax ? arbiter_->CallTask() : arbiter_->Request();
   return true;
 }
 
@@ -179,7 +183,7 @@ void Replica::DispatchReads() {
 }
 
 void Replica::Submit(const Command& command, bool may_forward, CommandWaiter& waiter) {
-  if (!Enqueue(QueuedCommand{command, may_forward, &waiter})) {
+  if (!Enqueue(QueuedCommand{command, may_forward, &waiter}, command.queued_bytes())) {
     waiter.OnReply({.status = CommandStatus::kStopped});
   }
 }
@@ -330,7 +334,8 @@ void Replica::Receive(NodeId from, PeerMessageKind kind, std::string bytes) {
     }
     received_bytes_ += bytes.size();
   }
-  Enqueue(PeerInput{from, kind, std::move(bytes)});
+  const std::size_t size = bytes.size();
+  Enqueue(PeerInput{from, kind, std::move(bytes)}, size);
 }
 
 void Replica::MessagesLost(NodeId peer) {
@@ -481,6 +486,7 @@ Result<void> Replica::Turn(bool may_tick) {
   const nanoseconds now = clock.Now();
   const bool is_tick = may_tick && now >= tick_due_;
   if (is_tick) {
+    const DeferralScope heartbeats;  // They leave before the rest of the turn.
     const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(now - reported_until_);
     reported_until_ += elapsed;
     FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
@@ -500,9 +506,11 @@ Result<void> Replica::Turn(bool may_tick) {
   return {};
 }
 
-// A guest may be an event loop, which must not wait for a disk.
+// A guest may be an event loop, which must not wait for a disk. A short backlog is in the log's
+// cache.
 bool Replica::MayAdmitGuests() const {
-  return admits_guests_ && catch_up_ == CatchUp::kDone && !driver_->may_use_files();
+  return admits_guests_ && catch_up_ == CatchUp::kDone && !driver_->may_use_files() &&
+         driver_->waiting_bytes() + driver_->unapplied_bytes() <= kGuestBytesMax;
 }
 
 }  // namespace firn

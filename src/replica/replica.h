@@ -161,7 +161,7 @@ class Replica final : private DriverHost {
   void OnMembersChanged(const ReplicaState& state) override FIRN_EXCLUDES(mutex_);
 
   // False once the node has stopped.
-  bool Enqueue(Input input) FIRN_EXCLUDES(mutex_);
+  bool Enqueue(Input input, std::size_t bytes = 0) FIRN_EXCLUDES(mutex_);
   void EnqueueRead(const ReadCallback& reply, std::optional<std::uint64_t> age_ms_max);
   // Hands the queued inputs to the driver.
   void Dispatch() FIRN_EXCLUDES(mutex_);

@@ -34,6 +34,8 @@ class TurnArbiter final : public DeferredWork, public std::enable_shared_from_th
 
   // Ensures that a turn begins after this call, but never within it.
   void Request() FIRN_EXCLUDES(mutex_);
+  // Like Request, for work that would keep a guest too long.
+  void CallTask() FIRN_EXCLUDES(mutex_);
   // No turn begins afterwards.
   void Close() FIRN_EXCLUDES(mutex_);
 
@@ -47,7 +49,6 @@ class TurnArbiter final : public DeferredWork, public std::enable_shared_from_th
  private:
   // Returns whether input has arrived meanwhile.
   bool RunTurn(Runner runner) FIRN_EXCLUDES(mutex_);
-  void CallTask() FIRN_EXCLUDES(mutex_);
 
   Scheduler& scheduler_;
   const Turn turn_;

@@ -10,6 +10,7 @@
 
 #include "env/testing/stepped_scheduler.h"
 #include "env/thread_scheduler.h"
+#include "replica/elected_cluster_testing.h"
 
 namespace firn::turn_arbiter_test {
 namespace {
@@ -92,6 +93,28 @@ TEST_F(TurnArbiterTest, NoTurnFollowsClose) {
   }
   arbiter_->Request();
   EXPECT_EQ(TakeTurns(), "");
+}
+
+TEST(GuestTurns, ProposeOnlySmallCommands) {
+  for (const std::size_t bytes : {std::size_t{100}, std::size_t{2} << 20}) {
+    std::string operations;
+    EncodePut(operations, "key", std::string(bytes, 'v'));
+    Command command;
+    command.operations = operations;
+    ElectedCluster cluster(3);
+    cluster.world.admits_guests = true;
+    cluster.world.Steps(20);
+    TestReplica& leader = cluster.leader();
+    const LogOverlay& log = leader.inspect().raft().log();
+    const LogIndex before = log.LastIndex();
+    {
+      const DeferralScope scope;
+      leader.replica().Submit(command, false, [](const CommandReply&) {});
+    }
+    EXPECT_EQ(log.LastIndex(), bytes == 100 ? before.Next() : before);
+    leader.Poll().value();
+    EXPECT_EQ(log.LastIndex(), before.Next());
+  }
 }
 
 // A lost request hangs this test, because no deadline makes up for it.
