@@ -54,7 +54,7 @@ class BloomFilter {
     return probes == kUsualProbes ? HasAll(line, hash, kUsualProbes) : HasAll(line, hash, probes);
   }
   // Prefetches the line that MayContain reads.
-  void Prefetch(std::uint64_t hash) const {
+  [[gnu::always_inline]] void Prefetch(std::uint64_t hash) const {
     if (!lines_.empty()) {
       __builtin_prefetch(&lines_[LineOf(hash, lines_.size())]);
     }

@@ -90,12 +90,13 @@ Result<Found> Table::Search(const Lookup& lookup, std::optional<Block::Range> ne
   return found;
 }
 
-bool Table::PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near) const {
+bool Table::PrefetchBlock(const Lookup& lookup, std::optional<Block::Range>& near) const {
   if (!filter_.MayContain(lookup.hash)) {
     return false;
   }
   const std::uint32_t number =
       index_.Find(lookup.key, lookup.sequence, near ? *near : PrefetchIndex(lookup.key));
+  near = TableIndex::Exactly(number);
   if (number < index_.block_count()) {
     CachedBlock::Prefetch(slots_[number].address());
   }

@@ -70,10 +70,12 @@ class Table : public std::enable_shared_from_this<Table> {
   Result<Found> Search(const Lookup& lookup, std::optional<Block::Range> near,
                        ReadContext& read_context, TableReadTrace& trace) const;
   // Optional before step 2. Returns whether the key passes the filter, and if so prefetches its
-  // block if cached.
-  bool PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near) const;
+  // block if cached. It narrows `near`, so that step 2 need not search the index again.
+  bool PrefetchBlock(const Lookup& lookup, std::optional<Block::Range>& near) const;
   // A cheaper step 1 for a table that is unlikely to hold the key.
-  void PrefetchFilter(const Lookup& lookup) const { filter_.Prefetch(lookup.hash); }
+  [[gnu::always_inline]] void PrefetchFilter(const Lookup& lookup) const {
+    filter_.Prefetch(lookup.hash);
+  }
   // Requests the block of the key's newest version from the device, unless it is cached. Returns
   // whether it is.
   bool RequestBlock(std::string_view key) const;

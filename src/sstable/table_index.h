@@ -46,8 +46,10 @@ class TableIndex {
   // range or just after it, unless separators share their first eight bytes.
   Block::Range Narrow(std::string_view key) const { return separators_.Narrow(key, samples_); }
   std::uint32_t Find(std::string_view key, SequenceNumber as_of, Block::Range near) const {
-    return separators_.LowerBound(key, as_of, near);
+    return near.last == Exactly(0).last ? near.first : separators_.LowerBound(key, as_of, near);
   }
+  // For repeating a Find whose result is known.
+  static constexpr Block::Range Exactly(std::uint32_t block) { return {block, UINT32_MAX}; }
   // Requires block < block_count().
   table_format::BlockExtent extent(std::uint32_t block) const;
 

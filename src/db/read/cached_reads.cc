@@ -84,7 +84,7 @@ class ReadPath::CachedReadCall {
   }
 
   // Finds all values before it copies any, so that their cache misses overlap too.
-  Outcome ReadGroup(const View& view, std::span<const PointRead> group, std::span<KeyRead> reads) {
+  Outcome ReadGroup(const View& view, std::span<PointRead> group, std::span<KeyRead> reads) {
     if (group.size() > 1) {
       std::ranges::for_each(group, &PointRead::PrefetchBlocks);
     }

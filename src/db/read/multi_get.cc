@@ -29,7 +29,7 @@ Result<ReadPath::MultiGetCall::Values> ReadPath::MultiGetCall::Run(
     for (std::size_t i = first; i < std::min(end_, first + kReadsAtOnce); ++i) {
       reads.emplace_back(view_, Lookup(keys[i], sequences[std::min(i, sequences.size() - 1)]));
     }
-    for (const PointRead& read : reads) {
+    for (PointRead& read : reads) {
       read.PrefetchBlocks();
     }
     for (std::size_t i = 0; i < reads.size() && first + i < end_; ++i) {

@@ -45,8 +45,8 @@ PointRead::Place PointRead::PrefetchIndex(const TableFile* file) const {
   return {file, table, table->PrefetchIndex(lookup_)};
 }
 
-void PointRead::PrefetchBlocks() const {
-  for (const Place& place : sorted_levels()) {
+void PointRead::PrefetchBlocks() {
+  for (Place& place : std::span(levels_).first(sorted_levels().size())) {
     if (place.table != nullptr && place.table->PrefetchBlock(lookup_, place.near)) {
       return;
     }

@@ -33,7 +33,7 @@ class PointRead {
   const Lookup& lookup() const { return lookup_; }
 
   // Also prefetches the cached block that probably has the key. Useful if other reads run first.
-  void PrefetchBlocks() const;
+  void PrefetchBlocks();
 
   // Returns the newest version at or below the lookup's sequence, which may be a tombstone or
   // a blob reference.
