@@ -5,7 +5,7 @@ firn_part(replica
     log_read_ahead.cc log_scrubber.cc log_trimmer.cc member_lags.cc membership_rules.cc
     cluster_clock.cc hand_over.cc node_repair.cc time_marker.cc
     proposals.cc read_index_queue.cc replica.cc row_prefetcher.cc store_replacer.cc
-    claim_index.cc hold_queue.cc published_store.cc read_inbox.cc turn_arbiter.cc
+    claim_index.cc hold_queue.cc published_store.cc request_inbox.cc turn_arbiter.cc
     leader_lease.cc lease_promise.cc
   USES backup replica_snapshot replica_node replica_state member_archive db db_read replica_log
     replica_types wal etcd env raft base)
@@ -28,10 +28,10 @@ if(FIRN_TESTS)
       state/historical_reader_test.cc
       state/read_retry_test.cc state/replica_state_test.cc state/state_machine_etcd_test.cc
       state/state_machine_test.cc state/store_size_test.cc types/identity_test.cc
-      hold_queue_test.cc read_inbox_test.cc turn_arbiter_test.cc leader_lease_test.cc
+      hold_queue_test.cc request_inbox_test.cc turn_arbiter_test.cc leader_lease_test.cc
     LINKS firn_replica firn_backup firn_stores_testing
     FULL SlowMembers.ALeaderHolds* SlowMembers.OneSnapshot*
       ColdRowGateTest.RecoversFromTooMany*
     SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
-    CONCURRENT ProcessDurabilityTest.* ReplicaTest.* ReadInbox.* TurnArbiterThreads.*)
+    CONCURRENT ProcessDurabilityTest.* ReplicaTest.* RequestInbox.* TurnArbiterThreads.*)
 endif()

@@ -15,8 +15,8 @@
 #include "replica/driver.h"
 #include "replica/node/node_opener.h"
 #include "replica/published_store.h"
-#include "replica/read_inbox.h"
 #include "replica/replica_setup.h"
+#include "replica/request_inbox.h"
 #include "replica/state/store_view.h"
 #include "replica/turn_arbiter.h"
 #include "replica/types/lanes.h"
@@ -31,6 +31,10 @@ constexpr std::size_t kReceivedBytesMax = std::size_t{32} << 20;
 
 // A turn copies entries several times. Above this size, a guest's other work would notice.
 constexpr std::size_t kGuestBytesMax = std::size_t{1} << 20;
+
+void RequestTurn(TurnArbiter& arbiter, std::uint64_t input_bytes) {
+  input_bytes > kGuestBytesMax ? arbiter.CallTask() : arbiter.Request();
+}
 
 bool HasOneMember(const ReplicaState& state) {
   return state.membership.voters.size() == 1 && state.membership.learners.empty() &&
@@ -94,8 +98,7 @@ Result<std::unique_ptr<Replica>> Replica::Open(ReplicaSetup setup) {
 Replica::Replica(ReplicaSetup setup, NodeParts parts)
     : setup_(std::make_unique<const ReplicaSetup>(std::move(setup))),
       parts_(std::make_unique<NodeParts>(std::move(parts))),
-      store_(std::make_unique<PublishedStore>()),
-      reads_(std::make_unique<ReadInbox>()) {
+      store_(std::make_unique<PublishedStore>()) {
   const auto turn = [this](TurnArbiter::Runner runner) -> TurnArbiter::Next {
     last_turn_ = Turn(runner == TurnArbiter::Runner::kTask);
     if (!last_turn_) {
@@ -105,6 +108,8 @@ Replica::Replica(ReplicaSetup setup, NodeParts parts)
             .admits_guests = MayAdmitGuests()};
   };
   arbiter_ = std::make_shared<TurnArbiter>(*setup_->node.environment.scheduler, turn);
+  requests_ = std::make_shared<RequestInbox>(
+      [arbiter = arbiter_](std::uint64_t bytes) { RequestTurn(*arbiter, bytes); });
 }
 
 // NOLINTNEXTLINE(bugprone-exception-escape): the std::get in Dispatch cannot fail.
@@ -137,12 +142,14 @@ bool Replica::Enqueue(Input input, std::size_t bytes) {
     }
     inputs_.push_back(std::move(input));
   }
-  bytes > kGuestBytesMax ? arbiter_->CallTask() : arbiter_->Request();
+  RequestTurn(*arbiter_, bytes);
   return true;
 }
 
 void Replica::EnqueueRead(const ReadCallback& reply, std::optional<std::uint64_t> age_ms_max) {
-  reads_->Add({reply, age_ms_max}) ? arbiter_->Request() : reply(CommandStatus::kStopped);
+  if (!requests_->Add(RequestInbox::Read{reply, age_ms_max})) {
+    reply(CommandStatus::kStopped);
+  }
 }
 
 void Replica::Dispatch() {
@@ -156,34 +163,36 @@ void Replica::Dispatch() {
     progressed_links_.clear();
   }
   for (Input& input : dispatching_) {
-    if (const auto* queued = std::get_if<QueuedCommand>(&input)) {
-      const auto route = queued->may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal;
-      driver_->Submit(queued->command, route, *queued->waiter);
-    } else if (const auto* message = std::get_if<PeerInput>(&input)) {
+    if (const auto* message = std::get_if<PeerInput>(&input)) {
       driver_->Receive(message->from, message->kind, message->bytes);
     } else {
       std::get<Task>(input)();
     }
   }
   dispatching_.clear();
-  DispatchReads();
-}
-
-void Replica::DispatchReads() {
-  for (auto& [queued, age_ms_max] : reads_->Take()) {
-    ReadCallback reply = std::exchange(queued, nullptr);
-    if (!age_ms_max) {
-      driver_->Read(std::move(reply));
-    } else if (*age_ms_max == 0 && catch_up_ != CatchUp::kDone) {
-      ReadWhileCatchingUp(reply);
+  for (RequestInbox::Request& request : requests_->Take()) {
+    if (const auto* write = std::get_if<RequestInbox::Write>(&request)) {
+      const auto route = write->may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal;
+      driver_->Submit(write->command, route, *write->waiter);
     } else {
-      driver_->ReadStale(*age_ms_max, reply);
+      auto& read = std::get<RequestInbox::Read>(request);
+      DispatchRead(std::exchange(read.reply, nullptr), read.age_ms_max);
     }
   }
 }
 
+void Replica::DispatchRead(ReadCallback reply, std::optional<std::uint64_t> age_ms_max) {
+  if (!age_ms_max) {
+    driver_->Read(std::move(reply));
+  } else if (*age_ms_max == 0 && catch_up_ != CatchUp::kDone) {
+    ReadWhileCatchingUp(reply);
+  } else {
+    driver_->ReadStale(*age_ms_max, reply);
+  }
+}
+
 void Replica::Submit(const Command& command, bool may_forward, CommandWaiter& waiter) {
-  if (!Enqueue(QueuedCommand{command, may_forward, &waiter}, command.queued_bytes())) {
+  if (!requests_->Add(RequestInbox::Write{command, may_forward, &waiter})) {
     waiter.OnReply({.status = CommandStatus::kStopped});
   }
 }
@@ -464,7 +473,7 @@ void Replica::Finish() {
     stopped_ = true;
     is_sole_member_ = false;
   }
-  reads_->Close();
+  requests_->Close();
   Dispatch();  // The driver's destructor replies to late requests.
   driver_.reset();
   RunRetries();

@@ -38,7 +38,7 @@ class Driver;
 class Engine;
 class LeaseGate;
 class PublishedStore;
-class ReadInbox;
+class RequestInbox;
 class StoreView;
 class TurnArbiter;
 struct NodeParts;
@@ -141,18 +141,13 @@ class Replica final : private DriverHost {
   const NodeParts& parts() const { return *parts_; }
 
  private:
-  struct QueuedCommand {
-    Command command;
-    bool may_forward;
-    CommandWaiter* waiter;
-  };
   struct PeerInput {
     NodeId from;
     PeerMessageKind kind;
     std::string bytes;
   };
   using Task = std::function<void()>;  // For rare requests.
-  using Input = std::variant<QueuedCommand, PeerInput, Task>;
+  using Input = std::variant<PeerInput, Task>;
 
   Replica(ReplicaSetup setup, NodeParts parts);
 
@@ -165,7 +160,7 @@ class Replica final : private DriverHost {
   void EnqueueRead(const ReadCallback& reply, std::optional<std::uint64_t> age_ms_max);
   // Hands the queued inputs to the driver.
   void Dispatch() FIRN_EXCLUDES(mutex_);
-  void DispatchReads();
+  void DispatchRead(ReadCallback reply, std::optional<std::uint64_t> age_ms_max);
   void Run();
   // Only the task ticks, because a tick uses files.
   Result<void> Turn(bool may_tick) FIRN_EXCLUDES(mutex_);
@@ -182,7 +177,7 @@ class Replica final : private DriverHost {
   const std::unique_ptr<const ReplicaSetup> setup_;
   const std::unique_ptr<NodeParts> parts_;
   const std::unique_ptr<PublishedStore> store_;
-  const std::unique_ptr<ReadInbox> reads_;
+  std::shared_ptr<RequestInbox> requests_;
   std::shared_ptr<TurnArbiter> arbiter_;
   bool has_task_ = false;
   bool admits_guests_ = false;
