@@ -30,6 +30,8 @@ constexpr LogIndex kCanAwaitCommitHint{1};
 
 // Election timeouts after a read for which a follower asks for prompt commits.
 constexpr std::uint64_t kPromptTimeout = 10;
+// The reply to a linearizable read brings the commit index, so only frequent ones gain from it.
+constexpr std::uint64_t kPromptTicksOfRound = 2;
 
 // Election timeouts for which a write that a power loss has torn counts as possible damage. If the
 // other voters return meanwhile, the election is safe even against a disk that has zeroed a sector.
@@ -1002,7 +1004,7 @@ void Raft::ReadIndex(std::string_view context) {
   if (is_leader()) {
     OnReadRequest(id(), term(), context);
   } else if (state_.leader != NodeId{}) {
-    prompt_until_ = ticks_ + kPromptTimeout * config_.election_ticks;
+    prompt_until_ = std::max(prompt_until_, ticks_ + kPromptTicksOfRound);
     RaftMessage request{.kind = kReadIndex, .to = state_.leader, .from = id()};
     if (config_.defers_messages && !loss_) {
       request.log_term = term();  // It proves as much as a heartbeat reply, for this read (I-R53).
