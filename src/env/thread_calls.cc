@@ -2,7 +2,9 @@
 #include "env/thread_calls.h"
 
 #include <pthread.h>
+#include <sched.h>
 
+#include <cstdint>
 #include <ctime>
 
 #include "base/platform.h"
@@ -48,6 +50,52 @@ void LowerPriorityOfThisThread() {
 }
 
 std::chrono::nanoseconds TimeSinceBoot() { return ReadClock(CLOCK_BOOTTIME); }
+
+#endif
+
+#if FIRN_LINUX_CALLS
+
+namespace {
+
+constexpr std::chrono::nanoseconds kShortSlice = std::chrono::microseconds(200);
+
+thread_local std::chrono::nanoseconds slice_end = std::chrono::nanoseconds::max();
+
+// See sched_setattr(2). The C library declares it only from glibc 2.41 on.
+struct SchedulingAttributes {
+  std::uint32_t size = sizeof(SchedulingAttributes);
+  std::uint32_t policy = SCHED_OTHER;
+  std::uint64_t flags = 1;  // SCHED_FLAG_RESET_ON_FORK
+  std::int32_t nice = 0;
+  std::uint32_t priority = 0;
+  std::uint64_t runtime = kShortSlice.count();
+  std::uint64_t deadline = 0;
+  std::uint64_t period = 0;
+};
+
+}  // namespace
+
+// A yield forfeits the rest of the kernel's slice, so that must be as short, or a busy machine
+// would starve the thread. Kernels before 6.12 ignore the request.
+void UseShortSlices() {
+  const SchedulingAttributes attributes{.nice = ::getpriority(PRIO_PROCESS, 0)};
+  if (::sched_getscheduler(0) == SCHED_OTHER && attributes.nice >= 0 &&
+      ::syscall(SYS_sched_setattr, 0, &attributes, 0) == 0) {
+    slice_end = {};
+  }
+}
+
+void OfferCpu() {
+  if (slice_end != std::chrono::nanoseconds::max() && TimeSinceBoot() >= slice_end) {
+    ::sched_yield();
+    slice_end = TimeSinceBoot() + kShortSlice;
+  }
+}
+
+#else
+
+void UseShortSlices() {}
+void OfferCpu() {}
 
 #endif
 

@@ -234,6 +234,9 @@ void ThreadGroup::Serve(Threads::iterator self) {
   if (is_low_priority_thread) {
     posix::LowerPriorityOfThisThread();
   }
+  if (is_low_priority_thread || work() == Lane::Work::kOverdue) {
+    posix::UseShortSlices();
+  }
   Threads earlier;
   {
     MutexLock lock(mutex_);

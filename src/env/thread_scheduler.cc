@@ -343,6 +343,7 @@ class ThreadScheduler final : public Scheduler {
     }
     return true;
   }
+  void Yield() override { posix::OfferCpu(); }
   void Pause(nanoseconds duration) override { std::this_thread::sleep_for(duration); }
   const Clock& clock() const override { return pool_->clock(); }
 

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "env/thread_calls.h"
 #include "sstable/block_format.h"
 #include "sstable/block_memory.h"
 
@@ -96,6 +97,7 @@ class CompressionQueue::Shared {
     for (Batch::Item& item : batch->items) {
       item.stored =
           bench.Compress({batch->bytes.data() + item.start, item.end - item.start}, item.recipe);
+      posix::OfferCpu();
     }
     MutexLock lock(mutex_);
     benches_.push_back(std::move(bench));

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "env/thread_calls.h"
 #include "sstable/phrase_parser.h"
 
 namespace firn {
@@ -44,6 +45,7 @@ Census TakeCensus(const PhraseParser& parser, const TrainingText& sample, std::s
   census.pairs.reserve(pairs_max);
   std::vector<PhraseCode> codes;
   for (std::size_t i = 0; i < sample.count(); i += stride) {
+    posix::OfferCpu();
     parser.Parse(sample.value(i), codes);
     for (std::size_t at = 0; at < codes.size(); ++at) {
       ++census.uses[codes[at]];
