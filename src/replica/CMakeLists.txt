@@ -13,7 +13,7 @@ if(FIRN_TESTS)
   firn_test(replicated_database_test SOURCES cluster_clock_test.cc state/database_writer_test.cc
     LINKS firn_replica firn_stores_testing)
   firn_test(replica_test SHARDS 3
-    SOURCES adaptive_batcher_test.cc bad_link_test.cc blank_voter_test.cc
+    SOURCES bad_link_test.cc blank_voter_test.cc
       archive_handover_test.cc cold_row_gate_test.cc cold_snapshot_test.cc entry_clock_test.cc
       consistency_checker_test.cc dense_tables_test.cc
       driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc

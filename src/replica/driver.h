@@ -343,7 +343,6 @@ class Driver final : private RaftHost {
        .pass_on = [this](const Command& command,
                          CommandWaiter& waiter) { gate_.Add(command, waiter); },
        .visit_pending = [this](const auto& visit) { gate_.VisitPending(visit); },
-       .on_blocked = [this] { proposals_.StopBatching(); },
        .keeps_order = [this](const Command& command) { return gate_.KeepsOrder(command); }}};
   RangeDeleteThrottle range_deletes_;
   ReadIndexQueue reads_{context_};

@@ -326,7 +326,6 @@ void HoldQueue::SetBlocker(Claim& claim, ClaimId blocker) {
   }
   if (blocker != 0) {
     waits_.emplace(blocker, claim.id);
-    setup_.on_blocked();
   }
 }
 

@@ -51,7 +51,6 @@ class HoldQueue {
     std::function<void(const Command&, CommandWaiter&)> pass_on;
     // Visits the commands that were passed on and have no reply yet.
     std::function<void(const std::function<void(const Command&)>&)> visit_pending;
-    std::function<void()> on_blocked;  // A client has to wait, so no batch should expect it.
     // Commands for which this holds enter the log in the order in which they are passed on.
     std::function<bool(const Command&)> keeps_order;
   };

@@ -167,7 +167,6 @@ class HoldQueueTest : public HoldRequests {
                             visit(command);
                           }
                         },
-                    .on_blocked = [] {},
                     .keeps_order = [](const Command&) { return false; }}};
 };
 

@@ -48,12 +48,14 @@ void Proposals::Add(const Command& command, CommandWaiter& waiter) {
   queue.push_back({.command = command, .waiter = &waiter, .bytes = bytes});
 }
 
+// Whatever its size, a group costs every voter a write and a round trip. It therefore waits until
+// it is as large as everything in flight.
 bool Proposals::IsGroupDue() const {
   if (is_throttled_) {
     return false;
   }
   return waiting_bytes_ >= kDelayedBytesMax ||
-         batcher_.IsDue(waiting_.size() + large_.size(), proposed_count_);
+         waiting_.size() + large_.size() >= std::max<std::size_t>(proposed_count_, 1);
 }
 
 std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now,
@@ -96,7 +98,6 @@ void Proposals::OnProposed(ProposalStatus status) {
     had_large_ = is_large;
     elapsed_ms_ = 0;
     proposed_count_ += group.size();
-    batcher_.RecordBatch(group.size());
     proposed_[config_.boot + groups_] = std::move(group);
   } else if (status == ProposalStatus::kThrottled) {
     is_throttled_ = true;

@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "raft/raft.h"
-#include "replica/adaptive_batcher.h"
 #include "replica/node/driver_context.h"
 #include "replica/state/state_machine.h"
 #include "replica/types/command.h"
@@ -33,7 +32,6 @@ class Proposals {
   std::uint64_t waiting_bytes() const { return waiting_bytes_; }
   // Whether a group should be proposed now.
   bool IsGroupDue() const;
-  void StopBatching() { batcher_.End(); }
   void Tick(std::uint64_t elapsed_ms) { elapsed_ms_ += elapsed_ms; }
 
   // Dequeues the commands that fit into one entry and encodes them. `allow_wide`: every member can
@@ -59,7 +57,6 @@ class Proposals {
   };
 
   const DriverConfig config_;
-  AdaptiveBatcher batcher_;
   std::vector<Waiting> group_;  // From BuildGroup to OnProposed.
   std::deque<Waiting> waiting_;
   std::deque<Waiting> large_;  // Commands that fill a whole entry.

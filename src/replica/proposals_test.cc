@@ -83,16 +83,12 @@ TEST_F(ProposalsTest, ProposesQueuedCommandsWhenNoneAreInFlight) {
   EXPECT_EQ(ProposeIfDue(), 4U);
 }
 
-TEST_F(ProposalsTest, WaitsForTheExpectedBatchOnlyBehindAnother) {
+TEST_F(ProposalsTest, LoneCommandAfterABurstDoesNotWait) {
   Add(100);
   EXPECT_EQ(ProposeIfDue(), 100U);
   ApplyOldest();
   Add(1);
   EXPECT_EQ(ProposeIfDue(), 1U);
-  Add(10);
-  EXPECT_EQ(ProposeIfDue(), 0U);
-  proposals_.StopBatching();
-  EXPECT_EQ(ProposeIfDue(), 10U);
 }
 
 TEST_F(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
@@ -102,7 +98,6 @@ TEST_F(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
   EXPECT_EQ(answered_, 0);
   EXPECT_FALSE(proposals_.IsGroupDue());
   proposals_.NoteApplied();
-  proposals_.StopBatching();
   EXPECT_EQ(ProposeIfDue(), 2U);
   ApplyOldest();
   EXPECT_EQ(answered_, 2);

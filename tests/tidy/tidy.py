@@ -18,7 +18,7 @@ GLOSSARY = {
     "PickForgotten": "PickDeleteOnlyCompaction", "half_is_over": "half_expired_at",
     "clean_up_to": "range_deletes_applied_to", "seen_from": "visible_sequence",
     "lacks_memory": "must_retry", "ShareBefore": "ApproximateFractionBefore",
-    "LeftToParent": "ForkSafe", "Gathering": "AdaptiveBatcher", "ReadRounds": "ReadIndexQueue",
+    "LeftToParent": "ForkSafe", "Gathering": "Proposals::IsGroupDue", "ReadRounds": "ReadIndexQueue",
     "DiskWatch": "DiskStallDetector", "Auditor": "ConsistencyChecker",
     "PastRows": "HistoricalReader", "ServingNode": "KvService", "Vacancy": "DecideChange",
     "WaitingRoom": "PreJoinService", "MembershipCare": "MembershipMachine",
