@@ -53,7 +53,7 @@ class PrewritePolicy {
   // More records indicate background syncs, for which no writer waits.
   static constexpr std::uint64_t kRecordsPerSyncMax = 64;
   // One sync waits for the whole fill, so its size balances tail latency against journal commits.
-  static constexpr std::uint64_t kSyncsPerFill = 32;
+  static constexpr std::uint64_t kSyncsPerFill = 128;
   static constexpr std::uint64_t kFillBytesMin = 64 << 10;
   static constexpr std::uint64_t kFillBytesMax = 1 << 20;
 
