@@ -65,7 +65,7 @@ thread_local std::chrono::nanoseconds slice_end = std::chrono::nanoseconds::max(
 struct SchedulingAttributes {
   std::uint32_t size = sizeof(SchedulingAttributes);
   std::uint32_t policy = SCHED_OTHER;
-  std::uint64_t flags = 1;  // SCHED_FLAG_RESET_ON_FORK
+  std::uint64_t flags = 0;
   std::int32_t nice = 0;
   std::uint32_t priority = 0;
   std::uint64_t runtime = kShortSlice.count();
@@ -78,8 +78,10 @@ struct SchedulingAttributes {
 // A yield forfeits the rest of the kernel's slice, so that must be as short, or a busy machine
 // would starve the thread. Kernels before 6.12 ignore the request.
 void UseShortSlices() {
-  const SchedulingAttributes attributes{.nice = ::getpriority(PRIO_PROCESS, 0)};
-  if (::sched_getscheduler(0) == SCHED_OTHER && attributes.nice >= 0 &&
+  const int nice = ::getpriority(PRIO_PROCESS, 0);
+  // SCHED_FLAG_RESET_ON_FORK gives new threads the usual slice, but would undo a raised priority.
+  const SchedulingAttributes attributes{.flags = nice >= 0 ? 1U : 0U, .nice = nice};
+  if (::sched_getscheduler(0) == SCHED_OTHER &&
       ::syscall(SYS_sched_setattr, 0, &attributes, 0) == 0) {
     slice_end = {};
   }
