@@ -159,7 +159,7 @@ class RestoreTrial {
 
   void Check(const std::string& what, const std::shared_ptr<ObjectStore>& bucket,
              const NotedMoment& moment, Expected expected) {
-    const Result<StoredState> restored = RestoreState(bucket, moment.time);
+    const Result<StoredState> restored = RestoreState(bucket, moment.time, moment.state);
     ++world_.report.counts[restored ? "restores" : "refused restores"];
     const std::string subject =
         what + (moment.time ? " at " + text::Timestamp(moment.time->time_since_epoch()) : "");

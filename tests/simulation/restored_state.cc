@@ -20,7 +20,7 @@ namespace firn::simulation {
 
 Result<StoredState> StoredStateOf(StateMachine& machine) {
   const Retention retention = RetentionOf(machine.state());
-  StoredState state{.index = machine.state().index.value};
+  StoredState state{.index = machine.state().index.value, .time = machine.state().time};
   const auto cursor = OpenRows(machine.engine(), {.from = "", .to = std::string(16, '\xff')});
   for (; cursor->valid(); cursor->Next()) {
     if (!retention.Forgets(cursor->name())) {
@@ -32,7 +32,7 @@ Result<StoredState> StoredStateOf(StateMachine& machine) {
 }
 
 Result<StoredState> RestoreState(const std::shared_ptr<ObjectStore>& bucket,
-                                 std::optional<ArchiveTime> time) {
+                                 std::optional<ArchiveTime> time, const StoredState& expected) {
   const auto scheduler = std::make_shared<SteppedScheduler>(1);
   FIRN_TRY_ASSIGN(const auto archives, cli::FindArchivesIn(bucket, bucket->Url(), ""));
   FIRN_TRY_ASSIGN(const cli::FoundMoment found,
@@ -47,6 +47,9 @@ Result<StoredState> RestoreState(const std::shared_ptr<ObjectStore>& bucket,
   FIRN_TRY(RestorePlanned(StoreEnvironment(copy), archive, StorePath(copy, kFirstStore), found.plan,
                           RestoredTables::kDownloaded));
   FIRN_TRY_ASSIGN(const auto restored, OpenStore(copy, kFirstStore));
+  if (restored->state().index.value < expected.index && restored->state().time < expected.time) {
+    restored->engine().for_replica().SetTime(expected.time);
+  }
   return StoredStateOf(*restored);
 }
 
