@@ -21,7 +21,6 @@ if(FIRN_TESTS)
     EXTENDED PreparedLog.* *CannotBeMapped* *Descriptor*)
   if(NOT FIRN_SANITIZE)  # The tests override functions of libc.
     firn_test(offer_cpu_test SOURCES offer_cpu_test.cc LINKS firn_env)
-    target_compile_definitions(offer_cpu_test PRIVATE $<$<BOOL:${FIRN_PORTABLE}>:FIRN_PORTABLE>)
     firn_test(posix_log_hole_test SOURCES posix_log_hole_test.cc LINKS firn_env)
     firn_test(posix_log_sync_test SOURCES posix_log_sync_test.cc LINKS firn_env)
   endif()

@@ -57,9 +57,9 @@ std::chrono::nanoseconds TimeSinceBoot() { return ReadClock(CLOCK_BOOTTIME); }
 
 namespace {
 
-constexpr std::chrono::nanoseconds kShortSlice = std::chrono::microseconds(200);
+constexpr std::chrono::nanoseconds kShortSlice = std::chrono::microseconds(100);
 
-thread_local std::chrono::nanoseconds slice_end = std::chrono::nanoseconds::max();
+thread_local std::chrono::nanoseconds next_offer = std::chrono::nanoseconds::max();
 
 // See sched_setattr(2). The C library declares it only from glibc 2.41 on.
 struct SchedulingAttributes {
@@ -75,22 +75,23 @@ struct SchedulingAttributes {
 
 }  // namespace
 
-// A yield forfeits the rest of the kernel's slice, so that must be as short, or a busy machine
-// would starve the thread. Kernels before 6.12 ignore the request.
+// Kernels before 6.12 keep their usual slice. musl has no sched_getscheduler.
 void UseShortSlices() {
   const int nice = ::getpriority(PRIO_PROCESS, 0);
   // SCHED_FLAG_RESET_ON_FORK gives new threads the usual slice, but would undo a raised priority.
   const SchedulingAttributes attributes{.flags = nice >= 0 ? 1U : 0U, .nice = nice};
-  if (::sched_getscheduler(0) == SCHED_OTHER &&
-      ::syscall(SYS_sched_setattr, 0, &attributes, 0) == 0) {
-    slice_end = {};
+  if (::syscall(SYS_sched_getscheduler, 0) == SCHED_OTHER) {
+    ::syscall(SYS_sched_setattr, 0, &attributes, 0);
   }
+  next_offer = {};
 }
 
+// Reading the thread's CPU time makes the scheduler notice a slice that has ended. sched_yield
+// would also forfeit the next one, and so cut the thread's share of a busy CPU.
 void OfferCpu() {
-  if (slice_end != std::chrono::nanoseconds::max() && TimeSinceBoot() >= slice_end) {
-    ::sched_yield();
-    slice_end = TimeSinceBoot() + kShortSlice;
+  if (next_offer != std::chrono::nanoseconds::max() && TimeSinceBoot() >= next_offer) {
+    ReadClock(CLOCK_THREAD_CPUTIME_ID);
+    next_offer = TimeSinceBoot() + 2 * kShortSlice;
   }
 }
 

@@ -15,8 +15,8 @@ void LowerPriorityOfThisThread();
 
 // Linux often lets a running thread keep its CPU until the next timer tick, up to 4 ms, even at low
 // priority. A request passes through several threads, so one in a hundred would wait for that.
-// Long computations therefore call OfferCpu between small steps. It yields a few times in a
-// millisecond on threads that have called UseShortSlices, and otherwise does nothing.
+// Long computations therefore call OfferCpu between small steps. It acts a few times in a
+// millisecond on threads that have called UseShortSlices, and leaves their share of the CPU alone.
 void UseShortSlices();
 void OfferCpu();
 
