@@ -33,7 +33,7 @@ class DeferralScope {
   DeferralScope& operator=(const DeferralScope&) = delete;
 
   // Adds the work to this thread's innermost scope, unless it already waits there. Returns false if
-  // there is no scope.
+  // there is no scope. A shared_ptr must own the work.
   template <typename Work>
   static bool Defer(Work& work) {
     if (innermost_ == nullptr) {
@@ -41,7 +41,7 @@ class DeferralScope {
     }
     ++innermost_->requests_;
     if (!innermost_->Contains(work)) {
-      innermost_->work_.emplace_back(work.shared_from_this(), &work);
+      innermost_->work_.emplace_back(work.weak_from_this().lock(), &work);
     }
     return true;
   }

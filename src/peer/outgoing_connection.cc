@@ -7,6 +7,7 @@
 
 #include <asio/post.hpp>
 
+#include <tuple>
 #include <utility>
 
 #include "peer/peer_link.h"
@@ -182,7 +183,7 @@ void OutgoingConnection::Close() {
 
 void OutgoingConnection::End(const ConnectionEnd& end) {
   if (std::exchange(is_open_, false)) {
-    writer_->Close();
+    std::ignore = writer_->Close();  // `end` already has the cause.
     core_.stats.Update(
         [this](PeerTransportStatistics& all) { --all.OutgoingOpen(hello_.channel); });
   }

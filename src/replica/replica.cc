@@ -170,6 +170,10 @@ void Replica::Dispatch() {
     }
   }
   dispatching_.clear();
+  DispatchRequests();
+}
+
+void Replica::DispatchRequests() {
   for (RequestInbox::Request& request : requests_->Take()) {
     if (const auto* write = std::get_if<RequestInbox::Write>(&request)) {
       const auto route = write->may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal;
@@ -364,7 +368,10 @@ void Replica::LinkProgressed(NodeId peer) {
 }
 
 void Replica::GiveUpWaiting() {
-  Enqueue([this] { driver_->GiveUpWaiting(); });
+  Enqueue([this] {
+    DispatchRequests();  // They may be older than this call.
+    driver_->GiveUpWaiting();
+  });
 }
 
 void Replica::OnStoreChanged(const StateMachine& machine) {

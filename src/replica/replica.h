@@ -70,7 +70,7 @@ class Replica final : private DriverHost {
 
   // Callbacks run exactly once, in a turn on any thread, and must be quick. The command's views
   // must stay valid until then. A follower forwards the command if `may_forward`, and otherwise
-  // replies kNotLeader.
+  // replies kNotLeader. Only commands from one thread reach the driver in order.
   void Submit(const Command& command, bool may_forward, CommandWaiter& waiter);
   void Submit(const Command& command, bool may_forward, CommandCallback reply) {
     Submit(command, may_forward, NewWaiter(std::move(reply)));
@@ -160,6 +160,7 @@ class Replica final : private DriverHost {
   void EnqueueRead(const ReadCallback& reply, std::optional<std::uint64_t> age_ms_max);
   // Hands the queued inputs to the driver.
   void Dispatch() FIRN_EXCLUDES(mutex_);
+  void DispatchRequests();
   void DispatchRead(ReadCallback reply, std::optional<std::uint64_t> age_ms_max);
   void Run();
   // Only the task ticks, because a tick uses files.

@@ -2,7 +2,7 @@
 //
 // Clients' commands and reads on their way to the driver. Each thread has its own queue, which it
 // publishes at the end of its DeferralScope. So event loops share no lock for a request, and a turn
-// on another thread does not split the batch that a loop is gathering. Thread-safe.
+// on another thread rarely splits the batch that a loop is gathering. Thread-safe.
 #pragma once
 
 #include <atomic>
