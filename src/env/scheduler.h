@@ -87,7 +87,7 @@ class Scheduler {
   // Returns false if none is idle. The caller must be able to do all steps itself, and `step` may
   // be called after the caller is gone. `work` is the caller's, kLong for the program's threads.
   virtual bool OfferWork(Lane::Work work, std::function<bool()> step) = 0;
-  // Marks a point in a long task at which a simulation may run other tasks. Hold no mutex.
+  // Marks a point in a long task at which other tasks or threads may run. Hold no mutex.
   virtual void Yield() {}
 
   // Runs `task` every `interval` until cancelled. Missed ticks are skipped. Timer tasks share one

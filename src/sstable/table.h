@@ -70,7 +70,7 @@ class Table : public std::enable_shared_from_this<Table> {
   Result<Found> Search(const Lookup& lookup, std::optional<Block::Range> near,
                        ReadContext& read_context, TableReadTrace& trace) const;
   // Optional before step 2. Returns whether the key passes the filter, and if so prefetches its
-  // block if cached. It narrows `near`, so that step 2 need not search the index again.
+  // block if cached. It narrows `near`, so that Search need not search the index again.
   bool PrefetchBlock(const Lookup& lookup, std::optional<Block::Range>& near) const;
   // A cheaper step 1 for a table that is unlikely to hold the key.
   [[gnu::always_inline]] void PrefetchFilter(const Lookup& lookup) const {
