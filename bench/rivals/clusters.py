@@ -127,7 +127,7 @@ class FirnCluster(Cluster):
                                                   self._read_page(server, "/metrics")):
                 for series in {name, name + labels}:
                     nodes[-1][series] += float(value)
-        return nodes
+        return [dict(node) for node in nodes]  # A missing name must not read as 0.
 
     @property
     def has_new_member(self) -> bool:
