@@ -84,6 +84,9 @@ def puts_beside_compactions(load: DocumentLoad, seconds: float) -> Figures:
         load.step(seconds, request("put"))
         at_rest.append(load.last_histogram)
     list(load.load(seconds))
+    for _ in range(IDLE_STEPS_MAX):  # Puts would keep the nodes from starting at rest.
+        if is_compacting(load.step(seconds, request("get"))):
+            break
     steps: list[Figures] = []
     idle_steps = 0
     for _ in range(COMPACTING_STEPS_MAX):
