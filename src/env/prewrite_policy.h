@@ -56,6 +56,8 @@ class PrewritePolicy {
   static constexpr std::uint64_t kSyncsPerFill = 128;
   static constexpr std::uint64_t kFillBytesMin = 64 << 10;
   static constexpr std::uint64_t kFillBytesMax = 1 << 20;
+  // Syncs may become much smaller before the fill is used up.
+  static constexpr std::uint64_t kPieceBytesMax = 16 << 10;
 
   ZeroFill Decide(std::uint64_t record_end) {
     const std::uint64_t syncs = syncs_.exchange(0, std::memory_order_relaxed);
@@ -71,7 +73,8 @@ class PrewritePolicy {
     // A sync may write whole folios, so they must be small compared with it.
     return {.begin = std::min<std::uint64_t>(SystemPageUp(record_end), limit_),
             .end = std::min(sample_end_, limit_),
-            .piece_bytes = std::bit_floor(SystemPageUp(bytes_per_sync / 2 + 1))};
+            .piece_bytes =
+                std::bit_floor(SystemPageUp(std::min(bytes_per_sync / 2 + 1, kPieceBytesMax)))};
   }
 
   const std::uint64_t limit_;

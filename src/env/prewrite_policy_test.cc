@@ -27,6 +27,7 @@ struct JournaledSegment {
     if (fill.begin < fill.end) {
       EXPECT_GE(fill.begin, std::max(end, written_end));
       EXPECT_LE(fill.end, std::min(kCapacity, fill.begin + (1 << 20)));
+      EXPECT_LE(fill.piece_bytes, SystemPageUp(16 << 10));
       zero_bytes += fill.end - fill.begin;
     }
     written_end = std::max<std::uint64_t>({written_end, SystemPageUp(end), fill.end});
