@@ -24,7 +24,7 @@ namespace firn {
 struct Lane {
   // Decides the priority of the lane, and which lanes may share threads.
   enum class Work : std::uint8_t {
-    kShort,       // Tasks that end soon.
+    kShort,       // Tasks that end soon, or mostly sleep.
     kLong,        // Long tasks that someone waits for.
     kUrgent,      // Like kLong, while the program is held back by it and needs no CPU.
     kBackground,  // Long tasks at low priority.

@@ -7,8 +7,10 @@
 
 namespace firn {
 
-// Ticks, and the turns that no guest runs: one task for the replica's whole lifetime.
-inline constexpr Lane kReplicaLane{"firn-replica", Lane::Work::kLong};
+// Ticks, and the turns that no guest runs: one task for the replica's whole lifetime. Like an event
+// loop it mostly sleeps, so it is no long work, which would take a helper from compactions for
+// good.
+inline constexpr Lane kReplicaLane{"firn-replica"};
 // Applies committed entries, which may wait for the store's disk.
 inline constexpr Lane kApplyLane{"firn-apply"};
 // Loads the rows that entries will read once they are committed.
