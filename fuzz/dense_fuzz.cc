@@ -77,6 +77,11 @@ std::optional<std::string> CheckPage(std::string_view bytes, const firn::PhraseT
     FIRN_CHECK(is_decoded ? text && std::ranges::equal(text->bytes, value)
                           : !text || text->has_void_code || text->bytes.size() != value.size(),
                i);
+    std::vector<char> start(firn::BytesToDecode(*page, i, true));
+    const bool has_start = firn::DecodeValue(*page, i, table, start).has_value();
+    FIRN_CHECK(!is_decoded || (has_start ? std::equal(start.begin(), start.end(), value.begin())
+                                         : text->has_void_code),
+               i);
     is_intact &= is_decoded;
     block.append(value.begin(), value.end());
   }

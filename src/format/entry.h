@@ -77,6 +77,8 @@ struct Lookup {
   SequenceNumber sequence;
   SequenceNumber reader;  // Determines which range tombstones are visible.
   std::uint64_t hash;
+  // Lets a source omit the value, except for its expiry time. Operands stay whole.
+  bool skips_value = false;
 };
 
 // The newest version that one source holds for a lookup.

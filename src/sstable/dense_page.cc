@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "format/expiry.h"
 
 namespace firn {
 namespace {
@@ -41,10 +42,12 @@ class Codes {
   }
   const char* at(std::uint32_t position) const { return codes_ + position * kCodeBytes; }
 
-  // Decodes the codes in [begin, end), and returns whether they exactly fill `out`.
-  bool Decode(std::uint32_t begin, std::uint32_t end, const PhraseTable& table,
-              std::span<char> out) const {
+  // Decodes the codes in [begin, end), and returns their size. SIZE_MAX if they are malformed or
+  // do not fit.
+  std::size_t Decode(std::uint32_t begin, std::uint32_t end, const PhraseTable& table,
+                     std::span<char> out) const {
     std::array<PhraseCode, kCodesPerBatch * kRunLengthMax> phrases;
+    const std::size_t room = out.size();
     for (std::uint32_t position = begin; position < end;) {
       PhraseCode* next = phrases.data();
       std::uint32_t is_bad = 0;
@@ -61,11 +64,23 @@ class Codes {
       }
       const std::size_t bytes = table.Decode({phrases.data(), next}, out);
       if (is_bad >> 31 != 0 || bytes > out.size()) {
-        return false;
+        return SIZE_MAX;
       }
       out = out.subspan(bytes);
     }
-    return out.empty();
+    return room - out.size();
+  }
+
+  // Fills `out` with the expiry time of value i. Each code yields at least one byte.
+  bool DecodeExpiry(std::uint32_t i, const PhraseTable& table, std::span<char> out) const {
+    std::array<char, kExpiryBytes * kRunLengthMax * kPhraseBytesMax> text;
+    const std::uint32_t end = std::min(start(i + 1), start(i) + std::uint32_t{kExpiryBytes});
+    const std::size_t bytes = Decode(start(i), end, table, text);
+    if (bytes < out.size() || bytes > text.size()) {
+      return false;
+    }
+    std::copy_n(text.begin(), out.size(), out.begin());
+    return true;
   }
 
  private:
@@ -94,10 +109,22 @@ Result<Block> ParseDensePage(std::string_view page, std::size_t raw_bytes) {
   return block;
 }
 
+std::size_t BytesToDecode(const Block& page, std::uint32_t i, bool skips_value) {
+  const std::size_t bytes = page.ValueBytes(i);
+  if (!skips_value || page.kind(i) == Kind::kMerge) {
+    return bytes;
+  }
+  return HasExpiry(page.kind(i)) ? std::min(bytes, kExpiryBytes) : 0;
+}
+
 Result<void> DecodeValue(const Block& page, std::uint32_t i, const PhraseTable& phrases,
                          std::span<char> out) {
   const Codes codes(page);
-  if (!codes.Decode(codes.start(i), codes.start(i + 1), phrases, out)) [[unlikely]] {
+  const bool is_decoded =
+      out.size() == page.ValueBytes(i)
+          ? codes.Decode(codes.start(i), codes.start(i + 1), phrases, out) == out.size()
+          : out.empty() || codes.DecodeExpiry(i, phrases, out);
+  if (!is_decoded) [[unlikely]] {
     return BadPage("the codes of entry " + std::to_string(i) + " do not yield its value");
   }
   return {};

@@ -34,7 +34,9 @@ Result<Block> ParseDensePage(std::string_view page, std::size_t raw_bytes);
 
 // These take the result of ParseDensePage, and trust none of its codes. They fail with kCorruption.
 
-// `out` must have the size of value i.
+// How much of value i a read needs. One that skips values needs only expiry times and operands.
+std::size_t BytesToDecode(const Block& page, std::uint32_t i, bool skips_value);
+// `out` must have the size that BytesToDecode returns.
 Result<void> DecodeValue(const Block& page, std::uint32_t i, const PhraseTable& phrases,
                          std::span<char> out);
 // `raw` must have the size of the block.

@@ -110,6 +110,31 @@ TEST_F(DenseTable, MayHoldNoValueBytes) {
   }
 }
 
+TEST_F(DenseTable, AReadOfKeysDecodesOnlyExpiryTimesAndOperands) {
+  for (const auto& [kind, bytes] : std::map<Kind, std::size_t>{
+           {Kind::kPut, 0}, {Kind::kPutWithExpiry, 8}, {Kind::kMerge, SIZE_MAX}}) {
+    Entries entries = Records(random_, 100);
+    for (OwnedEntry& entry : entries) {
+      entry.kind = kind;
+    }
+    entries[1].value = "12345678";
+    entries[2].value = RandomBytes(random_, 9, 256);
+    Write(entries, Dense(Compression::kDense));
+    const auto probed = Open(MakeCache(4 << 20, false));
+    Table::Cursor cursor(Open(MakeCache(4 << 20, false)), kSequenceMax);
+    cursor.SkipValues();
+    for (const OwnedEntry& entry : entries) {
+      cursor.Seek(entry.key);
+      ASSERT_EQ(cursor.value(), entry.value.substr(0, bytes));
+      Lookup lookup(entry.key, kSequenceMax);
+      lookup.skips_value = true;
+      ReadContext read_context;
+      TableReadTrace trace;
+      ASSERT_EQ(probed->Find(lookup, read_context, trace).value()->value, cursor.value());
+    }
+  }
+}
+
 TEST_F(DenseTable, AValueThatIsTooLargeForAPageGetsLz4) {
   Entries entries = Records(random_, 2);
   entries[0].value = RandomRecord(random_, 65'535);

@@ -182,16 +182,16 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
     return Found{};
   }
   if (block->is_page()) [[unlikely]] {
-    return DecodeFound(*block, number, entry, read_context);
+    return DecodeFound(*block, number, entry, lookup.skips_value, read_context);
   }
   return Found{block->block().state(entry)};
 }
 
 [[gnu::noinline]] Result<Found> Table::DecodeFound(const CachedBlock& page, std::uint32_t number,
-                                                   std::uint32_t entry,
+                                                   std::uint32_t entry, bool skips_value,
                                                    ReadContext& read_context) const {
   const Block& keys = page.block();
-  if (read_context.fill_cache() && page.TakeUses() &&
+  if (!skips_value && read_context.fill_cache() && page.TakeUses() &&
       cache_->Accepts(CachedBlock::ChargeFor(index_.extent(number).raw_bytes))) {
     // Making room collects epochs, which may close files. So a read that must not wait gives up,
     // and leaves the page due for its repetition.
@@ -204,7 +204,11 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
     read_context.KeepBlock(std::move(block));
     return Found{state};
   }
-  auto value = CachedBlock::Make(keys.ValueBytes(entry), CachedBlock::Use::kOneRead);
+  const std::size_t bytes = BytesToDecode(keys, entry, skips_value);
+  if (skips_value && bytes == 0) {
+    return Found({keys.sequence(entry), keys.kind(entry), ""});
+  }
+  auto value = CachedBlock::Make(bytes, CachedBlock::Use::kOneRead);
   const std::span<char> room = value->room();
   FIRN_TRY(DecodeValue(keys, number, entry, room));
   const KeyState state{keys.sequence(entry), keys.kind(entry), {room.data(), room.size()}};
@@ -239,7 +243,7 @@ Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t numbe
     reader_.ReadAhead(extent, order == ReadContext::Order::kForward);
   }
   const bool fill_cache = read_context.fill_cache() && !read_context.caches_only_metadata();
-  BlockReader::Purpose purpose = PurposeOf(extent, fill_cache);
+  BlockReader::Purpose purpose = PurposeOf(extent, fill_cache, lookup.skips_value);
   if (purpose.use != CachedBlock::Use::kCache &&
       properties().entry_count != properties().block_count) {
     purpose.lookup = &lookup;
@@ -258,11 +262,12 @@ Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t numbe
                order == ReadContext::Order::kRandom ? BlockCache::kWarm : BlockCache::kCold);
 }
 
-BlockReader::Purpose Table::PurposeOf(const table_format::BlockExtent& extent,
-                                      bool fill_cache) const {
+BlockReader::Purpose Table::PurposeOf(const table_format::BlockExtent& extent, bool fill_cache,
+                                      bool skips_values) const {
   std::size_t charge = CachedBlock::ChargeFor(std::max(extent.raw_bytes, extent.stored_bytes));
-  const bool keeps_page = phrases() != nullptr &&
-                          !(fill_cache && cache_->HasSpareRoom(charge) && cache_->Accepts(charge));
+  const bool keeps_page =
+      phrases() != nullptr &&
+      (skips_values || !fill_cache || !cache_->HasSpareRoom(charge) || !cache_->Accepts(charge));
   charge = keeps_page ? CachedBlock::ChargeFor(extent.stored_bytes) : charge;
   const bool is_admitted = fill_cache && cache_->Admits(Mix64(id(), extent.offset), charge);
   return {.use = is_admitted ? CachedBlock::Use::kCache : CachedBlock::Use::kOneRead,

@@ -135,13 +135,14 @@ class Table : public std::enable_shared_from_this<Table> {
   Result<BlockReference> PinBlock(const Lookup& lookup, std::uint32_t number,
                                   ReadContext& read_context, TableReadTrace& trace) const;
   Result<Found> DecodeFound(const CachedBlock& page, std::uint32_t number, std::uint32_t entry,
-                            ReadContext& read_context) const;
+                            bool skips_value, ReadContext& read_context) const;
   Result<void> DecodeValue(const Block& page, std::uint32_t number, std::uint32_t entry,
                            std::span<char> out) const;
   // Replaces a cached page by its block, and returns that. Do not call under an EpochGuard.
   Result<BlockReference> Promote(std::uint32_t number, const CachedBlock& page) const;
   // Decides before a block is loaded whether it will be cached, and in which form.
-  BlockReader::Purpose PurposeOf(const table_format::BlockExtent& extent, bool fill_cache) const;
+  BlockReader::Purpose PurposeOf(const table_format::BlockExtent& extent, bool fill_cache,
+                                 bool skips_values) const;
   // Caches a block that was loaded for the cache, and otherwise notes its rejection.
   BlockReference Offer(std::uint32_t number, BlockReference loaded,
                        BlockCache::Temperature temperature) const;

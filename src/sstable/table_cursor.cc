@@ -88,7 +88,7 @@ std::string_view Table::Cursor::DecodeValue(std::uint32_t position) const {
     values_ = std::make_unique_for_overwrite<char[]>(kPageValueBytesMax);
   }
   const std::span value(values_.get() + block_->ValueOffset(position),
-                        block_->ValueBytes(position));
+                        BytesToDecode(*block_, position, skips_values_));
   if (position != decoded_position_) {
     if (Result<void> decoded = table_->DecodeValue(*block_, number_, position, value); !decoded) {
       status_ = std::move(decoded);
@@ -201,7 +201,7 @@ void Table::Cursor::RequestBlock() {
       MayHoldLargeValue(extent)) {
     return;
   }
-  const BlockReader::Purpose purpose = table_->PurposeOf(extent, fill_cache_);
+  const BlockReader::Purpose purpose = table_->PurposeOf(extent, fill_cache_, skips_values_);
   if (auto loaded = table_->reader_.Load(extent, OnMiss::kRequest, purpose)) {
     read_early_ = *std::move(loaded);  // The seek reports errors.
   }
@@ -305,7 +305,7 @@ Result<BlockReference> Table::Cursor::Fetch(std::uint32_t number, Move move) {
       cached->MarkUsed();
       read_early_ = {};  // Another thread may have cached the block since.
     }
-    if (cached->is_page() && fill_cache_) {
+    if (cached->is_page() && fill_cache_ && !skips_values_) {
       cached->MarkUsed(kUsesPerVisit);
       return cached->TakeUses() ? table_->Promote(number, *cached) : std::move(cached);
     }
@@ -348,7 +348,7 @@ Result<BlockReference> Table::Cursor::Load(std::uint32_t number, Move move) {
   }
   BlockReference loaded = std::exchange(read_early_, {});
   if (!loaded) {
-    const BlockReader::Purpose purpose = table_->PurposeOf(extent, fill_cache_);
+    const BlockReader::Purpose purpose = table_->PurposeOf(extent, fill_cache_, skips_values_);
     FIRN_TRY_ASSIGN(loaded, window_.Holds(extent)
                                 ? reader.Unpack(extent, window_.Stored(extent), purpose)
                                 : reader.Load(extent, OnMiss::kWait, purpose));

@@ -56,6 +56,9 @@ class Table::Cursor {
         fill_cache_(fill_cache),
         leaves_values_out_(large_values == LargeValues::kDeferred) {}
 
+  // From now on no page is expanded, and values may be omitted as for Lookup::skips_value.
+  void SkipValues() { skips_values_ = true; }
+
   void SeekToFirst();
   void SeekToLast();
   void Seek(std::string_view key);
@@ -179,6 +182,7 @@ class Table::Cursor {
   const Table* table_;
   SequenceNumber as_of_;
   bool fill_cache_;
+  bool skips_values_ = false;
   bool leaves_values_out_ = false;
   bool value_is_deferred_ = false;
   bool simple_ = false;

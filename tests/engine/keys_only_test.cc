@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads that need only keys read no blob file. The model and differential tests compare their
-// answers with those of other reads.
+// Reads that need only keys read no blob file and expand no page. The model and differential tests
+// compare their answers with those of other reads.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -12,6 +12,7 @@
 
 #include "engine/cost_meter.h"
 #include "engine/engine_testing.h"
+#include "engine/similar_values.h"
 
 namespace firn::keys_only_test {
 namespace {
@@ -136,6 +137,54 @@ TEST_F(KeysOnly, ATransactionSeesItsWritesAndValidatesItsReads) {
   expires.Put("seen", expires.Contains("expiring").value() ? "yes" : "no");
   test_.SetWallClockError(seconds(100));
   EXPECT_EQ(expires.Commit().error().code, ErrorCode::kConflict);
+}
+
+TEST(KeysOfDenseTables, AreReadWithoutExpandingAPage) {
+  constexpr std::uint64_t kRows = 200;
+  constexpr std::size_t kRowBytes = 7000;
+  TestEngine test;
+  test.Open({}).value();
+  std::vector<std::string> keys;
+  for (std::uint64_t row = 0; row < kRows; ++row) {
+    test.Handle()
+        .Put(keys.emplace_back(std::to_string(1000 + row)),
+             SimilarValue(row, kRowBytes, {.seed = 1, .words = 400}),
+             {.expire_after = row % 2 == 0 ? std::optional(seconds(100)) : std::nullopt})
+        .value();
+  }
+  test.engine().CompactRange({}).value();
+  test.Close().value();
+  Options options;
+  options.auto_compaction = false;
+  test.Open(options).value();
+  Database database = test.Handle();
+  for (std::uint64_t row = 0; row < kRows; row += 3) {
+    database.Append(keys[row], "x").value();
+  }
+  const std::vector<std::string_view> all(keys.begin(), keys.end());
+  Transaction transaction = database.Begin();
+  ASSERT_TRUE(database.Contains(keys[1]).value());
+  ASSERT_EQ(transaction.Count().value(), kRows);
+  const std::uint64_t cached = database.GetStatistics().cache_bytes;
+  EXPECT_LT(cached, kRows * kRowBytes / 2);
+
+  for (int pass = 0; pass < 70; ++pass) {  // Enough to make every page hot.
+    ASSERT_EQ(database.Count().value(), kRows);
+    ASSERT_EQ(database.MultiContains(all).value(), std::vector<bool>(kRows, true));
+    ASSERT_TRUE(database.Contains(keys[2]).value() && transaction.Contains(keys[3]).value());
+  }
+  EXPECT_EQ(database.GetStatistics().cache_bytes, cached);
+  Transaction validated = database.Begin();
+  ASSERT_EQ(validated.Count({.lower = "1"}).value(), kRows);
+  validated.Put("2", "");
+  database.Put("0", "makes the validation read tables").value();
+  database.Flush().value();
+  validated.Commit().value();
+  EXPECT_LT(database.GetStatistics().cache_bytes, cached + 10 * kRowBytes);
+
+  test.SetWallClockError(seconds(100));
+  EXPECT_EQ(database.Count({.prefix = "1"}).value(), kRows / 2);
+  EXPECT_FALSE(database.Contains(keys[2]).value());
 }
 
 }  // namespace

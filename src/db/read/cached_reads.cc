@@ -74,7 +74,7 @@ class ReadPath::CachedReadCall {
     for (std::span rest(batch_.reads); !rest.empty(); rest = rest.subspan(group.size())) {
       group.clear();
       for (const KeyRead& read : rest.first(std::min(rest.size(), kReadsAtOnce))) {
-        group.emplace_back(view, Lookup(read.key.In(batch_.keys), batch_.sequence));
+        group.emplace_back(view, LookupFor(read.key.In(batch_.keys), batch_.sequence, read.mode));
       }
       if (const Outcome outcome = ReadGroup(view, group, rest); outcome != Outcome::kRead) {
         return outcome;

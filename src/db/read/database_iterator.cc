@@ -71,7 +71,7 @@ Result<bool> DatabaseIterator::LoadOwnValue(bool forward) {
   if (state.kind == Kind::kMerge) {
     ReadContext read_context;
     read_context.SetOwner(setup_->hold.view.get());
-    const Lookup lookup(merge_->key(), setup_->sequence);
+    const Lookup lookup = LookupFor(merge_->key(), setup_->sequence, mode_);
     const ValueContext context{.merges = setup_->merges, .now = setup_->now, .mode = mode_};
     FIRN_TRY_ASSIGN(MergeResult value,
                     MergedValue(*setup_->hold.view, {lookup, state}, context, read_context));

@@ -62,7 +62,10 @@ class DatabaseIterator final : public IteratorHandle {
   // Records in `reads` which keys the iterator passes. Call before the first seek.
   void TrackReads(std::shared_ptr<ReadSet> reads) { reads_ = std::move(reads); }
 
-  void SkipValues() { mode_ = ReadMode::kKeysOnly; }
+  void SkipValues() {
+    mode_ = ReadMode::kKeysOnly;
+    merge_->SkipValues();
+  }
 
   void SeekToFirst() {
     Move<true>([this](MergingCursor& merge) {

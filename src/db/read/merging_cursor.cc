@@ -147,6 +147,14 @@ void MergingCursor::FindPrefix() {
   tree_.Rebuild();
 }
 
+void MergingCursor::SkipValues() {
+  for (MergeSource& source : sources_) {
+    if (RunCursor* run = source.run()) {
+      run->SkipValues();
+    }
+  }
+}
+
 void MergingCursor::SeekToFirst() { Seek(bounds_.lower); }
 
 void MergingCursor::SeekToLast() {

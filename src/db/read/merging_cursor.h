@@ -115,6 +115,9 @@ class MergingCursor {
   MergingCursor(const MergingCursor&) = delete;
   MergingCursor& operator=(const MergingCursor&) = delete;
 
+  // See Table::Cursor.
+  void SkipValues();
+
   // See VisibleCursor. Yields tombstones. Seeks are clamped to the bounds.
   void SeekToFirst();
   void SeekToLast();

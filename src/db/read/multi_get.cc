@@ -27,7 +27,8 @@ Result<ReadPath::MultiGetCall::Values> ReadPath::MultiGetCall::Run(
   for (std::size_t first = 0; first < end_; first += kReadsAtOnce) {
     reads.clear();
     for (std::size_t i = first; i < std::min(end_, first + kReadsAtOnce); ++i) {
-      reads.emplace_back(view_, Lookup(keys[i], sequences[std::min(i, sequences.size() - 1)]));
+      reads.emplace_back(view_,
+                         LookupFor(keys[i], sequences[std::min(i, sequences.size() - 1)], mode_));
     }
     for (PointRead& read : reads) {
       read.PrefetchBlocks();

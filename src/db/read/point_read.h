@@ -23,6 +23,12 @@
 
 namespace firn {
 
+inline Lookup LookupFor(std::string_view key, SequenceNumber as_of, ReadMode mode) {
+  Lookup lookup(key, as_of);
+  lookup.skips_value = mode == ReadMode::kKeysOnly;
+  return lookup;
+}
+
 // One point read, split into prefetch steps and a lookup so that several reads can overlap their
 // cache misses. `view` and the key must outlive it.
 class PointRead {

@@ -84,7 +84,7 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, R
     view = snapshot.view() != nullptr ? snapshot.view().get() : view;
   }
   read_context.SetOwner(view);
-  const Lookup lookup(key, sequence);
+  const Lookup lookup = LookupFor(key, sequence, mode);
   Result<Found> found = FindNewest(*view, lookup, read_context, trace);
   bool exists = found.has_value() && found->has_value();
   if (exists && (**found).kind != Kind::kPut) [[unlikely]] {
@@ -251,7 +251,7 @@ Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string
   ReadContext read_context;
   read_context.SetOwner(&view);
   ReadTrace trace;
-  Lookup lookup(key, kSequenceMax);
+  Lookup lookup = LookupFor(key, kSequenceMax, mode);
   lookup.reader = as_of;
   FIRN_TRY_ASSIGN(const Found newest,
                   WithLoadedValue(view, FindWithOwnWrites(view, lookup, read_context, trace), mode,

@@ -43,7 +43,8 @@ class ConflictChecker {
   }
 
   Result<void> CheckKey(std::string_view key) const {
-    FIRN_TRY_ASSIGN(const SequenceNumber written, LastWriteTo(Lookup(key, kSequenceMax)));
+    FIRN_TRY_ASSIGN(const SequenceNumber written,
+                    LastWriteTo(LookupFor(key, kSequenceMax, ReadMode::kKeysOnly)));
     return written > snapshot_ ? Conflict() : Result<void>();
   }
 
@@ -60,7 +61,7 @@ class ConflictChecker {
       recent.frozen_newest_first = view_.frozen_newest_first;
     }
     recent.version = reads_tables_ ? view_.version : std::make_shared<const Version>();
-    MergingCursor cursor(recent, bounds, {.as_of = kSequenceMax, .fill_cache = true});
+    MergingCursor cursor(recent, bounds, {.as_of = kSequenceMax, .skips_values = true});
     for (cursor.SeekToFirst(); cursor.valid();) {
       if (ignores_deletes && cursor.kind() == Kind::kDelete) {
         cursor.NextOverTombstones();

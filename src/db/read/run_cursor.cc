@@ -35,7 +35,7 @@ bool RunCursor::EnterPartition(std::size_t index, OnMiss on_miss) {
   cursor_.reset();
   if (const Table* whole = file().opened()) {
     // The file keeps the table open, and the run keeps the file.
-    cursor_.emplace(*whole, setup_.as_of, setup_.fill_cache, setup_.large_values);
+    OpenCursor(*whole);
     return true;
   }
   Result<PartitionReference> loaded = file().partitioned()->Load(index, setup_.fill_cache, on_miss);
@@ -48,8 +48,22 @@ bool RunCursor::EnterPartition(std::size_t index, OnMiss on_miss) {
     return false;
   }
   loaded_ = *std::move(loaded);
-  cursor_.emplace(loaded_->table(), setup_.as_of, setup_.fill_cache, setup_.large_values);
+  OpenCursor(loaded_->table());
   return true;
+}
+
+void RunCursor::OpenCursor(const Table& table) {
+  cursor_.emplace(table, setup_.as_of, setup_.fill_cache, setup_.large_values);
+  if (setup_.skips_values) {
+    cursor_->SkipValues();
+  }
+}
+
+void RunCursor::SkipValues() {
+  setup_.skips_values = true;
+  if (cursor_) {
+    cursor_->SkipValues();
+  }
 }
 
 std::size_t RunCursor::PartitionCount() const {

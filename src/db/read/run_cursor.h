@@ -21,11 +21,15 @@ class RunCursor {
   struct Setup {
     SequenceNumber as_of;
     bool fill_cache = true;
+    bool skips_values = false;
     Table::Cursor::LargeValues large_values = Table::Cursor::LargeValues::kLoaded;
   };
 
   // `run` must outlive the cursor.
   RunCursor(const SortedRun& run, const Setup& setup) : run_(&run), setup_(setup) {}
+
+  // See Table::Cursor.
+  void SkipValues();
 
   // See VisibleCursor.
   void SeekToFirst();
@@ -85,6 +89,7 @@ class RunCursor {
   const TableFile& file() const { return *run_->tables()[table_]; }
   bool EnterTable(std::size_t index);
   bool EnterPartition(std::size_t index, OnMiss on_miss = OnMiss::kWait);
+  void OpenCursor(const Table& table);
   void AwaitPartition(const SeekTarget& target);
   bool FinishPreparing(const SeekTarget& target);
   std::size_t PartitionCount() const;
