@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "base/printable.h"
 #include "engines.h"
 #include "record_set.h"
 
@@ -47,13 +48,21 @@ class VerifiedStore {
     engine_->Put(set_[record].key, value, /*sync=*/false);
     versions_[record].store(version, std::memory_order_release);
   }
-  // Writes the record's value under a key that directly follows its own.
+  // Writes the record's value under a key that directly follows its own. Skips a record whose
+  // successor extends its key by a zero byte, because the new key might not sort between the two.
   void Insert(std::size_t record, std::uint64_t number) {
+    while (record + 1 < set_.size() && ExtendsByZeroByte(set_[record + 1].key, set_[record].key)) {
+      ++record;
+    }
     engine_->Put(set_[record].key + '\0' + std::to_string(number), set_[record].value,
                  /*sync=*/false);
   }
 
  private:
+  static bool ExtendsByZeroByte(std::string_view key, std::string_view prefix) {
+    return key.starts_with(prefix) && key.substr(prefix.size()).starts_with('\0');
+  }
+
   class Verifier final : public Visitor {
    public:
     Verifier(const RecordSet& set, std::size_t first, std::uint32_t version_min)
@@ -63,8 +72,8 @@ class VerifiedStore {
       // A get passes the key that it was given, which needs no comparison.
       if (next_ < set_.size() && (key.data() == set_[next_].key.data() || key == set_[next_].key)) {
         ++next_;
-      } else if (entries_ == 0 || !key.starts_with(set_[next_ - 1].key + '\0')) {
-        throw std::runtime_error("unexpected key " + std::string(key));
+      } else if (entries_ == 0 || !ExtendsByZeroByte(key, set_[next_ - 1].key)) {
+        throw std::runtime_error("unexpected key " + Printable(key));
       }
       ++entries_;
       const Record& record = set_[next_ - 1];
@@ -74,12 +83,12 @@ class VerifiedStore {
         value.remove_suffix(sizeof version);
       }
       if (Hash64(value) != record.value_hash || version < version_min_) {
-        throw std::runtime_error("wrong or stale value of " + record.key);
+        throw std::runtime_error("wrong or stale value of " + Printable(record.key));
       }
     }
     void ExpectEntries(std::size_t entries) const {
       if (entries_ < entries) {
-        throw std::runtime_error("missing key " + set_[next_].key);
+        throw std::runtime_error("missing key " + Printable(set_[next_].key));
       }
     }
 

@@ -8,9 +8,13 @@ import subprocess
 from pathlib import Path
 
 
+def write_set(path: Path, records: list[tuple[bytes, bytes]]) -> None:
+    path.write_bytes(b"".join(struct.pack("<I", len(f)) + f for record in records for f in record))
+
+
 def run(folder: Path, *flags: str, keys: int = 100) -> subprocess.CompletedProcess[str]:
-    fields = [f for i in range(100) for f in (b"key%d" % (i % keys), b"%05d" % i * 10 * i)]
-    (folder / "tiny.bin").write_bytes(b"".join(struct.pack("<I", len(f)) + f for f in fields))
+    write_set(folder / "tiny.bin",
+              [(b"key%d" % (i % keys), b"%05d" % i * 10 * i) for i in range(100)])
     return subprocess.run([os.environ["FIRN_BENCH_PROGRAM"], folder, "--data", folder, "--effort",
                            "0", "--repeats", "1", *flags], capture_output=True, text=True)
 
@@ -23,6 +27,15 @@ def test_runs_every_row_on_every_engine(tmp_path: Path) -> None:
     assert "geometric mean (worst)" in result.stdout
     assert "get, disk" not in result.stdout and "settled" not in result.stdout
     assert os.listdir(tmp_path) == ["tiny.bin"]
+
+
+def test_verifies_empty_and_tiny_values_under_binary_keys(tmp_path: Path) -> None:
+    keys = [bytes([first]) + rest for first in range(0, 256, 15)
+            for rest in (b"", b"\0", b"\0\0", b"\0\1", b"\xff")]
+    write_set(tmp_path / "small.bin", [(key, bytes(i % 6)) for i, key in enumerate(keys)])
+    result = run(tmp_path, "--sets", "small")
+    assert result.returncode == 0, result.stderr
+    assert re.search(r"^seek\+10, 5x: us +\d", result.stdout, re.M)
 
 
 def test_selects_rows_and_copies_a_history(tmp_path: Path) -> None:
