@@ -285,7 +285,8 @@ class LevelDbApi : public Engine {
 class RocksEngine final
     : public LevelDbApi<rocksdb::DB, rocksdb::ReadOptions, rocksdb::WriteOptions> {
  public:
-  explicit RocksEngine(const EngineOptions& options) : rewrites_last_level_(!options.real_records) {
+  explicit RocksEngine(const EngineOptions& options)
+      : rewrites_last_level_(options.rewrites_last_level) {
     rocksdb::Options rocks = options.real_records      ? ForRecords(options)
                              : options.default_options ? Tuned(options)
                                                        : Equal(options);

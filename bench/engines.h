@@ -42,6 +42,8 @@ struct EngineOptions {
   std::optional<Tuning> tuning{};
   // With `tuning`: the settings of records/, which README.md lists.
   bool real_records = false;
+  // Without this, RocksDB's CompactAll may only move tables, which keep their sequence numbers.
+  bool rewrites_last_level = true;
   std::optional<std::chrono::milliseconds> sync_interval{};  // For Firn, with `default_options`.
   bool blob_files = false;
   unsigned keyspaces = 0;  // In addition to the database itself. Column families in RocksDB.

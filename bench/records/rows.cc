@@ -24,6 +24,9 @@
 namespace firn::bench {
 namespace {
 
+// In such records, sequence numbers take up to a tenth of RocksDB's space until it rewrites them.
+constexpr std::size_t kSmallRecordBytesMax = 150;
+
 // Takes the thread's number, and returns how many operations it ran.
 using ThreadBody = std::function<std::size_t(unsigned)>;
 
@@ -150,6 +153,7 @@ class RecordRows {
     EngineOptions options = job_.options;
     options.directory = PathOf(phase);
     options.default_options = options.real_records = true;
+    options.rewrites_last_level = set_.mean_bytes() <= kSmallRecordBytesMax;
     options.tuning = memory;
     store_.reset();
     store_.emplace(set_, job_.engine.open(options));
