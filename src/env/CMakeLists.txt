@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(env
-  SOURCES cgroup.cc descriptor_table.cc directory_watch.cc file_calls.cc file_system.cc parallel.cc
-    one_shot_event.cc posix_descriptor.cc posix_direct_file.cc
+  SOURCES alarm.cc cgroup.cc descriptor_table.cc directory_watch.cc file_calls.cc file_system.cc
+    one_shot_event.cc parallel.cc posix_descriptor.cc posix_direct_file.cc
     posix_file_system.cc posix_log_file.cc posix_readable_file.cc thread_calls.cc
     thread_group.cc thread_scheduler.cc two_slot_file.cc url.cc usable_cpus.cc
     volatile_file_system.cc
@@ -13,8 +13,8 @@ if(FIRN_TESTS OR FIRN_FUZZ)
 endif()
 if(FIRN_TESTS)
   firn_test(env_test
-    SOURCES cgroup_test.cc memory_file_system_test.cc owned_lane_test.cc parallel_test.cc
-      posix_file_system_test.cc prewrite_policy_test.cc repeating_task_test.cc
+    SOURCES alarm_task_test.cc cgroup_test.cc memory_file_system_test.cc owned_lane_test.cc
+      parallel_test.cc posix_file_system_test.cc prewrite_policy_test.cc repeating_task_test.cc
       scheduler_test.cc usable_cpus_test.cc
     LINKS firn_env
     CONCURRENT *

@@ -160,6 +160,7 @@ bool SteppedScheduler::FireNextTimer(nanoseconds limit) {
   next->second.due += next->second.interval;
   const std::function<void()> task = next->second.task;
   timer_running_ = true;
+  ++timers_fired_;
   {
     const TimerScope scope;
     task();

@@ -50,6 +50,7 @@ class SteppedScheduler final : public Scheduler {
   unsigned MostAtOnce(Lane lane) { return StateOf(lane).most_running; }
   // The steps of offered work that found something to do.
   std::uint64_t steps_helped() const { return steps_helped_; }
+  std::uint64_t timers_fired() const { return timers_fired_; }
   // The virtual time that has passed inside waits and pauses.
   std::chrono::nanoseconds waited() const { return waited_; }
 
@@ -102,6 +103,7 @@ class SteppedScheduler final : public Scheduler {
   Random random_;
   const unsigned threads_;
   std::uint64_t steps_helped_ = 0;
+  std::uint64_t timers_fired_ = 0;
   unsigned running_ = 0;
   unsigned waits_ = 0;  // Under way.
   std::chrono::nanoseconds waited_{0};
