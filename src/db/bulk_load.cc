@@ -34,6 +34,7 @@ class internal::OpenBulkLoad {
 
   Result<void> Put(std::string_view key, std::string_view value, std::optional<UnixTime> expires) {
     FIRN_TRY(target_.engine->CheckOpen());
+    target_.state.setup.housekeeping->Wake();  // It watches the disk fill.
     if (target_.reserve.IsUpdateDueAfter(key.size() + value.size()) ||
         target_.reserve.refuses_puts()) {
       FIRN_TRY(CheckRoomForLoad(target_));

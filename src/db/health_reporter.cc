@@ -40,6 +40,12 @@ void HealthReporter::ReportChanges() {
   report(uses_.counters.delay_debt_ns, delays_seen_[2], "compactions of deeper levels");
 }
 
+bool HealthReporter::HasUnreportedStalls() const {
+  const WriteCounters& counters = uses_.counters;
+  return delays_seen_ != std::array{counters.delay_memtables_ns.load(),
+                                    counters.delay_level0_ns.load(), counters.delay_debt_ns.load()};
+}
+
 // Readers only note damage, because they must not run the user's callback.
 void HealthReporter::ReportDamage() {
   if (uses_.tree.damage().empty()) {

@@ -31,6 +31,8 @@ class HealthReporter {
   // Each reports what has changed since its last call.
   void ReportChanges();
   void ReportDamage();
+  // Stalls are summed up for a second before ReportChanges reports them.
+  bool HasUnreportedStalls() const;
 
  private:
   const EngineSetup& setup_;

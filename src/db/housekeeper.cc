@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/housekeeper.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -28,43 +29,99 @@ void Housekeeper::Stop() {
   }
 }
 
-void Housekeeper::Tick() {
-  static_cast<void>(state_.tree.ConfirmedNow());  // Notices steps of the wall clock.
+std::chrono::nanoseconds Housekeeper::Tick() {
+  // Notices steps of the wall clock. During a sleep, that happens with each poll of the free space.
+  static_cast<void>(state_.tree.ConfirmedNow());
+  RefreshReserve();
   uses_.health.ReportChanges();
   uses_.health.ReportDamage();
-  const std::uint64_t writes = uses_.write_counters.writes.load(std::memory_order_relaxed);
-  if (state_.setup.options.resources != nullptr) {
-    state_.setup.options.resources->shared().NoteOperations(
-        *state_.memory, writes + uses_.read_counters.Sum(ReadEvent::kGets), state_.setup.Now());
-  }
+  std::chrono::nanoseconds due = ShareMemory();
   uses_.flusher.RecheckFreeSpace();
   uses_.compactor.RecheckFreeSpace();
   uses_.writes.MarkIdleLog();
   if (state_.background_error.no_space()) {
     uses_.flusher.Schedule();
   }
-  if (EpochRetiredBytes() > 0) {
-    CollectEpochs();
-  }
+  due = std::min(due, CollectRetired());
   state_.memory->SizeCache();
+  due = std::min(due, FollowLoad());
+  UpdateReserve();
+  uses_.reserve.RefillLog();
+  due = std::min(due, FlushDeletes());
+  state_.tree.DeleteRemoved();
+
+  const std::chrono::nanoseconds now = state_.setup.Now();
+  due = MustKeepTicking() ? now : std::min(due, uses_.reserve.NextUpdate());
+  has_slept_ = due > now + kInterval;
+  if (has_slept_) {
+    uses_.reserve.MarkStale();
+  }
+  return due;
+}
+
+// A replica's store never sleeps: its node ticks anyway, and tells its peers when the disk is full.
+bool Housekeeper::MustKeepTicking() const {
+  const bool is_flushing =
+      !state_.view()->frozen_newest_first.empty() && !state_.background_error.stopped();
+  const FormatGate& format = state_.tree.format();
+  const bool awaits_format = !format.Allows(format.requested());
+  return ticker_.was_woken() || is_flushing || awaits_format ||
+         uses_.health.HasUnreportedStalls() || state_.tree.tables().refused() > 0 ||
+         state_.setup.replicated_time != nullptr;
+}
+
+std::chrono::nanoseconds Housekeeper::ShareMemory() {
+  const std::shared_ptr<Resources>& resources = state_.setup.options.resources;
+  if (resources == nullptr) {
+    return Alarm::kNever;
+  }
+  const std::uint64_t operations = uses_.write_counters.writes.load(std::memory_order_relaxed) +
+                                   uses_.read_counters.Sum(ReadEvent::kGets);
+  return resources->shared().NoteOperations(*state_.memory, operations, state_.setup.Now());
+}
+
+// All databases of a process share the retired objects, and a busy one must not keep the others
+// awake. So a marker is retired after this database's objects, and only that is waited for.
+std::chrono::nanoseconds Housekeeper::CollectRetired() {
+  if (EpochRetiredBytes() == 0) {
+    return Alarm::kNever;
+  }
+  if (ticker_.was_woken()) {
+    const auto marker = std::make_shared<char>();
+    retired_marker_ = marker;
+    RetireInEpoch(0, [marker] {});
+  }
+  CollectEpochs();
+  return retired_marker_.expired() ? Alarm::kNever : state_.setup.Now();
+}
+
+std::chrono::nanoseconds Housekeeper::FollowLoad() {
+  const std::chrono::nanoseconds now = state_.setup.Now();
   const bool was_at_rest = load_.is_at_rest();
   const bool was_silent = load_.is_silent();
-  load_.Observe(state_.setup.Now(), writes,
+  if (has_slept_) {
+    load_.SkipTo(now - kInterval);
+  }
+  load_.Observe(now, uses_.write_counters.writes.load(std::memory_order_relaxed),
                 uses_.write_counters.user_bytes.load(std::memory_order_relaxed),
                 uses_.controller.under_pressure());
-  uses_.compactor.Tick(load_.is_at_rest());  // Also retries compactions that ran out of space.
+  // Also retries compactions that ran out of space.
+  std::chrono::nanoseconds due = uses_.compactor.Tick(load_.is_at_rest());
   is_at_rest_ = load_.is_at_rest();
   if ((load_.is_at_rest() && !was_at_rest) || (load_.is_silent() && !was_silent)) {
     state_.memory->ReleaseSpareMemory();
     ReleaseSpareSegments();
   }
   if (load_.is_at_rest()) {
-    idle_flusher_.FlushIfDue(load_.time_since_load());
+    due = std::min(due, idle_flusher_.FlushIfDue(load_.time_since_load()));
   }
-  UpdateReserve();
-  uses_.reserve.RefillLog();
-  FlushDeletes();
-  state_.tree.DeleteRemoved();
+  return load_.is_silent() ? due : now;
+}
+
+void Housekeeper::RefreshReserve() {
+  if (uses_.reserve.is_stale()) {
+    uses_.reserve.Update(ContentsOf(*state_.view()), SpaceReserve::Files::kKeep);
+  }
 }
 
 void Housekeeper::ReleaseSpareSegments() {
@@ -87,7 +144,7 @@ void Housekeeper::UpdateReserve() {
                                                         : Files::kGrow);
 }
 
-void Housekeeper::FlushDeletes() {
+std::chrono::nanoseconds Housekeeper::FlushDeletes() {
   // While puts are refused, deletes that never pause must free space too.
   constexpr std::chrono::seconds kDelayMax{1};
   const std::chrono::nanoseconds now = state_.setup.Now();
@@ -95,13 +152,14 @@ void Housekeeper::FlushDeletes() {
                                                 now - deletes_flushed_at_ >= kDelayMax);
   const bool history_trimmed = load_.is_silent() && history_trimmed_.exchange(false);
   if (!history_trimmed && !uses_.compactor.IsFlushOfDeletesDue(*state_.view(), has_waited)) {
-    return;
+    return Alarm::kNever;
   }
   deletes_flushed_at_ = now;
   if (const Result<void> frozen = uses_.writes.FlushSoon();
       !frozen && frozen.error().code == ErrorCode::kNoSpace) {
     uses_.compactor.NoteNoSpaceForFlush();
   }
+  return state_.background_error.stopped() ? Alarm::kNever : now;
 }
 
 void Housekeeper::PrepareMemory() {

@@ -2,11 +2,15 @@
 //
 // The upkeep of a writable database between its jobs. It notices when the load ends, releases spare
 // memory, log segments and dead tables, resizes the reserve, and retries after a full disk. It has
-// a lane and a period of its own, so neither another database nor an option delays it. Thread-safe.
+// a lane and a period of its own, so neither another database nor an option delays it.
+//
+// It sleeps while nothing is due. Whatever a tick looks at must therefore either wake
+// EngineSetup::housekeeping when it changes, or contribute a due time (I-E31). Thread-safe.
 #pragma once
 
 #include <atomic>
 #include <chrono>
+#include <memory>
 
 #include "db/compaction/compactor.h"
 #include "db/compaction/load_meter.h"
@@ -19,7 +23,7 @@
 #include "db/tree/space_reserve.h"
 #include "db/write/flusher.h"
 #include "db/write/write_path.h"
-#include "env/periodic_task.h"
+#include "env/alarm_task.h"
 #include "env/repeating_task.h"
 
 namespace firn {
@@ -48,6 +52,8 @@ class Housekeeper {
   void SetHistoryTrimmed(bool is_trimmed) { history_trimmed_.store(is_trimmed); }
 
   void UpdateReserve();
+  // Call before work that needs disk space, which may have shrunk during a sleep.
+  void RefreshReserve();
   void ReleaseSpareSegments();
   // Replaces a large segment that is nearly empty. Call only after Stop.
   void ShrinkLog() { idle_flusher_.FlushIfDue({}); }
@@ -55,21 +61,29 @@ class Housekeeper {
  private:
   static constexpr std::chrono::milliseconds kInterval{100};
 
-  void Tick();
-  void FlushDeletes();
+  // Each returns when it is next due.
+  std::chrono::nanoseconds Tick();
+  std::chrono::nanoseconds ShareMemory();
+  std::chrono::nanoseconds CollectRetired();
+  std::chrono::nanoseconds FollowLoad();
+  std::chrono::nanoseconds FlushDeletes();
+  bool MustKeepTicking() const;
   // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
   // zero each page and allocate it in the file, which takes as long as ten writes.
   void PrepareMemory();
 
   EngineState& state_;
   const Dependencies uses_;
-  PeriodicTask ticker_{state_.setup.scheduler(), kHousekeepingLane, [this] { Tick(); }};
+  AlarmTask ticker_{state_.setup.scheduler(), kHousekeepingLane, *state_.setup.housekeeping,
+                    [this] { return Tick(); }};
   RepeatingTask preparer_{state_.setup.scheduler(), kPrepareLane, [this] { PrepareMemory(); }};
   std::atomic<bool> history_trimmed_{false};
   std::atomic<bool> is_at_rest_{false};
 
   // Used only by Tick.
   LoadMeter load_;
+  bool has_slept_ = false;
+  std::weak_ptr<void> retired_marker_;
   std::chrono::nanoseconds deletes_flushed_at_{0};
   IdleFlusher idle_flusher_{state_, uses_.writes};
 };

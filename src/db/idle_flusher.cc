@@ -11,14 +11,17 @@
 
 namespace firn {
 
-void IdleFlusher::FlushIfDue(std::chrono::nanoseconds rested) {
+std::chrono::nanoseconds IdleFlusher::FlushIfDue(std::chrono::nanoseconds rested) {
   // The pauses between bursts of writes must not cost a table each.
   constexpr std::chrono::seconds kLongRest{2};
   const EngineSetup& setup = state_.setup;
   const std::shared_ptr<const View> view = state_.view();
   if (!setup.live->compact_when_idle || !view->frozen_newest_first.empty() ||
-      !backoff_.IsDue(setup.Now())) {
-    return;
+      state_.background_error.stopped()) {
+    return Alarm::kNever;
+  }
+  if (!backoff_.IsDue(setup.Now())) {
+    return setup.Now();
   }
   if (IsSegmentNearlyEmpty(*view) ||
       (rested >= kLongRest && setup.live->auto_compaction && IsOverheadLarge(*view))) {
@@ -31,7 +34,9 @@ void IdleFlusher::FlushIfDue(std::chrono::nanoseconds rested) {
     } else {
       backoff_.NoteFailure(setup.Now(), 0);
     }
+    return setup.Now();
   }
+  return rested < kLongRest ? setup.Now() + (kLongRest - rested) : Alarm::kNever;
 }
 
 // As after the last flush of a load.

@@ -19,8 +19,9 @@ class IdleFlusher {
  public:
   IdleFlusher(const EngineState& state, WritePath& writes) : state_(state), writes_(writes) {}
 
-  // Call at each tick of a rest, with its length so far. Seldom does I/O.
-  void FlushIfDue(std::chrono::nanoseconds rested);
+  // Call at each tick of a rest, with its length so far. Seldom does I/O. Returns when it next
+  // needs a tick if nothing else happens, or Alarm::kNever.
+  std::chrono::nanoseconds FlushIfDue(std::chrono::nanoseconds rested);
 
  private:
   bool IsSegmentNearlyEmpty(const View& view) const;

@@ -45,7 +45,8 @@ class Opener {
                .live = MakeLiveOptions(options)},
         memory_(std::make_unique<MemoryBudget>(options, setup_.scheduler())),
         tables_(std::make_shared<TableDirectory>(setup_.environment.files, directory,
-                                                 memory_->cache(), setup_.environment.tier)) {
+                                                 memory_->cache(), setup_.environment.tier,
+                                                 setup_.housekeeping)) {
     if (tables_->tier() != nullptr) {
       setup_.limits.local_bytes_max = tables_->tier()->local_bytes_max();
     }
@@ -484,6 +485,7 @@ class Opener {
 
   EngineState::Start TakeState() {
     auto view = std::make_shared<View>();
+    view->housekeeping.set_alarm(setup_.housekeeping);
     view->active = active_;
     view->frozen_newest_first = std::move(frozen_);
     view->version = versions_->version();

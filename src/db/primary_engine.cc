@@ -287,6 +287,7 @@ Result<BulkLoad> PrimaryEngine::BeginBulkLoad(Keyspaces::Reference keyspace) {
 
 Result<FlushResult> PrimaryEngine::Flush() {
   FIRN_TRY(state_.CheckOpen());
+  housekeeper_.RefreshReserve();
   return writes_.FlushActive();
 }
 
@@ -298,6 +299,7 @@ Result<CompactionResult> PrimaryEngine::CompactRange(const ScanOptions& options)
     range = KeyRange{.smallest = bounds.lower,
                      .largest = bounds.upper.value_or(std::string(kKeyBytesMax, '\xFF'))};
   }
+  housekeeper_.RefreshReserve();
   return compactor_.Run([this, &range]() -> Result<std::optional<CompactionPlan>> {
     if (!state_.view()->active->empty() || !state_.view()->frozen_newest_first.empty()) {
       FIRN_TRY(Flush());
@@ -314,6 +316,7 @@ Result<CompactionResult> PrimaryEngine::CompactLevel(int level) {
                      " cannot be compacted: choose a level from 0 to " +
                      std::to_string(kLevelCount - 2)};
   }
+  housekeeper_.RefreshReserve();
   return compactor_.Run([this, level]() -> Result<std::optional<CompactionPlan>> {
     return PlanLevel(*state_.view()->version, level);
   });
@@ -344,6 +347,7 @@ Result<BackupInfo> PrimaryEngine::Backup(const std::string& folder) {
 
 Result<void> PrimaryEngine::SetOptions(const MutableOptions& changed) {
   FIRN_TRY(Engine::SetOptions(changed));
+  housekeeper_.RefreshReserve();
   UpdateBackpressure();
   compactor_.Schedule();
   return {};

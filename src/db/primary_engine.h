@@ -6,7 +6,7 @@
 //   Flusher      writes frozen memtables to level 0
 //   Compactor    schedules compactions into deeper levels
 //   Scrubber     rereads the files to find damage
-//   Housekeeper  does the periodic work
+//   Housekeeper  does the upkeep between jobs
 //
 // AfterInstall reacts to changes of the tree. After a read-only open, writes are stopped and no
 // background work starts. Thread-safe.

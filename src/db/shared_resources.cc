@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "env/alarm.h"
 #include "firn/resources.h"
 
 namespace firn {
@@ -63,14 +64,21 @@ void SharedResources::Leave(MemoryBudget& memory) {
   }
 }
 
-void SharedResources::NoteOperations(MemoryBudget& memory, std::uint64_t operations,
-                                     std::chrono::nanoseconds now) {
+std::chrono::nanoseconds SharedResources::NoteOperations(MemoryBudget& memory,
+                                                         std::uint64_t operations,
+                                                         std::chrono::nanoseconds now) {
   MutexLock lock(mutex_);
-  members_.at(&memory).operations = operations;
-  if (now - balanced_at_ < kBetweenBalances) {
-    return;
+  State& member = members_.at(&memory);
+  member.operations = operations;
+  if (now - balanced_at_ >= kBetweenBalances) {
+    balanced_at_ = now;
+    Balance();
   }
-  balanced_at_ = now;
+  const bool is_idle = !member.is_used && operations == member.operations_when_balanced;
+  return is_idle ? Alarm::kNever : balanced_at_ + kBetweenBalances;
+}
+
+void SharedResources::Balance() {
   bool has_changed = false;
   for (auto& [budget, state] : members_) {
     const bool is_used =

@@ -38,10 +38,10 @@ class SharedResources {
   // Resizes a database's budget until Leave. Its memtables never exceed `memtable_bytes_max`.
   void Join(MemoryBudget& memory, std::size_t memtable_bytes_max) FIRN_EXCLUDES(mutex_);
   void Leave(MemoryBudget& memory) FIRN_EXCLUDES(mutex_);
-  // Each database reports its total of reads and writes periodically. Nothing here waits for a
-  // database, whose disk may have stalled.
-  void NoteOperations(MemoryBudget& memory, std::uint64_t operations, std::chrono::nanoseconds now)
-      FIRN_EXCLUDES(mutex_);
+  // Each database reports its total of reads and writes when it changes, and again at the returned
+  // time. Nothing here waits for a database, whose disk may have stalled.
+  std::chrono::nanoseconds NoteOperations(MemoryBudget& memory, std::uint64_t operations,
+                                          std::chrono::nanoseconds now) FIRN_EXCLUDES(mutex_);
 
  private:
   static constexpr unsigned kArchiveThreads = 16;
@@ -53,6 +53,7 @@ class SharedResources {
     bool is_used = true;
     std::size_t budget_bytes = 0;
   };
+  void Balance() FIRN_REQUIRES(mutex_);
   void Divide() FIRN_REQUIRES(mutex_);
 
   const std::size_t budget_bytes_;

@@ -11,6 +11,7 @@
 #include "engine/engine_testing.h"
 #include "engine/model_run.h"
 #include "engine/run_testing.h"
+#include "engine/sleep_testing.h"
 
 namespace firn::model_test {
 namespace {
@@ -100,8 +101,10 @@ class EngineRun {
       Step(random_.Below(10'000));
     }
     if (!model_.has_failed()) {
+      Sleep();
       run_.CompareAll();
       run_.Detach();
+      Sleep();  // Its snapshots and iterators are released now.
       model_.Require(engine_.Close(), "close");
     }
     if (!model_.has_failed()) {
@@ -151,7 +154,16 @@ class EngineRun {
         break;
       case 9: engine_.scheduler().Advance(std::chrono::milliseconds(random_.Below(300))); break;
       case 10: model_.Require(engine_.engine().Verify(), "verify"); break;
+      case 11: Sleep(); break;
       default: break;
+    }
+  }
+
+  void Sleep() {
+    if (!FallAsleep(engine_)) {
+      model_.Complain("the idle database does not sleep");
+    } else if (NeedlessTicksFindWork(engine_)) {
+      model_.Complain("the database slept while work was due");
     }
   }
 

@@ -49,6 +49,7 @@ void Compactor::Schedule() {
   ChooseLane();
   are_accounts_stale_ = true;
   StartTasks();
+  setup_.housekeeping->Wake();
 }
 
 // At low priority, compactions get a tenth of the CPU time of each other busy thread. A running job
@@ -90,7 +91,8 @@ void Compactor::AwaitTasks() {
                           [this]() FIRN_REQUIRES(mutex_) { return deep_tasks_ == 0; });
 }
 
-void Compactor::Tick(bool is_at_rest) {
+std::chrono::nanoseconds Compactor::Tick(bool is_at_rest) {
+  const std::chrono::nanoseconds now = setup_.Now();
   FlushIfThatReleasesHistory();
   const AccountingFacts facts = CurrentFacts();
   const std::shared_ptr<const View> view = tree_.view().Get();
@@ -116,6 +118,35 @@ void Compactor::Tick(bool is_at_rest) {
     ChooseLane();
     StartTasks();
   }
+  return NextTick(now, facts);
+}
+
+// `now` is the start of the tick, so that nothing which became due during it is missed.
+std::chrono::nanoseconds Compactor::NextTick(std::chrono::nanoseconds now,
+                                             const AccountingFacts& facts) const {
+  if (!is_at_rest_ || manual_ > 0 || deep_tasks_ > 0 || level0_task_.is_scheduled()) {
+    return now;
+  }
+  if (!setup_.live->auto_compaction || uses_.background_error.stopped()) {
+    return Alarm::kNever;
+  }
+  if (!level0_.backoff.IsDue(now) || !deep_.backoff.IsDue(now)) {
+    return now;
+  }
+  if (salvager_.has_damaged_tables()) {
+    return now + std::chrono::seconds(1);
+  }
+  if (now < next_review_) {
+    return next_review_;
+  }
+  const auto time_of = [now](UnixTime horizon, UnixTime clock) {
+    constexpr std::chrono::days kFarAway{1};  // Avoids an overflow.
+    return horizon == UnixTime::max()
+               ? Alarm::kNever
+               : now + (std::clamp<UnixTime>(horizon, clock, clock + kFarAway) - clock);
+  };
+  return std::min(time_of(horizon_.confirmed, facts.confirmed_now),
+                  time_of(horizon_.wall, facts.wall_now));
 }
 
 // Returns whether more files may settle than before. A server raises its format only on request.
@@ -488,6 +519,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
     MutexLock lock(mutex_);
     ++manual_;  // Prevents new background jobs.
   }
+  setup_.housekeeping->Wake();
   AwaitTasks();
   {
     MutexLock lock(mutex_);

@@ -72,7 +72,8 @@ class Compactor {
 
   // Starts the jobs that have become due without a change to the tree: by time, by a released
   // snapshot, by a fuller disk, or because the load has ended. Takes constant time if none has.
-  void Tick(bool is_at_rest);
+  // Returns when it next needs a tick if nothing else happens, or Alarm::kNever.
+  std::chrono::nanoseconds Tick(bool is_at_rest);
 
   // Waits for background jobs, calls `plan` (which may flush), and runs the result exclusively on
   // this thread. Fails with the error of `plan`, kCorruption for an input, kNoSpace, kIo, kReadOnly
@@ -128,6 +129,8 @@ class Compactor {
   void StartTasks() FIRN_REQUIRES(mutex_);
   void AwaitTasks();
   AccountingFacts CurrentFacts() const;
+  std::chrono::nanoseconds NextTick(std::chrono::nanoseconds now,
+                                    const AccountingFacts& facts) const FIRN_REQUIRES(mutex_);
   void UpdateAccounts();
   void FlushIfThatFreesMuch();
   void FlushIfThatReleasesHistory();

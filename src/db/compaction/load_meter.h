@@ -15,6 +15,9 @@ class LoadMeter {
  public:
   void Start(std::chrono::nanoseconds now) { observed_at_ = written_at_ = loaded_at_ = now; }
 
+  // Skips a time without writes, which would dilute the rate of the next observation.
+  void SkipTo(std::chrono::nanoseconds time) { observed_at_ = std::max(observed_at_, time); }
+
   // Takes the totals so far. `is_throttled`: writers would write more if they could.
   void Observe(std::chrono::nanoseconds now, std::uint64_t writes, std::uint64_t bytes,
                bool is_throttled) {

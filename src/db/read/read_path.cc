@@ -148,6 +148,9 @@ ValueContext ReadPath::ValueContextFor(ReadMode mode) const {
 
 void ReadPath::CountRead(const ReadTrace& trace, bool found) const {
   counters_.Add(ReadEvent::kGets);
+  if (state_.setup.options.resources != nullptr) {  // Reads earn a larger share of the memory.
+    state_.setup.housekeeping->Wake();
+  }
   if (found) {
     counters_.Add(ReadEvent::kGetsFound);
   }

@@ -68,7 +68,8 @@ Result<void> Scrubber::Configure(const ScrubOptions& options) {
 }
 
 // Takes one step, and schedules the next while the rate allows it. At most one pass ends per tick.
-void Scrubber::Run() {
+// Returns when it is next due.
+std::chrono::nanoseconds Scrubber::Run() {
   ScrubOptions options;
   {
     MutexLock lock(mutex_);
@@ -78,8 +79,14 @@ void Scrubber::Run() {
     LoadPosition();
   }
   AddCredit(options.bytes_per_second);
-  if (options.bytes_per_second == 0 || credit_bytes_ <= 0 || IsPausing(options.pause)) {
-    return;
+  if (options.bytes_per_second == 0) {
+    return Alarm::kNever;
+  }
+  if (IsPausing(options.pause)) {
+    return *pausing_since_ + options.pause;
+  }
+  if (credit_bytes_ <= 0) {
+    return setup_.Now();
   }
   const std::uint64_t step_bytes =
       std::clamp<std::uint64_t>(options.bytes_per_second / (std::chrono::seconds(1) / kScrubTick),
@@ -90,6 +97,7 @@ void Scrubber::Run() {
       task_.Schedule();
     }
   }
+  return setup_.Now();
 }
 
 // Unused credit expires, so that neither a pause nor a slow disk is followed by a burst.

@@ -21,7 +21,7 @@
 #include "db/tree/engine_setup.h"
 #include "db/tree/lanes.h"
 #include "db/tree/tree.h"
-#include "env/periodic_task.h"
+#include "env/alarm_task.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -51,7 +51,7 @@ class Scrubber {
     UnixTime last_pass_end{0};
   };
 
-  void Run();
+  std::chrono::nanoseconds Run();
   void AddCredit(std::uint64_t bytes_per_second);
   bool IsPausing(std::chrono::milliseconds pause) const;
   // Each returns false if the work has to be repeated at the next tick.
@@ -69,7 +69,8 @@ class Scrubber {
   const std::shared_ptr<BlockCache> cache_;
   std::atomic<std::uint64_t> passes_{0};
   std::atomic<std::uint64_t> bytes_read_{0};
-  PeriodicTask task_{setup_.scheduler(), kScrubLane, [this] { Run(); }};
+  Alarm alarm_;
+  AlarmTask task_{setup_.scheduler(), kScrubLane, alarm_, [this] { return Run(); }};
 
   Mutex mutex_;
   ScrubOptions options_ FIRN_GUARDED_BY(mutex_);

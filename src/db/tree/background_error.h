@@ -10,12 +10,15 @@
 #include <optional>
 
 #include "base/mutex.h"
+#include "env/alarm.h"
 #include "firn/result.h"
 
 namespace firn {
 
 class BackgroundError {
  public:
+  explicit BackgroundError(Alarm& housekeeping) : housekeeping_(housekeeping) {}
+
   // Records a failure. kNoSpace is transient and kCorruption comes from reads, so neither stops
   // writes.
   void NoteFailure(const Error& error) {
@@ -23,6 +26,7 @@ class BackgroundError {
       MutexLock lock(mutex_);
       no_space_ = error;
       has_no_space_.store(true, std::memory_order_release);
+      housekeeping_.Wake();
     } else if (error.code == ErrorCode::kIo) {
       Stop(error);
     }
@@ -34,6 +38,7 @@ class BackgroundError {
       MutexLock lock(mutex_);
       no_space_.reset();
       has_no_space_.store(false, std::memory_order_release);
+      housekeeping_.Wake();
     }
   }
 
@@ -43,6 +48,7 @@ class BackgroundError {
     if (!fatal_) {
       fatal_ = error;
       stopped_.store(true, std::memory_order_release);
+      housekeeping_.Wake();
     }
   }
 
@@ -78,6 +84,7 @@ class BackgroundError {
   }
 
  private:
+  Alarm& housekeeping_;
   std::atomic<bool> stopped_{false};
   std::atomic<bool> has_no_space_{false};
   mutable Mutex mutex_;

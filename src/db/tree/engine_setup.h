@@ -14,6 +14,7 @@
 #include "db/tree/environment.h"
 #include "db/tree/replicated_time.h"
 #include "db/version/levels.h"
+#include "env/alarm.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
@@ -43,6 +44,8 @@ struct EngineSetup {
   // Null unless this is a replica's store.
   std::shared_ptr<ReplicatedTime> replicated_time =
       environment.retention ? std::make_shared<ReplicatedTime>() : nullptr;
+  // Wake it after each change that the Housekeeper must notice (I-E31).
+  std::shared_ptr<Alarm> housekeeping = std::make_shared<Alarm>();
 
   bool Uses(Compression compression) const {
     return options.compression == compression || codecs->HasAny(compression);

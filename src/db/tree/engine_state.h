@@ -56,8 +56,8 @@ struct EngineState {
   std::atomic<bool> is_open{false};
   const EngineSetup setup;
   const std::unique_ptr<MemoryBudget> memory;
-  BackgroundError background_error;
-  SnapshotList snapshots;
+  BackgroundError background_error{*setup.housekeeping};
+  SnapshotList snapshots{*setup.housekeeping};
   Tree tree;
 };
 

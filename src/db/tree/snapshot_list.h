@@ -16,11 +16,14 @@
 #include "base/mutex.h"
 #include "base/strong_id.h"
 #include "db/version/live_snapshots.h"
+#include "env/alarm.h"
 
 namespace firn {
 
 class SnapshotList {
  public:
+  explicit SnapshotList(Alarm& housekeeping) : housekeeping_(housekeeping) {}
+
   // The sequence of the latest published write.
   SequenceNumber latest() const { return SequenceNumber{latest_.load(std::memory_order_acquire)}; }
   // Advanced by the Publisher, and by a bulk load while writes are paused.
@@ -42,6 +45,7 @@ class SnapshotList {
     }
     MutexLock lock(mutex_);
     open_.erase(open_.find(sequence));
+    housekeeping_.Wake();
   }
 
   // Whether any open snapshot is at or above this sequence.
@@ -77,6 +81,7 @@ class SnapshotList {
   void SetRetention(Retention retention) {
     MutexLock lock(mutex_);
     retention_ = std::move(retention);
+    housekeeping_.Wake();
   }
 
   // The start of the retained history, ignoring open snapshots.
@@ -118,6 +123,7 @@ class SnapshotList {
   // In a cache line that only publishing writes to.
   alignas(64) std::atomic<std::uint64_t> latest_{0};
   alignas(64) const ProcessMark mark_;
+  Alarm& housekeeping_;
   mutable Mutex mutex_;
   std::multiset<SequenceNumber> open_ FIRN_GUARDED_BY(mutex_);
   Retention retention_ FIRN_GUARDED_BY(mutex_);

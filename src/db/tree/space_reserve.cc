@@ -86,8 +86,10 @@ void SpaceReserve::Update(const StoreContents& store, Files files) {
   MutexLock lock(mutex_);
   const Result<std::uint64_t> free = setup_.files().FreeBytes(setup_.directory);
   if (!free) {
+    is_stale_ = false;
     return;
   }
+  const std::pair before(is_nearly_full_.load(), is_store_low_.load());
   const std::uint64_t available = *free + held_bytes();
   available_bytes_ = available;
   bytes_beside_flush_ = available - std::min(available, needs.flush);
@@ -96,6 +98,10 @@ void SpaceReserve::Update(const StoreContents& store, Files files) {
   is_store_low_ = (has_wal_ || setup_.environment.holds_reserve) && setup_.live->auto_compaction &&
                   available < (is_store_low_ ? reserve + reserve / 8 : reserve);
   room_bytes_ = is_store_low_ ? 0 : available - std::min(available, reserve);
+  is_stale_ = false;
+  if (before != std::pair(is_nearly_full_.load(), is_store_low_.load())) {
+    setup_.housekeeping->Wake();
+  }
   const bool is_in_use =
       files != Files::kFinal && released_at_ && setup_.Now() - *released_at_ < kRefillAfter;
   if (setup_.environment.holds_reserve && files != Files::kKeep && !is_in_use) {
@@ -107,6 +113,19 @@ void SpaceReserve::Update(const StoreContents& store, Files files) {
       store_files_.ShrinkTo(bytes);
     }
   }
+}
+
+// Waits as long as a fast writer would take to reach the reserve.
+std::chrono::nanoseconds SpaceReserve::NextUpdate() {
+  constexpr std::uint64_t kFillBytesPerSecond = std::uint64_t{1} << 30;
+  constexpr std::uint64_t kSecondsMax = 60;
+  MutexLock lock(mutex_);
+  const std::chrono::nanoseconds now = setup_.Now();
+  if (is_low() || (released_at_ && now - *released_at_ < kRefillAfter)) {
+    return now;
+  }
+  const std::uint64_t seconds = is_nearly_full_ ? 0 : room_bytes_ / kFillBytesPerSecond;
+  return now + std::chrono::seconds(std::clamp<std::uint64_t>(seconds, 1, kSecondsMax));
 }
 
 void SpaceReserve::DeductRoom(std::uint64_t bytes) {
@@ -137,6 +156,7 @@ bool SpaceReserve::Release() {
   }
   MutexLock lock(mutex_);
   released_at_ = setup_.Now();
+  setup_.housekeeping->Wake();
   return held_bytes() > 0 && store_files_.Release();
 }
 

@@ -63,10 +63,19 @@ class SpaceReserve {
   // Recreates the files that the external log has spent, if there is space. Blocks on disk I/O.
   void RefillLog();
 
+  // Nothing reports that another program fills the disk, so Update must poll. Returns when.
+  std::chrono::nanoseconds NextUpdate();
+  // Call before a pause in the updates. Work that needs space then updates first.
+  void MarkStale() { is_stale_ = true; }
+  bool is_stale() const { return is_stale_.load(std::memory_order_relaxed); }
+
   // Counts a write, and returns whether the writer should call Update. On a nearly full disk a fast
   // writer would otherwise use up the reserve between two ticks.
   bool IsUpdateDueAfter(std::uint64_t bytes) {
     constexpr int kIntervalBits = 20;
+    if (is_stale()) [[unlikely]] {
+      return true;
+    }
     if (!is_nearly_full_.load(std::memory_order_relaxed)) [[likely]] {
       return false;
     }
@@ -105,6 +114,7 @@ class SpaceReserve {
   const EngineSetup& setup_;
   BackgroundError& background_error_;
   const bool has_wal_;
+  std::atomic<bool> is_stale_{false};
   std::atomic<bool> is_nearly_full_{false};
   std::atomic<bool> is_store_low_{false};
   std::atomic<std::uint64_t> available_bytes_{0};

@@ -104,6 +104,7 @@ void Tree::Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active) {
     view.frozen_newest_first.insert(view.frozen_newest_first.begin(), std::move(frozen));
     view.active = std::move(active);
   });
+  setup_.housekeeping->Wake();
 }
 
 Result<bool> Tree::Install(const TreeChange& change) {
@@ -189,6 +190,7 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
     setup_.environment.after_change(*versions_->version(), edit);
   }
   uses_.after_install(change);
+  setup_.housekeeping->Wake();
   return true;
 }
 

@@ -21,6 +21,7 @@
 #include "base/strong_id.h"
 #include "db/tree/tombstone_skip_cache.h"
 #include "db/version/version.h"
+#include "env/alarm.h"
 #include "env/file_system.h"
 #include "memtable/memtable.h"
 
@@ -48,6 +49,8 @@ struct UnrecoveredWrites {
 };
 
 struct View final : ReadOwner {
+  // The cache may grow once the memtables are freed. Declared first, so that it is destroyed last.
+  WakeOnDestruction housekeeping;
   std::shared_ptr<Memtable> active;
   std::vector<FrozenMemtable> frozen_newest_first;
   std::shared_ptr<const Version> version;

@@ -18,6 +18,7 @@ void DamageRegistry::Note(std::optional<TableNumber> table, const Error& error) 
   if (std::ranges::find(findings_, table, &Finding::table) == findings_.end()) {
     findings_.push_back({.table = table, .error = {ErrorCode::kCorruption, error.context}});
     is_empty_.store(false, std::memory_order_release);
+    housekeeping_->Wake();
   }
 }
 

@@ -6,11 +6,14 @@
 #pragma once
 
 #include <atomic>
+#include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
 #include "base/strong_id.h"
+#include "env/alarm.h"
 #include "firn/result.h"
 
 namespace firn {
@@ -19,6 +22,10 @@ class Version;
 
 class DamageRegistry {
  public:
+  DamageRegistry() : DamageRegistry(std::make_shared<Alarm>()) {}
+  explicit DamageRegistry(std::shared_ptr<Alarm> housekeeping)
+      : housekeeping_(std::move(housekeeping)) {}
+
   // Each keeps only the first error, as kCorruption. Damage outside tables is never forgotten.
   void NoteTable(TableNumber table, const Error& error) { Note(table, error); }
   void NoteOther(const Error& error) { Note(std::nullopt, error); }
@@ -45,6 +52,7 @@ class DamageRegistry {
 
   void Note(std::optional<TableNumber> table, const Error& error);
 
+  const std::shared_ptr<Alarm> housekeeping_;
   std::atomic<bool> is_empty_{true};
   mutable Mutex mutex_;
   std::vector<Finding> findings_ FIRN_GUARDED_BY(mutex_);  // Oldest first.

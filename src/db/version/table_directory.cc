@@ -32,8 +32,10 @@ Error NoteLocalFailure(const DamageListener& note, Error error,
 }  // namespace
 
 TableDirectory::TableDirectory(std::shared_ptr<FileSystem> files, std::string directory,
-                               std::shared_ptr<BlockCache> cache, std::shared_ptr<TableTier> tier)
-    : files_(std::move(files)),
+                               std::shared_ptr<BlockCache> cache, std::shared_ptr<TableTier> tier,
+                               std::shared_ptr<Alarm> housekeeping)
+    : housekeeping_(std::move(housekeeping)),
+      files_(std::move(files)),
       directory_(std::move(directory)),
       cache_(std::move(cache)),
       tier_(std::move(tier)),
@@ -129,6 +131,7 @@ Result<OpenTable> TableDirectory::OpenForReads(const TableName& name) const {
 void TableDirectory::DeleteLater(const TableName& name) {
   MutexLock lock(mutex_);
   noted_.push_back(name);
+  housekeeping_->Wake();
 }
 
 Result<void> TableDirectory::DeleteNoted() {

@@ -13,6 +13,7 @@
 #include "db/version/damage_registry.h"
 #include "db/version/table_meta.h"
 #include "db/version/table_tier.h"
+#include "env/alarm.h"
 #include "env/file_system.h"
 #include "sstable/partitioned_table.h"
 #include "sstable/table.h"
@@ -35,7 +36,8 @@ class TableDirectory {
   // Tables opened whole may use a sixth of the cache's initial capacity. Opening a table requires a
   // cache.
   TableDirectory(std::shared_ptr<FileSystem> files, std::string directory,
-                 std::shared_ptr<BlockCache> cache, std::shared_ptr<TableTier> tier = nullptr);
+                 std::shared_ptr<BlockCache> cache, std::shared_ptr<TableTier> tier = nullptr,
+                 std::shared_ptr<Alarm> housekeeping = std::make_shared<Alarm>());
 
   std::string PathOf(const TableName& name) const { return JoinPath(directory_, Describe(name)); }
   // See TableTier.
@@ -82,7 +84,8 @@ class TableDirectory {
   void RemoveResident(std::size_t bytes) { cache_->RemoveResident(bytes); }
 
  private:
-  const std::shared_ptr<DamageRegistry> damage_ = std::make_shared<DamageRegistry>();
+  const std::shared_ptr<Alarm> housekeeping_;
+  const std::shared_ptr<DamageRegistry> damage_ = std::make_shared<DamageRegistry>(housekeeping_);
   const std::shared_ptr<FileSystem> files_;
   const std::string directory_;
   const std::shared_ptr<BlockCache> cache_;

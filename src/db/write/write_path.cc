@@ -166,7 +166,7 @@ void WritePath::Start(std::unique_ptr<Log> log, SequenceNumber last_sequence,
 
 void WritePath::StartPeriodicSync() {
   if (log_ != nullptr && setup_.options.sync_interval.count() > 0) {
-    syncer_.Start(setup_.options.sync_interval, [this] { return HasUnsyncedWrites(); });
+    syncer_.Start(setup_.options.sync_interval);
   }
 }
 
@@ -408,6 +408,7 @@ Result<void> WritePath::CommitRecord(Requests requests) {
   }
   Publish(requests);
   uses_.memory.NoteActive(*active_);
+  setup_.housekeeping->Wake();
   if (UserBytes() - charged_user_bytes_ >= kChargeIntervalBytes) [[unlikely]] {
     ChargeWrites();
   }
@@ -480,7 +481,10 @@ Result<void> WritePath::AppendToLog() {
     StopUnlessFull(appended.error());
     return appended;
   }
-  appended_.fetch_add(1, std::memory_order_release);
+  // Sequentially consistent: either a sync that begins now sees the record, or Wake asks for
+  // another.
+  appended_.fetch_add(1);
+  sync_alarm_.Wake();
   return {};
 }
 
@@ -659,6 +663,7 @@ void WritePath::CountDelay(const WriteController::Delay& delay) {
       : delay.cause == DelayCause::kLevel0  ? uses_.counters.delay_level0_ns
                                             : uses_.counters.delay_debt_ns,
       static_cast<std::uint64_t>(delay.duration.count()));
+  setup_.housekeeping->Wake();
 }
 
 Result<void> WritePath::SyncLog() {
@@ -673,6 +678,9 @@ Result<void> WritePath::SyncLog() {
   std::uint64_t before = synced_.load(std::memory_order_relaxed);
   while (before < appended &&
          !synced_.compare_exchange_weak(before, appended, std::memory_order_relaxed)) {
+  }
+  if (before < appended) {
+    setup_.housekeeping->Wake();  // It calls MarkIdleLog.
   }
   return {};
 }
@@ -830,7 +838,7 @@ Result<void> WritePath::NoteApplied(AppliedPoint applied) {
 }
 
 bool WritePath::HasUnsyncedWrites() const {
-  return appended_.load(std::memory_order_acquire) != synced_.load(std::memory_order_relaxed);
+  return appended_.load() != synced_.load(std::memory_order_relaxed);
 }
 
 void WritePath::SyncInBackground() {

@@ -30,7 +30,7 @@
 #include "db/write/flusher.h"
 #include "db/write/publisher.h"
 #include "db/write/write_gate.h"
-#include "env/periodic_task.h"
+#include "env/alarm_task.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "memtable/memtable.h"
@@ -69,9 +69,9 @@ class WritePath {
   WriteGate& gate() { return gate_; }
   // Makes all acknowledged writes durable.
   Result<void> Sync();
-  // Syncs new writes every sync_interval, until Close.
+  // Syncs new writes within sync_interval, until Close.
   void StartPeriodicSync();
-  // Call periodically. Records in the log that all its writes are synced, if they are.
+  // Records in the log that all its writes are synced, if they are.
   void MarkIdleLog();
 
   // Flushes the active memtable, even if it is empty.
@@ -190,7 +190,11 @@ class WritePath {
   // Set by the commit leader, and cleared under the mutex.
   std::atomic<bool> is_paused_{false};
 
-  PeriodicTask syncer_{setup_.scheduler(), kWalSyncLane, [this] { SyncInBackground(); }};
+  Alarm sync_alarm_;
+  AlarmTask syncer_{setup_.scheduler(), kWalSyncLane, sync_alarm_, [this] {
+                      SyncInBackground();
+                      return Alarm::kNever;
+                    }};
 };
 
 }  // namespace firn
