@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(sstable
   SOURCES blob_census.cc blob_file.cc block.cc block_builder.cc block_cache.cc block_checker.cc
-    block_memory.cc block_reader.cc compression.cc compression_queue.cc damaged_table.cc
-    dense_page.cc free_extents.cc index_columns.cc page_runs.cc partition_fences.cc
+    block_memory.cc block_reader.cc column_list.cc compression.cc compression_queue.cc damaged_table.cc
+    dense_page.cc free_extents.cc index_columns.cc packed_list.cc packed_page.cc page_runs.cc partition_fences.cc
     partitioned_table.cc phrase_parser.cc phrase_registry.cc phrase_table.cc phrase_trainer.cc
     recent_misses.cc stored_value.cc table.cc table_compressor.cc table_cursor.cc table_dictionary.cc
     table_format.cc table_index.cc table_sample.cc table_scan.cc table_sections.cc table_writer.cc
+    token_list.cc token_list_encoder.cc tokenizer.cc
   USES format base env
   LINKS PkgConfig::lz4 PkgConfig::zstd)
 if(FIRN_TESTS)

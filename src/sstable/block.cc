@@ -96,6 +96,32 @@ Result<Block> Block::ParseKeys(std::string_view bytes) {
   return block;
 }
 
+Result<Block> Block::ParseStamps(std::string_view page) {
+  if (page.size() < format::kHeaderBytes || page.size() > UINT32_MAX) {
+    return Bad("unexpected size of " + std::to_string(page.size()) + " bytes");
+  }
+  Block block;
+  if (auto wrong = block.TakeHeader(page); !wrong.empty()) {
+    return Bad(wrong);
+  }
+  const std::uint64_t prefix_at =
+      format::kHeaderBytes + std::uint64_t{block.count_} * block.stamp_width_;
+  if (block.count_ == 0 || block.count_ > UINT16_MAX ||
+      prefix_at + block.prefix_bytes_ > page.size()) {
+    return Bad("the entries do not fit the packed page");
+  }
+  block.head_width_ = block.tail_end_width_ = block.value_end_width_ = 0;
+  block.tail_stride_ = block.value_stride_ = 0;
+  block.flags_ &= format::kMultiVersion | format::kHasTombstone;
+  block.stamps_at_ = format::kHeaderBytes;
+  block.prefix_at_ = static_cast<std::uint32_t>(prefix_at);
+  block.tails_at_ = block.values_at_ = block.prefix_at_ + block.prefix_bytes_;
+  if (auto wrong = block.CheckStamps(); !wrong.empty()) {
+    return Bad(wrong);
+  }
+  return block;
+}
+
 std::size_t Block::BytesToParse(std::string_view bytes, std::size_t known) {
   Block block;
   if (!block.TakeHeader(bytes).empty() || !block.PlaceColumns(bytes.size()).empty()) {
@@ -125,7 +151,7 @@ std::string_view Block::TakeHeader(std::string_view bytes) {
   value_stride_ = LoadLittle<std::uint32_t>(data_ + format::kValueStrideAt);
   smallest_sequence_ = LoadLittle<std::uint64_t>(data_ + format::kSmallestSequenceAt);
   largest_sequence_ = LoadLittle<std::uint64_t>(data_ + format::kLargestSequenceAt);
-  if (!IsWidth(head_width_, false) || head_width_ == 1 || !IsWidth(stamp_width_, false) ||
+  if (!IsWidth(head_width_, false) || head_width_ == 1 || stamp_width_ > sizeof(std::uint64_t) ||
       !IsWidth(tail_end_width_, true) || !IsWidth(value_end_width_, true)) {
     return "unknown column width";
   }
@@ -145,6 +171,9 @@ std::string_view Block::TakeHeader(std::string_view bytes) {
 
 // Computes the column offsets. The 64-bit sums cannot overflow, as each term is below 2^36.
 std::string_view Block::PlaceColumns(std::size_t bytes) {
+  if (!IsWidth(stamp_width_, false)) {  // Only a packed page has the others.
+    return "unknown column width";
+  }
   const std::uint64_t n = count_;
   const std::uint64_t lengths_at = format::kHeaderBytes + n * head_width_;
   const std::uint64_t stamps_at =

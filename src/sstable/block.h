@@ -35,6 +35,9 @@ class Block {
   static Result<Block> Parse(std::string_view bytes);
   // Like Parse, but ignores what follows the keys. The result knows only the sizes of the values.
   static Result<Block> ParseKeys(std::string_view bytes);
+  // Parses the start of a packed page (packed_page.h). The result has the sequences, the kinds and
+  // the prefix, but neither the rest of the keys nor the values.
+  static Result<Block> ParseStamps(std::string_view page);
 
   // How much of `bytes` Parse and searches read, judged by its first `known` bytes, which must
   // include the header. A result above `known` is only a lower bound.
@@ -82,6 +85,10 @@ class Block {
   Kind kind(std::uint32_t i) const {
     const std::uint64_t mask = (std::uint64_t{1} << kind_bits_) - 1;
     return static_cast<Kind>((Stamp(i) & mask) | uniform_kind_);
+  }
+  // The sequence and the kind as they are stored.
+  std::uint64_t Stamp(std::uint32_t i) const {
+    return Masked(stamps_at_, i, stamp_width_, MaskOf(stamp_width_));
   }
   std::string_view value(std::uint32_t i) const {
     const std::uint64_t start = ValueEnd(i);
@@ -141,9 +148,6 @@ class Block {
       return head_width_;
     }
     return static_cast<std::uint8_t>(data_[head_lengths_at_ + i]);
-  }
-  std::uint64_t Stamp(std::uint32_t i) const {
-    return Masked(stamps_at_, i, stamp_width_, MaskOf(stamp_width_));
   }
   // Returns the start of tail i, which is the end of tail i - 1. End columns begin with a zero.
   std::uint64_t TailEnd(std::uint32_t i) const {

@@ -15,6 +15,7 @@
 #include "base/epoch.h"
 #include "sstable/block_memory.h"
 #include "sstable/dense_page.h"
+#include "sstable/table_format.h"
 
 namespace firn {
 namespace {
@@ -74,9 +75,20 @@ Result<void> CachedBlock::Parse(std::size_t size) {
 
 Result<void> CachedBlock::ParsePage(std::size_t size, std::size_t raw_bytes) {
   FIRN_TRY_ASSIGN(block_, ParseDensePage({bytes(), size}, raw_bytes));
-  is_page_ = true;
+  form_ = Form::kDensePage;
   CountUses(kUsesToExpand, 1);
   return {};
+}
+
+Result<void> CachedBlock::ParsePackedPage() {
+  FIRN_TRY_ASSIGN(block_, Block::ParseStamps(packed_page()));
+  form_ = Form::kPackedPage;
+  CountUses(kUsesToExpand, 1);
+  return {};
+}
+
+std::string_view CachedBlock::packed_page() const {
+  return {room().data(), size_ - table_format::kTrailerBytes};
 }
 
 void CachedBlock::MarkExpanded() { CountUses(kUsesToStayExpanded, kUsesToStayExpanded); }

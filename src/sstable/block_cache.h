@@ -106,11 +106,16 @@ class CachedBlock final : public CacheEntry {
   Result<void> Parse(std::size_t size);
   // The same for a dense page (dense_page.h), which room() must hold with its trailer.
   Result<void> ParsePage(std::size_t size, std::size_t raw_bytes);
+  // The same for a packed page (packed_page.h).
+  Result<void> ParsePackedPage();
   // Says that it takes the memory of several pages, so it must be used more often to stay.
   void MarkExpanded();
 
-  // If true, block() has only the keys.
-  bool is_page() const { return is_page_; }
+  // If true, block() lacks the values.
+  bool is_page() const { return form_ != Form::kBlock; }
+  // If true, it lacks the keys too.
+  bool is_packed_page() const { return form_ == Form::kPackedPage; }
+  std::string_view packed_page() const;
   const Block& block() const { return block_; }
   // The size of this object plus its trailing bytes.
   std::size_t memory_bytes() const { return TotalBytes(size_); }
@@ -126,6 +131,8 @@ class CachedBlock final : public CacheEntry {
   }
 
  private:
+  enum class Form : std::uint8_t { kBlock, kDensePage, kPackedPage };
+
   CachedBlock(std::size_t size, Use use) : size_(static_cast<std::uint32_t>(size)), use_(use) {}
   ~CachedBlock() override = default;
   void Destroy() const noexcept override;
@@ -136,7 +143,7 @@ class CachedBlock final : public CacheEntry {
 
   std::uint32_t size_;
   Use use_;
-  bool is_page_ = false;
+  Form form_ = Form::kBlock;
   Block block_;
 };
 

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "sstable/dense_page.h"
+#include "sstable/packed_page.h"
 #include "sstable/table_dictionary.h"
 
 namespace firn {
@@ -109,9 +110,13 @@ Result<void> BlockReader::DecompressBlock(const BlockExtent& extent, Codec codec
   return done ? done : At(extent.offset, done.error());
 }
 
-Result<BlockReference> BlockReader::ExpandPage(const BlockExtent& extent, const Block& page) const {
+Result<BlockReference> BlockReader::ExpandPage(const BlockExtent& extent,
+                                               const CachedBlock& page) const {
   auto block = CachedBlock::Make(extent.raw_bytes);
-  if (auto done = firn::ExpandPage(page, *phrases_, block->room()); !done) {
+  const Result<void> done = page.is_packed_page()
+                                ? ExpandPackedPage(page.packed_page(), block->room())
+                                : firn::ExpandPage(page.block(), *phrases_, block->room());
+  if (!done) {
     return At(extent.offset, done.error());
   }
   block->MarkExpanded();
@@ -207,11 +212,12 @@ Result<BlockReference> BlockReader::Finish(const BlockExtent& extent,
   return BlockReference(std::move(block));
 }
 
-Result<BlockReference> BlockReader::FinishPage(const BlockExtent& extent,
+Result<BlockReference> BlockReader::FinishPage(const BlockExtent& extent, Codec codec,
                                                RefPointer<CachedBlock> page) const {
   const Result<void> parsed =
-      phrases_ != nullptr ? page->ParsePage(extent.stored_bytes - kTrailerBytes, extent.raw_bytes)
-                          : Corrupt("block needs a dictionary that its file lacks");
+      codec == Codec::kPackedPage ? page->ParsePackedPage()
+      : phrases_ != nullptr ? page->ParsePage(extent.stored_bytes - kTrailerBytes, extent.raw_bytes)
+                            : Corrupt("block needs a dictionary that its file lacks");
   return parsed ? Result<BlockReference>(std::move(page)) : At(extent.offset, parsed.error());
 }
 
@@ -239,19 +245,19 @@ Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_mi
   if (codec == Codec::kNone) {
     return Finish(extent, std::move(block));
   }
-  return codec == Codec::kDensePage ? FinishPage(extent, std::move(block))
-                                    : Decode(extent, {codec, block->room()}, purpose);
+  return IsPage(codec) ? FinishPage(extent, codec, std::move(block))
+                       : Decode(extent, {codec, block->room()}, purpose);
 }
 
 Result<BlockReference> BlockReader::Unpack(const BlockExtent& extent, std::span<char> stored,
                                            Purpose purpose) const {
   FIRN_TRY_ASSIGN(const Codec codec, CheckBlock(extent, stored));
-  if (codec != Codec::kDensePage || !purpose.keeps_page) {
+  if (!IsPage(codec) || !purpose.keeps_page) {
     return Decode(extent, {codec, stored}, purpose);
   }
   auto page = CachedBlock::Make(stored.size(), purpose.use);
   std::ranges::copy(stored, page->room().data());
-  return FinishPage(extent, std::move(page));
+  return FinishPage(extent, codec, std::move(page));
 }
 
 Result<BlockReference> BlockReader::Decode(const BlockExtent& extent, Checked checked,
@@ -259,7 +265,7 @@ Result<BlockReference> BlockReader::Decode(const BlockExtent& extent, Checked ch
   const auto [codec, stored] = checked;
   const std::string_view content(stored.data(), stored.size() - kTrailerBytes);
   auto block = CachedBlock::Make(extent.raw_bytes, purpose.use);
-  if (codec == Codec::kDensePage) {
+  if (IsPage(codec)) {
     block->MarkExpanded();
   }
   if (codec == Codec::kNone) {

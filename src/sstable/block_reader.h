@@ -65,7 +65,7 @@ class BlockReader {
     CachedBlock::Use use;
     // If set, only the value that this lookup finds need be defined. Requires Use::kOneRead.
     const Lookup* lookup;
-    bool keeps_page;  // A dense page stays as it is stored.
+    bool keeps_page;  // A page stays as it is stored.
   };
   // Reads one block from the file. Returns null if it only requested the block.
   Result<BlockReference> Load(const table_format::BlockExtent& extent,
@@ -81,7 +81,7 @@ class BlockReader {
 
   // Takes a block that is_page(), and returns one for the cache.
   Result<BlockReference> ExpandPage(const table_format::BlockExtent& extent,
-                                    const Block& page) const;
+                                    const CachedBlock& page) const;
 
   // Verifies a stored block, and returns its codec. Like Unpack and Expand, it replaces a damaged
   // block with another copy if there is one.
@@ -94,6 +94,8 @@ class BlockReader {
 
   std::uint64_t table_id() const { return footer_.table_id; }
   const std::shared_ptr<const PhraseTable>& phrases() const { return phrases_; }
+  bool has_packed_pages() const { return (footer_.features & table_format::kPackedPages) != 0; }
+  bool has_pages() const { return phrases_ != nullptr || has_packed_pages(); }
   const std::string& name() const { return input_.name; }
 
  private:
@@ -109,7 +111,7 @@ class BlockReader {
   Result<void> ReadFrom(const ReadableFile& file, std::uint64_t offset, std::span<char> out) const;
   Result<BlockReference> Decode(const table_format::BlockExtent& extent, Checked checked,
                                 Purpose purpose) const;
-  Result<BlockReference> FinishPage(const table_format::BlockExtent& extent,
+  Result<BlockReference> FinishPage(const table_format::BlockExtent& extent, Codec codec,
                                     RefPointer<CachedBlock> page) const;
   Result<BlockReference> Finish(const table_format::BlockExtent& extent,
                                 RefPointer<CachedBlock> block) const;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Wraps LZ4, Zstd and dense pages. All fail rather than overrun the output buffer, which detects
-// poorly compressible blocks early, and all validate untrusted input.
+// Wraps LZ4, Zstd and both kinds of pages. All fail rather than overrun the output buffer, which
+// detects poorly compressible blocks early, and all validate untrusted input.
 #include "sstable/compression.h"
 
 #include <lz4.h>
@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/printable.h"
 #include "sstable/dense_page.h"
+#include "sstable/packed_page.h"
 
 namespace firn {
 
@@ -171,10 +172,10 @@ Compressor::~Compressor() = default;
 Compressed Compressor::Compress(std::string_view raw, std::span<char> out, const Recipe& recipe) {
   FIRN_CHECK(recipe.compression != Compression::kNone);
   const Compressed first = CompressOnce(raw, out, recipe);
-  // A page keeps its keys as they are and doubles random bytes, and Zstd's higher levels take
+  // A dense page keeps its keys as they are and doubles random bytes, and Zstd's higher levels take
   // matches that do not pay in text like Base64. So a poor result has to stand against the quick
   // codec.
-  const bool is_page = recipe.phrases != nullptr;
+  const bool is_page = recipe.phrases != nullptr || recipe.may_pack;
   const bool has_rival =
       is_page || (recipe.is_thorough && recipe.compression == Compression::kZstd);
   if (!has_rival || (first.bytes > 0 && first.bytes <= raw.size() / (is_page ? 4 : 3))) {
@@ -191,11 +192,26 @@ Compressed Compressor::Compress(std::string_view raw, std::span<char> out, const
 Compressed Compressor::CompressOnce(std::string_view raw, std::span<char> out,
                                     const Recipe& recipe) {
   const Compressed result =
-      recipe.phrases != nullptr
-          ? Compressed{Codec::kDensePage, contexts_->pages.Encode(raw, *recipe.phrases, out)}
-      : recipe.compression == Compression::kZstd ? CompressZstd(raw, out, recipe)
-                                                 : CompressLz4(raw, out, recipe.is_thorough);
+      recipe.phrases != nullptr || recipe.may_pack ? EncodePage(raw, out, recipe)
+      : recipe.compression == Compression::kZstd   ? CompressZstd(raw, out, recipe)
+                                                   : CompressLz4(raw, out, recipe.is_thorough);
   return result.bytes > 0 ? result : Compressed{};
+}
+
+// A file has phrases if they suit most of it. It may still hold an index beside its documents.
+Compressed Compressor::EncodePage(std::string_view raw, std::span<char> out, const Recipe& recipe) {
+  const std::size_t dense =
+      recipe.phrases != nullptr ? contexts_->pages.Encode(raw, *recipe.phrases, out) : 0;
+  if (recipe.may_pack) {
+    const Block block = Block::ParseKeys(raw).value();
+    if (HasSmallRecords(block) && 2 * block.keys().size() > dense) {
+      if (const std::size_t packed =
+              EncodePackedPage(block, dense > 0 ? out.first(dense - dense / 8) : out)) {
+        return {Codec::kPackedPage, packed};
+      }
+    }
+  }
+  return {Codec::kDensePage, dense};
 }
 
 Compressed Compressor::CompressLz4(std::string_view raw, std::span<char> out, bool is_thorough) {
@@ -257,13 +273,14 @@ Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> ra
       FIRN_TRY_ASSIGN(const Block page, ParseDensePage(stored, raw.size()));
       return ExpandPage(page, *dictionary.phrases, raw);
     }
+    case Codec::kPackedPage: return ExpandPackedPage(stored, raw);
     case Codec::kLost:
       return Error{ErrorCode::kCorruption,
                    Printable(stored.substr(0, stored.find('\0')), kReasonBytesMax)};
   }
   return Error{ErrorCode::kUnsupported, "block has codec " +
                                             std::to_string(static_cast<int>(codec)) +
-                                            ", this version supports 0 to 5"};
+                                            ", this version supports 0 to 6"};
 }
 
 }  // namespace firn

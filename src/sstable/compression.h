@@ -30,7 +30,13 @@ enum class Codec : std::uint8_t {
   // These two need the file's dictionary.
   kDensePage = 4,
   kZstdWithDictionary = 5,
+  kPackedPage = 6,
 };
+
+// A page can be searched as it is stored.
+inline bool IsPage(Codec codec) {
+  return codec == Codec::kDensePage || codec == Codec::kPackedPage;
+}
 
 inline bool NeedsDictionary(Codec codec) {
   return codec == Codec::kDensePage || codec == Codec::kZstdWithDictionary;
@@ -61,6 +67,7 @@ struct Recipe {
   bool is_thorough = false;
   std::shared_ptr<const PhraseParser> phrases{};  // The input is then as for PageEncoder.
   std::shared_ptr<const ZstdDictionary> zstd{};
+  bool may_pack = false;  // Small records may become a packed page. The input is then a block.
 };
 
 struct Compressed {
@@ -81,6 +88,7 @@ class Compressor {
   struct Contexts;
 
   Compressed CompressOnce(std::string_view raw, std::span<char> out, const Recipe& recipe);
+  Compressed EncodePage(std::string_view raw, std::span<char> out, const Recipe& recipe);
   Compressed CompressLz4(std::string_view raw, std::span<char> out, bool is_thorough);
   Compressed CompressZstd(std::string_view raw, std::span<char> out, const Recipe& recipe);
 
@@ -93,7 +101,7 @@ struct DecodingDictionary {
   const ZstdDictionary* zstd = nullptr;
 };
 
-// Returns kCorruption unless `stored` decompresses to exactly raw.size() bytes. A dense page must
+// Returns kCorruption unless `stored` decompresses to exactly raw.size() bytes. A page must
 // be followed by kPageSlackBytes.
 Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> raw,
                         DecodingDictionary dictionary = {});

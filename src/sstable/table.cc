@@ -11,6 +11,7 @@
 #include "format/blob_reference.h"
 #include "sstable/blob_census.h"
 #include "sstable/dense_page.h"
+#include "sstable/packed_page.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_scan.h"
 
@@ -19,6 +20,17 @@ namespace firn {
 constexpr std::size_t kPrefetchedPageBytes = 4608;
 // At least as many as a page counts, and few enough for the counter's byte.
 constexpr unsigned kUsesOfDuePage = 128;
+// While the cache has spare room, a page is promoted at about its fourth read.
+constexpr unsigned kUsesWithSpareRoom = 16;
+
+namespace {
+
+Found FindIn(const Block& block, const Lookup& lookup) {
+  const std::uint32_t entry = block.Find(lookup.key, lookup.sequence);
+  return entry == block.count() ? Found{} : Found{block.state(entry)};
+}
+
+}  // namespace
 
 Table::Table(std::shared_ptr<const TableSource> source, TableIndex index, BloomFilter filter)
     : source_(std::move(source)),
@@ -131,11 +143,11 @@ void Table::CacheSubstitute(std::string_view key, BlockReference block) const {
 
 std::uint64_t Table::PreloadBytes() const {
   const std::uint64_t bytes = properties().key_bytes + properties().value_bytes;
-  return phrases() == nullptr || cache_->HasSpareRoom(bytes) ? bytes : properties().file_bytes;
+  return !reader_.has_pages() || cache_->HasSpareRoom(bytes) ? bytes : properties().file_bytes;
 }
 
 void Table::Preload() const {
-  const bool keeps_pages = phrases() != nullptr && PreloadBytes() == properties().file_bytes;
+  const bool keeps_pages = reader_.has_pages() && PreloadBytes() == properties().file_bytes;
   bool is_full_chunk = false;
   for (std::uint32_t number = 0; number < index_.block_count(); ++number) {
     const table_format::BlockExtent extent = index_.extent(number);
@@ -174,25 +186,18 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
   }
   ++trace.blocks_searched;
   Count(TableCounter::kBlocksSearched, read_context);
-  if (block->is_page()) [[unlikely]] {  // It is small, and its codes refer all over it.
-    PrefetchLines(block, std::min(block->memory_bytes(), kPrefetchedPageBytes));
-  }
-  const std::uint32_t entry = block->block().Find(lookup.key, lookup.sequence);
-  if (entry == block->block().count()) {
-    return Found{};
-  }
   if (block->is_page()) [[unlikely]] {
-    return DecodeFound(*block, number, entry, lookup.skips_value, read_context);
+    return FindInPage(lookup, *block, number, read_context);
   }
-  return Found{block->block().state(entry)};
+  return FindIn(block->block(), lookup);
 }
 
-[[gnu::noinline]] Result<Found> Table::DecodeFound(const CachedBlock& page, std::uint32_t number,
-                                                   std::uint32_t entry, bool skips_value,
-                                                   ReadContext& read_context) const {
-  const Block& keys = page.block();
-  if (!skips_value && read_context.fill_cache() && page.TakeUses() &&
-      cache_->Accepts(CachedBlock::ChargeFor(index_.extent(number).raw_bytes))) {
+[[gnu::noinline]] Result<Found> Table::FindInPage(const Lookup& lookup, const CachedBlock& page,
+                                                  std::uint32_t number,
+                                                  ReadContext& read_context) const {
+  // A page is small, and its codes refer all over it.
+  PrefetchLines(&page, std::min(page.memory_bytes(), kPrefetchedPageBytes));
+  if (read_context.fill_cache() && TakePromotion(number, page, lookup.skips_value)) {
     // Making room collects epochs, which may close files. So a read that must not wait gives up,
     // and leaves the page due for its repetition.
     if (read_context.stays_in_memory()) {
@@ -200,19 +205,67 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
     }
     FIRN_TRY(read_context.PrepareForDisk());
     FIRN_TRY_ASSIGN(BlockReference block, Promote(number, page));
-    const KeyState state = block->block().state(entry);
-    read_context.KeepBlock(std::move(block));
-    return Found{state};
+    const Found found = FindIn(block->block(), lookup);
+    if (found) {
+      read_context.KeepBlock(std::move(block));
+    }
+    return found;
   }
-  const std::size_t bytes = BytesToDecode(keys, entry, skips_value);
-  if (skips_value && bytes == 0) {
-    return Found({keys.sequence(entry), keys.kind(entry), ""});
+  return page.is_packed_page() ? FindInPackedPage(lookup, page, number, read_context)
+                               : FindInDensePage(lookup, page.block(), number, read_context);
+}
+
+// The keys of a dense page are as quick to read as those of a block, but those of a packed one are
+// not.
+bool Table::TakePromotion(std::uint32_t number, const CachedBlock& page, bool skips_values) const {
+  if (skips_values && !page.is_packed_page()) {
+    return false;
+  }
+  const auto charge = [&] { return CachedBlock::ChargeFor(index_.extent(number).raw_bytes); };
+  if (cache_->HasSpareRoom(0) && cache_->HasRoom(charge())) {
+    page.MarkUsed(kUsesWithSpareRoom);
+  }
+  return page.TakeUses() && cache_->Accepts(charge());
+}
+
+Result<Found> Table::FindInDensePage(const Lookup& lookup, const Block& page, std::uint32_t number,
+                                     ReadContext& read_context) const {
+  const std::uint32_t entry = page.Find(lookup.key, lookup.sequence);
+  if (entry == page.count()) {
+    return Found{};
+  }
+  const std::size_t bytes = BytesToDecode(page, entry, lookup.skips_value);
+  if (lookup.skips_value && bytes == 0) {
+    return Found({page.sequence(entry), page.kind(entry), ""});
   }
   auto value = CachedBlock::Make(bytes, CachedBlock::Use::kOneRead);
   const std::span<char> room = value->room();
-  FIRN_TRY(DecodeValue(keys, number, entry, room));
-  const KeyState state{keys.sequence(entry), keys.kind(entry), {room.data(), room.size()}};
+  FIRN_TRY(DecodeValue(page, number, entry, room));
+  const KeyState state{page.sequence(entry), page.kind(entry), {room.data(), room.size()}};
   read_context.KeepBlock(std::move(value));
+  return Found{state};
+}
+
+Result<Found> Table::FindInPackedPage(const Lookup& lookup, const CachedBlock& page,
+                                      std::uint32_t number, ReadContext& read_context) const {
+  const Block& stamps = page.block();
+  PackedPageReader packed;
+  packed.Open(page.packed_page(), stamps);
+  const std::uint32_t entry = packed.Find(lookup.key, lookup.sequence);
+  const std::string_view decoded =
+      entry < stamps.count() ? packed.Value(entry, lookup.skips_value) : "";
+  if (!packed.ok()) [[unlikely]] {
+    return reader_.At(index_.extent(number).offset, packed.status().error());
+  }
+  if (entry == stamps.count()) {
+    return Found{};
+  }
+  KeyState state{stamps.sequence(entry), stamps.kind(entry), ""};
+  if (!decoded.empty()) {
+    auto value = CachedBlock::Make(decoded.size(), CachedBlock::Use::kOneRead);
+    state.value = {value->room().data(), decoded.copy(value->room().data(), decoded.size())};
+    read_context.KeepBlock(std::move(value));
+  }
   return Found{state};
 }
 
@@ -224,7 +277,7 @@ Result<void> Table::DecodeValue(const Block& page, std::uint32_t number, std::ui
 
 // Insert may return another page, if this one was evicted and loaded again.
 Result<BlockReference> Table::Promote(std::uint32_t number, const CachedBlock& page) const {
-  FIRN_TRY_ASSIGN(BlockReference block, reader_.ExpandPage(index_.extent(number), page.block()));
+  FIRN_TRY_ASSIGN(BlockReference block, reader_.ExpandPage(index_.extent(number), page));
   cache_->Insert(slots_[number], block, BlockCache::kWarm, &page);
   return block;
 }
@@ -243,7 +296,8 @@ Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t numbe
     reader_.ReadAhead(extent, order == ReadContext::Order::kForward);
   }
   const bool fill_cache = read_context.fill_cache() && !read_context.caches_only_metadata();
-  BlockReader::Purpose purpose = PurposeOf(extent, fill_cache, lookup.skips_value);
+  BlockReader::Purpose purpose =
+      PurposeOf(extent, {fill_cache, lookup.skips_value, /*is_sequential=*/false});
   if (purpose.use != CachedBlock::Use::kCache &&
       properties().entry_count != properties().block_count) {
     purpose.lookup = &lookup;
@@ -262,12 +316,14 @@ Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t numbe
                order == ReadContext::Order::kRandom ? BlockCache::kWarm : BlockCache::kCold);
 }
 
-BlockReader::Purpose Table::PurposeOf(const table_format::BlockExtent& extent, bool fill_cache,
-                                      bool skips_values) const {
+BlockReader::Purpose Table::PurposeOf(const table_format::BlockExtent& extent, Visit visit) const {
+  const auto [fill_cache, skips_values, is_sequential] = visit;
+  // Expanding a packed page takes as long as dozens of searches in it.
+  const bool reads_little = skips_values || (reader_.has_packed_pages() && !is_sequential);
   std::size_t charge = CachedBlock::ChargeFor(std::max(extent.raw_bytes, extent.stored_bytes));
   const bool keeps_page =
-      phrases() != nullptr &&
-      (skips_values || !fill_cache || !cache_->HasSpareRoom(charge) || !cache_->Accepts(charge));
+      reader_.has_pages() &&
+      (reads_little || !fill_cache || !cache_->HasSpareRoom(charge) || !cache_->Accepts(charge));
   charge = keeps_page ? CachedBlock::ChargeFor(extent.stored_bytes) : charge;
   const bool is_admitted = fill_cache && cache_->Admits(Mix64(id(), extent.offset), charge);
   return {.use = is_admitted ? CachedBlock::Use::kCache : CachedBlock::Use::kOneRead,

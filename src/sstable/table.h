@@ -134,15 +134,25 @@ class Table : public std::enable_shared_from_this<Table> {
   // does not find. Do not call under an EpochGuard.
   Result<BlockReference> PinBlock(const Lookup& lookup, std::uint32_t number,
                                   ReadContext& read_context, TableReadTrace& trace) const;
-  Result<Found> DecodeFound(const CachedBlock& page, std::uint32_t number, std::uint32_t entry,
-                            bool skips_value, ReadContext& read_context) const;
+  Result<Found> FindInPage(const Lookup& lookup, const CachedBlock& page, std::uint32_t number,
+                           ReadContext& read_context) const;
+  Result<Found> FindInDensePage(const Lookup& lookup, const Block& page, std::uint32_t number,
+                                ReadContext& read_context) const;
+  Result<Found> FindInPackedPage(const Lookup& lookup, const CachedBlock& page,
+                                 std::uint32_t number, ReadContext& read_context) const;
+  // Whether this read of a cached page is to promote it.
+  bool TakePromotion(std::uint32_t number, const CachedBlock& page, bool skips_values) const;
   Result<void> DecodeValue(const Block& page, std::uint32_t number, std::uint32_t entry,
                            std::span<char> out) const;
   // Replaces a cached page by its block, and returns that. Do not call under an EpochGuard.
   Result<BlockReference> Promote(std::uint32_t number, const CachedBlock& page) const;
   // Decides before a block is loaded whether it will be cached, and in which form.
-  BlockReader::Purpose PurposeOf(const table_format::BlockExtent& extent, bool fill_cache,
-                                 bool skips_values) const;
+  struct Visit {
+    bool fill_cache;
+    bool skips_values;
+    bool is_sequential;
+  };
+  BlockReader::Purpose PurposeOf(const table_format::BlockExtent& extent, Visit visit) const;
   // Caches a block that was loaded for the cache, and otherwise notes its rejection.
   BlockReference Offer(std::uint32_t number, BlockReference loaded,
                        BlockCache::Temperature temperature) const;

@@ -37,9 +37,7 @@ TableCompressor::TableCompressor(std::size_t block_bytes, const CompressionHelp&
       }) {}
 
 bool TableCompressor::IsDense(Compression compression) const {
-  return (compression == Compression::kZstd ||
-          (compression == Compression::kDense && dense_.phrases != nullptr)) &&
-         HasTime();
+  return (compression == Compression::kZstd || WritesPages(compression)) && HasTime();
 }
 
 // A miss costs about as much as the stored bytes that it reads. Zstd decodes all of them.
@@ -54,7 +52,7 @@ std::size_t TableCompressor::DenseBlockBytes(Compression compression) const {
 
 Result<void> TableCompressor::PushBlock(std::string_view block, Compression compression,
                                         bool is_dense) {
-  const bool is_page = compression == Compression::kDense && dense_.phrases != nullptr;
+  const bool is_page = WritesPages(compression);
   if (!is_dense || !(is_page || compression == Compression::kZstd)) {
     return PushQuick(block, {}, compression);
   }
@@ -62,7 +60,8 @@ Result<void> TableCompressor::PushBlock(std::string_view block, Compression comp
   return PushDense(block, {},
                    {.compression = compression,
                     .is_thorough = true,
-                    .phrases = is_page ? dense_.phrases : nullptr});
+                    .phrases = is_page ? dense_.phrases : nullptr,
+                    .may_pack = is_page && dense_.may_pack});
 }
 
 Result<void> TableCompressor::PushChunk(std::string_view start, std::string_view chunk,
@@ -138,6 +137,7 @@ Result<void> TableCompressor::Take(const StoredBlock& block, bool is_thorough) {
                recent_.stored * kRecentDecay + stored};
   }
   uses_zstd_ = uses_zstd_ || block.codec == Codec::kZstdWithDictionary;
+  has_packed_pages_ = has_packed_pages_ || block.codec == Codec::kPackedPage;
   if (block.codec == Codec::kDensePage) {
     if (used_phrases_ == nullptr) {
       used_phrases_ = std::make_unique<PhraseSet>();
@@ -175,7 +175,8 @@ DenseProperties TableCompressor::properties() const {
       .phrases_id = phrases != nullptr ? phrases->id() : 0,
       .phrases_memory_bytes = phrases != nullptr ? phrases->memory_bytes() : 0,
       .has_dictionary = phrases != nullptr || uses_zstd_,
-      .is_settled = !is_incomplete_ && (dense_.is_settled || (dense_blocks_ > 0 && !was_hurried_))};
+      .is_settled = !is_incomplete_ && (dense_.is_settled || (dense_blocks_ > 0 && !was_hurried_)),
+      .has_packed_pages = has_packed_pages_};
 }
 
 }  // namespace firn

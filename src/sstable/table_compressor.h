@@ -4,7 +4,7 @@
 // A block is either quick, as in a flush, or dense:
 //
 //   compression   quick          dense table block       dense blob chunk
-//   kDense        LZ4            a page of phrases       LZ4HC
+//   kDense        LZ4            a dense or packed page  LZ4HC
 //   kZstd         Zstd level 1   level 6 with a dictionary, trained on the file's first blocks
 //
 // A dictionary thus never holds text that the file's blocks lack. Not thread-safe.
@@ -33,7 +33,8 @@ namespace firn {
 struct DenseOptions {
   // Asked for each block, which is quick if there is no time for more. Null means never.
   std::function<bool()> has_time{};
-  std::shared_ptr<const PhraseParser> phrases{};  // If null, tables of kDense get quick blocks.
+  std::shared_ptr<const PhraseParser> phrases{};  // If null, there are no dense pages.
+  bool may_pack = false;                          // Small records may become packed pages.
   std::size_t zstd_sample_bytes = std::size_t{2} << 20;
   bool is_settled = false;  // Even if no block turns out dense.
   // Tables of kNone and kLz4 get pages too, because the disk has no room for what they ask.
@@ -58,6 +59,9 @@ class TableCompressor {
   }
   // Whether a table block of this compression would be dense now.
   bool IsDense(Compression compression) const;
+  bool UsesDictionary(Compression compression) const {
+    return IsDense(compression) && (compression == Compression::kZstd || dense_.phrases != nullptr);
+  }
   // The uncompressed size at which a dense block has a good stored size.
   std::size_t DenseBlockBytes(Compression compression) const;
 
@@ -82,6 +86,9 @@ class TableCompressor {
     double stored = 0;
   };
 
+  bool WritesPages(Compression compression) const {
+    return compression == Compression::kDense && (dense_.phrases != nullptr || dense_.may_pack);
+  }
   bool HasTime() const { return dense_.has_time && dense_.has_time(); }
   Result<void> PushQuick(std::string_view start, std::string_view rest, Compression compression);
   Result<void> PushDense(std::string_view start, std::string_view rest, Recipe recipe);
@@ -101,6 +108,7 @@ class TableCompressor {
   std::shared_ptr<const ZstdDictionary> zstd_;
   bool uses_zstd_ = false;
   std::unique_ptr<PhraseSet> used_phrases_;  // Null until the first page.
+  bool has_packed_pages_ = false;
   bool was_hurried_ = false;
   bool is_incomplete_ = false;
   std::uint64_t dense_blocks_ = 0;

@@ -2,7 +2,8 @@
 //
 // The cursor's slow paths: crossing blocks, and blocks with multiple or invisible versions. In
 // those, the cursor skips a key by searching for its upper bound, and finds the visible version by
-// searching for (key, as_of), so many versions cost no more than few.
+// searching for (key, as_of), so many versions cost no more than few. Those searches are
+// clamped to the direction of the move, because the order of a packed page is not checked.
 #include "sstable/table_cursor.h"
 
 #include <algorithm>
@@ -45,7 +46,7 @@ void Table::Cursor::Leave() {
 // Makes block `number` current; the caller sets the position. On error, or if there is no such
 // block, invalidates the cursor and returns false.
 bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
-  if (!status_ && block_ != nullptr) [[unlikely]] {  // From DecodeValue.
+  if (!status_ && block_ != nullptr) [[unlikely]] {  // From decoding a page.
     read_early_ = {};  // It is the block of this seek, not of the next.
     Leave();
     return false;
@@ -63,9 +64,7 @@ bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
       status_ = std::move(fetched).error();
       return false;
     }
-    holder_ = *std::move(fetched);
-    block_ = &holder_->block();
-    is_page_ = holder_->is_page();
+    Hold(*std::move(fetched));
     decoded_position_ = kNowhere;
     number_ = number;
     beyond_.Stop();
@@ -83,7 +82,29 @@ bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
   return true;
 }
 
+void Table::Cursor::Hold(BlockReference block) {
+  holder_ = std::move(block);
+  block_ = &holder_->block();
+  is_page_ = holder_->is_page();
+  is_packed_ = holder_->is_packed_page();
+  if (is_packed_) {
+    if (packed_ == nullptr) {
+      packed_ = std::make_unique_for_overwrite<PackedPageReader>();
+    }
+    packed_->Open(holder_->packed_page(), *block_);
+  }
+}
+
+void Table::Cursor::NoteMalformedPage() const {
+  if (status_) {
+    status_ = table_->reader_.At(table_->index_.extent(number_).offset, packed_->status().error());
+  }
+}
+
 std::string_view Table::Cursor::DecodeValue(std::uint32_t position) const {
+  if (is_packed_) {
+    return Checked(packed_->Value(position, skips_values_));
+  }
   if (values_ == nullptr) {
     values_ = std::make_unique_for_overwrite<char[]>(kPageValueBytesMax);
   }
@@ -105,11 +126,30 @@ std::optional<Entry> Table::Cursor::Peek(std::uint32_t steps, bool forward,
   if (position >= block_->count()) {
     return std::nullopt;
   }
+  if (is_packed_) {
+    return PeekInPackedPage(position, key_buffer);
+  }
   const Kind kind = block_->kind(position);
   return Entry{.key = block_->KeyAt(position, key_buffer),
                .sequence = block_->sequence(position),
                .kind = kind,
                .value = IsBlobReference(kind) ? ValueAt(position) : std::string_view()};
+}
+
+// A value needs a reader of its own, because the caller may still hold the current one.
+std::optional<Entry> Table::Cursor::PeekInPackedPage(std::uint32_t position,
+                                                     std::string& buffer) const {
+  const std::size_t key_bytes =
+      buffer.assign(block_->prefix()).append(Checked(packed_->Suffix(position))).size();
+  if (IsBlobReference(block_->kind(position))) {
+    PackedPageReader reader;
+    reader.Open(holder_->packed_page(), *block_);
+    buffer.append(reader.Value(position));
+  }
+  return Entry{.key = std::string_view(buffer).substr(0, key_bytes),
+               .sequence = block_->sequence(position),
+               .kind = block_->kind(position),
+               .value = std::string_view(buffer).substr(key_bytes)};
 }
 
 bool Table::Cursor::EnterNextBlock() { return EnterBlock(number_ + 1, Move::kForward); }
@@ -123,11 +163,17 @@ bool Table::Cursor::EnterPreviousBlock() {
 }
 
 void Table::Cursor::MakeKey() const {
-  const std::size_t bytes = block_->KeyBytes(position_);
   const std::size_t prefix_bytes = block_->prefix().size();
-  key_.Reserve(bytes + kHeadBytes, prefix_bytes);
-  block_->StoreSuffix(position_, key_.data() + prefix_bytes);
-  key_bytes_ = bytes;
+  if (is_packed_) [[unlikely]] {
+    const std::string_view suffix = Checked(packed_->Suffix(position_));
+    key_bytes_ = prefix_bytes + suffix.size();
+    key_.Reserve(key_bytes_, prefix_bytes);
+    suffix.copy(key_.data() + prefix_bytes, suffix.size());
+  } else {
+    key_bytes_ = block_->KeyBytes(position_);
+    key_.Reserve(key_bytes_ + kHeadBytes, prefix_bytes);
+    block_->StoreSuffix(position_, key_.data() + prefix_bytes);
+  }
   key_position_ = position_;
 }
 
@@ -152,7 +198,7 @@ void Table::Cursor::SettleBackward() {
       StepBefore(passed_key_);
       continue;
     }
-    position_ = block_->LowerBound(passed_key_, as_of_);
+    position_ = std::min(LowerBound(passed_key_, as_of_), position_);
     if (position_ == 0) {
       EnterBlockOfVersion();
     }
@@ -166,7 +212,7 @@ void Table::Cursor::EnterBlockOfVersion() {
   if (number >= number_ || !EnterBlock(number, Move::kBackward)) {
     return;
   }
-  position_ = block_->LowerBound(passed_key_, as_of_);
+  position_ = LowerBound(passed_key_, as_of_);
   if (position_ == block_->count()) {
     const std::uint64_t offset = table_->index_.extent(number).offset;
     Leave();
@@ -178,12 +224,12 @@ void Table::Cursor::EnterBlockOfVersion() {
 // Moves to the last entry before `key`, which must be the current key.
 void Table::Cursor::StepBefore(std::string_view key) {
   do {
-    const std::uint32_t first = block_->LowerBound(key, kSequenceMax);
+    const std::uint32_t first = std::min(LowerBound(key, kSequenceMax), position_);
     if (first > 0) {
       position_ = first - 1;
       return;
     }
-  } while (EnterPreviousBlock() && block_->CompareKey(position_, key) == 0);
+  } while (EnterPreviousBlock() && this->key() == key);
 }
 
 void Table::Cursor::PrefetchBlock() {
@@ -201,7 +247,8 @@ void Table::Cursor::RequestBlock() {
       MayHoldLargeValue(extent)) {
     return;
   }
-  const BlockReader::Purpose purpose = table_->PurposeOf(extent, fill_cache_, skips_values_);
+  const BlockReader::Purpose purpose =
+      table_->PurposeOf(extent, {fill_cache_, skips_values_, /*is_sequential=*/false});
   if (auto loaded = table_->reader_.Load(extent, OnMiss::kRequest, purpose)) {
     read_early_ = *std::move(loaded);  // The seek reports errors.
   }
@@ -233,7 +280,7 @@ void Table::Cursor::SeekToLast() {
 void Table::Cursor::Seek(std::string_view key) {
   if (EnterBlock(TakeBlockOf({SeekTarget::kAtOrAfter, key}), Move::kSeek)) {
     values_until_prefetch_ = 1 + kBytesBeforeExpecting * block_->count() / holder_->memory_bytes();
-    position_ = block_->LowerBound(key, as_of_);
+    position_ = LowerBound(key, as_of_);
     SettleForward();
   }
 }
@@ -242,7 +289,7 @@ void Table::Cursor::SeekForPrev(std::string_view key) {
   if (!EnterBlock(TakeBlockOf({SeekTarget::kAtOrBefore, key}), Move::kSeek)) {
     return;
   }
-  const std::uint32_t above = block_->UpperBound(key);
+  const std::uint32_t above = UpperBound(key);
   if (above > 0) {
     position_ = above - 1;
   } else {
@@ -258,9 +305,9 @@ void Table::Cursor::NextSlowly() {
     return;
   }
   passed_key_.assign(key());
-  position_ = block_->UpperBound(passed_key_);
+  position_ = std::max(UpperBound(passed_key_), position_ + 1);
   while (position_ == block_->count() && EnterNextBlock()) {
-    position_ = block_->UpperBound(passed_key_);
+    position_ = UpperBound(passed_key_);
   }
   SettleForward();
 }
@@ -305,9 +352,11 @@ Result<BlockReference> Table::Cursor::Fetch(std::uint32_t number, Move move) {
       cached->MarkUsed();
       read_early_ = {};  // Another thread may have cached the block since.
     }
-    if (cached->is_page() && fill_cache_ && !skips_values_) {
+    if (cached->is_page() && fill_cache_) {
       cached->MarkUsed(kUsesPerVisit);
-      return cached->TakeUses() ? table_->Promote(number, *cached) : std::move(cached);
+      if (table_->TakePromotion(number, *cached, skips_values_)) {
+        return table_->Promote(number, *cached);
+      }
     }
     return cached;
   }
@@ -334,9 +383,7 @@ void Table::Cursor::LoadValue() {
     status_ = std::move(loaded).error();
     return;
   }
-  holder_ = *std::move(loaded);
-  block_ = &holder_->block();
-  is_page_ = holder_->is_page();
+  Hold(*std::move(loaded));
 }
 
 Result<BlockReference> Table::Cursor::Load(std::uint32_t number, Move move) {
@@ -348,7 +395,8 @@ Result<BlockReference> Table::Cursor::Load(std::uint32_t number, Move move) {
   }
   BlockReference loaded = std::exchange(read_early_, {});
   if (!loaded) {
-    const BlockReader::Purpose purpose = table_->PurposeOf(extent, fill_cache_, skips_values_);
+    const BlockReader::Purpose purpose =
+        table_->PurposeOf(extent, {fill_cache_, skips_values_, move != Move::kSeek});
     FIRN_TRY_ASSIGN(loaded, window_.Holds(extent)
                                 ? reader.Unpack(extent, window_.Stored(extent), purpose)
                                 : reader.Load(extent, OnMiss::kWait, purpose));

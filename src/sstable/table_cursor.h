@@ -4,7 +4,8 @@
 // directions, and pins its current block. Most blocks are "simple": each key has one version, and
 // all are visible. There, a step is one addition and keys are built lazily.
 //
-// A dense page that is not expanded decodes each value when it is first asked for.
+// A page that is not expanded decodes each value when it is first asked for, and a packed one each
+// key too.
 //
 // A merging iterator can use the Steps… functions to learn how many NextInBlock or PrevInBlock
 // calls need no key comparison. Sequential file reads trigger readahead.
@@ -23,6 +24,7 @@
 #include "sstable/block.h"
 #include "sstable/block_cache.h"
 #include "sstable/block_reader.h"
+#include "sstable/packed_page.h"
 #include "sstable/table.h"
 
 namespace firn {
@@ -56,7 +58,7 @@ class Table::Cursor {
         fill_cache_(fill_cache),
         leaves_values_out_(large_values == LargeValues::kDeferred) {}
 
-  // From now on no page is expanded, and values may be omitted as for Lookup::skips_value.
+  // From now on no dense page is expanded, and values may be omitted as for Lookup::skips_value.
   void SkipValues() { skips_values_ = true; }
 
   void SeekToFirst();
@@ -122,7 +124,7 @@ class Table::Cursor {
     return ValueAt(position_);
   }
 
-  // Ok, or the error that invalidated the cursor: kCorruption, kIo. A value that fails to
+  // Ok, or the error that invalidated the cursor: kCorruption, kIo. A key or value that fails to
   // decode in spite of its checksum is empty, and the cursor ends with its page.
   const Result<void>& status() const { return status_; }
 
@@ -131,15 +133,14 @@ class Table::Cursor {
   std::uint32_t StepsBackward() const { return simple_ ? position_ : 0; }
   // The number of forward steps that land on keys below `key`.
   std::uint32_t StepsBefore(std::string_view key) const {
-    return simple_ ? std::max(block_->LowerBound(key, kSequenceMax), position_ + 1) - position_ - 1
-                   : 0;
+    return simple_ ? std::max(LowerBound(key, kSequenceMax), position_ + 1) - position_ - 1 : 0;
   }
   // The number of backward steps that land on keys > `key` and >= `key`, respectively.
   std::uint32_t StepsAfter(std::string_view key) const {
-    return simple_ ? position_ - std::min(block_->UpperBound(key), position_) : 0;
+    return simple_ ? position_ - std::min(UpperBound(key), position_) : 0;
   }
   std::uint32_t StepsDownTo(std::string_view key) const {
-    return simple_ ? position_ - std::min(block_->LowerBound(key, kSequenceMax), position_) : 0;
+    return simple_ ? position_ - std::min(LowerBound(key, kSequenceMax), position_) : 0;
   }
   // Take one of the steps counted above.
   void NextInBlock() { ++position_; }
@@ -155,6 +156,23 @@ class Table::Cursor {
 
   enum class Move { kSeek, kForward, kBackward };
 
+  // Passes on a result of packed_, and notes its error.
+  template <typename T>
+  T Checked(T result) const {
+    if (!packed_->ok()) [[unlikely]] {
+      NoteMalformedPage();
+    }
+    return result;
+  }
+  void NoteMalformedPage() const;
+  std::uint32_t LowerBound(std::string_view key, SequenceNumber as_of) const {
+    return is_packed_ ? Checked(packed_->LowerBound(key, as_of)) : block_->LowerBound(key, as_of);
+  }
+  std::uint32_t UpperBound(std::string_view key) const {
+    return is_packed_ ? Checked(packed_->UpperBound(key)) : block_->UpperBound(key);
+  }
+  std::optional<Entry> PeekInPackedPage(std::uint32_t position, std::string& buffer) const;
+  void Hold(BlockReference block);
   std::string_view ValueAt(std::uint32_t position) const {
     return is_page_ ? DecodeValue(position) : block_->value(position);
   }
@@ -187,6 +205,7 @@ class Table::Cursor {
   bool value_is_deferred_ = false;
   bool simple_ = false;
   bool is_page_ = false;
+  bool is_packed_ = false;
   Block::Range near_;                    // The index range from PrefetchIndex.
   std::uint32_t next_block_ = kNowhere;  // Target of the next Seek.
   std::uint32_t number_ = 0;             // Current block number.
@@ -200,7 +219,8 @@ class Table::Cursor {
   mutable PiecewisePrefetch beyond_;  // Prefetches the next block.
   mutable std::size_t values_until_prefetch_ = 0;
   std::string passed_key_;
-  // Has room for the values of a page, each at its place in the block.
+  std::unique_ptr<PackedPageReader> packed_;  // Null until the first packed page.
+  // Has room for the values of a dense page, each at its place in the block.
   mutable std::unique_ptr<char[]> values_;
   mutable std::uint32_t decoded_position_ = kNowhere;
   mutable Result<void> status_;

@@ -196,11 +196,11 @@ Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset) {
                                               ", this version reads " + std::to_string(kVersion)};
   }
   if (const std::uint32_t unknown =
-          footer.features & ~(kMergeOperands | kBlobReferences | kDictionary);
+          footer.features & ~(kMergeOperands | kBlobReferences | kDictionary | kPackedPages);
       unknown != 0) {
     const auto bit = static_cast<unsigned>(std::countr_zero(unknown));
     return Error{ErrorCode::kUnsupported,
-                 FeatureName(bit) + ", this version supports only bits 1, 3 and 4"};
+                 FeatureName(bit) + ", this version supports only bits 1, 3, 4 and 6"};
   }
   footer.dictionary = {footer.properties.end(), offset - footer.properties.end()};
   if (footer.properties.offset > offset ||
@@ -215,7 +215,8 @@ Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset) {
 
 std::string EncodeDenseProperties(const DenseProperties& dense) {
   std::string bytes;
-  PutVarint(bytes, (dense.has_dictionary ? 1U : 0U) | (dense.is_settled ? 2U : 0U));
+  PutVarint(bytes, (dense.has_dictionary ? 1U : 0U) | (dense.is_settled ? 2U : 0U) |
+                       (dense.has_packed_pages ? 4U : 0U));
   PutVarint(bytes, dense.saved_bytes);
   PutVarint(bytes, dense.phrases_id);
   PutVarint(bytes, dense.phrases_memory_bytes);
@@ -230,7 +231,8 @@ bool ParseDenseProperties(std::string_view bytes, DenseProperties& dense) {
            .phrases_id = in.Varint(),
            .phrases_memory_bytes = in.Varint(),
            .has_dictionary = (flags & 1) != 0,
-           .is_settled = (flags & 2) != 0};
+           .is_settled = (flags & 2) != 0,
+           .has_packed_pages = (flags & 4) != 0};
   return in.ok() && dense.saved_bytes < kBytesMax && dense.phrases_memory_bytes < kBytesMax;
 }
 

@@ -81,6 +81,7 @@ enum class SectionKind : std::uint8_t {
 inline constexpr std::uint32_t kMergeOperands = 2;   // Timestamped operands (format/operand.h).
 inline constexpr std::uint32_t kBlobReferences = 8;  // format/blob_reference.h
 inline constexpr std::uint32_t kDictionary = 16;     // table_dictionary.h
+inline constexpr std::uint32_t kPackedPages = 64;    // packed_page.h
 
 struct Footer {
   std::uint64_t table_id = 0;

@@ -26,6 +26,7 @@ struct DenseProperties {
   std::uint64_t phrases_memory_bytes = 0;
   bool has_dictionary = false;
   bool is_settled = false;  // A rewrite would not compress it better.
+  bool has_packed_pages = false;
 
   friend bool operator==(const DenseProperties&, const DenseProperties&) = default;
 };

@@ -85,7 +85,7 @@ Result<void> Table::Scan::Load(std::uint32_t number) {
   }
   holder_ = cached_ == Cached::kUse ? BlockCache::Pin(table_->slots_[number]) : BlockReference();
   if (holder_ && holder_->is_page()) {
-    FIRN_TRY_ASSIGN(holder_, reader.ExpandPage(extent, holder_->block()));
+    FIRN_TRY_ASSIGN(holder_, reader.ExpandPage(extent, *holder_));
   }
   if (holder_) {
     block_ = holder_->block();

@@ -355,7 +355,8 @@ Result<void> TableWriter::StoreDescription() {
       {.table_id = options_.table_id,
        .features = (holds_operands_ ? table_format::kMergeOperands : 0) |
                    (properties_.blob_uses.empty() ? 0 : table_format::kBlobReferences) |
-                   (properties_.dense.has_dictionary ? table_format::kDictionary : 0),
+                   (properties_.dense.has_dictionary ? table_format::kDictionary : 0) |
+                   (properties_.dense.has_packed_pages ? table_format::kPackedPages : 0),
        .properties = properties},
       offset());
   return Append(buffer_.size());

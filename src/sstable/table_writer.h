@@ -64,8 +64,10 @@ class TableWriter {
 
   // Makes blocks dense from now on. Call before the first entry.
   void SetDense(DenseOptions dense) { compressor_.SetDense(std::move(dense)); }
-  // Whether an entry with this key would now be in a dense block.
-  bool IsDense(std::string_view key) const { return compressor_.IsDense(CompressionFor(key)); }
+  // Whether an entry with this key would now be compressed with the file's dictionary.
+  bool IsDense(std::string_view key) const {
+    return compressor_.UsesDictionary(CompressionFor(key));
+  }
   // Says that a later rewrite could do better, whatever DenseOptions::is_settled says.
   void NoteIncomplete() { compressor_.NoteIncomplete(); }
 
