@@ -68,6 +68,11 @@ int PackedListReader::Compare(std::uint32_t i, std::string_view other) {
       return order;
     }
   }
+  if (kind_ == Kind::kTokens) {
+    if (const std::optional<std::string_view> string = tokens_.ForComparison(i, other)) [[likely]] {
+      return string->compare(other);
+    }
+  }
   return At(i).compare(other);
 }
 

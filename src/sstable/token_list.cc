@@ -32,16 +32,31 @@ bool TokenListReader::Open(std::string_view list, std::uint32_t count) {
   return in.ok();
 }
 
+void TokenListReader::BeginGroup(std::uint32_t group) {
+  group_ = group;
+  decoded_count_ = starts_[0] = 0;
+  bit_position_ =
+      std::size_t{8} * LoadLittle<std::uint16_t>(group_offsets_ + group * sizeof(std::uint16_t));
+}
+
+// A binary search compares the first strings of several groups, and decodes the rest of only one.
+std::optional<std::string_view> TokenListReader::ForComparison(std::uint32_t i,
+                                                               std::string_view other) {
+  const std::uint32_t group = i >> group_shift_;
+  if (group == group_ || group << group_shift_ != i) {
+    return At(i);
+  }
+  BeginGroup(group);
+  return DecodeNext<true>(other);
+}
+
 std::optional<std::string_view> TokenListReader::At(std::uint32_t i) {
   if (i >> group_shift_ != group_) {
-    group_ = i >> group_shift_;
-    decoded_count_ = starts_[0] = 0;
-    bit_position_ =
-        std::size_t{8} * LoadLittle<std::uint16_t>(group_offsets_ + group_ * sizeof(std::uint16_t));
+    BeginGroup(i >> group_shift_);
   }
   i -= group_ << group_shift_;
   while (decoded_count_ <= i) {
-    if (!DecodeNext()) {
+    if (!DecodeNext<false>({})) {
       return std::nullopt;
     }
   }
@@ -50,7 +65,8 @@ std::optional<std::string_view> TokenListReader::At(std::uint32_t i) {
 
 // The only branch that depends on valid data is the end of the string. Members are copied first,
 // because the output could alias them.
-bool TokenListReader::DecodeNext() {
+template <bool StopsAtDifference>
+std::optional<std::string_view> TokenListReader::DecodeNext(std::string_view other) {
   using namespace token_format;
   const std::string_view previous = decoded_count_ == 0 ? base_ : Decoded(decoded_count_ - 1);
   const std::array<std::string_view, 4> sources = {
@@ -62,7 +78,7 @@ bool TokenListReader::DecodeNext() {
   const std::size_t room = group_bytes_max_ - starts_[decoded_count_];
   std::size_t position = bit_position_;
   if (position > 8 * codes.size()) {
-    return false;
+    return std::nullopt;
   }
   std::uint64_t window = BitsAt(codes.data(), position);
   std::uint32_t size = 0;
@@ -75,7 +91,7 @@ bool TokenListReader::DecodeNext() {
     position += bits;
     if (bits == 0 || position > 8 * codes.size() || number * kTokenBytes >= tokens.size())
         [[unlikely]] {
-      return false;
+      return std::nullopt;
     }
     token = LoadLittle<std::uint32_t>(tokens.data() + number * kTokenBytes);
     const std::uint32_t length = token & kLengthMax;
@@ -85,7 +101,7 @@ bool TokenListReader::DecodeNext() {
         stored_offset, stored_offset, size, static_cast<std::uint32_t>(previous.size()) - length};
     const std::uint64_t offset = offsets[source];
     if (offset + length > sources[source].size() || size + length > room) [[unlikely]] {
-      return false;
+      return std::nullopt;
     }
     const char* const from = sources[source].data() + offset;
     // In two halves, which compilers inline. The overlap affects only bytes beyond the token.
@@ -95,12 +111,15 @@ bool TokenListReader::DecodeNext() {
     if (length > kQuickCopyBytes) [[unlikely]] {
       std::memcpy(out + size, from, length);
     }
+    if (StopsAtDifference && length > 0 && (size >= other.size() || *from != other[size])) {
+      return std::string_view(out, size + 1);  // The string does not count as decoded.
+    }
     size += length;
   }
   bit_position_ = position;
   starts_[decoded_count_ + 1] = starts_[decoded_count_] + size;
   ++decoded_count_;
-  return true;
+  return std::string_view(out, size);
 }
 
 }  // namespace firn

@@ -58,6 +58,8 @@ class TokenListReader {
   unsigned group_shift() const { return group_shift_; }
   // Returns string i, or nullopt if the codes are invalid. The result is valid until the next call.
   std::optional<std::string_view> At(std::uint32_t i);
+  // Like At, but may return only enough of the string to compare it with `other`.
+  std::optional<std::string_view> ForComparison(std::uint32_t i, std::string_view other);
 
  private:
   static constexpr std::uint32_t kNoGroup = UINT32_MAX;
@@ -66,7 +68,9 @@ class TokenListReader {
   std::string_view Decoded(std::uint32_t i) {
     return {strings() + starts_[i], starts_[i + 1] - starts_[i]};
   }
-  bool DecodeNext();
+  void BeginGroup(std::uint32_t group);
+  template <bool StopsAtDifference>
+  std::optional<std::string_view> DecodeNext(std::string_view other);
 
   std::string_view base_;
   std::string_view texts_;
