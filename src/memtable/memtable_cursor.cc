@@ -31,6 +31,16 @@ void PrefetchRecord(const MemtableTree& tree, ArenaRef ref) {
   __builtin_prefetch(record + 128);
 }
 
+// Reads the key's record, which should have been prefetched. Ignores a slot outside the leaf.
+void PrefetchVersionAt(const MemtableTree& tree, const LeafView& leaf, unsigned slot) {
+  if (slot < leaf.count) {
+    const KeyRecord& record = tree.Record(leaf.keys[slot]);
+    if (const ArenaRef newest = record.newest.load(std::memory_order_acquire); newest != kNoRef) {
+      PrefetchRecord(tree, newest);
+    }
+  }
+}
+
 // Prefetches value lines that PrefetchRecord omits. The hardware prefetcher handles the rest.
 void PrefetchValue(std::string_view value) {
   for (std::size_t at = kRecordBytesAhead; at < std::min(value.size(), kValueBytesAhead);
@@ -88,6 +98,7 @@ void Memtable::Cursor::Next() {
   FindNextVisible();
   if (record_ != nullptr) {
     PrefetchValue(state_.value);
+    PrefetchVersionAt(*tree_, leaf_, slot_ + 1);
   }
 }
 
@@ -96,6 +107,7 @@ void Memtable::Cursor::Prev() {
   FindPrevVisible();
   if (record_ != nullptr) {
     PrefetchValue(state_.value);
+    PrefetchVersionAt(*tree_, leaf_, slot_ - 1);
   }
 }
 
@@ -285,13 +297,7 @@ void PrefetchAhead(const MemtableTree& tree, const LeafView& leaf, unsigned slot
   } else if (slot + kSlotsAhead == leaf.count) {
     tree.PrefetchLeaf(leaf.next);
   }
-  // The record of this nearer key has arrived, and leads to the value that a flush keeps.
-  if (slot + kSlotsAhead / 2 < leaf.count) {
-    const KeyRecord& record = tree.Record(leaf.keys[slot + kSlotsAhead / 2]);
-    if (const ArenaRef newest = record.newest.load(std::memory_order_acquire); newest != kNoRef) {
-      PrefetchRecord(tree, newest);
-    }
-  }
+  PrefetchVersionAt(tree, leaf, slot + kSlotsAhead / 2);
 }
 
 }  // namespace
