@@ -38,18 +38,6 @@ class LoserTree {
 
   std::size_t winner() const { return winner_; }
 
-  // Returns the second smallest source, or the winner if it is the only one. The runner-up must
-  // have lost directly to the winner.
-  std::size_t runner_up() const {
-    std::size_t best = winner_;
-    for (std::size_t node = (winner_ + count_) / 2; node > 0; node /= 2) {
-      if (best == winner_ || before_(losers_[node], best)) {
-        best = losers_[node];
-      }
-    }
-    return best;
-  }
-
  private:
   // Returns the winner of the subtree at `node`. Nodes >= count_ are leaves.
   std::size_t Play(std::size_t node) {

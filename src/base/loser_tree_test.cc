@@ -11,8 +11,8 @@
 namespace firn::loser_tree_test {
 namespace {
 
-// Merges random sorted lists of every count and checks winner and runner-up at each step.
-TEST(LoserTree, ReportsWinnerAndRunnerUp) {
+// Merges random sorted lists of every count and checks the winner at each step.
+TEST(LoserTree, ReportsTheWinner) {
   Random random(3);
   for (std::size_t count = 1; count <= 17; ++count) {
     std::vector<std::vector<int>> sources(count);
@@ -36,13 +36,6 @@ TEST(LoserTree, ReportsWinnerAndRunnerUp) {
     for (std::size_t i = 0; i < all.size(); ++i) {
       auto& winner = sources[tree.winner()];
       ASSERT_EQ(winner.back(), all[i]);
-      const std::size_t runner_up = tree.runner_up();
-      for (std::size_t other = 0; other < count; ++other) {
-        if (other != tree.winner() && other != runner_up) {
-          ASSERT_FALSE(before(other, runner_up)) << count;
-        }
-      }
-      ASSERT_TRUE(count == 1 || runner_up != tree.winner());
       winner.pop_back();
       tree.Replay();
     }

@@ -23,7 +23,9 @@ void SeekBefore(Cursor& cursor, std::string_view key) {
 
 MergingCursor::MergingCursor(const View& view, const ScanBounds& bounds,
                              const RunCursor::Setup& setup)
-    : bounds_(bounds), sources_(SourcesOf(view, setup)), tree_(sources_.size(), Before{this}) {}
+    : bounds_(bounds), sources_(SourcesOf(view, setup)) {
+  queue_.reserve(sources_.size());
+}
 
 // The reader's sequence is already chosen, so an empty memtable can hold nothing visible.
 std::vector<MergeSource> MergingCursor::SourcesOf(const View& view, RunCursor::Setup setup) {
@@ -79,25 +81,11 @@ bool MergeSource::ShortenJumpBack(SequenceNumber sequence, std::string& end) con
   return newer == nullptr || !run->IsIn(*newer);
 }
 
-bool MergingCursor::Before::operator()(std::size_t a, std::size_t b) const {
-  const MergeSource& left = merge->sources_[a];
-  const MergeSource& right = merge->sources_[b];
-  if (!left.valid() || !right.valid()) {
-    return left.valid() && !right.valid();
-  }
-  const bool forward = merge->direction_ == Direction::kForward;
-  if (left.head() != right.head()) [[likely]] {
-    return (left.head() < right.head()) == forward;
-  }
-  const int order = left.key().compare(right.key());
-  return order == 0 ? a < b : (order < 0) == forward;
-}
-
 template <typename Move>
-void MergingCursor::MoveSource(std::size_t source, Move&& move) {
-  sources_[source].Apply(move, prefix_);
-  if (!sources_[source].valid()) {
-    if (Result<void> status = sources_[source].status(); !status) {
+void MergingCursor::MoveSource(MergeSource& source, Move&& move) {
+  source.Apply(move);
+  if (!source.valid()) {
+    if (Result<void> status = source.status(); !status) {
       error_ = std::move(status).error();
     }
   }
@@ -109,13 +97,11 @@ template <typename Move>
 void MergingCursor::MoveAll(Direction direction, Move&& move) {
   direction_ = direction;
   error_.reset();
-  last_winner_ = nullptr;
-  prefix_.clear();
   has_moved_on_ = false;
   for (std::size_t source = sources_.size(); source-- > 0;) {
-    MoveSource(source, move);
+    MoveSource(sources_[source], move);
   }
-  FindPrefix();
+  SortQueue();
   LoadWinner();
 }
 
@@ -130,21 +116,41 @@ Result<void> MergingCursor::status() const {
   return {};
 }
 
-void MergingCursor::FindPrefix() {
-  std::string_view shared;
-  std::size_t valid = 0;
-  for (const MergeSource& source : sources_) {
-    if (source.valid()) {
-      const std::string_view key = source.key();
-      shared = valid == 0 ? key : shared.substr(0, CommonPrefix(shared, key));
-      ++valid;
+// Moves the source at `position` to its place among those behind it, which must be sorted. The
+// binary search starts with its neighbour. It compares both new neighbours, and so finds all ties.
+void MergingCursor::Requeue(std::size_t position) {
+  const auto from = queue_.begin() + static_cast<std::ptrdiff_t>(position);
+  MergeSource* const source = from->source;
+  if (!source->valid()) {
+    queue_.erase(from);
+    return;
+  }
+  const std::string_view key = source->key();
+  const bool forward = direction_ == Direction::kForward;
+  bool equals_next = false;
+  auto low = from + 1;
+  for (auto high = queue_.end(), other = low; low < high; other = low + (high - low) / 2) {
+    const int order = key.compare(other->key);
+    if (order == 0 ? source < other->source : (order < 0) == forward) {
+      equals_next = order == 0;
+      high = other;
+    } else {
+      other->equals_next |= order == 0;
+      low = other + 1;
     }
   }
-  prefix_.assign(valid > 1 ? shared : std::string_view());
+  *std::move(from + 1, low, from) = {source, key, equals_next};
+}
+
+void MergingCursor::SortQueue() {
+  last_winner_ = nullptr;
+  queue_.clear();
   for (MergeSource& source : sources_) {
-    source.TakeHead(prefix_);
+    queue_.push_back({&source});
   }
-  tree_.Rebuild();
+  for (std::size_t position = queue_.size(); position-- > 0;) {
+    Requeue(position);
+  }
 }
 
 void MergingCursor::SkipValues() {
@@ -252,20 +258,14 @@ void MergingCursor::Advance(Move&& move) {
   if (!std::exchange(has_moved_on_, true) && direction_ == Direction::kForward) {
     PrefetchOnward();
   }
-  const bool has_equals = runner_up_is_equal_;
-  if (has_equals) {
-    last_key_.assign(key());
+  std::size_t equals = 1;
+  while (queue_[equals - 1].equals_next) {
+    ++equals;
   }
-  do {
-    const std::size_t winner = tree_.winner();
-    MoveSource(winner, move);
-    if (sources_[winner].valid() && !sources_[winner].has_prefix()) [[unlikely]] {
-      FindPrefix();
-    } else {
-      tree_.Replay();
-    }
-  } while (has_equals && sources_[tree_.winner()].valid() &&
-           sources_[tree_.winner()].key() == last_key_);
+  while (equals-- > 0) {
+    MoveSource(*queue_[equals].source, move);
+    Requeue(equals);
+  }
   LoadWinner();
 }
 
@@ -286,23 +286,18 @@ void MergingCursor::TurnAround(Direction direction) {
 
 void MergingCursor::LoadWinner() {
   run_left_ = 0;
-  if (sources_.empty()) {
-    return;
-  }
-  MergeSource& winner = sources_[tree_.winner()];
   current_ = nullptr;
-  if (error_ || !winner.valid() || IsBeyondBound(winner.key())) {
+  if (error_ || queue_.empty() || IsBeyondBound(queue_.front().key)) {
     return;
   }
+  MergeSource& winner = *queue_.front().source;
   RunCursor* const run = winner.run();
   if (run != nullptr && run->value_is_deferred() && !LoadValueOf(*run)) [[unlikely]] {
     return;
   }
   current_ = &winner;
   const MergeSource* const runner_up = RunnerUp();
-  runner_up_is_equal_ = runner_up != nullptr && runner_up->head() == winner.head() &&
-                        runner_up->key() == winner.key();
-  if (run != nullptr && !runner_up_is_equal_ && (last_winner_ == &winner || runner_up == nullptr)) {
+  if (run != nullptr && !RunnerUpIsEqual() && (last_winner_ == &winner || runner_up == nullptr)) {
     run_left_ = RunLength(run->table_cursor(), runner_up);
   }
   last_winner_ = &winner;
@@ -326,12 +321,6 @@ std::vector<const Table::Cursor*> MergingCursor::TableCursors() {
   return cursors;
 }
 
-// Null when no other source is left.
-const MergeSource* MergingCursor::RunnerUp() {
-  const MergeSource& candidate = sources_[tree_.runner_up()];
-  return tree_.runner_up() == tree_.winner() || !candidate.valid() ? nullptr : &candidate;
-}
-
 // Skips tombstones without comparisons while the table's cursor may run ahead.
 bool MergingCursor::RunOverTombstones(Direction direction) {
   if (run_left_ == 0 || direction_ != direction) {
@@ -349,7 +338,7 @@ void MergingCursor::NextOverTombstones() {
   if (RunOverTombstones(Direction::kForward)) {
     return;
   }
-  if (direction_ != Direction::kForward || current_->memtable() == nullptr || runner_up_is_equal_) {
+  if (direction_ != Direction::kForward || current_->memtable() == nullptr || RunnerUpIsEqual()) {
     Next();
     return;
   }
@@ -368,8 +357,7 @@ void MergingCursor::PrevOverTombstones() {
   if (RunOverTombstones(Direction::kBackward)) {
     return;
   }
-  if (direction_ != Direction::kBackward || current_->memtable() == nullptr ||
-      runner_up_is_equal_) {
+  if (direction_ != Direction::kBackward || current_->memtable() == nullptr || RunnerUpIsEqual()) {
     Prev();
     return;
   }
@@ -392,25 +380,20 @@ std::optional<std::string_view> MergingCursor::NearestBeyondPair() const {
   } else if (!bounds_.lower.empty()) {
     nearest = bounds_.lower;
   }
-  for (std::size_t i = 0; i < sources_.size(); ++i) {
-    if (i != tree_.winner() && i != tree_.runner_up() && sources_[i].valid() &&
-        (!nearest || ComesBefore(sources_[i].key(), *nearest))) {
-      nearest = sources_[i].key();
-    }
+  if (queue_.size() > 2 && (!nearest || ComesBefore(queue_[2].key, *nearest))) {
+    nearest = queue_[2].key;
   }
   return nearest;
 }
 
 std::uint64_t MergingCursor::SkipHiddenPairs(std::uint64_t pairs_max) {
-  if (!runner_up_is_equal_) {
+  if (!RunnerUpIsEqual()) {
     return 0;
   }
-  const std::size_t newer = tree_.winner();
-  const std::size_t older = tree_.runner_up();
-  const MergeSource& tombstones = sources_[newer];
-  const MergeSource& hidden = sources_[older];
+  MergeSource& tombstones = *queue_[0].source;
+  MergeSource& hidden = *queue_[1].source;
   const std::optional<std::string_view> limit = NearestBeyondPair();
-  const auto step = [this](std::size_t source) {
+  const auto step = [this](MergeSource& source) {
     MoveSource(source, [this](auto& cursor) {
       direction_ == Direction::kForward ? cursor.Next() : cursor.Prev();
     });
@@ -419,13 +402,12 @@ std::uint64_t MergingCursor::SkipHiddenPairs(std::uint64_t pairs_max) {
   while (pairs < pairs_max && tombstones.valid() && hidden.valid() &&
          tombstones.kind() == Kind::kDelete && tombstones.key() == hidden.key() &&
          (!limit || ComesBefore(tombstones.key(), *limit))) {
-    step(newer);
-    step(older);
+    step(tombstones);
+    step(hidden);
     ++pairs;
   }
   if (pairs > 0) {
-    last_winner_ = nullptr;
-    FindPrefix();
+    SortQueue();
     LoadWinner();
   }
   return pairs;
@@ -437,8 +419,7 @@ bool MergingCursor::PassEmptyRange(const EmptyRange& range, SequenceNumber hidde
   const bool has_moved = direction_ == Direction::kForward ? JumpAhead(range.upper, hidden_up_to)
                                                            : JumpBack(range.lower, hidden_up_to);
   if (has_moved) {
-    last_winner_ = nullptr;
-    FindPrefix();
+    SortQueue();
     LoadWinner();
   }
   return has_moved;
@@ -457,7 +438,7 @@ bool MergingCursor::JumpAhead(std::optional<std::string> end, SequenceNumber hid
       break;
     }
     has_moved = true;
-    MoveSource(i, [&end](auto& cursor) {
+    MoveSource(sources_[i], [&end](auto& cursor) {
       if (end) {
         cursor.Seek(*end);
         return;
@@ -482,7 +463,7 @@ bool MergingCursor::JumpBack(std::string end, SequenceNumber hidden_up_to) {
       break;
     }
     has_moved = true;
-    MoveSource(i, [&end](auto& cursor) { SeekBefore(cursor, end); });
+    MoveSource(sources_[i], [&end](auto& cursor) { SeekBefore(cursor, end); });
   }
   return has_moved;
 }

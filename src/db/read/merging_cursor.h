@@ -4,12 +4,12 @@
 // stream that yields each key once. Sources are ordered newest first, so the first source wins a
 // tie without comparing sequences (docs/invariants.md I-V3).
 //
-// Key heads start after the common prefix of all current keys, so they distinguish neighbours
-// however long it is. The prefix is recomputed when a source leaves it.
+// The valid sources wait in a sorted queue. Most keys come from the largest run, which keeps its
+// place at the front with one comparison, however many sources there are. The queue remembers which
+// neighbours are equal, so older versions of a key are found without another comparison.
 //
-// Running ahead: when a table wins the tournament twice in a row, one binary search counts the
-// entries in its block before the runner-up's key. The cursor steps through those without
-// comparisons.
+// Running ahead: when a table wins twice in a row, one binary search counts the entries in
+// its block before the runner-up's key. The cursor steps through those without comparisons.
 //
 // Large values are loaded only for the winner.
 #pragma once
@@ -21,8 +21,6 @@
 #include <variant>
 #include <vector>
 
-#include "base/key_head.h"
-#include "base/loser_tree.h"
 #include "db/read/run_cursor.h"
 #include "db/read/scan_bounds.h"
 #include "db/tree/view.h"
@@ -34,7 +32,7 @@
 
 namespace firn {
 
-// One input of the tournament, with the head of its current key cached.
+// One input of a MergingCursor.
 class MergeSource {
  public:
   // `newest` is an upper bound on the entries' sequences.
@@ -42,9 +40,9 @@ class MergeSource {
       : cursor_(std::move(cursor)), newest_(newest) {}
   explicit MergeSource(RunCursor cursor) : cursor_(std::move(cursor)) {}
 
-  // Moves the source's cursor. The head is that of the key after `prefix`, if it starts with it.
+  // Moves the source's cursor.
   template <typename Move>
-  void Apply(Move&& move, std::string_view prefix) {
+  void Apply(Move&& move) {
     if (auto* run = std::get_if<RunCursor>(&cursor_)) {
       move(*run);
       valid_ = run->valid();
@@ -53,23 +51,13 @@ class MergeSource {
       move(memtable);
       valid_ = memtable.valid();
     }
-    TakeHead(prefix);
-  }
-  void TakeHead(std::string_view prefix) {
-    if (valid_) {
-      const std::string_view now = key();
-      has_prefix_ = now.starts_with(prefix);
-      head_ = has_prefix_ ? KeyHead(now, prefix.size()) : 0;
-    }
   }
 
   bool valid() const { return valid_; }
-  bool has_prefix() const { return has_prefix_; }
   std::string_view key() const {
     const auto* run = std::get_if<RunCursor>(&cursor_);
     return run != nullptr ? run->key() : std::get_if<Memtable::Cursor>(&cursor_)->key();
   }
-  std::uint64_t head() const { return head_; }
   // Unlike state(), these two decode no value.
   SequenceNumber sequence() const {
     const auto* run = std::get_if<RunCursor>(&cursor_);
@@ -104,8 +92,6 @@ class MergeSource {
   std::variant<Memtable::Cursor, RunCursor> cursor_;
   SequenceNumber newest_;  // Memtables only.
   bool valid_ = false;
-  bool has_prefix_ = false;
-  std::uint64_t head_ = 0;
 };
 
 class MergingCursor {
@@ -146,9 +132,10 @@ class MergingCursor {
 
  private:
   enum class Direction { kForward, kBackward };
-  struct Before {
-    const MergingCursor* merge;
-    bool operator()(std::size_t a, std::size_t b) const;
+  struct QueuedSource {
+    MergeSource* source;
+    std::string_view key{};  // Outdated while the source runs ahead.
+    bool equals_next = false;
   };
 
   static std::vector<MergeSource> SourcesOf(const View& view, RunCursor::Setup setup);
@@ -157,7 +144,7 @@ class MergingCursor {
   template <typename Move>
   void Advance(Move&& move);
   template <typename Move>
-  void MoveSource(std::size_t source, Move&& move);
+  void MoveSource(MergeSource& source, Move&& move);
   void TurnAround(Direction direction);
   bool RunOverTombstones(Direction direction);
   bool ComesBefore(std::string_view a, std::string_view b) const {
@@ -166,26 +153,26 @@ class MergingCursor {
   std::optional<std::string_view> NearestBeyondPair() const;
   bool JumpAhead(std::optional<std::string> end, SequenceNumber hidden_up_to);
   bool JumpBack(std::string end, SequenceNumber hidden_up_to);
-  void FindPrefix();
+  void Requeue(std::size_t position);
+  void SortQueue();
   void PrefetchFor(const SeekTarget& target);
   void PrefetchOnward();
   void LoadWinner();
   bool LoadValueOf(RunCursor& run);
-  const MergeSource* RunnerUp();
+  const MergeSource* RunnerUp() const { return queue_.size() > 1 ? queue_[1].source : nullptr; }
+  bool RunnerUpIsEqual() const { return queue_.front().equals_next; }
   bool IsBeyondBound(std::string_view key) const;
   std::uint32_t RunLength(Table::Cursor& table, const MergeSource* runner_up) const;
 
   const ScanBounds& bounds_;
   std::vector<MergeSource> sources_;  // Newest first.
   Direction direction_ = Direction::kForward;
-  LoserTree<Before> tree_;
-  std::string prefix_;  // Common prefix of the current keys, if there are several sources.
+  std::vector<QueuedSource> queue_;  // By key in the direction, then newest first.
   MergeSource* current_ = nullptr;
   MergeSource* last_winner_ = nullptr;
-  bool runner_up_is_equal_ = false;  // Another source is at the current key.
-  bool has_moved_on_ = false;        // Has advanced since the last seek.
-  std::uint32_t run_left_ = 0;       // Steps in the direction that need no comparison.
-  std::string last_key_;             // Copy of the key that a move leaves.
+  bool has_moved_on_ = false;   // Has advanced since the last seek.
+  std::uint32_t run_left_ = 0;  // Steps in the direction that need no comparison.
+  std::string last_key_;        // Copy of the key that a move leaves.
   std::optional<Error> error_;
 };
 
