@@ -48,7 +48,8 @@ class TokenListEncoder {
         ranked_.push_back(static_cast<Tokenizer::Id>(id));
       }
     }
-    std::ranges::stable_sort(ranked_, std::greater{}, [this](auto id) { return UsesOf(id); });
+    std::ranges::sort(ranked_, std::greater{},
+                      [this](auto id) { return std::pair(UsesOf(id), -id); });
     code_by_id_.resize(tokenizer_.tokens().size());
   }
 
