@@ -41,6 +41,7 @@ void Table::Cursor::Leave() {
   position_ = 0;
   key_position_ = kNowhere;
   holder_ = {};
+  peeked_block_ = {};
 }
 
 // Makes block `number` current; the caller sets the position. On error, or if there is no such
@@ -67,6 +68,11 @@ bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
     Hold(*std::move(fetched));
     decoded_position_ = kNowhere;
     number_ = number;
+    if (is_packed_ && !packed_->ok()) [[unlikely]] {
+      NoteMalformedPage();
+      Leave();
+      return false;
+    }
     beyond_.Stop();
     values_until_prefetch_ = 0;
     if (move != Move::kSeek) {
@@ -84,6 +90,7 @@ bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
 
 void Table::Cursor::Hold(BlockReference block) {
   holder_ = std::move(block);
+  peeked_block_ = {};
   block_ = &holder_->block();
   is_page_ = holder_->is_page();
   is_packed_ = holder_->is_packed_page();
@@ -136,20 +143,24 @@ std::optional<Entry> Table::Cursor::Peek(std::uint32_t steps, bool forward,
                .value = IsBlobReference(kind) ? ValueAt(position) : std::string_view()};
 }
 
-// A value needs a reader of its own, because the caller may still hold the current one.
+// The caller may hold several values at once, but packed_ keeps only the last one. Expanding the
+// page costs less than the blob reads that follow.
 std::optional<Entry> Table::Cursor::PeekInPackedPage(std::uint32_t position,
-                                                     std::string& buffer) const {
-  const std::size_t key_bytes =
-      buffer.assign(block_->prefix()).append(Checked(packed_->Suffix(position))).size();
-  if (IsBlobReference(block_->kind(position))) {
-    PackedPageReader reader;
-    reader.Open(holder_->packed_page(), *block_);
-    buffer.append(reader.Value(position));
+                                                     std::string& key_buffer) const {
+  const Kind kind = block_->kind(position);
+  if (!IsBlobReference(kind)) {
+    key_buffer.assign(block_->prefix()).append(Checked(packed_->Suffix(position)));
+    return Entry{key_buffer, block_->sequence(position), kind, {}};
   }
-  return Entry{.key = std::string_view(buffer).substr(0, key_bytes),
-               .sequence = block_->sequence(position),
-               .kind = block_->kind(position),
-               .value = std::string_view(buffer).substr(key_bytes)};
+  if (!peeked_block_) {
+    auto expanded = table_->reader_.ExpandPage(table_->index_.extent(number_), *holder_);
+    if (!expanded) {
+      status_ = std::move(expanded).error();
+      return std::nullopt;
+    }
+    peeked_block_ = *std::move(expanded);
+  }
+  return peeked_block_->block().EntryAt(position, key_buffer);
 }
 
 bool Table::Cursor::EnterNextBlock() { return EnterBlock(number_ + 1, Move::kForward); }

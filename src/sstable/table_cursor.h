@@ -125,7 +125,7 @@ class Table::Cursor {
   }
 
   // Ok, or the error that invalidated the cursor: kCorruption, kIo. A key or value that fails to
-  // decode in spite of its checksum is empty, and the cursor ends with its page.
+  // decode in spite of its checksum is cut short, and the cursor ends with its page.
   const Result<void>& status() const { return status_; }
 
   // The number of steps left in the block, or 0 if it is not simple. Each requires valid().
@@ -147,8 +147,8 @@ class Table::Cursor {
   void PrevInBlock() { --position_; }
 
   // Returns the entry `steps` after or before the current one, which may be invisible, or nullopt
-  // beyond the block. Builds its key in `key_buffer`. Only a blob reference has its value. Requires
-  // valid().
+  // beyond the block. Builds its key in `key_buffer`. Only a blob reference has its value, which
+  // is valid until the cursor moves. Requires valid().
   std::optional<Entry> Peek(std::uint32_t steps, bool forward, std::string& key_buffer) const;
 
  private:
@@ -171,7 +171,7 @@ class Table::Cursor {
   std::uint32_t UpperBound(std::string_view key) const {
     return is_packed_ ? Checked(packed_->UpperBound(key)) : block_->UpperBound(key);
   }
-  std::optional<Entry> PeekInPackedPage(std::uint32_t position, std::string& buffer) const;
+  std::optional<Entry> PeekInPackedPage(std::uint32_t position, std::string& key_buffer) const;
   void Hold(BlockReference block);
   std::string_view ValueAt(std::uint32_t position) const {
     return is_page_ ? DecodeValue(position) : block_->value(position);
@@ -220,6 +220,7 @@ class Table::Cursor {
   mutable std::size_t values_until_prefetch_ = 0;
   std::string passed_key_;
   std::unique_ptr<PackedPageReader> packed_;  // Null until the first packed page.
+  mutable BlockReference peeked_block_;       // The current packed page, if Peek has expanded it.
   // Has room for the values of a dense page, each at its place in the block.
   mutable std::unique_ptr<char[]> values_;
   mutable std::uint32_t decoded_position_ = kNowhere;
