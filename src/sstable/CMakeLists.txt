@@ -12,7 +12,8 @@ firn_part(sstable
 if(FIRN_TESTS)
   firn_test(sstable_test SHARDS 2
     SOURCES block_cache_test.cc block_test.cc bloom_filter_test.cc compression_queue_test.cc
-      dense_page_test.cc dense_table_test.cc free_extents_test.cc page_runs_test.cc
+      dense_page_test.cc dense_table_test.cc free_extents_test.cc packed_list_test.cc
+      packed_page_test.cc packed_table_test.cc page_runs_test.cc
       partitioned_table_test.cc phrase_table_test.cc table_damage_test.cc table_dictionary_test.cc
       table_format_test.cc table_index_test.cc table_sample_test.cc table_test.cc
     LINKS firn_sstable

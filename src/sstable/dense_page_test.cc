@@ -26,20 +26,6 @@ constexpr PhraseCode RunOf(unsigned length, unsigned distance) {
   return static_cast<PhraseCode>(0xC000 + (distance - 1) * 8 + (length - 2));
 }
 
-// Has exactly the promised slack, so that a sanitizer sees a read beyond it.
-class WithSlack {
- public:
-  WithSlack(std::string_view bytes, std::size_t slack)
-      : size_(bytes.size()), room_(size_ + slack, '\xff') {
-    bytes.copy(room_.data(), size_);
-  }
-  std::string_view view() const { return {room_.data(), size_}; }
-
- private:
-  std::size_t size_;
-  std::vector<char> room_;
-};
-
 std::string BlockOf(const Values& values, Kind kind = Kind::kPut) {
   BlockBuilder builder;
   for (std::size_t i = 0; i < values.size(); ++i) {

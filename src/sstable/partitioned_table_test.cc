@@ -28,6 +28,7 @@ struct Case {
 
 const Shape kRecords = {
     .count = 3000, .value_bytes_max = 300, .versions_max = 2, .has_records = true};
+const Shape kSmallRecords = {.count = 12'000, .value_bytes_max = 2, .versions_max = 2};
 const Making kPages = Dense(Compression::kDense, {.block_bytes = 600});
 
 std::vector<Case> Cases() {
@@ -47,6 +48,8 @@ std::vector<Case> Cases() {
       {.shape = kRecords,
        .making = Dense(Compression::kZstd, {.block_bytes = 600}),
        .cache_bytes = 300'000},
+      {.shape = kSmallRecords, .making = Packed({.block_bytes = 600})},
+      {.shape = kSmallRecords, .making = Packed({.block_bytes = 600}), .cache_bytes = 60'000},
   };
 }
 
@@ -57,8 +60,9 @@ class PartitionedTables {
   ~PartitionedTables() { CollectEpochs(); }
 
   std::unique_ptr<PartitionedTable> Make(const Entries& entries, const Making& making) {
-    EXPECT_EQ(WriteTable(files_, entries, making).dense.has_dictionary,
-              making.dense.has_time != nullptr);
+    const DenseProperties dense = WriteTable(files_, entries, making).dense;
+    EXPECT_EQ(dense.has_dictionary, making.dense.has_time && !making.dense.may_pack);
+    EXPECT_EQ(dense.has_packed_pages, making.dense.may_pack);
     return std::make_unique<PartitionedTable>(
         ReadTableSections(files_, making.path, cache_).value());
   }

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <optional>
 #include <ostream>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -73,10 +74,15 @@ struct Variant {
   Compression compression;
   bool is_dense = false;
   bool is_crowded = false;
+  bool is_packed = false;
 
-  Making MakingFor(Making making) const {
+  void Write(FileSystem& files, const Entries& entries, Making making) const {
     making.compression = compression;
-    return is_dense ? Dense(compression, making) : making;
+    making.dense.may_pack = is_packed;
+    const DenseProperties dense =
+        WriteTable(files, entries, is_dense ? Dense(compression, making) : making).dense;
+    EXPECT_EQ(dense.has_dictionary, is_dense && !is_packed);
+    EXPECT_EQ(dense.has_packed_pages, is_packed);
   }
 };
 
@@ -86,17 +92,20 @@ const Variant kPlain = {"None", Compression::kNone};
 const Variant kExpandedPages = {"ExpandedPages", Compression::kDense, true};
 const Variant kStoredPages = {"StoredPages", Compression::kDense, true, true};
 const Variant kZstdDictionary = {"ZstdDictionary", Compression::kZstd, true};
+const Variant kExpandedPackedPages = {"ExpandedPackedPages", Compression::kDense, true, false,
+                                      true};
+const Variant kStoredPackedPages = {"StoredPackedPages", Compression::kDense, true, true, true};
 
 // Writes a table of a few kilobytes, and returns its entries.
 Entries WriteSmallTable(FileSystem& files, const Variant& variant) {
   Random random(9);
-  const Entries entries = RandomEntries(random, {.count = 24,
-                                                 .value_bytes_max = variant.is_dense ? 500U : 60U,
-                                                 .versions_max = 3,
-                                                 .has_records = variant.is_dense});
-  const Making making =
-      variant.MakingFor({.path = kPath, .block_bytes = variant.is_dense ? 600U : 256U});
-  EXPECT_EQ(WriteTable(files, entries, making).dense.has_dictionary, variant.is_dense);
+  const Shape shape = {.count = 24,
+                       .value_bytes_max = variant.is_dense ? 500U : 60U,
+                       .versions_max = 3,
+                       .has_records = variant.is_dense};
+  const Entries entries =
+      variant.is_packed ? IndexEntries(random, 60) : RandomEntries(random, shape);
+  variant.Write(files, entries, {.path = kPath, .block_bytes = variant.is_dense ? 600U : 256U});
   return entries;
 }
 
@@ -143,7 +152,7 @@ TEST_P(Damage, ExtraBytesAreDetectedAtEitherEnd) {
 INSTANTIATE_TEST_SUITE_P(Codecs, Damage,
                          testing::Values(kPlain, Variant{"Lz4", Compression::kLz4},
                                          Variant{"Zstd", Compression::kZstd}, kExpandedPages,
-                                         kStoredPages, kZstdDictionary),
+                                         kStoredPages, kZstdDictionary, kStoredPackedPages),
                          testing::PrintToStringParamName());
 
 // Returns entries that produce equal-size blocks, which can be swapped.
@@ -321,8 +330,8 @@ class Forgery {
     if (random.OneIn(4)) {
       std::swap(blocks_.front(), blocks_.back());
     }
-    if (dictionary_ && random.OneIn(8)) {
-      codecs_[random.Below(codecs_.size())] = static_cast<Codec>(random.Below(6));
+    if (features() != 0 && random.OneIn(8)) {
+      codecs_[random.Below(codecs_.size())] = static_cast<Codec>(random.Below(7));
     }
   }
 
@@ -342,15 +351,16 @@ class Forgery {
     if (dictionary_) {
       file += EncodeDictionary(*dictionary_, {table_id_, file.size()});
     }
-    table_format::PutFooter(file,
-                            {.table_id = table_id_,
-                             .features = dictionary_ ? table_format::kDictionary : 0,
-                             .properties = extent},
-                            file.size());
+    table_format::PutFooter(
+        file, {.table_id = table_id_, .features = features(), .properties = extent}, file.size());
     return file;
   }
 
  private:
+  std::uint32_t features() const {
+    return (dictionary_ ? table_format::kDictionary : 0) |
+           (description_.properties.dense.has_packed_pages ? table_format::kPackedPages : 0);
+  }
   static std::string Content(const std::string& file, std::uint64_t offset, std::uint64_t stored) {
     return file.substr(offset, stored - table_format::kTrailerBytes);
   }
@@ -453,9 +463,7 @@ void ReadForgeries(const Variant& variant, const Shape& shape, std::size_t block
   Random random(77);
   constexpr std::uint64_t kId = 99;
   const Entries entries = RandomEntries(random, shape);
-  const Making making =
-      variant.MakingFor({.path = kPath, .table_id = kId, .block_bytes = block_bytes});
-  ASSERT_EQ(WriteTable(files, entries, making).dense.has_dictionary, variant.is_dense);
+  variant.Write(files, entries, {.path = kPath, .table_id = kId, .block_bytes = block_bytes});
   const Forgery intact(files, kId);
   EXPECT_EQ(Forgery(intact).Assemble(), ReadFile(files, kPath));
   std::size_t opened = 0;
@@ -486,6 +494,16 @@ TEST(ForgedTable, NeverCausesAnOutOfBoundsReadOfDenseBlocks) {
     ReadForgeries(variant,
                   {.count = 24, .value_bytes_max = 400, .versions_max = 5, .has_records = true},
                   600, 600);
+  }
+}
+
+TEST(ForgedTable, NeverCausesAnOutOfBoundsReadOfPackedPages) {
+  for (const Variant& variant : {kExpandedPackedPages, kStoredPackedPages}) {
+    SCOPED_TRACE(variant.name);
+    ReadForgeries(variant, {.count = 60, .value_bytes_max = 3, .versions_max = 2}, 600, 300);
+    ReadForgeries(variant,
+                  {.count = 8, .key_bytes_max = 60, .value_bytes_max = 3, .versions_max = 30}, 1000,
+                  300);
   }
 }
 
@@ -585,6 +603,98 @@ TEST_F(ForgedPages, AnUnknownKindOfDictionaryIsUnsupported) {
   EXPECT_EQ(Open(false).error().code, ErrorCode::kUnsupported);
 }
 
+// A table whose first packed page a test changes, and then opens with valid checksums.
+class ForgedPackedPage : public testing::Test {
+ protected:
+  void Write(const Entries& entries) {
+    kStoredPackedPages.Write(files_, entries, {.path = kPath});
+    forgery_.emplace(files_, Making().table_id);
+  }
+  // The bytes of the list of keys, or else of values.
+  std::span<char> ListBytes(bool keys) {
+    std::string& page = forgery_->block(0);
+    Decoder in(page);
+    in.Bytes(Block::ParseStamps(page).value().keys().size());
+    const std::string_view key_list = in.String();
+    const std::string_view list = keys ? key_list : in.rest();
+    return {page.data() + (list.data() - page.data()), list.size()};
+  }
+  std::shared_ptr<const Table> Open(std::size_t cache_bytes) {
+    files_.SetContent(kPath, forgery_->Assemble());
+    return Table::Open(files_, kPath, MakeCache(cache_bytes, false)).value();
+  }
+  void ExpectEveryKindOfReadToFail(bool breaks_keys) {
+    constexpr std::string_view kText = "L1_042.sst @0: invalid packed page: malformed";
+    const Entries entries = IndexEntries(random_, 300);
+    Write(entries);
+    ListBytes(breaks_keys)[0] = 3;
+    for (const std::size_t cache_bytes : {0U, 1U << 20}) {
+      const auto table = Open(cache_bytes);
+      for (int i = 0; i < 20; ++i) {  // Enough to promote the page.
+        ExpectCorruption(Reading().Find(*table, entries[0].key), kText);
+      }
+      Table::Cursor cursor(table, kSequenceMax);
+      cursor.SeekToFirst();
+      EXPECT_FALSE(cursor.valid());
+      ExpectCorruption(cursor.status(), kText);
+      for (cursor.SeekToLast(); cursor.valid(); cursor.Prev()) {
+        EXPECT_TRUE(Expected(entries, cursor.key(), 1));
+      }
+      ExpectCorruption(cursor.status(), kText);
+      ExpectCorruption(Table::Scan(table).status(), kText);
+      ExpectCorruption(table->Verify(), kText);
+      EXPECT_EQ(Reading().Find(*table, entries.back().key).value(), entries.back());
+    }
+    const auto damaged = DamagedTable::Open(files_, kPath).value();
+    EXPECT_EQ(Salvage(*damaged).back(), entries.back());
+    EXPECT_EQ(damaged->gaps().size(), 1u);
+  }
+
+  MemoryFileSystem files_;
+  Random random_{3};
+  std::optional<Forgery> forgery_;
+};
+
+TEST_F(ForgedPackedPage, MalformedKeysFailEveryKindOfRead) { ExpectEveryKindOfReadToFail(true); }
+
+TEST_F(ForgedPackedPage, MalformedValuesFailEveryKindOfRead) { ExpectEveryKindOfReadToFail(false); }
+
+TEST_F(ForgedPackedPage, AKeyThatFailsToDecodeEndsTheCursorWithAnError) {
+  const Entries entries = IndexEntries(random_, 300);
+  Write(entries);
+  ASSERT_EQ(ListBytes(true)[0], 2);
+  StoreLittle<std::uint16_t>(&ListBytes(true)[2], 1);  // The limit for the bytes of a group.
+  Table::Cursor cursor(Open(0), kSequenceMax);
+  for (cursor.SeekToFirst(); cursor.valid(); cursor.Next()) {
+    EXPECT_TRUE(entries[0].key.starts_with(cursor.key()));
+    EXPECT_FALSE(cursor.status());
+  }
+  ExpectCorruption(cursor.status(), "malformed keys");
+}
+
+TEST_F(ForgedPackedPage, KeysOutOfOrderFailVerificationAndTrapNoCursor) {
+  const Entries entries = RandomEntries(random_, {.count = 100,
+                                                  .key_bytes_min = 8,
+                                                  .key_bytes_max = 8,
+                                                  .value_bytes_max = 0,
+                                                  .versions_max = 2});
+  Write(entries);
+  ASSERT_EQ(ListBytes(true)[0], 1);
+  for (int round = 0; round < 50; ++round) {
+    std::ranges::copy(RandomBytes(random_, 80, 256), ListBytes(true).last(80).begin());
+    const auto table = Open(0);
+    EXPECT_FALSE(table->Verify());
+    Table::Cursor cursor(table, {random_.Below(1500)});
+    std::size_t steps = 0;
+    for (cursor.SeekToFirst(); cursor.valid(); cursor.Next()) {
+      ASSERT_LE(++steps, entries.size());
+    }
+    for (cursor.SeekToLast(); cursor.valid(); cursor.Prev()) {
+      ASSERT_LE(++steps, 2 * entries.size());
+    }
+  }
+}
+
 // Whether the byte is in the raw size of an extent, which no compressed block can do without.
 bool IsInRawBytes(std::uint64_t at, const table_format::Description& about) {
   const std::uint64_t after =
@@ -630,6 +740,7 @@ TEST(DamagedTable, OneFlippedByteBeforeTheFooterLosesAtMostOneBlock) {
 TEST(DamagedTable, OneFlippedByteLosesAtMostOneDenseBlock) {
   ExpectFlipsToLoseOneBlock(kExpandedPages, 1024);
   ExpectFlipsToLoseOneBlock(kZstdDictionary, 1024);
+  ExpectFlipsToLoseOneBlock(kExpandedPackedPages, 1024);
 }
 
 }  // namespace

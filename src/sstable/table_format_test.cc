@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs the worked examples in docs/format/table.md and dense.md, and prints annotated dumps.
+// Runs the worked examples in docs/format/table.md, dense.md and packed.md, and prints annotated
+// dumps.
 #include "sstable/table_format.h"
 
 #include <gtest/gtest.h>
@@ -10,15 +11,18 @@
 #include <sstream>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/coding.h"
 #include "golden/golden.h"
 #include "sstable/block.h"
 #include "sstable/dense_page.h"
+#include "sstable/packed_page.h"
 #include "sstable/table_dictionary.h"
 #include "sstable/table_index.h"
 #include "sstable/table_testing.h"
+#include "sstable/token_list_encoder.h"
 
 namespace firn::table_format_test {
 namespace {
@@ -49,6 +53,16 @@ class Dump {
     at_ += bytes;
   }
   void Title(const std::string& title) { out_ += title + "\n"; }
+  // The examples are so small that each varint has one byte.
+  void String(const std::string& meaning) { Field(1 + NextByte(), meaning); }
+  std::size_t NextByte() const { return At<std::uint8_t>(at_); }
+  void Header() {
+    Field(4, "widths of heads, stamps, tail ends, value ends");
+    Field(8, "entries, prefix bytes");
+    Field(8, "bytes of each tail, of each value");
+    Field(4, "flags, kind of all, kind bits of stamps, 0");
+    Field(16, "smallest and largest sequence");
+  }
   void Block(std::size_t content_bytes);
   void Trailer() {
     Field(1, "codec: none");
@@ -76,11 +90,7 @@ void Dump::Block(std::size_t content_bytes) {
   const std::size_t value_ends = byte(layout::kValueEndWidthAt);
   const std::size_t n = At<std::uint32_t>(start + layout::kCountAt);
   const std::size_t prefix = At<std::uint32_t>(start + layout::kPrefixBytesAt);
-  Field(4, "widths of heads, stamps, tail ends, value ends");
-  Field(8, "entries, prefix bytes");
-  Field(8, "bytes of each tail, of each value");
-  Field(4, "flags, kind of all, kind bits of stamps, 0");
-  Field(16, "smallest and largest sequence");
+  Header();
   Field(n * heads, "heads");
   if ((file_[start + layout::kFlagsAt] & layout::kShortHeads) != 0) {
     Field(n, "key bytes in each head");
@@ -232,6 +242,82 @@ TEST(TableFormat, DensePagesMatchTheSpecification) {
   golden::RunFile("docs/format/dense.md", [](const golden::Command& command) {
     EXPECT_EQ(command.name, "page") << command.place;
     return DumpPage(command);
+  });
+}
+
+// Describes the bit fields of `word`, which are given from the lowest bit with their widths.
+std::string DescribeBits(std::uint32_t word,
+                         const std::vector<std::pair<const char*, int>>& fields) {
+  std::string text;
+  for (const auto& [name, bits] : fields) {
+    text.append(text.empty() ? "" : ", ")
+        .append(name)
+        .append(" ")
+        .append(std::to_string(word % (1U << bits)));
+    word >>= bits;
+  }
+  return text;
+}
+
+void DumpColumnList(Dump& dump, std::size_t end) {
+  dump.Field(2, "column list, length_min");
+  dump.String("constants");
+  const std::size_t fields = dump.NextByte();
+  dump.Field(1, "field_count");
+  for (std::size_t i = 0; i < fields; ++i) {
+    dump.Field(4, DescribeBits(dump.At<std::uint32_t>(dump.at()),
+                               {{"begin", 8}, {"end", 8}, {"extra_bits", 3}, {"alphabet", 13}}));
+  }
+  dump.String("alphabets");
+  dump.Field(end - dump.at(), "rows");
+}
+
+std::string DumpPackedPage(const golden::Command& command) {
+  BlockBuilder builder;
+  for (const std::string& line : command.input) {
+    builder.Add(ParseEntry(line).view());
+  }
+  std::string block;
+  builder.Finish(block);
+  std::string page(1000, '\0');
+  page.resize(EncodePackedPage(Block::Parse(WithSlack(block).view()).value(), page));
+  Dump dump(page);
+  dump.Header();
+  dump.Field(command.input.size() * dump.At<std::uint8_t>(layout::kStampWidthAt), "stamps");
+  dump.Field(dump.At<std::uint32_t>(layout::kPrefixBytesAt), "prefix");
+  const std::size_t key_bytes = dump.NextByte();
+  dump.Field(1, "keys_bytes");
+  dump.Title("keys");
+  DumpColumnList(dump, dump.at() + key_bytes);
+  dump.Title("values");
+  DumpColumnList(dump, page.size());
+  return dump.out();
+}
+
+std::string DumpTokenList(const golden::Command& command) {
+  const std::vector<std::string_view> strings(command.input.begin(), command.input.end());
+  std::string list = "\2";
+  EXPECT_TRUE(EncodeTokenList(strings, list));
+  Dump dump(list);
+  dump.Field(4, "token list, group_shift, group_bytes_max");
+  dump.String("base");
+  dump.String("texts");
+  const std::size_t tokens = dump.NextByte();
+  dump.Field(2, "token_count");
+  for (std::size_t i = 0; i < tokens; ++i) {
+    dump.Field(3, "token " + std::to_string(i) + ": " +
+                      DescribeBits(dump.At<std::uint32_t>(dump.at()),
+                                   {{"length", 8}, {"source", 2}, {"ends", 1}, {"offset", 13}}));
+  }
+  dump.Field(64, "slots");
+  dump.Field(2 * (((strings.size() - 1) >> list[1]) + 1), "group_offsets");
+  dump.Field(list.size() - dump.at(), "codes");
+  return dump.out();
+}
+
+TEST(TableFormat, PackedPagesMatchTheSpecification) {
+  golden::RunFile("docs/format/packed.md", [](const golden::Command& command) {
+    return command.name == "page" ? DumpPackedPage(command) : DumpTokenList(command);
   });
 }
 

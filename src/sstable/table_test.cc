@@ -42,6 +42,8 @@ std::vector<Case> Cases() {
   const Shape records = {.count = 400, .value_bytes_max = 500, .has_records = true};
   const Shape versions = {
       .count = 20, .value_bytes_max = 300, .versions_max = 60, .has_records = true};
+  const Shape small = {.value_bytes_max = 4};
+  const Shape small_versions = {.count = 12, .value_bytes_max = 4, .versions_max = 300};
   return {
       {},
       {.making = {.block_bytes = 100}},
@@ -73,6 +75,17 @@ std::vector<Case> Cases() {
       {.shape = records, .making = Dense(kZstd)},
       {.shape = records, .making = Dense(kZstd), .cache_bytes = 0},
       {.shape = versions, .making = Dense(kZstd), .cache_bytes = 250'000, .is_crowded = true},
+      {.shape = small, .making = Packed()},
+      {.shape = small, .making = Packed(), .is_crowded = true},
+      {.shape = small, .making = Packed(), .cache_bytes = 0},
+      {.shape = small_versions, .making = Packed(), .cache_bytes = 0},
+      {.shape = small_versions, .making = Packed(), .cache_bytes = 40'000},
+      {.shape = {.prefix = std::string(100, 'p'), .tombstone_one_in = 1},
+       .making = Packed(),
+       .cache_bytes = 0},
+      {.shape = {.count = 60, .key_bytes_max = 400, .huge_one_in = 40, .versions_max = 3},
+       .making = Packed({.block_bytes = 4096}),
+       .cache_bytes = 0},
   };
 }
 
@@ -105,6 +118,7 @@ void ForEachCase(Check&& check) {
     const Entries entries = RandomEntries(random, cases[i].shape);
     check(*tables.Make(entries, cases[i].making), entries, random);
     EXPECT_EQ(tables.properties().dense.has_dictionary, cases[i].shape.has_records);
+    EXPECT_EQ(tables.properties().dense.has_packed_pages, cases[i].making.dense.may_pack);
     EXPECT_LE(tables.cache()->used_bytes(), cases[i].cache_bytes);
   }
 }

@@ -52,6 +52,20 @@ struct Shape {
   bool has_records = false;  // Values resemble each other.
 };
 
+// Has exactly the promised slack, so that a sanitizer sees a read beyond it.
+class WithSlack {
+ public:
+  explicit WithSlack(std::string_view bytes, std::size_t slack = block_format::kSlackBytes)
+      : size_(bytes.size()), room_(size_ + slack, '\xff') {
+    bytes.copy(room_.data(), size_);
+  }
+  std::string_view view() const { return {room_.data(), size_}; }
+
+ private:
+  std::size_t size_;
+  std::vector<char> room_;
+};
+
 inline std::string RandomBytes(Random& random, std::size_t length, std::size_t alphabet) {
   std::string bytes(length, '\0');
   for (char& byte : bytes) {
@@ -128,6 +142,22 @@ inline Entries Records(Random& random, std::size_t count, std::size_t value_byte
   return entries;
 }
 
+// Small records, with keys of text and values of digits. They sort before those of Records.
+inline Entries IndexEntries(Random& random, std::size_t count) {
+  constexpr std::array kCities = {"amsterdam/", "oslo/", "rio-de-janeiro/", "vienna/"};
+  Entries entries;
+  for (std::size_t i = 0; i < count; ++i) {
+    std::string key = "flights/";
+    for (int stop = 0; stop < 4; ++stop) {
+      key += kCities[random.Below(kCities.size())];
+    }
+    entries.push_back({key + std::to_string(i), 1, Kind::kPut,
+                       std::to_string(1'000'000'000 + random.Below(1000))});
+  }
+  std::ranges::sort(entries, {}, &OwnedEntry::key);
+  return entries;
+}
+
 // The expected result of Find: the newest version at or below `as_of`.
 inline std::optional<OwnedEntry> Expected(const Entries& entries, std::string_view key,
                                           std::uint64_t as_of) {
@@ -163,6 +193,12 @@ inline Making Dense(Compression compression, Making making = {}) {
   making.dense.has_time = [] { return true; };
   making.dense.zstd_sample_bytes = 32 << 10;
   return making;
+}
+
+// Writes packed pages, and trains no phrases.
+inline Making Packed(Making making = {}) {
+  making.dense.may_pack = true;
+  return Dense(Compression::kDense, making);
 }
 
 inline TrainingText SampleOf(const Entries& entries) {
@@ -201,7 +237,8 @@ inline TableProperties WriteTable(FileSystem& files, const Entries& entries,
                                      .compression = making.compression})
                     .value();
   DenseOptions dense = making.dense;
-  if (making.compression == Compression::kDense && dense.has_time && dense.phrases == nullptr) {
+  if (making.compression == Compression::kDense && dense.has_time && dense.phrases == nullptr &&
+      !dense.may_pack) {
     dense.phrases = TrainedOn(entries);
   }
   writer->SetDense(std::move(dense));
