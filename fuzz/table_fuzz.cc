@@ -37,12 +37,13 @@ std::string ValueOf(int i, bool is_dense) {
              : letters;
 }
 
-Written WriteTable(firn::Compression compression) {
-  const bool is_dense = compression != firn::Compression::kLz4;
+Written WriteTable(firn::Compression compression, bool is_packed = false) {
+  const bool is_dense = compression != firn::Compression::kLz4 && !is_packed;
   Written made;
   firn::TrainingText sample;
   for (int i = 0; i < 200; ++i) {
-    sample.Add(made.content["key" + std::to_string(1000 + i)] = ValueOf(i, is_dense));
+    sample.Add(made.content["key" + std::to_string(1000 + i)] =
+                   is_packed ? std::to_string(i * i) : ValueOf(i, is_dense));
   }
   firn::MemoryFileSystem files;
   const auto writer = firn::TableWriter::Create({.files = files,
@@ -51,8 +52,9 @@ Written WriteTable(firn::Compression compression) {
                                                  .block_bytes = 1 << 10,
                                                  .compression = compression})
                           .value();
-  firn::DenseOptions dense{.has_time = [] { return true; }, .zstd_sample_bytes = 16 << 10};
-  if (compression == firn::Compression::kDense) {
+  firn::DenseOptions dense{
+      .has_time = [] { return true; }, .may_pack = is_packed, .zstd_sample_bytes = 16 << 10};
+  if (compression == firn::Compression::kDense && !is_packed) {
     dense.phrases = std::make_shared<firn::PhraseParser>(firn::TrainPhrases(sample, {}).value());
   }
   writer->SetDense(std::move(dense));
@@ -61,17 +63,24 @@ Written WriteTable(firn::Compression compression) {
     writer->Add({.key = key, .sequence = {++sequence}, .kind = firn::Kind::kPut, .value = value})
         .value();
   }
-  FIRN_CHECK(writer->Finish().value().dense.has_dictionary == is_dense);
+  const firn::DenseProperties written = writer->Finish().value().dense;
+  FIRN_CHECK(written.has_dictionary == is_dense && written.has_packed_pages == is_packed);
   made.bytes = firn::ReadWholeFile(files, kPath).value();
   return made;
 }
 
-// A single byte after the triples selects dense pages if it is even, or else a Zstd dictionary.
+// A single byte after the triples selects dense pages (0), a Zstd dictionary (1) or packed pages
+// (2).
 const Written& TableFor(std::string_view input) {
   static const Written lz4 = WriteTable(firn::Compression::kLz4);
   static const Written pages = WriteTable(firn::Compression::kDense);
   static const Written zstd = WriteTable(firn::Compression::kZstd);
-  return input.size() % 3 != 1 ? lz4 : input.back() % 2 == 0 ? pages : zstd;
+  static const Written packed = WriteTable(firn::Compression::kDense, /*is_packed=*/true);
+  if (input.size() % 3 != 1) {
+    return lz4;
+  }
+  const int choice = static_cast<std::uint8_t>(input.back()) % 3;
+  return choice == 0 ? pages : choice == 1 ? zstd : packed;
 }
 
 // The input is (offset high, offset low, mask) triples and an optional truncation length.
