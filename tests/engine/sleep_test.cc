@@ -99,6 +99,18 @@ TEST_F(Sleep, MarksTheLogAfterALateSync) {
   EXPECT_FALSE(NeedlessTicksFindWork(test_));
 }
 
+TEST_F(Sleep, EndsWithAWriteThatIsNeverSynced) {
+  options_.sync_interval = 0ms;
+  Open();
+  AddTableThatExpiresIn(24h);
+  ASSERT_TRUE(FallAsleep(test_));
+  WriteBatch batch;
+  batch.DeleteRange("0", "a");
+  test_.Write(batch).value();
+  ASSERT_TRUE(FallAsleep(test_));
+  EXPECT_FALSE(NeedlessTicksFindWork(test_));
+}
+
 TEST_F(Sleep, EndsWhenASnapshotIsReleased) {
   Open();
   AddTableThatExpiresIn(24h);
