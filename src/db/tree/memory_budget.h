@@ -48,6 +48,7 @@ class MemoryBudget {
   void NoteActive(const Memtable& active) {
     active_bytes_.store(active.memory_bytes(), std::memory_order_relaxed);
   }
+  std::size_t active_bytes() const { return active_bytes_.load(std::memory_order_relaxed); }
   // The memtable is charged until its last reader releases it.
   void NoteFrozen(const std::shared_ptr<const Memtable>& frozen);
   // The memory of all memtables but `active`: those that await a flush, and flushed ones that a

@@ -21,24 +21,6 @@ namespace {
 // Requests are appended as one record up to this size, and more follow in the next.
 constexpr std::size_t kRecordBytesSoft = std::size_t{1} << 20;
 
-// Others may fill each new memtable until a large write no longer fits.
-constexpr int kAttemptsBeforeClaim = 2;
-
-// If no claim is served for this many memtables, other stalled writers wait for two free ones too.
-constexpr int kSwitchesPastClaimMax = 3;
-
-// Held by a large write that needs a memtable of its own, and so waits until two are free.
-class MemtableClaim {
- public:
-  explicit MemtableClaim(std::atomic<int>& claims) : claims_(claims) { ++claims_; }
-  ~MemtableClaim() { --claims_; }
-  MemtableClaim(const MemtableClaim&) = delete;
-  MemtableClaim& operator=(const MemtableClaim&) = delete;
-
- private:
-  std::atomic<int>& claims_;
-};
-
 // A request of this size is checked against the disk space first, and has a record of its own.
 constexpr std::size_t kChargedBytesMin = std::size_t{64} << 10;
 
@@ -261,7 +243,7 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   const std::size_t bytes = stamps ? stamped.size() : request.user_bytes();
 
   request.operations = stamps ? std::string_view(stamped) : operations;
-  const Result<void> committed = CommitWhenRoom(request, bytes);
+  const Result<void> committed = CommitWhenRoom(request);
   request.operations = operations;
   FIRN_TRY(committed);
 
@@ -285,31 +267,35 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
 }
 
 // Fails if a wait does. Otherwise the request has its result.
-Result<void> WritePath::CommitWhenRoom(CommitRequest& request, std::size_t bytes) {
-  const bool is_large = bytes > kRecordBytesSoft;
-  std::optional<MemtableClaim> claim;
-  for (int attempts = 1;; ++attempts) {  // Several writes may wait for memory that only one gets.
+Result<void> WritePath::CommitWhenRoom(CommitRequest& request) {
+  const std::size_t bytes = request.user_bytes();
+  std::optional<StallQueue::Turn> turn;
+  while (true) {
     request.Renew();
-    if ((is_large || lacks_memory_.load(std::memory_order_relaxed)) && request.may_wait)
-        [[unlikely]] {
-      if (is_large && !claim &&
-          (attempts > kAttemptsBeforeClaim || bytes > uses_.memory.memtable_bytes())) {
-        claim.emplace(memtable_claims_);
-      }
-      FIRN_TRY(AwaitMemory(claim.has_value()));
+    if (request.may_wait && (turn ? NeedsFlush(bytes) : MustStall(bytes))) [[unlikely]] {
+      FIRN_TRY(AwaitMemory(bytes, turn));
     }
     uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes
                                                                                 : bytes);
-    CommitThroughGate(request);
+    Commit(request);
+    if (request.is_held_back) [[unlikely]] {
+      turn.reset();  // The transaction that holds it back may be stalled behind it.
+      CommitThroughGate(request);
+    }
     if (!request.must_retry) [[likely]] {
-      break;
+      return {};
     }
     FIRN_TRY(AwaitResume());
   }
-  if (claim) [[unlikely]] {
-    switches_past_claim_ = 0;
+}
+
+// A new write may pass the stalled ones only if the memtable has room for them all. If it never
+// could, busy writers would keep the queue alive for ever, and each write would cost a wake-up.
+bool WritePath::MustStall(std::size_t bytes) const {
+  if (const std::size_t queued = stalled_.bytes(); queued > 0) [[unlikely]] {
+    return queued + bytes >= RoomBytes();
   }
-  return {};
+  return lacks_memory_.load(std::memory_order_relaxed) && NeedsFlush(bytes);
 }
 
 // Returns once `own` has a result. As leader, commits the requests of other writers too.
@@ -344,12 +330,8 @@ void WritePath::Commit(CommitRequest& own) {
   }
 }
 
-// Like Commit, but waits and tries again if a transaction holds the request back.
+// Waits for the transactions that hold the request back, and commits it.
 void WritePath::CommitThroughGate(CommitRequest& own) {
-  Commit(own);
-  if (!own.is_held_back) [[likely]] {
-    return;
-  }
   std::string single_key;
   EncodeDelete(single_key, own.key);
   own.result = gate_.Pass(own.operations.empty() ? single_key : own.operations, [this, &own] {
@@ -557,6 +539,11 @@ std::size_t WritePath::FreeMemtables() const {
   return std::max(frozen, uses_.memory.MemtablesMax()) - frozen;
 }
 
+std::size_t WritePath::RoomBytes() const {
+  const std::size_t limit = FreeMemtables() > 0 ? uses_.memory.MemtableLimit() : 0;
+  return limit - std::min(limit, uses_.memory.active_bytes());
+}
+
 // Whether a large write would take the memtable far beyond its limit.
 bool WritePath::WouldOverflow(std::size_t bytes) const {
   return bytes > kRecordBytesSoft && !active_->empty() &&
@@ -589,25 +576,21 @@ Result<void> WritePath::SwitchMemtable() {
   tree_.Freeze(std::move(frozen), active_);
   uses_.flusher.Schedule();
   ++active_ticket_;
-  if (memtable_claims_ > 0) {
-    ++switches_past_claim_;
-  } else {
-    switches_past_claim_ = 0;
-  }
   user_bytes_at_switch_ = UserBytes();
   return {};
 }
 
-Result<void> WritePath::AwaitMemory(bool has_claim) {
+Result<void> WritePath::AwaitMemory(std::size_t bytes, std::optional<StallQueue::Turn>& turn) {
   const auto start = setup_.Now();
-  const bool must_yield = memtable_claims_ > 0 && switches_past_claim_ >= kSwitchesPastClaimMax;
-  const std::size_t needed = has_claim || must_yield ? 2 : 1;
-  if (FreeMemtables() >= needed) {
-    return {};
+  if (!turn) {
+    turn.emplace(stalled_, bytes);
   }
-  uses_.flusher.Schedule();
-  Result<void> room = uses_.flusher.AwaitFewerThan(uses_.memory.MemtablesMax() + 1 - needed);
-  uses_.controller.NoteStall();
+  Result<void> room;
+  if (NeedsFlush(bytes)) {
+    uses_.flusher.Schedule();
+    room = uses_.flusher.AwaitFewerThan(uses_.memory.MemtablesMax());
+    uses_.controller.NoteStall();
+  }
   CountDelay({.duration = setup_.Now() - start, .cause = DelayCause::kMemtables});
   return room;
 }

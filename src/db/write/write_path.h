@@ -29,6 +29,7 @@
 #include "db/write/commit_queue.h"
 #include "db/write/flusher.h"
 #include "db/write/publisher.h"
+#include "db/write/stall_queue.h"
 #include "db/write/write_gate.h"
 #include "env/alarm_task.h"
 #include "firn/options.h"
@@ -112,10 +113,11 @@ class WritePath {
  private:
   using Requests = CommitQueue::Group;
   Result<void> CheckReserve(const CommitRequest& request);
-  Result<void> CommitWhenRoom(CommitRequest& request, std::size_t bytes);
+  Result<void> CommitWhenRoom(CommitRequest& request);
   void Commit(CommitRequest& own);
   void CommitThroughGate(CommitRequest& own);
-  Result<void> AwaitMemory(bool has_claim);
+  bool MustStall(std::size_t bytes) const;
+  Result<void> AwaitMemory(std::size_t bytes, std::optional<StallQueue::Turn>& turn);
   Result<void> AwaitResume();
   void Resume(SequenceNumber last);
   void ThrottleWriter(std::uint64_t bytes);
@@ -150,6 +152,10 @@ class WritePath {
   bool WouldOverflow(std::size_t bytes) const;
   // How many the memory budget allows beside the frozen ones. For any thread.
   std::size_t FreeMemtables() const;
+  // What the active memtable may still take. For any thread.
+  std::size_t RoomBytes() const;
+  // Whether a write of `bytes` must wait for a flush. For any thread.
+  bool NeedsFlush(std::size_t bytes) const { return FreeMemtables() == 0 && bytes >= RoomBytes(); }
   std::uint64_t UserBytes() const {
     return uses_.counters.user_bytes.load(std::memory_order_relaxed);
   }
@@ -160,6 +166,7 @@ class WritePath {
   std::unique_ptr<Log> log_;
   CommitQueue queue_;
   Publisher publisher_{uses_.snapshots.latest_sequence()};
+  StallQueue stalled_{setup_.scheduler()};
   WriteGate gate_{setup_.scheduler()};
 
   // Accessed only by the commit leader.
@@ -179,8 +186,6 @@ class WritePath {
 
   // Read by writers before they commit.
   std::atomic<bool> lacks_memory_{false};  // At the last commit, frozen memtables had all of it.
-  std::atomic<int> memtable_claims_{0};
-  std::atomic<int> switches_past_claim_{0};  // Since a claim was last served.
   std::atomic<bool> has_range_debt_{false};
   std::atomic<std::uint64_t> appended_{0};  // Total records appended.
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/write/stall_queue.h"
+
+namespace firn {
+
+// A simulation runs other writers within the wait of the first, on its thread. They share its turn,
+// because it cannot resume before they return.
+StallQueue::Turn::Turn(StallQueue& queue, std::size_t bytes) : queue_(queue), bytes_(bytes) {
+  MutexLock lock(queue_.mutex_);
+  queue_.turns_.push_back(this);
+  queue_.bytes_ += bytes_;
+  queue_.scheduler_.Wait(queue_.mutex_, became_first_, [this]() FIRN_REQUIRES(queue_.mutex_) {
+    return queue_.turns_.front()->thread_ == thread_;
+  });
+}
+
+StallQueue::Turn::~Turn() {
+  MutexLock lock(queue_.mutex_);
+  std::erase(queue_.turns_, this);
+  queue_.bytes_ -= bytes_;
+  if (!queue_.turns_.empty()) {
+    queue_.turns_.front()->became_first_.NotifyOne();
+  }
+}
+
+}  // namespace firn

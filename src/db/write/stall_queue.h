@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The writers that wait for memory, in order of arrival. Only the first waits for a flush, and the
+// next one gets its turn once that writer has committed. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <deque>
+#include <thread>
+
+#include "base/mutex.h"
+#include "env/scheduler.h"
+
+namespace firn {
+
+class StallQueue {
+ public:
+  // One writer's place in the queue.
+  class Turn {
+   public:
+    // Waits until all earlier turns are destroyed. The write needs `bytes` of a memtable.
+    Turn(StallQueue& queue, std::size_t bytes);
+    ~Turn();
+    Turn(const Turn&) = delete;
+    Turn& operator=(const Turn&) = delete;
+
+   private:
+    StallQueue& queue_;
+    const std::size_t bytes_;
+    const std::thread::id thread_ = std::this_thread::get_id();
+    ConditionVariable became_first_;
+  };
+
+  explicit StallQueue(Scheduler& scheduler) : scheduler_(scheduler) {}
+
+  // The memory that all queued writes need.
+  std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+
+ private:
+  Scheduler& scheduler_;
+  std::atomic<std::size_t> bytes_{0};
+  Mutex mutex_;
+  std::deque<Turn*> turns_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace firn
