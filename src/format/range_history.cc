@@ -1,115 +1,117 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "format/range_history.h"
 
-#include <algorithm>
 #include <memory>
 #include <span>
-#include <type_traits>
 
 #include "format/range_tombstone.h"
 
 namespace firn {
+namespace {
 
-void RangeHistory::CountHeap(std::size_t bytes) {
+// Larger nodes would save memory, but a read would query more of them.
+constexpr std::uint32_t kTombstonesPerLowestNode = 8;
+constexpr std::uint32_t kChildrenPerNode = 4;
+
+RangeCover CoverOf(const RangeTombstone& tombstone, std::string_view key) {
+  if (key < tombstone.lower) {
+    return {.sequence = {}, .lower = {}, .upper = tombstone.lower};
+  }
+  if (!tombstone.EndsAfter(key)) {
+    return {.sequence = {}, .lower = *tombstone.upper, .upper = {}};
+  }
+  return {.sequence = tombstone.sequence, .lower = tombstone.lower, .upper = tombstone.upper};
+}
+
+}  // namespace
+
+char* RangeHistory::Allocate(std::size_t bytes) {
   memory_bytes_.fetch_add(bytes, std::memory_order_relaxed);
-  heap_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+  return allocator_ ? allocator_(bytes) : heap_.emplace_back(std::make_unique<char[]>(bytes)).get();
 }
 
-template <typename T>
-T* RangeHistory::Allocate(std::size_t count) {
-  static_assert(std::is_trivially_destructible_v<T> && alignof(T) <= 8);
-  const std::size_t bytes = count * sizeof(T);
-  if (allocator_) {
-    memory_bytes_.fetch_add(bytes, std::memory_order_relaxed);
-    return reinterpret_cast<T*>(allocator_(bytes));
-  }
-  CountHeap(bytes);
-  return reinterpret_cast<T*>(heap_.emplace_back(std::make_unique<char[]>(bytes)).get());
+const RangeHistory::Node* RangeHistory::NewNode(Node node) {
+  auto* const steps = reinterpret_cast<RangeLayer::Step*>(Allocate(node.steps.size_bytes()));
+  node.steps = {steps, std::uninitialized_copy(node.steps.begin(), node.steps.end(), steps)};
+  return std::construct_at(reinterpret_cast<Node*>(Allocate(sizeof(Node))), node);
 }
 
-std::string_view RangeHistory::CopyKey(std::string_view key) {
-  if (key.empty()) {
-    return "";
+const RangeHistory::Node* RangeHistory::NewParent(const Node& newest_child) {
+  const Node* child = &newest_child;
+  RangeLayer::Steps steps(child->steps.begin(), child->steps.end());
+  for (std::uint32_t merged = 1; merged < kChildrenPerNode; ++merged) {
+    child = child->previous;
+    steps = RangeLayer(tombstones_, steps).MergedWith(child->steps);
   }
-  char* const copy = Allocate<char>(key.size());
-  return {copy, std::ranges::copy(key, copy).out};
+  return NewNode({.steps = steps,
+                  .begin = child->begin,
+                  .end = newest_child.end,
+                  .previous = child->previous,
+                  .newest_child = &newest_child});
 }
 
 void RangeHistory::Add(const RangeTombstone& tombstone) {
   if (tombstone.IsEmpty()) {
     return;
   }
-  RangeTombstone kept = tombstone;
-  kept.lower = CopyKey(tombstone.lower);
-  if (tombstone.upper) {
-    kept.upper = CopyKey(*tombstone.upper);
+  tombstones_.Append(tombstone, [this](std::size_t bytes) { return Allocate(bytes); });
+  const std::uint32_t end = tombstones_.size();
+  if (end % kTombstonesPerLowestNode != 0) {
+    return;
   }
-  const std::size_t capacity = tombstones_.capacity();
-  tombstones_.push_back(kept);
-  CountHeap((tombstones_.capacity() - capacity) * sizeof(RangeTombstone));
-  const Node* root = std::construct_at(
-      Allocate<Node>(1), Node{.layer = RangeLayer::Of(kept, Allocate<RangeLayer::Step>(2)),
-                              .oldest = kept.sequence,
-                              .leaves = 1,
-                              .previous_root = newest_root_.load(std::memory_order_relaxed)});
-  while (root->previous_root != nullptr && root->previous_root->leaves == root->leaves) {
-    const Node* const older = root->previous_root;
-    auto* const room =
-        Allocate<RangeLayer::Step>(root->layer.step_count() + older->layer.step_count());
-    root = std::construct_at(Allocate<Node>(1),
-                             Node{.layer = RangeLayer::Merge(root->layer, older->layer, room),
-                                  .oldest = older->oldest,
-                                  .leaves = 2 * root->leaves,
-                                  .previous_root = older->previous_root,
-                                  .older = older,
-                                  .newer = root});
+  const std::uint32_t begin = end - kTombstonesPerLowestNode;
+  const RangeLayer::Steps steps = RangeLayer::StepsOf(tombstones_, begin, end);
+  const Node* root = NewNode({.steps = steps,
+                              .begin = begin,
+                              .end = end,
+                              .previous = newest_root_.load(std::memory_order_relaxed),
+                              .newest_child = nullptr});
+  while (end % (kChildrenPerNode * (end - root->begin)) == 0) {
+    root = NewParent(*root);
   }
   newest_root_.store(root, std::memory_order_release);
 }
 
-void RangeHistory::Join(const Node& node, std::string_view key, SequenceNumber as_of,
-                        RangeCover& cover) {
-  if (as_of >= node.layer.newest()) {
-    cover.Join(node.layer.At(key));
-  } else if (as_of >= node.oldest && node.newer != nullptr) {
-    Join(*node.newer, key, as_of, cover);
-    Join(*node.older, key, as_of, cover);
+// Goes from new to old. Older tombstones cannot change the result within one that covers the key.
+RangeCover RangeHistory::At(std::string_view key, SequenceNumber as_of) const {
+  const Node* node = newest_root_.load(std::memory_order_acquire);
+  std::uint32_t end = tombstones_.size();  // Loaded second, so that it includes the root.
+  while (node != nullptr && tombstones_[node->end - 1].sequence > as_of) {
+    const bool is_partly_visible = tombstones_[node->begin].sequence <= as_of;
+    end = is_partly_visible ? node->end : node->begin;
+    node = is_partly_visible && node->newest_child != nullptr ? node->newest_child : node->previous;
   }
-}
-
-SequenceNumber RangeHistory::Newest(const Node& node, std::string_view key, SequenceNumber as_of) {
-  if (as_of >= node.layer.newest()) {
-    return node.layer.At(key).sequence;
-  }
-  if (as_of < node.oldest || node.newer == nullptr) {
-    return {};
-  }
-  const SequenceNumber newer = Newest(*node.newer, key, as_of);
-  return newer.value > 0 ? newer : Newest(*node.older, key, as_of);
-}
-
-SequenceNumber RangeHistory::Newest(std::string_view key, SequenceNumber as_of) const {
-  for (const Node* root = newest_root_.load(std::memory_order_acquire); root != nullptr;
-       root = root->previous_root) {
-    if (const SequenceNumber newest = Newest(*root, key, as_of); newest.value > 0) {
-      return newest;
+  RangeCover cover;
+  const std::uint32_t begin = node != nullptr ? node->end : 0;
+  for (; end > begin && cover.sequence.value == 0; --end) {
+    if (const RangeTombstone tombstone = tombstones_[end - 1]; tombstone.sequence <= as_of) {
+      cover.Join(CoverOf(tombstone, key));
     }
   }
-  return {};
-}
-
-RangeCover RangeHistory::At(std::string_view key, SequenceNumber as_of) const {
-  RangeCover cover;
-  for (const Node* root = newest_root_.load(std::memory_order_acquire); root != nullptr;
-       root = root->previous_root) {
-    Join(*root, key, as_of, cover);
+  for (; node != nullptr && cover.sequence.value == 0; node = node->previous) {
+    cover.Join(RangeLayer(tombstones_, node->steps).At(key));
   }
   return cover;
 }
 
-std::span<const RangeTombstone> RangeHistory::NewerThan(SequenceNumber sequence) const {
-  return {std::ranges::upper_bound(tombstones_, sequence, {}, &RangeTombstone::sequence),
-          tombstones_.end()};
+SequenceNumber RangeHistory::Newest(std::string_view key, SequenceNumber as_of) const {
+  return At(key, as_of).sequence;
+}
+
+MappedVector<RangeTombstone> RangeHistory::All() const {
+  MappedVector<RangeTombstone> all(size());
+  for (std::uint32_t i = 0; i < all.size(); ++i) {
+    all[i] = tombstones_[i];
+  }
+  return all;
+}
+
+void RangeHistory::ForEachNewerThan(SequenceNumber sequence,
+                                    const std::function<void(const RangeTombstone&)>& visit) const {
+  for (std::uint32_t end = tombstones_.size(); end > 0 && tombstones_[end - 1].sequence > sequence;
+       --end) {
+    visit(tombstones_[end - 1]);
+  }
 }
 
 }  // namespace firn

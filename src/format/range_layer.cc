@@ -3,62 +3,64 @@
 
 #include <algorithm>
 #include <iterator>
-#include <memory>
 #include <span>
 
 #include "format/range_tombstone.h"
 
 namespace firn {
 
-void RangeLayer::Add(std::string_view from, SequenceNumber sequence) {
-  const SequenceNumber before = steps_.empty() ? SequenceNumber{} : steps_.back().sequence;
-  if (sequence != before) {
-    steps_ = {steps_.data(), steps_.size() + 1};
-    std::construct_at(&steps_.back(), Step{.from = from, .sequence = sequence});
-  }
-  newest_ = std::max(newest_, sequence);
+std::string_view RangeLayer::KeyOf(Step step) const {
+  const RangeTombstone tombstone = list_[step.from / 2];
+  return step.from % 2 == 0 ? tombstone.lower : *tombstone.upper;
 }
 
-RangeLayer RangeLayer::Of(const RangeTombstone& tombstone, Step* room) {
-  RangeLayer layer(room);
-  layer.Add(tombstone.lower, tombstone.sequence);
-  if (tombstone.upper) {
-    layer.Add(*tombstone.upper, {});
+RangeLayer::Steps RangeLayer::StepsOf(const RangeList& list, std::uint32_t begin,
+                                      std::uint32_t end) {
+  if (const std::uint32_t middle = begin + (end - begin) / 2; middle > begin) {
+    return RangeLayer(list, StepsOf(list, begin, middle)).MergedWith(StepsOf(list, middle, end));
   }
-  return layer;
+  const Step lower{.from = 2 * begin, .newest = begin + 1};
+  const Step upper{.from = 2 * begin + 1, .newest = 0};
+  return list[begin].upper ? Steps{lower, upper} : Steps{lower};
 }
 
-RangeLayer RangeLayer::Merge(const RangeLayer& newer, const RangeLayer& older, Step* room) {
-  RangeLayer merged(room);
-  SequenceNumber above;
-  SequenceNumber below;
-  auto upper = newer.steps_.begin();
-  auto lower = older.steps_.begin();
-  while (upper != newer.steps_.end() || lower != older.steps_.end()) {
-    const std::string_view from =
-        lower == older.steps_.end() || (upper != newer.steps_.end() && upper->from < lower->from)
-            ? upper->from
-            : lower->from;
-    if (upper != newer.steps_.end() && upper->from == from) {
-      above = upper++->sequence;
+RangeLayer::Steps RangeLayer::MergedWith(std::span<const Step> other) const {
+  Steps merged;
+  merged.reserve(steps_.size() + other.size());
+  Step last_own{};
+  Step last_other{};
+  for (std::span<const Step> own = steps_; !own.empty() || !other.empty();) {
+    const int order = own.empty()     ? 1
+                      : other.empty() ? -1
+                                      : KeyOf(own.front()).compare(KeyOf(other.front()));
+    if (order <= 0) {
+      last_own = own.front();
+      own = own.subspan(1);
     }
-    if (lower != older.steps_.end() && lower->from == from) {
-      below = lower++->sequence;
+    if (order >= 0) {
+      last_other = other.front();
+      other = other.subspan(1);
     }
-    merged.Add(from, std::max(above, below));
+    const Step step{.from = order <= 0 ? last_own.from : last_other.from,
+                    .newest = std::max(last_own.newest, last_other.newest)};
+    if (merged.empty() || merged.back().newest != step.newest) {
+      merged.push_back(step);
+    }
   }
   return merged;
 }
 
 RangeCover RangeLayer::At(std::string_view key) const {
-  const auto next = std::ranges::upper_bound(steps_, key, {}, &Step::from);
+  const auto next =
+      std::ranges::upper_bound(steps_, key, {}, [this](Step step) { return KeyOf(step); });
   RangeCover cover;
   if (next != steps_.end()) {
-    cover.upper = next->from;
+    cover.upper = KeyOf(*next);
   }
   if (next != steps_.begin()) {
-    cover.sequence = std::prev(next)->sequence;
-    cover.lower = std::prev(next)->from;
+    const Step step = *std::prev(next);
+    cover.sequence = step.newest > 0 ? list_[step.newest - 1].sequence : SequenceNumber{};
+    cover.lower = KeyOf(step);
   }
   return cover;
 }

@@ -4,41 +4,42 @@
 // sorted list of steps represents them however much they overlap.
 #pragma once
 
-#include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string_view>
 
-#include "base/strong_id.h"
+#include "format/mapped_allocator.h"
+#include "format/range_list.h"
 #include "format/range_tombstone.h"
 
 namespace firn {
 
-// An immutable view. Its steps and their keys must outlive it.
+// An immutable view. Its steps refer to a list in sequence order, and both must outlive it.
 class RangeLayer {
  public:
-  // `sequence` is the newest tombstone between `from` and the next step, or 0 if there is none.
   struct Step {
-    std::string_view from;
-    SequenceNumber sequence;
+    // Twice the index of the tombstone at whose lower key the step begins, plus 1 for its upper
+    // key.
+    std::uint32_t from;
+    // 1 plus the index of the newest tombstone up to the next step, or 0 if there is none.
+    std::uint32_t newest;
   };
+  using Steps = MappedVector<Step>;
 
-  // Requires a tombstone that is not empty, and uninitialized room for two steps.
-  static RangeLayer Of(const RangeTombstone& tombstone, Step* room);
-  // Requires uninitialized room for the steps of both.
-  static RangeLayer Merge(const RangeLayer& newer, const RangeLayer& older, Step* room);
+  RangeLayer(const RangeList& list, std::span<const Step> steps) : list_(list), steps_(steps) {}
 
-  SequenceNumber newest() const { return newest_; }
-  std::size_t step_count() const { return steps_.size(); }
+  // Returns the steps of the tombstones [begin, end). Requires at least one.
+  static Steps StepsOf(const RangeList& list, std::uint32_t begin, std::uint32_t end);
+  Steps MergedWith(std::span<const Step> other) const;
 
   // The reader must see the whole layer.
   RangeCover At(std::string_view key) const;
 
  private:
-  explicit RangeLayer(Step* room) : steps_(room, room) {}
-  void Add(std::string_view from, SequenceNumber sequence);
+  std::string_view KeyOf(Step step) const;
 
-  std::span<Step> steps_;  // Neighbours differ in their sequences.
-  SequenceNumber newest_;
+  const RangeList& list_;
+  std::span<const Step> steps_;  // Neighbours differ in their newest tombstones.
 };
 
 }  // namespace firn

@@ -95,6 +95,21 @@ TEST(RangeHistory, MatchesModelForEveryReader) {
   }
 }
 
+TEST(RangeHistory, FindsScatteredRangesInLittleMemory) {
+  constexpr std::uint64_t kRanges = 10'003;
+  const auto key = [](std::uint64_t i) { return std::to_string(1'000'000 + i * 7919 % kRanges); };
+  RangeHistory history;
+  for (std::uint64_t i = 1; i <= kRanges; ++i) {
+    history.Add({.lower = key(i), .upper = key(i) + "z", .sequence = {i}});
+  }
+  EXPECT_LT(history.memory_bytes(), kRanges * (RangeHistory::kTombstoneBytes + 15));
+  for (std::uint64_t i = 1; i <= kRanges; i += 3) {
+    ASSERT_EQ(history.Newest(key(i), {i - 1}).value, 0u);
+    ASSERT_EQ(history.Newest(key(i), {i}).value, i);
+    ASSERT_EQ(history.Newest(key(i), {2 * i}).value, i);
+  }
+}
+
 TEST(RangeHistory, ScalesToManyNestedRanges) {
   RangeHistory history;
   // Like the head of a queue: each range contains all earlier ones.

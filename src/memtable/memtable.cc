@@ -39,7 +39,7 @@ Found Memtable::Find(const Lookup& lookup) const {
 }
 
 std::size_t Memtable::memory_bytes() const {
-  return sizeof(MemtableTree) + tree_.memory_bytes() + ranges_.heap_bytes();
+  return sizeof(MemtableTree) + tree_.memory_bytes() + ranges_.size() * kRangeFlushBytes;
 }
 bool Memtable::Fills(std::size_t limit_bytes) const {
   constexpr std::size_t kShareBeyond = 16;

@@ -19,6 +19,9 @@ namespace firn {
 
 class Memtable {
  public:
+  // The flush of a range tombstone needs this much memory, which memory_bytes() counts in advance.
+  static constexpr std::size_t kRangeFlushBytes = 352;
+
   // Takes memory from `pool`, if set, and returns it there. The filter is sized for
   // `bytes_expected`; beyond that its false positive rate rises.
   explicit Memtable(std::shared_ptr<ChunkPool> pool = nullptr, std::size_t bytes_expected = 0);

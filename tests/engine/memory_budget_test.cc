@@ -341,6 +341,24 @@ TEST(MemoryBudget, HoldsWithManyRangeDeletes) {
   });
 }
 
+TEST(MemoryBudget, HoldsWithBatchesOfRangeDeletes) {
+  ExpectThePeakIsWithinTheBudget([](Database& database) {
+    constexpr std::uint64_t kRanges = 60'000;
+    database.Put("a", "first").value();
+    database.Put("z", "last").value();
+    database.Flush().value();
+    for (std::uint64_t round = 0; round < 3; ++round) {
+      WriteBatch batch;
+      for (std::uint64_t i = 0; i < kRanges; ++i) {
+        const std::string name = "tablet/1/file/" + std::to_string(i * 7919 % kRanges * 3 + round);
+        batch.DeleteRange(name + "/", name + "0");
+      }
+      database.Write(batch).value();
+    }
+    database.Flush().value();
+  });
+}
+
 TEST(LongMemoryBudget, HoldsWithOneThread) {
   ExpectTheBudgetIsKept({.budget_bytes = 64 * kMebi,
                          .memtable_bytes = 16 * kMebi,

@@ -101,7 +101,7 @@ class ConflictChecker {
                (!range.upper || bounds.lower < *range.upper);
     };
     for (const Memtable* memtable : memtables_) {
-      std::ranges::for_each(memtable->ranges().NewerThan(snapshot_), visit);
+      memtable->ranges().ForEachNewerThan(snapshot_, visit);
     }
     if (view_.version->range_tombstones().newest() > snapshot_) {
       view_.version->range_tombstones().ForEachIn(

@@ -46,7 +46,7 @@ struct CommitRequest {
   bool bypasses_gate = false;      // A transaction cannot hold it back (write_gate.h).
   const std::function<Result<void>()>* exclusive = nullptr;
 
-  bool deletes_ranges = false;
+  std::uint32_t range_deletes = 0;
   bool has_operands = false;
   // The keyspaces written to. If any was dropped, nothing is written.
   std::span<const std::shared_ptr<internal::Keyspace>> keyspaces{};

@@ -46,6 +46,12 @@ bool MeetsPrecondition(CommitRequest& request) {
   return true;
 }
 
+// Estimates how much the request adds to a memtable.
+std::size_t MemtableBytesOf(const CommitRequest& request) {
+  return request.user_bytes() +
+         request.range_deletes * (RangeHistory::kTombstoneBytes + Memtable::kRangeFlushBytes);
+}
+
 // Returns how many leading requests share one log record.
 std::size_t CountForOneRecord(CommitQueue::Group requests) {
   const bool requires_log_sync = requests.front()->requires_log_sync;
@@ -60,10 +66,10 @@ std::size_t CountForOneRecord(CommitQueue::Group requests) {
     if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
         (request->precondition != nullptr && !is_first) ||
         (request->requires_log_sync && !requires_log_sync) ||
-        (bytes > 0 && bytes + request->user_bytes() > kRecordBytesSoft)) {
+        (bytes > 0 && bytes + MemtableBytesOf(*request) > kRecordBytesSoft)) {
       break;
     }
-    bytes += request->user_bytes();
+    bytes += MemtableBytesOf(*request);
     ++count;
   }
   return count;
@@ -115,11 +121,12 @@ Result<void> CheckRequest(const CommitRequest& request, const WriteOptions& opti
 }
 
 Result<void> CheckOperations(CommitRequest& request) {
+  request.range_deletes = 0;
   const Result<void> valid =
       VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
         request.has_operands = request.has_operands || operation.kind == Kind::kMerge;
         if (operation.kind == Kind::kRangeDelete) {
-          request.deletes_ranges = true;
+          ++request.range_deletes;
           if (!operation.reaches_end && operation.value < operation.key) {
             const std::size_t prefix = IsKeyspaceKey(operation.key) ? kKeyspacePrefixBytes : 0;
             return Error{ErrorCode::kInvalidArgument,
@@ -260,7 +267,7 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   if (uses_.controller.under_pressure() && request.may_wait) [[unlikely]] {
     ThrottleWriter(bytes);
   }
-  if (request.deletes_ranges && request.may_wait) [[unlikely]] {
+  if (request.range_deletes > 0 && request.may_wait) [[unlikely]] {
     ThrottleRangeDeletes(operations);
   }
   return {};
@@ -268,7 +275,7 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
 
 // Fails if a wait does. Otherwise the request has its result.
 Result<void> WritePath::CommitWhenRoom(CommitRequest& request) {
-  const std::size_t bytes = request.user_bytes();
+  const std::size_t bytes = MemtableBytesOf(request);
   std::optional<StallQueue::Turn> turn;
   while (true) {
     request.Renew();
@@ -400,7 +407,7 @@ Result<void> WritePath::CommitRecord(Requests requests) {
 // Switches a full memtable even if that spends the budget, so that its flush can begin while
 // writers stall. Returns false if these requests must wait too.
 Result<bool> WritePath::MakeRoom(Requests requests) {
-  const std::size_t bytes = requests.size() == 1 ? requests.front()->user_bytes() : 0;
+  const std::size_t bytes = requests.size() == 1 ? MemtableBytesOf(*requests.front()) : 0;
   const bool is_full = WouldOverflow(bytes) || uses_.memory.IsFull(*active_);
   if (!is_full && !lacks_memory_.load(std::memory_order_relaxed)) [[likely]] {
     return true;
