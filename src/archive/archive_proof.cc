@@ -224,17 +224,22 @@ Result<std::set<std::string>> ArchiveProof::ReadBack(std::vector<ObjectInfo> obj
   for (; count < objects.size() && spent < budget; ++count) {
     spent += objects[count].bytes;
   }
+  // A piece is read whole, so several large ones at a time would exceed the memory budget.
+  const bool has_large_piece = std::ranges::any_of(objects, [](const ObjectInfo& object) {
+    return object.name.starts_with(kLogPrefix) && object.bytes > (1 << 20);
+  });
   Mutex mutex;
-  FIRN_TRY(
-      TransferInBackground(*uses_.setup.scheduler, count, [&](std::size_t index) -> Result<void> {
-        if (Result<void> checked = uses_.is_closing() ? Result<void>() : check(objects[index]);
-            !HasDamage(checked)) {
-          return checked;
-        }
-        MutexLock lock(mutex);
-        damaged.insert(objects[index].name);
-        return {};
-      }));
+  const auto read = [&](std::size_t index) -> Result<void> {
+    if (Result<void> checked = uses_.is_closing() ? Result<void>() : check(objects[index]);
+        !HasDamage(checked)) {
+      return checked;
+    }
+    MutexLock lock(mutex);
+    damaged.insert(objects[index].name);
+    return {};
+  };
+  FIRN_TRY(TransferInBackground(*uses_.setup.scheduler, count, read,
+                                has_large_piece ? 0 : kBackgroundHelpersMax));
   rotation = {.last_read = count > 0 ? objects[count - 1].name : rotation.last_read,
               .overdraft = spent - std::min(spent, budget)};
   if (!damaged.empty()) {

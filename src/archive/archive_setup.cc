@@ -9,12 +9,11 @@
 namespace firn {
 
 Result<void> TransferInBackground(Scheduler& scheduler, std::size_t count,
-                                  const std::function<Result<void>(std::size_t index)>& run) {
-  constexpr int kHelpersMax = 3;
+                                  const std::function<Result<void>(std::size_t index)>& run,
+                                  int helpers_max) {
   std::atomic<int> helpers = 0;
-  const HelperGate gate{
-      .try_enter = [&helpers] { return ++helpers <= kHelpersMax || (--helpers, false); },
-      .leave = [&helpers] { --helpers; }};
+  const HelperGate gate{.try_enter = [&] { return ++helpers <= helpers_max || (--helpers, false); },
+                        .leave = [&helpers] { --helpers; }};
   return ForEachInParallel(scheduler, [] { return kTransferLane.work; }, count, run, gate);
 }
 

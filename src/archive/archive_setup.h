@@ -28,7 +28,7 @@ struct ArchivePace {
   std::uint64_t pieces_per_flush = 300;
   // Garbage is collected this often, and outlives the retention by as much, for running restores.
   std::chrono::milliseconds collection_interval{3'600'000};
-  // The backlog that stays in memory, before it goes to the disk.
+  // The backlog that stays in memory, before it goes to the disk. A small budget lowers it.
   std::uint64_t backlog_memory_bytes = std::uint64_t{16} << 20;
   // The lowest valid ArchiveOptions::local_bytes_max.
   std::uint64_t local_bytes_min = std::uint64_t{1} << 20;
@@ -79,10 +79,12 @@ struct ArchiveSetup {
 inline constexpr Lane kTransferLane{"firn-transfer", Lane::Work::kOverdue,
                                     Lane::Order::kSideBySide};
 inline constexpr unsigned kTransferThreads = 16;
+inline constexpr int kBackgroundHelpersMax = 3;
 
 // Like ForEachInParallel, but leaves most of those threads to cold reads.
 Result<void> TransferInBackground(Scheduler& scheduler, std::size_t count,
-                                  const std::function<Result<void>(std::size_t index)>& run);
+                                  const std::function<Result<void>(std::size_t index)>& run,
+                                  int helpers_max = kBackgroundHelpersMax);
 
 // kInvalidArgument names an invalid option. Provides a scheduler if there is none.
 Result<void> CompleteSetup(ArchiveSetup& setup);

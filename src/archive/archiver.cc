@@ -129,7 +129,7 @@ Result<void> Archiver::OnStart(Start start) {
   files.NoteTree(*start.tree.version);
   const StatePoint state =
       backlog_.Start({.sequence = start.last_sequence, .applied = start.tree.version->applied()},
-                     record_.current.common);
+                     record_.current.common, start.memory);
   claim_.emplace(*setup_.store, record_, saved_,
                  Claimant{.database_id = setup_.database_id,
                           .writer = setup_.writer,

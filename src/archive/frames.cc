@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/frames.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -24,16 +25,38 @@ std::string BeginObject(std::string_view magic, std::uint64_t version) {
   return out;
 }
 
-void PutFrame(std::string& out, std::string_view content) {
+MappedString EncodeFrame(MappedString content) {
   const std::size_t room = content.size() - content.size() / 8;
-  const auto packed = std::make_unique_for_overwrite<char[]>(room);
+  MappedString::allocator_type allocator;
+  char* const packed = allocator.allocate(room);  // A string would touch all its pages.
   const std::size_t bytes =
-      Compressor().Compress(content, {packed.get(), room}, {Compression::kLz4}).bytes;
-  const std::size_t start = out.size();
-  PutLittle(out, bytes > 0 ? Codec::kLz4 : Codec::kNone);
-  PutVarint(out, content.size());
-  PutString(out, bytes > 0 ? std::string_view(packed.get(), bytes) : content);
-  PutLittle(out, Hash64(std::string_view(out).substr(start)));
+      Compressor().Compress(content, {packed, room}, {Compression::kLz4}).bytes;
+  std::string head;
+  PutLittle(head, bytes > 0 ? Codec::kLz4 : Codec::kNone);
+  PutVarint(head, content.size());
+  if (bytes > 0) {
+    content.assign(packed, bytes);
+  }
+  allocator.deallocate(packed, room);
+  PutVarint(head, content.size());
+  char checksum[sizeof(std::uint64_t)];
+  MappedString frame;
+  frame.reserve(head.size() + content.size() + sizeof checksum);
+  frame.append(head).append(content);
+  StoreLittle(checksum, Hash64(frame));
+  frame.append(checksum, sizeof checksum);
+  return frame;
+}
+
+void PutFrame(std::string& out, std::string_view content) {
+  out += EncodeFrame(MappedString(content));
+}
+
+bool IsFrameIntact(std::string_view frame) {
+  Decoder in(frame);
+  const std::string_view checked =
+      in.Bytes(frame.size() - std::min(frame.size(), sizeof(std::uint64_t)));
+  return in.Little<std::uint64_t>() == Hash64(checked) && in.ok();
 }
 
 Result<std::uint64_t> TakeMagic(Decoder& in, std::string_view magic) {

@@ -11,6 +11,7 @@
 
 #include "base/coding.h"
 #include "firn/result.h"
+#include "format/mapped_allocator.h"
 
 namespace firn {
 
@@ -23,11 +24,15 @@ struct DecodedObject {
 
 // Returns the start of an object of this kind, which has 8 bytes.
 std::string BeginObject(std::string_view magic, std::uint64_t version = kArchiveVersion);
+// Reuses the memory of `content`, so that at most two copies exist at a time.
+MappedString EncodeFrame(MappedString content);
 void PutFrame(std::string& out, std::string_view content);
 
 // Consumes what BeginObject wrote, and returns the version. kUnsupported for a later one.
 Result<std::uint64_t> TakeMagic(Decoder& in, std::string_view magic);
 Result<std::string> TakeFrame(Decoder& in);
+// Checks exactly one frame, without decoding it.
+bool IsFrameIntact(std::string_view frame);
 
 // For objects of one frame.
 std::string EncodeObject(std::string_view magic, std::string_view content);

@@ -2,6 +2,7 @@
 #include "archive/log_backlog.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "archive/frames.h"
@@ -11,14 +12,28 @@ namespace firn {
 namespace {
 
 constexpr std::size_t kBacklogBlockBytes = std::size_t{256} << 10;
-constexpr std::size_t kEndedBlocksMax = 32;
-// A piece is uploaded early at a quarter of the memory for the backlog, and is at most this large.
-constexpr std::uint64_t kPieceBytesMax = std::uint64_t{16} << 20;
+constexpr std::uint64_t kPiecesPerBudget = 16;
+// Spare capacity, so that prepending the header does not copy a piece.
+constexpr std::uint64_t kPieceHeaderRoom = 8 << 10;
+constexpr std::uint64_t kPieceLimitMin = std::uint64_t{2} << 20;
+constexpr std::uint64_t kPieceLimitMax = std::uint64_t{16} << 20;
+
+// A bad local disk must cause a gap, not a damaged piece.
+Result<void> ReadFrame(FileSystem& files, const std::string& path, std::span<char> frame) {
+  FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const std::size_t count, file->Read(0, frame));
+  if (count != frame.size() || !IsFrameIntact({frame.data(), count})) {
+    return Error{ErrorCode::kCorruption, path + ": truncated or damaged"};
+  }
+  return {};
+}
 
 }  // namespace
 
-StatePoint LogBacklog::Start(StatePoint state, const std::optional<CommonState>& common) {
+StatePoint LogBacklog::Start(StatePoint state, const std::optional<CommonState>& common,
+                             std::shared_ptr<ObserverMemory> memory) {
   MutexLock lock(mutex_);
+  memory_ = std::move(memory);
   if (setup_.stamp_of_state) {
     const Stamp left = common && common->sequence == state.sequence ? common->stamp : Stamp{};
     const Stamp known = std::max(left, setup_.stamp_of_state(state.applied).value_or(Stamp{}));
@@ -34,6 +49,16 @@ StatePoint LogBacklog::Start(StatePoint state, const std::optional<CommonState>&
   return last_;
 }
 
+std::uint64_t LogBacklog::PieceBytesMax() const {
+  return std::clamp<std::uint64_t>(memory_->budget_bytes / kPiecesPerBudget, kPieceLimitMin,
+                                   kPieceLimitMax);
+}
+
+// Compression needs a second copy.
+void LogBacklog::ChargeMemory() {
+  memory_->used_bytes = 2 * ended_bytes_ + packed_bytes_ - file_bytes_ + taken_bytes_;
+}
+
 void LogBacklog::Restamp() {
   if (!setup_.stamp_of_state) {
     last_.set_stamp(stamper_.Next());
@@ -41,33 +66,29 @@ void LogBacklog::Restamp() {
 }
 
 bool LogBacklog::Append(const CommittedRecord& record) {
-  {
-    MutexLock lock(mutex_);
-    const std::optional<Stamp> stamp = setup_.stamp_of_state ? record.stamp : stamper_.Next();
-    last_.set_stamp(std::max(last_.stamp(), stamp ? *stamp : Stamp{.time = clock_.ExactUnixNow()}));
-    last_.sequence = record.last;
-    last_.applied.index = record.applied_index;
-    if (!record.applied_state.empty()) {
-      last_.applied.state = record.applied_state;
-    }
-    if (is_dropping_) {
-      return false;
-    }
-    if (open_.bytes().empty()) {
-      open_since_ = clock_.Now();
-    }
-    open_.Add(record, stamp.value_or(Stamp{}));
-    if (open_.bytes().size() < kBacklogBlockBytes) {
-      return false;
-    }
-    const bool is_large = open_.bytes().size() > kEndedBlocksMax * kBacklogBlockBytes / 4;
-    EndBlock();
-    open_.Reserve(kBacklogBlockBytes + kBacklogBlockBytes / 8);
-    if (ended_.size() <= (is_large ? 2 : kEndedBlocksMax)) {
-      return true;
-    }
+  if (ended_bytes_ >= PieceBytesMax() / 2) [[unlikely]] {
+    Pack();
   }
-  Pack();
+  MutexLock lock(mutex_);
+  const std::optional<Stamp> stamp = setup_.stamp_of_state ? record.stamp : stamper_.Next();
+  last_.set_stamp(std::max(last_.stamp(), stamp ? *stamp : Stamp{.time = clock_.ExactUnixNow()}));
+  last_.sequence = record.last;
+  last_.applied.index = record.applied_index;
+  if (!record.applied_state.empty()) {
+    last_.applied.state = record.applied_state;
+  }
+  if (is_dropping_) {
+    return false;
+  }
+  if (open_.bytes().empty()) {
+    open_since_ = clock_.Now();
+  }
+  open_.Add(record, stamp.value_or(Stamp{}));
+  if (open_.bytes().size() < kBacklogBlockBytes) {
+    return false;
+  }
+  EndBlock();
+  open_.Reserve(kBacklogBlockBytes + kBacklogBlockBytes / 8);
   return true;
 }
 
@@ -83,6 +104,8 @@ LogBacklog::Block& LogBacklog::AddBlock(std::optional<std::chrono::nanoseconds> 
 void LogBacklog::EndBlock() {
   if (!open_.bytes().empty()) {
     committed_bytes_ += open_.bytes().size();
+    ended_bytes_ += open_.bytes().size();
+    ChargeMemory();
     AddBlock(open_since_).records = std::exchange(open_, {});
   }
 }
@@ -167,6 +190,8 @@ void LogBacklog::StartDropping(RunCause cause) {
   }
   ended_.clear();
   open_ = {};
+  ended_bytes_ = 0;
+  ChargeMemory();
 }
 
 void LogBacklog::Pack() {
@@ -180,8 +205,9 @@ void LogBacklog::Pack() {
       }
       block = &ended_.front();  // Stays valid while others append.
     }
-    if (!block->records.bytes().empty()) {
-      PutFrame(block->frame, std::exchange(block->records, {}).bytes());
+    const std::size_t record_bytes = block->records.bytes().size();
+    if (record_bytes > 0) {
+      block->frame = std::exchange(block->records, {}).ToFrame();
       block->frame_bytes = block->frame.size();
     }
     const bool is_stored = Store(*block);
@@ -194,26 +220,36 @@ void LogBacklog::Pack() {
     file_bytes_ += block->is_in_file ? block->frame_bytes : 0;
     packed_.push_back(std::move(*block));
     ended_.pop_front();
+    ended_bytes_ -= record_bytes;
+    ChargeMemory();
   }
 }
 
-// The files are not synced, because a crash begins a new run.
+// If the disk has no room, exceeding the share of a small budget is better than a gap.
 bool LogBacklog::Store(Block& block) {
+  bool may_stay = false;
   {
     MutexLock lock(mutex_);
-    if (packed_bytes_ - file_bytes_ < setup_.pace.backlog_memory_bytes || block.frame.empty()) {
+    const std::uint64_t in_memory = packed_bytes_ - file_bytes_;
+    may_stay = in_memory < setup_.pace.backlog_memory_bytes;
+    if (block.frame.empty() || (may_stay && in_memory + block.frame_bytes <= PieceBytesMax())) {
       return true;
     }
     if (saved_.bytes() + file_bytes_ + block.frame_bytes > setup_.options.backlog_bytes_max) {
-      return false;
+      return may_stay;
     }
   }
+  return MoveToFile(block) || may_stay;
+}
+
+// The files are not synced, because a crash begins a new run.
+bool LogBacklog::MoveToFile(Block& block) {
   const auto file = files_.CreateAppendable(PathOf(block));
   if (!file || !(*file)->Append(block.frame) || !(*file)->Close()) {
     static_cast<void>(files_.Delete(PathOf(block)));
     return false;
   }
-  std::string().swap(block.frame);
+  MappedString().swap(block.frame);
   block.is_in_file = true;
   return true;
 }
@@ -222,16 +258,21 @@ std::string LogBacklog::PathOf(const Block& block) const {
   return JoinPath(directory_, std::string(kBacklogFilePrefix) + SortableNumber(block.mark.ticket));
 }
 
-Result<void> LogBacklog::MoveFrame(Block& block, std::string& out) {
-  if (block.is_in_file) {
-    Result<std::string> frame = ReadWholeFile(files_, PathOf(block));
-    static_cast<void>(files_.Delete(PathOf(block)));
-    FIRN_TRY_ASSIGN(block.frame, std::move(frame));
-    Decoder in(block.frame);
-    FIRN_TRY(TakeFrame(in));  // A bad local disk must cause a gap, not a damaged piece.
+Result<void> LogBacklog::MoveFrame(Block& block, MappedString& out) {
+  if (!block.is_in_file) {
+    out += block.frame;
+    return {};
   }
-  out += block.frame;
-  return {};
+  out.resize(out.size() + block.frame_bytes);
+  Result<void> read = ReadFrame(files_, PathOf(block), std::span(out).last(block.frame_bytes));
+  static_cast<void>(files_.Delete(PathOf(block)));
+  return read;
+}
+
+// A piece is uploaded early, well before the backlog would move to files.
+bool LogBacklog::IsPieceDue(std::uint64_t ticket) const {
+  return packed_.front().mark.ticket <= ticket ||
+         packed_bytes_ >= std::min(setup_.pace.backlog_memory_bytes / 4, PieceBytesMax() / 2);
 }
 
 std::optional<BacklogBatch> LogBacklog::Take(std::uint64_t ticket) {
@@ -241,15 +282,19 @@ std::optional<BacklogBatch> LogBacklog::Take(std::uint64_t ticket) {
     std::optional<Block> block;
     {
       MutexLock lock(mutex_);
-      if (packed_.empty() || (batch ? batch->end.run.number != packed_.front().mark.run.number ||
-                                          batch->frames.size() >= kPieceBytesMax
-                                    : packed_.front().mark.ticket > ticket &&
-                                          packed_bytes_ < setup_.pace.backlog_memory_bytes / 4)) {
+      taken_bytes_ = batch ? batch->frames.size() : 0;
+      ChargeMemory();
+      if (packed_.empty() ||
+          (batch ? batch->end.run.number != packed_.front().mark.run.number ||
+                       taken_bytes_ + packed_.front().frame_bytes > PieceBytesMax()
+                 : !IsPieceDue(ticket))) {
         return batch;
       }
       if (!batch) {
         batch.emplace();
-        batch->frames.reserve(std::min(packed_bytes_, kPieceBytesMax + kBacklogBlockBytes));
+        batch->frames.reserve(
+            kPieceHeaderRoom +
+            std::max(packed_.front().frame_bytes, std::min(packed_bytes_, PieceBytesMax())));
       }
       block = std::move(packed_.front());
       packed_.pop_front();
@@ -278,7 +323,8 @@ void LogBacklog::DropPacked(RunCause cause) {
     StartDropping(cause);
     broken_at_ = oldest.value_or(broken_at_);
     dropped.swap(packed_);
-    packed_bytes_ = file_bytes_ = 0;
+    packed_bytes_ = file_bytes_ = taken_bytes_ = 0;
+    ChargeMemory();
   }
   for (const Block& block : dropped) {
     if (block.is_in_file) {

@@ -4,12 +4,17 @@
 // and moved to files if memory is short. If the backlog overflows, records are dropped until it has
 // drained, and a new run begins. Thread-safe.
 //
+// The compressed blocks in memory and the piece in flight each take up to a sixteenth of the memory
+// budget, and the uncompressed blocks half as much. A record is never split.
+//
 // Runs and blocks are counted from the open: a ticket is the number of a block.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -21,6 +26,7 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/stamp.h"
+#include "db/tree/observer_memory.h"
 #include "env/file_system.h"
 
 namespace firn {
@@ -50,7 +56,7 @@ struct BacklogBatch {
   StatePoint last{};
   std::optional<std::chrono::nanoseconds> since{};  // When its first change was committed.
   bool is_closed = false;
-  std::string frames{};
+  MappedString frames{};
 };
 
 class LogBacklog {
@@ -78,7 +84,8 @@ class LogBacklog {
         setup_(setup) {}
 
   // Returns `state` with its stamp. `common` is where the archive was left, if that is known.
-  StatePoint Start(StatePoint state, const std::optional<CommonState>& common);
+  StatePoint Start(StatePoint state, const std::optional<CommonState>& common,
+                   std::shared_ptr<ObserverMemory> memory);
   // Returns true if a block awaits Pack. Packs by itself if many do.
   bool Append(const CommittedRecord& record) FIRN_EXCLUDES(mutex_, packing_);
   // Starts a new run, because the database changes without a record.
@@ -93,6 +100,7 @@ class LogBacklog {
   void Pack() FIRN_EXCLUDES(mutex_, packing_);
 
   // Removes the oldest packed blocks of one run, if any is up to `ticket` or they fill a piece.
+  // They are charged to the memory budget until the next call.
   std::optional<BacklogBatch> Take(std::uint64_t ticket) FIRN_EXCLUDES(mutex_, packing_);
   // Drops all records so far, because the log cannot take them. A new run follows.
   void Restart() FIRN_EXCLUDES(mutex_, packing_);
@@ -107,12 +115,15 @@ class LogBacklog {
     StatePoint last;
     std::optional<std::chrono::nanoseconds> since{};  // Empty if it only marks the time.
     RecordBlock records{};                            // Until it is packed.
-    std::string frame{};                              // Once it is packed, unless it is in a file.
+    MappedString frame{};                             // Once it is packed, unless it is in a file.
     std::uint64_t frame_bytes = 0;
     bool is_in_file = false;
     bool is_closed = false;
   };
 
+  std::uint64_t PieceBytesMax() const;
+  bool IsPieceDue(std::uint64_t ticket) const FIRN_REQUIRES(mutex_);
+  void ChargeMemory() FIRN_REQUIRES(mutex_);
   void Restamp() FIRN_REQUIRES(mutex_);
   Block& AddBlock(std::optional<std::chrono::nanoseconds> since) FIRN_REQUIRES(mutex_);
   std::optional<std::chrono::nanoseconds> OldestChange() const FIRN_REQUIRES(mutex_);
@@ -122,7 +133,8 @@ class LogBacklog {
   void DropPacked(RunCause cause) FIRN_REQUIRES(packing_) FIRN_EXCLUDES(mutex_);
   // Returns false if there is no room.
   bool Store(Block& block) FIRN_REQUIRES(packing_) FIRN_EXCLUDES(mutex_);
-  Result<void> MoveFrame(Block& block, std::string& out);
+  bool MoveToFile(Block& block);
+  Result<void> MoveFrame(Block& block, MappedString& out);
   std::string PathOf(const Block& block) const;
 
   FileSystem& files_;
@@ -130,6 +142,8 @@ class LogBacklog {
   const SavedPieces& saved_;  // They count toward the limit.
   const Clock& clock_;
   const ArchiveSetup& setup_;
+  std::shared_ptr<ObserverMemory> memory_ = std::make_shared<ObserverMemory>();  // See Start.
+  std::atomic<std::uint64_t> ended_bytes_{0};  // The records in ended_. Changes under mutex_.
 
   Mutex packing_;  // Held to remove blocks, and during the I/O for them. Taken before mutex_.
   mutable Mutex mutex_;
@@ -148,7 +162,8 @@ class LogBacklog {
   RunCause gap_cause_ FIRN_GUARDED_BY(mutex_) = RunCause::kOpen;
   std::uint64_t committed_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
   std::uint64_t packed_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
-  std::uint64_t file_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Part of packed_bytes_.
+  std::uint64_t file_bytes_ FIRN_GUARDED_BY(mutex_) = 0;   // Part of packed_bytes_.
+  std::uint64_t taken_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // The piece in flight.
   std::uint64_t overflows_ FIRN_GUARDED_BY(mutex_) = 0;
   std::chrono::nanoseconds broken_at_ FIRN_GUARDED_BY(mutex_){0};
   bool is_dropping_ FIRN_GUARDED_BY(mutex_) = false;

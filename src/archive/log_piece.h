@@ -8,6 +8,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "archive/archive_store.h"
 #include "archive/frames.h"
@@ -51,11 +52,12 @@ using RecordVisitor = std::function<Result<bool>(const ArchivedRecord& record)>;
 class RecordBlock {
  public:
   void Add(const CommittedRecord& record, Stamp stamp);
-  const std::string& bytes() const { return bytes_; }
+  std::string_view bytes() const { return bytes_; }
+  MappedString ToFrame() && { return EncodeFrame(std::move(bytes_)); }
   void Reserve(std::size_t bytes) { bytes_.reserve(bytes); }
 
  private:
-  std::string bytes_;
+  MappedString bytes_;
   Stamp stamp_;
   SequenceNumber last_;
 };

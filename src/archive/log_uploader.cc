@@ -70,7 +70,7 @@ void LogUploader::SkipStrayPieces() {
     previous_.number = skip_to_ - 1;
   }
   backlog_.Restart();
-  std::string().swap(in_flight_bytes_);
+  MappedString().swap(in_flight_bytes_);
   MutexLock lock(mutex_);
   in_flight_since_.reset();
 }
@@ -88,7 +88,7 @@ Result<bool> LogUploader::Upload(std::uint64_t ticket) {
     SkipStrayPieces();
     return false;
   }
-  std::string().swap(in_flight_bytes_);
+  MappedString().swap(in_flight_bytes_);
   previous_ = in_flight_;
   MutexLock lock(mutex_);
   uploaded_.push_back(in_flight_);

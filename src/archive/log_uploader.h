@@ -76,7 +76,7 @@ class LogUploader {
   std::uint64_t writer_ = 0;
   Uploaded previous_;  // Uploaded, saved or skipped.
   Uploaded in_flight_;
-  std::string in_flight_bytes_;
+  MappedString in_flight_bytes_;
 
   mutable Mutex mutex_;
   std::deque<Uploaded> uploaded_ FIRN_GUARDED_BY(mutex_);

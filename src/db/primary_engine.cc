@@ -117,7 +117,8 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
          .report = [this](const Event& event) { events_.Report(event); },
          .sync_log = [this] { return state_.setup.options.wal ? writes_.Sync() : Result<void>(); },
          .recovered_sequence = recovered.last_before_skip,
-         .was_log_closed = recovered.was_log_closed}));
+         .was_log_closed = recovered.was_log_closed,
+         .memory = state_.memory->observer_memory()}));
   }
   state_.is_open.store(true, std::memory_order_relaxed);
   if (read_only) {

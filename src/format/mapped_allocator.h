@@ -8,20 +8,26 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
+#include <type_traits>
 #include <vector>
 
 #include "base/check.h"
 
 namespace firn {
 
-template <typename T>
+// A type, because containers cannot rebind an allocator that has a value as a parameter.
+template <std::size_t kBytes>
+using MappedFrom = std::integral_constant<std::size_t, kBytes>;
+
+template <typename T, typename BytesMin = MappedFrom<(16 << 10)>>
 class MappedAllocator {
  public:
   using value_type = T;
 
   MappedAllocator() = default;
   template <typename Other>
-  explicit MappedAllocator(const MappedAllocator<Other>&) {}
+  explicit MappedAllocator(const MappedAllocator<Other, BytesMin>&) {}
 
   T* allocate(std::size_t count) {
     if (!IsMapped(count)) {
@@ -42,10 +48,14 @@ class MappedAllocator {
   bool operator==(const MappedAllocator&) const = default;
 
  private:
-  static bool IsMapped(std::size_t count) { return count * sizeof(T) >= (16 << 10); }
+  static bool IsMapped(std::size_t count) { return count * sizeof(T) >= BytesMin::value; }
 };
 
 template <typename T>
 using MappedVector = std::vector<T, MappedAllocator<T>>;
+
+// For buffers that are replaced often. Those of moderate size reuse the heap, without page faults.
+using MappedString =
+    std::basic_string<char, std::char_traits<char>, MappedAllocator<char, MappedFrom<(640 << 10)>>>;
 
 }  // namespace firn

@@ -22,6 +22,7 @@
 #include "engine/resident_memory.h"
 #include "engine/run_testing.h"
 #include "env/testing/temporary_directory.h"
+#include "firn/archive.h"
 #include "firn/database.h"
 
 namespace firn::memory_budget_test {
@@ -242,7 +243,8 @@ void ExpectTheBudgetIsKept(const Load& load) {
 }
 
 // Runs `work` with a budget of 64 MiB, and checks the peak that the kernel saw.
-void ExpectThePeakIsWithinTheBudget(const std::function<void(Database&)>& work) {
+void ExpectThePeakIsWithinTheBudget(const std::function<void(Database&)>& work,
+                                    bool has_archive = false) {
   if (kIsSanitized) {
     GTEST_SKIP() << "a sanitizer takes memory of its own for all that is allocated";
   }
@@ -254,7 +256,11 @@ void ExpectThePeakIsWithinTheBudget(const std::function<void(Database&)>& work) 
   Options options;
   options.memory_budget_bytes = 64 * kMebi;
   options.memtable_bytes = 16 * kMebi;
-  Database database = Database::Open(directory / "db", options).value();
+  Database database =
+      (has_archive ? Database::Open(directory / "db", options, {},
+                                    {.store = OpenDirectoryStore(directory / "archive").value()})
+                   : Database::Open(directory / "db", options))
+          .value();
   work(database);
   const std::size_t peak = ResidentMemory::Peak() - baseline;
   std::printf("budget 64 MiB: peak %zu MiB, allowed 80\n", peak / kMebi);
@@ -357,6 +363,21 @@ TEST(MemoryBudget, HoldsWithBatchesOfRangeDeletes) {
     }
     database.Flush().value();
   });
+}
+
+TEST(MemoryBudget, HoldsWithAnArchiveAndLargePuts) {
+  for (const std::size_t bytes : {kMebi, 4 * kMebi}) {
+    Random random(1);
+    std::string value(bytes, 'v');
+    std::ranges::generate(value, [&random] { return static_cast<char>(random.Next()); });
+    const auto work = [&value](Database& database) {
+      for (std::size_t written = 0; written < 200 * kMebi; written += value.size()) {
+        database.Put(std::to_string(written), value).value();
+      }
+      database.SyncArchive().value();
+    };
+    ExpectThePeakIsWithinTheBudget(work, /*has_archive=*/true);
+  }
 }
 
 TEST(LongMemoryBudget, HoldsWithOneThread) {

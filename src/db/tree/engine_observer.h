@@ -12,6 +12,7 @@
 
 #include "base/stamp.h"
 #include "base/strong_id.h"
+#include "db/tree/observer_memory.h"
 #include "db/version/version.h"
 #include "firn/event.h"
 #include "firn/result.h"
@@ -49,6 +50,7 @@ class EngineObserver {
     std::function<Result<void>()> sync_log;  // Does nothing without a WAL.
     SequenceNumber recovered_sequence;       // Below last_sequence if the open has skipped some.
     bool was_log_closed = false;             // The previous open had a WAL, and closed it.
+    std::shared_ptr<ObserverMemory> memory;
   };
 
   virtual ~EngineObserver() = default;

@@ -36,7 +36,9 @@ MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler)
       cache_(std::make_shared<BlockCache>(budget() - options.memtable_bytes,
                                           [preparer = cache_preparer_] { preparer->Schedule(); })),
       chunks_(std::make_shared<ChunkPool>(options.memtable_bytes)),
-      memtable_bytes_(options.memtable_bytes) {}
+      memtable_bytes_(options.memtable_bytes) {
+  observer_memory_->budget_bytes = budget();
+}
 
 std::size_t MemoryBudget::ReservedBytes(std::size_t budget) {
   return std::min(kFixedBytes, budget / 2) + kCompactionsMax * (budget / kCompactionShare);
@@ -54,6 +56,7 @@ void MemoryBudget::SetMemtableBytes(std::size_t bytes) {
 
 void MemoryBudget::Resize(std::size_t budget_bytes, std::size_t memtable_bytes) {
   budget_.store(BudgetOf(budget_bytes, memtable_bytes), std::memory_order_relaxed);
+  observer_memory_->budget_bytes = budget();
   SetMemtableBytes(memtable_bytes);
   SizeCache();
 }
@@ -101,7 +104,7 @@ std::size_t MemoryBudget::BytesCededToRanges(std::size_t limit) const {
 std::size_t MemoryBudget::MemtablesMax() const {
   const std::size_t share = MemtablesShare();
   const std::size_t resident =
-      std::min(cache_->resident_bytes() + range_tombstone_bytes() + lent_bytes_, share / 2);
+      std::min(cache_->resident_bytes() + range_tombstone_bytes() + LentBytes(), share / 2);
   return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
 }
 
@@ -156,14 +159,14 @@ void MemoryBudget::SizeCache(std::size_t incoming_bytes) {
   const std::size_t reserved =
       std::min(ReservedBytes(budget()), is_read_only_ ? budget() / kReadOnlyShare : SIZE_MAX);
   const std::size_t taken =
-      ClaimForMemtables(incoming_bytes) + range_tombstone_bytes() + lent_bytes_ + reserved;
+      ClaimForMemtables(incoming_bytes) + range_tombstone_bytes() + LentBytes() + reserved;
   cache_->SetCapacity(std::max(CacheMin(budget()), budget() - std::min(budget(), taken)));
 }
 
 std::size_t MemoryBudget::CompactionBufferBytes() const { return budget() / kCompactionShare; }
 
 bool MemoryBudget::CanLend(std::size_t bytes) {
-  const std::size_t lent = lent_bytes_ + bytes;
+  const std::size_t lent = LentBytes() + bytes;
   const std::size_t needed = MemtableMemory() + std::max(MemtableMemory(), FrozenBytes()) +
                              range_tombstone_bytes() + ReservedBytes(budget()) +
                              std::max(CacheMin(budget()), cache_->resident_bytes());

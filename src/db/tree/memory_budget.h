@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "db/tree/observer_memory.h"
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
@@ -110,12 +111,16 @@ class MemoryBudget {
   void Lend(std::size_t bytes) { lent_bytes_ += bytes; }
   void TakeBack(std::size_t bytes) { lent_bytes_ -= bytes; }
 
+  // The archive's backlog borrows memory like a compaction.
+  const std::shared_ptr<ObserverMemory>& observer_memory() const { return observer_memory_; }
+
   // Frees spare cache and memtable memory. Call when idle.
   void ReleaseSpareMemory();
   // Starts no more background work. The cache may live on.
   void Stop() { cache_preparer_->Stop(); }
 
  private:
+  std::size_t LentBytes() const { return lent_bytes_ + observer_memory_->used_bytes; }
   std::size_t MemtableMemory() const;
   std::size_t MemtablesShare() const;
   std::size_t BytesCededToRanges(std::size_t limit) const;
@@ -132,6 +137,7 @@ class MemoryBudget {
   const std::shared_ptr<ChunkPool> chunks_;
   std::atomic<std::size_t> memtable_bytes_;
   std::atomic<std::size_t> lent_bytes_{0};
+  const std::shared_ptr<ObserverMemory> observer_memory_ = std::make_shared<ObserverMemory>();
   const RangeMemoryCounter range_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
   std::atomic<std::size_t> active_bytes_{0};
   std::atomic<std::size_t> active_bytes_max_{0};  // What the cache has left room for.
