@@ -15,7 +15,7 @@ if(FIRN_TESTS)
   firn_test(env_test
     SOURCES alarm_task_test.cc cgroup_test.cc memory_file_system_test.cc owned_lane_test.cc
       parallel_test.cc posix_file_system_test.cc prewrite_policy_test.cc repeating_task_test.cc
-      scheduler_test.cc usable_cpus_test.cc
+      log_buffer_test.cc scheduler_test.cc usable_cpus_test.cc
     LINKS firn_env
     CONCURRENT *
     EXTENDED PreparedLog.* *CannotBeMapped* *Descriptor*)

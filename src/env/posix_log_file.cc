@@ -42,7 +42,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <bit>
 #include <limits>
 #include <span>
 #include <utility>
@@ -51,6 +50,7 @@
 #include "base/mutex.h"
 #include "base/page.h"
 #include "env/file_calls.h"
+#include "env/log_buffer.h"
 #include "env/posix_descriptor.h"
 #include "env/prewrite_policy.h"
 
@@ -99,17 +99,9 @@ class PwriteLogFile final : public LogFile {
         capacity_(capacity),
         prewrite_policy_(OverwritesInPlace(descriptor_.get()) ? capacity : 0) {}
 
-  ~PwriteLogFile() override { UnmapBuffer(); }
-  PwriteLogFile(const PwriteLogFile&) = delete;
-  PwriteLogFile& operator=(const PwriteLogFile&) = delete;
-
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
     PrewriteAfter(offset + length);
-    if (buffer_.size() < length) {
-      UnmapBuffer();
-      const std::size_t bytes = std::bit_ceil(SystemPageUp(length));
-      buffer_ = {MapAligned(bytes), bytes};
-    }
+    buffer_.Reserve(length);
     lent_at_ = offset;
     return std::span(buffer_.data(), length);
   }
@@ -138,16 +130,10 @@ class PwriteLogFile final : public LogFile {
   int descriptor() const { return descriptor_.get(); }
 
  private:
-  void UnmapBuffer() {
-    if (!buffer_.empty()) {
-      ::munmap(buffer_.data(), buffer_.size());
-    }
-  }
-
   const std::string path_;
   const Descriptor descriptor_;
   const std::uint64_t capacity_;
-  std::span<char> buffer_;  // Mapped, because malloc would retain one for each writing thread.
+  LogBuffer buffer_;
   std::uint64_t lent_at_ = 0;
   PrewritePolicy prewrite_policy_;
 };
