@@ -68,9 +68,13 @@ char* Arena::NewChunk(std::size_t bytes, std::size_t record_bytes) {
                                                            : ChunkPool::Pages::kSmall);
 }
 
-// Prefaults with one call; faulting page by page would take twice as long.
+// Prefaults with one call; faulting page by page would take twice as long. The call waits for any
+// thread that maps memory, so resident chunks skip it.
 Arena::Space Arena::AllocateLarge(std::size_t bytes) {
   const Space space = AllocateAligned(bytes);
+  if (chunk_is_pooled_ && space.ref >> kOffsetBits == chunk_index_) {
+    return space;
+  }
   const auto address = reinterpret_cast<std::uintptr_t>(space.bytes);
   const std::uintptr_t first_page = SystemPageDown(address);
   PopulatePages(reinterpret_cast<void*>(first_page), address + bytes - first_page);
@@ -103,7 +107,8 @@ Arena::Space Arena::AllocateFromNewChunk(std::size_t bytes) {
   if (pool_ != nullptr && bytes <= kChunkBytesMax / 4) {
     chunk = pool_->Take();
   }
-  if (chunk != nullptr) {
+  const bool is_pooled = chunk != nullptr;
+  if (is_pooled) {
     chunk_bytes = kChunkBytesMax;
     newest_is_zeroed_ = false;
   } else if (bytes > chunk_bytes / 4) {
@@ -117,6 +122,7 @@ Arena::Space Arena::AllocateFromNewChunk(std::size_t bytes) {
   }
   chunk_index_ = AddChunk(chunk, chunk_bytes);
   chunk_ = chunk;
+  chunk_is_pooled_ = is_pooled;
   chunk_bytes_ = chunk_bytes;
   used_bytes_ = bytes;
   return {MakeRef(chunk_index_, 0), chunk_};

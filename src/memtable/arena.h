@@ -109,6 +109,7 @@ class Arena {
   std::size_t chunk_index_ = 0;
   std::size_t chunk_bytes_ = 0;
   std::size_t used_bytes_ = 0;
+  bool chunk_is_pooled_ = false;  // The current chunk came from the pool, and so is resident.
   std::vector<Chunk> chunks_;
   bool newest_is_zeroed_ = false;  // The newest chunk was freshly mapped.
   std::vector<std::unique_ptr<char*[]>> tables_;
