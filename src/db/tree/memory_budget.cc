@@ -101,11 +101,22 @@ std::size_t MemoryBudget::BytesCededToRanges(std::size_t limit) const {
   return std::min({lacking / 2, limit / 2, limit - kMemtableMemoryMin});
 }
 
-std::size_t MemoryBudget::MemtablesMax() const {
+std::size_t MemoryBudget::BytesForMemtables() const {
   const std::size_t share = MemtablesShare();
   const std::size_t resident =
       std::min(cache_->resident_bytes() + range_tombstone_bytes() + LentBytes(), share / 2);
-  return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
+  return share - resident;
+}
+
+std::size_t MemoryBudget::MemtablesMax() const {
+  return std::max<std::size_t>(2, BytesForMemtables() / MemtableMemory());
+}
+
+// A memtable grows by whole chunks, so one is held back.
+std::size_t MemoryBudget::PartialMemtableBytes(std::size_t frozen_bytes) const {
+  const std::size_t taken =
+      std::max(frozen_bytes, MemtablesMax() * MemtableMemory()) + ChunkPool::kChunkBytes;
+  return std::max(BytesForMemtables(), taken) - taken;
 }
 
 void MemoryBudget::NoteRangeTombstones(const RangeSet& tombstones) {

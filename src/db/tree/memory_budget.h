@@ -64,6 +64,8 @@ class MemoryBudget {
   bool IsFull(const Memtable& active) const;
   // Includes the active memtable. At least two.
   std::size_t MemtablesMax() const;
+  // What the active memtable may take while MemtablesMax() frozen ones take `frozen_bytes`.
+  std::size_t PartialMemtableBytes(std::size_t frozen_bytes) const;
   // Prefaults a chunk for the active memtable, so that writers need not wait.
   void PrepareChunk() { chunks_->Prepare(); }
   // Frees the chunks that no memtable uses.
@@ -123,6 +125,7 @@ class MemoryBudget {
   std::size_t LentBytes() const { return lent_bytes_ + observer_memory_->used_bytes; }
   std::size_t MemtableMemory() const;
   std::size_t MemtablesShare() const;
+  std::size_t BytesForMemtables() const;
   std::size_t BytesCededToRanges(std::size_t limit) const;
   std::size_t FrozenBytesLocked(const Memtable* active) FIRN_REQUIRES(mutex_);
   // Returns what the cache must leave to memtables, and sets active_bytes_max_ to match.

@@ -424,7 +424,8 @@ Result<bool> WritePath::MakeRoom(Requests requests) {
       uses_.controller.EndFlushLimit();
     }
   }
-  return free_memtables > 0 || !std::ranges::all_of(requests, &CommitRequest::may_wait);
+  return free_memtables > 0 || bytes < RoomBytes() ||
+         !std::ranges::all_of(requests, &CommitRequest::may_wait);
 }
 
 void WritePath::Publish(Requests requests) {
@@ -547,7 +548,18 @@ std::size_t WritePath::FreeMemtables() const {
 }
 
 std::size_t WritePath::RoomBytes() const {
-  const std::size_t limit = FreeMemtables() > 0 ? uses_.memory.MemtableLimit() : 0;
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  const std::size_t frozen_max = uses_.memory.MemtablesMax();
+  std::size_t limit = 0;
+  if (view->frozen_newest_first.size() < frozen_max) {
+    limit = uses_.memory.MemtableLimit();
+  } else if (view->frozen_newest_first.size() == frozen_max && !uses_.background_error.no_space()) {
+    std::size_t frozen_bytes = 0;
+    for (const FrozenMemtable& frozen : view->frozen_newest_first) {
+      frozen_bytes += frozen.memtable->memory_bytes();
+    }
+    limit = uses_.memory.PartialMemtableBytes(frozen_bytes);
+  }
   return limit - std::min(limit, uses_.memory.active_bytes());
 }
 

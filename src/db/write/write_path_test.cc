@@ -137,6 +137,19 @@ TEST_F(Backpressure, FreezesTheLastMemtableBeforeWritersStall) {
   }
 }
 
+TEST_F(Backpressure, FillsAPartialMemtableBeforeWritersStall) {
+  // The share of memtables is 22.6 MiB, and one chunk is held back.
+  engine_.Open({.memory_budget_bytes = 50 << 20, .memtable_bytes = 8 << 20}).value();
+  std::size_t active_bytes = 0;
+  while (statistics().write_delays == 0) {
+    active_bytes = engine_.engine().CurrentViewReference()->active->data_bytes();
+    EXPECT_LT(statistics().memtable_bytes, 22u << 20);
+    engine_.Put("key", std::string(100'000, 'v')).value();
+  }
+  EXPECT_GT(active_bytes, 2u << 20);
+  EXPECT_LT(active_bytes, 5u << 20);
+}
+
 TEST_F(Backpressure, FreesAFlushedMemtableBeforeWritersResume) {
   Options options = WithTwoMemtables();
   options.memtable_bytes = 2 << 20;  // Enough to start a collection of epochs.
