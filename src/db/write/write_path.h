@@ -98,6 +98,7 @@ class WritePath {
   bool HasRoom() const {
     return !lacks_memory_.load(std::memory_order_relaxed) || FreeMemtables() > 0;
   }
+  const StallQueue& stalled() const { return stalled_; }
   // See EngineForReplica::ChargeNonBlockingWrite.
   std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes);
 

@@ -6,13 +6,16 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <latch>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
 #include "base/random.h"
+#include "db/engine_core.h"
 #include "db/tree/lanes.h"
 #include "engine/engine_testing.h"
 #include "env/thread_scheduler.h"
@@ -161,27 +164,61 @@ TEST_F(Backpressure, FreesAFlushedMemtableBeforeWritersResume) {
   EXPECT_TRUE(first.expired());
 }
 
-// The other writer runs while the large one waits.
-TEST_F(Backpressure, StalledWritersWaitBehindAWriteThatNeedsItsOwnMemtable) {
+TEST_F(Backpressure, ASimulatedWriterMayStallWithinTheWaitOfAnother) {
   engine_.Open(WithTwoMemtables()).value();
-  const auto frozen = [this] {
-    return engine_.engine().CurrentViewReference()->frozen_newest_first.size();
-  };
-  while (frozen() == 0) {
-    Put(1);
-  }
   SteppedScheduler& scheduler = engine_.scheduler();
   scheduler.HoldLane(kSyncLane, true);
   scheduler.Submit({"other-writer"}, [&] {
     scheduler.ReleaseLanes();
-    for (int put = 0; put < 40'000 && frozen() > 0; ++put) {
-      Put(1);
-    }
-    EXPECT_EQ(frozen(), 0u);
-    EXPECT_GE(statistics().flushes, 3u) << "it was not held back at once";
+    Put(1);
   });
-  engine_.Put("large", std::string(2 << 20, 'v')).value();
-  EXPECT_GE(statistics().flushes, 2u);
+  for (const char* key : {"a", "b", "c"}) {
+    engine_.Put(key, std::string(2 << 20, 'v')).value();
+  }
+  EXPECT_EQ(statistics().write_delays, 3u) << "the small write costs the large one a second flush";
+}
+
+// Every third write needs a memtable of its own, and the small ones must wait behind it.
+TEST(BackpressureOnThreads, StalledWritersResumeInOrder) {
+  const auto files = std::make_shared<FaultyFileSystem>(std::make_shared<MemoryFileSystem>());
+  const std::shared_ptr<Engine> engine =
+      Engine::Open({.files = files, .scheduler = MakeThreadScheduler()}, kTestDirectory,
+                   WithTwoMemtables())
+          .value();
+  std::latch all_stalled(1);
+  files->SetHook([&](const Operation& operation) {
+    if (IsSyncOfTable(operation)) {
+      all_stalled.wait();
+    }
+  });
+  const std::string value(1'100'000, 'v');
+  std::string order;  // By the last attempt of each write. Only the commit leader changes it.
+  const auto write = [&](char name, std::size_t bytes) {
+    const std::function<Result<void>()> note_attempt = [&] {
+      std::erase(order, name);
+      order += name;
+      return Result<void>();
+    };
+    CommitRequest request;
+    request.value = std::string_view(value).substr(0, bytes);
+    request.precondition = &note_attempt;
+    engine->Write(request, {}).value();
+  };
+  write('x', value.size());
+  write('y', value.size());
+  const StallQueue& stalled = engine->core().writes->stalled();
+  std::vector<std::jthread> writers;
+  for (const char name : std::string_view("abcdefghi")) {
+    const std::size_t before = stalled.bytes();
+    writers.emplace_back(write, name, writers.size() % 3 == 0 ? value.size() : 10);
+    while (stalled.bytes() == before) {
+      std::this_thread::yield();
+    }
+  }
+  all_stalled.count_down();
+  writers.clear();
+  EXPECT_EQ(order, "xyabcdefghi");
+  engine->Close().value();
 }
 
 TEST(BackpressureOnThreads, StalledWritersResumeBeforeTheLogIsReleased) {
