@@ -42,10 +42,15 @@ OptionValue ParseRecordedValue(std::string_view text) {
   return std::string(text);
 }
 
-bool HasDenseFile(const VersionEdit& tree) {
-  return std::ranges::any_of(tree.added, [](const VersionEdit::Added& added) {
-    return added.table.properties.dense != DenseProperties{};
-  });
+FormatLevel FormatLevelOf(const VersionEdit& tree) {
+  FormatLevel level = FormatLevel::kBlobFiles;
+  for (const VersionEdit::Added& added : tree.added) {
+    if (const DenseProperties& dense = added.table.properties.dense; dense != DenseProperties{}) {
+      level = std::max(
+          level, dense.has_packed_pages ? FormatLevel::kPackedPages : FormatLevel::kDenseTables);
+    }
+  }
+  return level;
 }
 
 }  // namespace
@@ -103,8 +108,7 @@ Result<AdoptedOptions> AdoptOptions(const std::shared_ptr<FileSystem>& files,
   adopted.empties_log = !std::exchange(adopted.options.wal, true);
   if (!recorded) {
     adopted.options.compact_when_idle = false;
-    adopted.format_level =
-        HasDenseFile(*tree) ? FormatLevel::kDenseTables : FormatLevel::kBlobFiles;
+    adopted.format_level = FormatLevelOf(*tree);
   }
   return adopted;
 }

@@ -132,11 +132,14 @@ class PackedPageExpander {
 }  // namespace
 
 bool HasSmallRecords(const Block& block) {
+  return AreSmallRecords(block.count(), block.keys().size(), block.ValueOffset(block.count()));
+}
+
+bool AreSmallRecords(std::uint64_t count, std::uint64_t key_bytes, std::uint64_t value_bytes) {
   constexpr std::size_t kMeanValueBytesMax = 128;
   constexpr std::size_t kValueBytesPerKeyByteMax = 6;
-  return block.count() > 1 && block.ValueOffset(block.count()) <=
-                                  std::max(kMeanValueBytesMax * block.count(),
-                                           kValueBytesPerKeyByteMax * block.keys().size());
+  return count > 1 && (value_bytes <= kMeanValueBytesMax * count ||
+                       value_bytes <= kValueBytesPerKeyByteMax * key_bytes);
 }
 
 std::size_t EncodePackedPage(const Block& block, std::span<char> out) {

@@ -24,6 +24,7 @@ namespace firn {
 
 // Whether a packed page is worth trying. Phrases suit larger values better, and take less CPU time.
 bool HasSmallRecords(const Block& block);
+bool AreSmallRecords(std::uint64_t count, std::uint64_t key_bytes, std::uint64_t value_bytes);
 
 // Encodes a block that has entries and no padding, and returns the bytes used. Returns 0, and
 // leaves `out` unchanged, if they do not fit or if the block is too large for a page.

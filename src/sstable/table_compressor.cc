@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sstable/block_sizing.h"
 #include "sstable/dense_page.h"
+#include "sstable/packed_page.h"
 
 namespace firn {
 namespace {
@@ -28,6 +30,11 @@ std::size_t DenseValueBytesMax(std::size_t block_bytes) {
   return std::max(block_bytes / 2, std::min(2 * block_bytes, kDenseBlockBytesMax / 2));
 }
 
+std::size_t PageRawBytes(std::size_t block_bytes, double ratio) {
+  const auto bytes = static_cast<std::size_t>(ratio * static_cast<double>(block_bytes) / 2);
+  return std::min(std::max(bytes, block_bytes), kDenseBlockBytesMax);
+}
+
 TableCompressor::TableCompressor(std::size_t block_bytes, const CompressionHelp& help,
                                  CompressionQueue::Sink sink)
     : block_bytes_(block_bytes), sink_(std::move(sink)), queue_(help, [this](const auto& block) {
@@ -42,12 +49,10 @@ bool TableCompressor::IsDense(Compression compression) const {
 
 // A miss costs about as much as the stored bytes that it reads. Zstd decodes all of them.
 std::size_t TableCompressor::DenseBlockBytes(Compression compression) const {
-  const bool is_page = compression == Compression::kDense;
   const double ratio = recent_.stored > 0 ? recent_.raw / recent_.stored : 4;
-  const auto bytes =
-      static_cast<std::size_t>(ratio * static_cast<double>(block_bytes_) / (is_page ? 2 : 4));
-  return is_page ? std::min(std::max(bytes, block_bytes_), kDenseBlockBytesMax)
-                 : std::max(std::min(bytes, kDenseBlockBytesMax), block_bytes_);
+  return compression == Compression::kDense
+             ? PageRawBytes(block_bytes_, ratio)
+             : std::max(PageRawBytes(block_bytes_, ratio / 2), block_bytes_);
 }
 
 Result<void> TableCompressor::PushBlock(std::string_view block, Compression compression,
@@ -56,7 +61,9 @@ Result<void> TableCompressor::PushBlock(std::string_view block, Compression comp
   if (!is_dense || !(is_page || compression == Compression::kZstd)) {
     return PushQuick(block, {}, compression);
   }
-  MeasureQuick(block.substr(0, block_bytes_), compression);
+  if (CountDenseBlock() && !(is_page && TryMeasureSmallRecords(block))) {
+    MeasureQuick(block, block_bytes_, compression);
+  }
   return PushDense(block, {},
                    {.compression = compression,
                     .is_thorough = true,
@@ -69,7 +76,9 @@ Result<void> TableCompressor::PushChunk(std::string_view start, std::string_view
   if (!CanBeDense(compression) || !HasTime()) {
     return PushQuick(start, chunk, compression);
   }
-  MeasureQuick(chunk, compression);
+  if (CountDenseBlock()) {
+    MeasureQuick(chunk, chunk.size(), compression);
+  }
   return PushDense(start, chunk, {.compression = compression, .is_thorough = true});
 }
 
@@ -120,21 +129,40 @@ Result<void> TableCompressor::Drain() {
   return queue_.Drain();
 }
 
-void TableCompressor::MeasureQuick(std::string_view raw, Compression compression) {
-  if (dense_blocks_++ % kBlocksPerMeasurement == 0) {
-    std::string out(raw.size(), '\0');
-    const Compressed quick = Compressor().Compress(raw, out, {.compression = compression});
-    quick_.raw += static_cast<double>(raw.size());
-    quick_.stored += static_cast<double>(quick.codec == Codec::kNone ? raw.size() : quick.bytes);
+// Returns whether the block is to be measured.
+bool TableCompressor::CountDenseBlock() { return dense_blocks_++ % kBlocksPerMeasurement == 0; }
+
+void TableCompressor::MeasureQuick(std::string_view raw, std::size_t sampled_bytes,
+                                   Compression compression) {
+  const std::string_view sample = raw.substr(0, sampled_bytes);
+  std::string out(sample.size(), '\0');
+  const std::size_t used = Compressor().Compress(sample, out, {.compression = compression}).bytes;
+  const std::size_t stored = used > 0 ? used * raw.size() / sample.size() : raw.size();
+  quick_.raw += static_cast<double>(raw.size());
+  quick_.stored += static_cast<double>(stored);
+}
+
+bool TableCompressor::TryMeasureSmallRecords(std::string_view raw) {
+  const std::string padded = std::string(raw).append(block_format::kSlackBytes, '\0');
+  const Block block = Block::ParseKeys({padded.data(), raw.size()}).value();
+  if (!HasSmallRecords(block)) {
+    return false;
   }
+  quick_.raw += static_cast<double>(raw.size());
+  quick_.stored += static_cast<double>(QuickBytesOf(block, block_bytes_));
+  return true;
 }
 
 Result<void> TableCompressor::Take(const StoredBlock& block, bool is_thorough) {
   if (is_thorough) {
     const auto stored = static_cast<double>(block.content.size());
     all_ = {all_.raw + block.raw_bytes, all_.stored + stored};
-    recent_ = {recent_.raw * kRecentDecay + block.raw_bytes,
-               recent_.stored * kRecentDecay + stored};
+    // A read takes all of a block that has fallen back to the quick codec. The next blocks thus
+    // have the normal size, and the larger this one was, the later they grow again.
+    const auto raw = static_cast<double>(block.raw_bytes);
+    recent_ = block.codec == Codec::kLz4 || block.codec == Codec::kNone
+                  ? Ratio{raw, raw}
+                  : Ratio{recent_.raw * kRecentDecay + raw, recent_.stored * kRecentDecay + stored};
   }
   uses_zstd_ = uses_zstd_ || block.codec == Codec::kZstdWithDictionary;
   has_packed_pages_ = has_packed_pages_ || block.codec == Codec::kPackedPage;

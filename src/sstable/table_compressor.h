@@ -39,12 +39,15 @@ struct DenseOptions {
   bool is_settled = false;  // Even if no block turns out dense.
   // Tables of kNone and kLz4 get pages too, because the disk has no room for what they ask.
   bool replaces_quick_codecs = false;
+  bool replaces_zstd = false;  // Likewise.
   // For each byte of the blocks that are copied from another file, what that file had saved.
   double saved_per_copied_byte = 0;
 };
 
 // The largest value that shares a dense block with others. A larger one belongs in a blob file.
 std::size_t DenseValueBytesMax(std::size_t block_bytes);
+// The uncompressed size of a page that shrinks by the factor `ratio`.
+std::size_t PageRawBytes(std::size_t block_bytes, double ratio);
 
 class TableCompressor {
  public:
@@ -54,8 +57,9 @@ class TableCompressor {
   // Call before the first block.
   void SetDense(DenseOptions dense) { dense_ = std::move(dense); }
   Compression ForTableBlock(Compression wanted) const {
-    return dense_.replaces_quick_codecs && wanted != Compression::kZstd ? Compression::kDense
-                                                                        : wanted;
+    const bool is_replaced =
+        wanted == Compression::kZstd ? dense_.replaces_zstd : dense_.replaces_quick_codecs;
+    return is_replaced ? Compression::kDense : wanted;
   }
   // Whether a table block of this compression would be dense now.
   bool IsDense(Compression compression) const;
@@ -93,7 +97,9 @@ class TableCompressor {
   Result<void> PushQuick(std::string_view start, std::string_view rest, Compression compression);
   Result<void> PushDense(std::string_view start, std::string_view rest, Recipe recipe);
   Result<void> ReleaseHeld();
-  void MeasureQuick(std::string_view raw, Compression compression);
+  bool CountDenseBlock();
+  void MeasureQuick(std::string_view raw, std::size_t sampled_bytes, Compression compression);
+  bool TryMeasureSmallRecords(std::string_view raw);
   Result<void> Take(const StoredBlock& block, bool is_thorough);
 
   const std::size_t block_bytes_;

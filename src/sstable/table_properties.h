@@ -28,6 +28,9 @@ struct DenseProperties {
   bool is_settled = false;  // A rewrite would not compress it better.
   bool has_packed_pages = false;
 
+  bool has_pages() const { return phrases_id != 0 || has_packed_pages; }
+  bool has_zstd_dictionary() const { return has_dictionary && phrases_id == 0; }
+
   friend bool operator==(const DenseProperties&, const DenseProperties&) = default;
 };
 

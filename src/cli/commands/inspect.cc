@@ -126,11 +126,9 @@ std::string DictionaryOf(const DenseProperties& dense) {
   return text;
 }
 
-// Without a dictionary, the properties do not show the file's codec.
+// Without pages or a dictionary, the properties do not show the file's codec.
 const char* BaselineOf(const DenseProperties& dense) {
-  return dense.phrases_id != 0  ? "LZ4"
-         : dense.has_dictionary ? "Zstd level 1"
-                                : "the codec of flushes";
+  return dense.has_pages() ? "LZ4" : dense.has_dictionary ? "Zstd level 1" : "the codec of flushes";
 }
 
 void PrintDenseProperties(const TableProperties& properties) {
@@ -144,6 +142,9 @@ void PrintDenseProperties(const TableProperties& properties) {
               BaselineOf(dense));
   std::printf("%-18s %s\n", "dictionary", DictionaryOf(dense).c_str());
   std::printf("%-18s %s\n", "settled", dense.is_settled ? "yes" : "no");
+  if (dense.has_packed_pages) {
+    std::printf("%-18s yes\n", "packed pages");
+  }
 }
 
 int InspectTable(const std::string& path) {
@@ -188,9 +189,10 @@ void PrintNumber(const char* name, std::uint64_t value) {
 void PrintDenseLine(const TableProperties& properties) {
   if (const DenseProperties& dense = properties.dense; dense != DenseProperties{}) {
     std::printf("    %" PRIu64 " bytes uncompressed, about %" PRIu64
-                " saved against %s, dictionary %s, %s\n",
+                " saved against %s, dictionary %s, %s%s\n",
                 properties.key_bytes + properties.value_bytes, dense.saved_bytes, BaselineOf(dense),
-                DictionaryOf(dense).c_str(), dense.is_settled ? "settled" : "not settled");
+                DictionaryOf(dense).c_str(), dense.is_settled ? "settled" : "not settled",
+                dense.has_packed_pages ? ", packed pages" : "");
   }
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/directory_opener.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
@@ -167,17 +168,17 @@ Result<void> DirectoryOpener::AdoptForWriting(const std::string& directory,
   options = adopted.options;
   environment.recorded_options = is_new ? EncodeRecordedOptions({}) : "";
   environment.empties_log = adopted.empties_log;
-  if (compression_) {
-    options.compression = *compression_;
-  } else if (adopted.format_level < environment.format_level) {
-    if (compacts_) {
-      Warn(directory +
-           " does not record its program's compression, so this writes dense tables, which end "
-           "rollback to release 0.3.0; --compression lz4 avoids them");
-    } else {
-      environment.format_level = adopted.format_level;
-    }
+  options.compression = compression_.value_or(options.compression);
+  // A compaction may introduce dense tables, as in release 0.4.0, but no later format.
+  const FormatLevel format = std::min(
+      environment.format_level,
+      std::max(adopted.format_level, compacts_ ? FormatLevel::kDenseTables : kOldestFormat));
+  if (format > adopted.format_level && !compression_) {
+    Warn(directory +
+         " does not record its program's compression, so this writes dense tables, which end "
+         "rollback to release 0.3.0; --compression lz4 avoids them");
   }
+  environment.format_level = format;
   if (keep_changes_ != nullptr && command_.Has("--keep-changes")) {
     FIRN_TRY_ASSIGN(options.keep_changes_for, ReadKeepChanges());
   }

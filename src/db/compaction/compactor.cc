@@ -157,18 +157,12 @@ bool Compactor::ObserveLoad(const Version& version, bool is_at_rest) {
                          .is_throttled = uses_.controller.under_pressure(),
                          .is_at_rest = is_at_rest},
                         version);
-  if (may_settle_) {
-    return has_more;
+  if (settling_.settles_below() == TableNumber{} || !setup_.UsesDenseBlocks()) {
+    return false;
   }
-  const bool has_time = settling_.settles_below() != TableNumber{};
-  if (setup_.UsesDenseBlocks()) {
-    FormatGate& format = tree_.format();
-    may_settle_ = format.Allows(FormatLevel::kDenseTables) ||
-                  (has_time && format.requested() < FormatLevel::kDenseTables &&
-                   HasUnsettledFile(version, DenseBytesMin(setup_.environment)) &&
-                   format.Request(FormatLevel::kDenseTables));
-  }
-  return may_settle_ && has_time;
+  RequestFormatForSettling(version, DenseBytesMin(setup_.environment), tree_.format());
+  const FormatLevel before = std::exchange(settling_format_, tree_.format().allowed());
+  return settling_format_ >= FormatLevel::kDenseTables && (has_more || settling_format_ > before);
 }
 
 AccountingFacts Compactor::CurrentFacts() const {
@@ -307,10 +301,12 @@ std::optional<Decision> Compactor::Pick(Depth depth) const {
          .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
          .room_bytes = uses_.reserve.room_bytes(),
          .available_bytes = uses_.reserve.available_bytes(),
-         .settles_below = may_settle_ && !IsLevel0Full() && !uses_.reserve.is_nearly_full()
+         .settles_below = settling_format_ >= FormatLevel::kDenseTables && !IsLevel0Full() &&
+                                  !uses_.reserve.is_nearly_full()
                               ? settling_.settles_below()
                               : TableNumber{},
-         .dense_bytes_min = DenseBytesMin(setup_.environment)});
+         .dense_bytes_min = DenseBytesMin(setup_.environment),
+         .format = settling_format_});
   }
   if (decision && jobs > 0) {
     const RunningJob job = JobFor(*decision, depth);

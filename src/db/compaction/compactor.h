@@ -194,7 +194,8 @@ class Compactor {
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;
-  bool may_settle_ FIRN_GUARDED_BY(mutex_) = false;  // The options and the format allow it.
+  // What the options and the FormatGate allow settling to write.
+  FormatLevel settling_format_ FIRN_GUARDED_BY(mutex_) = kOldestFormat;
   bool is_at_rest_ FIRN_GUARDED_BY(mutex_) = false;
 };
 

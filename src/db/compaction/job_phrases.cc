@@ -90,7 +90,22 @@ Result<DenseChoice> JobPhrases::ChoiceFor(const SampledRange& range) {
   return choices_.try_emplace(range, std::move(choice)).first->second;
 }
 
-Result<std::shared_ptr<const PhraseParser>> JobPhrases::ParserFor(std::string_view first_key) {
+// Returns the matching input that ends first at or after `key`, or null.
+std::shared_ptr<const TableFile> JobPhrases::NextInput(
+    std::string_view key, bool (*matches)(const DenseProperties&)) const {
+  std::shared_ptr<const TableFile> next;
+  for (const auto& input : inputs_) {
+    std::shared_ptr<const TableFile> table = input.lock();
+    if (table != nullptr && matches(table->meta().properties.dense) &&
+        table->meta().largest_key() >= key &&
+        (next == nullptr || table->meta().largest_key() < next->meta().largest_key())) {
+      next = std::move(table);
+    }
+  }
+  return next;
+}
+
+Result<void> JobPhrases::ChoosePages(std::string_view first_key, DenseOptions& dense) {
   SampledRange range = WindowOf(first_key);
   if (has_keyspaces_) {
     SampledRange keyspace = KeyspaceOf(first_key);
@@ -103,33 +118,44 @@ Result<std::shared_ptr<const PhraseParser>> JobPhrases::ParserFor(std::string_vi
     }
   }
   FIRN_TRY_ASSIGN(const DenseChoice choice, ChoiceFor(range));
+  // Packed records stay packed even if they are few, or in the archive where no probe sees them.
+  const auto is_packed = [](const DenseProperties& input) { return input.has_packed_pages; };
+  dense.may_pack = choice.may_pack || NextInput(first_key, is_packed) != nullptr;
   if (choice.phrases == nullptr) {
-    return std::shared_ptr<const PhraseParser>();
+    return {};
   }
   MutexLock lock(mutex_);
   if (last_parser_ == nullptr || &last_parser_->table() != choice.phrases.get()) {
     last_parser_ = std::make_shared<const PhraseParser>(choice.phrases);
   }
-  return last_parser_;
+  dense.phrases = last_parser_;
+  return {};
 }
 
-Result<std::shared_ptr<const PhraseParser>> JobPhrases::ParserToStayDense(
-    std::string_view first_key) {
-  FIRN_TRY_ASSIGN(std::shared_ptr<const PhraseParser> parser, ParserFor(first_key));
-  std::shared_ptr<const TableFile> next;
-  for (const auto& input : inputs_) {
-    std::shared_ptr<const TableFile> table = input.lock();
-    if (table != nullptr && table->meta().properties.dense.phrases_id != 0 &&
-        table->meta().largest_key() >= first_key &&
-        (next == nullptr || table->meta().largest_key() < next->meta().largest_key())) {
-      next = std::move(table);
+Result<void> JobPhrases::ChooseToStayDense(std::string_view first_key, Compression wanted,
+                                           DenseOptions& dense) {
+  FIRN_TRY(ChoosePages(first_key, dense));
+  dense.replaces_quick_codecs = true;
+  if (wanted == Compression::kZstd) {
+    // Zstd's dictionary does as well as phrases, and a file cannot have both. Packed pages may be
+    // far smaller than either.
+    const auto next =
+        NextInput(first_key, [](const DenseProperties& input) { return input.saved_bytes > 0; });
+    const DenseProperties input =
+        next != nullptr ? next->meta().properties.dense : DenseProperties{};
+    dense.replaces_zstd = input.has_packed_pages && !input.has_zstd_dictionary();
+    if (!dense.replaces_zstd) {
+      return {};
     }
   }
+  const auto next =
+      NextInput(first_key, [](const DenseProperties& input) { return input.phrases_id != 0; });
   const std::shared_ptr<const Table> table =
-      parser == nullptr && next != nullptr ? next->Open().value_or(nullptr) : nullptr;
-  return table != nullptr && table->phrases() != nullptr
-             ? std::make_shared<const PhraseParser>(table->phrases())
-             : std::move(parser);
+      dense.phrases == nullptr && next != nullptr ? next->Open().value_or(nullptr) : nullptr;
+  if (table != nullptr && table->phrases() != nullptr) {
+    dense.phrases = std::make_shared<const PhraseParser>(table->phrases());
+  }
+  return {};
 }
 
 }  // namespace firn

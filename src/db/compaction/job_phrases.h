@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gives each output of one compaction its phrase table. The job's keys are divided into windows of
-// about one table, and those at large keyspaces. Outputs that begin in the same part share a
+// Gives each output of one compaction its kinds of pages. The job's keys are divided into windows
+// of about one table, and those at large keyspaces. Outputs that begin in the same part share a
 // choice. Keeps no input alive. Thread-safe.
 #pragma once
 
@@ -20,6 +20,7 @@
 #include "firn/options.h"
 #include "firn/result.h"
 #include "sstable/phrase_parser.h"
+#include "sstable/table_compressor.h"
 
 namespace firn {
 
@@ -29,22 +30,29 @@ class JobPhrases {
   struct Setup {
     PhraseChooser& chooser;
     const Options& options;
+    FormatLevel format;  // What the store may write when the job begins.
     std::function<Result<void>()> pause;
     std::function<bool(std::size_t bytes)> try_borrow;
   };
   JobPhrases(const CompactionPlan& plan, const Version& version, Setup setup);
 
+  FormatLevel format() const { return setup_.format; }
+
   // These fail only with the error of `pause`.
 
   Result<DenseChoice> ChoiceForAll() { return ChoiceFor({}); }
-  // Null if the output should have no pages.
-  Result<std::shared_ptr<const PhraseParser>> ParserFor(std::string_view first_key);
-  // Like ParserFor, but with the phrases of the next dense input if none are chosen.
-  Result<std::shared_ptr<const PhraseParser>> ParserToStayDense(std::string_view first_key);
+  // Sets `phrases` and `may_pack` for the output that begins with this key.
+  Result<void> ChoosePages(std::string_view first_key, DenseOptions& dense);
+  // Like ChoosePages, but keeps the pages of the inputs where the `wanted` compression could take
+  // more space.
+  Result<void> ChooseToStayDense(std::string_view first_key, Compression wanted,
+                                 DenseOptions& dense);
 
  private:
   SampledRange WindowOf(std::string_view key) const;
   ValueSampler SamplerOf(const SampledRange& range) const;
+  std::shared_ptr<const TableFile> NextInput(std::string_view key,
+                                             bool (*matches)(const DenseProperties&)) const;
   Result<DenseChoice> ChoiceFor(const SampledRange& range);
 
   const Setup setup_;

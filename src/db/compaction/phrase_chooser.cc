@@ -31,10 +31,10 @@ constexpr std::size_t kTrainingBytesPerSampled = 3;
 // A rarer phrase costs its files more than it saves.
 constexpr std::uint32_t kPhraseUsesMin = 3;
 
-// Pages must be this much of LZ4's size or less. A full table is a tenth to a fifth better than a
-// trial, so it is trained if the trial comes near that.
-constexpr double kShareOfQuickMax = 7.0 / 8;
-constexpr double kTrialShareOfQuickMax = 0.95;
+// Pages must be this much of the size without them, or less. A full table is a tenth to a fifth
+// better than a trial, so it is trained if the trial comes near that.
+constexpr double kShareOfBaselineMax = 7.0 / 8;
+constexpr double kTrialShareOfBaselineMax = 0.95;
 // An existing table is kept unless it takes this much more than the trial.
 constexpr double kReuseTolerance = 1.03;
 // Nor is it replaced by a table that saves less than a tenth.
@@ -96,18 +96,29 @@ class PhraseChooser::Choice {
     const std::uint64_t bytes_min = DenseBytesMin(chooser_.setup_.environment);
     DenseChoice choice{.has_zstd_blocks = probe_.zstd_bytes() >= bytes_min,
                        .has_sample = probe_.has_entries()};
+    FormatGate& format = chooser_.tree_.format();
+    const bool packs = probe_.dense_bytes() >= bytes_min && probe_.TryPacking(format);
     if (!probe_.has_entries()) {  // The inputs are in the archive, and keep their phrases.
       choice.phrases = HasNearOwner() ? PhrasesOf(*owners_[0].file) : nullptr;
-    } else if (probe_.dense_bytes() > 0 && (is_forced_ || !probe_.is_hopeless())) {
+    } else if (probe_.dense_bytes() > 0 && ((is_forced_ && !packs) || !probe_.is_hopeless())) {
       if (probe_.dense_bytes() >= bytes_min) {
         FIRN_TRY(FindBest());
       } else if (HasNearOwner()) {  // Too little to train on, but it may be dense already.
-        FIRN_TRY(TryExisting(kShareOfQuickMax * probe_.quick_bytes()));
+        FIRN_TRY(TryExisting(kShareOfBaselineMax * probe_.baseline_bytes()));
       }
       // Inputs of several kinds may each have gained more with a table of their own.
       const bool pays =
-          best_bytes_ <= (request_.has_dense_input ? 1 : kShareOfQuickMax) * probe_.quick_bytes();
+          best_bytes_ <=
+          (request_.has_dense_input && !packs ? 1 : kShareOfBaselineMax) * probe_.baseline_bytes();
       choice.phrases = pays || is_forced_ ? best_ : nullptr;
+    }
+    if (choice.phrases != nullptr || is_forced_) {
+      // The probe may have missed an index beside the documents. Looking for one costs nothing.
+      choice.may_pack =
+          packs || (!probe_.has_small_records() && format.Allows(FormatLevel::kPackedPages));
+    } else {
+      choice.may_pack =
+          packs && probe_.baseline_bytes() <= kShareOfBaselineMax * probe_.quick_bytes();
     }
     return choice;
   }
@@ -130,11 +141,11 @@ class PhraseChooser::Choice {
     const std::shared_ptr<const PhraseTable> existing = best_;
     const double existing_bytes = best_bytes_;
     Consider(trial, trial_bytes);
-    if (trial_bytes <= kTrialShareOfQuickMax * probe_.quick_bytes()) {
+    if (trial_bytes <= kTrialShareOfBaselineMax * probe_.baseline_bytes()) {
       FIRN_TRY(TrainInFull(codes_max));
     }
     if (best_bytes_ > kShareOfExistingMax * existing_bytes &&
-        existing_bytes <= kShareOfQuickMax * probe_.quick_bytes()) {
+        existing_bytes <= kShareOfBaselineMax * probe_.baseline_bytes()) {
       best_ = existing;
       best_bytes_ = existing_bytes;
     } else {
@@ -244,7 +255,7 @@ class PhraseChooser::Choice {
   PhraseChooser& chooser_;
   const Request& request_;
   const bool is_forced_;
-  const PhraseProbe probe_;
+  PhraseProbe probe_;
   const std::vector<PhraseOwner> owners_;
   std::shared_ptr<const PhraseTable> best_;
   double best_bytes_ = std::numeric_limits<double>::infinity();

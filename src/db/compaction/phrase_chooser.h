@@ -4,7 +4,8 @@
 // first learns a small table from the range, which is quick. An existing table is reused unless
 // that trial beats it, and only then a full one is trained. So tables are shared while the data
 // keeps its shape. All phrase tables of a database stay within an eighth of its memory budget: as
-// they approach that, new ones get smaller, and finally none is trained.
+// they approach that, new ones get smaller, and finally none is trained. Phrases must beat
+// packed pages as they must beat LZ4 (decision 50).
 //
 // Thread-safe. Makes one choice at a time, so that each can reuse the one before.
 #pragma once
@@ -27,7 +28,8 @@ class Tree;
 struct EngineSetup;
 
 struct DenseChoice {
-  std::shared_ptr<const PhraseTable> phrases{};  // Null if pages would not save an eighth.
+  std::shared_ptr<const PhraseTable> phrases{};  // Null if they would not save an eighth.
+  bool may_pack = false;                         // See DenseOptions.
   bool has_zstd_blocks = false;                  // Enough of them for a dictionary.
   bool has_sample = false;                       // Some of the range could be read.
 };
@@ -37,7 +39,7 @@ class PhraseChooser {
   struct Request {
     ValueSampler& sampler;
     const SampledRange& range;
-    bool has_dense_input;                 // The job replaces a table that has pages.
+    bool has_dense_input;                 // The job replaces a table that has phrases.
     std::function<Result<void>()> pause;  // An error ends the choice.
     // Borrows from the memory budget if it can lend that much. The chooser returns the memory.
     std::function<bool(std::size_t bytes)> try_borrow;

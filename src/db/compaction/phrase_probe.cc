@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "sstable/block_builder.h"
-#include "sstable/compression.h"
+#include "sstable/block_sizing.h"
 #include "sstable/dense_page.h"
+#include "sstable/packed_page.h"
+#include "sstable/table_compressor.h"
 
 namespace firn {
 namespace {
@@ -18,11 +20,14 @@ constexpr std::size_t kProbeRunBytes = std::size_t{24} << 10;
 constexpr double kStoredBytesPerPhraseByte = 0.7;
 // The number of distinct phrases grows with about this power of the text (Heaps' law).
 constexpr double kVocabularyGrowth = 0.6;
+// A typical size of packed pages against LZ4. It serves only to choose how much a page holds.
+constexpr double kPackedShareOfQuick = 0.6;
 
 }  // namespace
 
 PhraseProbe::PhraseProbe(ValueSampler& sampler, const Options& options,
-                         const KeyspaceCodecs& codecs) {
+                         const KeyspaceCodecs& codecs)
+    : block_bytes_(options.block_bytes) {
   BlockBuilder builder;
   // Each run stands for the same share of the range.
   struct Shares {
@@ -50,7 +55,7 @@ PhraseProbe::PhraseProbe(ValueSampler& sampler, const Options& options,
     if (!builder.empty()) {
       std::string block;
       builder.Finish(block);
-      Add(std::move(block), options.block_bytes);
+      Add(std::move(block));
     }
   };
   sampler.Draw(std::min<std::uint64_t>(kProbeRuns, sampler.bytes() / kProbeRunBytes + 1),
@@ -63,27 +68,56 @@ PhraseProbe::PhraseProbe(ValueSampler& sampler, const Options& options,
                                                   raw_bytes_ / std::max(quick_bytes_, 1.0));
 }
 
-void PhraseProbe::Add(std::string block, std::size_t block_bytes) {
+void PhraseProbe::Add(std::string block) {
   const std::size_t bytes = block.size();
   block.append(block_format::kSlackBytes, '\0');
-  const std::string_view raw(block.data(), bytes);
-  Compressor compressor;
-  std::string out(std::min(block_bytes, bytes), '\0');
-  std::size_t quick_bytes = 0;
-  for (std::size_t at = 0; at < bytes; at += block_bytes) {
-    const std::string_view part = raw.substr(at, block_bytes);
-    const std::size_t used = compressor.Compress(part, {out.data(), part.size()}, {}).bytes;
-    quick_bytes += used > 0 ? used : part.size();
-  }
-  const std::string_view values = raw.substr(Block::ParseKeys(raw).value().keys().size());
-  const std::size_t saved_by_lz4 = bytes - quick_bytes;
-  // Pages keep their keys as they are, so those alone may rule them out.
-  const bool may_shrink = bytes - values.size() < quick_bytes - quick_bytes / 8 &&
-                          (!LooksRandom(values) || saved_by_lz4 > bytes / 8);
-  is_hopeless_ = is_hopeless_ && !may_shrink;
+  const std::size_t quick_bytes =
+      QuickBytesOf(Block::ParseKeys({block.data(), bytes}).value(), block_bytes_);
   raw_bytes_ += static_cast<double>(bytes);
   quick_bytes_ += static_cast<double>(quick_bytes);
-  samples_.push_back({std::move(block), bytes, quick_bytes});
+  samples_.push_back({std::move(block), bytes, quick_bytes, quick_bytes});
+}
+
+bool PhraseProbe::has_small_records() const {
+  return std::ranges::any_of(samples_, HasSmallRecords, &Sample::Parse);
+}
+
+bool PhraseProbe::is_hopeless() const {
+  return std::ranges::none_of(samples_, [](const Sample& sample) {
+    // Dense pages keep their keys as they are, so those alone may rule them out.
+    const std::size_t key_bytes = sample.Parse().keys().size();
+    return key_bytes < sample.baseline_bytes - sample.baseline_bytes / 8 &&
+           (sample.quick_bytes < sample.bytes - sample.bytes / 8 ||
+            !LooksRandom(sample.raw().substr(key_bytes)));
+  });
+}
+
+bool PhraseProbe::TryPacking(FormatGate& format) {
+  std::vector<std::size_t> sizes;
+  bool gains = false;
+  for (const Sample& sample : samples_) {
+    const Block block = sample.Parse();
+    const double ratio = static_cast<double>(sample.bytes) /
+                         (kPackedShareOfQuick * static_cast<double>(sample.quick_bytes));
+    sizes.push_back(HasSmallRecords(block) ? PackedBytesOf(block, PageRawBytes(block_bytes_, ratio))
+                                           : sample.quick_bytes);
+    gains = gains || sizes.back() < sample.quick_bytes - sample.quick_bytes / 8;
+  }
+  if (!gains || !format.Request(FormatLevel::kPackedPages)) {
+    return false;
+  }
+  for (std::size_t i = 0; i < sizes.size(); ++i) {
+    samples_[i].baseline_bytes = sizes[i];
+  }
+  return true;
+}
+
+double PhraseProbe::baseline_bytes() const {
+  double bytes = 0;
+  for (const Sample& sample : samples_) {
+    bytes += static_cast<double>(sample.baseline_bytes);
+  }
+  return bytes;
 }
 
 double PhraseProbe::BytesWith(const std::shared_ptr<const PhraseTable>& phrases) const {
@@ -93,13 +127,13 @@ double PhraseProbe::BytesWith(const std::shared_ptr<const PhraseTable>& phrases)
   std::string page;
   double bytes = 0;
   for (const Sample& sample : samples_) {
-    page.assign(sample.quick_bytes + block_format::kSlackBytes, '\0');
-    const std::size_t page_bytes = encoder.Encode({sample.block.data(), sample.bytes}, parser,
-                                                  {page.data(), sample.quick_bytes});
+    page.assign(sample.baseline_bytes + block_format::kSlackBytes, '\0');
+    const std::size_t page_bytes =
+        encoder.Encode(sample.raw(), parser, {page.data(), sample.baseline_bytes});
     if (page_bytes > 0) {
       NoteUsedPhrases({page.data(), page_bytes}, *used);
     }
-    bytes += static_cast<double>(page_bytes > 0 ? page_bytes : sample.quick_bytes);
+    bytes += static_cast<double>(page_bytes > 0 ? page_bytes : sample.baseline_bytes);
   }
   const double probes_per_file = std::max(file_bytes_, 1.0) / std::max(raw_bytes_, 1.0);
   const double phrase_bytes = std::min(static_cast<double>(phrases->Only(*used).texts.size()) *

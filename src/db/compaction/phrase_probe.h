@@ -1,18 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A few blocks from a key range, on which phrase tables are compared with each other and with LZ4.
-// Not thread-safe.
+// A few blocks from a key range, on which phrase tables are compared with each other, with packed
+// pages and with LZ4. Not thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "db/compaction/value_sampler.h"
+#include "db/version/format_level.h"
 #include "firn/options.h"
 #include "format/keyspace.h"
+#include "sstable/block.h"
 #include "sstable/phrase_table.h"
 
 namespace firn {
@@ -27,12 +30,19 @@ class PhraseProbe {
   std::uint64_t zstd_bytes() const { return zstd_bytes_; }
   // False if the range had nothing that could be read.
   bool has_entries() const { return has_entries_; }
+  bool has_small_records() const;
   // Whether no phrase can shorten the values.
-  bool is_hopeless() const { return is_hopeless_; }
+  bool is_hopeless() const;
+
+  // Sizes the packed pages, and returns whether they shrink any block by an eighth. Only then it
+  // requests their format. If that is refused, the probe stays as it was.
+  bool TryPacking(FormatGate& format);
 
   // The stored size of the probe in quick blocks.
   double quick_bytes() const { return quick_bytes_; }
-  // The same in pages, with its share of the phrases that each file stores.
+  // The same in the best form that needs no phrases.
+  double baseline_bytes() const;
+  // The same with phrases, and with its share of those that each file stores.
   double BytesWith(const std::shared_ptr<const PhraseTable>& phrases) const;
 
  private:
@@ -40,10 +50,15 @@ class PhraseProbe {
     std::string block;  // Followed by the slack that parsing needs.
     std::size_t bytes;
     std::size_t quick_bytes;
+    std::size_t baseline_bytes;
+
+    std::string_view raw() const { return {block.data(), bytes}; }
+    Block Parse() const { return Block::ParseKeys(raw()).value(); }
   };
 
-  void Add(std::string block, std::size_t block_bytes);
+  void Add(std::string block);
 
+  const std::size_t block_bytes_;
   std::vector<Sample> samples_;
   double raw_bytes_ = 0;
   double quick_bytes_ = 0;
@@ -51,7 +66,6 @@ class PhraseProbe {
   std::uint64_t dense_bytes_ = 0;
   std::uint64_t zstd_bytes_ = 0;
   bool has_entries_ = false;
-  bool is_hopeless_ = true;
 };
 
 }  // namespace firn

@@ -50,6 +50,7 @@ struct PickerInputs {
   // Files of this size and with a smaller number may settle (settling.h).
   TableNumber settles_below{};
   std::uint64_t dense_bytes_min = 0;
+  FormatLevel format = kNewestFormat;
 };
 
 // In order of precedence.

@@ -2,6 +2,7 @@
 #include "db/compaction/plan_runner.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -90,12 +91,15 @@ Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& 
   if (plan.settling == Settling::kOnly) {
     phrases = PhrasesFor(plan, control);
     FIRN_TRY_ASSIGN(const DenseChoice choice, phrases->ChoiceForAll());
-    if (choice.phrases == nullptr && !choice.has_zstd_blocks) {
+    if (choice.phrases == nullptr && !choice.may_pack && !choice.has_zstd_blocks) {
       const TableList& tables = plan.inputs.front().tables;
-      std::ranges::for_each(tables, &TableFile::MarkSettled);
+      for (const auto& table : tables) {
+        table->MarkSettled(phrases->format());
+      }
       if (choice.has_sample) {
         const auto weight_of = [](const auto& table) { return table->meta().weight(); };
-        MarkSettledWithAlike(*std::ranges::max(tables, {}, weight_of), *tree_.version());
+        MarkSettledWithAlike(*std::ranges::max(tables, {}, weight_of), *tree_.version(),
+                             phrases->format());
       }
       return CompactionResult{};
     }
@@ -325,7 +329,7 @@ bool PlanRunner::MustStayDense(const CompactionPlan& plan) const {
   for (const CompactionInput& input : plan.inputs) {
     for (const auto& table : input.tables) {
       const DenseProperties& dense = table->meta().properties.dense;
-      saved += dense.phrases_id != 0 ? dense.saved_bytes : 0;
+      saved += dense.has_pages() ? dense.saved_bytes : 0;
     }
   }
   return saved > SpareBytesFor(plan);
@@ -348,6 +352,7 @@ std::shared_ptr<JobPhrases> PlanRunner::PhrasesFor(const CompactionPlan& plan,
   return std::make_shared<JobPhrases>(plan, *tree_.version(),
                                       JobPhrases::Setup{.chooser = chooser_,
                                                         .options = setup_.options,
+                                                        .format = tree_.format().allowed(),
                                                         .pause = pause,
                                                         .try_borrow = control.try_borrow});
 }
@@ -364,18 +369,15 @@ TableOutput::Setup PlanRunner::DenseOutputFor(const CompactionPlan& plan, const 
   const bool may_hurry =
       !output.dense.is_settled && !stays_dense && control.lacks_time && HasRoomForQuickTables();
   output.dense.has_time = [may_hurry, &control] { return !may_hurry || !control.lacks_time(); };
+  output.tries_packing = phrases->format() >= FormatLevel::kPackedPages;
   if (stays_dense) {
-    output.dense.replaces_quick_codecs = true;
-    output.phrases_for = [this, phrases = std::move(phrases)](std::string_view first_key) {
-      // Zstd's dictionary does as well, and a file cannot have both.
-      return setup_.codecs->CodecFor(first_key, setup_.options.compression) == Compression::kZstd
-                 ? phrases->ParserFor(first_key)
-                 : phrases->ParserToStayDense(first_key);
+    output.choose_pages = [this, phrases = std::move(phrases)](std::string_view key,
+                                                               DenseOptions& dense) {
+      const Compression wanted = setup_.codecs->CodecFor(key, setup_.options.compression);
+      return phrases->ChooseToStayDense(key, wanted, dense);
     };
   } else if (setup_.Uses(Compression::kDense)) {
-    output.phrases_for = [phrases = std::move(phrases)](std::string_view first_key) {
-      return phrases->ParserFor(first_key);
-    };
+    output.choose_pages = std::bind_front(&JobPhrases::ChoosePages, std::move(phrases));
   }
   return output;
 }

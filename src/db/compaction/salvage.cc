@@ -203,7 +203,8 @@ class Salvage {
   // Quick blocks could take several times the space.
   TableOutput::Setup DenseLikeInput() const {
     TableOutput::Setup output = setup_.output;
-    if (meta_.properties.dense.has_dictionary) {
+    output.dense.may_pack = meta_.properties.dense.has_packed_pages;
+    if (meta_.properties.dense.has_dictionary || output.dense.may_pack) {
       output.dense.has_time = [] { return true; };
     }
     if (table_->phrases() != nullptr) {

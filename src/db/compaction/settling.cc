@@ -9,6 +9,7 @@
 #include "db/tree/environment.h"
 #include "db/version/damage.h"
 #include "format/keyspace.h"
+#include "sstable/packed_page.h"
 
 namespace firn {
 namespace {
@@ -37,6 +38,15 @@ bool HasSameKindOfData(const TableMeta& sampled, const TableMeta& other) {
                             [](double a, double b) { return std::abs(a - b) <= kTolerance * a; });
 }
 
+// Whether the file is a table of small records that has settled in an older format.
+bool AwaitsPacking(const TableMeta& file) {
+  const TableProperties& about = file.properties;
+  return about.dense.is_settled && !file.has_tried_packing && !about.dense.has_packed_pages &&
+         !about.dense.has_zstd_dictionary() && !file.name.is_blob_file() &&
+         AreSmallRecords(about.entry_count, about.key_bytes,
+                         about.value_bytes + about.separated_bytes());
+}
+
 }  // namespace
 
 std::uint64_t DenseBytesMin(const Environment& environment) {
@@ -48,22 +58,32 @@ bool AreInOneKeyspace(std::string_view key, std::string_view other) {
                             : !IsKeyspaceKey(other);
 }
 
-bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min) {
+bool IsUnsettled(const TableFile& file, std::uint64_t bytes_min, FormatLevel format) {
   const TableMeta& meta = file.meta();
-  return !file.is_settled() && meta.uncompressed_bytes() >= bytes_min && !IsDamaged(file) &&
-         (!meta.name.is_blob_file() || meta.is_compressed());
+  const bool may_gain = !meta.properties.dense.is_settled ||
+                        (format >= FormatLevel::kPackedPages && AwaitsPacking(meta));
+  return may_gain && !file.IsMarkedSettled(format) && meta.uncompressed_bytes() >= bytes_min &&
+         !IsDamaged(file) && (!meta.name.is_blob_file() || meta.is_compressed());
 }
 
-bool HasUnsettledFile(const Version& version, std::uint64_t bytes_min) {
-  return std::ranges::any_of(
-      version.AllFiles(), [bytes_min](const auto& file) { return IsUnsettled(*file, bytes_min); });
+// For a table that has yet to settle, the PhraseChooser requests packed pages if they would pay.
+void RequestFormatForSettling(const Version& version, std::uint64_t bytes_min, FormatGate& format) {
+  const bool is_dense = format.Allows(FormatLevel::kDenseTables);
+  const FormatLevel next = is_dense ? FormatLevel::kPackedPages : FormatLevel::kDenseTables;
+  const auto waits = [&](const auto& file) {
+    return IsUnsettled(*file, bytes_min, next) && (!is_dense || AwaitsPacking(file->meta()));
+  };
+  if (!format.Allows(next) && format.requested() < next &&
+      std::ranges::any_of(version.AllFiles(), waits)) {
+    format.Request(next);
+  }
 }
 
-void MarkSettledWithAlike(const TableFile& file, const Version& version) {
-  file.MarkSettled();
+void MarkSettledWithAlike(const TableFile& file, const Version& version, FormatLevel format) {
+  file.MarkSettled(format);
   for (const auto& other : version.AllFiles()) {
     if (!other->meta().empty() && HasSameKindOfData(file.meta(), other->meta())) {
-      other->MarkSettled();
+      other->MarkSettled(format);
     }
   }
 }

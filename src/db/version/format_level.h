@@ -15,6 +15,7 @@ enum class FormatLevel : std::uint8_t {
   kTables,       // Every release reads it.
   kBlobFiles,    // Large values go to blob files. Read from 0.3.0 on.
   kDenseTables,  // Dense pages and dictionaries. Read from 0.4.0 on.
+  kPackedPages,  // Read by the releases after 0.4.0.
 };
 
 struct FormatRow {
@@ -27,6 +28,7 @@ inline constexpr std::array kFormats = {
     FormatRow{.level = FormatLevel::kTables, .cluster_level = 0},
     FormatRow{.level = FormatLevel::kBlobFiles, .cluster_level = 2},
     FormatRow{.level = FormatLevel::kDenseTables, .cluster_level = 6},
+    FormatRow{.level = FormatLevel::kPackedPages, .cluster_level = 7},
 };
 inline constexpr FormatLevel kOldestFormat = kFormats.front().level;
 inline constexpr FormatLevel kNewestFormat = kFormats.back().level;
@@ -50,7 +52,8 @@ class FormatGate {
   explicit FormatGate(FormatLevel allowed) : allowed_(allowed) {}
 
   void Allow(FormatLevel level) { Raise(allowed_, level); }
-  bool Allows(FormatLevel level) const { return level <= allowed_.load(std::memory_order_relaxed); }
+  FormatLevel allowed() const { return allowed_.load(std::memory_order_relaxed); }
+  bool Allows(FormatLevel level) const { return level <= allowed(); }
   // Like Allows, for a writer that has data for the format.
   bool Request(FormatLevel level) {
     Raise(requested_, level);

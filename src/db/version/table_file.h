@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "db/version/format_level.h"
 #include "db/version/table_directory.h"
 #include "sstable/partitioned_table.h"
 #include "sstable/table.h"
@@ -86,10 +87,12 @@ class TableFile {
   // A damaged table is left alone by compaction; reads still try it.
   void MarkDamaged() const { damaged_.store(true, std::memory_order_relaxed); }
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
-  // See DenseProperties. The mark says that a look at the file has shown it, and is not stored.
-  void MarkSettled() const { is_marked_settled_.store(true, std::memory_order_relaxed); }
-  bool is_settled() const {
-    return meta_.properties.dense.is_settled || is_marked_settled_.load(std::memory_order_relaxed);
+  // The mark says that a look at the file has shown no gain from `format`. It is not stored.
+  void MarkSettled(FormatLevel format = kNewestFormat) const {
+    settled_format_.store(format, std::memory_order_relaxed);
+  }
+  bool IsMarkedSettled(FormatLevel format) const {
+    return format <= settled_format_.load(std::memory_order_relaxed);
   }
 
  private:
@@ -100,7 +103,7 @@ class TableFile {
   mutable std::atomic<std::uint64_t> separated_bytes_;
   mutable std::atomic<bool> removed_{false};
   mutable std::atomic<bool> damaged_{false};
-  mutable std::atomic<bool> is_marked_settled_{false};
+  mutable std::atomic<FormatLevel> settled_format_{kOldestFormat};
   mutable std::atomic<const Table*> opened_{nullptr};
   mutable std::atomic<const PartitionedTable*> partitioned_{nullptr};
   mutable Mutex mutex_;

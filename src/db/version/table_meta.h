@@ -48,6 +48,9 @@ struct TableMeta {
   UnixTime half_expired_at{0};
   // Whether it may hold timestamped operands, which older releases must not read.
   bool holds_operands = false;
+  // It settled while packed pages were allowed. This is no property of the file, because those must
+  // match the manifest, from which release 0.4.0 drops the flag.
+  bool has_tried_packing = false;
 
   // Whether an overlapping range tombstone may hide any of its entries.
   bool MayBeHiddenBy(SequenceNumber range_tombstone) const {

@@ -57,8 +57,8 @@ Result<std::unique_ptr<TableWriter>> TableOutput::Setup::CreateWriter(
 Result<void> TableOutput::Begin(int level, std::uint64_t expected_entries,
                                 std::string_view first_key) {
   DenseOptions dense = setup_.dense;
-  if (setup_.phrases_for && dense.has_time()) {
-    FIRN_TRY_ASSIGN(dense.phrases, setup_.phrases_for(first_key));
+  if (setup_.choose_pages && dense.has_time()) {
+    FIRN_TRY(setup_.choose_pages(first_key, dense));
   }
   FIRN_TRY(BeginNamed({level, setup_.versions.NewTableNumber()}, expected_entries));
   writer_->SetDense(std::move(dense));
@@ -148,11 +148,13 @@ Result<std::vector<UnsyncedTable>> TableOutput::Complete() {
   const bool uses_blob_file =
       blob_writer != nullptr &&
       std::ranges::count(properties.blob_uses, blob_name_.blob, &BlobUse::file) > 0;
+  const bool has_tried_packing = setup_.tries_packing && properties.dense.is_settled;
   tables.push_back({.meta = {.name = name_,
                              .properties = std::move(properties),
                              .range_deletes_applied_to = setup_.range_deletes_applied_to,
                              .half_expired_at = writer->half_expired_at(),
-                             .holds_operands = writer->holds_operands()},
+                             .holds_operands = writer->holds_operands(),
+                             .has_tried_packing = has_tried_packing},
                     .file = writer->TakeFile()});
   if (uses_blob_file) {
     FIRN_TRY_ASSIGN(TableProperties blob_properties, blob_writer->Complete());

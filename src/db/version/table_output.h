@@ -51,8 +51,9 @@ class TableOutput {
     int blob_generation = 0;        // The birth_level of new blob files.
     CompressionHelp help{};
     DenseOptions dense{};  // By default, all blocks are quick.
-    // Replaces dense.phrases for a table that begins with this key. May be null.
-    std::function<Result<std::shared_ptr<const PhraseParser>>(std::string_view key)> phrases_for{};
+    // Adapts `dense` to a table that begins with this key. May be null.
+    std::function<Result<void>(std::string_view key, DenseOptions& dense)> choose_pages{};
+    bool tries_packing = false;  // See TableMeta::has_tried_packing.
 
     Result<std::unique_ptr<TableWriter>> CreateWriter(const TableName& name,
                                                       std::uint64_t expected_entries) const;
@@ -64,7 +65,7 @@ class TableOutput {
   TableOutput& operator=(const TableOutput&) = delete;
 
   // Creates the file, named for `level`, and reserves memory for the expected entries. kNoSpace,
-  // kIo. Only Setup::phrases_for needs the first key, and adds its errors.
+  // kIo. Only Setup::choose_pages needs the first key, and adds its errors.
   Result<void> Begin(int level, std::uint64_t expected_entries, std::string_view first_key = {});
   Result<void> BeginNamed(const TableName& name, std::uint64_t expected_entries);
   bool begun() const { return writer_ != nullptr; }

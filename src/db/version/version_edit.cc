@@ -33,6 +33,9 @@ enum class Field : std::uint8_t {
   kDense = 16,
 };
 
+// TableMeta::has_tried_packing, among the flags with which the field kDense begins.
+constexpr char kTriedPackingFlag = 8;
+
 void PutField(std::string& out, Field field) { out.push_back(static_cast<char>(field)); }
 
 void PutNumber(std::string& out, Field field, std::uint64_t value) {
@@ -147,10 +150,12 @@ Result<void> DecodeBlobUse(Decoder& in, VersionEdit& edit) {
 }
 
 Result<void> DecodeDense(Decoder& in, VersionEdit& edit) {
+  const std::string_view bytes = in.String();
   if (edit.added.empty() ||
-      !table_format::ParseDenseProperties(in.String(), edit.added.back().table.properties.dense)) {
+      !table_format::ParseDenseProperties(bytes, edit.added.back().table.properties.dense)) {
     return Malformed("dense properties are malformed or have no preceding table");
   }
+  edit.added.back().table.has_tried_packing = (bytes.front() & kTriedPackingFlag) != 0;
   return {};
 }
 
@@ -204,15 +209,16 @@ Result<void> DecodeField(Decoder& in, VersionEdit& edit, MappedVector<RangeTombs
       return {};
     case Field::kFeatures: {
       const std::uint64_t features = in.Varint();
-      if (features != table_format::kMergeOperands) {
+      if (features == 0 || (features & ~std::uint64_t{table_format::kMergeOperands |
+                                                      table_format::kPackedPages}) != 0) {
         return Error{ErrorCode::kUnsupported, "edit: table has features " +
                                                   std::to_string(features) +
-                                                  ", this version supports only bit 1"};
+                                                  ", this version supports only bits 1 and 6"};
       }
       if (edit.added.empty()) {
         return Malformed("features field without a preceding table");
       }
-      edit.added.back().table.holds_operands = true;
+      edit.added.back().table.holds_operands = (features & table_format::kMergeOperands) != 0;
       return {};
     }
   }
@@ -306,12 +312,19 @@ void PutAddedTable(std::string& out, int level, const TableMeta& table) {
     PutNumber(out, Field::kHalfExpiredAt,
               static_cast<std::uint64_t>(table.half_expired_at.count()));
   }
-  if (table.holds_operands) {
-    PutNumber(out, Field::kFeatures, table_format::kMergeOperands);
+  // Release 0.4.0 ignores unknown flags of the field kDense, but refuses unknown features.
+  if (const std::uint32_t features =
+          (table.holds_operands ? table_format::kMergeOperands : 0) |
+          (table.properties.dense.has_packed_pages ? table_format::kPackedPages : 0);
+      features != 0) {
+    PutNumber(out, Field::kFeatures, features);
   }
   if (table.properties.dense != DenseProperties{}) {
     PutField(out, Field::kDense);
-    PutString(out, table_format::EncodeDenseProperties(table.properties.dense));
+    std::string bytes = table_format::EncodeDenseProperties(table.properties.dense);
+    bytes.front() =
+        static_cast<char>(bytes.front() | (table.has_tried_packing ? kTriedPackingFlag : 0));
+    PutString(out, bytes);
   }
   for (const BlobUse& use : table.properties.blob_uses) {
     PutNumber(out, Field::kBlobUse, use.file.value);

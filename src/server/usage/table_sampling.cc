@@ -28,8 +28,10 @@ double BlobRatioOf(const TableFile& table) {
 
 // The size above which the table separates every value.
 std::uint64_t InlineBytesMax(const TableFile& table, const SamplingRange& range) {
-  return table.meta().properties.dense == DenseProperties{} ? range.separated_bytes_min
-                                                            : range.dense_value_bytes_max;
+  const DenseProperties& dense = table.meta().properties.dense;
+  const bool is_only_packed = dense.has_packed_pages && !dense.has_dictionary;
+  return dense == DenseProperties{} || is_only_packed ? range.separated_bytes_min
+                                                      : range.dense_value_bytes_max;
 }
 
 // A table's stored sample, with the weight of each entry.
