@@ -32,6 +32,7 @@ enum class Tag : std::uint8_t {
   kBlobUse = 13,
   kSample = 14,
   kDense = 15,
+  kDiskSample = 16,
 };
 
 constexpr std::array<std::string_view, 6> kFeatures = {
@@ -254,6 +255,9 @@ void PutDescription(std::string& out, const Description& description) {
   if (!description.sample.empty()) {
     PutBytes(out, Tag::kSample, description.sample);
   }
+  if (!description.disk_sample.empty()) {
+    PutBytes(out, Tag::kDiskSample, description.disk_sample);
+  }
   if (properties.dense != DenseProperties{}) {
     PutBytes(out, Tag::kDense, EncodeDenseProperties(properties.dense));
   }
@@ -290,6 +294,8 @@ Result<Description> ParseDescription(std::string_view bytes, BlobFileId ordinals
       FIRN_TRY(ParseSection(field, description));
     } else if (tag == static_cast<std::uint64_t>(Tag::kSample)) {
       description.sample = field;
+    } else if (tag == static_cast<std::uint64_t>(Tag::kDiskSample)) {
+      description.disk_sample = field;
     } else if (tag == static_cast<std::uint64_t>(Tag::kBlobUse)) {
       FIRN_TRY(ParseBlobUse(field, ordinals_of, description));
     } else if (tag == static_cast<std::uint64_t>(Tag::kDense) &&

@@ -103,7 +103,8 @@ struct Description {
   std::uint32_t filter_probes = 0;
   Extent filter;
   Extent index;
-  std::string sample{};  // Encoded (table_sample.h). An open table does not keep it.
+  std::string sample{};       // Encoded (table_sample.h). An open table does not keep it.
+  std::string disk_sample{};  // The same holds for this one.
   // For each of the blob uses, the referenced chunks (blob_census.h). An open table keeps only the
   // hash.
   std::vector<std::string> blob_ordinals{};

@@ -226,6 +226,7 @@ Result<TableSections> ReadTableSections(const TableInput& input,
                      std::to_string(description.creation));
     }
     std::string().swap(description.sample);
+    std::string().swap(description.disk_sample);
     FIRN_TRY(tail.ExtendTo(description.filter.offset));
     FIRN_TRY_ASSIGN(sections.filter, tail.ReadFilter(footer, description));
     description.properties.filter_bits = sections.filter.bits();
@@ -250,7 +251,7 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
 
 Result<TableSample> ReadTableSample(const TableInput& input) {
   FIRN_TRY_ASSIGN(const Description description, ReadDescriptionOf(input, {}));
-  return ParseTableSample(description.sample);
+  return ParseTableSample(description.sample, description.disk_sample);
 }
 
 Result<void> ReadBlobOrdinals(const TableInput& input, BlobFileId blob_file,

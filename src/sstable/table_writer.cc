@@ -143,7 +143,10 @@ void TableWriter::Count(const Entry& entry, bool new_key) {
     properties_.smallest_key = entry.key;
     properties_.smallest_sequence = entry.sequence;
   }
-  sampler_.Add(entry, new_key);
+  if (options_.stores_sample) {
+    sampler_.Add(entry, new_key);
+    disk_sampler_.Add(entry, new_key);
+  }
   properties_.tombstone_count += entry.kind == Kind::kDelete ? 1 : 0;
   properties_.key_bytes += entry.key.size();
   properties_.value_bytes += entry.value.size();
@@ -342,6 +345,8 @@ Result<void> TableWriter::StoreDescription() {
   index_.Finish(section);
   FIRN_TRY_ASSIGN(description.index, StoreSection(section));
   description.sample = options_.stores_sample ? sampler_.Encode(options_.now) : std::string();
+  description.disk_sample =
+      disk_sampler_.Encode(filter_extent.offset, properties_.dense.phrases_id != 0);
   blobs_.MoveTo(description);
   properties_.blob_uses = description.properties.blob_uses;
   section.clear();

@@ -26,6 +26,7 @@
 #include "format/value_source.h"
 #include "sstable/blob_census.h"
 #include "sstable/block_memory.h"
+#include "sstable/disk_sampler.h"
 #include "sstable/table_compressor.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
@@ -156,6 +157,7 @@ class TableWriter {
   TableProperties properties_;
   ExpiryCensus expiries_;
   TableSampler sampler_{options_.table_id, options_.expiry_applied_to};
+  DiskSampler disk_sampler_{options_.table_id, options_.expiry_applied_to};
   BlobCensus blobs_;
   bool holds_operands_ = false;
   std::vector<std::uint64_t, block_memory::Allocator<std::uint64_t>> hashes_;

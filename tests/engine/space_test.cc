@@ -19,6 +19,7 @@
 #include "db/compaction/separated_values.h"
 #include "engine/cost_meter.h"
 #include "engine/engine_testing.h"
+#include "engine/similar_values.h"
 
 namespace firn::space_test {
 namespace {
@@ -131,6 +132,27 @@ void MixedLargeValues(Store& store) {
   }
 }
 
+// The tokens are a tenth of the uncompressed bytes, but most of the stored ones.
+void FillWithTokens(Store& store, const WriteOptions& token_options) {
+  for (std::uint64_t row = 0; row < 20'000; row += 2) {
+    store.Put(row, SimilarValue(row, 2'000, {.words = 2}));
+    store.Put(row + 1, store.Noise(200), token_options);
+  }
+  store.database->CompactRange().value();
+}
+
+void ExpiredTokens(Store& store) {
+  FillWithTokens(store, {.expire_after = seconds(30)});
+  store.Rest(seconds(30));
+}
+
+void DeletedTokens(Store& store) {
+  FillWithTokens(store, {});
+  for (std::uint64_t row = 1; row < 20'000; row += 2) {
+    store.database->Delete(Key(row)).value();
+  }
+}
+
 void OneHugeValue(Store& store) {
   const std::string value = store.Noise(7 * kMebi);
   for (int i = 0; i < 3; ++i) {
@@ -161,6 +183,8 @@ constexpr auto kWorkloads = std::to_array<Workload>({
     {"LargeCompressibleValues", LargeCompressibleValues},
     {"LargeIncompressibleValues", LargeIncompressibleValues},
     {"MixedLargeValues", MixedLargeValues},
+    {"ExpiredTokens", ExpiredTokens},
+    {"DeletedTokens", DeletedTokens},
     {"OneHugeValue", OneHugeValue},
     {"RangeDeletes", RangeDeletes},
 });

@@ -29,10 +29,7 @@ constexpr std::size_t kRangeTombstonesCounted = 4'096;
 // A table without a sample is tiny or from an earlier release. Its first and last key stand in.
 TableSample LoadSample(const TableFile& table, std::size_t entries_max) {
   const TableProperties& about = table.meta().properties;
-  TableSample sample = table.ReadSample().value_or(TableSample{});
-  while (sample.entries.size() > entries_max) {
-    sample.Halve();
-  }
+  TableSample sample = table.ReadDiskSample(entries_max);
   if (sample.entries.empty()) {
     const std::uint64_t bytes = (about.key_bytes + about.value_bytes) / about.entry_count;
     sample.entries = {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Estimates what compacting each table would gain. Every table stores a sample of its entries,
-// weighted by bytes (sstable/table_sample.h), and one question finds all garbage: which sampled
+// weighted by space (sstable/table_sample.h), and one question finds all garbage: which sampled
 // entries would a compaction drop? Expiry, range tombstones and released snapshots answer it in
 // memory. What a table hides in older ones takes a bounded number of lookups, once.
 // Keys with history are left to HistoryAccountant, which adds to the same accounts.

@@ -70,11 +70,8 @@ HistorySample LoadHistorySample(const TableFile& table, const Retention& retenti
       return *std::move(all);
     }
   }
-  TableSample stored = table.ReadSample().value_or(TableSample{});
-  while (stored.entries.size() >
-         std::max(kVersionsPerTableMin, kVersionsPerStore / tables_in_store)) {
-    stored.Halve();
-  }
+  const TableSample stored =
+      table.ReadDiskSample(std::max(kVersionsPerTableMin, kVersionsPerStore / tables_in_store));
   HistorySample sample{.is_missing = stored.written_at.count() == 0 && stored.entries.empty()};
   for (const SampledEntry& entry : stored.entries) {
     if (retention.Keeps(entry.key)) {

@@ -105,4 +105,14 @@ Result<void> TableFile::Adopt(OpenTable table) const {
   return {};
 }
 
+TableSample TableFile::ReadDiskSample(std::size_t entries_max) const {
+  TableSample sample = ReadSample().value_or(TableSample{});
+  sample.WeighByDiskSpace(static_cast<double>(data_bytes() - meta_.bytes()) /
+                          static_cast<double>(meta_.properties.separated_bytes() + 1));
+  while (sample.entries.size() > entries_max) {
+    sample.Halve();
+  }
+  return sample;
+}
+
 }  // namespace firn

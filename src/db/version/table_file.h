@@ -73,6 +73,8 @@ class TableFile {
   // Like Table::Find. Opens the table if necessary.
   Result<Found> Find(const Lookup& lookup, ReadContext& read_context) const;
   Result<TableSample> ReadSample() const { return directory_->ReadSample(meta_.name); }
+  // Returns at most `entries_max` entries that stand for equal disk space, or none on failure.
+  TableSample ReadDiskSample(std::size_t entries_max) const;
   // Reads the footer, properties, filter and index anew.
   Result<TableSections> ReadSections() const;
   // Appends the chunks that the table references in a blob file.
