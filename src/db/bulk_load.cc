@@ -26,10 +26,12 @@ Result<void> CheckRoomForLoad(const BulkLoadTarget& target) {
 
 class internal::OpenBulkLoad {
  public:
-  OpenBulkLoad(BulkLoadTarget target, Keyspaces::Reference keyspace, SequenceNumber sequence)
+  OpenBulkLoad(BulkLoadTarget target, Keyspaces::Reference keyspace, SequenceNumber sequence,
+               std::shared_ptr<const void> registration)
       : target_(std::move(target)),
         keyspace_(std::move(keyspace)),
         lock_(target_.state.tree.view().Hold().lock),
+        registration_(std::move(registration)),
         tables_(std::in_place, target_.state, sequence) {}
 
   Result<void> Put(std::string_view key, std::string_view value, std::optional<UnixTime> expires) {
@@ -64,6 +66,7 @@ class internal::OpenBulkLoad {
     }
     const Result<void> committed = Commit();
     tables_.reset();
+    registration_.reset();
     lock_.reset();
     return committed;
   }
@@ -80,16 +83,18 @@ class internal::OpenBulkLoad {
   const Keyspaces::Reference keyspace_;
   // The next open of the directory would use the names of this load's files again.
   std::shared_ptr<const FileLock> lock_;
-  std::optional<LoadTables> tables_;  // Empty once the load has ended.
+  std::shared_ptr<const void> registration_;  // In the SnapshotList.
+  std::optional<LoadTables> tables_;          // Empty once the load has ended.
   std::optional<std::string> last_key_;
 };
 
 Result<BulkLoad> StartBulkLoad(BulkLoadTarget target, Keyspaces::Reference keyspace) {
   FIRN_TRY(target.state.CheckOpen());
   FIRN_TRY(CheckRoomForLoad(target));
+  std::shared_ptr<const void> registration = target.state.snapshots.RegisterBulkLoad();
   FIRN_TRY_ASSIGN(const SequenceNumber sequence, target.writes.ReserveSequence());
-  return BulkLoad(
-      std::make_unique<internal::OpenBulkLoad>(std::move(target), std::move(keyspace), sequence));
+  return BulkLoad(std::make_unique<internal::OpenBulkLoad>(std::move(target), std::move(keyspace),
+                                                           sequence, std::move(registration)));
 }
 
 Result<BulkLoad> Database::BeginBulkLoad() {

@@ -14,7 +14,8 @@ firn_test(database_test SHARDS 4
     idle_test.cc keys_only_test.cc keyspaces_test.cc kill_test.cc large_merge_test.cc large_values_test.cc
     memory_budget_test.cc memory_cost_test.cc merge_test.cc model_test.cc overlapped_reads_test.cc
     parallel_files_test.cc quota_test.cc range_deletes_test.cc recorded_options_test.cc
-    reopen_test.cc repair_test.cc retention_test.cc scrub_test.cc side_by_side_test.cc sleep_test.cc
+    reopen_test.cc repair_test.cc retention_test.cc scrub_test.cc shared_sequences_test.cc
+    side_by_side_test.cc sleep_test.cc
     space_test.cc thread_limit_test.cc transact_test.cc transaction_test.cc version_order_test.cc visibility_test.cc
   LINKS firn_archive firn_stores_testing ${ROCKSDB_LIBRARY}
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*

@@ -4,11 +4,11 @@ firn_part(compaction
     compaction_pacer.cc compactor.cc held_outputs.cc history_accountant.cc history_sample.cc job.cc
     job_phrases.cc manual_compaction.cc merge_helper.cc phrase_chooser.cc phrase_probe.cc picker.cc
     plan.cc plan_checks.cc plan_fitter.cc plan_runner.cc run_scan.cc salvage.cc salvager.cc
-    separated_values.cc settling.cc slice_merge.cc slices.cc stack_picker.cc value_sampler.cc
-    version_order.cc write_controller.cc
+    separated_values.cc sequence_sharing.cc settling.cc slice_merge.cc slices.cc stack_picker.cc
+    value_sampler.cc version_order.cc write_controller.cc
   USES db_read db_tree version sstable memtable env format base)
 if(FIRN_TESTS)
   firn_test_sources(db_test
     endless_load_test.cc job_test.cc picker_test.cc plan_checks_test.cc plan_fitter_test.cc
-    plan_test.cc version_filter_test.cc write_controller_test.cc)
+    plan_test.cc sequence_sharing_test.cc version_filter_test.cc write_controller_test.cc)
 endif()

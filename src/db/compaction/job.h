@@ -24,6 +24,7 @@
 #include <string_view>
 
 #include "db/compaction/plan.h"
+#include "db/compaction/sequence_sharing.h"
 #include "db/tree/large_value_memory.h"
 #include "db/version/live_snapshots.h"
 #include "db/version/table_output.h"
@@ -51,6 +52,8 @@ struct CompactionSetup {
   std::string directory;
   std::shared_ptr<const Version> version;  // The version that the plan is based on.
   LiveSnapshots readers;
+  SequenceSharing sharing{};
+  bool leaves_outputs_unsettled = false;  // Even if they are dense.
   // Readahead budget of a slice, shared by its inputs.
   std::size_t read_memory_bytes = 0;
   // An output is cut when its filter builder uses this much memory.

@@ -73,6 +73,7 @@ PlanRunner::PlanRunner(const EngineSetup& setup, Tree& tree, Dependencies uses)
     : setup_(setup),
       tree_(tree),
       uses_(std::move(uses)),
+      last_at_open_(tree.ReadableSequence()),
       fitter_(setup.options.table_bytes),
       blobs_(setup, tree, uses_.reserve),
       chooser_(setup, tree, uses_.memory),
@@ -189,9 +190,12 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
   const UnixTime now = tree_.DroppableUpTo();
   const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
+  const bool needs_sharing = phrases != nullptr && !HasRevisions() && HasSmallRecords(plan);
+  const bool shares_later = needs_sharing && !plan.is_tiered && !TryInstallAtOnce(plan, control);
   TableOutput::Setup output = DenseOutputFor(plan, control, std::move(phrases));
   output.expiry_applied_to = now;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
+  SequenceSharing sharing = SharingFor(plan, *version, readers, needs_sharing);
   CompactionPacer::Rests rests{.works_since = start};
   WriteController::Job report(uses_.controller, plan);
   InstalledParts parts(duplicated_bytes_);
@@ -207,6 +211,8 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
       .directory = setup_.directory,
       .version = std::move(version),
       .readers = readers,
+      .sharing = std::move(sharing),
+      .leaves_outputs_unsettled = shares_later,
       .read_memory_bytes = ReadMemoryBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .relocated_bytes_max = RelocatedBytesMax(),
@@ -246,6 +252,36 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
   FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
   FIRN_TRY(install(std::move(outcome.edit)));
   return outcome.result;
+}
+
+// A replica's store is recognized by its state when a command or a program opens it.
+bool PlanRunner::HasRevisions() const {
+  return setup_.environment.retention || !tree_.version()->applied().state.empty();
+}
+
+// In a part, entries from the upper level keep their sequences. Parts matter only under heavy load
+// or with little space.
+bool PlanRunner::TryInstallAtOnce(CompactionPlan& plan, const JobControl& control) const {
+  if (plan.ReplacedInParts().empty()) {
+    return true;
+  }
+  if ((control.lacks_time && control.lacks_time()) || SpareBytesFor(plan) < plan.input_bytes()) {
+    return false;
+  }
+  plan.kind = PlanKind::kRewrite;
+  return true;
+}
+
+SequenceSharing PlanRunner::SharingFor(const CompactionPlan& plan, const Version& version,
+                                       const LiveSnapshots& readers, bool may_scan) const {
+  if (HasRevisions()) {
+    return {};
+  }
+  return {plan,
+          version,
+          {.sequence_max = std::min(readers.sequences.front(), uses_.snapshots.BeforeBulkLoads()),
+           .last_at_open = last_at_open_,
+           .may_scan = may_scan}};
 }
 
 // Relocated values take their space twice until the job ends. Steps that grow with the store keep

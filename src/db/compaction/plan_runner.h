@@ -96,6 +96,10 @@ class PlanRunner {
   Result<CompactionResult> Rewrite(CompactionPlan plan, const JobControl& control,
                                    std::shared_ptr<JobPhrases> phrases);
   Result<CompactionPlan> MakeRoomFor(CompactionPlan plan);
+  bool HasRevisions() const;
+  bool TryInstallAtOnce(CompactionPlan& plan, const JobControl& control) const;
+  SequenceSharing SharingFor(const CompactionPlan& plan, const Version& version,
+                             const LiveSnapshots& readers, bool may_scan) const;
   std::uint64_t RelocatedBytesMax() const;
   std::function<bool(std::uint64_t)> ValueSpaceFor(const CompactionPlan& plan) const;
   TableOutput::Setup OutputFor(const JobControl& control) const;
@@ -114,6 +118,7 @@ class PlanRunner {
   const EngineSetup& setup_;
   Tree& tree_;
   const Dependencies uses_;
+  const SequenceNumber last_at_open_;
   PlanFitter fitter_;
   BlobCollector blobs_;
   PhraseChooser chooser_;

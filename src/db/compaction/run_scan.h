@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Combines the inputs of a compaction into one stream in entry order. Each level-0 table is one
-// source, as is each sorted level. Tables are released once read. Sequences are unique, so inputs
+// source, as is each sorted level. Tables are released once read. The inputs
 // share no entry unless an earlier compaction was partly installed (job.h). Large values are not
 // loaded, because every source would hold one. Forward only; not thread-safe.
 #pragma once

@@ -431,7 +431,7 @@ class Merger final : public SliceMerge {
   }
 
   // `is_streamed`: the value is not loaded and must be streamed from the input.
-  Result<void> Write(const Entry& entry, bool is_streamed) {
+  Result<void> Write(Entry entry, bool is_streamed) {
     FIRN_TRY_ASSIGN(TableOutput* const output, OutputFor(entry));
     if (is_streamed) {
       return output->AddLarge(entry, current().OpenValue());
@@ -445,18 +445,26 @@ class Merger final : public SliceMerge {
     return values_.AddTo(*output, entry);
   }
 
-  Result<TableOutput*> OutputFor(const Entry& entry) {
+  // Also gives the entry the sequence to write it with.
+  Result<TableOutput*> OutputFor(Entry& entry) {
     if (held_.Holds(entry.sequence)) {
       return held_.OutputFor(entry);
     }
     // A key's versions stay in one table, and no table spans a damaged one.
     const bool passed_damage = held_.TakePassedTarget();
-    if (output_.begun() && entry.key != last_key_ && (EndsBefore(entry.key) || passed_damage)) {
+    const bool is_newest = !output_.begun() || entry.key != last_key_;
+    if (is_newest && entry.kind != Kind::kMerge) {
+      entry.sequence = std::max(entry.sequence, setup_.sharing.SequenceFor(entry.key));
+    }
+    if (output_.begun() && is_newest && (EndsBefore(entry.key) || passed_damage)) {
       FIRN_TRY(FinishOutput());
       FIRN_TRY(InstallPart());
     }
     if (!output_.begun()) {
       FIRN_TRY(output_.Begin(target_level_, expected_entries_, entry.key));
+      if (setup_.leaves_outputs_unsettled) {
+        output_.NoteIncomplete();
+      }
     }
     last_key_.assign(entry.key);
     return &output_;

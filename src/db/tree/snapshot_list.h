@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
@@ -46,6 +47,26 @@ class SnapshotList {
     MutexLock lock(mutex_);
     open_.erase(open_.find(sequence));
     housekeeping_.Wake();
+  }
+
+  // A bulk load joins the tree below later writes, so no older entry may be raised past it (I-C14).
+  // Call this before the load reserves its sequence, and keep the result until the load ends.
+  std::shared_ptr<const void> RegisterBulkLoad() {
+    MutexLock lock(mutex_);
+    std::erase_if(loads_, [](const auto& load) { return load.expired(); });
+    auto before = std::make_shared<const SequenceNumber>(latest());
+    loads_.push_back(before);
+    return before;
+  }
+  // A sequence below those of all unfinished and future bulk loads.
+  SequenceNumber BeforeBulkLoads() const {
+    MutexLock lock(mutex_);
+    for (const auto& load : loads_) {
+      if (const auto before = load.lock()) {
+        return *before;
+      }
+    }
+    return latest();
   }
 
   // Whether any open snapshot is at or above this sequence.
@@ -126,6 +147,7 @@ class SnapshotList {
   Alarm& housekeeping_;
   mutable Mutex mutex_;
   std::multiset<SequenceNumber> open_ FIRN_GUARDED_BY(mutex_);
+  std::vector<std::weak_ptr<const SequenceNumber>> loads_ FIRN_GUARDED_BY(mutex_);  // Ascending.
   Retention retention_ FIRN_GUARDED_BY(mutex_);
 };
 
