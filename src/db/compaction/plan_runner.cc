@@ -190,7 +190,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
   const UnixTime now = tree_.DroppableUpTo();
   const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
-  const bool needs_sharing = phrases != nullptr && !HasRevisions() && HasSmallRecords(plan);
+  const bool needs_sharing = phrases != nullptr && !HasRevisions() && AreSequencesCostly(plan);
   const bool shares_later = needs_sharing && !plan.is_tiered && !TryInstallAtOnce(plan, control);
   TableOutput::Setup output = DenseOutputFor(plan, control, std::move(phrases));
   output.expiry_applied_to = now;

@@ -51,7 +51,7 @@ SequenceNumber LargestSequenceIn(const CompactionPlan& plan) {
 
 }  // namespace
 
-bool HasSmallRecords(const CompactionPlan& plan) {
+bool AreSequencesCostly(const CompactionPlan& plan) {
   std::uint64_t values = 0;
   std::uint64_t bytes = 0;
   for (const CompactionInput& input : plan.inputs) {

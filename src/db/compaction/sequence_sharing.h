@@ -18,7 +18,7 @@
 namespace firn {
 
 // Whether the records are so small that their sequences would be a notable part of dense tables.
-bool HasSmallRecords(const CompactionPlan& plan);
+bool AreSequencesCostly(const CompactionPlan& plan);
 
 // Not thread-safe. Each slice has a copy.
 class SequenceSharing {
