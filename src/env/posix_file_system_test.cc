@@ -164,6 +164,16 @@ TEST_F(PosixFiles, ReadsAreShortOnlyAtTheEnd) {
   EXPECT_EQ(file->Size().value(), 10u);
 }
 
+TEST_F(PosixFiles, AnEmptyRangeStartsNoReadahead) {
+  Put("a", "0123456789");
+  const auto file = files_.OpenReadable(directory_ / "a").value();
+  read_hints = 0;
+  file->WillRead(3, 0);
+  EXPECT_EQ(read_hints, 0);
+  file->WillRead(3, 1);
+  EXPECT_EQ(read_hints, 1);
+}
+
 TEST_F(PosixFiles, TryReadHintsOnlyIfItCannotRead) {
   FIRN_SKIP_IF_PORTABLE("cannot read without waiting");
   Put("a", "0123456789");

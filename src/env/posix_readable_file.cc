@@ -244,7 +244,8 @@ Result<std::uint64_t> PosixReadableFile::NextData(std::uint64_t offset) const {
 }
 
 void PosixReadableFile::WillRead(std::uint64_t offset, std::uint64_t length) const {
-  if (!StartReading()) {
+  // To the kernel, a length of 0 means the whole rest of the file.
+  if (length == 0 || !StartReading()) {
     return;
   }
   const Reading reading(*this);
