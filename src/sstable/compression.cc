@@ -178,7 +178,7 @@ Compressed Compressor::Compress(std::string_view raw, std::span<char> out, const
   const bool is_page = recipe.phrases != nullptr || recipe.may_pack;
   const bool has_rival =
       is_page || (recipe.is_thorough && recipe.compression == Compression::kZstd);
-  if (!has_rival || (first.bytes > 0 && first.bytes <= raw.size() / (is_page ? 4 : 3))) {
+  if (!has_rival || (first.bytes > 0 && first.bytes <= raw.size() / 3)) {
     return first;
   }
   // A page is quicker to read, so LZ4 must be clearly smaller.
