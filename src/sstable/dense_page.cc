@@ -157,12 +157,16 @@ std::size_t PageEncoder::Encode(std::string_view block, const PhraseParser& pars
   if (block.size() - keys.size() > kPageValueBytesMax || codes_at > out.size()) {
     return 0;
   }
-  values_.assign(block.substr(keys.size())).append(kPhraseBytesMax, '\0');
+  text_.assign(block.substr(keys.size())).append(kPhraseBytesMax, '\0');
+  values_.clear();
+  for (std::uint32_t i = 0; i < parsed.count(); ++i) {
+    values_.emplace_back(text_.data() + parsed.ValueOffset(i), parsed.ValueBytes(i));
+  }
+  parser.Parse(values_, phrases_);
   codes_.clear();
   recent_.assign(std::size_t{1} << kRecentBits, 0);
   for (std::uint32_t i = 0; i < parsed.count(); ++i) {
-    parser.Parse({values_.data() + parsed.ValueOffset(i), parsed.ValueBytes(i)}, phrases_);
-    AppendWithRuns(phrases_);
+    AppendWithRuns(phrases_.codes_of(i));
     if (codes_at + codes_.size() * kCodeBytes > out.size()) {
       return 0;
     }

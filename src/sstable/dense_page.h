@@ -55,8 +55,9 @@ class PageEncoder {
  private:
   void AppendWithRuns(std::span<const PhraseCode> phrases);
 
-  std::string values_;
-  std::vector<PhraseCode> phrases_;  // Of one value.
+  std::string text_;
+  std::vector<std::string_view> values_;  // Point into text_.
+  ParsedValues phrases_;
   std::vector<PhraseCode> codes_;
   std::vector<std::uint32_t> recent_;  // By the hash of two codes, their last two positions.
 };

@@ -27,9 +27,10 @@ constexpr std::size_t kPhrasesMax = kPhraseCodesMax - kFirstPhraseCode;
 
 Codes Parse(const PhraseParser& parser, const std::string& text) {
   const std::string padded = text + std::string(kPhraseBytesMax, '\0');
-  Codes codes;
-  parser.Parse({padded.data(), text.size()}, codes);
-  return codes;
+  const std::string_view value(padded.data(), text.size());
+  ParsedValues parsed;
+  parser.Parse({&value, 1}, parsed);
+  return {parsed.codes_of(0).begin(), parsed.codes_of(0).end()};
 }
 
 TEST(PhraseList, SurvivesEncoding) {
@@ -124,6 +125,48 @@ TEST(PhraseParser, DoesNotMatchTheBytesAfterItsText) {
     EXPECT_EQ(Parse(*parser, std::string(length - 1, '\0')), Codes(length - 1, 0));
     EXPECT_EQ(Parse(*parser, std::string(length, '\0')), Codes{256});
   }
+}
+
+// In such text, a parse that starts inside a phrase never meets the true one.
+TEST(PhraseParser, KeepsPhrasesWholeThroughALongRepetition) {
+  for (std::size_t length = 2; length <= kPhraseBytesMax; ++length) {
+    const auto parser = ParserOf(ListOf({std::string(length, 'a')}));
+    EXPECT_EQ(Parse(*parser, std::string(205 * length, 'a')), Codes(205, 256));
+  }
+}
+
+// A full table has hash collisions, and its filter has false positives.
+TEST(PhraseParser, EncodesAdjacentValuesExactlyWithAFullTable) {
+  Random random(5);
+  const std::string text = RandomBytes(random, 300'000, 4);
+  std::vector<std::string> phrases(kPhrasesMax);
+  for (std::string& phrase : phrases) {
+    phrase = text.substr(random.Below(text.size()), random.Below(kPhraseBytesMax + 1));
+  }
+  std::vector<std::string_view> values;
+  for (std::size_t at = 0; at < text.size() - 4000; at += values.back().size()) {
+    values.emplace_back(&text[at], random.Below(values.size() % 2 == 0 ? 4 : 3000));
+  }
+  const auto parser = ParserOf(ListOf(phrases));
+  ParsedValues parsed;
+  parser->Parse(values, parsed);
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    std::string out(values[i].size(), '\0');
+    ASSERT_EQ(parser->table().Decode(parsed.codes_of(i), out), out.size());
+    ASSERT_EQ(out, values[i]);
+  }
+}
+
+TEST(PhraseTrainer, LearnsBothKindsOfAlternatingValues) {
+  Random random(6);
+  const std::vector kinds = {RandomBytes(random, 320, 256), RandomBytes(random, 320, 256)};
+  TrainingText sample;
+  for (std::size_t i = 0; i < 180; ++i) {  // Makes the early rounds parse every fourth value.
+    sample.Add(kinds[i % 2]);
+  }
+  const PhraseParser parser(TrainPhrases(sample, {}).value());
+  EXPECT_LT(Parse(parser, kinds[0]).size(), 20u);
+  EXPECT_LT(Parse(parser, kinds[1]).size(), 20u);
 }
 
 TEST(PhraseTrainer, LearnsTheSamePhrasesFromTheSameSample) {

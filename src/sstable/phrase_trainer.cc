@@ -5,20 +5,24 @@
 #include <array>
 #include <bit>
 #include <numeric>
-#include <tuple>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/random.h"
 #include "env/thread_calls.h"
 #include "sstable/phrase_parser.h"
 
 namespace firn {
 namespace {
 
-// Each round can double the length of phrases. The early ones need little text.
-constexpr std::array<std::size_t, 8> kStrideOfRound = {32, 16, 8, 4, 2, 2, 1, 1};
+// Each round can double the length of phrases. Many rounds on different small parts of the sample
+// yield a better table than a few on all of it, because a phrase must recur in new text to stay.
+constexpr std::array<std::size_t, 9> kStrideOfRound = {128, 64, 64, 32, 32, 16, 16, 5, 1};
 constexpr std::size_t kSubsampleBytesMin = std::size_t{16} << 10;
+constexpr std::size_t kCensusBatchBytes = std::size_t{32} << 10;
+constexpr std::size_t kCensusBatchValues = 256;
 // Random text has a pair for each byte. Beyond this share, a round counts no more.
 constexpr std::size_t kSampleBytesPerPair = 4;
 // A use is worth this much beyond its length, because it replaces at least two codes by one.
@@ -39,69 +43,95 @@ struct Candidate {
   bool is_pair;
 };
 
-Census TakeCensus(const PhraseParser& parser, const TrainingText& sample, std::size_t stride) {
+void CountCodes(std::span<const PhraseCode> codes, std::size_t pairs_max, Census& census) {
+  for (std::size_t at = 0; at < codes.size(); ++at) {
+    ++census.uses[codes[at]];
+    if (at > 0 && census.pairs.size() < pairs_max) {
+      census.pairs.push_back(std::uint32_t{codes[at - 1]} << 16 | codes[at]);
+    }
+  }
+}
+
+// Parses one of every `stride` values. It picks at random, because kinds of values may alternate.
+Census TakeCensus(const PhraseParser& parser, const TrainingText& sample, std::size_t stride,
+                  Random& random) {
   Census census{.uses = std::vector<std::uint32_t>(parser.table().code_count()), .pairs = {}};
   const std::size_t pairs_max = std::max(kSubsampleBytesMin, sample.bytes() / kSampleBytesPerPair);
   census.pairs.reserve(pairs_max);
-  std::vector<PhraseCode> codes;
-  for (std::size_t i = 0; i < sample.count(); i += stride) {
+  std::vector<std::string_view> batch;
+  ParsedValues parsed;
+  for (std::size_t next = 0; next < sample.count();) {
     posix::OfferCpu();
-    parser.Parse(sample.value(i), codes);
-    for (std::size_t at = 0; at < codes.size(); ++at) {
-      ++census.uses[codes[at]];
-      if (at > 0 && census.pairs.size() < pairs_max) {
-        census.pairs.push_back(std::uint32_t{codes[at - 1]} << 16 | codes[at]);
-      }
+    batch.clear();
+    std::size_t bytes = 0;
+    while (next < sample.count() && bytes < kCensusBatchBytes &&
+           batch.size() < kCensusBatchValues) {
+      batch.push_back(sample.value(next + random.Below(std::min(stride, sample.count() - next))));
+      bytes += batch.back().size();
+      next += stride;
+    }
+    parser.Parse(batch, parsed);
+    for (std::size_t i = 0; i < batch.size(); ++i) {
+      CountCodes(parsed.codes_of(i), pairs_max, census);
     }
   }
   return census;
 }
 
-void RadixSort(Pairs& pairs) {
-  constexpr unsigned kDigitBits = 11;
-  constexpr std::uint32_t kDigitMask = (1U << kDigitBits) - 1;
-  Pairs sorted(pairs.size());
-  for (unsigned shift = 0; shift < 32; shift += kDigitBits) {
-    std::array<std::uint32_t, kDigitMask + 1> starts{};
-    for (const std::uint32_t pair : pairs) {
-      ++starts[pair >> shift & kDigitMask];
-    }
-    std::exclusive_scan(starts.begin(), starts.end(), starts.begin(), 0U);
-    for (const std::uint32_t pair : pairs) {
-      sorted[starts[pair >> shift & kDigitMask]++] = pair;
-    }
-    pairs.swap(sorted);
+// A stable counting sort. Each key is below `key_count`.
+template <typename Vector>
+void SortBySmallKey(Vector& items, std::size_t key_count, auto key_of) {
+  std::vector<std::uint32_t> starts(key_count);
+  for (const auto& item : items) {
+    ++starts[key_of(item)];
   }
+  std::exclusive_scan(starts.begin(), starts.end(), starts.begin(), 0U);
+  Vector sorted(items.size());
+  for (const auto& item : items) {
+    sorted[starts[key_of(item)]++] = item;
+  }
+  items.swap(sorted);
 }
 
 // The best first.
 std::vector<Candidate> CandidatesOf(Census census, const PhraseTable& table,
                                     std::uint32_t uses_min) {
   std::vector<Candidate> candidates;
-  const auto offer = [&](std::size_t uses, std::size_t length, Candidate candidate) {
-    if (uses >= uses_min && length <= kPhraseBytesMax) {
+  const auto offer = [&](std::size_t uses, Candidate candidate) {
+    const std::size_t length = table.TextOf(candidate.first).size() +
+                               (candidate.is_pair ? table.TextOf(candidate.second).size() : 0);
+    if (length <= kPhraseBytesMax) {
       candidate.gain = static_cast<std::uint32_t>(uses * (length + kGainPerUse));
       candidates.push_back(candidate);
     }
   };
   for (std::uint32_t code = kFirstPhraseCode; code < table.code_count(); ++code) {
-    offer(census.uses[code], table.TextOf(code).size(),
-          {.gain = 0, .first = static_cast<PhraseCode>(code), .second = 0, .is_pair = false});
-  }
-  RadixSort(census.pairs);
-  for (std::size_t begin = 0, end = 0; begin < census.pairs.size(); begin = end) {
-    const std::uint32_t pair = census.pairs[begin];
-    while (end < census.pairs.size() && census.pairs[end] == pair) {
-      ++end;
+    if (census.uses[code] >= uses_min) {
+      offer(census.uses[code],
+            {.gain = 0, .first = static_cast<PhraseCode>(code), .second = 0, .is_pair = false});
     }
-    const auto first = static_cast<PhraseCode>(pair >> 16);
-    const auto second = static_cast<PhraseCode>(pair);
-    offer(end - begin, table.TextOf(first).size() + table.TextOf(second).size(),
-          {.gain = 0, .first = first, .second = second, .is_pair = true});
   }
-  std::ranges::sort(candidates, {}, [](const Candidate& candidate) {
-    return std::tuple(~candidate.gain, candidate.is_pair, candidate.first, candidate.second);
-  });
+  Pairs& pairs = census.pairs;
+  SortBySmallKey(pairs, table.code_count(), [](std::uint32_t pair) { return pair >> 16; });
+  std::vector<std::uint32_t> uses_after_first(table.code_count());
+  for (std::size_t at = 0, end = 0; at < pairs.size();) {
+    const auto first = static_cast<PhraseCode>(pairs[at] >> 16);
+    for (; end < pairs.size() && pairs[end] >> 16 == first; ++end) {
+      ++uses_after_first[static_cast<PhraseCode>(pairs[end])];
+    }
+    for (; at < end; ++at) {
+      const auto second = static_cast<PhraseCode>(pairs[at]);
+      if (const std::uint32_t uses = std::exchange(uses_after_first[second], 0); uses >= uses_min) {
+        offer(uses, {.gain = 0, .first = first, .second = second, .is_pair = true});
+      }
+    }
+  }
+  constexpr unsigned kDigitBits = 11;
+  for (unsigned shift = 0; shift < 32; shift += kDigitBits) {
+    SortBySmallKey(candidates, 1U << kDigitBits, [shift](const Candidate& candidate) {
+      return (~candidate.gain >> shift) % (1U << kDigitBits);
+    });
+  }
   return candidates;
 }
 
@@ -109,10 +139,11 @@ std::vector<Candidate> CandidatesOf(Census census, const PhraseTable& table,
 PhraseList BestOf(const std::vector<Candidate>& candidates, const PhraseTable& table,
                   std::uint32_t codes_max) {
   PhraseList list{.id = 1, .lengths = {}, .texts = {}};
-  std::string text;
   for (std::size_t i = 0; i < candidates.size() && list.code_count() < codes_max; ++i) {
-    text = table.TextOf(candidates[i].first);
-    list.Add(candidates[i].is_pair ? text.append(table.TextOf(candidates[i].second)) : text);
+    const std::string_view first = table.TextOf(candidates[i].first);
+    const std::string_view second = candidates[i].is_pair ? table.TextOf(candidates[i].second) : "";
+    list.lengths.push_back(static_cast<char>(first.size() + second.size()));
+    list.texts.append(first).append(second);
   }
   return list;
 }
@@ -150,15 +181,16 @@ Result<std::shared_ptr<const PhraseTable>> TrainPhrases(const TrainingText& samp
                                                         const TrainingLimits& limits) {
   FIRN_CHECK(limits.codes_max <= kPhraseCodesMax, limits.codes_max);
   auto table = std::make_shared<const PhraseTable>(PhraseList{.id = 1, .lengths = {}, .texts = {}});
+  Random random(1);
   for (const std::size_t stride : kStrideOfRound) {
     FIRN_TRY(limits.pause ? limits.pause() : Result<void>());
     Census census = TakeCensus(PhraseParser(table), sample,
-                               std::min(stride, sample.bytes() / kSubsampleBytesMin + 1));
+                               std::min(stride, sample.bytes() / kSubsampleBytesMin + 1), random);
     table = std::make_shared<const PhraseTable>(
         BestOf(CandidatesOf(std::move(census), *table, stride > 1 ? 2 : limits.uses_min), *table,
                limits.codes_max));
   }
-  const std::vector<std::uint32_t> uses = TakeCensus(PhraseParser(table), sample, 1).uses;
+  const std::vector<std::uint32_t> uses = TakeCensus(PhraseParser(table), sample, 1, random).uses;
   return std::make_shared<const PhraseTable>(UsedPhrases(*table, uses, limits.uses_min));
 }
 
