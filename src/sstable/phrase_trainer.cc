@@ -19,7 +19,11 @@ namespace {
 
 // Each round can double the length of phrases. Many rounds on different small parts of the sample
 // yield a better table than a few on all of it, because a phrase must recur in new text to stay.
-constexpr std::array<std::size_t, 9> kStrideOfRound = {128, 64, 64, 32, 32, 16, 16, 5, 1};
+constexpr std::array<std::size_t, 8> kStrideOfRound = {128, 64, 64, 32, 32, 16, 16, 5};
+// Rare phrases grow only in rounds on the whole sample. Those repeat until the pairs that could
+// still be joined have at most this share of the phrases' gain.
+constexpr double kConvergedPairGainShare = 0.3;
+constexpr std::size_t kFullRoundsMax = 8;
 constexpr std::size_t kSubsampleBytesMin = std::size_t{16} << 10;
 constexpr std::size_t kCensusBatchBytes = std::size_t{32} << 10;
 constexpr std::size_t kCensusBatchValues = 256;
@@ -34,6 +38,11 @@ using Pairs = std::vector<std::uint32_t, block_memory::Allocator<std::uint32_t>>
 struct Census {
   std::vector<std::uint32_t> uses;  // By code.
   Pairs pairs;
+};
+
+struct UsesMin {
+  std::uint32_t phrase;  // To stay in the table.
+  std::uint32_t pair;    // To become a phrase.
 };
 
 struct Candidate {
@@ -93,9 +102,8 @@ void SortBySmallKey(Vector& items, std::size_t key_count, auto key_of) {
   items.swap(sorted);
 }
 
-// The best first.
-std::vector<Candidate> CandidatesOf(Census census, const PhraseTable& table,
-                                    std::uint32_t uses_min) {
+// The best first. Reorders the pairs of the census.
+std::vector<Candidate> CandidatesOf(Census& census, const PhraseTable& table, UsesMin uses_min) {
   std::vector<Candidate> candidates;
   const auto offer = [&](std::size_t uses, Candidate candidate) {
     const std::size_t length = table.TextOf(candidate.first).size() +
@@ -106,7 +114,7 @@ std::vector<Candidate> CandidatesOf(Census census, const PhraseTable& table,
     }
   };
   for (std::uint32_t code = kFirstPhraseCode; code < table.code_count(); ++code) {
-    if (census.uses[code] >= uses_min) {
+    if (census.uses[code] >= uses_min.phrase) {
       offer(census.uses[code],
             {.gain = 0, .first = static_cast<PhraseCode>(code), .second = 0, .is_pair = false});
     }
@@ -121,7 +129,8 @@ std::vector<Candidate> CandidatesOf(Census census, const PhraseTable& table,
     }
     for (; at < end; ++at) {
       const auto second = static_cast<PhraseCode>(pairs[at]);
-      if (const std::uint32_t uses = std::exchange(uses_after_first[second], 0); uses >= uses_min) {
+      if (const std::uint32_t uses = std::exchange(uses_after_first[second], 0);
+          uses >= uses_min.pair) {
         offer(uses, {.gain = 0, .first = first, .second = second, .is_pair = true});
       }
     }
@@ -133,6 +142,15 @@ std::vector<Candidate> CandidatesOf(Census census, const PhraseTable& table,
     });
   }
   return candidates;
+}
+
+bool HasConverged(const std::vector<Candidate>& candidates) {
+  double pair_gain = 0;
+  double phrase_gain = 0;
+  for (const Candidate& candidate : candidates) {
+    (candidate.is_pair ? pair_gain : phrase_gain) += candidate.gain;
+  }
+  return pair_gain <= kConvergedPairGainShare * phrase_gain;
 }
 
 // Two pairs may have the same text. The copy is never used, and the next round drops it.
@@ -187,11 +205,18 @@ Result<std::shared_ptr<const PhraseTable>> TrainPhrases(const TrainingText& samp
     Census census = TakeCensus(PhraseParser(table), sample,
                                std::min(stride, sample.bytes() / kSubsampleBytesMin + 1), random);
     table = std::make_shared<const PhraseTable>(
-        BestOf(CandidatesOf(std::move(census), *table, stride > 1 ? 2 : limits.uses_min), *table,
-               limits.codes_max));
+        BestOf(CandidatesOf(census, *table, {.phrase = 1, .pair = 2}), *table, limits.codes_max));
   }
-  const std::vector<std::uint32_t> uses = TakeCensus(PhraseParser(table), sample, 1, random).uses;
-  return std::make_shared<const PhraseTable>(UsedPhrases(*table, uses, limits.uses_min));
+  for (std::size_t round = 0;; ++round) {
+    FIRN_TRY(limits.pause ? limits.pause() : Result<void>());
+    Census census = TakeCensus(PhraseParser(table), sample, 1, random);
+    const std::vector<Candidate> candidates =
+        CandidatesOf(census, *table, {.phrase = limits.uses_min, .pair = limits.uses_min});
+    if (round == kFullRoundsMax || (round > 0 && HasConverged(candidates))) {
+      return std::make_shared<const PhraseTable>(UsedPhrases(*table, census.uses, limits.uses_min));
+    }
+    table = std::make_shared<const PhraseTable>(BestOf(candidates, *table, limits.codes_max));
+  }
 }
 
 }  // namespace firn

@@ -616,7 +616,7 @@ TEST_F(Dense, KeepsPhrasesWithinAnEighthOfTheBudget) {
   }
   database_.CompactRange().value();  // Or each compaction would include all earlier keyspaces.
   for (std::uint64_t shape = 0; shape < kKeyspaces; ++shape) {
-    LoadKeyspace(std::to_string(shape), {.bytes = 600'000, .shape = {shape, 100}});
+    LoadKeyspace(std::to_string(shape), {.bytes = 600'000, .shape = {shape, 160}});
     database_.Flush().value();
     database_.Keyspace(std::to_string(shape)).value().CompactRange().value();
   }
