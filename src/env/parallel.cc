@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "env/parallel.h"
 
+#include <atomic>
+#include <chrono>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/mutex.h"
@@ -91,6 +94,35 @@ Result<void> ForEachInParallel(Scheduler& scheduler, const CurrentWork& work, st
 Result<void> ForEachInParallel(Scheduler& scheduler, Lane::Work work, std::size_t count,
                                const std::function<Result<void>(std::size_t index)>& run) {
   return ForEachInParallel(scheduler, [work] { return work; }, count, run, {});
+}
+
+Result<void> HandOver(Scheduler& scheduler, Lane lane, const std::function<Result<void>()>& run) {
+  constexpr std::chrono::milliseconds kStartTimeout{100};
+  struct Call {
+    std::atomic<bool> is_taken{false};
+    Mutex mutex;
+    ConditionVariable ended;
+    std::optional<Result<void>> result;  // Requires the mutex.
+  };
+  const auto call = std::make_shared<Call>();
+  const auto run_once = [call, &run] {
+    if (!call->is_taken.exchange(true)) {
+      Result<void> result = run();
+      MutexLock lock(call->mutex);
+      call->result = std::move(result);
+      call->ended.NotifyOne();
+    }
+  };
+  const auto has_ended = [&call] { return call->result.has_value(); };
+  scheduler.Submit(lane, run_once);
+  {
+    MutexLock lock(call->mutex);
+    scheduler.WaitFor(call->mutex, call->ended, kStartTimeout, has_ended);
+  }
+  run_once();
+  MutexLock lock(call->mutex);
+  scheduler.Wait(call->mutex, call->ended, has_ended);
+  return *std::move(call->result);
 }
 
 }  // namespace firn

@@ -26,4 +26,8 @@ Result<void> ForEachInParallel(Scheduler& scheduler, const CurrentWork& work, st
                                const std::function<Result<void>(std::size_t index)>& run,
                                const HelperGate& gate);
 
+// Calls `run` on a thread of `lane` and waits for it, because a thread cannot raise its own
+// priority. If the lane does not start it soon, the caller runs it.
+Result<void> HandOver(Scheduler& scheduler, Lane lane, const std::function<Result<void>()>& run);
+
 }  // namespace firn

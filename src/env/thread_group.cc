@@ -20,6 +20,7 @@ constexpr std::chrono::seconds kIdleThreadLifetime{10};
 
 // A new thread inherits the priority, and cannot raise it.
 thread_local bool is_low_priority_thread = false;
+thread_local bool is_overdue_thread = false;
 // The group that replaces this thread in a RemoteWait. Null during one.
 thread_local ThreadGroup* replacing_group = nullptr;
 
@@ -134,6 +135,8 @@ bool ThreadGroup::AddMissingThreads() {
   return has_shortage_;
 }
 
+bool IsOverdueThread() { return is_overdue_thread; }
+
 RemoteWait::RemoteWait() : group_(std::exchange(replacing_group, nullptr)) {
   if (group_ != nullptr) {
     group_->NoteRemoteWait(true);
@@ -234,7 +237,8 @@ void ThreadGroup::Serve(Threads::iterator self) {
   if (is_low_priority_thread) {
     posix::LowerPriorityOfThisThread();
   }
-  if (is_low_priority_thread || work() == Lane::Work::kOverdue) {
+  is_overdue_thread = work() == Lane::Work::kOverdue;
+  if (is_low_priority_thread || is_overdue_thread) {
     posix::UseShortSlices();
   }
   Threads earlier;

@@ -125,4 +125,7 @@ class ThreadGroup {
   bool is_stopping_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
+// Whether the caller is a thread of a group for Lane::Work::kOverdue.
+bool IsOverdueThread();
+
 }  // namespace firn

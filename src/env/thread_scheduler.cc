@@ -194,11 +194,12 @@ std::size_t ThreadPool::LoadOf(Lane::Work work) const {
 }
 
 // Work that someone waits for displaces background work, but leaves a CPU to the program, whose
-// threads have the same priority.
+// threads have the same priority. Overdue work displaces it too: it may only be waiting in
+// HandOver.
 bool ThreadPool::HasRoomForOffers(Lane::Work work, std::size_t more) const {
   const std::size_t program = work == Lane::Work::kUrgent ? 0 : 1;
-  const std::size_t others =
-      IsAwaited(work) ? program : LoadOf(Lane::Work::kBackground) + LoadOf(Lane::Work::kOverdue);
+  const std::size_t background = HasLowPriority(work) ? LoadOf(Lane::Work::kBackground) : 0;
+  const std::size_t others = IsAwaited(work) ? program : background + LoadOf(Lane::Work::kOverdue);
   return LoadOf(Lane::Work::kLong) + others + more <= threads_max_;
 }
 
