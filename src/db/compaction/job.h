@@ -76,8 +76,10 @@ struct CompactionSetup {
   std::size_t slices_max = 1;
   HelperGate helpers{};
 
-  // These two may be called by several threads at once.
+  // These may be called by several threads at once.
 
+  // Once this is true at a pause, the slice continues on a thread of kOverdueLane. May be null.
+  std::function<bool()> needs_priority{};
   // Called after each output, and about every thousand entries or megabyte of separated values.
   // An error aborts the job.
   std::function<Result<void>(const CompactionProgress& since_last_call)> pause;

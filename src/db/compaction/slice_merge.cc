@@ -20,7 +20,9 @@
 #include "db/compaction/plan.h"
 #include "db/compaction/run_scan.h"
 #include "db/compaction/version_filter.h"
+#include "db/tree/lanes.h"
 #include "db/tree/large_value_memory.h"
+#include "env/parallel.h"
 #include "firn/result.h"
 #include "format/blob_reference.h"
 #include "format/entry.h"
@@ -225,6 +227,7 @@ class Merger final : public SliceMerge {
 
  private:
   RunScan& current() { return sources_[tournament_.winner()]; }
+  bool has_entry() { return !sources_.empty() && current().valid(); }
 
   std::uint64_t bytes_read() const {
     std::uint64_t bytes = values_.bytes_read();
@@ -245,12 +248,9 @@ class Merger final : public SliceMerge {
                          .bytes_written = reported_.bytes_written - before.bytes_written});
   }
 
-  Result<void> MergeAll() {
-    for (RunScan& source : sources_) {
-      FIRN_TRY(source.OpenNext());
-    }
-    tournament_.Rebuild();
-    for (std::uint64_t count = 1; !sources_.empty() && current().valid(); ++count) {
+  // Ends with the inputs, or at a pause at which `stops` is set and true.
+  Result<void> MergeUntil(const std::function<bool()>& stops) {
+    for (std::uint64_t count = 1; has_entry(); ++count) {
       FIRN_TRY(Take(current().entry()));
       if (loan_.is_held()) [[unlikely]] {
         std::string().swap(value_);
@@ -261,7 +261,23 @@ class Merger final : public SliceMerge {
       if (count % kEntriesBetweenPauses == 0 ||
           values_.bytes_read() >= values_read_at_pause_ + kValueBytesBetweenPauses) {
         FIRN_TRY(Pause());
+        if (stops && stops()) {
+          break;
+        }
       }
+    }
+    return {};
+  }
+
+  Result<void> MergeAll() {
+    for (RunScan& source : sources_) {
+      FIRN_TRY(source.OpenNext());
+    }
+    tournament_.Rebuild();
+    FIRN_TRY(MergeUntil(setup_.needs_priority));
+    if (has_entry()) {
+      FIRN_TRY(HandOver(*setup_.output.help.scheduler, kOverdueLane,
+                        [this] { return MergeUntil(nullptr); }));
     }
     if (merge_helper_.has_pending()) {
       FIRN_TRY(FinishMerge());
