@@ -73,6 +73,10 @@ bool Keyspaces::BindAll() {
     if (row && *row && merges_ != nullptr) {
       merges_->BindKeyspace((*row)->number, name);
     }
+    if (row && *row && state_.setup.options.callbacks.filter) {
+      MutexLock lock(names_mutex_);
+      names_[(*row)->number] = name;  // The compactions of Close can no longer read it.
+    }
     if (row && *row && (*row)->compression) {
       codecs_.Set((*row)->number, *(*row)->compression);
     }
