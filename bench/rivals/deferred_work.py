@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tells from a Firn node's metrics how soon it may start background work, although it is idle."""
 
-# LoadMeter's kQuietTime and IdleFlusher's kLongRest, plus two of the Housekeeper's ticks.
+# WriteRate's kShortWindow, without and with IdleFlusher's kLongRest, plus a tick and a margin.
 COMPACTION_DELAY_SECONDS = 0.45
 FLUSH_DELAY_SECONDS = 2.2
 FLUSH_BYTES_MIN = 3 << 20  # IdleFlusher's kAllowedBytes, less a margin for its overhead.

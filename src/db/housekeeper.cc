@@ -17,7 +17,7 @@ void Housekeeper::Start() {
   if (options.resources != nullptr) {
     options.resources->shared().Join(*state_.memory, options.memtable_bytes);
   }
-  load_.Start(state_.setup.Now());
+  rate_.Start(state_.setup.Now());
   ticker_.Start(kInterval);
 }
 
@@ -52,8 +52,7 @@ std::chrono::nanoseconds Housekeeper::Tick() {
 
   const std::chrono::nanoseconds now = state_.setup.Now();
   due = MustKeepTicking() ? now : std::min(due, uses_.reserve.NextUpdate());
-  has_slept_ = due > now + kInterval;
-  if (has_slept_) {
+  if (due > now + kInterval) {
     uses_.reserve.MarkStale();
   }
   return due;
@@ -97,25 +96,24 @@ std::chrono::nanoseconds Housekeeper::CollectRetired() {
 
 std::chrono::nanoseconds Housekeeper::FollowLoad() {
   const std::chrono::nanoseconds now = state_.setup.Now();
-  const bool was_at_rest = load_.is_at_rest();
-  const bool was_silent = load_.is_silent();
-  if (has_slept_) {
-    load_.SkipTo(now - kInterval);
-  }
-  load_.Observe(now, uses_.write_counters.writes.load(std::memory_order_relaxed),
+  const bool was_idle = rate_.is_idle();
+  const bool was_silent = rate_.is_silent();
+  rate_.Observe(now, uses_.write_counters.writes.load(std::memory_order_relaxed),
                 uses_.write_counters.user_bytes.load(std::memory_order_relaxed),
                 uses_.controller.under_pressure());
   // Also retries compactions that ran out of space.
-  std::chrono::nanoseconds due = uses_.compactor.Tick(load_.is_at_rest());
-  is_at_rest_ = load_.is_at_rest();
-  if ((load_.is_at_rest() && !was_at_rest) || (load_.is_silent() && !was_silent)) {
+  std::chrono::nanoseconds due = uses_.compactor.Tick(rate_);
+  is_idle_ = rate_.is_idle();
+  if ((rate_.is_idle() && !was_idle) || (rate_.is_silent() && !was_silent)) {
     state_.memory->ReleaseSpareMemory();
     ReleaseSpareSegments();
   }
-  if (load_.is_at_rest()) {
-    due = std::min(due, idle_flusher_.FlushIfDue(load_.time_since_load()));
+  if (rate_.is_idle()) {
+    due = std::min(due, idle_flusher_.FlushIfDue(now - rate_.idle_at()));
+  } else {
+    due = std::min(due, rate_.idle_at());
   }
-  return load_.is_silent() ? due : now;
+  return rate_.is_silent() ? due : now;
 }
 
 void Housekeeper::RefreshReserve() {
@@ -140,17 +138,17 @@ void Housekeeper::UpdateReserve() {
   const bool is_working = !view->frozen_newest_first.empty() || uses_.compactor.is_running();
   uses_.reserve.Update(ContentsOf(*view), is_working && uses_.reserve.is_nearly_full()
                                               ? Files::kKeep
-                                          : is_at_rest_ ? Files::kResize
-                                                        : Files::kGrow);
+                                          : is_idle_ ? Files::kResize
+                                                     : Files::kGrow);
 }
 
 std::chrono::nanoseconds Housekeeper::FlushDeletes() {
   // While puts are refused, deletes that never pause must free space too.
   constexpr std::chrono::seconds kDelayMax{1};
   const std::chrono::nanoseconds now = state_.setup.Now();
-  const bool has_waited = load_.is_silent() || (uses_.reserve.room_bytes() == 0 &&
+  const bool has_waited = rate_.is_silent() || (uses_.reserve.room_bytes() == 0 &&
                                                 now - deletes_flushed_at_ >= kDelayMax);
-  const bool history_trimmed = load_.is_silent() && history_trimmed_.exchange(false);
+  const bool history_trimmed = rate_.is_silent() && history_trimmed_.exchange(false);
   if (!history_trimmed && !uses_.compactor.IsFlushOfDeletesDue(*state_.view(), has_waited)) {
     return Alarm::kNever;
   }

@@ -13,8 +13,8 @@
 #include <memory>
 
 #include "db/compaction/compactor.h"
-#include "db/compaction/load_meter.h"
 #include "db/compaction/write_controller.h"
+#include "db/compaction/write_rate.h"
 #include "db/health_reporter.h"
 #include "db/idle_flusher.h"
 #include "db/tree/counters.h"
@@ -78,11 +78,10 @@ class Housekeeper {
                     [this] { return Tick(); }};
   RepeatingTask preparer_{state_.setup.scheduler(), kPrepareLane, [this] { PrepareMemory(); }};
   std::atomic<bool> history_trimmed_{false};
-  std::atomic<bool> is_at_rest_{false};
+  std::atomic<bool> is_idle_{false};
 
   // Used only by Tick.
-  LoadMeter load_;
-  bool has_slept_ = false;
+  WriteRate rate_;
   std::weak_ptr<void> retired_marker_;
   std::chrono::nanoseconds deletes_flushed_at_{0};
   IdleFlusher idle_flusher_{state_, uses_.writes};

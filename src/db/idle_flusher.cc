@@ -12,8 +12,9 @@
 namespace firn {
 
 std::chrono::nanoseconds IdleFlusher::FlushIfDue(std::chrono::nanoseconds rested) {
-  // The pauses between bursts of writes must not cost a table each.
-  constexpr std::chrono::seconds kLongRest{2};
+  // The first pauses between batches, which WriteRate does not span yet, must not cost a table
+  // each.
+  constexpr std::chrono::milliseconds kLongRest{1700};
   const EngineSetup& setup = state_.setup;
   const std::shared_ptr<const View> view = state_.view();
   if (!setup.live->compact_when_idle || !view->frozen_newest_first.empty() ||

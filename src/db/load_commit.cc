@@ -68,7 +68,8 @@ class LoadCommit {
 
   Result<void> Run() {
     if (!keeps_changes()) {
-      FIRN_TRY(WithoutCompactions([this] { return IngestAtOwnSequence(); }));
+      FIRN_TRY(target_.compactor.RunIngestion(Range(), BatchBytes(),
+                                              [this] { return IngestAtOwnSequence(); }));
     }
     if (is_installed_) {
       return {};
@@ -82,8 +83,10 @@ class LoadCommit {
       memory.TakeBack(bytes);
       return written;
     }
-    FIRN_TRY(WithoutCompactions(
-        [this] { return IngestPaused([this](SequenceNumber last) { return MoveAbove(last); }); }));
+    // The rows of the change log may still widen the range.
+    FIRN_TRY(target_.compactor.RunIngestion(std::nullopt, BatchBytes(), [this] {
+      return IngestPaused([this](SequenceNumber last) { return MoveAbove(last); });
+    }));
     FIRN_CHECK(is_installed_);  // Nothing is newer than the load.
     return {};
   }
@@ -91,12 +94,14 @@ class LoadCommit {
  private:
   bool keeps_changes() const { return state_.setup.options.change_retention().count() > 0; }
 
-  Result<void> WithoutCompactions(const std::function<Result<void>()>& action) const {
-    FIRN_TRY(target_.compactor.Run([&action]() -> Result<std::optional<CompactionPlan>> {
-      FIRN_TRY(action());
-      return std::optional<CompactionPlan>();
-    }));
-    return {};
+  KeyRange Range() const {
+    KeyRange range;
+    for (const TableMeta& table : tables_.files()) {
+      if (!table.name.is_blob_file()) {
+        range.Extend(table);
+      }
+    }
+    return range;
   }
 
   // Flushes first, because older memtable entries would shadow the load. An archive restores by
@@ -125,12 +130,7 @@ class LoadCommit {
 
   // Returns nullopt if the tables cannot be ingested at their sequence.
   std::optional<TreeChange> PlanChange() const {
-    KeyRange range;
-    for (const TableMeta& table : tables_.files()) {
-      if (!table.name.is_blob_file()) {
-        range.Extend(table);
-      }
-    }
+    const KeyRange range = Range();
     const SequenceNumber sequence = tables_.sequence();
     const std::shared_ptr<const Version> version = state_.tree.version();
     const std::optional<int> level = LevelFor(*version, range, sequence);

@@ -441,7 +441,6 @@ class Opener {
   // Every open starts a segment, and segments that never fill would accumulate. So release empty
   // ones immediately, and flush once several small ones have piled up.
   Result<void> StartManifest() {
-    constexpr std::size_t kSegmentsMax = 6;
     const std::size_t segments = NeededSegments().size();
     if (active_->empty() && frozen_.empty() && (SkipAppliedRangeDeletes() || segments > 0)) {
       VersionEdit edit;
@@ -449,7 +448,7 @@ class Opener {
       edit.last_sequence = last_sequence_;  // Includes writes that had no effect.
       return versions_->StartManifestFrom(edit);
     }
-    if (segments >= kSegmentsMax && !active_->empty()) {
+    if (segments >= kUnflushedSegmentsMax && !active_->empty()) {
       Freeze();
       frozen_.front().next_wal = first_new_segment_;
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/primary_engine.h"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -75,6 +76,9 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
                     .text = std::string(kWarningPrefix) + recovered.lost_writes->context +
                             " unless the archive has them"});
   }
+  const UnflushedLog replayed{.segments = recovered.log.earlier_segments.size(),
+                              .bytes = UnflushedBytes(*state_.view()),
+                              .entries = ContentsOf(*state_.view()).unflushed_entries};
   std::unique_ptr<Log> log;
   if (state_.setup.options.wal && !read_only) {
     recovered.log.durable_manifest = [this] { return state_.tree.durable_position(); };
@@ -125,7 +129,12 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
     state_.background_error.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
     return {};
   }
+  catch_up_.emplace(*state_.tree.version(), state_.setup.limits, recovered.last_sequence);
+  started_at_ = state_.setup.Now();
   StartBackgroundWork();
+  if (!recovered.was_log_closed) {
+    CatchUpAfterExits(replayed);
+  }
   // A full disk must not prevent opening: deletes free space.
   if (Result<void> stored =
           PersistChangeLog(recovered.stored_change_retention, recovered.has_skipped_sequences);
@@ -159,6 +168,48 @@ void PrimaryEngine::StartBackgroundWork() {
   flusher_.Schedule();
   compactor_.Schedule();
   writes_.StartPeriodicSync();
+}
+
+// A replica is no brief program, and neither Open nor Close may depend on an object store.
+bool PrimaryEngine::MayCatchUp() const {
+  return state_.setup.live->auto_compaction && !state_.setup.options.in_memory &&
+         !state_.setup.environment.retention && !has_cold_tables() &&
+         !state_.background_error.stopped();
+}
+
+// Does the work of runs that have exited without Close. Recovery from a single crash should not
+// wait for that. Segments grow as a run writes, so many small ones stem from several runs.
+void PrimaryEngine::CatchUpAfterExits(const UnflushedLog& log) {
+  constexpr std::uint64_t kSmallSegmentBytes = 3 << 20;
+  constexpr double kNeglectedFullness = 3;
+  const auto is_level0_neglected = [this] {
+    const std::shared_ptr<const Version> version = state_.tree.version();
+    return Fullness(*version, 0, state_.setup.limits.For(*version)) >= kNeglectedFullness;
+  };
+  const bool has_many_runs =
+      log.segments >= kUnflushedSegmentsMax && log.bytes < log.segments * kSmallSegmentBytes;
+  if (!MayCatchUp() || !(has_many_runs || is_level0_neglected())) {
+    return;
+  }
+  flusher_.AwaitRunning();
+  const SequenceNumber last = LatestSequence();
+  CatchUp catch_up(*state_.tree.version(), state_.setup.limits,
+                   {last.value - std::min(last.value, log.entries)});
+  if (catch_up.Earn(log.bytes, last)) {
+    keyspaces().Load();  // Compactions need their codecs and merge operators.
+    compactor_.RunCatchUp(catch_up);
+    compactor_.Schedule();
+  }
+}
+
+// A longer run has had the time for the work that it found.
+void PrimaryEngine::CatchUpBeforeClosing() {
+  constexpr std::chrono::minutes kBriefRunMax{2};
+  const std::uint64_t bytes = write_counters_.user_bytes + compactor_.ingested_bytes();
+  if (catch_up_ && bytes > 0 && MayCatchUp() && state_.setup.Now() - started_at_ < kBriefRunMax &&
+      catch_up_->Earn(bytes, LatestSequence())) {
+    compactor_.RunCatchUp(*catch_up_);
+  }
 }
 
 void PrimaryEngine::AfterInstall(const TreeChange& change) {
@@ -220,6 +271,7 @@ void PrimaryEngine::FollowReplica(const AppliedPoint& applied) {
 }
 
 Result<void> PrimaryEngine::Stop() {
+  CatchUpBeforeClosing();
   compactor_.RequestCancel();
   housekeeper_.Stop();
   scrubber_.Stop();

@@ -39,6 +39,9 @@
 
 namespace firn {
 
+// An open that finds this many log segments flushes their writes.
+inline constexpr std::size_t kUnflushedSegmentsMax = 6;
+
 // What opening has found, besides the tree.
 struct Recovered {
   SequenceNumber last_sequence;
@@ -107,7 +110,17 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   Result<void> CheckWritable() const override { return state_.background_error.CheckWritable(); }
   void NoteDamagedTable(TableNumber table, const Error& error) override;
 
+  // What an open has replayed.
+  struct UnflushedLog {
+    std::size_t segments;
+    std::uint64_t bytes;
+    std::uint64_t entries;
+  };
+
   void StartBackgroundWork();
+  bool MayCatchUp() const;
+  void CatchUpAfterExits(const UnflushedLog& log);
+  void CatchUpBeforeClosing();
   Result<void> PersistChangeLog(std::chrono::seconds stored_retention, bool has_skipped);
   // Runs after every change to the tree, on the same thread and before the next change.
   void AfterInstall(const TreeChange& change);
@@ -125,6 +138,8 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   EventLog events_{state_.setup};
   Flusher flusher_;
   Compactor compactor_;
+  std::optional<CatchUp> catch_up_;  // For Close.
+  std::chrono::nanoseconds started_at_{0};
   WritePath writes_;
   HealthReporter health_;
   Scrubber scrubber_{state_.setup, state_.tree, state_.memory->cache()};

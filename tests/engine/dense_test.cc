@@ -697,9 +697,9 @@ TEST_F(Dense, FilesSettleUnderASteadyLoadOnceTheyHaveLastedAMinute) {
   options_.level0_tables_max = 1;  // Moves the table down as it is.
   Open();
   Load({});
-  RunUnderLoad(55s, 300 << 10);
+  RunUnderLoad(55s, 512 << 10);
   EXPECT_EQ(Count(HasPages), 0u);
-  RunUnderLoad(70s, 300 << 10);
+  RunUnderLoad(10s, 512 << 10);
   EXPECT_EQ(Count(HasPages), 1u);
   ExpectContent();
 }

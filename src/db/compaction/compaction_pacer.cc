@@ -30,8 +30,12 @@ Result<void> CompactionPacer::CheckMayContinue() const {
   return background_error_.CheckWritable();
 }
 
+std::uint64_t CompactionPacer::CurrentRate() const {
+  return is_unlimited_ ? 0 : setup_.live->background_bytes_per_second.load();
+}
+
 void CompactionPacer::Charge(std::uint64_t bytes) {
-  const std::uint64_t rate = setup_.live->background_bytes_per_second;
+  const std::uint64_t rate = CurrentRate();
   if (rate == 0) {
     return;
   }
@@ -44,8 +48,7 @@ void CompactionPacer::Charge(std::uint64_t bytes) {
     paid_until_ = is_new_rate ? now : std::max(paid_until_, now - kCreditMax);
     due = paid_until_ += std::chrono::duration_cast<std::chrono::nanoseconds>(cost);
   }
-  while (setup_.Now() < due && !is_cancelled() &&
-         setup_.live->background_bytes_per_second == rate) {
+  while (setup_.Now() < due && !is_cancelled() && CurrentRate() == rate) {
     setup_.scheduler().Pause(kSleepStep);
   }
 }

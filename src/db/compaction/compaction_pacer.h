@@ -23,6 +23,8 @@ class CompactionPacer {
 
   // Ends all sleeps, now and later.
   void Cancel() { is_cancelled_.store(true, std::memory_order_relaxed); }
+  // Lifts the rate limit while Open or Close waits for the jobs.
+  void set_unlimited(bool is_unlimited) { is_unlimited_ = is_unlimited; }
 
   // Sleeps until Options::background_bytes_per_second allows for bytes that were just written.
   // An error means that the job must end.
@@ -39,11 +41,13 @@ class CompactionPacer {
 
  private:
   bool is_cancelled() const { return is_cancelled_.load(std::memory_order_relaxed); }
+  std::uint64_t CurrentRate() const;
   void Charge(std::uint64_t bytes);
 
   const EngineSetup& setup_;
   const BackgroundError& background_error_;
   std::atomic<bool> is_cancelled_{false};
+  std::atomic<bool> is_unlimited_{false};
   Mutex mutex_;  // Also guards Rests.
   std::uint64_t rate_ FIRN_GUARDED_BY(mutex_) = 0;
   std::chrono::nanoseconds paid_until_ FIRN_GUARDED_BY(mutex_){0};

@@ -14,14 +14,21 @@
 #include "base/strong_id.h"
 #include "db/compaction/manual_compaction.h"
 #include "db/compaction/picker.h"
+#include "db/compaction/settling.h"
 #include "db/tree/lanes.h"
 #include "db/tree/view.h"
+#include "env/thread_group.h"
 
 namespace firn {
 namespace {
 
 double Level0Fullness(const Version& version, const LevelLimits& limits) {
   return Fullness(version, 0, limits.For(version));
+}
+
+bool IsInGap(const KeyRange& range, const PlanBounds& job, const Version& version) {
+  return job.ConflictsWith({job.level, job.level, range}) &&
+         OverlapIn(version, job.level, range).empty();
 }
 
 }  // namespace
@@ -52,8 +59,8 @@ void Compactor::Schedule() {
   setup_.housekeeping->Wake();
 }
 
-// At low priority, compactions get a tenth of the CPU time of each other busy thread. A running job
-// keeps its priority, so waiting until the disk is full would be too late.
+// At low priority, compactions get a tenth of the CPU time of each other busy thread. Waiting until
+// the disk is full would be too late.
 void Compactor::ChooseLane() {
   constexpr double kOverdueFullness = 1.5;
   is_overdue_ = uses_.reserve.is_nearly_full() ||
@@ -91,40 +98,41 @@ void Compactor::AwaitTasks() {
                           [this]() FIRN_REQUIRES(mutex_) { return deep_tasks_ == 0; });
 }
 
-std::chrono::nanoseconds Compactor::Tick(bool is_at_rest) {
+std::chrono::nanoseconds Compactor::Tick(const WriteRate& rate) {
   const std::chrono::nanoseconds now = setup_.Now();
   FlushIfThatReleasesHistory();
   const AccountingFacts facts = CurrentFacts();
   const std::shared_ptr<const View> view = tree_.view().Get();
   MutexLock lock(mutex_);
-  const bool was_overdrawn = budget_.is_overdrawn();
-  budget_.Earn(setup_.Now(), uses_.counters.user_bytes.load(std::memory_order_relaxed), is_at_rest);
-  const bool comes_to_rest = !std::exchange(is_at_rest_, is_at_rest) && is_at_rest;
-  if (comes_to_rest || setup_.Now() >= next_review_) {
+  const bool becomes_idle = rate.is_idle() && budget_.load() > 0;
+  const bool affords_more =
+      budget_.Earn(setup_.Now(), uses_.counters.user_bytes, rate.load(), *view->version);
+  is_load_heavy_ = rate.is_heavy();
+  if (becomes_idle || setup_.Now() >= next_review_) {
     const std::pair readers(facts.readers.sequences.front(), facts.readers.latest());
     are_accounts_stale_ |= horizon_.IsReached(*view->version, facts) ||
-                           (comes_to_rest && !view->version->blob_files().empty());
+                           (becomes_idle && !view->version->blob_files().empty());
     is_memtable_unchecked_ |=
-        (std::exchange(checked_readers_, readers) != readers || comes_to_rest) &&
+        (std::exchange(checked_readers_, readers) != readers || becomes_idle) &&
         !view->active->empty();
   }
   const bool retries =
       level0_.backoff.waiting() || deep_.backoff.waiting() || salvager_.has_damaged_tables();
   const std::uint64_t room = std::bit_floor(uses_.reserve.room_bytes());
   const bool has_less_room = room < std::exchange(rounded_room_bytes_, room);
-  const bool may_settle_more = ObserveLoad(*view->version, is_at_rest);
-  if (comes_to_rest || may_settle_more || are_accounts_stale_ || is_memtable_unchecked_ ||
-      retries || has_less_room || history_.IsDue() || was_overdrawn != budget_.is_overdrawn()) {
+  const bool has_new_format = RaiseSettlingFormat(*view->version, budget_.settles_below());
+  if (affords_more || has_new_format || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
+      has_less_room || history_.IsDue()) {
     ChooseLane();
     StartTasks();
   }
-  return NextTick(now, facts);
+  return std::min(NextTick(now, facts), budget_.next_change());
 }
 
 // `now` is the start of the tick, so that nothing which became due during it is missed.
 std::chrono::nanoseconds Compactor::NextTick(std::chrono::nanoseconds now,
                                              const AccountingFacts& facts) const {
-  if (!is_at_rest_ || manual_ > 0 || deep_tasks_ > 0 || level0_task_.is_scheduled()) {
+  if (manual_ > 0 || deep_tasks_ > 0 || level0_task_.is_scheduled()) {
     return now;
   }
   if (!setup_.live->auto_compaction || uses_.background_error.stopped()) {
@@ -150,19 +158,13 @@ std::chrono::nanoseconds Compactor::NextTick(std::chrono::nanoseconds now,
 }
 
 // Returns whether more files may settle than before. A server raises its format only on request.
-bool Compactor::ObserveLoad(const Version& version, bool is_at_rest) {
-  const bool has_more =
-      settling_.Observe({.now = setup_.Now(),
-                         .user_bytes = uses_.counters.user_bytes.load(std::memory_order_relaxed),
-                         .is_throttled = uses_.controller.under_pressure(),
-                         .is_at_rest = is_at_rest},
-                        version);
-  if (settling_.settles_below() == TableNumber{} || !setup_.UsesDenseBlocks()) {
+bool Compactor::RaiseSettlingFormat(const Version& version, TableNumber below) {
+  if (below == TableNumber{} || !setup_.UsesDenseBlocks()) {
     return false;
   }
   RequestFormatForSettling(version, DenseBytesMin(setup_.environment), tree_.format());
   const FormatLevel before = std::exchange(settling_format_, tree_.format().allowed());
-  return settling_format_ >= FormatLevel::kDenseTables && (has_more || settling_format_ > before);
+  return settling_format_ >= FormatLevel::kDenseTables && settling_format_ > before;
 }
 
 AccountingFacts Compactor::CurrentFacts() const {
@@ -178,7 +180,7 @@ void Compactor::UpdateAccounts() {
     if (stopped_ || !std::exchange(are_accounts_stale_, false)) {
       return;
     }
-    if (is_at_rest_) {
+    if (budget_.load() < 1) {
       blob_accounts = blob_accounts_;
     }
   }
@@ -202,14 +204,14 @@ void Compactor::UpdateAccounts() {
 void Compactor::FlushIfThatFreesMuch() {
   constexpr double kFreedBytesMin = 1 << 20;
   constexpr double kStoreBytesPerFreed = 16;
-  bool is_at_rest = false;
+  double idleness = 0;
   {
     MutexLock lock(mutex_);
     if (stopped_ || are_accounts_stale_ || !setup_.live->auto_compaction ||
         !std::exchange(is_memtable_unchecked_, false)) {
       return;
     }
-    is_at_rest = is_at_rest_ && setup_.live->compact_when_idle;
+    idleness = setup_.live->compact_when_idle ? 1 - budget_.load() : 0;
     next_review_ = setup_.Now() + accountant_.review_interval();
   }
   const std::shared_ptr<const View> view = tree_.view().Get();
@@ -220,9 +222,9 @@ void Compactor::FlushIfThatFreesMuch() {
       *view->version, [&view](const Lookup& lookup) { return view->active->Find(lookup); },
       uses_.snapshots.CurrentSnapshots().sequences.front());
   const auto memtable_bytes = static_cast<double>(uses_.memory.memtable_bytes());
-  const double at_rest =
+  const double worthwhile =
       std::max(std::min(kFreedBytesMin, memtable_bytes / 16), freed.of / kStoreBytesPerFreed);
-  if (freed.bytes >= memtable_bytes || (is_at_rest && freed.bytes_max >= at_rest)) {
+  if (freed.bytes >= memtable_bytes || idleness * freed.bytes_max >= worthwhile) {
     if (const Result<void> frozen = uses_.flush_soon(); !frozen) {
       NoteNoSpaceForFlush();
     }
@@ -267,7 +269,7 @@ std::size_t Compactor::JobsIn(Depth depth) const {
   return static_cast<std::size_t>(std::ranges::count(running_, depth, &RunningJob::depth));
 }
 
-std::optional<Decision> Compactor::Pick(Depth depth) const {
+std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up) const {
   // The deeper levels leave a thread to level 0.
   const std::size_t jobs = JobsIn(depth);
   if (jobs > 0 && (depth == Depth::kLevel0 || jobs + 1 >= setup_.scheduler().threads())) {
@@ -281,7 +283,8 @@ std::optional<Decision> Compactor::Pick(Depth depth) const {
     decision = Decision{.reason = PickReason::kDamaged, .plan = *std::move(damaged)};
   } else {
     const std::shared_ptr<const Version> version = tree_.version();
-    const Effort effort = is_at_rest_ ? Effort::kAtRest : Effort::kUnderLoad;
+    const TableNumber settles_below =
+        catch_up != nullptr ? catch_up->inherited_below() : budget_.settles_below();
     std::vector<BlobFileId> blob_files;
     std::ranges::transform(running_, std::back_inserter(blob_files), &RunningJob::blob_file);
     decision = PickCompaction(
@@ -293,17 +296,16 @@ std::optional<Decision> Compactor::Pick(Depth depth) const {
          .blob_files_in_rewrite = std::move(blob_files),
          .first_level = first_level,
          .last_level = last_level,
-         .effort = setup_.live->compact_when_idle || uses_.reserve.is_nearly_full()
-                       ? effort
-                       : Effort::kLeast,
-         .may_reclaim = !budget_.is_overdrawn(),
+         .load = catch_up != nullptr ? 0 : budget_.load(),
+         .is_minimal = !setup_.live->compact_when_idle && !uses_.reserve.is_nearly_full(),
+         .may_reclaim = catch_up != nullptr ? !IsLevel0Full() : !budget_.is_overdrawn(),
          .has_range_debt = HasRangeDebt(),
          .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
          .room_bytes = uses_.reserve.room_bytes(),
          .available_bytes = uses_.reserve.available_bytes(),
          .settles_below = settling_format_ >= FormatLevel::kDenseTables && !IsLevel0Full() &&
                                   !uses_.reserve.is_nearly_full()
-                              ? settling_.settles_below()
+                              ? settles_below
                               : TableNumber{},
          .dense_bytes_min = DenseBytesMin(setup_.environment),
          .format = settling_format_});
@@ -327,7 +329,8 @@ Compactor::RunningJob Compactor::JobFor(const Decision& decision, Depth depth) c
       .bounds = plan.kind == PlanKind::kBlobRewrite ? std::nullopt : std::optional(plan.bounds()),
       .blob_file = plan.blob_file,
       .space_bytes = std::max(plan.input_bytes(), static_cast<std::uint64_t>(decision.cost)),
-      .borrowed_bytes = has_reserved_memory ? 0 : runner_.MemoryFor(plan)};
+      .borrowed_bytes = has_reserved_memory ? 0 : runner_.MemoryFor(plan),
+      .is_settling = decision.reason == PickReason::kUnsettled};
 }
 
 // Work side by side holds several sets of outputs. They may take half of what is free, which leaves
@@ -354,16 +357,20 @@ bool Compactor::TryBorrow(std::size_t bytes) {
   return true;
 }
 
-JobControl Compactor::ControlFor(RunningJob& job, PickReason reason) {
+JobControl Compactor::ControlFor(RunningJob& job) {
   JobControl control{
       .can_split = [this](const CompactionPlan& plan) { return CanSplit(plan, 0); },
       .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); },
       .priority = [this] { return lane().work; },
       .lacks_time = [this] { return LacksTime(); },
+      .must_yield =
+          [this, &job, room = uses_.reserve.room_bytes()] {
+            return is_catching_up_ || (job.is_settling && MustSettlingYield(job, room));
+          },
       .after_part = [this, &job](std::string_view last_key) { NotePartInstalled(job, last_key); },
       .may_postpone_values = true};
-  if (reason == PickReason::kUnsettled) {
-    control.must_yield = [this] { return MustSettlingYield(); };
+  if (setup_.scheduler().threads() > 1) {
+    control.needs_priority = [this] { return is_overdue_ && !IsOverdueThread(); };
   }
   // When writes resume, they need the CPU more than an optional compaction does. A tiered level 0
   // is due before it is full.
@@ -391,22 +398,27 @@ void Compactor::RunDeepTask() {
   changed_.NotifyAll();
 }
 
-void Compactor::RunNextJob(Depth depth) {
-  auto taken = TakeDecision(depth);
+bool Compactor::RunNextJob(Depth depth, CatchUp* catch_up) {
+  auto taken = TakeDecision(depth, catch_up);
   if (!taken) {
-    return;
+    return false;
   }
   auto& [decision, job] = *taken;
   if (job->borrowed_bytes > 0) {
     uses_.memory.SizeCache();
   }
   const std::vector<TableNumber> inputs = decision.plan.input_numbers();
-  const Result<CompactionResult> result =
-      runner_.Run(std::exchange(decision.plan, {}), ControlFor(*job, decision.reason));
+  JobControl control = ControlFor(*job);
+  if (catch_up != nullptr) {  // The program waits for the job, and writes nothing meanwhile.
+    control = {.can_split = control.can_split,
+               .try_borrow = control.try_borrow,
+               .may_postpone_values = true};
+  }
+  const Result<CompactionResult> result = runner_.Run(std::exchange(decision.plan, {}), control);
   // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
   // stops writes.
-  const bool has_yielded = !result && result.error().code == ErrorCode::kBusy &&
-                           decision.reason == PickReason::kUnsettled;
+  const bool has_yielded =
+      !result && result.error().code == ErrorCode::kBusy && (job->is_settling || is_catching_up_);
   const bool succeeded =
       result.has_value() || has_yielded || salvager_.NoteDamage(result.error(), inputs);
   if (succeeded) {
@@ -421,35 +433,37 @@ void Compactor::RunNextJob(Depth depth) {
     MutexLock lock(mutex_);
     uses_.memory.TakeBack(job->borrowed_bytes);
     running_.erase(job);
-    if (decision.reason == PickReason::kReclaim) {
+    if (decision.reason == PickReason::kUnsettled) {
+      has_yielded ? budget_.NoteSettlingCancelled(setup_.Now()) : budget_.NoteSettled();
+    } else if (decision.reason == PickReason::kReclaim) {
       budget_.Spend(static_cast<double>(result ? result->bytes_written : 0) - decision.cost);
     }
+    changed_.NotifyAll();
   }
   runner_.DeleteInputs();
   uses_.after_job();
   --StateOf(depth).jobs;
+  return result.has_value();
 }
 
 std::optional<std::pair<Decision, Compactor::RunningJobs::iterator>> Compactor::TakeDecision(
-    Depth depth) {
+    Depth depth, CatchUp* catch_up) {
   MutexLock lock(mutex_);
   is_deep_task_queued_ = is_deep_task_queued_ && depth != Depth::kDeep;
-  if (stopped_ || manual_ > 0 || !setup_.live->auto_compaction ||
+  if (stopped_ || (manual_ > 0 && catch_up == nullptr) || !setup_.live->auto_compaction ||
       !StateOf(depth).backoff.IsDue(setup_.Now())) {
     return std::nullopt;
   }
-  std::optional<Decision> decision = Pick(depth);
-  if (!decision) {
+  std::optional<Decision> decision = Pick(depth, catch_up);
+  if (!decision || (catch_up != nullptr && !catch_up->TrySpend(*decision, *tree_.version()))) {
     return std::nullopt;
   }
   ++StateOf(depth).jobs;
   const auto job = running_.insert(running_.end(), JobFor(*decision, depth));
   AssertIsDisjoint(*job);
   uses_.memory.Lend(job->borrowed_bytes);
-  if (decision->reason == PickReason::kReclaim) {
+  if (catch_up == nullptr && (decision->reason == PickReason::kReclaim || job->is_settling)) {
     budget_.Spend(decision->cost);  // In advance, or all threads would overdraw it.
-  } else if (decision->reason == PickReason::kUnsettled) {
-    settling_.Spend(decision->cost);
   }
   StartTasks();
   return std::pair(*std::move(decision), job);
@@ -510,32 +524,85 @@ void Compactor::NoteNoSpaceForFlush() {
   level0_.backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
 }
 
-Result<CompactionResult> Compactor::Run(const Planner& plan) {
+// Ingested tables go above any level that they overlap. So they can meet the output of a settling
+// job only if they fit between two of its inputs.
+Result<void> Compactor::BeginManual(const std::optional<KeyRange>& ingested) {
   {
     MutexLock lock(mutex_);
     ++manual_;  // Prevents new background jobs.
+    for (RunningJob& job : running_) {
+      job.must_yield |= !ingested || (job.is_settling && job.bounds &&
+                                      IsInGap(*ingested, *job.bounds, *tree_.version()));
+    }
   }
   setup_.housekeeping->Wake();
-  AwaitTasks();
+  if (!ingested) {
+    AwaitTasks();
+  }
+  MutexLock lock(mutex_);
+  const auto may_continue = [](const RunningJob& job) {
+    return job.is_settling && !job.must_yield;
+  };
+  setup_.scheduler().Wait(mutex_, changed_, [&]() FIRN_REQUIRES(mutex_) {
+    return stopped_ || (!manual_runs_ && std::ranges::all_of(running_, may_continue));
+  });
+  if (stopped_) {
+    --manual_;
+    return Error{ErrorCode::kClosed, "the database was closed"};
+  }
+  FIRN_INVARIANT("I-C13", ingested || running_.empty(), running_.size());
+  manual_runs_ = true;
+  return {};
+}
+
+void Compactor::EndManual() {
+  runner_.DeleteInputs();
+  MutexLock lock(mutex_);
+  --manual_;
+  manual_runs_ = false;
+  changed_.NotifyAll();
+}
+
+Result<void> Compactor::RunIngestion(const std::optional<KeyRange>& range, std::uint64_t bytes,
+                                     const std::function<Result<void>()>& action) {
+  FIRN_TRY(BeginManual(range));
+  Result<void> result = action();
+  ingested_bytes_ += bytes;
+  EndManual();
+  Schedule();
+  return result;
+}
+
+void Compactor::RunCatchUp(CatchUp& catch_up) {
   {
     MutexLock lock(mutex_);
-    setup_.scheduler().Wait(mutex_, changed_,
-                            [this]() FIRN_REQUIRES(mutex_) { return stopped_ || !manual_runs_; });
-    if (stopped_) {
-      --manual_;
-      return Error{ErrorCode::kClosed, "the database was closed"};
+    if (manual_ > 0) {
+      return;
     }
-    FIRN_INVARIANT("I-C13", running_.empty(), running_.size());
-    manual_runs_ = true;
+    RaiseSettlingFormat(*tree_.version(), catch_up.inherited_below());
   }
+  is_catching_up_ = true;
+  pacer_.set_unlimited(true);
+  if (BeginManual(std::nullopt)) {
+    UpdateAccounts();
+    while (RunNextJob(Depth::kLevel0, &catch_up) || RunNextJob(Depth::kDeep, &catch_up)) {
+      UpdateAccounts();
+    }
+    EndManual();
+  }
+  pacer_.set_unlimited(false);
+  is_catching_up_ = false;
+}
+
+Result<CompactionResult> Compactor::Run(const Planner& plan) {
+  FIRN_TRY(BeginManual(std::nullopt));
   Result<CompactionResult> result = CompactionResult{};
   if (auto planned = plan(); !planned) {
     result = std::move(planned).error();
   } else if (*planned) {
     // The load before it may not have been seen to end, so only new writes count.
     const auto lacks_time = [this, before = uses_.counters.user_bytes.load()] {
-      return settling_.is_load_heavy() &&
-             uses_.counters.user_bytes - before > uses_.memory.memtable_bytes();
+      return is_load_heavy_ && uses_.counters.user_bytes - before > uses_.memory.memtable_bytes();
     };
     const JobControl control{
         .can_split =
@@ -545,13 +612,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
     result = RunManualCompaction(*std::exchange(*planned, std::nullopt),
                                  {setup_, tree_, runner_, salvager_, control});
   }
-  runner_.DeleteInputs();
-  {
-    MutexLock lock(mutex_);
-    --manual_;
-    manual_runs_ = false;
-    changed_.NotifyAll();
-  }
+  EndManual();
   Schedule();
   return result;
 }
@@ -586,15 +647,22 @@ void Compactor::Stop() {
 // Whether the running level-0 compaction is holding anything up, or the CPU is idle anyway.
 bool Compactor::MustRunFast() const {
   MutexLock lock(mutex_);
-  return is_at_rest_ || stopped_ || manual_ > 0 || IsLevel0Full() || uses_.reserve.is_nearly_full();
+  return budget_.load() == 0 || stopped_ || manual_ > 0 || IsLevel0Full() ||
+         uses_.reserve.is_nearly_full();
 }
 
-bool Compactor::LacksTime() const { return settling_.is_load_heavy() || is_overdue_; }
+bool Compactor::LacksTime() const { return is_load_heavy_ || is_overdue_; }
 
-// It may hold a table that level 0 needs.
-bool Compactor::MustSettlingYield() const {
+// The job may hold a table or the thread that level 0 needs. It was admitted with three quarters of
+// the room for its outputs, so only other writers can leave it short of space.
+bool Compactor::MustSettlingYield(const RunningJob& job, std::uint64_t room_at_start) const {
   MutexLock lock(mutex_);
-  return manual_ > 0 || IsLevel0Full() || uses_.reserve.is_nearly_full();
+  if (job.must_yield ||
+      (uses_.reserve.is_nearly_full() && uses_.reserve.room_bytes() < room_at_start / 8)) {
+    return true;
+  }
+  return IsLevel0Full() && (LacksTime() || setup_.scheduler().threads() == 1 ||
+                            (JobsIn(Depth::kLevel0) == 0 && !IsDue(Depth::kLevel0)));
 }
 
 bool Compactor::HasRangeDebt() const {

@@ -2,8 +2,8 @@
 //
 // Decides which compaction runs when, and leaves the work to PlanRunner. Picks jobs after every
 // flush and compaction. One task keeps the accounts that the picker decides by, and compacts
-// level 0. Jobs in deeper levels run side by side if their bounds do not conflict. Under load,
-// compactions that only reclaim get a bounded share of the bandwidth.
+// level 0. Jobs in deeper levels run side by side if their bounds do not conflict. Optional
+// jobs draw on the WorkBudget.
 //
 // One job of each depth can always run. Further jobs, and threads that merge slices of one, need
 // memory that the budget can lend and ample disk space.
@@ -24,15 +24,16 @@
 #include "base/mutex.h"
 #include "db/compaction/accounting.h"
 #include "db/compaction/blob_accounts.h"
+#include "db/compaction/catch_up.h"
 #include "db/compaction/compaction_pacer.h"
 #include "db/compaction/history_accountant.h"
 #include "db/compaction/job.h"
-#include "db/compaction/load_meter.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/plan_runner.h"
 #include "db/compaction/salvager.h"
-#include "db/compaction/settling.h"
+#include "db/compaction/work_budget.h"
 #include "db/compaction/write_controller.h"
+#include "db/compaction/write_rate.h"
 #include "db/tree/counters.h"
 #include "db/tree/engine_setup.h"
 #include "db/tree/event_log.h"
@@ -73,12 +74,20 @@ class Compactor {
   // Starts the jobs that have become due without a change to the tree: by time, by a released
   // snapshot, by a fuller disk, or because the load has ended. Takes constant time if none has.
   // Returns when it next needs a tick if nothing else happens, or Alarm::kNever.
-  std::chrono::nanoseconds Tick(bool is_at_rest);
+  std::chrono::nanoseconds Tick(const WriteRate& rate);
 
   // Waits for background jobs, calls `plan` (which may flush), and runs the result exclusively on
   // this thread. Fails with the error of `plan`, kCorruption for an input, kNoSpace, kIo, kReadOnly
   // or kClosed.
   Result<CompactionResult> Run(const Planner& plan);
+  // Like Run, for an `action` that adds tables within `range`, or anywhere. Settling goes on
+  // meanwhile, unless they might land between its inputs.
+  Result<void> RunIngestion(const std::optional<KeyRange>& range, std::uint64_t bytes,
+                            const std::function<Result<void>()>& action);
+  std::uint64_t ingested_bytes() const { return ingested_bytes_; }
+  // Cancels the background jobs, and runs those that `catch_up` allows on this thread, until one
+  // fails. Does nothing during a manual compaction. Schedule resumes the background work.
+  void RunCatchUp(CatchUp& catch_up);
 
   // See EngineForReplica::NoteHistoryTrimmed.
   void NoteHistoryTrimmed(Retention retention);
@@ -118,6 +127,8 @@ class Compactor {
     BlobFileId blob_file;
     std::uint64_t space_bytes;
     std::size_t borrowed_bytes;
+    bool is_settling;
+    bool must_yield = false;  // For settling.
   };
   using RunningJobs = std::list<RunningJob>;
 
@@ -125,7 +136,10 @@ class Compactor {
   void ChooseLane() FIRN_REQUIRES(mutex_);
   void RunLevel0Task();
   void RunDeepTask();
-  void RunNextJob(Depth depth);
+  // Returns whether it has finished one.
+  bool RunNextJob(Depth depth, CatchUp* catch_up = nullptr);
+  Result<void> BeginManual(const std::optional<KeyRange>& ingested);
+  void EndManual();
   void StartTasks() FIRN_REQUIRES(mutex_);
   void AwaitTasks();
   AccountingFacts CurrentFacts() const;
@@ -134,24 +148,26 @@ class Compactor {
   void UpdateAccounts();
   void FlushIfThatFreesMuch();
   void FlushIfThatReleasesHistory();
-  std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Depth depth);
+  std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Depth depth,
+                                                                         CatchUp* catch_up);
   RunningJob JobFor(const Decision& decision, Depth depth) const FIRN_REQUIRES(mutex_);
   void AssertIsDisjoint(const RunningJob& job) const FIRN_REQUIRES(mutex_);
   std::size_t JobsIn(Depth depth) const FIRN_REQUIRES(mutex_);
   bool HasAmpleSpace(std::uint64_t more_bytes) const FIRN_REQUIRES(mutex_);
   bool CanSplit(const CompactionPlan& plan, std::uint64_t more_bytes) const;
   bool TryBorrow(std::size_t bytes);
-  JobControl ControlFor(RunningJob& job, PickReason reason);
-  bool ObserveLoad(const Version& version, bool is_at_rest) FIRN_REQUIRES(mutex_);
+  JobControl ControlFor(RunningJob& job);
+  bool RaiseSettlingFormat(const Version& version, TableNumber below) FIRN_REQUIRES(mutex_);
   bool LacksTime() const;
-  bool MustSettlingYield() const;
+  bool MustSettlingYield(const RunningJob& job, std::uint64_t room_at_start) const;
   void NotePartInstalled(RunningJob& job, std::string_view last_key);
   std::vector<PlanBounds> RunningPlans() const FIRN_REQUIRES(mutex_);
   bool MustRunFast() const;
   bool IsLevel0Full() const;
   bool HasRangeDebt() const;
   // Returns the best job of that depth that may start now.
-  std::optional<Decision> Pick(Depth depth) const FIRN_REQUIRES(mutex_);
+  std::optional<Decision> Pick(Depth depth, const CatchUp* catch_up = nullptr) const
+      FIRN_REQUIRES(mutex_);
   bool IsDue(Depth depth) const FIRN_REQUIRES(mutex_) { return Pick(depth).has_value(); }
   struct DepthState {
     Backoff backoff{};                 // For failed jobs.
@@ -166,7 +182,9 @@ class Compactor {
   Salvager salvager_;
   PlanRunner runner_;
   std::atomic<bool> is_overdue_{false};
-  SettlingPace settling_{setup_.options.table_bytes};  // Requires mutex_, as far as it says.
+  std::atomic<bool> is_load_heavy_{false};
+  std::atomic<bool> is_catching_up_{false};
+  std::atomic<std::uint64_t> ingested_bytes_{0};
   DepthState level0_;
   DepthState deep_;
   RepeatingTask level0_task_{setup_.scheduler(), kCompactionLane, [this] { RunLevel0Task(); },
@@ -189,14 +207,13 @@ class Compactor {
   std::pair<SequenceNumber, SequenceNumber> checked_readers_ FIRN_GUARDED_BY(mutex_);
   // Ticks leave the accounts and the memtable alone until then; longer for a larger store.
   std::chrono::nanoseconds next_review_ FIRN_GUARDED_BY(mutex_){0};
-  ReclaimBudget budget_ FIRN_GUARDED_BY(mutex_){setup_.options.table_bytes};
+  WorkBudget budget_ FIRN_GUARDED_BY(mutex_){setup_.options.table_bytes};
   std::uint64_t rounded_room_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // At the last tick.
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;
   // What the options and the FormatGate allow settling to write.
   FormatLevel settling_format_ FIRN_GUARDED_BY(mutex_) = kOldestFormat;
-  bool is_at_rest_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace firn

@@ -2,6 +2,7 @@
 #include "db/compaction/picker.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstddef>
 #include <functional>
 #include <tuple>
@@ -21,12 +22,14 @@ constexpr double kGarbageAtRest = 1.0 / 6;
 constexpr double kGarbageUnderLoad = 0.75;
 constexpr double kScarceSpacePrice = 16;
 // Trimmed history counts toward etcd's quota, so it is dropped once it is a quarter of the data
-// that a compaction covers, at any effort.
+// that a compaction covers, at any load.
 constexpr double kLiveBytesPerHistoryByte = 3;
 // Gains for reads: for each byte that leaves level 0, and for each one that a queue's head skips.
 constexpr double kLevel0Price = 10;
 constexpr double kSmallLevel0Price = 2;
 constexpr double kSkippedPrice = 8;
+// A table of level 0 settles by moving down.
+constexpr double kSettlingPrice = 3;
 // Reads must apply operands, and folding may free all their bytes.
 constexpr double kOperandPrice = 8;
 // A range tombstone takes memory, and a lookup in every read.
@@ -110,7 +113,7 @@ class Picker {
     // The garbage of a tiered store is mostly not on this disk.
     const double room = is_tiered() ? all : static_cast<double>(in_.room_bytes);
     is_space_scarce_ = garbage > std::min(all - garbage, room) *
-                                     (tidies_up() ? kGarbageAtRest : kGarbageUnderLoad);
+                                     std::lerp(kGarbageUnderLoad, kGarbageAtRest, eagerness());
   }
 
   std::optional<Decision> Pick() {
@@ -122,10 +125,11 @@ class Picker {
       OfferStackStep();
     }
     // Settling tables drains blob files, which would be rewritten again and again meanwhile.
-    const bool drains_blob_files = in_.last_level > 0 && OfferSettling() && at_rest() &&
-                                   garbage_bytes_ < static_cast<double>(in_.room_bytes);
+    const bool drains_blob_files =
+        in_.last_level > 0 && OfferSettling() &&
+        garbage_bytes_ < idleness() * static_cast<double>(in_.room_bytes);
     if (in_.last_level == kLevelCount - 1 && !drains_blob_files &&
-        (is_space_scarce_ || is_disk_full() || tidies_up())) {
+        (is_space_scarce_ || is_disk_full() || eagerness() > 0)) {
       OfferBlobFiles();
     }
     std::vector<std::tuple<PickReason, bool, double, double, std::size_t>> ranks;
@@ -152,11 +156,16 @@ class Picker {
   }
 
  private:
-  bool at_rest() const { return in_.effort == Effort::kAtRest; }
+  double idleness() const { return in_.is_minimal ? 0 : 1 - in_.load; }
   bool is_disk_full() const { return in_.room_bytes == 0; }
   bool is_tiered() const { return in_.limits.is_tiered; }
-  // An idle disk is free, but transfers never are.
-  bool tidies_up() const { return at_rest() && !is_tiered(); }
+  // The weight of the gains that further writes would bring anyway. An idle disk is free, but
+  // transfers never are.
+  double eagerness() const { return is_tiered() ? 0 : idleness(); }
+  // Under tiered limits, the transfers would cost more than settling saves.
+  bool settles() const {
+    return in_.settles_below != TableNumber{} && !in_.is_minimal && !is_tiered();
+  }
   bool IsAllowed(const PlanBounds& bounds) const {
     return bounds.level >= in_.first_level && bounds.level <= in_.last_level &&
            std::ranges::none_of(in_.running,
@@ -167,7 +176,7 @@ class Picker {
     return found == in_.accounts.end() ? no_account_ : found->second;
   }
   double GarbageIn(const TableFile& table) const {
-    return in_.effort == Effort::kLeast ? AccountOf(table).expired : AccountOf(table).garbage;
+    return in_.is_minimal ? AccountOf(table).expired : AccountOf(table).garbage;
   }
   double LiveBytesIn(const BlobFile& blob) const {
     return static_cast<double>(in_.blob_accounts != nullptr ? LiveBytesOf(blob, *in_.blob_accounts)
@@ -180,10 +189,9 @@ class Picker {
     const TableAccount& account = AccountOf(table);
     // The sampling errors of many tables must not add up to a reason for downloads.
     const double margin = is_tiered() ? 2 : 1;
-    const double replacements = tidies_up() ? 0 : margin * static_cast<double>(table.data_bytes());
-    return in_.effort == Effort::kLeast
-               ? 0
-               : account.deleted + std::max(0.0, account.overwritten - replacements);
+    const double replacements =
+        (1 - eagerness()) * margin * static_cast<double>(table.data_bytes());
+    return in_.is_minimal ? 0 : account.deleted + std::max(0.0, account.overwritten - replacements);
   }
   double HistoryFreedBy(const TableFile& table, bool moves_down) const {
     const TableAccount& account = AccountOf(table);
@@ -193,9 +201,8 @@ class Picker {
   // Operands fold where they meet their value, or where nothing lies below them.
   double OperandGain(const TableFile& table, bool moves_down) const {
     const TableAccount& account = AccountOf(table);
-    return tidies_up() && (moves_down || account.is_bottommost)
-               ? kOperandPrice * account.operand_bytes
-               : 0;
+    return moves_down || account.is_bottommost ? eagerness() * kOperandPrice * account.operand_bytes
+                                               : 0;
   }
 
   // Offers a compaction for what it frees. Only a rewrite applies range tombstones and the filter,
@@ -220,7 +227,7 @@ class Picker {
       tombstone_bytes += source.moves_down ? account.tombstone_bytes : 0;
       is_aged = is_aged || (is_rewritten && account.is_aged);
       candidate.gain += OperandGain(*table, source.moves_down);
-      if (source.moves_down && in_.effort != Effort::kLeast &&
+      if (source.moves_down && !in_.is_minimal &&
           AreTombstonesDense(about.tombstone_count, about.entry_count)) {
         candidate.gain += kSkippedPrice * (account.tombstone_bytes + price * account.deleted);
       }
@@ -234,7 +241,7 @@ class Picker {
         (is_space_scarce_ ? (freed + history) * kScarceSpacePrice
                           : freed * price + history * history_price) +
         (is_aged ? candidate.cost + 1 : 0) +
-        (at_rest() || in_.has_range_debt ? range_tombstones * kRangeTombstoneGain : 0);
+        (in_.has_range_debt ? 1 : idleness()) * range_tombstones * kRangeTombstoneGain;
     if (in_.has_range_debt && range_tombstones > 0) {
       candidate.reason = PickReason::kRangeDebt;
       candidates_.push_back(std::move(candidate));
@@ -298,7 +305,8 @@ class Picker {
       return;
     }
     const bool is_full = Fullness(version_, 0, in_.limits) >= 1;
-    if (is_full || at_rest() || is_tiered()) {
+    const double settling_gain = kSettlingPrice * WeightDueToSettle(version_.tables(0));
+    if (is_full || is_tiered() || idleness() > 0 || settling_gain > 0) {
       OfferIsolated();
     }
     const TableList tables = MovableTables(version_, 0);
@@ -318,13 +326,20 @@ class Picker {
       return;
     }
     OfferGain({0, tables, true}, WithDeeperLevels(mass, 0, tables), plan);
-    if (tidies_up()) {
-      const std::uint64_t debt = DebtBelowLevel0(version_, version_.bytes(0), in_.limits);
-      // The new data is likely to shrink as its targets have.
-      const double shrinks =
-          (is_small ? kSmallLevel0Price : kLevel0Price) * own.data * mass.saved / cost;
-      Offer({PickReason::kReclaim, gain + shrinks, cost + static_cast<double>(debt), plan});
+    const std::uint64_t debt = DebtBelowLevel0(version_, version_.bytes(0), in_.limits);
+    // The new data is likely to shrink as its targets have.
+    const double shrinks =
+        (is_small ? kSmallLevel0Price : kLevel0Price) * own.data * mass.saved / cost;
+    Offer({PickReason::kReclaim, std::max(eagerness() * (gain + shrinks), settling_gain),
+           cost + static_cast<double>(debt), plan});
+  }
+
+  double WeightDueToSettle(TableSpan tables) const {
+    std::uint64_t weight = 0;
+    for (const auto& table : tables) {
+      weight += settles() && MaySettle(*table, in_.dense_bytes_min) ? table->meta().weight() : 0;
     }
+    return static_cast<double>(weight);
   }
 
   // Returns whether level 0 must move down. Until then, small tables are combined before they turn
@@ -429,7 +444,7 @@ class Picker {
       const Mass own = Mass().Add(table);
       OfferGain({level, table, false}, own,
                 [=, this] { return PlanInPlace(version_, level, table); });
-      if (in_.effort != Effort::kLeast && i + kNeighbours <= all.size() &&
+      if (!in_.is_minimal && i + kNeighbours <= all.size() &&
           own.weight < FilesSavedBy(kNeighbours)) {
         OfferNeighbours(level, all.subspan(i, kNeighbours));
       }
@@ -508,9 +523,9 @@ class Picker {
   }
 
   // Offers the deepest tables that may settle, or else a blob file. Returns whether there are such
-  // tables with separated values. Under tiered limits, the transfers would cost more than it saves.
+  // tables with separated values.
   bool OfferSettling() {
-    if (in_.settles_below == TableNumber{} || in_.effort == Effort::kLeast || is_tiered()) {
+    if (!settles()) {
       return false;
     }
     const auto offer = [this](std::uint64_t uncompressed_bytes, CompactionPlan plan) {
@@ -559,7 +574,7 @@ class Picker {
     const std::unordered_set<BlobFileId> pinned = PinnedBlobFiles();
     for (const BlobFile& blob : version_.blob_files()) {
       const bool is_due = is_space_scarce_ || is_disk_full() ||
-                          GarbageIn(blob) >= kDrainedBlobGarbage * LiveBytesIn(blob);
+                          eagerness() * GarbageIn(blob) >= kDrainedBlobGarbage * LiveBytesIn(blob);
       if (is_due && !IsDamaged(*blob.file) && !pinned.contains(blob.id)) {
         const auto plan = [id = blob.id] {
           return CompactionPlan{.kind = PlanKind::kBlobRewrite, .blob_file = id};

@@ -23,13 +23,6 @@
 
 namespace firn {
 
-// Which gains count.
-enum class Effort : std::uint8_t {
-  kLeast,      // Options::compact_when_idle is off: only what no other compaction would reach.
-  kUnderLoad,  // Also what makes the store shrink. The levels deal with overwrites anyway.
-  kAtRest,     // All.
-};
-
 struct PickerInputs {
   const Version& version;
   const LevelLimits& limits;
@@ -40,8 +33,12 @@ struct PickerInputs {
   // The levels that the plan may start from. Blob files belong to the last.
   int first_level = 0;
   int last_level = kLevelCount - 1;
-  Effort effort = Effort::kUnderLoad;
-  bool may_reclaim = true;      // False once reclaiming has used up its share of the bandwidth.
+  // See WriteRate::load. The higher it is, the less a gain counts that the levels will bring
+  // anyway.
+  double load = 1;
+  // Options::compact_when_idle is off: only gains count that no other compaction would reach.
+  bool is_minimal = false;
+  bool may_reclaim = true;      // False while the WorkBudget is overdrawn.
   bool has_range_debt = false;  // Range tombstones exceed their share of the memory.
   std::uint64_t table_entries_max = UINT64_MAX;  // The most that fit in one output.
   // The disk space that is left for puts, and for a compaction, which may also use the reserve.

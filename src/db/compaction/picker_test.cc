@@ -143,9 +143,8 @@ class Shape {
     PickerInputs inputs{.version = *version_,
                         .limits = limits,
                         .accounts = accounts_,
-                        .effort = effort == "rest"   ? Effort::kAtRest
-                                  : effort == "load" ? Effort::kUnderLoad
-                                                     : Effort::kLeast,
+                        .load = effort == "rest" ? 0.0 : 1.0,
+                        .is_minimal = effort == "least",
                         .may_reclaim = command.Get("budget") != "spent",
                         .has_range_debt = command.Get("range-debt") == "1"};
     if (const std::string running = command.Get("running"); !running.empty()) {

@@ -81,8 +81,38 @@ PlanRunner::PlanRunner(const EngineSetup& setup, Tree& tree, Dependencies uses)
 
 Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& control) {
   FIRN_TRY(uses_.background_error.CheckWritable());
+  Attempt attempt{.control = control, .start = setup_.Now()};
+  const bool settles = plan.settling != Settling::kNo;
+  Result<CompactionResult> result = TryRun(std::move(plan), attempt);
+  if (result) {
+    if (settles) {
+      KeepPhrases(nullptr);
+    }
+    return result;
+  }
+  CountWork({.bytes_read = attempt.bytes_read, .bytes_written = attempt.bytes_written});
+  if (result.error().code == ErrorCode::kBusy || result.error().code == ErrorCode::kClosed) {
+    Add(uses_.counters.compactions, 1);
+    uses_.events.Report({.kind = Event::Kind::kMerged,
+                         .text = "cancelled with " + text::SizeInMebibytes(attempt.bytes_written) +
+                                 " written: " + result.error().context,
+                         .bytes = attempt.bytes_written,
+                         .took = setup_.Now() - attempt.start});
+  }
+  return result;
+}
+
+void PlanRunner::KeepPhrases(std::shared_ptr<const PhraseTable> phrases) {
+  MutexLock lock(mutex_);
+  settling_phrases_ = std::move(phrases);
+}
+
+Result<CompactionResult> PlanRunner::TryRun(CompactionPlan plan, Attempt& attempt) {
+  const JobControl& control = attempt.control;
   if (plan.kind == PlanKind::kBlobRewrite) {  // Counts only with its bytes, and is no event.
-    const auto pause = [&](std::uint64_t bytes) { return Pause(control, bytes); };
+    const auto pause = [&](std::uint64_t bytes) {
+      return Pause(attempt, {.bytes_written = bytes});
+    };
     FIRN_TRY_ASSIGN(const CompactionResult collected,
                     blobs_.Collect(plan, OutputFor(control), pause));
     CountWork(collected);
@@ -92,6 +122,7 @@ Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& 
   if (plan.settling == Settling::kOnly) {
     phrases = PhrasesFor(plan, control);
     FIRN_TRY_ASSIGN(const DenseChoice choice, phrases->ChoiceForAll());
+    KeepPhrases(choice.phrases);
     if (choice.phrases == nullptr && !choice.may_pack && !choice.has_zstd_blocks) {
       const TableList& tables = plan.inputs.front().tables;
       for (const auto& table : tables) {
@@ -106,9 +137,8 @@ Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& 
     }
   }
   uses_.reserve.MakeRoom(kManifestEditBytes);
-  const auto start = setup_.Now();
   FIRN_TRY_ASSIGN(const CompactionResult result,
-                  RunOnTables(std::move(plan), control, std::move(phrases)));
+                  RunOnTables(std::move(plan), attempt, std::move(phrases)));
   Add(uses_.counters.compactions, 1);
   CountWork(result);
   uses_.events.Report({.kind = Event::Kind::kMerged,
@@ -117,23 +147,23 @@ Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& 
                                text::SizeInMebibytes(result.bytes_written) + " written, " +
                                std::to_string(result.tables_moved) + " trivially moved",
                        .bytes = result.bytes_written,
-                       .took = setup_.Now() - start});
+                       .took = setup_.Now() - attempt.start});
   return result;
 }
 
-Result<CompactionResult> PlanRunner::RunOnTables(CompactionPlan plan, const JobControl& control,
+Result<CompactionResult> PlanRunner::RunOnTables(CompactionPlan plan, Attempt& attempt,
                                                  std::shared_ptr<JobPhrases> phrases) {
   if (plan.kind == PlanKind::kSalvage) {
-    return uses_.salvager.Run(plan, OutputFor(control));
+    return uses_.salvager.Run(plan, OutputFor(attempt.control));
   }
   if (plan.kind == PlanKind::kTrivialMove || plan.kind == PlanKind::kDeleteOnly) {
     return MoveOrDrop(plan);
   }
   FIRN_TRY_ASSIGN(CompactionPlan fitted, MakeRoomFor(std::move(plan)));
   if (phrases == nullptr && (MayBeDense(fitted) || MustStayDense(fitted))) {
-    phrases = PhrasesFor(fitted, control);
+    phrases = PhrasesFor(fitted, attempt.control);
   }
-  return Rewrite(std::move(fitted), control, std::move(phrases));
+  return Rewrite(std::move(fitted), attempt, std::move(phrases));
 }
 
 void PlanRunner::CountWork(const CompactionResult& result) {
@@ -184,8 +214,9 @@ Result<CompactionPlan> PlanRunner::MakeRoomFor(CompactionPlan plan) {
   return std::move(fitted.plan);
 }
 
-Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobControl& control,
+Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, Attempt& attempt,
                                              std::shared_ptr<JobPhrases> phrases) {
+  const JobControl& control = attempt.control;
   const auto start = setup_.Now();
   const UnixTime now = tree_.DroppableUpTo();
   const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
@@ -230,13 +261,14 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
       .try_take_space = control.may_postpone_values ? ValueSpaceFor(plan) : nullptr,
       .slices_max = SlicesMax(plan, control),
       .helpers = GateFor(plan, control),
+      .needs_priority = control.needs_priority,
       .pause =
-          [this, &control, &rests, &report](const CompactionProgress& progress) {
+          [this, &attempt, &control, &rests, &report](const CompactionProgress& progress) {
             report.NoteRead(progress.bytes_read);
             if (control.must_hurry) {
               uses_.pacer.Rest(rests, control.must_hurry);
             }
-            return Pause(control, progress.bytes_written);
+            return Pause(attempt, progress);
           },
       .install = [this, &control, &install, &report, &parts](
                      VersionEdit part, std::optional<std::string_view> last_key) -> Result<void> {
@@ -328,9 +360,11 @@ TableOutput::Setup PlanRunner::OutputFor(const JobControl& control) const {
   return output;
 }
 
-Result<void> PlanRunner::Pause(const JobControl& control, std::uint64_t bytes_written) {
-  FIRN_TRY(uses_.pacer.Pause(bytes_written));
-  return YieldIfAsked(control);
+Result<void> PlanRunner::Pause(Attempt& attempt, const CompactionProgress& progress) {
+  attempt.bytes_read += progress.bytes_read;
+  attempt.bytes_written += progress.bytes_written;
+  FIRN_TRY(uses_.pacer.Pause(progress.bytes_written));
+  return YieldIfAsked(attempt.control);
 }
 
 // Level 0 is rewritten soon. Dense inputs stay dense however small they are, or the outputs could

@@ -5,12 +5,14 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <string_view>
 
+#include "base/mutex.h"
 #include "db/compaction/blob_collector.h"
 #include "db/compaction/job.h"
 #include "db/compaction/phrase_chooser.h"
@@ -44,7 +46,8 @@ struct JobControl {
 
   // The others may be null.
 
-  CurrentWork priority{};  // For helping threads.
+  CurrentWork priority{};                  // For helping threads.
+  std::function<bool()> needs_priority{};  // See CompactionSetup.
   // Makes the job optional: while this is false, it rests and takes no helpers.
   std::function<bool()> must_hurry{};
   // While this is true, the job writes quick blocks, unless the disk needs dense ones.
@@ -76,7 +79,7 @@ class PlanRunner {
 
   // Blocks until done. If space is short, it may compact fewer tables (plan_fitter.h). A plan of
   // kind kInSteps is not allowed. Fails with kCorruption for an input, kNoSpace, kIo, kReadOnly or
-  // kClosed.
+  // kClosed. A job that is cancelled counts with the bytes that it has read and written.
   Result<CompactionResult> Run(CompactionPlan plan, const JobControl& control);
   // Call once no plan holds the inputs. Those that reads still use are left to a later call or
   // tick.
@@ -89,11 +92,21 @@ class PlanRunner {
   std::int64_t duplicated_bytes() const { return duplicated_bytes_; }
 
  private:
-  Result<CompactionResult> RunOnTables(CompactionPlan plan, const JobControl& control,
+  // One call of Run, and its progress as of the last pause.
+  struct Attempt {
+    const JobControl& control;
+    std::chrono::nanoseconds start;
+    std::atomic<std::uint64_t> bytes_read{0};
+    std::atomic<std::uint64_t> bytes_written{0};
+  };
+
+  Result<CompactionResult> TryRun(CompactionPlan plan, Attempt& attempt);
+  void KeepPhrases(std::shared_ptr<const PhraseTable> phrases);
+  Result<CompactionResult> RunOnTables(CompactionPlan plan, Attempt& attempt,
                                        std::shared_ptr<JobPhrases> phrases);
   void CountWork(const CompactionResult& result);
   Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
-  Result<CompactionResult> Rewrite(CompactionPlan plan, const JobControl& control,
+  Result<CompactionResult> Rewrite(CompactionPlan plan, Attempt& attempt,
                                    std::shared_ptr<JobPhrases> phrases);
   Result<CompactionPlan> MakeRoomFor(CompactionPlan plan);
   bool HasRevisions() const;
@@ -103,7 +116,7 @@ class PlanRunner {
   std::uint64_t RelocatedBytesMax() const;
   std::function<bool(std::uint64_t)> ValueSpaceFor(const CompactionPlan& plan) const;
   TableOutput::Setup OutputFor(const JobControl& control) const;
-  Result<void> Pause(const JobControl& control, std::uint64_t bytes_written);
+  Result<void> Pause(Attempt& attempt, const CompactionProgress& progress);
   bool MayBeDense(const CompactionPlan& plan) const;
   bool HasRoomForQuickTables() const;
   bool MustStayDense(const CompactionPlan& plan) const;
@@ -124,6 +137,9 @@ class PlanRunner {
   PhraseChooser chooser_;
   LargeValueMemory large_values_;
   std::atomic<std::int64_t> duplicated_bytes_{0};
+  Mutex mutex_;
+  // Outlives a settling job that is cancelled, so that the chooser need not train it again.
+  std::shared_ptr<const PhraseTable> settling_phrases_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn

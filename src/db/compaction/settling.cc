@@ -14,11 +14,6 @@
 namespace firn {
 namespace {
 
-// Compactions rewrite each byte about ten times, so at this rate dense ones take a third of a CPU.
-constexpr double kLightBytesPerSecond = 4 << 20;
-constexpr double kLightBurstBytes = 4 << 20;
-constexpr std::chrono::minutes kSettlingAge{1};
-
 // Judges by the keyspace, the sizes of entries and how well they compress. A larger file may pay
 // for a dictionary where a smaller one does not.
 bool HasSameKindOfData(const TableMeta& sampled, const TableMeta& other) {
@@ -88,30 +83,12 @@ void MarkSettledWithAlike(const TableFile& file, const Version& version, FormatL
   }
 }
 
-bool SettlingPace::Observe(const Load& load, const Version& version) {
-  const TableNumber before = settles_below();
-  const double seconds = std::chrono::duration<double>(load.now - last_.now).count();
-  burst_bytes_ += static_cast<double>(load.user_bytes - last_.user_bytes);
-  burst_bytes_ = std::clamp(burst_bytes_ - kLightBytesPerSecond * seconds, 0.0,
-                            load.is_at_rest ? 0 : 2 * kLightBurstBytes);
-  is_load_heavy_ = load.is_throttled || burst_bytes_ > kLightBurstBytes;
-  budget_.Earn(load.now, load.user_bytes, load.is_at_rest);
-  if (load.now >= next_aging_) {
-    next_aging_ = load.now + kSettlingAge;
-    old_below_ = aging_below_;
-    version.ForEachFile([this](int, const TableMeta& file) {
-      aging_below_ = std::max(aging_below_, TableNumber{file.name.number.value + 1});
-    });
-  }
-  last_ = load;
-  return settles_below() > before;
-}
-
-TableNumber SettlingPace::settles_below() const {
-  if (last_.is_at_rest) {
-    return {UINT64_MAX};
-  }
-  return last_.is_throttled || budget_.is_overdrawn() ? TableNumber{} : old_below_;
+TableNumber NumberAboveFilesOf(const Version& version) {
+  TableNumber above;
+  version.ForEachFile([&above](int, const TableMeta& file) {
+    above = std::max(above, TableNumber{file.name.number.value + 1});
+  });
+  return above;
 }
 
 }  // namespace firn

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides which compactions a brief program finishes before it goes on (decision 12). Such a
+// program exits before its background work ends, so the work that earlier runs have left would only
+// grow. A run relieves a level 0 that it found full. For other jobs it has an allowance of eight
+// times what it wrote.
+//
+// Most jobs are larger than the allowance of one run, so runs have to save up. They need no stored
+// balance for that, because sequence numbers count the writes of all runs. Scaled to bytes of
+// allowance, they pass a multiple of 2^n once in 2^n bytes, and the run that passes one may start a
+// job of that size. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+
+#include "base/strong_id.h"
+#include "db/compaction/picker.h"
+#include "db/version/levels.h"
+
+namespace firn {
+
+class CatchUp {
+ public:
+  // `found` is the tree that earlier runs have left, and `sequence` precedes the writes that pay.
+  CatchUp(const Version& found, const LevelLimits& limits, SequenceNumber sequence);
+
+  // Takes the size and the last sequence of those writes. Returns whether any job may run.
+  bool Earn(std::uint64_t bytes, SequenceNumber last);
+  // Returns whether to run the job, and if so deducts it from the allowance.
+  bool TrySpend(const Decision& decision, const Version& version);
+
+  // Earlier runs have written the files with a smaller number.
+  TableNumber inherited_below() const { return inherited_below_; }
+
+ private:
+  bool HasInherited(const TableList& tables) const;
+
+  LevelLimits limits_;
+  SequenceNumber sequence_;
+  TableNumber inherited_below_;
+  bool was_level0_full_;
+  std::uint64_t bytes_left_ = 0;  // The last job may exceed it.
+  std::uint64_t job_bytes_max_ = 0;
+};
+
+}  // namespace firn
