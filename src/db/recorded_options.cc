@@ -45,10 +45,7 @@ OptionValue ParseRecordedValue(std::string_view text) {
 FormatLevel FormatLevelOf(const VersionEdit& tree) {
   FormatLevel level = FormatLevel::kBlobFiles;
   for (const VersionEdit::Added& added : tree.added) {
-    if (const DenseProperties& dense = added.table.properties.dense; dense != DenseProperties{}) {
-      level = std::max(
-          level, dense.has_packed_pages ? FormatLevel::kPackedPages : FormatLevel::kDenseTables);
-    }
+    level = std::max(level, added.table.dense_format());
   }
   return level;
 }

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "base/strong_id.h"
+#include "db/version/format_level.h"
 #include "firn/statistics.h"
 #include "format/expiry.h"
 #include "sstable/table_properties.h"
@@ -56,6 +57,12 @@ struct TableMeta {
   bool MayBeHiddenBy(SequenceNumber range_tombstone) const {
     return properties.smallest_sequence < range_tombstone &&
            range_deletes_applied_to < range_tombstone;
+  }
+  // The format that its dense properties need.
+  FormatLevel dense_format() const {
+    return properties.dense.has_packed_pages       ? FormatLevel::kPackedPages
+           : properties.dense != DenseProperties{} ? FormatLevel::kDenseTables
+                                                   : kOldestFormat;
   }
   bool empty() const { return properties.entry_count == 0; }
   std::uint64_t bytes() const { return properties.file_bytes; }

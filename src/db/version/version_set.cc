@@ -16,6 +16,21 @@ namespace {
 // can be inspected.
 constexpr std::uint64_t kHistoryBytesMax = std::uint64_t{256} << 10;
 
+FormatLevel DenseFormatOf(const VersionEdit& edit) {
+  FormatLevel format = kOldestFormat;
+  for (const VersionEdit::Added& added : edit.added) {
+    format = std::max(format, added.table.dense_format());
+  }
+  return format;
+}
+
+FormatLevel DenseFormatOf(const Version& version) {
+  FormatLevel format = kOldestFormat;
+  version.ForEachFile(
+      [&format](int, const TableMeta& file) { format = std::max(format, file.dense_format()); });
+  return format;
+}
+
 }  // namespace
 
 VersionSet::VersionSet(std::shared_ptr<FileSystem> files, std::string directory,
@@ -39,6 +54,7 @@ Result<std::unique_ptr<VersionSet>> VersionSet::Recover(std::shared_ptr<FileSyst
   if (content.valid_bytes <= kHistoryBytesMax) {
     for (const VersionEdit& edit : content.edits) {
       versions->history_.push_back(Encode(edit));
+      versions->logged_format_ = std::max(versions->logged_format_, DenseFormatOf(edit));
     }
   }
   Result<VersionEdit> everything = Combine(std::move(content.edits));
@@ -47,6 +63,9 @@ Result<std::unique_ptr<VersionSet>> VersionSet::Recover(std::shared_ptr<FileSyst
   if (!applied) {
     return Error{applied.error().code,
                  ManifestFileName(super.durable.manifest) + ": " + applied.error().context};
+  }
+  if (versions->HasOutlivedItsFormat()) {
+    versions->history_.clear();
   }
   versions->last_super_ = super;
   versions->NoteExisting(super.durable.manifest);
@@ -108,6 +127,7 @@ Result<void> VersionSet::StartManifest() {
     return named;
   }
   manifest_is_torn_ = false;
+  logged_format_ = DenseFormatOf(*state_.version);
   if (old == nullptr) {
     return WriteSuper();
   }
@@ -150,8 +170,15 @@ Result<void> VersionSet::Append(const VersionEdit& edit) {
     manifest_is_torn_ = true;
     return appended;
   }
+  logged_format_ = std::max(logged_format_, DenseFormatOf(edit));
   state_ = std::move(next);
   return {};
+}
+
+// An earlier release refuses a manifest with an edit in a newer format, even if no file of that
+// format is left. So rollback needs a manifest without those edits.
+bool VersionSet::HasOutlivedItsFormat() const {
+  return logged_format_ > kOldestFormat && logged_format_ > DenseFormatOf(*state_.version);
 }
 
 // The edits are committed, because recovery applies every complete edit. SUPER only adds a minimum
@@ -162,7 +189,8 @@ Result<void> VersionSet::Announce() {
       !written && written.error().code != ErrorCode::kNoSpace) {
     return written;
   }
-  if (manifest_->bytes() > std::max(roll_over_bytes_, 2 * manifest_->first_bytes())) {
+  if (manifest_->bytes() > std::max(roll_over_bytes_, 2 * manifest_->first_bytes()) ||
+      HasOutlivedItsFormat()) {
     // Keep using the old manifest until there is space for a new one.
     if (Result<void> rolled = StartManifest();
         !rolled && rolled.error().code != ErrorCode::kNoSpace) {
