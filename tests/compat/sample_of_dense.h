@@ -37,12 +37,13 @@ inline Entries SampleOfDense() {
   return entries;
 }
 
-inline void WriteDense(const std::string& directory, Compression compression) {
+inline void WriteDense(const std::string& directory, Compression compression,
+                       const Entries& entries = SampleOfDense()) {
   Database database = Database::Open(directory, {.error_if_exists = true,
                                                  .compression = compression,
                                                  .auto_compaction = false})
                           .value();
-  for (const auto& [key, value] : SampleOfDense()) {
+  for (const auto& [key, value] : entries) {
     (key.ends_with('7') ? database.Put(key, value, {.expire_after = kCentury})
                         : database.Put(key, value))
         .value();

@@ -21,6 +21,7 @@
 #include "compat/sample_of_dense.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
+#include "compat/sample_of_packed.h"
 #include "db/recorded_options.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
@@ -151,7 +152,7 @@ TEST(StoredBlobs, OpenWholeAndSurviveCompaction) {
 }
 
 // Counts the tables and blob files that have a dictionary.
-int DictionariesIn(const std::string& directory) {
+int FilesWithFeature(const std::string& directory, std::uint32_t feature) {
   int count = 0;
   for (const auto& file : std::filesystem::directory_iterator(directory)) {
     if (file.path().extension() == ".sst" || file.path().extension() == ".blob") {
@@ -161,10 +162,21 @@ int DictionariesIn(const std::string& directory) {
           .seekg(static_cast<std::streamoff>(offset))
           .read(footer.data(), std::ssize(footer));
       const auto parsed = table_format::ParseFooter(footer, offset);  // Fails for a torn file.
-      count += parsed && (parsed->features & table_format::kDictionary) != 0 ? 1 : 0;
+      count += parsed && (parsed->features & feature) != 0 ? 1 : 0;
     }
   }
   return count;
+}
+
+int DictionariesIn(const std::string& directory) {
+  return FilesWithFeature(directory, table_format::kDictionary);
+}
+
+TEST(StoredPacked, OpensWholeAndGoesOn) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("packed-c310aba", directory.path()));
+  EXPECT_EQ(FilesWithFeature(directory.path(), table_format::kPackedPages), 1);
+  GoOn(directory.path(), SampleOfPacked());
 }
 
 TEST(StoredDense, OpenWholeAndGoOn) {

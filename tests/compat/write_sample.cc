@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// write_sample DIRECTORY [kinds | merges | blobs | archive | dense | zstd]: writes one of the
-// samples as a new database, to be kept in an archive.
+// write_sample DIRECTORY [kinds | merges | blobs | archive | dense | zstd | packed]: writes one of
+// the samples as a new database, to be kept in an archive.
 #include <cstdio>
 
 #include "compat/sample.h"
@@ -10,11 +10,14 @@
 #include "compat/sample_of_dense.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
+#include "compat/sample_of_packed.h"
 
 int main(int count, char** arguments) {
   if (count != 2 && count != 3) {
-    std::fputs("usage: write_sample DIRECTORY [kinds | merges | blobs | archive | dense | zstd]\n",
-               stderr);
+    std::fputs(
+        "usage: write_sample DIRECTORY [kinds | merges | blobs | archive | dense | zstd | "
+        "packed]\n",
+        stderr);
     return 2;
   }
   if (count == 3 && std::string_view(arguments[2]) == "merges") {
@@ -23,6 +26,11 @@ int main(int count, char** arguments) {
   }
   if (count == 3 && std::string_view(arguments[2]) == "archive") {
     firn::compat::WriteArchive(arguments[1]);
+    return 0;
+  }
+  if (count == 3 && std::string_view(arguments[2]) == "packed") {
+    firn::compat::WriteDense(arguments[1], firn::Compression::kDense,
+                             firn::compat::SampleOfPacked());
     return 0;
   }
   if (const std::string_view kind = arguments[count - 1];

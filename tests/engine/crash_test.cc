@@ -37,7 +37,7 @@ class CrashTrial {
     runner_.Watch(nullptr);
     CrashNow("at the end");
     if (runner_.is_dense()) {
-      EXPECT_GT(runner_.engine().dense_files().Of(script_.compression), 1u);
+      EXPECT_GT(runner_.CountDenseFiles(), 1u);
     }
     EXPECT_EQ(runner_.wrong(), "");
     for (const Error& error : runner_.errors()) {

@@ -23,12 +23,14 @@ struct SpecimenKind {
   WalAppend way = WalAppend::kWrite;
   bool closed = false;                 // False means killed.
   std::optional<Compression> dense{};  // The kind of dense tables below level 0, if any.
+  bool is_packed = false;              // They have small records. Requires kDense.
 
   std::string Name() const {
     return std::string(way == WalAppend::kWrite ? "Written" : "Mapped") +
            (closed ? "Closed" : "Killed") +
            (!dense                        ? ""
             : dense == Compression::kZstd ? "Zstd"
+            : is_packed                   ? "Packed"
                                           : "Dense");
   }
   friend void PrintTo(const SpecimenKind& kind, std::ostream* out) { *out << kind.Name(); }
@@ -36,13 +38,15 @@ struct SpecimenKind {
 
 class Specimen {
  public:
-  explicit Specimen(const SpecimenKind& kind) : options_(MakeOptions(kind)), runner_(options_) {
-    if (kind.dense) {
+  explicit Specimen(const SpecimenKind& kind) : runner_(MakeOptions(kind)) {
+    if (kind.is_packed) {
+      runner_.UsePackedPages();
+    } else if (kind.dense) {
       runner_.UseDenseTables();
     }
-    Grow();
+    Grow(kind.is_packed ? 12 : kind.dense ? 200 : 60);
     if (kind.dense) {
-      EXPECT_GT(runner_.engine().dense_files().Of(*kind.dense), 1u);
+      EXPECT_GT(runner_.CountDenseFiles(), 1u);
     }
     if (kind.closed) {
       runner_.Flush();  // Each turn then leaves a segment.
@@ -65,7 +69,7 @@ class Specimen {
 
   static std::string PathOf(const std::string& name) { return JoinPath(kTestDirectory, name); }
 
-  const Options& options() const { return options_; }
+  const Options& options() const { return runner_.options(); }
   bool is_dense() const { return runner_.is_dense(); }
   const History& history() const { return runner_.history(); }
   const std::vector<Error>& errors() const { return runner_.errors(); }
@@ -145,9 +149,8 @@ class Specimen {
     return options;
   }
 
-  void Grow() {
+  void Grow(std::size_t deep_bytes) {
     runner_.Open();
-    const std::size_t deep_bytes = runner_.is_dense() ? 200 : 60;
     WriteSome(runner_, 100, deep_bytes, 90);
     runner_.Flush();
     runner_.CompactLevel(0);
@@ -230,7 +233,6 @@ class Specimen {
     writes_before_log_ = logged_.empty() ? history().begun() : logged_.front().number - 1;
   }
 
-  const Options options_;
   ScriptRunner runner_;
   std::shared_ptr<MemoryFileSystem> files_;
   std::map<std::string, std::string> bytes_;

@@ -336,7 +336,8 @@ std::vector<SpecimenKind> AllKinds() {
           {WalAppend::kMapped, true},
           {WalAppend::kWrite, true, Compression::kDense},
           {WalAppend::kMapped, false, Compression::kDense},
-          {WalAppend::kWrite, false, Compression::kZstd}};
+          {WalAppend::kWrite, false, Compression::kZstd},
+          {WalAppend::kMapped, true, Compression::kDense, true}};
 }
 
 // The specimens are similar, so they divide table bytes and unchecksummed bytes among them. The

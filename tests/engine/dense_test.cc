@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What dense tables promise (decision 44). The thresholds are the defaults, so each test writes a
-// few megabytes. The model, crash, fault and damage tests cover small dense tables.
+// What dense tables promise (decisions 44 and 50). The thresholds are the defaults, so each test
+// writes a few megabytes. The model, crash, fault and damage tests cover small dense tables.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -16,8 +16,10 @@
 
 #include "base/hash.h"
 #include "db/directory/directory.h"
+#include "db/recorded_options.h"
 #include "db/repair/repair.h"
 #include "db/tree/lanes.h"
+#include "db/version/superblock.h"
 #include "engine/archive/archive_testing.h"
 #include "engine/cost_meter.h"
 #include "engine/engine_testing.h"
@@ -54,6 +56,7 @@ std::string Key(std::uint64_t row) { return "row" + std::to_string(10'000'000 + 
 
 bool IsQuick(const TableMeta& file) { return file.properties.dense == DenseProperties{}; }
 bool HasPages(const TableMeta& file) { return file.properties.dense.phrases_id != 0; }
+bool IsPacked(const TableMeta& file) { return file.properties.dense.has_packed_pages; }
 bool HasDictionary(const TableMeta& file) { return file.properties.dense.has_dictionary; }
 bool IsBlobFile(const TableMeta& file) { return file.name.is_blob_file(); }
 
@@ -930,6 +933,185 @@ TEST_F(Dense, ASmallCacheHoldsPagesThatDecodedWouldNotFit) {
   }
   EXPECT_LT(meter_.read(), meter_.space() / 2);
   ExpectContent();
+}
+
+class Packed : public Dense {
+ protected:
+  static constexpr std::uint64_t kReadings = 15'000;
+
+  static std::string ReadingKey(std::uint64_t row) {
+    return "metrics/cpu.user,host=web-1/" + std::to_string(1'700'000'000 + 10 * row);
+  }
+  static std::string ReadingValue(std::uint64_t row) {
+    return std::to_string(1'000'000 + Mix64(1, row) % 100'000);
+  }
+  void WriteReadings(std::uint64_t count = kReadings) {
+    for (std::uint64_t row = 0; row < count; ++row) {
+      Put(ReadingKey(row), ReadingValue(row));
+    }
+  }
+  void OpenAndCompact(std::uint64_t count = kReadings) {
+    Open();
+    WriteReadings(count);
+    database_.CompactRange().value();
+  }
+  // The table has phrases at any level that allows them.
+  void OpenAndCompactWithDocuments() {
+    Open();
+    WriteReadings();
+    Write({.bytes = 700'000});
+    database_.CompactRange().value();
+  }
+  FormatGate& format() { return test_.engine().core().state.tree.format(); }
+  TableMeta table() { return Files().at(0); }
+};
+
+TEST_F(Packed, SmallRecordsSettleWithoutPhrasesAndReportTheSaving) {
+  Open();
+  WriteReadings();
+  database_.Flush().value();
+  Rest();
+  const TableMeta packed = table();
+  EXPECT_TRUE(IsPacked(packed) && !HasDictionary(packed));
+  ExpectNoMoreWork();
+  ExpectContent();
+
+  options_.compression = kLz4;
+  Reopen();
+  database_.CompactRange().value();
+  ExpectOldFormat();
+  EXPECT_LT(packed.bytes(), table().bytes() * 3 / 4);
+  EXPECT_NEAR(static_cast<double>(packed.quick_bytes()) / static_cast<double>(table().bytes()), 1,
+              0.1);
+}
+
+TEST_F(Packed, ATableThatWasJudgedBelowTheFormatLevelSettlesOnceThatRises) {
+  test_.set_format_level(FormatLevel::kDenseTables);
+  Open();
+  for (std::uint64_t row = 0; row < kReadings; ++row) {
+    Put(ReadingKey(row), "");
+  }
+  database_.Flush().value();
+  Rest();
+  ExpectOldFormat();
+  EXPECT_EQ(format().requested(), FormatLevel::kPackedPages);
+  ExpectNoMoreWork();
+  format().Allow(FormatLevel::kPackedPages);
+  Rest();
+  EXPECT_TRUE(IsPacked(table()));
+}
+
+TEST_F(Packed, ATableThatHasSettledInTheEarlierFormatSettlesAgain) {
+  test_.set_format_level(FormatLevel::kDenseTables);
+  OpenAndCompactWithDocuments();
+  Rest();
+  ExpectNoMoreWork();
+  EXPECT_TRUE(table().properties.dense.is_settled && !IsPacked(table()));
+  EXPECT_EQ(format().requested(), FormatLevel::kPackedPages);
+  format().Allow(FormatLevel::kPackedPages);
+  Rest();
+  EXPECT_TRUE(IsPacked(table()));
+  ExpectContent();
+}
+
+TEST_F(Packed, SmallRecordsThatPhrasesSuitBetterSettleOnlyOnce) {
+  Open();
+  for (std::uint64_t row = 0; row < 12'000; ++row) {
+    Put(Key(row), SimilarValue(Mix64(1, row) % 200, 120, kShape));
+  }
+  database_.Flush().value();
+  Rest();
+  EXPECT_TRUE(HasPages(table()) && !IsPacked(table()));
+  ExpectNoMoreWork();
+}
+
+TEST_F(Packed, DocumentsNeitherRequestTheFormatNorSettleAgain) {
+  test_.set_format_level(FormatLevel::kDenseTables);
+  Open();
+  Load({.bytes = 700'000});
+  Rest();
+  EXPECT_LT(format().requested(), FormatLevel::kPackedPages);
+  format().Allow(FormatLevel::kPackedPages);
+  ExpectNoMoreWork();
+}
+
+TEST_F(Packed, ACommandKeepsTheFormatOfADirectoryWithoutRecordedOptions) {
+  for (const FormatLevel level : {FormatLevel::kDenseTables, FormatLevel::kPackedPages}) {
+    test_.set_format_level(level);
+    OpenAndCompactWithDocuments();
+    Close();
+    const SuperSlot last = Superblock::Read(test_.memory(), kTestDirectory).value();
+    Superblock::Open(test_.memory(), kTestDirectory, last).value()->Write(last.durable).value();
+    EXPECT_EQ(AdoptOptions(test_.shared_memory(), kTestDirectory, {}).value().format_level, level);
+  }
+}
+
+TEST_F(Packed, SmallRecordsAndDocumentsShareATable) {
+  Open();
+  WriteReadings();
+  Load({.bytes = 1'000'000});
+  Rest();
+  EXPECT_TRUE(HasPages(table()) && IsPacked(table()));
+  ExpectContent();
+}
+
+TEST_F(Packed, AKeyspaceOfSmallRecordsIsPackedBesideDocuments) {
+  Open();
+  Database readings = database_.Keyspace("readings").value();
+  for (std::uint64_t row = 0; row < kReadings; ++row) {
+    readings.Put(ReadingKey(row), ReadingValue(row)).value();
+  }
+  Load({.bytes = 1'000'000});
+  Rest();
+  EXPECT_EQ(Count(HasPages), 1u);
+  EXPECT_EQ(Count(IsPacked), 1u);
+}
+
+// LZ4 shrinks these values so much that their blocks would otherwise grow to the limit.
+TEST_F(Packed, BlocksThatFallBackToLz4HaveTheNormalSize) {
+  const auto writer =
+      TableWriter::Create({.files = test_.memory(), .path = "/table", .compression = kDense})
+          .value();
+  writer->SetDense({.has_time = [] { return true; }, .may_pack = true});
+  const std::string value(kRecordBytes, 'v');
+  for (std::uint64_t row = 0; row < 1'000; ++row) {
+    writer->Add({.key = Key(row), .sequence = {1}, .value = value}).value();
+  }
+  const TableProperties about = writer->Finish().value();
+  EXPECT_LT(about.value_bytes / about.block_count, options_.block_bytes * 9 / 8);
+}
+
+TEST_F(Packed, PagesStayWhenLittleIsLeft) {
+  OpenAndCompact();
+  database_.DeleteRange(ReadingKey(2'000), std::nullopt).value();
+  database_.CompactRange().value();
+  database_.CompactRange().value();
+  EXPECT_TRUE(IsPacked(table()));
+}
+
+TEST_F(Packed, PagesStayWhileTheDiskLacksRoomForAnotherCompression) {
+  OpenAndCompact(4 * kReadings);
+  for (const Compression compression : {kLz4, kZstd}) {
+    test_.files().SetQuota(std::nullopt);
+    options_.compression = compression;
+    Reopen();
+    const TableMeta before = table();
+    test_.files().LeaveFree(kTestDirectory, before.bytes() * 3 / 2);
+    ASSERT_TRUE(database_.CompactRange());
+    EXPECT_TRUE(table().name != before.name && IsPacked(table()));
+  }
+  ExpectContent();
+}
+
+TEST_F(Packed, SalvageKeepsTheIntactPagesPacked) {
+  OpenAndCompact();
+  Flip(PathOf(table()), table().bytes() / 3);
+  Reopen();
+  database_.CompactRange().value();
+  EXPECT_GE(Count(IsPacked), 2u);
+  for (const std::uint64_t row : {std::uint64_t{0}, kReadings - 1}) {
+    EXPECT_EQ(database_.Get(ReadingKey(row)).value(), ReadingValue(row));
+  }
 }
 
 }  // namespace

@@ -49,16 +49,23 @@ inline Options SideBySideOptions() {
   return options;
 }
 
-// Counts the files that compactions have written with a dictionary.
+// A cache this small keeps pages as they are stored.
+inline std::size_t LeastBudgetFor(const Options& options) {
+  return std::max<std::size_t>(64 << 10, 4 * options.memtable_bytes);
+}
+
+// Counts the files that compactions have written in each dense form.
 struct DenseFileCounts {
   std::uint64_t with_phrases = 0;
   std::uint64_t with_zstd_dictionary = 0;
+  std::uint64_t with_packed_pages = 0;
 
   void Add(const VersionEdit& change) {
     for (const VersionEdit::Added& added : change.added) {
       const DenseProperties& dense = added.table.properties.dense;
       with_phrases += dense.phrases_id != 0 ? 1 : 0;
-      with_zstd_dictionary += dense.has_dictionary && dense.phrases_id == 0 ? 1 : 0;
+      with_zstd_dictionary += dense.has_zstd_dictionary() ? 1u : 0u;
+      with_packed_pages += dense.has_packed_pages ? 1 : 0;
     }
   }
   std::uint64_t Of(Compression compression) const {

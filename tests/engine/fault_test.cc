@@ -145,7 +145,7 @@ OperationCounts RunWithoutFault(const Script& script, WalAppend way) {
   script.run(runner, 1);
   EXPECT_EQ(runner.wrong(), "");
   if (runner.is_dense()) {
-    EXPECT_GT(runner.engine().dense_files().Of(script.compression), 1u);
+    EXPECT_GT(runner.CountDenseFiles(), 1u);
   }
   OperationCounts counts;
   for (const OperationKind kind : AllOperationKinds()) {

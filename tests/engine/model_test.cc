@@ -65,8 +65,7 @@ Options OptionsFor(std::uint64_t history, std::uint64_t option_seed) {
     }
     options.auto_compaction = true;
     options.memtable_bytes = std::min<std::size_t>(options.memtable_bytes, 64 << 10);
-    options.memory_budget_bytes =
-        turn % 2 == 0 ? std::max<std::size_t>(64 << 10, 4 * options.memtable_bytes) : 4 << 20;
+    options.memory_budget_bytes = turn % 2 == 0 ? LeastBudgetFor(options) : 4 << 20;
   }
   return options;
 }
@@ -214,6 +213,7 @@ class Tally {
   void ExpectDenseFiles() const {
     if (histories >= 10) {  // Not for a single seed.
       EXPECT_GT(dense_files.with_phrases, 10u);
+      EXPECT_GT(dense_files.with_packed_pages, 10u);
       EXPECT_GT(dense_files.with_zstd_dictionary, 0u);
     }
   }
@@ -235,6 +235,7 @@ void RunHistory(std::uint64_t seed, std::uint64_t operations, std::uint64_t opti
     tally.operations += run.operations();
     ++tally.option_sets;
     tally.dense_files.with_phrases += run.dense_files().with_phrases;
+    tally.dense_files.with_packed_pages += run.dense_files().with_packed_pages;
     tally.dense_files.with_zstd_dictionary += run.dense_files().with_zstd_dictionary;
     ASSERT_EQ(complaint, "") << "option set " << set;
     ASSERT_EQ(run.answers(), answers.value_or(run.answers()))

@@ -242,13 +242,14 @@ TEST_P(Repaired, AKilledRepairIsCompleteOrDoesNotOpen) {
   EXPECT_GT(refused, 0u);
 }
 
-INSTANTIATE_TEST_SUITE_P(Specimens, Repaired,
-                         testing::Values(SpecimenKind{WalAppend::kWrite, false},
-                                         SpecimenKind{WalAppend::kMapped, false},
-                                         SpecimenKind{WalAppend::kWrite, true},
-                                         SpecimenKind{WalAppend::kWrite, true, Compression::kDense},
-                                         SpecimenKind{WalAppend::kWrite, true, Compression::kZstd}),
-                         [](const auto& test) { return test.param.Name(); });
+INSTANTIATE_TEST_SUITE_P(
+    Specimens, Repaired,
+    testing::Values(SpecimenKind{WalAppend::kWrite, false}, SpecimenKind{WalAppend::kMapped, false},
+                    SpecimenKind{WalAppend::kWrite, true},
+                    SpecimenKind{WalAppend::kWrite, true, Compression::kDense},
+                    SpecimenKind{WalAppend::kWrite, true, Compression::kDense, true},
+                    SpecimenKind{WalAppend::kWrite, true, Compression::kZstd}),
+    [](const auto& test) { return test.param.Name(); });
 
 TEST(Repair, RejectsBusyOrMissingSourcesAndExistingTargets) {
   const auto memory = std::make_shared<MemoryFileSystem>();

@@ -173,7 +173,18 @@ class ScriptRunner {
     is_dense_ = true;
     engine_.set_always_dense(true);
   }
+  // The same for a script of small records, whose pages are read as they are stored.
+  void UsePackedPages() {
+    UseDenseTables();
+    is_packed_ = true;
+    options_.memory_budget_bytes = LeastBudgetFor(options_);
+  }
   bool is_dense() const { return is_dense_; }
+  // Counts the files that were written in the form that the script is about.
+  std::uint64_t CountDenseFiles() const {
+    const DenseFileCounts& counts = engine_.dense_files();
+    return is_packed_ ? counts.with_packed_pages : counts.Of(options_.compression);
+  }
 
   // Script steps. All but Open do nothing while the database is not open.
   void Open() {
@@ -397,7 +408,7 @@ class ScriptRunner {
     return result.has_value();
   }
 
-  const Options options_;
+  Options options_;
   Random random_;
   std::function<void(const Operation&)> hook_;
   std::optional<Fault> fault_;  // Counts from the last kill.
@@ -409,6 +420,7 @@ class ScriptRunner {
   bool write_failed_ = false;
   bool has_readers_ = false;
   bool is_dense_ = false;
+  bool is_packed_ = false;
   std::string wrong_;
 };
 

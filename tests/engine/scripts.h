@@ -308,6 +308,28 @@ inline void DenseTables(ScriptRunner& runner, unsigned scale) {
   runner.Compact();
 }
 
+// Small records settle, and are compacted with puts and deletes after a kill.
+inline void PackedPages(ScriptRunner& runner, unsigned scale) {
+  runner.UsePackedPages();
+  runner.Open();
+  for (unsigned round = 0; round < 2 * scale; ++round) {
+    History::Write write;
+    for (std::size_t i = 0; i < 100; ++i) {
+      write.push_back({ScriptRunner::Key(2 * i + runner.random().Below(2)),
+                       std::to_string(runner.random().Below(100'000))});
+    }
+    runner.Write(std::move(write), round % 2 == 0);
+    runner.Delete(ScriptRunner::Key(runner.random().Below(200)));
+    runner.Flush();
+    if (round % 2 == 0) {
+      runner.Advance(std::chrono::milliseconds(400));
+      runner.Run();
+      runner.KillAndReopen();
+    }
+  }
+  runner.Compact();
+}
+
 inline std::vector<Script> AllScripts() {
   return {{"PutsOfMixedDurability", PutsOfMixedDurability},
           {"Batches", Batches},
@@ -325,6 +347,7 @@ inline std::vector<Script> AllScripts() {
           {"BulkLoads", BulkLoads},
           {.name = "SideBySide", .run = SideBySide, .is_side_by_side = true},
           {.name = "DenseTables", .run = DenseTables, .depends_on_wal_append = false},
+          {.name = "PackedPages", .run = PackedPages, .depends_on_wal_append = false},
           {.name = "ZstdDictionaries",
            .run = DenseTables,
            .compression = Compression::kZstd,

@@ -85,6 +85,20 @@ TEST(VersionEdit, RoundTripsEveryField) {
   EXPECT_EQ(back.range_tombstones.Newest("z", reader), SequenceNumber{31});
 }
 
+TEST(VersionEdit, NamesPackedPagesAsAFeatureSoThatEarlierReleasesRefuseThem) {
+  const std::string feature = {11, 64};
+  VersionEdit edit = EditFor(3);
+  TableMeta& table = edit.added.front().table;
+  table.properties.dense.is_settled = table.has_tried_packing = true;
+  EXPECT_EQ(Encode(edit).find(feature), std::string::npos);
+  table.properties.dense.has_packed_pages = true;
+  EXPECT_NE(Encode(edit).find(feature), std::string::npos);
+  const TableMeta back = DecodeVersionEdit(Encode(edit)).value().added.at(0).table;
+  EXPECT_EQ(back.properties, table.properties);
+  EXPECT_TRUE(back.has_tried_packing);
+  EXPECT_FALSE(back.holds_operands);
+}
+
 TEST(VersionEdit, RejectsTruncationInsideField) {
   const std::string whole = Encode(EditFor(3));
   for (std::size_t length = 0; length < whole.size(); ++length) {
