@@ -129,8 +129,13 @@ Result<void> TableCompressor::Drain() {
   return queue_.Drain();
 }
 
-// Returns whether the block is to be measured.
-bool TableCompressor::CountDenseBlock() { return dense_blocks_++ % kBlocksPerMeasurement == 0; }
+// Returns whether the block is to be measured. The columns of small records have widths that vary
+// with the size of their block, so the first block alone would mislead in a small table.
+bool TableCompressor::CountDenseBlock() {
+  const std::uint64_t number = dense_blocks_++;
+  return number % kBlocksPerMeasurement == 0 ||
+         (has_packed_pages_ && number < kBlocksPerMeasurement);
+}
 
 void TableCompressor::MeasureQuick(std::string_view raw, std::size_t sampled_bytes,
                                    Compression compression) {
