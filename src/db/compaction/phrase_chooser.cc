@@ -104,12 +104,12 @@ class PhraseChooser::Choice {
       if (probe_.dense_bytes() >= bytes_min) {
         FIRN_TRY(FindBest());
       } else if (HasNearOwner()) {  // Too little to train on, but it may be dense already.
-        FIRN_TRY(TryExisting(kShareOfBaselineMax * probe_.baseline_bytes()));
+        FIRN_TRY(TryExisting(kShareOfBaselineMax * probe_.contested_bytes()));
       }
       // Inputs of several kinds may each have gained more with a table of their own.
       const bool pays =
           best_bytes_ <=
-          (request_.has_dense_input && !packs ? 1 : kShareOfBaselineMax) * probe_.baseline_bytes();
+          (request_.has_dense_input && !packs ? 1 : kShareOfBaselineMax) * probe_.contested_bytes();
       choice.phrases = pays || is_forced_ ? best_ : nullptr;
     }
     if (choice.phrases != nullptr || is_forced_) {
@@ -141,11 +141,11 @@ class PhraseChooser::Choice {
     const std::shared_ptr<const PhraseTable> existing = best_;
     const double existing_bytes = best_bytes_;
     Consider(trial, trial_bytes);
-    if (trial_bytes <= kTrialShareOfBaselineMax * probe_.baseline_bytes()) {
+    if (trial_bytes <= kTrialShareOfBaselineMax * probe_.contested_bytes()) {
       FIRN_TRY(TrainInFull(codes_max));
     }
     if (best_bytes_ > kShareOfExistingMax * existing_bytes &&
-        existing_bytes <= kShareOfBaselineMax * probe_.baseline_bytes()) {
+        existing_bytes <= kShareOfBaselineMax * probe_.contested_bytes()) {
       best_ = existing;
       best_bytes_ = existing_bytes;
     } else {

@@ -82,14 +82,15 @@ bool PhraseProbe::has_small_records() const {
   return std::ranges::any_of(samples_, HasSmallRecords, &Sample::Parse);
 }
 
+// Dense pages keep their keys as they are, so those alone may rule them out.
+bool PhraseProbe::Sample::MayGainFromPhrases() const {
+  const std::size_t key_bytes = Parse().keys().size();
+  return key_bytes < baseline_bytes - baseline_bytes / 8 &&
+         (quick_bytes < bytes - bytes / 8 || !LooksRandom(raw().substr(key_bytes)));
+}
+
 bool PhraseProbe::is_hopeless() const {
-  return std::ranges::none_of(samples_, [](const Sample& sample) {
-    // Dense pages keep their keys as they are, so those alone may rule them out.
-    const std::size_t key_bytes = sample.Parse().keys().size();
-    return key_bytes < sample.baseline_bytes - sample.baseline_bytes / 8 &&
-           (sample.quick_bytes < sample.bytes - sample.bytes / 8 ||
-            !LooksRandom(sample.raw().substr(key_bytes)));
-  });
+  return std::ranges::none_of(samples_, &Sample::MayGainFromPhrases);
 }
 
 bool PhraseProbe::TryPacking(FormatGate& format) {
@@ -108,6 +109,7 @@ bool PhraseProbe::TryPacking(FormatGate& format) {
   }
   for (std::size_t i = 0; i < sizes.size(); ++i) {
     samples_[i].baseline_bytes = sizes[i];
+    samples_[i].is_contested = samples_[i].MayGainFromPhrases();
   }
   return true;
 }
@@ -120,6 +122,14 @@ double PhraseProbe::baseline_bytes() const {
   return bytes;
 }
 
+double PhraseProbe::contested_bytes() const {
+  double bytes = 0;
+  for (const Sample& sample : samples_) {
+    bytes += static_cast<double>(sample.is_contested ? sample.baseline_bytes : 0);
+  }
+  return bytes;
+}
+
 double PhraseProbe::BytesWith(const std::shared_ptr<const PhraseTable>& phrases) const {
   const PhraseParser parser(phrases);
   PageEncoder encoder;
@@ -127,6 +137,9 @@ double PhraseProbe::BytesWith(const std::shared_ptr<const PhraseTable>& phrases)
   std::string page;
   double bytes = 0;
   for (const Sample& sample : samples_) {
+    if (!sample.is_contested) {
+      continue;
+    }
     page.assign(sample.baseline_bytes + block_format::kSlackBytes, '\0');
     const std::size_t page_bytes =
         encoder.Encode(sample.raw(), parser, {page.data(), sample.baseline_bytes});

@@ -42,7 +42,9 @@ class PhraseProbe {
   double quick_bytes() const { return quick_bytes_; }
   // The same in the best form that needs no phrases.
   double baseline_bytes() const;
-  // The same with phrases, and with its share of those that each file stores.
+  // The part of that for which phrases compete. An index beside documents does not count.
+  double contested_bytes() const;
+  // That part with phrases, and with its share of those that each file stores.
   double BytesWith(const std::shared_ptr<const PhraseTable>& phrases) const;
 
  private:
@@ -51,7 +53,9 @@ class PhraseProbe {
     std::size_t bytes;
     std::size_t quick_bytes;
     std::size_t baseline_bytes;
+    bool is_contested = true;
 
+    bool MayGainFromPhrases() const;
     std::string_view raw() const { return {block.data(), bytes}; }
     Block Parse() const { return Block::ParseKeys(raw()).value(); }
   };
