@@ -173,7 +173,7 @@ class Database {
 
   // Syncs the WAL and stops background work; later calls return kClosed. Flushes first if the WAL
   // is disabled or would take long to replay. Blocks until running compactions have stopped at
-  // their next block.
+  // their next block. If earlier runs were too brief for their compactions, it does some of those.
   Result<void> Close();
 
   // Writes. They may stall while flushes or compactions are behind; Statistics gives the reason.

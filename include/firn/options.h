@@ -80,9 +80,10 @@ struct FilterVerdict {
 
 // A compaction filter, which lets the application drop obsolete data without a write. Called for
 // every value that a compaction keeps, unless the value is newer than an open snapshot. The result
-// is also visible to snapshots and to later Add and Merge operands. Runs on background threads and
-// must not call the database. `keyspace` is empty for the database itself. If disk space is short,
-// a background compaction may ignore the replacement of a value in a blob file.
+// is also visible to snapshots and to later Add and Merge operands. Runs on any thread, even in
+// Open and Close, and must not call the database. `keyspace` is empty for the database itself. If
+// disk space is short, a background compaction may ignore the replacement of a value in a blob
+// file.
 using EntryFilter = std::function<FilterVerdict(std::string_view keyspace, std::string_view key,
                                                 std::string_view value)>;
 
@@ -189,7 +190,7 @@ struct Options {
   bool compact_when_idle = true;
 
   // Rate limit for compaction writes, to leave disk bandwidth for other work; 0 means unlimited.
-  // Writes stall if compaction cannot keep up at this rate.
+  // Writes stall if compaction cannot keep up at this rate. Open and Close are not limited.
   std::uint64_t background_bytes_per_second = 0;
 
   // How long to retain changes for ChangesSince (firn/change_stream.h); 0 disables retention.

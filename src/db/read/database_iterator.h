@@ -101,7 +101,7 @@ class DatabaseIterator final : public IteratorHandle {
   bool valid() const { return merge_->valid() && usable_.has_value(); }
   std::string_view key() const {
     std::string_view key = merge_->key();
-    key.remove_prefix(prefix_bytes_);
+    key.remove_prefix(std::min(prefix_bytes_, key.size()));  // A malformed page may cut it short.
     return key;
   }
   std::string_view value() const {
