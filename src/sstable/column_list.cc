@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <bit>
+#include <functional>
+#include <numeric>
 #include <vector>
 
 #include "base/coding.h"
@@ -80,18 +82,40 @@ class ColumnListEncoder {
  private:
   using ByteMap = std::array<std::uint8_t, kByteValueCount>;
 
-  void AddColumn(std::uint32_t column) {
-    std::array<char, kByteValueCount> used;
+  // In ascending order.
+  static std::string BytesIn(const ByteMap& occurs) {
+    std::array<char, kByteValueCount> bytes;
     std::size_t count = 0;
     for (std::size_t byte = 0; byte < kByteValueCount; ++byte) {
-      used[count] = static_cast<char>(byte);
-      count += codes_[column][byte];
+      bytes[count] = static_cast<char>(byte);
+      count += occurs[byte];
     }
+    return {bytes.data(), count};
+  }
+
+  // Adds the bytes of the following columns while they need the same number of bits, as the digits
+  // of a hash do. Returns how many columns share the result.
+  std::size_t WidenAlphabet(std::size_t first, unsigned bits, ByteMap& occurs) const {
+    const auto bits_of = [](const ByteMap& map) {
+      return BitsUpTo(std::accumulate(map.begin(), map.end(), 0U) - 1);
+    };
+    std::size_t end = first + 1;
+    for (ByteMap wider; end < codes_.size(); ++end, occurs = wider) {
+      std::ranges::transform(occurs, codes_[end], wider.begin(), std::bit_or<std::uint8_t>());
+      if (bits_of(codes_[end]) != bits || bits_of(wider) != bits) {
+        break;
+      }
+    }
+    return end - first;
+  }
+
+  void AddColumn(std::uint32_t column) {
+    const std::string used = BytesIn(codes_[column]);
     constants_.push_back(used[0]);
-    if (count == 1) {
+    if (used.size() == 1) {
       return;
     }
-    const ColumnField field = ChooseField(column, {used.data(), count});
+    const ColumnField field = ChooseField(column, used);
     const char* const alphabet = field.AlphabetIn(alphabets_.data());
     for (std::size_t code = std::size_t{1} << field.bits; code-- > 0;) {
       codes_[column][static_cast<std::uint8_t>(alphabet[code])] = static_cast<std::uint8_t>(code);
@@ -118,11 +142,14 @@ class ColumnListEncoder {
     const std::uint32_t lowest = static_cast<std::uint8_t>(used.front());
     const unsigned range_bits = BitsUpTo(static_cast<std::uint8_t>(used.back()) - lowest);
     const auto stored_at = static_cast<std::uint32_t>(kByteValueCount + alphabets_.size());
-    if ((range_bits - bits) * strings_.size() <= 8 * alphabet_bytes ||
+    ByteMap occurs = codes_[column];
+    const std::size_t columns = range_bits > bits ? WidenAlphabet(column, bits, occurs) : 1;
+    if ((range_bits - bits) * columns * strings_.size() <= 8 * alphabet_bytes ||
         stored_at >> ColumnField::kAlphabetBits != 0) {
       return {column, column + 1, range_bits, range_bits == 8 ? 0 : lowest};
     }
-    alphabets_.append(used).append(alphabet_bytes - used.size(), '\0');
+    const std::string alphabet = BytesIn(occurs);
+    alphabets_.append(alphabet).append(alphabet_bytes - alphabet.size(), '\0');
     return {column, column + 1, bits, stored_at};
   }
 

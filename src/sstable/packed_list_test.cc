@@ -99,6 +99,16 @@ TEST_P(PackedList, HoldsEmptyAndRepeatedStrings) {
   }
 }
 
+TEST(ColumnList, SharesOneAlphabetAmongTheDigitsOfAFewHashes) {
+  Random random(1);
+  const Strings hashes = Generate(40, [&](std::size_t) {
+    std::string hash(64, '\0');
+    std::ranges::generate(hash, [&] { return "0123456789abcdef"[random.Below(16)]; });
+    return hash;
+  });
+  EXPECT_LT(RoundTrip(kColumns, hashes).size(), 40 * 32 + 100U);
+}
+
 TEST_P(PackedList, HoldsAnyAlphabetAndLength) {
   for (const std::size_t alphabet : {1U, 2U, 3U, 5U, 16U, 17U, 33U, 65U, 129U, 256U}) {
     for (const std::size_t bytes_max : {1U, 8U, 255U}) {
