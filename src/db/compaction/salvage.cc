@@ -267,9 +267,10 @@ class Salvage {
     section.clear();
     table_format::PutDescription(section, description);
     const table_format::Extent properties = StoreSection(section, id, bytes);
+    constexpr std::uint32_t kRecoded = table_format::kDictionary | table_format::kPackedPages;
     table_format::PutFooter(bytes,
                             {.table_id = id,
-                             .features = table_->footer().features & ~table_format::kDictionary,
+                             .features = table_->footer().features & ~kRecoded,
                              .properties = properties},
                             bytes.size());
     FIRN_TRY(file.Append(bytes));
@@ -306,7 +307,8 @@ class Salvage {
     BlockExtent extent{.offset = start, .stored_bytes = 0, .raw_bytes = info.extent.raw_bytes};
     const std::string_view content = stored.substr(0, stored.size() - kTrailerBytes);
     auto codec = static_cast<Codec>(stored[content.size()]);
-    if (info.damage.empty() && NeedsDictionary(codec)) {  // The new table has none.
+    // The new table has no dictionary, and its properties announce no pages.
+    if (info.damage.empty() && (NeedsDictionary(codec) || IsPage(codec))) {
       FIRN_TRY_ASSIGN(const std::string_view raw, table_->ReadUncompressed(info.extent));
       std::string packed(raw.size() - 1, '\0');
       const Compressed quick = Compressor().Compress(raw, packed, {Compression::kLz4});
