@@ -26,9 +26,11 @@
 #include "engine/script_runner.h"
 #include "engine/similar_values.h"
 #include "readers/reader_testing.h"
+#include "sstable/damaged_table.h"
 #include "sstable/phrase_table.h"
 #include "sstable/table_dictionary.h"
 #include "sstable/table_format.h"
+#include "sstable/table_index.h"
 
 namespace firn::dense_test {
 namespace {
@@ -964,6 +966,20 @@ class Packed : public Dense {
   }
   FormatGate& format() { return test_.engine().core().state.tree.format(); }
   TableMeta table() { return Files().at(0); }
+  std::set<Codec> CodecsOf(const TableMeta& file) {
+    const auto opened =
+        DamagedTable::Open(test_.memory().OpenReadable(PathOf(file)).value()).value();
+    const table_format::Description about = opened->description().value();
+    const TableIndex index =
+        TableIndex::Parse(opened->ReadSection(about.index).value(), about.filter.offset).value();
+    const std::string bytes = BytesOf(file);
+    std::set<Codec> codecs;
+    for (std::uint32_t i = 0; i < index.block_count(); ++i) {
+      const std::uint64_t end = index.extent(i).offset + index.extent(i).stored_bytes;
+      codecs.insert(static_cast<Codec>(bytes.at(end - table_format::kTrailerBytes)));
+    }
+    return codecs;
+  }
 };
 
 TEST_F(Packed, SmallRecordsSettleWithoutPhrasesAndReportTheSaving) {
@@ -1067,6 +1083,30 @@ TEST_F(Packed, AKeyspaceOfSmallRecordsIsPackedBesideDocuments) {
   EXPECT_EQ(Count(IsPacked), 1u);
 }
 
+TEST_F(Packed, SmallRecordsArePackedBesideRandomValues) {
+  Open();
+  WriteReadings();
+  Random random(1);
+  for (std::uint64_t row = 0; row < 1'500; ++row) {
+    Put(Key(row), IncompressibleBytes(random, 1'000));
+  }
+  database_.CompactRange().value();
+  EXPECT_TRUE(IsPacked(table()));
+}
+
+// LZ4 shrinks each value, but they have no phrases in common.
+TEST_F(Packed, SmallRecordsArePackedAmongSeparatedValues) {
+  Open();
+  WriteReadings();
+  for (std::uint64_t row = 0; row < kReadings; row += 100) {
+    Put(ReadingKey(row), SimilarValue(row, kPageValueBytes, {.seed = row, .words = 100}));
+  }
+  database_.CompactRange().value();
+  EXPECT_EQ(Count(IsPacked), 1u);
+  EXPECT_EQ(Count(IsBlobFile), 1u);
+  ExpectContent();
+}
+
 // LZ4 shrinks these values so much that their blocks would otherwise grow to the limit.
 TEST_F(Packed, BlocksThatFallBackToLz4HaveTheNormalSize) {
   const auto writer =
@@ -1112,6 +1152,24 @@ TEST_F(Packed, SalvageKeepsTheIntactPagesPacked) {
   for (const std::uint64_t row : {std::uint64_t{0}, kReadings - 1}) {
     EXPECT_EQ(database_.Get(ReadingKey(row)).value(), ReadingValue(row));
   }
+}
+
+// Salvage joins so many damaged ranges, together with the intact pages between them.
+TEST_F(Packed, ATableOfLostBlocksHasNoFormatThatTheManifestOmits) {
+  OpenAndCompact(4 * kReadings);
+  for (std::uint64_t i = 0; i < 10; ++i) {
+    Flip(PathOf(table()), table().bytes() * i / 16);
+  }
+  Reopen();
+  database_.CompactRange().value();
+  bool has_joined_ranges = false;
+  for (const TableMeta& file : Files()) {
+    const std::set<Codec> codecs = CodecsOf(file);
+    EXPECT_EQ((FooterOf(file).features & table_format::kPackedPages) != 0, IsPacked(file));
+    EXPECT_EQ(codecs.contains(Codec::kPackedPage), IsPacked(file));
+    has_joined_ranges = has_joined_ranges || (codecs.contains(Codec::kLost) && codecs.size() > 1);
+  }
+  EXPECT_TRUE(has_joined_ranges);
 }
 
 }  // namespace

@@ -27,7 +27,7 @@ constexpr std::uint32_t kPhrasesMin = 512;
 constexpr std::size_t kTrialSampleBytes = std::size_t{768} << 10;
 constexpr std::size_t kFullSampleBytes = std::size_t{5} << 20;
 constexpr std::size_t kTrainingRunBytes = std::size_t{4} << 10;
-constexpr std::size_t kTrainingBytesPerSampled = 3;
+constexpr std::size_t kTrainingBytesPerSampled = 4;  // With the sample itself.
 // A rarer phrase costs its files more than it saves.
 constexpr std::uint32_t kPhraseUsesMin = 3;
 
@@ -117,8 +117,7 @@ class PhraseChooser::Choice {
       choice.may_pack =
           packs || (!probe_.has_small_records() && format.Allows(FormatLevel::kPackedPages));
     } else {
-      choice.may_pack =
-          packs && probe_.baseline_bytes() <= kShareOfBaselineMax * probe_.quick_bytes();
+      choice.may_pack = packs && probe_.packed_share() <= kShareOfBaselineMax;
     }
     return choice;
   }

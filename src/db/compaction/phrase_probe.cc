@@ -5,7 +5,6 @@
 #include <cmath>
 #include <utility>
 
-#include "sstable/block_builder.h"
 #include "sstable/block_sizing.h"
 #include "sstable/dense_page.h"
 #include "sstable/packed_page.h"
@@ -53,9 +52,9 @@ PhraseProbe::PhraseProbe(ValueSampler& sampler, const Options& options,
     }
     run = {};
     if (!builder.empty()) {
-      std::string block;
-      builder.Finish(block);
-      Add(std::move(block));
+      const Sample& sample = samples_.emplace_back(FinishSample(builder));
+      raw_bytes_ += static_cast<double>(sample.bytes);
+      quick_bytes_ += static_cast<double>(sample.quick_bytes);
     }
   };
   sampler.Draw(std::min<std::uint64_t>(kProbeRuns, sampler.bytes() / kProbeRunBytes + 1),
@@ -68,14 +67,30 @@ PhraseProbe::PhraseProbe(ValueSampler& sampler, const Options& options,
                                                   raw_bytes_ / std::max(quick_bytes_, 1.0));
 }
 
-void PhraseProbe::Add(std::string block) {
+PhraseProbe::Sample PhraseProbe::FinishSample(BlockBuilder& builder) const {
+  std::string block;
+  builder.Finish(block);
   const std::size_t bytes = block.size();
   block.append(block_format::kSlackBytes, '\0');
   const std::size_t quick_bytes =
       QuickBytesOf(Block::ParseKeys({block.data(), bytes}).value(), block_bytes_);
-  raw_bytes_ += static_cast<double>(bytes);
-  quick_bytes_ += static_cast<double>(quick_bytes);
-  samples_.push_back({std::move(block), bytes, quick_bytes, quick_bytes});
+  return {std::move(block), bytes, quick_bytes, quick_bytes};
+}
+
+// Omits the values that a table without phrases keeps in a blob file.
+std::optional<PhraseProbe::Sample> PhraseProbe::SmallRecordsOf(const Sample& sample) const {
+  const Block block = sample.Parse();
+  if (!HasSmallRecords(block)) {
+    return std::nullopt;
+  }
+  BlockBuilder builder;
+  std::string key;
+  for (std::uint32_t i = 0; i < block.count(); ++i) {
+    if (const Entry entry = block.EntryAt(i, key); entry.value.size() <= block_bytes_ / 2) {
+      builder.Add(entry);
+    }
+  }
+  return builder.empty() ? std::nullopt : std::optional(FinishSample(builder));
 }
 
 bool PhraseProbe::has_small_records() const {
@@ -96,30 +111,31 @@ bool PhraseProbe::is_hopeless() const {
 bool PhraseProbe::TryPacking(FormatGate& format) {
   std::vector<std::size_t> sizes;
   bool gains = false;
+  double all_quick = 0;
+  double all_packed = 0;
   for (const Sample& sample : samples_) {
-    const Block block = sample.Parse();
-    const double ratio = static_cast<double>(sample.bytes) /
-                         (kPackedShareOfQuick * static_cast<double>(sample.quick_bytes));
-    sizes.push_back(HasSmallRecords(block) ? PackedBytesOf(block, PageRawBytes(block_bytes_, ratio))
-                                           : sample.quick_bytes);
-    gains = gains || sizes.back() < sample.quick_bytes - sample.quick_bytes / 8;
+    sizes.push_back(sample.quick_bytes);
+    if (const std::optional<Sample> records = SmallRecordsOf(sample)) {
+      const std::size_t quick = records->quick_bytes;
+      const double ratio =
+          static_cast<double>(records->bytes) / (kPackedShareOfQuick * static_cast<double>(quick));
+      const std::size_t packed = PackedBytesOf(records->Parse(), PageRawBytes(block_bytes_, ratio));
+      const std::size_t separated = sample.quick_bytes - std::min(quick, sample.quick_bytes);
+      sizes.back() = packed + separated;
+      gains = gains || packed < quick - quick / 8;
+      all_quick += static_cast<double>(quick);
+      all_packed += static_cast<double>(packed);
+    }
   }
   if (!gains || !format.Request(FormatLevel::kPackedPages)) {
     return false;
   }
+  packed_share_ = all_packed / all_quick;
   for (std::size_t i = 0; i < sizes.size(); ++i) {
     samples_[i].baseline_bytes = sizes[i];
     samples_[i].is_contested = samples_[i].MayGainFromPhrases();
   }
   return true;
-}
-
-double PhraseProbe::baseline_bytes() const {
-  double bytes = 0;
-  for (const Sample& sample : samples_) {
-    bytes += static_cast<double>(sample.baseline_bytes);
-  }
-  return bytes;
 }
 
 double PhraseProbe::contested_bytes() const {

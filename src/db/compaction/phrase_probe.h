@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "firn/options.h"
 #include "format/keyspace.h"
 #include "sstable/block.h"
+#include "sstable/block_builder.h"
 #include "sstable/phrase_table.h"
 
 namespace firn {
@@ -38,11 +40,10 @@ class PhraseProbe {
   // requests their format. If that is refused, the probe stays as it was.
   bool TryPacking(FormatGate& format);
 
-  // The stored size of the probe in quick blocks.
-  double quick_bytes() const { return quick_bytes_; }
-  // The same in the best form that needs no phrases.
-  double baseline_bytes() const;
-  // The part of that for which phrases compete. An index beside documents does not count.
+  // The size of the small records in packed pages, as a share of their size in quick blocks.
+  double packed_share() const { return packed_share_; }
+  // The size of the part for which phrases compete, in the best form that needs none. An index
+  // beside documents does not count.
   double contested_bytes() const;
   // That part with phrases, and with its share of those that each file stores.
   double BytesWith(const std::shared_ptr<const PhraseTable>& phrases) const;
@@ -60,12 +61,15 @@ class PhraseProbe {
     Block Parse() const { return Block::ParseKeys(raw()).value(); }
   };
 
-  void Add(std::string block);
+  // Empties the builder.
+  Sample FinishSample(BlockBuilder& builder) const;
+  std::optional<Sample> SmallRecordsOf(const Sample& sample) const;
 
   const std::size_t block_bytes_;
   std::vector<Sample> samples_;
   double raw_bytes_ = 0;
   double quick_bytes_ = 0;
+  double packed_share_ = 1;
   double file_bytes_ = 0;  // The uncompressed size of an output.
   std::uint64_t dense_bytes_ = 0;
   std::uint64_t zstd_bytes_ = 0;
