@@ -116,9 +116,9 @@ void ClusterLevel::MaybeRaiseInBackground() {
   }
   member_levels_.MaybeRecordInBackground();
   const EtcdNow now = setup_.replica.etcd();
-  const bool is_wanted =
-      setup_.serves_etcd || now.state != etcd::StoreState{} ||
-      setup_.replica.engine()->for_replica().format().requested() > kOldestFormat;
+  const FormatLevel format = setup_.replica.engine()->for_replica().format().requested();
+  const bool is_wanted = setup_.serves_etcd || now.state != etcd::StoreState{} ||
+                         ClusterLevelOf(format) > setup_.replica.cluster_level();
   if ((is_wanted && now.leader == setup_.replica.identity().node) ||
       (setup_.has_archive && now.leader != NodeId{})) {
     setup_.workers.Submit([this] { RaiseFor(Trigger::kTimer, kClusterLevel); });

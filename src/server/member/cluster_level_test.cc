@@ -255,6 +255,16 @@ TEST_F(ClusterLevelTest, IsNotRaisedWhileEtcdApiIsUnused) {
   EXPECT_TRUE(asked_.empty());
 }
 
+TEST_F(ClusterLevelTest, IsNotRaisedForFormatsThatItAllowsAlready) {
+  answer_ = kLevelOfDenseTables;
+  ASSERT_EQ(level_->RaiseTo(kLevelOfDenseTables), std::nullopt);
+  answer_ = kClusterLevel;
+  FlushLargeValue();
+  CompactSimilarValues();
+  RaiseInBackground();
+  EXPECT_EQ(replica_->cluster_level(), kLevelOfDenseTables);
+}
+
 TEST_F(ClusterLevelTest, LogsAnUnreachableMemberOnlyIfItStaysSo) {
   const auto attempt = [this] {
     testing::internal::CaptureStderr();
