@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn compact` compacts the tables of a node or a database.
+#include <algorithm>
 #include <optional>
 
 #include "base/check.h"
@@ -8,7 +9,9 @@
 #include "cli/commands/commands.h"
 #include "cli/store/directory_command.h"
 #include "cli/store/directory_opener.h"
+#include "db/database_handle.h"
 #include "db/option_field.h"
+#include "db/tree/view.h"
 
 namespace firn::cli {
 
@@ -38,6 +41,19 @@ Outcome CompactNode(const ClientContext& context, std::uint32_t level, bool all)
                                    .bytes_written = result.bytes_written()});
 }
 
+void WarnIfStillPacked(const ClientContext& context, const Database& database) {
+  const auto view = internal::DatabaseHandle::Of(database).engine().CurrentViewReference();
+  const auto is_packed = [](const auto& file) {
+    return file->meta().properties.dense.has_packed_pages;
+  };
+  if (std::ranges::any_of(view->version->AllFiles(), is_packed)) {
+    context.Warn(
+        "packed pages remain, which release 0.4.0 cannot read, because the disk lacks room for "
+        "larger tables or a keyspace has its own compression dense: free some space, or open that "
+        "keyspace with compression lz4, and then repeat this command");
+  }
+}
+
 Outcome CompactDirectory(const ClientContext& context, const DirectoryCommand& command,
                          std::uint32_t level, const std::string& compression) {
   std::optional<Compression> chosen;
@@ -52,6 +68,10 @@ Outcome CompactDirectory(const ClientContext& context, const DirectoryCommand& c
     FIRN_TRY_ASSIGN(const CompactionResult result,
                     AsReply(command.Has("--level") ? keys.CompactLevel(static_cast<int>(level))
                                                    : keys.CompactRange()));
+    if (chosen && *chosen != Compression::kDense && !command.Has("--level") &&
+        !command.Has("--keyspace")) {
+      WarnIfStillPacked(context, keys);
+    }
     return PrintCompaction(context, result);
   });
 }

@@ -169,10 +169,13 @@ Result<void> DirectoryOpener::AdoptForWriting(const std::string& directory,
   environment.recorded_options = is_new ? EncodeRecordedOptions({}) : "";
   environment.empties_log = adopted.empties_log;
   options.compression = compression_.value_or(options.compression);
-  // A compaction may introduce dense tables, as in release 0.4.0, but no later format.
-  const FormatLevel format = std::min(
-      environment.format_level,
-      std::max(adopted.format_level, compacts_ ? FormatLevel::kDenseTables : kOldestFormat));
+  // A compaction may introduce dense tables, as in release 0.4.0, but later formats only on
+  // request.
+  const FormatLevel introduced = compression_ == Compression::kDense ? kNewestFormat
+                                 : compacts_                         ? FormatLevel::kDenseTables
+                                                                     : kOldestFormat;
+  const FormatLevel format =
+      std::min(environment.format_level, std::max(adopted.format_level, introduced));
   if (format > adopted.format_level && !compression_) {
     Warn(directory +
          " does not record its program's compression, so this writes dense tables, which end "
