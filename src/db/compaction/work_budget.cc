@@ -22,8 +22,9 @@ bool WorkBudget::Earn(std::chrono::nanoseconds now, std::uint64_t user_bytes, do
   const auto written = static_cast<double>(user_bytes - std::exchange(user_bytes_, user_bytes));
   if (load == 0 || load_ == 0) {
     bytes_ = 0;  // Savings would all be spent just as the next load begins.
-  } else if (now_ != std::chrono::nanoseconds::min()) {
-    const double seconds = std::chrono::duration<double>(now - now_).count();
+  } else {
+    const bool is_first = now_ == std::chrono::nanoseconds::min();
+    const double seconds = is_first ? 0 : std::chrono::duration<double>(now - now_).count();
     bytes_ = std::min(bytes_max_, bytes_ + written / 2 + kEarnedBytesPerSecond * seconds / load_);
   }
   now_ = now;
