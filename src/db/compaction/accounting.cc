@@ -229,7 +229,8 @@ Accounts Accountant::Update(const Version& version, const AccountingFacts& facts
 // Operands stay if their operator is missing or fails. The rewritten table then has the same
 // entries under a new number, and must not be rewritten again (I-C12).
 bool Accountant::HasFailedToFold(const TableMeta& table, const Folds& before) {
-  const std::pair content(table.properties.largest_sequence, table.properties.entry_count);
+  const std::tuple content(table.properties.largest_sequence, table.properties.entry_count,
+                           table.properties.smallest_key);
   const auto earlier = before.find(content);
   const TableNumber first = earlier != before.end() ? earlier->second : table.name.number;
   folds_.emplace(content, first);

@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -102,8 +103,9 @@ class Accountant {
     Horizon horizon{.confirmed = UnixTime{0}};
   };
 
-  // The bottommost tables that are due to fold their operands, by largest sequence and entry count.
-  using Folds = std::map<std::pair<SequenceNumber, std::uint64_t>, TableNumber>;
+  // The bottommost tables that are due to fold their operands, by largest sequence, entry count and
+  // smallest key.
+  using Folds = std::map<std::tuple<SequenceNumber, std::uint64_t, std::string>, TableNumber>;
 
   bool HasFailedToFold(const TableMeta& table, const Folds& before);
   void Survey(const Version& version, int level, const TableFile& table, Record& record) const;
