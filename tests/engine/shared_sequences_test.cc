@@ -102,6 +102,39 @@ TEST_F(SharedSequences, StayBelowAnUnfinishedBulkLoad) {
   EXPECT_EQ(database_->Get(Key(0)).value(), "loaded");
 }
 
+TEST(SharedSequencesOfSettling, StayBelowABulkLoadThatEndsAsTheJobBegins) {
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    TestEngine test(seed);
+    test.Open({.background_threads = 2}).value();
+    Database database = test.Handle();
+    const auto fill = [&](const std::string& prefix) {  // Too little to settle alone.
+      for (std::size_t row = 0; row < 3'000; ++row) {
+        database.Put(prefix + Key(row), std::string(100, 'o')).value();
+      }
+      database.Flush().value();
+    };
+    fill("a");
+    test.scheduler().Advance(std::chrono::seconds(1));
+    test.scheduler().RunUntilIdle();
+    BulkLoad load = database.BeginBulkLoad().value();
+    load.Put("a" + Key(0), "loaded").value();
+    fill("b");
+    bool is_sampled = false;
+    test.files().SetHook([&](const Operation& operation) {
+      if (operation.kind == OperationKind::kRead &&
+          test.engine().CurrentViewReference()->version->tables(0).empty() &&
+          !std::exchange(is_sampled, true)) {
+        test.scheduler().Submit({"loader"}, [&] { load.Finish().value(); });
+      }
+    });
+    test.scheduler().Advance(std::chrono::seconds(1));
+    test.scheduler().RunUntilIdle();
+    test.files().SetHook(nullptr);
+    database.CompactRange().value();
+    EXPECT_EQ(database.Get("a" + Key(0)).value(), "loaded") << seed;
+  }
+}
+
 TEST_F(SharedSequences, LeaveTheChangeLogAlone) {
   options_.keep_changes_for = std::chrono::hours(1);
   Open();

@@ -220,13 +220,19 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, Attempt& attem
   const auto start = setup_.Now();
   const UnixTime now = tree_.DroppableUpTo();
   const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
+  // Before the version, so that a bulk load that ends meanwhile is in one of the two (I-C14).
+  const SequenceNumber shared_max =
+      std::min(readers.sequences.front(), uses_.snapshots.BeforeBulkLoads());
   std::shared_ptr<const Version> version = tree_.version();
+  if (plan.settling == Settling::kOnly) {  // Bulk loads wait for all other jobs.
+    setup_.scheduler().Yield();
+  }
   const bool needs_sharing = phrases != nullptr && !HasRevisions() && AreSequencesCostly(plan);
   const bool shares_later = needs_sharing && !plan.is_tiered && !TryInstallAtOnce(plan, control);
   TableOutput::Setup output = DenseOutputFor(plan, control, std::move(phrases));
   output.expiry_applied_to = now;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
-  SequenceSharing sharing = SharingFor(plan, *version, readers, needs_sharing);
+  SequenceSharing sharing = SharingFor(plan, *version, shared_max, needs_sharing);
   CompactionPacer::Rests rests{.works_since = start};
   WriteController::Job report(uses_.controller, plan);
   InstalledParts parts(duplicated_bytes_);
@@ -305,15 +311,13 @@ bool PlanRunner::TryInstallAtOnce(CompactionPlan& plan, const JobControl& contro
 }
 
 SequenceSharing PlanRunner::SharingFor(const CompactionPlan& plan, const Version& version,
-                                       const LiveSnapshots& readers, bool may_scan) const {
+                                       SequenceNumber sequence_max, bool may_scan) const {
   if (HasRevisions()) {
     return {};
   }
   return {plan,
           version,
-          {.sequence_max = std::min(readers.sequences.front(), uses_.snapshots.BeforeBulkLoads()),
-           .last_at_open = last_at_open_,
-           .may_scan = may_scan}};
+          {.sequence_max = sequence_max, .last_at_open = last_at_open_, .may_scan = may_scan}};
 }
 
 // Relocated values take their space twice until the job ends. Steps that grow with the store keep

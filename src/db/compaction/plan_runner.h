@@ -112,7 +112,7 @@ class PlanRunner {
   bool HasRevisions() const;
   bool TryInstallAtOnce(CompactionPlan& plan, const JobControl& control) const;
   SequenceSharing SharingFor(const CompactionPlan& plan, const Version& version,
-                             const LiveSnapshots& readers, bool may_scan) const;
+                             SequenceNumber sequence_max, bool may_scan) const;
   std::uint64_t RelocatedBytesMax() const;
   std::function<bool(std::uint64_t)> ValueSpaceFor(const CompactionPlan& plan) const;
   TableOutput::Setup OutputFor(const JobControl& control) const;
