@@ -18,7 +18,6 @@ GROUPS = [
                               "small budget: p99.9 of YCSB A", "load: bytes written"]}),
     ("Real records", {"zstd": ["space", "small budget: get"]}),
     ("Real records", {"lmdb": ["space", "cached: get", "cached: YCSB B"]}),
-    ("Small records", {"small-lz4": ["space", "cached: get", "small budget: get"]}),
     ("The server", {"node": ["clientv3: gets a second", "clientv3: puts a second"],
                     "cluster": ["64 in flight: puts a second"],
                     "pods": ["peak: updates a second", "peak RSS, MiB", "disk, MB"],
@@ -83,7 +82,7 @@ class Axis:
 
 def draw_chart(tables: dict[str, Table]) -> str:
     groups = {f"{title}, beside {tables[next(iter(chosen))].rival}": choose_rows(chosen, tables)
-              for title, chosen in GROUPS if chosen.keys() <= tables.keys()}
+              for title, chosen in GROUPS}
     axis = Axis([pair.ratio for rows in groups.values() for row in rows
                  for pair in row.pairs.values()])
     shapes, y = [], TOP - LINE // 2
