@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/archive_store.h"
 
+#include <algorithm>
 #include <span>
 #include <utility>
 
 #include "archive/stores/archive_marks.h"
+#include "archive/stores/objects.h"
 #include "base/check.h"
 #include "env/remote_wait.h"
 
@@ -92,29 +94,32 @@ Result<void> ArchiveStore::Put(std::string_view name, const ObjectContent& conte
   return {};
 }
 
-Result<bool> ArchiveStore::PutIfAbsent(std::string_view name, std::string_view bytes) {
+Result<bool> ArchiveStore::PutIfAbsent(std::string_view name, const ObjectContent& content) {
   FIRN_TRY(may_put_);
   ++write_requests_;
   const RemoteWait waiting;
-  const auto read = [this, bytes](std::uint64_t offset, std::span<char> out) -> Result<void> {
+  const auto read = [this, &content](std::uint64_t offset, std::span<char> out) -> Result<void> {
     if (is_cancelled_) {
       return Error{ErrorCode::kClosed, "the database is closed"};
     }
-    bytes.copy(out.data(), out.size(), offset);
-    return {};
+    return content.read(offset, out);
   };
   Result<void> put =
-      store_->Put(name, {.bytes = bytes.size(), .read = read}, ObjectStore::Overwrite::kNo);
+      store_->Put(name, {.bytes = content.bytes, .read = read}, ObjectStore::Overwrite::kNo);
   if (!put && put.error().code != ErrorCode::kAlreadyExists) {
     return StoreError(std::move(put).error());
   }
-  bytes_uploaded_ += bytes.size();
+  bytes_uploaded_ += content.bytes;
   return put.has_value();
 }
 
 Result<bool> ArchiveStore::PutOnce(std::string_view name, std::string_view bytes) {
-  constexpr std::size_t kComparedBytes = 4 << 10;
-  FIRN_TRY_ASSIGN(const bool is_new, PutIfAbsent(name, bytes));
+  return PutOnce(name, ContentOf(bytes));
+}
+
+Result<bool> ArchiveStore::PutOnce(std::string_view name, const ObjectContent& content) {
+  constexpr std::uint64_t kComparedBytes = 4 << 10;
+  FIRN_TRY_ASSIGN(const bool is_new, PutIfAbsent(name, content));
   if (is_new) {
     return true;
   }
@@ -122,7 +127,9 @@ Result<bool> ArchiveStore::PutOnce(std::string_view name, std::string_view bytes
   if (!start && start.error().code != ErrorCode::kCorruption) {
     return start.error();
   }
-  return start && *start == bytes.substr(0, kComparedBytes);
+  std::string own(std::min(content.bytes, kComparedBytes), '\0');
+  FIRN_TRY(content.read(0, own));
+  return start && *start == own;
 }
 
 Result<void> ArchiveStore::Delete(std::string_view name) {
@@ -136,7 +143,7 @@ Result<void> ArchiveStore::CheckConditionalPuts() {
   constexpr std::string_view kText =
       "An archive of a Firn database. 'firn archive list' shows what it can restore.\n";
   for (int attempt = 0; attempt < 2; ++attempt) {
-    FIRN_TRY_ASSIGN(const bool is_new, PutIfAbsent(kArchiveMarkerObject, kText));
+    FIRN_TRY_ASSIGN(const bool is_new, PutIfAbsent(kArchiveMarkerObject, ContentOf(kText)));
     if (!is_new) {
       return {};
     }

@@ -38,6 +38,7 @@ class ArchiveStore {
   // Returns false if the object exists with other bytes. May be repeated after an error, so the
   // start of `bytes` must identify the writer.
   Result<bool> PutOnce(std::string_view name, std::string_view bytes);
+  Result<bool> PutOnce(std::string_view name, const ObjectContent& content);
   // Ends the puts of PutOnce, now and later, as soon as the store reads their content.
   void CancelPuts() { is_cancelled_ = true; }
   // Fails all puts. Call it before the store is shared.
@@ -51,7 +52,7 @@ class ArchiveStore {
 
  private:
   Result<std::string> CountedGet(std::string_view name, std::uint64_t offset, std::uint64_t length);
-  Result<bool> PutIfAbsent(std::string_view name, std::string_view bytes);
+  Result<bool> PutIfAbsent(std::string_view name, const ObjectContent& content);
 
   const std::shared_ptr<ObjectStore> store_;
   const std::string url_;

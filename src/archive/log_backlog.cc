@@ -2,7 +2,6 @@
 #include "archive/log_backlog.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 #include "archive/frames.h"
@@ -11,22 +10,11 @@
 namespace firn {
 namespace {
 
-constexpr std::size_t kBacklogBlockBytes = std::size_t{256} << 10;
-constexpr std::uint64_t kPiecesPerBudget = 16;
-// Spare capacity, so that prepending the header does not copy a piece.
-constexpr std::uint64_t kPieceHeaderRoom = 8 << 10;
-constexpr std::uint64_t kPieceLimitMin = std::uint64_t{2} << 20;
-constexpr std::uint64_t kPieceLimitMax = std::uint64_t{16} << 20;
-
-// A bad local disk must cause a gap, not a damaged piece.
-Result<void> ReadFrame(FileSystem& files, const std::string& path, std::span<char> frame) {
-  FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(path));
-  FIRN_TRY_ASSIGN(const std::size_t count, file->Read(0, frame));
-  if (count != frame.size() || !IsFrameIntact({frame.data(), count})) {
-    return Error{ErrorCode::kCorruption, path + ": truncated or damaged"};
-  }
-  return {};
-}
+constexpr std::uint64_t kBacklogBlockBytesMin = std::uint64_t{64} << 10;
+constexpr std::uint64_t kBacklogBlockBytesMax = std::uint64_t{256} << 10;
+constexpr std::uint64_t kSharesPerBudget = 16;
+constexpr std::uint64_t kEarlyPieceBytesMin = std::uint64_t{1} << 20;
+constexpr std::uint64_t kLogPieceBytesMax = std::uint64_t{16} << 20;
 
 }  // namespace
 
@@ -34,6 +22,7 @@ StatePoint LogBacklog::Start(StatePoint state, const std::optional<CommonState>&
                              std::shared_ptr<ObserverMemory> memory) {
   MutexLock lock(mutex_);
   memory_ = std::move(memory);
+  ChargeMemory();
   if (setup_.stamp_of_state) {
     const Stamp left = common && common->sequence == state.sequence ? common->stamp : Stamp{};
     const Stamp known = std::max(left, setup_.stamp_of_state(state.applied).value_or(Stamp{}));
@@ -49,14 +38,19 @@ StatePoint LogBacklog::Start(StatePoint state, const std::optional<CommonState>&
   return last_;
 }
 
-std::uint64_t LogBacklog::PieceBytesMax() const {
-  return std::clamp<std::uint64_t>(memory_->budget_bytes / kPiecesPerBudget, kPieceLimitMin,
-                                   kPieceLimitMax);
+std::uint64_t LogBacklog::MemoryShare() const {
+  return std::clamp<std::uint64_t>(memory_->budget_bytes / kSharesPerBudget,
+                                   2 * kBacklogBlockBytesMin, kLogPieceBytesMax);
+}
+
+std::uint64_t LogBacklog::BlockBytes() const {
+  return std::clamp(MemoryShare() / 8, kBacklogBlockBytesMin, kBacklogBlockBytesMax);
 }
 
 // Compression needs a second copy.
 void LogBacklog::ChargeMemory() {
-  memory_->used_bytes = 2 * ended_bytes_ + packed_bytes_ - file_bytes_ + taken_bytes_;
+  memory_->used_bytes =
+      BlockCapacity() + 2 * ended_bytes_ + packed_bytes_ - file_bytes_ + taken_.memory_bytes;
 }
 
 void LogBacklog::Restamp() {
@@ -66,7 +60,7 @@ void LogBacklog::Restamp() {
 }
 
 bool LogBacklog::Append(const CommittedRecord& record) {
-  if (ended_bytes_ >= PieceBytesMax() / 2) [[unlikely]] {
+  if (ended_bytes_ >= std::max(MemoryShare() / 2, 2 * kBacklogBlockBytesMin)) [[unlikely]] {
     Pack();
   }
   MutexLock lock(mutex_);
@@ -84,11 +78,11 @@ bool LogBacklog::Append(const CommittedRecord& record) {
     open_since_ = clock_.Now();
   }
   open_.Add(record, stamp.value_or(Stamp{}));
-  if (open_.bytes().size() < kBacklogBlockBytes) {
+  if (open_.bytes().size() < BlockBytes()) {
     return false;
   }
   EndBlock();
-  open_.Reserve(kBacklogBlockBytes + kBacklogBlockBytes / 8);
+  open_.Reserve(BlockCapacity());
   return true;
 }
 
@@ -232,10 +226,11 @@ bool LogBacklog::Store(Block& block) {
     MutexLock lock(mutex_);
     const std::uint64_t in_memory = packed_bytes_ - file_bytes_;
     may_stay = in_memory < setup_.pace.backlog_memory_bytes;
-    if (block.frame.empty() || (may_stay && in_memory + block.frame_bytes <= PieceBytesMax())) {
+    if (block.frame.empty() || (may_stay && in_memory + block.frame_bytes <= MemoryShare())) {
       return true;
     }
-    if (saved_.bytes() + file_bytes_ + block.frame_bytes > setup_.options.backlog_bytes_max) {
+    if (saved_.bytes() + taken_.file_bytes + file_bytes_ + block.frame_bytes >
+        setup_.options.backlog_bytes_max) {
       return may_stay;
     }
   }
@@ -258,61 +253,69 @@ std::string LogBacklog::PathOf(const Block& block) const {
   return JoinPath(directory_, std::string(kBacklogFilePrefix) + SortableNumber(block.mark.ticket));
 }
 
-Result<void> LogBacklog::MoveFrame(Block& block, MappedString& out) {
-  if (!block.is_in_file) {
-    out += block.frame;
-    return {};
+void LogBacklog::MoveFrame(Block& block, PieceContent& out) {
+  packed_bytes_ -= block.frame_bytes;
+  if (block.is_in_file) {
+    file_bytes_ -= block.frame_bytes;
+    taken_.file_bytes += block.frame_bytes;
+    taken_.paths.push_back(PathOf(block));
+    out.AppendFrameFile(PathOf(block), block.frame_bytes);
+  } else {
+    out.AppendFrame(std::move(block.frame));
   }
-  out.resize(out.size() + block.frame_bytes);
-  Result<void> read = ReadFrame(files_, PathOf(block), std::span(out).last(block.frame_bytes));
-  static_cast<void>(files_.Delete(PathOf(block)));
-  return read;
 }
 
-// A piece is uploaded early, well before the backlog would move to files.
+// A piece is uploaded early, before the backlog would move to files. With a tiny budget, files are
+// cheaper than that many requests.
 bool LogBacklog::IsPieceDue(std::uint64_t ticket) const {
   return packed_.front().mark.ticket <= ticket ||
-         packed_bytes_ >= std::min(setup_.pace.backlog_memory_bytes / 4, PieceBytesMax() / 2);
+         packed_bytes_ >= std::min(setup_.pace.backlog_memory_bytes / 4,
+                                   std::max(MemoryShare() / 2, kEarlyPieceBytesMin));
 }
 
 std::optional<BacklogBatch> LogBacklog::Take(std::uint64_t ticket) {
   MutexLock packing(packing_);
-  std::optional<BacklogBatch> batch;
-  while (true) {
-    std::optional<Block> block;
-    {
-      MutexLock lock(mutex_);
-      taken_bytes_ = batch ? batch->frames.size() : 0;
-      ChargeMemory();
-      if (packed_.empty() ||
-          (batch ? batch->end.run.number != packed_.front().mark.run.number ||
-                       taken_bytes_ + packed_.front().frame_bytes > PieceBytesMax()
-                 : !IsPieceDue(ticket))) {
-        return batch;
-      }
-      if (!batch) {
-        batch.emplace();
-        batch->frames.reserve(
-            kPieceHeaderRoom +
-            std::max(packed_.front().frame_bytes, std::min(packed_bytes_, PieceBytesMax())));
-      }
-      block = std::move(packed_.front());
-      packed_.pop_front();
-      packed_bytes_ -= block->frame_bytes;
-      file_bytes_ -= block->is_in_file ? block->frame_bytes : 0;
-    }
-    batch->since = batch->since ? batch->since : block->since;
-    if (!MoveFrame(*block, batch->frames)) {
-      DropPacked(RunCause::kBacklog);
-      MutexLock lock(mutex_);
-      broken_at_ = *batch->since;
-      return std::nullopt;
-    }
-    batch->end = block->mark;
-    batch->is_closed = block->is_closed;
-    ++batch->blocks;
-    batch->last = std::move(block->last);
+  MutexLock lock(mutex_);
+  if (packed_.empty() || !IsPieceDue(ticket)) {
+    return std::nullopt;
   }
+  BacklogBatch batch{.frames = std::make_unique<PieceContent>(files_)};
+  for (; !packed_.empty(); packed_.pop_front()) {
+    Block& block = packed_.front();
+    if (batch.blocks > 0 && (batch.end.run.number != block.mark.run.number ||
+                             batch.frames->bytes() + block.frame_bytes > kLogPieceBytesMax)) {
+      break;
+    }
+    MoveFrame(block, *batch.frames);
+    batch.since = batch.since ? batch.since : block.since;
+    batch.end = block.mark;
+    batch.is_closed = block.is_closed;
+    ++batch.blocks;
+    batch.last = std::move(block.last);
+  }
+  taken_.memory_bytes = batch.frames->MemoryBytes();
+  ChargeMemory();
+  return batch;
+}
+
+void LogBacklog::ReleaseTaken() {
+  MutexLock packing(packing_);
+  Taken taken;
+  {
+    MutexLock lock(mutex_);
+    std::swap(taken, taken_);
+    ChargeMemory();
+  }
+  for (const std::string& path : taken.paths) {
+    static_cast<void>(files_.Delete(path));
+  }
+}
+
+void LogBacklog::NoteTakenLost(std::optional<std::chrono::nanoseconds> since) {
+  MutexLock packing(packing_);
+  DropPacked(RunCause::kBacklog);
+  MutexLock lock(mutex_);
+  broken_at_ = since.value_or(broken_at_);
 }
 
 void LogBacklog::DropPacked(RunCause cause) {
@@ -323,7 +326,7 @@ void LogBacklog::DropPacked(RunCause cause) {
     StartDropping(cause);
     broken_at_ = oldest.value_or(broken_at_);
     dropped.swap(packed_);
-    packed_bytes_ = file_bytes_ = taken_bytes_ = 0;
+    packed_bytes_ = file_bytes_ = 0;
     ChargeMemory();
   }
   for (const Block& block : dropped) {
@@ -339,12 +342,15 @@ void LogBacklog::Restart() {
 }
 
 void LogBacklog::Discard() {
-  MutexLock packing(packing_);
   {
     MutexLock lock(mutex_);
     is_discarded_ = true;
   }
-  DropPacked(RunCause::kOpen);
+  {
+    MutexLock packing(packing_);
+    DropPacked(RunCause::kOpen);
+  }
+  ReleaseTaken();
 }
 
 LogBacklog::Summary LogBacklog::summary() const {

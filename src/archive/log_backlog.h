@@ -4,8 +4,9 @@
 // and moved to files if memory is short. If the backlog overflows, records are dropped until it has
 // drained, and a new run begins. Thread-safe.
 //
-// The compressed blocks in memory and the piece in flight each take up to a sixteenth of the memory
-// budget, and the uncompressed blocks half as much. A record is never split.
+// The compressed blocks in memory take up to a sixteenth of the memory budget, those of the piece
+// in flight as much, and the uncompressed blocks half as much. A record is never split. The size of
+// a piece is independent of the budget: pieces are uploaded one at a time, so it bounds throughput.
 //
 // Runs and blocks are counted from the open: a ticket is the number of a block.
 #pragma once
@@ -17,11 +18,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "archive/archive_manifest.h"
 #include "archive/archive_setup.h"
 #include "archive/local_record.h"
 #include "archive/log_piece.h"
+#include "archive/piece_content.h"
 #include "archive/saved_pieces.h"
 #include "base/clock.h"
 #include "base/mutex.h"
@@ -56,7 +59,7 @@ struct BacklogBatch {
   StatePoint last{};
   std::optional<std::chrono::nanoseconds> since{};  // When its first change was committed.
   bool is_closed = false;
-  MappedString frames{};
+  std::unique_ptr<PieceContent> frames{};
 };
 
 class LogBacklog {
@@ -100,8 +103,11 @@ class LogBacklog {
   void Pack() FIRN_EXCLUDES(mutex_, packing_);
 
   // Removes the oldest packed blocks of one run, if any is up to `ticket` or they fill a piece.
-  // They are charged to the memory budget until the next call.
+  // They keep their files, and count toward all limits, until ReleaseTaken or Discard.
   std::optional<BacklogBatch> Take(std::uint64_t ticket) FIRN_EXCLUDES(mutex_, packing_);
+  void ReleaseTaken() FIRN_EXCLUDES(mutex_, packing_);
+  // Like Restart, because the taken blocks are unreadable. `since` is that of their batch.
+  void NoteTakenLost(std::optional<std::chrono::nanoseconds> since) FIRN_EXCLUDES(mutex_, packing_);
   // Drops all records so far, because the log cannot take them. A new run follows.
   void Restart() FIRN_EXCLUDES(mutex_, packing_);
   // Drops all records, now and later.
@@ -121,7 +127,16 @@ class LogBacklog {
     bool is_closed = false;
   };
 
-  std::uint64_t PieceBytesMax() const;
+  // What the piece in flight holds.
+  struct Taken {
+    std::uint64_t memory_bytes = 0;
+    std::uint64_t file_bytes = 0;
+    std::vector<std::string> paths;
+  };
+
+  std::uint64_t MemoryShare() const;
+  std::uint64_t BlockBytes() const;
+  std::uint64_t BlockCapacity() const { return BlockBytes() * 9 / 8; }
   bool IsPieceDue(std::uint64_t ticket) const FIRN_REQUIRES(mutex_);
   void ChargeMemory() FIRN_REQUIRES(mutex_);
   void Restamp() FIRN_REQUIRES(mutex_);
@@ -134,7 +149,7 @@ class LogBacklog {
   // Returns false if there is no room.
   bool Store(Block& block) FIRN_REQUIRES(packing_) FIRN_EXCLUDES(mutex_);
   bool MoveToFile(Block& block);
-  Result<void> MoveFrame(Block& block, MappedString& out);
+  void MoveFrame(Block& block, PieceContent& out) FIRN_REQUIRES(mutex_);
   std::string PathOf(const Block& block) const;
 
   FileSystem& files_;
@@ -162,8 +177,8 @@ class LogBacklog {
   RunCause gap_cause_ FIRN_GUARDED_BY(mutex_) = RunCause::kOpen;
   std::uint64_t committed_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
   std::uint64_t packed_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
-  std::uint64_t file_bytes_ FIRN_GUARDED_BY(mutex_) = 0;   // Part of packed_bytes_.
-  std::uint64_t taken_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // The piece in flight.
+  std::uint64_t file_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Part of packed_bytes_.
+  Taken taken_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t overflows_ FIRN_GUARDED_BY(mutex_) = 0;
   std::chrono::nanoseconds broken_at_ FIRN_GUARDED_BY(mutex_){0};
   bool is_dropping_ FIRN_GUARDED_BY(mutex_) = false;

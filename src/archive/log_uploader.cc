@@ -38,22 +38,31 @@ void LogUploader::Prepare(BacklogBatch batch) {
   const PieceHeader header{.number = in_flight_.number,
                            .writer = writer_,
                            .run = in_flight_.run,
-                           .frames_bytes = batch.frames.size(),
+                           .frames_bytes = batch.frames->bytes(),
                            .last = std::move(batch.last),
                            .is_closed = batch.is_closed};
-  in_flight_bytes_ = std::move(batch.frames.insert(0, Encode(header)));
+  content_ = std::move(batch.frames);
+  content_->PrependHeader(Encode(header));
   if (header.frames_bytes > 0) {
     before_put_();
   }
 }
 
 bool LogUploader::TakeNext(std::uint64_t ticket) {
-  if (in_flight_bytes_.empty()) {
+  if (content_ == nullptr) {
     if (std::optional<BacklogBatch> batch = backlog_.Take(ticket)) {
       Prepare(*std::move(batch));
     }
   }
-  return !in_flight_bytes_.empty();
+  return content_ != nullptr;
+}
+
+void LogUploader::ReleasePiece() {
+  if (content_ != nullptr && content_->is_damaged()) {
+    backlog_.NoteTakenLost(in_flight_since());
+  }
+  content_.reset();
+  backlog_.ReleaseTaken();
 }
 
 void LogUploader::SkipTo(std::uint64_t number) {
@@ -70,7 +79,7 @@ void LogUploader::SkipStrayPieces() {
     previous_.number = skip_to_ - 1;
   }
   backlog_.Restart();
-  MappedString().swap(in_flight_bytes_);
+  ReleasePiece();
   MutexLock lock(mutex_);
   in_flight_since_.reset();
 }
@@ -80,15 +89,24 @@ Result<bool> LogUploader::Upload(std::uint64_t ticket) {
   if (!TakeNext(ticket)) {
     return false;
   }
-  FIRN_TRY_ASSIGN(const bool is_own,
-                  store_.PutOnce(PieceObject(in_flight_.number), in_flight_bytes_));
+  Result<bool> put = store_.PutOnce(
+      PieceObject(in_flight_.number),
+      {.bytes = content_->bytes(), .read = std::bind_front(&PieceContent::Read, content_.get())});
+  if (!put && content_->is_damaged()) {
+    // If an earlier attempt has reached the store, the next piece finds it as a stray one.
+    ReleasePiece();
+    MutexLock lock(mutex_);
+    in_flight_since_.reset();
+    return false;
+  }
+  FIRN_TRY_ASSIGN(const bool is_own, std::move(put));
   if (!is_own) {
     FIRN_TRY_ASSIGN(const ArchiveSurvey survey, SurveyOwnArchive(store_, authorship_));
     SkipTo(std::max(survey.log_end, in_flight_.number + 1));
     SkipStrayPieces();
     return false;
   }
-  MappedString().swap(in_flight_bytes_);
+  ReleasePiece();
   previous_ = in_flight_;
   MutexLock lock(mutex_);
   uploaded_.push_back(in_flight_);
@@ -102,7 +120,11 @@ Result<RunPlace> LogUploader::SaveRest(SavedPieces& saved, std::uint64_t bytes_m
     if (saved.bytes() > bytes_max) {
       return Error{ErrorCode::kNoSpace, "the backlog is full"};
     }
-    FIRN_TRY(saved.Add(in_flight_.number, std::exchange(in_flight_bytes_, {})));
+    MappedString piece(content_->bytes(), '\0');
+    const Result<void> read = content_->Read(0, piece);
+    ReleasePiece();  // Its files make room for the copy.
+    FIRN_TRY(read);
+    FIRN_TRY(saved.Add(in_flight_.number, piece));
   }
   return RunPlace{.run = previous_.run,
                   .pieces_end = previous_.number + 1,

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -67,6 +68,7 @@ class LogUploader {
   // Returns false if no piece is in flight afterwards.
   bool TakeNext(std::uint64_t ticket) FIRN_EXCLUDES(mutex_);
   void Prepare(BacklogBatch batch) FIRN_EXCLUDES(mutex_);
+  void ReleasePiece() FIRN_EXCLUDES(mutex_);
   void SkipStrayPieces() FIRN_EXCLUDES(mutex_);
 
   ArchiveStore& store_;
@@ -76,7 +78,7 @@ class LogUploader {
   std::uint64_t writer_ = 0;
   Uploaded previous_;  // Uploaded, saved or skipped.
   Uploaded in_flight_;
-  MappedString in_flight_bytes_;
+  std::unique_ptr<PieceContent> content_;  // Null if no piece is in flight.
 
   mutable Mutex mutex_;
   std::deque<Uploaded> uploaded_ FIRN_GUARDED_BY(mutex_);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A store that does not answer.
+#include "archive/log_piece.h"
 #include "engine/archive/archive_testing.h"
 
 namespace firn::archive_testing::outage {
@@ -102,6 +103,51 @@ TEST_F(ArchiveOutage, ADamagedBacklogFileCausesAGapAndNoDamagedPiece) {
   ASSERT_ARCHIVE_OK(machine_.database.SyncArchive(5s));
   EXPECT_TRUE(machine_.Restore().value() == model_);
   EXPECT_TRUE(machine_.Verify().value().damage.empty());
+}
+
+TEST_F(ArchiveOutage, APieceThatIsDamagedAfterALostAnswerLeavesAGap) {
+  WriteFor(10);
+  machine_.store->SetHook(
+      [this, puts = std::make_shared<int>()](StoreRequest request, std::string_view name) {
+        if (request != StoreRequest::kPut || !name.starts_with(kLogPrefix) || ++*puts != 2) {
+          return StoreFault::kNone;
+        }
+        for (const std::string& file : machine_.memory->List(kTestDirectory).value()) {
+          if (file.starts_with("ARCHIVE-BACKLOG")) {
+            machine_.memory->SetContent(JoinPath(kTestDirectory, file), "garbage");
+          }
+        }
+        return StoreFault::kLoseAnswer;
+      });
+  machine_.store->SetUnreachable(false);
+  WriteFor(10);
+  ASSERT_ARCHIVE_OK(machine_.database.SyncArchive(5s));
+  EXPECT_GT(machine_.Status().gaps, 0U);
+  EXPECT_EQ(BacklogOnDisk(machine_), 0U);
+  EXPECT_TRUE(machine_.Restore().value() == model_);
+  EXPECT_TRUE(machine_.Verify().value().damage.empty());
+}
+
+TEST(ArchiveBacklog, ASmallBudgetLimitsItsMemoryButNotItsPieces) {
+  TestArchive machine;
+  machine.options.memory_budget_bytes = 4 << 20;
+  machine.options.memtable_bytes = 1 << 20;
+  ASSERT_ARCHIVE_OK(machine.Open());
+  ASSERT_ARCHIVE_OK(machine.database.SyncArchive());
+  machine.store->SetUnreachable(true);
+  Content model;
+  for (std::uint64_t i = 0; i < 50; ++i) {
+    ASSERT_ARCHIVE_OK(machine.database.Put("key", model["key"] = NoiseOf(i, 100'000)));
+    machine.Run(100ms);
+  }
+  EXPECT_GT(BacklogOnDisk(machine), 4'400'000U);
+  machine.store->SetUnreachable(false);
+  ASSERT_ARCHIVE_OK(machine.database.SyncArchive(5s));
+  EXPECT_GT(std::ranges::max(machine.store->Objects(kLogPrefix), {}, &ObjectInfo::bytes).bytes,
+            3U << 20);
+  EXPECT_EQ(BacklogOnDisk(machine), 0U);
+  EXPECT_TRUE(machine.Restore().value() == model);
+  EXPECT_TRUE(machine.Verify().value().damage.empty());
 }
 
 TEST_F(ArchiveOutage, CloseReportsItAndTheNextOpenNeedsNoStore) {
