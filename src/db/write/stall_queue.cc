@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/write/stall_queue.h"
 
+#include <cstdint>
+
 namespace firn {
 
 // A simulation runs other writers within the wait of the first, on its thread. They share its turn,
@@ -16,11 +18,28 @@ StallQueue::Turn::Turn(StallQueue& queue, std::size_t bytes) : queue_(queue), by
 
 StallQueue::Turn::~Turn() {
   MutexLock lock(queue_.mutex_);
+  if (queue_.turns_.front() == this) {
+    queue_.overtaken_bytes_ = 0;
+  }
   std::erase(queue_.turns_, this);
   queue_.bytes_ -= bytes_;
   if (!queue_.turns_.empty()) {
     queue_.turns_.front()->became_first_.NotifyOne();
   }
+}
+
+bool StallQueue::TryOvertake(std::size_t bytes, std::size_t allowance) {
+  MutexLock lock(mutex_);
+  if (turns_.empty() || bytes > allowance || overtaken_bytes_ > allowance - bytes) {
+    return false;
+  }
+  overtaken_bytes_ += bytes;
+  return true;
+}
+
+void StallQueue::StopOvertaking() {
+  MutexLock lock(mutex_);
+  overtaken_bytes_ = SIZE_MAX;
 }
 
 }  // namespace firn

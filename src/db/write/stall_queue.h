@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The writers that wait for memory, in order of arrival. Only the first waits for a flush, and the
-// next one gets its turn once that writer has committed. Thread-safe.
+// next one gets its turn once that writer has committed. Small writes may overtake the queue,
+// within an allowance for each turn. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -36,12 +37,17 @@ class StallQueue {
 
   // The memory that all queued writes need.
   std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  // Counts `bytes` toward the `allowance` of the current turn. Returns false if they exceed it.
+  bool TryOvertake(std::size_t bytes, std::size_t allowance) FIRN_EXCLUDES(mutex_);
+  // Spends the allowance of the current turn.
+  void StopOvertaking() FIRN_EXCLUDES(mutex_);
 
  private:
   Scheduler& scheduler_;
   std::atomic<std::size_t> bytes_{0};
   Mutex mutex_;
   std::deque<Turn*> turns_ FIRN_GUARDED_BY(mutex_);
+  std::size_t overtaken_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace firn

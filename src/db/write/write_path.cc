@@ -276,17 +276,17 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
 // Fails if a wait does. Otherwise the request has its result.
 Result<void> WritePath::CommitWhenRoom(CommitRequest& request) {
   const std::size_t bytes = MemtableBytesOf(request);
-  std::optional<StallQueue::Turn> turn;
+  Stall stall;
   while (true) {
     request.Renew();
-    if (request.may_wait && (turn ? NeedsFlush(bytes) : MustStall(bytes))) [[unlikely]] {
-      FIRN_TRY(AwaitMemory(bytes, turn));
+    if (request.may_wait && (stall.turn ? NeedsFlush(bytes) : MustStall(bytes))) [[unlikely]] {
+      FIRN_TRY(AwaitMemory(bytes, stall));
     }
     uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes
                                                                                 : bytes);
     Commit(request);
     if (request.is_held_back) [[unlikely]] {
-      turn.reset();  // The transaction that holds it back may be stalled behind it.
+      stall.turn.reset();  // The transaction that holds it back may be stalled behind it.
       CommitThroughGate(request);
     }
     if (!request.must_retry) [[likely]] {
@@ -296,7 +296,7 @@ Result<void> WritePath::CommitWhenRoom(CommitRequest& request) {
   }
 }
 
-// A new write may pass the stalled ones only if the memtable has room for them all. If it never
+// Any new write may pass the stalled ones if the memtable has room for them all. If it never
 // could, busy writers would keep the queue alive for ever, and each write would cost a wake-up.
 bool WritePath::MustStall(std::size_t bytes) const {
   if (const std::size_t queued = stalled_.bytes(); queued > 0) [[unlikely]] {
@@ -599,13 +599,24 @@ Result<void> WritePath::SwitchMemtable() {
   return {};
 }
 
-Result<void> WritePath::AwaitMemory(std::size_t bytes, std::optional<StallQueue::Turn>& turn) {
+// A small write overtakes the queue. If it has waited for a flush in vain, it takes a turn too.
+Result<void> WritePath::AwaitMemory(std::size_t bytes, Stall& stall) {
+  constexpr std::size_t kAllowancesPerMemtable = 64;
+  constexpr std::size_t kEntryOverheadBytes = 32;
   const auto start = setup_.Now();
-  if (!turn) {
-    turn.emplace(stalled_, bytes);
+  if (!stall.turn) {
+    const std::size_t allowance = uses_.memory.MemtableLimit() / kAllowancesPerMemtable;
+    if (stall.flush_waits > 0 || !stalled_.TryOvertake(bytes + kEntryOverheadBytes, allowance)) {
+      stall.turn.emplace(stalled_, bytes);
+    } else if (!NeedsFlush(bytes)) {
+      return {};
+    }
   }
   Result<void> room;
   if (NeedsFlush(bytes)) {
+    if (++stall.flush_waits > 1) {
+      stalled_.StopOvertaking();  // One byte can take the empty memtable that a large write needs.
+    }
     uses_.flusher.Schedule();
     room = uses_.flusher.AwaitFewerThan(uses_.memory.MemtablesMax());
     uses_.controller.NoteStall();

@@ -113,12 +113,18 @@ class WritePath {
 
  private:
   using Requests = CommitQueue::Group;
+  // The waits of one write.
+  struct Stall {
+    std::optional<StallQueue::Turn> turn;
+    int flush_waits = 0;
+  };
+
   Result<void> CheckReserve(const CommitRequest& request);
   Result<void> CommitWhenRoom(CommitRequest& request);
   void Commit(CommitRequest& own);
   void CommitThroughGate(CommitRequest& own);
   bool MustStall(std::size_t bytes) const;
-  Result<void> AwaitMemory(std::size_t bytes, std::optional<StallQueue::Turn>& turn);
+  Result<void> AwaitMemory(std::size_t bytes, Stall& stall);
   Result<void> AwaitResume();
   void Resume(SequenceNumber last);
   void ThrottleWriter(std::uint64_t bytes);

@@ -178,7 +178,36 @@ TEST_F(Backpressure, ASimulatedWriterMayStallWithinTheWaitOfAnother) {
   EXPECT_EQ(statistics().write_delays, 3u) << "the small write costs the large one a second flush";
 }
 
-// Every third write needs a memtable of its own, and the small ones must wait behind it.
+TEST_F(Backpressure, SmallWritesOvertakeAStalledOneWithinAnAllowance) {
+  engine_.Open(WithTwoMemtables()).value();
+  SteppedScheduler& scheduler = engine_.scheduler();
+  scheduler.HoldLane(kSyncLane, true);
+  scheduler.Submit({"other-writer"}, [&] {
+    scheduler.ReleaseLanes();
+    Put(50);
+    EXPECT_EQ(statistics().write_delays, 1u) << "only the first waits, for a flush";
+    Put(50);
+    EXPECT_GT(statistics().write_delays, 25u) << "the allowance is 16 KiB";
+  });
+  for (const char* key : {"a", "b", "c"}) {
+    engine_.Put(key, std::string(2 << 20, 'v')).value();
+  }
+  EXPECT_GT(statistics().write_delays, 25u);
+}
+
+TEST(StallQueue, EachTurnRenewsTheAllowance) {
+  SteppedScheduler scheduler(1, 1);
+  StallQueue queue(scheduler);
+  for (int round = 0; round < 2; ++round) {
+    const StallQueue::Turn turn(queue, 1000);
+    EXPECT_TRUE(queue.TryOvertake(6, 10));
+    EXPECT_FALSE(queue.TryOvertake(6, 10));
+    queue.StopOvertaking();
+    EXPECT_FALSE(queue.TryOvertake(1, 10));
+  }
+}
+
+// Every third write needs a memtable of its own, and the others are too large to overtake it.
 TEST(BackpressureOnThreads, StalledWritersResumeInOrder) {
   const auto files = std::make_shared<FaultyFileSystem>(std::make_shared<MemoryFileSystem>());
   const std::shared_ptr<Engine> engine =
@@ -210,7 +239,7 @@ TEST(BackpressureOnThreads, StalledWritersResumeInOrder) {
   std::vector<std::jthread> writers;
   for (const char name : std::string_view("abcdefghi")) {
     const std::size_t before = stalled.bytes();
-    writers.emplace_back(write, name, writers.size() % 3 == 0 ? value.size() : 10);
+    writers.emplace_back(write, name, writers.size() % 3 == 0 ? value.size() : 20'000);
     while (stalled.bytes() == before) {
       std::this_thread::yield();
     }
