@@ -228,7 +228,11 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   Napi::Value AddWait(std::function<Result<void>()> wait) {
     Task task{.run = std::move(wait)};
     if (!queues_->is_remote) {
-      task.interrupt = [database = database()] { static_cast<void>(database->Close()); };
+      task.interrupt = [database = database()] {
+        // Otherwise Close may finish the compactions of earlier runs.
+        static_cast<void>(database->SetOptions({.auto_compaction = false}));
+        static_cast<void>(database->Close());
+      };
     }
     return queues_->waits->AddTask(Env(), std::move(task));
   }
