@@ -803,6 +803,19 @@ void Archiver::OnClosing() {
   may_flush_ = false;
 }
 
+void Archiver::RunIfArchived(const std::function<void()>& work) {
+  const Time start = Now();
+  {
+    MutexLock lock(mutex_);
+    if (!close_deadline_ || !HasChanges(backlog_.Cut())) {
+      return;
+    }
+  }
+  work();
+  MutexLock lock(mutex_);
+  *close_deadline_ += Now() - start;
+}
+
 Result<void> Archiver::OnClosed(bool are_writes_durable) {
   constexpr std::uint64_t kBaseLogBytesPerLeft = 16;
   if (!is_started_) {

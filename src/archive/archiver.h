@@ -79,6 +79,7 @@ class Archiver final : public EngineObserver, public LogCopy {
   Result<void> OnIngestBegin() override;
   void OnIngestEnd() override;
   void OnClosing() override;
+  void RunIfArchived(const std::function<void()>& work) override;
   Result<void> OnClosed(bool are_writes_durable) override;
 
  private:

@@ -32,9 +32,7 @@ EngineCore::EngineCore(Engine& engine, EngineState::Start start,
 Engine::Engine(std::unique_ptr<EngineCore> core) : core_(std::move(core)) {}
 Engine::~Engine() = default;
 
-Result<void> Engine::Close() {
-  return is_inherited() || !core_->state.is_open.exchange(false) ? Result<void>() : Stop();
-}
+Result<void> Engine::Close() { return is_inherited() ? Result<void>() : Stop(); }
 
 bool Engine::IsOpen() const { return core_->state.IsOpen(); }
 Result<void> Engine::CheckOpen() const { return core_->state.CheckOpen(); }

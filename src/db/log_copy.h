@@ -3,6 +3,8 @@
 // An EngineObserver that also has this interface may bring back writes that the WAL has lost.
 #pragma once
 
+#include <functional>
+
 #include "base/strong_id.h"
 #include "firn/result.h"
 
@@ -21,6 +23,9 @@ class LogCopy {
   // Called with the directory locked and still unchanged. An error fails the open. After a success,
   // the observer's owner must apply the writes before it hands out the database.
   virtual Result<void> PromiseLostWrites(const LogLoss& loss) = 0;
+  // Call between OnClosing and OnClosed. Runs `work` only if the copy has every write. Its time
+  // does not count towards the timeout for closing.
+  virtual void RunIfArchived(const std::function<void()>& work) = 0;
 };
 
 }  // namespace firn

@@ -9,6 +9,7 @@
 #include "db/backup.h"
 #include "db/bulk_load.h"
 #include "db/checkpoint.h"
+#include "db/log_copy.h"
 #include "db/read/snapshot_handle.h"
 #include "db/repair/verify.h"
 #include "db/statistics.h"
@@ -170,11 +171,29 @@ void PrimaryEngine::StartBackgroundWork() {
   writes_.StartPeriodicSync();
 }
 
-// A replica is no brief program, and neither Open nor Close may depend on an object store.
+// A replica is no brief program, and neither Open nor Close may depend on an object store. Nor may
+// they wait for a filter or merge operator, on any thread: it may need a mutex that their caller
+// holds.
 bool PrimaryEngine::MayCatchUp() const {
   return state_.setup.live->auto_compaction && !state_.setup.options.in_memory &&
          !state_.setup.environment.retention && !has_cold_tables() &&
-         !state_.background_error.stopped();
+         !state_.background_error.stopped() && !state_.setup.options.callbacks.filter &&
+         state_.setup.merges == nullptr;
+}
+
+bool PrimaryEngine::IsCatchUpDue(CatchUp& catch_up, std::uint64_t written_bytes) {
+  housekeeper_.RefreshReserve();
+  return catch_up.Earn(written_bytes, LatestSequence()) ||
+         catch_up.MayFreeSpace(*state_.view(), state_.tree.DroppableUpTo(),
+                               reserve_.is_nearly_full());
+}
+
+void PrimaryEngine::RunCatchUp(CatchUp& catch_up) {
+  compactor_.RunCatchUp(catch_up, [this] {
+    housekeeper_.ReleaseSpareSegments();
+    static_cast<void>(writes_.FlushActive());  // After a failure, the log still has the deletes.
+    flusher_.AwaitRunning();
+  });
 }
 
 // Does the work of runs that have exited without Close. Recovery from a single crash should not
@@ -195,20 +214,33 @@ void PrimaryEngine::CatchUpAfterExits(const UnflushedLog& log) {
   const SequenceNumber last = LatestSequence();
   CatchUp catch_up(*state_.tree.version(), state_.setup.limits,
                    {last.value - std::min(last.value, log.entries)});
-  if (catch_up.Earn(log.bytes, last)) {
-    keyspaces().Load();  // Compactions need their codecs and merge operators.
-    compactor_.RunCatchUp(catch_up);
-    compactor_.Schedule();
+  // The runs have written, even if they flushed it all.
+  if (IsCatchUpDue(catch_up, std::max<std::uint64_t>(log.bytes, 1)) && compactor_.Suspend()) {
+    keyspaces().Load();  // Compactions need their codecs.
+    RunCatchUp(catch_up);
+    compactor_.Resume();
   }
 }
 
 // A longer run has had the time for the work that it found.
-void PrimaryEngine::CatchUpBeforeClosing() {
+bool PrimaryEngine::PrepareCatchUpBeforeClosing() {
   constexpr std::chrono::minutes kBriefRunMax{2};
   const std::uint64_t bytes = write_counters_.user_bytes + compactor_.ingested_bytes();
-  if (catch_up_ && bytes > 0 && MayCatchUp() && state_.setup.Now() - started_at_ < kBriefRunMax &&
-      catch_up_->Earn(bytes, LatestSequence())) {
-    compactor_.RunCatchUp(*catch_up_);
+  return catch_up_ && MayCatchUp() && state_.setup.Now() - started_at_ < kBriefRunMax &&
+         IsCatchUpDue(*catch_up_, bytes) && compactor_.Suspend();
+}
+
+// The program may be killed meanwhile, so its own writes must be safe first. Without a WAL, the
+// caller has flushed them.
+void PrimaryEngine::CatchUpBeforeClosing() {
+  flusher_.AwaitRunning();
+  if (!MayCatchUp() || (state_.setup.options.wal && !writes_.Sync())) {
+    return;
+  }
+  if (auto* const archive = dynamic_cast<LogCopy*>(observer())) {
+    archive->RunIfArchived([this] { RunCatchUp(*catch_up_); });
+  } else {
+    RunCatchUp(*catch_up_);
   }
 }
 
@@ -270,9 +302,34 @@ void PrimaryEngine::FollowReplica(const AppliedPoint& applied) {
   }
 }
 
+// A call that overlaps the first waits for its result, unless it comes from a callback within it.
 Result<void> PrimaryEngine::Stop() {
-  CatchUpBeforeClosing();
-  compactor_.RequestCancel();
+  {
+    MutexLock lock(close_mutex_);
+    if (closing_thread_ && closing_thread_ != std::this_thread::get_id()) {
+      while (closing_thread_) {
+        closed_.Wait(close_mutex_);
+      }
+      return close_result_;
+    }
+    if (!state_.is_open.exchange(false)) {
+      return {};
+    }
+    closing_thread_ = std::this_thread::get_id();
+  }
+  Result<void> result = ShutDown();
+  MutexLock lock(close_mutex_);
+  close_result_ = result;
+  closing_thread_.reset();
+  closed_.NotifyAll();
+  return result;
+}
+
+Result<void> PrimaryEngine::ShutDown() {
+  const bool catches_up = PrepareCatchUpBeforeClosing();
+  if (!catches_up) {
+    compactor_.RequestCancel();
+  }
   housekeeper_.Stop();
   scrubber_.Stop();
   if (observer() != nullptr) {
@@ -280,6 +337,10 @@ Result<void> PrimaryEngine::Stop() {
   }
   writes_.RefuseWrites();  // Without a WAL, the last flush must have every acknowledged write.
   Result<void> result = FlushBeforeClosing();
+  if (catches_up && result) {
+    CatchUpBeforeClosing();
+  }
+  compactor_.RequestCancel();
   compactor_.Stop();
   flusher_.Stop();
   state_.memory->Stop();

@@ -18,6 +18,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -120,7 +121,11 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   void StartBackgroundWork();
   bool MayCatchUp() const;
   void CatchUpAfterExits(const UnflushedLog& log);
+  bool IsCatchUpDue(CatchUp& catch_up, std::uint64_t written_bytes);
+  void RunCatchUp(CatchUp& catch_up);
+  bool PrepareCatchUpBeforeClosing();
   void CatchUpBeforeClosing();
+  Result<void> ShutDown();
   Result<void> PersistChangeLog(std::chrono::seconds stored_retention, bool has_skipped);
   // Runs after every change to the tree, on the same thread and before the next change.
   void AfterInstall(const TreeChange& change);
@@ -140,6 +145,10 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   Compactor compactor_;
   std::optional<CatchUp> catch_up_;  // For Close.
   std::chrono::nanoseconds started_at_{0};
+  Mutex close_mutex_;
+  ConditionVariable closed_;
+  std::optional<std::thread::id> closing_thread_ FIRN_GUARDED_BY(close_mutex_);
+  Result<void> close_result_ FIRN_GUARDED_BY(close_mutex_);
   WritePath writes_;
   HealthReporter health_;
   Scrubber scrubber_{state_.setup, state_.tree, state_.memory->cache()};

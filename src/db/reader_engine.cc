@@ -23,8 +23,10 @@ Result<void> ReaderEngine::Start(std::chrono::milliseconds poll_interval) {
 }
 
 Result<void> ReaderEngine::Stop() {
-  follower_.Stop();
-  state_.memory->Stop();
+  if (state_.is_open.exchange(false)) {
+    follower_.Stop();
+    state_.memory->Stop();
+  }
   return {};
 }
 

@@ -7,12 +7,15 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <latch>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "db/tree/lanes.h"
+#include "engine/archive/archive_testing.h"
 #include "engine/cost_meter.h"
 #include "engine/engine_testing.h"
 #include "engine/similar_values.h"
@@ -48,6 +51,26 @@ struct Store {
   void Load(std::uint64_t count) {
     Append(count);
     test.engine().Flush().value();
+  }
+  // Leaves a table that does not compress, ahead of all rows.
+  void LoadNoise(std::uint64_t count) {
+    for (std::uint64_t row = 0; row < count; ++row) {
+      test.Put("0" + Key(row), archive_testing::NoiseOf(random.Next(), 500)).value();
+    }
+    test.engine().Flush().value();
+  }
+  // The next run finds level 0 at three times its limit.
+  void NeglectLevel0() {
+    test.engine().SetOptions({.auto_compaction = false}).value();
+    options.level0_tables_max = 2;
+    for (int table = 0; table < 6; ++table) {
+      test.Put("overlap", "value").value();
+      Load(1);
+    }
+  }
+  void Reopen() {
+    test.Close().value();
+    test.Open(options).value();
   }
   void Update(std::uint64_t count) {
     for (; count > 0; --count) {
@@ -152,7 +175,178 @@ TEST_P(BriefRuns, ApplyTheFilterToKeyspaces) {
   Restart(store);
   store.test.Handle().Put("one", "write").value();
   Restart(store);
+  store.meter.Run(1s);
   EXPECT_EQ(store.test.Handle().Keyspace("old").value().Get("key").value(), std::nullopt);
+}
+
+TEST_P(BriefRuns, AwaitNoCompactionThatCallsTheProgram) {
+  const Callbacks filters{.filter = [](auto, auto, auto) { return FilterVerdict{}; }};
+  const Callbacks merges{.merge = [](auto, auto, auto) { return std::string(); }};
+  for (const Callbacks& callbacks : {filters, merges}) {
+    Store store;
+    store.NeglectLevel0();
+    store.options.callbacks = callbacks;
+    Restart(store);
+    store.Update(1);
+    Restart(store);
+    EXPECT_EQ(store.level0_tables(), 6u);
+  }
+}
+
+TEST_P(BriefRuns, FreeWhatTheyDelete) {
+  for (const bool by_range : {false, true}) {
+    Store store({.compression = Compression::kNone});
+    store.Append(1'500);
+    store.test.engine().CompactRange({}).value();
+    store.Reopen();
+    const std::uint64_t loaded = store.meter.space();
+    for (std::uint64_t row = 0; row < 1'400; ++row) {
+      (by_range ? store.test.Handle().DeleteRange(Key(row), Key(row + 1))
+                : store.test.Handle().Delete(Key(row)))
+          .value();
+      if (row % 100 == 99) {
+        Restart(store);
+      }
+    }
+    EXPECT_LT(store.meter.space(), loaded / 2) << by_range;
+    EXPECT_EQ(store.test.Get(Key(1'400)).value(), Record(1'400));
+  }
+}
+
+TEST(BriefClose, FlushesDeletesThatFreeMuchOrRelieveAFullDisk) {
+  for (const bool is_full : {false, true}) {
+    Store store({.compression = Compression::kNone});
+    store.Append(1'500);
+    store.test.engine().CompactRange({}).value();
+    const std::uint64_t loaded = store.meter.space();
+    store.Reopen();
+    if (is_full) {
+      store.test.files().LeaveFree(kTestDirectory, loaded * 9 / 10);  // Besides the reserve files.
+      store.meter.Run(200ms);
+      ASSERT_FALSE(store.test.Handle().Put("a", store.update));
+    }
+    store.test.Handle().DeleteRange(Key(0), Key(is_full ? 600 : 1'400)).value();
+    store.Reopen();
+    EXPECT_LT(store.meter.space(), loaded * 3 / 4) << is_full;
+  }
+}
+
+TEST(BriefClose, FreesExpiredData) {
+  Store store({.compression = Compression::kNone});
+  for (std::uint64_t row = 0; row < 500; ++row) {
+    store.test.Handle().Put(Key(row), store.update, {.expire_after = 1min}).value();
+  }
+  store.test.Close().value();
+  store.test.scheduler().Advance(2min);
+  store.test.Open(store.options).value();
+  store.Reopen();
+  store.test.Close().value();
+  store.test.scheduler().Advance(11min);  // Confirms the time.
+  store.test.Open(store.options).value();
+  store.Reopen();
+  EXPECT_LT(store.meter.space(), 10 * kRecordBytes);
+}
+
+TEST(BriefClose, MakesItsWritesDurableFirst) {
+  for (const bool wal : {false, true}) {
+    Store store({.wal = wal});
+    store.NeglectLevel0();
+    store.options.level0_tables_max = 6;
+    store.Reopen();
+    store.test.Put("last", "write").value();
+    archive_testing::TestArchive survivor;
+    store.OnOutput(
+        [&] { survivor.UseDisk(store.test.memory().CloneAfterPowerLoss(store.random, 0)); });
+    store.Reopen();
+    store.test.files().SetHook(nullptr);
+    survivor.OpenWithoutArchive().value();
+    EXPECT_EQ(survivor.database.Get("last").value(), "write") << wal;
+  }
+}
+
+TEST(BriefClose, CompactsOnlyOnceItsWritesAreArchived) {
+  for (const bool is_reachable : {false, true}) {
+    archive_testing::TestArchive writer;
+    writer.options = {};
+    writer.options.level0_tables_max = 2;
+    writer.Open().value();
+    writer.database.SetOptions({.auto_compaction = false}).value();
+    for (int table = 0; table < 2; ++table) {
+      writer.database.Put("key", "old").value();
+      writer.database.Flush().value();
+    }
+    writer.Close().value();
+    writer.scheduler->HoldLane(kCompactionLane, true);
+    writer.Open().value();
+    writer.database.Put("key", "new").value();
+    writer.scheduler->ReleaseLanes();
+    writer.store->SetUnreachable(!is_reachable);
+    std::shared_ptr<FaultyObjectStore> objects;
+    writer.files->SetHook([&](const Operation& operation) {
+      if (objects == nullptr && operation.path.find("L1_") != std::string::npos) {
+        objects = writer.store->Clone();
+      }
+    });
+    EXPECT_EQ(writer.Close().has_value(), is_reachable);
+    ASSERT_EQ(objects != nullptr, is_reachable);
+    if (is_reachable) {
+      EXPECT_EQ(writer.Restore({}, RestoredTables::kDownloaded, objects).value().at("key"), "new");
+    }
+  }
+}
+
+TEST(Concurrent, ASecondCloseWaitsForTheFirst) {
+  Store store({.wal = false});
+  store.Append(1'000);
+  std::latch is_closing(2);
+  std::thread second([&] {
+    is_closing.arrive_and_wait();
+    EXPECT_TRUE(store.test.engine().Close());
+    EXPECT_GT(store.written, 0u);
+  });
+  store.test.files().SetHook([&](const Operation&) {
+    if (!std::exchange(store.is_in_hook, true)) {
+      EXPECT_TRUE(store.test.engine().Close());  // Must not wait for itself.
+      is_closing.arrive_and_wait();
+    }
+  });
+  EXPECT_TRUE(store.test.engine().Close());
+  second.join();
+}
+
+TEST(OptionalWork, DataSettlesBehindATableThatDoesNotCompress) {
+  for (const bool is_brief : {false, true}) {
+    Store store({.wal = false, .table_bytes = 4 << 20});
+    store.test.engine().SetOptions({.auto_compaction = false}).value();
+    store.LoadNoise(34'000);
+    for (std::uint64_t row = 0; row < 700; ++row) {
+      store.test.Handle().Keyspace("text").value().Put(Key(row), Record(row)).value();
+    }
+    store.Reopen();
+    const std::string value(55'000, 'v');
+    const auto write = [&] { store.test.Put("hot", value).value(); };
+    if (is_brief) {
+      for (int i = 0; i < 40; ++i) {
+        write();
+      }
+      store.Reopen();
+    } else {
+      store.meter.Run(62s, write);
+    }
+    EXPECT_GT(store.test.dense_files().with_phrases, 0u) << is_brief;
+  }
+}
+
+TEST(OptionalWork, SettlingResumesWhenSpaceReturns) {
+  Store store;
+  store.Load(1'500);
+  store.Reopen();  // Frees the log.
+  store.test.files().LeaveFree(kTestDirectory, store.meter.space());
+  store.meter.Run(10s);
+  ASSERT_EQ(store.test.dense_files().with_phrases, 0u);
+  store.test.files().LeaveFree(kTestDirectory, 1 << 30);
+  store.meter.Run(3s);
+  EXPECT_EQ(store.test.dense_files().with_phrases, 1u);
 }
 
 TEST(OptionalWork, BatchesCostWhatTheSameWritesCostEvenly) {

@@ -5,6 +5,7 @@
 #include <bit>
 
 #include "db/compaction/settling.h"
+#include "db/tree/view.h"
 
 namespace firn {
 namespace {
@@ -42,13 +43,32 @@ bool CatchUp::Earn(std::uint64_t bytes, SequenceNumber last) {
   const std::uint64_t writes = std::max<std::uint64_t>(1, last.value - sequence_.value);
   const std::uint64_t before = earned / writes * sequence_.value;  // May wrap around.
   const std::uint64_t passed = std::bit_floor(before ^ (before + earned));
-  bytes_left_ = std::max(earned, kInstalmentBytes);
+  has_written_ = bytes > 0;
+  const bool is_due = (was_level0_full_ && has_written_) ||
+                      (passed >= kInstalmentBytes && inherited_below_ != TableNumber{});
+  bytes_left_ = is_due ? std::max(earned, kInstalmentBytes) : 0;
   job_bytes_max_ = std::max(bytes_left_, passed);
-  return was_level0_full_ || (passed >= kInstalmentBytes && inherited_below_ != TableNumber{});
+  return is_due;
+}
+
+bool CatchUp::MayFreeSpace(const View& view, UnixTime now, bool is_disk_nearly_full) const {
+  // A frozen memtable may hold deletes too.
+  bool has_deletes = view.active->tombstone_count() > 0 || !view.active->ranges().empty() ||
+                     !view.frozen_newest_first.empty() || !view.version->range_tombstones().empty();
+  bool has_expired = false;
+  view.version->ForEachTable([&](int, const TableMeta& table) {
+    has_deletes |=
+        table.properties.tombstone_count > 0 && table.properties.largest_sequence > sequence_;
+    has_expired |= table.half_expired_at.count() > 0 && table.half_expired_at <= now;
+  });
+  return inherited_below_ != TableNumber{} &&
+         (is_disk_nearly_full || has_expired || (has_written_ && has_deletes));
 }
 
 bool CatchUp::TrySpend(const Decision& decision, const Version& version) {
-  if (was_level0_full_ && Fullness(version, 0, limits_) >= 1 && HasInherited(version.tables(0))) {
+  last_job_bytes_ = 0;
+  if (was_level0_full_ && has_written_ && Fullness(version, 0, limits_) >= 1 &&
+      HasInherited(version.tables(0))) {
     return true;
   }
   const CompactionPlan& plan = decision.plan;
@@ -59,7 +79,8 @@ bool CatchUp::TrySpend(const Decision& decision, const Version& version) {
   if (!is_inherited || bytes_left_ == 0 || bytes > job_bytes_max_) {
     return false;
   }
-  bytes_left_ -= std::min(bytes_left_, bytes);
+  last_job_bytes_ = std::min(bytes_left_, bytes);
+  bytes_left_ -= last_job_bytes_;
   return true;
 }
 

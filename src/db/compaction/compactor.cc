@@ -26,6 +26,11 @@ double Level0Fullness(const Version& version, const LevelLimits& limits) {
   return Fullness(version, 0, limits.For(version));
 }
 
+// Keeps the four leading bits.
+std::uint64_t RoundedRoom(std::uint64_t bytes) {
+  return bytes - bytes % std::max<std::uint64_t>(1, std::bit_floor(bytes) / 8);
+}
+
 bool IsInGap(const KeyRange& range, const PlanBounds& job, const Version& version) {
   return job.ConflictsWith({job.level, job.level, range}) &&
          OverlapIn(version, job.level, range).empty();
@@ -70,7 +75,7 @@ void Compactor::ChooseLane() {
 }
 
 void Compactor::StartTasks() {
-  if (stopped_ || manual_ > 0 || uses_.background_error.stopped()) {
+  if (stopped_ || is_suspended_ || manual_ > 0 || uses_.background_error.stopped()) {
     return;
   }
   are_accounts_stale_ |= history_.IsDue();
@@ -118,11 +123,11 @@ std::chrono::nanoseconds Compactor::Tick(const WriteRate& rate) {
   }
   const bool retries =
       level0_.backoff.waiting() || deep_.backoff.waiting() || salvager_.has_damaged_tables();
-  const std::uint64_t room = std::bit_floor(uses_.reserve.room_bytes());
-  const bool has_less_room = room < std::exchange(rounded_room_bytes_, room);
+  const std::pair space(RoundedRoom(uses_.reserve.room_bytes()), uses_.reserve.is_nearly_full());
+  const bool has_space_changed = space != std::exchange(space_, space);
   const bool has_new_format = RaiseSettlingFormat(*view->version, budget_.settles_below());
   if (affords_more || has_new_format || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
-      has_less_room || history_.IsDue()) {
+      has_space_changed || history_.IsDue()) {
     ChooseLane();
     StartTasks();
   }
@@ -200,10 +205,31 @@ void Compactor::UpdateAccounts() {
   StartTasks();  // A level-0 job may hold up this task for long.
 }
 
-// Deletes free nothing while they are in a memtable. Under load it is flushed soon anyway.
-void Compactor::FlushIfThatFreesMuch() {
+// Each round reads from a few dozen tables. A single delete must not wait for all of a large store.
+void Compactor::UpdateAccountsForCatchUp() {
+  for (int rounds = uses_.reserve.is_nearly_full() ? 256 : 4; rounds > 0; --rounds) {
+    UpdateAccounts();
+  }
+}
+
+bool Compactor::WouldFlushFreeMuch(double idleness) const {
   constexpr double kFreedBytesMin = 1 << 20;
   constexpr double kStoreBytesPerFreed = 16;
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  if (!setup_.live->compact_when_idle && view->active->ranges().empty()) {
+    return false;
+  }
+  const Accountant::Freed freed = accountant_.FreedBy(
+      *view->version, [&view](const Lookup& lookup) { return view->active->Find(lookup); },
+      uses_.snapshots.CurrentSnapshots().sequences.front());
+  const auto memtable_bytes = static_cast<double>(uses_.memory.memtable_bytes());
+  const double worthwhile =
+      std::max(std::min(kFreedBytesMin, memtable_bytes / 16), freed.of / kStoreBytesPerFreed);
+  return freed.bytes >= memtable_bytes || idleness * freed.bytes_max >= worthwhile;
+}
+
+// Deletes free nothing while they are in a memtable. Under load it is flushed soon anyway.
+void Compactor::FlushIfThatFreesMuch() {
   double idleness = 0;
   {
     MutexLock lock(mutex_);
@@ -214,17 +240,7 @@ void Compactor::FlushIfThatFreesMuch() {
     idleness = setup_.live->compact_when_idle ? 1 - budget_.load() : 0;
     next_review_ = setup_.Now() + accountant_.review_interval();
   }
-  const std::shared_ptr<const View> view = tree_.view().Get();
-  if (!setup_.live->compact_when_idle && view->active->ranges().empty()) {
-    return;
-  }
-  const Accountant::Freed freed = accountant_.FreedBy(
-      *view->version, [&view](const Lookup& lookup) { return view->active->Find(lookup); },
-      uses_.snapshots.CurrentSnapshots().sequences.front());
-  const auto memtable_bytes = static_cast<double>(uses_.memory.memtable_bytes());
-  const double worthwhile =
-      std::max(std::min(kFreedBytesMin, memtable_bytes / 16), freed.of / kStoreBytesPerFreed);
-  if (freed.bytes >= memtable_bytes || idleness * freed.bytes_max >= worthwhile) {
+  if (WouldFlushFreeMuch(idleness)) {
     if (const Result<void> frozen = uses_.flush_soon(); !frozen) {
       NoteNoSpaceForFlush();
     }
@@ -269,7 +285,8 @@ std::size_t Compactor::JobsIn(Depth depth) const {
   return static_cast<std::size_t>(std::ranges::count(running_, depth, &RunningJob::depth));
 }
 
-std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up) const {
+std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up,
+                                        bool must_free_space) const {
   // The deeper levels leave a thread to level 0.
   const std::size_t jobs = JobsIn(depth);
   if (jobs > 0 && (depth == Depth::kLevel0 || jobs + 1 >= setup_.scheduler().threads())) {
@@ -279,7 +296,8 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up) co
   const int last_level = depth == Depth::kLevel0 ? 0 : kLevelCount - 1;
   std::vector<PlanBounds> running = RunningPlans();
   std::optional<Decision> decision;
-  if (auto damaged = salvager_.Pick(first_level, last_level, running)) {
+  if (auto damaged = salvager_.Pick(first_level, last_level, running);
+      damaged && !must_free_space) {
     decision = Decision{.reason = PickReason::kDamaged, .plan = *std::move(damaged)};
   } else {
     const std::shared_ptr<const Version> version = tree_.version();
@@ -298,7 +316,8 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up) co
          .last_level = last_level,
          .load = catch_up != nullptr ? 0 : budget_.load(),
          .is_minimal = !setup_.live->compact_when_idle && !uses_.reserve.is_nearly_full(),
-         .may_reclaim = catch_up != nullptr ? !IsLevel0Full() : !budget_.is_overdrawn(),
+         .may_reclaim =
+             catch_up != nullptr ? must_free_space || !IsLevel0Full() : !budget_.is_overdrawn(),
          .has_range_debt = HasRangeDebt(),
          .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
          .room_bytes = uses_.reserve.room_bytes(),
@@ -308,7 +327,8 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up) co
                               ? settles_below
                               : TableNumber{},
          .dense_bytes_min = DenseBytesMin(setup_.environment),
-         .format = settling_format_});
+         .format = settling_format_,
+         .must_free_space = must_free_space});
   }
   if (decision && jobs > 0) {
     const RunningJob job = JobFor(*decision, depth);
@@ -317,6 +337,26 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up) co
     }
   }
   return decision;
+}
+
+std::optional<Decision> Compactor::PickForCatchUp(Depth depth, CatchUp& catch_up) const {
+  std::optional<Decision> decision = Pick(depth, &catch_up, /*must_free_space=*/true);
+  if (decision) {
+    return decision;
+  }
+  decision = Pick(depth, &catch_up);
+  return decision && catch_up.TrySpend(*decision, *tree_.version()) ? decision : std::nullopt;
+}
+
+void Compactor::CorrectBudget(const Decision& decision, const Result<CompactionResult>& result,
+                              CatchUp* catch_up) {
+  const std::uint64_t written = result ? result->bytes_written : 0;
+  const bool has_only_sampled = decision.reason == PickReason::kUnsettled && result && written == 0;
+  if (catch_up == nullptr && (has_only_sampled || decision.reason == PickReason::kReclaim)) {
+    budget_.Spend(static_cast<double>(written) - decision.cost);
+  } else if (catch_up != nullptr && has_only_sampled) {
+    catch_up->RefundLastJob();
+  }
 }
 
 Compactor::RunningJob Compactor::JobFor(const Decision& decision, Depth depth) const {
@@ -365,7 +405,7 @@ JobControl Compactor::ControlFor(RunningJob& job) {
       .lacks_time = [this] { return LacksTime(); },
       .must_yield =
           [this, &job, room = uses_.reserve.room_bytes()] {
-            return is_catching_up_ || (job.is_settling && MustSettlingYield(job, room));
+            return is_suspended_ || (job.is_settling && MustSettlingYield(job, room));
           },
       .after_part = [this, &job](std::string_view last_key) { NotePartInstalled(job, last_key); },
       .may_postpone_values = true};
@@ -418,7 +458,7 @@ bool Compactor::RunNextJob(Depth depth, CatchUp* catch_up) {
   // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
   // stops writes.
   const bool has_yielded =
-      !result && result.error().code == ErrorCode::kBusy && (job->is_settling || is_catching_up_);
+      !result && result.error().code == ErrorCode::kBusy && (job->is_settling || is_suspended_);
   const bool succeeded =
       result.has_value() || has_yielded || salvager_.NoteDamage(result.error(), inputs);
   if (succeeded) {
@@ -435,9 +475,8 @@ bool Compactor::RunNextJob(Depth depth, CatchUp* catch_up) {
     running_.erase(job);
     if (decision.reason == PickReason::kUnsettled) {
       has_yielded ? budget_.NoteSettlingCancelled(setup_.Now()) : budget_.NoteSettled();
-    } else if (decision.reason == PickReason::kReclaim) {
-      budget_.Spend(static_cast<double>(result ? result->bytes_written : 0) - decision.cost);
     }
+    CorrectBudget(decision, result, catch_up);
     changed_.NotifyAll();
   }
   runner_.DeleteInputs();
@@ -450,12 +489,13 @@ std::optional<std::pair<Decision, Compactor::RunningJobs::iterator>> Compactor::
     Depth depth, CatchUp* catch_up) {
   MutexLock lock(mutex_);
   is_deep_task_queued_ = is_deep_task_queued_ && depth != Depth::kDeep;
-  if (stopped_ || (manual_ > 0 && catch_up == nullptr) || !setup_.live->auto_compaction ||
-      !StateOf(depth).backoff.IsDue(setup_.Now())) {
+  if (stopped_ || ((manual_ > 0 || is_suspended_) && catch_up == nullptr) ||
+      !setup_.live->auto_compaction || !StateOf(depth).backoff.IsDue(setup_.Now())) {
     return std::nullopt;
   }
-  std::optional<Decision> decision = Pick(depth, catch_up);
-  if (!decision || (catch_up != nullptr && !catch_up->TrySpend(*decision, *tree_.version()))) {
+  std::optional<Decision> decision =
+      catch_up != nullptr ? PickForCatchUp(depth, *catch_up) : Pick(depth);
+  if (!decision) {
     return std::nullopt;
   }
   ++StateOf(depth).jobs;
@@ -573,25 +613,38 @@ Result<void> Compactor::RunIngestion(const std::optional<KeyRange>& range, std::
   return result;
 }
 
-void Compactor::RunCatchUp(CatchUp& catch_up) {
+bool Compactor::Suspend() {
+  MutexLock lock(mutex_);
+  is_suspended_ = manual_ == 0;
+  pacer_.set_unlimited(is_suspended_);
+  return is_suspended_;
+}
+
+void Compactor::Resume() {
+  pacer_.set_unlimited(false);
+  is_suspended_ = false;
+  Schedule();
+}
+
+void Compactor::RunCatchUp(CatchUp& catch_up, const std::function<void()>& flush) {
+  if (!BeginManual(std::nullopt)) {
+    return;
+  }
   {
     MutexLock lock(mutex_);
-    if (manual_ > 0) {
-      return;
-    }
     RaiseSettlingFormat(*tree_.version(), catch_up.inherited_below());
+    are_accounts_stale_ = true;  // Data may have expired since the last tick.
   }
-  is_catching_up_ = true;
-  pacer_.set_unlimited(true);
-  if (BeginManual(std::nullopt)) {
-    UpdateAccounts();
-    while (RunNextJob(Depth::kLevel0, &catch_up) || RunNextJob(Depth::kDeep, &catch_up)) {
-      UpdateAccounts();
-    }
-    EndManual();
+  UpdateAccountsForCatchUp();
+  const bool are_deletes_due = IsFlushOfDeletesDue(*tree_.view().Get(), /*has_waited=*/true);
+  if (are_deletes_due || WouldFlushFreeMuch(setup_.live->compact_when_idle ? 1 : 0)) {
+    flush();
+    UpdateAccountsForCatchUp();
   }
-  pacer_.set_unlimited(false);
-  is_catching_up_ = false;
+  while (RunNextJob(Depth::kLevel0, &catch_up) || RunNextJob(Depth::kDeep, &catch_up)) {
+    UpdateAccountsForCatchUp();
+  }
+  EndManual();
 }
 
 Result<CompactionResult> Compactor::Run(const Planner& plan) {

@@ -72,7 +72,7 @@ class Compactor {
   void Schedule();
 
   // Starts the jobs that have become due without a change to the tree: by time, by a released
-  // snapshot, by a fuller disk, or because the load has ended. Takes constant time if none has.
+  // snapshot, by the free space, or because the load has ended. Takes constant time if none has.
   // Returns when it next needs a tick if nothing else happens, or Alarm::kNever.
   std::chrono::nanoseconds Tick(const WriteRate& rate);
 
@@ -85,9 +85,13 @@ class Compactor {
   Result<void> RunIngestion(const std::optional<KeyRange>& range, std::uint64_t bytes,
                             const std::function<Result<void>()>& action);
   std::uint64_t ingested_bytes() const { return ingested_bytes_; }
-  // Cancels the background jobs, and runs those that `catch_up` allows on this thread, until one
-  // fails. Does nothing during a manual compaction. Schedule resumes the background work.
-  void RunCatchUp(CatchUp& catch_up);
+  // Makes background jobs end at their next pause, and starts none until Resume. During a manual
+  // compaction, returns false instead.
+  bool Suspend();
+  void Resume();
+  // Runs the jobs that `catch_up` allows on this thread, until one fails. First calls `flush` if
+  // that frees much. Call after Suspend.
+  void RunCatchUp(CatchUp& catch_up, const std::function<void()>& flush);
 
   // See EngineForReplica::NoteHistoryTrimmed.
   void NoteHistoryTrimmed(Retention retention);
@@ -146,6 +150,8 @@ class Compactor {
   std::chrono::nanoseconds NextTick(std::chrono::nanoseconds now,
                                     const AccountingFacts& facts) const FIRN_REQUIRES(mutex_);
   void UpdateAccounts();
+  void UpdateAccountsForCatchUp();
+  bool WouldFlushFreeMuch(double idleness) const;
   void FlushIfThatFreesMuch();
   void FlushIfThatReleasesHistory();
   std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Depth depth,
@@ -166,8 +172,13 @@ class Compactor {
   bool IsLevel0Full() const;
   bool HasRangeDebt() const;
   // Returns the best job of that depth that may start now.
-  std::optional<Decision> Pick(Depth depth, const CatchUp* catch_up = nullptr) const
+  std::optional<Decision> Pick(Depth depth, const CatchUp* catch_up = nullptr,
+                               bool must_free_space = false) const FIRN_REQUIRES(mutex_);
+  std::optional<Decision> PickForCatchUp(Depth depth, CatchUp& catch_up) const
       FIRN_REQUIRES(mutex_);
+  // Replaces the estimated cost of a job that has ended.
+  void CorrectBudget(const Decision& decision, const Result<CompactionResult>& result,
+                     CatchUp* catch_up) FIRN_REQUIRES(mutex_);
   bool IsDue(Depth depth) const FIRN_REQUIRES(mutex_) { return Pick(depth).has_value(); }
   struct DepthState {
     Backoff backoff{};                 // For failed jobs.
@@ -183,7 +194,7 @@ class Compactor {
   PlanRunner runner_;
   std::atomic<bool> is_overdue_{false};
   std::atomic<bool> is_load_heavy_{false};
-  std::atomic<bool> is_catching_up_{false};
+  std::atomic<bool> is_suspended_{false};
   std::atomic<std::uint64_t> ingested_bytes_{0};
   DepthState level0_;
   DepthState deep_;
@@ -208,7 +219,8 @@ class Compactor {
   // Ticks leave the accounts and the memtable alone until then; longer for a larger store.
   std::chrono::nanoseconds next_review_ FIRN_GUARDED_BY(mutex_){0};
   WorkBudget budget_ FIRN_GUARDED_BY(mutex_){setup_.options.table_bytes};
-  std::uint64_t rounded_room_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // At the last tick.
+  // The rounded room at the last tick, and whether the disk was nearly full.
+  std::pair<std::uint64_t, bool> space_ FIRN_GUARDED_BY(mutex_);
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;

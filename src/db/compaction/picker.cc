@@ -92,6 +92,7 @@ struct Candidate {
   Planner plan{};  // Called only for the best.
   double fullness = 0;
   bool frees_local_space = false;
+  double freed_bytes = 0;
 };
 
 class Picker {
@@ -132,6 +133,9 @@ class Picker {
         (is_space_scarce_ || is_disk_full() || eagerness() > 0)) {
       OfferBlobFiles();
     }
+    if (in_.must_free_space) {
+      std::erase_if(candidates_, [this](const Candidate& each) { return !FreesEnough(each); });
+    }
     std::vector<std::tuple<PickReason, bool, double, double, std::size_t>> ranks;
     ranks.reserve(candidates_.size());
     for (const Candidate& each : candidates_) {
@@ -165,6 +169,12 @@ class Picker {
   // Under tiered limits, the transfers would cost more than settling saves.
   bool settles() const {
     return in_.settles_below != TableNumber{} && !in_.is_minimal && !is_tiered();
+  }
+  bool FreesEnough(const Candidate& candidate) const {
+    constexpr double kFreedBytesMin = 256 << 10;  // Less is not worth the syncs.
+    return candidate.reason == PickReason::kObsolete ||
+           (is_disk_full() && candidate.frees_local_space) ||
+           candidate.freed_bytes >= std::max(candidate.cost, kFreedBytesMin);
   }
   bool IsAllowed(const PlanBounds& bounds) const {
     return bounds.level >= in_.first_level && bounds.level <= in_.last_level &&
@@ -235,6 +245,7 @@ class Picker {
     // The samples may have missed what a tombstone deletes.
     candidate.frees_local_space =
         mass.cold == 0 && freed + history + range_tombstones + tombstone_bytes > 0;
+    candidate.freed_bytes = freed + history;
     candidate.cost = mass.WrittenWithout(freed + history);
     candidate.cost += history > 0 ? 0 : kDownloadPrice * mass.cold;  // The quota cannot wait.
     candidate.gain +=
@@ -583,7 +594,8 @@ class Picker {
                .gain = (is_space_scarce_ ? kScarceSpacePrice : 1) * GarbageIn(blob),
                .cost = LiveBytesIn(blob) + kDownloadPrice * Mass().Add({&blob.file, 1}).cold,
                .plan = plan,
-               .frees_local_space = GarbageIn(blob) > 0 && !IsColdInput(*blob.file)});
+               .frees_local_space = GarbageIn(blob) > 0 && !IsColdInput(*blob.file),
+               .freed_bytes = GarbageIn(blob)});
       }
     }
   }

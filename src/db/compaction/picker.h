@@ -48,6 +48,8 @@ struct PickerInputs {
   TableNumber settles_below{};
   std::uint64_t dense_bytes_min = 0;
   FormatLevel format = kNewestFormat;
+  // Admits only jobs that free at least what they write, or anything on a full disk.
+  bool must_free_space = false;
 };
 
 // In order of precedence.

@@ -3,7 +3,7 @@
 // The one budget for optional compactions: those that reclaim space, speed up reads or settle files
 // (decision 11). It earns half of what the program writes, plus 4 MiB a second divided by the load
 // (write_rate.h), which is no limit for an idle database. A job may overdraw it, and the next one
-// then waits. A cancelled job gets no refund.
+// then waits. A cancelled job gets no refund, but one that only took a sample does.
 //
 // Settling comes last. It waits for a full budget, and takes only files that have lasted a minute
 // times the load. Not thread-safe.
