@@ -814,6 +814,8 @@ void Archiver::RunIfArchived(const std::function<void()>& work) {
   work();
   MutexLock lock(mutex_);
   *close_deadline_ += Now() - start;
+  failures_before_close_ = failures_;
+  duties_.Tick(Time::max());
 }
 
 Result<void> Archiver::OnClosed(bool are_writes_durable) {

@@ -55,6 +55,7 @@ Result<std::string_view> PieceContent::Load(const Part& part) {
 
 Result<void> PieceContent::Read(std::uint64_t offset, std::span<char> out) {
   MutexLock lock(mutex_);
+  const bool reaches_end = offset + out.size() == bytes_;
   for (auto part = parts_.begin(); part != parts_.end() && !out.empty(); ++part) {
     if (offset >= part->bytes) {
       offset -= part->bytes;
@@ -62,11 +63,14 @@ Result<void> PieceContent::Read(std::uint64_t offset, std::span<char> out) {
     }
     const Result<std::string_view> content = Load(*part);
     if (!content) {
-      is_damaged_ = true;
+      constexpr unsigned kFailedReadsMax = 3;
+      is_damaged_ =
+          content.error().code == ErrorCode::kCorruption || ++failed_reads_ >= kFailedReadsMax;
       return content.error();
     }
     out = out.subspan(content->copy(out.data(), out.size(), std::exchange(offset, 0)));
   }
+  failed_reads_ = reaches_end ? 0 : failed_reads_;
   return {};
 }
 

@@ -32,7 +32,7 @@ class PieceContent {
 
   std::uint64_t bytes() const { return bytes_; }
   std::uint64_t MemoryBytes() const;
-  // Whether a Read has failed.
+  // Whether a frame is lost: it is corrupt, or several attempts in a row have failed to read it.
   bool is_damaged() const { return is_damaged_; }
 
  private:
@@ -47,6 +47,7 @@ class PieceContent {
   FileSystem& files_;
   std::deque<Part> parts_;
   std::uint64_t bytes_ = 0;
+  unsigned failed_reads_ = 0;  // Since the last Read that reached the end.
   std::atomic<bool> is_damaged_{false};
   Mutex mutex_;
   const Part* loaded_part_ FIRN_GUARDED_BY(mutex_) = nullptr;
