@@ -138,7 +138,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   static Error ScrubNeedsWriter();
 
  private:
-  // Ends all background work. The first Close calls it.
+  // Ends all background work, once. Every Close calls it.
   virtual Result<void> Stop() = 0;
   virtual Result<AppliedPoint> CheckpointTo(const std::string& directory, ColdTables* cold) = 0;
 

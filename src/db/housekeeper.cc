@@ -24,6 +24,9 @@ void Housekeeper::Start() {
 void Housekeeper::Stop() {
   ticker_.Stop();
   preparer_.Stop();
+}
+
+void Housekeeper::LeaveSharedResources() {
   if (const auto& resources = state_.setup.options.resources) {
     resources->shared().Leave(*state_.memory);
   }

@@ -45,6 +45,8 @@ class Housekeeper {
   void Start();
   // Waits for the background tasks. The other methods still work afterwards.
   void Stop();
+  // Call after Stop, once the last flush and compaction have ended.
+  void LeaveSharedResources();
 
   // Call as the log fills, to have memory prepared ahead of the writers.
   void NoteLogProgress() { preparer_.Schedule(); }

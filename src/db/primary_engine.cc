@@ -302,11 +302,14 @@ void PrimaryEngine::FollowReplica(const AppliedPoint& applied) {
   }
 }
 
-// A call that overlaps the first waits for its result, unless it comes from a callback within it.
+// A call that overlaps the first waits for its result, unless the program has callbacks: the first
+// call may wait for one that has made this call, or that needs a mutex of this caller.
 Result<void> PrimaryEngine::Stop() {
+  const auto& callbacks = state_.setup.options.callbacks;
+  const bool may_wait = !callbacks.event && !callbacks.filter && state_.setup.merges == nullptr;
   {
     MutexLock lock(close_mutex_);
-    if (closing_thread_ && closing_thread_ != std::this_thread::get_id()) {
+    if (may_wait && closing_thread_ && closing_thread_ != std::this_thread::get_id()) {
       while (closing_thread_) {
         closed_.Wait(close_mutex_);
       }
@@ -343,6 +346,7 @@ Result<void> PrimaryEngine::ShutDown() {
   compactor_.RequestCancel();
   compactor_.Stop();
   flusher_.Stop();
+  housekeeper_.LeaveSharedResources();
   state_.memory->Stop();
   Result<void> closed = writes_.Close();
   if (observer() != nullptr) {

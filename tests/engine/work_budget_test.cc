@@ -297,12 +297,14 @@ TEST(BriefClose, CompactsOnlyOnceItsWritesAreArchived) {
 
 TEST(Concurrent, ASecondCloseWaitsForTheFirst) {
   Store store({.wal = false});
+  store.options.callbacks.event = nullptr;
+  store.Reopen();
   store.Append(1'000);
   std::latch is_closing(2);
   std::thread second([&] {
     is_closing.arrive_and_wait();
     EXPECT_TRUE(store.test.engine().Close());
-    EXPECT_GT(store.written, 0u);
+    EXPECT_GT(store.test.engine().GetStatistics().flush_bytes_written, 0u);
   });
   store.test.files().SetHook([&](const Operation&) {
     if (!std::exchange(store.is_in_hook, true)) {

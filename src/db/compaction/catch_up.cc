@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "db/compaction/settling.h"
 #include "db/tree/view.h"
@@ -63,6 +64,16 @@ bool CatchUp::MayFreeSpace(const View& view, UnixTime now, bool is_disk_nearly_f
   });
   return inherited_below_ != TableNumber{} &&
          (is_disk_nearly_full || has_expired || (has_written_ && has_deletes));
+}
+
+// Without a limit, one get would pay for all that has expired in a large store.
+bool CatchUp::TrySpendOnSpace(const Decision& decision) {
+  constexpr std::uint64_t kSpaceAllowanceBytes = std::uint64_t{256} << 20;
+  return std::exchange(spent_on_space_, spent_on_space_ + WorkOf(decision)) < kSpaceAllowanceBytes;
+}
+
+void CatchUp::RefundLastJob() {
+  bytes_left_ += last_job_bytes_ - std::min(last_job_bytes_, kJobBytesMin);
 }
 
 bool CatchUp::TrySpend(const Decision& decision, const Version& version) {

@@ -3,7 +3,7 @@
 // Decides which compactions a brief program finishes before it goes on (decision 12). Such a
 // program exits before its background work ends, so the work that earlier runs have left would only
 // grow. A run relieves a level 0 that it found full. For other jobs it has an allowance of eight
-// times what it wrote. Jobs that free at least what they write need none.
+// times what it wrote. Jobs that free at least what they write have a fixed allowance of their own.
 //
 // Most jobs are larger than the allowance of one run, so runs have to save up. They need no stored
 // balance for that, because sequence numbers count the writes of all runs. Scaled to bytes of
@@ -29,11 +29,14 @@ class CatchUp {
 
   // Takes the size and the last sequence of those writes. Returns whether they pay for any job.
   bool Earn(std::uint64_t bytes, SequenceNumber last);
-  // Whether to look for jobs that need no allowance. Call after Earn. Reads no file.
+  // Whether to look for jobs that free space. Call after Earn. Reads no file.
   bool MayFreeSpace(const View& view, UnixTime now, bool is_disk_nearly_full) const;
   // Returns whether to run the job, and if so deducts it from the allowance.
   bool TrySpend(const Decision& decision, const Version& version);
-  void RefundLastJob() { bytes_left_ += last_job_bytes_; }
+  // The same for a job that frees space.
+  bool TrySpendOnSpace(const Decision& decision);
+  // For a job that has only sampled its inputs.
+  void RefundLastJob();
 
   // Earlier runs have written the files with a smaller number.
   TableNumber inherited_below() const { return inherited_below_; }
@@ -49,6 +52,7 @@ class CatchUp {
   std::uint64_t last_job_bytes_ = 0;
   std::uint64_t bytes_left_ = 0;  // The last job may exceed it.
   std::uint64_t job_bytes_max_ = 0;
+  std::uint64_t spent_on_space_ = 0;
 };
 
 }  // namespace firn

@@ -341,7 +341,7 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up,
 
 std::optional<Decision> Compactor::PickForCatchUp(Depth depth, CatchUp& catch_up) const {
   std::optional<Decision> decision = Pick(depth, &catch_up, /*must_free_space=*/true);
-  if (decision) {
+  if (decision && catch_up.TrySpendOnSpace(*decision)) {
     return decision;
   }
   decision = Pick(depth, &catch_up);
@@ -650,7 +650,9 @@ void Compactor::RunCatchUp(CatchUp& catch_up, const std::function<void()>& flush
 Result<CompactionResult> Compactor::Run(const Planner& plan) {
   FIRN_TRY(BeginManual(std::nullopt));
   Result<CompactionResult> result = CompactionResult{};
-  if (auto planned = plan(); !planned) {
+  if (is_suspended_) {
+    result = Error{ErrorCode::kClosed, "the database was closed"};
+  } else if (auto planned = plan(); !planned) {
     result = std::move(planned).error();
   } else if (*planned) {
     // The load before it may not have been seen to end, so only new writes count.
