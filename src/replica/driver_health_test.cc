@@ -246,7 +246,8 @@ TEST_F(SlowMembers, OneSnapshotIsEnoughForAMemberThatIsSlowToVerifyOrApply) {
   Follower().scheduler().HoldLane(kWholeStoreLane, true);
   ASSERT_TRUE(world_.StepUntil([&] { return Follower().driver().is_fetching(); }));
   const LogIndex offered = first_.driver().applied();
-  write(160);  // More than any lagging member may ask for, but less than the snapshot.
+  // More than any lagging member may ask for and than one append holds, but less than the snapshot.
+  write(330);
   world_.Steps(kTimeout);
   ASSERT_LE(first_.driver().raft().log().FirstIndex(), offered.Next());
 
