@@ -345,6 +345,28 @@ Block::Range Block::Narrow(std::string_view key, std::span<const std::uint64_t> 
   return range;
 }
 
+// The heads of an expanded packed page fill a hundred cache lines, and a binary search would wait
+// for one miss after the other. These loads do not depend on each other.
+Block::Range Block::NarrowInPlace(std::string_view key) const {
+  constexpr std::uint32_t kParts = 12;
+  constexpr std::size_t kHeadBytesMin = 1024;
+  if (std::size_t{count_} * head_width_ < kHeadBytesMin) {
+    return {.first = 0, .last = count_};
+  }
+  const std::uint64_t wanted = KeyHead(key, prefix_bytes_) >> head_shift_;
+  const std::uint32_t step = count_ / kParts;
+  std::uint32_t part = 0;
+  for (std::uint32_t i = 1; i < kParts; ++i) {
+    part += Head(i * step) < wanted ? 1 : 0;
+  }
+  const Range range{.first = part * step, .last = part + 1 == kParts ? count_ : (part + 1) * step};
+  PrefetchLines(data_ + format::kHeaderBytes + std::size_t{range.first} * head_width_,
+                step * head_width_);
+  PrefetchLines(data_ + tail_ends_at_ + std::size_t{range.first} * tail_end_width_,
+                step * tail_end_width_);
+  return range;
+}
+
 Block::Range Block::EqualHeads(std::string_view key, Range near) const {
   const char* const heads = data_ + format::kHeaderBytes;
   const std::uint64_t wanted = KeyHead(key, prefix_bytes_) >> head_shift_;
@@ -387,10 +409,15 @@ std::uint32_t Block::LowerInRun(Range run, std::string_view suffix, SequenceNumb
 }
 
 [[gnu::flatten]] std::uint32_t Block::Find(std::string_view key, SequenceNumber as_of) const {
+  __builtin_prefetch(data_ + prefix_at_);
+  if (key.size() < prefix_bytes_) {
+    return count_;
+  }
+  const Range near = NarrowInPlace(key);
   if (ComparePrefix(key) != 0) {
     return count_;
   }
-  const Range run = EqualHeads(key);
+  const Range run = EqualHeads(key, near);
   const std::string_view suffix = key.substr(prefix_bytes_);
   const std::uint32_t i = LowerInRun(run, suffix, as_of);
   return i != run.last && CompareSuffix(i, suffix) == 0 ? i : count_;

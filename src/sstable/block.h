@@ -173,6 +173,8 @@ class Block {
   // Returns the entries with the same head as `key`, or an empty range at the insertion point.
   // `key` must start with the prefix. The result begins within `near` or at its end.
   Range EqualHeads(std::string_view key, Range near) const;
+  // Like Narrow, for a block without samples.
+  Range NarrowInPlace(std::string_view key) const;
   Range EqualHeads(std::string_view key) const {
     return EqualHeads(key, {.first = 0, .last = count_});
   }
