@@ -17,8 +17,8 @@
 namespace firn {
 
 // A type, because containers cannot rebind an allocator that has a value as a parameter.
-template <std::size_t kBytes>
-using MappedFrom = std::integral_constant<std::size_t, kBytes>;
+template <std::size_t Bytes>
+using MappedFrom = std::integral_constant<std::size_t, Bytes>;
 
 template <typename T, typename BytesMin = MappedFrom<(16 << 10)>>
 class MappedAllocator {

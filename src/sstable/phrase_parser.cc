@@ -187,21 +187,21 @@ PhraseCode PhraseParser::FindLongest(std::string_view text) const {
   return phrase.size() <= text.size() && StartsWithPhrase(text.data(), phrase) ? code : first_byte;
 }
 
-template <std::size_t kStepBytes>
+template <std::size_t StepBytes>
 [[gnu::always_inline]] inline void PhraseParser::StepLanes(std::span<Lane*> lanes) const {
   const std::span filter(filter_);
   for (Lane* const lane : lanes) {
     const HashedPrefix prefix = lane->prefix;
-    const std::uint64_t hash = prefix.ExtendedBy(kStepBytes).hash;
+    const std::uint64_t hash = prefix.ExtendedBy(StepBytes).hash;
     const auto is_node = static_cast<std::size_t>(FilterMayHold(filter, hash));
     const std::array hashes = {prefix.hash, hash};  // Compilers would turn ?: into a branch.
-    lane->prefix = {prefix.end + kStepBytes * is_node, hashes[is_node]};
-    if constexpr (kStepBytes == 1) {
+    lane->prefix = {prefix.end + StepBytes * is_node, hashes[is_node]};
+    if constexpr (StepBytes == 1) {
       __builtin_prefetch(&slots_[lane->prefix.hash & (slots_.size() - 1)]);
     }
   }
-  if constexpr (kStepBytes > 1) {
-    StepLanes<kStepBytes / 2>(lanes);
+  if constexpr (StepBytes > 1) {
+    StepLanes<StepBytes / 2>(lanes);
   }
 }
 

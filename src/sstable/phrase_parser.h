@@ -49,7 +49,7 @@ class PhraseParser {
   void AddNode(std::uint64_t hash, PhraseCode code);
   void AddMarkers(std::string_view phrase);
   PhraseCode FindLongest(std::string_view text) const;
-  template <std::size_t kStepBytes>
+  template <std::size_t StepBytes>
   void StepLanes(std::span<Lane*> lanes) const;
   void RunLanes(std::span<Lane> group) const;
   // Appends the lane's codes, given that the value is parsed up to `at`. Returns the new position.
