@@ -3,6 +3,7 @@
 
 set(FIRN_DB_PARTS version db_directory db_tree db_read compaction db_write db_repair db_follow
   db_remote db)
+set(FIRN_ARCHIVE_PARTS archive_format archive_setup archive_cold archive_restore archive_writer archive)
 
 # FIRN_OPTIMIZE_HOT_PARTS: tests spend their time in these parts. A build for tests optimises nothing
 # else, which compiles 2.5 times faster under sanitizers.
@@ -12,9 +13,9 @@ set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable ${FIRN_DB_PA
 # Small parts in which a request or a load spends its time are optimised fully. Those that start the
 # server, run a command or wait for a bucket get the quickest level. The rest gets -O1.
 set(FIRN_REQUEST_PARTS memtable net rpc etcd usage service transfer)
-set(FIRN_COLD_PARTS db_directory db_repair archive stores s3 encryption tls replica_node replica_snapshot
-  member_archive backup client membership cluster_member takeover cluster server_config page status server
-  cli_common archive_commands cli_etcd import cli_store undo commands)
+set(FIRN_COLD_PARTS db_directory db_repair ${FIRN_ARCHIVE_PARTS} stores s3 encryption tls replica_node
+  replica_snapshot member_archive backup client membership cluster_member takeover cluster server_config
+  page status server cli_common archive_commands cli_etcd import cli_store undo commands)
 # GCC compiles a quarter faster than at -O0, where it emits every small function of the library.
 set(FIRN_QUICKEST_LEVEL -Og)
 

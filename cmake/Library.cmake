@@ -2,7 +2,7 @@
 # libfirn for embedders: the engine's parts as one static and one shared library, firn::firn and
 # firn::firn_shared.
 
-set(FIRN_ENGINE_PARTS base env format wal memtable sstable stores ${FIRN_DB_PARTS} archive c)
+set(FIRN_ENGINE_PARTS base env format wal memtable sstable stores ${FIRN_DB_PARTS} ${FIRN_ARCHIVE_PARTS} c)
 foreach(part IN LISTS FIRN_ENGINE_PARTS)
   list(APPEND FIRN_ENGINE_OBJECTS $<TARGET_OBJECTS:firn_${part}>)
 endforeach()

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "archive/archive_manifest.h"
-#include "archive/frames.h"
-#include "archive/log_piece.h"
+#include "archive/format/archive_manifest.h"
+#include "archive/format/frames.h"
+#include "archive/format/log_piece.h"
 #include "base/check.h"
 
 namespace {

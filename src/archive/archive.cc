@@ -5,12 +5,12 @@
 
 #include <utility>
 
-#include "archive/archive_source.h"
 #include "archive/archived_engine.h"
 #include "archive/exact_archive.h"
-#include "archive/history.h"
-#include "archive/restore.h"
-#include "archive/verification.h"
+#include "archive/restore/archive_source.h"
+#include "archive/restore/history.h"
+#include "archive/restore/restore.h"
+#include "archive/restore/verification.h"
 #include "base/check.h"
 #include "db/database_handle.h"
 #include "db/option_table.h"

@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "archive/archiver.h"
-#include "archive/encryption_mark.h"
-#include "archive/missing_manifests.h"
-#include "archive/restore.h"
-#include "archive/restore_directory.h"
+#include "archive/format/encryption_mark.h"
+#include "archive/restore/missing_manifests.h"
+#include "archive/restore/restore.h"
+#include "archive/restore/restore_directory.h"
 #include "archive/stores/archive_marks.h"
+#include "archive/writer/archiver.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "db/option_table.h"

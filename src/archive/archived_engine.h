@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
-#include "archive/archive_health.h"
-#include "archive/archive_setup.h"
+#include "archive/setup/archive_health.h"
+#include "archive/setup/archive_setup.h"
 #include "db/engine.h"
 
 namespace firn {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "archive/exact_moment.h"
+#include "archive/restore/exact_moment.h"
 #include "base/stamp.h"
 #include "firn/open_options.h"
 

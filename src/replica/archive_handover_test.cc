@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-#include "archive/restore_planner.h"
+#include "archive/restore/restore_planner.h"
 #include "replica/archive/folder_store.h"
 #include "replica/archived_cluster_testing.h"
 

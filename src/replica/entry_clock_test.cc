@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "archive/restore.h"
+#include "archive/restore/restore.h"
 #include "replica/archive/folder_store.h"
 #include "replica/archived_cluster_testing.h"
 

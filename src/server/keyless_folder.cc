@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "archive/encryption/key_objects.h"
-#include "archive/encryption_mark.h"
+#include "archive/format/encryption_mark.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "env/posix_file_system.h"

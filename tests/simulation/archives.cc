@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "archive/archived_file.h"
+#include "archive/format/archived_file.h"
 #include "env/timer_scope.h"
 #include "replica/node/node_directory.h"
 

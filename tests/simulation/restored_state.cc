@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/restore.h"
+#include "archive/restore/restore.h"
 #include "base/check.h"
 #include "base/printable.h"
 #include "cli/archive/archive_catalog.h"

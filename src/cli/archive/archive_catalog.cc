@@ -3,10 +3,10 @@
 
 #include <utility>
 
-#include "archive/archive_manifest.h"
 #include "archive/encryption/encrypted_store.h"
-#include "archive/exact_moment.h"
-#include "archive/missing_manifests.h"
+#include "archive/format/archive_manifest.h"
+#include "archive/restore/exact_moment.h"
+#include "archive/restore/missing_manifests.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "cli/archive/archive_location.h"

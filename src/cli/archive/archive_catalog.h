@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "archive/encryption/key.h"
-#include "archive/state_point.h"
+#include "archive/format/state_point.h"
 #include "firn/object_store.h"
 #include "replica/archive/member_archive.h"
 #include "replica/state/replica_state.h"

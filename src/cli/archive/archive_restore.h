@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "archive/restore.h"
+#include "archive/restore/restore.h"
 #include "cli/archive/moment_search.h"
 #include "replica/node/node_directory.h"
 #include "replica/types/identity.h"

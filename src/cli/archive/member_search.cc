@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "archive/archive_setup.h"
-#include "archive/history_end.h"
-#include "archive/log_reader.h"
-#include "archive/log_search.h"
-#include "archive/restore_planner.h"
-#include "archive/run_chain.h"
+#include "archive/format/log_search.h"
+#include "archive/restore/history_end.h"
+#include "archive/restore/log_reader.h"
+#include "archive/restore/restore_planner.h"
+#include "archive/restore/run_chain.h"
+#include "archive/setup/archive_setup.h"
 #include "base/check.h"
 #include "env/thread_scheduler.h"
 #include "etcd/rows.h"

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "archive/restore_planner.h"
-#include "archive/rewind.h"
+#include "archive/format/rewind.h"
+#include "archive/restore/restore_planner.h"
 #include "cli/archive/archive_catalog.h"
 #include "cli/archive/moment_search.h"
 

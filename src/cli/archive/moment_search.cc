@@ -10,10 +10,10 @@
 #include <tuple>
 #include <utility>
 
-#include "archive/exact_moment.h"
-#include "archive/restore_planner.h"
-#include "archive/rewind.h"
-#include "archive/run_chain.h"
+#include "archive/format/rewind.h"
+#include "archive/restore/exact_moment.h"
+#include "archive/restore/restore_planner.h"
+#include "archive/restore/run_chain.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "cli/archive/member_search.h"

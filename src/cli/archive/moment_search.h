@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "archive/restore_plan.h"
+#include "archive/restore/restore_plan.h"
 #include "cli/archive/archive_catalog.h"
 #include "env/scheduler.h"
 

@@ -13,8 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "archive/frames.h"
-#include "archive/history.h"
+#include "archive/format/frames.h"
+#include "archive/restore/history.h"
 #include "archive/stores/testing/faulty_object_store.h"
 #include "base/random.h"
 #include "cli/archive/member_search.h"

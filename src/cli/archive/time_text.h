@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "archive/exact_moment.h"
+#include "archive/restore/exact_moment.h"
 #include "firn/archive.h"
 #include "firn/result.h"
 

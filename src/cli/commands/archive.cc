@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "archive/exact_moment.h"
-#include "archive/history.h"
+#include "archive/restore/exact_moment.h"
+#include "archive/restore/history.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "base/text/byte_size.h"

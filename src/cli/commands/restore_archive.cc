@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/run_chain.h"
+#include "archive/restore/run_chain.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "cli/archive/archive_location.h"

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "archive/encryption/encrypted_stream.h"
-#include "archive/encryption_mark.h"
+#include "archive/format/encryption_mark.h"
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/archive/archive_location.h"

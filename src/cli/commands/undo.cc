@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/exact_moment.h"
+#include "archive/restore/exact_moment.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "base/clock.h"

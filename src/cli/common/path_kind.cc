@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/restore_directory.h"
+#include "archive/restore/restore_directory.h"
 #include "base/check.h"
 #include "cli/common/paths.h"
 #include "db/directory/directory.h"

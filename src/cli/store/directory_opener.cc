@@ -8,11 +8,11 @@
 #include <optional>
 #include <utility>
 
-#include "archive/archive_manifest.h"
 #include "archive/archived_engine.h"
-#include "archive/archived_tables.h"
+#include "archive/cold/archived_tables.h"
 #include "archive/encryption/encrypted_store.h"
-#include "archive/local_record.h"
+#include "archive/format/archive_manifest.h"
+#include "archive/format/local_record.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "cli/common/lifetime_text.h"

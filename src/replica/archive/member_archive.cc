@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
-#include "archive/archive_manifest.h"
-#include "archive/archive_store.h"
 #include "archive/archived_engine.h"
-#include "archive/archiver.h"
-#include "archive/frames.h"
-#include "archive/local_record.h"
+#include "archive/format/archive_manifest.h"
+#include "archive/format/archive_store.h"
+#include "archive/format/frames.h"
+#include "archive/format/local_record.h"
 #include "archive/stores/archive_marks.h"
+#include "archive/writer/archiver.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/text/hex.h"

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <utility>
 
-#include "archive/archive_setup.h"
+#include "archive/setup/archive_setup.h"
 #include "firn/archive.h"
 #include "firn/options.h"
 #include "replica/archive/member_archive_status.h"

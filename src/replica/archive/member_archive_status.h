@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "archive/archive_health.h"
+#include "archive/setup/archive_health.h"
 
 namespace firn {
 

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <utility>
 
-#include "archive/restore_directory.h"
+#include "archive/restore/restore_directory.h"
 #include "firn/result.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_reader.h"

@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "archive/encryption_mark.h"
-#include "archive/restore_directory.h"
+#include "archive/format/encryption_mark.h"
+#include "archive/restore/restore_directory.h"
 #include "base/check.h"
 #include "db/engine.h"
 #include "replica/archive/member_archive.h"

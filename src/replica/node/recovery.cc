@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/encryption_mark.h"
+#include "archive/format/encryption_mark.h"
 #include "base/check.h"
 #include "db/directory/directory.h"
 #include "db/directory/directory_lock.h"

@@ -11,12 +11,12 @@
 #include <memory>
 #include <string>
 
-#include "archive/archive_source.h"
 #include "archive/archived_engine.h"
-#include "archive/history.h"
-#include "archive/restore.h"
+#include "archive/restore/archive_source.h"
+#include "archive/restore/history.h"
+#include "archive/restore/restore.h"
+#include "archive/restore/verification.h"
 #include "archive/stores/testing/faulty_object_store.h"
-#include "archive/verification.h"
 #include "engine/engine_testing.h"
 
 #define ASSERT_ARCHIVE_OK(expression)                     \

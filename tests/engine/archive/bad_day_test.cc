@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "archive/log_piece.h"
+#include "archive/format/log_piece.h"
 #include "base/text/timestamp.h"
 #include "engine/archive/archive_testing.h"
 #include "engine/archive/timeline_testing.h"

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/archived_file.h"
+#include "archive/format/archived_file.h"
 #include "base/hash.h"
 #include "engine/archive/archive_testing.h"
 #include "engine/archive/variants_testing.h"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Moments, retention and damage.
-#include "archive/frames.h"
-#include "archive/log_piece.h"
+#include "archive/format/frames.h"
+#include "archive/format/log_piece.h"
 #include "engine/archive/archive_testing.h"
 
 namespace firn::archive_testing::history {

@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "archive/encryption_mark.h"
+#include "archive/format/encryption_mark.h"
 #include "archive/stores/errors_testing.h"
 #include "engine/archive/variants_testing.h"
 

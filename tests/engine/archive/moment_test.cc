@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/log_piece.h"
+#include "archive/format/log_piece.h"
 #include "base/stamp.h"
 #include "engine/archive/archive_testing.h"
 #include "env/thread_scheduler.h"

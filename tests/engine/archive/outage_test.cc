@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A store that does not answer.
-#include "archive/log_piece.h"
+#include "archive/format/log_piece.h"
 #include "engine/archive/archive_testing.h"
 
 namespace firn::archive_testing::outage {

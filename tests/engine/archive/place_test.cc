@@ -6,9 +6,9 @@
 #include <latch>
 #include <thread>
 
-#include "archive/archived_tables.h"
-#include "archive/archiver.h"
-#include "archive/local_record.h"
+#include "archive/cold/archived_tables.h"
+#include "archive/format/local_record.h"
+#include "archive/writer/archiver.h"
 #include "db/database_handle.h"
 #include "db/repair/repair.h"
 #include "db/version/local_read_scope.h"

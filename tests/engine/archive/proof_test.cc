@@ -5,8 +5,8 @@
 #include <set>
 #include <span>
 
-#include "archive/archive_proof.h"
 #include "archive/stores/objects.h"
+#include "archive/writer/archive_proof.h"
 #include "engine/archive/variants_testing.h"
 #include "engine/archive/writer_testing.h"
 

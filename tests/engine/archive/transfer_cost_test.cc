@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "archive/archive_manifest.h"
+#include "archive/format/archive_manifest.h"
 #include "archive/table_meter.h"
 #include "base/random.h"
 #include "engine/archive/archive_testing.h"

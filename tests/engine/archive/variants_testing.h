@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "archive/archive_manifest.h"
 #include "archive/encryption/encryption_testing.h"
+#include "archive/format/archive_manifest.h"
 #include "base/sanitizers.h"
 #include "engine/archive/archive_testing.h"
 #include "engine/sample_testing.h"

@@ -1,0 +1,369 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/cold/archived_tables.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "archive/setup/archive_setup.h"
+#include "base/check.h"
+#include "db/directory/directory.h"
+#include "env/parallel.h"
+#include "env/volatile_file_system.h"
+
+namespace firn {
+namespace {
+
+std::shared_ptr<PlaceContext> MakePlaceContext(const ArchivedTables::Setup& setup) {
+  constexpr std::uint64_t kDefaultCacheBytes = std::uint64_t{256} << 20;
+  const std::uint64_t memory_bytes =
+      std::max<std::uint64_t>(1 << 20, setup.memory_budget_bytes / 8);
+  std::shared_ptr<FileSystem> files = setup.files;
+  std::string directory = setup.directory;
+  std::uint64_t bytes = setup.local_bytes_max > 0 ? setup.local_bytes_max : kDefaultCacheBytes;
+  if (setup.is_read_only) {
+    files = std::make_shared<VolatileFileSystem>();
+    directory = files->CanonicalPath("cache");
+    static_cast<void>(files->CreateDirectory(directory));
+    bytes = memory_bytes;
+  }
+  return std::shared_ptr<PlaceContext>(
+      new PlaceContext{.scheduler = setup.scheduler,
+                       .has_limit = setup.local_bytes_max > 0,
+                       .engine_files = setup.files,
+                       .cold = {.disk = setup.files,
+                                .directory = setup.directory,
+                                .cache_files = files,
+                                .cache_directory = directory,
+                                .cache = {files, directory, bytes},
+                                .read_ahead = {setup.scheduler, memory_bytes}}});
+}
+
+}  // namespace
+
+ArchivedTables::ArchivedTables(Setup setup)
+    : setup_(std::move(setup)),
+      context_(MakePlaceContext(setup_)),
+      task_(*setup_.scheduler, kTransferLane, [this] { TendTables(); }) {}
+
+// NOLINTNEXTLINE(bugprone-exception-escape): only allocations throw, which is fatal.
+ArchivedTables::~ArchivedTables() { StopFetching(); }
+
+ArchivedTables::Known& ArchivedTables::KnownAs(const TableName& name) {
+  Known& known = known_[name];
+  if (known.table == nullptr) {
+    known = {.name = name, .table = std::make_shared<PlacedTable>(context_, name)};
+  }
+  return known;
+}
+
+std::shared_ptr<PlacedTable> ArchivedTables::FindOrAdd(const TableName& name) {
+  MutexLock lock(mutex_);
+  return KnownAs(name).table;
+}
+
+std::shared_ptr<PlacedTable> ArchivedTables::Find(const TableName& name) const {
+  MutexLock lock(mutex_);
+  const auto found = known_.find(name);
+  return found == known_.end() ? nullptr : found->second.table;
+}
+
+std::vector<ArchivedTables::Known> ArchivedTables::All() const {
+  std::vector<Known> all;
+  MutexLock lock(mutex_);
+  all.reserve(known_.size());
+  for (const auto& [name, known] : known_) {
+    all.push_back(known);
+  }
+  return all;
+}
+
+void ArchivedTables::AddRecorded(const std::vector<ArchivedFile>& files,
+                                 const std::shared_ptr<ArchiveStore>& store) {
+  const std::vector<std::string> local =
+      disk().List(setup_.directory).value_or(std::vector<std::string>());
+  for (const ArchivedFile& file : files) {
+    const std::shared_ptr<PlacedTable> table = FindOrAdd(*ParseTableName(file.name));
+    table->SetObject(file, store, PlacedTable::Trust::kRecorded);
+    if (!std::ranges::binary_search(local, file.name)) {
+      table->NoteAbsent();
+    }
+  }
+}
+
+Result<void> ArchivedTables::DeleteLeftovers(std::string_view prefix) {
+  FIRN_TRY_ASSIGN(const std::vector<std::string> names, disk().List(setup_.directory));
+  for (const std::string& name : names) {
+    bool is_leftover = (!prefix.empty() && name.starts_with(prefix)) ||
+                       name.starts_with(kCacheFilePrefix) || name.starts_with(kDownloadFilePrefix);
+    if (name.starts_with(kTailFilePrefix)) {
+      const auto table = ParseTableName(std::string_view(name).substr(kTailFilePrefix.size()));
+      is_leftover = !table || PlaceOf(*table) != TablePlace::kCold;
+    }
+    if (is_leftover) {
+      FIRN_TRY(disk().Delete(JoinPath(setup_.directory, name)));
+    }
+  }
+  return {};
+}
+
+Result<void> ArchivedTables::DownloadAll() {
+  std::vector<Known> cold = All();
+  std::erase_if(cold, [](const Known& it) { return !it.table->summary().is_evicted; });
+  if (cold.empty()) {
+    return {};
+  }
+  const Result<void> downloaded =
+      ForEachInParallel(*setup_.scheduler, kTransferLane.work, cold.size(),
+                        [&](std::size_t index) { return cold[index].table->Download(); });
+  const Result<void> synced = disk().SyncDirectory(setup_.directory);
+  return downloaded ? synced : downloaded;
+}
+
+void ArchivedTables::StartFetching() {
+  context_->is_fetching = true;
+  task_.Start(std::chrono::seconds(1), [this] { return context_->has_work.load(); });
+  if (context_->has_work) {
+    task_.Schedule();
+  }
+}
+
+void ArchivedTables::StopFetching() {
+  context_->is_stopping = true;
+  task_.Stop();
+}
+
+// An outage ends the round. The failure of one object does not keep the others waiting.
+void ArchivedTables::TendTables() {
+  context_->has_work = false;
+  std::vector<Known> due = All();
+  const auto is_settled = [](const Known& it) { return !it.table->needs_tending(); };
+  std::erase_if(due, is_settled);
+  ++rounds_;
+  static_cast<void>(ForEachInParallel(
+      *setup_.scheduler, kTransferLane.work, due.size(), [&](std::size_t index) -> Result<void> {
+        const Result<void> tended = context_->is_stopping
+                                        ? Result<void>()
+                                        : due[(index + rounds_) % due.size()].table->Tend();
+        return !tended && tended.error().code == ErrorCode::kUnavailable ? tended : Result<void>();
+      }));
+  if (!std::ranges::all_of(due, is_settled)) {
+    context_->has_work = true;
+  }
+}
+
+void ArchivedTables::NoteTree(const Version& version) {
+  std::vector<std::pair<int, const TableMeta*>> live;
+  version.ForEachFile(
+      [&live](int level, const TableMeta& meta) { live.emplace_back(level, &meta); });
+  MutexLock lock(mutex_);
+  for (auto& [name, known] : known_) {
+    known.is_live = false;
+  }
+  for (const auto& [level, meta] : live) {
+    Known& known = KnownAs(meta->name);
+    known.table->NoteInTree(level, *meta);
+    known.is_live = true;
+  }
+}
+
+void ArchivedTables::NoteUploaded(const ArchivedFile& file) {
+  if (const auto table = Find(*ParseTableName(file.name))) {
+    table->SetObject(file, setup_.store, PlacedTable::Trust::kUploaded);
+  }
+}
+
+void ArchivedTables::NoteArchived(const std::vector<ArchivedFile>& files) {
+  std::map<TableName, const ArchivedFile*> by_name;
+  for (const ArchivedFile& file : files) {
+    by_name[*ParseTableName(file.name)] = &file;
+  }
+  for (const Known& known : All()) {
+    if (const auto file = by_name.find(known.name); file != by_name.end()) {
+      known.table->SetObject(*file->second, setup_.store, PlacedTable::Trust::kArchived);
+    } else {
+      known.table->Distrust();
+    }
+  }
+}
+
+std::vector<std::string> ArchivedTables::ArchivedObjects() const {
+  std::vector<std::string> objects;
+  for (const Known& known : All()) {
+    if (const auto object = known.table->object()) {
+      objects.push_back(object->file().object);
+    }
+  }
+  return objects;
+}
+
+ArchivedTables::Usage ArchivedTables::usage() const {
+  Usage usage;
+  MutexLock lock(mutex_);
+  for (const auto& [name, known] : known_) {
+    const PlacedTable::Summary table = known.table->summary();
+    usage.local += table.is_evicted ? table.tail_bytes : table.bytes;
+    usage.cold += table.is_evicted ? table.bytes : 0;
+    usage.evictable += table.is_evictable ? table.bytes : 0;
+    usage.unarchived += known.is_live && !table.is_archived ? table.bytes : 0;
+  }
+  return usage;
+}
+
+bool ArchivedTables::needs_upload() const {
+  if (setup_.local_bytes_max == 0) {
+    return false;
+  }
+  const Usage now = usage();
+  if (now.local - now.evictable > TableBytesMax()) {
+    return now.unarchived > 0;
+  }
+  // While all data fits, an upload would free nothing.
+  return now.local + now.cold > TableBytesMax() && now.unarchived > TableBytesMax() / 3;
+}
+
+bool ArchivedTables::is_over_limit() const {
+  if (setup_.local_bytes_max == 0) {
+    return false;
+  }
+  const Usage now = usage();
+  return now.local > TableBytesMax() && now.unarchived + now.evictable > 0;
+}
+
+void ArchivedTables::AddUsage(ArchiveStatus& status) const {
+  const Usage now = usage();
+  status.local_bytes = now.local + context_->cold.cache.bytes();
+  status.cold_bytes = now.cold;
+}
+
+std::optional<Error> ArchivedTables::failure() const {
+  MutexLock lock(mutex_);
+  for (const auto& [name, known] : known_) {
+    if (std::optional<Error> error = known.table->failure()) {
+      return error;
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<Error> ArchivedTables::FindLost(std::chrono::nanoseconds patience) const {
+  if (!has_evicted_tables()) {
+    return std::nullopt;
+  }
+  for (const Known& known : All()) {
+    const auto object = known.table->object();
+    if (known.is_live && object != nullptr && object->LostFor() > patience &&
+        known.table->summary().is_evicted) {
+      return Error{ErrorCode::kCorruption,
+                   "the archive's object " + object->file().object +
+                       " is missing or damaged, and its table is cold: put it back if you can"};
+    }
+  }
+  return std::nullopt;
+}
+
+std::set<std::string> ArchivedTables::LostObjects() const {
+  std::set<std::string> objects;
+  for (const Known& known : All()) {
+    const auto object = known.table->object();
+    if (known.is_live && object != nullptr && object->LostFor().count() > 0) {
+      objects.insert(object->file().object);
+    }
+  }
+  return objects;
+}
+
+// Blob files and deep levels go first, because compactions read them least often. Within a level,
+// the least recently read table goes first.
+std::vector<std::shared_ptr<PlacedTable>> ArchivedTables::InEvictionOrder() const {
+  std::multimap<std::pair<int, std::uint64_t>, std::shared_ptr<PlacedTable>> ranked;
+  for (const Known& known : All()) {
+    if (const PlacedTable::Summary table = known.table->summary(); table.is_evictable) {
+      const int depth = known.is_live && !known.name.is_blob_file() ? table.level : kLevelCount;
+      ranked.emplace(std::pair(-depth, table.last_read), known.table);
+    }
+  }
+  std::vector<std::shared_ptr<PlacedTable>> tables;
+  tables.reserve(ranked.size());
+  for (const auto& [rank, table] : ranked) {
+    tables.push_back(table);
+  }
+  return tables;
+}
+
+// The cache has a quarter of the limit, and whatever the tables leave.
+void ArchivedTables::Evict() {
+  if (setup_.local_bytes_max == 0) {
+    return;
+  }
+  MutexLock evicting(evicting_);
+  std::uint64_t local = usage().local;
+  if (local > TableBytesMax()) {
+    for (const std::shared_ptr<PlacedTable>& table : InEvictionOrder()) {
+      if (local > TableBytesMax() && table->Evict()) {
+        const PlacedTable::Summary evicted = table->summary();
+        local -= std::min(local, evicted.bytes - evicted.tail_bytes);
+      }
+    }
+  }
+  context_->cold.cache.SetCapacity(setup_.local_bytes_max - std::min(local, TableBytesMax()));
+}
+
+void ArchivedTables::Attach(std::shared_ptr<FileSystem> files,
+                            std::shared_ptr<DamageRegistry> damage) {
+  context_->engine_files = std::move(files);
+  context_->damage = std::move(damage);
+}
+
+TablePlace ArchivedTables::PlaceOf(const TableName& name) const {
+  const auto table = Find(name);
+  return table != nullptr ? table->place() : TablePlace::kLocal;
+}
+
+std::vector<TableName> ArchivedTables::ColdTables() const {
+  std::vector<TableName> names;
+  for (const Known& known : All()) {
+    if (known.table->place() == TablePlace::kCold) {
+      names.push_back(known.name);
+    }
+  }
+  return names;
+}
+
+std::shared_ptr<const ReadableFile> ArchivedTables::Open(const TableName& name) {
+  return FindOrAdd(name);
+}
+
+Result<void> ArchivedTables::FetchAgain(const TableName& name, const Error& damage,
+                                        const CheckedRead& read) {
+  const auto table = Find(name);
+  return table != nullptr ? table->FetchAgain(damage, read) : damage;
+}
+
+bool ArchivedTables::Heal(const TableName& name, const Error& damage) {
+  const auto table = Find(name);
+  return table != nullptr && table->Heal(damage);
+}
+
+std::chrono::nanoseconds ArchivedTables::ObjectLostFor(const TableName& name) const {
+  const auto table = Find(name);
+  const auto object = table != nullptr ? table->object() : nullptr;
+  return object != nullptr ? object->LostFor() : std::chrono::nanoseconds(0);
+}
+
+void ArchivedTables::BeforeNewTable() {
+  if (before_new_table_) {
+    before_new_table_();
+  }
+}
+
+Result<void> ArchivedTables::Delete(const TableName& name) {
+  std::shared_ptr<PlacedTable> table;
+  {
+    MutexLock lock(mutex_);
+    table = KnownAs(name).table;
+    known_.erase(name);
+  }
+  return table->Delete();
+}
+
+}  // namespace firn

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The tables and blob files of a database with an archive. Above the local limit, archived tables
+// leave the disk, even while they are open. A background task heals damaged ones, and asks again
+// for objects that failed. Thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "archive/cold/placed_table.h"
+#include "archive/format/archived_file.h"
+#include "db/version/table_tier.h"
+#include "db/version/version.h"
+#include "env/periodic_task.h"
+
+namespace firn {
+
+class ArchivedTables final : public TableTier {
+ public:
+  struct Setup {
+    std::shared_ptr<FileSystem> files;
+    std::string directory;
+    std::shared_ptr<Scheduler> scheduler;
+    std::shared_ptr<ArchiveStore> store;
+    std::uint64_t local_bytes_max = 0;      // 0: no table leaves the disk.
+    std::uint64_t memory_budget_bytes = 0;  // Of the database. Reading ahead adds an eighth.
+    bool is_read_only = false;  // Changes no file. The cache takes another eighth, in memory.
+  };
+  explicit ArchivedTables(Setup setup);
+  ~ArchivedTables() override;
+
+  // Takes the files that the local record lists in `store`. Those that the directory lacks are
+  // cold.
+  void AddRecorded(const std::vector<ArchivedFile>& files,
+                   const std::shared_ptr<ArchiveStore>& store);
+  // Set both before the engine opens. The first may wait.
+  void set_before_new_table(std::function<void()> call) { before_new_table_ = std::move(call); }
+  void set_on_healed(std::function<void(const std::string& text)> call) {
+    context_->on_healed = std::move(call);
+  }
+
+  // These change the directory, so they require its lock.
+  // Deletes the caches of an earlier process, and the files that start with `prefix`, if any.
+  Result<void> DeleteLeftovers(std::string_view prefix = {});
+  // Only before StartFetching.
+  Result<void> DownloadAll();
+  // Starts the background task. It also fetches the tails of cold tables, or without a limit the
+  // whole tables.
+  void StartFetching();
+  void StopFetching();
+  void Evict();
+
+  void NoteTree(const Version& version);
+  // The store has the table, but it must stay on the disk.
+  void NoteUploaded(const ArchivedFile& file);
+  // Exactly these tables may leave the disk. The local record must list them.
+  void NoteArchived(const std::vector<ArchivedFile>& files);
+  // The objects that reads may need.
+  std::vector<std::string> ArchivedObjects() const;
+
+  // Whether the tables that are not archived take much of the limit.
+  bool needs_upload() const;
+  // Whether the local tables exceed their share, and an upload or Evict would help.
+  bool is_over_limit() const;
+  void AddUsage(ArchiveStatus& status) const;
+  // Why a table cannot be read from the store or healed, until a retry succeeds.
+  std::optional<Error> failure() const;
+  // Names an evicted table of the tree whose object has been missing or damaged for longer than
+  // `patience`. The text does not have the store's URL.
+  std::optional<Error> FindLost(std::chrono::nanoseconds patience) const;
+  // The objects of the tree that the last read found missing or damaged.
+  std::set<std::string> LostObjects() const;
+  FileSystem& disk() const { return *setup_.files; }
+  const std::shared_ptr<FileSystem>& shared_disk() const { return setup_.files; }
+  const std::string& directory() const { return setup_.directory; }
+
+  void Attach(std::shared_ptr<FileSystem> files, std::shared_ptr<DamageRegistry> damage) override;
+  TablePlace PlaceOf(const TableName& name) const override;
+  std::vector<TableName> ColdTables() const override;
+  bool has_evicted_tables() const override { return context_->evicted_tables > 0; }
+  std::uint64_t local_bytes_max() const override { return setup_.local_bytes_max; }
+  std::shared_ptr<const ReadableFile> Open(const TableName& name) override;
+  Result<void> FetchAgain(const TableName& name, const Error& damage,
+                          const CheckedRead& read) override;
+  bool Heal(const TableName& name, const Error& damage) override;
+  std::chrono::nanoseconds ObjectLostFor(const TableName& name) const override;
+  void BeforeNewTable() override;
+  Result<void> Delete(const TableName& name) override;
+
+ private:
+  struct Known {
+    TableName name;
+    std::shared_ptr<PlacedTable> table;
+    bool is_live = false;  // In the newest tree.
+  };
+  struct Usage {
+    std::uint64_t local = 0;  // Tables and tails.
+    std::uint64_t evictable = 0;
+    std::uint64_t unarchived = 0;
+    std::uint64_t cold = 0;
+  };
+
+  Known& KnownAs(const TableName& name) FIRN_REQUIRES(mutex_);
+  std::shared_ptr<PlacedTable> FindOrAdd(const TableName& name) FIRN_EXCLUDES(mutex_);
+  std::shared_ptr<PlacedTable> Find(const TableName& name) const FIRN_EXCLUDES(mutex_);  // Or null.
+  std::vector<Known> All() const FIRN_EXCLUDES(mutex_);
+  Usage usage() const FIRN_EXCLUDES(mutex_);
+  std::uint64_t TableBytesMax() const { return setup_.local_bytes_max / 4 * 3; }
+  std::vector<std::shared_ptr<PlacedTable>> InEvictionOrder() const;
+  void TendTables();
+
+  const Setup setup_;
+  const std::shared_ptr<PlaceContext> context_;
+  std::function<void()> before_new_table_;
+  PeriodicTask task_;
+  std::size_t rounds_ = 0;  // Of the task. Each starts with another table.
+
+  Mutex evicting_;  // Taken before mutex_, which is taken before that of a table.
+  mutable Mutex mutex_;
+  std::map<TableName, Known> known_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace firn

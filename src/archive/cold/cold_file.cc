@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/cold/cold_file.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "db/version/local_read_scope.h"
+#include "env/remote_wait.h"
+
+namespace firn {
+namespace {
+
+// Shorter streams may be chance, or one large value.
+constexpr std::uint64_t kStreamBytesMin = 32 << 10;
+constexpr std::uint64_t kRequestBytesMax = 1 << 20;
+// Streams of larger reads are compactions and copies, which would flush the cache.
+constexpr std::uint64_t kCachedStreamReadMax = 64 << 10;
+
+std::string TailChecksum(const ArchivedFile& file, std::string_view tail) {
+  std::string out;
+  PutLittle(out, Mix64(Hash64(tail), Hash64(file.name)));
+  return out;
+}
+
+}  // namespace
+
+Error ColdReadError(const Error& error) {
+  return {ErrorCode::kUnavailable,
+          error.code == ErrorCode::kCorruption
+              ? error.context + "; the table is only in the archive, so put that object back"
+              : error.context};
+}
+
+Result<std::string> ColdFile::Download(std::uint64_t begin, std::uint64_t end) const {
+  FIRN_TRY(LocalReadScope::MayAskStore());
+  Result<std::string> bytes = object_->Get({begin, end});
+  if (!bytes) {
+    return ColdReadError(bytes.error());
+  }
+  return bytes;
+}
+
+void ColdFile::Forget(FileRange range) const {
+  id_ = ++context_.last_id;
+  if (range.end > tail_offset()) {
+    MutexLock lock(tail_mutex_);
+    tail_ = nullptr;
+    is_stored_tail_bad_ = true;
+    needs_tail_ = true;
+  }
+}
+
+// The file is never synced, so it has a checksum.
+void ColdFile::OpenTail() const {
+  const std::string path = JoinPath(context_.directory, TailName());
+  const std::string stored = ReadWholeFile(*context_.disk, path).value_or("");
+  const std::string_view tail = std::string_view(stored).substr(0, file_.tail_bytes);
+  if (std::string_view(stored).substr(tail.size()) == TailChecksum(file_, tail)) {
+    tail_ = context_.disk->OpenReadable(path).value_or(nullptr);
+  }
+}
+
+Result<void> ColdFile::StoreTail(std::string_view tail) const {
+  if (is_deleted_) {
+    return {};
+  }
+  FileSystem& files = *context_.cache_files;
+  static_cast<void>(files.Delete(TailPath()));
+  FIRN_TRY_ASSIGN(const auto file, files.CreateAppendable(TailPath()));
+  FIRN_TRY(file->Append(tail));
+  FIRN_TRY(file->Append(TailChecksum(file_, tail)));
+  FIRN_TRY(file->Close());
+  FIRN_TRY_ASSIGN(tail_, files.OpenReadable(TailPath()));
+  needs_tail_ = false;
+  return {};
+}
+
+Result<void> ColdFile::FetchTail() const {
+  char last = 0;
+  FIRN_TRY(ReadTail(file_.bytes - 1, {&last, 1}));
+  needs_tail_ = false;
+  return {};
+}
+
+Result<void> ColdFile::CopyTailOf(const ReadableFile& local) const {
+  FIRN_TRY(CheckTableChecksums(InputOf(file_, local), {.begin = tail_offset()}));
+  std::string tail(file_.tail_bytes, '\0');
+  FIRN_TRY_ASSIGN(const std::size_t got, local.Read(tail_offset(), tail));
+  MutexLock lock(tail_mutex_);
+  return got == tail.size() ? StoreTail(tail) : Result<void>();
+}
+
+void ColdFile::DeleteTail() const {
+  MutexLock lock(tail_mutex_);
+  is_deleted_ = true;
+  static_cast<void>(context_.cache_files->Delete(TailPath()));
+}
+
+bool ColdFile::ReadLocalTail(std::uint64_t offset, std::span<char> out) const {
+  std::shared_ptr<const ReadableFile> local;
+  {
+    MutexLock lock(tail_mutex_);
+    if (tail_ == nullptr && !is_stored_tail_bad_) {
+      OpenTail();
+    }
+    local = tail_;
+  }
+  return local != nullptr && local->Read(offset, out).value_or(0) == out.size();
+}
+
+// Without a usable local file, each read downloads the tail.
+Result<void> ColdFile::ReadTail(std::uint64_t offset, std::span<char> out) const {
+  offset -= tail_offset();
+  if (ReadLocalTail(offset, out)) {
+    return {};
+  }
+  FIRN_TRY(LocalReadScope::MayAskStore());
+  const RemoteWait waiting;
+  MutexLock fetching(fetching_tail_);
+  if (ReadLocalTail(offset, out)) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const std::string tail, Download(tail_offset(), file_.bytes));
+  MutexLock lock(tail_mutex_);
+  tail_ = nullptr;
+  static_cast<void>(StoreTail(tail));
+  tail.copy(out.data(), out.size(), offset);
+  return {};
+}
+
+Result<std::size_t> ColdFile::Read(std::uint64_t offset, std::span<char> out) const {
+  out = out.first(std::min<std::uint64_t>(out.size(), file_.bytes - std::min(offset, file_.bytes)));
+  const std::size_t body =
+      std::min<std::uint64_t>(out.size(), tail_offset() - std::min(offset, tail_offset()));
+  if (body > 0) {
+    FIRN_TRY(ReadBody(offset, out.first(body)));
+  }
+  if (body < out.size()) {
+    FIRN_TRY(ReadTail(offset + body, out.subspan(body)));
+  }
+  return out.size();
+}
+
+std::uint64_t ColdFile::FollowStream(std::uint64_t begin, std::uint64_t end) const {
+  const std::uint64_t slack = context_.cache.chunk_bytes();  // A scan skips cached blocks.
+  Stream stream;
+  {
+    MutexLock lock(mutex_);
+    auto* found = std::ranges::find_if(streams_, [&](const Stream& it) {
+      return it.end > 0 && it.end <= begin + slack && it.begin <= begin && it.end < end &&
+             begin <= std::max(it.end, it.requested_to);
+    });
+    if (found == streams_.end()) {
+      *--found = {.begin = begin};
+    }
+    stream = *found;
+    found->end = end;
+    std::rotate(streams_.begin(), found, found + 1);
+  }
+  const std::uint64_t before = begin - stream.begin;
+  if (before < kStreamBytesMin) {
+    return 0;
+  }
+  const std::uint64_t window = std::min(4 * before, context_.read_ahead.WindowBytes());
+  if (stream.requested_to < end + window / 2) {
+    Request(std::max(begin, stream.requested_to), end + window);
+    MutexLock lock(mutex_);
+    for (Stream& it : streams_) {
+      it.requested_to = it.begin == stream.begin ? end + window : it.requested_to;
+    }
+  }
+  return before;
+}
+
+// Starts downloads for the chunks of the range that are neither cached nor requested.
+void ColdFile::Request(std::uint64_t begin, std::uint64_t end) const {
+  const std::uint64_t chunk = context_.cache.chunk_bytes();
+  end = std::min(end, tail_offset());
+  for (std::uint64_t at = begin / chunk * chunk; begin < end && at < end;) {
+    if (const auto requested_to = context_.read_ahead.EndOfRangeAt(id_, at)) {
+      at = *requested_to;
+      continue;
+    }
+    std::uint64_t to = at;
+    while (to < end && to - at < kRequestBytesMax && !context_.cache.Contains({id_, to / chunk}) &&
+           (to == at || !context_.read_ahead.EndOfRangeAt(id_, to))) {
+      to = std::min(to + chunk, tail_offset());
+    }
+    if (to > at) {
+      context_.read_ahead.Start({id_, at, to},
+                                [object = object_, at, to] { return object->Get({at, to}); });
+    }
+    at = std::max(to, at + chunk);
+  }
+}
+
+void ColdFile::WillRead(std::uint64_t offset, std::uint64_t length) const {
+  Request(offset, offset + std::min(length, context_.read_ahead.WindowBytes()));
+}
+
+bool ColdFile::TryRead(std::uint64_t offset, std::span<char> out) const {
+  const std::uint64_t chunk = context_.cache.chunk_bytes();
+  const std::uint64_t end = std::min(offset + out.size(), tail_offset());
+  for (std::uint64_t at = offset; at < end; at += chunk - at % chunk) {
+    if (!context_.cache.Contains({id_, at / chunk})) {
+      WillRead(offset, out.size());
+      return false;
+    }
+  }
+  const LocalReadScope local;
+  return Read(offset, out).value_or(0) == out.size();
+}
+
+Result<void> ColdFile::ReadBody(std::uint64_t offset, std::span<char> out) const {
+  ChunkCache& cache = context_.cache;
+  const std::uint64_t chunk = cache.chunk_bytes();
+  const std::uint64_t end = offset + out.size();
+  const bool fills_cache = FollowStream(offset, end) == 0 || out.size() <= kCachedStreamReadMax;
+  ReadAhead::Ready ready;
+  for (std::uint64_t at = offset; at < end; at += chunk - at % chunk) {
+    const CachedChunkKey key{id_, at / chunk};
+    const std::span<char> part = out.subspan(at - offset, std::min(chunk - at % chunk, end - at));
+    if (ready.bytes == nullptr || at >= ready.begin + ready.bytes->size()) {
+      if (auto ahead = LocalReadScope::is_active() ? std::nullopt
+                                                   : context_.read_ahead.Await({id_, at, end})) {
+        ready = *std::move(ahead);
+      } else if (cache.Read(key, at % chunk, part)) {
+        continue;
+      } else {
+        ready.begin = key.chunk * chunk;
+        const std::uint64_t to = std::min((end + chunk - 1) / chunk * chunk, tail_offset());
+        FIRN_TRY_ASSIGN(std::string bytes, Download(ready.begin, to));
+        ready.bytes = std::make_shared<const std::string>(std::move(bytes));
+      }
+    }
+    const std::string_view whole =
+        std::string_view(*ready.bytes).substr(key.chunk * chunk - ready.begin, chunk);
+    whole.copy(part.data(), part.size(), at % chunk);
+    if (fills_cache && !cache.Contains(key)) {
+      cache.Insert(key, whole);
+    }
+  }
+  return {};
+}
+
+}  // namespace firn

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A table that is only in the store. Its tail, with filter and index, is kept in a local file, so a
+// lookup makes at most one request. The rest is read in chunks through the cache, and ahead of a
+// scan. Every failure of the store is kUnavailable. Thread-safe.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "archive/cold/chunk_cache.h"
+#include "archive/cold/read_ahead.h"
+#include "archive/cold/table_object.h"
+#include "archive/format/archived_file.h"
+#include "base/mutex.h"
+#include "db/directory/directory.h"
+#include "env/file_system.h"
+
+namespace firn {
+
+// What the cold files of a directory share.
+struct ColdContext {
+  const std::shared_ptr<FileSystem> disk;
+  const std::string directory;
+  // Where chunks and new tails go: the same place, unless that is read-only.
+  const std::shared_ptr<FileSystem> cache_files;
+  const std::string cache_directory;
+  std::atomic<std::uint64_t> last_id{0};
+  ChunkCache cache;
+  ReadAhead read_ahead;
+};
+
+// What the reader of a cold table is told when its object fails.
+Error ColdReadError(const Error& error);
+
+class ColdFile final : public ReadableFile {
+ public:
+  ColdFile(ColdContext& context, std::shared_ptr<TableObject> object)
+      : context_(context), object_(std::move(object)), id_(++context.last_id) {}
+
+  Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override;
+  Result<std::uint64_t> Size() const override { return file_.bytes; }
+  void WillRead(std::uint64_t offset, std::uint64_t length) const override;
+  bool TryRead(std::uint64_t offset, std::span<char> out) const override;
+
+  // Each makes sure that the tail is on the local disk.
+  Result<void> FetchTail() const FIRN_EXCLUDES(tail_mutex_);
+  Result<void> CopyTailOf(const ReadableFile& local) const FIRN_EXCLUDES(tail_mutex_);
+  void DeleteTail() const FIRN_EXCLUDES(tail_mutex_);
+  // Whether neither of the first two has succeeded yet.
+  bool needs_tail() const { return needs_tail_; }
+  // Drops at least the local copies of this range.
+  void Forget(FileRange range) const FIRN_EXCLUDES(tail_mutex_);
+
+ private:
+  // A series of reads, each of which starts where the previous one ended.
+  struct Stream {
+    std::uint64_t begin = 0;
+    std::uint64_t end = 0;
+    std::uint64_t requested_to = 0;
+  };
+
+  std::uint64_t tail_offset() const { return file_.bytes - file_.tail_bytes; }
+  std::string TailName() const { return std::string(kTailFilePrefix) + file_.name; }
+  std::string TailPath() const { return JoinPath(context_.cache_directory, TailName()); }
+  Result<std::string> Download(std::uint64_t begin, std::uint64_t end) const;
+  Result<void> ReadTail(std::uint64_t offset, std::span<char> out) const FIRN_EXCLUDES(tail_mutex_);
+  bool ReadLocalTail(std::uint64_t offset, std::span<char> out) const FIRN_EXCLUDES(tail_mutex_);
+  void OpenTail() const FIRN_REQUIRES(tail_mutex_);
+  Result<void> StoreTail(std::string_view tail) const FIRN_REQUIRES(tail_mutex_);
+  Result<void> ReadBody(std::uint64_t offset, std::span<char> out) const;
+  // Returns how far the read extends a stream.
+  std::uint64_t FollowStream(std::uint64_t begin, std::uint64_t end) const FIRN_EXCLUDES(mutex_);
+  void Request(std::uint64_t begin, std::uint64_t end) const;
+
+  ColdContext& context_;
+  const std::shared_ptr<TableObject> object_;
+  const ArchivedFile& file_ = object_->file();
+  mutable std::atomic<std::uint64_t> id_;  // In the cache and the read-ahead.
+  mutable std::atomic<bool> needs_tail_{true};
+  mutable Mutex fetching_tail_;  // So that it is fetched once. Taken before tail_mutex_.
+  mutable Mutex tail_mutex_;
+  mutable bool is_stored_tail_bad_ FIRN_GUARDED_BY(tail_mutex_) = false;
+  mutable std::shared_ptr<const ReadableFile> tail_ FIRN_GUARDED_BY(tail_mutex_);
+  mutable bool is_deleted_ FIRN_GUARDED_BY(tail_mutex_) = false;
+  mutable Mutex mutex_;
+  mutable std::array<Stream, 4> streams_ FIRN_GUARDED_BY(mutex_){};  // Most recent first.
+};
+
+}  // namespace firn

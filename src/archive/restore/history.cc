@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/restore/history.h"
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "archive/format/log_search.h"
+#include "base/check.h"
+
+namespace firn {
+namespace {
+
+class HistoryLister {
+ public:
+  HistoryLister(ArchiveStore& store, std::vector<Error>& damage) : store_(store), damage_(damage) {}
+
+  Result<std::vector<HistorySpan>> Run() && {
+    FIRN_TRY_ASSIGN(std::vector<RunChain> chains, RunChain::ReadAll(store_));
+    for (RunChain& chain : chains) {
+      FIRN_TRY(NoteDamage(AddChain(chain)));
+      chain.Release();
+    }
+    if (spans_.empty()) {
+      return damage_.back();
+    }
+    return std::move(spans_);
+  }
+
+ private:
+  template <typename T>
+  Result<void> NoteDamage(const Result<T>& result) {
+    if (HasDamage(result)) {
+      damage_.push_back(result.error());
+      return {};
+    }
+    return result ? Result<void>() : result.error();
+  }
+
+  Result<void> AddChain(RunChain& chain) {
+    const RunChain::Bounds& bounds = chain.bounds();
+    FIRN_TRY_ASSIGN(ArchiveManifest first, chain.First());
+    FIRN_TRY(chain.End());
+    if (first.number != bounds.first_manifest) {
+      FIRN_TRY(NoteDamage(ReadManifestWithBase(store_, bounds.first_manifest)));
+    }
+    while (first.base->run < chain.Last()->base->run) {
+      ArchiveManifest last = first;
+      FIRN_TRY_ASSIGN(ArchiveManifest next, SkipRun(last, chain.Last()->number));
+      FIRN_TRY_ASSIGN(const RunEnd end, FindRunEnd(store_, *last.base, next.base->run));
+      FIRN_TRY(NoteDamage(AddSpans(*first.base, end, bounds)));
+      first = std::move(next);
+    }
+    return AddSpans(*first.base, *chain.End(), bounds);
+  }
+
+  // Moves `manifest` to the last of its run, and returns the next. Frequent loads make short runs.
+  Result<ArchiveManifest> SkipRun(ArchiveManifest& manifest, std::uint64_t limit) {
+    constexpr int kStepsBeforeBisection = 3;
+    const auto is_same = [run = manifest.base->run](const auto& base) { return base.run == run; };
+    for (int step = 1;; ++step) {
+      FIRN_TRY_ASSIGN(ArchiveManifest next,
+                      OldestIntactManifest(store_, manifest.number + 1, limit));
+      if (!is_same(*next.base)) {
+        return next;
+      }
+      const std::uint64_t last = step < kStepsBeforeBisection ? next.number : limit;
+      FIRN_TRY_ASSIGN(manifest, LastManifestWhere(store_, std::move(next), last, is_same));
+    }
+  }
+
+  Result<void> AddSpans(const ArchiveBase& base, const RunEnd& end, const RunChain::Bounds& chain) {
+    if (end.damage) {
+      damage_.push_back(*end.damage);
+    }
+    FIRN_TRY_ASSIGN(const std::vector<StateRange> eras,
+                    SplitRun(store_, base, end, chain.abandoned_at));
+    const RunCause cause = base.run == chain.pieces.begin ? chain.cause : RunCause::kBulkLoad;
+    for (const StateRange& era : eras) {
+      const bool is_later = &era != eras.data();
+      if (is_later && spans_.back().last.era == 0 && spans_.back().last.time >= era.first.time) {
+        HistorySpan& unstamped = spans_.back();
+        unstamped.first = unstamped.first.time <= era.first.time ? unstamped.first : era.first;
+        unstamped.last = era.last;
+      } else {
+        const bool has_stepped = is_later && spans_.back().last.era != era.first.era;
+        spans_.push_back({era.first, era.last, cause, has_stepped,
+                          is_later || base.run == HistoryOf(chain.rewind)});
+      }
+    }
+    return {};
+  }
+
+  ArchiveStore& store_;
+  std::vector<Error>& damage_;
+  std::vector<HistorySpan> spans_;
+};
+
+}  // namespace
+
+Result<std::vector<HistorySpan>> ReadHistory(ArchiveStore& store, std::vector<Error>* damage) {
+  std::vector<Error> unreported;
+  return HistoryLister(store, damage != nullptr ? *damage : unreported).Run();
+}
+
+}  // namespace firn

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Creates a database from a base of an archive, and applies later records to it. Not thread-safe.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "archive/format/archive_manifest.h"
+#include "archive/format/log_piece.h"
+#include "db/engine.h"
+#include "db/version/version_set.h"
+
+namespace firn {
+
+// kCorruption unless the edit has exactly the base's files.
+Result<VersionEdit> DecodeTree(const ArchiveStore& store, const ArchiveManifest& manifest);
+
+class Replay {
+ public:
+  // `environment.files` must have the tables in `directory`.
+  Replay(Environment environment, std::string directory, StatePoint start)
+      : environment_(std::move(environment)),
+        directory_(std::move(directory)),
+        point_(std::move(start)) {}
+
+  Result<void> WriteTree(const VersionEdit& tree);
+  // Skips a record that the tables have.
+  Result<void> Apply(const ArchivedRecord& record);
+  // Makes the records durable, in tables.
+  Result<StatePoint> Finish();
+
+ private:
+  Result<void> OpenEngine();
+
+  const Environment environment_;
+  const std::string directory_;
+  StatePoint point_;
+  std::unique_ptr<VersionSet> versions_;  // Until the first record.
+  std::shared_ptr<Engine> engine_;        // From then on.
+  bool retains_history_ = false;
+};
+
+}  // namespace firn

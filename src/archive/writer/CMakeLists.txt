@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: Apache-2.0
+# Keeps the archive of an open database current. Start reading at archiver.h.
+firn_part(archive_writer
+  SOURCES archive_proof.cc archiver.cc base_planner.cc base_uploader.cc claim.cc duty_failures.cc
+    garbage.cc log_backlog.cc log_uploader.cc piece_content.cc saved_pieces.cc shortfall.cc
+    survey.cc
+  USES archive_restore archive_cold archive_format archive_setup stores db version sstable wal
+    format env base)

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Archives a tree: uploads the tables that the store lacks, and then commits a manifest. Each step
+// may be repeated after an error. Not thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "archive/cold/archived_tables.h"
+#include "archive/writer/base_planner.h"
+#include "archive/writer/claim.h"
+#include "archive/writer/log_uploader.h"
+#include "db/tree/engine_observer.h"
+
+namespace firn {
+
+// A tree, and the end of the log while it was current.
+struct CapturedTree {
+  FlushedTree tree;
+  BasePlan plan;
+  BacklogMark mark;
+  bool is_repair = false;  // The store has lost a part of the newest state.
+};
+
+class BaseUploader {
+ public:
+  struct Dependencies {
+    const ArchiveSetup& setup;
+    ArchiveStore& store;
+    ArchivedTables& files;
+    LogUploader& log;
+    RecordFile& record;
+    std::chrono::seconds change_retention;
+    std::function<UnixTime()> confirmed_now;
+    std::function<Result<void>()> proceed;  // An error ends a long step.
+  };
+  BaseUploader(Dependencies uses, Claimed claimed);
+
+  // Afterwards the base is pending, and no longer needs the tree.
+  Result<void> UploadTables(const CapturedTree& captured);
+  bool is_pending() const { return pending_.has_value(); }
+  // Returns the run that can now be restored. Returns nullopt if the log is still behind the base,
+  // or if it will never reach it; the base is then no longer pending.
+  Result<std::optional<LocalRun>> Commit(std::uint64_t horizon);
+  // These tables stay on the disk, and the next base uploads them again.
+  void NoteLost(const LostTables& lost);
+  // The next manifest lists these runs again. No base may be pending.
+  void PrependHistory(const ArchiveManifest& earlier);
+
+  bool IsUploaded(const std::string& name) const { return uploaded_.contains(name); }
+  // The objects that reads or the next base may need.
+  std::vector<std::string> ObjectsInUse() const;
+  // The manifest from which the directory descends, or 0. The next open reuses its objects.
+  std::uint64_t own_manifest() const { return own_manifest_; }
+  const ArchiveManifest& manifest() const { return manifest_; }
+
+ private:
+  struct DamagedTable {
+    TableNumber number;
+    Error error;
+    std::chrono::nanoseconds found_at;
+  };
+  struct Pending {
+    BacklogMark mark;
+    ArchiveBase base;
+    std::optional<ArchiveManifest> manifest{};  // Fixed once its put may have been applied.
+  };
+
+  Result<void> RefuseLostBlocks(const CapturedTree& captured) const;
+  Result<ArchivedFile> UploadFile(const TableFile& table);
+  Result<ArchivedFile> ObjectFor(const TableFile& table) const;
+  void AllowEviction();
+  ArchiveManifest NextManifest(const RunPlace& place) const;
+  Result<void> RecordAhead(const ArchiveManifest& next);
+  Result<void> PutManifest(const ArchiveManifest& manifest);
+
+  const Dependencies uses_;
+  ArchiveManifest manifest_;  // The newest.
+  std::uint64_t next_number_;
+  const Authorship authorship_;
+  const std::uint64_t first_run_;
+  std::uint64_t own_manifest_ = 0;
+  std::map<std::string, ArchivedFile> uploaded_;  // By name.
+  std::map<std::string, ArchivedFile> missing_;   // They get their former objects again.
+  std::optional<Pending> pending_;
+  std::optional<DamagedTable> damaged_;  // The last one found.
+};
+
+}  // namespace firn

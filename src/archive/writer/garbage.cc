@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/writer/garbage.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "archive/format/frames.h"
+#include "archive/format/log_piece.h"
+#include "archive/setup/archive_setup.h"
+#include "base/check.h"
+#include "env/parallel.h"
+
+namespace firn {
+namespace {
+
+// The names after `after` and before `end`.
+struct NameRange {
+  std::string_view prefix;
+  std::string after;
+  std::string end;
+};
+
+// Works page by page, and stops listing at the end of the range.
+Result<void> DeleteUnused(ArchiveStore& store, Scheduler& scheduler, const Collection& collection,
+                          NameRange range) {
+  constexpr std::size_t kPageObjects = 1000;
+  for (bool has_more = true; has_more;) {
+    FIRN_TRY_ASSIGN(std::vector<ObjectInfo> page,
+                    store.List(range.prefix, range.after, kPageObjects));
+    has_more = page.size() == kPageObjects && page.back().name < range.end;
+    range.after = has_more ? page.back().name : "";
+    std::erase_if(page, [&](const ObjectInfo& object) {
+      return object.name >= range.end || NumberAfter(range.prefix, object.name) == 0 ||
+             std::ranges::binary_search(collection.in_use, object.name);
+    });
+    FIRN_TRY(ForEachInParallel(scheduler, kTransferLane.work, page.size(),
+                               [&](std::size_t index) -> Result<void> {
+                                 FIRN_TRY(collection.proceed());
+                                 return store.Delete(page[index].name);
+                               }));
+  }
+  return {};
+}
+
+}  // namespace
+
+GarbageCollector::GarbageCollector(const ArchiveSetup& setup, ArchiveStore& store)
+    : setup_(setup),
+      store_(store),
+      clock_(setup.scheduler->clock()),
+      offset_seen_at_(clock_.Now()),
+      lowest_offset_(clock_.UnixNow() - offset_seen_at_) {}
+
+bool GarbageCollector::IsDue(const ArchiveManifest& committed) const {
+  return committed.horizon >= wanted_horizon_ &&
+         (!collected_at_ || clock_.Now() - *collected_at_ >= setup_.pace.collection_interval);
+}
+
+Result<bool> GarbageCollector::Run(Collection collection) {
+  constexpr std::chrono::days kNeverExpires{3650};
+  if (!has_horizon_) {
+    if (collection.committed.retention < kNeverExpires) {
+      FIRN_TRY(store_.Delete(PieceObject(0)));  // Finds a policy against deletes before it matters.
+    }
+    FIRN_TRY_ASSIGN(wanted_horizon_, FindHorizon(collection));
+    has_horizon_ = true;
+  }
+  if (collection.committed.horizon < wanted_horizon_) {
+    return false;
+  }
+  FIRN_TRY(DeleteExpired(std::move(collection)));
+  has_horizon_ = false;
+  collected_at_ = clock_.Now();
+  return true;
+}
+
+// Follows a forward step of the wall clock only once all earlier history has expired anyway.
+UnixTime GarbageCollector::SteadyNow(std::chrono::milliseconds kept_for) {
+  const std::chrono::nanoseconds now = clock_.Now();
+  const std::chrono::nanoseconds offset = clock_.UnixNow() - now;
+  if (offset <= lowest_offset_ + std::chrono::seconds(1) || now - offset_seen_at_ > kept_for) {
+    lowest_offset_ = offset;
+    offset_seen_at_ = now;
+  }
+  return std::chrono::floor<UnixTime>(now + lowest_offset_);
+}
+
+// The last base that was written before the retention began.
+Result<std::uint64_t> GarbageCollector::FindHorizon(const Collection& collection) {
+  const ArchiveManifest& newest = collection.committed;
+  if (setup_.retention_choice == RetentionChoice::kNone && newest.retention.count() == 0) {
+    return newest.horizon;
+  }
+  const UnixTime kept_for = newest.retention + setup_.pace.collection_interval;
+  const UnixTime now = std::min(collection.confirmed_now, SteadyNow(kept_for));
+  const std::uint64_t first = std::max(newest.horizon, newest.runs.front().first_manifest);
+  const auto last_written_by = [&](UnixTime cutoff) {
+    return LastManifestWhere(
+        store_, {.number = first}, collection.horizon_max,
+        [cutoff](const ArchiveBase& base) { return base.written_at <= cutoff; });
+  };
+  FIRN_TRY_ASSIGN(ArchiveManifest found, last_written_by(now - kept_for));
+  if (found.number == first) {
+    return newest.horizon;
+  }
+  UnixTime resumed_at = now;
+  if (found.number < collection.horizon_max) {
+    const auto next = OldestIntactManifest(store_, found.number + 1, collection.horizon_max);
+    if (!HasDamage(next)) {
+      FIRN_TRY(next);
+      resumed_at = std::min(now, next->base->written_at);
+    }
+  }
+  // A pause that would expire everything does not count: the clock may be wrong since a restart.
+  if (const UnixTime pause = resumed_at - found.base->written_at;
+      pause > std::max<UnixTime>(kept_for, std::chrono::days(1))) {
+    FIRN_TRY_ASSIGN(found, last_written_by(now - pause - kept_for));
+  }
+  return found.number == first ? newest.horizon : found.number;
+}
+
+// An older table is needed only if the manifest at the horizon names it, or a later one revives it.
+Result<void> GarbageCollector::DeleteExpired(Collection collection) {
+  const std::uint64_t horizon = collection.committed.horizon;
+  if (horizon == 0) {
+    return {};
+  }
+  Result<ArchiveManifest> read = ReadManifestWithBase(store_, horizon);
+  if (HasDamage(read)) {
+    return {};  // The next horizon is an intact one.
+  }
+  FIRN_TRY_ASSIGN(const ArchiveManifest oldest, std::move(read));
+  Scheduler& scheduler = *setup_.scheduler;
+  for (const ArchivedFile& file : oldest.base->files) {
+    collection.in_use.push_back(file.object);
+  }
+  for (const ArchiveManifest::Revived& revived : collection.committed.revived) {
+    collection.in_use.push_back(revived.object);
+  }
+  std::ranges::sort(collection.in_use);
+  FIRN_TRY(DeleteUnused(store_, scheduler, collection,
+                        {kTablesPrefix, "", std::string(kTablesPrefix) + SortableNumber(horizon)}));
+  // The piece before the first stays, because it may be the last of the run.
+  FIRN_TRY(DeleteUnused(store_, scheduler, collection,
+                        {kLogPrefix, "", PieceObject(oldest.base->first_piece - 1)}));
+  return DeleteUnused(store_, scheduler, collection,
+                      {kManifestPrefix, ManifestObject(horizon), ManifestObject(0)});
+}
+
+}  // namespace firn

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Deletes the objects that no restore within the retention needs. A writer first publishes a new
+// horizon in a manifest, which fails if it has been fenced, and only then deletes. So it never
+// deletes what a later writer has written or reused (I-A3).
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "archive/format/archive_manifest.h"
+#include "archive/setup/archive_setup.h"
+#include "base/clock.h"
+
+namespace firn {
+
+struct Collection {
+  const ArchiveManifest& committed;
+  std::uint64_t horizon_max = 0;
+  UnixTime confirmed_now{0};
+  std::vector<std::string> in_use{};        // Objects that old iterators or the next base may need.
+  std::function<Result<void>()> proceed{};  // An error ends the collection.
+};
+
+// Not thread-safe.
+class GarbageCollector {
+ public:
+  GarbageCollector(const ArchiveSetup& setup, ArchiveStore& store);
+
+  bool IsDue(const ArchiveManifest& committed) const;
+  // Returns false if a manifest must first publish wanted_horizon. May be repeated after an error.
+  Result<bool> Run(Collection collection);
+  std::uint64_t wanted_horizon() const { return wanted_horizon_; }
+
+ private:
+  UnixTime SteadyNow(std::chrono::milliseconds kept_for);
+  Result<std::uint64_t> FindHorizon(const Collection& collection);
+  Result<void> DeleteExpired(Collection collection);
+
+  const ArchiveSetup& setup_;
+  ArchiveStore& store_;
+  const Clock& clock_;
+  std::uint64_t wanted_horizon_ = 0;
+  bool has_horizon_ = false;  // For the collection in progress.
+  std::optional<std::chrono::nanoseconds> collected_at_;
+  std::chrono::nanoseconds offset_seen_at_;
+  std::chrono::nanoseconds lowest_offset_;  // Of the wall clock from the monotonic one.
+};
+
+}  // namespace firn

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides whether a directory is behind its archive, and applies the writes that it lacks.
+#pragma once
+
+#include <optional>
+
+#include "archive/format/local_record.h"
+#include "archive/restore/log_reader.h"
+#include "archive/writer/survey.h"
+#include "db/engine.h"
+#include "db/log_copy.h"
+
+namespace firn {
+
+// Changes that the archive has and the directory lacks.
+struct Shortfall {
+  Error refusal;
+  StatePoint end{};                    // The archive's newest state.
+  std::optional<PieceRange> pieces{};  // Set if replaying these catches up.
+  bool is_only_unflushed = false;  // A crash explains it, if nothing has logged the writes durably.
+};
+
+// Updates the lineage with what an open has found in the directory. Returns whether it has changed.
+bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start);
+
+std::optional<Shortfall> ShortfallToSuccessor(const ArchiveStore& store,
+                                              const ArchiveSurvey& survey,
+                                              const LocalRecord& record);
+// `sequence` is the database's at its open.
+Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const ArchiveSurvey& survey,
+                                                   const LocalRecord& record,
+                                                   SequenceNumber sequence);
+// A replica applies only its own log, so it cannot catch up. Call if there is no successor.
+Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
+                                                    const ArchiveSurvey& survey,
+                                                    const LocalRecord& record);
+
+// For a replica's store that has never claimed the archive, whose log ends at `end`.
+std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const LocalRecord& record,
+                                             const StatePoint& state, const StatePoint& end);
+
+// Succeeds if a catch-up can read its records, and reaches the synced write. Changes nothing.
+Result<void> CheckCanCatchUp(ArchiveStore& store, Scheduler& scheduler, LocalRecord record,
+                             const LogLoss& loss);
+
+// Writes the records after `position`, a sequence of the log, and advances it.
+RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position);
+
+}  // namespace firn

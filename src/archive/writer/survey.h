@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds where an archive ends, and who has written that end. Damage does not fail it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "archive/format/archive_manifest.h"
+#include "archive/format/archive_store.h"
+#include "archive/format/log_piece.h"
+
+namespace firn {
+
+// Tells a directory's objects from those of a successor. Its own may vanish and return.
+struct Authorship {
+  std::uint64_t database_id = 0;
+  std::vector<std::uint64_t> writers{};  // The directory's recent opens, oldest first.
+  std::uint64_t log_end = 0;             // A successor's pieces start here or later.
+};
+
+struct ArchiveSurvey {
+  const ArchiveBase* base() const {
+    return manifest && manifest->base ? &*manifest->base : nullptr;
+  }
+
+  std::uint64_t newest_manifest = 0;
+  std::optional<ArchiveManifest> manifest{};  // The newest intact one.
+  std::uint64_t log_end = 0;                  // After all pieces that are known to have existed.
+  std::optional<PieceHeader> last_piece{};    // If it is intact.
+  bool is_manifest_of_successor = false;
+  bool is_piece_of_successor = false;
+};
+
+// Fails with OfAnotherDatabase.
+Result<ArchiveSurvey> SurveyArchive(ArchiveStore& store, const Authorship& own);
+// For a writer that has claimed the archive. Also fails with TakenOver.
+Result<ArchiveSurvey> SurveyOwnArchive(ArchiveStore& store, const Authorship& own);
+
+Error TakenOver(const ArchiveStore& store);
+Error OfAnotherDatabase(const ArchiveStore& store);
+// Whether it is one of these two, or says that the directory is behind.
+inline bool EndsArchiving(const Error& error) {
+  return error.code == ErrorCode::kBusy || error.code == ErrorCode::kAlreadyExists;
+}
+
+}  // namespace firn
