@@ -45,7 +45,7 @@ class Attachment {
     result_.takes_over = environment.extended.archive_take_over;
   }
 
-  Result<Archiver::Setup> Run() && {
+  Result<WriterSetup> Run() && {
     FIRN_TRY(ReadDirectory());
     if (Has(kEncryptionMarkName) && !Encrypts(*result_.archive.options.store)) {
       store().RefusePuts(PlaintextRefusal(path()));
@@ -148,7 +148,7 @@ class Attachment {
 
   const Environment& environment_;
   const Options& options_;
-  Archiver::Setup result_;
+  WriterSetup result_;
   std::vector<std::string> names_;
   std::optional<LocalRecord> record_;
 };
@@ -166,8 +166,7 @@ Result<std::shared_ptr<Engine>> OpenWithArchiver(Environment environment,
                                                  const std::string& directory,
                                                  const Options& options, const ArchiveSetup& setup,
                                                  const std::optional<Error>& log_loss = {}) {
-  FIRN_TRY_ASSIGN(Archiver::Setup attached,
-                  Attachment(environment, directory, options, setup).Run());
+  FIRN_TRY_ASSIGN(WriterSetup attached, Attachment(environment, directory, options, setup).Run());
   if (log_loss) {  // The sync mark names one write, so nothing shows where the lost log ended.
     attached.log_gap = log_loss->context + ", except for those that were archived";
   }

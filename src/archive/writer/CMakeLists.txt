@@ -1,8 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 # Keeps the archive of an open database current. Start reading at archiver.h.
 firn_part(archive_writer
-  SOURCES archive_proof.cc archiver.cc base_planner.cc base_uploader.cc claim.cc duty_failures.cc
-    garbage.cc log_backlog.cc log_uploader.cc piece_content.cc saved_pieces.cc shortfall.cc
+  SOURCES
+    archive_proof.cc
+    archiver.cc
+    base_lane.cc
+    base_planner.cc
+    base_schedule.cc
+    base_uploader.cc
+    claim.cc
+    duty_failures.cc
+    garbage.cc
+    life_cycle.cc
+    log_backlog.cc
+    log_uploader.cc
+    open_and_close.cc
+    piece_content.cc
+    saved_pieces.cc
+    seal_plan.cc
+    shortfall.cc
+    standing.cc
     survey.cc
+    writer_state.cc
   USES archive_restore archive_cold archive_format archive_setup stores db version sstable wal
     format env base)

@@ -1,41 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes an open database the archive's only writer, unless its directory is behind. It writes the
-// next piece of the log, and then the next manifest. An earlier writer fails at its next attempt to
-// write either. Not thread-safe.
+// Makes an open database the archive's only writer, unless its directory is behind.
+//
+// There is no lock and no lease. Pieces and manifests have consecutive numbers, and the store
+// accepts each name once. The claimant puts the next piece, its seal, and then the next manifest.
+// An earlier writer finds its own next name taken, sees who has taken it, and stops.
+//
+//   kSurveying <--> kSealing --> kSealed --> kClaimed
+//        ^
+//        +--------> kBehind --> kCatchingUp
+//
+// Any request may fail, and a put may take effect although it fails. So an error leaves the stage
+// as it is, and the next call repeats the same put. Only a put that has certainly lost the race
+// leads back to kSurveying. Not thread-safe.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "archive/format/archive_manifest.h"
-#include "archive/format/local_record.h"
-#include "archive/format/log_piece.h"
-#include "archive/setup/archive_setup.h"
 #include "archive/writer/archive_proof.h"
+#include "archive/writer/claimant.h"
 #include "archive/writer/saved_pieces.h"
-#include "archive/writer/shortfall.h"
-#include "archive/writer/survey.h"
+#include "archive/writer/seal_plan.h"
+#include "archive/writer/standing.h"
 
 namespace firn {
-
-struct Claimant {
-  std::uint64_t database_id = 0;
-  std::uint64_t writer = 0;
-  StatePoint state{};  // At the open.
-  StampTime opened_at{0};
-  std::chrono::seconds retention{0};
-  RetentionChoice retention_choice = RetentionChoice::kChosen;
-  bool takes_over = false;  // Even if the directory is behind.
-  bool is_replica = false;
-  std::function<bool(const AppliedPoint&)> is_sole_writer{};  // See ArchiveSetup.
-  std::function<Result<void>()> proceed{};                    // An error ends a long step.
-};
 
 struct Claimed {
   ArchiveManifest manifest{};
@@ -48,61 +41,51 @@ struct Claimed {
 
 class Claim {
  public:
-  Claim(ArchiveStore& store, RecordFile& record, SavedPieces& saved, Claimant claimant)
-      : store_(store),
-        record_(record),
-        saved_(saved),
-        claimant_(std::move(claimant)),
-        opened_(record.current) {}
+  enum class Stage : std::uint8_t {
+    kSurveying,   // It looks for the end of the archive, and compares the directory with it.
+    kSealing,     // The local record names this writer. The store may have the seal.
+    kSealed,      // The store has the seal, so earlier writers cannot extend the log.
+    kClaimed,     // The store has the manifest too.
+    kBehind,      // The archive has changes that the directory lacks.
+    kCatchingUp,  // It applies those changes. The next open makes a claim of its own.
+  };
 
-  // For a replica, before its first write. See BeginArchiving.
+  Claim(ArchiveStore& store, RecordFile& record, SavedPieces& saved, Claimant claimant)
+      : store_(store), record_(record), saved_(saved), claimant_(std::move(claimant)) {}
+
+  // A replica calls one of these before its first write: the second if its store replaces another,
+  // which may have been behind without knowing it. See BeginArchiving.
   void NoteReplicaLog(std::optional<ReplicaLog> log);
-  // Instead of that, if the store replaces another. That one may have been behind without knowing.
   void InheritLineage(const Lineage& replaced);
 
-  // The two steps. Each may be repeated after an error, unless EndsArchiving.
-  // If the directory is behind, returns that and changes nothing in the store.
+  // Advances to kSealed, or to kBehind and then returns the shortfall.
   Result<std::optional<Shortfall>> Seal();
+  // Advances from kSealed to kClaimed.
   Result<Claimed> Finish();
-
-  // Lets Seal start a new run without these writes.
+  // Returns from kBehind to kSurveying. Seal then starts a new run without the missing writes.
   void Forgo(const Shortfall& shortfall);
-  // Fences the writer of the log, and applies its records. The database must then be reopened.
+  // Advances from kBehind: fences the writer of the log, and applies its records.
   Result<void> CatchUp(Engine& engine, Scheduler& scheduler);
-  // For a Close before Finish: the piece with which this open would continue the run.
+
+  // For a Close before kClaimed. Returns the seal with which this open would continue the run.
   std::optional<PieceHeader> ContinuingSeal() const;
+  Stage stage() const { return stage_; }
 
  private:
-  Result<std::optional<Shortfall>> Survey();
-  Result<std::optional<Shortfall>> SurveyAsReplica();
-  ArchiveManifest SurveyedManifest() const { return survey_.manifest.value_or(ArchiveManifest{}); }
-  bool IsNewToArchive() const;
-  bool HasPeers() const;
-  Result<StampTime> FindAbandonedEnd();
+  void Advance(Stage from, Stage to);
+  Result<void> Survey();
   Result<void> UploadSavedPieces();
-  Result<bool> IsEveryWriteArchived();
-  Result<void> NoteUnloggedWrites();
-  Result<void> PrepareSeal();
-  Result<Shortfall> Fence();
+  Result<void> PutSeal();
   Result<ArchiveManifest> WriteManifest();
-  Authorship AuthorshipFrom(std::uint64_t log_end) const;
-  PieceHeader FirstPiece(std::uint64_t number, std::uint64_t run) const;
+  Result<Shortfall> Fence();
 
   ArchiveStore& store_;
   RecordFile& record_;
   SavedPieces& saved_;
   Claimant claimant_;
-  LocalRecord opened_;  // The record before this claim.
-  ArchiveSurvey survey_;
-  std::optional<PieceHeader> seal_;  // Kept after an error, because its put may have been applied.
-  bool is_sealed_ = false;
-  bool is_successor_ = false;  // Of a replica's earlier store.
-  bool forgoes_own_log_ = false;
-  bool is_log_synced_ = true;
-  bool is_behind_ = false;            // And a replica that goes on nevertheless.
-  std::vector<Rewind> lost_rewinds_;  // Of earlier opens.
-  std::optional<Rewind> rewind_;
-  std::string gap_;
+  Stage stage_ = Stage::kSurveying;
+  Standing standing_;  // The result of the last survey.
+  SealPlan plan_;      // Before kSealing, only its gap has a meaning.
 };
 
 }  // namespace firn

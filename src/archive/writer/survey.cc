@@ -25,6 +25,10 @@ Result<void> SurveyManifests(ArchiveStore& store, ArchiveSurvey& survey) {
 
 }  // namespace
 
+Error Outrun(const ArchiveStore& store) {
+  return {ErrorCode::kUnavailable, store.url() + ": another writer keeps writing to the archive"};
+}
+
 Error TakenOver(const ArchiveStore& store) {
   return {ErrorCode::kBusy,
           store.url() +

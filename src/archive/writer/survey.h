@@ -24,6 +24,7 @@ struct ArchiveSurvey {
   const ArchiveBase* base() const {
     return manifest && manifest->base ? &*manifest->base : nullptr;
   }
+  ArchiveManifest ManifestOrEmpty() const { return manifest.value_or(ArchiveManifest{}); }
 
   std::uint64_t newest_manifest = 0;
   std::optional<ArchiveManifest> manifest{};  // The newest intact one.
@@ -38,9 +39,11 @@ Result<ArchiveSurvey> SurveyArchive(ArchiveStore& store, const Authorship& own);
 // For a writer that has claimed the archive. Also fails with TakenOver.
 Result<ArchiveSurvey> SurveyOwnArchive(ArchiveStore& store, const Authorship& own);
 
+// Another writer was faster, and a later attempt may succeed.
+Error Outrun(const ArchiveStore& store);
 Error TakenOver(const ArchiveStore& store);
 Error OfAnotherDatabase(const ArchiveStore& store);
-// Whether it is one of these two, or says that the directory is behind.
+// Whether it is TakenOver or OfAnotherDatabase, or says that the directory is behind.
 inline bool EndsArchiving(const Error& error) {
   return error.code == ErrorCode::kBusy || error.code == ErrorCode::kAlreadyExists;
 }

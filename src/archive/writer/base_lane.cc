@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/writer/base_lane.h"
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace firn {
+
+BaseLane::BaseLane(WriterState& state, Triggers triggers)
+    : state_(state),
+      triggers_(std::move(triggers)),
+      collector_(state.setup.archive, *state.setup.store) {}
+
+void BaseLane::Start(Claimed claimed) {
+  proof_.emplace(ArchiveProof::Dependencies{.setup = state_.setup.archive,
+                                            .store = *state_.setup.store,
+                                            .record = state_.record,
+                                            .authorship = claimed.authorship,
+                                            .log_end = [this] { return state_.log.pieces_end(); },
+                                            .is_closing =
+                                                [this] {
+                                                  MutexLock lock(state_.mutex);
+                                                  return state_.life.is_closing();
+                                                }});
+  bases_.emplace(BaseUploader::Dependencies{.setup = state_.setup.archive,
+                                            .store = *state_.setup.store,
+                                            .files = *state_.setup.files,
+                                            .log = state_.log,
+                                            .record = state_.record,
+                                            .change_retention = state_.setup.change_retention,
+                                            .confirmed_now = state_.engine.confirmed_now,
+                                            .proceed = [this] { return state_.Proceed(); }},
+                 std::move(claimed));
+}
+
+void BaseLane::Run() {
+  state_.setup.files->Evict();
+  {
+    MutexLock lock(state_.mutex);
+    state_.changed.NotifyAll();
+  }
+  if (state_.MayRun(ArchiveDuty::kProof)) {
+    RunProof();
+  }
+  if (state_.MayRun(ArchiveDuty::kTables)) {
+    if (const Result<bool> committed = RunBase(); !committed || *committed) {
+      state_.EndStep(ArchiveDuty::kTables, committed ? Result<void>() : committed.error());
+    }
+  }
+  if (state_.MayRun(ArchiveDuty::kRetention)) {
+    RunCollection();
+  }
+}
+
+Result<void> BaseLane::StartBase() {
+  std::optional<CapturedTree> captured;
+  {
+    MutexLock lock(state_.mutex);
+    const BaseSchedule::Step step =
+        state_.bases.NextStep(state_.duties.IsFailing(ArchiveDuty::kTables));
+    if (step == BaseSchedule::Step::kNone) {
+      return {};
+    }
+    if (step == BaseSchedule::Step::kCapture) {
+      captured = state_.bases.Capture(*bases_, state_.proof.is_repairing());
+    }
+  }
+  if (!captured) {
+    return state_.FlushSoon();
+  }
+  if (captured->tree.last_sequence < captured->mark.run.start) {
+    return {};  // The backlog has just overflowed.
+  }
+  triggers_.upload_log();
+  return bases_->UploadTables(*captured);
+}
+
+Result<bool> BaseLane::RunBase() {
+  if (!bases_->is_pending()) {
+    FIRN_TRY(StartBase());
+  }
+  if (!bases_->is_pending()) {
+    return false;
+  }
+  FIRN_TRY_ASSIGN(const std::optional<LocalRun> run, bases_->Commit(collector_.wanted_horizon()));
+  if (!run) {
+    return false;
+  }
+  state_.setup.files->Evict();
+  triggers_.run_again();  // The tree may have changed meanwhile.
+  MutexLock lock(state_.mutex);
+  state_.bases.NoteCommit(*run, *bases_->manifest().base);
+  return true;
+}
+
+void BaseLane::RunProof() {
+  ProofSubject subject{.manifest = bases_->manifest()};
+  {
+    MutexLock lock(state_.mutex);
+    const std::optional<RunPlace> place = state_.log.PlaceOf({.run = state_.bases.based_run()}, {});
+    const bool awaits_repair = !state_.bases.HasServed(state_.proof.repair_request());
+    const bool would_delay_close = state_.life.is_closing() && state_.proof.trusts_uploads();
+    if (!place || awaits_repair || would_delay_close) {
+      return;
+    }
+    subject.pieces_end = place->pieces_end;
+  }
+  if (!proof_->IsDue(subject.manifest)) {
+    return;
+  }
+  for (const TableName& name : state_.setup.files->ColdTables()) {
+    subject.cold_tables.insert(Describe(name));
+  }
+  subject.lost_objects = state_.setup.files->LostObjects();
+  const Result<ProofFindings> findings = proof_->Run(subject);
+  if (!findings) {
+    return state_.EndStep(
+        ArchiveDuty::kProof,
+        Error{findings.error().code, "cannot check the archive: " + findings.error().context});
+  }
+  if (findings->lost_manifest > state_.record.current.lost_manifest) {
+    state_.record.current.lost_manifest = findings->lost_manifest;
+    state_.NoteGap(
+        state_.setup.store->url() + "/" + ManifestObject(findings->lost_manifest) +
+        " is missing, although it is within the retention: check the bucket's lifecycle rules, "
+        "and run 'firn archive verify'");
+  }
+  if (findings->returned_history && !bases_->is_pending()) {
+    bases_->PrependHistory(*findings->returned_history);
+    MutexLock lock(state_.mutex);
+    state_.bases.RequestBase();
+  }
+  findings->loss ? Repair(*findings)
+                 : state_.EndStep(ArchiveDuty::kProof, CheckBaseForLostBlocks());
+}
+
+// A table with lost blocks passes its checksums, but a restore fails on it, and no repair helps.
+Result<void> BaseLane::CheckBaseForLostBlocks() {
+  MutexLock lock(state_.mutex);
+  const std::optional<Error> lost = FindLostBlocks(*state_.bases.tree().version, &*bases_);
+  if (lost && !state_.proof.is_beyond_repair()) {
+    state_.duties.AnnounceAgain(ArchiveDuty::kProof);
+  }
+  state_.proof.set_beyond_repair(lost.has_value());
+  return lost ? *lost : Result<void>();
+}
+
+// A new base replaces a lost manifest or table. Pieces cannot be made again, so after the loss of
+// one, the base also starts a new run, which needs no earlier piece.
+void BaseLane::Repair(const ProofFindings& findings) {
+  bases_->NoteLost(findings.tables);
+  state_.log.SkipTo(findings.stray_log_end);
+  {
+    MutexLock lock(state_.mutex);
+    if (findings.is_log_broken) {
+      state_.backlog.Break(RunCause::kRepair);
+    }
+    state_.proof.NoteLoss(state_.bases.RequestBase());
+  }
+  triggers_.upload_log();
+  state_.EndStep(ArchiveDuty::kProof,
+                 Error{ErrorCode::kCorruption,
+                       findings.loss->context +
+                           ", so the newest state cannot be restored until it is uploaded again"});
+}
+
+// While the newest state is in doubt, the older ones stay.
+void BaseLane::RunCollection() {
+  {
+    MutexLock lock(state_.mutex);
+    if (!state_.proof.is_proved() || bases_->is_pending() ||
+        !collector_.IsDue(bases_->manifest())) {
+      return;
+    }
+  }
+  const Result<bool> is_done = collector_.Run({.committed = bases_->manifest(),
+                                               .horizon_max = bases_->own_manifest(),
+                                               .confirmed_now = state_.engine.confirmed_now(),
+                                               .in_use = bases_->ObjectsInUse(),
+                                               .proceed = [this] { return state_.Proceed(); }});
+  if (!is_done) {
+    state_.EndStep(
+        ArchiveDuty::kRetention,
+        Error{is_done.error().code, "cannot delete expired history: " + is_done.error().context});
+  } else if (*is_done) {
+    state_.EndStep(ArchiveDuty::kRetention, {});
+  } else {
+    triggers_.run_again();
+    MutexLock lock(state_.mutex);
+    state_.bases.RequestBase();
+  }
+}
+
+}  // namespace firn

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The duties that work with the newest manifest: proofs, bases and collections. They take turns on
+// one lane, so that none sees the manifest change in the middle of a step. Proofs and collections
+// write no manifest themselves, but request a base. Not thread-safe.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "archive/writer/archive_proof.h"
+#include "archive/writer/base_uploader.h"
+#include "archive/writer/claim.h"
+#include "archive/writer/garbage.h"
+#include "archive/writer/writer_state.h"
+
+namespace firn {
+
+class BaseLane {
+ public:
+  struct Triggers {
+    std::function<void()> run_again;
+    std::function<void()> upload_log;
+  };
+  BaseLane(WriterState& state, Triggers triggers);
+
+  // Call before the writer enters the role kWriting.
+  void Start(Claimed claimed);
+  // Runs one step of each duty that is due.
+  void Run();
+
+ private:
+  Result<bool> RunBase();  // Returns whether it has committed a base.
+  Result<void> StartBase();
+  void RunProof();
+  Result<void> CheckBaseForLostBlocks();
+  void Repair(const ProofFindings& findings);
+  void RunCollection();
+
+  WriterState& state_;
+  const Triggers triggers_;
+  std::optional<BaseUploader> bases_;  // Start creates these two.
+  std::optional<ArchiveProof> proof_;
+  GarbageCollector collector_;
+};
+
+}  // namespace firn

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/writer/open_and_close.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+
+namespace firn {
+namespace {
+
+// Returns the state after the saved pieces, if they have every change.
+std::optional<CommonState> SaveBacklog(WriterState& state, const Claim& claim) {
+  Lineage& lineage = state.record.current.lineage;
+  if (claim.stage() == Claim::Stage::kClaimed) {
+    lineage.log_end = state.log.pieces_end();
+  } else if (const std::optional<PieceHeader> seal = claim.ContinuingSeal();
+             seal && state.saved.Add(seal->number, Encode(*seal))) {
+    lineage.writers.push_back(state.setup.writer);
+    state.log.Start(*seal, {});
+  } else {
+    return std::nullopt;
+  }
+  const Stamp stamp = state.backlog.Cut().stamp;
+  const ArchiveSetup& archive = state.setup.archive;
+  const Result<RunPlace> end =
+      state.log.SaveRest(state.saved, std::min(archive.options.backlog_bytes_max, UINT64_MAX / 2) +
+                                          2 * archive.pace.backlog_memory_bytes);
+  lineage.saved_end = state.saved.end();
+  return end && !state.backlog.summary().is_dropping
+             ? std::optional(CommonState{end->run, end->pieces_end, end->last_sequence, stamp})
+             : std::nullopt;
+}
+
+}  // namespace
+
+Result<void> ResumeFromRecord(WriterState& state, const EngineObserver::Start& start) {
+  LocalRecord& record = state.record.current;
+  if (!record.IsOf(state.setup.store->url(), state.setup.database_id)) {
+    record.common.reset();
+    record.lineage = {};
+  }
+  if (record.proof.cold_read_at.count() == 0) {
+    record.proof.cold_read_at = state.scheduler().clock().UnixNow();
+  }
+  const std::uint64_t limit = state.setup.archive.options.local_bytes_max;
+  const bool has_new_limit = std::exchange(record.local_bytes_max, limit) != limit;
+  const bool has_new_lineage = !state.setup.is_replica() && NoteRecovery(record.lineage, start);
+  if (has_new_lineage || has_new_limit || state.setup.is_record_new) {
+    // A full disk must not prevent opening. The claim stores the record again.
+    if (Result<void> stored = state.record.Store();
+        !stored && (state.setup.is_record_new || stored.error().code != ErrorCode::kNoSpace)) {
+      return stored;
+    }
+  }
+  return state.saved.Load(record.lineage.saved_end);
+}
+
+void SaveForNextOpen(WriterState& state, const Claim& claim,
+                     std::optional<std::chrono::nanoseconds> lag) {
+  LocalRecord& record = state.record.current;
+  if (lag) {
+    record.common = SaveBacklog(state, claim);
+    record.unarchived_since =
+        lag->count() > 0 ? state.scheduler().clock().UnixNow() - std::chrono::ceil<UnixTime>(*lag)
+                         : UnixTime(0);
+  }
+  if (!record.lineage.shared) {
+    record.lineage.shared = record.lineage.unchanged_at =
+        state.setup.is_replica() ? kSequenceMax : state.backlog.summary().last_sequence;
+  }
+  static_cast<void>(state.record.Store());  // Without it, the next open starts a new run.
+}
+
+}  // namespace firn

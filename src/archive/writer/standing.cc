@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/writer/standing.h"
+
+#include <utility>
+
+#include "archive/restore/history_end.h"
+#include "archive/restore/missing_manifests.h"
+#include "base/check.h"
+
+namespace firn {
+namespace {
+
+// Whether other members may have the writes at the archive's end, so that a replica gets them.
+bool HasPeers(const Claimant& claimant, const ArchiveSurvey& survey) {
+  const StatePoint& based = survey.base() != nullptr ? survey.base()->point : claimant.state;
+  const StatePoint& logged = survey.last_piece ? survey.last_piece->last : based;
+  const StatePoint& end = logged.applied.index > based.applied.index ? logged : based;
+  // A member that has lost its log has its store from peers, which may have joined after that end.
+  const bool is_repaired = claimant.record.lineage.followed == 0 &&
+                           claimant.record.lineage.shared == Lineage::OfLostLog().shared;
+  return !claimant.is_sole_writer || !claimant.is_sole_writer(end.applied) ||
+         (is_repaired && claimant.state.applied.index > 0 &&
+          !claimant.is_sole_writer(claimant.state.applied));
+}
+
+Result<void> JudgeReplica(ArchiveStore& store, const Claimant& claimant, Standing& standing) {
+  const ArchiveSurvey& survey = standing.survey;
+  std::optional<Shortfall> shortfall;
+  if (!claimant.record.lineage.writers.empty()) {
+    shortfall = ShortfallToSuccessor(store, survey, claimant.record);
+  }
+  if (!shortfall && claimant.record.lineage.followed == 0) {
+    FIRN_TRY_ASSIGN(const StatePoint end,
+                    FindHistoryEnd(store, survey.ManifestOrEmpty(), survey.log_end));
+    shortfall = ShortfallOfNewStore(store, claimant.record, claimant.state, end);
+  } else if (!shortfall) {
+    FIRN_TRY_ASSIGN(shortfall, ShortfallOfReplica(store, survey, claimant.record));
+  }
+  standing.rewinds = shortfall && (claimant.takes_over || HasPeers(claimant, survey) ||
+                                   (shortfall->is_only_unflushed && !claimant.is_raft_log_synced));
+  if (shortfall && !standing.rewinds) {
+    standing.shortfall = Shortfall{.refusal = shortfall->refusal};
+  }
+  return {};
+}
+
+// A record of 0.3.0 names no writers, and neither does the store that repairs a damaged member.
+bool IsNewToArchive(const ArchiveStore& store, const Claimant& claimant) {
+  const bool has_base =
+      claimant.record.IsOf(store.url(), claimant.database_id) && claimant.record.manifest > 0;
+  const bool is_repaired =
+      claimant.is_replica && claimant.record.lineage.shared == Lineage::OfLostLog().shared;
+  return claimant.record.lineage.writers.empty() && !has_base && !is_repaired;
+}
+
+}  // namespace
+
+Result<Standing> FindStanding(ArchiveStore& store, const Claimant& claimant) {
+  const LocalRecord& record = claimant.record;
+  Standing standing;
+  FIRN_TRY_ASSIGN(standing.survey,
+                  SurveyArchive(store, claimant.AuthorshipFrom(record.lineage.log_end)));
+  // Only the archive's own writer replaces missing manifests. Any other would delete the old
+  // objects after the retention, although it may lack their data.
+  if (standing.survey.newest_manifest == 0 && IsNewToArchive(store, claimant) &&
+      !claimant.takes_over) {
+    FIRN_TRY_ASSIGN(const auto arrived, ReadManifestUnlessUnused(store));
+    if (arrived) {
+      return Outrun(store);
+    }
+  }
+  if (claimant.is_replica) {
+    FIRN_TRY(JudgeReplica(store, claimant, standing));
+  } else if (record.lineage.followed != 0 && !claimant.takes_over) {
+    standing.shortfall = ShortfallToSuccessor(store, standing.survey, record);
+    if (!standing.shortfall && !claimant.forgoes_own_log) {
+      FIRN_TRY_ASSIGN(standing.shortfall,
+                      ShortfallToOwnLog(store, standing.survey, record, claimant.state.sequence));
+    }
+  }
+  return standing;
+}
+
+}  // namespace firn
