@@ -43,7 +43,7 @@ std::shared_ptr<PlaceContext> MakePlaceContext(const ArchivedTables::Setup& setu
 ArchivedTables::ArchivedTables(Setup setup)
     : setup_(std::move(setup)),
       context_(MakePlaceContext(setup_)),
-      task_(*setup_.scheduler, kTransferLane, [this] { TendTables(); }) {}
+      task_(*setup_.scheduler, kTransferLane, context_->tending, [this] { return TendTables(); }) {}
 
 // NOLINTNEXTLINE(bugprone-exception-escape): only allocations throw, which is fatal.
 ArchivedTables::~ArchivedTables() { StopFetching(); }
@@ -119,10 +119,11 @@ Result<void> ArchivedTables::DownloadAll() {
   return downloaded ? synced : downloaded;
 }
 
-void ArchivedTables::StartFetching() {
+void ArchivedTables::StartFetching(std::function<void()> on_tending) {
+  on_tending_ = std::move(on_tending);
   context_->is_fetching = true;
-  task_.Start(std::chrono::seconds(1), [this] { return context_->has_work.load(); });
-  if (context_->has_work) {
+  task_.Start(std::chrono::seconds(1));
+  if (std::ranges::any_of(All(), [](const Known& it) { return it.table->needs_tending(); })) {
     task_.Schedule();
   }
 }
@@ -133,11 +134,14 @@ void ArchivedTables::StopFetching() {
 }
 
 // An outage ends the round. The failure of one object does not keep the others waiting.
-void ArchivedTables::TendTables() {
-  context_->has_work = false;
+std::chrono::nanoseconds ArchivedTables::TendTables() {
   std::vector<Known> due = All();
   const auto is_settled = [](const Known& it) { return !it.table->needs_tending(); };
   std::erase_if(due, is_settled);
+  if (due.empty()) {
+    return Alarm::kNever;
+  }
+  on_tending_();
   ++rounds_;
   static_cast<void>(ForEachInParallel(
       *setup_.scheduler, kTransferLane.work, due.size(), [&](std::size_t index) -> Result<void> {
@@ -146,9 +150,7 @@ void ArchivedTables::TendTables() {
                                         : due[(index + rounds_) % due.size()].table->Tend();
         return !tended && tended.error().code == ErrorCode::kUnavailable ? tended : Result<void>();
       }));
-  if (!std::ranges::all_of(due, is_settled)) {
-    context_->has_work = true;
-  }
+  return std::chrono::nanoseconds(0);
 }
 
 void ArchivedTables::NoteTree(const Version& version) {

@@ -21,7 +21,7 @@
 #include "archive/format/archived_file.h"
 #include "db/version/table_tier.h"
 #include "db/version/version.h"
-#include "env/periodic_task.h"
+#include "env/alarm_task.h"
 
 namespace firn {
 
@@ -56,7 +56,8 @@ class ArchivedTables final : public TableTier {
   Result<void> DownloadAll();
   // Starts the background task. It also fetches the tails of cold tables, or without a limit the
   // whole tables.
-  void StartFetching();
+  // It calls `on_tending` whenever the result of `failure` may have changed.
+  void StartFetching(std::function<void()> on_tending = [] {});
   void StopFetching();
   void Evict();
 
@@ -117,12 +118,13 @@ class ArchivedTables final : public TableTier {
   Usage usage() const FIRN_EXCLUDES(mutex_);
   std::uint64_t TableBytesMax() const { return setup_.local_bytes_max / 4 * 3; }
   std::vector<std::shared_ptr<PlacedTable>> InEvictionOrder() const;
-  void TendTables();
+  std::chrono::nanoseconds TendTables();  // Returns when it is next due.
 
   const Setup setup_;
   const std::shared_ptr<PlaceContext> context_;
   std::function<void()> before_new_table_;
-  PeriodicTask task_;
+  std::function<void()> on_tending_;
+  AlarmTask task_;
   std::size_t rounds_ = 0;  // Of the task. Each starts with another table.
 
   Mutex evicting_;  // Taken before mutex_, which is taken before that of a table.

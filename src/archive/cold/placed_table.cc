@@ -129,8 +129,8 @@ void PlacedTable::SetObject(const ArchivedFile& file, const std::shared_ptr<Arch
     if (cold_ != nullptr && trust == Trust::kUploaded) {
       return;  // It keeps the object that the local record lists.
     }
-    object_ = std::make_shared<TableObject>(store, file, context_->scheduler->clock(),
-                                            context_->has_work);
+    object_ =
+        std::make_shared<TableObject>(store, file, context_->scheduler->clock(), context_->tending);
     trust_ = trust;
     retry_.reset();
   }
@@ -158,7 +158,7 @@ void PlacedTable::SetCold(std::shared_ptr<const ColdFile> cold) {
   local_ = nullptr;
   direct_ = nullptr;
   if (cold_ != nullptr && cold_->needs_tail()) {
-    context_->has_work = true;
+    context_->tending.Wake();
   }
 }
 
@@ -222,7 +222,7 @@ bool PlacedTable::Heal(const Error& damage) {
   } else if (!context_->is_fetching) {
     ReportDamage();
   }
-  context_->has_work = true;
+  context_->tending.Wake();
   return true;
 }
 
@@ -250,7 +250,7 @@ Result<void> PlacedTable::FetchAgain(const Error& damage, const CheckedRead& rea
   if (fetched) {
     if (evicted != nullptr) {
       evicted->Forget(*fetched);
-      context_->has_work = true;
+      context_->tending.Wake();
     }
     return {};
   }

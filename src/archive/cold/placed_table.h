@@ -18,6 +18,7 @@
 #include "archive/cold/table_object.h"
 #include "base/mutex.h"
 #include "db/version/table_tier.h"
+#include "env/alarm.h"
 #include "env/scheduler.h"
 
 namespace firn {
@@ -26,7 +27,7 @@ namespace firn {
 struct PlaceContext {
   const std::shared_ptr<Scheduler> scheduler;
   const bool has_limit;
-  std::atomic<bool> has_work{false};  // Whether a table may need Tend.
+  Alarm tending{};  // Woken whenever a table may need Tend.
   std::atomic<bool> is_fetching{false};
   std::atomic<bool> is_stopping{false};
   std::atomic<std::uint64_t> reads{0};

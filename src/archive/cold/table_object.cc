@@ -18,7 +18,7 @@ Error TableObject::NoteFailure(Error error, FileRange range) {
   }
   lost_since_ = is_lost ? std::optional(lost_since_.value_or(clock_.Now())) : std::nullopt;
   failure_ = error;
-  has_work_ = true;
+  tending_.Wake();
   return error;
 }
 

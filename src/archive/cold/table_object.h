@@ -4,7 +4,6 @@
 // the store again. Errors are those of ArchiveStore, and name the object. Thread-safe.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -16,6 +15,7 @@
 #include "archive/format/archived_file.h"
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "env/alarm.h"
 #include "sstable/block_checker.h"
 #include "sstable/table_input.h"
 
@@ -23,10 +23,10 @@ namespace firn {
 
 class TableObject {
  public:
-  // Each failure sets `has_work`.
+  // Each failure wakes `tending`.
   TableObject(std::shared_ptr<ArchiveStore> store, ArchivedFile file, const Clock& clock,
-              std::atomic<bool>& has_work)
-      : store_(std::move(store)), file_(std::move(file)), clock_(clock), has_work_(has_work) {}
+              Alarm& tending)
+      : store_(std::move(store)), file_(std::move(file)), clock_(clock), tending_(tending) {}
 
   Result<std::string> Get(FileRange range);
   // Runs `read` on an ObjectFile, and returns the last range that it read.
@@ -48,7 +48,7 @@ class TableObject {
   const std::shared_ptr<ArchiveStore> store_;
   const ArchivedFile file_;
   const Clock& clock_;
-  std::atomic<bool>& has_work_;
+  Alarm& tending_;
   mutable Mutex mutex_;
   std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
   FileRange failed_range_ FIRN_GUARDED_BY(mutex_);

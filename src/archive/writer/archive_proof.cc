@@ -57,6 +57,10 @@ bool ArchiveProof::IsDue(const ArchiveManifest& newest) {
   return is_due_;
 }
 
+ArchiveProof::Time ArchiveProof::due_at() const {
+  return is_due_ ? Time(0) : std::min(full_proof_at_, glanced_at_ + uses_.setup.pace.mark_interval);
+}
+
 void ArchiveProof::NoteLoss(const std::string& object, const std::string& what) {
   if (!findings_.loss) {
     findings_.loss = uses_.store.At(object, {ErrorCode::kCorruption, what});

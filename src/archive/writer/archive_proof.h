@@ -58,6 +58,8 @@ class ArchiveProof {
 
   // Between proofs, it looks for one manifest now and then, to notice an emptied store early.
   bool IsDue(const ArchiveManifest& newest);
+  // When IsDue has something to do.
+  std::chrono::nanoseconds due_at() const;
   // An error means that the store has not answered, or that another writer has taken over.
   Result<ProofFindings> Run(const ProofSubject& subject);
 

@@ -39,7 +39,7 @@ Archiver::Archiver(WriterSetup setup)
     : state_(std::move(setup)),
       base_lane_(state_, {.run_again = [this] { base_task_.Schedule(); },
                           .upload_log = [this] { UploadLog(); }}),
-      tick_task_(state_.scheduler(), kArchiveTickLane, [this] { Tick(); }),
+      tick_task_(state_.scheduler(), kArchiveTickLane, state_.alarm, [this] { return Tick(); }),
       pack_task_(state_.scheduler(), kPackLane,
                  [this] {
                    state_.backlog.Pack();
@@ -149,7 +149,7 @@ void Archiver::BeginAs(WriterRole role, std::optional<ReplicaLog> log, const Lin
   }
   tick_task_.Start(TickOf(state_.setup.archive.options));
   log_task_.Schedule();
-  state_.setup.files->StartFetching();
+  state_.setup.files->StartFetching([this] { state_.alarm.Wake(); });
 }
 
 void Archiver::InheritFrom(std::span<const std::string> replaced_directories) {
@@ -170,6 +170,7 @@ void Archiver::OnCommit(const CommittedRecord& record) {
   if (state_.backlog.Append(record)) {
     pack_task_.Schedule();
   }
+  state_.alarm.Wake();
 }
 
 void Archiver::OnInstall(FlushedTree tree) {
@@ -178,6 +179,7 @@ void Archiver::OnInstall(FlushedTree tree) {
     MutexLock lock(state_.mutex);
     tree = state_.bases.NoteInstall(std::move(tree), state_.setup.has_filter);
   }
+  state_.alarm.Wake();
   Schedule(base_task_);
 }
 
@@ -187,6 +189,7 @@ Result<void> Archiver::OnIngestBegin() {
     return Error{ErrorCode::kClosed, "the database is closed"};
   }
   state_.bases.BeginBulkLoad();
+  state_.alarm.Wake();
   return {};
 }
 
@@ -198,7 +201,7 @@ void Archiver::OnIngestEnd() {
   Schedule(base_task_);
 }
 
-void Archiver::Tick() {
+Archiver::Time Archiver::Tick() {
   const ArchiveOptions& options = state_.setup.archive.options;
   bool is_due = false;
   {
@@ -217,6 +220,24 @@ void Archiver::Tick() {
   }
   Schedule(log_task_);
   Schedule(base_task_);
+  return NextTick();
+}
+
+// Commits, new trees, bulk loads and failures wake the alarm (I-E31). A replica does not mark the
+// time itself, so its mark is soon overdue, and it keeps ticking like its node.
+Archiver::Time Archiver::NextTick() const {
+  const ArchiveSetup& archive = state_.setup.archive;
+  MutexLock lock(state_.mutex);
+  if (state_.life.has_ended()) {
+    return Alarm::kNever;
+  }
+  if (!state_.proof.is_proved() || state_.bases.UnbasedSince() || state_.duties.has_failures()) {
+    return Time(0);
+  }
+  const LogBacklog::Summary backlog = state_.backlog.summary();
+  const Time needs_cut_at = backlog.since.value_or(backlog.logged_at + archive.pace.mark_interval);
+  const Time may_cut_at = cut_at_ + archive.options.interval;
+  return std::min({std::max(needs_cut_at, may_cut_at), state_.bases.DueAt(), base_lane_.due_at()});
 }
 
 BacklogMark Archiver::UploadLog() {

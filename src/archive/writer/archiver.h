@@ -12,7 +12,7 @@
 //
 // They share a WriterState, whose states life_cycle.h names. A task takes no orders: it looks at
 // that state and does what is due. So scheduling one too often is harmless, and a retry is just
-// another run. Thread-safe.
+// another run. While the archive has everything, the tick sleeps until a duty is due. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -27,7 +27,7 @@
 #include "archive/writer/writer_state.h"
 #include "db/log_copy.h"
 #include "db/tree/engine_observer.h"
-#include "env/periodic_task.h"
+#include "env/alarm_task.h"
 #include "env/repeating_task.h"
 
 namespace firn {
@@ -76,7 +76,8 @@ class Archiver final : public EngineObserver, public LogCopy {
   bool HasBegun() const;
   void ReleaseOpen() FIRN_REQUIRES(state_.mutex);
   void Schedule(RepeatingTask& task);
-  void Tick();
+  Time Tick();  // Returns when it is next due.
+  Time NextTick() const;
   // Starts the upload of everything that is committed, and returns its end.
   BacklogMark UploadLog();
   Result<void> RunLog();
@@ -95,7 +96,7 @@ class Archiver final : public EngineObserver, public LogCopy {
   WriterState state_;
   std::optional<Claim> claim_;  // OnStart creates it. While the log task runs, only that uses it.
   BaseLane base_lane_;
-  PeriodicTask tick_task_;
+  AlarmTask tick_task_;
   RepeatingTask pack_task_;
   RepeatingTask log_task_;
   RepeatingTask base_task_;

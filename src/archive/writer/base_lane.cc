@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/writer/base_lane.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -50,6 +51,10 @@ void BaseLane::Run() {
   }
   if (state_.MayRun(ArchiveDuty::kRetention)) {
     RunCollection();
+    const std::chrono::nanoseconds due_at = std::min(proof_->due_at(), collector_.due_at());
+    if (due_at < due_at_.exchange(due_at)) {
+      state_.alarm.Wake();
+    }
   }
 }
 

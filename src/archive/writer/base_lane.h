@@ -5,6 +5,8 @@
 // write no manifest themselves, but request a base. Not thread-safe.
 #pragma once
 
+#include <atomic>
+#include <chrono>
 #include <functional>
 #include <optional>
 
@@ -28,6 +30,8 @@ class BaseLane {
   void Start(Claimed claimed);
   // Runs one step of each duty that is due.
   void Run();
+  // When the next proof or collection is due, as of the last run. Any thread may call this.
+  std::chrono::nanoseconds due_at() const { return due_at_; }
 
  private:
   Result<bool> RunBase();  // Returns whether it has committed a base.
@@ -42,6 +46,7 @@ class BaseLane {
   std::optional<BaseUploader> bases_;  // Start creates these two.
   std::optional<ArchiveProof> proof_;
   GarbageCollector collector_;
+  std::atomic<std::chrono::nanoseconds> due_at_{};
 };
 
 }  // namespace firn

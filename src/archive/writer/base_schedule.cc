@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/writer/base_schedule.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -85,6 +86,15 @@ BaseSchedule::Step BaseSchedule::NextStep(bool is_retry) const {
     return MayCapture(backlog) ? Step::kCapture : Step::kFlush;
   }
   return is_log_long ? Step::kFlush : Step::kNone;
+}
+
+BaseSchedule::Time BaseSchedule::DueAt() const {
+  if (NextStep(/*is_retry=*/false) != Step::kNone) {
+    return Time(0);
+  }
+  const ArchivePace& pace = setup_.pace;
+  return based_.time + (has_changed() ? std::min(pace.base_interval, pace.collection_interval)
+                                      : pace.collection_interval);
 }
 
 CapturedTree BaseSchedule::Capture(const BaseUploader& uploader, bool is_repair) {

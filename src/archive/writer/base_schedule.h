@@ -55,6 +55,8 @@ class BaseSchedule {
   bool IsLastBasePending() const { return wants_last_base_ && has_changed() && MayCapture(); }
 
   Step NextStep(bool is_retry) const;
+  // When NextStep has a step at the latest, unless the engine changes.
+  Time DueAt() const;
   bool MayCapture() const { return MayCapture(backlog_.summary()); }
   CapturedTree Capture(const BaseUploader& uploader, bool is_repair);
   // The last captured tree is now the newest base.

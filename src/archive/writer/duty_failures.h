@@ -29,6 +29,7 @@ class DutyFailures {
   // Ends all pauses with the next tick.
   void ShortenPauses();
 
+  bool has_failures() const { return !failures_.empty(); }
   bool IsFailing(ArchiveDuty duty) const { return failures_.contains(duty); }
   bool MayRun(ArchiveDuty duty) const { return !IsFailing(duty) || !failures_.at(duty).is_paused; }
   std::map<ArchiveDuty, Error> errors() const;

@@ -52,8 +52,7 @@ GarbageCollector::GarbageCollector(const ArchiveSetup& setup, ArchiveStore& stor
       lowest_offset_(clock_.UnixNow() - offset_seen_at_) {}
 
 bool GarbageCollector::IsDue(const ArchiveManifest& committed) const {
-  return committed.horizon >= wanted_horizon_ &&
-         (!collected_at_ || clock_.Now() - *collected_at_ >= setup_.pace.collection_interval);
+  return committed.horizon >= wanted_horizon_ && clock_.Now() >= due_at();
 }
 
 Result<bool> GarbageCollector::Run(Collection collection) {

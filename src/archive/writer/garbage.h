@@ -32,6 +32,10 @@ class GarbageCollector {
   GarbageCollector(const ArchiveSetup& setup, ArchiveStore& store);
 
   bool IsDue(const ArchiveManifest& committed) const;
+  std::chrono::nanoseconds due_at() const {
+    return collected_at_ ? *collected_at_ + setup_.pace.collection_interval
+                         : std::chrono::nanoseconds(0);
+  }
   // Returns false if a manifest must first publish wanted_horizon. May be repeated after an error.
   Result<bool> Run(Collection collection);
   std::uint64_t wanted_horizon() const { return wanted_horizon_; }

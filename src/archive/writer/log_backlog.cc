@@ -365,7 +365,8 @@ LogBacklog::Summary LogBacklog::summary() const {
           .committed_bytes = committed_bytes_,
           .packed_bytes = packed_bytes_,
           .since = OldestChange(),
-          .broken_at = broken_at_};
+          .broken_at = broken_at_,
+          .logged_at = logged_at_};
 }
 
 }  // namespace firn

@@ -76,6 +76,7 @@ class LogBacklog {
     std::uint64_t packed_bytes = 0;
     std::optional<std::chrono::nanoseconds> since;  // When the oldest record was committed.
     std::chrono::nanoseconds broken_at{0};          // When the previous run lost a change.
+    std::chrono::nanoseconds logged_at{0};          // When the last block was ended.
   };
 
   LogBacklog(FileSystem& files, std::string directory, const SavedPieces& saved,

@@ -100,6 +100,9 @@ void WriterState::EndStep(ArchiveDuty duty, const Result<void>& result) {
     backlog.Discard();
     setup.files->NoteArchived({});  // The new writer may delete any object.
   }
+  if (!result) {
+    alarm.Wake();
+  }
   if (notice) {
     Report(*notice);
   }

@@ -18,6 +18,7 @@
 #include "archive/writer/life_cycle.h"
 #include "archive/writer/proof_status.h"
 #include "db/tree/engine_observer.h"
+#include "env/alarm.h"
 
 namespace firn {
 
@@ -88,6 +89,7 @@ class WriterState {
   SavedPieces saved;
   LogBacklog backlog;
   LogUploader log;
+  Alarm alarm;  // Wakes the tick.
 
   Mutex flushing;       // Keeps the engine from reaching kDraining. Taken before `mutex`.
   mutable Mutex mutex;  // Taken before the mutexes of the backlog, the uploader and the tables.
