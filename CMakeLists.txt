@@ -76,7 +76,7 @@ if(FIRN_SERVER)
   add_subdirectory(proto)
   foreach(part json limits net/tls net rpc rpc/http raft etcd
       replica/types replica/log replica/state replica/archive replica/node replica/snapshot
-      replica/backup replica peer client
+      replica/backup replica/restore replica peer client
       cluster/member cluster/takeover cluster/membership cluster
       server/config server/member server/access server/usage server/status/page server/status
       server/service server/firn server/etcd server

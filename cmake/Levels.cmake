@@ -15,7 +15,7 @@ set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable ${FIRN_DB_PA
 set(FIRN_REQUEST_PARTS memtable net rpc etcd usage service transfer)
 set(FIRN_COLD_PARTS db_directory db_repair ${FIRN_ARCHIVE_PARTS} stores s3 encryption tls replica_node
   replica_snapshot member_archive backup client membership cluster_member takeover cluster server_config
-  page status server cli_common archive_commands cli_etcd import cli_store undo commands)
+  replica_restore page status server cli_common archive_commands cli_etcd import cli_store undo commands)
 # GCC compiles a quarter faster than at -O0, where it emits every small function of the library.
 set(FIRN_QUICKEST_LEVEL -Og)
 

@@ -21,5 +21,5 @@ add_library(firn_simulation STATIC administrator.cc archives.cc call_network.cc 
   session_sender.cc snapshot_reader.cc transaction_client.cc transaction_export.cc
   transaction_history.cc leader_leases.cc)
 target_link_libraries(firn_simulation
-  PRIVATE firn_build_flags firn_archive_commands
+  PRIVATE firn_build_flags firn_replica_restore
   PUBLIC firn_history firn_membership firn_replica firn_env_testing firn_stores_testing GTest::gtest)

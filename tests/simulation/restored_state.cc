@@ -9,11 +9,11 @@
 #include "archive/restore/restore.h"
 #include "base/check.h"
 #include "base/printable.h"
-#include "cli/archive/archive_catalog.h"
-#include "cli/archive/moment_search.h"
 #include "db/version/live_snapshots.h"
 #include "replica/node/node_directory.h"
 #include "replica/replica_testing.h"
+#include "replica/restore/archive_catalog.h"
+#include "replica/restore/moment_search.h"
 #include "replica/state/historical_reader.h"
 
 namespace firn::simulation {
@@ -34,10 +34,10 @@ Result<StoredState> StoredStateOf(StateMachine& machine) {
 Result<StoredState> RestoreState(const std::shared_ptr<ObjectStore>& bucket,
                                  std::optional<ArchiveTime> time, const StoredState& expected) {
   const auto scheduler = std::make_shared<SteppedScheduler>(1);
-  FIRN_TRY_ASSIGN(const auto archives, cli::FindArchivesIn(bucket, bucket->Url(), ""));
-  FIRN_TRY_ASSIGN(const cli::FoundMoment found,
-                  cli::FindMoment(archives, {.time = ExactMoment::Of({.time = time}).time,
-                                             .scheduler = scheduler}));
+  FIRN_TRY_ASSIGN(const auto archives, FindArchivesIn(bucket, bucket->Url(), ""));
+  FIRN_TRY_ASSIGN(
+      const FoundMoment found,
+      FindMoment(archives, {.time = ExactMoment::Of({.time = time}).time, .scheduler = scheduler}));
   NodeSetup copy;
   copy.environment = {.files = std::make_shared<MemoryFileSystem>(), .scheduler = scheduler};
   copy.engine = SmallOptions();

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "archive/encryption/encrypted_store.h"
 #include "archive/s3/store_url.h"
 #include "base/check.h"
 #include "base/text/ascii.h"
@@ -47,6 +48,19 @@ Result<BackupPlace> OpenBackupPlace(std::string_view url) {
                  "the URL must end with the backup's name, as in s3://BUCKET/monday.firn"};
   }
   return BackupPlace{.store = std::move(store), .name = std::move(split.name)};
+}
+
+Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std::string& from,
+                                               const encryption::OptionalKey& key) {
+  if (const SplitUrl split = SplitStoreUrl(url); from.empty() && MemberFolder::Parse(split.name)) {
+    return FindArchives(split.parent, split.name, key);
+  }
+  FIRN_TRY_ASSIGN(const std::shared_ptr<ObjectStore> store, OpenObjectStore(url));
+  FIRN_TRY_ASSIGN(std::vector<FoundArchive> found, FindArchivesIn(store, url, from));
+  for (FoundArchive& archive : found) {
+    archive.store = encryption::WithKey(archive.store, key);
+  }
+  return found;
 }
 
 }  // namespace firn::cli

@@ -5,9 +5,12 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "archive/encryption/key.h"
 #include "firn/result.h"
 #include "replica/backup/stored_backup.h"
+#include "replica/restore/archive_catalog.h"
 
 namespace firn::cli {
 
@@ -24,5 +27,10 @@ SplitUrl SplitStoreUrl(std::string_view url);
 
 // Makes no request. kInvalidArgument.
 Result<BackupPlace> OpenBackupPlace(std::string_view url);
+
+// Like FindArchivesIn. A URL that ends with a member's folder selects that member. With a key, the
+// stores decrypt.
+Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std::string& from = "",
+                                               const encryption::OptionalKey& key = {});
 
 }  // namespace firn::cli

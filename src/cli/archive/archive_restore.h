@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "archive/restore/restore.h"
-#include "cli/archive/moment_search.h"
 #include "replica/node/node_directory.h"
+#include "replica/restore/moment_search.h"
 #include "replica/types/identity.h"
 
 namespace firn::cli {

@@ -11,7 +11,6 @@
 #include "archive/encryption/key_objects.h"
 #include "archive/stores/objects.h"
 #include "base/check.h"
-#include "cli/archive/archive_catalog.h"
 #include "cli/archive/archive_location.h"
 #include "cli/archive/key_flag.h"
 #include "cli/archive/moment_flags.h"
@@ -19,6 +18,7 @@
 #include "cli/common/paths.h"
 #include "cli/common/private_files.h"
 #include "env/posix_file_system.h"
+#include "replica/restore/archive_catalog.h"
 
 namespace firn::cli {
 namespace {

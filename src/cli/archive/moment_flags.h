@@ -7,9 +7,9 @@
 #include <cstdio>
 #include <string>
 
-#include "cli/archive/moment_search.h"
 #include "cli/common/command_line.h"
 #include "cli/common/strict_flag.h"
+#include "replica/restore/moment_search.h"
 
 namespace firn::cli {
 

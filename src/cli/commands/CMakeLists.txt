@@ -14,7 +14,7 @@ firn_part(commands
   USES server etcd_api cli_etcd cluster undo cli_store archive_commands import cli_common takeover
     backup replica_node server_config replica_state usage node transfer db db_follow db_repair
     replica_types db_directory client version net sstable wal etcd tls s3 encryption format env base
-    page
+    page replica_restore
   LINKS firn_etcd_messages PRECOMPILED rpc)
 target_compile_definitions(firn_commands PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_commands PRIVATE PkgConfig::editline)

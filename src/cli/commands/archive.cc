@@ -10,16 +10,17 @@
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "base/text/byte_size.h"
-#include "cli/archive/archive_catalog.h"
+#include "cli/archive/archive_location.h"
 #include "cli/archive/key_flag.h"
 #include "cli/archive/key_rotation.h"
-#include "cli/archive/member_search.h"
 #include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/text_table.h"
 #include "cli/store/directory_opener.h"
+#include "replica/restore/archive_catalog.h"
+#include "replica/restore/member_search.h"
 
 namespace firn::cli {
 

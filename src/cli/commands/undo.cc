@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/text/ascii.h"
+#include "cli/archive/archive_location.h"
 #include "cli/archive/archive_restore.h"
 #include "cli/archive/key_flag.h"
 #include "cli/archive/moment_flags.h"

@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/archive/archive_catalog.h"
+#include "replica/restore/archive_catalog.h"
 
 #include <utility>
 
-#include "archive/encryption/encrypted_store.h"
 #include "archive/format/archive_manifest.h"
 #include "archive/restore/exact_moment.h"
 #include "archive/restore/missing_manifests.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
-#include "cli/archive/archive_location.h"
-#include "firn/s3.h"
 #include "replica/archive/folder_store.h"
 
-namespace firn::cli {
+namespace firn {
 namespace {
 
 // Bounds the requests for a URL that holds something else.
@@ -42,19 +39,6 @@ Result<void> AddIfManifestsAreMissing(FoundArchive archive, std::vector<FoundArc
 }
 
 }  // namespace
-
-Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std::string& from,
-                                               const encryption::OptionalKey& key) {
-  if (const SplitUrl split = SplitStoreUrl(url); from.empty() && MemberFolder::Parse(split.name)) {
-    return FindArchives(split.parent, split.name, key);
-  }
-  FIRN_TRY_ASSIGN(const std::shared_ptr<ObjectStore> store, OpenObjectStore(url));
-  FIRN_TRY_ASSIGN(std::vector<FoundArchive> found, FindArchivesIn(store, url, from));
-  for (FoundArchive& archive : found) {
-    archive.store = encryption::WithKey(archive.store, key);
-  }
-  return found;
-}
 
 Result<std::vector<FoundArchive>> FindArchivesIn(const std::shared_ptr<ObjectStore>& store,
                                                  const std::string& url, const std::string& from) {
@@ -104,4 +88,4 @@ std::string DescribePoint(const StatePoint& point) {
          (state ? ", etcd revision " + std::to_string(state->etcd.revision) : "") + ")";
 }
 
-}  // namespace firn::cli
+}  // namespace firn

@@ -9,13 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "archive/encryption/key.h"
 #include "archive/format/state_point.h"
 #include "firn/object_store.h"
 #include "replica/archive/member_archive.h"
 #include "replica/state/replica_state.h"
 
-namespace firn::cli {
+namespace firn {
 
 struct FoundArchive {
   std::string url;                     // For a member, the setting `archive` that leads here.
@@ -24,12 +23,8 @@ struct FoundArchive {
   bool is_named = false;  // The user has selected this very member.
 };
 
-// `from`, unless it is empty, selects a cluster by its id, or a member by its folder. So does a URL
-// that ends with a member's folder. kNotFound if there is none. With a key, the stores decrypt.
-Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std::string& from = "",
-                                               const encryption::OptionalKey& key = {});
-
-// Likewise, in the store of `url`.
+// `store` is the store at `url`. `from`, unless it is empty, selects a cluster by its id, or a
+// member by its folder. kNotFound if there is no such archive.
 Result<std::vector<FoundArchive>> FindArchivesIn(const std::shared_ptr<ObjectStore>& store,
                                                  const std::string& url,
                                                  const std::string& from = "");
@@ -46,4 +41,4 @@ std::optional<ReplicaState> ReplicaStateAt(const StatePoint& point);
 // "2026-12-26T11:42:43.120Z (revision 655361, etcd revision 17)"
 std::string DescribePoint(const StatePoint& point);
 
-}  // namespace firn::cli
+}  // namespace firn

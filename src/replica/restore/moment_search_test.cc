@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Searches handmade logs, because no cluster of this release writes some of them on demand.
-#include "cli/archive/moment_search.h"
+#include "replica/restore/moment_search.h"
 
 #include <gtest/gtest.h>
 
@@ -17,11 +17,11 @@
 #include "archive/restore/history.h"
 #include "archive/stores/testing/faulty_object_store.h"
 #include "base/random.h"
-#include "cli/archive/member_search.h"
 #include "env/thread_scheduler.h"
+#include "replica/restore/member_search.h"
 #include "wal/operations.h"
 
-namespace firn::cli::moment_search_test {
+namespace firn::moment_search_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -602,4 +602,4 @@ TEST(MomentSearch, EveryTimeGivesItsOwnStateAcrossCrashesAndRollbacks) {
 }
 
 }  // namespace
-}  // namespace firn::cli::moment_search_test
+}  // namespace firn::moment_search_test

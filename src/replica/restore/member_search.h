@@ -10,10 +10,10 @@
 
 #include "archive/format/rewind.h"
 #include "archive/restore/restore_planner.h"
-#include "cli/archive/archive_catalog.h"
-#include "cli/archive/moment_search.h"
+#include "replica/restore/archive_catalog.h"
+#include "replica/restore/moment_search.h"
 
-namespace firn::cli {
+namespace firn {
 
 std::uint64_t EtcdRevisionOf(std::string_view applied_state);
 
@@ -30,4 +30,4 @@ Result<std::vector<Rewind>> ReadRewinds(const FoundArchive& archive);
 Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,
                                  std::vector<StampTime> abandoned_at, TimeEvidence& evidence);
 
-}  // namespace firn::cli
+}  // namespace firn

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/archive/moment_search.h"
+#include "replica/restore/moment_search.h"
 
 #include <algorithm>
 #include <chrono>
@@ -16,11 +16,11 @@
 #include "archive/restore/run_chain.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
-#include "cli/archive/member_search.h"
 #include "env/thread_scheduler.h"
+#include "replica/restore/member_search.h"
 #include "replica/types/identity.h"
 
-namespace firn::cli {
+namespace firn {
 namespace {
 
 struct MemberAnswer {
@@ -397,4 +397,4 @@ Result<FoundMoment> FindMoment(std::span<const FoundArchive> archives, const Wan
   return newest;
 }
 
-}  // namespace firn::cli
+}  // namespace firn

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/archive/member_search.h"
+#include "replica/restore/member_search.h"
 
 #include <algorithm>
 #include <memory>
@@ -19,7 +19,7 @@
 #include "replica/types/command.h"
 #include "wal/operations.h"
 
-namespace firn::cli {
+namespace firn {
 namespace {
 
 constexpr const char* kNeedsUpgrade =
@@ -209,4 +209,4 @@ Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment
   return found;
 }
 
-}  // namespace firn::cli
+}  // namespace firn

@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "archive/restore/restore_plan.h"
-#include "cli/archive/archive_catalog.h"
 #include "env/scheduler.h"
+#include "replica/restore/archive_catalog.h"
 
-namespace firn::cli {
+namespace firn {
 
 // At most one is set. With none, the newest state is wanted.
 struct WantedMoment {
@@ -44,4 +44,4 @@ Result<bool> Reaches(std::span<const FoundArchive> archives, const WantedMoment&
 // kNotFound if no archive proves the moment; kInvalidArgument if several clusters might.
 Result<FoundMoment> FindMoment(std::span<const FoundArchive> archives, const WantedMoment& wanted);
 
-}  // namespace firn::cli
+}  // namespace firn
