@@ -471,6 +471,33 @@ def test_replaces_what_an_interrupted_import_left_but_no_finished_one(source):
     assert "outside" in try_run("import", "rocksdb", source, "--to", source / "new").stderr
 
 
+# Replaces one function of the library that it is linked with.
+FAULTY_LIBRARY = """
+#include <signal.h>
+#include <unistd.h>
+void rocksdb_iter_get_error(void* iterator, char** error) {
+  static int scans;
+  if (++scans == SCAN) FAULT;
+}
+"""
+
+
+@pytest.mark.parametrize("scan_number, fault, cause", [
+    (1, "signal(SIGSEGV, SIG_DFL), raise(SIGSEGV)", "was killed by signal 11"),  # During the check.
+    (2, "_exit(0)", "exited with code 0")])  # During the copy.
+def test_a_crash_of_the_library_is_an_error_that_leaves_nothing(source, scan_number, fault, cause, monkeypatch):
+    monkeypatch.chdir(source.parent)  # The crash may dump core.
+    with RocksDB(source) as rocks:
+        for key in (b"a", b"b"):
+            rocks.write("put", key, b"v" * 50_000)
+    library = source.parent / "faulty.so"
+    subprocess.run(["cc", "-shared", "-fPIC", f"-DSCAN={scan_number}", f"-DFAULT={fault}", "-o", library,
+                    "-Wl,--no-as-needed", LIBRARY if "/" in LIBRARY else f"-l:{LIBRARY}", "-xc", "-"],
+                   input=FAULTY_LIBRARY, text=True, check=True)
+    said = refusal(source, "--library", library)
+    assert f"{library} {cause}" in said and "--library" in said
+
+
 def test_the_program_does_not_depend_on_rocksdb(source):
     assert b"librocksdb" not in subprocess.check_output(["ldd", pathlib.Path(PROGRAM)])
     with RocksDB(source):

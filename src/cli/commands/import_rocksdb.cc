@@ -15,7 +15,7 @@
 #include "cli/common/paths.h"
 #include "cli/import/import_job.h"
 #include "cli/import/imported_database.h"
-#include "cli/import/rocksdb_source.h"
+#include "cli/import/rocksdb_process.h"
 #include "env/posix_descriptor.h"
 #include "firn/database.h"
 
@@ -122,11 +122,8 @@ lose and the flag that accepts it.)");
     if (IsWithin(ResolvePath(to), ResolvePath(from))) {
       return Error{ErrorCode::kInvalidArgument, to + ": the target must be outside " + from};
     }
-    FIRN_TRY_ASSIGN(RocksDBLibrary api, RocksDBLibrary::Load(library));
-    RocksDBReader reader(std::move(api), flags.strict);
-    FIRN_TRY(reader.Open(from, choices.log_directory));
-    RocksDBSource source(reader, std::move(choices), flags);
-    FIRN_TRY(source.Prepare());
+    RocksDBProcess source;
+    FIRN_TRY(source.Start({library, from, std::move(choices)}, flags));
     ImportJob import(source, flags);
     FIRN_TRY(import.Check(from, to));
     FIRN_TRY(source.CheckUnrecordedTtl());

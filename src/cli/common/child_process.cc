@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The parent is multithreaded, so only async-signal-safe calls are made between fork and exec.
+// The caller of Start is multithreaded, so only async-signal-safe calls are made between fork and
+// exec.
 #include "cli/common/child_process.h"
 
 #include <fcntl.h>
@@ -13,6 +14,9 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <cstdio>
+#include <cstring>
+#include <exception>
 #include <system_error>
 
 namespace firn::cli {
@@ -57,6 +61,34 @@ Result<ChildProcess> ChildProcess::Start(std::vector<std::string> arguments,
     Exec(pointers.data(), log.c_str());
   }
   return ChildProcess(process);
+}
+
+Result<ChildProcess> ChildProcess::Fork(const std::function<void()>& body) {
+  const pid_t process = ::fork();
+  if (process < 0) {
+    return Failed("fork");
+  }
+  if (process > 0) {
+    return ChildProcess(process);
+  }
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  try {
+    body();
+  } catch (const std::exception& error) {  // The child must not unwind into the parent's code.
+    std::fprintf(stderr, "firn: %s\n", error.what());
+    ::_exit(1);
+  }
+  ::_exit(0);
+}
+
+std::string ChildProcess::AwaitExit() {
+  int status = 0;
+  if (id_ <= 0 || ::waitpid(std::exchange(id_, -1), &status, 0) < 0) {
+    return "exited";  // A process that ignores SIGCHLD gets no status.
+  }
+  return WIFSIGNALED(status) ? "was killed by signal " + std::to_string(WTERMSIG(status)) + " (" +
+                                   ::strsignal(WTERMSIG(status)) + ")"
+                             : "exited with code " + std::to_string(WEXITSTATUS(status));
 }
 
 bool ChildProcess::HasEnded() {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Owns a child process. The child writes to a log file and has its own process group, so that
-// Ctrl-C reaches only the parent. It is killed when this object is destroyed, or by the kernel when
-// the thread that started it exits. Not thread-safe.
+// Owns a child process. It is killed when this object is destroyed, or by the kernel when the
+// thread that started it exits. Not thread-safe.
 #pragma once
 
 #include <sys/types.h>
 
 #include <chrono>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,8 +20,12 @@ class ChildProcess {
  public:
   ChildProcess() = default;
   // arguments[0] is the program's path. Output is appended to `log`. If exec fails, the child exits
-  // with code 127. Returns kIo if fork fails.
+  // with code 127. Returns kIo if fork fails. The child has its own process group, so that Ctrl-C
+  // reaches only the parent.
   static Result<ChildProcess> Start(std::vector<std::string> arguments, const std::string& log);
+  // Runs `body` in a copy of this process, which must have only one thread. The child shares the
+  // standard streams, and exits when `body` returns or throws.
+  static Result<ChildProcess> Fork(const std::function<void()>& body);
   ChildProcess(ChildProcess&& other) noexcept : id_(std::exchange(other.id_, -1)) {}
   ChildProcess& operator=(ChildProcess&& other) noexcept {
     std::swap(id_, other.id_);
@@ -37,6 +41,8 @@ class ChildProcess {
   void Signal(int signal);
   // Sends SIGKILL and waits for the child to exit.
   void Kill();
+  // Waits for the child to exit, and says how it did, for example "exited with code 1".
+  std::string AwaitExit();
 
  private:
   explicit ChildProcess(pid_t id) : id_(id) {}

@@ -5,8 +5,9 @@ find_path(LEVELDB_HEADERS leveldb/db.h REQUIRED)
 find_library(FIRN_LEVELDB_READER NAMES libleveldb.a leveldb NAMES_PER_DIR REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 firn_part(import
-  SOURCES import_job.cc imported_database.cc leveldb_reader.cc rocksdb_columns.cc rocksdb_library.cc
-    rocksdb_options_file.cc rocksdb_reader.cc rocksdb_source.cc source_logs.cc
+  SOURCES import_job.cc imported_database.cc leveldb_reader.cc message_socket.cc rocksdb_columns.cc
+    rocksdb_library.cc rocksdb_options_file.cc rocksdb_process.cc rocksdb_reader.cc
+    rocksdb_source.cc source_logs.cc
   USES cli_common transfer version env format base)
 set_source_files_properties(leveldb_reader.cc PROPERTIES
   COMPILE_OPTIONS -fno-rtti SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)

@@ -21,7 +21,8 @@ struct SourceEntry {
   std::string_view key;
   std::string_view value;
   std::optional<std::chrono::sys_seconds> expires{};
-  // What a copy would lose, and the flag that accepts it. A constant, or empty.
+  // What a copy would lose, and the flag that accepts it. Empty if nothing is lost. Unlike the
+  // other views, it is valid as long as the source.
   std::string_view loss{};
   bool may_be_intended = false;  // The loss is only a doubt (StrictFlag).
 };

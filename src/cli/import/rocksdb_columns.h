@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the columns of a wide-column entity, for which RocksDB's C API has no function.
+// Reads the columns of a wide-column entity, for which RocksDB's C API has no function. With an
+// unknown release, any call may crash, so only the child of RocksDBProcess may use this class.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +34,7 @@ class RocksDBColumns {
   Result<std::span<const RocksDBColumn>> At(const void* iterator, std::string_view value) const;
 
  private:
-  std::size_t slot_ = 0;  // Of Iterator::columns in the table of virtual functions.
+  std::size_t slot_ = 0;  // The position of Iterator::columns among the virtual functions.
 };
 
 }  // namespace firn::cli

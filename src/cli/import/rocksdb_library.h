@@ -22,7 +22,7 @@ struct RocksDBLibrary {
   // its threads keep running.
   static Result<RocksDBLibrary> Load(const std::string& path);
 
-  std::string name;  // As it was loaded.
+  std::string name;  // The path or file name that was passed to dlopen.
 
   void (*free)(void* memory) = nullptr;
   void* (*create_default_env)() = nullptr;
