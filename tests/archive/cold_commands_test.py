@@ -110,12 +110,12 @@ def test_undo_restores_each_expiry_and_leaves_the_archive_to_its_writer(tmp_path
     objects = {path: data for path, data in cold.files().items() if cold.archive in path.parents}
     said = cold.run("undo", "--prefix", "", "--revision", revision, "--overwrite", *keyspace, *archived)
     assert "1 recreated\n  1 reverted" in said
-    assert cold.run("dump").replace(',"expires_at_ms":9223372036854', "") == before
+    assert cold.run("dump") == before
     assert "2 unchanged" in cold.run("undo", "--prefix", "", "--revision", revision, *keyspace, *archived)
     cold.run("keyspace", "drop", "s", "--yes")
     for flags in (["--dry-run"], []):
         assert "recreated" in cold.run("undo", "--prefix", "", "--revision", revision, *keyspace, *archived, *flags)
-    assert cold.run("dump").replace(',"expires_at_ms":9223372036854', "") == before
+    assert cold.run("dump") == before
     assert objects == {path: data for path, data in cold.files().items() if cold.archive in path.parents}
 
 

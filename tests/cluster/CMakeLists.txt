@@ -28,6 +28,8 @@ firn_cluster_test(partition partition processes)
 firn_cluster_test(repair repair processes)
 firn_cluster_test(serializability serializability processes)
 firn_cluster_test(transaction transaction processes)
+firn_python_test(cluster.undo_lifetimes processes PYTEST undo_lifetimes_test.py
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_cluster_test(upgrade upgrade extended -k 0.4.0)
 set_tests_properties(cluster.upgrade PROPERTIES COST 3)  # It builds that release.
 firn_cluster_test(keyspace_commands keyspace_commands processes -k "not earlier_release")

@@ -30,7 +30,6 @@
 #include "cli/undo/prefix_undo.h"
 #include "db/database_handle.h"
 #include "db/engine.h"
-#include "db/keyspace_options.h"
 #include "env/thread_scheduler.h"
 #include "replica/state/historical_reader.h"
 #include "replica/state/store_view.h"
@@ -38,6 +37,9 @@
 namespace firn::cli {
 
 namespace {
+
+constexpr const char* kUndoOmitsKeyspaces =
+    "this undo leaves out the keys in keyspaces; --keyspace selects one";
 
 // Where the archive and the etcd API are.
 struct UndoCluster {
@@ -245,7 +247,7 @@ int RunUndos(const ClientContext& context, const UndoRequest& request, const Fou
     context.Warn("the undo is incomplete; repeating it is safe, and finishes it");
     return exit_code;
   }
-  if (keys == 0) {
+  if (keys == 0 && std::ranges::none_of(undos, &PrefixUndo::restores_keyspace)) {
     context.Warn("no key had this prefix at that moment; check it, or go further back");
     return kNotFoundOrMismatch;
   }
@@ -257,7 +259,7 @@ Result<PastKeyspace> FindPastKeyspace(const ClientContext& context, const StoreV
   if (name.empty()) {
     FIRN_TRY_ASSIGN(const auto others, past.ListKeyspaces({}, 1));
     if (!others.empty()) {
-      context.Warn("this undo leaves out the keys in keyspaces; --keyspace selects one");
+      context.Warn(kUndoOmitsKeyspaces);
     }
     return PastKeyspace();
   }
@@ -324,8 +326,9 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
   const std::unique_ptr<Store> keys = NewDirectoryStore(DatabaseOf(past));
   if (PastKeyspace& keyspace = request.options.keyspace; !keyspace.name.empty()) {
     FIRN_TRY(keys->SelectKeyspace(keyspace.name));
-    FIRN_TRY_ASSIGN(const auto stored, StoredKeyspaceOptions(*keys->database(), keyspace.name));
-    keyspace.options = stored.value_or(KeyspaceOptions());
+    FIRN_TRY_ASSIGN(keyspace.options, keys->SelectedKeyspaceOptions());
+  } else if (const auto others = keys->ListKeyspaces(); others && !others->empty()) {
+    context.Warn(kUndoOmitsKeyspaces);
   }
   flags.is_read_only = request.options.is_dry_run;
   flags.opener = &flags.opener->ForReadingArchive();
@@ -355,7 +358,7 @@ void AddUndoCommand(const ClientRoot& root) {
   const MomentFlags moment(command, "--to", StrictFlag(command));
   const bool& is_dry_run = command.Flag("--dry-run", "List what would change, and write nothing");
   const bool& overwrites =
-      command.Flag("--overwrite", "Also revert keys that have another value now");
+      command.Flag("--overwrite", "Also revert keys that have another value, expiry or lease now");
   const bool& includes_expired =
       command.Flag("--expired", "Also bring back keys whose lease has ended, without a lease");
   const auto& api = command.Option<std::string>("--api", "Only the keys of this API", "",

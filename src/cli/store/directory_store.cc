@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "cli/common/notation.h"
 #include "cli/store/stores.h"
+#include "db/database_handle.h"
 #include "db/keyspace_options.h"
 #include "firn/reader.h"
 
@@ -16,6 +17,37 @@ namespace {
 
 // A range is deleted in constant time, so counting its keys must not take long either.
 constexpr std::uint64_t kDeletedKeysCountedMax = 1'000'000;
+
+Reply<WriteBatch> WriteBatchOf(std::span<const StoreEntry> entries) {
+  WriteBatch batch;
+  for (const StoreEntry& entry : entries) {
+    if (entry.lease != 0) {
+      return InvalidRequest("a directory has no leases");
+    }
+    if (entry.is_delete) {
+      batch.Delete(entry.key);
+    } else if (entry.expires) {
+      batch.Put(entry.key, entry.value, *entry.expires);
+    } else {
+      batch.Put(entry.key, entry.value);
+    }
+  }
+  return batch;
+}
+
+// The library gives each put without an expiry the default lifetime that its handle has cached.
+// This writes through a second handle that has none. The stored options do not change, so a crash
+// cannot leave the keyspace without its lifetime. That handle would not notice a concurrent drop.
+Result<void> WriteWithoutDefaultLifetime(const Database& keyspace, const WriteBatch& batch) {
+  using internal::DatabaseHandle;
+  const DatabaseHandle& handle = DatabaseHandle::Of(keyspace);
+  FIRN_TRY(handle.CheckKeyspace());
+  const DatabaseHandle without_lifetime(
+      handle.engine_reference(),
+      std::make_shared<internal::Keyspace>(handle.keyspace()->name, handle.keyspace()->number),
+      DatabaseHandle::OnDestruction::kLeavesOpen);
+  return without_lifetime.Write(batch, {});
+}
 
 class DirectoryStore final : public Store {
  public:
@@ -61,19 +93,7 @@ class DirectoryStore final : public Store {
     if (entries.size() == 1 && !entries[0].expires && entries[0].lease == 0) {
       return WriteOne(entries[0]);
     }
-    WriteBatch batch;
-    for (const StoreEntry& entry : entries) {
-      if (entry.lease != 0) {
-        return InvalidRequest("a directory has no leases");
-      }
-      if (entry.is_delete) {
-        batch.Delete(entry.key);
-      } else if (entry.expires) {
-        batch.Put(entry.key, entry.value, *entry.expires);
-      } else {
-        batch.Put(entry.key, entry.value);
-      }
-    }
+    FIRN_TRY_ASSIGN(const WriteBatch batch, WriteBatchOf(entries));
     FIRN_TRY(AsReply(keyspace()->Write(batch)));
     return WriteOutcome{.revision = LastSequence()};
   }
@@ -113,19 +133,13 @@ class DirectoryStore final : public Store {
   }
 
   Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) override {
-    // A put without an expiry would get the keyspace's default, so it gets the last possible one.
-    std::optional<std::chrono::system_clock::time_point> never;
-    if (keyspace_) {
-      FIRN_TRY_ASSIGN(const auto stored, AsReply(StoredKeyspaceOptions(writer_, keyspace_name_)));
-      if (stored && stored->expire_after > std::chrono::milliseconds(0)) {
-        never = kLastExpiry;
-      }
-    }
     std::vector<StoreEntry> entries;
     for (const GuardedPut& put : puts) {
-      entries.push_back({put.key, put.value, put.expires ? put.expires : never, put.lease});
+      entries.push_back({put.key, put.value, put.expires, put.lease});
     }
-    FIRN_TRY(Write(entries));
+    FIRN_TRY_ASSIGN(const WriteBatch batch, WriteBatchOf(entries));
+    FIRN_TRY(AsReply(keyspace_ ? WriteWithoutDefaultLifetime(*keyspace_, batch)
+                               : database()->Write(batch)));
     return std::vector(puts.size(), PutOutcome::kApplied);
   }
 
@@ -161,6 +175,11 @@ class DirectoryStore final : public Store {
       }
     }
     return names;
+  }
+
+  Reply<KeyspaceOptions> SelectedKeyspaceOptions() override {
+    FIRN_TRY_ASSIGN(const auto stored, AsReply(StoredKeyspaceOptions(*database(), keyspace_name_)));
+    return stored.value_or(KeyspaceOptions());
   }
 
   Reply<Done> CreateKeyspace(const std::string& name, const KeyspaceOptions& options) override {

@@ -230,6 +230,11 @@ class FirnStore final : public Store {
     return Select(name ? catalog().Find(*name, staleness_) : v1::KeyspaceInfo());
   }
 
+  Reply<KeyspaceOptions> SelectedKeyspaceOptions() override {
+    FIRN_TRY_ASSIGN(const v1::KeyspaceInfo found, catalog().Find(keyspace_.name(), staleness_));
+    return KeyspaceOptionsOf(found);
+  }
+
   Reply<Done> CreateKeyspace(const std::string& name, const KeyspaceOptions& options) override {
     return Select(catalog().Create(name, options));
   }

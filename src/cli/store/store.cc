@@ -59,6 +59,8 @@ Reply<std::vector<std::string>> Store::ListKeyspacesWithLifetime() {
   return InvalidRequest(kNoKeyspaces);
 }
 
+Reply<KeyspaceOptions> Store::SelectedKeyspaceOptions() { return InvalidRequest(kNoKeyspaces); }
+
 Reply<Done> Store::CreateKeyspace(const std::string& /*name*/, const KeyspaceOptions& /*options*/) {
   return InvalidRequest(kNoKeyspaces);
 }

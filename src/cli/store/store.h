@@ -42,10 +42,6 @@ struct KeySpan {
 // acknowledged write. So it does in a directory, and in etcd's API unless any age is allowed.
 using Staleness = std::optional<std::uint64_t>;
 
-// In 2262. A directory stores milliseconds.
-inline constexpr std::chrono::system_clock::time_point kLastExpiry =
-    std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::time_point::max());
-
 struct StoredValue {
   std::string value;
   std::uint64_t revision = 0;  // Of the key's last write. A directory has none.
@@ -165,6 +161,8 @@ class Store {
   virtual Reply<std::vector<std::string>> ListKeyspacesWithLifetime();
   // Switches to a keyspace, or without a name to the default one. A missing one is kNoKeyspace.
   virtual Reply<Done> SelectKeyspace(const std::optional<std::string>& name);
+  // A named keyspace must be selected. `expire_after` is always set in the result.
+  virtual Reply<KeyspaceOptions> SelectedKeyspaceOptions();
   // Creates the keyspace unless it exists, sets the options that are given, and selects it.
   virtual Reply<Done> CreateKeyspace(const std::string& name, const KeyspaceOptions& options);
   // Like CreateKeyspace, but in parallel, and it selects none. Only for a cluster.

@@ -26,6 +26,15 @@ constexpr std::array<const char*, UndoKey::kFates> kFateNames = {
 constexpr std::array<const char*, UndoKey::kFates> kFateActions = {
     "recreate", "revert", "", "keep (changed since)", "skip (lease ended)", "skip (too large)"};
 
+// Returns "" if no option can be reverted. No API can unset a keyspace's compression.
+std::string NameChangedOptions(const KeyspaceOptions& past, const KeyspaceOptions& live) {
+  std::string names = past.expire_after != live.expire_after ? "default lifetime" : "";
+  if (past.compression && past.compression != live.compression) {
+    names += names.empty() ? "compression" : " and compression";
+  }
+  return names;
+}
+
 }  // namespace
 
 const char* PrefixUndo::api_name() const {
@@ -49,7 +58,7 @@ Outcome PrefixUndo::RunBatches(const BatchReader& read) {
   do {
     batch_.clear();
     FIRN_TRY_ASSIGN(from, read(from));
-    if (!batch_.empty() && live_ == nullptr) {
+    if (live_ == nullptr && (!batch_.empty() || covers_named_keyspace())) {
       FIRN_TRY(OpenLive());
     }
     for (std::span<UndoKey> rest = batch_; !rest.empty();) {
@@ -109,16 +118,43 @@ Result<std::string> PrefixUndo::ReadEtcdBatch(const etcd::RowReader& past,
 client::Reply<Done> PrefixUndo::OpenLive() {
   FIRN_TRY_ASSIGN(live_, connect_());
   const PastKeyspace& keyspace = options_.keyspace;
-  FIRN_TRY_ASSIGN(const bool exists,
-                  keyspace.name.empty() ? true : live_->SelectKeyspaceIfExists(keyspace.name));
-  if (exists) {
-    return Done{};
+  if (!keyspace.name.empty()) {
+    FIRN_TRY_ASSIGN(keyspace_fate_, DecideKeyspace());
   }
-  context_.Warn("keyspace " + Write(Notation::kEscaped, keyspace.name) +
-                " has been dropped, so the undo " +
-                (options_.is_dry_run ? "would create" : "creates") + " it with its former options");
-  lacks_keyspace_ = options_.is_dry_run;
-  return lacks_keyspace_ ? Done{} : live_->CreateKeyspace(keyspace.name, keyspace.options);
+  return restores_keyspace() && !options_.is_dry_run
+             ? live_->CreateKeyspace(keyspace.name, keyspace.options)
+             : Done{};
+}
+
+// Selects the live keyspace by its name, because one that was dropped and created again has a new
+// number. Its options are treated like a key's value: later changes stay unless the undo
+// overwrites. They also govern the keys outside the prefix, so only an undo of the whole keyspace
+// reverts them.
+client::Reply<PrefixUndo::KeyspaceFate> PrefixUndo::DecideKeyspace() {
+  const PastKeyspace& past = options_.keyspace;
+  const std::string label = "keyspace " + Write(Notation::kEscaped, past.name);
+  FIRN_TRY_ASSIGN(const bool exists, live_->SelectKeyspaceIfExists(past.name));
+  if (!exists) {
+    context_.Warn(label + " has been dropped, so the undo " +
+                  (options_.is_dry_run ? "would create" : "creates") +
+                  " it with its former options");
+    return KeyspaceFate::kRecreate;
+  }
+  FIRN_TRY_ASSIGN(const KeyspaceOptions live, live_->SelectedKeyspaceOptions());
+  if (live.compression && !past.options.compression) {
+    context_.Warn(label + " has its own compression now, which stays until it is dropped");
+  }
+  const std::string changed = NameChangedOptions(past.options, live);
+  if (changed.empty()) {
+    return KeyspaceFate::kKeep;
+  }
+  const std::string finding = label + " has another " + changed + " now, which the undo ";
+  if (!options_.overwrites || !covers_named_keyspace()) {
+    context_.Warn(finding + "keeps; --prefix '' --overwrite reverts the whole keyspace");
+    return KeyspaceFate::kKeep;
+  }
+  context_.Warn(finding + (options_.is_dry_run ? "would revert" : "reverts"));
+  return KeyspaceFate::kRevertOptions;
 }
 
 client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
@@ -126,8 +162,9 @@ client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
   for (const UndoKey& key : batch) {
     keys.push_back(key.key);
   }
+  const bool lacks_keyspace = options_.is_dry_run && keyspace_fate_ == KeyspaceFate::kRecreate;
   FIRN_TRY_ASSIGN(const StoredValues live,
-                  lacks_keyspace_ ? StoredValues(keys.size()) : live_->GetEach(keys));
+                  lacks_keyspace ? StoredValues(keys.size()) : live_->GetEach(keys));
   for (std::size_t i = 0; i < batch.size(); ++i) {
     FIRN_TRY(Decide(batch[i], live[i]));
   }
@@ -144,10 +181,8 @@ client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
 client::Reply<Done> PrefixUndo::Decide(UndoKey& key, const std::optional<StoredValue>& live) {
   if (live) {
     key.live_revision = live->revision;
-    key.fate = live->value == key.value &&
-                       live->expires.value_or(kLastExpiry) == key.expires.value_or(kLastExpiry)
-                   ? Fate::kUnchanged
-                   : Fate::kChanged;
+    FIRN_TRY_ASSIGN(const bool has_changed, HasChanged(key, *live));
+    key.fate = has_changed ? Fate::kChanged : Fate::kUnchanged;
   }
   if (key.fate == Fate::kChanged && options_.overwrites) {
     key.fate = Fate::kRevert;
@@ -161,6 +196,18 @@ client::Reply<Done> PrefixUndo::Decide(UndoKey& key, const std::optional<StoredV
     }
   }
   return Done{};
+}
+
+// Another lease counts as a change only if the former state can be restored: the key was permanent,
+// or its lease is alive. Otherwise --expired would detach a lock from its new holder's lease.
+client::Reply<bool> PrefixUndo::HasChanged(const UndoKey& key, const StoredValue& live) {
+  if (live.value != key.value || live.expires != key.expires) {
+    return true;
+  }
+  if (live.lease == key.lease) {
+    return false;
+  }
+  return key.lease == 0 ? true : HasLease(key.lease);
 }
 
 client::Reply<bool> PrefixUndo::HasLease(std::int64_t lease) {

@@ -35,7 +35,7 @@ namespace firn::cli {
 // A keyspace as the archive has it. The default one has no name.
 struct PastKeyspace {
   std::string name{};
-  std::uint32_t number = 0;  // Only in a cluster.
+  std::uint32_t number = 0;  // Only an undo in a cluster needs the number.
   KeyspaceOptions options{};
 };
 
@@ -47,7 +47,7 @@ struct PastCluster {
 
 struct UndoOptions {
   std::string prefix;
-  PastKeyspace keyspace{};  // It is created again if it has been dropped.
+  PastKeyspace keyspace{};
   bool overwrites = false;
   bool includes_expired = false;
   bool is_dry_run = false;
@@ -56,17 +56,17 @@ struct UndoOptions {
 struct UndoKey {
   enum class Fate : std::uint8_t {
     kRecreate,  // It is missing now.
-    kRevert,    // It has another value now.
+    kRevert,    // It has another value, expiry or lease now.
     kUnchanged,
-    kChanged,     // It has another value now, which stays.
-    kLeaseEnded,  // It stays as it is.
-    kTooLarge,    // For the cluster's limits.
+    kChanged,     // It has another value, expiry or lease now, which stays.
+    kLeaseEnded,  // It is not written, because its former lease has ended.
+    kTooLarge,    // It exceeds the cluster's limits.
   };
   static constexpr std::size_t kFates = 6;
 
   bool is_to_write() const { return fate == Fate::kRecreate || fate == Fate::kRevert; }
 
-  // From the archive.
+  // These four fields come from the archive.
   std::string key;
   std::string value;
   std::int64_t lease = 0;
@@ -82,7 +82,7 @@ class PrefixUndo {
   enum class Api : std::uint8_t { kFirn, kEtcd, kDirectory };
   using Connect = std::function<client::Reply<std::unique_ptr<Store>>()>;
 
-  // `connect` is called only if the prefix had keys in this API.
+  // `connect` is called only if there is something to restore in this API.
   PrefixUndo(const ClientContext& context, UndoOptions options, Api api, Connect connect)
       : context_(context), options_(std::move(options)), api_(api), connect_(std::move(connect)) {}
 
@@ -95,11 +95,20 @@ class PrefixUndo {
   std::uint64_t keys() const;
   std::uint64_t count(UndoKey::Fate fate) const { return counts_[static_cast<std::size_t>(fate)]; }
   const char* api_name() const;
-  // What has been done so far.
+  // Returns true if the undo has recreated the keyspace or reverted its options, or a dry run
+  // would.
+  bool restores_keyspace() const { return keyspace_fate_ != KeyspaceFate::kKeep; }
+  // These describe what has been done so far.
   std::string Summary() const;
   JsonObject SummaryJson() const;
 
  private:
+  enum class KeyspaceFate : std::uint8_t { kKeep, kRecreate, kRevertOptions };
+
+  bool covers_named_keyspace() const {
+    return !options_.keyspace.name.empty() && options_.prefix.empty();
+  }
+
   // Fills `batch_` from key `from` on. Returns the key to go on from, or "" after the last.
   using BatchReader = std::function<Result<std::string>(const std::string& from)>;
   Outcome RunBatches(const BatchReader& read);
@@ -107,8 +116,10 @@ class PrefixUndo {
   Result<std::string> ReadFirnBatch(const StoreView& past, const std::string& from);
   Result<std::string> ReadEtcdBatch(const etcd::RowReader& past, const std::string& from);
   client::Reply<Done> OpenLive();
+  client::Reply<KeyspaceFate> DecideKeyspace();
   client::Reply<Done> RunBatch(std::span<UndoKey> batch);
   client::Reply<Done> Decide(UndoKey& key, const std::optional<StoredValue>& live);
+  client::Reply<bool> HasChanged(const UndoKey& key, const StoredValue& live);
   client::Reply<bool> HasLease(std::int64_t lease);
   client::Reply<Done> WriteBack(std::span<UndoKey> batch);
   void Record(const UndoKey& key);
@@ -118,7 +129,7 @@ class PrefixUndo {
   const Api api_;
   const Connect connect_;
   std::unique_ptr<Store> live_;
-  bool lacks_keyspace_ = false;  // Only in a dry run.
+  KeyspaceFate keyspace_fate_ = KeyspaceFate::kKeep;
   std::vector<UndoKey> batch_;
   std::unordered_map<std::int64_t, bool> leases_;  // Whether each still exists.
   std::array<std::uint64_t, UndoKey::kFates> counts_{};
