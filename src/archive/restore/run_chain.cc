@@ -10,12 +10,16 @@
 
 namespace firn {
 
-Result<RunEnd> FindRunEnd(ArchiveStore& store, const ArchiveBase& base,
-                          std::uint64_t pieces_limit) {
+Result<RunEnd> FindRunEnd(ArchiveStore& store, const ArchiveBase& base, std::uint64_t pieces_limit,
+                          const std::optional<PieceHeader>& known) {
   RunEnd end{.point = base.point, .pieces_end = base.first_piece};
-  FIRN_TRY_ASSIGN(end.piece,
-                  LastPieceWhere(store, {std::max(base.first_piece - 1, base.run), pieces_limit},
-                                 [&base](const auto& header) { return header.run == base.run; }));
+  if (known && known->run == base.run && known->number + 1 == pieces_limit) {
+    end.piece = known;
+  } else {
+    FIRN_TRY_ASSIGN(end.piece,
+                    LastPieceWhere(store, {std::max(base.first_piece - 1, base.run), pieces_limit},
+                                   [&base](const auto& header) { return header.run == base.run; }));
+  }
   if (end.piece) {
     end.pieces_end = end.piece->number + 1;
     end.point = end.piece->last.sequence < base.point.sequence ? base.point : end.piece->last;

@@ -26,7 +26,9 @@ struct RunEnd {
 };
 
 // No piece from `pieces_limit` on belongs to the run.
-Result<RunEnd> FindRunEnd(ArchiveStore& store, const ArchiveBase& base, std::uint64_t pieces_limit);
+// `known` is a header that the caller has already read, which may save the request.
+Result<RunEnd> FindRunEnd(ArchiveStore& store, const ArchiveBase& base, std::uint64_t pieces_limit,
+                          const std::optional<PieceHeader>& known = {});
 
 // See RunChain::Eras.
 Result<std::vector<StateRange>> SplitRun(ArchiveStore& store, const ArchiveBase& base,

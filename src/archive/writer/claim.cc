@@ -86,6 +86,7 @@ Result<void> Claim::Survey() {
 Result<void> Claim::PutSeal() {
   FIRN_INVARIANT("I-A11",
                  std::ranges::count(record_.current.lineage.writers, claimant_.writer) > 0);
+  ++puts_;
   FIRN_TRY_ASSIGN(const bool is_own,
                   store_.PutOnce(PieceObject(plan_.seal.number), Encode(plan_.seal)));
   Advance(Stage::kSealing, is_own ? Stage::kSealed : Stage::kSurveying);
@@ -116,10 +117,18 @@ std::optional<PieceHeader> Claim::ContinuingSeal() const {
              : std::nullopt;
 }
 
+// If nothing has gone wrong, the survey before the seal is one request old. A manifest that has
+// appeared since then has the very number that this claim tries, so the put itself detects it.
+Result<ArchiveSurvey> Claim::SurveyForManifest() {
+  const ArchiveSurvey& survey = standing_.survey;
+  const bool is_fresh = puts_++ == 1 && survey.manifest &&
+                        survey.manifest->number == record_.current.lineage.newest_manifest;
+  return is_fresh ? survey : SurveyOwnArchive(store_, claimant_.AuthorshipFrom(plan_.seal.number));
+}
+
 Result<ArchiveManifest> Claim::WriteManifest() {
   for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
-    FIRN_TRY_ASSIGN(ArchiveSurvey survey,
-                    SurveyOwnArchive(store_, claimant_.AuthorshipFrom(plan_.seal.number)));
+    FIRN_TRY_ASSIGN(ArchiveSurvey survey, SurveyForManifest());
     ArchiveManifest manifest =
         std::move(survey.manifest).value_or(standing_.survey.ManifestOrEmpty());
     if (manifest.epoch == plan_.seal.number && manifest.writer == claimant_.writer) {

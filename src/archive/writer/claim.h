@@ -76,6 +76,7 @@ class Claim {
   Result<void> Survey();
   Result<void> UploadSavedPieces();
   Result<void> PutSeal();
+  Result<ArchiveSurvey> SurveyForManifest();
   Result<ArchiveManifest> WriteManifest();
   Result<Shortfall> Fence();
 
@@ -83,6 +84,7 @@ class Claim {
   RecordFile& record_;
   SavedPieces& saved_;
   Claimant claimant_;
+  std::uint64_t puts_ = 0;  // Counts the attempts to put the seal or the manifest.
   Stage stage_ = Stage::kSurveying;
   Standing standing_;  // The result of the last survey.
   SealPlan plan_;      // Before kSealing, only its gap has a meaning.

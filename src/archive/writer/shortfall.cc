@@ -59,7 +59,7 @@ Result<std::optional<RunEnd>> FindFollowedEnd(ArchiveStore& store, const Archive
   if (base == nullptr) {
     return std::optional<RunEnd>();
   }
-  FIRN_TRY_ASSIGN(RunEnd end, FindRunEnd(store, *base, survey.log_end));
+  FIRN_TRY_ASSIGN(RunEnd end, FindRunEnd(store, *base, survey.log_end, survey.last_piece));
   const bool is_followed = end.piece ? end.piece->writer == lineage.followed
                                      : survey.manifest->writer == lineage.followed &&
                                            base->pieces_end > survey.manifest->epoch;
