@@ -94,6 +94,9 @@ class EncryptedStore final : public ObjectStore {
   Result<std::string> Get(std::string_view name, std::uint64_t offset,
                           std::uint64_t length) override {
     constexpr std::uint64_t kBeyondAnyObject = std::uint64_t{1} << 60;
+    if (name == kDataKeyIdsObject && !keys_.is_inherited()) {
+      return keys_->LoadedIds();
+    }
     FIRN_TRY(CheckCall(name));
     offset = std::min(offset, kBeyondAnyObject);
     const std::uint64_t first = offset / kChunkTextBytes;

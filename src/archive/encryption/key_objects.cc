@@ -15,14 +15,15 @@ std::string KeyObjects::Copy::Name() const {
          text::HexNumber(number);
 }
 
-Result<KeyObjects> KeyObjects::Read(ObjectStore& store, const Key& user_key) {
+Result<KeyObjects> KeyObjects::Read(ObjectStore& store, const Key& user_key,
+                                    const DataKeys& first_copies) {
   constexpr int kListingsMax = 3;
   for (int listings = 1;; ++listings) {
     KeyObjects objects(store, user_key);
     FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> listed, ListAll(store, kKeyFolder));
     bool is_outdated = false;  // A copy that a rotation has just replaced must not count as lost.
     for (const ObjectInfo& object : listed) {
-      if (const Result<void> added = objects.Add(object.name); !added) {
+      if (const Result<void> added = objects.Add(object.name, first_copies); !added) {
         FIRN_TRY(added.error().code == ErrorCode::kNotFound ? Result<void>() : added);
         is_outdated = true;
       }
@@ -33,7 +34,17 @@ Result<KeyObjects> KeyObjects::Read(ObjectStore& store, const Key& user_key) {
   }
 }
 
-Result<void> KeyObjects::Add(std::string_view name) {
+Result<DataKeys> KeyObjects::ReadFirstCopy(ObjectStore& store, const Key& user_key,
+                                           std::uint64_t data_key) {
+  KeyObjects objects(store, user_key);
+  const Result<void> added = objects.Add(Copy{data_key, user_key.id, 1}.Name(), {});
+  if (!added && added.error().code != ErrorCode::kNotFound) {
+    return added.error();
+  }
+  return objects.opened_;
+}
+
+Result<void> KeyObjects::Add(std::string_view name, const DataKeys& first_copies) {
   const auto field = [name](std::size_t index) {
     constexpr std::size_t kDigits = 16;
     const std::size_t start = std::min(name.size(), kKeyFolder.size() + index * (kDigits + 1));
@@ -43,7 +54,10 @@ Result<void> KeyObjects::Add(std::string_view name) {
   if (copy.Name() != name) {
     return {};  // Someone else's object.
   }
-  if (copy.user_key == user_key_.id) {
+  if (copy.user_key == user_key_.id && copy.number == 1 && first_copies.contains(copy.data_key)) {
+    copy.is_intact = true;
+    opened_.insert(*first_copies.find(copy.data_key));
+  } else if (copy.user_key == user_key_.id) {
     FIRN_TRY_ASSIGN(const std::string sealed, store_->Get(name, 0, WrappedKey::kBytes + 1));
     Result<WrappedKey> data_key = WrappedKey::Open(user_key_, name, sealed);
     if (data_key) {

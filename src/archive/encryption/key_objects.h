@@ -26,8 +26,12 @@ using DataKeys = std::map<std::uint64_t, WrappedKey>;  // By id.
 // What one user's key sees of the key objects at one moment. Not thread-safe.
 class KeyObjects {
  public:
-  // The store must outlive the result.
-  static Result<KeyObjects> Read(ObjectStore& store, const Key& user_key);
+  // The store must outlive the result. It does not read `first_copies` again, if they are listed.
+  static Result<KeyObjects> Read(ObjectStore& store, const Key& user_key,
+                                 const DataKeys& first_copies = {});
+  // Takes one get and no listing. The result is empty if that copy is missing or damaged.
+  static Result<DataKeys> ReadFirstCopy(ObjectStore& store, const Key& user_key,
+                                        std::uint64_t data_key);
 
   bool empty() const { return copies_.empty(); }
   const DataKeys& opened() const { return opened_; }
@@ -54,7 +58,7 @@ class KeyObjects {
   };
 
   KeyObjects(ObjectStore& store, Key user_key) : store_(&store), user_key_(std::move(user_key)) {}
-  Result<void> Add(std::string_view name);
+  Result<void> Add(std::string_view name, const DataKeys& first_copies);
   std::vector<Copy> OwnCopies(std::uint64_t data_key) const;
 
   ObjectStore* store_;

@@ -8,7 +8,12 @@
 namespace firn::encryption {
 
 Result<KeyObjects> KeyRing::Load() {
-  FIRN_TRY_ASSIGN(KeyObjects objects, KeyObjects::Read(store_, user_key_));
+  DataKeys first_copies;
+  {
+    MutexLock lock(mutex_);
+    first_copies.swap(first_copies_);
+  }
+  FIRN_TRY_ASSIGN(KeyObjects objects, KeyObjects::Read(store_, user_key_, first_copies));
   MutexLock lock(mutex_);
   keys_.insert(objects.opened().begin(), objects.opened().end());
   return objects;
@@ -20,9 +25,25 @@ OptionalKey KeyRing::FindLoaded(std::uint64_t id) const {
   return found == keys_.end() ? std::nullopt : OptionalKey(found->second.key);
 }
 
+std::string KeyRing::LoadedIds() const {
+  MutexLock lock(mutex_);
+  std::string lines;
+  for (const auto& [id, data_key] : keys_) {
+    lines += KeyIdText(id) + "\n";
+  }
+  return lines;
+}
+
 Result<OptionalKey> KeyRing::Find(std::uint64_t id) {
   if (OptionalKey key = FindLoaded(id)) {
     return key;
+  }
+  FIRN_TRY_ASSIGN(const DataKeys first, KeyObjects::ReadFirstCopy(store_, user_key_, id));
+  if (!first.empty()) {
+    MutexLock lock(mutex_);
+    keys_.insert(first.begin(), first.end());
+    first_copies_.insert(first.begin(), first.end());
+    return OptionalKey(first.at(id).key);
   }
   FIRN_TRY_ASSIGN(const KeyObjects objects, Load());
   FIRN_TRY(objects.RequireAccess(id));

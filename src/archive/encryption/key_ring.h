@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "archive/encryption/key_objects.h"
@@ -25,6 +26,8 @@ class KeyRing {
   Result<Key> Repair();
   // kInvalidArgument if the store has an archive that was written without a key.
   Result<void> RejectPlainArchive() const;
+  // Returns the content of kDataKeyIdsObject.
+  std::string LoadedIds() const;
 
  private:
   Result<KeyObjects> Load();
@@ -36,6 +39,7 @@ class KeyRing {
   const RandomSource random_;
   mutable Mutex mutex_;
   DataKeys keys_ FIRN_GUARDED_BY(mutex_);
+  DataKeys first_copies_ FIRN_GUARDED_BY(mutex_);  // Find has read these since the last Load.
   OptionalKey writing_key_ FIRN_GUARDED_BY(mutex_);
 };
 

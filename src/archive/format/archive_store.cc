@@ -37,6 +37,9 @@ Result<std::string> ArchiveStore::CountedGet(std::string_view name, std::uint64_
   ++read_requests_;
   const RemoteWait waiting;
   Result<std::string> bytes = store_->Get(name, offset, length);
+  if (!bytes && is_offline_lost_ && IsOffline(name, bytes.error())) {
+    return Error{ErrorCode::kCorruption, bytes.error().context};
+  }
   if (!bytes) {
     return StoreError(std::move(bytes).error());
   }
@@ -152,6 +155,18 @@ Result<void> ArchiveStore::CheckConditionalPuts() {
                url_ +
                    ": the store ignores conditional puts (If-None-Match), so a second writer could "
                    "destroy the archive: upgrade the store, or use another"};
+}
+
+std::set<std::string> ArchiveStore::DataKeyIds() const {
+  const std::string lines =
+      Encrypts(*store_) ? GetAll(*store_, kDataKeyIdsObject).value_or(std::string()) : "";
+  std::set<std::string> ids;
+  for (std::size_t begin = 0; begin < lines.size();) {
+    const std::size_t end = std::min(lines.find('\n', begin), lines.size());
+    ids.insert(lines.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  return ids;
 }
 
 void ArchiveStore::AddCounts(ArchiveStatus& status) const {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,6 +49,12 @@ class ArchiveStore {
   // kUnsupported if the store overwrites an object in spite of Overwrite::kNo.
   Result<void> CheckConditionalPuts();
 
+  // Returns the data keys that an encrypted store has loaded, without a request.
+  std::set<std::string> DataKeyIds() const;
+  // From now on, the get of an offline object fails with kCorruption, so that a writer replaces it.
+  // A restore must not call this: it would skip the object, although the user can bring it back.
+  void CountOfflineAsLost() { is_offline_lost_ = true; }
+
   void AddCounts(ArchiveStatus& status) const;
 
  private:
@@ -58,6 +65,7 @@ class ArchiveStore {
   const std::string url_;
   Result<void> may_put_;
   std::atomic<bool> is_cancelled_{false};
+  std::atomic<bool> is_offline_lost_{false};
   std::atomic<std::uint64_t> read_requests_{0};
   std::atomic<std::uint64_t> write_requests_{0};
   std::atomic<std::uint64_t> bytes_downloaded_{0};

@@ -8,6 +8,15 @@
 #include "base/text/percent.h"
 
 namespace firn::s3 {
+namespace {
+
+// GLACIER_IR and Google's ARCHIVE are readable at once.
+bool MayBeOffline(const XmlElement& object) {
+  const std::string storage_class = object.TextOf("StorageClass");
+  return storage_class == "GLACIER" || storage_class == "DEEP_ARCHIVE";
+}
+
+}  // namespace
 
 std::optional<std::string> TakeRange(HttpResponse& response, std::uint64_t offset,
                                      std::uint64_t length) {
@@ -34,7 +43,7 @@ std::optional<std::string> TakeRange(HttpResponse& response, std::uint64_t offse
   return std::move(body);
 }
 
-std::optional<ListPage> ParseListPage(std::string_view xml) {
+std::optional<ListPage> ParseListPage(std::string_view xml, bool marks_offline) {
   const std::optional<XmlElement> root = ParseXml(xml);
   if (!root || root->name != "ListBucketResult") {
     return std::nullopt;
@@ -52,7 +61,7 @@ std::optional<ListPage> ParseListPage(std::string_view xml) {
       if (!bytes || !key) {
         return std::nullopt;
       }
-      page.objects.push_back({*std::move(key), *bytes});
+      page.objects.push_back({*std::move(key), marks_offline && MayBeOffline(child) ? 0 : *bytes});
     }
   }
   if (root->TextOf("IsTruncated") == "true") {

@@ -24,6 +24,7 @@ struct ListPage {
   std::string next_token{};           // Empty on the last page.
 };
 
-std::optional<ListPage> ParseListPage(std::string_view xml);
+// See MarksOfflineObjects.
+std::optional<ListPage> ParseListPage(std::string_view xml, bool marks_offline = false);
 
 }  // namespace firn::s3

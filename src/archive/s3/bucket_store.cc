@@ -8,6 +8,7 @@
 #include "archive/s3/answers.h"
 #include "archive/s3/bucket_client.h"
 #include "archive/s3/upload.h"
+#include "archive/stores/archive_marks.h"
 #include "archive/stores/objects.h"
 #include "base/check.h"
 #include "base/fork.h"
@@ -173,7 +174,7 @@ class BucketStore final : public ObjectStore {
     }
     std::optional<ListPage> page;
     request.accept = [&](HttpResponse& response) {
-      page = ParseListPage(response.body);
+      page = ParseListPage(response.body, MarksOfflineObjects(prefix));
       return page && (token.empty() || page->next_token != token);
     };
     FIRN_TRY(client_->Send(request));

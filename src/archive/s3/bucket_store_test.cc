@@ -247,6 +247,19 @@ TEST_F(Bucket, ListsBesideKeysThatXmlCannotHold) {
   EXPECT_EQ(NamesOf(ListAll(*store, "").value()), std::vector<std::string>{"2"});
 }
 
+TEST_F(Bucket, MarksTablesThatMayBeOffline) {
+  const auto listed_bytes = [this](const std::string& prefix, const std::string& storage_class) {
+    bucket_.Then(
+        {200, "<ListBucketResult><Contents><Key>p/tables/1</Key><Size>7</Size><StorageClass>" +
+                  storage_class + "</StorageClass></Contents></ListBucketResult>"});
+    return ListAll(*Open(), prefix).value().at(0).bytes;
+  };
+  EXPECT_EQ(listed_bytes("tables/", "GLACIER"), 0U);
+  EXPECT_EQ(listed_bytes("tables/", "DEEP_ARCHIVE"), 0U);
+  EXPECT_EQ(listed_bytes("tables/", "GLACIER_IR"), 7U);
+  EXPECT_EQ(listed_bytes("", "GLACIER"), 7U);
+}
+
 TEST_F(Bucket, ExplainsAnObjectInGlacier) {
   bucket_.Then(S3Error(403, "InvalidObjectState"));
   EXPECT_TRUE(FailsWith(GetAll(*Open(), "a"), kInvalidArgument, "lifecycle rule"));
