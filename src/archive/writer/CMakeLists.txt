@@ -16,6 +16,8 @@ firn_part(archive_writer
     log_uploader.cc
     open_and_close.cc
     piece_content.cc
+    proof_ledger.cc
+    read_back.cc
     saved_pieces.cc
     seal_plan.cc
     shortfall.cc

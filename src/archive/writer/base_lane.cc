@@ -14,16 +14,22 @@ BaseLane::BaseLane(WriterState& state, Triggers triggers)
       collector_(state.setup.archive, *state.setup.store) {}
 
 void BaseLane::Start(Claimed claimed) {
+  ledger_.emplace(state_.record, state_.setup.store->url(), claimed.manifest.database_id);
   proof_.emplace(ArchiveProof::Dependencies{.setup = state_.setup.archive,
                                             .store = *state_.setup.store,
                                             .record = state_.record,
+                                            .ledger = *ledger_,
                                             .authorship = claimed.authorship,
                                             .log_end = [this] { return state_.log.pieces_end(); },
                                             .is_closing =
                                                 [this] {
                                                   MutexLock lock(state_.mutex);
                                                   return state_.life.is_closing();
-                                                }});
+                                                },
+                                            .proceed = [this] { return state_.Proceed(); }});
+  if (!claimed.lost.missing.empty() || !claimed.lost.damaged.empty()) {
+    proof_->DemandFullCheck();
+  }
   bases_.emplace(BaseUploader::Dependencies{.setup = state_.setup.archive,
                                             .store = *state_.setup.store,
                                             .files = *state_.setup.files,
@@ -33,6 +39,19 @@ void BaseLane::Start(Claimed claimed) {
                                             .confirmed_now = state_.engine.confirmed_now,
                                             .proceed = [this] { return state_.Proceed(); }},
                  std::move(claimed));
+  ResumeCollections();
+}
+
+// An open does not repeat the collection of an earlier one, unless the retention has changed.
+void BaseLane::ResumeCollections() {
+  const ProofLedger& ledger = ledger_->current;
+  const std::chrono::milliseconds interval = state_.setup.archive.pace.collection_interval;
+  const auto next = DueAfter(state_.scheduler().clock(), ledger.collected_at, interval);
+  if (next > state_.Now() && ledger.collected_retention == bases_->manifest().retention) {
+    collector_.set_collected_at(next - interval);
+    MutexLock lock(state_.mutex);
+    state_.NoteRecentCollection();
+  }
 }
 
 void BaseLane::Run() {
@@ -100,6 +119,7 @@ Result<bool> BaseLane::RunBase() {
 }
 
 void BaseLane::RunProof() {
+  proof_->NoteSuspects(state_.setup.files->LostObjects());
   ProofSubject subject{.manifest = bases_->manifest()};
   {
     MutexLock lock(state_.mutex);
@@ -117,7 +137,8 @@ void BaseLane::RunProof() {
   for (const TableName& name : state_.setup.files->ColdTables()) {
     subject.cold_tables.insert(Describe(name));
   }
-  subject.lost_objects = state_.setup.files->LostObjects();
+  subject.has_seen_tables = std::ranges::all_of(
+      subject.manifest.base->files, [this](const auto& file) { return bases_->HasObject(file); });
   const Result<ProofFindings> findings = proof_->Run(subject);
   if (!findings) {
     return state_.EndStep(
@@ -136,8 +157,15 @@ void BaseLane::RunProof() {
     MutexLock lock(state_.mutex);
     state_.bases.RequestBase();
   }
-  findings->loss ? Repair(*findings)
-                 : state_.EndStep(ArchiveDuty::kProof, CheckBaseForLostBlocks());
+  if (findings->loss) {
+    Repair(*findings);
+  } else if (findings->is_unfinished) {
+    triggers_.run_again();
+    MutexLock lock(state_.mutex);
+    state_.proof.NoteUnfinishedCheck();
+  } else {
+    state_.EndStep(ArchiveDuty::kProof, CheckBaseForLostBlocks());
+  }
 }
 
 // A table with lost blocks passes its checksums, but a restore fails on it, and no repair helps.
@@ -189,6 +217,9 @@ void BaseLane::RunCollection() {
         ArchiveDuty::kRetention,
         Error{is_done.error().code, "cannot delete expired history: " + is_done.error().context});
   } else if (*is_done) {
+    ledger_->current.collected_at = state_.scheduler().clock().UnixNow();
+    ledger_->current.collected_retention = bases_->manifest().retention;
+    ledger_->Store();
     state_.EndStep(ArchiveDuty::kRetention, {});
   } else {
     triggers_.run_again();

@@ -39,11 +39,13 @@ class BaseLane {
   void RunProof();
   Result<void> CheckBaseForLostBlocks();
   void Repair(const ProofFindings& findings);
+  void ResumeCollections();
   void RunCollection();
 
   WriterState& state_;
   const Triggers triggers_;
-  std::optional<BaseUploader> bases_;  // Start creates these two.
+  std::optional<LedgerFile> ledger_;  // Start creates these three.
+  std::optional<BaseUploader> bases_;
   std::optional<ArchiveProof> proof_;
   GarbageCollector collector_;
   std::atomic<std::chrono::nanoseconds> due_at_{};

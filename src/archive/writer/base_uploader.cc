@@ -67,8 +67,7 @@ void BaseUploader::PrependHistory(const ArchiveManifest& earlier) {
 void BaseUploader::AllowEviction() {
   std::vector<ArchivedFile> intact = uses_.record.current.files;
   std::erase_if(intact, [this](const ArchivedFile& file) {
-    return !IsUploaded(file.name) || uploaded_.at(file.name).object != file.object ||
-           NumberAfter(kTablesPrefix, file.object) > manifest_.number;
+    return !HasObject(file) || NumberAfter(kTablesPrefix, file.object) > manifest_.number;
   });
   uses_.files.NoteArchived(intact);
 }
@@ -102,7 +101,7 @@ Result<ArchivedFile> BaseUploader::UploadFile(const TableFile& table) {
   FIRN_TRY_ASSIGN(const ArchivedFile file, ObjectFor(table));
   const std::string& name = file.name;
   if (missing_.contains(name) && uses_.store.GetExactly(file.object, file.bytes - 1, 1)) {
-    return file;  // It has returned.
+    return file;  // The missing object is back in the store.
   }
   const std::string path = JoinPath(uses_.files.directory(), name);
   FIRN_TRY_ASSIGN(const auto source, table.OpenFile());
@@ -126,9 +125,12 @@ Result<ArchivedFile> BaseUploader::UploadFile(const TableFile& table) {
 // history that is whole (I-A8).
 Result<void> BaseUploader::RefuseLostBlocks(const CapturedTree& captured) const {
   const auto has_lost = [](const auto& table) { return HoldsLostBlocks(table->meta().properties); };
+  const auto is_damaged = [this](const ArchivedFile& file) {
+    return uses_.record.current.proof.damaged.contains(file.object);
+  };
   const auto lost = std::ranges::find_if(captured.plan.missing, has_lost);
   if (lost == captured.plan.missing.end() || !manifest_.base || captured.is_repair ||
-      !uses_.record.current.proof.damaged.empty() ||
+      std::ranges::any_of(manifest_.base->files, is_damaged) ||
       std::ranges::any_of(captured.tree.version->AllFiles(), [&](const auto& table) {
         return has_lost(table) && IsUploaded(Describe(table->meta().name));
       })) {

@@ -54,6 +54,10 @@ class BaseUploader {
   void PrependHistory(const ArchiveManifest& earlier);
 
   bool IsUploaded(const std::string& name) const { return uploaded_.contains(name); }
+  // Whether this open has listed or uploaded that very object, and has not lost it since.
+  bool HasObject(const ArchivedFile& file) const {
+    return IsUploaded(file.name) && uploaded_.at(file.name).object == file.object;
+  }
   // The objects that reads or the next base may need.
   std::vector<std::string> ObjectsInUse() const;
   // The manifest from which the directory descends, or 0. The next open reuses its objects.
@@ -81,15 +85,16 @@ class BaseUploader {
   Result<void> PutManifest(const ArchiveManifest& manifest);
 
   const Dependencies uses_;
-  ArchiveManifest manifest_;  // The newest.
+  ArchiveManifest manifest_;  // The newest manifest that this writer has committed.
   std::uint64_t next_number_;
   const Authorship authorship_;
   const std::uint64_t first_run_;
   std::uint64_t own_manifest_ = 0;
-  std::map<std::string, ArchivedFile> uploaded_;  // By name.
-  std::map<std::string, ArchivedFile> missing_;   // They get their former objects again.
+  // The keys are the names of tables. A missing table is uploaded as its former object.
+  std::map<std::string, ArchivedFile> uploaded_;
+  std::map<std::string, ArchivedFile> missing_;
   std::optional<Pending> pending_;
-  std::optional<DamagedTable> damaged_;  // The last one found.
+  std::optional<DamagedTable> damaged_;  // The last local table that has failed its check.
 };
 
 }  // namespace firn

@@ -39,6 +39,8 @@ class GarbageCollector {
   // Returns false if a manifest must first publish wanted_horizon. May be repeated after an error.
   Result<bool> Run(Collection collection);
   std::uint64_t wanted_horizon() const { return wanted_horizon_; }
+  // Takes the monotonic time of an earlier open's collection.
+  void set_collected_at(std::chrono::nanoseconds time) { collected_at_ = time; }
 
  private:
   UnixTime SteadyNow(std::chrono::milliseconds kept_for);

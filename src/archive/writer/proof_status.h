@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the proofs of this open have shown, as a state machine. A success leads to kProved, and a
-// loss to kRepairing, from any state. Any other failure only leads from kProved to kInDoubt.
-// Not thread-safe.
+// What the proofs of this open have shown, as a state machine. From any state, a success leads to
+// kProved, a loss to kRepairing, and an unfinished check to kChecking. Any other failure leads from
+// kProved to kInDoubt, and from kChecking to kUnproved. Not thread-safe.
 #pragma once
 
 #include <chrono>
@@ -15,10 +15,11 @@ class ProofStatus {
  public:
   using Time = std::chrono::nanoseconds;
   enum class State : std::uint8_t {
-    kUnproved,   // No proof of this open has come to a result.
+    kUnproved,   // No proof has succeeded since the open or the last repair.
     kProved,     // The last proof succeeded.
     kInDoubt,    // An earlier proof succeeded, but the last one failed, for example in an outage.
     kRepairing,  // A proof found a loss. A new base and another proof must follow.
+    kChecking,   // The known losses are repaired, but the full check has more to read.
   };
 
   // `unarchived_since` is when the lag began that an earlier open has left, or else now.
@@ -31,7 +32,13 @@ class ProofStatus {
     if (state_ == State::kProved) {
       state_ = State::kInDoubt;
       unproved_since_ = now;
+    } else if (state_ == State::kChecking) {
+      state_ = State::kUnproved;
     }
+  }
+  void NoteUnfinishedCheck() {
+    state_ = State::kChecking;
+    unproved_since_ = proved_at_.value_or(unproved_since_);
   }
   // The loss may date from right after the last success, so the lag counts from then.
   void NoteLoss(std::uint64_t base_request) {
@@ -43,6 +50,7 @@ class ProofStatus {
   void set_beyond_repair(bool is_beyond_repair) { is_beyond_repair_ = is_beyond_repair; }
 
   bool is_proved() const { return state_ == State::kProved; }
+  bool is_checking() const { return state_ == State::kChecking; }
   bool is_repairing() const { return state_ == State::kRepairing; }
   // Whether a proof has succeeded, and none has found a loss since.
   bool trusts_uploads() const { return is_proved() || state_ == State::kInDoubt; }

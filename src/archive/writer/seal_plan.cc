@@ -7,6 +7,7 @@
 
 #include "archive/restore/history_end.h"
 #include "archive/restore/run_chain.h"
+#include "archive/writer/proof_ledger.h"
 #include "base/check.h"
 
 namespace firn {
@@ -35,7 +36,7 @@ Result<bool> IsEveryWriteArchived(ArchiveStore& store, const Claimant& claimant,
   if (!last || (last->run != base.run && !last->IsOnlySeal())) {
     return false;
   }
-  FIRN_TRY_ASSIGN(const RunEnd end, FindRunEnd(store, base, survey.log_end));
+  FIRN_TRY_ASSIGN(const RunEnd end, FindRunEnd(store, base, survey.log_end, last));
   if (end.damage || !end.piece) {
     return false;
   }
@@ -101,6 +102,9 @@ Result<SealPlan> PlanSeal(ArchiveStore& store, const Claimant& claimant, const S
     next.lineage.log_end = claimant.record.lineage.log_end;
     next.lineage.shared = claimant.record.lineage.shared;
     plan.gap = "the directory lacks entries that it had archived, as after a return to a snapshot";
+  }
+  if (has_lost_manifests || (!last && survey.base() != nullptr)) {
+    OweFullCheck(next.proof, claimant.writer);  // The claim repairs this before a proof sees it.
   }
   if (has_lost_manifests) {
     // A manifest after the last known one may be lost too, and may return. Its number is skipped.

@@ -34,7 +34,9 @@ WriterState::WriterState(WriterSetup attached)
       // The WAL is synced before each piece, so that a power loss leaves the directory ahead of the
       // archive. An error does not stop the upload: a failing disk needs its archive all the more.
       log(*setup.store, backlog, [this] { static_cast<void>(engine.sync_log()); }),
-      bases(setup.archive, *setup.files, backlog, log) {}
+      bases(setup.archive, *setup.files, backlog, log) {
+  setup.store->CountOfflineAsLost();
+}
 
 bool WriterState::MayRun(ArchiveDuty duty) const {
   MutexLock lock(mutex);
@@ -155,11 +157,23 @@ bool WriterState::HasChanges(const BacklogMark& mark) const {
   return !life.stop_cause() && IsRestorable({.run = mark.run, .ticket = mark.change_ticket});
 }
 
+std::map<ArchiveDuty, Error> WriterState::Failures() const {
+  std::map<ArchiveDuty, Error> errors = duties.errors();
+  if (proof.is_checking()) {
+    errors.insert_or_assign(
+        ArchiveDuty::kProof,
+        Error{ErrorCode::kUnavailable,
+              setup.store->url() + ": an object was lost or damaged, so all that a restore needs "
+                                   "is being read back: wait, or let later opens continue"});
+  }
+  return errors;
+}
+
 Error WriterState::NotArchived() const {
   if (life.stop_cause()) {
     return *life.stop_cause();
   }
-  std::map<ArchiveDuty, Error> errors = duties.errors();
+  std::map<ArchiveDuty, Error> errors = Failures();
   errors.erase(ArchiveDuty::kRetention);
   const Error cause = errors.empty() ? Error{ErrorCode::kUnavailable,
                                              setup.store->url() + ": the upload is still running"}
@@ -182,7 +196,7 @@ ArchiveHealth WriterState::health() const {
   setup.files->AddUsage(status);
   const std::optional<Error> cold_failure = setup.files->failure();
   MutexLock lock(mutex);
-  health.failures = duties.errors();
+  health.failures = Failures();
   health.failures.erase(ArchiveDuty::kColdReads);
   if (cold_failure) {
     health.failures.emplace(ArchiveDuty::kColdReads, *cold_failure);

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -74,6 +75,8 @@ class WriterState {
   // Counts the failures after which Close stops waiting.
   std::uint64_t failed_steps() const FIRN_REQUIRES(mutex) { return failed_steps_; }
   bool has_tried_collection() const FIRN_REQUIRES(mutex) { return has_tried_collection_; }
+  // An earlier open has collected garbage, so Close need not wait for this one to try.
+  void NoteRecentCollection() FIRN_REQUIRES(mutex) { has_tried_collection_ = true; }
 
   void WaitFor(Time timeout, const std::function<bool()>& done) FIRN_REQUIRES(mutex) {
     scheduler().WaitFor(mutex, changed, timeout, done);
@@ -107,6 +110,7 @@ class WriterState {
     std::uint64_t backlog_gaps_before_last = 0;
   };
 
+  std::map<ArchiveDuty, Error> Failures() const FIRN_REQUIRES(mutex);
   void NoteOutcome(ArchiveDuty duty, const Result<void>& result) FIRN_REQUIRES(mutex);
 
   Gaps gaps_ FIRN_GUARDED_BY(mutex);
