@@ -25,6 +25,8 @@ struct StatePoint {
   }
 };
 
+inline bool IsOfReplica(const StatePoint& point) { return !point.applied.state.empty(); }
+
 inline void PutPoint(std::string& out, const StatePoint& point) {
   PutVarint(out, static_cast<std::uint64_t>(point.time.count()));
   PutVarint(out, point.sequence.value);

@@ -77,7 +77,7 @@ Result<std::vector<RunChain>> RunChain::ReadAll(ArchiveStore& store) {
                                       {run.id, log_end},
                                       run.cause});
   }
-  if (!newest->base->point.applied.state.empty()) {
+  if (IsOfReplica(newest->base->point)) {
     FIRN_TRY(AddLostRewinds(store, *newest, log_end));
   }
   const std::vector<Rewind> rewinds = newest->rewinds;
