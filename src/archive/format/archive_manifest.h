@@ -47,7 +47,8 @@ struct ArchiveBase {
   StatePoint point;  // When the tree was current, and the last write in its tables.
   // For the retention. Unlike point.time, it ignores a clock that is set back.
   UnixTime written_at{0};
-  std::uint64_t manifest = 0;  // The first that has it. A new writer's manifest repeats it.
+  // The first manifest with this base. A new writer's first manifest repeats the base.
+  std::uint64_t manifest = 0;
   std::uint64_t run = 0;
   std::uint64_t first_piece = 0;  // Earlier pieces have only writes that are in the tables.
   std::uint64_t pieces_end = 0;   // The run has all pieces below this. They reach point.time.
@@ -78,8 +79,8 @@ struct ArchiveManifest {
   // that only bulk loads have started.
   std::vector<Run> runs{};
   std::vector<Revived> revived{};
-  std::optional<ArchiveBase> base{};  // Absent until the first one is complete.
-  std::vector<Rewind> rewinds{};      // Oldest first, from that of the first run on.
+  std::optional<ArchiveBase> base{};  // Absent until the first base is uploaded.
+  std::vector<Rewind> rewinds{};      // Oldest first. See SetHorizon for their expiry.
 };
 
 // Notes a run that gets its first base. `follows_base` says that the writer has logged in the run

@@ -18,7 +18,7 @@ namespace firn {
 inline constexpr std::string_view kTablesPrefix = "tables/";
 
 struct ArchivedFile {
-  std::string name;    // In the database's directory.
+  std::string name;    // The file's name in the database's directory.
   std::string object;  // Starts with the number of the first manifest that may name it.
   std::uint64_t bytes = 0;
   std::uint64_t tail_bytes = 0;  // What opening it reads: filter, index and footer.

@@ -22,7 +22,7 @@ struct DecodedObject {
   std::string content;
 };
 
-// Returns the start of an object of this kind, which has 8 bytes.
+// Returns the start of an object. `magic` has 8 bytes, and identifies the kind of object.
 std::string BeginObject(std::string_view magic, std::uint64_t version = kArchiveVersion);
 // Reuses the memory of `content`, so that at most two copies exist at a time.
 MappedString EncodeFrame(MappedString content);

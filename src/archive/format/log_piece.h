@@ -24,12 +24,12 @@ struct PieceHeader {
   bool IsOnlySeal() const { return number == run && frames_bytes == 0; }
 
   std::uint64_t number = 0;
-  std::uint64_t writer = 0;  // As in the manifest.
+  std::uint64_t writer = 0;  // Identifies the open, like ArchiveManifest::writer.
   std::uint64_t run = 0;
   std::uint64_t frames_bytes = 0;
   StatePoint last{};       // The state after the piece. No later record has an earlier stamp.
   bool is_closed = false;  // A sole writer has closed the database with this state.
-  std::uint64_t version = kArchiveVersion;  // As read.
+  std::uint64_t version = kArchiveVersion;  // The format version of a piece that was read.
 };
 
 // A CommittedRecord, as read back.
@@ -63,14 +63,14 @@ class RecordBlock {
 };
 
 std::string PieceObject(std::uint64_t number);
-// The frames follow.
+// Returns the start of a piece. The caller appends the frames.
 std::string Encode(const PieceHeader& header);
 
 // Consumes the header of piece `number`.
 Result<PieceHeader> TakePieceHeader(Decoder& in, std::uint64_t number);
 // Visits the records of one frame. Returns false if the visitor has stopped.
 Result<bool> VisitBlock(std::string_view block, std::uint64_t version, const RecordVisitor& visit);
-// Visits the records that follow `header`. Likewise.
+// Visits the records that follow `header`. Returns false if the visitor has stopped.
 Result<bool> VisitRecords(const PieceHeader& header, std::string_view frames,
                           const RecordVisitor& visit);
 

@@ -28,17 +28,17 @@ struct Rewind {
     return state.era > 0 && (state.time >= opened_at || state.time > earlier.time);
   }
 
-  std::uint64_t piece = 0;    // The first of the new history.
-  StampTime opened_at{0};     // By the member's wall clock.
+  std::uint64_t piece = 0;    // The first piece of the new history.
+  StampTime opened_at{0};     // When the member started, by its wall clock.
   StampTime abandoned_at{0};  // The latest stamp of the previous history.
 };
 
 void PutRewinds(std::string& out, std::span<const Rewind> rewinds);
 std::vector<Rewind> TakeRewinds(Decoder& in);
 
-// The last one up to that piece.
+// Returns the rewind that started the history to which `piece` belongs.
 std::optional<Rewind> RewindAt(std::span<const Rewind> rewinds, std::uint64_t piece);
-// 0 before the first rewind.
+// Identifies a history by its first piece. The history before any rewind is 0.
 inline std::uint64_t HistoryOf(const std::optional<Rewind>& rewind) {
   return rewind ? rewind->piece : 0;
 }
@@ -48,13 +48,14 @@ struct HistoryPoint : StatePoint {
   std::optional<Rewind> rewind{};
 };
 
-// Within a history, such a state also has the higher index. If it has not, it exposes a rewind even
-// after the loss of the manifests.
+// Within a history, the state with the later stamp also has the higher index. A later stamp with a
+// lower index therefore exposes a rewind, even after the loss of the manifests.
 inline bool IsStampedLater(const StatePoint& state, const StatePoint& other) {
   return other.era > 0 && state.era >= other.era && state.time > other.time;
 }
 
-// Which of two states, in the order of the log, is the member's newer one.
+// Whether `earlier`, which precedes `later` in the log, is nevertheless the member's newer state.
+// That is so while the member applies entries again after a crash.
 bool IsEarlierOneNewer(const HistoryPoint& earlier, const HistoryPoint& later);
 
 // The log of a new history looks idle while the abandoned one was written. Cuts that stretch out of

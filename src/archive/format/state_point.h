@@ -16,7 +16,7 @@ struct StatePoint {
   StampTime time{0};
   SequenceNumber sequence{};
   AppliedPoint applied{};  // Empty unless the database is a replica's.
-  std::uint64_t era = 0;   // Of `time`.
+  std::uint64_t era = 0;   // The era to which `time` belongs (base/stamp.h).
 
   Stamp stamp() const { return {era, time}; }
   void set_stamp(Stamp stamp) {

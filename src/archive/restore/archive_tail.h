@@ -32,11 +32,12 @@ class ArchiveTail {
   ArchiveStore& store_;
   Scheduler& scheduler_;
   std::uint64_t piece_ = 0;
-  std::deque<std::string> pieces_;  // From piece_ on.
-  std::size_t offset_ = 0;          // Of the next frame in the first; 0 before its header.
-  std::uint64_t hits_ = 0;          // Pieces downloaded since the end of the log was last seen.
-  std::uint64_t largest_ = 1;       // The size of the largest of them.
-  std::uint64_t version_ = 0;       // The format of the first.
+  std::deque<std::string> pieces_;  // The downloaded pieces, from number piece_ on.
+  // Where the next frame starts in pieces_.front(), or 0 if its header is unread.
+  std::size_t offset_ = 0;
+  std::uint64_t hits_ = 0;     // Pieces downloaded since the end of the log was last seen.
+  std::uint64_t largest_ = 1;  // The size of the largest of them.
+  std::uint64_t version_ = 0;  // The format version of pieces_.front().
   std::string frame_;
   SequenceNumber position_;  // The last sequence of frame_.
   SequenceNumber newest_;

@@ -79,13 +79,16 @@ class HistoryLister {
     for (const StateRange& era : eras) {
       const bool is_later = &era != eras.data();
       if (is_later && spans_.back().last.era == 0 && spans_.back().last.time >= era.first.time) {
+        // The first stamp after era 0 is no step of the clock, so the span continues.
         HistorySpan& unstamped = spans_.back();
         unstamped.first = unstamped.first.time <= era.first.time ? unstamped.first : era.first;
         unstamped.last = era.last;
+      } else if (is_later && spans_.back().last.era != era.first.era) {
+        spans_.push_back({era.first, era.last, cause, HistorySpan::Boundary::kClockStep});
+      } else if (is_later || base.run == HistoryOf(chain.rewind)) {
+        spans_.push_back({era.first, era.last, cause, HistorySpan::Boundary::kRewind});
       } else {
-        const bool has_stepped = is_later && spans_.back().last.era != era.first.era;
-        spans_.push_back({era.first, era.last, cause, has_stepped,
-                          is_later || base.run == HistoryOf(chain.rewind)});
+        spans_.push_back({era.first, era.last, cause});
       }
     }
     return {};

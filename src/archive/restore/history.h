@@ -3,6 +3,7 @@
 // Lists what an archive can restore.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 #include <vector>
 
@@ -15,17 +16,22 @@ namespace firn {
 
 // The part of one run that lies in one era.
 struct HistorySpan {
+  // What separates the span from the previous one.
+  enum class Boundary : std::uint8_t { kNewRun, kClockStep, kRewind };
+
   std::string_view DescribeCause() const {
-    return follows_clock_step ? "step of the clock"
-           : follows_rewind   ? "directory behind the archive"
-                              : Describe(cause);
+    switch (boundary) {
+      case Boundary::kClockStep: return "step of the clock";
+      case Boundary::kRewind: return "directory behind the archive";
+      case Boundary::kNewRun: break;
+    }
+    return Describe(cause);
   }
 
   StatePoint first;
   StatePoint last;
   RunCause cause = RunCause::kStart;
-  bool follows_clock_step = false;
-  bool follows_rewind = false;
+  Boundary boundary = Boundary::kNewRun;
 };
 
 // Oldest first. Leaves out what damage hides, and adds the damage that it meets to `damage`.

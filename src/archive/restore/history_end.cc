@@ -22,8 +22,8 @@ Result<std::optional<PieceHeader>> PopRun(ArchiveStore& store, PieceNumbers& pie
   return last;
 }
 
-// Of the run that ends with `last`, the stamp up to `stamp` and the one after it. If the run has no
-// such state, or is damaged there, the nearest known one stands in.
+// Returns the last state up to `stamp` and the state after it, in the run that ends with `last`. If
+// the run has no such state, or is damaged there, the nearest known state is used.
 Result<StateRange> RunAround(ArchiveStore& store, const PieceHeader& last, Stamp stamp) {
   FIRN_TRY_ASSIGN(const auto first, FirstIntactPiece(store, {last.run, last.number}));
   const StatePoint& start = first ? first->last : last.last;
@@ -79,7 +79,7 @@ Result<StatePoint> FindHistoryEnd(ArchiveStore& store, const ArchiveManifest& ma
 
 Result<std::vector<Rewind>> FindLostRewinds(ArchiveStore& store, const ArchiveManifest& newest,
                                             std::uint64_t log_end) {
-  std::vector<PieceHeader> runs;  // The last piece of each, newest first.
+  std::vector<PieceHeader> runs;  // The last piece of each run, newest first.
   for (PieceNumbers pieces{1, log_end};;) {
     FIRN_TRY_ASSIGN(const std::optional<PieceHeader> last, PopRun(store, pieces));
     if (!last) {

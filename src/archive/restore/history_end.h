@@ -23,7 +23,7 @@ Result<StatePoint> FindHistoryEnd(ArchiveStore& store, const ArchiveManifest& ma
 // it has continued the history. Pass an empty manifest if none is intact.
 Result<std::vector<Rewind>> FindLostRewinds(ArchiveStore& store, const ArchiveManifest& newest,
                                             std::uint64_t log_end);
-// Appends those to the rewinds of `newest`.
+// Appends the result of FindLostRewinds to the rewinds of `newest`.
 Result<void> AddLostRewinds(ArchiveStore& store, ArchiveManifest& newest, std::uint64_t log_end);
 
 }  // namespace firn

@@ -36,8 +36,8 @@ class Replay {
   const Environment environment_;
   const std::string directory_;
   StatePoint point_;
-  std::unique_ptr<VersionSet> versions_;  // Until the first record.
-  std::shared_ptr<Engine> engine_;        // From then on.
+  std::unique_ptr<VersionSet> versions_;  // Open until the first record is applied.
+  std::shared_ptr<Engine> engine_;        // Open from the first record on.
   bool retains_history_ = false;
 };
 

@@ -17,7 +17,7 @@ enum class RestoredTables : std::uint8_t {
   kCold,  // They stay in the store, so the database opens only with its archive.
 };
 
-// Like RestoreArchive. Of `setup` it uses the store and the scheduler. A replica's database needs
+// Like RestoreArchive. Uses only the store and the scheduler of `setup`. A replica's database needs
 // `environment.retention`, as at any open.
 Result<StatePoint> RestoreFromArchive(const Environment& environment, const ArchiveSetup& setup,
                                       const std::string& directory, const RestoreTarget& target,

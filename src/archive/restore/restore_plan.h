@@ -32,7 +32,8 @@ struct RestoreTarget {
   // The newest changes may be in a run that has no base. If this is set, it receives the refusal,
   // and the restore takes the end of the run before.
   std::function<void(const Error& refusal)> on_older_run{};
-  // Of the other members' rewinds. The log of one that missed a whole history only looks idle.
+  // When the other members abandoned a history. If this member missed that whole history, its own
+  // log only looks idle there.
   std::vector<StampTime> abandoned_at{};
   // Lets RestoreFromArchive wait for a running writer's next mark, if the log ends before the time.
   bool awaits_time_mark = false;
@@ -53,12 +54,12 @@ struct RestorePlan {
   }
 
   RestoreTarget target{};  // Without a moment, the restore takes the whole run.
-  std::uint64_t era = 0;   // In which the target's time is meant.
+  std::uint64_t era = 0;   // The era in which the target's time is meant.
   bool is_newest = false;
   MomentProof proof = MomentProof::kLog;
-  ArchiveManifest manifest{};  // It has the base.
+  ArchiveManifest manifest{};  // The manifest with the base to start from.
   std::uint64_t pieces_end = 0;
-  StatePoint end{};  // Of the base's run.
+  StatePoint end{};  // The last state of the base's run.
 };
 
 // Visits the records that the base lacks, up to the moment. Returns as ReadRun does.

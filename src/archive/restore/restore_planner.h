@@ -14,8 +14,8 @@ namespace firn {
 // What an archive says about a time that it cannot restore. Another member's may be able to.
 struct TimeEvidence {
   bool is_ambiguous = false;                // The clock has passed the time more than once.
-  std::optional<StatePoint> last_before{};  // The latest end of a span before it.
-  bool is_after_end = false;                // Every span ends before it.
+  std::optional<StatePoint> last_before{};  // The latest end of a span before the time.
+  bool is_after_end = false;                // Every span ends before the time.
 };
 
 // kNotFound if the moment is missing, unproved or ambiguous; the error names the nearest states.

@@ -10,6 +10,9 @@
 
 namespace firn {
 
+// A run has no end marker. Its last intact piece is its end only if the log ends there too, or the
+// next intact piece belongs to a run that starts right after it. Otherwise a lost piece may have
+// continued the run.
 Result<RunEnd> FindRunEnd(ArchiveStore& store, const ArchiveBase& base, std::uint64_t pieces_limit,
                           const std::optional<PieceHeader>& known) {
   RunEnd end{.point = base.point, .pieces_end = base.first_piece};
@@ -37,7 +40,7 @@ Result<RunEnd> FindRunEnd(ArchiveStore& store, const ArchiveBase& base, std::uin
     }
     end.damage = lost.error();
   }
-  // The base's time is reached only with all of these.
+  // A restore needs all pieces below base.pieces_end to reach the base's time.
   end.pieces_end = std::max(end.pieces_end, base.pieces_end);
   return end;
 }

@@ -21,8 +21,9 @@ namespace firn {
 struct RunEnd {
   StatePoint point;
   std::uint64_t pieces_end = 0;
-  std::optional<PieceHeader> piece{};  // The last one, if it is intact.
-  std::optional<Error> damage{};       // Of the next piece, with which the run may continue.
+  std::optional<PieceHeader> piece{};  // The run's last intact piece.
+  // Set if the next piece is damaged, so that the run may continue beyond `point`.
+  std::optional<Error> damage{};
 };
 
 // No piece from `pieces_limit` on belongs to the run.
@@ -30,7 +31,7 @@ struct RunEnd {
 Result<RunEnd> FindRunEnd(ArchiveStore& store, const ArchiveBase& base, std::uint64_t pieces_limit,
                           const std::optional<PieceHeader>& known = {});
 
-// See RunChain::Eras.
+// Like RunChain::Eras, for the states from `base` to `end`.
 Result<std::vector<StateRange>> SplitRun(ArchiveStore& store, const ArchiveBase& base,
                                          const RunEnd& end,
                                          std::span<const StampTime> abandoned_at);
@@ -42,9 +43,11 @@ class RunChain {
     std::uint64_t last_manifest = 0;
     PieceNumbers pieces{};  // They may end with runs that have no base.
     RunCause cause = RunCause::kOpen;
-    std::optional<Rewind> rewind{};         // Of its history.
-    std::optional<Rewind> last_rewind{};    // Of that of its last piece.
-    std::vector<StampTime> abandoned_at{};  // Of all rewinds before it, which it may replay.
+    std::optional<Rewind> rewind{};  // The rewind that started the chain's history.
+    // The last rewind up to the chain's last piece. It differs if a later history has no base.
+    std::optional<Rewind> last_rewind{};
+    // Where each earlier history ended. The chain may log the entries around those times again.
+    std::vector<StampTime> abandoned_at{};
   };
 
   // Oldest first, and at least one. kNotFound if the store has no base.
@@ -56,7 +59,7 @@ class RunChain {
   // The oldest and the newest intact manifest.
   const Result<ArchiveManifest>& First();
   const Result<ArchiveManifest>& Last();
-  // The end of the run of Last.
+  // The end of the chain's last run that has a base.
   const Result<RunEnd>& End();
   // From First to End: one range for each era, and one more for each gap that a rewind has left.
   // See RestoreTarget for `abandoned_at`.

@@ -29,8 +29,9 @@ struct MemberAnswer {
   Result<HistoryPoint> log_end;
   TimeEvidence evidence;
   bool is_removed = false;
-  std::optional<Rewind> rewind_before_damage{};  // The last one, if the log's end is damaged.
-  bool is_abandoned = false;                     // See IsAbandoned.
+  // The member's last rewind, if the end of its log is damaged.
+  std::optional<Rewind> rewind_before_damage{};
+  bool is_abandoned = false;  // See IsAbandoned.
 };
 
 struct ClusterAnswer {
@@ -119,7 +120,7 @@ bool IsAbandoned(const StatePoint& end, const HistoryPoint& other) {
          end.time < std::min(other.rewind->opened_at, other.time);
 }
 
-// Such a member answers only for times.
+// A member whose log ends in an abandoned history can restore only times, which are never reused.
 void RefuseIfAbandoned(MemberAnswer& member, std::span<const MemberAnswer> members,
                        const WantedMoment& wanted) {
   if (wanted.time || (!member.log_end && !member.found)) {

@@ -22,7 +22,8 @@ struct WantedMoment {
   bool is_newest() const { return !time && !revision && !etcd_revision; }
 
   std::optional<ClockTick> time{};
-  std::optional<std::uint64_t> revision{};  // Of firn.v1, or the library's sequence.
+  // A revision of firn.v1, or the library's sequence.
+  std::optional<std::uint64_t> revision{};
   std::optional<std::uint64_t> etcd_revision{};
   std::shared_ptr<Scheduler> scheduler{};  // For the downloads. If null, the search starts threads.
   // Takes a state that may be the wanted one, although the archive cannot prove it. A state that is
