@@ -75,8 +75,8 @@ struct ArchiveManifest {
   std::uint64_t database_id = 0;
   std::uint64_t horizon = 0;          // Earlier manifests, and what only they need, may be deleted.
   std::chrono::seconds retention{0};  // 0 if it is unknown.
-  // Those with a base from the horizon on, oldest first. An entry also stands for the later runs
-  // that only bulk loads have started.
+  // The first run of each chain that has a base from the horizon on, oldest first. The other runs
+  // of a chain are started by bulk loads, or by opens that keep its order (chain_order.h).
   std::vector<Run> runs{};
   std::vector<Revived> revived{};
   std::optional<ArchiveBase> base{};  // Absent until the first base is uploaded.

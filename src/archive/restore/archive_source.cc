@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/restore/archive_source.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -89,6 +90,15 @@ class ArchiveSource final : public FollowSource {
         if (run.origin < base.manifest || first.last.sequence < tail_.newest()) {
           return Replaced();
         }
+      }
+    }
+    // An unlisted run keeps all writes of the log, but the reader may have seen a piece that is
+    // lost.
+    if (newest.base->run > std::max(base.run, newest.runs.back().id)) {
+      const Result<PieceHeader> first = ReadPieceHeader(*store_, newest.base->run);
+      FIRN_TRY(first || HasDamage(first) ? Result<void>() : first.error());
+      if (first && first->last.sequence < tail_.newest()) {
+        return Replaced();
       }
     }
     for (const ArchivedFile& file : newest.base->files) {

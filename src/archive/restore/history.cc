@@ -48,10 +48,13 @@ class HistoryLister {
       ArchiveManifest last = first;
       FIRN_TRY_ASSIGN(ArchiveManifest next, SkipRun(last, chain.Last()->number));
       FIRN_TRY_ASSIGN(const RunEnd end, FindRunEnd(store_, *last.base, next.base->run));
-      FIRN_TRY(NoteDamage(AddSpans(*first.base, end, bounds)));
+      FIRN_TRY(NoteDamage(AddSpans(first, end, bounds)));
+      if (next.number != last.number + 1) {
+        FIRN_TRY(NoteDamage(ReadManifestWithBase(store_, last.number + 1)));
+      }
       first = std::move(next);
     }
-    return AddSpans(*first.base, *chain.End(), bounds);
+    return AddSpans(first, *chain.End(), bounds);
   }
 
   // Moves `manifest` to the last of its run, and returns the next. Frequent loads make short runs.
@@ -69,13 +72,28 @@ class HistoryLister {
     }
   }
 
-  Result<void> AddSpans(const ArchiveBase& base, const RunEnd& end, const RunChain::Bounds& chain) {
+  // No cause is stored for an unlisted run, but its first manifest shows who started it.
+  RunCause CauseOfRun(const ArchiveManifest& first, const RunChain::Bounds& chain) const {
+    const std::uint64_t run = first.base->run;
+    if (run == chain.pieces.begin) {
+      return chain.cause;
+    }
+    if (first.epoch < run) {
+      return RunCause::kBulkLoad;
+    }
+    const bool has_start_expired = first.epoch > run && spans_.empty();
+    return has_start_expired ? RunCause::kStart : RunCause::kOpen;
+  }
+
+  Result<void> AddSpans(const ArchiveManifest& first, const RunEnd& end,
+                        const RunChain::Bounds& chain) {
+    const ArchiveBase& base = *first.base;
     if (end.damage) {
       damage_.push_back(*end.damage);
     }
     FIRN_TRY_ASSIGN(const std::vector<StateRange> eras,
                     SplitRun(store_, base, end, chain.abandoned_at));
-    const RunCause cause = base.run == chain.pieces.begin ? chain.cause : RunCause::kBulkLoad;
+    const RunCause cause = CauseOfRun(first, chain);
     for (const StateRange& era : eras) {
       const bool is_later = &era != eras.data();
       if (is_later && spans_.back().last.era == 0 && spans_.back().last.time >= era.first.time) {

@@ -48,6 +48,8 @@ class TimePlanner {
   const ClockTick& tick() const { return *search_.target.moment.time; }
   Result<void> CollectPassages();
   Result<void> AddPassages(RunChain& chain);
+  Result<void> AddEra(RunChain& chain, const StateRange& era);
+  Result<bool> IsBetweenOpens(RunChain& chain, std::uint64_t era);
   void AddTail(RunChain& chain, const StateRange& last_era);
   void DropRepeatedPassages();
   Result<RestorePlan> PlanPassage(const Passage& passage);
@@ -121,10 +123,40 @@ Result<void> TimePlanner::AddPassages(RunChain& chain) {
         search_.before = era->last;
       }
     } else {
-      passages_.push_back({.chain = &chain, .states = *era, .later_eras = era_starts_.size()});
+      FIRN_TRY(AddEra(chain, *era));
     }
   }
   return {};
+}
+
+// The wanted time lies within this era. If it falls between two opens, the rule of AddTail applies.
+// That takes a bisection to find out, and matters only if there is a later passage.
+Result<void> TimePlanner::AddEra(RunChain& chain, const StateRange& era) {
+  const Result<bool> is_gap =
+      passages_.empty() ? Result<bool>(false) : IsBetweenOpens(chain, era.first.era);
+  if (!HasDamage(is_gap)) {
+    FIRN_TRY(is_gap);
+  }
+  const bool is_logged = !is_gap || !*is_gap;
+  if (is_logged || std::ranges::none_of(passages_, &Passage::is_logged)) {
+    passages_.push_back(
+        {.chain = &chain, .states = era, .is_logged = is_logged, .later_eras = era_starts_.size()});
+  }
+  return {};
+}
+
+Result<bool> TimePlanner::IsBetweenOpens(RunChain& chain, std::uint64_t era) {
+  if (chain.First()->base->run == chain.Last()->base->run) {
+    return false;
+  }
+  RestorePlan plan{.target = search_.target, .era = era};
+  FIRN_TRY_ASSIGN(const RunEnd end, search_.FindBase(chain, plan));
+  if (end.damage || Stamp{era, tick().first} <= end.point.stamp()) {
+    return false;
+  }
+  FIRN_TRY_ASSIGN(const ArchiveManifest next,
+                  ReadManifestWithBase(search_.store, plan.manifest.number + 1));
+  return next.epoch == next.base->run;
 }
 
 // The wanted time lies after this chain, and before the next if there is one. At the very end of

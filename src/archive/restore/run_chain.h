@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A chain is a run that the manifest lists, and the runs that bulk loads have started after it.
+// A chain is a run that the manifest lists, and the unlisted runs after it (chain_order.h).
 // Within a chain, stamps and sequences never decrease, so a bisection finds any moment. Between
 // chains, both may start over. Reads each of its ends once, when asked. Not thread-safe.
 #pragma once

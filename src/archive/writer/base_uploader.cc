@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/format/chain_order.h"
 #include "archive/format/frames.h"
 #include "base/check.h"
 #include "base/mutex.h"
@@ -194,7 +195,8 @@ ArchiveManifest BaseUploader::NextManifest(const RunPlace& place) const {
   next.base->run = place.run;
   next.base->first_piece = place.first_piece;
   next.base->pieces_end = place.pieces_end;
-  if (!manifest_.base || manifest_.base->run != place.run) {
+  const bool starts_run = !manifest_.base || manifest_.base->run != place.run;
+  if (starts_run && !OpenExtendsChain(uses_.store, manifest_, *next.base, own_manifest_)) {
     AddRun(next,
            {.id = place.run,
             .first_manifest = next.number,
