@@ -200,8 +200,15 @@ Result<std::optional<ArchiveManifest>> ReadNewestManifest(ArchiveStore& store) {
   if (number == 0) {
     return std::optional<ArchiveManifest>();
   }
-  FIRN_TRY_ASSIGN(ArchiveManifest manifest, ReadManifest(store, number));
-  return std::optional(std::move(manifest));
+  Result<ArchiveManifest> manifest = ReadManifest(store, number);
+  if (HasDamage(manifest)) {  // It may have expired since the listing (I-A30).
+    FIRN_TRY_ASSIGN(const std::uint64_t later, FindNewestManifest(store));
+    if (later > number) {
+      manifest = ReadManifest(store, later);
+    }
+  }
+  FIRN_TRY(manifest);
+  return std::optional(*std::move(manifest));
 }
 
 Result<ArchiveManifest> ReadManifestWithBase(ArchiveStore& store, std::uint64_t number) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "archive/format/log_search.h"
+#include "archive/restore/expiry_race.h"
 #include "base/check.h"
 
 namespace firn {
@@ -15,8 +16,7 @@ class HistoryLister {
  public:
   HistoryLister(ArchiveStore& store, std::vector<Error>& damage) : store_(store), damage_(damage) {}
 
-  Result<std::vector<HistorySpan>> Run() && {
-    FIRN_TRY_ASSIGN(std::vector<RunChain> chains, RunChain::ReadAll(store_));
+  Result<std::vector<HistorySpan>> Run(std::vector<RunChain> chains) && {
     for (RunChain& chain : chains) {
       FIRN_TRY(NoteDamage(AddChain(chain)));
       chain.Release();
@@ -120,8 +120,21 @@ class HistoryLister {
 }  // namespace
 
 Result<std::vector<HistorySpan>> ReadHistory(ArchiveStore& store, std::vector<Error>* damage) {
-  std::vector<Error> unreported;
-  return HistoryLister(store, damage != nullptr ? *damage : unreported).Run();
+  while (true) {
+    FIRN_TRY_ASSIGN(std::vector<RunChain> chains, RunChain::ReadAll(store));
+    const std::uint64_t oldest = chains.front().bounds().first_manifest;
+    std::vector<Error> found;
+    Result<std::vector<HistorySpan>> spans = HistoryLister(store, found).Run(std::move(chains));
+    FIRN_TRY_ASSIGN(const bool is_outdated,
+                    found.empty() ? Result<bool>(false) : HasManifestExpired(store, oldest));
+    if (is_outdated) {
+      continue;
+    }
+    if (damage != nullptr) {
+      damage->insert(damage->end(), found.begin(), found.end());
+    }
+    return spans;
+  }
 }
 
 }  // namespace firn

@@ -9,6 +9,7 @@
 #include "archive/cold/archived_tables.h"
 #include "archive/format/encryption_mark.h"
 #include "archive/format/local_record.h"
+#include "archive/restore/expiry_race.h"
 #include "archive/restore/replay.h"
 #include "archive/restore/restore_directory.h"
 #include "archive/restore/restore_planner.h"
@@ -126,8 +127,11 @@ Result<StatePoint> RestorePlanned(const Environment& environment, const ArchiveS
   const auto store = std::make_shared<ArchiveStore>(setup.options.store);
   RestoreDirectory restored(*environment.files, environment.files->CanonicalPath(directory));
   FIRN_TRY(restored.Prepare());
-  FIRN_TRY_ASSIGN(StatePoint point,
-                  Build({environment, complete, store, plan, tables}, restored.staging()));
+  Result<StatePoint> point =
+      Build({environment, complete, store, plan, tables}, restored.staging());
+  if (!point) {
+    return ExplainIfExpired(*store, plan, point.error());
+  }
   if (Encrypts(*setup.options.store)) {
     FIRN_TRY(WriteEncryptionMark(*environment.files, restored.staging()));
   }

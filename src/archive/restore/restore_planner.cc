@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "archive/restore/chain_search.h"
+#include "archive/restore/expiry_race.h"
 #include "base/check.h"
 
 namespace firn {
@@ -37,8 +38,18 @@ Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target
   if (target.moment.time && target.moment.sequence) {
     return Error{ErrorCode::kInvalidArgument, "a moment has a time or a sequence, not both"};
   }
-  FIRN_TRY_ASSIGN(std::vector<RunChain> chains, RunChain::ReadAll(store));
-  return PlanMoment({store, target, std::move(chains)}, evidence);
+  while (true) {
+    FIRN_TRY_ASSIGN(std::vector<RunChain> chains, RunChain::ReadAll(store));
+    const std::uint64_t oldest = chains.front().bounds().first_manifest;
+    Result<RestorePlan> plan = PlanMoment({store, target, std::move(chains)}, evidence);
+    if (!HasDamage(plan)) {
+      return plan;
+    }
+    FIRN_TRY_ASSIGN(const bool is_outdated, HasManifestExpired(store, oldest));
+    if (!is_outdated) {
+      return plan;
+    }
+  }
 }
 
 }  // namespace firn

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "archive/format/log_search.h"
+#include "archive/restore/expiry_race.h"
 #include "archive/restore/history_end.h"
 #include "archive/restore/log_reader.h"
 #include "archive/restore/restore_planner.h"
@@ -101,6 +102,20 @@ Result<void> CheckWasRunning(ArchiveStore& store, const FoundMoment& found) {
                  ", and the writes that it missed have no time: use --revision");
 }
 
+// Moves found.point from the base to the wanted time or revision.
+Result<void> ReadToMoment(ArchiveStore& store, const WantedMoment& wanted, FoundMoment& found) {
+  const std::shared_ptr<Scheduler> scheduler =
+      wanted.scheduler != nullptr ? wanted.scheduler : MakeThreadScheduler(kTransferThreads);
+  if (!wanted.time) {
+    return ReadToRevision(store, *scheduler, wanted, found);
+  }
+  FIRN_TRY(ReadPlannedLog(store, *scheduler, found.plan, [&found](const ArchivedRecord& record) {
+    found.point = record.point();
+    return true;
+  }));
+  return CheckWasRunning(store, found);
+}
+
 struct SurveyedLog {
   ArchiveManifest newest;  // The newest intact one, or empty. It also has the lost rewinds.
   std::uint64_t end = 0;
@@ -183,18 +198,10 @@ Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment
   }
   FIRN_TRY_ASSIGN(found.plan, std::move(plan));
   found.point = found.plan.manifest.base->point;
-  const std::shared_ptr<Scheduler> scheduler =
-      wanted.scheduler != nullptr ? wanted.scheduler : MakeThreadScheduler(kTransferThreads);
   if (wanted.is_newest()) {
     found.point = found.plan.end;
-  } else if (wanted.time) {
-    FIRN_TRY(ReadPlannedLog(store, *scheduler, found.plan, [&found](const ArchivedRecord& record) {
-      found.point = record.point();
-      return true;
-    }));
-    FIRN_TRY(CheckWasRunning(store, found));
-  } else {
-    FIRN_TRY(ReadToRevision(store, *scheduler, wanted, found));
+  } else if (const Result<void> read = ReadToMoment(store, wanted, found); !read) {
+    return ExplainIfExpired(store, found.plan, read.error());
   }
   if (archive.member && HasNewerFormat(found.point)) {
     return found.plan.target.CannotRestore(store, kNeedsUpgrade);
