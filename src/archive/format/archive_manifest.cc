@@ -54,10 +54,8 @@ Result<ArchiveManifest> ReadManifest(ArchiveStore& store, std::uint64_t number) 
   return manifest;
 }
 
-// Returns 0 for any other name.
 std::uint64_t ManifestNumberOf(std::string_view name) {
-  const std::uint64_t inverse = NumberAfter(kManifestPrefix, name);
-  return inverse == 0 || inverse > kManifestNumberMax ? 0 : kManifestNumberMax - inverse;
+  return kManifestNumberMax - NumberAfter(kManifestPrefix, name);
 }
 
 // Searches in either direction. Without success, returns the error of `from`.
@@ -174,9 +172,7 @@ Result<ArchiveManifest> DecodeArchiveManifest(std::string_view bytes) {
 }
 
 Result<std::uint64_t> FindNewestManifest(ArchiveStore& store) {
-  // Skips names that sort before any number, such as the markers of folders.
-  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> first,
-                  store.List(kManifestPrefix, std::string(kManifestPrefix) + "0", 1));
+  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> first, store.List(kManifestPrefix, {}, 1));
   return first.empty() ? 0 : ManifestNumberOf(first[0].name);
 }
 

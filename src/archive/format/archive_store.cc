@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "archive/format/own_objects.h"
 #include "archive/stores/archive_marks.h"
 #include "archive/stores/objects.h"
 #include "base/check.h"
@@ -76,9 +77,12 @@ Result<std::optional<std::string>> ArchiveStore::GetIfPresent(std::string_view n
 
 Result<std::vector<ObjectInfo>> ArchiveStore::List(std::string_view prefix, std::string_view after,
                                                    std::size_t limit) {
-  ++write_requests_;
   const RemoteWait waiting;
-  Result<std::vector<ObjectInfo>> objects = store_->List(prefix, after, limit);
+  Result<std::vector<ObjectInfo>> objects =
+      ListOwnObjects(prefix, after, limit, [&](std::string_view position, std::size_t count) {
+        ++write_requests_;
+        return store_->List(prefix, position, count);
+      });
   if (!objects) {
     return StoreError(std::move(objects).error());
   }

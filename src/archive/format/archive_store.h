@@ -32,6 +32,7 @@ class ArchiveStore {
   // Like Get, and kCorruption unless the object has the whole range.
   Result<std::string> GetExactly(std::string_view name, std::uint64_t offset, std::uint64_t length);
   Result<std::optional<std::string>> GetIfPresent(std::string_view name);
+  // Skips the objects of other programs (own_objects.h).
   Result<std::vector<ObjectInfo>> List(std::string_view prefix, std::string_view after = {},
                                        std::size_t limit = SIZE_MAX);
   // Keeps an existing object, so the name must determine the content.

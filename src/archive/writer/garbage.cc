@@ -30,8 +30,7 @@ Result<void> DeleteUnused(ArchiveStore& store, Scheduler& scheduler, const Colle
     has_more = page.size() == kPageObjects && page.back().name < range.end;
     range.after = has_more ? page.back().name : "";
     std::erase_if(page, [&](const ObjectInfo& object) {
-      return object.name >= range.end || NumberAfter(range.prefix, object.name) == 0 ||
-             std::ranges::binary_search(collection.in_use, object.name);
+      return object.name >= range.end || std::ranges::binary_search(collection.in_use, object.name);
     });
     FIRN_TRY(ForEachInParallel(scheduler, kTransferLane.work, page.size(),
                                [&](std::size_t index) -> Result<void> {

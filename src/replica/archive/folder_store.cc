@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/archive/folder_store.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -49,18 +50,25 @@ std::shared_ptr<ObjectStore> OpenFolder(std::shared_ptr<ObjectStore> store,
 }
 
 Result<std::vector<std::string>> ListFolders(ObjectStore& store, std::size_t limit) {
+  constexpr std::size_t kPageObjectsMax = 1000;
   std::vector<std::string> folders;
   std::string after;
-  for (std::size_t requests = 0; requests < limit; ++requests) {
-    FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> next, store.List("", after, 1));
-    if (next.empty()) {
+  for (std::size_t requests = 0, count = 1; requests < limit; ++requests) {
+    FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> page, store.List("", after, count));
+    if (page.empty()) {
       break;
     }
-    after = next.front().name;
-    if (const std::size_t slash = after.find('/'); slash != std::string::npos) {
-      folders.push_back(after.substr(0, slash));
-      after = folders.back() + "/~";  // It sorts after every character of a name.
+    for (const ObjectInfo& object : page) {
+      after = object.name;
+      if (const std::size_t slash = after.find('/'); slash != std::string::npos) {
+        if (folders.empty() || folders.back() != after.substr(0, slash)) {
+          folders.push_back(after.substr(0, slash));
+        }
+        after = std::max(after, folders.back() + "/~");  // Only foreign names sort after that.
+      }
     }
+    // Pages grow among objects that cannot be skipped, such as backups beside the folders.
+    count = after == page.back().name ? std::min(2 * count, kPageObjectsMax) : 1;
   }
   return folders;
 }

@@ -16,7 +16,7 @@ namespace firn {
 std::shared_ptr<ObjectStore> OpenFolder(std::shared_ptr<ObjectStore> store,
                                         const std::string& name);
 
-// Returns the folders among the first `limit` top-level names, with one request for each name.
+// Returns the top-level folders that `limit` requests find. A folder takes about one request.
 Result<std::vector<std::string>> ListFolders(ObjectStore& store, std::size_t limit);
 
 }  // namespace firn
