@@ -113,7 +113,10 @@ Result<void> RotateSource(const std::string& source, const std::string& from,
   }
   const Result<std::string> start = place->store->Get(place->name, 0, kStreamHeadBytes + 1);
   if (!start) {
-    return start.error().code == ErrorCode::kIo ? start.error() : archives.error();
+    // A failure of either request says more than the absence that the other has found.
+    const bool has_only_get_failed =
+        archives.error().code == ErrorCode::kNotFound && start.error().code != ErrorCode::kNotFound;
+    return has_only_get_failed ? start.error() : archives.error();
   }
   return RotateStoredBackup(*place, *start, rotation);
 }

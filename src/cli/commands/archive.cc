@@ -93,9 +93,11 @@ Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
     Result<ArchiveReport> report = VerifyArchive(archive.store);
     const bool has_no_base = !report && report.error().code == ErrorCode::kNotFound;
     if (has_no_base && archives.size() > 1) {
-      if (const auto end = ReadLogEnd(archive); !end && end.error().code == ErrorCode::kNotFound) {
+      const Result<HistoryPoint> end = ReadLogEnd(archive);
+      if (!end && end.error().code == ErrorCode::kNotFound) {
         continue;  // The member has only checked the store.
       }
+      FIRN_TRY(end || HasDamage(end) ? Result<void>() : end.error());
     }
     if (has_no_base || HasDamage(report)) {
       report = ArchiveReport{.damage = {report.error()}};

@@ -71,6 +71,33 @@ Result<bool> IsOfLibrary(const FoundArchive& archive) {
   return newest.base->point.applied.state.empty();
 }
 
+// Whether to read `source` as a backup, after the search for an archive has failed with `error`.
+// Only kNotFound proves that there is no archive. But credentials may allow reading a backup and
+// deny listings, so another failure is reported only if there is no backup either.
+bool MayBeBackup(const std::string& source, const Error& error) {
+  const bool is_url = IsStoreUrl(source);
+  if (error.code == ErrorCode::kUnavailable || (is_url && SplitStoreUrl(source).name.empty())) {
+    return false;
+  }
+  if (error.code == ErrorCode::kNotFound) {
+    return true;
+  }
+  std::string path = source;
+  if (is_url) {
+    const Result<BackupPlace> place = OpenBackupPlace(source);
+    if (!place) {
+      return false;
+    }
+    const Result<std::string> start = place->store->Get(place->name, 0, 1);
+    if (start || start.error().code != ErrorCode::kNotFound) {
+      return true;
+    }
+    path = place->Url();
+  }
+  const PathKind kind = RecognizePath(path).value_or(PathKind::kMissing);
+  return kind == PathKind::kBackupFolder || kind == PathKind::kDatabase;
+}
+
 }  // namespace
 
 Result<int> ArchiveRestoreFlags::RestoreMoment(const std::vector<FoundArchive>& archives,
@@ -119,8 +146,7 @@ Result<std::optional<int>> ArchiveRestoreFlags::RestoreIfArchive(
   }
   // A backup at a file URL is no directory, and so no store.
   const Result<std::vector<FoundArchive>> archives = FindArchives(source, moment_.from(), key);
-  if (!archives && !needs_archive && archives.error().code != ErrorCode::kUnavailable &&
-      (!is_url || !SplitStoreUrl(source).name.empty())) {
+  if (!archives && !needs_archive && MayBeBackup(source, archives.error())) {
     return ExitCode();
   }
   FIRN_TRY(archives);

@@ -192,7 +192,11 @@ Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment
   target.abandoned_at = std::move(abandoned_at);
   Result<RestorePlan> plan = PlanRestore(store, target, &evidence);
   if (!plan && wanted.etcd_revision) {  // A state of a newer format hides its etcd revision.
-    if (const Result<HistoryPoint> end = ReadLogEnd(archive); end && HasNewerFormat(*end)) {
+    const Result<HistoryPoint> end = ReadLogEnd(archive);
+    if (!end && !HasDamage(end) && end.error().code != ErrorCode::kNotFound) {
+      return end.error();
+    }
+    if (end && HasNewerFormat(*end)) {
       return target.CannotRestore(store, kNeedsUpgrade);
     }
   }
