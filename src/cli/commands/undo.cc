@@ -126,6 +126,7 @@ Result<std::vector<FoundArchive>> FindClusterArchives(const UndoCluster& cluster
                                                       const encryption::OptionalKey& key) {
   Error error{ErrorCode::kInvalidArgument,
               "no member that responds has an archive: pass --archive URL, or restore a backup"};
+  std::optional<Error> unreadable;
   std::vector<FoundArchive> own;
   for (const std::string& url : cluster.archive_urls) {
     const Result<std::vector<FoundArchive>> found = FindArchives(url, from, key);
@@ -135,6 +136,9 @@ Result<std::vector<FoundArchive>> FindClusterArchives(const UndoCluster& cluster
     }
     if (!found) {
       error = found.error();
+      if (error.code != ErrorCode::kNotFound) {
+        unreadable = error;
+      }
       continue;
     }
     error = {ErrorCode::kInvalidArgument,
@@ -147,7 +151,7 @@ Result<std::vector<FoundArchive>> FindClusterArchives(const UndoCluster& cluster
     }
   }
   if (own.empty()) {
-    return error;
+    return unreadable.value_or(error);
   }
   return own;
 }
