@@ -207,11 +207,14 @@ void BaseLane::RunCollection() {
       return;
     }
   }
-  const Result<bool> is_done = collector_.Run({.committed = bases_->manifest(),
-                                               .horizon_max = bases_->own_manifest(),
-                                               .confirmed_now = state_.engine.confirmed_now(),
-                                               .in_use = bases_->ObjectsInUse(),
-                                               .proceed = [this] { return state_.Proceed(); }});
+  const Result<bool> is_done =
+      collector_.Run({.committed = bases_->manifest(),
+                      .horizon_max = bases_->own_manifest(),
+                      .confirmed_now = state_.engine.confirmed_now(),
+                      .in_use = bases_->ObjectsInUse(),
+                      .proceed = [this] { return state_.Proceed(); },
+                      // The engine reports why it cannot flush.
+                      .flush_soon = [this] { static_cast<void>(state_.FlushSoon()); }});
   if (!is_done) {
     state_.EndStep(
         ArchiveDuty::kRetention,

@@ -60,6 +60,7 @@ Result<bool> GarbageCollector::Run(Collection collection) {
     if (collection.committed.retention < kNeverExpires) {
       FIRN_TRY(store_.Delete(PieceObject(0)));  // Finds a policy against deletes before it matters.
     }
+    FIRN_TRY(FlushOldWrites(collection));
     FIRN_TRY_ASSIGN(wanted_horizon_, FindHorizon(collection));
     has_horizon_ = true;
   }
@@ -70,6 +71,26 @@ Result<bool> GarbageCollector::Run(Collection collection) {
   has_horizon_ = false;
   collected_at_ = clock_.Now();
   return true;
+}
+
+// Every base needs the log from its oldest unflushed write on, so that log never expires, and
+// neither do the deleted values in it. ArchivePace::pieces_per_flush bounds this to five hours for
+// a writer that logs once a minute. One that uploads rarely, or seldom runs, needs a bound in time.
+Result<void> GarbageCollector::FlushOldWrites(const Collection& collection) {
+  constexpr std::chrono::hours kUnflushedAgeMax{6};
+  const ArchiveBase& base = *collection.committed.base;
+  if (base.first_piece == base.pieces_end) {
+    return {};
+  }
+  const Result<PieceHeader> oldest = ReadPieceHeader(store_, base.first_piece);
+  if (HasDamage(oldest)) {
+    return {};  // The proof reports and repairs that.
+  }
+  FIRN_TRY(oldest);
+  if (std::chrono::abs(clock_.ExactUnixNow() - oldest->last.time) >= kUnflushedAgeMax) {
+    collection.flush_soon();
+  }
+  return {};
 }
 
 // Follows a forward step of the wall clock only once all earlier history has expired anyway.
@@ -83,7 +104,8 @@ UnixTime GarbageCollector::SteadyNow(std::chrono::milliseconds kept_for) {
   return std::chrono::floor<UnixTime>(now + lowest_offset_);
 }
 
-// The last base that was written before the retention began.
+// Returns the last manifest whose base was written before the retention began. The oldest moment of
+// the retention is restored from that base.
 Result<std::uint64_t> GarbageCollector::FindHorizon(const Collection& collection) {
   const ArchiveManifest& newest = collection.committed;
   if (setup_.retention_choice == RetentionChoice::kNone && newest.retention.count() == 0) {

@@ -24,6 +24,7 @@ struct Collection {
   UnixTime confirmed_now{0};
   std::vector<std::string> in_use{};        // Objects that old iterators or the next base may need.
   std::function<Result<void>()> proceed{};  // An error ends the collection.
+  std::function<void()> flush_soon{};
 };
 
 // Not thread-safe.
@@ -45,6 +46,7 @@ class GarbageCollector {
  private:
   UnixTime SteadyNow(std::chrono::milliseconds kept_for);
   Result<std::uint64_t> FindHorizon(const Collection& collection);
+  Result<void> FlushOldWrites(const Collection& collection);
   Result<void> DeleteExpired(Collection collection);
 
   const ArchiveSetup& setup_;
@@ -54,7 +56,7 @@ class GarbageCollector {
   bool has_horizon_ = false;  // For the collection in progress.
   std::optional<std::chrono::nanoseconds> collected_at_;
   std::chrono::nanoseconds offset_seen_at_;
-  std::chrono::nanoseconds lowest_offset_;  // Of the wall clock from the monotonic one.
+  std::chrono::nanoseconds lowest_offset_;  // The wall clock minus the monotonic one.
 };
 
 }  // namespace firn
