@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Restores the archives of real nodes, which are killed, cloned, left behind and cut off from their
 store. Each restore must equal what clients saw."""
+import http.server
 import json
 import os
 import shutil
 import subprocess
+import threading
 import urllib.request
 
 import pytest
@@ -320,6 +322,26 @@ def test_bad_settings_fail_the_start_and_show_no_secret(tmp_path):
         said = done.stdout + done.stderr
         assert text in said and "hunter2" not in said
         assert not (tmp_path / "data").exists()
+
+
+def test_a_denied_listing_does_not_pass_for_an_absent_archive(tmp_path):
+    class Bucket(http.server.BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            status, code = (403, "AccessDenied") if "list-type" in self.path else (404, "NoSuchKey")
+            self.send_response(status)
+            self.end_headers()
+            self.wfile.write(f"<Error><Code>{code}</Code></Error>".encode())
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Bucket) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        try:
+            done = run("restore", f"s3://bucket/a?endpoint=http://127.0.0.1:{server.server_port}",
+                       "--data", tmp_path / "data", exit_code=1, no_proxy="*",
+                       AWS_ACCESS_KEY_ID="id", AWS_SECRET_ACCESS_KEY="secret",
+                       AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
+        finally:
+            server.shutdown()
+    assert "AccessDenied" in done.stderr
 
 
 def test_a_backup_goes_to_a_url_in_pieces(tmp_path):

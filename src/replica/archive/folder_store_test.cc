@@ -25,6 +25,16 @@ TEST(FolderStore, SeesOnlyItsOwnObjects) {
   EXPECT_EQ(NamesOf(store->Objects()), (Names{"a-1/log/2", "a-10/log/1"}));
 }
 
+TEST(FolderStore, FindsFoldersBehindManyOtherObjects) {
+  const auto store = std::make_shared<FaultyObjectStore>();
+  for (int number = 0; number < 100; ++number) {
+    PutBytes(*store, "2026-" + std::to_string(number) + ".firn", "").value();
+    PutBytes(*store, "a-1/" + std::to_string(number), "").value();
+  }
+  PutBytes(*store, "a-2/0", "").value();
+  EXPECT_EQ(ListFolders(*store, 10).value(), (Names{"a-1", "a-2"}));
+}
+
 TEST(FolderStore, ListsFoldersWithoutListingTheirObjects) {
   const auto store = std::make_shared<FaultyObjectStore>();
   for (int number = 0; number < 100; ++number) {
