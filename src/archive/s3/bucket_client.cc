@@ -56,7 +56,8 @@ std::string_view AdviceFor(long status, std::string_view code, std::string_view 
   if (status >= 300 && status < 400) {
     return "; redirects are not followed: check the endpoint and the region";
   }
-  if (message.find("x-amz-checksum") != message.npos) {
+  if (message.find("x-amz-checksum") != message.npos ||
+      message.find("x-amz-sdk-checksum") != message.npos) {
     return "; for a server without checksums, set AWS_REQUEST_CHECKSUM_CALCULATION=when_required";
   }
   return code.empty() && status < 500 ? "; check that the endpoint is an S3 server" : "";

@@ -49,6 +49,7 @@ TEST_F(Bucket, MakesOneRequestForEachCallOverOneConnection) {
   ASSERT_EQ(requests.size(), 4);
   EXPECT_EQ(requests[0].target, "/bucket/p/a");
   EXPECT_EQ(requests[0].Header("x-amz-checksum-crc32c"), "4waSgw==");
+  EXPECT_EQ(requests[0].Header("x-amz-sdk-checksum-algorithm"), "CRC32C");
   EXPECT_EQ(requests[0].Header("expect"), "") << "it costs a round trip";
   EXPECT_EQ(requests[1].Header("range"), "bytes=2-4");
   EXPECT_EQ(requests[2].target,

@@ -10,8 +10,8 @@
 namespace firn::s3 {
 
 // Runs `command` in /bin/sh and returns its standard output, of at most 64 KiB. Fails with kIo if
-// it fails, and kills it after `timeout`. Its error output is discarded, and errors do not quote
-// the command, because both may hold secrets.
+// it fails, and kills it after `timeout`. The error of a failed command ends with the last line of
+// its error output, without the parts that look like secrets. Errors never quote the command.
 Result<std::string> CommandOutput(const std::string& command, const Environment& environment,
                                   std::chrono::milliseconds timeout);
 

@@ -34,7 +34,7 @@ class CredentialCache {
   bool is_renewing_ FIRN_GUARDED_BY(mutex_) = false;
   Result<Credentials> current_ FIRN_GUARDED_BY(mutex_) = Error{ErrorCode::kIo};
   std::optional<std::chrono::nanoseconds> asked_at_ FIRN_GUARDED_BY(mutex_);
-  std::chrono::nanoseconds renew_after_ FIRN_GUARDED_BY(mutex_){};  // From `asked_at_`.
+  std::chrono::nanoseconds renew_after_ FIRN_GUARDED_BY(mutex_){};  // Counts from `asked_at_`.
 };
 
 }  // namespace firn::s3

@@ -152,7 +152,9 @@ Result<CredentialSource> ProfileSource(const Profile& profile, const Settings& s
   const Credentials keys{profile.Key("aws_access_key_id"), profile.Key("aws_secret_access_key"),
                          profile.Key("aws_session_token")};
   const std::string command = profile.Key("credential_process");
-  // The keys beside a role are those of another identity.
+  // The keys beside a role are those of another identity. Keys or a process beside SSO settings
+  // are used, although the AWS command line prefers SSO: login tools put them there for programs
+  // that, like Firn, do not implement SSO.
   const bool uses_sso = !(profile.Key("sso_session") + profile.Key("sso_start_url")).empty();
   if (!profile.Key("role_arn").empty() || (uses_sso && command.empty() && keys == Credentials())) {
     return Error{ErrorCode::kInvalidArgument,

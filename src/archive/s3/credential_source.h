@@ -36,7 +36,7 @@ Result<CredentialSource> FindCredentialSource(const Settings& settings, HttpClie
 // on loopback or one of their agents' addresses.
 Result<std::string> ContainerCredentialsUrl(const Profile& profile);
 
-// The answers of that URL, of a credential_process, and to AssumeRoleWithWebIdentity.
+// These parse the answers of that URL, of a credential_process, and to AssumeRoleWithWebIdentity.
 Result<Credentials> ParseContainerCredentials(std::string_view json);
 Result<Credentials> ParseProcessCredentials(std::string_view json);
 Result<Credentials> ParseStsCredentials(std::string_view xml);

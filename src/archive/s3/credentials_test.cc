@@ -69,6 +69,21 @@ TEST_F(BucketCredentials, AreNotTakenFromAProfileThatAssumesARole) {
   EXPECT_TRUE(FailsWith(TryOpen(), kInvalidArgument, "aws configure export-credentials"));
 }
 
+TEST_F(BucketCredentials, OfAProcessRankBetweenTheKeysOfTheTwoFiles) {
+  SetProcessOutput("PROCESS");
+  std::ofstream(home_ / ".aws/config", std::ios::app) << Keys("CONFIG");
+  EXPECT_EQ(KeyOf(*Open()), "PROCESS");
+  Write(".aws/credentials", "[default]\n" + Keys("FILE"));
+  EXPECT_EQ(KeyOf(*Open()), "FILE");
+}
+
+TEST_F(BucketCredentials, ThatALoginToolAddsToAnSsoProfileAreUsed) {
+  Write(".aws/config", "[default]\nsso_session = s\nsso_role_name = r\n");
+  EXPECT_TRUE(FailsWith(TryOpen(), kInvalidArgument, "uses SSO"));
+  Write(".aws/credentials", "[default]\n" + Keys("FILE"));
+  EXPECT_EQ(KeyOf(*Open()), "FILE");
+}
+
 TEST_F(BucketCredentials, AreReadAgainWhenTheServerRefusesThem) {
   Write(".aws/credentials", "[default]\n" + Keys("KEY"));
   const auto store = Open();
@@ -228,6 +243,17 @@ TEST(CommandOutput, EndsACommandThatHangsOrNeverStopsPrinting) {
   EXPECT_EQ(CommandOutput("echo $A", {{"A", "b"}}, 1min).value(), "b\n");
   EXPECT_TRUE(FailsWith(CommandOutput("kill -STOP $$", {}, 20ms), kIo, "timed out"));
   EXPECT_TRUE(FailsWith(CommandOutput("/usr/bin/yes", {}, 1min), kIo, "more than 64 KiB"));
+}
+
+TEST(CommandOutput, GivesTheReasonOfAFailureWithoutSecrets) {
+  const auto failure = [](const std::string& command) {
+    return CommandOutput("(" + command + ") >&2; exit 3", {}, 1min).error().context;
+  };
+  EXPECT_EQ(failure("true"), "exited with status 3");
+  EXPECT_EQ(failure("printf '%200000s\\n' noise; echo log in again; echo"),
+            "exited with status 3: log in again");
+  EXPECT_EQ(failure("echo id=HIDDEN0123456789 has expired, SecretAccessKey: HIDDEN"),
+            "exited with status 3: id=[redacted] has expired, Secret");
 }
 
 TEST(Timestamp, IsReadInEachFormThatSourcesWrite) {

@@ -2,6 +2,7 @@
 #include "archive/s3/http_client.h"
 
 #include <curl/curl.h>
+#include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -161,8 +162,17 @@ class Transfer {
   }
 
   static curl_socket_t OpenSocket(void* /*unused*/, curlsocktype /*kind*/, curl_sockaddr* to) {
-    return posix::OpenInTable(
-        [to] { return ::socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol); });
+    return posix::OpenInTable([to] {
+#if defined(__APPLE__)
+      const int socket = ::socket(to->family, to->socktype, to->protocol);
+      if (socket >= 0) {
+        ::fcntl(socket, F_SETFD, FD_CLOEXEC);
+      }
+      return socket;
+#else
+      return ::socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+#endif
+    });
   }
 
   static int CloseSocket(void* /*unused*/, curl_socket_t socket) {

@@ -37,7 +37,7 @@ std::string WithPlainSpaces(std::string_view line) {
   return plain;
 }
 
-// "profile dev" for `[ profile  "dev" ]`.
+// Returns "profile dev" for `[ profile  "dev" ]`.
 std::string IniSectionName(std::string_view line) {
   const std::string_view title = text::Trim(line.substr(1, line.find(']') - 1));
   const std::string_view kind = title.substr(0, title.find_first_of(" \t"));
@@ -55,6 +55,17 @@ std::string_view IniValue(std::string_view key, std::string_view text) {
   return Unquoted(text::Trim(text));
 }
 
+// Tells "region = r" and "region: r" from the rest of a command, like "--role=x" or "arn:aws:iam".
+bool LooksLikeSetting(std::string_view line) {
+  const std::size_t separator = std::min(line.find('='), line.find(": "));
+  return separator != line.npos && line[0] != '-' &&
+         IsWord(text::Trim(line.substr(0, separator)), "-_.");
+}
+
+// A line that is indented deeper than the preceding key has one of three meanings. Below a key
+// without a value, such as "s3 =", it is a nested setting. Below a key with a value, it continues
+// that value, as in the AWS command line. But if it looks like a setting, it is one: people indent
+// by accident, and earlier releases have accepted that.
 class IniParser {
  public:
   // Returns false if the line is malformed.
@@ -66,7 +77,14 @@ class IniParser {
     if (line[0] == '[') {
       section_ = &file_[IniSectionName(line)];
       parent_.clear();
+      last_value_ = nullptr;
       return line.find(']') != line.npos;
+    }
+    const std::size_t indent = raw.find(line[0]);
+    const bool is_indented = last_value_ != nullptr && indent > last_indent_;
+    if (is_indented && parent_.empty() && !LooksLikeSetting(line)) {
+      last_value_->append(" ").append(line);  // A line break would end a shell command.
+      return true;
     }
     const std::size_t separator = line.find_first_of("=:");
     const std::string key = text::LowerCase(text::Trim(line.substr(0, separator)));
@@ -74,13 +92,13 @@ class IniParser {
       return false;
     }
     const std::string_view value = IniValue(key, line.substr(separator + 1));
-    const std::size_t indent = raw.find(line[0]);
-    if (!parent_.empty() && indent > parent_indent_) {
+    if (is_indented && !parent_.empty()) {
       (*section_)[parent_ + key] = value;
     } else {
-      (*section_)[key] = value;
+      last_value_ = &(*section_)[key];
+      *last_value_ = value;
       parent_ = value.empty() ? key + "." : "";
-      parent_indent_ = indent;
+      last_indent_ = indent;
     }
     return true;
   }
@@ -90,8 +108,10 @@ class IniParser {
  private:
   IniFile file_;
   StringMap* section_ = nullptr;
-  std::string parent_;
-  std::size_t parent_indent_ = 0;
+  // These describe the section's latest key that is not nested.
+  std::string* last_value_ = nullptr;
+  std::size_t last_indent_ = 0;
+  std::string parent_;  // The prefix of its nested keys, or empty if it has a value.
 };
 
 std::string AwsVariableOf(std::string_view key) { return "AWS_" + text::UpperCase(key); }
@@ -163,9 +183,17 @@ Result<Profile> Profile::Load(const Environment& environment, const std::string&
                  "no profile \"" + Printable(profile.name_) + "\" in " + profile.files_};
   }
   profile.keys_ = std::move(secrets[profile.name_]);  // A merge keeps existing keys.
+  const bool has_keys_in_secrets = profile.keys_.contains("aws_access_key_id");
   profile.keys_.merge(config[title]);
   if (is_default) {
     profile.keys_.merge(config["default"]);
+  }
+  // The AWS command line ranks a process below the keys of the credentials file, but above those of
+  // the config file.
+  if (!has_keys_in_secrets && !profile.Key("credential_process").empty()) {
+    for (const char* key : {"aws_access_key_id", "aws_secret_access_key", "aws_session_token"}) {
+      profile.keys_.erase(key);
+    }
   }
   profile.services_ = std::move(config["services " + profile.Key("services")]);
   return profile;

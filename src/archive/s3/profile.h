@@ -28,13 +28,13 @@ class Profile {
   // Both return an empty string for what is not set.
   std::string Variable(std::string_view name) const;
   std::string Key(std::string_view name) const { return ValueOf(keys_, name); }
-  // The key, unless the variable of the same name overrides it: AWS_REGION for "region".
+  // Returns the key, unless the matching variable overrides it: AWS_REGION for "region".
   std::string Setting(std::string_view name) const;
-  std::string Endpoint(std::string_view service) const;  // Of "s3" or "sts".
+  std::string Endpoint(std::string_view service) const;  // The service is "s3" or "sts".
   std::string ExpandHome(const std::string& path) const;
 
   const std::string& name() const { return name_; }
-  const std::string& files() const { return files_; }  // For messages.
+  const std::string& files() const { return files_; }  // Names both files in errors.
 
  private:
   Result<IniFile> Read(std::string_view variable, const std::string& usual_path);

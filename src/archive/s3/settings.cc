@@ -11,14 +11,35 @@ namespace {
 
 Error BadSetting(std::string cause) { return {ErrorCode::kInvalidArgument, std::move(cause)}; }
 
+// A group of regions that has its own domains.
+struct AwsPartition {
+  std::string_view region_prefix;
+  std::string_view domain;
+  std::string_view dual_stack_domain;  // STS uses this domain, but S3 does not.
+};
+
+AwsPartition PartitionOf(std::string_view region) {
+  constexpr AwsPartition kPartitions[] = {
+      {"cn-", ".amazonaws.com.cn", ".api.amazonwebservices.com.cn"},
+      {"eusc-", ".amazonaws.eu", ".api.amazonwebservices.eu"},
+      {"us-iso-", ".c2s.ic.gov", ".api.aws.ic.gov"},
+      {"us-isob-", ".sc2s.sgov.gov", ".api.aws.scloud"},
+      {"eu-isoe-", ".cloud.adc-e.uk", ".api.cloud-aws.adc-e.uk"},
+      {"us-isof-", ".csp.hci.ic.gov", ".api.aws.hci.ic.gov"}};
+  for (const AwsPartition& partition : kPartitions) {
+    if (region.starts_with(partition.region_prefix)) {
+      return partition;
+    }
+  }
+  return {"", ".amazonaws.com", ".api.aws"};
+}
+
 std::string AwsEndpoint(const Settings& settings, std::string_view service,
                         std::string_view region) {
-  const bool is_china = region.starts_with("cn-");
   const bool is_sts = service == "sts";
-  std::string_view domain = is_china ? ".amazonaws.com.cn" : ".amazonaws.com";
-  if (is_sts && settings.uses_dual_stack) {
-    domain = is_china ? ".api.amazonwebservices.com.cn" : ".api.aws";
-  }
+  const AwsPartition partition = PartitionOf(region);
+  const std::string_view domain =
+      is_sts && settings.uses_dual_stack ? partition.dual_stack_domain : partition.domain;
   const bool is_always_fips = is_sts && !settings.uses_dual_stack && region.starts_with("us-gov-");
   return std::string("https://")
       .append(service)

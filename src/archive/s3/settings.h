@@ -24,7 +24,8 @@ inline constexpr std::uint64_t kPartsMax = 10'000;
 
 struct Settings {
   BucketUrl url{};
-  S3Options options{};  // With the endpoint, region and profile that apply. No endpoint means AWS.
+  // The endpoint, region and profile are resolved. An empty endpoint means AWS.
+  S3Options options{};
   Environment environment{};
   HttpOptions http{};
   std::string sts_endpoint{};  // Empty if the bucket is not at AWS and none is configured.
@@ -34,7 +35,7 @@ struct Settings {
   bool uses_fips = false;  // These two select among the endpoints of AWS.
   bool uses_dual_stack = false;
   std::string owner{};      // The account that must own the bucket, or empty.
-  StringMap sse_headers{};  // For the request that creates an object.
+  StringMap sse_headers{};  // The request that creates an object carries these.
 
   // The URL below which the bucket's objects are, without a final slash.
   std::string BucketAddress(std::string_view region) const;
@@ -42,7 +43,7 @@ struct Settings {
 
 Result<Settings> ResolveSettings(BucketUrl url, const S3Options& options, Environment environment);
 
-// Set if the store at `url` is on another machine, and is reached without TLS.
+// Returns a warning if the store at `url` is on another machine, and is reached without TLS.
 std::optional<std::string> PlainHttpWarning(std::string_view url, Environment environment);
 
 // A region becomes part of a host name and of a signature.

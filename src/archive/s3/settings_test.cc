@@ -34,6 +34,18 @@ TEST_F(BucketSettings, AddressAwsByRegion) {
             "https://b.s3.cn-north-1.amazonaws.com.cn");
 }
 
+TEST_F(BucketSettings, AddressEachPartitionInItsOwnDomain) {
+  for (const std::string host :
+       {"us-gov-west-1.amazonaws.com", "eusc-de-east-1.amazonaws.eu", "us-iso-east-1.c2s.ic.gov",
+        "us-isob-east-1.sc2s.sgov.gov", "eu-isoe-west-1.cloud.adc-e.uk",
+        "us-isof-south-1.csp.hci.ic.gov"}) {
+    environment_["AWS_REGION"] = host.substr(0, host.find('.'));
+    EXPECT_EQ(AddressOf("s3://b").value(), "https://b.s3." + host);
+    EXPECT_EQ(ResolveSettings({.bucket = "b"}, {}, environment_)->sts_endpoint,
+              "https://sts." + host);
+  }
+}
+
 TEST_F(BucketSettings, SelectFipsAndDualStackEndpoints) {
   const auto sts = [&] { return ResolveSettings({.bucket = "b"}, {}, environment_)->sts_endpoint; };
   environment_["AWS_USE_FIPS_ENDPOINT"] = "True";
@@ -141,6 +153,16 @@ TEST(Ini, IsReadAsPeopleWriteIt) {
   }
   EXPECT_TRUE(FailsWith(ParseIni(std::string("\xFF\xFE[\0", 4)), kInvalidArgument, "UTF-8"));
   EXPECT_TRUE(FailsWith(ParseIni("key = 1"), kInvalidArgument, "line 1"));
+}
+
+TEST(Ini, ContinuesAValueOnIndentedLines) {
+  const IniFile expected = {
+      {"a", {{"credential_process", "tool --role x --user=y arn:aws:z"}, {"region", "r"}}}};
+  EXPECT_EQ(ParseIni("[a]\ncredential_process = tool\n  --role x\n\n\t--user=y\n  arn:aws:z\n"
+                     "  region = r\n")
+                .value(),
+            expected);
+  EXPECT_TRUE(FailsWith(ParseIni("[a]\nk = v\n[b]\n  more"), kInvalidArgument, "line 4"));
 }
 
 }  // namespace firn::s3::settings_test

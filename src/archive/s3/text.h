@@ -20,7 +20,8 @@ std::string FirstNonEmpty(std::initializer_list<std::string> values);
 bool IsWord(std::string_view text, std::string_view others);
 std::optional<std::uint64_t> ParseNumber(std::string_view text);
 
-// Sorted, encoded, and with "=" after each name. libcurl 7.88 signs the query as it is given.
+// Sorts and encodes the parameters, and puts "=" after each name, because libcurl 7.88 signs the
+// query as it is given.
 std::string CanonicalQuery(const StringMap& parameters);
 
 // Prepares what a server or library said for an error message: one short line without `secrets`.

@@ -13,7 +13,7 @@
 namespace firn::s3 {
 namespace {
 
-// In big-endian order and Base64.
+// Returns the CRC-32C as S3 expects it: big-endian, in Base64.
 Result<std::string> ChecksumOf(const ObjectContent& content) {
   constexpr std::uint64_t kBufferBytes = 64 << 10;
   std::uint32_t crc = 0;
@@ -33,6 +33,7 @@ Result<std::string> SendContent(BucketClient& client, BucketRequest request) {
   if (client.settings().sends_checksums) {
     FIRN_TRY_ASSIGN(const std::string checksum, ChecksumOf(*request.body));
     request.headers["x-amz-checksum-crc32c"] = checksum;
+    request.headers["x-amz-sdk-checksum-algorithm"] = "CRC32C";  // Object Lock requires it.
     elements = XmlLeaf("ChecksumCRC32C", checksum);
   }
   std::string tag;
