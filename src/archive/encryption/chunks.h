@@ -26,7 +26,7 @@ inline constexpr std::size_t kSealedChunkBytes = kChunkTextBytes + kChunkOverhea
 constexpr std::uint64_t SealedBytes(std::uint64_t text_bytes) {
   return text_bytes + (text_bytes / kChunkTextBytes + 1) * kChunkOverhead;
 }
-// The inverse. Every truncation of a non-empty object lowers the result.
+// Inverts SealedBytes. Every truncation of a non-empty object lowers the result.
 std::uint64_t TextBytes(std::uint64_t sealed_bytes);
 
 // Returns a header with a fresh salt, which gives the object a key of its own.
@@ -63,7 +63,8 @@ struct WrappedKey {
                            const RandomSource& random) const;
 
   Key key{};
-  // In an archive, the id of the user's key at its creation. In a backup, a digest of the name.
+  // In an archive, this is the id of the user's key under which the data key was created. In a
+  // backup, it is a digest of the backup's name.
   std::uint64_t origin = 0;
 };
 

@@ -36,7 +36,7 @@ class StreamEncryptor {
   StreamEncryptor(std::string head, ChunkCipher cipher)
       : head_(std::move(head)), cipher_(std::move(cipher)) {}
 
-  std::string head_;  // Until it is returned.
+  std::string head_;  // The first output starts with the head, which leaves this empty.
   ChunkCipher cipher_;
   std::string pending_;
   std::uint64_t index_ = 0;

@@ -26,7 +26,7 @@ using OptionalKey = std::optional<Key>;
 
 std::string KeyIdText(std::uint64_t id);
 
-// "is encrypted with key 1f…, but key 9a… was given"
+// Returns "is encrypted with key 1f…, but key 9a… was given"
 std::string DescribeWrongKey(std::uint64_t needed, const Key& given);
 
 // Returns the secret.

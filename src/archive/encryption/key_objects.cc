@@ -94,10 +94,14 @@ Result<void> KeyObjects::RequireAccess(std::uint64_t data_key) const {
   if (copy == copies_.end() || !OwnCopies(data_key).empty()) {
     return {};
   }
-  return Error{ErrorCode::kInvalidArgument,
-               store_->Url() + ": wrong key: the archive " +
-                   DescribeWrongKey(copy->user_key, user_key_) +
-                   "; use its current key, or change that with 'firn archive rotate-key'"};
+  const char* const rollback =
+      opened_.empty() ? ""
+                      : ". The given key worked until a writer started with the other: to use "
+                        "both, rotate from the other to this one with --keep-old-key";
+  return Error{
+      ErrorCode::kInvalidArgument,
+      store_->Url() + ": wrong key: the archive " + DescribeWrongKey(copy->user_key, user_key_) +
+          "; use its current key, or change that with 'firn archive rotate-key'" + rollback};
 }
 
 Result<void> KeyObjects::RequireAccessToAll() const {

@@ -2,6 +2,12 @@
 //
 // The objects that hold an archive's data keys, each wrapped under a user's key. None is ever
 // overwritten, so writers and rotations need no lock. Each key is stored twice.
+//
+// A rotation has two steps. It first stores each data key under the new user's key, and then
+// deletes the copies under the old one. Between the steps both keys open the archive, but only
+// until a writer starts with the new key. The old key may have leaked, so that writer creates a
+// data key which the old key does not open. A rotation in the other direction shares that data key
+// with the old key, and so allows a rollback.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +44,7 @@ class KeyObjects {
   std::vector<std::uint64_t> ListedIds() const;
   std::optional<std::uint64_t> FindOtherUserKey() const;
 
-  // kInvalidArgument if the data key, or else any data key, is stored only under other users' keys.
+  // These fail with kInvalidArgument if a data key is stored only under other users' keys.
   Result<void> RequireAccess(std::uint64_t data_key) const;
   Result<void> RequireAccessToAll() const;
 
@@ -70,7 +76,7 @@ class KeyObjects {
 // `folder` is empty, or ends with a slash.
 Result<bool> HasKeyObjects(ObjectStore& store, const std::string& folder = "");
 
-// kInvalidArgument if they are the same.
+// Fails with kInvalidArgument if both keys are the same.
 Result<void> RequireAnotherKey(const Key& old_key, const Key& new_key);
 
 // See RotateArchiveKey.

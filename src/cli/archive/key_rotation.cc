@@ -9,7 +9,6 @@
 
 #include "archive/encryption/encrypted_stream.h"
 #include "archive/encryption/key_objects.h"
-#include "archive/stores/objects.h"
 #include "base/check.h"
 #include "cli/archive/archive_location.h"
 #include "cli/archive/key_flag.h"
@@ -62,6 +61,12 @@ Result<void> RotateArchives(const std::vector<FoundArchive>& archives, const Rot
     FIRN_TRY(RotateKeyObjects(*archive.store, rotation.from, rotation.to, rotation.old));
     rotation.PrintDone(archive.store->Url());
   }
+  if (rotation.old == OldKey::kKeep) {
+    std::fputs(
+        "firn archive rotate-key: the old key works until a writer starts with the new one; to "
+        "roll back after that, repeat this command with the keys swapped\n",
+        stderr);
+  }
   return {};
 }
 
@@ -92,7 +97,7 @@ Result<void> RotateStoredBackup(const BackupPlace& place, std::string_view start
     return Error{ErrorCode::kInvalidArgument,
                  place.Url() + " is a whole backup file: rotate a local copy, and upload that"};
   }
-  FIRN_TRY(PutBytes(*place.store, place.name, head));
+  FIRN_TRY(ReplaceFirstPiece(place, head));
   rotation.PrintDone(place.Url());
   return {};
 }
@@ -111,7 +116,7 @@ Result<void> RotateSource(const std::string& source, const std::string& from,
   if (!place) {
     return archives.error();
   }
-  const Result<std::string> start = place->store->Get(place->name, 0, kStreamHeadBytes + 1);
+  const Result<std::string> start = ReadFirstPiece(*place, kStreamHeadBytes + 1);
   if (!start) {
     // A failure of either request says more than the absence that the other has found.
     const bool has_only_get_failed =
@@ -135,7 +140,8 @@ Exit codes: 0 success, 1 failure, 2 usage error.)");
   const auto& source = command.Required("URL", "Archive or backup: a URL or a path");
   const KeyFlag old_key(command);
   const auto& new_path = command.Required("--new-key-file", "The key that replaces it");
-  const bool& keeps_old = command.Flag("--keep-old-key", "Let both keys open the archive");
+  const bool& keeps_old =
+      command.Flag("--keep-old-key", "Keep the old key until a writer starts with the new one");
   const auto& from = FromOption(command);
   command.Run([&, old_key]() -> Result<int> {
     KeepNewFilesPrivate();

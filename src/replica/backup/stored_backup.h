@@ -44,15 +44,20 @@ class BackupUpload {
   Result<void> Finish();
 
  private:
-  Result<void> PutPiece(std::uint64_t number, std::string_view bytes) const;
-
   const BackupPlace place_;
   const std::size_t piece_bytes_;
   std::string first_;
   std::string current_;
-  std::uint64_t pieces_ = 0;  // Ended so far, including the first.
+  std::uint64_t pieces_ = 0;  // Counts the pieces that have ended, including the first.
   bool may_be_visible_ = false;
 };
+
+// Returns up to `length` bytes from the start of a backup, also after an interrupted replacement.
+Result<std::string> ReadFirstPiece(const BackupPlace& place, std::uint64_t length);
+
+// Replaces the head of an encrypted backup, also in a bucket whose policy forbids overwrites. After
+// a failure the backup has its old or its new head, and the call may be repeated.
+Result<void> ReplaceFirstPiece(const BackupPlace& place, std::string_view bytes);
 
 // Also reads a backup file that was uploaded as one object.
 class BackupDownload {

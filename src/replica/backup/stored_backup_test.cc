@@ -38,6 +38,52 @@ class StoredBackup : public testing::Test {
   BackupPlace place_{store_, "monday"};
 };
 
+// A bucket whose policy demands If-None-Match on each put.
+class NoOverwrites final : public ObjectStore {
+ public:
+  explicit NoOverwrites(ObjectStore& base) : base_(base) {}
+
+  Result<void> Put(std::string_view name, const ObjectContent& content,
+                   Overwrite overwrite) override {
+    return overwrite == Overwrite::kNo ? base_.Put(name, content, overwrite)
+                                       : Error{ErrorCode::kInvalidArgument, "HTTP 403"};
+  }
+  Result<std::string> Get(std::string_view name, std::uint64_t offset,
+                          std::uint64_t length) override {
+    return base_.Get(name, offset, length);
+  }
+  Result<std::vector<ObjectInfo>> List(std::string_view prefix, std::string_view after,
+                                       std::size_t limit) override {
+    return base_.List(prefix, after, limit);
+  }
+  Result<void> Delete(std::string_view name) override { return base_.Delete(name); }
+  std::string Url() const override { return base_.Url(); }
+
+ private:
+  ObjectStore& base_;
+};
+
+TEST_F(StoredBackup, ReplacesItsHeadWithoutOverwritesDespiteTwoInterruptions) {
+  constexpr int kRequests = 8;
+  place_.store = std::make_shared<NoOverwrites>(*store_);
+  Upload("head").value();
+  for (int faults = 0; faults < kRequests * kRequests; ++faults) {
+    for (int failing : {faults / kRequests, faults % kRequests}) {
+      const std::string before = Download().value();
+      store_->SetHook([&](StoreRequest, std::string_view) {
+        return failing-- == 0 ? StoreFault::kLoseAnswer : StoreFault::kNone;
+      });
+      const bool is_done = ReplaceFirstPiece(place_, before + "+").has_value();
+      store_->SetHook(nullptr);
+      const std::string after = Download().value();
+      EXPECT_TRUE(after == before + "+" || (!is_done && after == before)) << faults;
+    }
+    ReplaceFirstPiece(place_, "head").value();
+    EXPECT_EQ(GetAll(*store_, "monday").value(), "head");
+    EXPECT_EQ(store_->Objects().size(), 1U);
+  }
+}
+
 TEST_F(StoredBackup, RoundTripsAtEverySize) {
   for (const std::size_t size : {1U, 99U, 100U, 101U, 200U, 1234U}) {
     place_.name = "size" + std::to_string(size) + "b";
