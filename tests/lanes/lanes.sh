@@ -132,7 +132,7 @@ lane_musl() {
 lane_macos() {
   provide_zig_target macos
   provide_client_headers macos
-  build_targets macos firn firn_shared firn_client_static
+  build_targets macos firn firn_shared firn_client_static firn_s3_static
   llvm-nm-19 --undefined-only build/macos/libfirn.dylib >build/macos/imports.txt
   ! grep -Ex '_f(data)?sync' build/macos/imports.txt || fail "only F_FULLFSYNC is durable on macOS"
 }

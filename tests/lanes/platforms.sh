@@ -58,13 +58,14 @@ provide_zig_target() { # musl|macos
   rm -r "$root.build"
 }
 
-# With Debian's headers, the client compiles for macOS. Linking it would take a build of OpenSSL.
+# With Debian's headers, the client and libfirn_s3 compile for macOS. Linking would take a build of OpenSSL.
 provide_client_headers() { # TARGET
   local usr=build/roots/$1/usr package
-  mkdir -p "$usr"/{include,lib/pkgconfig}
-  cp -rp /usr/include/{nghttp2,openssl,protozero} "$usr/include"
-  cp -rp "/usr/include/$(gcc -print-multiarch)/openssl" "$usr/include"
-  for package in libnghttp2 libssl libcrypto; do
+  mkdir -p "$usr"/{include,lib/pkgconfig,share/cmake}
+  cp -rp /usr/include/{expat.h,expat_external.h,nghttp2,nlohmann,openssl,protozero} "$usr/include"
+  cp -rp "/usr/include/$(gcc -print-multiarch)"/{curl,openssl} "$usr/include"
+  cp -rp /usr/share/cmake/nlohmann_json "$usr/share/cmake"
+  for package in expat libcurl libnghttp2 libssl libcrypto; do
     printf 'Name: %s\nDescription:\nVersion: %s\nCflags: -I/usr/include\n' \
       "$package" "$(pkg-config --modversion "$package")" >"$usr/lib/pkgconfig/$package.pc"
   done
