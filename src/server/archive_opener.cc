@@ -175,7 +175,7 @@ Result<void> AddArchive(const CheckedArchive& checked, const Identity& identity,
                         const MemberArchive::BlankStartRule& may_start_blank, NodeSetup& setup) {
   const Config& config = checked.config;
   if (config.archive.url.empty()) {
-    return {};
+    return KeepEncryptionMark(setup, /*has_key=*/false);
   }
   FIRN_TRY(KeepEncryptionMark(setup, !config.archive.key_file.empty()));
   const MemberFolder folder = ArchiveFolderOf(identity);
