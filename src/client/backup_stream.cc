@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/archive_key_trailer.h"
 #include "base/check.h"
 #include "client/calls/retry_policy.h"
 #include "firn/v1/storage.pb.h"
@@ -71,6 +72,7 @@ void BackupStream::Read(const OutgoingRequest& outgoing, std::function<void(Atte
       attempt = has_begun_ ? OnStreamError(std::move(attempt)) : std::move(attempt);
     } else {
       is_complete_ = attempt.is_end;
+      has_archive_key_ = !TrailerOf(attempt.trailers, kArchiveKeyTrailer).empty();
     }
     attempt.endpoint = endpoint_;
     done(std::move(attempt));

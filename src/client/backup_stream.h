@@ -31,6 +31,8 @@ class BackupStream {
   Reply<std::optional<std::string>> Next();
 
   const std::string& endpoint() const { return endpoint_; }  // Serving node; empty before Next.
+  // Whether the node's data has an archive key. This is known only at the end.
+  bool has_archive_key() const { return has_archive_key_; }
 
  private:
   // Returns the next chunk, which may be empty.
@@ -45,6 +47,7 @@ class BackupStream {
   std::string endpoint_;
   bool has_begun_ = false;
   bool is_complete_ = false;
+  bool has_archive_key_ = false;
   std::optional<Failure> failure_;  // Set if the stream failed after it started.
 };
 

@@ -12,10 +12,13 @@
 #include "base/backup_magic.h"
 #include "base/check.h"
 #include "db/checkpoint.h"
+#include "db/database_handle.h"
 #include "db/directory/directory.h"
 #include "db/directory/directory_format.h"
 #include "db/directory/file_jobs.h"
 #include "db/directory/location.h"
+#include "db/directory/plaintext_warning.h"
+#include "db/engine_core.h"
 #include "db/tree/engine_state.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
@@ -152,6 +155,17 @@ Error NotABackup(FileSystem& files, const std::string& path) {
 }
 
 }  // namespace
+
+std::optional<std::string> WarningForCopy(const EngineState& state, const std::string& copy) {
+  if (!NeedsPlaintextWarning(*state.setup.environment.files, state.setup.directory)) {
+    return std::nullopt;
+  }
+  return PlaintextWarning(copy, kPlaintextDirectoryAdvice);
+}
+
+std::optional<std::string> WarningForCopy(const Database& database, const std::string& copy) {
+  return WarningForCopy(internal::DatabaseHandle::Of(database).engine().core().state, copy);
+}
 
 Result<std::string> FindNewestBackup(FileSystem& files, const std::string& folder) {
   FIRN_TRY_ASSIGN(std::vector<std::string> names, files.List(folder));

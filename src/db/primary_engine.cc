@@ -21,6 +21,12 @@ namespace {
 // Memtable bytes that Close may leave unflushed. The next open replays them in a millisecond.
 constexpr std::size_t kLeftInLogMax = std::size_t{256} << 10;
 
+void ReportPlaintextCopy(const EngineState& state, EventLog& events, const std::string& copy) {
+  if (const std::optional<std::string> warning = WarningForCopy(state, copy)) {
+    events.Report({.kind = Event::Kind::kArchive, .text = std::string(kWarningPrefix) + *warning});
+  }
+}
+
 }  // namespace
 
 PrimaryEngine::PrimaryEngine(EngineState::Start start)
@@ -455,12 +461,19 @@ Result<std::shared_ptr<const Version>> PrimaryEngine::FlushForCopy() {
 }
 
 Result<AppliedPoint> PrimaryEngine::CheckpointTo(const std::string& directory, ColdTables* cold) {
-  return MakeCheckpoint(state_, [this] { return FlushForCopy(); }, directory, cold);
+  Result<AppliedPoint> applied =
+      MakeCheckpoint(state_, [this] { return FlushForCopy(); }, directory, cold);
+  if (applied && cold == nullptr) {  // Only a node passes `cold`, and its checkpoints are internal.
+    ReportPlaintextCopy(state_, events_, directory);
+  }
+  return applied;
 }
 
 Result<BackupInfo> PrimaryEngine::Backup(const std::string& folder) {
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
-  return MakeBackup(state_, *version, folder);
+  FIRN_TRY_ASSIGN(BackupInfo backup, MakeBackup(state_, *version, folder));
+  ReportPlaintextCopy(state_, events_, backup.directory);
+  return backup;
 }
 
 Result<void> PrimaryEngine::SetOptions(const MutableOptions& changed) {

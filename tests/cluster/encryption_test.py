@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Encrypts the archives and backups of real nodes, and rotates their keys."""
+import itertools
 import json
 import os
 import shutil
@@ -13,6 +14,7 @@ from servers import NotReady
 from waiting import SECONDS_MAX, until
 
 KEY = "--archive-key-file"
+PLAINTEXT = "is not encrypted, although its data has an archive key"
 
 
 @pytest.fixture(name="keys")
@@ -140,6 +142,52 @@ def test_a_cluster_with_cold_tables_rotates_its_key(node, keys, tmp_path):
         assert new.start(archive_key_file=keys[1]).state() == state
         new.await_archived()
     assert_encrypted(archive)
+
+
+def test_a_writer_can_return_to_the_old_key_as_the_rotation_advises(node, keys, tmp_path):
+    archive = tmp_path / "archive"
+    assert "until a writer starts" in rotate(archive, keys, "--keep-old-key").stderr
+    node.stop()
+    node.start(archive_key_file=keys[1]).put({"after": "rotation"})
+    node.await_archived()
+    node.stop()
+    assert "--keep-old-key" in run("archive", "list", archive, KEY, keys[0], exit_code=1).stderr
+    rotate(archive, keys[::-1], "--keep-old-key")
+    node.start(archive_key_file=keys[0]).await_archived()
+    assert restored(tmp_path / "new", archive, KEY, keys[0]) == node.state()
+
+
+@pytest.mark.parametrize("has_key", [True, False])
+def test_each_plaintext_copy_warns_if_its_data_has_a_key(keys, tmp_path, has_key):
+    outputs = (tmp_path / f"output{number}" for number in itertools.count())
+    key, database = [KEY, keys[0]] if has_key else [], tmp_path / "db"
+
+    def warns(*command, **variables):
+        return PLAINTEXT in run(*command, next(outputs), **variables).stderr
+
+    with Member(tmp_path / "node", tmp_path / "archive",
+                archive_key_file=keys[0] if has_key else "") as node:
+        node.start().put({"password": "swordfish"})
+        client = ["--endpoints", node.addresses["client"]]
+        etcd = ["--etcd-endpoint", node.addresses["etcd"]]
+        for command in (["backup", *client], ["dump", "--strict", *client], ["dump", *etcd],
+                        ["etcd", "export", *etcd]):
+            assert warns(*command) == has_key, command
+        assert not warns("backup", *client, KEY, keys[0])
+        assert warns("etcd", "export", *etcd, FIRN_ARCHIVE_KEY_FILE=str(keys[0]))
+        node.await_archived()
+        node.stop()
+        assert (PLAINTEXT in node.log()) == has_key
+    run("put", "k", "v", "--data", tmp_path / "first", "--create")
+    run("backup", tmp_path / "first.firn", "--data", tmp_path / "first", *key)
+    run("restore", tmp_path / "first.firn", "--data", database, *key)
+    for command in (["backup", "--data", database], ["dump", "--data", database],
+                    ["restore", database, "--data"], ["repair", database, "--to"],
+                    ["repair", node.data / "store-1", "--to"]):
+        assert warns(*command) == has_key, command
+    with Member(tmp_path / "copy") as copy:
+        run("restore", tmp_path / "archive", "--data", copy.data, *key)
+        assert warns("backup", "--endpoints", copy.start().addresses["client"]) == has_key
 
 
 def other_key(folder):

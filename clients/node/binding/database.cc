@@ -16,6 +16,7 @@
 #include "classes.h"
 #include "firn/database.h"
 #include "keyspace.h"
+#include "local_copy.h"
 #include "open.h"
 #include "queues.h"
 #include "transaction.h"
@@ -24,6 +25,13 @@
 
 namespace firn::node {
 namespace {
+
+Napi::Value DescribeCopy(Napi::Env env, const LocalCopy& copy) {
+  const Napi::Object described = Napi::Object::New(env);
+  described.Set("directory", copy.directory);
+  described.Set("warning", copy.warning.value_or(""));
+  return described;
+}
 
 using Info = Napi::CallbackInfo;
 
@@ -172,18 +180,21 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   void ResumeWrites(const Info& /*info*/) { queues_->writes->Resume(Env()); }
 
   Napi::Value Checkpoint(const Info& info) {  // directory
-    return queues_->backups->Add(Env(), [database = database(), directory = BytesOf(info[0])] {
-      return database->Checkpoint(directory);
-    });
+    return queues_->backups->AddWithValue(
+        Env(),
+        [database = database(), directory = BytesOf(info[0])] {
+          return LocalCopy::Checkpoint(*database, directory);
+        },
+        DescribeCopy);
   }
 
   Napi::Value Backup(const Info& info) {  // folder
     return queues_->backups->AddWithValue(
         Env(),
-        [database = database(), folder = BytesOf(info[0])] { return database->Backup(folder); },
-        [](Napi::Env env, const BackupInfo& backup) {
-          return Napi::String::New(env, backup.directory);
-        });
+        [database = database(), folder = BytesOf(info[0])] {
+          return LocalCopy::Backup(*database, folder);
+        },
+        DescribeCopy);
   }
 
   Napi::Value Verify(const Info& /*info*/) {

@@ -158,14 +158,21 @@ class FirnLevel extends BaseKeyspace {
   async checkpoint (location, options) {
     checkText(location, 'location')
     this[kOptionChecker].checkUnobserved(options, PLACES.checkpoint)
-    return this[kAfterWrites](() => this[kNativeDatabase].checkpoint(location))
+    await this.#copy(() => this[kNativeDatabase].checkpoint(location))
   }
 
   // Resolves to the new backup's directory.
   async backup (folder, options) {
     checkText(folder, 'folder')
     this[kOptionChecker].checkUnobserved(options, PLACES.backup)
-    return this[kAfterWrites](() => this[kNativeDatabase].backup(folder))
+    return this.#copy(() => this[kNativeDatabase].backup(folder))
+  }
+
+  // Even a strict database only warns, because the copy may be on an encrypted disk.
+  async #copy (create) {
+    const { directory, warning } = await this[kAfterWrites](create)
+    if (warning) process.emitWarning(warning, { code: 'FIRN_PLAINTEXT_COPY' })
+    return directory
   }
 
   // Resolves to the number of bytes read.

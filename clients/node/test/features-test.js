@@ -59,6 +59,15 @@ test("a rotation adds or replaces an archive's key", async function (t) {
   }
 })
 
+test('copies of a database that has a key warn of plaintext', async function (t) {
+  const db = newDatabase(t, { archive: newPath(), archiveKey: randomBytes(32), strict: true })
+  for (const method of ['checkpoint', 'backup']) {
+    const warned = new Promise(resolve => process.once('warning', resolve))
+    await db[method](newPath())
+    t.is((await warned).code, 'FIRN_PLAINTEXT_COPY')
+  }
+})
+
 test('malformed tuples are refused', async function (t) {
   for (const parts of ['a', [undefined], [[]], [2n ** 64n], ['\ud800']]) t.throws(() => tupleEncoding.encode(parts), /tuple/)
   for (const key of ['0261', '1601', '21', '61', '02fe00']) t.throws(() => tupleEncoding.decode(Buffer.from(key, 'hex')), /tuple/)

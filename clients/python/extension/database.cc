@@ -16,12 +16,19 @@
 #include "firn/statistics.h"
 #include "gil.h"
 #include "lifetime.h"
+#include "local_copy.h"
 #include "open_store.h"
 #include "options.h"
 #include "values.h"
 
 namespace firn::python {
 namespace {
+
+void WarnOfPlaintext(const LocalCopy& copy) {
+  if (copy.warning) {
+    Warn(copy.warning->c_str());
+  }
+}
 
 using py::literals::operator""_a;
 
@@ -307,16 +314,18 @@ void DefineMaintenance(DatabaseClass& type) {
           "checkpoint",
           [](const Database& self, const py::object& directory) {
             const std::string path = PathOf(directory);
-            self.DoInterruptibly(
-                [path](firn::Database& database) { return database.Checkpoint(path); });
+            WarnOfPlaintext(self.DoInterruptibly([path](firn::Database& database) {
+              return LocalCopy::Checkpoint(database, path);
+            }));
           },
           py::arg("directory"))
       .def(
           "backup",
           [](const Database& self, const py::object& folder) {
             const std::string path = PathOf(folder);
-            const BackupInfo backup = self.DoInterruptibly(
-                [path](firn::Database& database) { return database.Backup(path); });
+            const LocalCopy backup = self.DoInterruptibly(
+                [path](firn::Database& database) { return LocalCopy::Backup(database, path); });
+            WarnOfPlaintext(backup);
             return Call(py::module_::import("os").attr("fsdecode"), BytesOf(backup.directory));
           },
           py::arg("folder"))

@@ -21,7 +21,7 @@ from google.protobuf.message import DecodeError, Message
 from firn.diagnosis import AttemptFailed
 from firn.methods import Method
 from firn.options import Tls
-from firn.transport import CLOSED, STREAM_TIMED_OUT, Connector, failure_of
+from firn.transport import CLOSED, STREAM_TIMED_OUT, Connector, failure_of, warn_of_plaintext
 
 _CLOSE_WAIT_MAX = 1.0  # A channel that Ctrl-C left locked never closes.
 _FORK_DELAY = 0.02
@@ -140,6 +140,7 @@ class BlockingTransport:
             while (response := _on_helper_thread(lambda: self._invoke(next, call, None),
                                                  timeout)) is not None:
                 yield response
+            warn_of_plaintext(_on_helper_thread(call.trailing_metadata, timeout))
         except queue.Empty:
             raise AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED, STREAM_TIMED_OUT) from None
         finally:

@@ -4,7 +4,8 @@ import asyncio
 import contextlib
 import types
 import typing
-from collections.abc import AsyncIterator, Iterator
+import warnings
+from collections.abc import AsyncIterator, Iterable, Iterator
 
 import grpc
 import grpc.aio
@@ -50,6 +51,13 @@ def _add_hint(failed: AttemptFailed) -> AttemptFailed:
     elif not failed.was_sent and "wrong version number" in text:
         failed.text += "; the node does not use TLS"
     return failed
+
+
+def warn_of_plaintext(trailers: Iterable[tuple[str, str | bytes]] | None) -> None:
+    """Reads the trailers of a stream that has succeeded. Only a backup ends with this one."""
+    if any(name == "firn-has-archive-key" for name, _ in trailers or ()):
+        warnings.warn("the backup is not encrypted, although its data has an archive key: encrypt it "
+                      "yourself, or use 'firn backup --archive-key-file'", RuntimeWarning, stacklevel=2)
 
 
 def failure_of(error: grpc.RpcError) -> AttemptFailed:
@@ -152,6 +160,7 @@ class GrpcTransport:
                 with self._translate_errors():
                     response = await asyncio.wait_for(call.read(), timeout)
                 if response is grpc.aio.EOF:
+                    warn_of_plaintext(await call.trailing_metadata())
                     return
                 yield response
 

@@ -221,6 +221,14 @@ def test_a_database_whose_key_was_forgotten_opens_and_uploads_nothing(tmp_path):
     assert sorted(archive.glob("[!~]*/*")) == before
 
 
+@pytest.mark.parametrize("method", ["checkpoint", "backup"])
+def test_a_copy_of_a_database_with_a_key_warns_of_plaintext(tmp_path, method):
+    with firn.open(tmp_path / "a.db", archive=tmp_path / "archive", archive_key=bytes(32)) as database:
+        with pytest.warns(RuntimeWarning, match=f"the {method} is not encrypted"):
+            getattr(database, method)(tmp_path / "copy")
+    assert "is not encrypted" in (tmp_path / "a.db" / "EVENTS.log").read_text()
+
+
 def test_a_rotation_adds_the_new_key_and_revokes_the_old_one(tmp_path):
     archive, old, new, new_file = tmp_path / "archive", bytes(32), bytes(range(32)), tmp_path / "key"
     new_file.write_text(new.hex())

@@ -51,8 +51,10 @@ class FakeNode(kv_pb2_grpc.KVServiceServicer):
 class FakeStore(storage_pb2_grpc.StorageServiceServicer):
     """Aborts backups after a few chunks if `breaks` is set."""
     breaks = False
+    trailers = ()
 
     async def Backup(self, request, context):
+        context.set_trailing_metadata(self.trailers)
         for part in (b"", b"one", b"two"):
             yield storage_pb2.BackupResponse(part=part)
         if self.breaks:
@@ -215,6 +217,21 @@ async def test_backup_file_appears_only_when_complete(node, tmp_path):
             await client.backup(path, endpoint=node.address)
         await client.backup(path, replace=True, endpoint=node.address)
     assert list(tmp_path.iterdir()) == [path]
+
+
+async def test_backup_of_a_node_with_a_key_warns_of_plaintext(node, tmp_path):
+    node.store.trailers = (("firn-has-archive-key", "true"),)
+    async with firn.Client(node.address) as client:
+        with pytest.warns(RuntimeWarning, match="not encrypted"):
+            await client.backup(tmp_path / "monday", endpoint=node.address)
+    assert (tmp_path / "monday").read_bytes() == b"onetwo"
+
+    def back_up():
+        with firn.SyncClient(node.address) as blocking:
+            blocking.backup(tmp_path / "tuesday", endpoint=node.address)
+
+    with pytest.warns(RuntimeWarning, match="not encrypted"):
+        await asyncio.to_thread(back_up)
 
 
 async def test_backup_follows_links_keeps_the_mode_and_fills_pipes(node, tmp_path):

@@ -1,27 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The empty file with which a directory remembers that its data is archived with a key. The store
-// cannot tell: it may be new, or have lost its objects. A person deletes the file to do without.
+// cannot tell: it may be new, or have lost its objects. A person deletes the file to allow
+// plaintext uploads.
 #pragma once
 
 #include <string>
 #include <string_view>
 
 #include "base/check.h"
+#include "db/directory/plaintext_warning.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 
 namespace firn {
-
-inline constexpr std::string_view kEncryptionMarkName = "ARCHIVE-ENCRYPTED";
-
-inline Result<bool> HasEncryptionMark(FileSystem& files, const std::string& directory) {
-  const auto mark = files.OpenReadable(JoinPath(directory, kEncryptionMarkName));
-  if (!mark && mark.error().code != ErrorCode::kNotFound) {
-    return mark.error();
-  }
-  return mark.has_value();
-}
 
 inline Result<void> WriteEncryptionMark(FileSystem& files, const std::string& directory) {
   FIRN_TRY_ASSIGN(const bool exists, HasEncryptionMark(files, directory));

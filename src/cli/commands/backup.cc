@@ -19,6 +19,7 @@
 #include "cli/common/progress_line.h"
 #include "cli/store/directory_command.h"
 #include "cli/store/directory_opener.h"
+#include "cli/store/plaintext_output.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_reader.h"
 #include "replica/backup/backup_source.h"
@@ -53,6 +54,7 @@ class EncryptedOutput {
     }
     return output_.Finish();
   }
+  bool encrypts() const { return encryptor_.has_value(); }
 
  private:
   Result<void> AppendSealed(const Result<std::string>& sealed) {
@@ -64,13 +66,17 @@ class EncryptedOutput {
   std::optional<encryption::StreamEncryptor> encryptor_;
 };
 
-// Returns the next bytes of a backup, or nullopt after the last.
-using BackupChunks = std::function<Reply<std::optional<std::string>>()>;
+struct BackupChunks {
+  // Returns the next bytes of a backup, or nullopt after the last.
+  std::function<Reply<std::optional<std::string>>()> next;
+  // Whether the source has an archive key. Call it after the last bytes.
+  std::function<bool()> has_archive_key;
+};
 
 BackupChunks ChunksOfCluster(const ClientContext& context) {
   const std::shared_ptr<client::BackupStream> stream(  // It cannot be moved.
       new client::BackupStream(context.client->Backup(context.options)));
-  return [stream] { return stream->Next(); };
+  return {[stream] { return stream->Next(); }, [stream] { return stream->has_archive_key(); }};
 }
 
 // The open tables stay readable after a writer has deleted them, which takes a descriptor each.
@@ -88,10 +94,11 @@ Result<BackupChunks> ChunksOfDirectory(const StoreFlags& flags) {
   FIRN_TRY_ASSIGN(const std::chrono::seconds retention, ReadChangeRetention(flags.directory));
   FIRN_TRY_ASSIGN(std::shared_ptr<BackupSource> source,
                   BackupSource::BeginUnflushed(*engine, retention));
-  return BackupChunks([open = std::pair(engine, source)]() -> Reply<std::optional<std::string>> {
+  const auto next = [open = std::pair(engine, source)]() -> Reply<std::optional<std::string>> {
     FIRN_TRY_ASSIGN(std::string bytes, AsReply(open.second->Next()));
     return bytes.empty() ? std::nullopt : std::optional(std::move(bytes));
-  });
+  };
+  return BackupChunks{next, [&flags] { return DirectoryHasArchiveKey(flags.directory); }};
 }
 
 // Streams a backup to a file, a pipe or an upload. `reader` verifies it.
@@ -99,11 +106,11 @@ template <typename Output>
 Outcome CopyBackup(const ClientContext& context, const DirectoryCommand& command, Output& output,
                    BackupReader& reader, bool show_progress) {
   ProgressLine progress(context.streams.err, show_progress);
-  FIRN_TRY_ASSIGN(const BackupChunks next, command.has_directory()
-                                               ? AsReply(ChunksOfDirectory(command.store_flags()))
-                                               : ChunksOfCluster(context));
+  FIRN_TRY_ASSIGN(const BackupChunks chunks, command.has_directory()
+                                                 ? AsReply(ChunksOfDirectory(command.store_flags()))
+                                                 : ChunksOfCluster(context));
   while (true) {
-    FIRN_TRY_ASSIGN(const std::optional<std::string> chunk, next());
+    FIRN_TRY_ASSIGN(const std::optional<std::string> chunk, chunks.next());
     if (!chunk) {
       break;
     }
@@ -113,6 +120,10 @@ Outcome CopyBackup(const ClientContext& context, const DirectoryCommand& command
   }
   FIRN_TRY(reader.End());
   FIRN_TRY(output.Finish());
+  if (!output.encrypts() && chunks.has_archive_key()) {
+    progress.Clear();
+    WarnOfPlaintext(context.command, "the backup", "pass --archive-key-file", context.streams.err);
+  }
   return kOk;
 }
 

@@ -15,6 +15,7 @@
 #include "cli/common/progress_line.h"
 #include "cli/common/strict_flag.h"
 #include "cli/store/directory_opener.h"
+#include "cli/store/plaintext_output.h"
 #include "cli/store/store_command.h"
 #include "cli/store/stores.h"
 #include "cli/transfer/directory_dump.h"
@@ -285,11 +286,25 @@ class DumpJob {
     if (const std::string note = writer->Note(); !note.empty()) {
       context_.Warn(note);
     }
+    if (!output_->is_terminal() && (EnvironmentHasArchiveKey() || SourceHasArchiveKey())) {
+      WarnOfPlaintext(context_.command, flags_.path, kPlaintextFileAdvice, context_.streams.err);
+    }
     output_->PrintSummary(context_.FormatResult(
         {{"file", flags_.path}, {"keys", writer->keys()}, {"size_bytes", output_->bytes()}},
         flags_.path + ": " + transfer::Counted(writer->keys(), "key") + ", " +
             text::RoundedSize(output_->bytes()) + "\n"));
     return kOk;
+  }
+
+  bool SourceHasArchiveKey() const {
+    if (command_.has_directory()) {
+      return DirectoryHasArchiveKey(command_.store_flags().directory);
+    }
+    if (command_.kind() == StoreKind::kFirn) {
+      return NodeHasArchiveKey(context_);
+    }
+    const auto etcd = command_.ConnectToEtcd(context_);
+    return etcd && (*etcd)->HasArchiveKey();
   }
 
   Outcome ReadKeys(Store& store, const KeySpan& keys, transfer::RecordSink& sink) const {

@@ -8,6 +8,7 @@
 #include "cli/common/command_line.h"
 #include "cli/common/command_output.h"
 #include "cli/store/etcd_command.h"
+#include "cli/store/plaintext_output.h"
 #include "etcd/rpc.pb.h"
 #include "firn/result.h"
 
@@ -30,6 +31,9 @@ void AddEtcdExportCommand(const Command& parent) {
     FIRN_TRY(read ? appended : AsError(read.error()));
     FIRN_TRY(file.Finish());
     file.PrintSummary(path + ": revision " + std::to_string(response.header().revision()) + "\n");
+    if (EnvironmentHasArchiveKey() || connection.HasArchiveKey()) {
+      WarnOfPlaintext("etcd export", path, kPlaintextFileAdvice);
+    }
     return kOk;
   });
 }

@@ -19,6 +19,7 @@
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
 #include "cli/common/private_files.h"
+#include "cli/store/plaintext_output.h"
 #include "db/recorded_options.h"
 #include "env/posix_file_system.h"
 #include "server/stop_signals.h"
@@ -129,6 +130,9 @@ int RunRepair(const std::string& from, const std::string& to) {
   progress.End();
   if (report) {
     const int exit_code = Report(to, *report);
+    if (DirectoryHasArchiveKey(from)) {
+      WarnOfPlaintext(kRepairVerb, to, kPlaintextDirectoryAdvice);
+    }
     const Result<void> transferred = TransferOwnership(target, owner);
     return transferred ? exit_code : Fail(kRepairVerb, transferred.error());
   }

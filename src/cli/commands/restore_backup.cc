@@ -28,6 +28,7 @@
 #include "cli/common/paths.h"
 #include "cli/common/progress_line.h"
 #include "cli/store/directory_opener.h"
+#include "cli/store/plaintext_output.h"
 #include "db/backup.h"
 #include "db/database_handle.h"
 #include "db/engine.h"
@@ -215,6 +216,9 @@ Result<void> RestoreLibraryBackup(const RestoreRequest& request, const std::stri
                   Engine::Open(environment, path, values.options));
   FIRN_TRY_ASSIGN(const std::chrono::seconds retention, ReadChangeRetention(path));
   FIRN_TRY_ASSIGN(const auto source, BackupSource::BeginUnflushed(*engine, retention));
+  if (!request.directory.empty() && DirectoryHasArchiveKey(path)) {
+    WarnOfPlaintext("restore", request.directory, kPlaintextDirectoryAdvice);
+  }
   return CheckOrRestore({request, path, [&source] { return source->Next(); }});
 }
 

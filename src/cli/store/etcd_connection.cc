@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text/byte_size.h"
+#include "cli/store/plaintext_output.h"
 #include "client/calls/endpoint_text.h"
 #include "client/calls/metadata.h"
 #include "client/calls/retry_policy.h"
@@ -186,6 +187,11 @@ Reply<Done> EtcdConnection::Exchange(const client::MethodInfo& method, const Mes
     return client::Failure{client::FailureKind::kServer, answer.endpoint + ": malformed response"};
   }
   return Done{};
+}
+
+bool EtcdConnection::HasArchiveKey() {
+  return NodeHasArchiveKey(retry_loop_, "/etcdserverpb.Maintenance/Status",
+                           {.metadata = Metadata()});
 }
 
 bool EtcdStream::Await(std::chrono::milliseconds wait) {

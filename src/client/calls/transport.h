@@ -30,7 +30,7 @@ struct Attempt {
   bool was_sent = true;          // False if the node certainly did not process the request.
   bool has_begun = false;        // The node had started to respond.
   std::string endpoint{};        // The responding node, if different from the target.
-  rpc::MetadataList trailers{};  // Set on failure.
+  rpc::MetadataList trailers{};  // Set once the call has ended.
 };
 
 // Identifies a call to Transport::Cancel, which sets it.

@@ -112,7 +112,7 @@ Attempt ResponseParser::Finish() {
                     " without a gRPC status; check the address and any proxy in front of the node"};
   }
   if (code_ == rpc::RpcCode::kOk) {
-    return {};
+    return {.trailers = std::move(metadata_)};
   }
   Attempt failed{.code = *code_, .text = std::move(text_), .detail = ReadErrorDetail(metadata_)};
   failed.trailers = std::move(metadata_);

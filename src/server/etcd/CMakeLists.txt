@@ -9,7 +9,7 @@ firn_part(etcd_api
     metrics_ports.cc open_streams.cc password_workers.cc passwords.cc quota.cc range_sender.cc
     response_builder.cc snapshot_export.cc snapshot_plan.cc snapshot_sender.cc watch_service.cc
   USES service status access member cluster_member replica server_config replica_state db peer
-    db_read replica_types http rpc net etcd env base json
+    db_read db_directory replica_types http rpc net etcd env base json
   LINKS firn_etcd_messages crypt PRECOMPILED rpc)
 if(FIRN_TESTS)
   firn_test_sources(server_test

@@ -118,7 +118,7 @@ void AnswerStatus(EtcdMaintenanceService& service, CallContext& call,
     for (const etcd::Alarm& alarm : service.node.ActiveAlarms()) {
       response.add_errors("memberID:" + std::to_string(alarm.member) + " alarm:" + alarm.name());
     }
-    call.End(rpc::RpcStatus{});
+    call.End({.trailers = service.key_trailers});
   });
 }
 

@@ -30,6 +30,7 @@ struct EtcdMaintenanceService {
   StatusWatch& status_watch;
   ClusterLevel& level;
   StreamWatch& streams;
+  const rpc::MetadataList& key_trailers;
   // The one whose plan is outside the request budget. Owned by the copying thread.
   std::weak_ptr<const SnapshotExport> uncounted_export{};
 };

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/directory/plaintext_warning.h"
+#include "net/log.h"
 #include "replica/state/store_size.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_version.h"
@@ -88,6 +90,10 @@ Result<void> SnapshotSender::BeginExport() {
   FIRN_TRY_ASSIGN(export_, SnapshotExport::Begin([this] { return service_.replica.etcd(); }));
   estimated_bytes_ = StoreSizeOf(*service_.replica.engine()).in_use;
   EVP_DigestInit_ex(sum_.get(), EVP_sha256(), nullptr);
+  if (!service_.key_trailers.empty()) {  // etcdctl cannot show a warning, so the node logs it.
+    net::Log(net::LogLevel::kWarning, "archive",
+             {{"what", PlaintextWarning("an etcd snapshot", kPlaintextFileAdvice)}});
+  }
   return {};
 }
 

@@ -322,7 +322,7 @@ void AnswerGetStatus(ClusterService& service, CallContext& call, const v1::GetSt
     if (service.facts.archive) {
       DescribeArchive(service, call.GetCredentials(), *response.mutable_archive());
     }
-    call.End({});
+    call.End({.trailers = service.key_trailers});
   });
 }
 

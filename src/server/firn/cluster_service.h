@@ -54,6 +54,7 @@ struct ClusterService {
   const Clock& clock;
   const AccessControl& access;
   const NodeFacts facts;
+  const rpc::MetadataList& key_trailers;
 };
 
 }  // namespace firn::server

@@ -84,7 +84,8 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
                .load = runtime.measured.counts.load(),
                .backups = backups_,
                .timings = runtime.measured.timings,
-               .past = runtime.measured.latency_window},
+               .past = runtime.measured.latency_window,
+               .key_trailers = runtime.key_trailers},
       cluster_{.replica = runtime.replica,
                .limits = runtime.limits,
                .availability = runtime.availability,
@@ -95,7 +96,8 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
                .membership = membership,
                .clock = runtime.clock,
                .access = runtime.access,
-               .facts = facts},
+               .facts = facts,
+               .key_trailers = runtime.key_trailers},
       table_({.guard = guard_, .counts = runtime.measured.counts, .limits = runtime.limits}) {
   table_.Add(Methods(), kv_, storage_, cluster_, database_);
 }

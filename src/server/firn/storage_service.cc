@@ -93,7 +93,7 @@ class BackupSender final
       return Refuse(RpcErrorOf(part.error()));
     }
     if (part->empty()) {
-      return outbox_->End({});
+      return outbox_->End({.trailers = service_.key_trailers});
     }
     v1::BackupResponse response;
     response.set_part(*std::move(part));

@@ -31,6 +31,7 @@ struct StorageService {
   StreamWatch& backups;
   const NodeTimings& timings;
   const LatencyWindow& past;
+  const rpc::MetadataList& key_trailers;
 };
 
 }  // namespace firn::server

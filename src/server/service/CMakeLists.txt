@@ -5,7 +5,7 @@ firn_part(service
     guarded_stream.cc health_service.cc method_table.cc outbox.cc reflection_service.cc
     freed_memory.cc request_key.cc stream_meter.cc stream_watch.cc
   USES status access member cluster_member replica server_config usage peer replica_types rpc net
-    env base
+    db_directory env base
   LINKS firn_messages)
 if(FIRN_TESTS)
   firn_test_sources(server_test

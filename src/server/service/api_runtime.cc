@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/service/api_runtime.h"
 
+#include "base/archive_key_trailer.h"
+#include "db/directory/plaintext_warning.h"
+#include "env/posix_file_system.h"
+
 namespace firn::server {
 
 namespace {
@@ -36,7 +40,11 @@ ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
              .is_stopping = [this] { return availability.is_stopping(); },
              .serves_etcd = options.serves_etcd,
              .has_archive = options.has_archive}),
-      access(replica, keys, level, options.tokens) {}
+      access(replica, keys, level, options.tokens) {
+  if (NeedsPlaintextWarning(*PosixFileSystem(), directory)) {
+    key_trailers.emplace_back(kArchiveKeyTrailer, "true");
+  }
+}
 
 ApiRuntime::~ApiRuntime() { DrainLanes(); }
 

@@ -16,6 +16,7 @@
 #include "env/owned_lane.h"
 #include "peer/peer_transport.h"
 #include "replica/replica.h"
+#include "rpc/rpc_status.h"
 #include "server/access/access_control.h"
 #include "server/access/access_guard.h"
 #include "server/config/limits.h"
@@ -68,6 +69,8 @@ struct ApiRuntime : ServedNode {
   cluster::NodeProofs proofs;
   ClusterLevel level;
   AccessControl access;
+  // Holds kArchiveKeyTrailer if the node's data has an archive key, and is empty otherwise.
+  rpc::MetadataList key_trailers;
 };
 
 }  // namespace firn::server

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a command learns that the data it has copied has an archive key, and warns that the copy is
+// not encrypted (db/directory/plaintext_warning.h). The warning changes neither standard output
+// nor the exit code, even with --strict.
+#pragma once
+
+#include <cstdio>
+#include <string>
+#include <string_view>
+
+#include "cli/store/client_command.h"
+#include "client/calls/retry_loop.h"
+#include "db/directory/plaintext_warning.h"
+
+namespace firn::cli {
+
+// `directory` is an embedded database, or the store of a node.
+bool DirectoryHasArchiveKey(const std::string& directory);
+
+// These ask a node for its status. They return false if it does not answer, or is too old to tell.
+bool NodeHasArchiveKey(const ClientContext& context);
+bool NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
+                       client::CallOptions options);
+
+// A user who has set FIRN_ARCHIVE_KEY_FILE expects encryption, whatever the source reports.
+bool EnvironmentHasArchiveKey();
+
+// `output` names the copy, and is "-" for standard output.
+void WarnOfPlaintext(const std::string& command, const std::string& output, std::string_view advice,
+                     std::FILE* err = stderr);
+
+}  // namespace firn::cli
