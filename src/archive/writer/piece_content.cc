@@ -8,6 +8,11 @@
 #include "base/check.h"
 
 namespace firn {
+namespace {
+
+constexpr unsigned kFailedFrameLoadsMax = 3;
+
+}  // namespace
 
 void PieceContent::PrependHeader(std::string_view header) {
   bytes_ += header.size();
@@ -55,7 +60,6 @@ Result<std::string_view> PieceContent::Load(const Part& part) {
 
 Result<void> PieceContent::Read(std::uint64_t offset, std::span<char> out) {
   MutexLock lock(mutex_);
-  const bool reaches_end = offset + out.size() == bytes_;
   for (auto part = parts_.begin(); part != parts_.end() && !out.empty(); ++part) {
     if (offset >= part->bytes) {
       offset -= part->bytes;
@@ -63,15 +67,23 @@ Result<void> PieceContent::Read(std::uint64_t offset, std::span<char> out) {
     }
     const Result<std::string_view> content = Load(*part);
     if (!content) {
-      constexpr unsigned kFailedReadsMax = 3;
-      is_damaged_ =
-          content.error().code == ErrorCode::kCorruption || ++failed_reads_ >= kFailedReadsMax;
+      // A lack of file descriptors says nothing about the frame.
+      if (const ErrorCode code = content.error().code; code != ErrorCode::kNoSpace) {
+        part->failed_loads += code == ErrorCode::kCorruption ? kFailedFrameLoadsMax : 1;
+      }
       return content.error();
     }
+    part->failed_loads = 0;
     out = out.subspan(content->copy(out.data(), out.size(), std::exchange(offset, 0)));
   }
-  failed_reads_ = reaches_end ? 0 : failed_reads_;
   return {};
+}
+
+// A store may read the parts in any order, and repeat reads within one upload.
+bool PieceContent::is_damaged() const {
+  MutexLock lock(mutex_);
+  return std::ranges::any_of(
+      parts_, [](const Part& part) { return part.failed_loads >= kFailedFrameLoadsMax; });
 }
 
 }  // namespace firn

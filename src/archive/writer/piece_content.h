@@ -4,7 +4,6 @@
 // time, so a large piece needs little memory. Thread-safe once all parts are added.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <span>
@@ -33,13 +32,14 @@ class PieceContent {
   std::uint64_t bytes() const { return bytes_; }
   std::uint64_t MemoryBytes() const;
   // Whether a frame is lost: it is corrupt, or several attempts in a row have failed to read it.
-  bool is_damaged() const { return is_damaged_; }
+  bool is_damaged() const FIRN_EXCLUDES(mutex_);
 
  private:
   struct Part {
     std::uint64_t bytes = 0;
     MappedString content{};
-    std::string path{};  // Empty if the part is in memory.
+    std::string path{};         // Empty if the part is in memory.
+    unsigned failed_loads = 0;  // Counts since the last success, under the mutex.
   };
 
   Result<std::string_view> Load(const Part& part) FIRN_REQUIRES(mutex_);
@@ -47,9 +47,7 @@ class PieceContent {
   FileSystem& files_;
   std::deque<Part> parts_;
   std::uint64_t bytes_ = 0;
-  unsigned failed_reads_ = 0;  // Since the last Read that reached the end.
-  std::atomic<bool> is_damaged_{false};
-  Mutex mutex_;
+  mutable Mutex mutex_;
   const Part* loaded_part_ FIRN_GUARDED_BY(mutex_) = nullptr;
   MappedString loaded_ FIRN_GUARDED_BY(mutex_);
 };
