@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <thread>
 
@@ -21,7 +22,9 @@ class StallQueue {
   class Turn {
    public:
     // Waits until all earlier turns are destroyed. The write needs `bytes` of a memtable.
-    Turn(StallQueue& queue, std::size_t bytes);
+    // `arrival` is the result of NextArrival when it first stalled. A write that joins late, or
+    // again, thus precedes all that stalled after it, except one whose turn has begun.
+    Turn(StallQueue& queue, std::size_t bytes, std::uint64_t arrival);
     ~Turn();
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;
@@ -29,12 +32,14 @@ class StallQueue {
    private:
     StallQueue& queue_;
     const std::size_t bytes_;
+    const std::uint64_t arrival_;
     const std::thread::id thread_ = std::this_thread::get_id();
     ConditionVariable became_first_;
   };
 
   explicit StallQueue(Scheduler& scheduler) : scheduler_(scheduler) {}
 
+  std::uint64_t NextArrival() { return arrivals_++; }
   // The memory that all queued writes need.
   std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   // Counts `bytes` toward the `allowance` of the current turn. Returns false if they exceed it.
@@ -45,6 +50,7 @@ class StallQueue {
  private:
   Scheduler& scheduler_;
   std::atomic<std::size_t> bytes_{0};
+  std::atomic<std::uint64_t> arrivals_{0};
   Mutex mutex_;
   std::deque<Turn*> turns_ FIRN_GUARDED_BY(mutex_);
   std::size_t overtaken_bytes_ FIRN_GUARDED_BY(mutex_) = 0;

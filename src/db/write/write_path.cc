@@ -275,25 +275,35 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
 
 // Fails if a wait does. Otherwise the request has its result.
 Result<void> WritePath::CommitWhenRoom(CommitRequest& request) {
-  const std::size_t bytes = MemtableBytesOf(request);
   Stall stall;
-  while (true) {
-    request.Renew();
-    if (request.may_wait && (stall.turn ? NeedsFlush(bytes) : MustStall(bytes))) [[unlikely]] {
-      FIRN_TRY(AwaitMemory(bytes, stall));
-    }
-    uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes
-                                                                                : bytes);
-    Commit(request);
-    if (request.is_held_back) [[unlikely]] {
-      stall.turn.reset();  // The transaction that holds it back may be stalled behind it.
-      CommitThroughGate(request);
-    }
-    if (!request.must_retry) [[likely]] {
-      return {};
-    }
-    FIRN_TRY(AwaitResume());
+  FIRN_TRY(TryCommit(request, stall));
+  if (request.must_retry) [[unlikely]] {
+    FIRN_TRY(RetryCommit(request, stall));
   }
+  if (request.is_held_back) [[unlikely]] {
+    return CommitThroughGate(request, stall);
+  }
+  return {};
+}
+
+inline Result<void> WritePath::TryCommit(CommitRequest& request, Stall& stall) {
+  const std::size_t bytes = MemtableBytesOf(request);
+  request.Renew();
+  if (request.may_wait && (stall.turn ? NeedsFlush(bytes) : MustStall(bytes))) [[unlikely]] {
+    FIRN_TRY(AwaitMemory(bytes, stall));
+  }
+  uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes : bytes);
+  Commit(request);
+  return {};
+}
+
+// Repeats the commit for as long as it lacks memory, or finds writes paused.
+Result<void> WritePath::RetryCommit(CommitRequest& request, Stall& stall) {
+  while (request.must_retry) {
+    FIRN_TRY(AwaitResume());
+    FIRN_TRY(TryCommit(request, stall));
+  }
+  return {};
 }
 
 // Any new write may pass the stalled ones if the memtable has room for them all. If it never
@@ -337,17 +347,24 @@ void WritePath::Commit(CommitRequest& own) {
   }
 }
 
-// Waits for the transactions that hold the request back, and commits it.
-void WritePath::CommitThroughGate(CommitRequest& own) {
+// Waits for the transactions that hold the request back, and commits it. They may be stalled behind
+// it, so it leaves the queue meanwhile, and other writers may take its memory. It then returns to
+// its place, and keeps its rank at the gate while it waits. Otherwise new holds and a lack of
+// memory could turn it away alternately for ever. That cannot deadlock, because no writer in the
+// queue waits for the gate.
+Result<void> WritePath::CommitThroughGate(CommitRequest& own, Stall& stall) {
+  stall.turn.reset();
   std::string single_key;
   EncodeDelete(single_key, own.key);
-  own.result = gate_.Pass(own.operations.empty() ? single_key : own.operations, [this, &own] {
+  own.result = gate_.Pass(own.operations.empty() ? single_key : own.operations, [&] {
     own.Renew();
     own.bypasses_gate = true;
     Commit(own);
+    const Result<void> waited = RetryCommit(own, stall);
     own.bypasses_gate = false;
-    return own.result;
+    return waited ? own.result : waited;
   });
+  return own.result;
 }
 
 Result<HoldOutcome> WritePath::RunHolding(const Footprint& keys, std::chrono::nanoseconds limit,
@@ -604,10 +621,13 @@ Result<void> WritePath::AwaitMemory(std::size_t bytes, Stall& stall) {
   constexpr std::size_t kAllowancesPerMemtable = 64;
   constexpr std::size_t kEntryOverheadBytes = 32;
   const auto start = setup_.Now();
+  if (!stall.arrival) {
+    stall.arrival = stalled_.NextArrival();
+  }
   if (!stall.turn) {
     const std::size_t allowance = uses_.memory.MemtableLimit() / kAllowancesPerMemtable;
     if (stall.flush_waits > 0 || !stalled_.TryOvertake(bytes + kEntryOverheadBytes, allowance)) {
-      stall.turn.emplace(stalled_, bytes);
+      stall.turn.emplace(stalled_, bytes, *stall.arrival);
     } else if (!NeedsFlush(bytes)) {
       return {};
     }

@@ -115,6 +115,7 @@ class WritePath {
   using Requests = CommitQueue::Group;
   // The waits of one write.
   struct Stall {
+    std::optional<std::uint64_t> arrival;
     std::optional<StallQueue::Turn> turn;
     int flush_waits = 0;
   };
@@ -122,7 +123,9 @@ class WritePath {
   Result<void> CheckReserve(const CommitRequest& request);
   Result<void> CommitWhenRoom(CommitRequest& request);
   void Commit(CommitRequest& own);
-  void CommitThroughGate(CommitRequest& own);
+  Result<void> TryCommit(CommitRequest& request, Stall& stall);
+  Result<void> RetryCommit(CommitRequest& request, Stall& stall);
+  Result<void> CommitThroughGate(CommitRequest& own, Stall& stall);
   bool MustStall(std::size_t bytes) const;
   Result<void> AwaitMemory(std::size_t bytes, Stall& stall);
   Result<void> AwaitResume();

@@ -199,7 +199,7 @@ TEST(StallQueue, EachTurnRenewsTheAllowance) {
   SteppedScheduler scheduler(1, 1);
   StallQueue queue(scheduler);
   for (int round = 0; round < 2; ++round) {
-    const StallQueue::Turn turn(queue, 1000);
+    const StallQueue::Turn turn(queue, 1000, queue.NextArrival());
     EXPECT_TRUE(queue.TryOvertake(6, 10));
     EXPECT_FALSE(queue.TryOvertake(6, 10));
     queue.StopOvertaking();
@@ -247,6 +247,64 @@ TEST(BackpressureOnThreads, StalledWritersResumeInOrder) {
   all_stalled.count_down();
   writers.clear();
   EXPECT_EQ(order, "xyabcdefghi");
+  engine->Close().value();
+}
+
+TEST(BackpressureOnThreads, AStalledWriterThatATransactionHoldsBackKeepsItsPlace) {
+  const auto files = std::make_shared<FaultyFileSystem>(std::make_shared<MemoryFileSystem>());
+  const std::shared_ptr<Engine> engine =
+      Engine::Open({.files = files, .scheduler = MakeThreadScheduler()}, kTestDirectory,
+                   WithTwoMemtables())
+          .value();
+  std::latch first_flush(1);
+  std::latch later_flushes(1);
+  std::atomic<bool> has_flushed = false;
+  files->SetHook([&](const Operation& operation) {
+    if (IsSyncOfTable(operation)) {
+      (has_flushed.exchange(true) ? later_flushes : first_flush).wait();
+    }
+  });
+  const std::string value(1'100'000, 'v');
+  std::string order;  // By the last attempt of each write. Only the commit leader changes it.
+  const auto write = [&](std::string_view key) {
+    const std::function<Result<void>()> note_attempt = [&] {
+      std::erase(order, key.front());
+      order += key;
+      return Result<void>();
+    };
+    CommitRequest request;
+    request.key = key;
+    request.value = value;
+    request.precondition = &note_attempt;
+    engine->Write(request, {}).value();
+  };
+  WritePath& writes = *engine->core().writes;
+  const auto await_stalled = [&](std::size_t count) {
+    while (writes.stalled().bytes() / value.size() != count) {
+      std::this_thread::yield();
+    }
+  };
+  write("x");
+  write("y");
+  std::vector<std::jthread> writers;
+  for (const char* key : {"a", "b", "c", "d", "e"}) {
+    writers.emplace_back(write, key);
+    await_stalled(writers.size());
+  }
+  Footprint keys;
+  keys.reads.AddRange({.lower = "a", .upper = "b"});
+  const auto hold = [&](const std::function<void()>& action) {
+    writes.RunHolding(keys, std::chrono::hours(1), action).value();
+  };
+  hold([&] {
+    first_flush.count_down();
+    await_stalled(3);  // The write of b has taken the memory, and the turn of c has begun.
+  });
+  await_stalled(4);
+  later_flushes.count_down();
+  hold([&] { await_stalled(0); });  // This must not hold the write back again.
+  writers.clear();
+  EXPECT_EQ(order, "xybcade");
   engine->Close().value();
 }
 
