@@ -126,6 +126,20 @@ def test_compact_names_and_obeys_its_flag() -> None:
     assert is_dense("db") and is_dense("recorded")
 
 
+def test_compact_warns_while_packed_pages_remain() -> None:
+    with firn.open("db") as database:
+        readings = database.keyspace("readings", compression="dense")
+        for row in range(20_000):
+            readings[f"cpu.user,host=web-1/{1_700_000_000 + 10 * row}"] = str(row * 7919 % 100_000)
+    compact = ("compact", "--data", "db", "--compression")
+    assert run(*compact, "dense").stderr == ""
+    assert "packed pages remain" in run(*compact, "lz4").stderr
+    with firn.open("db") as database:  # Follows the warning's advice.
+        database.keyspace("readings", compression="lz4")
+    assert run(*compact, "lz4").stderr == ""
+    assert not is_dense("db")
+
+
 def test_repair_writes_with_the_recorded_compression() -> None:
     with firn.open("db", compression="none") as database:
         database["key"] = "a" * 1000
