@@ -138,8 +138,9 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
   }
   catch_up_.emplace(*state_.tree.version(), state_.setup.limits, recovered.last_sequence);
   started_at_ = state_.setup.Now();
+  const bool catches_up = !recovered.was_log_closed && PrepareCatchUpAfterExits(replayed);
   StartBackgroundWork();
-  if (!recovered.was_log_closed) {
+  if (catches_up) {
     CatchUpAfterExits(replayed);
   }
   // A full disk must not prevent opening: deletes free space.
@@ -177,14 +178,10 @@ void PrimaryEngine::StartBackgroundWork() {
   writes_.StartPeriodicSync();
 }
 
-// A replica is no brief program, and neither Open nor Close may depend on an object store. Nor may
-// they wait for a filter or merge operator, on any thread: it may need a mutex that their caller
-// holds.
+// A replica is no brief program.
 bool PrimaryEngine::MayCatchUp() const {
   return state_.setup.live->auto_compaction && !state_.setup.options.in_memory &&
-         !state_.setup.environment.retention && !has_cold_tables() &&
-         !state_.background_error.stopped() && !state_.setup.options.callbacks.filter &&
-         state_.setup.merges == nullptr;
+         !state_.setup.environment.retention && !state_.background_error.stopped();
 }
 
 bool PrimaryEngine::IsCatchUpDue(CatchUp& catch_up, std::uint64_t written_bytes) {
@@ -202,9 +199,11 @@ void PrimaryEngine::RunCatchUp(CatchUp& catch_up) {
   });
 }
 
-// Does the work of runs that have exited without Close. Recovery from a single crash should not
-// wait for that. Segments grow as a run writes, so many small ones stem from several runs.
-void PrimaryEngine::CatchUpAfterExits(const UnflushedLog& log) {
+// Returns whether to do the work of runs that have exited without Close. Recovery from a single
+// crash should not wait for that. Segments grow as a run writes, so many small ones stem from
+// several runs. Call before background work starts: Open must not wait for a job that is already
+// inside a filter or merge operator (I-C15).
+bool PrimaryEngine::PrepareCatchUpAfterExits(const UnflushedLog& log) {
   constexpr std::uint64_t kSmallSegmentBytes = 3 << 20;
   constexpr double kNeglectedFullness = 3;
   const auto is_level0_neglected = [this] {
@@ -213,19 +212,25 @@ void PrimaryEngine::CatchUpAfterExits(const UnflushedLog& log) {
   };
   const bool has_many_runs =
       log.segments >= kUnflushedSegmentsMax && log.bytes < log.segments * kSmallSegmentBytes;
-  if (!MayCatchUp() || !(has_many_runs || is_level0_neglected())) {
-    return;
+  if (!MayCatchUp() || !(has_many_runs || is_level0_neglected()) || !compactor_.Suspend()) {
+    return false;
   }
+  flusher_.set_may_call_program(false);
+  return true;
+}
+
+void PrimaryEngine::CatchUpAfterExits(const UnflushedLog& log) {
   flusher_.AwaitRunning();
   const SequenceNumber last = LatestSequence();
   CatchUp catch_up(*state_.tree.version(), state_.setup.limits,
                    {last.value - std::min(last.value, log.entries)});
   // The runs have written, even if they flushed it all.
-  if (IsCatchUpDue(catch_up, std::max<std::uint64_t>(log.bytes, 1)) && compactor_.Suspend()) {
+  if (IsCatchUpDue(catch_up, std::max<std::uint64_t>(log.bytes, 1))) {
     keyspaces().Load();  // Compactions need their codecs.
     RunCatchUp(catch_up);
-    compactor_.Resume();
   }
+  flusher_.set_may_call_program(true);
+  compactor_.Resume();
 }
 
 // A longer run has had the time for the work that it found.
@@ -243,6 +248,7 @@ void PrimaryEngine::CatchUpBeforeClosing() {
   if (!MayCatchUp() || (state_.setup.options.wal && !writes_.Sync())) {
     return;
   }
+  flusher_.set_may_call_program(false);
   if (auto* const archive = dynamic_cast<LogCopy*>(observer())) {
     archive->RunIfArchived([this] { RunCatchUp(*catch_up_); });
   } else {

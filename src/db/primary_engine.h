@@ -120,6 +120,7 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
 
   void StartBackgroundWork();
   bool MayCatchUp() const;
+  bool PrepareCatchUpAfterExits(const UnflushedLog& log);
   void CatchUpAfterExits(const UnflushedLog& log);
   bool IsCatchUpDue(CatchUp& catch_up, std::uint64_t written_bytes);
   void RunCatchUp(CatchUp& catch_up);

@@ -344,7 +344,9 @@ Result<void> TableWriter::StoreDescription() {
   std::string section;
   index_.Finish(section);
   FIRN_TRY_ASSIGN(description.index, StoreSection(section));
-  description.sample = options_.stores_sample ? sampler_.Encode(options_.now) : std::string();
+  constexpr UnixTime kLongAgo{1};  // Zero stands for a table without a sample.
+  const UnixTime written_at = options_.is_filter_due ? kLongAgo : options_.now;
+  description.sample = options_.stores_sample ? sampler_.Encode(written_at) : std::string();
   description.disk_sample =
       disk_sampler_.Encode(filter_extent.offset, properties_.dense.phrases_id != 0);
   blobs_.MoveTo(description);

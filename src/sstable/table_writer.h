@@ -53,6 +53,8 @@ struct TableWriterOptions {
   UnixTime expiry_applied_to{0};
   bool stores_sample = false;  // See table_sample.h.
   CompressionHelp help{};
+  // Backdates the sample, because its age decides when the compaction filter next sees the table.
+  bool is_filter_due = false;
 };
 
 class TableWriter {

@@ -14,11 +14,14 @@
 #include <utility>
 #include <vector>
 
+#include "db/compaction/catch_up.h"
+#include "db/engine_core.h"
 #include "db/tree/lanes.h"
 #include "engine/archive/archive_testing.h"
 #include "engine/cost_meter.h"
 #include "engine/engine_testing.h"
 #include "engine/similar_values.h"
+#include "firn/resources.h"
 
 namespace firn::work_budget_test {
 namespace {
@@ -180,17 +183,99 @@ TEST_P(BriefRuns, ApplyTheFilterToKeyspaces) {
 }
 
 TEST_P(BriefRuns, AwaitNoCompactionThatCallsTheProgram) {
-  const Callbacks filters{.filter = [](auto, auto, auto) { return FilterVerdict{}; }};
-  const Callbacks merges{.merge = [](auto, auto, auto) { return std::string(); }};
-  for (const Callbacks& callbacks : {filters, merges}) {
-    Store store;
-    store.NeglectLevel0();
-    store.options.callbacks = callbacks;
+  int calls = 0;
+  Store store;
+  store.NeglectLevel0();
+  store.options.callbacks.filter = [&calls](auto, std::string_view key, auto) {
+    ++calls;
+    return key == "overlap" ? FilterVerdict{FilterVerdict::Action::kDelete} : FilterVerdict{};
+  };
+  Restart(store);
+  store.Update(1);
+  Restart(store);
+  EXPECT_EQ(store.level0_tables(), 0u);
+  EXPECT_EQ(calls, 0);
+  store.meter.Run(5s);
+  EXPECT_EQ(store.test.Get("overlap").value(), std::nullopt) << "the filter was only postponed";
+  calls = 0;
+  store.meter.Run(5s);
+  EXPECT_EQ(calls, 0);
+}
+
+TEST_P(BriefRuns, KeepLevel0BoundedWithoutCallingTheMergeOperator) {
+  int calls = 0;
+  Options options;
+  options.level0_tables_max = 2;
+  options.callbacks.merge = [&calls](auto, auto value, std::string_view operand) {
+    ++calls;
+    return std::string(value.value_or("")).append(operand);
+  };
+  Store store(options);
+  std::string expected;
+  for (char operand = 'a'; operand <= (GetParam() ? 'f' : 'z'); ++operand) {
+    store.test.Handle().Merge("list", {&operand, 1}).value();
+    expected += operand;
+    if (GetParam()) {
+      store.Append(270);  // Makes Close flush.
+    } else {              // The flush of a later open could apply this operand.
+      store.test.Put("pair", "a").value();
+      store.test.Handle().Merge("pair", "b").value();
+    }
     Restart(store);
-    store.Update(1);
-    Restart(store);
-    EXPECT_EQ(store.level0_tables(), 6u);
+    ASSERT_LE(store.level0_tables(), options.level0_tables_max);
   }
+  EXPECT_EQ(calls, 0);
+  EXPECT_EQ(store.test.Get("list").value(), expected);
+}
+
+TEST_P(BriefRuns, CombineLocalTablesAboveColdOnesWithoutADownload) {
+  using archive_testing::NoiseOf;
+  archive_testing::TestArchive writer;
+  writer.options = {};
+  writer.options.level0_tables_max = 2;
+  writer.setup.options.local_bytes_max = 1 << 20;
+  writer.Open().value();
+  archive_testing::Content expected;
+  const auto put = [&](std::uint64_t row, std::size_t bytes) {
+    writer.database.Put(Key(row), expected[Key(row)] = NoiseOf(row, bytes)).value();
+  };
+  const auto flush = [&writer] {
+    writer.database.SetOptions({.auto_compaction = false}).value();
+    writer.database.Flush().value();
+  };
+  for (std::uint64_t row = 0; row < 1'000; ++row) {
+    put(row, 1'000);
+  }
+  writer.database.CompactRange().value();
+  put(0, 1'000'000);  // A local table will refer to this cold value.
+  flush();
+  writer.Run(10s);
+  ASSERT_GT(writer.Status().cold_bytes, 2'000'000u);
+  writer.options.level0_bytes_max = 1;  // Level 0 must move down, but cannot.
+  writer.options.auto_compaction = false;
+  for (std::uint64_t run = 1; run <= 12; ++run) {
+    writer.database.Append(Key(0), "+").value();
+    expected[Key(0)] += "+";
+    put(run, 1'000);
+    flush();
+    writer.database.SetOptions({.auto_compaction = GetParam()}).value();
+    int downloads = 0;
+    const auto count_downloads = [&downloads](StoreRequest request, std::string_view name) {
+      downloads += request == StoreRequest::kGet && name.starts_with(kTablesPrefix) ? 1 : 0;
+      return StoreFault::kNone;
+    };
+    writer.store->SetHook(count_downloads);
+    GetParam() ? writer.Close().value() : writer.Kill();
+    writer.store->SetHook(count_downloads);
+    writer.options.auto_compaction = !GetParam();
+    writer.scheduler->HoldLane(kCompactionLane, true);
+    writer.Open().value();
+    writer.scheduler->ReleaseLanes();
+    writer.store->SetHook(nullptr);
+    ASSERT_EQ(downloads, 0) << run;
+    ASSERT_LE(writer.database.Levels()[0].tables.size(), 4u) << run;
+  }
+  EXPECT_TRUE(archive_testing::ContentOf(writer.database).value() == expected);
 }
 
 TEST_P(BriefRuns, FreeWhatTheyDelete) {
@@ -293,6 +378,51 @@ TEST(BriefClose, CompactsOnlyOnceItsWritesAreArchived) {
       EXPECT_EQ(writer.Restore({}, RestoredTables::kDownloaded, objects).value().at("key"), "new");
     }
   }
+}
+
+TEST(BriefClose, LimitsJobsThatFreeSpaceOrOnlySample) {
+  Store store;
+  store.Load(1);
+  const auto version = store.test.engine().CurrentViewReference()->version;
+  CatchUp catch_up(*version, store.test.engine().core().state.setup.limits, {});
+  const Decision job{.reason = PickReason::kReclaim,
+                     .cost = 16 << 20,
+                     .plan = {.inputs = {{0, version->tables(0)}}}};
+  ASSERT_TRUE(catch_up.Earn(2 << 20, {1}));
+  int freeing = 0;
+  int sampling = 0;
+  for (int i = 0; i < 100; ++i) {
+    freeing += catch_up.TrySpendOnSpace(job) ? 1 : 0;
+    sampling += catch_up.TrySpend(job, *version) ? 1 : 0;
+    catch_up.RefundLastJob();
+  }
+  EXPECT_EQ(freeing, 16);
+  EXPECT_EQ(sampling, 64);
+}
+
+TEST(BriefClose, KeepsItsShareOfSharedMemoryUntilItsLastFlush) {
+  const Options options{.resources = Resources::Make(64 << 20)};
+  Store closing(options);
+  Store other(options);
+  closing.Append(300);
+  const MemoryBudget& memory = *other.test.engine().core().state.memory;
+  std::size_t during_flush = SIZE_MAX;
+  closing.test.files().SetHook([&](const Operation& operation) {
+    during_flush = operation.path.ends_with(".sst") ? memory.budget() : during_flush;
+  });
+  closing.test.Close().value();
+  EXPECT_LT(during_flush, memory.budget());
+}
+
+TEST(Concurrent, ACallbackOfCloseMayWaitForAThreadThatAlsoCloses) {
+  Store store;
+  store.options.callbacks.event = [&store](const Event& event) {
+    if (event.kind == Event::Kind::kClosed) {
+      std::thread([&store] { EXPECT_TRUE(store.test.engine().Close()); }).join();
+    }
+  };
+  store.Reopen();
+  EXPECT_TRUE(store.test.engine().Close());
 }
 
 TEST(Concurrent, ASecondCloseWaitsForTheFirst) {

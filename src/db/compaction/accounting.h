@@ -79,6 +79,11 @@ class Accountant {
   // Recomputes the accounts whose facts have changed. Reads from a few dozen tables at most; if
   // more remain, horizon() is already reached. A table that fails to read is estimated without it.
   Accounts Update(const Version& version, const AccountingFacts& facts);
+  // Makes Update survey every table again, and forgets which operands have failed to fold.
+  void ForgetTables() {
+    records_.clear();
+    folds_.clear();
+  }
   const Horizon& horizon() const { return horizon_; }
 
   // Estimates the bytes in tables that writes which are not yet flushed delete or shrink.

@@ -8,7 +8,11 @@
 // Most jobs are larger than the allowance of one run, so runs have to save up. They need no stored
 // balance for that, because sequence numbers count the writes of all runs. Scaled to bytes of
 // allowance, they pass a multiple of 2^n once in 2^n bytes, and the run that passes one may start a
-// job of that size. Not thread-safe.
+// job of that size.
+//
+// The caller of Open or Close waits for these jobs, so they must not depend on that caller or on an
+// object store (docs/invariants.md I-C15). They keep the operands of the program's merge operators,
+// leave their outputs due for its compaction filter, and read no cold file. Not thread-safe.
 #pragma once
 
 #include <cstdint>

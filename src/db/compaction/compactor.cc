@@ -17,6 +17,7 @@
 #include "db/compaction/settling.h"
 #include "db/tree/lanes.h"
 #include "db/tree/view.h"
+#include "db/version/local_read_scope.h"
 #include "env/thread_group.h"
 
 namespace firn {
@@ -207,6 +208,7 @@ void Compactor::UpdateAccounts() {
 
 // Each round reads from a few dozen tables. A single delete must not wait for all of a large store.
 void Compactor::UpdateAccountsForCatchUp() {
+  const LocalReadScope local;
   for (int rounds = uses_.reserve.is_nearly_full() ? 256 : 4; rounds > 0; --rounds) {
     UpdateAccounts();
   }
@@ -294,10 +296,11 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up,
   }
   const int first_level = depth == Depth::kLevel0 ? 0 : 1;
   const int last_level = depth == Depth::kLevel0 ? 0 : kLevelCount - 1;
+  const bool may_download = catch_up == nullptr || !HasColdTables();
   std::vector<PlanBounds> running = RunningPlans();
   std::optional<Decision> decision;
   if (auto damaged = salvager_.Pick(first_level, last_level, running);
-      damaged && !must_free_space) {
+      damaged && !must_free_space && (may_download || !damaged->reads_cold_table())) {
     decision = Decision{.reason = PickReason::kDamaged, .plan = *std::move(damaged)};
   } else {
     const std::shared_ptr<const Version> version = tree_.version();
@@ -328,7 +331,10 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up,
                               : TableNumber{},
          .dense_bytes_min = DenseBytesMin(setup_.environment),
          .format = settling_format_,
-         .must_free_space = must_free_space});
+         .must_free_space = must_free_space,
+         .may_filter = catch_up == nullptr,
+         .may_fold_operands = catch_up == nullptr || setup_.merges == nullptr,
+         .may_download = may_download});
   }
   if (decision && jobs > 0) {
     const RunningJob job = JobFor(*decision, depth);
@@ -421,6 +427,23 @@ JobControl Compactor::ControlFor(RunningJob& job) {
   return control;
 }
 
+// The program waits for the job, and writes nothing meanwhile. With an archive, the job has no
+// slices, because other threads would read outside the LocalReadScope.
+JobControl Compactor::ControlForCatchUp() {
+  return {.can_split =
+              [this](const CompactionPlan& plan) {
+                return tree_.tables().tier() == nullptr && CanSplit(plan, 0);
+              },
+          .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); },
+          .may_postpone_values = true,
+          .may_call_program = false};
+}
+
+bool Compactor::HasColdTables() const {
+  const TableTier* const tier = tree_.tables().tier();
+  return tier != nullptr && tier->has_evicted_tables();
+}
+
 void Compactor::RunLevel0Task() {
   UpdateAccounts();
   FlushIfThatReleasesHistory();
@@ -448,12 +471,7 @@ bool Compactor::RunNextJob(Depth depth, CatchUp* catch_up) {
     uses_.memory.SizeCache();
   }
   const std::vector<TableNumber> inputs = decision.plan.input_numbers();
-  JobControl control = ControlFor(*job);
-  if (catch_up != nullptr) {  // The program waits for the job, and writes nothing meanwhile.
-    control = {.can_split = control.can_split,
-               .try_borrow = control.try_borrow,
-               .may_postpone_values = true};
-  }
+  const JobControl control = catch_up != nullptr ? ControlForCatchUp() : ControlFor(*job);
   const Result<CompactionResult> result = runner_.Run(std::exchange(decision.plan, {}), control);
   // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
   // stops writes.
@@ -641,10 +659,17 @@ void Compactor::RunCatchUp(CatchUp& catch_up, const std::function<void()>& flush
     flush();
     UpdateAccountsForCatchUp();
   }
-  while (RunNextJob(Depth::kLevel0, &catch_up) || RunNextJob(Depth::kDeep, &catch_up)) {
+  while (RunNextCatchUpJob(catch_up)) {
     UpdateAccountsForCatchUp();
   }
+  accountant_.ForgetTables();  // Background jobs can read cold tables and fold all operands.
   EndManual();
+}
+
+// The picker avoids cold inputs, but a table may be evicted or found damaged during the job.
+bool Compactor::RunNextCatchUpJob(CatchUp& catch_up) {
+  const LocalReadScope local;
+  return RunNextJob(Depth::kLevel0, &catch_up) || RunNextJob(Depth::kDeep, &catch_up);
 }
 
 Result<CompactionResult> Compactor::Run(const Planner& plan) {

@@ -151,6 +151,7 @@ class Compactor {
                                     const AccountingFacts& facts) const FIRN_REQUIRES(mutex_);
   void UpdateAccounts();
   void UpdateAccountsForCatchUp();
+  bool RunNextCatchUpJob(CatchUp& catch_up);
   bool WouldFlushFreeMuch(double idleness) const;
   void FlushIfThatFreesMuch();
   void FlushIfThatReleasesHistory();
@@ -163,6 +164,8 @@ class Compactor {
   bool CanSplit(const CompactionPlan& plan, std::uint64_t more_bytes) const;
   bool TryBorrow(std::size_t bytes);
   JobControl ControlFor(RunningJob& job);
+  JobControl ControlForCatchUp();
+  bool HasColdTables() const;
   bool RaiseSettlingFormat(const Version& version, TableNumber below) FIRN_REQUIRES(mutex_);
   bool LacksTime() const;
   bool MustSettlingYield(const RunningJob& job, std::uint64_t room_at_start) const;

@@ -149,7 +149,7 @@ class Picker {
     for (const auto& rank : ranks) {
       const Candidate& best = candidates_[std::get<std::size_t>(rank)];
       std::optional<CompactionPlan> plan = best.plan();
-      if (plan && (plan->kind == PlanKind::kBlobRewrite || IsAllowed(plan->bounds()))) {
+      if (plan && MayRun(*plan)) {
         if (is_tiered()) {
           FitToStacks(*plan, version_);
         }
@@ -181,6 +181,12 @@ class Picker {
            std::ranges::none_of(in_.running,
                                 [&](const auto& other) { return bounds.ConflictsWith(other); });
   }
+  bool MayRun(const CompactionPlan& plan) const {
+    if (plan.kind == PlanKind::kBlobRewrite) {
+      return in_.may_download || !IsColdInput(*version_.blobs().Find(plan.blob_file)->file);
+    }
+    return IsAllowed(plan.bounds()) && (in_.may_download || !plan.reads_cold_table());
+  }
   const TableAccount& AccountOf(const TableFile& table) const {
     const auto found = in_.accounts.find(table.meta().name.number);
     return found == in_.accounts.end() ? no_account_ : found->second;
@@ -211,8 +217,8 @@ class Picker {
   // Operands fold where they meet their value, or where nothing lies below them.
   double OperandGain(const TableFile& table, bool moves_down) const {
     const TableAccount& account = AccountOf(table);
-    return moves_down || account.is_bottommost ? eagerness() * kOperandPrice * account.operand_bytes
-                                               : 0;
+    const bool folds = in_.may_fold_operands && (moves_down || account.is_bottommost);
+    return folds ? eagerness() * kOperandPrice * account.operand_bytes : 0;
   }
 
   // Offers a compaction for what it frees. Only a rewrite applies range tombstones and the filter,
@@ -251,7 +257,7 @@ class Picker {
     candidate.gain +=
         (is_space_scarce_ ? (freed + history) * kScarceSpacePrice
                           : freed * price + history * history_price) +
-        (is_aged ? candidate.cost + 1 : 0) +
+        (is_aged && in_.may_filter ? candidate.cost + 1 : 0) +
         (in_.has_range_debt ? 1 : idleness()) * range_tombstones * kRangeTombstoneGain;
     if (in_.has_range_debt && range_tombstones > 0) {
       candidate.reason = PickReason::kRangeDebt;
@@ -332,6 +338,9 @@ class Picker {
     if (is_tiered() ? WeighTieredLevel0(own, mass, is_full)
                     : is_full && (gain >= cost || !OfferSmallRuns(version_.tables(0)))) {
       candidates_.push_back({PickReason::kLevel0Full, gain, cost, plan});
+    }
+    if (is_full && !in_.may_download) {
+      OfferLocalRuns();
     }
     if (tables.empty()) {
       return;
@@ -432,6 +441,31 @@ class Picker {
            [this, tables = level0.first(count)] { return PlanInPlace(version_, 0, tables); }});
     }
     return count >= 2;
+  }
+
+  // The last resort for a full level 0 that cannot move down without a download. Combines the
+  // newest local tables, so that each remaining one is over twice as large as all newer ones
+  // together. Their number is then logarithmic, and so is the number of rewrites even if level 0
+  // stays full.
+  void OfferLocalRuns() {
+    const TableSpan level0 = version_.tables(0);
+    std::size_t count = 0;
+    std::uint64_t newer_bytes = 0;
+    std::uint64_t entries = 0;
+    for (std::size_t i = 0; i < level0.size() && !IsColdInput(*level0[i]); ++i) {
+      const TableMeta& table = level0[i]->meta();
+      entries += table.properties.entry_count;
+      if (entries <= in_.table_entries_max && table.bytes() <= 2 * newer_bytes) {
+        count = i + 1;
+      }
+      newer_bytes += table.bytes();
+    }
+    if (count >= 2 && Obstacles(version_, 0).empty()) {
+      const TableSpan tables = level0.first(count);
+      candidates_.push_back({.reason = PickReason::kLevel0Full,
+                             .cost = Mass().Add(tables).bytes,
+                             .plan = [this, tables] { return PlanInPlace(version_, 0, tables); }});
+    }
   }
 
   double FilesSavedBy(std::size_t tables) const {

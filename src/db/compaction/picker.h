@@ -50,6 +50,10 @@ struct PickerInputs {
   FormatLevel format = kNewestFormat;
   // Admits only jobs that free at least what they write, or anything on a full disk.
   bool must_free_space = false;
+  // What the job may do. One that catches up is restricted (catch_up.h).
+  bool may_filter = true;
+  bool may_fold_operands = true;
+  bool may_download = true;
 };
 
 // In order of precedence.

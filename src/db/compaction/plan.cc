@@ -101,6 +101,14 @@ std::vector<BlobFileId> CompactionPlan::referenced_blob_files() const {
   return {ids.begin(), ids.end()};
 }
 
+bool CompactionPlan::reads_cold_table() const {
+  const auto is_cold = [](const auto& table) { return table->place() == TablePlace::kCold; };
+  return kind != PlanKind::kTrivialMove && kind != PlanKind::kDeleteOnly &&
+         std::ranges::any_of(inputs, [&is_cold](const CompactionInput& input) {
+           return std::ranges::any_of(input.tables, is_cold);
+         });
+}
+
 bool CompactionPlan::holds_operands() const {
   return std::ranges::any_of(inputs, [](const CompactionInput& input) {
     return std::ranges::any_of(input.tables,

@@ -90,6 +90,7 @@ struct CompactionPlan {
   std::vector<TableNumber> input_numbers() const;         // Ascending.
   std::vector<BlobFileId> referenced_blob_files() const;  // Ascending.
   bool holds_operands() const;
+  bool reads_cold_table() const;
   KeyRange range() const;
   PlanBounds bounds() const;
   // The inputs that are replaced as the job proceeds.

@@ -67,16 +67,8 @@ CompactionPlan KeyStepOf(CompactionPlan plan, const Version& version, std::uint6
 // A cold input shows that the local limit is reached, so each part displaces other tables. But no
 // part is installed after a merge operand.
 bool DoPartsLeaveTheDisk(const CompactionPlan& plan) {
-  if (!plan.is_tiered || plan.kind != PlanKind::kRewriteInParts || plan.holds_operands()) {
-    return false;
-  }
-  bool has_cold_input = false;
-  for (const CompactionInput& input : plan.inputs) {
-    for (const auto& table : input.tables) {
-      has_cold_input |= table->place() == TablePlace::kCold;
-    }
-  }
-  return has_cold_input;
+  return plan.is_tiered && plan.kind == PlanKind::kRewriteInParts && !plan.holds_operands() &&
+         plan.reads_cold_table();
 }
 
 // A part ends only with a table of the target level. Assumes that new keys spread evenly over

@@ -231,6 +231,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, Attempt& attem
   const bool shares_later = needs_sharing && !plan.is_tiered && !TryInstallAtOnce(plan, control);
   TableOutput::Setup output = DenseOutputFor(plan, control, std::move(phrases));
   output.expiry_applied_to = now;
+  output.is_filter_due = uses_.filter && !control.may_call_program;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   SequenceSharing sharing = SharingFor(plan, *version, shared_max, needs_sharing);
   CompactionPacer::Rests rests{.works_since = start};
@@ -254,7 +255,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, Attempt& attem
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .relocated_bytes_max = RelocatedBytesMax(),
       .returned_bytes_max = SpareBytesFor(plan),
-      .merges = setup_.merges.get(),
+      .merges = control.may_call_program ? setup_.merges.get() : nullptr,
       .large_values = &large_values_,
       .now = now,
       .has_operand_above =
@@ -262,7 +263,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, Attempt& attem
            target_level = std::max(1, plan.target_level)](std::string_view key) {
             return HasOperandAbove(*tree_.view().Get(), key, target_level, inputs);
           },
-      .filter = uses_.filter,
+      .filter = control.may_call_program ? uses_.filter : nullptr,
       .note_reference = control.note_reference,
       .try_take_space = control.may_postpone_values ? ValueSpaceFor(plan) : nullptr,
       .slices_max = SlicesMax(plan, control),

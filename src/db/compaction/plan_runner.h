@@ -58,6 +58,8 @@ struct JobControl {
   std::function<void(std::string_view last_key)> after_part{};
   // If space is short, separated values keep their operands, and the filter does not replace them.
   bool may_postpone_values = false;
+  // If false, the job calls no merge operator, and leaves its outputs due for the filter.
+  bool may_call_program = true;
   std::function<void(const Entry&)> note_reference{};  // See CompactionSetup.
 };
 

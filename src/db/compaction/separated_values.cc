@@ -12,6 +12,7 @@
 #include "base/read_context.h"
 #include "db/compaction/transient_error.h"
 #include "db/compaction/value_sampler.h"
+#include "db/version/local_read_scope.h"
 #include "format/blob_reference.h"
 #include "format/value_source.h"
 
@@ -59,6 +60,11 @@ class SeparatedValue final : public ValueSource {
 using ReferencedBytes = std::map<BlobFileId, std::uint64_t>;
 
 int GenerationOf(const BlobFile& blob) { return blob.file->meta().name.birth_level; }
+
+// A job that must not download leaves the values of a cold file where they are.
+bool IsOutOfReach(const BlobFile* blob) {
+  return LocalReadScope::is_active() && blob != nullptr && blob->file->place() == TablePlace::kCold;
+}
 
 // Estimates how many blob files of at least this generation an output would reference. Runs that
 // overlap add their files, and so do small tables that end up in one output.
@@ -127,7 +133,7 @@ SeparatedValues::SeparatedValues(const std::vector<TableList>& runs, const BlobS
       const bool is_small = blob.file->meta().bytes() < limits.table_bytes / kSmallBlobFileShare;
       if (GenerationOf(blob) == generation && (generation < crowded || is_small)) {
         const std::uint64_t more = blob.StoredBytes(referenced[blob.id]);
-        if (bytes + chosen_bytes + more < limits.relocated_bytes_max) {
+        if (bytes + chosen_bytes + more < limits.relocated_bytes_max && !IsOutOfReach(&blob)) {
           chosen.push_back(blob.id);
           chosen_bytes += more;
         } else {
@@ -145,7 +151,7 @@ SeparatedValues::SeparatedValues(const std::vector<TableList>& runs, const BlobS
 
 Result<bool> SeparatedValues::Load(const Entry& reference, std::string& value) {
   const std::optional<BlobReference> parsed = ParseBlobReference(reference.kind, reference.value);
-  if (!parsed) {
+  if (!parsed || IsOutOfReach(blobs_.Find(parsed->file))) {
     return false;
   }
   std::optional<Error> failure;

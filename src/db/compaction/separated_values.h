@@ -45,8 +45,8 @@ class SeparatedValues {
   // The generation of the blob files that the job writes.
   int generation() const { return generation_; }
 
-  // Reads the value, with any expiry, into `value`. Returns false if it is unreadable. Fails only
-  // if the cause is transient.
+  // Reads the value, with any expiry, into `value`. Returns false if it is unreadable, or cold
+  // within a LocalReadScope. Fails only if the cause is transient.
   Result<bool> Load(const Entry& reference, std::string& value);
   // Adds the reference, or the value if it is to be relocated.
   Result<void> AddTo(TableOutput& output, const Entry& reference);

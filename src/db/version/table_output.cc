@@ -45,6 +45,7 @@ Result<std::unique_ptr<TableWriter>> TableOutput::Setup::CreateWriter(
       .expiry_applied_to = expiry_applied_to,
       .stores_sample = !name.is_blob_file(),
       .help = help,
+      .is_filter_due = is_filter_due,
   });
   if (writer) {
     DenseOptions own = dense;

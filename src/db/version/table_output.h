@@ -50,7 +50,8 @@ class TableOutput {
     FormatGate* format = nullptr;   // If null, the output has the oldest format.
     int blob_generation = 0;        // The birth_level of new blob files.
     CompressionHelp help{};
-    DenseOptions dense{};  // By default, all blocks are quick.
+    bool is_filter_due = false;  // The entries have skipped the compaction filter.
+    DenseOptions dense{};        // By default, all blocks are quick.
     // Adapts `dense` to a table that begins with this key. May be null.
     std::function<Result<void>(std::string_view key, DenseOptions& dense)> choose_pages{};
     bool tries_packing = false;  // See TableMeta::has_tried_packing.

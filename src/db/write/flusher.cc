@@ -173,8 +173,8 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) {
   FIRN_TRY(output.Begin(0, entries));
   VersionFilter filter(readers, range_tombstones);
   LargeValueMemory::Loan loan(&large_values_);
-  MergeHelper merge_helper(setup_.merges.get(), tree_.DroppableUpTo(), loan,
-                           [&output](const Entry& entry, std::string value) {
+  MergeHelper merge_helper(may_call_program_ ? setup_.merges.get() : nullptr, tree_.DroppableUpTo(),
+                           loan, [&output](const Entry& entry, std::string value) {
                              return output.AddOwned(entry, std::move(value));
                            });
   const auto complete = [&]() -> Result<void> {

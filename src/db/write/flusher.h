@@ -9,6 +9,7 @@
 // stops writes.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -66,6 +67,9 @@ class Flusher {
   // Waits for running and scheduled flushes to succeed or fail.
   void AwaitRunning();
 
+  // Flushes that begin while this is false call no merge operator, and keep its operands.
+  void set_may_call_program(bool may_call) { may_call_program_ = may_call; }
+
   // Rechecks free space after a flush ran out of it.
   void RecheckFreeSpace();
 
@@ -106,6 +110,7 @@ class Flusher {
   Tree& tree_;
   const Dependencies uses_;
   Backoff backoff_;
+  std::atomic<bool> may_call_program_{true};
   // Not shared with compactions, so that a flush never waits for one.
   LargeValueMemory large_values_{uses_.memory, setup_.scheduler()};
   RepeatingTask task_{setup_.scheduler(), kFlushLane, [this] { WritePending(); }};
