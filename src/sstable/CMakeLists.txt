@@ -3,7 +3,7 @@ firn_part(sstable
   SOURCES blob_census.cc blob_file.cc block.cc block_builder.cc block_cache.cc block_checker.cc
     block_memory.cc block_reader.cc block_sizing.cc column_list.cc compression.cc compression_queue.cc damaged_table.cc
     dense_page.cc disk_sampler.cc free_extents.cc index_columns.cc
-    packed_list.cc packed_page.cc page_runs.cc partition_fences.cc
+    packed_list.cc packed_page.cc packing_memory.cc page_runs.cc partition_fences.cc
     partitioned_table.cc phrase_parser.cc phrase_registry.cc phrase_table.cc phrase_trainer.cc
     recent_misses.cc stored_value.cc table.cc table_compressor.cc table_cursor.cc table_dictionary.cc
     table_format.cc table_index.cc table_sample.cc table_scan.cc table_sections.cc table_writer.cc

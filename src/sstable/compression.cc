@@ -17,6 +17,7 @@
 #include "base/printable.h"
 #include "sstable/dense_page.h"
 #include "sstable/packed_page.h"
+#include "sstable/packing_memory.h"
 
 namespace firn {
 
@@ -162,10 +163,13 @@ struct Compressor::Contexts {
   std::unique_ptr<char[]> thorough_lz4;
   std::unique_ptr<ZSTD_CCtx, FreeZstd> zstd;
   PageEncoder pages;
+  PackingMemory* packing = nullptr;
   std::string rival;
 };
 
-Compressor::Compressor() : contexts_(std::make_unique<Contexts>()) {}
+Compressor::Compressor(PackingMemory* packing) : contexts_(std::make_unique<Contexts>()) {
+  contexts_->packing = packing;
+}
 
 Compressor::~Compressor() = default;
 
@@ -205,6 +209,7 @@ Compressed Compressor::EncodePage(std::string_view raw, std::span<char> out, con
   if (recipe.may_pack) {
     const Block block = Block::ParseKeys(raw).value();
     if (HasSmallRecords(block) && 2 * block.keys().size() > dense) {
+      const PackingMemory::Reservation memory(contexts_->packing);
       if (const std::size_t packed =
               EncodePackedPage(block, dense > 0 ? out.first(dense - dense / 8) : out)) {
         return {Codec::kPackedPage, packed};

@@ -16,6 +16,8 @@
 
 namespace firn {
 
+class PackingMemory;
+
 class PhraseParser;
 class PhraseTable;
 
@@ -77,7 +79,8 @@ struct Compressed {
 
 class Compressor {
  public:
-  Compressor();
+  // `packing` may be null, and must otherwise outlive the compressor.
+  explicit Compressor(PackingMemory* packing = nullptr);
   ~Compressor();
   Compressor(const Compressor&) = delete;
   Compressor& operator=(const Compressor&) = delete;

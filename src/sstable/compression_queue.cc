@@ -27,10 +27,10 @@ constexpr std::size_t kManyHelpers = 3;
 class Workbench {
  public:
   // Replaces the start of `block` by its compressed form, and returns that.
-  StoredBlock Compress(std::span<char> block, const Recipe& recipe) {
+  StoredBlock Compress(std::span<char> block, const Recipe& recipe, PackingMemory* packing) {
     const std::string_view raw(block.data(), block.size());
     if (compressor_ == nullptr) {
-      compressor_ = std::make_unique<Compressor>();
+      compressor_ = std::make_unique<Compressor>(packing);
     }
     const std::size_t room = raw.size() - (raw.size() + 7) / 8;
     scratch_.resize(std::max(scratch_.size(), room));
@@ -62,6 +62,8 @@ struct CompressionQueue::Batch {
 // The submitted batches. Helpers keep them alive.
 class CompressionQueue::Shared {
  public:
+  explicit Shared(std::shared_ptr<PackingMemory> packing) : packing_(std::move(packing)) {}
+
   struct State {
     std::size_t batches;
     std::size_t compressing;
@@ -95,8 +97,8 @@ class CompressionQueue::Shared {
       }
     }
     for (Batch::Item& item : batch->items) {
-      item.stored =
-          bench.Compress({batch->bytes.data() + item.start, item.end - item.start}, item.recipe);
+      item.stored = bench.Compress({batch->bytes.data() + item.start, item.end - item.start},
+                                   item.recipe, packing_.get());
       posix::OfferCpu();
     }
     MutexLock lock(mutex_);
@@ -125,6 +127,7 @@ class CompressionQueue::Shared {
   }
 
  private:
+  const std::shared_ptr<PackingMemory> packing_;
   mutable Mutex mutex_;
   ConditionVariable compressed_;
   std::deque<std::unique_ptr<Batch>> batches_ FIRN_GUARDED_BY(mutex_);
@@ -134,7 +137,7 @@ class CompressionQueue::Shared {
 };
 
 CompressionQueue::CompressionQueue(const CompressionHelp& help, Sink sink)
-    : help_(help), sink_(std::move(sink)), shared_(std::make_shared<Shared>()) {}
+    : help_(help), sink_(std::move(sink)), shared_(std::make_shared<Shared>(help.packing)) {}
 
 CompressionQueue::~CompressionQueue() { shared_->Abandon(); }
 

@@ -28,7 +28,8 @@ struct StoredBlock {
 struct CompressionHelp {
   Scheduler* scheduler = nullptr;  // If null, the writer compresses each block at once.
   CurrentWork work = [] { return Lane::Work::kLong; };
-  std::size_t memory_bytes = 0;  // For queued blocks. One batch may exceed it.
+  std::size_t memory_bytes = 0;              // For queued blocks. One batch may exceed it.
+  std::shared_ptr<PackingMemory> packing{};  // May be null.
 };
 
 class CompressionQueue {

@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "base/hash.h"
@@ -999,6 +1000,45 @@ TEST_F(Packed, SmallRecordsSettleWithoutPhrasesAndReportTheSaving) {
   EXPECT_LT(packed.bytes(), table().bytes() * 3 / 4);
   EXPECT_NEAR(static_cast<double>(packed.quick_bytes()) / static_cast<double>(table().bytes()), 1,
               0.1);
+}
+
+TEST_F(Packed, TheEncoderTakesItsMemoryFromTheCache) {
+  Open();
+  WriteReadings();
+  MemoryBudget& memory = *test_.engine().core().state.memory;
+  const auto cache_bytes = [&memory] {
+    memory.ReleaseSpareMemory();
+    return memory.cache()->capacity();
+  };
+  std::map<OperationKind, std::size_t> cache_bytes_at;
+  test_.files().SetHook([&](const Operation& operation) {
+    if (operation.path.find("L1_") != std::string::npos) {
+      cache_bytes_at[operation.kind] = cache_bytes();
+      if (operation.kind == OperationKind::kCreate) {
+        memory.packing()->ResetPeak();  // Tells the writer's charge from the probe's.
+      }
+    }
+  });
+  database_.CompactRange().value();
+  test_.files().SetHook(nullptr);
+  for (const OperationKind kind : {OperationKind::kCreate, OperationKind::kSync}) {
+    EXPECT_EQ(cache_bytes_at.at(kind) + PackingMemory::kEncoderBytes, cache_bytes());
+  }
+}
+
+TEST(Concurrent, PageEncodersTakeTurnsWithinTheirMemory) {
+  PackingMemory memory;
+  memory.set_bytes_max(1);
+  const auto encode = [&memory] {
+    for (int page = 0; page < 20; ++page) {
+      const PackingMemory::Reservation reservation(&memory);
+      std::this_thread::yield();
+    }
+  };
+  std::thread other(encode);
+  encode();
+  other.join();
+  EXPECT_EQ(memory.peak_bytes(), PackingMemory::kEncoderBytes);
 }
 
 TEST_F(Packed, ATableThatWasJudgedBelowTheFormatLevelSettlesOnceThatRises) {

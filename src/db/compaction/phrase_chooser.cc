@@ -97,7 +97,8 @@ class PhraseChooser::Choice {
     DenseChoice choice{.has_zstd_blocks = probe_.zstd_bytes() >= bytes_min,
                        .has_sample = probe_.has_entries()};
     FormatGate& format = chooser_.tree_.format();
-    const bool packs = probe_.dense_bytes() >= bytes_min && probe_.TryPacking(format);
+    const bool packs =
+        probe_.dense_bytes() >= bytes_min && probe_.TryPacking(format, *chooser_.memory_.packing());
     if (!probe_.has_entries()) {  // The inputs are in the archive, and keep their phrases.
       choice.phrases = HasNearOwner() ? PhrasesOf(*owners_[0].file) : nullptr;
     } else if (probe_.dense_bytes() > 0 && ((is_forced_ && !packs) || !probe_.is_hopeless())) {

@@ -8,6 +8,7 @@
 #include "sstable/block_sizing.h"
 #include "sstable/dense_page.h"
 #include "sstable/packed_page.h"
+#include "sstable/packing_memory.h"
 #include "sstable/table_compressor.h"
 
 namespace firn {
@@ -108,7 +109,7 @@ bool PhraseProbe::is_hopeless() const {
   return std::ranges::none_of(samples_, &Sample::MayGainFromPhrases);
 }
 
-bool PhraseProbe::TryPacking(FormatGate& format) {
+bool PhraseProbe::TryPacking(FormatGate& format, PackingMemory& memory) {
   std::vector<std::size_t> sizes;
   bool gains = false;
   double all_quick = 0;
@@ -119,6 +120,7 @@ bool PhraseProbe::TryPacking(FormatGate& format) {
       const std::size_t quick = records->quick_bytes;
       const double ratio =
           static_cast<double>(records->bytes) / (kPackedShareOfQuick * static_cast<double>(quick));
+      const PackingMemory::Reservation reservation(&memory);
       const std::size_t packed = PackedBytesOf(records->Parse(), PageRawBytes(block_bytes_, ratio));
       const std::size_t separated = sample.quick_bytes - std::min(quick, sample.quick_bytes);
       sizes.back() = packed + separated;

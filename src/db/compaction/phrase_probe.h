@@ -22,6 +22,8 @@
 
 namespace firn {
 
+class PackingMemory;
+
 class PhraseProbe {
  public:
   PhraseProbe(ValueSampler& sampler, const Options& options, const KeyspaceCodecs& codecs);
@@ -38,7 +40,7 @@ class PhraseProbe {
 
   // Sizes the packed pages, and returns whether they shrink any block by an eighth. Only then it
   // requests their format. If that is refused, the probe stays as it was.
-  bool TryPacking(FormatGate& format);
+  bool TryPacking(FormatGate& format, PackingMemory& memory);
 
   // The size of the small records in packed pages, as a share of their size in quick blocks.
   double packed_share() const { return packed_share_; }

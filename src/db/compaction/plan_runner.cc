@@ -84,6 +84,7 @@ Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& 
   Attempt attempt{.control = control, .start = setup_.Now()};
   const bool settles = plan.settling != Settling::kNo;
   Result<CompactionResult> result = TryRun(std::move(plan), attempt);
+  uses_.memory.packing()->ResetPeak();
   if (result) {
     if (settles) {
       KeepPhrases(nullptr);
@@ -356,6 +357,7 @@ std::function<bool(std::uint64_t)> PlanRunner::ValueSpaceFor(const CompactionPla
 
 TableOutput::Setup PlanRunner::OutputFor(const JobControl& control) const {
   TableOutput::Setup output = tree_.output_setup();
+  output.help.packing = uses_.memory.packing();
   if (control.priority) {
     output.help.work = control.priority;
   }

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::size_t kCompactionShare = 32;
 constexpr std::size_t kCompactionsMax = 2;
+constexpr std::size_t kPackingShare = 16;
 // Fixed overhead: table write buffers, mapped parts of the log, and the heaps of half a dozen
 // threads. Budgets below 36 MiB reserve half for it, which is an underestimate.
 constexpr std::size_t kFixedBytes = std::size_t{18} << 20;
@@ -38,6 +39,7 @@ MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler)
       chunks_(std::make_shared<ChunkPool>(options.memtable_bytes)),
       memtable_bytes_(options.memtable_bytes) {
   observer_memory_->budget_bytes = budget();
+  packing_->set_bytes_max(budget() / kPackingShare);
 }
 
 std::size_t MemoryBudget::ReservedBytes(std::size_t budget) {
@@ -57,6 +59,7 @@ void MemoryBudget::SetMemtableBytes(std::size_t bytes) {
 void MemoryBudget::Resize(std::size_t budget_bytes, std::size_t memtable_bytes) {
   budget_.store(BudgetOf(budget_bytes, memtable_bytes), std::memory_order_relaxed);
   observer_memory_->budget_bytes = budget();
+  packing_->set_bytes_max(budget() / kPackingShare);
   SetMemtableBytes(memtable_bytes);
   SizeCache();
 }

@@ -24,6 +24,7 @@
 #include "format/range_set.h"
 #include "memtable/memtable.h"
 #include "sstable/block_cache.h"
+#include "sstable/packing_memory.h"
 
 namespace firn {
 
@@ -113,6 +114,9 @@ class MemoryBudget {
   void Lend(std::size_t bytes) { lent_bytes_ += bytes; }
   void TakeBack(std::size_t bytes) { lent_bytes_ -= bytes; }
 
+  // The encoders of packed pages borrow up to a sixteenth of the budget, or enough for one of them.
+  const std::shared_ptr<PackingMemory>& packing() const { return packing_; }
+
   // The archive's backlog borrows memory like a compaction.
   const std::shared_ptr<ObserverMemory>& observer_memory() const { return observer_memory_; }
 
@@ -122,7 +126,9 @@ class MemoryBudget {
   void Stop() { cache_preparer_->Stop(); }
 
  private:
-  std::size_t LentBytes() const { return lent_bytes_ + observer_memory_->used_bytes; }
+  std::size_t LentBytes() const {
+    return lent_bytes_ + observer_memory_->used_bytes + packing_->peak_bytes();
+  }
   std::size_t MemtableMemory() const;
   std::size_t MemtablesShare() const;
   std::size_t BytesForMemtables() const;
@@ -141,6 +147,7 @@ class MemoryBudget {
   std::atomic<std::size_t> memtable_bytes_;
   std::atomic<std::size_t> lent_bytes_{0};
   const std::shared_ptr<ObserverMemory> observer_memory_ = std::make_shared<ObserverMemory>();
+  const std::shared_ptr<PackingMemory> packing_ = std::make_shared<PackingMemory>();
   const RangeMemoryCounter range_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
   std::atomic<std::size_t> active_bytes_{0};
   std::atomic<std::size_t> active_bytes_max_{0};  // What the cache has left room for.
