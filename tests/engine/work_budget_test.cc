@@ -232,7 +232,8 @@ TEST_P(BriefRuns, CombineLocalTablesAboveColdOnesWithoutADownload) {
   using archive_testing::NoiseOf;
   archive_testing::TestArchive writer;
   writer.options = {};
-  writer.options.level0_tables_max = 2;
+  writer.options.level0_tables_max = 1;
+  writer.options.level1_bytes_max = 1 << 30;  // The cold table stays in the way of level 0.
   writer.setup.options.local_bytes_max = 1 << 20;
   writer.Open().value();
   archive_testing::Content expected;
@@ -251,7 +252,6 @@ TEST_P(BriefRuns, CombineLocalTablesAboveColdOnesWithoutADownload) {
   flush();
   writer.Run(10s);
   ASSERT_GT(writer.Status().cold_bytes, 2'000'000u);
-  writer.options.level0_bytes_max = 1;  // Level 0 must move down, but cannot.
   writer.options.auto_compaction = false;
   for (std::uint64_t run = 1; run <= 12; ++run) {
     writer.database.Append(Key(0), "+").value();
