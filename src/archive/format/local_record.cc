@@ -29,9 +29,8 @@ void PutLineage(std::string& out, const Lineage& lineage) {
        {lineage.followed, lineage.log_end, lineage.newest_manifest, lineage.saved_end}) {
     PutVarint(out, field);
   }
-  for (const std::optional<SequenceNumber>& sequence : {lineage.shared, lineage.unchanged_at}) {
-    PutVarint(out, sequence ? sequence->value + 1 : 0);
-  }
+  PutVarint(out, lineage.shared.encoded());
+  PutVarint(out, lineage.unchanged_at ? lineage.unchanged_at->value + 1 : 0);
   PutVarint(out, lineage.writers.size());
   for (const std::uint64_t writer : lineage.writers) {
     PutVarint(out, writer);
@@ -47,7 +46,7 @@ Lineage TakeLineage(Decoder& in) {
                   .log_end = in.Varint(),
                   .newest_manifest = in.Varint(),
                   .saved_end = in.Varint(),
-                  .shared = take_sequence(),
+                  .shared = SharedPrefix::Decode(in.Varint()),
                   .unchanged_at = take_sequence()};
   for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
     lineage.writers.push_back(in.Varint());

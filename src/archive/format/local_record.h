@@ -26,21 +26,54 @@ struct CommonState {
   Stamp stamp{};  // The newest in the run.
 };
 
+// How much of a writer's log a directory has. If the archive goes further, the directory is behind.
+//
+// An embedded database measures this in sequences. A replica measures it in indexes of its Raft
+// log, since it will still apply the entries that are there. The encoding does not name the unit,
+// because a directory has only one kind of owner.
+class SharedPrefix {
+ public:
+  // The directory still receives that writer's records. In a stored record this means a crash, and
+  // the next open fills in what it has recovered.
+  static SharedPrefix Growing() { return Decode(0); }
+  static SharedPrefix UpToSequence(SequenceNumber last) { return Decode(last.value + 1); }
+  static SharedPrefix UpToRaftIndex(std::uint64_t last) { return Decode(last + 1); }
+  // A replica has closed, so its Raft log has every entry that it has archived.
+  static SharedPrefix WholeRaftLog() { return UpToRaftIndex(kSequenceMax.value); }
+  // A replica cannot tell which of the archived entries it has had.
+  static SharedPrefix LostRaftLog() { return UpToRaftIndex(0); }
+  static SharedPrefix Decode(std::uint64_t encoded) { return SharedPrefix(encoded); }
+
+  bool is_growing() const { return encoded_ == 0; }
+  // These two have a meaning only once the prefix has stopped growing.
+  SequenceNumber last_sequence() const { return {encoded_ - 1}; }
+  std::uint64_t last_raft_index() const { return encoded_ - 1; }
+  std::uint64_t encoded() const { return encoded_; }
+  friend bool operator==(SharedPrefix, SharedPrefix) = default;
+
+ private:
+  explicit SharedPrefix(std::uint64_t encoded) : encoded_(encoded) {}
+
+  std::uint64_t encoded_;
+};
+
 // Where the directory's history is in the archive's log. It tells whether the directory is behind.
 struct Lineage {
-  // For a replica that cannot tell which of the archived entries it has had.
-  static Lineage OfLostLog() { return {.shared = SequenceNumber{0}}; }
-  bool HasBegun() const { return shared || !writers.empty(); }
+  static Lineage OfLostLog() { return {.shared = SharedPrefix::LostRaftLog()}; }
+  bool HasBegun() const { return !shared.is_growing() || !writers.empty(); }
 
   std::vector<std::uint64_t> writers{};  // The directory's recent opens, oldest first.
-  std::uint64_t followed = 0;  // The writer whose log it has. With 0, it takes over from any.
-  std::uint64_t log_end = 0;   // The pieces below this have existed.
-  std::uint64_t newest_manifest = 0;  // That has existed.
-  std::uint64_t saved_end = 0;        // See SavedPieces.
-  // The directory has that writer's records up to here. Empty while it receives them.
-  // For a replica it is an index of its own log, or kSequenceMax.
-  std::optional<SequenceNumber> shared{};
-  std::optional<SequenceNumber> unchanged_at{};  // Its own sequence, while it has no other write.
+  // The writer whose log the directory has. With 0, the directory takes over from any writer.
+  std::uint64_t followed = 0;
+  // The store has had the pieces below `log_end` and the manifests up to `newest_manifest`. Their
+  // numbers are never used again, because lost objects may return.
+  std::uint64_t log_end = 0;
+  std::uint64_t newest_manifest = 0;
+  std::uint64_t saved_end = 0;  // See SavedPieces.
+  SharedPrefix shared = SharedPrefix::Growing();
+  // The directory's sequence when it had exactly the shared prefix. It can catch up only from
+  // there. An open may skip sequences, so this can be higher than the end of that prefix.
+  std::optional<SequenceNumber> unchanged_at{};
 };
 
 // What the proofs of one open hand to those of the next.
@@ -56,14 +89,15 @@ struct LocalRecord {
 
   std::uint64_t database_id = 0;
   std::string url{};
-  // It names `files`, unless a crash came before its put. 0 before the first base.
+  // The manifest that names `files`, or 0 before the first base. A crash may have prevented its
+  // put.
   std::uint64_t manifest = 0;
   std::vector<ArchivedFile> files{};
   std::optional<CommonState> common{};  // Set by Close and by a restore.
   Lineage lineage{};
   std::chrono::milliseconds unarchived_since{0};  // Unix time, if Close left a lag.
-  std::uint64_t lost_manifest = 0;                // The newest whose loss has been reported.
-  std::uint64_t local_bytes_max = 0;              // Of the last open.
+  std::uint64_t lost_manifest = 0;                // The newest manifest reported as lost.
+  std::uint64_t local_bytes_max = 0;              // The local limit of the last open.
   ProofNotes proof{};
 };
 

@@ -62,7 +62,7 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
                         .followed = job.plan.is_newest ? manifest.writer : 0,
                         .log_end = job.plan.pieces_end,
                         .newest_manifest = manifest.number,
-                        .shared = point.sequence,
+                        .shared = SharedPrefix::UpToSequence(point.sequence),
                         .unchanged_at = point.sequence};
   FIRN_TRY(WriteLocalRecord(
       files->disk(), directory,

@@ -80,7 +80,7 @@ Result<void> Archiver::OnStart(Start start) {
   }
   const bool has_crashed =
       state_.record.current.IsOf(state_.setup.store->url(), state_.setup.database_id) &&
-      lineage().followed != 0 && !lineage().shared;
+      lineage().followed != 0 && lineage().shared.is_growing();
   expects_shortfall_ =
       state_.setup.is_restored || log_loss_ || (has_crashed && !state_.setup.has_wal);
   FIRN_TRY(ResumeFromRecord(state_, start));

@@ -31,8 +31,9 @@ void Claim::Advance(Stage from, Stage to) {
 // Only the first open after a crash knows where the log ended, because later ones append to it.
 void Claim::NoteReplicaLog(std::optional<ReplicaLog> log) {
   claimant_.is_raft_log_synced = !log || log->is_synced;
-  if (claimant_.record.lineage.shared.value_or(kSequenceMax) == kSequenceMax) {
-    claimant_.record.lineage.shared = log ? SequenceNumber{log->last_index} : kSequenceMax;
+  SharedPrefix& shared = claimant_.record.lineage.shared;
+  if (shared.is_growing() || shared == SharedPrefix::WholeRaftLog()) {
+    shared = log ? SharedPrefix::UpToRaftIndex(log->last_index) : SharedPrefix::WholeRaftLog();
     record_.current = claimant_.record;
     static_cast<void>(record_.Store());  // A full disk must not prevent a start.
   }
@@ -42,7 +43,9 @@ void Claim::NoteReplicaLog(std::optional<ReplicaLog> log) {
 void Claim::InheritLineage(const Lineage& replaced) {
   claimant_.replaces_store = true;
   claimant_.record.lineage = {.writers = replaced.writers, .log_end = replaced.log_end};
-  NoteReplicaLog(ReplicaLog{.last_index = replaced.shared.value_or(kSequenceMax).value});
+  const SharedPrefix shared =
+      replaced.shared.is_growing() ? SharedPrefix::WholeRaftLog() : replaced.shared;
+  NoteReplicaLog(ReplicaLog{.last_index = shared.last_raft_index()});
 }
 
 void Claim::Forgo(const Shortfall& shortfall) {
@@ -170,7 +173,7 @@ Result<Claimed> Claim::Finish() {
   if (standing_.rewinds) {
     lineage.followed = claimant_.writer;
     lineage.log_end = plan_.seal.number;
-    lineage.shared.reset();
+    lineage.shared = SharedPrefix::Growing();
     FIRN_TRY(record_.Store());
   }
   // The previous writer may still be deleting what is older than the horizon.
@@ -207,16 +210,17 @@ Result<void> Claim::CatchUp(Engine& engine, Scheduler& scheduler) {
   Advance(Stage::kBehind, Stage::kCatchingUp);
   FIRN_TRY_ASSIGN(const Shortfall shortfall, Fence());
   Lineage& lineage = record_.current.lineage;
-  SequenceNumber position = *lineage.shared;
+  SequenceNumber position = lineage.shared.last_sequence();
   record_.current.common.reset();
   if (position == claimant_.state.sequence) {
-    lineage.shared.reset();  // After a crash, the recovered sequence says where to resume.
+    // After a crash, the recovered sequence says where to resume.
+    lineage.shared = SharedPrefix::Growing();
   }
   FIRN_TRY(record_.Store());
   const Result<std::uint64_t> replayed =
       ReadRun(store_, scheduler, *shortfall.pieces, CatchUpVisitor(engine, position));
   FIRN_TRY(engine.Sync());
-  lineage.shared = position;
+  lineage.shared = SharedPrefix::UpToSequence(position);
   lineage.unchanged_at = engine.LatestSequence();
   FIRN_TRY(record_.Store());
   FIRN_TRY(replayed);

@@ -65,9 +65,11 @@ void SaveForNextOpen(WriterState& state, const Claim& claim,
         lag->count() > 0 ? state.scheduler().clock().UnixNow() - std::chrono::ceil<UnixTime>(*lag)
                          : UnixTime(0);
   }
-  if (!record.lineage.shared) {
-    record.lineage.shared = record.lineage.unchanged_at =
-        state.setup.is_replica() ? kSequenceMax : state.backlog.summary().last_sequence;
+  if (Lineage& lineage = record.lineage; lineage.shared.is_growing()) {
+    const bool is_replica = state.setup.is_replica();
+    const SequenceNumber last = state.backlog.summary().last_sequence;
+    lineage.shared = is_replica ? SharedPrefix::WholeRaftLog() : SharedPrefix::UpToSequence(last);
+    lineage.unchanged_at = is_replica ? kSequenceMax : last;
   }
   static_cast<void>(state.record.Store());  // Without it, the next open starts a new run.
 }

@@ -44,9 +44,9 @@ Result<bool> IsEveryWriteArchived(ArchiveStore& store, const Claimant& claimant,
                           ? claimant.record.manifest >= base.manifest
                           : std::ranges::count(lineage.writers, end.piece->writer) > 0;
   if (claimant.is_replica) {
-    return is_own && lineage.shared == SequenceNumber{end.point.applied.index};
+    return is_own && lineage.shared == SharedPrefix::UpToRaftIndex(end.point.applied.index);
   }
-  return is_own && lineage.shared == end.point.sequence &&
+  return is_own && lineage.shared == SharedPrefix::UpToSequence(end.point.sequence) &&
          lineage.unchanged_at == claimant.state.sequence;
 }
 

@@ -20,8 +20,8 @@ namespace firn {
 struct SealPlan {
   PieceHeader seal{};
   LocalRecord record{};  // It must be durable before the seal is put (I-A11).
-  std::vector<Rewind>
-      lost_rewinds{};  // Earlier opens had recorded these in manifests that are lost.
+  // Earlier opens had recorded these in manifests that are lost.
+  std::vector<Rewind> lost_rewinds{};
   std::optional<Rewind> rewind{};
   std::string gap{};  // Why the history does not continue. Empty if it does.
 };

@@ -39,8 +39,8 @@ Result<std::optional<std::uint64_t>> FirstPieceAfterOwnBase(ArchiveStore& store,
   if (newest.manifest <= record.manifest) {
     return std::optional(newest.first_piece);
   }
-  // Below the horizon, its cold tables may be gone. With writes of its own, its sequence says
-  // nothing.
+  // If the directory's base is below the horizon, its cold tables may be gone. If the directory has
+  // writes of its own, its sequence does not say which records it lacks.
   if (record.manifest < manifest.horizon || !record.lineage.unchanged_at) {
     return std::optional<std::uint64_t>();
   }
@@ -88,8 +88,8 @@ Result<bool> HasTableOfSuccessor(ArchiveStore& store, const LocalRecord& record)
 }  // namespace
 
 bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start) {
-  if (!lineage.shared) {
-    lineage.shared = start.recovered_sequence;
+  if (lineage.shared.is_growing()) {
+    lineage.shared = SharedPrefix::UpToSequence(start.recovered_sequence);
     // After the crash, an open without the archive may have written anything.
     lineage.unchanged_at = start.was_log_closed ? std::nullopt : std::optional(start.last_sequence);
     return true;
@@ -97,7 +97,7 @@ bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start) {
   const bool has_only_skipped = lineage.unchanged_at &&
                                 start.last_sequence != start.recovered_sequence &&
                                 (start.recovered_sequence == lineage.unchanged_at ||
-                                 start.recovered_sequence == lineage.shared);
+                                 start.recovered_sequence == lineage.shared.last_sequence());
   if (has_only_skipped) {
     lineage.unchanged_at = start.last_sequence;
   }
@@ -121,9 +121,10 @@ Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const Ar
                                                    const LocalRecord& record,
                                                    SequenceNumber sequence) {
   const Lineage& lineage = record.lineage;
+  FIRN_INVARIANT("I-A12", !lineage.shared.is_growing());
   if (const std::optional<PieceHeader>& last = survey.last_piece;
       !survey.manifest && last && last->writer == lineage.followed &&
-      last->last.sequence > *lineage.shared) {
+      last->last.sequence > lineage.shared.last_sequence()) {
     return std::optional(Shortfall{
         .refusal = BehindItsArchive(
             store,
@@ -144,13 +145,13 @@ Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const Ar
   }
   const ArchiveBase* const base = survey.base();
   FIRN_TRY_ASSIGN(const auto first_piece, FirstPieceAfterOwnBase(store, *survey.manifest, record));
-  if (first_piece && end->point.sequence <= *lineage.shared) {
+  if (first_piece && end->point.sequence <= lineage.shared.last_sequence()) {
     return std::optional<Shortfall>();
   }
   const std::string reason = first_piece
                                  ? "it lacks the writes from sequence " +
-                                       std::to_string(lineage.shared->value + 1) + " to " +
-                                       std::to_string(end->point.sequence.value)
+                                       std::to_string(lineage.shared.last_sequence().value + 1) +
+                                       " to " + std::to_string(end->point.sequence.value)
                                  : "it is an older copy, which the log cannot bring up to date";
   Shortfall shortfall{.refusal = BehindItsArchive(store, reason),
                       .end = std::move(end->point),
@@ -179,7 +180,7 @@ Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
   const std::uint64_t last_index =
       std::max(based ? based->point.applied.index : 0, logged ? logged->last.applied.index : 0);
   const bool lacks_base = based && survey.base()->manifest > record.manifest;
-  if (!lacks_base && last_index <= lineage.shared->value) {
+  if (!lacks_base && last_index <= lineage.shared.last_raft_index()) {
     return std::optional<Shortfall>();
   }
   return std::optional(Shortfall{.refusal = BehindItsArchive(store, "it is an older copy"),
@@ -190,7 +191,7 @@ Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
 std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const LocalRecord& record,
                                              const StatePoint& state, const StatePoint& end) {
   const bool is_behind =
-      end.applied.index > record.lineage.shared->value ||
+      end.applied.index > record.lineage.shared.last_raft_index() ||
       (end.applied.index > state.applied.index && end.era > 0 && state.stamp() > end.stamp());
   return is_behind
              ? std::optional(Shortfall{.refusal = BehindItsArchive(store, "it is an older copy")})
@@ -200,8 +201,9 @@ std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const Lo
 Result<void> CheckCanCatchUp(ArchiveStore& store, Scheduler& scheduler, LocalRecord record,
                              const LogLoss& loss) {
   Lineage& lineage = record.lineage;
-  if (!lineage.shared) {
-    lineage.shared = lineage.unchanged_at = loss.recovered;
+  if (lineage.shared.is_growing()) {
+    lineage.shared = SharedPrefix::UpToSequence(loss.recovered);
+    lineage.unchanged_at = loss.recovered;
   }
   FIRN_TRY_ASSIGN(const ArchiveSurvey survey,
                   SurveyOwnArchive(store, {record.database_id, lineage.writers, lineage.log_end}));

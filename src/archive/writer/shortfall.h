@@ -18,7 +18,8 @@ struct Shortfall {
   Error refusal;
   StatePoint end{};                    // The archive's newest state.
   std::optional<PieceRange> pieces{};  // Set if replaying these catches up.
-  bool is_only_unflushed = false;  // A crash explains it, if nothing has logged the writes durably.
+  // The directory has the newest base. Without a durable log, a crash explains the missing writes.
+  bool is_only_unflushed = false;
 };
 
 // Updates the lineage with what an open has found in the directory. Returns whether it has changed.

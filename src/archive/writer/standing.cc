@@ -17,7 +17,7 @@ bool HasPeers(const Claimant& claimant, const ArchiveSurvey& survey) {
   const StatePoint& end = logged.applied.index > based.applied.index ? logged : based;
   // A member that has lost its log has its store from peers, which may have joined after that end.
   const bool is_repaired = claimant.record.lineage.followed == 0 &&
-                           claimant.record.lineage.shared == Lineage::OfLostLog().shared;
+                           claimant.record.lineage.shared == SharedPrefix::LostRaftLog();
   return !claimant.is_sole_writer || !claimant.is_sole_writer(end.applied) ||
          (is_repaired && claimant.state.applied.index > 0 &&
           !claimant.is_sole_writer(claimant.state.applied));
@@ -49,7 +49,7 @@ bool IsNewToArchive(const ArchiveStore& store, const Claimant& claimant) {
   const bool has_base =
       claimant.record.IsOf(store.url(), claimant.database_id) && claimant.record.manifest > 0;
   const bool is_repaired =
-      claimant.is_replica && claimant.record.lineage.shared == Lineage::OfLostLog().shared;
+      claimant.is_replica && claimant.record.lineage.shared == SharedPrefix::LostRaftLog();
   return claimant.record.lineage.writers.empty() && !has_base && !is_repaired;
 }
 

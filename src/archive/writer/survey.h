@@ -13,7 +13,8 @@
 
 namespace firn {
 
-// Tells a directory's objects from those of a successor. Its own may vanish and return.
+// Tells a directory's objects from those of a successor. A successor is any other writer that has
+// claimed the archive later. The directory's own objects may vanish and return.
 struct Authorship {
   std::uint64_t database_id = 0;
   std::vector<std::uint64_t> writers{};  // The directory's recent opens, oldest first.
@@ -26,10 +27,10 @@ struct ArchiveSurvey {
   }
   ArchiveManifest ManifestOrEmpty() const { return manifest.value_or(ArchiveManifest{}); }
 
-  std::uint64_t newest_manifest = 0;
-  std::optional<ArchiveManifest> manifest{};  // The newest intact one.
-  std::uint64_t log_end = 0;                  // After all pieces that are known to have existed.
-  std::optional<PieceHeader> last_piece{};    // If it is intact.
+  std::uint64_t newest_manifest = 0;          // The highest number in the store, or 0.
+  std::optional<ArchiveManifest> manifest{};  // The newest manifest that is intact.
+  std::uint64_t log_end = 0;  // All pieces that are known to have existed are below this number.
+  std::optional<PieceHeader> last_piece{};  // Empty if that piece is missing or damaged.
   bool is_manifest_of_successor = false;
   bool is_piece_of_successor = false;
 };

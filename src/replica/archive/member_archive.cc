@@ -60,7 +60,7 @@ bool MemberArchive::IsKnownTo(FileSystem& files, const std::string& directory) c
 void MemberArchive::NoteLostLog(FileSystem& files, const std::string& directory) const {
   std::optional<LocalRecord> record = ReadLocalRecord(files, directory).value_or(std::nullopt);
   if (record && record->IsOf(LocationOf(*setup_.options.store), *setup_.database_id)) {
-    record->lineage.shared = Lineage::OfLostLog().shared;
+    record->lineage.shared = SharedPrefix::LostRaftLog();
     static_cast<void>(WriteLocalRecord(files, directory, *record));  // Continue does not need it.
   }
 }
