@@ -3,7 +3,8 @@
 
 set(FIRN_DB_PARTS version db_directory db_tree db_read compaction db_write db_repair db_follow
   db_remote db)
-set(FIRN_ARCHIVE_PARTS archive_format archive_setup archive_cold archive_restore archive_writer archive)
+set(FIRN_ARCHIVE_PARTS archive_format archive_setup archive_cold archive_identity archive_restore
+  archive_writer archive)
 
 # FIRN_OPTIMIZE_HOT_PARTS: tests spend their time in these parts. A build for tests optimises nothing
 # else, which compiles 2.5 times faster under sanitizers.

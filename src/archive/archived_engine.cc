@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "archive/format/encryption_mark.h"
+#include "archive/identity/former_archives.h"
 #include "archive/restore/missing_manifests.h"
 #include "archive/restore/restore.h"
 #include "archive/restore/restore_directory.h"
@@ -80,27 +81,105 @@ class Attachment {
 
   bool Has(std::string_view name) const { return std::ranges::binary_search(names_, name); }
 
+  // The URL is not that of the last open, so only the store can tell which archive is there.
   Result<void> AskStore() {
-    FIRN_TRY_ASSIGN(const std::optional<ArchiveManifest> newest, ReadManifestUnlessUnused(store()));
+    if (Has(kSuperFileName)) {
+      FIRN_TRY_ASSIGN(formers_, ReadFormerRecords(*environment_.files, path()));
+    }
+    const Result<std::optional<ArchiveManifest>> read = ReadManifestUnlessUnused(store());
+    const auto former = std::ranges::find(formers_, store().url(), &LocalRecord::url);
+    if (former != formers_.end() && (read ? !*read : HasDamage(read))) {
+      return ReturnTo(*former);  // The claim reports what that archive has lost.
+    }
+    FIRN_TRY(read);
     FIRN_TRY(store().CheckConditionalPuts());
+    const std::optional<ArchiveManifest>& newest = *read;
     if (!newest) {
       return Start(Mix64(result_.writer, 1));
     }
     if (!Has(kSuperFileName) && !options_.error_if_exists) {
-      const RestoreTarget newest_whole{.on_older_run = [this](const Error& refusal) {
-        result_.restore_gap =
-            "the database continues from the last complete state: " + refusal.context;
-      }};
-      FIRN_TRY(RestoreFromArchive(environment_, result_.archive, path(), newest_whole,
-                                  RestoredTables::kCold));
-      result_.is_restored = true;
-      FIRN_TRY(ReadDirectory());
+      if (!newest->base) {
+        return ReplaceFirstUpload(*newest);
+      }
+      FIRN_TRY(Restore());
     }
-    if (!record_ || record_->database_id != newest->database_id) {
-      return OfAnotherDatabase(store());
+    return Join(*newest);
+  }
+
+  // The writer may still be uploading a large database, which an empty one must not replace
+  // unasked.
+  Result<void> ReplaceFirstUpload(const ArchiveManifest& newest) {
+    if (result_.takes_over) {
+      return Start(newest.database_id);
+    }
+    return Error{ErrorCode::kNotFound,
+                 store().url() +
+                     ": nothing can be restored, because the first upload is unfinished: let the "
+                     "directory that began it finish it. If that is lost, set the option "
+                     "archive_take_over once to start with an empty database"};
+  }
+
+  Result<void> Restore() {
+    const RestoreTarget newest_whole{.on_older_run = [this](const Error& refusal) {
+      result_.restore_gap =
+          "the database continues from the last complete state: " + refusal.context;
+    }};
+    FIRN_TRY(RestoreFromArchive(environment_, result_.archive, path(), newest_whole,
+                                RestoredTables::kCold));
+    result_.is_restored = true;
+    return ReadDirectory();
+  }
+
+  Result<void> Join(const ArchiveManifest& newest) {
+    std::vector<const LocalRecord*> records;
+    if (record_) {
+      records.push_back(&*record_);
+    }
+    for (const LocalRecord& former : formers_) {
+      records.push_back(&former);
+    }
+    FIRN_TRY_ASSIGN(const LocalRecord* const chosen, ChooseRecord(store(), newest, records));
+    if (chosen == nullptr) {
+      return Adopt(newest.database_id);
+    }
+    FIRN_INVARIANT("I-A26", chosen->database_id == newest.database_id);
+    if (!record_ || chosen != &*record_) {
+      return ReturnTo(*chosen);
     }
     result_.is_record_new = record_->url != store().url();  // The archive has moved.
     record_->url = store().url();
+    return Continue();
+  }
+
+  // A checkpoint or backup has no record, and 0.4.0 dropped it at a change of the URL. Such a
+  // directory looks like any other database. The option alone is not enough, because together with
+  // a mistyped URL it would replace another database's archive. So a file must name the archive.
+  Result<void> Adopt(std::uint64_t database_id) {
+    const std::string mark = FormerArchivePrefix(database_id);
+    if (result_.takes_over &&
+        std::ranges::any_of(names_, [&](const auto& it) { return it.starts_with(mark); })) {
+      return Start(database_id);
+    }
+    Error refusal = OfAnotherDatabase(store());
+    if (Has(kSuperFileName)) {
+      refusal.context +=
+          ". If this directory is that database, as after a restored backup or a start with "
+          "another URL, create the empty file " +
+          JoinPath(path(), mark) + " and set the option archive_take_over once";
+    }
+    return refusal;
+  }
+
+  Result<void> ReturnTo(const LocalRecord& former) {
+    FIRN_TRY_ASSIGN(const bool lacks_tables, LacksTables());
+    if (lacks_tables) {
+      return Error{ErrorCode::kInvalidArgument,
+                   path() + ": has tables only in " + record_->url +
+                       ": first open the database with that archive and without a local limit"};
+    }
+    record_ = former;
+    record_->url = store().url();
+    result_.is_record_new = true;
     return Continue();
   }
 
@@ -151,6 +230,7 @@ class Attachment {
   WriterSetup result_;
   std::vector<std::string> names_;
   std::optional<LocalRecord> record_;
+  std::vector<LocalRecord> formers_;
 };
 
 Result<Archiver*> ArchiverOf(const Engine& engine) {
@@ -199,6 +279,11 @@ Result<bool> BeginOrCatchUp(Engine& engine) {
   static_cast<void>(engine.Close());  // It repeats the refusal.
   if (caught_up || (shortfall->is_only_unflushed && !engine.options().wal && !loss)) {
     return false;
+  }
+  if (shortfall->pieces && caught_up.error().code == ErrorCode::kUnavailable) {
+    return Error{ErrorCode::kUnavailable,
+                 "cannot catch up: " + caught_up.error().context +
+                     "; the directory is behind this archive: open it again"};
   }
   return shortfall->pieces
              ? Error{caught_up.error().code, "cannot catch up: " + caught_up.error().context +

@@ -2,6 +2,8 @@
 """Every command that takes a database's directory works if most of its tables are cold."""
 import json
 import os
+import pathlib
+import shutil
 import subprocess
 
 import pytest
@@ -147,6 +149,17 @@ def test_a_missing_or_wrong_key_is_refused(tmp_path, words):
     (tmp_path / "other").write_text("7b1d" * 16)
     assert "encrypted" in cold.refusal(*words)
     assert "wrong key" in cold.refusal(*words, "--archive-key-file", tmp_path / "other")
+
+
+def test_a_copy_needs_the_flag_to_write_but_a_moved_directory_does_not(tmp_path: pathlib.Path) -> None:
+    cold = ColdDatabase(tmp_path)
+    original, cold.path = cold.path, shutil.copytree(cold.path, tmp_path / "copy")
+    assert "is a copy of" in cold.refusal("put", "a", "b")
+    assert "is a copy of" in cold.refusal("undo", "--prefix", "key:2999", "--revision", 2999)
+    assert cold.run("count").strip() == "3000"
+    cold.path = original.rename(tmp_path / "moved")
+    original.symlink_to(cold.path)
+    cold.run("put", "a", "b")
 
 
 def test_a_moved_archive_serves_only_reads(tmp_path):

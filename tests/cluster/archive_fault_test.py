@@ -126,6 +126,32 @@ def test_lost_objects_are_reported_and_uploaded_again(tmp_path: pathlib.Path) ->
         assert restored(tmp_path / "restored", archive) == ({"k": "v"}, {})
 
 
+def test_a_start_before_the_mount_writes_nothing_below_it(tmp_path: pathlib.Path) -> None:
+    mount = tmp_path / "mount"
+    with Member(tmp_path / "node", mount / "archive") as node:
+        node.start().await_archived()
+        assert node.stop() == 0
+        server = mount.rename(tmp_path / "server")
+        mount.mkdir()
+        node.start().put({"k": "v"})
+        until(lambda: "mount it" in node.archive()["error"], "the report", node)
+        server.rename(mount)  # This fails unless the mount point is empty.
+        node.await_archived()
+        assert node.archive()["gaps"] == 0
+
+
+def test_a_copy_beside_its_running_original_does_not_archive(tmp_path: pathlib.Path) -> None:
+    archive = tmp_path / "archive"
+    with Member(tmp_path / "node", archive) as node, Member(tmp_path / "copy", archive) as copy:
+        node.start().await_archived()
+        node.pause()
+        shutil.copytree(node.data, copy.data, ignore=shutil.ignore_patterns("ADDRESSES"))
+        node.resume()
+        copy.start().await_log("is a copy of")
+        node.put({"k": "v"})
+        node.await_archived()
+
+
 def test_the_backlog_and_its_moments_survive_a_restart(tmp_path: pathlib.Path) -> None:
     archive = tmp_path / "archive"
     with Member(tmp_path / "node", archive) as node:

@@ -41,6 +41,8 @@ class ArchiveStore {
   // start of `bytes` must identify the writer.
   Result<bool> PutOnce(std::string_view name, std::string_view bytes);
   Result<bool> PutOnce(std::string_view name, const ObjectContent& content);
+  // Like PutOnce, but makes one request, and so may return false for its own object.
+  Result<bool> PutIfAbsent(std::string_view name, const ObjectContent& content);
   // Ends the puts of PutOnce, now and later, as soon as the store reads their content.
   void CancelPuts() { is_cancelled_ = true; }
   // Fails all puts. Call it before the store is shared.
@@ -60,7 +62,6 @@ class ArchiveStore {
 
  private:
   Result<std::string> CountedGet(std::string_view name, std::uint64_t offset, std::uint64_t length);
-  Result<bool> PutIfAbsent(std::string_view name, const ObjectContent& content);
 
   const std::shared_ptr<ObjectStore> store_;
   const std::string url_;

@@ -54,6 +54,8 @@ Lineage TakeLineage(Decoder& in) {
   return lineage;
 }
 
+}  // namespace
+
 std::string EncodeLocalRecord(const LocalRecord& record) {
   std::string out;
   PutVarint(out, record.database_id);
@@ -105,8 +107,6 @@ Result<LocalRecord> DecodeLocalRecord(std::string_view bytes) {
   FIRN_TRY(RequireDecoded(in));
   return record;
 }
-
-}  // namespace
 
 Result<std::optional<LocalRecord>> ReadLocalRecord(FileSystem& files,
                                                    const std::string& directory) {

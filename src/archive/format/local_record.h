@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "archive/format/archived_file.h"
@@ -110,6 +111,9 @@ struct RecordFile {
   std::string directory;
   LocalRecord current;
 };
+
+std::string EncodeLocalRecord(const LocalRecord& record);
+Result<LocalRecord> DecodeLocalRecord(std::string_view bytes);
 
 // Returns the newest intact record. A crash leaves the previous one.
 Result<std::optional<LocalRecord>> ReadLocalRecord(FileSystem& files, const std::string& directory);

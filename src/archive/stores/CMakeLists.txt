@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-firn_part(stores SOURCES directory_store.cc USES env base)
+firn_part(stores SOURCES directory_store.cc mount_mark.cc USES env base)
 if(FIRN_TESTS OR FIRN_FUZZ)
   add_subdirectory(testing)
 endif()

@@ -148,7 +148,7 @@ DirectoryStore::DirectoryStore(std::shared_ptr<FileSystem> files, std::string di
     : files_(std::move(files)),
       directory_(std::move(directory)),
       rename_(std::move(rename)),
-      drafts_(JoinPath(directory_, "~drafts")),
+      drafts_(JoinPath(directory_, kDraftsFolder)),
       id_(std::to_string(EntropySeed())) {}
 
 DirectoryStore::~DirectoryStore() {

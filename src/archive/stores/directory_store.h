@@ -7,6 +7,7 @@
 //
 // Once a store has written, it takes the loss of "~drafts" for an unmounted file system. Calls then
 // fail with kIo, rather than report missing objects or write to the disk below the mount point.
+// For a mount that is missing from the start, see mount_mark.h.
 //
 // Unlike a bucket, a directory cannot hold both "a" and "a/b". Thread-safe.
 #pragma once
@@ -23,6 +24,8 @@
 #include "firn/object_store.h"
 
 namespace firn {
+
+inline constexpr std::string_view kDraftsFolder = "~drafts";
 
 // The Url() of the store in `directory`, which need not exist.
 Result<std::string> DirectoryStoreUrl(const std::string& directory);

@@ -11,6 +11,7 @@ firn_part(archive_writer
     claim.cc
     duty_failures.cc
     garbage.cc
+    handover.cc
     life_cycle.cc
     log_backlog.cc
     log_uploader.cc
@@ -24,5 +25,5 @@ firn_part(archive_writer
     standing.cc
     survey.cc
     writer_state.cc
-  USES archive_restore archive_cold archive_format archive_setup stores db version sstable wal
-    format env base)
+  USES archive_restore archive_cold archive_identity archive_format archive_setup stores db version
+    sstable wal format env base)

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "archive/identity/home.h"
 #include "archive/restore/log_reader.h"
 #include "base/check.h"
 
@@ -70,12 +71,39 @@ Result<std::optional<Shortfall>> Claim::Seal() {
   return standing_.shortfall;
 }
 
+// A copy whose original is closed may be meant to replace it, so only an open one counts (I-A27).
+std::optional<Shortfall> Claim::RefuseCopy() const {
+  const auto original = FindOriginal(record_.files, record_.directory, store_.url());
+  if (!original || !original->is_open || claimant_.takes_over) {
+    return std::nullopt;
+  }
+  return Shortfall{.refusal = {ErrorCode::kBusy,
+                               record_.directory + ": is a copy of " + original->path +
+                                   ", which is open and archives to " + store_.url() +
+                                   ". Give the copy a prefix of its own. To replace the original, "
+                                   "close that first, or set the option archive_take_over once"}};
+}
+
+// An archive that has vanished is uploaded again, but not to the disk below its mount point.
+Result<void> Claim::CheckStoreIsMounted() const {
+  const Lineage& lineage = claimant_.record.lineage;
+  const bool has_existed = lineage.newest_manifest > 0 || lineage.log_end > 1;
+  if (!has_existed || standing_.survey.newest_manifest > 0) {
+    return {};
+  }
+  return CheckMount(store_.url(), ReadHome(record_.files, record_.directory, store_.url()).mount);
+}
+
 Result<void> Claim::Survey() {
-  FIRN_TRY_ASSIGN(standing_, FindStanding(store_, claimant_));
+  standing_ = {.shortfall = RefuseCopy()};
+  if (!standing_.shortfall) {
+    FIRN_TRY_ASSIGN(standing_, FindStanding(store_, claimant_));
+  }
   if (standing_.shortfall) {
     Advance(Stage::kSurveying, Stage::kBehind);
     return {};
   }
+  FIRN_TRY(CheckStoreIsMounted());
   FIRN_TRY(store_.CheckConditionalPuts());
   if (!saved_.empty()) {
     return UploadSavedPieces();  // They move the end of the log, so another survey follows.
@@ -94,10 +122,14 @@ Result<void> Claim::PutSeal() {
                   store_.PutOnce(PieceObject(plan_.seal.number), Encode(plan_.seal)));
   Advance(Stage::kSealing, is_own ? Stage::kSealed : Stage::kSurveying);
   if (is_own) {
+    // The note is only evidence, so a full disk does not fail the claim.
+    static_cast<void>(UpdateHome(record_.files, record_.directory, store_.url()));
+    handover_.Withdraw();
     return {};
   }
   record_.current = claimant_.record;
-  return record_.Store();
+  FIRN_TRY(record_.Store());
+  return handover_.NoteLostRace(plan_.seal.number);
 }
 
 Result<void> Claim::UploadSavedPieces() {
@@ -129,9 +161,25 @@ Result<ArchiveSurvey> Claim::SurveyForManifest() {
   return is_fresh ? survey : SurveyOwnArchive(store_, claimant_.AuthorshipFrom(plan_.seal.number));
 }
 
+// The seal ends the previous writer's log, but that writer can still put a manifest. If this is the
+// first base of a run, as after a bulk load, it confirms writes that the survey has ignored.
+Result<void> Claim::CheckNoRunAppeared(const ArchiveSurvey& now) {
+  const ArchiveBase* const surveyed = standing_.survey.base();
+  const LocalRecord& record = claimant_.record;
+  const bool may_be_behind =
+      claimant_.takes_over || claimant_.is_replica || record.lineage.followed == 0;
+  if (may_be_behind || surveyed == nullptr || now.base() == nullptr ||
+      now.base()->run <= surveyed->run || now.base()->manifest <= record.manifest) {
+    return {};
+  }
+  FIRN_TRY(record_.Replace(record));  // The next open must find that it is behind, too.
+  return BehindItsArchive(store_, "the previous writer has added tables during this open");
+}
+
 Result<ArchiveManifest> Claim::WriteManifest() {
   for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
     FIRN_TRY_ASSIGN(ArchiveSurvey survey, SurveyForManifest());
+    FIRN_TRY(CheckNoRunAppeared(survey));
     ArchiveManifest manifest =
         std::move(survey.manifest).value_or(standing_.survey.ManifestOrEmpty());
     if (manifest.epoch == plan_.seal.number && manifest.writer == claimant_.writer) {
@@ -183,11 +231,19 @@ Result<Claimed> Claim::Finish() {
     FIRN_TRY_ASSIGN(claimed.lost, FindUnlistedTables(store_, claimant_.record.files));
   }
   Advance(Stage::kSealed, Stage::kClaimed);
+  // This object lives as long as the database, and each of these lists all tables.
+  standing_ = {};
+  plan_ = {};
+  claimant_.record = {};
   return claimed;
 }
 
-// The directory may be a copy whose original still writes.
-Result<Shortfall> Claim::Fence() {
+// The previous writer may still run. The fence ends its log, so that the shortfall has every write
+// that it has confirmed.
+Result<Shortfall> Claim::Fence(Scheduler& scheduler) {
+  // With a fast store, the attempts must still outlast the time in which a writer notices a
+  // request.
+  constexpr std::chrono::milliseconds kPausePerAttempt{25};
   record_.current.lineage.writers = claimant_.AuthorshipFrom(0).writers;
   FIRN_TRY(record_.Store());
   for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
@@ -200,15 +256,19 @@ Result<Shortfall> Claim::Fence() {
     fence.last = shortfall->end;
     FIRN_TRY_ASSIGN(const bool is_own, store_.PutOnce(PieceObject(fence.number), Encode(fence)));
     if (is_own) {
+      handover_.Withdraw();
       return *shortfall;
     }
+    FIRN_TRY(handover_.NoteLostRace(fence.number));
+    FIRN_TRY(handover_.Chase(fence));
+    scheduler.Pause(attempt * kPausePerAttempt);
   }
   return Outrun(store_);
 }
 
 Result<void> Claim::CatchUp(Engine& engine, Scheduler& scheduler) {
   Advance(Stage::kBehind, Stage::kCatchingUp);
-  FIRN_TRY_ASSIGN(const Shortfall shortfall, Fence());
+  FIRN_TRY_ASSIGN(const Shortfall shortfall, Fence(scheduler));
   Lineage& lineage = record_.current.lineage;
   SequenceNumber position = lineage.shared.last_sequence();
   record_.current.common.reset();

@@ -24,6 +24,7 @@
 #include "archive/format/archive_manifest.h"
 #include "archive/writer/archive_proof.h"
 #include "archive/writer/claimant.h"
+#include "archive/writer/handover.h"
 #include "archive/writer/saved_pieces.h"
 #include "archive/writer/seal_plan.h"
 #include "archive/writer/standing.h"
@@ -46,12 +47,16 @@ class Claim {
     kSealing,     // The local record names this writer. The store may have the seal.
     kSealed,      // The store has the seal, so earlier writers cannot extend the log.
     kClaimed,     // The store has the manifest too.
-    kBehind,      // The archive has changes that the directory lacks.
+    kBehind,      // The archive has changes that the directory lacks, or its original runs.
     kCatchingUp,  // It applies those changes. The next open makes a claim of its own.
   };
 
   Claim(ArchiveStore& store, RecordFile& record, SavedPieces& saved, Claimant claimant)
-      : store_(store), record_(record), saved_(saved), claimant_(std::move(claimant)) {}
+      : store_(store),
+        record_(record),
+        saved_(saved),
+        claimant_(std::move(claimant)),
+        handover_(store) {}
 
   // A replica calls one of these before its first write: the second if its store replaces another,
   // which may have been behind without knowing it. See BeginArchiving.
@@ -74,17 +79,21 @@ class Claim {
  private:
   void Advance(Stage from, Stage to);
   Result<void> Survey();
+  std::optional<Shortfall> RefuseCopy() const;
+  Result<void> CheckStoreIsMounted() const;
+  Result<void> CheckNoRunAppeared(const ArchiveSurvey& now);
   Result<void> UploadSavedPieces();
   Result<void> PutSeal();
   Result<ArchiveSurvey> SurveyForManifest();
   Result<ArchiveManifest> WriteManifest();
-  Result<Shortfall> Fence();
+  Result<Shortfall> Fence(Scheduler& scheduler);
 
   ArchiveStore& store_;
   RecordFile& record_;
   SavedPieces& saved_;
   Claimant claimant_;
   std::uint64_t puts_ = 0;  // Counts the attempts to put the seal or the manifest.
+  HandoverRequest handover_;
   Stage stage_ = Stage::kSurveying;
   Standing standing_;  // The result of the last survey.
   SealPlan plan_;      // Before kSealing, only its gap has a meaning.

@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "archive/identity/former_archives.h"
 #include "base/check.h"
 
 namespace firn {
@@ -32,6 +34,64 @@ std::optional<CommonState> SaveBacklog(WriterState& state, const Claim& claim) {
              : std::nullopt;
 }
 
+// Keeps the stored record of an embedded database, before one for another URL replaces it (I-A26).
+Result<void> LeaveFormerArchive(const RecordFile& record, const EngineObserver::Start& start) {
+  FIRN_TRY_ASSIGN(std::optional<LocalRecord> stored,
+                  ReadLocalRecord(record.files, record.directory));
+  if (!stored) {
+    return {};
+  }
+  NoteRecovery(stored->lineage, start);  // Only this open knows what a crash has left.
+  FIRN_TRY(KeepFormerRecord(record.files, record.directory, *stored));
+  start.report(
+      {.kind = Event::Kind::kArchive,
+       .text = "the archive's URL has changed from " + stored->url + " to " + record.current.url});
+  return {};
+}
+
+// A replica's open never waits for the store, so it cannot choose among its records by content. At
+// a URL that it has used before, it is judged like a new store, but knows from which piece on an
+// unknown writer is a successor. Its own are those of all records, because any other URL may have
+// been a spelling of this one.
+//
+// With cold tables, the stored record keeps the previous URL until the next base, but gets the
+// lineage of the new one. So a record that is already kept is not replaced by one with its base.
+Result<void> SwitchArchiveOfReplica(WriterState& state) {
+  RecordFile& record = state.record;
+  const std::string& url = state.setup.store->url();
+  FIRN_TRY_ASSIGN(const auto stored, ReadLocalRecord(record.files, record.directory));
+  if (!stored || stored->database_id != state.setup.database_id) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const auto formers, ReadFormerRecords(record.files, record.directory));
+  const bool is_kept = std::ranges::any_of(formers, [&](const LocalRecord& it) {
+    return it.url == stored->url && it.manifest == stored->manifest;
+  });
+  if (stored->url != url && !is_kept) {
+    FIRN_TRY(KeepFormerRecord(record.files, record.directory, *stored));
+  }
+  const auto former = std::ranges::find(formers, url, &LocalRecord::url);
+  if (former == formers.end()) {
+    return {};
+  }
+  if (stored->url != url || is_kept) {
+    Lineage& lineage = record.current.lineage;
+    lineage = {.writers = stored->lineage.writers,
+               .log_end = former->lineage.log_end,
+               .newest_manifest = former->lineage.newest_manifest};
+    for (const LocalRecord& other : formers) {
+      lineage.writers.insert(lineage.writers.end(), other.lineage.writers.begin(),
+                             other.lineage.writers.end());
+    }
+    record.current.common.reset();
+    FIRN_TRY(record.Store());
+  }
+  if (record.current.url == url) {
+    DeleteFormerRecord(record.files, record.directory, *former);
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<void> ResumeFromRecord(WriterState& state, const EngineObserver::Start& start) {
@@ -39,6 +99,11 @@ Result<void> ResumeFromRecord(WriterState& state, const EngineObserver::Start& s
   if (!record.IsOf(state.setup.store->url(), state.setup.database_id)) {
     record.common.reset();
     record.lineage = {};
+  }
+  if (state.setup.is_replica()) {
+    static_cast<void>(SwitchArchiveOfReplica(state));  // A full disk must not prevent a start.
+  } else if (state.setup.is_record_new) {
+    FIRN_TRY(LeaveFormerArchive(state.record, start));
   }
   if (record.proof.cold_read_at.count() == 0) {
     record.proof.cold_read_at = state.scheduler().clock().UnixNow();

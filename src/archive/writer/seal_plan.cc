@@ -110,7 +110,11 @@ Result<SealPlan> PlanSeal(ArchiveStore& store, const Claimant& claimant, const S
     // A manifest after the last known one may be lost too, and may return. Its number is skipped.
     next.lineage.newest_manifest += known > survey.newest_manifest ? 1 : 0;
     next.lost_manifest = next.lineage.newest_manifest;
-    plan.gap = store.url() + "/" + ManifestObject(known) + " is lost or damaged";
+    plan.gap =
+        store.url() + "/" + ManifestObject(known) + " is lost or damaged" +
+        (survey.newest_manifest == 0 ? ", and no other is left, so the data is uploaded again: if "
+                                       "the store was not emptied, check the URL and its endpoint"
+                                     : "");
   } else if (continues) {
     next.unarchived_since = {};
   } else if (plan.gap.empty() && survey.base() != nullptr &&

@@ -4,24 +4,20 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "archive/format/frames.h"
 #include "archive/format/log_search.h"
+#include "archive/format/object_file.h"
 #include "archive/restore/run_chain.h"
 #include "base/check.h"
+#include "sstable/table_sections.h"
 
 namespace firn {
 namespace {
-
-Error BehindItsArchive(const ArchiveStore& store, const std::string& reason) {
-  return {ErrorCode::kBusy,
-          store.url() + ": the directory is behind this archive, because " + reason +
-              ". To continue the archive, restore it into an empty directory. To keep this "
-              "directory's state, give it a new prefix, or set the option archive_take_over once"};
-}
 
 // Whether a successor has only opened and closed the database.
 bool EndsAtCommonState(const ArchiveSurvey& survey, const LocalRecord& record) {
@@ -66,26 +62,64 @@ Result<std::optional<RunEnd>> FindFollowedEnd(ArchiveStore& store, const Archive
   return is_followed ? std::optional(std::move(end)) : std::nullopt;
 }
 
-// Whether another writer has put a table for a manifest that the directory has never seen.
-Result<bool> HasTableOfSuccessor(ArchiveStore& store, const LocalRecord& record) {
+// A flush is durable before its upload, so no crash explains a table with writes after `last`.
+Result<bool> HasWritesAfter(ArchiveStore& store, const ArchivedFile& file, SequenceNumber last) {
+  const ObjectFile object(store, file);
+  const Result<TableSections> table =
+      ReadTableSections(InputOf(file, object), std::make_shared<BlockCache>(0));
+  if (!HasDamage(table)) {
+    FIRN_TRY(table);
+  }
+  return table && table->source->description.properties.largest_sequence > last;
+}
+
+// Without manifests, the tables may be all that shows that the directory is behind. The name of
+// each has its writer, and the manifest for which it was put.
+Result<std::optional<Shortfall>> ShortfallToTables(ArchiveStore& store, const LocalRecord& record) {
   constexpr std::size_t kTablesMax = 1000;
   const auto start_of = [](std::uint64_t manifest) {
     return std::string(kTablesPrefix) + SortableNumber(manifest) + "-";
   };
-  const std::uint64_t known = std::max(record.manifest, record.lineage.newest_manifest);
-  // The writer before this directory may have put tables for the very next one.
+  const auto behind = [&store](const std::string& reason) {
+    return std::optional(Shortfall{.refusal = BehindItsArchive(store, reason)});
+  };
+  const Lineage& lineage = record.lineage;
+  const std::uint64_t next = std::max(record.manifest, lineage.newest_manifest) + 1;
   FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> tables,
-                  store.List(kTablesPrefix, start_of(known + 2), kTablesMax));
-  return std::ranges::any_of(tables, [&](const ObjectInfo& table) {
-    const std::string start = start_of(NumberAfter(kTablesPrefix, table.name));
-    return table.name.starts_with(start) &&
-           std::ranges::none_of(record.lineage.writers, [&](std::uint64_t writer) {
-             return static_cast<std::uint32_t>(writer) == NumberAfter(start, table.name);
-           });
-  });
+                  store.List(kTablesPrefix, start_of(next), kTablesMax));
+  for (const ObjectInfo& table : tables) {
+    const std::uint64_t manifest = NumberAfter(kTablesPrefix, table.name);
+    const std::string start = start_of(manifest);
+    if (!table.name.starts_with(start)) {
+      continue;
+    }
+    const auto has_put_it = [&](std::uint64_t writer) {
+      return static_cast<std::uint32_t>(writer) == NumberAfter(start, table.name);
+    };
+    // The writer before this directory may have put tables for the very next manifest.
+    if (manifest > next && std::ranges::none_of(lineage.writers, has_put_it)) {
+      return behind("a later writer has put tables there");
+    }
+    const std::string name = table.name.substr(table.name.find('-', start.size()) + 1);
+    if (has_put_it(lineage.followed) && ParseTableName(name)) {
+      FIRN_TRY_ASSIGN(const bool is_later, HasWritesAfter(store, {name, table.name, table.bytes},
+                                                          lineage.shared.last_sequence()));
+      if (is_later) {
+        return behind("it is an older copy, which lacks writes of " + table.name);
+      }
+    }
+  }
+  return std::optional<Shortfall>();
 }
 
 }  // namespace
+
+Error BehindItsArchive(const ArchiveStore& store, const std::string& reason) {
+  return {ErrorCode::kBusy,
+          store.url() + ": the directory is behind this archive, because " + reason +
+              ". To continue the archive, restore it into an empty directory. To keep this "
+              "directory's state, give it a new prefix, or set the option archive_take_over once"};
+}
 
 bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start) {
   if (lineage.shared.is_growing()) {
@@ -133,11 +167,7 @@ Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const Ar
         .is_only_unflushed = true});
   }
   if (!survey.manifest) {
-    FIRN_TRY_ASSIGN(const bool has_successor, HasTableOfSuccessor(store, record));
-    if (has_successor) {
-      return std::optional(
-          Shortfall{.refusal = BehindItsArchive(store, "a later writer has put tables there")});
-    }
+    return ShortfallToTables(store, record);
   }
   FIRN_TRY_ASSIGN(std::optional<RunEnd> end, FindFollowedEnd(store, survey, lineage));
   if (!end) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "archive/format/local_record.h"
 #include "archive/restore/log_reader.h"
@@ -21,6 +22,8 @@ struct Shortfall {
   // The directory has the newest base. Without a durable log, a crash explains the missing writes.
   bool is_only_unflushed = false;
 };
+
+Error BehindItsArchive(const ArchiveStore& store, const std::string& reason);
 
 // Updates the lineage with what an open has found in the directory. Returns whether it has changed.
 bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start);

@@ -26,7 +26,8 @@ Result<void> SurveyManifests(ArchiveStore& store, ArchiveSurvey& survey) {
 }  // namespace
 
 Error Outrun(const ArchiveStore& store) {
-  return {ErrorCode::kUnavailable, store.url() + ": another writer keeps writing to the archive"};
+  return {ErrorCode::kUnavailable,
+          store.url() + ": another writer keeps writing to the archive: if that lasts, stop it"};
 }
 
 Error TakenOver(const ArchiveStore& store) {

@@ -13,6 +13,7 @@
 #include "archive/encryption/encrypted_store.h"
 #include "archive/format/archive_manifest.h"
 #include "archive/format/local_record.h"
+#include "archive/identity/home.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "cli/common/lifetime_text.h"
@@ -42,7 +43,7 @@ bool IsRefusedForColdTables(const Result<std::shared_ptr<Engine>>& opened,
 
 // A record has no endpoint, and the credentials for another server must not go to AWS. An error is
 // `subject`, the URL and what to do.
-Result<void> CheckRecordedUrl(const std::string& subject, const LocalRecord& record, bool writes) {
+Result<void> CheckRecordedUrl(const std::string& subject, const LocalRecord& record) {
   const auto ask = [&](const std::string& advice) {
     return Error{ErrorCode::kInvalidArgument, subject + record.url + advice};
   };
@@ -56,9 +57,28 @@ Result<void> CheckRecordedUrl(const std::string& subject, const LocalRecord& rec
   } else if (!record.url.starts_with('/') || !PosixFileSystem()->List(record.url)) {
     return ask(", which cannot be read: mount it, or pass --archive with a copy");
   }
-  // It may be the view of a past moment.
-  if (writes && record.local_bytes_max == 0) {
-    return ask(": pass --archive to confirm that this directory is that archive's writer");
+  return {};
+}
+
+// A command that writes takes the archive over. Without --archive, it does so only if nothing
+// suggests that another directory is the writer (I-A27).
+Result<void> CheckIsWriter(const std::string& directory, const LocalRecord& record) {
+  FileSystem& files = *PosixFileSystem();
+  const std::string path = files.CanonicalPath(directory);
+  const std::string subject = directory + ": has tables only in " + record.url;
+  if (const auto original = FindOriginal(files, path, record.url)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 subject + ", and is a copy of " + original->path +
+                     ", which a write would cut off from that archive: work on the result of 'firn "
+                     "restore', or pass --archive to replace the original"};
+  }
+  const bool may_be_past_moment = record.local_bytes_max == 0;
+  const bool may_be_copied_while_open =
+      record.lineage.shared.is_growing() && ReadHome(files, path, record.url).directory != path;
+  if (may_be_past_moment || may_be_copied_while_open) {
+    return Error{
+        ErrorCode::kInvalidArgument,
+        subject + ": pass --archive to confirm that this directory is that archive's writer"};
   }
   return {};
 }
@@ -215,7 +235,8 @@ Result<DirectoryOpener::Archive> DirectoryOpener::FindArchive(const std::string&
         directory + ": has never been opened with an archive, so --archive does not apply"};
   }
   if (url_.empty()) {
-    FIRN_TRY(CheckRecordedUrl(directory + ": has tables only in ", *record, !options.read_only));
+    FIRN_TRY(CheckRecordedUrl(directory + ": has tables only in ", *record));
+    FIRN_TRY(options.read_only ? Result<void>() : CheckIsWriter(directory, *record));
   }
   FIRN_TRY_ASSIGN(const encryption::OptionalKey key, ReadKey());
   FIRN_TRY_ASSIGN(const auto plain, OpenObjectStore(url_.empty() ? record->url : url_));
@@ -375,7 +396,7 @@ Result<std::string> ReadArchiveUrl(const std::string& directory) {
     return Error{ErrorCode::kInvalidArgument,
                  directory + ": has never been opened with an archive"};
   }
-  FIRN_TRY(CheckRecordedUrl(directory + ": archives to ", *record, /*writes=*/false));
+  FIRN_TRY(CheckRecordedUrl(directory + ": archives to ", *record));
   return record->url;
 }
 
