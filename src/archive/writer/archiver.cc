@@ -326,6 +326,7 @@ Result<void> Archiver::RunLog() {
     }
     Schedule(base_task_);
     FIRN_TRY(state_.Proceed());
+    FIRN_TRY(handover_.Check(*state_.setup.store, state_.log.pieces_end(), state_.Now()));
     FIRN_TRY_ASSIGN(has_uploaded, state_.log.Upload(ticket));
     if (has_uploaded) {
       state_.EndStep(ArchiveDuty::kLog, {});

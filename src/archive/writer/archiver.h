@@ -24,6 +24,7 @@
 
 #include "archive/writer/base_lane.h"
 #include "archive/writer/claim.h"
+#include "archive/writer/handover.h"
 #include "archive/writer/writer_state.h"
 #include "db/log_copy.h"
 #include "db/tree/engine_observer.h"
@@ -95,6 +96,7 @@ class Archiver final : public EngineObserver, public LogCopy {
 
   WriterState state_;
   std::optional<Claim> claim_;  // OnStart creates it. While the log task runs, only that uses it.
+  HandoverWatch handover_;      // Only the log task uses it.
   BaseLane base_lane_;
   AlarmTask tick_task_;
   RepeatingTask pack_task_;
