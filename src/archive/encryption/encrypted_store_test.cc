@@ -119,8 +119,8 @@ TEST_F(Encryption, BindsChunksToTheirNamePositionAndUpload) {
     PutBytes(*bucket_, "a", changed).value();
     EXPECT_TRUE(FailsWith(GetAll(*store_, "a"), kCorruption, "fails authentication"));
   }
-  PutBytes(*bucket_, "manifest/1", "frnarchm, planted").value();
-  EXPECT_TRUE(FailsWith(GetAll(*store_, "manifest/1"), kCorruption, "is not encrypted"));
+  PutBytes(*bucket_, "manifest/999999999998", "frnarchm, planted").value();
+  EXPECT_TRUE(FailsWith(GetAll(*store_, "manifest/999999999998"), kCorruption, "is not encrypted"));
   PutBytes(*bucket_, "a", "frnenc\x02\xfd" + a.substr(8)).value();
   EXPECT_TRUE(FailsWith(GetAll(*store_, "a"), kUnsupported, "format 2"));
 }
@@ -128,15 +128,19 @@ TEST_F(Encryption, BindsChunksToTheirNamePositionAndUpload) {
 TEST_F(Encryption, WritesNothingWithAWrongKeyOrIntoAPlainArchive) {
   const auto expect_refusal = [&](const char* text) {
     bucket_->ResetCounts();
-    EXPECT_TRUE(FailsWith(GetAll(*Open(2), "manifest/1"), kInvalidArgument, text));
+    EXPECT_TRUE(FailsWith(GetAll(*Open(2), "manifest/999999999998"), kInvalidArgument, text));
     EXPECT_TRUE(FailsWith(PutBytes(*Open(2), "log/1", "x"), kInvalidArgument, text));
     EXPECT_EQ(bucket_->counts(kPut).requests, 0U);
   };
-  PutBytes(*store_, "manifest/1", "frnarchm").value();
+  PutBytes(*store_, "manifest/999999999998", "frnarchm").value();
   expect_refusal("wrong key");
   bucket_->DropAll();
-  PutBytes(*bucket_, "manifest/1", "frnarchm").value();
+  PutBytes(*bucket_, "manifest/999999999998", "frnarchm").value();
   expect_refusal("this archive is not encrypted");
+  for (const char* foreign : {"manifest/.keep", "manifest/202612310000", "manifest/9.json"}) {
+    PutBytes(*bucket_, foreign, "of another program").value();
+    expect_refusal("this archive is not encrypted");
+  }
 }
 
 // Reads the first byte twice, like a store that retries.

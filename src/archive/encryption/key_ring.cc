@@ -2,10 +2,34 @@
 #include "archive/encryption/key_ring.h"
 
 #include <string>
+#include <string_view>
 
 #include "base/check.h"
 
 namespace firn::encryption {
+namespace {
+
+// Returns "" if there is no manifest. Like ListOwnObjects, which libfirn does not export, this
+// skips the objects of other programs (I-A30).
+Result<std::string> FindNewestManifest(ObjectStore& store) {
+  constexpr std::string_view kStart = "manifest/9";
+  constexpr std::size_t kOtherDigits = 11;
+  constexpr std::size_t kPageObjects = 1000;
+  for (std::string after(kStart); after.starts_with(kStart);) {
+    FIRN_TRY_ASSIGN(const auto page, store.List("manifest/", after, kPageObjects));
+    for (const ObjectInfo& object : page) {
+      const std::string& name = object.name;
+      if (name.starts_with(kStart) && name.size() == kStart.size() + kOtherDigits &&
+          name.find_first_not_of("0123456789", kStart.size()) == name.npos) {
+        return name;
+      }
+    }
+    after = page.size() == kPageObjects ? page.back().name : "";
+  }
+  return std::string();
+}
+
+}  // namespace
 
 Result<KeyObjects> KeyRing::Load() {
   DataKeys first_copies;
@@ -96,11 +120,11 @@ Result<Key> KeyRing::Repair() {
 
 Result<void> KeyRing::RejectPlainArchive() const {
   constexpr std::string_view kPlainMagic = "frnarchm";
-  FIRN_TRY_ASSIGN(const auto newest, store_.List("manifest/", "", 1));
+  FIRN_TRY_ASSIGN(const std::string newest, FindNewestManifest(store_));
   if (newest.empty()) {
     return {};
   }
-  const Result<std::string> start = store_.Get(newest.front().name, 0, kPlainMagic.size());
+  const Result<std::string> start = store_.Get(newest, 0, kPlainMagic.size());
   if (!start) {
     return start.error().code == ErrorCode::kNotFound ? Result<void>() : start.error();
   }
