@@ -55,10 +55,11 @@ std::string_view IniValue(std::string_view key, std::string_view text) {
   return Unquoted(text::Trim(text));
 }
 
-// Tells "region = r" and "region: r" from the rest of a command, like "--role=x" or "arn:aws:iam".
+// Tells "region = r" and "region:r" from the rest of a command, like "--role=x", an ARN or a URL.
 bool LooksLikeSetting(std::string_view line) {
-  const std::size_t separator = std::min(line.find('='), line.find(": "));
-  return separator != line.npos && line[0] != '-' &&
+  const std::size_t separator = line.find_first_of("=:");
+  return separator != line.npos && line[0] != '-' && !line.starts_with("arn:") &&
+         !line.substr(separator).starts_with("://") &&
          IsWord(text::Trim(line.substr(0, separator)), "-_.");
 }
 

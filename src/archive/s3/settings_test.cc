@@ -165,4 +165,9 @@ TEST(Ini, ContinuesAValueOnIndentedLines) {
   EXPECT_TRUE(FailsWith(ParseIni("[a]\nk = v\n[b]\n  more"), kInvalidArgument, "line 4"));
 }
 
+TEST(Ini, TellsAnIndentedSettingWithAColonFromAUrl) {
+  const IniFile expected = {{"a", {{"k", "tool https://h"}, {"endpoint_url", "http://e"}}}};
+  EXPECT_EQ(ParseIni("[a]\nk:tool\n https://h\n endpoint_url:http://e\n").value(), expected);
+}
+
 }  // namespace firn::s3::settings_test
