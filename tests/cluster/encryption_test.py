@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Encrypts the archives and backups of real nodes, and rotates their keys."""
+import concurrent.futures
 import itertools
 import json
 import os
 import shutil
 import subprocess
 
+import grpc
 import pytest
 
 from archiving import Member, moment, noise, restored
@@ -15,6 +17,7 @@ from waiting import SECONDS_MAX, until
 
 KEY = "--archive-key-file"
 PLAINTEXT = "is not encrypted, although its data has an archive key"
+KEY_IS_UNUSED = "is not encrypted, although a key was given"
 
 
 @pytest.fixture(name="keys")
@@ -162,8 +165,8 @@ def test_each_plaintext_copy_warns_if_its_data_has_a_key(keys, tmp_path, has_key
     outputs = (tmp_path / f"output{number}" for number in itertools.count())
     key, database = [KEY, keys[0]] if has_key else [], tmp_path / "db"
 
-    def warns(*command, **variables):
-        return PLAINTEXT in run(*command, next(outputs), **variables).stderr
+    def warns(*command):
+        return PLAINTEXT in run(*command, next(outputs)).stderr
 
     with Member(tmp_path / "node", tmp_path / "archive",
                 archive_key_file=keys[0] if has_key else "") as node:
@@ -174,7 +177,8 @@ def test_each_plaintext_copy_warns_if_its_data_has_a_key(keys, tmp_path, has_key
                         ["etcd", "export", *etcd]):
             assert warns(*command) == has_key, command
         assert not warns("backup", *client, KEY, keys[0])
-        assert warns("etcd", "export", *etcd, FIRN_ARCHIVE_KEY_FILE=str(keys[0]))
+        export = run("etcd", "export", *etcd, next(outputs), FIRN_ARCHIVE_KEY_FILE=str(keys[0]))
+        assert (PLAINTEXT if has_key else KEY_IS_UNUSED) in export.stderr
         node.await_archived()
         node.stop()
         assert (PLAINTEXT in node.log()) == has_key
@@ -188,6 +192,36 @@ def test_each_plaintext_copy_warns_if_its_data_has_a_key(keys, tmp_path, has_key
     with Member(tmp_path / "copy") as copy:
         run("restore", tmp_path / "archive", "--data", copy.data, *key)
         assert warns("backup", "--endpoints", copy.start().addresses["client"]) == has_key
+
+
+def test_a_dump_warns_that_its_key_does_not_encrypt_it(keys, tmp_path):
+    run("put", "k", "v", "--data", tmp_path / "db", "--create")
+    assert KEY_IS_UNUSED in run("dump", "--data", tmp_path / "db", KEY, keys[0]).stderr
+
+
+@pytest.mark.parametrize("code, text, warns", [
+    (grpc.StatusCode.INTERNAL, "the proxy has failed", True),
+    (grpc.StatusCode.PERMISSION_DENIED, "etcdserver: permission denied", False)])
+def test_a_dump_warns_if_it_cannot_learn_of_the_key(node, code, text, warns):
+    class Relay(grpc.GenericRpcHandler):
+        def service(self, handler_call_details):
+            def forward(request, context):
+                if handler_call_details.method.endswith("/Status"):
+                    context.abort(code, text)
+                return channel.unary_unary(handler_call_details.method)(request, timeout=SECONDS_MAX)
+            return grpc.unary_unary_rpc_method_handler(forward)
+
+    node.etcd_put({"password": "swordfish"})
+    with (grpc.insecure_channel(node.addresses["etcd"]) as channel,
+          concurrent.futures.ThreadPoolExecutor(2) as pool):
+        server = grpc.server(pool, [Relay()])
+        port = server.add_insecure_port("127.0.0.1:0")
+        server.start()
+        try:
+            dump = run("dump", "--etcd-endpoint", f"127.0.0.1:{port}")
+        finally:
+            server.stop(None).wait()
+    assert "swordfish" in dump.stdout and ("is not encrypted" in dump.stderr) == warns
 
 
 def other_key(folder):

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/text/byte_size.h"
+#include "cli/archive/key_flag.h"
 #include "cli/commands/cluster_dump.h"
 #include "cli/commands/commands.h"
 #include "cli/common/command_output.h"
@@ -286,8 +287,9 @@ class DumpJob {
     if (const std::string note = writer->Note(); !note.empty()) {
       context_.Warn(note);
     }
-    if (!output_->is_terminal() && (EnvironmentHasArchiveKey() || SourceHasArchiveKey())) {
-      WarnOfPlaintext(context_.command, flags_.path, kPlaintextFileAdvice, context_.streams.err);
+    if (!output_->is_terminal()) {
+      const PlaintextFile file{flags_.path, SourceHasArchiveKey(), command_.Has(KeyFlag::kName)};
+      file.WarnIfNeeded(context_.command, context_.streams.err);
     }
     output_->PrintSummary(context_.FormatResult(
         {{"file", flags_.path}, {"keys", writer->keys()}, {"size_bytes", output_->bytes()}},
@@ -296,15 +298,15 @@ class DumpJob {
     return kOk;
   }
 
-  bool SourceHasArchiveKey() const {
+  Reply<bool> SourceHasArchiveKey() const {
     if (command_.has_directory()) {
       return DirectoryHasArchiveKey(command_.store_flags().directory);
     }
     if (command_.kind() == StoreKind::kFirn) {
       return NodeHasArchiveKey(context_);
     }
-    const auto etcd = command_.ConnectToEtcd(context_);
-    return etcd && (*etcd)->HasArchiveKey();
+    FIRN_TRY_ASSIGN(const auto etcd, command_.ConnectToEtcd(context_));
+    return etcd->HasArchiveKey();
   }
 
   Outcome ReadKeys(Store& store, const KeySpan& keys, transfer::RecordSink& sink) const {

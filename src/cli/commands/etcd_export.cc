@@ -31,9 +31,7 @@ void AddEtcdExportCommand(const Command& parent) {
     FIRN_TRY(read ? appended : AsError(read.error()));
     FIRN_TRY(file.Finish());
     file.PrintSummary(path + ": revision " + std::to_string(response.header().revision()) + "\n");
-    if (EnvironmentHasArchiveKey() || connection.HasArchiveKey()) {
-      WarnOfPlaintext("etcd export", path, kPlaintextFileAdvice);
-    }
+    PlaintextFile{path, connection.HasArchiveKey()}.WarnIfNeeded("etcd export");
     return kOk;
   });
 }

@@ -189,7 +189,7 @@ Reply<Done> EtcdConnection::Exchange(const client::MethodInfo& method, const Mes
   return Done{};
 }
 
-bool EtcdConnection::HasArchiveKey() {
+Reply<bool> EtcdConnection::HasArchiveKey() {
   return NodeHasArchiveKey(retry_loop_, "/etcdserverpb.Maintenance/Status",
                            {.metadata = Metadata()});
 }

@@ -89,7 +89,7 @@ class EtcdConnection {
   // The result says whether the endpoint has answered in time, even with an error.
   std::future<bool> Ping(const std::string& endpoint);
   Reply<std::uint64_t> AskClusterId();
-  bool HasArchiveKey();  // See NodeHasArchiveKey.
+  Reply<bool> HasArchiveKey();  // See NodeHasArchiveKey.
   // Fails if so many more bytes would exceed the quota. Succeeds if the server hides that.
   Reply<Done> CheckQuota(std::uint64_t bytes);
 

@@ -12,6 +12,17 @@
 #include "env/posix_file_system.h"
 
 namespace firn::cli {
+namespace {
+
+bool EnvironmentHasArchiveKey() {
+  std::string path;
+  DefaultFromEnvironment("FIRN_ARCHIVE_KEY_FILE", path);
+  return !path.empty();
+}
+
+std::string NameOfCopy(const std::string& output) { return output == "-" ? "the output" : output; }
+
+}  // namespace
 
 bool DirectoryHasArchiveKey(const std::string& directory) {
   FileSystem& files = *PosixFileSystem();
@@ -21,14 +32,14 @@ bool DirectoryHasArchiveKey(const std::string& directory) {
           NeedsPlaintextWarning(files, ResolvePath(directory).parent_path().string()));
 }
 
-bool NodeHasArchiveKey(const ClientContext& context) {
+client::Reply<bool> NodeHasArchiveKey(const ClientContext& context) {
   client::RetryLoop calls(context.client_options,
                           client::MakeHttp2Dependencies(context.client_options));
   return NodeHasArchiveKey(calls, "/firn.v1.ClusterService/GetStatus", context.options);
 }
 
-bool NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
-                       client::CallOptions options) {
+client::Reply<bool> NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
+                                      client::CallOptions options) {
   options.timeout = std::chrono::seconds(5);  // That of an export is an hour.
   // The value of the trailer replaces the response, which is not needed.
   const auto send = [&calls](client::OutgoingRequest outgoing,
@@ -43,19 +54,30 @@ bool NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
                    .encode = [](const client::RequestTag&) { return std::string(); },
                    .options = std::move(options),
                    .send = send});
+  // Firn tells every user its status, so a server that denies it is etcd, which has no key.
+  if (!answer && !answer.error().Has(client::WireCause::kPermissionDenied)) {
+    return answer.error();
+  }
   return answer && !answer->response.empty();
-}
-
-bool EnvironmentHasArchiveKey() {
-  std::string path;
-  DefaultFromEnvironment("FIRN_ARCHIVE_KEY_FILE", path);
-  return !path.empty();
 }
 
 void WarnOfPlaintext(const std::string& command, const std::string& output, std::string_view advice,
                      std::FILE* err) {
   const ClientContext context{.command = command, .streams = {.err = err}};
-  context.Warn("warning: " + PlaintextWarning(output == "-" ? "the output" : output, advice));
+  context.Warn("warning: " + PlaintextWarning(NameOfCopy(output), advice));
+}
+
+void PlaintextFile::WarnIfNeeded(const std::string& command, std::FILE* err) const {
+  const ClientContext context{.command = command, .streams = {.err = err}};
+  const std::string start = "warning: " + NameOfCopy(path) + " is not encrypted, ";
+  if (source_has_key && *source_has_key) {
+    WarnOfPlaintext(command, path, kPlaintextFileAdvice, err);
+  } else if (has_key_flag || EnvironmentHasArchiveKey()) {
+    context.Warn(start + "although a key was given: " + std::string(kPlaintextFileAdvice));
+  } else if (!source_has_key) {
+    context.Warn(start + "and the node did not say whether its data has an archive key: " +
+                 source_has_key.error().context);
+  }
 }
 
 }  // namespace firn::cli

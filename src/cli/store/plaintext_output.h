@@ -18,16 +18,24 @@ namespace firn::cli {
 // `directory` is an embedded database, or the store of a node.
 bool DirectoryHasArchiveKey(const std::string& directory);
 
-// These ask a node for its status. They return false if it does not answer, or is too old to tell.
-bool NodeHasArchiveKey(const ClientContext& context);
-bool NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
-                       client::CallOptions options);
-
-// A user who has set FIRN_ARCHIVE_KEY_FILE expects encryption, whatever the source reports.
-bool EnvironmentHasArchiveKey();
+// These ask a node for its status. They return false if it is too old to tell.
+client::Reply<bool> NodeHasArchiveKey(const ClientContext& context);
+client::Reply<bool> NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
+                                      client::CallOptions options);
 
 // `output` names the copy, and is "-" for standard output.
 void WarnOfPlaintext(const std::string& command, const std::string& output, std::string_view advice,
                      std::FILE* err = stderr);
+
+// The output of a command that cannot encrypt. It needs a warning unless its source is known to
+// have no key. A user who gives a key, by flag or in FIRN_ARCHIVE_KEY_FILE, expects encryption
+// whatever the source reports.
+struct PlaintextFile {
+  void WarnIfNeeded(const std::string& command, std::FILE* err = stderr) const;
+
+  std::string path;
+  client::Reply<bool> source_has_key;
+  bool has_key_flag = false;
+};
 
 }  // namespace firn::cli
