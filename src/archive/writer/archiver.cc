@@ -24,8 +24,10 @@ constexpr Lane kBaseLane{"firn-arch-base", Lane::Work::kShort};
 // The longest that an open waits for the store: as a rule, and if the archive is probably ahead.
 constexpr std::chrono::seconds kOpenWaitMax{2};
 constexpr std::chrono::seconds kCatchUpWaitMax{30};
-// Lets garbage expire even if every process is short-lived.
-constexpr std::chrono::seconds kCollectionWaitMax{1};
+// A collection takes some thirty requests in a row before it deletes the first object.
+constexpr std::chrono::seconds kCollectionWaitMax{10};
+// The longest that Close waits for a base that only lets history expire.
+constexpr std::chrono::seconds kRequestedBaseWaitMax{1};
 // The longest that a new table waits for a store that neither answers nor fails.
 constexpr std::chrono::seconds kRoomWaitMax{10};
 
@@ -350,7 +352,23 @@ void Archiver::AwaitRoom() {
   });
 }
 
+// A process may exit as soon as Sync or Close returns. If every process did, no collection would
+// ever end. So both wait for one that was due at the open, which happens once an hour. All calls
+// share one deadline, and the next open continues a collection that takes longer.
+void Archiver::AwaitFirstCollection(Time timeout) {
+  const auto is_over = [this]() FIRN_REQUIRES(state_.mutex) {
+    return state_.has_tried_collection() || state_.life.has_ended() || !state_.proof.is_proved() ||
+           state_.AreUploadsFailing();
+  };
+  if (!is_over()) {
+    collection_deadline_ = std::min(collection_deadline_, state_.Now() + kCollectionWaitMax);
+    state_.WaitFor(std::max(Time(0), std::min(timeout, collection_deadline_ - state_.Now())),
+                   is_over);
+  }
+}
+
 Result<void> Archiver::Sync(std::chrono::milliseconds timeout) {
+  const Time start = state_.Now();
   state_.backlog.MarkTime({});
   const BacklogMark mark = UploadLog();
   MutexLock lock(state_.mutex);
@@ -363,7 +381,11 @@ Result<void> Archiver::Sync(std::chrono::milliseconds timeout) {
            (is_archived() &&
             (state_.IsRestorable(mark) || state_.duties.IsFailing(ArchiveDuty::kLog)));
   });
-  return is_archived() ? Result<void>() : state_.NotArchived();
+  if (!is_archived()) {
+    return state_.NotArchived();
+  }
+  AwaitFirstCollection(timeout - (state_.Now() - start));
+  return {};
 }
 
 void Archiver::ResumeCloseWait(Time deadline) {
@@ -402,11 +424,12 @@ void Archiver::OnClosing() {
     MutexLock lock(state_.mutex);
     AwaitAtClose(mark,
                  [this, &mark]() FIRN_REQUIRES(state_.mutex) { return state_.HasChanges(mark); });
+    // The writes that follow, and the mark of the close, need the rest of the time.
+    AwaitFirstCollection((close_deadline_ - state_.Now()) / 2);
     const Time limit =
-        std::clamp<Time>(close_deadline_ - state_.Now(), Time(0), kCollectionWaitMax);
+        std::clamp<Time>(close_deadline_ - state_.Now(), Time(0), kRequestedBaseWaitMax);
     state_.WaitFor(limit, [this]() FIRN_REQUIRES(state_.mutex) {
-      return (state_.has_tried_collection() && state_.bases.HasServedAll()) ||
-             !state_.proof.is_proved() || state_.AreUploadsFailing();
+      return state_.bases.HasServedAll() || !state_.proof.is_proved() || state_.AreUploadsFailing();
     });
   }
   MutexLock flushing(state_.flushing);

@@ -79,6 +79,7 @@ class Archiver final : public EngineObserver, public LogCopy {
   void Schedule(RepeatingTask& task);
   Time Tick();  // Returns when it is next due.
   Time NextTick() const;
+  void AwaitFirstCollection(Time timeout) FIRN_REQUIRES(state_.mutex);
   // Starts the upload of everything that is committed, and returns its end.
   BacklogMark UploadLog();
   Result<void> RunLog();
@@ -111,6 +112,7 @@ class Archiver final : public EngineObserver, public LogCopy {
   std::uint64_t wanted_ticket_ FIRN_GUARDED_BY(state_.mutex) = 0;
   Time cut_at_ FIRN_GUARDED_BY(state_.mutex){0};
   // Close.
+  Time collection_deadline_ FIRN_GUARDED_BY(state_.mutex) = Time::max();
   Time close_deadline_ FIRN_GUARDED_BY(state_.mutex){0};
   std::uint64_t failures_before_close_ FIRN_GUARDED_BY(state_.mutex) = 0;
 };

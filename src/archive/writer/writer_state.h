@@ -75,7 +75,7 @@ class WriterState {
   // Counts the failures after which Close stops waiting.
   std::uint64_t failed_steps() const FIRN_REQUIRES(mutex) { return failed_steps_; }
   bool has_tried_collection() const FIRN_REQUIRES(mutex) { return has_tried_collection_; }
-  // An earlier open has collected garbage, so Close need not wait for this one to try.
+  // An earlier open has collected garbage, so Sync and Close need not wait for this one to try.
   void NoteRecentCollection() FIRN_REQUIRES(mutex) { has_tried_collection_ = true; }
 
   void WaitFor(Time timeout, const std::function<bool()>& done) FIRN_REQUIRES(mutex) {

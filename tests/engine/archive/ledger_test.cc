@@ -311,4 +311,18 @@ TEST_F(ProofMemory, ALargePieceIsCheckedFrameByFrame) {
   EXPECT_LT(bucket_->largest_get, piece.bytes / 2);
 }
 
+TEST_F(ProofMemory, JobsThatExitRightAfterTheirSyncDeleteExpiredHistory) {
+  machine_.setup.options.retention = 1h;
+  Prepare(1);
+  for (int job = 0; job < 12; ++job) {
+    machine_.scheduler->Advance(1h);
+    ASSERT_ARCHIVE_OK(machine_.Open());
+    ASSERT_ARCHIVE_OK(machine_.database.Put("job", model_["job"] = std::to_string(job)));
+    ASSERT_ARCHIVE_OK(machine_.database.SyncArchive(1min));
+    machine_.Kill();
+  }
+  EXPECT_LE(store().Objects("manifest/").size(), 12U);
+  EXPECT_TRUE(Restores());
+}
+
 }  // namespace firn::archive_testing::ledger
