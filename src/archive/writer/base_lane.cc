@@ -11,10 +11,12 @@ namespace firn {
 BaseLane::BaseLane(WriterState& state, Triggers triggers)
     : state_(state),
       triggers_(std::move(triggers)),
+      opened_state_(state.record.current.common),
       collector_(state.setup.archive, *state.setup.store) {}
 
 void BaseLane::Start(Claimed claimed) {
   ledger_.emplace(state_.record, state_.setup.store->url(), claimed.manifest.database_id);
+  InferLedger(claimed.manifest);
   proof_.emplace(ArchiveProof::Dependencies{.setup = state_.setup.archive,
                                             .store = *state_.setup.store,
                                             .record = state_.record,
@@ -40,6 +42,28 @@ void BaseLane::Start(Claimed claimed) {
                                             .proceed = [this] { return state_.Proceed(); }},
                  std::move(claimed));
   ResumeCollections();
+}
+
+// A job that restores into an empty directory at each run never has a ledger. So time is divided
+// into periods, and the hourly duties fall to the first run in each. The end of the restored log
+// shows whether there was an earlier one. A period is a little shorter than the duties' interval,
+// or else the same job might be closing at the start of every period, and skip the duties each
+// time.
+void BaseLane::InferLedger(const ArchiveManifest& manifest) {
+  if (!state_.setup.is_restored || !state_.setup.restore_gap.empty() || !opened_state_) {
+    return;
+  }
+  const UnixTime now = state_.scheduler().clock().UnixNow();
+  const UnixTime last_run = std::chrono::floor<UnixTime>(opened_state_->stamp.time);
+  const auto done_at = [&](std::chrono::milliseconds interval) {
+    constexpr int kDriftPeriods = 61;
+    const UnixTime start = now - now % std::max(interval - interval / kDriftPeriods, UnixTime(1));
+    return start <= last_run && last_run <= now ? start : UnixTime(0);
+  };
+  const ArchivePace& pace = state_.setup.archive.pace;
+  ledger_->current = {.sampled_at = done_at(pace.proof_interval),
+                      .collected_at = done_at(pace.collection_interval),
+                      .collected_retention = manifest.retention};
 }
 
 // An open does not repeat the collection of an earlier one, unless the retention has changed.

@@ -39,12 +39,14 @@ class BaseLane {
   void RunProof();
   Result<void> CheckBaseForLostBlocks();
   void Repair(const ProofFindings& findings);
+  void InferLedger(const ArchiveManifest& manifest);
   void ResumeCollections();
   void RunCollection();
 
   WriterState& state_;
   const Triggers triggers_;
-  std::optional<LedgerFile> ledger_;  // Start creates these three.
+  const std::optional<CommonState> opened_state_;  // The claim removes this from the record.
+  std::optional<LedgerFile> ledger_;               // Start creates these three.
   std::optional<BaseUploader> bases_;
   std::optional<ArchiveProof> proof_;
   GarbageCollector collector_;

@@ -325,4 +325,17 @@ TEST_F(ProofMemory, JobsThatExitRightAfterTheirSyncDeleteExpiredHistory) {
   EXPECT_TRUE(Restores());
 }
 
+TEST_F(ProofMemory, JobsThatStartWithAnEmptyDirectoryShareTheHourlyDuties) {
+  Prepare(1);
+  for (int job = 0; job < 12; ++job) {
+    machine_.UseDisk(std::make_shared<MemoryFileSystem>());
+    machine_.scheduler->Advance(9min);
+    RunJob();
+  }
+  // Each collection tries one delete.
+  EXPECT_GE(totals_[StoreRequest::kDelete], 2U);
+  EXPECT_LE(totals_[StoreRequest::kDelete], 3U);
+  EXPECT_TRUE(Restores());
+}
+
 }  // namespace firn::archive_testing::ledger
