@@ -165,7 +165,11 @@ class EncryptedStore final : public ObjectStore {
       FIRN_TRY(keys_->RejectPlainArchive());
       return At(name, id.error());
     }
-    FIRN_TRY_ASSIGN(const OptionalKey key, keys_->Find(*id));
+    Result<OptionalKey> found = keys_->Find(*id);
+    if (!found && IsOffline(kKeyFolder, found.error())) {
+      return At(name, found.error());  // The object is as unreadable as its data key.
+    }
+    FIRN_TRY_ASSIGN(const OptionalKey key, std::move(found));
     if (!key) {
       return At(name, {ErrorCode::kCorruption, "was changed, or its key objects " +
                                                    std::string(kKeyFolder) + KeyIdText(*id) +

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "archive/stores/archive_marks.h"
 #include "archive/stores/objects.h"
 #include "base/check.h"
 #include "base/text/hex.h"
@@ -16,14 +17,17 @@ std::string KeyObjects::Copy::Name() const {
 }
 
 Result<KeyObjects> KeyObjects::Read(ObjectStore& store, const Key& user_key,
-                                    const DataKeys& first_copies) {
+                                    const DataKeys& first_copies, Spares spares) {
   constexpr int kListingsMax = 3;
   for (int listings = 1;; ++listings) {
     KeyObjects objects(store, user_key);
     FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> listed, ListAll(store, kKeyFolder));
     bool is_outdated = false;  // A copy that a rotation has just replaced must not count as lost.
     for (const ObjectInfo& object : listed) {
-      if (const Result<void> added = objects.Add(object.name, first_copies); !added) {
+      if (const Result<void> added =
+              objects.Add(object.name, first_copies,
+                          object.bytes == WrappedKey::kBytes ? spares : Spares::kRead);
+          !added) {
         FIRN_TRY(added.error().code == ErrorCode::kNotFound ? Result<void>() : added);
         is_outdated = true;
       }
@@ -37,14 +41,14 @@ Result<KeyObjects> KeyObjects::Read(ObjectStore& store, const Key& user_key,
 Result<DataKeys> KeyObjects::ReadFirstCopy(ObjectStore& store, const Key& user_key,
                                            std::uint64_t data_key) {
   KeyObjects objects(store, user_key);
-  const Result<void> added = objects.Add(Copy{data_key, user_key.id, 1}.Name(), {});
+  const Result<void> added = objects.Add(Copy{data_key, user_key.id, 1}.Name(), {}, Spares::kRead);
   if (!added && added.error().code != ErrorCode::kNotFound) {
     return added.error();
   }
   return objects.opened_;
 }
 
-Result<void> KeyObjects::Add(std::string_view name, const DataKeys& first_copies) {
+Result<void> KeyObjects::Add(std::string_view name, const DataKeys& first_copies, Spares spares) {
   const auto field = [name](std::size_t index) {
     constexpr std::size_t kDigits = 16;
     const std::size_t start = std::min(name.size(), kKeyFolder.size() + index * (kDigits + 1));
@@ -58,16 +62,36 @@ Result<void> KeyObjects::Add(std::string_view name, const DataKeys& first_copies
     copy.is_intact = true;
     opened_.insert(*first_copies.find(copy.data_key));
   } else if (copy.user_key == user_key_.id) {
-    FIRN_TRY_ASSIGN(const std::string sealed, store_->Get(name, 0, WrappedKey::kBytes + 1));
-    Result<WrappedKey> data_key = WrappedKey::Open(user_key_, name, sealed);
-    if (data_key) {
-      copy.is_intact = true;
-      opened_.emplace(copy.data_key, *std::move(data_key));
-    } else if (const Error& error = data_key.error(); error.code != ErrorCode::kCorruption) {
-      return Error{error.code, store_->Url() + "/" + copy.Name() + ": " + error.context};
-    }
+    copy.is_intact = spares == Spares::kListed && opened_.contains(copy.data_key);
+    FIRN_TRY(copy.is_intact ? Result<void>() : Open(copy));
   }
   copies_.push_back(copy);
+  return {};
+}
+
+// A copy that is offline, as in Glacier, counts as damaged. So a writer replaces it.
+Result<void> KeyObjects::Open(Copy& copy) {
+  const std::string name = copy.Name();
+  const Result<std::string> sealed = store_->Get(name, 0, WrappedKey::kBytes + 1);
+  if (!sealed && IsOffline(name, sealed.error())) {
+    offline_.emplace(copy.data_key, sealed.error());
+    return {};
+  }
+  FIRN_TRY(sealed);
+  Result<WrappedKey> data_key = WrappedKey::Open(user_key_, name, *sealed);
+  if (data_key) {
+    copy.is_intact = true;
+    opened_.emplace(copy.data_key, *std::move(data_key));
+  } else if (const Error& error = data_key.error(); error.code != ErrorCode::kCorruption) {
+    return Error{error.code, store_->Url() + "/" + name + ": " + error.context};
+  }
+  return {};
+}
+
+Result<void> KeyObjects::RequireOnline(std::uint64_t data_key) const {
+  if (offline_.contains(data_key) && !opened_.contains(data_key)) {
+    return offline_.at(data_key);
+  }
   return {};
 }
 
@@ -161,6 +185,7 @@ Result<KeyObjects> GrantAccess(ObjectStore& store, const Key& old_key, const Key
   for (const std::uint64_t id : from.ListedIds()) {
     if (!to.opened().contains(id)) {
       FIRN_TRY(from.RequireAccess(id));
+      FIRN_TRY(from.RequireOnline(id));
       return Error{ErrorCode::kCorruption,
                    store.Url() + "/" + std::string(kKeyFolder) + KeyIdText(id) +
                        "-*: no copy is intact: restore these objects, or delete them to give up "

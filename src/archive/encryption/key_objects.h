@@ -32,9 +32,12 @@ using DataKeys = std::map<std::uint64_t, WrappedKey>;  // By id.
 // What one user's key sees of the key objects at one moment. Not thread-safe.
 class KeyObjects {
  public:
+  // Whether the further copies of a data key are read, or count as intact if their size is right.
+  enum class Spares : std::uint8_t { kRead, kListed };
+
   // The store must outlive the result. It does not read `first_copies` again, if they are listed.
   static Result<KeyObjects> Read(ObjectStore& store, const Key& user_key,
-                                 const DataKeys& first_copies = {});
+                                 const DataKeys& first_copies = {}, Spares spares = Spares::kRead);
   // Takes one get and no listing. The result is empty if that copy is missing or damaged.
   static Result<DataKeys> ReadFirstCopy(ObjectStore& store, const Key& user_key,
                                         std::uint64_t data_key);
@@ -47,6 +50,8 @@ class KeyObjects {
   // These fail with kInvalidArgument if a data key is stored only under other users' keys.
   Result<void> RequireAccess(std::uint64_t data_key) const;
   Result<void> RequireAccessToAll() const;
+  // Returns the store's error if a copy of the data key is offline, and no other is intact.
+  Result<void> RequireOnline(std::uint64_t data_key) const;
 
   // Adds copies until two are intact.
   Result<void> Store(const WrappedKey& data_key, const RandomSource& random) const;
@@ -64,13 +69,15 @@ class KeyObjects {
   };
 
   KeyObjects(ObjectStore& store, Key user_key) : store_(&store), user_key_(std::move(user_key)) {}
-  Result<void> Add(std::string_view name, const DataKeys& first_copies);
+  Result<void> Add(std::string_view name, const DataKeys& first_copies, Spares spares);
+  Result<void> Open(Copy& copy);
   std::vector<Copy> OwnCopies(std::uint64_t data_key) const;
 
   ObjectStore* store_;
   Key user_key_;
   std::vector<Copy> copies_;
   DataKeys opened_;
+  std::map<std::uint64_t, Error> offline_;  // The key is the id of a data key.
 };
 
 // `folder` is empty, or ends with a slash.

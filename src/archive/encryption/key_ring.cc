@@ -31,13 +31,17 @@ Result<std::string> FindNewestManifest(ObjectStore& store) {
 
 }  // namespace
 
+// A start loads every data key, so that it can replace any of them later. It leaves the reading of
+// their spare copies to the hourly proof, because a short job pays for each request at each run.
 Result<KeyObjects> KeyRing::Load() {
   DataKeys first_copies;
+  KeyObjects::Spares spares{};
   {
     MutexLock lock(mutex_);
     first_copies.swap(first_copies_);
+    spares = writing_key_ ? KeyObjects::Spares::kRead : KeyObjects::Spares::kListed;
   }
-  FIRN_TRY_ASSIGN(KeyObjects objects, KeyObjects::Read(store_, user_key_, first_copies));
+  FIRN_TRY_ASSIGN(KeyObjects objects, KeyObjects::Read(store_, user_key_, first_copies, spares));
   MutexLock lock(mutex_);
   keys_.insert(objects.opened().begin(), objects.opened().end());
   return objects;
@@ -71,6 +75,7 @@ Result<OptionalKey> KeyRing::Find(std::uint64_t id) {
   }
   FIRN_TRY_ASSIGN(const KeyObjects objects, Load());
   FIRN_TRY(objects.RequireAccess(id));
+  FIRN_TRY(objects.RequireOnline(id));
   return FindLoaded(id);
 }
 

@@ -27,7 +27,7 @@ inline bool MarksOfflineObjects(std::string_view prefix) {
   return path.ends_with("/tables/") || path.ends_with("/log/");
 }
 
-// Whether a get has failed because this object, and not its data key, is offline.
+// Whether a get has failed because this object or its data key is offline.
 inline bool IsOffline(std::string_view name, const Error& error) {
   return error.context.find("InvalidObjectState") != std::string::npos &&
          error.context.find(name) != std::string::npos;

@@ -134,6 +134,24 @@ class ProofMemory : public WriterFixture {
     machine_.Run(3s);
     disk != nullptr ? machine_.Crash(disk, objects) : machine_.Kill();
   }
+  void UseTestKey(std::uint64_t key) {
+    machine_.wrap_store = [key, bucket = bucket_,
+                           seed = 100 * key](std::shared_ptr<ObjectStore> plain) mutable {
+      return encryption::WithKey(std::make_shared<TieredStore>(std::move(plain), bucket),
+                                 encryption::TestKey(key), encryption::SeededSource(++seed));
+    };
+  }
+  void RotateTo(std::uint64_t key) {
+    RotateArchiveKey(machine_.store, encryption::TestKey(key - 1).secret,
+                     encryption::TestKey(key).secret)
+        .value();
+    UseTestKey(key);
+  }
+  void MoveOffline(std::string_view prefix) {
+    for (const ObjectInfo& object : store().Objects(prefix)) {
+      bucket_->offline.insert(object.name);
+    }
+  }
   std::string Table(std::size_t index) const { return store().Objects("tables/").at(index).name; }
   bool Restores() { return machine_.Restore().value_or(Content{}) == model_; }
 
@@ -263,18 +281,10 @@ TEST_F(ProofMemory, AllTablesOfLostDataKeysAreReplacedBeforeASyncSucceeds) {
 }
 
 TEST_F(ProofMemory, AnOpenNoticesTheLossOfADataKeyThatOnlyOldTablesNeed) {
-  const auto use_key = [this](std::uint64_t key) {
-    machine_.wrap_store = [key, seed = 100 * key](std::shared_ptr<ObjectStore> plain) mutable {
-      return encryption::WithKey(std::move(plain), encryption::TestKey(key),
-                                 encryption::SeededSource(++seed));
-    };
-  };
-  use_key(1);
+  UseTestKey(1);
   Prepare(2);
   const std::string copy = store().Objects("FIRN-KEYS/").front().name;
-  ASSERT_ARCHIVE_OK(RotateArchiveKey(machine_.store, encryption::TestKey(1).secret,
-                                     encryption::TestKey(2).secret));
-  use_key(2);
+  RotateTo(2);
   Prepare(1);
   store().DropAll(copy.substr(0, copy.find('-', copy.find('/'))));
   ASSERT_FALSE(Restores());
@@ -335,6 +345,40 @@ TEST_F(ProofMemory, JobsThatStartWithAnEmptyDirectoryShareTheHourlyDuties) {
   // Each collection tries one delete.
   EXPECT_GE(totals_[StoreRequest::kDelete], 2U);
   EXPECT_LE(totals_[StoreRequest::kDelete], 3U);
+  EXPECT_TRUE(Restores());
+}
+
+TEST_F(ProofMemory, AJobReadsOneCopyOfEachDataKeyAndTheHourlyProofReadsAll) {
+  UseTestKey(1);
+  Prepare(1);
+  for (const std::uint64_t key : {2U, 3U}) {
+    RotateTo(key);
+    RunJob();
+  }
+  store().Damage(store().Objects("FIRN-KEYS/").back().name, 40);
+  EXPECT_EQ(CountCostlyJobs(3), 0);
+  machine_.scheduler->Advance(1h);
+  RunJob();
+  EXPECT_EQ(store().Objects("FIRN-KEYS/").size(), 7U);
+}
+
+TEST_F(ProofMemory, ARunningWriterReplacesOfflineKeyObjects) {
+  UseTestKey(1);
+  machine_.setup.pace.proof_interval = 5s;
+  Start();
+  WriteTables(1);
+  MoveOffline("FIRN-KEYS/");
+  EXPECT_TRUE(Mentions(machine_.Restore().error(), "InvalidObjectState"));
+  machine_.Run(7s);
+  ExpectArchived(machine_);
+  EXPECT_EQ(Health().losses, 0U);
+}
+
+TEST_F(ProofMemory, AJobReplacesAllThatNeedsAnOfflineDataKey) {
+  UseTestKey(1);
+  Prepare(3);
+  MoveOffline("FIRN-KEYS/");
+  RunJob();
   EXPECT_TRUE(Restores());
 }
 
