@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "archive/format/frames.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 
 namespace firn {
@@ -225,22 +226,36 @@ Result<ArchiveManifest> NewestIntactManifest(ArchiveStore& store, std::uint64_t 
   return NearestIntactManifest(store, last, std::min(first, last));
 }
 
+// Only a writer's store reports an offline manifest as damaged. Lifecycle rules move the oldest
+// objects first, so the search continues above it. If no readable manifest qualifies there, the
+// answer is unknown, and `first` would hide that no history can expire.
 Result<ArchiveManifest> LastManifestWhere(ArchiveStore& store, ArchiveManifest first,
                                           std::uint64_t last,
                                           const std::function<bool(const ArchiveBase&)>& holds) {
-  while (first.number < last) {
-    const std::uint64_t middle = last - (last - first.number) / 2;
-    Result<ArchiveManifest> manifest = OldestIntactManifest(store, middle, last);
+  std::uint64_t low = first.number;
+  Result<ArchiveManifest> found = std::move(first);
+  while (low < last) {
+    const std::uint64_t middle = last - (last - low) / 2;
+    Result<ArchiveManifest> manifest = ReadManifestWithBase(store, middle);
+    if (HasDamage(manifest) && IsOffline(kManifestPrefix, manifest.error())) {
+      low = middle;
+      found = std::move(manifest);
+      continue;
+    }
+    if (HasDamage(manifest) && middle < last) {
+      manifest = OldestIntactManifest(store, middle + 1, last);
+    }
     if (!manifest && !HasDamage(manifest)) {
       return manifest;
     }
     if (manifest && holds(*manifest->base)) {
-      first = *std::move(manifest);
+      low = manifest->number;
+      found = std::move(manifest);
     } else {
       last = middle - 1;
     }
   }
-  return first;
+  return found;
 }
 
 }  // namespace firn

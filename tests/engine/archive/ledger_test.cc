@@ -382,4 +382,17 @@ TEST_F(ProofMemory, AJobReplacesAllThatNeedsAnOfflineDataKey) {
   EXPECT_TRUE(Restores());
 }
 
+TEST_F(ProofMemory, OfflineManifestsAreReportedUntilTheyExpire) {
+  machine_.setup.options.retention = 1h;
+  Prepare(8);
+  MoveOffline("manifest/");
+  bucket_->offline.erase(bucket_->offline.begin());  // The newest stays readable.
+  for (int hour = 0; hour < 4; ++hour) {
+    machine_.scheduler->Advance(1h);
+    RunJob();
+    EXPECT_TRUE(HasSaid("cannot delete expired history")) << said_;
+  }
+  EXPECT_FALSE(bucket_->offline.contains(store().Objects("manifest/").back().name));
+}
+
 }  // namespace firn::archive_testing::ledger
