@@ -11,16 +11,18 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 
 #include "archive/format/archive_manifest.h"
 #include "archive/format/archive_store.h"
+#include "archive/format/log_piece.h"
 
 namespace firn {
 
 // `base` is the first base of its run, and `previous` is the writer's last manifest. See
 // ArchiveManifest::Run for `origin`. Returns false if a piece cannot be read, because a new chain
-// is always correct.
+// is always correct. The headers in `known` are not read again.
 bool OpenExtendsChain(ArchiveStore& store, const ArchiveManifest& previous, const ArchiveBase& base,
-                      std::uint64_t origin);
+                      std::uint64_t origin, std::span<const PieceHeader> known);
 
 }  // namespace firn

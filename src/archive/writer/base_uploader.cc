@@ -26,7 +26,11 @@ BaseUploader::BaseUploader(Dependencies uses, Claimed claimed)
       manifest_(std::move(claimed.manifest)),
       next_number_(manifest_.number + 1),
       authorship_(std::move(claimed.authorship)),
-      first_run_(claimed.seal.run) {
+      first_run_(claimed.seal.run),
+      known_pieces_{claimed.seal} {
+  if (claimed.surveyed_piece) {
+    known_pieces_.push_back(*claimed.surveyed_piece);
+  }
   if (const LocalRecord& record = uses_.record.current;
       record.IsOf(uses_.store.url(), manifest_.database_id)) {
     own_manifest_ = std::min(record.manifest, manifest_.number);
@@ -196,7 +200,8 @@ ArchiveManifest BaseUploader::NextManifest(const RunPlace& place) const {
   next.base->first_piece = place.first_piece;
   next.base->pieces_end = place.pieces_end;
   const bool starts_run = !manifest_.base || manifest_.base->run != place.run;
-  if (starts_run && !OpenExtendsChain(uses_.store, manifest_, *next.base, own_manifest_)) {
+  if (starts_run &&
+      !OpenExtendsChain(uses_.store, manifest_, *next.base, own_manifest_, known_pieces_)) {
     AddRun(next,
            {.id = place.run,
             .first_manifest = next.number,

@@ -89,6 +89,7 @@ class BaseUploader {
   std::uint64_t next_number_;
   const Authorship authorship_;
   const std::uint64_t first_run_;
+  std::vector<PieceHeader> known_pieces_;  // The claim has read or written these.
   std::uint64_t own_manifest_ = 0;
   // The keys are the names of tables. A missing table is uploaded as its former object.
   std::map<std::string, ArchivedFile> uploaded_;

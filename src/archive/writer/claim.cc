@@ -214,7 +214,8 @@ Result<Claimed> Claim::Finish() {
   FIRN_INVARIANT("I-A23", stage_ == Stage::kSealed, static_cast<int>(stage_));
   Claimed claimed{.seal = plan_.seal,
                   .authorship = claimant_.AuthorshipFrom(plan_.seal.number),
-                  .gap = plan_.gap};
+                  .gap = plan_.gap,
+                  .surveyed_piece = standing_.survey.last_piece};
   FIRN_TRY_ASSIGN(claimed.manifest, WriteManifest());
   Lineage& lineage = record_.current.lineage;
   lineage.newest_manifest = claimed.manifest.number;

@@ -38,6 +38,7 @@ struct Claimed {
   std::vector<ArchivedFile> uploaded{};  // Tables that need no second upload, unless they are lost.
   LostTables lost{};
   std::string gap{};  // Why the history does not continue, if there is one.
+  std::optional<PieceHeader> surveyed_piece{};  // The last piece that the survey has found.
 };
 
 class Claim {
