@@ -5,6 +5,7 @@
 
 #include "archive/restore/history_end.h"
 #include "archive/restore/missing_manifests.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 
 namespace firn {
@@ -53,6 +54,22 @@ bool IsNewToArchive(const ArchiveStore& store, const Claimant& claimant) {
   return claimant.record.lineage.writers.empty() && !has_base && !is_repaired;
 }
 
+// An offline object counts as lost only if the directory can replace it. One beyond the ends that
+// the directory knows may have newer writes, which the user can still bring back (I-A12).
+Result<void> RefuseUnknownOfflineEnds(const ArchiveSurvey& survey, const Lineage& known) {
+  const bool has_unknown_piece = survey.piece_damage && survey.log_end > known.log_end;
+  const std::optional<Error>& damage =
+      has_unknown_piece ? survey.piece_damage : survey.manifest_damage;
+  if ((has_unknown_piece || survey.newest_manifest > known.newest_manifest) && damage &&
+      IsOffline("", *damage)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 damage->context +
+                     ". The archive may have writes that this directory lacks: to continue without "
+                     "them, use the option archive_take_over"};
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Standing> FindStanding(ArchiveStore& store, const Claimant& claimant) {
@@ -60,6 +77,9 @@ Result<Standing> FindStanding(ArchiveStore& store, const Claimant& claimant) {
   Standing standing;
   FIRN_TRY_ASSIGN(standing.survey,
                   SurveyArchive(store, claimant.AuthorshipFrom(record.lineage.log_end)));
+  if (!claimant.takes_over) {
+    FIRN_TRY(RefuseUnknownOfflineEnds(standing.survey, record.lineage));
+  }
   // Only the archive's own writer replaces missing manifests. Any other would delete the old
   // objects after the retention, although it may lack their data.
   if (standing.survey.newest_manifest == 0 && IsNewToArchive(store, claimant) &&

@@ -16,6 +16,7 @@ Result<void> SurveyManifests(ArchiveStore& store, ArchiveSurvey& survey) {
     survey.newest_manifest = survey.manifest ? survey.manifest->number : 0;
     return {};
   }
+  survey.manifest_damage = newest.error();
   FIRN_TRY_ASSIGN(survey.newest_manifest, FindNewestManifest(store));
   if (auto intact = NewestIntactManifest(store, 1, survey.newest_manifest); !HasDamage(intact)) {
     FIRN_TRY_ASSIGN(survey.manifest, std::move(intact));
@@ -66,6 +67,8 @@ Result<ArchiveSurvey> SurveyArchive(ArchiveStore& store, const Authorship& own) 
   if (Result<PieceHeader> last = ReadPieceHeader(store, survey.log_end - 1); !HasDamage(last)) {
     FIRN_TRY_ASSIGN(survey.last_piece, std::move(last));
     survey.is_piece_of_successor = is_successor(survey.last_piece->writer, survey.log_end - 1);
+  } else {
+    survey.piece_damage = last.error();
   }
   return survey;
 }

@@ -33,6 +33,8 @@ struct ArchiveSurvey {
   std::optional<PieceHeader> last_piece{};  // Empty if that piece is missing or damaged.
   bool is_manifest_of_successor = false;
   bool is_piece_of_successor = false;
+  std::optional<Error> manifest_damage{};  // Why the newest manifest cannot be read.
+  std::optional<Error> piece_damage{};     // Why the last piece cannot be read.
 };
 
 // Fails with OfAnotherDatabase.

@@ -395,4 +395,19 @@ TEST_F(ProofMemory, OfflineManifestsAreReportedUntilTheyExpire) {
   EXPECT_FALSE(bucket_->offline.contains(store().Objects("manifest/").back().name));
 }
 
+TEST_F(ProofMemory, AStaleDirectoryDoesNotReplaceNewerWritesThatAreOffline) {
+  Prepare(1);
+  const std::shared_ptr<MemoryFileSystem> stale = machine_.memory->CloneAfterKill();
+  RunJob();
+  machine_.UseDisk(stale);
+  MoveOffline("");
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  const Result<void> synced = machine_.database.SyncArchive(3s);
+  ASSERT_FALSE(synced);
+  EXPECT_TRUE(Mentions(synced.error(), "archive_take_over"));
+  machine_.Kill();
+  bucket_->offline.clear();
+  EXPECT_TRUE(Restores());
+}
+
 }  // namespace firn::archive_testing::ledger
