@@ -44,7 +44,7 @@ Compactor::Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses)
       tree_(tree),
       uses_(std::move(uses)),
       pacer_(setup, uses_.background_error),
-      salvager_(setup, tree, pacer_, uses_.events),
+      salvager_(setup, tree, uses_.events),
       runner_(setup, tree,
               {.snapshots = uses_.snapshots,
                .memory = uses_.memory,

@@ -155,7 +155,7 @@ Result<CompactionResult> PlanRunner::TryRun(CompactionPlan plan, Attempt& attemp
 Result<CompactionResult> PlanRunner::RunOnTables(CompactionPlan plan, Attempt& attempt,
                                                  std::shared_ptr<JobPhrases> phrases) {
   if (plan.kind == PlanKind::kSalvage) {
-    return uses_.salvager.Run(plan, OutputFor(attempt.control));
+    return uses_.salvager.Run(plan, OutputFor(attempt.control), [&] { return Pause(attempt, {}); });
   }
   if (plan.kind == PlanKind::kTrivialMove || plan.kind == PlanKind::kDeleteOnly) {
     return MoveOrDrop(plan);
@@ -232,7 +232,6 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, Attempt& attem
   const bool shares_later = needs_sharing && !plan.is_tiered && !TryInstallAtOnce(plan, control);
   TableOutput::Setup output = DenseOutputFor(plan, control, std::move(phrases));
   output.expiry_applied_to = now;
-  output.is_filter_due = uses_.filter && !control.may_call_program;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   SequenceSharing sharing = SharingFor(plan, *version, shared_max, needs_sharing);
   CompactionPacer::Rests rests{.works_since = start};
@@ -358,6 +357,7 @@ std::function<bool(std::uint64_t)> PlanRunner::ValueSpaceFor(const CompactionPla
 TableOutput::Setup PlanRunner::OutputFor(const JobControl& control) const {
   TableOutput::Setup output = tree_.output_setup();
   output.help.packing = uses_.memory.packing();
+  output.is_filter_due = uses_.filter && !control.may_call_program;
   if (control.priority) {
     output.help.work = control.priority;
   }

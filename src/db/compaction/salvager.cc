@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/compaction/compaction_pacer.h"
 #include "db/compaction/salvage.h"
 #include "db/compaction/transient_error.h"
 #include "db/tree/engine_setup.h"
@@ -76,14 +75,13 @@ std::optional<CompactionPlan> Salvager::Pick(int first_level, int last_level,
   return std::nullopt;
 }
 
-Result<CompactionResult> Salvager::Run(const CompactionPlan& plan, TableOutput::Setup output) {
+Result<CompactionResult> Salvager::Run(const CompactionPlan& plan, TableOutput::Setup output,
+                                       const std::function<Result<void>()>& pause) {
   const CompactionInput& input = plan.inputs.front();
   const TableMeta& table = input.tables.front()->meta();
   output.range_deletes_applied_to = table.range_deletes_applied_to;
   Result<SalvageOutcome> tried = SalvageTable(
-      table, input.level, {.output = output, .directory = setup_.directory, .pause = [this] {
-                             return pacer_.Pause(0);
-                           }});
+      table, input.level, {.output = output, .directory = setup_.directory, .pause = pause});
   if (!tried && IsTransient(tried.error())) {
     tried = SalvageOutcome{.edit = std::nullopt, .unreadable = tried.error()};
   }

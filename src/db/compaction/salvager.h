@@ -6,6 +6,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -19,15 +20,14 @@
 
 namespace firn {
 
-class CompactionPacer;
 class EventLog;
 class Tree;
 struct EngineSetup;
 
 class Salvager {
  public:
-  Salvager(const EngineSetup& setup, Tree& tree, CompactionPacer& pacer, EventLog& events)
-      : setup_(setup), tree_(tree), pacer_(pacer), events_(events) {}
+  Salvager(const EngineSetup& setup, Tree& tree, EventLog& events)
+      : setup_(setup), tree_(tree), events_(events) {}
 
   // Records the damaged inputs of a job that failed with `error`. Returns whether any of them is
   // new. The next plan skips those, so it can run without a delay.
@@ -37,13 +37,14 @@ class Salvager {
   // Returns a salvage in these levels that is due, and conflicts with no running plan.
   std::optional<CompactionPlan> Pick(int first_level, int last_level,
                                      std::span<const PlanBounds> running) const;
-  // Runs such a plan. A table that cannot be rewritten stays, which is no error.
-  Result<CompactionResult> Run(const CompactionPlan& plan, TableOutput::Setup output);
+  // Runs such a plan. A table that cannot be rewritten stays, which is no error. An error from
+  // `pause` cancels the salvage, which stays due.
+  Result<CompactionResult> Run(const CompactionPlan& plan, TableOutput::Setup output,
+                               const std::function<Result<void>()>& pause);
 
  private:
   const EngineSetup& setup_;
   Tree& tree_;
-  CompactionPacer& pacer_;
   EventLog& events_;
   mutable Mutex mutex_;
   // With the earliest time to try.
