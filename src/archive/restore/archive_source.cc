@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/restore/archive_source.h"
 
-#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -74,6 +73,23 @@ class ArchiveSource final : public FollowSource {
         store_->url() + ": continues with another history than this reader saw: open a new one"};
   }
 
+  // An unlisted run keeps all writes of the archive, but the reader may have seen objects that are
+  // lost. Only the run right after the reader's shows that, because later ones reuse the sequences.
+  Result<void> CheckNextRun(std::uint64_t newest) {
+    const ArchiveBase& base = *manifest_.base;
+    FIRN_TRY_ASSIGN(const ArchiveManifest last,
+                    LastManifestWhere(*store_, {.number = manifest_.number - 1}, newest - 1,
+                                      [&base](const auto& it) { return it.run <= base.run; }));
+    FIRN_TRY_ASSIGN(const auto next, OldestIntactManifest(*store_, last.number + 1, newest));
+    FIRN_TRY_ASSIGN(const PieceHeader first, ReadPieceHeader(*store_, next.base->run));
+    const bool is_open = next.epoch == next.base->run;
+    if (first.last.sequence < tail_.newest() ||
+        (is_open && first.last.sequence < base.point.sequence)) {
+      return Replaced();
+    }
+    return {};
+  }
+
   // A later run must descend from the tree that the reader has, and keep the writes that it saw.
   Result<void> CheckContinues(const ArchiveManifest& newest) {
     const ArchiveBase& base = *manifest_.base;
@@ -92,14 +108,9 @@ class ArchiveSource final : public FollowSource {
         }
       }
     }
-    // An unlisted run keeps all writes of the log, but the reader may have seen a piece that is
-    // lost.
-    if (newest.base->run > std::max(base.run, newest.runs.back().id)) {
-      const Result<PieceHeader> first = ReadPieceHeader(*store_, newest.base->run);
-      FIRN_TRY(first || HasDamage(first) ? Result<void>() : first.error());
-      if (first && first->last.sequence < tail_.newest()) {
-        return Replaced();
-      }
+    if (newest.base->run > base.run) {
+      const Result<void> checked = CheckNextRun(newest.number);
+      FIRN_TRY(HasDamage(checked) ? Result<void>() : checked);  // Its start may have expired.
     }
     for (const ArchivedFile& file : newest.base->files) {
       if (const auto known = tables_.find(file.name);

@@ -6,6 +6,29 @@
 #include "base/check.h"
 
 namespace firn {
+namespace {
+
+// The moment may be both the end of the plan's run and the start of an unlisted open, which can
+// have another state with that sequence, or more writes in that tick. The bisection prefers the
+// open, but skips it if its manifest is damaged. That must fail the restore (I-A18).
+Result<void> CheckNoOpenIsHidden(ArchiveStore& store, const RunChain::Bounds& chain,
+                                 const RestorePlan& plan) {
+  if (plan.Excludes(plan.end) || IsOfReplica(plan.end) || plan.pieces_end >= chain.pieces.end ||
+      plan.manifest.number >= chain.last_manifest) {
+    return {};
+  }
+  const Result<ArchiveManifest> next = ReadManifestWithBase(store, plan.manifest.number + 1);
+  if (next) {
+    return {};
+  }
+  // An open first repeats the previous base in a manifest of its own, unless that is lost too.
+  FIRN_TRY_ASSIGN(const PieceHeader start, ReadPieceHeader(store, plan.pieces_end));
+  const bool is_open =
+      plan.manifest.epoch >= plan.pieces_end || start.writer != plan.manifest.writer;
+  return is_open && !plan.Excludes(start.last) ? next.error() : Result<void>();
+}
+
+}  // namespace
 
 Result<RunEnd> ChainSearch::FindBase(RunChain& chain, RestorePlan& plan) const {
   FIRN_TRY(chain.First());
@@ -32,6 +55,7 @@ Result<RestorePlan> ChainSearch::PlanIn(RunChain& chain, RestorePlan plan) {
     return *end.damage;
   }
   if (is_reached || plan.proof != MomentProof::kLog) {
+    FIRN_TRY(CheckNoOpenIsHidden(store, chain.bounds(), plan));
     return plan;
   }
   if (plan.manifest.number < chain.bounds().last_manifest) {

@@ -117,6 +117,60 @@ TEST_F(LongHistory, AJobWhoseClockWasAheadSpoilsNoOtherTime) {
   EXPECT_EQ(ValueAt({.time = first}), "first");
 }
 
+TEST_F(LongHistory, ALostManifestDoesNotRestoreTheAbandonedStateOfASequence) {
+  machine_.setup.pace.base_interval = 1s;
+  machine_.Open().value();
+  machine_.database.SyncArchive().value();
+  TestArchive copy = machine_.Beside(machine_.memory->CloneAfterKill());
+  machine_.database.Put("key", "abandoned").value();
+  machine_.Close().value();
+  copy.OpenWithoutArchive().value();
+  copy.database.Put("key", "current").value();
+  copy.Close().value();
+  copy.extended.archive_take_over = true;
+  copy.Open().value();
+  copy.database.SyncArchive().value();
+  ArchiveStore archive(copy.store);
+  const ArchiveManifest first = ReadRestorableManifest(archive).value();
+  const Moment moment{.sequence = first.base->point.sequence.value};
+  copy.database.Put("key", "later").value();
+  copy.database.Flush().value();
+  copy.Run(3s);
+  ASSERT_EQ(ValueAt(moment), "current");
+  copy.store->Drop(ManifestObject(first.number));
+  EXPECT_NE(ValueAt(moment).find(ManifestObject(first.number)), std::string::npos)
+      << ValueAt(moment);
+}
+
+TEST_F(LongHistory, AReaderStopsIfLaterJobsLackWhatItHasSeen) {
+  for (const bool is_lost : {false, true}) {
+    TestArchive writer;
+    writer.Open().value();
+    writer.database.SyncArchive().value();
+    const auto followed = writer.store->Clone();
+    const auto earlier_store = writer.store->Clone();
+    const auto earlier_disk = writer.memory->CloneAfterKill();
+    writer.database.Put("seen", "1").value();
+    writer.database.SyncArchive().value();
+    followed->AddObjectsOf(*writer.store);
+    TestArchive other = writer.Beside();
+    other.store = followed;
+    Reader reader = other.OpenReader().value();
+    is_lost ? writer.Crash(earlier_disk, earlier_store) : writer.Kill();
+    for (int job = 0; job < 3; ++job) {
+      writer.Open().value();
+      writer.database.SyncArchive().value();
+      writer.database.Put("job", "1").value();
+      writer.database.SyncArchive().value();
+      writer.Kill();
+    }
+    followed->DropAll();
+    followed->AddObjectsOf(*writer.store);
+    EXPECT_EQ(reader.CatchUp().has_value(), !is_lost);
+    EXPECT_TRUE(ContentOf(reader.database()).value().contains("seen"));
+  }
+}
+
 TEST_F(LongHistory, ACollectionDuringAnyRequestIsNoDamage) {
   OpenWithShortRetention();
   ReplaceTablesFor(8s);
