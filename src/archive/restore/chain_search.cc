@@ -39,7 +39,22 @@ Result<RunEnd> ChainSearch::FindBase(RunChain& chain, RestorePlan& plan) const {
                   LastManifestWhere(store, precedes(*last.base) ? last : *chain.First(),
                                     last.number - 1, precedes));
   const ArchiveBase& base = *plan.manifest.base;
-  return base.run == last.base->run ? chain.End() : FindRunEnd(store, base, last.base->run);
+  if (base.run == last.base->run) {
+    return chain.End();
+  }
+  FIRN_TRY_ASSIGN(RunEnd end, FindRunEnd(store, base, last.base->run));
+  if (!target.moment.time || end.damage || plan.Excludes(end.point)) {
+    return end;
+  }
+  // The base of an idle writer may be later than its last piece, and then extends the run.
+  const auto next = OldestIntactManifest(store, plan.manifest.number + 1, last.number);
+  if (!HasDamage(next)) {
+    FIRN_TRY(next);
+    if (next->base->run == base.run) {
+      return FindRunEnd(store, *next->base, last.base->run);
+    }
+  }
+  return end;
 }
 
 Result<RestorePlan> ChainSearch::PlanIn(RunChain& chain, RestorePlan plan) {

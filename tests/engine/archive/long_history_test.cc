@@ -117,6 +117,21 @@ TEST_F(LongHistory, AJobWhoseClockWasAheadSpoilsNoOtherTime) {
   EXPECT_EQ(ValueAt({.time = first}), "first");
 }
 
+TEST_F(LongHistory, ATimeBetweenTheLastPieceAndTheLastBaseSurvivesTheNextJob) {
+  machine_.setup.pace.base_interval = 10s;
+  machine_.Open().value();
+  machine_.database.SyncArchive().value();
+  machine_.database.Put("key", "first").value();
+  machine_.database.Flush().value();
+  machine_.Run(8s);
+  const ArchiveTime time = machine_.Now();
+  machine_.Run(4s);
+  machine_.Kill();
+  ASSERT_EQ(ValueAt({.time = time}), "first");
+  RunJob("second");
+  EXPECT_EQ(ValueAt({.time = time}), "first");
+}
+
 TEST_F(LongHistory, ALostManifestDoesNotRestoreTheAbandonedStateOfASequence) {
   machine_.setup.pace.base_interval = 1s;
   machine_.Open().value();
