@@ -120,14 +120,9 @@ Result<RunPlace> LogUploader::SaveRest(SavedPieces& saved, std::uint64_t bytes_m
     if (saved.bytes() > bytes_max) {
       return Error{ErrorCode::kNoSpace, "the backlog is full"};
     }
-    MappedString piece(content_->bytes(), '\0');
-    const Result<void> read = content_->Read(0, piece);
-    if (!read && !content_->is_damaged()) {  // There is no later attempt.
-      backlog_.NoteTakenLost(in_flight_since());
-    }
-    ReleasePiece();  // Its files make room for the copy.
-    FIRN_TRY(read);
-    FIRN_TRY(saved.Add(in_flight_.number, piece));
+    const Result<void> added = saved.Add(in_flight_.number, *content_);
+    ReleasePiece();
+    FIRN_TRY(added);
   }
   return RunPlace{.run = previous_.run,
                   .pieces_end = previous_.number + 1,

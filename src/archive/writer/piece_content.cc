@@ -25,9 +25,9 @@ void PieceContent::AppendFrame(MappedString frame) {
   parts_.push_back({.bytes = bytes, .content = std::move(frame)});
 }
 
-void PieceContent::AppendFrameFile(std::string path, std::uint64_t bytes) {
+void PieceContent::AppendFrameFile(std::string path, std::uint64_t bytes, std::uint64_t offset) {
   bytes_ += bytes;
-  parts_.push_back({.bytes = bytes, .path = std::move(path)});
+  parts_.push_back({.bytes = bytes, .path = std::move(path), .offset = offset});
 }
 
 std::uint64_t PieceContent::MemoryBytes() const {
@@ -49,13 +49,29 @@ Result<std::string_view> PieceContent::Load(const Part& part) {
     loaded_.clear();  // Growing must not copy the previous frame.
     loaded_.resize(part.bytes);
     FIRN_TRY_ASSIGN(const auto file, files_.OpenReadable(part.path));
-    FIRN_TRY_ASSIGN(const std::size_t count, file->Read(0, std::span(loaded_)));
+    FIRN_TRY_ASSIGN(const std::size_t count, file->Read(part.offset, std::span(loaded_)));
     if (count != part.bytes || !IsFrameIntact(loaded_)) {
       return Error{ErrorCode::kCorruption, part.path + ": truncated or damaged"};
     }
     loaded_part_ = &part;
   }
   return std::string_view(loaded_);
+}
+
+Result<void> PieceContent::MoveTo(ProvisionalFile& out) {
+  MutexLock lock(mutex_);
+  for (const Part& part : parts_) {
+    const Result<std::string_view> content = Load(part);
+    if (!content) {
+      is_damaged_ = true;
+      return content.error();
+    }
+    if (!part.path.empty()) {
+      static_cast<void>(files_.Delete(part.path));
+    }
+    FIRN_TRY(out.Append(*content));
+  }
+  return {};
 }
 
 Result<void> PieceContent::Read(std::uint64_t offset, std::span<char> out) {

@@ -12,6 +12,7 @@
 
 #include "base/mutex.h"
 #include "env/file_system.h"
+#include "env/provisional_file.h"
 #include "format/mapped_allocator.h"
 
 namespace firn {
@@ -23,11 +24,15 @@ class PieceContent {
   void PrependHeader(std::string_view header);
   void AppendFrame(MappedString frame);
   // The caller keeps the file until the last Read.
-  void AppendFrameFile(std::string path, std::uint64_t bytes);
+  void AppendFrameFile(std::string path, std::uint64_t bytes, std::uint64_t offset = 0);
 
   // See ObjectContent::read. It checks each frame that it loads, because a bad local disk must
   // cause a gap, not a damaged piece.
   Result<void> Read(std::uint64_t offset, std::span<char> out) FIRN_EXCLUDES(mutex_);
+
+  // Appends the piece to `out`. Deletes the file of each frame before it writes that, so the copy
+  // fits on a full disk. Any failure loses the piece.
+  Result<void> MoveTo(ProvisionalFile& out) FIRN_EXCLUDES(mutex_);
 
   std::uint64_t bytes() const { return bytes_; }
   std::uint64_t MemoryBytes() const;
@@ -40,6 +45,7 @@ class PieceContent {
     MappedString content{};
     std::string path{};         // Empty if the part is in memory.
     unsigned failed_loads = 0;  // Counts since the last success, under the mutex.
+    std::uint64_t offset = 0;
   };
 
   Result<std::string_view> Load(const Part& part) FIRN_REQUIRES(mutex_);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The pieces that Close could not upload, as files ARCHIVE-PIECE-N. The next open uploads them
-// before its own, so a restart during an outage leaves no gap. Only `bytes` is thread-safe.
+// before its own, so a restart during an outage leaves no gap. Only one frame is in memory at a
+// time. Only `bytes` is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -13,6 +14,7 @@
 #include <utility>
 
 #include "archive/format/archive_store.h"
+#include "archive/writer/piece_content.h"
 #include "env/file_system.h"
 
 namespace firn {
@@ -25,7 +27,9 @@ class SavedPieces {
   // Finds the files, and deletes those from `end` on, which no local record vouches for.
   Result<void> Load(std::uint64_t end);
   // The piece is durable once the directory is synced.
-  Result<void> Add(std::uint64_t number, std::string_view piece);
+  Result<void> Add(std::uint64_t number, PieceContent& piece);
+  // Saves a piece without records.
+  Result<void> Add(std::uint64_t number, std::string_view header);
   // Deletes each piece after its upload. Returns false, and discards the rest, if one is damaged or
   // does not continue the log.
   Result<bool> Upload(ArchiveStore& store, std::uint64_t log_end,
@@ -38,6 +42,7 @@ class SavedPieces {
 
  private:
   std::string PathOf(std::uint64_t number) const;
+  Result<void> FindFrames(std::uint64_t number, PieceContent& piece) const;
   void DeleteFirst();
 
   FileSystem& files_;
