@@ -8,6 +8,15 @@
 #include "base/check.h"
 
 namespace firn {
+namespace {
+
+bool NamesPackedTable(const VersionEdit& tree) {
+  return std::ranges::any_of(tree.added, [](const VersionEdit::Added& added) {
+    return added.table.properties.dense.has_packed_pages;
+  });
+}
+
+}  // namespace
 
 void BaseSchedule::Start(FlushedTree tree) {
   tree_ = std::move(tree);
@@ -16,6 +25,7 @@ void BaseSchedule::Start(FlushedTree tree) {
 
 void BaseSchedule::ContinueRun(SequenceNumber start, const ArchiveBase& base) {
   based_run_ = {.start = start};
+  based_.has_packed_pages = NamesPackedTable(DecodeVersionEdit(base.tree).value_or(VersionEdit{}));
   first_piece_ = base.first_piece;
   unbased_since_.reset();
   // Nothing after the newest base expires, so short-lived processes must write one too.
@@ -59,6 +69,13 @@ void BaseSchedule::ConsiderLastBase() {
   const std::uint64_t left_log_bytes_max = setup_.pace.base_log_bytes / 16;
   wants_last_base_ = tables_.needs_upload() ||
                      backlog_.summary().committed_bytes - based_.log_bytes >= left_log_bytes_max;
+  is_last_tree_unpacked_ = !NamesPackedTable(tree_.version->Snapshot());
+}
+
+// A base may skip compactions, and so the one that has removed the packed pages. Release 0.4.0
+// could then open the directory, but not restore from its archive.
+bool BaseSchedule::LacksConversion() const {
+  return is_last_tree_unpacked_ && (based_.has_packed_pages || captured_.has_packed_pages);
 }
 
 bool BaseSchedule::MayCapture(const LogBacklog::Summary& backlog) const {
@@ -75,7 +92,7 @@ BaseSchedule::Step BaseSchedule::NextStep(bool is_retry) const {
   const Time age = Now() - based_.time;
   const bool is_log_long = log_.pieces_end() >= first_piece_ + pace.pieces_per_flush;
   const bool is_required = backlog.run.number != based_run_.number || !HasServedAll() || is_retry ||
-                           age >= pace.collection_interval;
+                           LacksConversion() || age >= pace.collection_interval;
   const bool shortens_long_log =
       is_log_long && (has_changed() || tree_.last_sequence >= backlog.last_sequence);
   const bool is_change_due =
@@ -101,12 +118,14 @@ CapturedTree BaseSchedule::Capture(const BaseUploader& uploader, bool is_repair)
   FIRN_INVARIANT("I-A2", running_bulk_loads_ == 0, running_bulk_loads_);
   const BacklogMark mark = backlog_.Cut();
   const BasePlanner::Request request{
-      .needs_current_tree = mark.run.number != based_run_.number || tables_.needs_upload(),
+      .needs_current_tree =
+          mark.run.number != based_run_.number || tables_.needs_upload() || LacksConversion(),
       .is_uploaded = [&uploader](const std::string& name) { return uploader.IsUploaded(name); },
       .now = Now()};
-  captured_ = {installs_, backlog_.summary().committed_bytes, Now(), requests_};
-  return {
-      .tree = tree_, .plan = planner_.Plan(tree_, request), .mark = mark, .is_repair = is_repair};
+  BasePlan plan = planner_.Plan(tree_, request);
+  captured_ = {installs_, backlog_.summary().committed_bytes, Now(), requests_,
+               NamesPackedTable(plan.tree)};
+  return {.tree = tree_, .plan = std::move(plan), .mark = mark, .is_repair = is_repair};
 }
 
 void BaseSchedule::NoteCommit(const LocalRun& run, const ArchiveBase& base) {

@@ -50,9 +50,12 @@ class BaseSchedule {
   std::uint64_t RequestBase() { return ++requests_; }
   bool HasServed(std::uint64_t request) const { return based_.requests >= request; }
   bool HasServedAll() const { return HasServed(requests_); }
-  // For Close. Makes a base due if that spares the next machine a long replay.
+  // For Close. Makes a base due if that spares the next machine a long replay, or if the
+  // database was converted back for release 0.4.0.
   void ConsiderLastBase();
-  bool IsLastBasePending() const { return wants_last_base_ && has_changed() && MayCapture(); }
+  bool IsLastBasePending() const {
+    return ((wants_last_base_ && has_changed()) || LacksConversion()) && MayCapture();
+  }
 
   Step NextStep(bool is_retry) const;
   // When NextStep has a step at the latest, unless the engine changes.
@@ -75,9 +78,11 @@ class BaseSchedule {
     std::uint64_t log_bytes = 0;
     Time time{0};
     std::uint64_t requests = 0;
+    bool has_packed_pages = false;  // In the base, which may have other tables than the engine.
   };
 
   bool MayCapture(const LogBacklog::Summary& backlog) const;
+  bool LacksConversion() const;
   bool has_changed() const { return installs_ != based_.installs; }
   Time Now() const { return setup_.scheduler->clock().Now(); }
 
@@ -92,6 +97,7 @@ class BaseSchedule {
   std::uint64_t requests_ = 0;
   int running_bulk_loads_ = 0;
   bool wants_last_base_ = false;
+  bool is_last_tree_unpacked_ = false;  // Close has left a tree without packed pages.
   Progress captured_;
 
   // These describe the newest base.
