@@ -8,7 +8,7 @@
 namespace firn {
 namespace {
 
-// Beside the flushed byte itself.
+// Each flushed byte is uploaded, and adds this much to the budget for compaction outputs.
 constexpr double kOutputBytesPerFlushedByte = 1.5;
 // Readers and restored databases search each of these tables.
 constexpr std::size_t kExtensionTablesMax = 100;

@@ -28,7 +28,7 @@ struct BasePlan {
 class BasePlanner {
  public:
   struct Request {
-    bool needs_current_tree = false;  // For a new run, or so that tables can leave the disk.
+    bool needs_current_tree = false;  // The base must not skip any compaction.
     std::function<bool(const std::string& name)> is_uploaded{};
     std::chrono::nanoseconds now{0};
   };
@@ -54,7 +54,7 @@ class BasePlanner {
   std::shared_ptr<const Version> extended_;
   std::chrono::nanoseconds extended_since_{0};
   std::size_t extension_tables_ = 0;
-  TableList flushed_;  // Since the last plan.
+  TableList flushed_;  // The files that flushes have written since the last plan.
   double budget_;      // The bytes of compaction outputs that may be uploaded.
 };
 

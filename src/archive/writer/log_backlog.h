@@ -39,7 +39,7 @@ inline constexpr std::string_view kBacklogFilePrefix = "ARCHIVE-BACKLOG-";
 struct LocalRun {
   std::uint64_t number = 1;
   RunCause cause = RunCause::kOpen;
-  SequenceNumber start{};  // The last sequence before it.
+  SequenceNumber start{};  // The last sequence before the run.
 };
 
 // The end of the records that were committed by some moment.
@@ -70,9 +70,9 @@ class LogBacklog {
     SequenceNumber last_sequence;
     Stamp last_stamp;
     std::uint64_t gaps = 0;                // How often a failure has ended a run.
-    RunCause gap_cause = RunCause::kOpen;  // Of the last.
+    RunCause gap_cause = RunCause::kOpen;  // What caused the latest gap.
     std::uint64_t overflows = 0;
-    std::uint64_t committed_bytes = 0;  // Since the open.
+    std::uint64_t committed_bytes = 0;  // The size of all records since the open.
     std::uint64_t packed_bytes = 0;
     std::optional<std::chrono::nanoseconds> since;  // When the oldest record was committed.
     std::chrono::nanoseconds broken_at{0};          // When the previous run lost a change.
@@ -96,9 +96,10 @@ class LogBacklog {
   void Break(RunCause cause) FIRN_EXCLUDES(mutex_);
   // Ends the current block.
   BacklogMark Cut() FIRN_EXCLUDES(mutex_);
-  // Has the log reach the present, if no block has ended for `idle_for`. Only for a sole writer.
+  // Logs the current time if no block has ended for `idle_for`. Only a sole writer does so.
   void MarkTime(std::chrono::nanoseconds idle_for) FIRN_EXCLUDES(mutex_);
-  // Logs that no write follows, unless another member may write. `flushed` is of the last tree.
+  // Logs that no write follows, unless another member may write. `flushed` is the state of the
+  // last tree.
   void MarkClosed(const AppliedPoint& flushed) FIRN_EXCLUDES(mutex_);
   // Compresses the ended blocks. Blocks on the local disk only.
   void Pack() FIRN_EXCLUDES(mutex_, packing_);
@@ -121,8 +122,8 @@ class LogBacklog {
     BacklogMark mark;
     StatePoint last;
     std::optional<std::chrono::nanoseconds> since{};  // Empty if it only marks the time.
-    RecordBlock records{};                            // Until it is packed.
-    MappedString frame{};                             // Once it is packed, unless it is in a file.
+    RecordBlock records{};                            // Packing empties it.
+    MappedString frame{};                             // The packed records, unless in a file.
     std::uint64_t frame_bytes = 0;
     bool is_in_file = false;
     bool is_closed = false;
@@ -172,7 +173,7 @@ class LogBacklog {
   std::deque<Block> packed_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t last_ticket_ FIRN_GUARDED_BY(mutex_) = 0;
   std::uint64_t change_ticket_ FIRN_GUARDED_BY(mutex_) = 0;
-  Stamp logged_stamp_ FIRN_GUARDED_BY(mutex_);  // Of the last block.
+  Stamp logged_stamp_ FIRN_GUARDED_BY(mutex_);  // The stamp that ends the last block.
   std::chrono::nanoseconds logged_at_ FIRN_GUARDED_BY(mutex_){0};
   std::uint64_t gaps_ FIRN_GUARDED_BY(mutex_) = 0;
   RunCause gap_cause_ FIRN_GUARDED_BY(mutex_) = RunCause::kOpen;
