@@ -21,6 +21,7 @@
 #include "db/option_table.h"
 #include "db/primary_engine.h"
 #include "db/tree/lanes.h"
+#include "db/version/disk_shares.h"
 #include "db/version/level_sizing.h"
 #include "db/version/manifest.h"
 #include "db/version/sync_mark.h"
@@ -34,20 +35,35 @@
 namespace firn {
 namespace {
 
+// Only an archive's writer evicts tables. For readers and restores, the limit sizes just a cache.
+std::uint64_t LocalLimitOf(const Environment& environment) {
+  return environment.tier != nullptr && environment.observer != nullptr
+             ? environment.tier->local_bytes_max()
+             : 0;
+}
+
+EngineSetup EngineSetupOf(Environment environment, const std::string& directory,
+                          const Options& options) {
+  const std::uint64_t limit = LocalLimitOf(environment);
+  return {.environment = std::move(environment),
+          .directory = directory,
+          .options = WithinLocalLimit(options, limit),
+          .limits = LimitsOf(options, limit),
+          .live = MakeLiveOptions(options)};
+}
+
 // Runs the steps of one open.
 class Opener {
  public:
   Opener(Environment environment, const std::string& directory, const Options& options)
-      : setup_{.environment = std::move(environment),
-               .directory = directory,
-               .options = options,
-               .limits = LimitsOf(options),
-               .live = MakeLiveOptions(options)},
-        memory_(std::make_unique<MemoryBudget>(options, setup_.scheduler())),
+      : setup_(EngineSetupOf(std::move(environment), directory, options)),
+        memory_(std::make_unique<MemoryBudget>(
+            setup_.options, setup_.scheduler(),
+            DiskShares(LocalLimitOf(setup_.environment)).unflushed_bytes())),
         tables_(std::make_shared<TableDirectory>(setup_.environment.files, directory,
                                                  memory_->cache(), setup_.environment.tier,
                                                  setup_.housekeeping)) {
-    if (tables_->tier() != nullptr) {
+    if (tables_->tier() != nullptr) {  // A restore's compactions save transfers too.
       setup_.limits.local_bytes_max = tables_->tier()->local_bytes_max();
     }
   }
@@ -506,8 +522,9 @@ class Opener {
     constexpr std::uint64_t kSegmentMax = std::uint64_t{64} << 20;
     return {.files = files(),
             .directory = setup_.directory,
-            .segment_bytes =
+            .segment_bytes = std::min(
                 std::clamp<std::uint64_t>(setup_.options.memtable_bytes, kSegmentMin, kSegmentMax),
+                DiskShares(setup_.limits.local_bytes_max).wal_segment_bytes()),
             .first_segment_bytes = kFirstSegment,
             .way = setup_.options.wal_append,
             .first_segment = first_new_segment_,

@@ -33,6 +33,7 @@ enum class Tag : std::uint8_t {
   kSample = 14,
   kDense = 15,
   kDiskSample = 16,
+  kAllExpiredAt = 17,
 };
 
 constexpr std::array<std::string_view, 6> kFeatures = {
@@ -128,6 +129,7 @@ std::uint64_t* NumberOf(std::uint64_t tag, Description& description, std::uint64
     case Tag::kSmallestSequence: return &properties.smallest_sequence.value;
     case Tag::kLargestSequence: return &properties.largest_sequence.value;
     case Tag::kCreation: return &description.creation;
+    case Tag::kAllExpiredAt: return &description.all_expired_at;
     default: return nullptr;
   }
 }
@@ -257,6 +259,9 @@ void PutDescription(std::string& out, const Description& description) {
   }
   if (!description.disk_sample.empty()) {
     PutBytes(out, Tag::kDiskSample, description.disk_sample);
+  }
+  if (description.all_expired_at > 0) {
+    PutNumber(out, Tag::kAllExpiredAt, description.all_expired_at);
   }
   if (properties.dense != DenseProperties{}) {
     PutBytes(out, Tag::kDense, EncodeDenseProperties(properties.dense));

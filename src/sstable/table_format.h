@@ -109,6 +109,7 @@ struct Description {
   // hash.
   std::vector<std::string> blob_ordinals{};
   std::uint64_t blob_ordinals_hash = 0;
+  std::uint64_t all_expired_at = 0;  // See TableSample.
 
   void NoteBlobOrdinals(std::string_view ordinals) {
     blob_ordinals_hash = Mix64(blob_ordinals_hash, Hash64(ordinals));

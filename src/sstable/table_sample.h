@@ -41,6 +41,9 @@ struct TableSample {
   std::vector<SampledEntry> entries;  // In entry order. A large entry may repeat.
   // Counts separated values as uncompressed. Empty if `entries` does as well.
   std::vector<SampledEntry> disk_entries{};
+  // When the last value of the table expires. This is exact. It is 0 if a value is permanent, or if
+  // the table does not record the time.
+  UnixTime all_expired_at{0};
 
   // Makes `entries` stand for equal disk space. A separated byte takes `blob_ratio` bytes.
   void WeighByDiskSpace(double blob_ratio);

@@ -251,7 +251,11 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
 
 Result<TableSample> ReadTableSample(const TableInput& input) {
   FIRN_TRY_ASSIGN(const Description description, ReadDescriptionOf(input, {}));
-  return ParseTableSample(description.sample, description.disk_sample);
+  FIRN_TRY_ASSIGN(TableSample sample,
+                  ParseTableSample(description.sample, description.disk_sample));
+  sample.all_expired_at = UnixTime(
+      static_cast<std::int64_t>(std::min<std::uint64_t>(description.all_expired_at, INT64_MAX)));
+  return sample;
 }
 
 Result<void> ReadBlobOrdinals(const TableInput& input, BlobFileId blob_file,

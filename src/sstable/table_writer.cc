@@ -74,6 +74,9 @@ Result<void> TableWriter::Add(const Entry& entry) {
   if (HasExpiry(entry.kind)) {
     if (options_.expiry_applied_to.count() == 0 ||
         !IsExpired(entry.value, options_.expiry_applied_to)) {
+      ++expiring_count_;
+      last_expiry_ =
+          std::max(last_expiry_, static_cast<std::uint64_t>(ExpiryOf(entry.value).count()));
       expiries_.Add(ExpiryOf(entry.value),
                     entry.key.size() + entry.value.size() + SeparatedBytes(entry));
     }
@@ -347,6 +350,10 @@ Result<void> TableWriter::StoreDescription() {
   constexpr UnixTime kLongAgo{1};  // Zero stands for a table without a sample.
   const UnixTime written_at = options_.is_filter_due ? kLongAgo : options_.now;
   description.sample = options_.stores_sample ? sampler_.Encode(written_at) : std::string();
+  if (options_.stores_last_expiry &&
+      expiring_count_ + properties_.tombstone_count == properties_.entry_count) {
+    description.all_expired_at = last_expiry_;
+  }
   description.disk_sample =
       disk_sampler_.Encode(filter_extent.offset, properties_.dense.phrases_id != 0);
   blobs_.MoveTo(description);

@@ -51,7 +51,8 @@ struct TableWriterOptions {
   // Entries that expired by this time are here because they are needed. They do not count towards
   // half_expired_at, or the table would be compacted again and again.
   UnixTime expiry_applied_to{0};
-  bool stores_sample = false;  // See table_sample.h.
+  bool stores_sample = false;       // See table_sample.h.
+  bool stores_last_expiry = false;  // See TableSample::all_expired_at.
   CompressionHelp help{};
   // Backdates the sample, because its age decides when the compaction filter next sees the table.
   bool is_filter_due = false;
@@ -158,6 +159,8 @@ class TableWriter {
   TableIndexBuilder index_;
   TableProperties properties_;
   ExpiryCensus expiries_;
+  std::uint64_t expiring_count_ = 0;  // Streamed values count as permanent.
+  std::uint64_t last_expiry_ = 0;
   TableSampler sampler_{options_.table_id, options_.expiry_applied_to};
   DiskSampler disk_sampler_{options_.table_id, options_.expiry_applied_to};
   BlobCensus blobs_;

@@ -217,6 +217,7 @@ Accounts Accountant::Update(const Version& version, const AccountingFacts& facts
       horizon_.reader = std::min(horizon_.reader, record.horizon.reader);
       sampled_entries_ += record.sample.entries.size();
       TableAccount& account = accounts[number] = record.account;
+      AwaitFullExpiry(version, facts, level, *table, account);
       if (account.operand_bytes > 0 && account.is_bottommost &&
           HasFailedToFold(table->meta(), folds_before)) {
         account.operand_bytes = 0;
@@ -224,6 +225,47 @@ Accounts Accountant::Update(const Version& version, const AccountingFacts& facts
     }
   }
   return accounts;
+}
+
+// A table whose values have all expired is dropped unread, which spares a cold one its download.
+// Three things could still need its entries. They hide older versions, so the tables below must be
+// dropped first. An operand above needs the expiry time (I-C10). And a transaction that began
+// before they were written checks them for conflicts.
+//
+// Until then, its expired entries do not count as garbage, or it would be rewritten shortly before
+// it could be dropped. So that one long TTL does not hold up the others, the wait is no longer than
+// half of the table has lived, or an hour.
+void Accountant::AwaitFullExpiry(const Version& version, const AccountingFacts& facts, int level,
+                                 const TableFile& table, TableAccount& account) {
+  const TableMeta& meta = table.meta();
+  Record& record = records_.at(meta.name.number);
+  record.droppable_at = UnixTime::max();
+  if (record.sample.all_expired_at.count() == 0 || !facts.has_operand_in_range ||
+      IsDamaged(table) || retention_.KeepsAnyOf(meta) ||
+      meta.properties.largest_sequence > facts.readers.sequences.front()) {
+    return;
+  }
+  const std::vector<OlderRun> runs = RunsBelow(version, level, table);
+  UnixTime droppable_at = record.sample.all_expired_at;
+  for (const OlderRun& run : runs) {
+    for (const auto& older : run.tables) {
+      const auto found = records_.find(older->meta().name.number);
+      droppable_at = found == records_.end() ? UnixTime::max()
+                                             : std::max(droppable_at, found->second.droppable_at);
+    }
+  }
+  if (HasPassed(droppable_at, facts.confirmed_now, horizon_.confirmed) && runs.empty()) {
+    if (facts.has_operand_in_range(meta)) {
+      return;
+    }
+    account.is_obsolete = true;
+  }
+  record.droppable_at = droppable_at;
+  const UnixTime wait_max =
+      std::max<UnixTime>(meta.half_expired_at - record.sample.written_at, std::chrono::hours(1));
+  if (table.place() == TablePlace::kCold && droppable_at - meta.half_expired_at <= wait_max) {
+    account.garbage -= std::min(account.garbage, std::exchange(account.expired, 0));
+  }
 }
 
 // Operands stay if their operator is missing or fails. The rewritten table then has the same

@@ -55,6 +55,8 @@ struct AccountingFacts {
   LiveSnapshots readers;
   UnixTime confirmed_now{0};  // For expiry.
   UnixTime wall_now{0};       // For age.
+  // See HasOperandInRangeOf. If this is null, no expired table is dropped unread.
+  std::function<bool(const TableMeta& table)> has_operand_in_range{};
 };
 
 // Not thread-safe.
@@ -106,12 +108,16 @@ class Accountant {
     TableAccount below{};
     TableAccount account{};
     Horizon horizon{.confirmed = UnixTime{0}};
+    // When the table and all older ones that it overlaps will have expired. See AwaitFullExpiry.
+    UnixTime droppable_at = UnixTime::max();
   };
 
   // The bottommost tables that are due to fold their operands, by largest sequence, entry count and
   // smallest key.
   using Folds = std::map<std::tuple<SequenceNumber, std::uint64_t, std::string>, TableNumber>;
 
+  void AwaitFullExpiry(const Version& version, const AccountingFacts& facts, int level,
+                       const TableFile& table, TableAccount& account);
   bool HasFailedToFold(const TableMeta& table, const Folds& before);
   void Survey(const Version& version, int level, const TableFile& table, Record& record) const;
   void Assess(const Version& version, const AccountingFacts& facts, const TableFile& table,

@@ -15,8 +15,10 @@
 #include "db/compaction/manual_compaction.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/settling.h"
+#include "db/read/operand_search.h"
 #include "db/tree/lanes.h"
 #include "db/tree/view.h"
+#include "db/version/disk_shares.h"
 #include "db/version/local_read_scope.h"
 #include "env/thread_group.h"
 
@@ -176,7 +178,10 @@ bool Compactor::RaiseSettlingFormat(const Version& version, TableNumber below) {
 AccountingFacts Compactor::CurrentFacts() const {
   return {.readers = uses_.snapshots.CurrentSnapshots(),
           .confirmed_now = tree_.DroppableUpTo(),
-          .wall_now = setup_.UnixNow()};
+          .wall_now = setup_.UnixNow(),
+          .has_operand_in_range = [this](const TableMeta& table) {
+            return HasOperandInRangeOf(*tree_.view().Get(), table);
+          }};
 }
 
 void Compactor::UpdateAccounts() {
@@ -380,12 +385,13 @@ Compactor::RunningJob Compactor::JobFor(const Decision& decision, Depth depth) c
 }
 
 // Work side by side holds several sets of outputs. They may take half of what is free, which leaves
-// the reserve alone.
+// the reserve alone, and their share of a local limit.
 bool Compactor::HasAmpleSpace(std::uint64_t more_bytes) const {
   for (const RunningJob& job : running_) {
     more_bytes += job.space_bytes;
   }
-  return !uses_.reserve.is_nearly_full() && more_bytes <= uses_.reserve.available_bytes() / 2;
+  return !uses_.reserve.is_nearly_full() && more_bytes <= uses_.reserve.available_bytes() / 2 &&
+         more_bytes <= DiskShares(setup_.limits.local_bytes_max).uninstalled_bytes();
 }
 
 // `more_bytes` is the plan's disk space, unless a running job already counts it.

@@ -14,6 +14,7 @@
 #include "base/strong_id.h"
 #include "db/compaction/blob_codecs.h"
 #include "db/compaction/job.h"
+#include "db/compaction/local_limit.h"
 #include "db/compaction/plan_fitter.h"
 #include "db/compaction/plan_runner.h"
 #include "db/compaction/salvager.h"
@@ -72,6 +73,7 @@ class ManualCompaction {
   Result<void> CompactTables(CompactionPlan plan) {
     const PlanBounds bounds = plan.bounds();
     if (plan.kind != PlanKind::kInSteps &&
+        FitsLocalLimit(plan, DiskShares(setup_.engine.limits.local_bytes_max)) &&
         setup_.engine.FreeBytes() >= SpaceNeededFor(plan, setup_.engine.options.table_bytes)) {
       FIRN_TRY_ASSIGN(const bool is_done, RunUnlessDamaged(std::move(plan)));
       if (is_done) {
@@ -109,10 +111,34 @@ class ManualCompaction {
     }
     for (const TableNumber number : last) {
       if (auto plan = PlanRewrite(*setup_.tree.version(), target_level, number)) {
+        AddSmallNeighbours(*plan, last);
         FIRN_TRY(RunStep(*std::exchange(plan, std::nullopt)));
       }
     }
     return {};
+  }
+
+  // Under a local limit, steps are the rule, and each small table costs requests. So a rewrite
+  // takes the following tables along, if they are among `numbers` and fit.
+  void AddSmallNeighbours(CompactionPlan& plan, const std::vector<TableNumber>& numbers) const {
+    const std::uint64_t limit = setup_.engine.limits.local_bytes_max;
+    if (limit == 0) {
+      return;
+    }
+    const std::uint64_t bytes_max =
+        std::min(DiskShares(limit).uninstalled_bytes(), setup_.engine.FreeBytes() / 4);
+    const std::shared_ptr<const Version> version = setup_.tree.version();
+    const TableList& level = version->tables(plan.target_level);
+    const auto first = std::ranges::find(level, plan.inputs.front().tables.front());
+    std::uint64_t bytes = 0;
+    const TableSpan tables(first, std::find_if(first, level.end(), [&](const auto& table) {
+                             bytes += table->meta().bytes();
+                             return bytes > bytes_max ||
+                                    std::ranges::count(numbers, table->meta().name.number) == 0;
+                           }));
+    if (tables.size() > 1) {
+      plan = PlanInPlace(*version, plan.target_level, tables).value_or(plan);
+    }
   }
 
   // Each step moves some keys of a table down or finds it damaged. Level-0 tables after `newest`

@@ -12,6 +12,7 @@
 
 #include "db/compaction/settling.h"
 #include "db/compaction/stack_picker.h"
+#include "db/version/disk_shares.h"
 
 namespace firn {
 namespace {
@@ -163,6 +164,9 @@ class Picker {
   double idleness() const { return in_.is_minimal ? 0 : 1 - in_.load; }
   bool is_disk_full() const { return in_.room_bytes == 0; }
   bool is_tiered() const { return in_.limits.is_tiered; }
+  std::uint64_t uninstalled_bytes_max() const {
+    return DiskShares(in_.limits.local_bytes_max).uninstalled_bytes();
+  }
   // The weight of the gains that further writes would bring anyway. An idle disk is free, but
   // transfers never are.
   double eagerness() const { return is_tiered() ? 0 : idleness(); }
@@ -430,7 +434,8 @@ class Picker {
     for (std::uint64_t entries = 0; count < level0.size(); ++count) {
       const TableMeta& next = level0[count]->meta();
       entries += next.properties.entry_count;
-      if (entries > in_.table_entries_max || (count >= 2 && next.bytes() > 2 * bytes)) {
+      if (entries > in_.table_entries_max || (count >= 2 && next.bytes() > 2 * bytes) ||
+          bytes + next.bytes() > uninstalled_bytes_max()) {
         break;
       }
       bytes += next.bytes();
@@ -547,9 +552,10 @@ class Picker {
       const TableMeta& table = tables[count]->meta();
       weight += table.weight();
       entries += table.properties.entry_count;
-      if (count > 0 && (weight > std::min(kSettlingWeightMax, in_.room_bytes / 4) ||
-                        entries > in_.table_entries_max ||
-                        !AreInOneKeyspace(tables[0]->meta().smallest_key(), table.largest_key()))) {
+      if (count > 0 &&
+          (weight > std::min({kSettlingWeightMax, in_.room_bytes / 4, uninstalled_bytes_max()}) ||
+           entries > in_.table_entries_max ||
+           !AreInOneKeyspace(tables[0]->meta().smallest_key(), table.largest_key()))) {
         break;
       }
     }

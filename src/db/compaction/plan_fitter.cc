@@ -84,7 +84,8 @@ std::uint64_t NewBytesInAPart(const CompactionPlan& plan) {
   return bytes;
 }
 
-// Only a compaction into the next level can be installed in parts.
+}  // namespace
+
 CompactionPlan TopOfStack(CompactionPlan stack, const Version& version) {
   const CompactionInput& top = stack.inputs.front();
   std::optional<CompactionPlan> step = PlanDown(version, top.level, TableSpan(top.tables).first(1));
@@ -95,8 +96,6 @@ CompactionPlan TopOfStack(CompactionPlan stack, const Version& version) {
   FitToStacks(*step, version);
   return *std::move(step);
 }
-
-}  // namespace
 
 std::uint64_t SpaceNeededFor(const CompactionPlan& plan, std::uint64_t table_bytes) {
   if (NeedsKeySteps(plan)) {

@@ -21,6 +21,10 @@ inline constexpr std::uint64_t kManifestEditBytes = 64 << 10;
 // so it needs space only for the upper level and a few outputs, unless it has merge operands.
 std::uint64_t SpaceNeededFor(const CompactionPlan& plan, std::uint64_t table_bytes);
 
+// Moves only the top table of a stack down, because only a compaction into the next level can be
+// installed in parts.
+CompactionPlan TopOfStack(CompactionPlan stack, const Version& version);
+
 class PlanFitter {
  public:
   explicit PlanFitter(std::uint64_t table_bytes) : table_bytes_(table_bytes) {}

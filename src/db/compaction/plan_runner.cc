@@ -13,6 +13,7 @@
 #include "base/text/byte_size.h"
 #include "db/compaction/compaction_pacer.h"
 #include "db/compaction/job_phrases.h"
+#include "db/compaction/local_limit.h"
 #include "db/compaction/plan_checks.h"
 #include "db/compaction/salvager.h"
 #include "db/compaction/settling.h"
@@ -199,6 +200,8 @@ Result<CompactionResult> PlanRunner::MoveOrDrop(const CompactionPlan& plan) {
 }
 
 Result<CompactionPlan> PlanRunner::MakeRoomFor(CompactionPlan plan) {
+  plan =
+      FitToLocalLimit(std::move(plan), *tree_.version(), DiskShares(setup_.limits.local_bytes_max));
   FIRN_TRY_ASSIGN(std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
   free += uses_.reserve.held_bytes();
   PlanFitter::Fitted fitted =
@@ -332,12 +335,10 @@ std::uint64_t PlanRunner::RelocatedBytesMax() const {
   std::uint64_t bytes = 0;
   tree_.version()->ForEachFile([&bytes](int, const TableMeta& file) { bytes += file.bytes(); });
   bytes /= kStoredBytesPerRelocated;
-  if (setup_.limits.local_bytes_max > 0) {
-    bytes = std::min(bytes, setup_.limits.local_bytes_max / 2);
-  }
   const std::uint64_t file_bytes =
       std::max<std::uint64_t>(setup_.options.table_bytes, setup_.options.memtable_bytes);
-  return std::min(std::max(bytes, kFilesMin * file_bytes), setup_.FreeBytes() / 4);
+  return std::min({std::max(bytes, kFilesMin * file_bytes), setup_.FreeBytes() / 4,
+                   DiskShares(setup_.limits.local_bytes_max).uninstalled_bytes()});
 }
 
 // Half of what the tables leave, because relocation and flushes need space too.

@@ -7,6 +7,7 @@
 
 #include "base/strong_id.h"
 #include "db/tree/view.h"
+#include "memtable/memtable_cursor.h"
 
 namespace firn {
 namespace {
@@ -36,7 +37,31 @@ bool MayHoldOperand(const TableFile& table, const Lookup& lookup) {
          (table.opened() == nullptr || table.opened()->MayContain(lookup));
 }
 
+bool MayHoldOperandIn(const Memtable& memtable, const KeyRange& range) {
+  Memtable::Cursor cursor(memtable, kSequenceMax);
+  for (cursor.Seek(range.smallest); cursor.valid() && cursor.key() <= range.largest;
+       cursor.Next()) {
+    if (MayHoldOperand(memtable, Lookup(cursor.key(), kSequenceMax))) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
+
+bool HasOperandInRangeOf(const View& view, const TableMeta& table) {
+  KeyRange range;
+  range.Extend(table);
+  bool is_in_table = false;
+  view.version->ForEachTable([&](int, const TableMeta& other) {
+    is_in_table |= other.holds_operands && range.Overlaps(other);
+  });
+  return is_in_table || MayHoldOperandIn(*view.active, range) ||
+         std::ranges::any_of(view.frozen_newest_first, [&range](const FrozenMemtable& frozen) {
+           return MayHoldOperandIn(*frozen.memtable, range);
+         });
+}
 
 bool HasOperandAbove(const View& view, std::string_view key, int target_level,
                      const std::vector<TableNumber>& inputs) {

@@ -15,5 +15,7 @@ namespace firn {
 // Reads no file. `inputs` must be sorted.
 bool HasOperandAbove(const View& view, std::string_view key, int target_level,
                      const std::vector<TableNumber>& inputs);
+// Whether a memtable or a table may hold an operand for a key in the range of `table`.
+bool HasOperandInRangeOf(const View& view, const TableMeta& table);
 
 }  // namespace firn

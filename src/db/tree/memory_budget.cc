@@ -28,9 +28,11 @@ std::size_t CacheMin(std::size_t budget) { return budget / 8; }
 
 }  // namespace
 
-MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler)
+MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler,
+                           std::uint64_t unflushed_bytes_max)
     : is_read_only_(options.read_only),
       has_small_blocks_(options.block_bytes < 2 * SystemPageBytes()),
+      unflushed_bytes_max_(unflushed_bytes_max),
       budget_(BudgetOf(options.memory_budget_bytes, options.memtable_bytes)),
       cache_preparer_(
           std::make_shared<RepeatingTask>(scheduler, kPrepareLane, block_memory::Prepare)),
@@ -51,7 +53,8 @@ std::shared_ptr<Memtable> MemoryBudget::NewMemtable() const {
 }
 
 void MemoryBudget::SetMemtableBytes(std::size_t bytes) {
-  const std::size_t clamped = std::clamp<std::size_t>(bytes, 1, budget() / 4);
+  const std::size_t clamped = std::clamp<std::size_t>(
+      bytes, 1, std::min<std::uint64_t>(budget() / 4, unflushed_bytes_max_ / 2));
   memtable_bytes_.store(clamped, std::memory_order_relaxed);
   chunks_->SetMemtableBytes(clamped);
 }
@@ -108,7 +111,7 @@ std::size_t MemoryBudget::BytesForMemtables() const {
   const std::size_t share = MemtablesShare();
   const std::size_t resident =
       std::min(cache_->resident_bytes() + range_tombstone_bytes() + LentBytes(), share / 2);
-  return share - resident;
+  return std::min<std::uint64_t>(share - resident, unflushed_bytes_max_);
 }
 
 std::size_t MemoryBudget::MemtablesMax() const {

@@ -13,6 +13,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <vector>
 
@@ -30,8 +31,10 @@ namespace firn {
 
 class MemoryBudget {
  public:
-  // The scheduler must stay alive until Stop.
-  MemoryBudget(const Options& options, Scheduler& scheduler);
+  // The scheduler must stay alive until Stop. Whatever the budget is, all memtables together stay
+  // within `unflushed_bytes_max`, since the disk must hold their WAL.
+  MemoryBudget(const Options& options, Scheduler& scheduler,
+               std::uint64_t unflushed_bytes_max = UINT64_MAX);
 
   // A budget smaller than four memtables is raised to four memtables.
   static std::size_t BudgetOf(std::size_t budget_bytes, std::size_t memtable_bytes) {
@@ -58,7 +61,7 @@ class MemoryBudget {
   std::size_t FrozenBytes(const Memtable* active = nullptr);
   // The size at which the active memtable is full, unless range tombstones need its room.
   std::size_t memtable_bytes() const { return memtable_bytes_.load(std::memory_order_relaxed); }
-  // Capped at a quarter of the budget.
+  // Capped at a quarter of the budget, and at half of `unflushed_bytes_max`.
   void SetMemtableBytes(std::size_t bytes);
   // memtable_bytes() minus the room that range tombstones need.
   std::size_t MemtableLimit() const;
@@ -139,6 +142,7 @@ class MemoryBudget {
 
   const bool is_read_only_;
   const bool has_small_blocks_;
+  const std::uint64_t unflushed_bytes_max_;
   std::atomic<std::size_t> budget_;
   // Prefaults memory for a growing cache, which may outlive this object.
   const std::shared_ptr<RepeatingTask> cache_preparer_;

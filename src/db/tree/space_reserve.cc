@@ -9,6 +9,7 @@
 #include "db/tree/background_error.h"
 #include "db/tree/backoff.h"
 #include "db/tree/engine_setup.h"
+#include "db/version/disk_shares.h"
 #include "db/version/version.h"
 
 namespace firn {
@@ -25,10 +26,13 @@ struct SpaceNeeds {
   std::uint64_t compaction;
 };
 
-SpaceNeeds NeedsOf(const StoreContents& store, const Options& options) {
+SpaceNeeds NeedsOf(const StoreContents& store, const EngineSetup& setup) {
   constexpr std::uint64_t kSegmentBytes = 64 << 10;
   constexpr std::uint64_t kOpenBytes = 144 << 10;  // Two small log segments and a manifest.
   constexpr std::uint64_t kLogBytesMax = 1 << 20;
+  const Options& options = setup.options;
+  const std::uint64_t log_bytes_max =
+      std::min(kLogBytesMax, DiskShares(setup.limits.local_bytes_max).wal_segment_bytes());
   std::uint64_t tables = 0;
   std::uint64_t largest = 0;
   std::uint64_t largest_with_operands = 0;  // It moves down in steps, which each rewrite it.
@@ -45,7 +49,7 @@ SpaceNeeds NeedsOf(const StoreContents& store, const Options& options) {
   return {
       .opening = kSegmentBytes + 2 * manifest,
       .flush = kOpenBytes + manifest +
-               std::min((tables + store.unflushed_bytes) / 8, kLogBytesMax) +
+               std::min((tables + store.unflushed_bytes) / 8, log_bytes_max) +
                SpaceReserve::FlushBytes(store.unflushed_bytes, store.unflushed_entries),
       .compaction = std::max<std::uint64_t>(
           largest + largest / 8 + largest_with_operands,
@@ -81,7 +85,7 @@ Error SpaceReserve::PutError() const {
 }
 
 void SpaceReserve::Update(const StoreContents& store, Files files) {
-  const SpaceNeeds needs = NeedsOf(store, setup_.options);
+  const SpaceNeeds needs = NeedsOf(store, setup_);
   const std::uint64_t reserve = needs.flush + needs.compaction;
   MutexLock lock(mutex_);
   const Result<std::uint64_t> free = setup_.files().FreeBytes(setup_.directory);

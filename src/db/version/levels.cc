@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "db/version/damage.h"
+#include "db/version/disk_shares.h"
 
 namespace firn {
 
@@ -27,6 +28,12 @@ LevelLimits LevelLimits::For(const Version& version) const {
     limits.level0_tables_max = std::max(level0_tables_max, level0_tables_max * kTieredLevel0Growth);
     limits.level0_bytes_max = std::max(level0_bytes_max, level0_bytes_max * kTieredLevel0Growth);
     limits.ratio = kTieredRatio;
+    if (has_small_flushes) {  // More tables make up for some of their size.
+      limits.level0_tables_max *= 2;
+      limits.level0_bytes_max =
+          std::min(limits.level0_bytes_max,
+                   limits.level0_tables_max * DiskShares(local_bytes_max).table_bytes());
+    }
   }
   return limits;
 }

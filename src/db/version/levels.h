@@ -19,6 +19,8 @@ struct LevelLimits {
   bool is_fixed = false;
   std::uint64_t small_table_bytes = 0;  // A smaller table is not worth a file of its own.
   std::uint64_t local_bytes_max = 0;    // The archive's limit on disk space, or 0.
+  // The local limit has made memtables smaller than the options ask for.
+  bool has_small_flushes = false;
   // Most tables are cold or soon will be, so compactions save transfers rather than space.
   bool is_tiered = false;
 

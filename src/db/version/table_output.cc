@@ -44,6 +44,7 @@ Result<std::unique_ptr<TableWriter>> TableOutput::Setup::CreateWriter(
       .now = now,
       .expiry_applied_to = expiry_applied_to,
       .stores_sample = !name.is_blob_file(),
+      .stores_last_expiry = tables.tier() != nullptr && tables.tier()->local_bytes_max() > 0,
       .help = help,
       .is_filter_due = is_filter_due,
   });
