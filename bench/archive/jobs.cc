@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <thread>
 
+#include "archive/directory_meter.h"
 #include "archive/table_meter.h"
 #include "firn/archive.h"
 #include "firn/encryption.h"
@@ -219,6 +220,7 @@ Figures CountTransfers(const ArchiveJob& job) {
   EntryMaker maker = IncompressibleEntries({.value_bytes = 984});
   const auto meter = std::make_shared<TableMeter>(job.Store());
   Database database = job.OpenWith(meter);
+  const DirectoryMeter disk(job.directory);
   for (std::uint64_t i = 0; i < job.number; ++i) {
     database.Put(maker.Key(i), maker.Value(i)).value();
   }
@@ -237,13 +239,11 @@ Figures CountTransfers(const ArchiveJob& job) {
   const std::uint64_t entry_bytes = maker.Key(0).size() + maker.Value(0).size();
   const std::uint64_t puts = 6 * job.number;
   std::uint64_t tree_bytes = 0;
-  std::uint64_t local_bytes = 0;
   for (std::uint64_t i = 0; i < puts; ++i) {
     database.Put(maker.Key(random.Below(job.number)), maker.Value(i)).value();
     if (i % 10'000 == 0) {
       const ArchiveStatus status = database.GetArchiveStatus().value();
       tree_bytes = std::max(tree_bytes, status.local_bytes + status.cold_bytes);
-      local_bytes = std::max(local_bytes, status.local_bytes);
     }
   }
   await_compactions();
@@ -251,7 +251,7 @@ Figures CountTransfers(const ArchiveJob& job) {
   return {{"uploaded_each", Divide(meter->uploaded(), puts * entry_bytes)},
           {"downloaded_each", Divide(meter->downloaded(), puts * entry_bytes)},
           {"tables_peak_each", Divide(tree_bytes, job.number * entry_bytes)},
-          {"local_peak_gb", Divide(local_bytes, 1e9)}};
+          {"local_peak_gb", Divide(disk.peak_bytes(), 1e9)}};
 }
 
 int RunArchiveJob(const Strings& words) {
