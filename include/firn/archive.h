@@ -41,9 +41,9 @@ struct ArchiveOptions {
   // writes costs one request. Raise it for fewer requests; a destroyed machine then loses more.
   std::chrono::milliseconds interval{1000};
 
-  // Limit on the local bytes of tables and of the cache for archived ones, at least 1 MiB. With 0,
-  // all tables stay local. The log, running compactions and tables that the store has not yet
-  // accepted come on top. If set, an empty directory serves the archive without downloading it.
+  // Limit on the size of the directory, at least 1 MiB. With 0, all tables stay local. Leave room
+  // for a quarter more, and for bulk loads and outages (docs/library/local-limit.md). If set, an
+  // empty directory serves the archive without downloading it.
   std::uint64_t local_bytes_max = 0;
 
   // Local disk space for writes that the store has not yet accepted. Beyond it, the history gets a
@@ -64,7 +64,7 @@ struct ArchiveStatus {
   bool is_stopped = false;              // For good: another writer has taken the archive over.
   std::uint64_t gaps = 0;               // Gaps that failures have left in the history since Open.
   std::uint64_t backlog_bytes = 0;      // Writes that await their upload, compressed.
-  std::uint64_t local_bytes = 0;        // What local_bytes_max limits.
+  std::uint64_t local_bytes = 0;        // The whole directory; without a limit, only its tables.
   std::uint64_t cold_bytes = 0;         // Tables that are only in the store.
   // Since Open.
   std::uint64_t read_requests = 0;   // Gets.

@@ -252,6 +252,7 @@ Result<std::shared_ptr<Engine>> OpenWithArchiver(Environment environment,
   }
   const std::shared_ptr<ArchivedTables> files = attached.files;
   environment.tier = files;
+  environment.files = files->shared_disk();
   environment.observer = std::make_shared<Archiver>(std::move(attached));
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   Engine::Open(std::move(environment), files->directory(), options));

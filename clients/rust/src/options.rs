@@ -197,7 +197,7 @@ impl Options {
         /// Maximum delay before the upload of a write starts: a second by default. Each interval
         /// with writes costs one request.
         archive_interval: Duration,
-        /// Limit on the local bytes of tables, at least 1 MiB. The other tables are read from the
+        /// Limit on the size of the directory, at least 1 MiB. Tables beyond it are read from the
         /// [archive](Self::archive), through a cache. The default, 0, keeps all of them local.
         local_bytes_max: u64,
         /// Disk space for writes that the archive's store has not yet accepted: 1 GiB by default.

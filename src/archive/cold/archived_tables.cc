@@ -13,7 +13,16 @@
 namespace firn {
 namespace {
 
-std::shared_ptr<PlaceContext> MakePlaceContext(const ArchivedTables::Setup& setup) {
+// Reads need some cache even while other files take the whole limit, as they do during an outage.
+std::uint64_t CacheBytesBeside(std::uint64_t other_bytes, std::uint64_t limit) {
+  constexpr std::uint64_t kSmallCacheBytes = 1 << 20;
+  return std::max(
+      {limit - std::min(limit, other_bytes), limit / 32, std::min(limit / 4, kSmallCacheBytes)});
+}
+
+// The cache bypasses the meter, because it counts its own files.
+std::shared_ptr<PlaceContext> MakePlaceContext(const ArchivedTables::Setup& setup,
+                                               const std::shared_ptr<FileSystem>& disk) {
   constexpr std::uint64_t kDefaultCacheBytes = std::uint64_t{256} << 20;
   const std::uint64_t memory_bytes =
       std::max<std::uint64_t>(1 << 20, setup.memory_budget_bytes / 8);
@@ -30,9 +39,9 @@ std::shared_ptr<PlaceContext> MakePlaceContext(const ArchivedTables::Setup& setu
       new PlaceContext{.scheduler = setup.scheduler,
                        .has_limit = setup.local_bytes_max > 0,
                        .engine_files = setup.files,
-                       .cold = {.disk = setup.files,
+                       .cold = {.disk = disk,
                                 .directory = setup.directory,
-                                .cache_files = files,
+                                .cache_files = setup.is_read_only ? files : disk,
                                 .cache_directory = directory,
                                 .cache = {files, directory, bytes},
                                 .read_ahead = {setup.scheduler, memory_bytes}}});
@@ -42,7 +51,10 @@ std::shared_ptr<PlaceContext> MakePlaceContext(const ArchivedTables::Setup& setu
 
 ArchivedTables::ArchivedTables(Setup setup)
     : setup_(std::move(setup)),
-      context_(MakePlaceContext(setup_)),
+      meter_(setup_.local_bytes_max > 0
+                 ? std::make_shared<MeteredDirectory>(setup_.files, setup_.directory)
+                 : nullptr),
+      context_(MakePlaceContext(setup_, meter_ != nullptr ? meter_ : setup_.files)),
       task_(*setup_.scheduler, kTransferLane, context_->tending, [this] { return TendTables(); }) {}
 
 // NOLINTNEXTLINE(bugprone-exception-escape): only allocations throw, which is fatal.
@@ -95,15 +107,28 @@ Result<void> ArchivedTables::DeleteLeftovers(std::string_view prefix) {
   for (const std::string& name : names) {
     bool is_leftover = (!prefix.empty() && name.starts_with(prefix)) ||
                        name.starts_with(kCacheFilePrefix) || name.starts_with(kDownloadFilePrefix);
-    if (name.starts_with(kTailFilePrefix)) {
-      const auto table = ParseTableName(std::string_view(name).substr(kTailFilePrefix.size()));
-      is_leftover = !table || PlaceOf(*table) != TablePlace::kCold;
+    for (const std::string_view part : {kTailFilePrefix, kPinnedFilePrefix}) {
+      if (name.starts_with(part)) {
+        const auto table = ParseTableName(std::string_view(name).substr(part.size()));
+        is_leftover = !table || PlaceOf(*table) != TablePlace::kCold;
+      }
     }
     if (is_leftover) {
       FIRN_TRY(disk().Delete(JoinPath(setup_.directory, name)));
     }
   }
   return {};
+}
+
+void ArchivedTables::StartMetering() {
+  if (meter_ == nullptr) {
+    return;
+  }
+  meter_->Start([weak = std::weak_ptr(context_), limit = local_bytes_max()](std::uint64_t bytes) {
+    if (const std::shared_ptr<PlaceContext> context = weak.lock()) {
+      context->cold.cache.SetCapacity(CacheBytesBeside(bytes, limit));
+    }
+  });
 }
 
 Result<void> ArchivedTables::DownloadAll() {
@@ -208,6 +233,8 @@ ArchivedTables::Usage ArchivedTables::usage() const {
     usage.evictable += table.is_evictable ? table.bytes : 0;
     usage.unarchived += known.is_live && !table.is_archived ? table.bytes : 0;
   }
+  // The tails of cold tables count even before they are fetched.
+  usage.local = std::max(usage.local, meter_ != nullptr ? meter_->bytes() : 0);
   return usage;
 }
 
@@ -216,11 +243,11 @@ bool ArchivedTables::needs_upload() const {
     return false;
   }
   const Usage now = usage();
-  if (now.local - now.evictable > TableBytesMax()) {
+  if (now.local - now.evictable > EvictionThreshold()) {
     return now.unarchived > 0;
   }
   // While all data fits, an upload would free nothing.
-  return now.local + now.cold > TableBytesMax() && now.unarchived > TableBytesMax() / 3;
+  return now.local + now.cold > EvictionThreshold() && now.unarchived > EvictionThreshold() / 3;
 }
 
 bool ArchivedTables::is_over_limit() const {
@@ -228,7 +255,7 @@ bool ArchivedTables::is_over_limit() const {
     return false;
   }
   const Usage now = usage();
-  return now.local > TableBytesMax() && now.unarchived + now.evictable > 0;
+  return now.local - now.evictable > EvictionThreshold() && now.unarchived > 0;
 }
 
 void ArchivedTables::AddUsage(ArchiveStatus& status) const {
@@ -292,22 +319,21 @@ std::vector<std::shared_ptr<PlacedTable>> ArchivedTables::InEvictionOrder() cons
   return tables;
 }
 
-// The cache has a quarter of the limit, and whatever the tables leave.
 void ArchivedTables::Evict() {
   if (setup_.local_bytes_max == 0) {
     return;
   }
   MutexLock evicting(evicting_);
   std::uint64_t local = usage().local;
-  if (local > TableBytesMax()) {
+  if (local > EvictionThreshold()) {
     for (const std::shared_ptr<PlacedTable>& table : InEvictionOrder()) {
-      if (local > TableBytesMax() && table->Evict()) {
+      if (local > EvictionThreshold() && table->Evict()) {
         const PlacedTable::Summary evicted = table->summary();
         local -= std::min(local, evicted.bytes - evicted.tail_bytes);
       }
     }
   }
-  context_->cold.cache.SetCapacity(setup_.local_bytes_max - std::min(local, TableBytesMax()));
+  context_->cold.cache.SetCapacity(CacheBytesBeside(local, setup_.local_bytes_max));
 }
 
 void ArchivedTables::Attach(std::shared_ptr<FileSystem> files,

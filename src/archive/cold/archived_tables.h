@@ -3,6 +3,12 @@
 // The tables and blob files of a database with an archive. Above the local limit, archived tables
 // leave the disk, even while they are open. A background task heals damaged ones, and asks again
 // for objects that failed. Thread-safe.
+//
+// The limit covers the whole directory (I-A29), so the engine writes through `shared_disk`, which
+// counts every file. Tables are evicted until all files but the cache take three quarters of the
+// limit. If that needs an upload, new tables wait for it. The last quarter is room for the files
+// that are being written, which db/version/disk_shares.h sizes. The cache borrows whatever is
+// unused, and shrinks as other files grow.
 #pragma once
 
 #include <chrono>
@@ -17,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/cold/metered_directory.h"
 #include "archive/cold/placed_table.h"
 #include "archive/format/archived_file.h"
 #include "db/version/table_tier.h"
@@ -33,7 +40,7 @@ class ArchivedTables final : public TableTier {
     std::shared_ptr<Scheduler> scheduler;
     std::shared_ptr<ArchiveStore> store;
     std::uint64_t local_bytes_max = 0;      // 0: no table leaves the disk.
-    std::uint64_t memory_budget_bytes = 0;  // Of the database. Reading ahead adds an eighth.
+    std::uint64_t memory_budget_bytes = 0;  // Reading ahead takes an eighth beyond this budget.
     bool is_read_only = false;  // Changes no file. The cache takes another eighth, in memory.
   };
   explicit ArchivedTables(Setup setup);
@@ -52,7 +59,9 @@ class ArchivedTables final : public TableTier {
   // These change the directory, so they require its lock.
   // Deletes the caches of an earlier process, and the files that start with `prefix`, if any.
   Result<void> DeleteLeftovers(std::string_view prefix = {});
-  // Only before StartFetching.
+  // Counts the existing files toward the limit, if any. Call before background work starts.
+  void StartMetering();
+  // Call only before StartFetching.
   Result<void> DownloadAll();
   // Starts the background task. It also fetches the tails of cold tables, or without a limit the
   // whole tables.
@@ -71,7 +80,7 @@ class ArchivedTables final : public TableTier {
 
   // Whether the tables that are not archived take much of the limit.
   bool needs_upload() const;
-  // Whether the local tables exceed their share, and an upload or Evict would help.
+  // Whether Evict cannot make room for a new table before an upload.
   bool is_over_limit() const;
   void AddUsage(ArchiveStatus& status) const;
   // Why a table cannot be read from the store or healed, until a retry succeeds.
@@ -81,8 +90,8 @@ class ArchivedTables final : public TableTier {
   std::optional<Error> FindLost(std::chrono::nanoseconds patience) const;
   // The objects of the tree that the last read found missing or damaged.
   std::set<std::string> LostObjects() const;
-  FileSystem& disk() const { return *setup_.files; }
-  const std::shared_ptr<FileSystem>& shared_disk() const { return setup_.files; }
+  FileSystem& disk() const { return *shared_disk(); }
+  const std::shared_ptr<FileSystem>& shared_disk() const { return context_->cold.disk; }
   const std::string& directory() const { return setup_.directory; }
 
   void Attach(std::shared_ptr<FileSystem> files, std::shared_ptr<DamageRegistry> damage) override;
@@ -102,10 +111,10 @@ class ArchivedTables final : public TableTier {
   struct Known {
     TableName name;
     std::shared_ptr<PlacedTable> table;
-    bool is_live = false;  // In the newest tree.
+    bool is_live = false;  // Whether the newest tree has the table.
   };
   struct Usage {
-    std::uint64_t local = 0;  // Tables and tails.
+    std::uint64_t local = 0;  // All files but the cache. Without a limit, only tables and tails.
     std::uint64_t evictable = 0;
     std::uint64_t unarchived = 0;
     std::uint64_t cold = 0;
@@ -116,16 +125,17 @@ class ArchivedTables final : public TableTier {
   std::shared_ptr<PlacedTable> Find(const TableName& name) const FIRN_EXCLUDES(mutex_);  // Or null.
   std::vector<Known> All() const FIRN_EXCLUDES(mutex_);
   Usage usage() const FIRN_EXCLUDES(mutex_);
-  std::uint64_t TableBytesMax() const { return setup_.local_bytes_max / 4 * 3; }
+  std::uint64_t EvictionThreshold() const { return setup_.local_bytes_max / 4 * 3; }
   std::vector<std::shared_ptr<PlacedTable>> InEvictionOrder() const;
   std::chrono::nanoseconds TendTables();  // Returns when it is next due.
 
   const Setup setup_;
+  const std::shared_ptr<MeteredDirectory> meter_;  // Null without a limit.
   const std::shared_ptr<PlaceContext> context_;
   std::function<void()> before_new_table_;
   std::function<void()> on_tending_;
   AlarmTask task_;
-  std::size_t rounds_ = 0;  // Of the task. Each starts with another table.
+  std::size_t rounds_ = 0;  // Counts the runs of the task. Each starts with another table.
 
   Mutex evicting_;  // Taken before mutex_, which is taken before that of a table.
   mutable Mutex mutex_;

@@ -79,7 +79,7 @@ class ChunkCache {
 
   Mutex writing_;  // Held during writes. Taken before mutex_.
   std::uint64_t capacity_ FIRN_GUARDED_BY(writing_);
-  std::unique_ptr<SlottedFile> writer_ FIRN_GUARDED_BY(writing_);  // Of the newest segment.
+  std::unique_ptr<SlottedFile> writer_ FIRN_GUARDED_BY(writing_);  // Fills the newest segment.
   std::uint64_t written_ FIRN_GUARDED_BY(writing_) = 0;
   std::uint64_t next_segment_ FIRN_GUARDED_BY(writing_) = 1;
 

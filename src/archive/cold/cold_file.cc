@@ -44,8 +44,12 @@ Result<std::string> ColdFile::Download(std::uint64_t begin, std::uint64_t end) c
 
 void ColdFile::Forget(FileRange range) const {
   id_ = ++context_.last_id;
+  MutexLock lock(tail_mutex_);
+  if (pinned_.value_or(nullptr) != nullptr) {
+    pinned_ = nullptr;
+    needs_tail_ = true;
+  }
   if (range.end > tail_offset()) {
-    MutexLock lock(tail_mutex_);
     tail_ = nullptr;
     is_stored_tail_bad_ = true;
     needs_tail_ = true;
@@ -73,29 +77,70 @@ Result<void> ColdFile::StoreTail(std::string_view tail) const {
   FIRN_TRY(file->Append(TailChecksum(file_, tail)));
   FIRN_TRY(file->Close());
   FIRN_TRY_ASSIGN(tail_, files.OpenReadable(TailPath()));
-  needs_tail_ = false;
+  return {};
+}
+
+PinnedBlocks::Reference ColdFile::pinned() const {
+  MutexLock lock(tail_mutex_);
+  if (!pinned_) {
+    pinned_ = PinnedBlocks::Open(*context_.disk, context_.directory, file_);
+  }
+  return *pinned_;
+}
+
+// A damaged tail is left to the table's readers, who have it fetched again. If the disk is full,
+// reads of these blocks use the store like all others.
+Result<void> ColdFile::PinBlocks(const ReadableFile& table,
+                                 const std::function<Result<std::string>(FileRange)>& read) const {
+  const auto ranges = PinnedBlocks::RangesOf(file_, table).value_or(std::vector<FileRange>());
+  std::string blocks;
+  for (const FileRange& range : ranges) {
+    FIRN_TRY_ASSIGN(const std::string bytes, read(range));
+    blocks += bytes;
+  }
+  MutexLock lock(tail_mutex_);
+  FileSystem& files = *context_.cache_files;
+  if (!ranges.empty() && !is_deleted_ &&
+      PinnedBlocks::Store(files, context_.cache_directory, file_, ranges, blocks)) {
+    pinned_ = PinnedBlocks::Open(files, context_.cache_directory, file_);
+  }
   return {};
 }
 
 Result<void> ColdFile::FetchTail() const {
   char last = 0;
   FIRN_TRY(ReadTail(file_.bytes - 1, {&last, 1}));
+  if (pinned() == nullptr) {
+    FIRN_TRY(
+        PinBlocks(*this, [this](FileRange range) { return Download(range.begin, range.end); }));
+  }
   needs_tail_ = false;
   return {};
 }
 
 Result<void> ColdFile::CopyTailOf(const ReadableFile& local) const {
-  FIRN_TRY(CheckTableChecksums(InputOf(file_, local), {.begin = tail_offset()}));
-  std::string tail(file_.tail_bytes, '\0');
-  FIRN_TRY_ASSIGN(const std::size_t got, local.Read(tail_offset(), tail));
+  const auto read_checked = [&](FileRange range) -> Result<std::string> {
+    FIRN_TRY(CheckTableChecksums(InputOf(file_, local), range));
+    std::string bytes(range.end - range.begin, '\0');
+    FIRN_TRY_ASSIGN(const std::size_t got, local.Read(range.begin, bytes));
+    if (got < bytes.size()) {
+      return Error{ErrorCode::kCorruption, file_.name + ": truncated"};
+    }
+    return bytes;
+  };
+  FIRN_TRY_ASSIGN(const std::string tail, read_checked({tail_offset(), file_.bytes}));
+  FIRN_TRY(PinBlocks(local, read_checked));
   MutexLock lock(tail_mutex_);
-  return got == tail.size() ? StoreTail(tail) : Result<void>();
+  FIRN_TRY(StoreTail(tail));
+  needs_tail_ = false;
+  return {};
 }
 
 void ColdFile::DeleteTail() const {
   MutexLock lock(tail_mutex_);
   is_deleted_ = true;
   static_cast<void>(context_.cache_files->Delete(TailPath()));
+  PinnedBlocks::Delete(*context_.cache_files, context_.cache_directory, file_);
 }
 
 bool ColdFile::ReadLocalTail(std::uint64_t offset, std::span<char> out) const {
@@ -214,6 +259,9 @@ bool ColdFile::TryRead(std::uint64_t offset, std::span<char> out) const {
 }
 
 Result<void> ColdFile::ReadBody(std::uint64_t offset, std::span<char> out) const {
+  if (const auto blocks = pinned(); blocks != nullptr && blocks->Read(offset, out)) {
+    return {};
+  }
   ChunkCache& cache = context_.cache;
   const std::uint64_t chunk = cache.chunk_bytes();
   const std::uint64_t end = offset + out.size();

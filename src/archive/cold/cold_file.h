@@ -8,12 +8,15 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
 
 #include "archive/cold/chunk_cache.h"
+#include "archive/cold/pinned_blocks.h"
 #include "archive/cold/read_ahead.h"
 #include "archive/cold/table_object.h"
 #include "archive/format/archived_file.h"
@@ -48,7 +51,7 @@ class ColdFile final : public ReadableFile {
   void WillRead(std::uint64_t offset, std::uint64_t length) const override;
   bool TryRead(std::uint64_t offset, std::span<char> out) const override;
 
-  // Each makes sure that the tail is on the local disk.
+  // The first two make sure that the tail and the pinned blocks are on the local disk.
   Result<void> FetchTail() const FIRN_EXCLUDES(tail_mutex_);
   Result<void> CopyTailOf(const ReadableFile& local) const FIRN_EXCLUDES(tail_mutex_);
   void DeleteTail() const FIRN_EXCLUDES(tail_mutex_);
@@ -73,6 +76,11 @@ class ColdFile final : public ReadableFile {
   bool ReadLocalTail(std::uint64_t offset, std::span<char> out) const FIRN_EXCLUDES(tail_mutex_);
   void OpenTail() const FIRN_REQUIRES(tail_mutex_);
   Result<void> StoreTail(std::string_view tail) const FIRN_REQUIRES(tail_mutex_);
+  PinnedBlocks::Reference pinned() const FIRN_EXCLUDES(tail_mutex_);
+  // Finds the blocks in the tail of `table`, and stores what `read` returns for them.
+  Result<void> PinBlocks(const ReadableFile& table,
+                         const std::function<Result<std::string>(FileRange)>& read) const
+      FIRN_EXCLUDES(tail_mutex_);
   Result<void> ReadBody(std::uint64_t offset, std::span<char> out) const;
   // Returns how far the read extends a stream.
   std::uint64_t FollowStream(std::uint64_t begin, std::uint64_t end) const FIRN_EXCLUDES(mutex_);
@@ -81,12 +89,14 @@ class ColdFile final : public ReadableFile {
   ColdContext& context_;
   const std::shared_ptr<TableObject> object_;
   const ArchivedFile& file_ = object_->file();
-  mutable std::atomic<std::uint64_t> id_;  // In the cache and the read-ahead.
+  mutable std::atomic<std::uint64_t> id_;  // Names the file in the cache and the read-ahead.
   mutable std::atomic<bool> needs_tail_{true};
-  mutable Mutex fetching_tail_;  // So that it is fetched once. Taken before tail_mutex_.
+  mutable Mutex fetching_tail_;  // Lets only one thread download. Taken before tail_mutex_.
   mutable Mutex tail_mutex_;
   mutable bool is_stored_tail_bad_ FIRN_GUARDED_BY(tail_mutex_) = false;
   mutable std::shared_ptr<const ReadableFile> tail_ FIRN_GUARDED_BY(tail_mutex_);
+  // Empty until the file has been looked for, and null if there is no usable one.
+  mutable std::optional<PinnedBlocks::Reference> pinned_ FIRN_GUARDED_BY(tail_mutex_);
   mutable bool is_deleted_ FIRN_GUARDED_BY(tail_mutex_) = false;
   mutable Mutex mutex_;
   mutable std::array<Stream, 4> streams_ FIRN_GUARDED_BY(mutex_){};  // Most recent first.

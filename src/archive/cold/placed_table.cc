@@ -179,6 +179,7 @@ bool PlacedTable::Evict() {
   if (is_deleted_ || !summary().is_evictable) {
     return false;
   }
+  FIRN_INVARIANT("I-A4", CheckRecorded().has_value(), Describe(name_));
   const std::shared_ptr<const ColdFile> evicted = MakeCold();
   if (const auto local = Source()) {
     static_cast<void>(evicted->CopyTailOf(**local));  // Or it is downloaded.

@@ -52,7 +52,7 @@ class PlacedTable final : public ReadableFile {
   struct Summary {
     std::uint64_t bytes = 0;  // 0 until it is evicted or in a tree.
     std::uint64_t tail_bytes = 0;
-    std::uint64_t last_read = 0;  // In PlaceContext::reads.
+    std::uint64_t last_read = 0;  // The value of PlaceContext::reads at the last read.
     int level = 0;
     bool is_evicted = false;
     bool is_archived = false;
@@ -76,7 +76,7 @@ class PlacedTable final : public ReadableFile {
   void SetObject(const ArchivedFile& file, const std::shared_ptr<ArchiveStore>& store, Trust trust);
   // Prevents eviction. It stays recorded, because every later record lists it while it is live.
   void Distrust();
-  // For a table with an object that the directory lacks.
+  // Makes the table cold, because the directory lacks its file. It must have an object.
   void NoteAbsent();
   // Returns whether the local file is gone.
   bool Evict();
@@ -135,8 +135,8 @@ class PlacedTable final : public ReadableFile {
   Trust trust_ FIRN_GUARDED_BY(mutex_) = Trust::kUploaded;
   std::uint64_t bytes_ FIRN_GUARDED_BY(mutex_) = 0;
   int level_ FIRN_GUARDED_BY(mutex_) = 0;
-  std::optional<Error> damage_ FIRN_GUARDED_BY(mutex_);  // Of the local file.
-  std::optional<Retry> retry_ FIRN_GUARDED_BY(mutex_);   // Of Tend.
+  std::optional<Error> damage_ FIRN_GUARDED_BY(mutex_);  // Why the local file must be healed.
+  std::optional<Retry> retry_ FIRN_GUARDED_BY(mutex_);   // Set while Tend keeps failing.
 };
 
 }  // namespace firn

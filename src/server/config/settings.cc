@@ -372,7 +372,7 @@ std::span<const Setting> Settings() {
              &Config::archive, &ArchiveConfig::backlog_bytes),
       EngineOption("archive_take_over"),
       Define("archive-local-limit", kBytes,
-             "Disk space for tables, beyond which cold ones are only in the archive; 0 keeps all",
+             "Disk space for the store, beyond which tables are only in the archive; 0 keeps all",
              &Config::archive, &ArchiveConfig::local_bytes),
 
       Define("value-max", kBytes, "Maximum value size, up to 64MiB", &Config::limits,

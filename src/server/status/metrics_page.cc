@@ -169,7 +169,8 @@ void AddArchive(MetricsText& out, const ArchiveHealth& health) {
       .Add(archive.gaps);
   out.Gauge("firn_archive_backlog_bytes", "Size of the writes that await their upload.")
       .Add(archive.backlog_bytes);
-  out.Gauge("firn_archive_local_bytes", "Size of the local tables and the cache for cold ones.")
+  out.Gauge("firn_archive_local_bytes",
+            "Size of the store's directory under a local limit, and otherwise of its tables.")
       .Add(archive.local_bytes);
   out.Gauge("firn_archive_cold_bytes", "Size of the tables that are only in the archive.")
       .Add(archive.cold_bytes);

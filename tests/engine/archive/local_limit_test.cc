@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a local limit keeps on the disk, and what it keeps off it (I-A29).
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <map>
+#include <ostream>
+#include <string>
+#include <utility>
+
+#include "archive/cold/pinned_blocks.h"
+#include "archive/format/archive_manifest.h"
+#include "base/random.h"
+#include "db/directory/directory.h"
+#include "engine/archive/archive_testing.h"
+
+namespace firn::local_limit_test {
+namespace {
+
+using namespace archive_testing;
+
+constexpr std::uint64_t kLimit = 12 << 20;
+constexpr std::uint64_t kValueBytes = 2000;
+
+struct DiskUse {
+  std::uint64_t all = 0;
+  std::uint64_t tails = 0;  // The filters and indexes of cold tables.
+};
+
+DiskUse DiskUseOf(const TestArchive& machine) {
+  DiskUse use;
+  for (const std::string& name : machine.memory->List(kTestDirectory).value()) {
+    const auto file = machine.memory->OpenReadable(JoinPath(kTestDirectory, name)).value();
+    const std::uint64_t bytes = (file->Size().value() + 4095) / 4096 * 4096;
+    use.all += bytes;
+    use.tails += name.starts_with(kTailFilePrefix) ? bytes : 0;
+  }
+  return use;
+}
+
+enum class Writes : std::uint8_t { kOverwrites, kInserts, kInsertsIntoOneRange };
+
+struct Load {
+  const char* name;
+  std::uint64_t data_per_limit;
+  Writes writes;
+  std::uint64_t value_bytes = kValueBytes;
+};
+
+void PrintTo(const Load& load, std::ostream* out) { *out << load.name; }
+
+using LocalLimit = testing::TestWithParam<Load>;
+
+TEST_P(LocalLimit, HoldsForTheWholeDirectoryAtDefaultOptions) {
+  const Load& load = GetParam();
+  std::uint64_t peak = 0;
+  std::uint64_t tails = 0;
+  TestArchive machine(1, 4);
+  machine.setup.options.local_bytes_max = kLimit;
+  Environment environment = machine.environment();
+  environment.holds_reserve = true;
+  machine.database = DatabaseOf(
+      OpenArchivedEngine(environment, kTestDirectory, {}, machine.CurrentSetup()).value());
+  ASSERT_ARCHIVE_OK(machine.database.SetOptions({.memtable_bytes = 32 << 20}));
+  bool has_grown = false;
+  machine.files->SetHook([&](const Operation& operation) {
+    has_grown |= operation.kind == OperationKind::kAllocate ||
+                 (operation.kind == OperationKind::kSync && operation.path.ends_with(".sst"));
+    if (operation.kind == OperationKind::kDelete && std::exchange(has_grown, false)) {
+      // As the manual says, tails beyond a third of the limit need room of their own.
+      const DiskUse use = DiskUseOf(machine);
+      peak = std::max(peak, use.all - use.tails + std::min(use.tails, kLimit / 3));
+      tails = std::max(tails, use.tails);
+    }
+  });
+  const std::uint64_t keys = load.data_per_limit * kLimit / load.value_bytes;
+  const std::string noise = NoiseOf(1, 1 << 20);
+  Random random(1);
+  for (std::uint64_t i = 0; i < 2 * keys; ++i) {
+    std::string key = KeyOf(i < keys ? i : random.Below(keys));
+    if (i >= keys && load.writes != Writes::kOverwrites) {
+      key = (load.writes == Writes::kInserts ? key : KeyOf(keys / 2)) +
+            std::to_string(random.Below(UINT32_MAX));
+    }
+    ASSERT_ARCHIVE_OK(machine.database.Put(
+        key, std::string_view(noise).substr(random.Below(1'000'000), load.value_bytes)));
+    if (i % 2000 == 0) {
+      machine.Run(250ms);
+    }
+  }
+  machine.Run(5s);
+  ASSERT_ARCHIVE_OK(machine.database.CompactRange());
+  for (int i = 0; i < 300; ++i) {  // Fills the cache.
+    ASSERT_TRUE(machine.database.Get(KeyOf(random.Below(keys))).value());
+  }
+  machine.Run(5s);
+  machine.files->SetHook(nullptr);
+  std::printf("peak %.2f of the limit, tails %.2f\n", static_cast<double>(peak) / kLimit,
+              static_cast<double>(tails) / kLimit);
+  EXPECT_LE(peak, kLimit + kLimit / 4);
+  EXPECT_LE(machine.Status().local_bytes, kLimit);
+  EXPECT_NEAR(static_cast<double>(machine.Status().local_bytes),
+              static_cast<double>(DiskUseOf(machine).all), 0.01 * kLimit);
+}
+
+INSTANTIATE_TEST_SUITE_P(Small, LocalLimit,
+                         testing::Values(Load{"Overwrites", 2, Writes::kOverwrites}),
+                         testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(Large, LocalLimit,
+                         testing::Values(Load{"Overwrites", 20, Writes::kOverwrites},
+                                         Load{"Inserts", 4, Writes::kInserts},
+                                         Load{"OneRange", 4, Writes::kInsertsIntoOneRange},
+                                         Load{"Blobs", 4, Writes::kOverwrites, 8000}),
+                         testing::PrintToStringParamName());
+
+// Every table leaves the disk.
+class AllCold : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kKeys = 400;
+
+  AllCold() {
+    machine_.options = {.memtable_bytes = 128 << 10, .table_bytes = 128 << 10};
+    machine_.setup.options.local_bytes_max = machine_.setup.pace.local_bytes_min = 1;
+    machine_.setup.pace.read_back_bytes = 1;
+    machine_.Open().value();
+  }
+
+  // Later keys expire later.
+  void Fill(Database& database, std::chrono::milliseconds lifetime = {}) {
+    for (std::uint64_t i = 0; i < kKeys; ++i) {
+      WriteOptions options;
+      if (lifetime > 0ms) {
+        options.expire_after = lifetime + static_cast<int>(i) * 100ms;
+      }
+      database.Put(KeyOf(i), NoiseOf(i, kValueBytes), options).value();
+    }
+    database.Flush().value();
+    machine_.Run(5s);
+  }
+
+  static void ReopenWithoutStore(TestArchive& machine) {
+    machine.Close().value();
+    machine.store->SetUnreachable(true);
+    machine.Open().value();
+  }
+
+  void FillKeyspace() {
+    Database logs = machine_.database.Keyspace("logs").value();
+    Fill(logs);
+    Fill(machine_.database);
+  }
+
+  static void ExpectKeyspacesWithoutStore(TestArchive& machine) {
+    ReopenWithoutStore(machine);
+    ASSERT_ARCHIVE_OK(machine.database.Keyspaces());
+    ASSERT_ARCHIVE_OK(machine.database.Keyspace("new"));
+    Result<Database> logs = machine.database.Keyspace("logs");
+    ASSERT_ARCHIVE_OK(logs);
+    ASSERT_ARCHIVE_OK(logs->Put("key", "value"));
+    EXPECT_FALSE(ContentOf(machine.database));
+  }
+
+  TestArchive machine_;
+};
+
+TEST_F(AllCold, KeyspacesOpenWithoutTheStore) {
+  FillKeyspace();
+  ExpectKeyspacesWithoutStore(machine_);
+}
+
+TEST_F(AllCold, DamagedPinnedBlocksAreFetchedAgain) {
+  FillKeyspace();
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  int damaged = 0;
+  for (const std::string& name : machine_.memory->List(kTestDirectory).value()) {
+    if (name.starts_with(kPinnedFilePrefix)) {
+      machine_.memory->SetContent(JoinPath(kTestDirectory, name), "damaged content");
+      ++damaged;
+    }
+  }
+  ASSERT_GT(damaged, 0);
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  machine_.Run(5s);
+  ExpectKeyspacesWithoutStore(machine_);
+}
+
+TEST_F(AllCold, TheSessionsOfANodeAreReadWithoutTheStore) {
+  ScanOptions sessions;
+  const std::string prefix = std::string(4, '\xff') + "s";
+  sessions.prefix = prefix;
+  for (std::uint64_t i = 0; i < 500; ++i) {
+    machine_.database.Put(prefix + KeyOf(i), NoiseOf(i, 100)).value();
+  }
+  Fill(machine_.database);
+  ReopenWithoutStore(machine_);
+  EXPECT_EQ(machine_.database.Count(sessions).value_or(0), 500U);
+}
+
+TEST_F(AllCold, ExpiredTablesAreDroppedWithoutADownload) {
+  Fill(machine_.database, 1min);
+  Fill(machine_.database, 1min);
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  machine_.Run(20s, 1s);
+  const ArchiveStatus before = machine_.Status();
+  ASSERT_GT(before.cold_bytes, kKeys * kValueBytes);
+  machine_.Run(2min, 1s);
+  EXPECT_EQ(machine_.Status().cold_bytes, 0U);
+  EXPECT_LT(machine_.Status().bytes_downloaded - before.bytes_downloaded, before.cold_bytes / 50);
+}
+
+TEST_F(AllCold, AnExpiredTableKeepsHidingOlderValues) {
+  Fill(machine_.database);
+  Fill(machine_.database, 1min);
+  machine_.Run(3min, 1s);
+  EXPECT_EQ(machine_.database.Count().value(), 0U);
+}
+
+TEST_F(AllCold, ExpiryKeepsAPermanentKeyAndEndsAnOperand) {
+  machine_.database.Put(KeyOf(1) + "permanent", "value").value();
+  Fill(machine_.database, 10s);
+  machine_.database.Append(KeyOf(200), "operand").value();
+  machine_.Run(2min, 1s);
+  EXPECT_EQ(ContentOf(machine_.database).value(), (Content{{KeyOf(1) + "permanent", "value"}}));
+}
+
+TEST(ConversionToLz4, ReachesTheNewestBaseByClose) {
+  TestArchive machine;
+  machine.options = {};
+  machine.always_dense = true;
+  machine.setup.pace.base_log_bytes = 16 << 10;
+  const auto is_base_packed = [&machine] {
+    ArchiveStore store(machine.store);
+    return std::ranges::any_of(
+        DecodeVersionEdit(ReadNewestManifest(store).value()->base->tree).value().added,
+        [](const auto& added) { return added.table.properties.dense.has_packed_pages; });
+  };
+  ASSERT_ARCHIVE_OK(machine.OpenWithoutArchive());
+  for (std::uint64_t i = 0; i < 10'000; ++i) {
+    machine.database.Put(KeyOf(i), std::to_string(i * 7)).value();
+  }
+  ASSERT_ARCHIVE_OK(machine.database.CompactRange());
+  ASSERT_ARCHIVE_OK(machine.Close());
+  machine.options.compression = Compression::kLz4;
+  for (const bool converts : {false, true}) {
+    ASSERT_ARCHIVE_OK(machine.Open());
+    machine.Run(2min, 1s);
+    ASSERT_TRUE(is_base_packed());
+    if (converts) {
+      ASSERT_ARCHIVE_OK(machine.database.CompactRange());
+    }
+    ASSERT_ARCHIVE_OK(machine.Close());
+  }
+  EXPECT_FALSE(is_base_packed());
+}
+
+TEST(SavedPiece, IsWrittenAndUploadedOneFrameAtATime) {
+  TestArchive machine;
+  machine.options = {.memory_budget_bytes = 16 << 20, .memtable_bytes = 4 << 20};
+  ASSERT_ARCHIVE_OK(machine.Open());
+  ASSERT_ARCHIVE_OK(machine.database.SyncArchive());
+  machine.store->SetUnreachable(true);
+  for (std::uint64_t i = 0; i < 1000; ++i) {
+    machine.database.Put(KeyOf(i), NoiseOf(i, kValueBytes)).value();
+  }
+  std::map<OperationKind, int> counts;
+  machine.files->SetHook([&counts](const Operation& operation) {
+    counts[operation.kind] += operation.path.find("ARCHIVE-PIECE") != std::string::npos ? 1 : 0;
+  });
+  EXPECT_FALSE(machine.Close());
+  machine.store->SetUnreachable(false);
+  EXPECT_TRUE(machine.Open() && machine.database.SyncArchive());
+  machine.files->SetHook(nullptr);
+  EXPECT_GE(counts[OperationKind::kWrite], 15);
+  EXPECT_GE(counts[OperationKind::kRead], 15);
+  EXPECT_EQ(machine.Status().gaps, 0U);
+  EXPECT_EQ(machine.Restore().value().size(), 1000U);
+}
+
+}  // namespace
+}  // namespace firn::local_limit_test
