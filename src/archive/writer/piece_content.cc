@@ -60,10 +60,10 @@ Result<std::string_view> PieceContent::Load(const Part& part) {
 
 Result<void> PieceContent::MoveTo(ProvisionalFile& out) {
   MutexLock lock(mutex_);
-  for (const Part& part : parts_) {
+  for (Part& part : parts_) {
     const Result<std::string_view> content = Load(part);
     if (!content) {
-      is_damaged_ = true;
+      part.failed_loads = kFailedFrameLoadsMax;
       return content.error();
     }
     if (!part.path.empty()) {

@@ -92,7 +92,7 @@ Result<bool> SavedPieces::Upload(ArchiveStore& store, std::uint64_t log_end,
     std::atomic<bool> is_readable = number <= log_end && FindFrames(number, piece);
     const auto read = [&](std::uint64_t offset, std::span<char> out) {
       Result<void> result = piece.Read(offset, out);
-      if (!result) {
+      if (!result && result.error().code != ErrorCode::kNoSpace) {  // Descriptors may be short.
         is_readable = false;
       }
       return result;
