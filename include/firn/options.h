@@ -80,9 +80,10 @@ struct FilterVerdict {
 
 // A compaction filter, which lets the application drop obsolete data without a write. Called for
 // every value that a compaction keeps, unless the value is newer than an open snapshot. The result
-// is also visible to snapshots and to later Add and Merge operands. Runs on background threads and
-// must not call the database. `keyspace` is empty for the database itself. If disk space is short,
-// a background compaction may ignore the replacement of a value in a blob file.
+// is also visible to snapshots and to later Add and Merge operands. Runs on background threads, or
+// on the caller of a manual compaction, and must not call the database. The compactions of Open and
+// Close leave it to a later one. `keyspace` is empty for the database itself. If disk space is
+// short, a background compaction may ignore the replacement of a value in a blob file.
 using EntryFilter = std::function<FilterVerdict(std::string_view keyspace, std::string_view key,
                                                 std::string_view value)>;
 
