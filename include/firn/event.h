@@ -25,7 +25,7 @@ struct Event {
     kNoSpace,     // The disk is full: puts fail until there is space.
     kSpaceAgain,  // Space is available and puts succeed again.
     kReadOnly,    // A write or sync failed: the database is read-only until reopened.
-    kArchive,     // Archiving has failed, resumed, left a gap or stopped; the text says which.
+    kArchive,     // Archiving has failed, resumed, left a gap or stopped, or a copy is plaintext.
   };
 
   Kind kind = Kind::kOpened;
