@@ -22,17 +22,11 @@ class PeriodicTask {
       : scheduler_(scheduler),
         task_(scheduler, lane, std::move(run), RepeatingTask::Again::kBehindOthers) {}
 
-  // The first run is one interval from now. Has no effect while started, or after Stop. A tick
-  // wakes no thread if `is_due`, which runs in the timer, returns false.
-  void Start(std::chrono::nanoseconds interval, std::function<bool()> is_due = nullptr)
-      FIRN_EXCLUDES(mutex_) {
+  // The first run is one interval from now. Has no effect while started, or after Stop.
+  void Start(std::chrono::nanoseconds interval) FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     if (!timer_ && !is_stopped_) {
-      timer_ = scheduler_.Every(interval, [this, is_due = std::move(is_due)] {
-        if (!is_due || is_due()) {
-          task_.Schedule();
-        }
-      });
+      timer_ = scheduler_.Every(interval, [this] { task_.Schedule(); });
     }
   }
 
