@@ -12,6 +12,7 @@
 #include "archive/format/archive_store.h"
 #include "archive/format/frames.h"
 #include "archive/format/local_record.h"
+#include "archive/identity/former_archives.h"
 #include "archive/stores/archive_marks.h"
 #include "archive/writer/archiver.h"
 #include "base/check.h"
@@ -54,7 +55,10 @@ MemberArchive::MemberArchive(std::string url, const MemberFolder& folder, Archiv
 
 bool MemberArchive::IsKnownTo(FileSystem& files, const std::string& directory) const {
   const auto record = ReadLocalRecord(files, directory);
-  return record && *record && (*record)->url == LocationOf(*setup_.options.store);
+  const auto formers = ReadFormerRecords(files, directory);
+  const std::string url = LocationOf(*setup_.options.store);
+  return (record && *record && (*record)->url == url) ||
+         (formers && std::ranges::count(*formers, url, &LocalRecord::url) > 0);
 }
 
 void MemberArchive::NoteLostLog(FileSystem& files, const std::string& directory) const {
