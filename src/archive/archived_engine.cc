@@ -6,6 +6,7 @@
 
 #include "archive/format/encryption_mark.h"
 #include "archive/identity/former_archives.h"
+#include "archive/identity/home.h"
 #include "archive/restore/missing_manifests.h"
 #include "archive/restore/restore.h"
 #include "archive/restore/restore_directory.h"
@@ -31,7 +32,7 @@ class Attachment {
     const Clock& clock = setup.scheduler->clock();
     const auto now = static_cast<std::uint64_t>((clock.UnixNow() + clock.Now()).count());
     result_.writer = Mix64(environment.seed, now);
-    result_.store = std::make_shared<ArchiveStore>(setup.options.store);
+    result_.store = Attach(setup.options.store, directory);
     result_.files = std::make_shared<ArchivedTables>(
         ArchivedTables::Setup{.files = environment.files,
                               .directory = environment.files->CanonicalPath(directory),
@@ -66,6 +67,15 @@ class Attachment {
  private:
   ArchiveStore& store() const { return *result_.store; }
   const std::string& path() const { return result_.files->directory(); }
+
+  std::shared_ptr<ArchiveStore> Attach(const std::shared_ptr<ObjectStore>& objects,
+                                       const std::string& directory) const {
+    const std::string url = LocationOf(*objects);
+    return std::make_shared<ArchiveStore>(
+        url.starts_with('/')
+            ? WithMountCheck(objects, ReadHome(*environment_.files, directory, url).mount)
+            : objects);
+  }
 
   Result<void> ReadDirectory() {
     Result<std::vector<std::string>> names = environment_.files->List(path());
@@ -204,8 +214,8 @@ class Attachment {
                        ": copy that archive to the new place, or first open the database with it "
                        "and without a local limit"};
     }
-    FIRN_TRY_ASSIGN(std::shared_ptr<ObjectStore> source, result_.archive.open_store(record_->url));
-    result_.files->AddRecorded(record_->files, std::make_shared<ArchiveStore>(std::move(source)));
+    FIRN_TRY_ASSIGN(const auto source, result_.archive.open_store(record_->url));
+    result_.files->AddRecorded(record_->files, Attach(source, path()));
     result_.record = *std::move(record_);
     return {};
   }
@@ -278,6 +288,9 @@ Result<bool> BeginOrCatchUp(Engine& engine) {
   }
   const Result<void> caught_up = shortfall->pieces ? archiver->CatchUp(engine) : shortfall->refusal;
   static_cast<void>(engine.Close());  // It repeats the refusal.
+  if (!caught_up && shortfall->pieces && caught_up.error().code == ErrorCode::kBusy) {
+    return caught_up.error();
+  }
   if (caught_up || (shortfall->is_only_unflushed && !engine.options().wal && !loss)) {
     return false;
   }
@@ -290,6 +303,39 @@ Result<bool> BeginOrCatchUp(Engine& engine) {
              ? Error{caught_up.error().code, "cannot catch up: " + caught_up.error().context +
                                                  "; " + shortfall->refusal.context}
              : shortfall->refusal;
+}
+
+// During a restore, the old writer may make a change that its log lacks, such as a bulk load. The
+// restored directory can then never catch up. It has nothing of its own, so the restore starts
+// over.
+Result<std::shared_ptr<Engine>> OpenUpToDate(Environment environment, const std::string& directory,
+                                             const Options& options, const ArchiveSetup& setup) {
+  constexpr int kRestoresMax = 3;
+  for (int restores = 0; restores < kRestoresMax; ++restores) {
+    FIRN_TRY_ASSIGN(auto engine, OpenWithArchiver(environment, directory, options, setup));
+    FIRN_TRY_ASSIGN(const Archiver* const archiver, ArchiverOf(*engine));
+    const std::optional<Error> log_loss = archiver->log_loss();
+    const bool is_only_restored =
+        archiver->is_restored() && archiver->lineage().unchanged_at == engine->LatestSequence();
+    const Result<bool> is_current = BeginOrCatchUp(*engine);
+    if (is_current && *is_current) {
+      return engine;
+    }
+    engine.reset();
+    environment.seed = Mix64(environment.seed, 1);
+    if (is_current) {
+      return OpenWithArchiver(std::move(environment), directory, options, setup, log_loss);
+    }
+    if (!is_only_restored || is_current.error().code != ErrorCode::kBusy) {
+      return is_current.error();
+    }
+    FileSystem& files = *environment.files;
+    FIRN_TRY(RestoreDirectory(files, files.CanonicalPath(directory)).Discard());
+  }
+  return Error{ErrorCode::kBusy,
+               LocationOf(*setup.options.store) +
+                   ": another writer has restarted or loaded tables during each of several "
+                   "restores: stop it, and open the directory again"};
 }
 
 }  // namespace
@@ -306,23 +352,14 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
     setup.scheduler = options.resources->shared().MakeArchiveScheduler();
   }
   FIRN_TRY(CompleteSetup(setup));
+  const bool may_catch_up = !setup.is_deferred && !setup.database_id;
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
-                  OpenWithArchiver(environment, directory, options, setup));
-  if (setup.is_deferred) {
-    return engine;
+                  may_catch_up
+                      ? OpenUpToDate(std::move(environment), directory, options, setup)
+                      : OpenWithArchiver(std::move(environment), directory, options, setup));
+  if (!setup.is_deferred) {
+    BeginArchiving(*engine);
   }
-  if (!setup.database_id) {
-    FIRN_TRY_ASSIGN(const Archiver* const archiver, ArchiverOf(*engine));
-    const std::optional<Error> log_loss = archiver->log_loss();
-    FIRN_TRY_ASSIGN(const bool is_current, BeginOrCatchUp(*engine));
-    if (!is_current) {
-      engine.reset();
-      environment.seed = Mix64(environment.seed, 1);
-      FIRN_TRY_ASSIGN(
-          engine, OpenWithArchiver(std::move(environment), directory, options, setup, log_loss));
-    }
-  }
-  BeginArchiving(*engine);
   return engine;
 }
 

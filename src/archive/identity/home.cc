@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/identity/home.h"
 
+#include <sys/stat.h>
+
+#include <filesystem>
 #include <string_view>
+#include <system_error>
 
 #include "archive/format/frames.h"
 #include "archive/format/local_record.h"
@@ -9,14 +13,36 @@
 #include "base/hash.h"
 #include "base/text/hex.h"
 #include "db/directory/directory.h"
+#include "db/tree/event_log.h"
 
 namespace firn {
 namespace {
 
 constexpr std::string_view kHomeMagic = "frnarchh";
 
+// Without the mount, several components may be missing, and CanonicalPath allows only one.
 std::string CanonicalUrl(FileSystem& files, const std::string& url) {
-  return url.starts_with('/') ? files.CanonicalPath(url) : url;
+  if (!url.starts_with('/')) {
+    return url;
+  }
+  std::filesystem::path resolved;
+  for (const std::filesystem::path& component : std::filesystem::path(url)) {
+    resolved = files.CanonicalPath((resolved / component).string());
+  }
+  return resolved.string();
+}
+
+std::uint64_t InodeOfDirectory(const std::string& directory) {
+  struct stat status{};
+  return ::stat(directory.c_str(), &status) == 0 ? status.st_ino : 0;
+}
+
+// A copy that consists of hard links shares the lock of its original, and holds it itself.
+bool IsOpenBeside(FileSystem& files, const std::string& own, const std::string& other) {
+  const std::string lock = JoinPath(other, kLockFileName);
+  std::error_code ignored;
+  return files.IsLocked(lock).value_or(false) &&
+         !std::filesystem::equivalent(lock, JoinPath(own, kLockFileName), ignored);
 }
 
 // Each archive has its own note, so that a copy remains one after it has used another archive.
@@ -57,13 +83,15 @@ Home ReadHome(FileSystem& files, const std::string& directory, const std::string
   for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
     home.mount.push_back(in.Varint());
   }
+  home.inode = in.Varint();
   return in.ok() ? home : Home{};
 }
 
 Result<void> UpdateHome(FileSystem& files, const std::string& directory, const std::string& url) {
   const MountMark mount = MarkMount(url);
   if (const Home noted = ReadHome(files, directory, url);
-      noted.directory == directory && noted.mount == mount) {
+      noted.directory == directory && noted.mount == mount &&
+      noted.inode == InodeOfDirectory(directory)) {
     return {};
   }
   std::string note;
@@ -72,6 +100,7 @@ Result<void> UpdateHome(FileSystem& files, const std::string& directory, const s
   for (const std::uint64_t inode : mount) {
     PutVarint(note, inode);
   }
+  PutVarint(note, InodeOfDirectory(directory));
   return WriteNoteFile(files, directory, HomeNameOf(CanonicalUrl(files, url)),
                        EncodeObject(kHomeMagic, note));
 }
@@ -83,7 +112,20 @@ std::optional<OriginalDirectory> FindOriginal(FileSystem& files, const std::stri
       IsSameDirectory(files, directory, home)) {
     return std::nullopt;
   }
-  return OriginalDirectory{home, files.IsLocked(JoinPath(home, kLockFileName)).value_or(false)};
+  return OriginalDirectory{home, IsOpenBeside(files, directory, home)};
+}
+
+std::string CopyWarning(FileSystem& files, const std::string& directory, const std::string& url) {
+  const Home home = ReadHome(files, directory, url);
+  const bool has_other_inode = home.inode != 0 && home.inode != InodeOfDirectory(directory);
+  if (!has_other_inode && !FindOriginal(files, directory, url)) {
+    return {};
+  }
+  return std::string(kWarningPrefix) + directory + " seems to be a copy" +
+         (home.directory == directory ? "" : " of " + home.directory) +
+         ", and is now the writer of " + url +
+         ". If the original is still in use, close the copy and give it a prefix of its own. If "
+         "the original is then refused, open it once with the option archive_take_over";
 }
 
 }  // namespace firn

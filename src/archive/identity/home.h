@@ -8,9 +8,10 @@
 // and a directory that finds another path in that note looks at what is there now.
 //
 // The note is only evidence. If it is absent or damaged, or the original is on another machine, the
-// directory is not taken for a copy.
+// directory is not refused. A changed inode then only causes a warning.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -22,6 +23,7 @@ namespace firn {
 struct Home {
   std::string directory{};  // A canonical path.
   MountMark mount{};
+  std::uint64_t inode = 0;  // The directory's inode, or 0 if it is unknown.
 };
 
 // In these functions, `directory` is a canonical path, and `url` is that of the archive.
@@ -39,5 +41,9 @@ struct OriginalDirectory {
 // Returns the directory from which this one was copied, if that still archives to `url`.
 std::optional<OriginalDirectory> FindOriginal(FileSystem& files, const std::string& directory,
                                               const std::string& url);
+
+// Returns the warning for a directory that has claimed `url` and seems to be a copy, or "". Call it
+// before UpdateHome. A migration looks like a rehearsal, so neither can be refused.
+std::string CopyWarning(FileSystem& files, const std::string& directory, const std::string& url);
 
 }  // namespace firn

@@ -9,6 +9,7 @@
 #include "db/directory/directory.h"
 #include "db/version/manifest.h"
 #include "db/version/superblock.h"
+#include "wal/wal_file_name.h"
 
 namespace firn {
 namespace {
@@ -79,6 +80,22 @@ Result<void> RestoreDirectory::Prepare() {
   is_unfinished_ = true;
   FIRN_TRY(DeleteOwnFiles());
   return files_.CreateDirectory(staging_);
+}
+
+// Without the files that the open has added, the rest is deleted like an interrupted restore.
+Result<void> RestoreDirectory::Discard() {
+  FIRN_TRY_ASSIGN(lock_, files_.Lock(JoinPath(path_, kLockFileName)));
+  FIRN_TRY_ASSIGN(DirectoryListing listing, ListDirectory(files_, path_));
+  for (const WalNumber segment : listing.segments) {
+    listing.notes.push_back(WalFileName(segment));
+  }
+  for (const std::string& name : listing.notes) {
+    if (name != kLockFileName && !IsRestoredFile(name)) {
+      FIRN_TRY(files_.Delete(JoinPath(path_, name)));
+    }
+  }
+  FIRN_TRY(files_.CreateDirectory(staging_));
+  return DeleteOwnFiles();
 }
 
 Result<void> RestoreDirectory::Publish() {

@@ -26,6 +26,8 @@ class RestoreDirectory {
   Result<void> Prepare();
   const std::string& staging() const { return staging_; }
   Result<void> Publish();
+  // Empties a restored directory that has been opened and closed, but has no writes of its own.
+  Result<void> Discard();
 
   // A crash may leave the subdirectory beside a complete database, whose lock the caller holds.
   static void DeleteStaging(FileSystem& files, const std::string& path);

@@ -13,19 +13,24 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "firn/object_store.h"
 #include "firn/result.h"
 
 namespace firn {
 
-// The inodes of the store's directory and its ancestors, up to the root of its file system.
+// The inodes of the store's directory and its ancestors, up to the root of its mount.
 using MountMark = std::vector<std::uint64_t>;
 
 MountMark MarkMount(const std::string& url);
 // Call for a store that has lost its objects. kUnavailable if its file system seems to be missing.
 // Without a mark, an empty directory is taken for a mount point.
 Result<void> CheckMount(const std::string& url, const MountMark& mark);
+// Returns a store whose gets of tables fail like CheckMount, rather than with kNotFound. A missing
+// mount is an outage, whereas a table that stays missing is given up.
+std::shared_ptr<ObjectStore> WithMountCheck(std::shared_ptr<ObjectStore> store, MountMark mark);
 
 }  // namespace firn

@@ -101,6 +101,7 @@ Result<void> Archiver::OnStart(Start start) {
                           .retention_choice = state_.setup.is_replica() ? RetentionChoice::kChosen
                                                                         : archive.retention_choice,
                           .takes_over = state_.setup.takes_over,
+                          .is_replacement = state_.setup.is_restored && state_.setup.has_wal,
                           .is_replica = state_.setup.is_replica(),
                           .is_sole_writer = archive.is_sole_writer,
                           .proceed = [this] { return state_.Proceed(); }});
@@ -293,6 +294,9 @@ Result<void> Archiver::RunSeal() {
 Result<void> Archiver::RunClaim() {
   FIRN_TRY(RunSeal());
   FIRN_TRY_ASSIGN(Claimed claimed, claim_->Finish());
+  if (!claim_->copy_warning().empty()) {
+    state_.Report({ArchiveNotice::Kind::kNote, claim_->copy_warning()});
+  }
   if (!claimed.gap.empty()) {
     state_.NoteGap(state_.setup.restore_gap.empty() ? claimed.gap : state_.setup.restore_gap);
   } else if (!state_.setup.log_gap.empty()) {

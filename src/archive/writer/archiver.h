@@ -55,6 +55,8 @@ class Archiver final : public EngineObserver, public LogCopy {
   Result<void> PromiseLostWrites(const LogLoss& loss) override;
   // Set if the open has succeeded only because of PromiseLostWrites.
   const std::optional<Error>& log_loss() const { return log_loss_; }
+  // Whether this open has restored the directory.
+  bool is_restored() const { return state_.setup.is_restored; }
   Result<void> Sync(std::chrono::milliseconds timeout);
   ArchiveHealth health() const { return state_.health(); }
   // Returns the stamp of the last commit.

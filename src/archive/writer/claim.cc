@@ -94,10 +94,31 @@ Result<void> Claim::CheckStoreIsMounted() const {
   return CheckMount(store_.url(), ReadHome(record_.files, record_.directory, store_.url()).mount);
 }
 
+// The old writer may restart during the restore of its replacement, and a periodic job always does.
+// If it has continued the restored run, a later restore would have followed the new open. So the
+// replacement follows that open too, and catches up with its log.
+Result<void> Claim::UpdateStanding() {
+  FIRN_TRY_ASSIGN(standing_, FindStanding(store_, claimant_));
+  const ArchiveSurvey& survey = standing_.survey;
+  const std::optional<PieceHeader>& last = survey.last_piece;
+  const std::optional<CommonState>& restored = claimant_.record.common;
+  const bool is_run_continued = survey.is_manifest_of_successor && last && restored &&
+                                last->run == restored->run &&
+                                last->writer == survey.manifest->writer;
+  if (claimant_.is_replacement && standing_.shortfall && is_run_continued) {
+    for (Lineage* lineage : {&claimant_.record.lineage, &record_.current.lineage}) {
+      lineage->followed = last->writer;
+      lineage->writers.push_back(last->writer);
+    }
+    FIRN_TRY_ASSIGN(standing_, FindStanding(store_, claimant_));
+  }
+  return {};
+}
+
 Result<void> Claim::Survey() {
   standing_ = {.shortfall = RefuseCopy()};
   if (!standing_.shortfall) {
-    FIRN_TRY_ASSIGN(standing_, FindStanding(store_, claimant_));
+    FIRN_TRY(UpdateStanding());
   }
   if (standing_.shortfall) {
     Advance(Stage::kSurveying, Stage::kBehind);
@@ -122,6 +143,9 @@ Result<void> Claim::PutSeal() {
                   store_.PutOnce(PieceObject(plan_.seal.number), Encode(plan_.seal)));
   Advance(Stage::kSealing, is_own ? Stage::kSealed : Stage::kSurveying);
   if (is_own) {
+    if (!claimant_.takes_over) {
+      copy_warning_ = CopyWarning(record_.files, record_.directory, store_.url());
+    }
     // The note is only evidence, so a full disk does not fail the claim.
     static_cast<void>(UpdateHome(record_.files, record_.directory, store_.url()));
     handover_.Withdraw();
@@ -248,9 +272,12 @@ Result<Shortfall> Claim::Fence(Scheduler& scheduler) {
   record_.current.lineage.writers = claimant_.AuthorshipFrom(0).writers;
   FIRN_TRY(record_.Store());
   for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
-    FIRN_TRY_ASSIGN(standing_, FindStanding(store_, claimant_));
+    FIRN_TRY(UpdateStanding());
     const std::optional<Shortfall>& shortfall = standing_.shortfall;
-    if (!shortfall || !shortfall->pieces) {
+    if (shortfall && !shortfall->pieces) {
+      return shortfall->refusal;
+    }
+    if (!shortfall) {
       return Error{ErrorCode::kUnavailable, store_.url() + ": the archive has changed meanwhile"};
     }
     PieceHeader fence = claimant_.SealAt(standing_.survey.log_end, standing_.survey.log_end);

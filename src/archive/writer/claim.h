@@ -76,10 +76,13 @@ class Claim {
   // For a Close before kClaimed. Returns the seal with which this open would continue the run.
   std::optional<PieceHeader> ContinuingSeal() const;
   Stage stage() const { return stage_; }
+  // From kSealed on, this is not empty if the directory seems to be a copy.
+  const std::string& copy_warning() const { return copy_warning_; }
 
  private:
   void Advance(Stage from, Stage to);
   Result<void> Survey();
+  Result<void> UpdateStanding();
   std::optional<Shortfall> RefuseCopy() const;
   Result<void> CheckStoreIsMounted() const;
   Result<void> CheckNoRunAppeared(const ArchiveSurvey& now);
@@ -95,6 +98,7 @@ class Claim {
   Claimant claimant_;
   std::uint64_t puts_ = 0;  // Counts the attempts to put the seal or the manifest.
   HandoverRequest handover_;
+  std::string copy_warning_;
   Stage stage_ = Stage::kSurveying;
   Standing standing_;  // The result of the last survey.
   SealPlan plan_;      // Before kSealing, only its gap has a meaning.

@@ -34,6 +34,7 @@ struct Claimant {
   RetentionChoice retention_choice = RetentionChoice::kChosen;
   bool takes_over = false;       // It claims the archive even if the directory is behind.
   bool forgoes_own_log = false;  // It does without archived writes that a crash has lost.
+  bool is_replacement = false;   // This open has restored the directory, and it has a WAL.
   bool is_replica = false;
   bool replaces_store = false;  // It is a replica's store from a state snapshot.
   bool is_raft_log_synced = true;

@@ -51,7 +51,63 @@ class ArchiveHandover : public WriterFixture {
     EXPECT_TRUE(store().Objects("FIRN-HANDOVER").empty());
     EXPECT_TRUE(other.Verify().value().damage.empty());
   }
+  // Calls `change` whenever the replacement publishes a restore, and returns how often that was.
+  int ReplaceDuring(const std::function<void()>& change) {
+    Start();
+    WriteTables(1);
+    TestArchive other = Replacement();
+    int restores = 0;
+    bool was_published = false;
+    store().SetHook([&](StoreRequest, std::string_view) {
+      const bool is_published =
+          other.memory->OpenReadable(JoinPath(kTestDirectory, "SUPER")).has_value();
+      if (!std::exchange(was_published, is_published) && is_published) {
+        ++restores;
+        change();
+      }
+      return StoreFault::kNone;
+    });
+    const bool is_open = other.Open().has_value();
+    store().SetHook(nullptr);
+    if (!is_open) {
+      other.Open().value();
+    }
+    other.database.SyncArchive().value();
+    ExpectArchived(other);
+    return restores;
+  }
+  void Load() {
+    const std::string key = KeyOf(++writes_);
+    BulkLoad load = machine_.database.BeginBulkLoad().value();
+    ASSERT_TRUE(load.Put(key, model_[key] = "1") && load.Finish() &&
+                machine_.database.SyncArchive());
+  }
 };
+
+TEST_F(ArchiveHandover, AReplacementCatchesUpWithAWriterThatRestarts) {
+  const auto restart = [this] {
+    for (int count = 0; count < 3; ++count) {
+      ASSERT_ARCHIVE_OK(machine_.Close());
+      Start();
+      WriteTables(1);
+    }
+  };
+  EXPECT_EQ(ReplaceDuring(restart), 1);
+}
+
+TEST_F(ArchiveHandover, AReplacementRestoresAgainAfterABulkLoad) {
+  bool has_loaded = false;
+  const auto load_once = [&] {
+    if (!std::exchange(has_loaded, true)) {
+      Load();
+    }
+  };
+  EXPECT_EQ(ReplaceDuring(load_once), 2);
+}
+
+TEST_F(ArchiveHandover, AReplacementThatGivesUpCanBeOpenedAgain) {
+  EXPECT_EQ(ReplaceDuring([this] { Load(); }), 3);
+}
 
 TEST_F(ArchiveHandover, AFasterWriterPausesAndLosesNoConfirmedWrite) { Race(12); }
 

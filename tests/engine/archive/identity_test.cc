@@ -178,6 +178,43 @@ TEST_F(ArchiveIdentity, ACopyIsRefusedWhileItsOriginalIsOpen) {
   EXPECT_TRUE(machine_.Restore().value() == model_);
 }
 
+TEST_F(ArchiveIdentity, ACopyOfAClosedOriginalWarnsAndDisplacesItOnlyByWriting) {
+  WriteTo("a");
+  CopyTo("/copy");
+  ASSERT_ARCHIVE_OK(OpenAndClose("/copy"));
+  EXPECT_TRUE(HasSaid("warning: /copy seems to be a copy of"));
+  said_.clear();
+  WriteTo("a");
+  EXPECT_FALSE(HasSaid("copy"));
+}
+
+TEST_F(ArchiveIdentity, AColdTableBehindAMissingMountIsNotLost) {
+  namespace fs = std::filesystem;
+  const TemporaryDirectory root;
+  machine_.wrap_store = [&root](const auto&) { return OpenDirectoryStore(root / "mnt/a").value(); };
+  machine_.setup.options.local_bytes_max = machine_.setup.pace.local_bytes_min = 1;
+  Start();
+  WriteTables(1, 100'000);
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  fs::rename(root / "mnt", root / "server");
+  fs::create_directory(root / "mnt");
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  EXPECT_TRUE(Mentions(ContentOf(machine_.database).error(), "mount it"));
+  fs::rename(root / "server", root / "mnt");
+  machine_.Run(1min);
+  EXPECT_TRUE(ContentOf(machine_.database).value() == model_);
+  ASSERT_ARCHIVE_OK(machine_.Close());
+}
+
+TEST_F(ArchiveIdentity, ARecreatedDirectoryIsNoMissingMount) {
+  const TemporaryDirectory root;
+  machine_.wrap_store = [&root](const auto&) { return OpenDirectoryStore(root / "a").value(); };
+  ASSERT_TRUE(machine_.Open() && machine_.Close());
+  std::filesystem::rename(root / "a", root / "old");
+  std::filesystem::create_directory(root / "a");
+  ASSERT_TRUE(machine_.Open() && machine_.database.SyncArchive(3s) && machine_.Close());
+}
+
 TEST_F(ArchiveIdentity, AnOlderCopyIsBehindTheTablesOfItsOwnWriter) {
   Start();
   WriteTables(1);
