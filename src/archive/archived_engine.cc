@@ -311,18 +311,23 @@ Result<bool> BeginOrCatchUp(Engine& engine) {
 Result<std::shared_ptr<Engine>> OpenUpToDate(Environment environment, const std::string& directory,
                                              const Options& options, const ArchiveSetup& setup) {
   constexpr int kRestoresMax = 3;
-  for (int restores = 0; restores < kRestoresMax; ++restores) {
+  bool has_caught_up = false;
+  for (int restores = 0; restores < kRestoresMax;) {
     FIRN_TRY_ASSIGN(auto engine, OpenWithArchiver(environment, directory, options, setup));
     FIRN_TRY_ASSIGN(const Archiver* const archiver, ArchiverOf(*engine));
     const std::optional<Error> log_loss = archiver->log_loss();
-    const bool is_only_restored =
-        archiver->is_restored() && archiver->lineage().unchanged_at == engine->LatestSequence();
+    const bool is_only_restored = (archiver->is_restored() || has_caught_up) &&
+                                  archiver->lineage().unchanged_at == engine->LatestSequence();
     const Result<bool> is_current = BeginOrCatchUp(*engine);
     if (is_current && *is_current) {
       return engine;
     }
     engine.reset();
     environment.seed = Mix64(environment.seed, 1);
+    has_caught_up = is_current && is_only_restored && !has_caught_up;
+    if (has_caught_up) {
+      continue;  // The fence does not stop a writer that restarts, so the next open checks again.
+    }
     if (is_current) {
       return OpenWithArchiver(std::move(environment), directory, options, setup, log_loss);
     }
@@ -331,6 +336,7 @@ Result<std::shared_ptr<Engine>> OpenUpToDate(Environment environment, const std:
     }
     FileSystem& files = *environment.files;
     FIRN_TRY(RestoreDirectory(files, files.CanonicalPath(directory)).Discard());
+    ++restores;
   }
   return Error{ErrorCode::kBusy,
                LocationOf(*setup.options.store) +
