@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster's archive of 0.3.0 restores its moments, and its node continues it.
+"""A cluster's archive of an earlier release restores its moments, and its node continues it.
 
-The sample has five rounds of writes. A second member was removed after the first, and the node was
+That of 0.3.0 has five rounds of writes. A second member was removed after the first, and the node was
 killed after the third. moments.json names the ends of some rounds in each of the three ways."""
 import json
 import pathlib
@@ -58,3 +58,17 @@ def test_its_node_continues_it_and_keeps_its_moments(root: pathlib.Path) -> None
     expect_restores(root, 5, new=b"today")
     for turn, flags in moments(root).items():
         expect_restores(root, int(turn), "--at", flags["--at"])
+
+
+def test_a_killed_node_of_0_4_0_continues_its_encrypted_archive(tmp_path: pathlib.Path) -> None:
+    """It has written two rounds, with a restart between them."""
+    with tarfile.open(FOLDER / "server-archive-0.4.0.tar.xz") as stored:
+        stored.extractall(tmp_path)
+    key = "--archive-key-file", tmp_path / "test.key"
+    expect_restores(tmp_path, 2, *key)
+    with FirnWithStubs(tmp_path, "--archive", tmp_path / "archive", *key,
+                       "--archive-retention", "36500d") as server:
+        server.put(b"new", b"today")
+        assert server.stop() == 0, server.log()
+    run("archive", "verify", tmp_path / "archive", *key)
+    expect_restores(tmp_path, 2, *key, new=b"today")

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/format/local_record.h"
 #include "compat/sample.h"
 #include "compat/sample_of_archive.h"
 #include "compat/sample_of_blobs.h"
@@ -23,6 +24,7 @@
 #include "compat/sample_of_merges.h"
 #include "compat/sample_of_packed.h"
 #include "db/recorded_options.h"
+#include "engine/archive/watched_store_testing.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
@@ -349,6 +351,63 @@ TEST(StoredBy030, ArchiveIsContinuedAndKeepsItsMoments) {
     RestoreArchive(archive.store, root + "second", {.sequence = 902}).value();
     EXPECT_EQ(Digest(root + "first", false), "580 15326829320723616346");
     EXPECT_EQ(Digest(root + "second", false), "570 14646411871564823354");
+  }
+}
+
+struct StoredWriter {
+  std::string fixture;
+  std::string directory;
+  std::string bucket;
+  std::uint64_t gaps = 0;
+  bool has_unarchived_write = false;
+};
+
+// An unpacked archive has moved, but an upgrade keeps the URL that the directory has recorded.
+void ExpectContinuesAtItsUrl(const StoredWriter& stored) {
+  SCOPED_TRACE(stored.fixture + "/" + stored.directory);
+  const TemporaryDirectory root;
+  ASSERT_NO_FATAL_FAILURE(Unpack(stored.fixture, root.path()));
+  const std::string directory = root / stored.directory;
+  const archive_testing::StoreWatch recorded{
+      .url = ReadLocalRecord(*PosixFileSystem(), directory).value()->url};
+  const ArchiveOptions archive{.store = std::make_shared<archive_testing::WatchedStore>(
+                                   OpenDirectoryStore(root / stored.bucket).value(), recorded),
+                               .retention = std::chrono::hours(100 * 365 * 24),
+                               .local_bytes_max = stored.directory == "cold" ? 1U << 20 : 0};
+  const ArchivePoint end = RestoreArchive(archive.store, root / "before").value();
+  const Entries before = Everything(Database::Open(root / "before").value());
+  Entries expected = before;
+  if (stored.has_unarchived_write) {
+    EXPECT_TRUE(before == SampleOfBlobs());
+    expected["logged"] = "only";
+  }
+  for (const std::string turn : {"upgrade", "restart"}) {
+    Database database = Database::Open(directory, {}, {}, archive).value();
+    database.Put(turn, expected[turn] = "today").value();
+    database.SyncArchive().value();
+    EXPECT_EQ(database.GetArchiveStatus()->gaps, turn == "upgrade" ? stored.gaps : 0);
+    ExpectHolds(database, expected);
+    database.Close().value();
+  }
+  EXPECT_TRUE(VerifyArchive(archive.store).value().damage.empty());
+  RestoreArchive(archive.store, root / "newest").value();
+  ExpectHolds(Database::Open(root / "newest").value(), expected);
+  RestoreArchive(archive.store, root / "past", {.sequence = end.sequence}).value();
+  ExpectHolds(Database::Open(root / "past").value(), before);
+}
+
+TEST(StoredBy030, ArchiveIsContinuedAtItsUrl) {
+  ExpectContinuesAtItsUrl({"engine-0.3.0", "db", "archive"});
+}
+
+TEST(StoredBy040, ArchiveIsContinuedAtItsUrlAfterEachKindOfExit) {
+  ExpectContinuesAtItsUrl({"engine-0.4.0", "cold", "bucket"});
+  for (const std::string exit : {"closed", "killed", "outage"}) {
+    ExpectContinuesAtItsUrl({.fixture = "archive-exits-0.4.0",
+                             .directory = exit,
+                             .bucket = exit + "-bucket",
+                             .gaps = exit == "killed" ? 1U : 0U,
+                             .has_unarchived_write = exit != "closed"});
   }
 }
 

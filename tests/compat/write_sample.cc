@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// write_sample DIRECTORY [kinds | merges | blobs | archive | dense | zstd | packed]: writes one of
-// the samples as a new database, to be kept in an archive.
+// write_sample DIRECTORY [kinds | merges | blobs | archive | exits | dense | zstd | packed]: writes
+// one of the samples as a new database, to be kept in an archive.
 #include <cstdio>
 
 #include "compat/sample.h"
@@ -15,13 +15,17 @@
 int main(int count, char** arguments) {
   if (count != 2 && count != 3) {
     std::fputs(
-        "usage: write_sample DIRECTORY [kinds | merges | blobs | archive | dense | zstd | "
+        "usage: write_sample DIRECTORY [kinds | merges | blobs | archive | exits | dense | zstd | "
         "packed]\n",
         stderr);
     return 2;
   }
   if (count == 3 && std::string_view(arguments[2]) == "merges") {
     firn::compat::WriteMerges(firn::compat::OpenWithMerges(arguments[1]));
+    return 0;
+  }
+  if (count == 3 && std::string_view(arguments[2]) == "exits") {
+    firn::compat::WriteArchivesOfExits(arguments[1]);
     return 0;
   }
   if (count == 3 && std::string_view(arguments[2]) == "archive") {
