@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_test(archive_test SHARDS 2
-  SOURCES bad_day_test.cc crash_test.cc fault_test.cc key_test.cc ledger_test.cc model_test.cc
+  SOURCES bad_day_test.cc crash_test.cc deployment_test.cc fault_test.cc key_test.cc ledger_test.cc
+    model_test.cc
   LINKS firn_archive firn_encryption firn_stores_testing
   SAMPLED */ArchiveFault.* */ArchivePowerLoss.*
   EXTENDED ManySeeds/ArchiveModel.* ArchiveOnABadDay.ManySeeds* MonthlyJobRequests.*
-  TIMED ArchiveOnABadDay.Soak)
+    ArchiveDeployments.ManySeeds*
+  TIMED ArchiveOnABadDay.Soak ArchiveDeployments.Soak)
 # These need no OpenSSL, which some platforms' builds lack.
 firn_test(plain_archive_test
   SOURCES backlog_read_test.cc

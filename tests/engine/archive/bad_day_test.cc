@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A model test with the faults of a bad day: a store that throttles, denies, loses and damages, bad
-// bytes on the local disk, power losses, clocks that jump, and replaced machines that return.
+// bytes on the local disk, power losses, clocks that jump, replaced machines that return, and
+// mistyped URLs.
 //
 // - Every restore equals the model at its moment, or fails.
 // - Whenever the status is healthy, a restore gives the current state. Harm to the store may go
@@ -76,10 +77,11 @@ class BadDay {
   }
 
   void Episode() {
-    switch (random_.Below(8)) {
+    switch (random_.Below(9)) {
       case 0: ReplaceMachine(); break;
       case 1:
       case 2: DamageLocalCopies(); break;
+      case 3: MistypeUrl(); break;
       default:
         for (int faults = random_.OneIn(3) ? 2 : 1; faults > 0; --faults) {
           BeginFault();
@@ -109,6 +111,8 @@ class BadDay {
         Read();
       } else if (choice < 78) {
         Compact();
+      } else if (choice < 80) {
+        RunShortJobs();
       } else if (choice < 89) {
         Restart();
       } else {
@@ -210,6 +214,31 @@ class BadDay {
       Crash([this] { return machine_.memory->CloneAfterPowerLoss(random_); });
     }
     Open(oldest);
+  }
+
+  void RunShortJobs() {
+    Note("short jobs");
+    const bool syncs = random_.OneIn(2);
+    for (int count = 0; count < 4 && !IsOver(); ++count) {
+      Write();
+      syncs ? Sync() : machine_.Run(1s);
+      Restart();
+    }
+  }
+
+  // One start archives to an empty store. The next one has the right URL again.
+  void MistypeUrl() {
+    ASSERT_ARCHIVE_OK(machine_.Close());
+    const auto own = std::exchange(machine_.store, std::make_shared<FaultyObjectStore>());
+    if (OpenWatched(machine_, {.url = "/typo"})) {
+      Note("mistyped URL");
+      ASSERT_TRUE(timeline_.Recover(Sequence(), timeline_.newest()));
+      Tick();
+      Write();
+      ASSERT_ARCHIVE_OK(machine_.Close());
+    }
+    machine_.store = own;
+    Open(timeline_.newest());
   }
 
   void Crash(const DiskAfterCrash& disk) {
@@ -509,7 +538,8 @@ TEST(ArchiveOnABadDay, ManySeedsMeetEveryFault) {
   for (const char* event :
        {"refusal", "lost folder", "lost object", "damaged object", "truncated object",
         "objects that return", "damaged table", "damaged cache", "power loss", "clock jump",
-        "stale directory", "failed sync", "healthy", "restore", "refused restore"}) {
+        "stale directory", "short jobs", "mistyped URL", "failed sync", "healthy", "restore",
+        "refused restore"}) {
     std::cout << event << ": " << counts[event] << "\n";
     EXPECT_GT(counts[event], 100) << event;
   }

@@ -262,7 +262,7 @@ class Scenario {
   Content model_;
   std::vector<State> history_;
   std::size_t archived_ = 0;  // The newest state that the archive is known to have.
-  std::size_t opened_ = 0;    // The newest that is known to be on the disk.
+  std::size_t opened_ = 0;    // The newest state that is known to be on the disk.
   int moments_checked_ = 0;
 };
 

@@ -18,6 +18,7 @@
 #include "archive/format/archive_manifest.h"
 #include "base/sanitizers.h"
 #include "engine/archive/archive_testing.h"
+#include "engine/archive/watched_store_testing.h"
 #include "engine/sample_testing.h"
 
 namespace firn::archive_testing {
@@ -67,6 +68,21 @@ inline void Configure(TestArchive& machine, const Variant& variant) {
   if (variant.has_key) {
     UseKey(machine);
   }
+}
+
+// The watch applies to this open only, and sees the requests before they are encrypted. Its URL
+// is appended to that of the store.
+inline Result<void> OpenWatched(TestArchive& machine, const StoreWatch& watch) {
+  const auto wrap = machine.wrap_store;
+  machine.wrap_store = [wrap, watch](std::shared_ptr<ObjectStore> plain) {
+    const std::shared_ptr<ObjectStore> store = wrap(std::move(plain));
+    StoreWatch own = watch;
+    own.url.insert(0, store->Url());
+    return std::make_shared<WatchedStore>(store, std::move(own));
+  };
+  Result<void> opened = machine.Open();
+  machine.wrap_store = wrap;
+  return opened;
 }
 
 inline bool IsHealthy(const ArchiveStatus& status) {

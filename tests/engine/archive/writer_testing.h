@@ -60,7 +60,7 @@ class WriterFixture : public ::testing::Test {
 
   std::string said_;
   TestArchive machine_;
-  Engine* engine_ = nullptr;  // Of the last Start.
+  Engine* engine_ = nullptr;  // The engine that the last Start has opened.
   Content model_;
   std::uint64_t writes_ = 0;
 };
