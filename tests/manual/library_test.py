@@ -16,7 +16,7 @@ import plyvel
 import pytest
 
 import firn
-from pages import DOCS, HEADING_OR_BLOCK, Shell
+from pages import DOCS, HEADING_OR_BLOCK, Shell, archive_headings
 
 CPP, RECIPES, ROCKSDB, LEVELDB, PYTHON, NODEJS = (
     f"library/{name}.md"
@@ -181,12 +181,13 @@ def test_read_only_workers_switch_to_a_new_checkpoint(web: Shell) -> None:
     assert {get(8002) for _ in range(VISITS)} == {"price 12\n"}
 
 
-@pytest.mark.parametrize("name", ["archive", "restore", "local-limit"])
+@pytest.mark.parametrize("name", ["setup", "restore", "local-limit"])
 def test_archive_pages_print_what_their_comments_say(web: Shell, name: str) -> None:
-    page = f"library/{name}.md"
+    page = f"archive/{name}.md"
     save_files(page, web.directory)
     promised = re.findall(r"(?m)^(?:python3|firn) .*    # (.*)", (DOCS / page).read_text())
-    assert promised and set(promised) <= set(web.follow(page).splitlines())
+    said = web.follow(page, *archive_headings(page, embedded=True))
+    assert promised and set(promised) <= set(said.splitlines())
 
 
 def test_workers_read_a_live_database_without_a_server(web: Shell) -> None:

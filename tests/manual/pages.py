@@ -38,6 +38,12 @@ def sections(page: str) -> dict[str, str]:
     return found
 
 
+def archive_headings(page: str, *, embedded: bool) -> list[str]:
+    """Splits a page of docs/archive between two tests. The library's sections run Python."""
+    return [heading for heading, commands in sections(page).items()
+            if ("python3 " in commands) == embedded]
+
+
 class Shell(contextlib.ExitStack):
     """One bash session, so variables, functions and background jobs carry over between blocks.
 
