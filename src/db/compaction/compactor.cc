@@ -195,8 +195,16 @@ void Compactor::UpdateAccounts() {
       blob_accounts = blob_accounts_;
     }
   }
+  // A bulk load may join level 0 below a newer table, whose expired entries must then hide it. This
+  // is read before the version, so that a load that ends meanwhile is in one of the two.
+  const SequenceNumber before_loads = uses_.snapshots.BeforeBulkLoads();
   const std::shared_ptr<const Version> version = tree_.version();
-  const AccountingFacts facts = CurrentFacts();
+  AccountingFacts facts = CurrentFacts();
+  if (std::ranges::any_of(version->tables(0), [before_loads](const auto& table) {
+        return table->meta().properties.largest_sequence > before_loads;
+      })) {
+    facts.has_operand_in_range = nullptr;  // No expired table is dropped unread.
+  }
   Accounts accounts = accountant_.Update(*version, facts);
   history_.Update(accounts);
   const bool are_blobs_pending = blob_accounts && !UpdateBlobAccounts(*version, *blob_accounts);
