@@ -39,7 +39,8 @@ class Attachment {
                               .scheduler = setup.scheduler,
                               .store = result_.store,
                               .local_bytes_max = setup.options.local_bytes_max,
-                              .memory_budget_bytes = options.memory_budget_bytes});
+                              .memory_budget_bytes = options.memory_budget_bytes,
+                              .is_replica = setup.database_id.has_value()});
     result_.archive = std::move(setup);
     result_.change_retention = options.change_retention();
     result_.has_wal = options.wal;

@@ -6,6 +6,7 @@
 
 #include "archive/setup/archive_setup.h"
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "db/directory/directory.h"
 #include "env/parallel.h"
 #include "env/volatile_file_system.h"
@@ -18,6 +19,12 @@ std::uint64_t CacheBytesBeside(std::uint64_t other_bytes, std::uint64_t limit) {
   constexpr std::uint64_t kSmallCacheBytes = 1 << 20;
   return std::max(
       {limit - std::min(limit, other_bytes), limit / 32, std::min(limit / 4, kSmallCacheBytes)});
+}
+
+// The backlog has a limit of its own, and grows large only while the store fails. If all of it
+// counted, it would push tables and cached blocks off the disk just when they cannot be read back.
+std::uint64_t ExcessBacklog(const MeteredDirectory::Sizes& sizes, std::uint64_t limit) {
+  return sizes.backlog - std::min(sizes.backlog, limit / 6);
 }
 
 // The cache bypasses the meter, because it counts its own files.
@@ -43,6 +50,7 @@ std::shared_ptr<PlaceContext> MakePlaceContext(const ArchivedTables::Setup& setu
                                 .directory = setup.directory,
                                 .cache_files = setup.is_read_only ? files : disk,
                                 .cache_directory = directory,
+                                .is_replica = setup.is_replica,
                                 .cache = {files, directory, bytes},
                                 .read_ahead = {setup.scheduler, memory_bytes}}});
 }
@@ -120,15 +128,18 @@ Result<void> ArchivedTables::DeleteLeftovers(std::string_view prefix) {
   return {};
 }
 
-void ArchivedTables::StartMetering() {
+void ArchivedTables::StartMetering(std::vector<std::string> backlog_prefixes) {
   if (meter_ == nullptr) {
     return;
   }
-  meter_->Start([weak = std::weak_ptr(context_), limit = local_bytes_max()](std::uint64_t bytes) {
+  const auto fit_cache = [weak = std::weak_ptr(context_),
+                          limit = local_bytes_max()](const MeteredDirectory::Sizes& sizes) {
     if (const std::shared_ptr<PlaceContext> context = weak.lock()) {
-      context->cold.cache.SetCapacity(CacheBytesBeside(bytes, limit));
+      context->cold.cache.SetCapacity(
+          CacheBytesBeside(sizes.all - ExcessBacklog(sizes, limit), limit));
     }
-  });
+  };
+  meter_->Start(std::move(backlog_prefixes), fit_cache);
 }
 
 Result<void> ArchivedTables::DownloadAll() {
@@ -229,12 +240,17 @@ ArchivedTables::Usage ArchivedTables::usage() const {
   for (const auto& [name, known] : known_) {
     const PlacedTable::Summary table = known.table->summary();
     usage.local += table.is_evicted ? table.tail_bytes : table.bytes;
+    usage.tails += table.is_evicted ? table.tail_bytes : 0;
     usage.cold += table.is_evicted ? table.bytes : 0;
     usage.evictable += table.is_evictable ? table.bytes : 0;
     usage.unarchived += known.is_live && !table.is_archived ? table.bytes : 0;
   }
-  // The tails of cold tables count even before they are fetched.
-  usage.local = std::max(usage.local, meter_ != nullptr ? meter_->bytes() : 0);
+  if (meter_ != nullptr) {
+    const MeteredDirectory::Sizes sizes = meter_->sizes();
+    usage.excess_backlog = ExcessBacklog(sizes, local_bytes_max());
+    // The tails of cold tables count even before they are fetched.
+    usage.local = std::max(usage.local, sizes.all - usage.excess_backlog);
+  }
   return usage;
 }
 
@@ -258,9 +274,21 @@ bool ArchivedTables::is_over_limit() const {
   return now.local - now.evictable > EvictionThreshold() && now.unarchived > 0;
 }
 
+std::optional<std::string> ArchivedTables::TakeLimitWarning() {
+  constexpr std::uint64_t kNegligibleTailBytes = 256 << 10;
+  const std::uint64_t limit = local_bytes_max();
+  const std::uint64_t tails = limit > 0 ? usage().tails : 0;
+  if (tails <= std::max(limit / 3, kNegligibleTailBytes) || has_warned_of_limit_.exchange(true)) {
+    return std::nullopt;
+  }
+  return "the directory may exceed its local limit of " + text::RoundedSize(limit) +
+         ": the filters and indexes of cold tables take " + text::RoundedSize(tails) +
+         " and cannot leave the disk; raise the limit to more than three times their size";
+}
+
 void ArchivedTables::AddUsage(ArchiveStatus& status) const {
   const Usage now = usage();
-  status.local_bytes = now.local + context_->cold.cache.bytes();
+  status.local_bytes = now.local + now.excess_backlog + context_->cold.cache.bytes();
   status.cold_bytes = now.cold;
 }
 

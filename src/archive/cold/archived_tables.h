@@ -11,6 +11,7 @@
 // unused, and shrinks as other files grow.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -42,6 +43,7 @@ class ArchivedTables final : public TableTier {
     std::uint64_t local_bytes_max = 0;      // 0: no table leaves the disk.
     std::uint64_t memory_budget_bytes = 0;  // Reading ahead takes an eighth beyond this budget.
     bool is_read_only = false;  // Changes no file. The cache takes another eighth, in memory.
+    bool is_replica = false;    // The tables hold the rows of a node, some of which stay local.
   };
   explicit ArchivedTables(Setup setup);
   ~ArchivedTables() override;
@@ -60,7 +62,7 @@ class ArchivedTables final : public TableTier {
   // Deletes the caches of an earlier process, and the files that start with `prefix`, if any.
   Result<void> DeleteLeftovers(std::string_view prefix = {});
   // Counts the existing files toward the limit, if any. Call before background work starts.
-  void StartMetering();
+  void StartMetering(std::vector<std::string> backlog_prefixes);
   // Call only before StartFetching.
   Result<void> DownloadAll();
   // Starts the background task. It also fetches the tails of cold tables, or without a limit the
@@ -82,6 +84,8 @@ class ArchivedTables final : public TableTier {
   bool needs_upload() const;
   // Whether Evict cannot make room for a new table before an upload.
   bool is_over_limit() const;
+  // Returns a warning, once, if the tails of cold tables take so much that the limit may not hold.
+  std::optional<std::string> TakeLimitWarning();
   void AddUsage(ArchiveStatus& status) const;
   // Why a table cannot be read from the store or healed, until a retry succeeds.
   std::optional<Error> failure() const;
@@ -114,7 +118,10 @@ class ArchivedTables final : public TableTier {
     bool is_live = false;  // Whether the newest tree has the table.
   };
   struct Usage {
-    std::uint64_t local = 0;  // All files but the cache. Without a limit, only tables and tails.
+    // All files but the cache and the excess backlog. Without a limit, only tables and tails.
+    std::uint64_t local = 0;
+    std::uint64_t excess_backlog = 0;
+    std::uint64_t tails = 0;
     std::uint64_t evictable = 0;
     std::uint64_t unarchived = 0;
     std::uint64_t cold = 0;
@@ -134,6 +141,7 @@ class ArchivedTables final : public TableTier {
   const std::shared_ptr<PlaceContext> context_;
   std::function<void()> before_new_table_;
   std::function<void()> on_tending_;
+  std::atomic<bool> has_warned_of_limit_{false};
   AlarmTask task_;
   std::size_t rounds_ = 0;  // Counts the runs of the task. Each starts with another table.
 

@@ -92,7 +92,8 @@ PinnedBlocks::Reference ColdFile::pinned() const {
 // reads of these blocks use the store like all others.
 Result<void> ColdFile::PinBlocks(const ReadableFile& table,
                                  const std::function<Result<std::string>(FileRange)>& read) const {
-  const auto ranges = PinnedBlocks::RangesOf(file_, table).value_or(std::vector<FileRange>());
+  const auto ranges =
+      PinnedBlocks::RangesOf(file_, table, context_.is_replica).value_or(std::vector<FileRange>());
   std::string blocks;
   for (const FileRange& range : ranges) {
     FIRN_TRY_ASSIGN(const std::string bytes, read(range));

@@ -33,6 +33,7 @@ struct ColdContext {
   // Where chunks and new tails go: the same place, unless that is read-only.
   const std::shared_ptr<FileSystem> cache_files;
   const std::string cache_directory;
+  const bool is_replica = false;
   std::atomic<std::uint64_t> last_id{0};
   ChunkCache cache;
   ReadAhead read_ahead;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/cold/metered_directory.h"
 
+#include <algorithm>
 #include <string_view>
 #include <vector>
 
@@ -50,13 +51,26 @@ class MeteredDirectory::Slotted final : public SlottedFile {
   const std::unique_ptr<SlottedFile> file_;
 };
 
-void MeteredDirectory::Start(std::function<void(std::uint64_t bytes)> on_growth) {
+void MeteredDirectory::Start(std::vector<std::string> backlog_prefixes,
+                             std::function<void(const Sizes& sizes)> on_growth) {
+  backlog_prefixes_ = std::move(backlog_prefixes);
   on_growth_ = std::move(on_growth);
   for (const std::string& name : List(directory_).value_or(std::vector<std::string>())) {
     if (name != kLockFileName) {  // Closing it could release the lock.
       MeasureFile(JoinPath(directory_, name));
     }
   }
+}
+
+MeteredDirectory::Sizes MeteredDirectory::sizes() const {
+  MutexLock lock(mutex_);
+  return totals_;
+}
+
+bool MeteredDirectory::IsBacklog(const std::string& path) const {
+  const std::string_view name = std::string_view(path).substr(prefix_.size());
+  return std::ranges::any_of(backlog_prefixes_,
+                             [name](const auto& it) { return name.starts_with(it); });
 }
 
 bool MeteredDirectory::Covers(const std::string& path) const {
@@ -82,17 +96,20 @@ void MeteredDirectory::NoteSize(const std::string& path, std::uint64_t bytes_min
     }
     const std::uint64_t rounded =
         (bytes_min + kDiskBlockBytes - 1) / kDiskBlockBytes * kDiskBlockBytes;
-    bytes_ += rounded - std::exchange(size, rounded);
+    const std::uint64_t growth = rounded - std::exchange(size, rounded);
+    totals_.all += growth;
+    totals_.backlog += IsBacklog(path) ? growth : 0;
   }
   if (on_growth_) {
-    on_growth_(bytes_);
+    on_growth_(sizes());
   }
 }
 
 void MeteredDirectory::NoteDeleted(const std::string& path) {
   MutexLock lock(mutex_);
   if (const auto file = sizes_.extract(path)) {
-    bytes_ -= file.mapped();
+    totals_.all -= file.mapped();
+    totals_.backlog -= IsBacklog(path) ? file.mapped() : 0;
   }
 }
 

@@ -5,13 +5,13 @@
 // Thread-safe.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/mutex.h"
 #include "env/forwarding_file_system.h"
@@ -21,13 +21,19 @@ namespace firn {
 class MeteredDirectory final : public ForwardingFileSystem,
                                public std::enable_shared_from_this<MeteredDirectory> {
  public:
+  struct Sizes {
+    std::uint64_t all = 0;
+    std::uint64_t backlog = 0;  // The files whose names have one of the backlog's prefixes.
+  };
+
   MeteredDirectory(std::shared_ptr<FileSystem> base, const std::string& directory)
       : ForwardingFileSystem(std::move(base)), directory_(directory), prefix_(directory + "/") {}
 
   // Counts the files that exist already. From then on, each thread that makes a file larger calls
-  // `on_growth` with the new total. Call this once, while no other thread writes.
-  void Start(std::function<void(std::uint64_t bytes)> on_growth);
-  std::uint64_t bytes() const { return bytes_; }
+  // `on_growth`. Call this once, while no other thread writes, and before the backlog is written.
+  void Start(std::vector<std::string> backlog_prefixes,
+             std::function<void(const Sizes& sizes)> on_growth);
+  Sizes sizes() const FIRN_EXCLUDES(mutex_);
 
   Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override;
   Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override;
@@ -43,15 +49,17 @@ class MeteredDirectory final : public ForwardingFileSystem,
   class Slotted;
 
   bool Covers(const std::string& path) const;
+  bool IsBacklog(const std::string& path) const;
   void NoteSize(const std::string& path, std::uint64_t bytes_min) FIRN_EXCLUDES(mutex_);
   void NoteDeleted(const std::string& path) FIRN_EXCLUDES(mutex_);
   void MeasureFile(const std::string& path);
 
   const std::string directory_;
   const std::string prefix_;
-  std::atomic<std::uint64_t> bytes_{0};  // The sum of sizes_.
-  Mutex mutex_;
-  std::function<void(std::uint64_t bytes)> on_growth_;
+  std::vector<std::string> backlog_prefixes_;
+  std::function<void(const Sizes& sizes)> on_growth_;
+  mutable Mutex mutex_;
+  Sizes totals_ FIRN_GUARDED_BY(mutex_);
   std::map<std::string, std::uint64_t> sizes_ FIRN_GUARDED_BY(mutex_);
 };
 

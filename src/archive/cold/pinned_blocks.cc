@@ -17,7 +17,11 @@ namespace {
 // Returns the bounds [lower, upper) of Firn's own rows, in order. A node's rows are described in
 // docs/format/replica-state.md and etcd-rows.md. Those that grow with the data are left out:
 // changes ("c"), and etcd's leased keys ("eL"), history ("eh"), keys ("ek") and values ("ev").
-std::vector<std::pair<std::string, std::string>> OwnRowBounds() {
+// Only a node reserves their prefix. In any other database, such keys are the program's data.
+std::vector<std::pair<std::string, std::string>> OwnRowBounds(bool is_replica) {
+  if (!is_replica) {
+    return {{KeyspacePrefix(0), KeyspacePrefix(1)}};
+  }
   const std::string node(4, '\xff');
   return {{KeyspacePrefix(0), KeyspacePrefix(1)},
           {node + "d", node + "eL"},
@@ -37,7 +41,7 @@ std::uint64_t PinnedChecksum(const ArchivedFile& file, std::string_view content)
 }  // namespace
 
 Result<std::vector<FileRange>> PinnedBlocks::RangesOf(const ArchivedFile& file,
-                                                      const ReadableFile& table) {
+                                                      const ReadableFile& table, bool is_replica) {
   constexpr std::size_t kSectionCacheBytes = 256 << 10;
   std::vector<FileRange> ranges;
   const std::uint64_t tail_offset = file.bytes - file.tail_bytes;
@@ -48,7 +52,7 @@ Result<std::vector<FileRange>> PinnedBlocks::RangesOf(const ArchivedFile& file,
       const TableSections sections,
       ReadTableSections(InputOf(file, table), std::make_shared<BlockCache>(kSectionCacheBytes)));
   const TableIndex& index = sections.index;
-  for (const auto& [lower, upper] : OwnRowBounds()) {
+  for (const auto& [lower, upper] : OwnRowBounds(is_replica)) {
     const std::uint32_t first = index.Find(lower, kSequenceMax);
     const TableProperties& about = sections.source->description.properties;
     if (about.largest_key < lower || about.smallest_key >= upper || first == index.block_count()) {

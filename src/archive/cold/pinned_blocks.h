@@ -27,7 +27,7 @@ class PinnedBlocks {
 
   // Returns the ranges of the table that belong in the file, in order. Reads only its tail.
   static Result<std::vector<FileRange>> RangesOf(const ArchivedFile& file,
-                                                 const ReadableFile& table);
+                                                 const ReadableFile& table, bool is_replica);
   // `blocks` has the bytes of those ranges. The file is not synced.
   static Result<void> Store(FileSystem& files, const std::string& directory,
                             const ArchivedFile& file, const std::vector<FileRange>& ranges,

@@ -76,7 +76,7 @@ Result<void> Archiver::OnStart(Start start) {
   const ArchiveSetup& archive = state_.setup.archive;
   ArchivedTables& files = *state_.setup.files;
   FIRN_TRY(files.DeleteLeftovers(kBacklogFilePrefix));
-  files.StartMetering();
+  files.StartMetering({std::string(kBacklogFilePrefix), std::string(kSavedPiecePrefix)});
   if (archive.options.local_bytes_max == 0) {
     const Result<void> downloaded = files.DownloadAll();  // StartFetching retries it.
     FIRN_TRY(state_.setup.is_restored ? downloaded : Result<void>());

@@ -80,6 +80,9 @@ void BaseLane::ResumeCollections() {
 
 void BaseLane::Run() {
   state_.setup.files->Evict();
+  if (const std::optional<std::string> warning = state_.setup.files->TakeLimitWarning()) {
+    state_.Report({ArchiveNotice::Kind::kNote, *warning});
+  }
   {
     MutexLock lock(state_.mutex);
     state_.changed.NotifyAll();

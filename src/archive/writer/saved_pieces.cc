@@ -11,11 +11,6 @@
 #include "env/provisional_file.h"
 
 namespace firn {
-namespace {
-
-constexpr std::string_view kSavedPiecePrefix = "ARCHIVE-PIECE-";
-
-}  // namespace
 
 std::string SavedPieces::PathOf(std::uint64_t number) const {
   return JoinPath(directory_, std::string(kSavedPiecePrefix) + SortableNumber(number));

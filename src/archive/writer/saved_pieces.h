@@ -19,6 +19,8 @@
 
 namespace firn {
 
+inline constexpr std::string_view kSavedPiecePrefix = "ARCHIVE-PIECE-";
+
 class SavedPieces {
  public:
   SavedPieces(FileSystem& files, std::string directory)

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <map>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <utility>
@@ -116,12 +117,53 @@ INSTANTIATE_TEST_SUITE_P(Large, LocalLimit,
                                          Load{"Blobs", 4, Writes::kOverwrites, 8000}),
                          testing::PrintToStringParamName());
 
+TEST(BacklogOfAnOutage, EvictsNoTableThatFitsTheLimit) {
+  TestArchive machine;
+  machine.options = {.memory_budget_bytes = 4 << 20, .memtable_bytes = 256 << 10};
+  machine.setup.options.local_bytes_max = 4 << 20;
+  ASSERT_ARCHIVE_OK(machine.OpenWithoutArchive());
+  machine.database.Put("a", NoiseOf(1, 100'000)).value();
+  ASSERT_ARCHIVE_OK(machine.database.Flush());
+  ASSERT_ARCHIVE_OK(machine.Close());
+  ASSERT_ARCHIVE_OK(machine.Open());
+  ASSERT_ARCHIVE_OK(machine.database.SyncArchive());
+  machine.store->SetUnreachable(true);
+  for (std::uint64_t i = 0; i < 3000; ++i) {
+    machine.database.Put("z", NoiseOf(i, kValueBytes)).value();
+    if (i % 100 == 0) {
+      machine.Run(250ms);
+    }
+  }
+  EXPECT_GT(machine.Status().local_bytes, 4U << 20);
+  EXPECT_EQ(machine.Status().cold_bytes, 0U);
+  ASSERT_ARCHIVE_OK(machine.database.Get("a"));
+}
+
+TEST(TailsOfColdTables, AreReportedOnceIfTheyOutgrowTheLimit) {
+  int warnings = 0;
+  TestArchive machine;
+  machine.options = {};
+  machine.options.bloom_bits_per_key = 32;
+  machine.setup.options.local_bytes_max = 1 << 20;
+  machine.setup.notify = [&warnings](const ArchiveNotice& notice) {
+    warnings += notice.text.find("local limit") != std::string::npos ? 1 : 0;
+  };
+  ASSERT_ARCHIVE_OK(machine.Open());
+  for (std::uint64_t i = 0; i < 150'000; ++i) {
+    machine.database.Put(KeyOf(i), "").value();
+    ASSERT_TRUE(i > 50'000 || warnings == 0);
+  }
+  machine.Run(5s);
+  EXPECT_EQ(warnings, 1);
+}
+
 // Every table leaves the disk.
 class AllCold : public testing::Test {
  protected:
   static constexpr std::uint64_t kKeys = 400;
 
-  AllCold() {
+  explicit AllCold(std::optional<std::uint64_t> replica_of = {}) {
+    machine_.setup.database_id = replica_of;
     machine_.options = {.memtable_bytes = 128 << 10, .table_bytes = 128 << 10};
     machine_.setup.options.local_bytes_max = machine_.setup.pace.local_bytes_min = 1;
     machine_.setup.pace.read_back_bytes = 1;
@@ -187,7 +229,25 @@ TEST_F(AllCold, DamagedPinnedBlocksAreFetchedAgain) {
   ExpectKeyspacesWithoutStore(machine_);
 }
 
-TEST_F(AllCold, TheSessionsOfANodeAreReadWithoutTheStore) {
+TEST_F(AllCold, KeysThatResembleTheRowsOfANodeLeaveTheDisk) {
+  for (std::uint64_t i = 0; i < kKeys; ++i) {
+    machine_.database.Put(std::string(4, '\xff') + "s" + KeyOf(i), NoiseOf(i, kValueBytes)).value();
+  }
+  Fill(machine_.database);
+  ASSERT_GT(machine_.Status().cold_bytes, 2 * kKeys * kValueBytes);
+  for (const std::string& name : machine_.memory->List(kTestDirectory).value()) {
+    if (name.starts_with(kPinnedFilePrefix)) {
+      EXPECT_LT(ReadWholeFile(*machine_.memory, JoinPath(kTestDirectory, name))->size(), 32U << 10);
+    }
+  }
+}
+
+class AllColdOnANode : public AllCold {
+ protected:
+  AllColdOnANode() : AllCold(7) {}
+};
+
+TEST_F(AllColdOnANode, SessionsAreReadWithoutTheStore) {
   ScanOptions sessions;
   const std::string prefix = std::string(4, '\xff') + "s";
   sessions.prefix = prefix;
