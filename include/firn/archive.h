@@ -42,7 +42,7 @@ struct ArchiveOptions {
   std::chrono::milliseconds interval{1000};
 
   // Limit on the size of the directory, at least 1 MiB. With 0, all tables stay local. Leave room
-  // for a quarter more, and for bulk loads and outages (docs/library/local-limit.md). If set, an
+  // for a quarter more, and for bulk loads and outages (docs/archive/local-limit.md). If set, an
   // empty directory serves the archive without downloading it.
   std::uint64_t local_bytes_max = 0;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Opens an engine with an archive.
+// Opens an engine with an archive. docs/internals/archive.md is the guide to this folder, and
+// docs/glossary.md defines its terms.
 #pragma once
 
 #include <chrono>
@@ -20,8 +21,8 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
                                                    const std::string& directory,
                                                    const Options& options, ArchiveSetup setup);
 
-// Starts archiving an engine that was opened with `is_deferred`. Ignores any other, or a closed
-// one. See Archiver::Begin for a store that replaces another.
+// Starts archiving an engine that was opened with `is_deferred`. Does nothing for any other engine,
+// or for a closed one. See Archiver::Begin for a store that replaces another.
 void BeginArchiving(const Engine& engine, std::optional<ReplicaLog> log = {});
 
 // See Database::GetArchiveStatus and Database::SyncArchive.

@@ -52,14 +52,14 @@ class ArchivedTables final : public TableTier {
   // cold.
   void AddRecorded(const std::vector<ArchivedFile>& files,
                    const std::shared_ptr<ArchiveStore>& store);
-  // Set both before the engine opens. The first may wait.
+  // Set both callbacks before the engine opens. The one before a new table may block.
   void set_before_new_table(std::function<void()> call) { before_new_table_ = std::move(call); }
   void set_on_healed(std::function<void(const std::string& text)> call) {
     context_->on_healed = std::move(call);
   }
 
-  // These change the directory, so they require its lock.
-  // Deletes the caches of an earlier process, and the files that start with `prefix`, if any.
+  // The following methods change the directory, so they require its lock. This one deletes the
+  // caches of an earlier process, and the files that start with `prefix`, if any.
   Result<void> DeleteLeftovers(std::string_view prefix = {});
   // Counts the existing files toward the limit, if any. Call before background work starts.
   void StartMetering(std::vector<std::string> backlog_prefixes);
@@ -143,7 +143,8 @@ class ArchivedTables final : public TableTier {
   std::function<void()> on_tending_;
   std::atomic<bool> has_warned_of_limit_{false};
   AlarmTask task_;
-  std::size_t rounds_ = 0;  // Counts the runs of the task. Each starts with another table.
+  // Counts the calls of TendTables, so that each starts with another table.
+  std::size_t rounds_ = 0;
 
   Mutex evicting_;  // Taken before mutex_, which is taken before that of a table.
   mutable Mutex mutex_;

@@ -39,7 +39,7 @@ class ChunkCache {
   ChunkCache(const ChunkCache&) = delete;
   ChunkCache& operator=(const ChunkCache&) = delete;
 
-  // Grows with the largest capacity, which bounds the memory for the index.
+  // A cache with a larger maximum capacity has larger chunks, so that its index stays bounded.
   std::uint64_t chunk_bytes() const { return chunk_bytes_; }
   std::uint64_t bytes() const { return bytes_; }
   void SetCapacity(std::uint64_t bytes) FIRN_EXCLUDES(writing_, mutex_);

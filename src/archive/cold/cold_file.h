@@ -30,7 +30,7 @@ namespace firn {
 struct ColdContext {
   const std::shared_ptr<FileSystem> disk;
   const std::string directory;
-  // Where chunks and new tails go: the same place, unless that is read-only.
+  // Cached chunks and new tails go here. It is the database's directory, unless that is read-only.
   const std::shared_ptr<FileSystem> cache_files;
   const std::string cache_directory;
   const bool is_replica = false;
@@ -39,7 +39,7 @@ struct ColdContext {
   ReadAhead read_ahead;
 };
 
-// What the reader of a cold table is told when its object fails.
+// Converts the failure of a cold table's object into the error that its reader gets.
 Error ColdReadError(const Error& error);
 
 class ColdFile final : public ReadableFile {
@@ -52,11 +52,11 @@ class ColdFile final : public ReadableFile {
   void WillRead(std::uint64_t offset, std::uint64_t length) const override;
   bool TryRead(std::uint64_t offset, std::span<char> out) const override;
 
-  // The first two make sure that the tail and the pinned blocks are on the local disk.
+  // FetchTail and CopyTailOf make sure that the tail and the pinned blocks are on the local disk.
   Result<void> FetchTail() const FIRN_EXCLUDES(tail_mutex_);
   Result<void> CopyTailOf(const ReadableFile& local) const FIRN_EXCLUDES(tail_mutex_);
   void DeleteTail() const FIRN_EXCLUDES(tail_mutex_);
-  // Whether neither of the first two has succeeded yet.
+  // True until FetchTail or CopyTailOf has succeeded.
   bool needs_tail() const { return needs_tail_; }
   // Drops at least the local copies of this range.
   void Forget(FileRange range) const FIRN_EXCLUDES(tail_mutex_);

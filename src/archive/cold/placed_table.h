@@ -74,13 +74,14 @@ class PlacedTable final : public ReadableFile {
 
   void NoteInTree(int level, const TableMeta& meta);
   void SetObject(const ArchivedFile& file, const std::shared_ptr<ArchiveStore>& store, Trust trust);
-  // Prevents eviction. It stays recorded, because every later record lists it while it is live.
+  // Prevents eviction. The table stays recorded, because every later local record lists it while it
+  // is live.
   void Distrust();
   // Makes the table cold, because the directory lacks its file. It must have an object.
   void NoteAbsent();
   // Returns whether the local file is gone.
   bool Evict();
-  // Replaces the local file, if any, with the object. Not at the same time as Tend.
+  // Replaces the local file, if any, with the object. Must not run concurrently with Tend.
   Result<void> Download();
   // Rechecks a failed object, heals, and fetches what belongs on the disk. Calls must be
   // serialized.

@@ -44,7 +44,7 @@ class ReadAhead {
   // Waits for the range that has the start of `read`, and forgets it if `read` reaches its end.
   // Returns nullopt if there is none, or if its download has failed.
   std::optional<Ready> Await(const Range& read) FIRN_EXCLUDES(mutex_);
-  // How far one scan should read ahead, so that all fit into the budget.
+  // How far one scan should read ahead, so that all scans fit into the budget.
   std::uint64_t WindowBytes() const FIRN_EXCLUDES(mutex_);
 
  private:

@@ -27,7 +27,8 @@ inline constexpr std::size_t kTagBytes = 16;
 bool KeepOpenSslDuringExit();
 inline constexpr int kBeforeProgramInitializers = 101;  // For gnu::constructor.
 
-// Returns so many bytes. Thread-safe. Only tests use another source than SecureRandom.
+// Returns the requested number of random bytes. Thread-safe. Only tests use another source than
+// SecureRandom.
 using RandomSource = std::function<Result<std::string>(std::size_t bytes)>;
 Result<std::string> SecureRandom(std::size_t bytes);
 

@@ -63,7 +63,7 @@ class StreamDecryptor {
   std::uint64_t index_ = 0;
 };
 
-// Returns the head for `new_key`. The given one may have that key already.
+// Returns the head for `new_key`. The given head may have that key already.
 Result<std::string> RotateStreamHead(std::string_view head, const Key& old_key, const Key& new_key);
 
 }  // namespace firn::encryption

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A user's key or a data key, and the files that hold the former. Errors never quote a secret.
+// A user's key or a data key, and the files that hold a user's key. Errors never quote a secret.
 #pragma once
 
 #include <cstdint>

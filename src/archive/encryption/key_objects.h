@@ -27,7 +27,7 @@ namespace firn::encryption {
 
 inline constexpr std::string_view kKeyFolder = "FIRN-KEYS/";
 
-using DataKeys = std::map<std::uint64_t, WrappedKey>;  // By id.
+using DataKeys = std::map<std::uint64_t, WrappedKey>;  // Indexed by the id of the data key.
 
 // What one user's key sees of the key objects at one moment. Not thread-safe.
 class KeyObjects {

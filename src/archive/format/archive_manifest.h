@@ -24,7 +24,7 @@ namespace firn {
 
 inline constexpr std::string_view kManifestPrefix = "manifest/";
 
-// A search gives up after so many damaged objects in a row. Missing ones do not count.
+// A search gives up after this many damaged objects in a row. Missing ones do not count.
 inline constexpr std::size_t kDamagedInARowMax = 16;
 
 // Whether an object is damaged or missing, as opposed to a store that fails.
@@ -45,7 +45,7 @@ std::string_view Describe(RunCause cause);
 
 struct ArchiveBase {
   StatePoint point;  // When the tree was current, and the last write in its tables.
-  // For the retention. Unlike point.time, it ignores a clock that is set back.
+  // The retention counts from this time. Unlike point.time, it ignores a clock that is set back.
   UnixTime written_at{0};
   // The first manifest with this base. A new writer's first manifest repeats the base.
   std::uint64_t manifest = 0;
@@ -71,7 +71,7 @@ struct ArchiveManifest {
 
   std::uint64_t number = 0;
   std::uint64_t writer = 0;  // Random for each open.
-  std::uint64_t epoch = 0;   // The number of the writer's first piece.
+  std::uint64_t epoch = 0;   // The writer epoch, which is the number of the writer's seal.
   std::uint64_t database_id = 0;
   std::uint64_t horizon = 0;          // Earlier manifests, and what only they need, may be deleted.
   std::chrono::seconds retention{0};  // 0 if it is unknown.
@@ -100,7 +100,7 @@ Result<std::optional<ArchiveManifest>> ReadNewestManifest(ArchiveStore& store);
 // Returns the numbers from `first` to `last` that the store has, ascending.
 Result<std::vector<std::uint64_t>> ListManifests(ArchiveStore& store, std::uint64_t first,
                                                  std::uint64_t last);
-// kCorruption unless it has a base.
+// Fails with kCorruption unless the manifest has a base.
 Result<ArchiveManifest> ReadManifestWithBase(ArchiveStore& store, std::uint64_t number);
 
 // These return the intact manifest from `first` to `last` that has the lowest or highest number.

@@ -26,7 +26,7 @@ class ArchiveStore {
   // Adds the object's name to an error from decoding it.
   Error At(std::string_view name, const Error& error) const;
 
-  // For an object that must exist: kCorruption if it does not.
+  // Reads an object that must exist, and fails with kCorruption if it does not.
   Result<std::string> Get(std::string_view name, std::uint64_t offset = 0,
                           std::uint64_t length = ObjectStore::kToEnd);
   // Like Get, and kCorruption unless the object has the whole range.
@@ -43,7 +43,7 @@ class ArchiveStore {
   Result<bool> PutOnce(std::string_view name, const ObjectContent& content);
   // Like PutOnce, but makes one request, and so may return false for its own object.
   Result<bool> PutIfAbsent(std::string_view name, const ObjectContent& content);
-  // Ends the puts of PutOnce, now and later, as soon as the store reads their content.
+  // Aborts running and future calls of PutOnce, as soon as the store reads their content.
   void CancelPuts() { is_cancelled_ = true; }
   // Fails all puts. Call it before the store is shared.
   void RefusePuts(const Error& refusal) { may_put_ = refusal; }

@@ -27,7 +27,7 @@ struct ArchivedFile {
 void PutFiles(std::string& out, const std::vector<ArchivedFile>& files);
 Result<std::vector<ArchivedFile>> TakeFiles(Decoder& in);
 
-// For checking that `bytes`, which must outlive the result, are this table.
+// Returns the input for checking that `bytes` are this table. `bytes` must outlive the result.
 TableInput InputOf(const ArchivedFile& file, const ReadableFile& bytes);
 // Reads and decodes a whole table or blob file.
 Result<void> CheckTableFile(const TableInput& input);

@@ -27,7 +27,7 @@ inline Result<void> WriteEncryptionMark(FileSystem& files, const std::string& di
   return files.SyncDirectory(directory);
 }
 
-// The answer to each put of a marked directory that has no key.
+// Each put fails with this error if the directory has the mark, but was opened without a key.
 inline Error PlaintextRefusal(const std::string& directory) {
   return {ErrorCode::kInvalidArgument,
           directory +

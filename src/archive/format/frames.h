@@ -34,7 +34,7 @@ Result<std::string> TakeFrame(Decoder& in);
 // Checks exactly one frame, without decoding it.
 bool IsFrameIntact(std::string_view frame);
 
-// For objects of one frame.
+// These functions handle objects that consist of one frame.
 std::string EncodeObject(std::string_view magic, std::string_view content);
 Result<DecodedObject> DecodeObject(std::string_view magic, std::string_view bytes);
 

@@ -24,7 +24,7 @@ struct CommonState {
   std::uint64_t run = 0;
   std::uint64_t pieces_end = 0;
   SequenceNumber sequence{};
-  Stamp stamp{};  // The newest in the run.
+  Stamp stamp{};  // The newest stamp in the run.
 };
 
 // How much of a writer's log a directory has. If the archive goes further, the directory is behind.
@@ -79,8 +79,11 @@ struct Lineage {
 
 // What the proofs of one open hand to those of the next.
 struct ProofNotes {
-  std::chrono::milliseconds cold_read_at{0};  // Unix time of the last that included cold tables.
-  std::set<std::string> damaged{};            // Objects of tables, until a proof succeeds.
+  // The Unix time of the last proof that included cold tables.
+  std::chrono::milliseconds cold_read_at{0};
+  // The objects of the tables that the next proof must read. They stay here until a proof succeeds.
+  // A special name says that a full check is owed (OweFullCheck).
+  std::set<std::string> damaged{};
 };
 
 struct LocalRecord {
@@ -96,9 +99,10 @@ struct LocalRecord {
   std::vector<ArchivedFile> files{};
   std::optional<CommonState> common{};  // Set by Close and by a restore.
   Lineage lineage{};
-  std::chrono::milliseconds unarchived_since{0};  // Unix time, if Close left a lag.
-  std::uint64_t lost_manifest = 0;                // The newest manifest reported as lost.
-  std::uint64_t local_bytes_max = 0;              // The local limit of the last open.
+  // If Close has left a lag, this is the Unix time at which the lag began.
+  std::chrono::milliseconds unarchived_since{0};
+  std::uint64_t lost_manifest = 0;    // The newest manifest reported as lost.
+  std::uint64_t local_bytes_max = 0;  // The local limit of the last open.
   ProofNotes proof{};
 };
 

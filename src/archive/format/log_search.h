@@ -25,7 +25,8 @@ struct StateRange {
 };
 
 Result<std::optional<PieceHeader>> FirstIntactPiece(ArchiveStore& store, PieceNumbers pieces);
-// Considers only intact headers. Once `holds` is false, it must stay false.
+// Returns the last intact header that satisfies `holds`. Once `holds` is false for a piece, it must
+// be false for all later ones.
 Result<std::optional<PieceHeader>> LastPieceWhere(
     ArchiveStore& store, PieceNumbers pieces, const std::function<bool(const PieceHeader&)>& holds);
 

@@ -23,7 +23,8 @@ namespace firn {
 
 struct Rewind {
   // Whether the cluster has written since, given its state now and the end of an earlier history.
-  // Either test alone would miss it, if the clock has gone back too or the member's is ahead.
+  // It takes two comparisons: the one with `opened_at` misses a write if the member's clock is
+  // ahead, and the one with `earlier` if the leader's clock has gone back with the disks.
   bool IsFollowedByWrite(const StatePoint& state, const StatePoint& earlier) const {
     return state.era > 0 && (state.time >= opened_at || state.time > earlier.time);
   }

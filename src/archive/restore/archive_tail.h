@@ -36,7 +36,7 @@ class ArchiveTail {
   // Where the next frame starts in pieces_.front(), or 0 if its header is unread.
   std::size_t offset_ = 0;
   std::uint64_t hits_ = 0;     // Pieces downloaded since the end of the log was last seen.
-  std::uint64_t largest_ = 1;  // The size of the largest of them.
+  std::uint64_t largest_ = 1;  // The size of the largest of those pieces.
   std::uint64_t version_ = 0;  // The format version of pieces_.front().
   std::string frame_;
   SequenceNumber position_;  // The last sequence of frame_.

@@ -28,7 +28,7 @@ struct ChainSearch {
   // Returns the chain with a replica's newest state, among those up to `from` that end by `until`.
   // Null if there is none.
   Result<RunChain*> FurthestChain(RunChain& from, StampTime until);
-  // The refusal that names `before` and `after`. One of them must be set.
+  // Returns a refusal that names the states `before` and `after`. One of them must be set.
   Error NoSuchMoment() const;
 
   ArchiveStore& store;
@@ -39,7 +39,7 @@ struct ChainSearch {
   std::optional<StatePoint> after{};
 };
 
-// RunChain::End must have succeeded.
+// Returns the chain's last state and its history. RunChain::End must have succeeded.
 inline HistoryPoint EndOf(RunChain& chain) { return {chain.End()->point, chain.bounds().rewind}; }
 // Plans the chain's last state.
 Result<RestorePlan> PlanEnd(RunChain& chain);

@@ -23,8 +23,8 @@ inline std::string DescribeTime(StampTime time) {
   return text::Timestamp(MillisecondOf(time).time_since_epoch());
 }
 
-// The stamps during which the caller's clock has shown one value. A restore includes them all, so
-// it has every write that had returned when that clock was read.
+// The caller's clock may be coarser than the stamps, so one reading covers a range of them. A
+// restore includes them all, so it has every write that had returned when that clock was read.
 struct ClockTick {
   static ClockTick Of(StampTime time) { return {time, time}; }
   static ClockTick Of(ArchiveTime time) {

@@ -34,8 +34,8 @@ struct HistorySpan {
   Boundary boundary = Boundary::kNewRun;
 };
 
-// Oldest first. Leaves out what damage hides, and adds the damage that it meets to `damage`.
-// kCorruption if nothing is left.
+// Returns the spans, oldest first. Leaves out what damage hides, and adds the damage that it meets
+// to `damage`. kCorruption if nothing is left.
 Result<std::vector<HistorySpan>> ReadHistory(ArchiveStore& store,
                                              std::vector<Error>* damage = nullptr);
 

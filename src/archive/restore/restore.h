@@ -14,7 +14,7 @@ namespace firn {
 
 enum class RestoredTables : std::uint8_t {
   kDownloaded,
-  kCold,  // They stay in the store, so the database opens only with its archive.
+  kCold,  // The tables stay in the store, so the database opens only with its archive.
 };
 
 // Like RestoreArchive. Uses only the store and the scheduler of `setup`. A replica's database needs
@@ -23,7 +23,7 @@ Result<StatePoint> RestoreFromArchive(const Environment& environment, const Arch
                                       const std::string& directory, const RestoreTarget& target,
                                       RestoredTables tables);
 
-// Likewise, for a moment that PlanRestore has found.
+// Restores a moment that PlanRestore has already found.
 Result<StatePoint> RestorePlanned(const Environment& environment, const ArchiveSetup& setup,
                                   const std::string& directory, const RestorePlan& plan,
                                   RestoredTables tables);

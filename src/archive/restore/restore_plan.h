@@ -32,14 +32,14 @@ struct RestoreTarget {
   // The newest changes may be in a run that has no base. If this is set, it receives the refusal,
   // and the restore takes the end of the run before.
   std::function<void(const Error& refusal)> on_older_run{};
-  // When the other members abandoned a history. If this member missed that whole history, its own
-  // log only looks idle there.
+  // The times at which other members abandoned a history. If this member missed that whole history,
+  // its own log only looks idle there.
   std::vector<StampTime> abandoned_at{};
   // Lets RestoreFromArchive wait for a running writer's next mark, if the log ends before the time.
   bool awaits_time_mark = false;
 };
 
-// Why no write up to the moment is missing.
+// The evidence that no write up to the moment is missing. It is unrelated to the writer's proofs.
 enum class MomentProof : std::uint8_t {
   kLog,    // The log reaches the moment.
   kClose,  // The sole writer had closed the database by then.
@@ -47,7 +47,7 @@ enum class MomentProof : std::uint8_t {
 };
 
 struct RestorePlan {
-  // Whether that state lies beyond the moment.
+  // Whether the given state lies beyond the moment.
   bool Excludes(Stamp stamp, SequenceNumber sequence, std::string_view applied_state) const;
   bool Excludes(const StatePoint& point) const {
     return Excludes(point.stamp(), point.sequence, point.applied.state);

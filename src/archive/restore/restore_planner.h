@@ -11,7 +11,8 @@
 
 namespace firn {
 
-// What an archive says about a time that it cannot restore. Another member's may be able to.
+// What an archive says about a time that it cannot restore. Another member's archive may still have
+// that time.
 struct TimeEvidence {
   bool is_ambiguous = false;                // The clock has passed the time more than once.
   std::optional<StatePoint> last_before{};  // The latest end of a span before the time.

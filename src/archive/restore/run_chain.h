@@ -50,7 +50,8 @@ class RunChain {
     std::vector<StampTime> abandoned_at{};
   };
 
-  // Oldest first, and at least one. kNotFound if the store has no base.
+  // Returns the archive's chains, oldest first. There is at least one. kNotFound if the store has
+  // no base.
   static Result<std::vector<RunChain>> ReadAll(ArchiveStore& store);
 
   RunChain(ArchiveStore& store, const Bounds& bounds) : store_(&store), bounds_(bounds) {}
@@ -61,8 +62,8 @@ class RunChain {
   const Result<ArchiveManifest>& Last();
   // The end of the chain's last run that has a base.
   const Result<RunEnd>& End();
-  // From First to End: one range for each era, and one more for each gap that a rewind has left.
-  // See RestoreTarget for `abandoned_at`.
+  // Returns the states from First to End as one range for each era, and one more for each gap that
+  // a rewind has left. See RestoreTarget for `abandoned_at`.
   Result<std::vector<StateRange>> Eras(std::vector<StampTime> abandoned_at = {});
   // Frees the manifests.
   void Release();

@@ -20,8 +20,9 @@ std::optional<std::string> TakeRange(HttpResponse& response, std::uint64_t offse
                                      std::uint64_t length);
 
 struct ListPage {
-  std::vector<ObjectInfo> objects{};  // With their whole keys. Any page may be empty.
-  std::string next_token{};           // Empty on the last page.
+  // The names are whole keys, including the prefix. Any page may be empty.
+  std::vector<ObjectInfo> objects{};
+  std::string next_token{};  // Empty on the last page.
 };
 
 // See MarksOfflineObjects.

@@ -25,12 +25,14 @@ struct BucketRequest {
   const ObjectContent* body = nullptr;
   bool returns_object = false;  // Otherwise a successful answer may be an error document.
   bool is_retried = true;
-  // Checks and consumes a successful answer. False, for a malformed one, is a transient failure.
+  // Checks and consumes a successful answer. Returns false if it is malformed, which counts as a
+  // transient failure.
   std::function<bool(HttpResponse& response)> accept = [](HttpResponse&) { return true; };
 };
 
-// How many timeouts attempt `number`, from 1, waits for the answer to a body. A gateway may take a
-// large body at once, and answer only when it has passed it on.
+// Returns how long to wait for the answer after a body is sent, as a multiple of the timeout.
+// `number` counts the attempts from 1. A gateway may take a large body at once, and answer only
+// when it has passed it on.
 unsigned AnswerTimeouts(std::uint64_t body_bytes, unsigned number);
 
 class BucketClient {

@@ -27,7 +27,8 @@ struct HttpOptions {
   std::string http_proxy{};
   std::string https_proxy{};
   std::string no_proxy{};
-  // Once true, silence and retries last at most kTimeoutWhileStopping, also in running requests.
+  // Once this returns true, waits and retries last at most kTimeoutWhileStopping, also in running
+  // requests.
   std::function<bool()> is_stopping = [] { return false; };
 };
 
@@ -37,8 +38,9 @@ struct HttpRequest {
   StringMap headers{};
   const ObjectContent* body = nullptr;
   std::uint64_t answer_bytes_max = 16 << 20;
-  // Once the body is sent, the server may be silent for so many timeouts. After the first,
-  // an empty read of the body in each second lets its owner give up.
+  // Once the body is sent, the server may be silent for this many timeouts. After the first
+  // timeout, the client reads 0 bytes of the body every second, so that the body's owner can abort
+  // the request with an error.
   unsigned answer_timeouts = 1;
   bool uses_proxy = true;
 
@@ -50,7 +52,7 @@ struct HttpRequest {
 
 struct HttpResponse {
   long status = 0;
-  StringMap headers{};  // By name in lower case.
+  StringMap headers{};  // The keys are the names, in lower case.
   std::string body{};
 };
 

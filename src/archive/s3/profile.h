@@ -15,7 +15,8 @@ namespace firn::s3 {
 using Environment = StringMap;
 Environment ProcessEnvironment();
 
-// Keys by section. Keys are in lower case, and one that is indented under "s3 =" starts with "s3.".
+// Maps each section of a file to its settings. Keys are in lower case, and one that is indented
+// under "s3 =" starts with "s3.".
 using IniFile = std::map<std::string, StringMap>;
 // An error names the line, but does not quote it.
 Result<IniFile> ParseIni(std::string_view text);

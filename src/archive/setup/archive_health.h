@@ -16,7 +16,7 @@
 
 namespace firn {
 
-// These fail and recover independently. The most urgent comes first.
+// A writer's duties fail and recover independently. The most urgent comes first.
 enum class ArchiveDuty : std::uint8_t {
   kLog,        // Claiming the archive, and uploading writes.
   kProof,      // Checking that the newest state can be restored.
@@ -42,7 +42,7 @@ constexpr std::string_view Describe(ArchiveDuty duty) {
 struct ArchiveHealth {
   ArchiveStatus status{};  // Its error is the first of `failures`.
   std::map<ArchiveDuty, Error> failures{};
-  // Since the last proof that succeeded. Empty before the first.
+  // The time since the last successful proof. Empty until one has succeeded.
   std::optional<std::chrono::milliseconds> proof_age{};
   std::uint64_t losses = 0;  // How often objects were found missing or damaged since the open.
   std::string last_gap{};    // The cause of the newest of ArchiveStatus::gaps.

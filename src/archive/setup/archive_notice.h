@@ -13,7 +13,7 @@ struct ArchiveNotice {
   enum class Kind : std::uint8_t { kFailing, kResumed, kGap, kStopped, kNote };
 
   Kind kind;
-  std::string text;  // The same as the event's.
+  std::string text;  // The public Event has the same text.
 };
 
 }  // namespace firn

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What an archive is opened with (docs/decisions/0039-archive.md).
+// The options and callbacks with which an archive is opened (docs/decisions/0039-archive.md).
 #pragma once
 
 #include <chrono>
@@ -19,7 +19,7 @@
 
 namespace firn {
 
-// When the archiver acts. Tests lower these.
+// The intervals and thresholds at which the writer acts. Tests lower them.
 struct ArchivePace {
   // A changed tree is archived after this much time or log, which bounds a restore's replay.
   std::chrono::milliseconds base_interval{60'000};
@@ -42,9 +42,9 @@ struct ArchivePace {
 
 // Whether ArchiveOptions::retention replaces the one that the archive has.
 enum class RetentionChoice : std::uint8_t {
-  kUnknown,  // It does, unless it equals the default and is shorter.
+  kUnknown,  // The option replaces it, unless the option has its default value and is shorter.
   kChosen,
-  kNone,  // It does not. If the archive has none, nothing expires.
+  kNone,  // The archive keeps its retention. If it has none, nothing expires.
 };
 
 // A replica's Raft log, as its start has found it.
@@ -70,12 +70,13 @@ struct ArchiveSetup {
   std::function<void(const ArchiveNotice&)> notify{};
   // Set if the owner stamps its records. Returns the stamp of a state, if it has one.
   std::function<std::optional<Stamp>(const AppliedPoint&)> stamp_of_state{};
-  // For such an owner: whether no other member can write after it has closed with this state.
+  // Only an owner that stamps its records sets this. Returns true if no other member can write
+  // after the owner has closed with this state.
   std::function<bool(const AppliedPoint&)> is_sole_writer{};
   RetentionChoice retention_choice = RetentionChoice::kUnknown;
 };
 
-// Requests to the store, side by side.
+// This lane runs requests to the store in parallel.
 inline constexpr Lane kTransferLane{"firn-transfer", Lane::Work::kOverdue,
                                     Lane::Order::kSideBySide};
 inline constexpr unsigned kTransferThreads = 16;

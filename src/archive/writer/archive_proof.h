@@ -6,7 +6,7 @@
 //   at an open    It makes sure that each table, piece and data key exists. The claim has just seen
 //                 most of them, so this takes at most one request.
 //   every hour    It also reads the ends of the archive, lists the history, and reads back a sample
-//                 of the tables and pieces. The hour is the directory's, not the process's (I-A24).
+//                 of the tables and pieces. The hour continues across opens (I-A24).
 //   after a loss  It reads back all of them, since whatever has harmed one object has probably
 //                 harmed others. No proof succeeds before this full check has ended (I-A25).
 //
@@ -48,7 +48,7 @@ struct ProofSubject {
 
 struct ProofFindings {
   std::optional<Error> loss{};  // Names the first object that keeps a restore from working.
-  bool is_unfinished = false;   // Nothing is proved yet, and the next run continues the check.
+  bool is_unfinished = false;   // Nothing is proved yet, and the next proof continues the check.
   LostTables tables{};
   bool is_log_broken = false;
   std::uint64_t stray_log_end = 0;  // Pieces of an earlier open have returned, and end before this.
@@ -79,7 +79,7 @@ class ArchiveProof {
   void NoteSuspects(std::set<std::string> objects);
   // Between proofs, it looks for one manifest now and then, to notice an emptied store early.
   bool IsDue(const ArchiveManifest& newest);
-  // When IsDue has something to do.
+  // Returns the time at which IsDue must next be called.
   Time due_at() const;
   // An error means that the store has not answered, or that another writer has taken over.
   Result<ProofFindings> Run(const ProofSubject& subject);

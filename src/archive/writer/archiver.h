@@ -11,8 +11,9 @@
 //   base  runs proofs, bases and collections (base_lane.h)
 //
 // They share a WriterState, whose states life_cycle.h names. A task takes no orders: it looks at
-// that state and does what is due. So scheduling one too often is harmless, and a retry is just
-// another run. While the archive has everything, the tick sleeps until a duty is due. Thread-safe.
+// that state and does what is due. So scheduling one too often is harmless, and a retry only
+// schedules the task again. While the archive has everything, the tick sleeps until a duty is due.
+// Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -106,14 +107,15 @@ class Archiver final : public EngineObserver, public LogCopy {
   RepeatingTask log_task_;
   RepeatingTask base_task_;
 
-  // The open.
+  // These members serve the open.
   std::optional<Error> log_loss_;
   bool expects_shortfall_ = false;
   std::optional<Shortfall> shortfall_ FIRN_GUARDED_BY(state_.mutex);
-  // The log. Blocks after the wanted ticket are uploaded only if they fill a piece.
+  // These members serve the log task. Blocks after the wanted ticket are uploaded only if they fill
+  // a piece.
   std::uint64_t wanted_ticket_ FIRN_GUARDED_BY(state_.mutex) = 0;
   Time cut_at_ FIRN_GUARDED_BY(state_.mutex){0};
-  // Close.
+  // These members serve Close.
   Time collection_deadline_ FIRN_GUARDED_BY(state_.mutex) = Time::max();
   Time close_deadline_ FIRN_GUARDED_BY(state_.mutex){0};
   std::uint64_t failures_before_close_ FIRN_GUARDED_BY(state_.mutex) = 0;

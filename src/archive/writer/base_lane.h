@@ -30,7 +30,7 @@ class BaseLane {
   void Start(Claimed claimed);
   // Runs one step of each duty that is due.
   void Run();
-  // When the next proof or collection is due, as of the last run. Any thread may call this.
+  // When the next proof or collection is due, as of the last call of Run. Any thread may call this.
   std::chrono::nanoseconds due_at() const { return due_at_; }
 
  private:

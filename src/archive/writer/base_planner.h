@@ -22,7 +22,7 @@ namespace firn {
 
 struct BasePlan {
   VersionEdit tree{};   // Like Version::Snapshot. It may name tables that the engine has deleted.
-  TableList missing{};  // Its files that the store lacks.
+  TableList missing{};  // The files of `tree` that the store lacks.
 };
 
 class BasePlanner {

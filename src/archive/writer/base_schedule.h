@@ -2,9 +2,9 @@
 //
 // Decides when the next base is due, by comparing the engine's tree with the newest base.
 //
-// A base serves three ends. A run cannot be restored before it has one. A restore replays the log
-// from the base on, so bases bound its duration. And nothing after the newest base expires, so even
-// an unchanged tree gets one for each collection.
+// A base serves three purposes. A run cannot be restored before it has one. A restore replays the
+// log from the base on, so bases bound its duration. And nothing after the newest base expires, so
+// even an unchanged tree gets one for each collection.
 //
 // The first base of a run must hold every write from before the run, because the log does not lead
 // from those writes into the run. If some are still in a memtable, the engine must flush first.
@@ -58,7 +58,7 @@ class BaseSchedule {
   }
 
   Step NextStep(bool is_retry) const;
-  // When NextStep has a step at the latest, unless the engine changes.
+  // Returns the time by which NextStep must be called again, if the engine does not change.
   Time DueAt() const;
   bool MayCapture() const { return MayCapture(backlog_.summary()); }
   CapturedTree Capture(const BaseUploader& uploader, bool is_repair);
@@ -78,7 +78,8 @@ class BaseSchedule {
     std::uint64_t log_bytes = 0;
     Time time{0};
     std::uint64_t requests = 0;
-    bool has_packed_pages = false;  // In the base, which may have other tables than the engine.
+    // This describes the base, which may have other tables than the engine.
+    bool has_packed_pages = false;
   };
 
   bool MayCapture(const LogBacklog::Summary& backlog) const;

@@ -73,7 +73,8 @@ class BaseUploader {
   struct Pending {
     BacklogMark mark;
     ArchiveBase base;
-    std::optional<ArchiveManifest> manifest{};  // Fixed once its put may have been applied.
+    // The manifest must not change once the store may have applied its put.
+    std::optional<ArchiveManifest> manifest{};
   };
 
   Result<void> RefuseLostBlocks(const CapturedTree& captured) const;

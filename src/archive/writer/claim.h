@@ -37,7 +37,7 @@ struct Claimed {
   Authorship authorship{};
   std::vector<ArchivedFile> uploaded{};  // Tables that need no second upload, unless they are lost.
   LostTables lost{};
-  std::string gap{};  // Why the history does not continue, if there is one.
+  std::string gap{};  // Why the history does not continue. Empty if it does.
   std::optional<PieceHeader> surveyed_piece{};  // The last piece that the survey has found.
 };
 
@@ -73,7 +73,8 @@ class Claim {
   // Advances from kBehind: fences the writer of the log, and applies its records.
   Result<void> CatchUp(Engine& engine, Scheduler& scheduler);
 
-  // For a Close before kClaimed. Returns the seal with which this open would continue the run.
+  // Close calls this if the claim has not reached kClaimed. Returns the seal with which this open
+  // would continue the run.
   std::optional<PieceHeader> ContinuingSeal() const;
   Stage stage() const { return stage_; }
   // From kSealed on, this is not empty if the directory seems to be a copy.

@@ -18,13 +18,14 @@ class DutyFailures {
  public:
   using Time = std::chrono::nanoseconds;
 
-  // Returns what the owner of the archive should hear.
+  // Records the result of a step. Returns a notice if the archive's owner should be told.
   std::optional<ArchiveNotice> Note(ArchiveDuty duty, const Result<void>& result, Time now);
-  // For a store that replaces another, whose failures the owner may have heard of.
+  // Announces the first successful proof. A node's store that replaces another needs this, because
+  // the owner may have been told that the earlier one was failing.
   void ExpectFirstProof() { announces_proof_ = true; }
-  // Has the duty's next failure announced, even if it is failing already.
+  // Announces the duty's next failure, even if the duty is failing already.
   void AnnounceAgain(ArchiveDuty duty);
-  // Lets the duties retry whose pause is over.
+  // Lets each duty retry if its pause is over.
   void Tick(Time now);
   // Ends all pauses with the next tick.
   void ShortenPauses();

@@ -53,7 +53,7 @@ class GarbageCollector {
   ArchiveStore& store_;
   const Clock& clock_;
   std::uint64_t wanted_horizon_ = 0;
-  bool has_horizon_ = false;  // For the collection in progress.
+  bool has_horizon_ = false;  // Whether the collection in progress has chosen its horizon.
   std::optional<std::chrono::nanoseconds> collected_at_;
   std::chrono::nanoseconds offset_seen_at_;
   std::chrono::nanoseconds lowest_offset_;  // The wall clock minus the monotonic one.

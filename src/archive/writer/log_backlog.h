@@ -52,7 +52,7 @@ struct BacklogMark {
   Stamp stamp{};                    // No later record has an earlier one.
 };
 
-// The records for one piece. The first of a run has none.
+// The records for one piece. The first piece of a run has no records.
 struct BacklogBatch {
   BacklogMark end{};
   std::uint64_t blocks = 0;  // Each has one ticket.
@@ -90,7 +90,7 @@ class LogBacklog {
   // Returns `state` with its stamp. `common` is where the archive was left, if that is known.
   StatePoint Start(StatePoint state, const std::optional<CommonState>& common,
                    std::shared_ptr<ObserverMemory> memory);
-  // Returns true if a block awaits Pack. Packs by itself if many do.
+  // Returns true if a block awaits Pack. If many blocks do, it packs them itself.
   bool Append(const CommittedRecord& record) FIRN_EXCLUDES(mutex_, packing_);
   // Starts a new run, because the database changes without a record.
   void Break(RunCause cause) FIRN_EXCLUDES(mutex_);
@@ -101,7 +101,7 @@ class LogBacklog {
   // Logs that no write follows, unless another member may write. `flushed` is the state of the
   // last tree.
   void MarkClosed(const AppliedPoint& flushed) FIRN_EXCLUDES(mutex_);
-  // Compresses the ended blocks. Blocks on the local disk only.
+  // Compresses the ended blocks. It may wait for the local disk, but never for the store.
   void Pack() FIRN_EXCLUDES(mutex_, packing_);
 
   // Removes the oldest packed blocks of one run, if any is up to `ticket` or they fill a piece.
@@ -156,7 +156,7 @@ class LogBacklog {
 
   FileSystem& files_;
   const std::string directory_;
-  const SavedPieces& saved_;  // They count toward the limit.
+  const SavedPieces& saved_;  // Saved pieces count toward the backlog's limit.
   const Clock& clock_;
   const ArchiveSetup& setup_;
   std::shared_ptr<ObserverMemory> memory_ = std::make_shared<ObserverMemory>();  // See Start.
@@ -165,7 +165,8 @@ class LogBacklog {
   Mutex packing_;  // Held to remove blocks, and during the I/O for them. Taken before mutex_.
   mutable Mutex mutex_;
   LocalRun run_ FIRN_GUARDED_BY(mutex_);
-  Stamper stamper_ FIRN_GUARDED_BY(mutex_){clock_};  // Unused if the owner stamps.
+  // It is unused if the archive's owner stamps the records, as a replica does.
+  Stamper stamper_ FIRN_GUARDED_BY(mutex_){clock_};
   StatePoint last_ FIRN_GUARDED_BY(mutex_);
   RecordBlock open_ FIRN_GUARDED_BY(mutex_);
   std::chrono::nanoseconds open_since_ FIRN_GUARDED_BY(mutex_){0};

@@ -76,7 +76,7 @@ class LogUploader {
   const std::function<void()> before_put_;
   Authorship authorship_;
   std::uint64_t writer_ = 0;
-  Uploaded previous_;  // Uploaded, saved or skipped.
+  Uploaded previous_;  // The last piece that was uploaded, saved or skipped.
   Uploaded in_flight_;
   std::unique_ptr<PieceContent> content_;  // Null if no piece is in flight.
 

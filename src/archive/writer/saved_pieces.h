@@ -49,7 +49,7 @@ class SavedPieces {
 
   FileSystem& files_;
   const std::string directory_;
-  std::map<std::uint64_t, std::uint64_t> sizes_;  // By number.
+  std::map<std::uint64_t, std::uint64_t> sizes_;  // The key is the number of a piece.
   std::atomic<std::uint64_t> bytes_{0};
 };
 

@@ -17,8 +17,9 @@ namespace firn {
 // Changes that the archive has and the directory lacks.
 struct Shortfall {
   Error refusal;
-  StatePoint end{};                    // The archive's newest state.
-  std::optional<PieceRange> pieces{};  // Set if replaying these catches up.
+  StatePoint end{};  // The archive's newest state.
+  // Set if the directory can catch up by replaying these pieces.
+  std::optional<PieceRange> pieces{};
   // The directory has the newest base. Without a durable log, a crash explains the missing writes.
   bool is_only_unflushed = false;
 };
@@ -40,7 +41,7 @@ Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
                                                     const ArchiveSurvey& survey,
                                                     const LocalRecord& record);
 
-// For a replica's store that has never claimed the archive, whose log ends at `end`.
+// Checks a replica's store that has never claimed the archive. The archive's log ends at `end`.
 std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const LocalRecord& record,
                                              const StatePoint& state, const StatePoint& end);
 

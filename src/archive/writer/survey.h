@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds where an archive ends, and who has written that end. Damage does not fail it.
+// Finds where an archive ends, and who has written that end. A survey reports damaged objects in
+// its result, and does not fail because of them.
 #pragma once
 
 #include <cstdint>
@@ -37,16 +38,17 @@ struct ArchiveSurvey {
   std::optional<Error> piece_damage{};     // Why the last piece cannot be read.
 };
 
-// Fails with OfAnotherDatabase.
+// Fails with OfAnotherDatabase if the archive has another database id than `own`.
 Result<ArchiveSurvey> SurveyArchive(ArchiveStore& store, const Authorship& own);
-// For a writer that has claimed the archive. Also fails with TakenOver.
+// Like SurveyArchive, for a writer that has claimed the archive. Also fails with TakenOver if it
+// finds a successor.
 Result<ArchiveSurvey> SurveyOwnArchive(ArchiveStore& store, const Authorship& own);
 
 // Another writer was faster, and a later attempt may succeed.
 Error Outrun(const ArchiveStore& store);
 Error TakenOver(const ArchiveStore& store);
 Error OfAnotherDatabase(const ArchiveStore& store);
-// Whether it is TakenOver or OfAnotherDatabase, or says that the directory is behind.
+// Whether the error is TakenOver or OfAnotherDatabase, or says that the directory is behind.
 inline bool EndsArchiving(const Error& error) {
   return error.code == ErrorCode::kBusy || error.code == ErrorCode::kAlreadyExists;
 }

@@ -43,7 +43,7 @@ struct StoreFaultRates {
 };
 
 struct StoreCounts {
-  std::uint64_t requests = 0;  // Failed ones included.
+  std::uint64_t requests = 0;  // Includes the requests that failed.
   std::uint64_t bytes = 0;     // Sent by Put, returned by Get, or in the names that List returned.
 };
 
@@ -128,7 +128,8 @@ class FaultyObjectStore final : public ObjectStore {
   mutable Mutex mutex_;
   Random random_ FIRN_GUARDED_BY(mutex_);
   std::map<std::string, Bytes, std::less<>> objects_ FIRN_GUARDED_BY(mutex_);
-  std::map<std::string, Bytes, std::less<>> originals_ FIRN_GUARDED_BY(mutex_);  // Before harm.
+  // The contents that objects had before Damage, Truncate or Drop.
+  std::map<std::string, Bytes, std::less<>> originals_ FIRN_GUARDED_BY(mutex_);
   std::vector<FaultRule> rules_ FIRN_GUARDED_BY(mutex_);
   bool denies_unconditional_puts_ FIRN_GUARDED_BY(mutex_) = false;
   std::vector<Mutation> delayed_ FIRN_GUARDED_BY(mutex_);
