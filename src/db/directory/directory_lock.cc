@@ -10,6 +10,7 @@
 #include "base/mutex.h"
 #include "db/directory/directory.h"
 #include "db/directory/directory_format.h"
+#include "db/directory/lock_keeping_files.h"
 #include "db/version/superblock.h"
 
 namespace firn {
@@ -17,6 +18,12 @@ namespace firn {
 namespace {
 
 using Place = std::pair<const FileSystem*, std::string>;
+
+// Each open has a LockKeepingFiles of its own, so the place is in the file system below that.
+Place LockPlaceOf(const FileSystem* files, const std::string& directory) {
+  const auto* const keeping = dynamic_cast<const LockKeepingFiles*>(files);
+  return {keeping != nullptr ? &keeping->base() : files, directory};
+}
 
 struct Registry {
   Mutex mutex;
@@ -86,7 +93,7 @@ Result<std::shared_ptr<const FileLock>> LockForWriting(FileSystem& files,
   Registry& registry = the_registry.Get();
   MutexLock guard(registry.mutex);
   std::erase_if(registry.locks, [](const auto& entry) { return entry.second.expired(); });
-  registry.locks[{&files, directory}] = whole;
+  registry.locks[LockPlaceOf(&files, directory)] = whole;
   return whole;
 }
 
@@ -95,7 +102,7 @@ Result<std::shared_ptr<const FileLock>> LockForWriting(FileSystem& files,
 std::string DescribeHolder(const FileSystem* files, const std::string& directory) {
   Registry& registry = the_registry.Get();
   MutexLock guard(registry.mutex);
-  const auto found = registry.locks.find({files, directory});
+  const auto found = registry.locks.find(LockPlaceOf(files, directory));
   return found == registry.locks.end() || found->second.expired()
              ? "another process"
              : "handles of this process (the database itself, iterators, snapshots, pinned values, "
