@@ -381,16 +381,21 @@ Result<void> Archiver::Sync(std::chrono::milliseconds timeout) {
   const auto is_archived = [&]() FIRN_REQUIRES(state_.mutex) {
     return state_.proof.is_proved() && state_.HasChanges(mark);
   };
-  state_.WaitFor(timeout, [&]() FIRN_REQUIRES(state_.mutex) {
+  const auto is_settled = [&]() FIRN_REQUIRES(state_.mutex) {
     return state_.life.has_ended() ||
            (is_archived() &&
             (state_.IsRestorable(mark) || state_.duties.IsFailing(ArchiveDuty::kLog)));
-  });
+  };
+  const auto time_left = [&] { return std::max<Time>(Time(0), timeout - (state_.Now() - start)); };
+  state_.WaitFor(timeout, is_settled);
   if (!is_archived()) {
     return state_.NotArchived();
   }
-  AwaitFirstCollection(timeout - (state_.Now() - start));
-  return {};
+  AwaitFirstCollection(time_left());
+  if (!is_archived()) {  // A proof has failed meanwhile.
+    state_.WaitFor(time_left(), is_settled);
+  }
+  return is_archived() ? Result<void>() : state_.NotArchived();
 }
 
 void Archiver::ResumeCloseWait(Time deadline) {

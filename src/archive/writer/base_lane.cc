@@ -57,8 +57,10 @@ void BaseLane::InferLedger(const ArchiveManifest& manifest) {
   const UnixTime last_run = std::chrono::floor<UnixTime>(opened_state_->stamp.time);
   const auto done_at = [&](std::chrono::milliseconds interval) {
     constexpr int kDriftPeriods = 61;
-    const UnixTime start = now - now % std::max(interval - interval / kDriftPeriods, UnixTime(1));
-    return start <= last_run && last_run <= now ? start : UnixTime(0);
+    const UnixTime period = std::max(interval - interval / kDriftPeriods, UnixTime(1));
+    const UnixTime start = now - now % period;
+    // The duty is next due when the period ends, because later runs rely on one that lasts so long.
+    return start <= last_run && last_run <= now ? start + period - interval : UnixTime(0);
   };
   const ArchivePace& pace = state_.setup.archive.pace;
   ledger_->current = {.sampled_at = done_at(pace.proof_interval),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/writer/standing.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "archive/restore/history_end.h"
@@ -57,16 +58,35 @@ bool IsNewToArchive(const ArchiveStore& store, const Claimant& claimant) {
 // An offline object counts as lost only if the directory can replace it. One beyond the ends that
 // the directory knows may have newer writes, which the user can still bring back (I-A12).
 Result<void> RefuseUnknownOfflineEnds(const ArchiveSurvey& survey, const Lineage& known) {
-  const bool has_unknown_piece = survey.piece_damage && survey.log_end > known.log_end;
-  const std::optional<Error>& damage =
-      has_unknown_piece ? survey.piece_damage : survey.manifest_damage;
-  if ((has_unknown_piece || survey.newest_manifest > known.newest_manifest) && damage &&
-      IsOffline("", *damage)) {
-    return Error{ErrorCode::kInvalidArgument,
-                 damage->context +
-                     ". The archive may have writes that this directory lacks: to continue without "
-                     "them, use the option archive_take_over"};
+  for (const std::optional<Error>& damage :
+       {survey.log_end > known.log_end ? survey.piece_damage : std::nullopt,
+        survey.newest_manifest > known.newest_manifest ? survey.manifest_damage : std::nullopt}) {
+    if (damage && IsOffline("", *damage)) {
+      return Error{ErrorCode::kInvalidArgument,
+                   damage->context +
+                       ". The archive may have writes that this directory lacks: to continue "
+                       "without them, use the option archive_take_over"};
+    }
   }
+  return {};
+}
+
+// A directory may have seen a writer's seal before that writer's first manifest, as in a restore
+// during a restart. That writer is a successor although its epoch is below the known end of the
+// log, unless the directory's own seal stands at that end and so has replaced it.
+Result<void> NoteSuccessorWithKnownSeal(ArchiveStore& store, const Claimant& claimant,
+                                        ArchiveSurvey& survey) {
+  const Lineage& known = claimant.record.lineage;
+  if (survey.is_manifest_of_successor || !survey.manifest ||
+      survey.manifest->number <= known.newest_manifest ||
+      std::ranges::count(claimant.AuthorshipFrom(0).writers, survey.manifest->writer) > 0) {
+    return {};
+  }
+  const Result<PieceHeader> next = ReadPieceHeader(store, known.log_end);
+  if (!HasDamage(next)) {
+    FIRN_TRY(next);
+  }
+  survey.is_manifest_of_successor = !next || next->writer != known.followed;
   return {};
 }
 
@@ -92,6 +112,7 @@ Result<Standing> FindStanding(ArchiveStore& store, const Claimant& claimant) {
   if (claimant.is_replica) {
     FIRN_TRY(JudgeReplica(store, claimant, standing));
   } else if (record.lineage.followed != 0 && !claimant.takes_over) {
+    FIRN_TRY(NoteSuccessorWithKnownSeal(store, claimant, standing.survey));
     standing.shortfall = ShortfallToSuccessor(store, standing.survey, record);
     if (!standing.shortfall && !claimant.forgoes_own_log) {
       FIRN_TRY_ASSIGN(standing.shortfall,

@@ -410,4 +410,58 @@ TEST_F(ProofMemory, AStaleDirectoryDoesNotReplaceNewerWritesThatAreOffline) {
   EXPECT_TRUE(Restores());
 }
 
+TEST_F(ProofMemory, ADamagedLastPieceDoesNotHideANewerManifestThatIsOffline) {
+  Prepare(1);
+  const std::shared_ptr<MemoryFileSystem> stale = machine_.memory->CloneAfterKill();
+  RunJob();
+  machine_.UseDisk(stale);
+  MoveOffline("manifest/");
+  store().Damage(store().Objects("log/").back().name, 20);
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  const Result<void> synced = machine_.database.SyncArchive(3s);
+  ASSERT_FALSE(synced);
+  EXPECT_TRUE(Mentions(synced.error(), "archive_take_over"));
+}
+
+TEST_F(ProofMemory, AJobWithoutADirectoryDoesTheDutiesOfAPeriodThatBeginsDuringIt) {
+  constexpr std::chrono::milliseconds kPeriod = 1h - 3'600'000ms / 61;
+  machine_.scheduler->Advance(2 * kPeriod - machine_.scheduler->clock().UnixNow() % kPeriod - 20s);
+  Prepare(1);
+  machine_.UseDisk(std::make_shared<MemoryFileSystem>());
+  Start();
+  store().ResetCounts();
+  machine_.Run(30s);
+  EXPECT_EQ(store().counts(StoreRequest::kDelete).requests, 1U);
+}
+
+TEST_F(ProofMemory, ASyncFailsIfAProofFailsWhileItAwaitsACollection) {
+  machine_.setup.options.retention = 1h;
+  machine_.setup.pace = {.proof_interval = 2s};
+  Prepare(1);
+  int failed_syncs = 0;
+  for (int job = 0; job < 12; ++job) {
+    machine_.scheduler->Advance(1h);
+    ASSERT_ARCHIVE_OK(machine_.Open());
+    ASSERT_ARCHIVE_OK(machine_.database.Put("job", std::to_string(job)));
+    // A write makes the collection's base wait for the log. Meanwhile, a second proof fails.
+    bool is_collecting = false;
+    store().SetHook([&](StoreRequest request, std::string_view name) {
+      if (request == StoreRequest::kDelete && !std::exchange(is_collecting, true)) {
+        machine_.database.Put("later", "write").value();
+      } else if (job % 2 == 1 && is_collecting && request == StoreRequest::kPut &&
+                 name.starts_with(kLogPrefix)) {
+        machine_.scheduler->Advance(2s);
+        store().Deny(StoreRequest::kList, "tables/");
+      }
+      return StoreFault::kNone;
+    });
+    const bool is_synced = machine_.database.SyncArchive(20s).has_value();
+    const std::optional<Error> error = machine_.Status().error;
+    EXPECT_FALSE(is_synced && error && Mentions(*error, "cannot check")) << job;
+    failed_syncs += is_synced ? 0 : 1;
+    machine_.Kill();
+  }
+  EXPECT_GT(failed_syncs, 0);
+}
+
 }  // namespace firn::archive_testing::ledger
