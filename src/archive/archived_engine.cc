@@ -14,6 +14,8 @@
 #include "archive/writer/archiver.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "db/directory/directory.h"
+#include "db/directory/lock_keeping_files.h"
 #include "db/option_table.h"
 #include "db/shared_resources.h"
 #include "db/version/superblock.h"
@@ -253,13 +255,26 @@ Result<Archiver*> ArchiverOf(const Engine& engine) {
   return archiver;
 }
 
+// What an open hands to the one that follows its catch-up.
+struct EarlierOpens {
+  std::optional<std::string> restore_gap{};  // It is set if one of them has restored the directory.
+  std::optional<Error> log_loss{};
+};
+
 Result<std::shared_ptr<Engine>> OpenWithArchiver(Environment environment,
                                                  const std::string& directory,
                                                  const Options& options, const ArchiveSetup& setup,
-                                                 const std::optional<Error>& log_loss = {}) {
+                                                 EarlierOpens& earlier) {
   FIRN_TRY_ASSIGN(WriterSetup attached, Attachment(environment, directory, options, setup).Run());
-  if (log_loss) {  // The sync mark names one write, so nothing shows where the lost log ended.
-    attached.log_gap = log_loss->context + ", except for those that were archived";
+  if (attached.is_restored) {
+    earlier.restore_gap = attached.restore_gap;
+  } else if (earlier.restore_gap) {
+    attached.is_restored = true;
+    attached.restore_gap = *earlier.restore_gap;
+  }
+  // The sync mark names one write, so nothing shows where the lost log ended.
+  if (earlier.log_loss) {
+    attached.log_gap = earlier.log_loss->context + ", except for those that were archived";
   }
   const std::shared_ptr<ArchivedTables> files = attached.files;
   environment.tier = files;
@@ -292,7 +307,8 @@ Result<bool> BeginOrCatchUp(Engine& engine) {
   if (!caught_up && shortfall->pieces && caught_up.error().code == ErrorCode::kBusy) {
     return caught_up.error();
   }
-  if (caught_up || (shortfall->is_only_unflushed && !engine.options().wal && !loss)) {
+  const bool may_forgo = !engine.options().wal && !loss && !archiver->is_restored();
+  if (caught_up || (shortfall->is_only_unflushed && may_forgo)) {
     return false;
   }
   if (shortfall->pieces && caught_up.error().code == ErrorCode::kUnavailable) {
@@ -312,37 +328,54 @@ Result<bool> BeginOrCatchUp(Engine& engine) {
 Result<std::shared_ptr<Engine>> OpenUpToDate(Environment environment, const std::string& directory,
                                              const Options& options, const ArchiveSetup& setup) {
   constexpr int kRestoresMax = 3;
-  bool has_caught_up = false;
+  constexpr int kCatchUpsMax = 3;
+  EarlierOpens earlier;
+  int catch_ups = 0;
   for (int restores = 0; restores < kRestoresMax;) {
-    FIRN_TRY_ASSIGN(auto engine, OpenWithArchiver(environment, directory, options, setup));
+    FIRN_TRY_ASSIGN(auto engine, OpenWithArchiver(environment, directory, options, setup, earlier));
     FIRN_TRY_ASSIGN(const Archiver* const archiver, ArchiverOf(*engine));
-    const std::optional<Error> log_loss = archiver->log_loss();
-    const bool is_only_restored = (archiver->is_restored() || has_caught_up) &&
-                                  archiver->lineage().unchanged_at == engine->LatestSequence();
+    earlier.log_loss = archiver->log_loss();
+    const bool is_restored = archiver->is_restored();
     const Result<bool> is_current = BeginOrCatchUp(*engine);
     if (is_current && *is_current) {
       return engine;
     }
     engine.reset();
     environment.seed = Mix64(environment.seed, 1);
-    has_caught_up = is_current && is_only_restored && !has_caught_up;
-    if (has_caught_up) {
-      continue;  // The fence does not stop a writer that restarts, so the next open checks again.
-    }
-    if (is_current) {
-      return OpenWithArchiver(std::move(environment), directory, options, setup, log_loss);
-    }
-    if (!is_only_restored || is_current.error().code != ErrorCode::kBusy) {
+    if (!is_current && (!is_restored || is_current.error().code != ErrorCode::kBusy)) {
       return is_current.error();
+    }
+    if (!is_restored) {
+      return OpenWithArchiver(std::move(environment), directory, options, setup, earlier);
+    }
+    if (is_current && ++catch_ups <= kCatchUpsMax) {
+      continue;  // The fence does not stop a writer that restarts, so the next open checks again.
     }
     FileSystem& files = *environment.files;
     FIRN_TRY(RestoreDirectory(files, files.CanonicalPath(directory)).Discard());
+    earlier = {};
+    catch_ups = 0;
     ++restores;
   }
   return Error{ErrorCode::kBusy,
                LocationOf(*setup.options.store) +
                    ": another writer has restarted or loaded tables during each of several "
                    "restores: stop it, and open the directory again"};
+}
+
+Result<std::shared_ptr<Engine>> OpenDirectory(Environment environment, const std::string& directory,
+                                              const Options& options, const ArchiveSetup& setup) {
+  if (setup.is_deferred || setup.database_id) {  // These never catch up.
+    EarlierOpens none;
+    return OpenWithArchiver(std::move(environment), directory, options, setup, none);
+  }
+  // A restored directory may be discarded only because no other process can have written to it.
+  const auto files = std::make_shared<LockKeepingFiles>(
+      environment.files, JoinPath(environment.files->CanonicalPath(directory), kLockFileName));
+  environment.files = files;
+  auto engine = OpenUpToDate(std::move(environment), directory, options, setup);
+  files->StopKeeping();
+  return engine;
 }
 
 }  // namespace
@@ -359,11 +392,8 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
     setup.scheduler = options.resources->shared().MakeArchiveScheduler();
   }
   FIRN_TRY(CompleteSetup(setup));
-  const bool may_catch_up = !setup.is_deferred && !setup.database_id;
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
-                  may_catch_up
-                      ? OpenUpToDate(std::move(environment), directory, options, setup)
-                      : OpenWithArchiver(std::move(environment), directory, options, setup));
+                  OpenDirectory(std::move(environment), directory, options, setup));
   if (!setup.is_deferred) {
     BeginArchiving(*engine);
   }

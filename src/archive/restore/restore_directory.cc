@@ -2,6 +2,7 @@
 #include "archive/restore/restore_directory.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -14,8 +15,30 @@
 namespace firn {
 namespace {
 
+// This file in the subdirectory says that the files of an open are leftovers too.
+constexpr std::string_view kDiscardMarkName = "DISCARDED";
+
 bool IsRestoredFile(const std::string& name) {
   return ParseTableName(name) || ParseManifestName(name) || name.starts_with(kArchiveFilePrefix);
+}
+
+// Returns the logs and notes of a discarded database. Those of any other are never deleted.
+Result<std::set<std::string>> ListDiscardedFiles(FileSystem& files, const std::string& path) {
+  const Result<std::vector<std::string>> staged =
+      files.List(JoinPath(path, RestoreDirectory::kStagingName));
+  if (!staged && staged.error().code != ErrorCode::kNotFound) {
+    return staged.error();
+  }
+  if (!staged || std::ranges::count(*staged, kDiscardMarkName) == 0) {
+    return std::set<std::string>();
+  }
+  FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(files, path));
+  std::set<std::string> names(listing.notes.begin(), listing.notes.end());
+  names.erase(std::string(kLockFileName));
+  for (const WalNumber segment : listing.segments) {
+    names.insert(WalFileName(segment));
+  }
+  return names;
 }
 
 }  // namespace
@@ -35,10 +58,11 @@ RestoreDirectory::~RestoreDirectory() {
 
 Result<void> RestoreDirectory::CheckUnused() const {
   FIRN_TRY_ASSIGN(const std::vector<std::string> names, files_.List(path_));
+  FIRN_TRY_ASSIGN(const std::set<std::string> discarded, ListDiscardedFiles(files_, path_));
   const bool is_interrupted = std::ranges::count(names, kStagingName) > 0;
   for (const std::string& name : names) {
     if (name != kLockFileName && name != "lost+found" && name != kStagingName &&
-        !(is_interrupted && IsRestoredFile(name))) {
+        !(is_interrupted && IsRestoredFile(name)) && !discarded.contains(name)) {
       return Error{ErrorCode::kAlreadyExists,
                    path_ + ": a restore needs a new or empty directory, but this one has " + name};
     }
@@ -53,8 +77,9 @@ Result<void> RestoreDirectory::DeleteOwnFiles() {
     FIRN_TRY(files_.Delete(JoinPath(path_, kSuperFileName)));
     FIRN_TRY(files_.SyncDirectory(path_));
   }
+  FIRN_TRY_ASSIGN(const std::set<std::string> discarded, ListDiscardedFiles(files_, path_));
   for (const std::string& name : names) {
-    if (IsRestoredFile(name)) {
+    if (IsRestoredFile(name) || discarded.contains(name)) {
       FIRN_TRY(files_.Delete(JoinPath(path_, name)));
     }
   }
@@ -82,19 +107,12 @@ Result<void> RestoreDirectory::Prepare() {
   return files_.CreateDirectory(staging_);
 }
 
-// Without the files that the open has added, the rest is deleted like an interrupted restore.
+// The mark is durable before SUPER goes, so a crash leaves the database or an interrupted restore.
 Result<void> RestoreDirectory::Discard() {
   FIRN_TRY_ASSIGN(lock_, files_.Lock(JoinPath(path_, kLockFileName)));
-  FIRN_TRY_ASSIGN(DirectoryListing listing, ListDirectory(files_, path_));
-  for (const WalNumber segment : listing.segments) {
-    listing.notes.push_back(WalFileName(segment));
-  }
-  for (const std::string& name : listing.notes) {
-    if (name != kLockFileName && !IsRestoredFile(name)) {
-      FIRN_TRY(files_.Delete(JoinPath(path_, name)));
-    }
-  }
   FIRN_TRY(files_.CreateDirectory(staging_));
+  FIRN_TRY(files_.CreateAppendable(JoinPath(staging_, kDiscardMarkName)));
+  FIRN_TRY(files_.SyncDirectory(staging_));
   return DeleteOwnFiles();
 }
 

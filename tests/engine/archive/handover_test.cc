@@ -56,6 +56,9 @@ class ArchiveHandover : public WriterFixture {
     Start();
     WriteTables(1);
     TestArchive other = Replacement();
+    return ReplaceDuring(other, change);
+  }
+  int ReplaceDuring(TestArchive& other, const std::function<void()>& change) {
     int restores = 0;
     bool was_published = false;
     store().SetHook([&](StoreRequest, std::string_view) {
@@ -107,6 +110,96 @@ TEST_F(ArchiveHandover, AReplacementRestoresAgainAfterABulkLoad) {
 
 TEST_F(ArchiveHandover, AReplacementThatGivesUpCanBeOpenedAgain) {
   EXPECT_EQ(ReplaceDuring([this] { Load(); }), 3);
+}
+
+TEST_F(ArchiveHandover, ARestoreBetweenASealAndItsManifestLosesNoLaterWrite) {
+  Start();
+  WriteTables(1);
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  store().Deny(StoreRequest::kPut, "manifest/");
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  TestArchive other = Replacement();
+  bool has_written = false;
+  ReplaceDuring(other, [&] {
+    if (std::exchange(has_written, true)) {
+      return;
+    }
+    store().ClearFaults();
+    ASSERT_TRUE(WriteAndSync(1min));
+    ArchiveStore archive(machine_.store);
+    const std::uint64_t end = FindLogEnd(archive, 1).value();
+    const StatePoint last = ReadPieceHeader(archive, end - 1).value().last;
+    const PieceHeader failed_claim{.number = end, .writer = 99, .run = end, .last = last};
+    ASSERT_TRUE(archive.PutOnce(PieceObject(end), Encode(failed_claim)).value());
+  });
+}
+
+TEST_F(ArchiveHandover, ALateManifestOfTheReplacedWriterDoesNotRefuseItsReplacement) {
+  Start();
+  WriteTables(1);
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  store().Deny(StoreRequest::kPut, "manifest/");
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  ArchiveStore archive(machine_.store);
+  ArchiveManifest late = Newest();
+  ++late.number;
+  late.epoch = FindLogEnd(archive, 1).value() - 1;
+  late.writer = ReadPieceHeader(archive, late.epoch).value().writer;
+  TestArchive other = Replacement();
+  ASSERT_ARCHIVE_OK(other.Open());
+  store().ClearFaults();
+  ASSERT_TRUE(archive.PutOnce(ManifestObject(late.number), Encode(late)).value());
+  other.Kill();
+  ASSERT_TRUE(other.Open() && other.database.SyncArchive());
+  ExpectArchived(other);
+}
+
+TEST_F(ArchiveHandover, AReplacementWithoutAWalDoesNotForgoConfirmedWrites) {
+  Start();
+  WriteTables(1);
+  TestArchive other = Replacement();
+  other.options.wal = false;
+  other.files->SetHook([&](const Operation& operation) {
+    if (operation.kind == OperationKind::kLink && operation.path.ends_with("SUPER")) {
+      ASSERT_TRUE(WriteAndSync(1min));
+      store().Deny(StoreRequest::kPut, "log/");
+    }
+  });
+  EXPECT_FALSE(other.Open());
+}
+
+TEST_F(ArchiveHandover, AReplacementKeepsItsDirectoryLockedAndSurvivesACrashInADiscard) {
+  Start();
+  WriteTables(1);
+  TestArchive other = Replacement();
+  int locks = 0;
+  int restores = 0;
+  Random random(1);
+  std::vector<std::shared_ptr<MemoryFileSystem>> disks;
+  other.files->SetHook([&](const Operation& operation) {
+    if (operation.kind == OperationKind::kLock) {
+      locks += operation.path == JoinPath(kTestDirectory, "LOCK") ? 1 : 0;
+    } else if (operation.kind == OperationKind::kDelete && restores == 1) {
+      disks.push_back(other.memory->CloneAfterPowerLoss(random));
+      disks.push_back(other.memory->CloneAfterKill());
+    }
+  });
+  ReplaceDuring(other, [&] {
+    if (++restores == 1) {
+      Load();
+    }
+  });
+  other.files->SetHook(nullptr);
+  EXPECT_EQ(locks, 1);
+  EXPECT_TRUE(Mentions(other.Open().error(), "handles of this process"));
+  for (const auto& disk : disks) {
+    TestArchive next = machine_.Beside(disk);
+    next.store = store().Clone();
+    const bool is_database = disk->OpenReadable(JoinPath(kTestDirectory, "SUPER")).has_value();
+    next.extended.archive_take_over = is_database;  // It is intact, but may lack the load.
+    ASSERT_ARCHIVE_OK(next.Open());
+    EXPECT_GE(ContentOf(next.database).value().size(), model_.size() - (is_database ? 1 : 0));
+  }
 }
 
 TEST_F(ArchiveHandover, AFasterWriterPausesAndLosesNoConfirmedWrite) { Race(12); }
