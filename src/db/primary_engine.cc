@@ -341,6 +341,7 @@ Result<void> PrimaryEngine::Stop() {
 }
 
 Result<void> PrimaryEngine::ShutDown() {
+  compactor_.NoteClosing();
   const bool catches_up = PrepareCatchUpBeforeClosing();
   if (!catches_up) {
     compactor_.RequestCancel();

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(compaction
   SOURCES accounting.cc backlog.cc blob_accounts.cc blob_codecs.cc blob_collector.cc blob_rewrite.cc
-    catch_up.cc compaction_pacer.cc compactor.cc held_outputs.cc history_accountant.cc
-    history_sample.cc job.cc job_phrases.cc local_limit.cc manual_compaction.cc merge_helper.cc
-    phrase_chooser.cc
+    catch_up.cc cold_timing.cc compaction_pacer.cc compactor.cc held_outputs.cc
+    history_accountant.cc history_sample.cc job.cc job_phrases.cc local_limit.cc
+    manual_compaction.cc merge_helper.cc phrase_chooser.cc
     phrase_probe.cc picker.cc plan.cc plan_checks.cc plan_fitter.cc plan_runner.cc run_scan.cc
     salvage.cc salvager.cc separated_values.cc sequence_sharing.cc settling.cc slice_merge.cc
     slices.cc stack_picker.cc value_sampler.cc version_order.cc work_budget.cc write_controller.cc

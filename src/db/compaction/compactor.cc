@@ -39,6 +39,11 @@ bool IsInGap(const KeyRange& range, const PlanBounds& job, const Version& versio
          OverlapIn(version, job.level, range).empty();
 }
 
+bool ReadsColdFile(const CompactionPlan& plan, const Version& version) {
+  const BlobFile* const blob = version.blobs().Find(plan.blob_file);
+  return plan.reads_cold_table() || (blob != nullptr && blob->file->place() == TablePlace::kCold);
+}
+
 }  // namespace
 
 Compactor::Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses)
@@ -115,6 +120,8 @@ std::chrono::nanoseconds Compactor::Tick(const WriteRate& rate) {
   const bool becomes_idle = rate.is_idle() && budget_.load() > 0;
   const bool affords_more =
       budget_.Earn(setup_.Now(), uses_.counters.user_bytes, rate.load(), *view->version);
+  const bool allows_cold_job =
+      cold_timing_.Observe(now, uses_.counters.user_bytes + ingested_bytes_, rate, *view->version);
   is_load_heavy_ = rate.is_heavy();
   if (becomes_idle || setup_.Now() >= next_review_) {
     const std::pair readers(facts.readers.sequences.front(), facts.readers.latest());
@@ -130,11 +137,11 @@ std::chrono::nanoseconds Compactor::Tick(const WriteRate& rate) {
   const bool has_space_changed = space != std::exchange(space_, space);
   const bool has_new_format = RaiseSettlingFormat(*view->version, budget_.settles_below());
   if (affords_more || has_new_format || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
-      has_space_changed || history_.IsDue()) {
+      has_space_changed || allows_cold_job || history_.IsDue()) {
     ChooseLane();
     StartTasks();
   }
-  return std::min(NextTick(now, facts), budget_.next_change());
+  return std::min({NextTick(now, facts), budget_.next_change(), cold_timing_.next_change()});
 }
 
 // `now` is the start of the tick, so that nothing which became due during it is missed.
@@ -347,7 +354,11 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up,
          .must_free_space = must_free_space,
          .may_filter = catch_up == nullptr,
          .may_fold_operands = catch_up == nullptr || setup_.merges == nullptr,
-         .may_download = may_download});
+         .may_download = may_download,
+         .is_at_rest = cold_timing_.is_at_rest()});
+  }
+  if (decision && PostponesDownloads(depth) && ReadsColdFile(decision->plan, *tree_.version())) {
+    return std::nullopt;
   }
   if (decision && jobs > 0) {
     const RunningJob job = JobFor(*decision, depth);
@@ -456,6 +467,17 @@ JobControl Compactor::ControlForCatchUp() {
 bool Compactor::HasColdTables() const {
   const TableTier* const tier = tree_.tables().tier();
   return tier != nullptr && tier->has_evicted_tables();
+}
+
+// Level 0 does not back off while the disk, the memory, a repair or etcd's quota needs it.
+bool Compactor::PostponesDownloads(Depth depth) const {
+  if (is_closing_) {
+    return setup_.limits.local_bytes_max > 0;
+  }
+  return depth == Depth::kLevel0 && cold_timing_.is_backing_off() &&
+
+         !uses_.reserve.is_nearly_full() && !HasRangeDebt() && !salvager_.has_damaged_tables() &&
+         !history_.has_trimmed();
 }
 
 void Compactor::RunLevel0Task() {

@@ -25,6 +25,7 @@
 #include "db/compaction/accounting.h"
 #include "db/compaction/blob_accounts.h"
 #include "db/compaction/catch_up.h"
+#include "db/compaction/cold_timing.h"
 #include "db/compaction/compaction_pacer.h"
 #include "db/compaction/history_accountant.h"
 #include "db/compaction/job.h"
@@ -117,6 +118,8 @@ class Compactor {
   std::uint64_t pending() const;
   bool is_running() const;
 
+  // Under a local limit, starts no more jobs that download, because Close would cancel them.
+  void NoteClosing() { is_closing_ = true; }
   // Makes running jobs end at their next pause.
   void RequestCancel() { pacer_.Cancel(); }
   // Waits for running jobs and starts no more. Call after RequestCancel.
@@ -166,6 +169,7 @@ class Compactor {
   JobControl ControlFor(RunningJob& job);
   JobControl ControlForCatchUp();
   bool HasColdTables() const;
+  bool PostponesDownloads(Depth depth) const FIRN_REQUIRES(mutex_);
   bool RaiseSettlingFormat(const Version& version, TableNumber below) FIRN_REQUIRES(mutex_);
   bool LacksTime() const;
   bool MustSettlingYield(const RunningJob& job, std::uint64_t room_at_start) const;
@@ -198,6 +202,7 @@ class Compactor {
   std::atomic<bool> is_overdue_{false};
   std::atomic<bool> is_load_heavy_{false};
   std::atomic<bool> is_suspended_{false};
+  std::atomic<bool> is_closing_{false};
   std::atomic<std::uint64_t> ingested_bytes_{0};
   DepthState level0_;
   DepthState deep_;
@@ -222,6 +227,7 @@ class Compactor {
   // Ticks leave the accounts and the memtable alone until then; longer for a larger store.
   std::chrono::nanoseconds next_review_ FIRN_GUARDED_BY(mutex_){0};
   WorkBudget budget_ FIRN_GUARDED_BY(mutex_){setup_.options.table_bytes};
+  ColdTiming cold_timing_ FIRN_GUARDED_BY(mutex_){*tree_.version(), setup_.limits, setup_.Now()};
   // The rounded room at the last tick, and whether the disk was nearly full.
   std::pair<std::uint64_t, bool> space_ FIRN_GUARDED_BY(mutex_);
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.

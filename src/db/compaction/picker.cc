@@ -45,6 +45,10 @@ constexpr double kDrainedBlobGarbage = 7;
 constexpr double kDownloadPrice = 0.5;
 // In a tiered level 0, a table is small below this fraction of the mean size that fills the level.
 constexpr double kSmallRunShare = 0.75;
+// A seek makes a request for each cold table of level 0. At rest, a level 0 of small flushes thus
+// returns to the number of tables in the options, if it has this many bytes for each one below it.
+constexpr double kNewBytesAtRest = 0.25;
+constexpr unsigned kLevel0GrowthUnderLoad = 6;  // See LevelLimits::For.
 
 bool IsColdInput(const TableFile& table) { return table.place() == TablePlace::kCold; }
 
@@ -377,6 +381,10 @@ class Picker {
     const double tables_max = in_.limits.level0_tables_max;
     const double goal = kNewBytesPerRewritten * below.weight;
     if (own.weight >= goal && (is_full || level0.size() > 1)) {
+      return true;
+    }
+    if (in_.is_at_rest && !in_.is_minimal && own.weight >= kNewBytesAtRest * below.weight &&
+        level0.size() > in_.limits.level0_tables_max / kLevel0GrowthUnderLoad) {
       return true;
     }
     const double share =

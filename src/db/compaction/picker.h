@@ -54,6 +54,7 @@ struct PickerInputs {
   bool may_filter = true;
   bool may_fold_operands = true;
   bool may_download = true;
+  bool is_at_rest = false;  // See cold_timing.h.
 };
 
 // In order of precedence.
