@@ -149,6 +149,7 @@ Result<void> ArchiveProof::Check(const ProofSubject& subject) {
     FIRN_TRY(uses_.store.CheckConditionalPuts());
     FIRN_TRY(ListTables(*manifest.base));
   }
+  FIRN_TRY(FindReturnedHistory(manifest));
   const bool goes_deeper = stage_ == Stage::kDue || is_in_doubt() || ledger().HasDueObjects() ||
                            ledger().unlisted_manifest > 0;
   if (!goes_deeper) {
@@ -302,9 +303,11 @@ Result<void> ArchiveProof::ListHistory(const ArchiveManifest& manifest) {
     }
     findings_.lost_manifest = expected >= oldest ? expected : 0;
   }
-  return FindReturnedHistory(manifest);
+  return {};
 }
 
+// Every open looks, because a user who has put the manifests back then restarts the writer. Only an
+// archive that lacks its beginning pays a request for that.
 Result<void> ArchiveProof::FindReturnedHistory(const ArchiveManifest& manifest) {
   const std::uint64_t first = manifest.runs.front().first_manifest;
   if (manifest.horizon > 0 || first <= 2) {  // Manifest 1 never has a base.
