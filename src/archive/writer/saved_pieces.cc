@@ -52,7 +52,7 @@ Result<void> SavedPieces::FindFrames(std::uint64_t number, PieceContent& piece) 
   constexpr std::uint64_t kSavedHeaderBytesMax = 256 << 10;
   constexpr std::size_t kFrameStartBytes = 21;  // The codec and two varints.
   const std::string path = PathOf(number);
-  const Error damaged{ErrorCode::kCorruption, path + ": truncated or damaged"};
+  Error damaged{ErrorCode::kCorruption, path + ": truncated or damaged"};
   FIRN_TRY_ASSIGN(const auto file, files_.OpenReadable(path));
   FIRN_TRY_ASSIGN(const std::uint64_t size, file->Size());
   std::string bytes(std::min(size, kSavedHeaderBytesMax), '\0');

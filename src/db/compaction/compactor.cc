@@ -357,16 +357,21 @@ std::optional<Decision> Compactor::Pick(Depth depth, const CatchUp* catch_up,
          .may_download = may_download,
          .is_at_rest = cold_timing_.is_at_rest()});
   }
-  if (decision && PostponesDownloads(depth) && ReadsColdFile(decision->plan, *tree_.version())) {
+  if (decision && MustPostpone(*decision, depth)) {
     return std::nullopt;
   }
-  if (decision && jobs > 0) {
-    const RunningJob job = JobFor(*decision, depth);
-    if (!HasAmpleSpace(job.space_bytes) || !uses_.memory.CanLend(job.borrowed_bytes)) {
-      return std::nullopt;
-    }
-  }
   return decision;
+}
+
+bool Compactor::MustPostpone(const Decision& decision, Depth depth) const {
+  if (PostponesDownloads(depth) && ReadsColdFile(decision.plan, *tree_.version())) {
+    return true;
+  }
+  if (JobsIn(depth) == 0) {
+    return false;
+  }
+  const RunningJob job = JobFor(decision, depth);
+  return !HasAmpleSpace(job.space_bytes) || !uses_.memory.CanLend(job.borrowed_bytes);
 }
 
 std::optional<Decision> Compactor::PickForCatchUp(Depth depth, CatchUp& catch_up) const {
@@ -475,7 +480,6 @@ bool Compactor::PostponesDownloads(Depth depth) const {
     return setup_.limits.local_bytes_max > 0;
   }
   return depth == Depth::kLevel0 && cold_timing_.is_backing_off() &&
-
          !uses_.reserve.is_nearly_full() && !HasRangeDebt() && !salvager_.has_damaged_tables() &&
          !history_.has_trimmed();
 }

@@ -169,6 +169,7 @@ class Compactor {
   JobControl ControlFor(RunningJob& job);
   JobControl ControlForCatchUp();
   bool HasColdTables() const;
+  bool MustPostpone(const Decision& decision, Depth depth) const FIRN_REQUIRES(mutex_);
   bool PostponesDownloads(Depth depth) const FIRN_REQUIRES(mutex_);
   bool RaiseSettlingFormat(const Version& version, TableNumber below) FIRN_REQUIRES(mutex_);
   bool LacksTime() const;
