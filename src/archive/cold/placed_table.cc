@@ -100,15 +100,13 @@ std::shared_ptr<const ColdFile> PlacedTable::cold() const {
 PlacedTable::Summary PlacedTable::summary() const {
   MutexLock lock(mutex_);
   const bool is_archived = trust_ == Trust::kArchived;
-  // The tail stays on the disk, so evicting a table without data blocks would free nothing.
-  const bool has_data = object_ != nullptr && object_->file().bytes > object_->file().tail_bytes;
   return {.bytes = cold_ != nullptr ? object_->file().bytes : bytes_,
           .tail_bytes = object_ != nullptr ? object_->file().tail_bytes : 0,
           .last_read = last_read_.load(std::memory_order_relaxed),
           .level = level_,
           .is_evicted = cold_ != nullptr,
           .is_archived = is_archived || cold_ != nullptr,
-          .is_evictable = is_archived && has_data && cold_ == nullptr && !object_->failure()};
+          .is_evictable = is_archived && cold_ == nullptr && !object_->failure()};
 }
 
 void PlacedTable::NoteInTree(int level, const TableMeta& meta) {
