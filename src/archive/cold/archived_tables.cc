@@ -354,8 +354,8 @@ void ArchivedTables::Evict() {
   MutexLock evicting(evicting_);
   const Usage now = usage();
   std::uint64_t local = now.local;
-  // The WAL and the reserve alone may exceed a tiny limit. Evicting the last few bytes of tables
-  // would not help then, and would make a nearly empty database depend on its archive.
+  // The WAL and the reserve alone may exceed a limit of 1 MiB. Evicting the last few bytes of
+  // tables would not help then, and would make a nearly empty database depend on its archive.
   const std::uint64_t negligible_bytes = setup_.local_bytes_max / 64;
   if (local > EvictionThreshold() && now.evictable > negligible_bytes) {
     for (const std::shared_ptr<PlacedTable>& table : InEvictionOrder()) {

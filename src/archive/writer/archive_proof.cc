@@ -307,7 +307,7 @@ Result<void> ArchiveProof::ListHistory(const ArchiveManifest& manifest) {
 }
 
 // Every open looks, because a user who has put the manifests back then restarts the writer. Only an
-// archive that lacks its beginning pays a request for that.
+// archive that lacks its beginning pays for that, with two requests.
 Result<void> ArchiveProof::FindReturnedHistory(const ArchiveManifest& manifest) {
   const std::uint64_t first = manifest.runs.front().first_manifest;
   if (manifest.horizon > 0 || first <= 2) {  // Manifest 1 never has a base.

@@ -6,6 +6,7 @@
 // database is several times as large as what one proof reads.
 //
 // - The proofs keep their hourly budget, and read every table in the end (downloads_testing.h).
+//   Under a local limit, cold reads also count as reading a table.
 // - A healthy status means that a restore gives the current state. Only harm of which no process
 //   has found any part excuses it, and that harm is repaired in the end.
 // - The database always opens with its own archive, and a replacement always takes over.
