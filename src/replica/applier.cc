@@ -70,6 +70,7 @@ Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry, bool is_live
     machine.AbandonEntry(before);
   } else if (machine.state().etcd != before || machine.cluster_level() != level_before ||
              machine.keyspace_count() != keyspaces_before) {
+    cluster_level_ = machine.cluster_level();
     context_.host.OnStoreChanged(machine);
   }
   return result;

@@ -58,6 +58,7 @@ class Applier {
   // Call after changing or replacing the idle state machine.
   void Refresh();
   const ReplicaState& state() const { return state_; }
+  // Rises within a batch, before the host learns of it, because callers then submit what it allows.
   std::uint64_t cluster_level() const { return cluster_level_; }
   bool allows_wide_groups() const { return cluster_level_ >= kLevelOfWideGroups; }
 
@@ -68,7 +69,7 @@ class Applier {
   const DriverContext& context_;
   const NodeParts& node_;
   ReplicaState state_;
-  std::uint64_t cluster_level_ = 0;
+  std::atomic<std::uint64_t> cluster_level_{0};
   std::atomic<bool> gives_up_{false};
   std::atomic<bool> awaits_cold_row_{false};
   LaneTask<Batch> task_{context_, kApplyLane};

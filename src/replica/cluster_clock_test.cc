@@ -106,6 +106,24 @@ TEST(ClusterClock, AWrongLeaderAwaitsTheLastReadingBeforeItRefusesALifetime) {
   EXPECT_TRUE(cluster.world.StepUntil([&] { return ValueAt(leader, "k").has_value(); }));
 }
 
+TEST(ClusterClock, StampsACommitThatArrivesAsSoonAsTheLevelIsVisible) {
+  ElectedCluster cluster(1);
+  TestReplica& leader = cluster.leader();
+  const std::string level = EncodeClusterLevel(kLevelOfTransactions);
+  leader.Submit({.operations = level}, false, [](const CommandReply&) {});
+  // Ends after the apply lane has run, and before the driver takes its batch.
+  while (leader.replica().cluster_level() < kLevelOfTransactions) {
+    cluster.world.Turn(leader);
+    ASSERT_TRUE(leader.scheduler().RunOne());
+  }
+  const Mutation put{.span = Span::Key(0, "k"), .expiry = Mutation::Expiry::kAfter, .time = 1h};
+  const std::string commit = Encode(CommitCommand{.mutations = {put}});
+  leader.Submit({.kind = Command::Kind::kCommit, .operations = commit}, false,
+                [](const CommandReply& reply) { EXPECT_EQ(reply.status, CommandStatus::kDone); });
+  EXPECT_TRUE(cluster.world.StepUntil([&] { return ValueAt(leader, "k").has_value(); }));
+  cluster.world.Steps(10);
+}
+
 TEST(ClusterClock, AMemberDoesNotTrustItsOwnClockAfterAStart) {
   ExpiringCluster cluster(3);
   TestReplica& node = cluster.follower();
