@@ -595,5 +595,19 @@ TEST(OverdueLevel0, RaisesThePriorityOfItsRunningCompaction) {
   EXPECT_EQ(store.test.Get(Key(1'499)).value(), Record(1'499));
 }
 
+TEST(OverdueLevel0, LeavesTheCpuToReadsOnceWritesHaveEnded) {
+  Options options{.compression = Compression::kNone};
+  options.level0_tables_max = 2;
+  options.background_threads = 2;
+  Store store(options);
+  store.NeglectLevel0();
+  store.test.scheduler().Advance(1s);
+  store.test.scheduler().RunUntilIdle();
+  store.test.engine().SetOptions({.auto_compaction = true}).value();
+  store.test.scheduler().RunUntilIdle();
+  EXPECT_EQ(store.test.scheduler().MostAtOnce(kOverdueLane), 0u);
+  EXPECT_LT(store.level0_tables(), 2u);
+}
+
 }  // namespace
 }  // namespace firn::work_budget_test

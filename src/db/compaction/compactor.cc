@@ -20,7 +20,6 @@
 #include "db/tree/view.h"
 #include "db/version/disk_shares.h"
 #include "db/version/local_read_scope.h"
-#include "env/thread_group.h"
 
 namespace firn {
 namespace {
@@ -73,12 +72,13 @@ void Compactor::Schedule() {
 }
 
 // At low priority, compactions get a tenth of the CPU time of each other busy thread. Waiting until
-// the disk is full would be too late.
+// the disk is full would be too late. Without writes level 0 cannot grow, so reads go first.
 void Compactor::ChooseLane() {
   constexpr double kOverdueFullness = 1.5;
   is_overdue_ = uses_.reserve.is_nearly_full() ||
                 (setup_.scheduler().threads() > 1 &&
                  Level0Fullness(*tree_.version(), setup_.limits) >= kOverdueFullness);
+  needs_priority_ = is_overdue_ && (budget_.load() > 0 || uses_.reserve.is_nearly_full());
   level0_task_.MoveTo(lane());
 }
 
@@ -136,9 +136,9 @@ std::chrono::nanoseconds Compactor::Tick(const WriteRate& rate) {
   const std::pair space(RoundedRoom(uses_.reserve.room_bytes()), uses_.reserve.is_nearly_full());
   const bool has_space_changed = space != std::exchange(space_, space);
   const bool has_new_format = RaiseSettlingFormat(*view->version, budget_.settles_below());
+  ChooseLane();
   if (affords_more || has_new_format || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
       has_space_changed || allows_cold_job || history_.IsDue()) {
-    ChooseLane();
     StartTasks();
   }
   return std::min({NextTick(now, facts), budget_.next_change(), cold_timing_.next_change()});
@@ -446,7 +446,7 @@ JobControl Compactor::ControlFor(RunningJob& job) {
       .after_part = [this, &job](std::string_view last_key) { NotePartInstalled(job, last_key); },
       .may_postpone_values = true};
   if (setup_.scheduler().threads() > 1) {
-    control.needs_priority = [this] { return is_overdue_ && !IsOverdueThread(); };
+    control.needs_priority = [this] { return needs_priority_.load(); };
   }
   // When writes resume, they need the CPU more than an optional compaction does. A tiered level 0
   // is due before it is full.

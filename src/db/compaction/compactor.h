@@ -139,7 +139,7 @@ class Compactor {
   };
   using RunningJobs = std::list<RunningJob>;
 
-  Lane lane() const { return is_overdue_ ? kOverdueLane : kCompactionLane; }
+  Lane lane() const { return needs_priority_ ? kOverdueLane : kCompactionLane; }
   void ChooseLane() FIRN_REQUIRES(mutex_);
   void RunLevel0Task();
   void RunDeepTask();
@@ -201,6 +201,7 @@ class Compactor {
   Salvager salvager_;
   PlanRunner runner_;
   std::atomic<bool> is_overdue_{false};
+  std::atomic<bool> needs_priority_{false};
   std::atomic<bool> is_load_heavy_{false};
   std::atomic<bool> is_suspended_{false};
   std::atomic<bool> is_closing_{false};

@@ -78,7 +78,8 @@ struct CompactionSetup {
 
   // These may be called by several threads at once.
 
-  // Once this is true at a pause, the slice continues on a thread of kOverdueLane. May be null.
+  // After a pause, a slice continues on kOverdueLane if this is true, and otherwise at low
+  // priority. If null, it stays on its thread.
   std::function<bool()> needs_priority{};
   // Called after each output, and about every thousand entries or megabyte of separated values.
   // An error aborts the job.

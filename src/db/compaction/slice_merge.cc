@@ -23,6 +23,7 @@
 #include "db/tree/lanes.h"
 #include "db/tree/large_value_memory.h"
 #include "env/parallel.h"
+#include "env/thread_group.h"
 #include "firn/result.h"
 #include "format/blob_reference.h"
 #include "format/entry.h"
@@ -269,15 +270,24 @@ class Merger final : public SliceMerge {
     return {};
   }
 
+  Result<void> MergeAtOnePriority() {
+    const bool has_priority = setup_.needs_priority();
+    const auto merge = [this, has_priority] {
+      return MergeUntil([this, has_priority] { return setup_.needs_priority() != has_priority; });
+    };
+    return has_priority == IsOverdueThread()
+               ? merge()
+               : HandOver(*setup_.output.help.scheduler,
+                          has_priority ? kOverdueLane : kCompactionLane, merge);
+  }
+
   Result<void> MergeAll() {
     for (RunScan& source : sources_) {
       FIRN_TRY(source.OpenNext());
     }
     tournament_.Rebuild();
-    FIRN_TRY(MergeUntil(setup_.needs_priority));
-    if (has_entry()) {
-      FIRN_TRY(HandOver(*setup_.output.help.scheduler, kOverdueLane,
-                        [this] { return MergeUntil(nullptr); }));
+    while (has_entry()) {
+      FIRN_TRY(setup_.needs_priority ? MergeAtOnePriority() : MergeUntil(nullptr));
     }
     if (merge_helper_.has_pending()) {
       FIRN_TRY(FinishMerge());
