@@ -166,6 +166,19 @@ void WriteController::NoteLastMemtable(std::uint64_t user_bytes) {
   }
 }
 
+// The room always lasts another flush, so writers slow down instead of stopping. That leaves no
+// flush idle, because a full memtable awaits the next one.
+void WriteController::NoteRoomLeft(double share, std::uint64_t user_bytes) {
+  constexpr double kShareMin = 0.125;
+  MutexLock lock(mutex_);
+  if (flush_took_ > kLongestPause && user_bytes > 0) {
+    const double rate = std::max(share, kShareMin) * static_cast<double>(user_bytes) /
+                        duration<double>(flush_took_).count();
+    flush_limit_ = {.bytes_per_second = std::max(rate, kRateMin), .cause = DelayCause::kMemtables};
+    UpdateLimit();
+  }
+}
+
 nanoseconds WriteController::Limit::CostOf(std::uint64_t bytes) const {
   return nanoseconds(
       static_cast<std::int64_t>(static_cast<double>(bytes) / bytes_per_second * 1e9));

@@ -6,7 +6,7 @@
 //               therefore settles where writers add work as fast as compactions retire it. Running
 //               jobs count with their progress, so the rate does not jump when one ends.
 //   flush       Once writers have outrun a flush, the last free memtable must last almost as long
-//               as a flush takes.
+//               as a flush takes. In a partial one beyond it, the rate falls with the room.
 // Writes never stop here. Only a lack of memory stalls them, and that is decided elsewhere.
 #pragma once
 
@@ -45,7 +45,10 @@ class WriteController {
   void NoteStall();
   // Call when writers begin the last memtable that the budget allows. A full one has `user_bytes`.
   void NoteLastMemtable(std::uint64_t user_bytes);
-  // Undoes that, as NoteFlushed does.
+  // Call while writers fill the partial memtable after it. `share` is the room that is left, as a
+  // share of a full memtable.
+  void NoteRoomLeft(double share, std::uint64_t user_bytes);
+  // Undoes both, as NoteFlushed does.
   void EndFlushLimit();
 
   bool under_pressure() const { return under_pressure_.load(std::memory_order_relaxed); }

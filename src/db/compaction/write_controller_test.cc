@@ -158,6 +158,18 @@ TEST_F(WriteControllerTest, PacesAgainstFlushesOnlyWhileWritersOutrunThem) {
   EXPECT_FALSE(controller_.under_pressure());
 }
 
+TEST_F(WriteControllerTest, SlowsWritersAsTheLastRoomShrinks) {
+  controller_.NoteRoomLeft(0.9, 100'000'000);
+  EXPECT_FALSE(controller_.under_pressure());  // No flush has been timed.
+  controller_.NoteFlushed(seconds(1));
+  for (const auto& [share, megabytes] : {std::pair(0.9, 90.0), {0.5, 50.0}, {0.01, 12.5}}) {
+    controller_.NoteRoomLeft(share, 100'000'000);
+    EXPECT_NEAR(RateInMegabytes(), megabytes, 1);
+  }
+  controller_.NoteFlushed(seconds(1));
+  EXPECT_FALSE(controller_.under_pressure());
+}
+
 // A writer that obeys the delays gets the allowed rate, in steps of at most 20 ms.
 TEST_F(WriteControllerTest, ThrottledWriterGetsAllowedRate) {
   SetRate(48e6);

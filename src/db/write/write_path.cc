@@ -435,14 +435,24 @@ Result<bool> WritePath::MakeRoom(Requests requests) {
   }
   const std::size_t free_memtables = FreeMemtables();
   lacks_memory_.store(free_memtables == 0, std::memory_order_relaxed);
+  if (free_memtables > 1) {
+    return true;
+  }
   if (free_memtables == 1) {
     uses_.controller.NoteLastMemtable(last_memtable_user_bytes_);
-    if (tree_.view().Get()->frozen_newest_first.empty()) {  // No flush is left to end the pacing.
-      uses_.controller.EndFlushLimit();
-    }
+  } else if (!std::ranges::all_of(requests, &CommitRequest::may_wait)) {
+    return true;
+  } else if (const std::size_t room = RoomBytes(); bytes < room) {
+    uses_.controller.NoteRoomLeft(
+        static_cast<double>(room) / static_cast<double>(uses_.memory.MemtableLimit()),
+        last_memtable_user_bytes_);
+  } else {
+    return false;
   }
-  return free_memtables > 0 || bytes < RoomBytes() ||
-         !std::ranges::all_of(requests, &CommitRequest::may_wait);
+  if (tree_.view().Get()->frozen_newest_first.empty()) {  // No flush is left to end the pacing.
+    uses_.controller.EndFlushLimit();
+  }
+  return true;
 }
 
 void WritePath::Publish(Requests requests) {
