@@ -595,6 +595,42 @@ TEST(OverdueLevel0, RaisesThePriorityOfItsRunningCompaction) {
   EXPECT_EQ(store.test.Get(Key(1'499)).value(), Record(1'499));
 }
 
+TEST(OverdueLevel0, LowersThePriorityOfItsRunningCompactionOnceWritesHaveEnded) {
+  std::function<void(std::string_view)> at_key = [](std::string_view) {};
+  Options options{.compression = Compression::kNone};
+  options.level0_tables_max = 2;
+  options.background_threads = 2;
+  options.callbacks.filter = [&at_key](auto, std::string_view key, auto) {
+    at_key(key);
+    return FilterVerdict{};
+  };
+  Store store(options);
+  SteppedScheduler& scheduler = store.test.scheduler();
+  scheduler.HoldLane(kCompactionLane, true);
+  store.Load(2'500);
+  store.Update(2);
+  store.test.engine().Flush().value();
+  scheduler.ReleaseLanes();
+  std::vector<unsigned> overdue_tasks;
+  at_key = [&](std::string_view key) {  // The slice pauses between these keys.
+    if (key == Key(0)) {
+      store.Load(1);
+    } else if (key == Key(1'200)) {
+      overdue_tasks.push_back(scheduler.MostAtOnce(kOverdueLane));
+      scheduler.Advance(1s);
+    } else if (key == Key(2'400)) {  // This task is alone only if the slice has left the lane.
+      scheduler.Submit(kOverdueLane,
+                       [&] { overdue_tasks.push_back(scheduler.MostAtOnce(kOverdueLane)); });
+      scheduler.RunUntilIdle();
+    }
+  };
+  while (overdue_tasks.empty() && scheduler.RunOne()) {
+  }
+  at_key = [](std::string_view) {};
+  EXPECT_EQ(overdue_tasks, (std::vector{1u, 1u}));
+  EXPECT_EQ(store.test.Get(Key(2'499)).value(), Record(2'499));
+}
+
 TEST(OverdueLevel0, LeavesTheCpuToReadsOnceWritesHaveEnded) {
   Options options{.compression = Compression::kNone};
   options.level0_tables_max = 2;

@@ -153,6 +153,38 @@ TEST_F(Backpressure, FillsAPartialMemtableBeforeWritersStall) {
   EXPECT_LT(active_bytes, 5u << 20);
 }
 
+TEST_F(Backpressure, SlowsWritersInThePartialMemtableUntilAFlushEnds) {
+  engine_.Open({.memory_budget_bytes = 50 << 20, .memtable_bytes = 8 << 20}).value();
+  SteppedScheduler& scheduler = engine_.scheduler();
+  engine_.files().SetHook([&scheduler](const Operation& operation) {
+    if (IsSyncOfTable(operation)) {
+      scheduler.Advance(milliseconds(500));
+    }
+  });
+  Put(1);
+  engine_.engine().Flush().value();
+  Put(1);
+  engine_.engine().Flush().value();  // The faster of two flushes counts.
+  const auto delay_of = [this](int puts) {
+    const nanoseconds before = statistics().delay_memtables;
+    for (; puts > 0; --puts) {
+      engine_.Put("key", std::string(100'000, 'v')).value();
+    }
+    return (statistics().delay_memtables - before).count();
+  };
+  scheduler.HoldLane(kFlushLane, true);
+  while (engine_.engine().CurrentViewReference()->frozen_newest_first.size() < 2) {
+    EXPECT_EQ(statistics().write_delays, 0u);
+    delay_of(1);
+  }
+  const auto first = delay_of(10);
+  EXPECT_GT(first, 0);
+  EXPECT_GT(delay_of(10), first);
+  scheduler.ReleaseLanes();
+  scheduler.RunUntilIdle();
+  EXPECT_EQ(delay_of(10), 0);
+}
+
 TEST_F(Backpressure, FreesAFlushedMemtableBeforeWritersResume) {
   Options options = WithTwoMemtables();
   options.memtable_bytes = 2 << 20;  // Enough to start a collection of epochs.
