@@ -72,13 +72,15 @@ void Compactor::Schedule() {
 }
 
 // At low priority, compactions get a tenth of the CPU time of each other busy thread. Waiting until
-// the disk is full would be too late. Without writes level 0 cannot grow, so reads go first.
+// the disk is full would be too late. Reads go first unless level 0 holds something up: writes,
+// which count as a load once they are throttled, or a bulk load, which waits for running jobs.
 void Compactor::ChooseLane() {
   constexpr double kOverdueFullness = 1.5;
   is_overdue_ = uses_.reserve.is_nearly_full() ||
                 (setup_.scheduler().threads() > 1 &&
                  Level0Fullness(*tree_.version(), setup_.limits) >= kOverdueFullness);
-  needs_priority_ = is_overdue_ && (budget_.load() > 0 || uses_.reserve.is_nearly_full());
+  needs_priority_ =
+      is_overdue_ && (budget_.load() > 0 || manual_ > 0 || uses_.reserve.is_nearly_full());
   level0_task_.MoveTo(lane());
 }
 
