@@ -166,7 +166,7 @@ void WriteController::NoteLastMemtable(std::uint64_t user_bytes) {
   }
 }
 
-// The room always lasts another flush, so writers slow down instead of stopping. That leaves no
+// The room lasts another flush, so writers slow down instead of stopping. That leaves no
 // flush idle, because a full memtable awaits the next one.
 void WriteController::NoteRoomLeft(double share, std::uint64_t user_bytes) {
   constexpr double kShareMin = 0.125;

@@ -430,7 +430,11 @@ Result<bool> WritePath::MakeRoom(Requests requests) {
     return true;
   }
   if (is_full && FreeMemtables() > 0) {
-    last_memtable_user_bytes_ = UserBytes() - user_bytes_at_switch_;
+    // A large write may displace a memtable that is too empty to show what a full one holds.
+    if (last_memtable_user_bytes_ == 0 || uses_.memory.IsFull(*active_) ||
+        2 * active_->memory_bytes() >= uses_.memory.MemtableLimit()) {
+      last_memtable_user_bytes_ = UserBytes() - user_bytes_at_switch_;
+    }
     FIRN_TRY(SwitchMemtable());
   }
   const std::size_t free_memtables = FreeMemtables();

@@ -185,6 +185,28 @@ TEST_F(Backpressure, SlowsWritersInThePartialMemtableUntilAFlushEnds) {
   EXPECT_EQ(delay_of(10), 0);
 }
 
+TEST_F(Backpressure, AMemtableThatEndsEarlyDoesNotSetThePace) {
+  engine_.Open({}).value();
+  SteppedScheduler& scheduler = engine_.scheduler();
+  engine_.files().SetHook([&scheduler](const Operation& operation) {
+    if (IsSyncOfTable(operation)) {
+      scheduler.Advance(milliseconds(100));
+    }
+  });
+  for (int flush = 0; flush < 2; ++flush) {
+    Put(1);
+    engine_.engine().Flush().value();
+  }
+  scheduler.HoldLane(kFlushLane, true);
+  while (engine_.engine().CurrentViewReference()->frozen_newest_first.empty()) {
+    engine_.Put("key", std::string(1 << 20, 'v')).value();
+  }
+  engine_.Put("key", std::string(12 << 20, 'v')).value();
+  engine_.Put("key", std::string(std::size_t{52} << 20, 'v')).value();
+  EXPECT_LT(statistics().delay_memtables, milliseconds(200));
+  scheduler.ReleaseLanes();
+}
+
 TEST_F(Backpressure, FreesAFlushedMemtableBeforeWritersResume) {
   Options options = WithTwoMemtables();
   options.memtable_bytes = 2 << 20;  // Enough to start a collection of epochs.
