@@ -1,21 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the manual's examples, which continue each other, and compares what they print."""
+"""Runs the examples of docs/protocol/database.md, which continue each other."""
 from database_client import put, refused
 from pages import DOCS, HEADING_OR_BLOCK
 
+PAGE = (DOCS / "protocol/database.md").read_text()
 
-def run_examples(page, db, names):
-    """Returns the page's text."""
-    text = (DOCS / "server" / page).read_text()
-    for _, language, code in HEADING_OR_BLOCK.findall(text):
-        if language == "python":
-            exec(code.replace("127.0.0.1:7101", db.node.addresses["client"]), names)
-    return text
+
+def blocks(text, wanted):
+    return [code for _, language, code in HEADING_OR_BLOCK.findall(text) if language == wanted]
+
+
+def run_examples(text, db, names):
+    for code in blocks(text, "python"):
+        exec(code.replace("127.0.0.1:7101", db.node.addresses["client"]), names)
 
 
 def test_queue_worker_that_keeps_losing_holds_the_whole_queue(db):
     names, seen = {}, []
-    run_examples("transactions.md", db, names)
+    run_examples(PAGE.partition("## Keyspaces and expiry")[0], db, names)
     db.commit(*(put(b"job/%d" % number) for number in range(3)))
 
     def lose_twice(result):
@@ -30,8 +32,7 @@ def test_queue_worker_that_keeps_losing_holds_the_whole_queue(db):
     assert seen == [b"job/0", b"job/1", b"job/2"]
 
 
-def test_examples_print_what_the_pages_show(db, capsys):
-    names = {}
-    for page in "transactions.md", "keyspaces.md", "changes.md":
-        text = run_examples(page, db, names)
-        assert f"```text\n{capsys.readouterr().out}```" in text
+def test_examples_print_what_the_page_shows(db, capsys):
+    run_examples(PAGE, db, {})
+    shown = "".join(blocks(PAGE, "text"))
+    assert shown and capsys.readouterr().out == shown

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the pages in docs/library.
+"""Runs the pages in docs/library, and those whose examples also work on a server.
 
 They use the unsanitized build in FIRN_BUILD, or the Node.js package in FIRN_NODE_PACKAGE with the
 sanitizer runtime FIRN_PRELOAD. from_source_test.py follows the sections that build Firn."""
@@ -10,13 +10,14 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 from collections.abc import Iterator
 
 import plyvel
 import pytest
 
 import firn
-from pages import DOCS, HEADING_OR_BLOCK, Shell, archive_headings
+from pages import DOCS, HEADING_OR_BLOCK, Shell, archive_headings, sections
 
 CPP, RECIPES, ROCKSDB, LEVELDB, PYTHON, NODEJS = (
     f"library/{name}.md"
@@ -35,6 +36,8 @@ def app(environ, start_response):
     start_response("200 OK", [])
     return [database["visits"]]
 """
+
+on_directory_and_server = pytest.mark.parametrize("on_server", [False, True])
 
 
 def blocks(page: str) -> list[str]:
@@ -230,3 +233,53 @@ def test_nodejs_programs_store_lock_and_migrate(shell: Shell) -> None:
 def test_a_program_moves_from_a_directory_to_a_cluster(web: Shell) -> None:
     save_files("library/cluster.md", web.directory)
     assert re.findall(r"visit \d", web.follow("library/cluster.md")) == ["visit 1", "visit 2"]
+
+
+def serve(shell: Shell, data: str) -> None:
+    shell.run(f"firn serve --data {data} --ready-file {data}.ready &>{data}.log &")
+    shell.await_success(f"[ -e {data}.ready ]")
+
+
+def choose_database(shell: Shell, page: str, on_server: bool) -> list[str]:
+    """Runs one of the alternatives in the page's first block. Returns the remaining commands."""
+    choice, *remaining = sections(page).values()
+    directory, server = choice.split("# or: ")
+    if on_server:
+        serve(shell, "node")
+    shell.run(server if on_server else directory)
+    return remaining
+
+
+@pytest.mark.parametrize("page", ["transactions.md", "keyspaces.md", "changes.md"])
+@on_directory_and_server
+def test_task_pages_print_what_their_comments_say(web: Shell, page: str, on_server: bool) -> None:
+    save_files(page, web.directory)
+    # keys_test.py runs the examples of `firn watch`.
+    programs = [commands for commands in choose_database(web, page, on_server)
+                if "firn watch" not in commands]
+    assert programs
+    for commands in programs:
+        assert web.run(commands).splitlines() == re.findall(r"    # (.*)", commands)
+    assert any(web.directory.glob("*.db")) != on_server
+
+
+def check_restored(shell: Shell, data: str, on_server: bool) -> None:
+    if on_server:
+        shell.run("kill $!; wait $!")
+        serve(shell, data)
+    store = "" if on_server else f"--data {data}"
+    assert shell.run(f"firn scan --keyspace users {store}") == "1\tAlice\n"
+
+
+@on_directory_and_server
+def test_backup_restores_the_keys(shell: Shell, on_server: bool) -> None:
+    choose_database(shell, "backup.md", on_server)
+    shell.follow("backup.md", "Take a backup", "Restore a backup")
+    check_restored(shell, "restored", on_server)
+
+
+@pytest.mark.skipif(not all(map(shutil.which, ("age", "zstd"))), reason="needs age and zstd")
+@on_directory_and_server
+def test_encrypted_backup_restores_the_keys(shell: Shell, on_server: bool) -> None:
+    shell.run("".join(choose_database(shell, "backup.md", on_server)))
+    check_restored(shell, "decrypted", on_server)

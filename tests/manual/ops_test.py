@@ -215,7 +215,9 @@ def test_encrypted_backup_restores_only_whole_and_with_its_key(hosts: Hosts) -> 
     hosts.start(1)
     secret = random.Random(1).randbytes(16).hex()
     hosts.run(f"firn put secret {secret}")
-    hosts.follow(1, "backup", "Compress and encrypt a backup")
+    page = sections("backup.md")
+    encrypt = page["Compress and encrypt a backup"].replace(" $db", "")
+    hosts.run(encrypt)
     hosts.run(f"firn backup plain; grep -q {secret} plain")
     backup = hosts.shell.directory / "backup.firn.zst.age"
     encrypted = backup.read_bytes()
@@ -223,14 +225,14 @@ def test_encrypted_backup_restores_only_whole_and_with_its_key(hosts: Hosts) -> 
     hosts.fail(f"zstd -d < {backup.name}")
 
     hosts.run("systemctl stop firn")
-    hosts.fail(commands_of("backup", "Compress and encrypt a backup").partition("pipefail")[2])
+    hosts.fail(encrypt.partition("pipefail")[2])
     assert backup.read_bytes() == encrypted, "a failed backup replaced the last one"
 
-    restore = commands_of("backup", "Restore an encrypted backup")
+    restore = page["Restore an encrypted backup"]
     hosts.run(f"age-keygen -o other.key; head -c -1 {backup.name} > truncated")
     hosts.fail(restore.replace("backup.key", "other.key"))
     hosts.fail(restore.replace(backup.name, "truncated"))
-    hosts.run(restore + "rm -r /var/lib/firn; mv restored /var/lib/firn;"
+    hosts.run(restore + "rm -r /var/lib/firn; mv decrypted /var/lib/firn;"
                         "chown -R firn: /var/lib/firn; systemctl start firn")
     assert hosts.run("firn get secret") == f"{secret}\n"
 
