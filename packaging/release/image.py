@@ -3,23 +3,26 @@
 BusyBox. Buildah makes it without a daemon, with the settings of packaging/Dockerfile."""
 import pathlib
 import shutil
+from functools import partial
 
 import debian
-import notices
 import program
-from steps import WORK, commit_time, emptied, output, run, say, version
-from toolchain import X86_64
+from components import Component, Contents
+from plan import Build, Step
+from steps import WORK, commit_time, emptied, output, run, version
+from toolchain import Machine
 from tree import TREE
 
+SUITE = debian.DEBIAN_13
+LOCALE = "libc-bin"  # The image has only the locale of this package.
 PACKAGES = ("base-files", "busybox-static", "ca-certificates", "libc6", "ncurses-base", "tzdata")
 # The numbers that the user has in the Dockerfile's image, so that either can use the other's volume.
 USER, GROUP = 100, 101
 
 
-def _fill(root: pathlib.Path) -> list[notices.Notice]:
-    versions = debian.suite(debian.DEBIAN_13).unpack(root, *PACKAGES)
-    tools = emptied(WORK / "image/libc-bin")
-    debian.suite(debian.DEBIAN_13).unpack(tools, "libc-bin")
+def _fill(root: pathlib.Path, machine: Machine) -> list[Component]:
+    suite, tools = debian.suite(SUITE, machine.debian), emptied(WORK / "image" / LOCALE)
+    others = [*(suite.unpack(root, package) for package in PACKAGES), suite.unpack(tools, LOCALE)]
     shutil.copytree(tools / "usr/lib/locale", root / "usr/lib/locale")  # For the shell's editor.
     for applet in output(root / "usr/bin/busybox", "--list").split():
         if applet != "busybox":
@@ -37,15 +40,12 @@ def _fill(root: pathlib.Path) -> list[notices.Notice]:
     shutil.copytree(program.INSTALLED / "share/doc/firn", root / "usr/share/doc/firn")
     (root / "usr/local/bin").mkdir(parents=True)
     (root / "usr/local/bin/etcd").symlink_to("/usr/bin/firn")
-    return [notices.from_files(f"{name} {number} (Debian; only in the image)",
-                               [root / "usr/share/doc" / name / "copyright"])
-            for name, number in versions.items()]
+    return program.unpack_components(machine) + others
 
 
-def make(release: pathlib.Path) -> list[notices.Notice]:
-    say("making the image")
+def _make(release: pathlib.Path, machine: Machine) -> Contents:
     context, storage = emptied(WORK / "image/context"), emptied(WORK / "image/storage")
-    others = _fill(context / "root")
+    others = _fill(context / "root", machine)
     (context / "data/firn").mkdir(mode=0o700, parents=True)
     dockerfile = (TREE / "packaging/Dockerfile").read_text("utf-8")
     (context / "Containerfile").write_text(
@@ -57,5 +57,11 @@ def make(release: pathlib.Path) -> list[notices.Notice]:
         f"--timestamp={commit_time()}", f"--build-arg=RUN_AS={USER}",
         f"--tag=docker-archive:{context}/image.tar:docker.io/library/firn:{version()}", context)
     # Not compressed, because not every tool could load it then.
-    shutil.move(context / "image.tar", release / f"firn-{version()}-image-{X86_64.name}.tar")
-    return others
+    file = release / f"firn-{version()}-image-{machine.name}.tar"
+    shutil.move(context / "image.tar", file)
+    return {file: others}
+
+
+def steps(release: pathlib.Path, machine: Machine) -> list[Step]:
+    return [*debian.suite(SUITE, machine.debian).fetches(*PACKAGES, LOCALE),
+            Build(f"making the image for {machine.name}", partial(_make, release, machine))]

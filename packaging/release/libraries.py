@@ -5,10 +5,13 @@ import dataclasses
 import pathlib
 import shlex
 import shutil
+from functools import partial
 
 import debian
-from steps import JOBS, WORK, emptied, once, run, say
-from toolchain import COMPILE_FLAGS, GCC, X86_64, Machine, conda
+from components import Component
+from plan import Build, Fetch, Step
+from steps import JOBS, WORK, emptied, once, run
+from toolchain import COMPILE_FLAGS, GCC, X86_64, Machine, conda, conda_component
 
 
 @dataclasses.dataclass(frozen=True)
@@ -20,8 +23,8 @@ class Library:
     def source(self) -> pathlib.Path:
         return debian.suite(self.suite).source(self.package)
 
-    def version(self) -> str:
-        return debian.suite(self.suite).source_version(self.package)
+    def component(self) -> Component:
+        return debian.suite(self.suite).source_component(self.package)
 
 
 FUNCTIONS = """
@@ -51,9 +54,7 @@ ENGINE = [
       no-tests no-quic no-dtls no-comp no-cmp no-cms no-ts no-legacy
       make -j "$jobs" build_libs; make install_dev"""),
     # Firn looks for the certificate authorities, which each distribution keeps somewhere else.
-    # 8.14 to 8.18 sign the %2B of a query as %20 (curl's issue 20543). Firn sends no bare plus sign.
-    Library("curl", """sed -i "s/else if(this_char == '+')/else if(0)/" lib/http_aws_sigv4.c
-      with_cmake -DHTTP_ONLY=ON -DCURL_USE_OPENSSL=ON -DCURL_CA_BUNDLE=none \\
+    Library("curl", """with_cmake -DHTTP_ONLY=ON -DCURL_USE_OPENSSL=ON -DCURL_CA_BUNDLE=none \\
       -DCURL_CA_PATH=none -DCURL_DISABLE_OPENSSL_AUTO_LOAD_CONFIG=ON -DCURL_ZLIB=OFF \\
       -DCURL_BROTLI=OFF -DCURL_ZSTD=OFF -DUSE_NGHTTP2=OFF -DUSE_LIBIDN2=OFF -DCURL_USE_LIBPSL=OFF \\
       -DCURL_USE_LIBSSH2=OFF -DCURL_DISABLE_COOKIES=ON -DCURL_DISABLE_DOH=ON -DBUILD_CURL_EXE=OFF \\
@@ -95,23 +96,38 @@ PROGRAM = [
 ]
 
 
-def provide(machine: Machine, libraries: list[Library]) -> None:
-    """Builds those whose source or script has changed. Debian's updates keep a library's ABI."""
-    machine.provide()
-    with once(machine.prefix / "stamps/expat", EXPAT) as is_needed:
+def steps(machine: Machine, libraries: list[Library]) -> list[Step]:
+    return [*(Fetch(f"fetching the source of {library.package}", library.source) for library in libraries),
+            Fetch(f"fetching the compiler for {machine.name}", machine.provide),
+            Fetch(f"fetching Expat for {machine.name}", partial(expat, machine)),
+            Build(f"installing Expat for {machine.name}", partial(_provide_expat, machine)),
+            *(Build(f"building {library.package} for {machine.name}", partial(_provide, machine, library))
+              for library in libraries)]
+
+
+def components(machine: Machine, libraries: list[Library]) -> list[Component]:
+    """Includes Expat and the compiler's libraries, which every binary has."""
+    return [*(library.component() for library in libraries),
+            conda_component(expat(machine), _expat_package(machine), "expat"), *machine.runtime()]
+
+
+def _provide(machine: Machine, library: Library) -> None:
+    """Builds it if its source, patches or script have changed. Debian's updates keep a library's ABI."""
+    source = library.component()
+    inputs = (library, source.sha256, source.patches, FUNCTIONS, GCC, COMPILE_FLAGS)
+    with once(machine.prefix / "stamps" / library.package, inputs) as is_needed:
         if is_needed:
-            _provide_expat(machine)
-    for library in libraries:
-        inputs = (library, library.version(), FUNCTIONS, GCC, COMPILE_FLAGS)
-        with once(machine.prefix / "stamps" / library.package, inputs) as is_needed:
-            if is_needed:
-                _build(machine, library)
+            _build(machine, library)
+
+
+def _expat_package(machine: Machine) -> str:
+    """For arm64, conda-forge's current Expat is only the shared library."""
+    return "expat" if machine == X86_64 else "libexpat"
 
 
 def expat(machine: Machine = X86_64) -> pathlib.Path:
-    """Returns conda-forge's current Expat. For arm64 that is only the shared library."""
-    package = "expat" if machine == X86_64 else "libexpat"
-    return conda(WORK / f"expat-{machine.name}", f"{package}={EXPAT}", platform=machine.conda)
+    return conda(WORK / f"expat-{machine.name}", f"{_expat_package(machine)}={EXPAT}",
+                 platform=machine.conda)
 
 
 def _provide_expat(machine: Machine) -> None:
@@ -132,7 +148,6 @@ def _provide_expat(machine: Machine) -> None:
 
 
 def _build(machine: Machine, library: Library) -> None:
-    say(f"building {library.package} {library.version()} for {machine.name}")
     folder = emptied(machine.folder / "building" / library.package)
     run("cp", "--archive", f"{library.source()}/.", folder)
     names = f"prefix={shlex.quote(str(machine.prefix))} machine={machine.name} jobs={JOBS}"

@@ -1,94 +1,102 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes a release: one folder with all that users install, its checksums and its licences."""
+"""Makes a release: one folder with all that users install, and its checksums, licences and SBOMs."""
 import argparse
 import fcntl
-import hashlib
 import pathlib
 import shutil
 import sys
 from collections.abc import Callable
 
+import crate
+import debs
 import image
+import lock
 import notices
 import npm
 import program
+import sbom
 import wheels
-from steps import LOG, SOURCE, WORK, Failure, archive, emptied, output, run, say, version
-from toolchain import X86_64
+from components import Contents
+from plan import Fetch, Step, execute
+from steps import LOG, SOURCE, WORK, Failure, commit_time, emptied, output, say, sha256, version
 from tree import TREE, refresh
+from update import update_lock
+
+DURATION = "a first release of all parts takes about an hour and a half on two busy cores"
+UNFINISHED = WORK / "unfinished"
 
 
-def make_crate(release: pathlib.Path) -> list[notices.Notice]:
-    say("packing the crate")
-    run("cargo", "package", "--no-verify", "--locked", "--target-dir", emptied(WORK / "crate"),
-        "--allow-dirty", folder=TREE / "clients/rust")
-    shutil.copy(WORK / f"crate/package/firn-{version()}.crate", release)
-    return []
+def program_steps(release: pathlib.Path) -> list[Step]:
+    return [step for machine in program.MACHINES
+            for step in program.steps(release, machine) + image.steps(release, machine)]
 
 
-def make_debian(release: pathlib.Path) -> list[notices.Notice]:
-    """Debian's packages, and the same libraries with their headers as an archive."""
-    say("building Debian's packages")
-    run(TREE / "dev", "package")
-    for package in (TREE / "build/package/debian").glob("*.deb"):
-        shutil.copy(package, release)
-    folder = emptied(WORK / "library")
-    for component in "library", "s3", "client", "development":
-        run("cmake", "--install", TREE / "build/package", "--component", component, "--prefix", folder)
-    others = [notices.from_files(f"{package} (Debian; in the library)",
-                                 [pathlib.Path("/usr/share/doc", package, "copyright")])
-              for package in ("libprotozero-dev", "libxxhash-dev", "nlohmann-json3-dev")]
-    notices.write(folder / "share/doc/libfirn", others)
-    shutil.copy(TREE / "LICENSE", folder / "share/doc/libfirn")
-    archive(folder, release, f"libfirn-{version()}-linux-{X86_64.name}")
-    return others
+PARTS: dict[str, Callable[[pathlib.Path], list[Step]]] = {
+    "program": program_steps, "wheels": wheels.steps, "npm": npm.steps, "crate": crate.steps,
+    "debian": debs.steps}
 
 
-def make_program(release: pathlib.Path) -> list[notices.Notice]:
-    return program.make(release) + image.make(release)
+def steps_of(parts: list[str]) -> list[Step]:
+    return [step for part in parts for step in PARTS[part](UNFINISHED)]
 
 
-PARTS: dict[str, Callable[[pathlib.Path], list[notices.Notice]]] = {
-    "program": make_program, "wheels": wheels.make, "npm": npm.make, "crate": make_crate,
-    "debian": make_debian}
+def describe(release: pathlib.Path, contents: Contents) -> None:
+    """Adds the licences, the SBOMs, the lock file and the checksums."""
+    notices.write(release, [component for inside in contents.values() for component in inside])
+    for artifact, inside in contents.items():
+        sbom.write(artifact, inside, version(), int(commit_time()))
+    shutil.copy(SOURCE / "LICENSE", release)
+    shutil.copy(lock.FILE, release)
+    sums = [f"{sha256(file)}  {file.relative_to(release)}\n"
+            for file in sorted(release.rglob("*")) if file.is_file()]
+    (release / "SHA256SUMS").write_text("".join(sums), encoding="utf-8")
 
 
-def make(parts: list[str]) -> pathlib.Path:
+def make(parts: list[str]) -> None:
     """The folder gets its name only when it is complete."""
-    LOG.unlink(missing_ok=True)
+    say(f"{DURATION}; later ones reuse its downloads and libraries")
     finished = WORK / (f"firn-{version()}" + ("" if parts == list(PARTS) else "-parts"))
     shutil.rmtree(finished, ignore_errors=True)
-    release = emptied(WORK / "unfinished")
+    release = emptied(UNFINISHED)
     commit = output("git", "describe", "--always", "--abbrev=40", "--exclude=*", "--dirty= and changes")
     (release / "COMMIT").write_text(commit, encoding="utf-8")
     refresh()
     (TREE / "cmake/commit.txt").write_text(commit, encoding="utf-8")
-    others = [notice for part in parts for notice in PARTS[part](release)]
-    notices.write(release, list(dict.fromkeys(others)))
-    shutil.copy(TREE / "LICENSE", release)
-    sums = [f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file.name}\n"
-            for file in sorted(release.iterdir())]
-    (release / "SHA256SUMS").write_text("".join(sums), encoding="utf-8")
-    return release.rename(finished)
+    describe(release, execute(steps_of(parts)))
+    release.rename(finished)
+    say(f"the release is in {finished.relative_to(SOURCE)}")
+    print(output("ls", "-1sh", finished), end="")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev release", description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"only these of: {' '.join(PARTS)}")
-    parts = parser.parse_args().parts or list(PARTS)
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--fetch", action="store_true", help="only download, verify and patch the inputs")
+    mode.add_argument("--update-lock", action="store_true",
+                      help=f"only write the newest versions of all inputs to {lock.FILE.name}")
+    arguments = parser.parse_args()
+    if arguments.update_lock and arguments.parts:
+        parser.error("--update-lock updates the inputs of all parts, so name none")
+    parts = arguments.parts or list(PARTS)
     if unknown := set(parts) - set(PARTS):
         parser.error(f"unknown part {unknown.pop()}: use {' '.join(PARTS)}")
+    parts = [part for part in PARTS if part in parts]
     WORK.mkdir(parents=True, exist_ok=True)
     try:
-        with open(WORK / "lock", "wb") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            release = make([part for part in PARTS if part in parts])
+        with open(WORK / "lock", "wb") as guard:
+            fcntl.flock(guard, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            LOG.unlink(missing_ok=True)
+            if arguments.update_lock:
+                update_lock()
+            elif arguments.fetch:
+                execute([step for step in steps_of(parts) if isinstance(step, Fetch)])
+            else:
+                make(parts)
     except BlockingIOError:
         sys.exit(f"dev: another release is being made in {WORK}")
     except Failure as failure:
         sys.exit(f"{failure}\ndev: no release was made")
-    say(f"the release is in {release.relative_to(SOURCE)}")
-    print(output("ls", "-1sh", release), end="")
 
 
 if __name__ == "__main__":

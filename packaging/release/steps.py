@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What all steps of a release share: its folders, and running a program."""
 import functools
+import hashlib
 import os
 import pathlib
 import re
@@ -64,6 +65,10 @@ def once(stamp: pathlib.Path, inputs: object) -> Iterator[bool]:
     stamp.write_text(repr(inputs), encoding="utf-8")
 
 
+def sha256(file: pathlib.Path) -> str:
+    return hashlib.sha256(file.read_bytes()).hexdigest()
+
+
 def version() -> str:
     text = (SOURCE / "CMakeLists.txt").read_text(encoding="utf-8")
     return str(re.findall(r"project\(firn VERSION ([0-9.]+)", text)[0])
@@ -75,8 +80,9 @@ def commit_time() -> str:
     return output("git", "log", "-1", "--format=%ct").strip()
 
 
-def archive(folder: pathlib.Path, release: pathlib.Path, name: str) -> None:
+def archive(folder: pathlib.Path, release: pathlib.Path, name: str) -> pathlib.Path:
     """Writes NAME.tar.gz, which unpacks into the folder NAME."""
     run("tar", "--create", "--gzip", "--file", release / f"{name}.tar.gz", "--directory", folder,
         "--sort=name", "--owner=0", "--group=0", "--numeric-owner", f"--mtime=@{commit_time()}",
         "--mode=u+rw,go=rX", f"--transform=s,^[.],{name},S", ".")
+    return release / f"{name}.tar.gz"

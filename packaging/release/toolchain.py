@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The compiler of a release: conda-forge's GCC, with the headers and libraries of an old glibc."""
 import dataclasses
+import json
 import pathlib
 import re
 import shutil
 
-from steps import WORK, Failure, once, output, run, say
+from components import COMMON_LICENCES, CONDA, Component, licence_in
+from steps import WORK, Failure, once, output, run
 
 GLIBC = (2, 28)
 GCC = "14.3"
@@ -37,11 +39,20 @@ def conda(folder: pathlib.Path, *packages: str, platform: str = "linux-64") -> p
         if is_needed:
             if shutil.which("micromamba") is None:
                 raise Failure("a release needs micromamba, for conda-forge's compiler and Pythons")
-            say(f"installing {' '.join(packages)}")
             shutil.rmtree(folder, ignore_errors=True)
             run("micromamba", "create", "--yes", "--prefix", folder, "--platform",
                 platform, "--override-channels", "--channel", "conda-forge", *packages)
     return folder
+
+
+def conda_component(folder: pathlib.Path, package: str, name: str, licence: str = "") -> Component:
+    """Describes a package that is installed in `folder`, by default with its own licence files."""
+    [file] = folder.glob(f"conda-meta/{package}-[0-9]*.json")
+    record = json.loads(file.read_text("utf-8"))
+    licence = licence or licence_in(pathlib.Path(record["extracted_package_dir"]), ["info/licenses/*"])
+    return Component(CONDA, name, record["version"], record.get("sha256"), licence,
+                     {"build": record["build"], "channel": CONDA, "subdir": record["subdir"]},
+                     package=package)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -93,6 +104,14 @@ class Machine:
             text += f"set(CMAKE_SYSTEM_NAME Linux)\nset(CMAKE_SYSTEM_PROCESSOR {self.name})\n"
         if not self.toolchain_file.exists() or self.toolchain_file.read_text("utf-8") != text:
             self.toolchain_file.write_text(text, encoding="utf-8")
+
+    def runtime(self) -> list[Component]:
+        """The compiler's libraries, which are linked into every binary."""
+        gcc = self.folder / "gcc"
+        licence = (licence_in(gcc, ["share/licenses/gcc/RUNTIME.LIBRARY.EXCEPTION"])
+                   + f"\nThe GPL is in {COMMON_LICENCES}/GPL-3.\n")
+        return [conda_component(gcc, f"{package}-devel_{self.conda}", name, licence)
+                for package, name in (("libstdcxx", "libstdc++"), ("libgcc", "libgcc"))]
 
     def check_needs_only_glibc(self, binary: pathlib.Path) -> None:
         facts = output(self.tool("readelf"), "--wide", "--dynamic", "--version-info", binary,

@@ -5,15 +5,20 @@ import pathlib
 import sys
 import tomllib
 import zipfile
+from functools import partial
 
 import libraries
+import lock
 import notices
-from steps import JOBS, WORK, Failure, commit_time, emptied, once, run, say
+import pypi
+from components import PYPI, Component, Contents, licence_in
+from plan import Build, Fetch, Step
+from steps import JOBS, SOURCE, WORK, Failure, commit_time, emptied, run
 from toolchain import ARM64, GLIBC, X86_64, Machine, conda
 from tree import TREE, sharing_objects
 
 PYTHONS = {X86_64: ("3.11", "3.12", "3.13", "3.14", "3.15"), ARM64: ("3.11", "3.12", "3.13", "3.14")}
-TOOLS = ("auditwheel>=6.4", "patchelf")
+AUDIT_TOOLS = pypi.Tools("audit", sys.executable, ("auditwheel>=6.4", "patchelf"))
 
 
 def python(machine: Machine, number: str) -> pathlib.Path:
@@ -22,44 +27,43 @@ def python(machine: Machine, number: str) -> pathlib.Path:
                  f"python_abi=*=*_cp{number.replace('.', '')}", platform=machine.conda)
 
 
-def _tools() -> pathlib.Path:
-    folder = WORK / "wheel-tools"
-    with once(folder / "stamp", TOOLS) as is_needed:
-        if is_needed:
-            run(sys.executable, "-m", "venv", "--clear", folder)
-            run(folder / "bin/pip", "install", *TOOLS)
-    return folder / "bin"
+def build_tools(number: str) -> pypi.Tools:
+    needed = tomllib.loads((SOURCE / "pyproject.toml").read_text("utf-8"))["build-system"]["requires"]
+    return pypi.Tools(f"python-{number}", python(X86_64, number) / "bin/python3", tuple(needed))
 
 
-def _notice_of_pybind11() -> notices.Notice:
-    folder = emptied(WORK / "pybind11")
-    run(_tools() / "pip", "download", "--no-deps", "--dest", folder, "pybind11")
-    with zipfile.ZipFile(next(folder.iterdir())) as wheel:
-        [name] = [name for name in wheel.namelist() if name.endswith("/LICENSE")]
-        return notices.Notice("pybind11 (only in the wheels)", wheel.read(name).decode())
+def _fetch(machine: Machine, number: str) -> None:
+    python(machine, number)
+    build_tools(number).provide()
 
 
-def _make_one(release: pathlib.Path, machine: Machine, number: str) -> None:
-    say(f"building the wheel for Python {number} on {machine.name}")
+def components(machine: Machine, number: str) -> list[Component]:
+    tools = build_tools(number)
+    pin = lock.pin(tools.group, "pybind11")
+    licence = licence_in(tools.provide(), [f"lib/python{number}/site-packages/pybind11-*/**/LICENSE"])
+    return [*libraries.components(machine, libraries.ENGINE),
+            Component(PYPI, pin.name, pin.version, pin.sha256, licence)]
+
+
+def _make(release: pathlib.Path, machine: Machine, number: str) -> Contents:
     folder = emptied(WORK / "wheel")
-    run(python(X86_64, number) / "bin/python3", "-m", "venv", folder / "venv")
-    # Installed first, because pip would choose those for the wheel's machine.
-    needed = tomllib.loads((TREE / "pyproject.toml").read_text("utf-8"))["build-system"]["requires"]
-    run(folder / "venv/bin/pip", "install", *needed)
+    venv, audit = build_tools(number).provide(), AUDIT_TOOLS.provide() / "bin"
+    others = components(machine, number)
+    notices.write(TREE / "clients/python/firn", others)
     suffix = f"cpython-{number.replace('.', '')}-{machine.name}-linux-gnu"
     defines = {"PYBIND11_USE_CROSSCOMPILING": "ON",
                "Python_INCLUDE_DIR": python(machine, number) / f"include/python{number}"}
-    run(folder / "venv/bin/pip", "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir",
+    run(venv / "bin/pip", "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir",
         folder / "built", TREE,
         *(f"--config-settings=cmake.define.{name}={value}" for name, value in defines.items()),
         environment={**machine.environment(), **sharing_objects(),
-                     "FIRN_MORE_ROOTS": str(folder / "venv"),  # Has pybind11.
+                     "FIRN_MORE_ROOTS": str(venv),  # Has pybind11.
                      "SOURCE_DATE_EPOCH": commit_time(), "CMAKE_BUILD_PARALLEL_LEVEL": JOBS,
                      "_PYTHON_HOST_PLATFORM": f"linux-{machine.name}",
                      "SETUPTOOLS_EXT_SUFFIX": f".{suffix}.so"})
-    run(_tools() / "auditwheel", "repair", "--wheel-dir", folder / "repaired",
+    run(audit / "auditwheel", "repair", "--wheel-dir", folder / "repaired",
         *(folder / "built").iterdir(),
-        environment={"PATH": f"{_tools()}:/usr/bin:/bin", "SOURCE_DATE_EPOCH": commit_time(),
+        environment={"PATH": f"{audit}:/usr/bin:/bin", "SOURCE_DATE_EPOCH": commit_time(),
                      "AUDITWHEEL_LD_LIBRARY_PATH": str(machine.prefix / "lib")})
     [wheel] = (folder / "repaired").iterdir()
     if f"manylinux_{GLIBC[0]}_{GLIBC[1]}_" not in wheel.name:
@@ -67,15 +71,15 @@ def _make_one(release: pathlib.Path, machine: Machine, number: str) -> None:
     with zipfile.ZipFile(wheel) as files:
         if f"firn/_engine.{suffix}.so" not in files.namelist():
             raise Failure(f"{wheel} has no module that its Python would load")
-    wheel.rename(release / wheel.name)
+    return {wheel.rename(release / wheel.name): others}
 
 
-def make(release: pathlib.Path) -> list[notices.Notice]:
-    for machine in PYTHONS:
-        libraries.provide(machine, libraries.ENGINE)
-    others = [*notices.of_libraries(libraries.ENGINE), _notice_of_pybind11()]
-    notices.write(TREE / "clients/python/firn", others)
+def steps(release: pathlib.Path) -> list[Step]:
+    planned: list[Step] = [Fetch("fetching auditwheel", AUDIT_TOOLS.provide)]
     for machine, numbers in PYTHONS.items():
+        planned += libraries.steps(machine, libraries.ENGINE)
         for number in numbers:
-            _make_one(release, machine, number)
-    return others
+            target = f"Python {number} on {machine.name}"
+            planned += [Fetch(f"fetching the tools for {target}", partial(_fetch, machine, number)),
+                        Build(f"building the wheel for {target}", partial(_make, release, machine, number))]
+    return planned

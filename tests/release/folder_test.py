@@ -16,12 +16,16 @@ def test_it_has_the_files_that_the_manual_lists():
     found = [{file.name for file in RELEASE.glob(pattern)} for pattern in patterns]
     assert len(found) == 7 and all(found)
     assert {file.name for file in RELEASE.iterdir()} - set().union(*found) == {
-        "COMMIT", "LICENSE", "NOTICES.txt", "SHA256SUMS"}
+        "COMMIT", "LICENSE", "NOTICES.txt", "SHA256SUMS", "inputs.lock", "sbom"}
 
 
 def test_every_file_has_its_checksum():
     checked = run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=RELEASE).splitlines()
-    assert len(checked) == len(list(RELEASE.iterdir())) - 1
+    assert len(checked) == sum(path.is_file() for path in RELEASE.rglob("*")) - 1
+
+
+def test_it_has_the_lock_file_of_its_source():
+    assert released("inputs.lock").read_bytes() == (DOCS.parent / "packaging/release/inputs.lock").read_bytes()
 
 
 def texts_in(archive):

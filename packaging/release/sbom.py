@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The software bill of materials (SBOM) of one file of a release, as CycloneDX 1.6 in JSON."""
+import datetime
+import json
+import pathlib
+import uuid
+
+from components import Component
+from steps import sha256
+
+FOLDER = "sbom"
+
+
+def _hashes(digest: str) -> list[dict[str, str]]:
+    return [{"alg": "SHA-256", "content": digest}]
+
+
+def _entry(component: Component) -> dict[str, object]:
+    entry: dict[str, object] = {
+        "type": "library", "bom-ref": component.purl, "name": component.name,
+        "version": component.version, "supplier": {"name": component.registry}, "purl": component.purl}
+    if component.sha256:
+        entry["hashes"] = _hashes(component.sha256)
+    if component.patches:
+        entry["pedigree"] = {"patches": [{"type": "unofficial", "diff": {"text": {"content": text}}}
+                                         for text in component.patches]}
+    return entry
+
+
+def write(artifact: pathlib.Path, inside: list[Component], version: str, seconds: int) -> pathlib.Path:
+    """The same arguments give the same bytes, because the serial number is a hash of the content."""
+    entries = {component.purl: _entry(component) for component in inside}
+    document = {
+        "bomFormat": "CycloneDX", "specVersion": "1.6", "version": 1,
+        "metadata": {
+            "timestamp": datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc).isoformat(),
+            "component": {"type": "file", "bom-ref": artifact.name, "name": artifact.name,
+                          "version": version, "hashes": _hashes(sha256(artifact)),
+                          "licenses": [{"license": {"id": "Apache-2.0"}}]}},
+        "components": [entries[purl] for purl in sorted(entries)],
+        "dependencies": [{"ref": artifact.name, "dependsOn": sorted(entries)}]}
+    document["serialNumber"] = uuid.uuid5(uuid.NAMESPACE_OID, json.dumps(document)).urn
+    file = artifact.parent / FOLDER / f"{artifact.name}.cdx.json"
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(json.dumps(document, indent=2) + "\n", encoding="utf-8")
+    return file

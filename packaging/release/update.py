@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Rewrites the lock file with the newest version of each input."""
+import collections
+
+import debian
+import image
+import libraries
+import lock
+import node_headers
+import program
+import wheels
+from steps import say
+
+
+def update_lock() -> None:
+    groups: dict[str, list[lock.Pin]] = collections.defaultdict(list)
+    say("looking up Debian's packages")
+    for library in libraries.ENGINE + libraries.PROGRAM:
+        suite = debian.suite(library.suite)
+        groups[suite.source_group].append(suite.newest_source(library.package))
+    for machine in program.MACHINES:
+        for name, packages in ((program.SUITE, program.PACKAGES),
+                               (image.SUITE, (*image.PACKAGES, image.LOCALE))):
+            suite = debian.suite(name, machine.debian)
+            groups[suite.binary_group] += map(suite.newest_binary, packages)
+    numbers = sorted({number for numbers in wheels.PYTHONS.values() for number in numbers})
+    for tools in wheels.AUDIT_TOOLS, *map(wheels.build_tools, numbers):
+        say(f"looking up {tools.group}")
+        groups[tools.group] = tools.newest()
+    say("looking up npm's headers")
+    groups[node_headers.GROUP] += map(node_headers.newest, node_headers.PACKAGES)
+    lock.write(groups)
+    say(f"wrote {lock.FILE}: review and commit its changes")
