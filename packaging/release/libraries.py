@@ -19,6 +19,7 @@ class Library:
     package: str  # Debian's source package.
     script: str  # For sh, in a copy of the sources. It can use the functions below.
     suite: str = debian.DEBIAN_13
+    inlines: tuple[str, ...] = ()  # Packages of the same suite whose headers add code to it.
 
     def source(self) -> pathlib.Path:
         return debian.suite(self.suite).source(self.package)
@@ -81,7 +82,7 @@ PROGRAM = [
       -DLEVELDB_BUILD_BENCHMARKS=OFF""", debian.DEBIAN_12),
     Library("simdjson", "with_cmake -DSIMDJSON_DEVELOPER_MODE=OFF"),
     Library("fmtlib", "with_cmake -DFMT_TEST=OFF -DFMT_DOC=OFF"),
-    Library("spdlog", "with_cmake -DSPDLOG_FMT_EXTERNAL=ON -DSPDLOG_BUILD_EXAMPLE=OFF"),
+    Library("spdlog", "with_cmake -DSPDLOG_FMT_EXTERNAL=ON -DSPDLOG_BUILD_EXAMPLE=OFF", inlines=("fmtlib",)),
     Library("tomlplusplus", "with_cmake"),
     Library("asio", "copy_headers include/asio include/asio.hpp"),
     Library("ncurses", """configure --without-shared --without-debug --without-cxx --without-ada \\
@@ -113,8 +114,8 @@ def components(machine: Machine, libraries: list[Library]) -> list[Component]:
 
 def _provide(machine: Machine, library: Library) -> None:
     """Builds it if its source, patches or script have changed. Debian's updates keep a library's ABI."""
-    source = library.component()
-    inputs = (library, source.sha256, source.patches, FUNCTIONS, GCC, COMPILE_FLAGS)
+    sources = map(debian.suite(library.suite).source_component, (library.package, *library.inlines))
+    inputs = (library, [(source.sha256, source.patches) for source in sources], FUNCTIONS, GCC, COMPILE_FLAGS)
     with once(machine.prefix / "stamps" / library.package, inputs) as is_needed:
         if is_needed:
             _build(machine, library)

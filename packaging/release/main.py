@@ -19,11 +19,13 @@ import wheels
 from components import Contents
 from plan import Fetch, Step, execute
 from steps import LOG, SOURCE, WORK, Failure, commit_time, emptied, output, say, sha256, version
-from tree import TREE, refresh
+from tree import TREE, check_copy_matches, refresh
 from update import update_lock
 
 DURATION = "a first release of all parts takes about an hour and a half on two busy cores"
 UNFINISHED = WORK / "unfinished"
+# If these changed after a library was built, the SBOMs would name a source that is not inside.
+LOCK_AND_PATCHES = ("packaging/release/inputs.lock", "packaging/release/patches/*/*.patch")
 
 
 def program_steps(release: pathlib.Path) -> list[Step]:
@@ -62,7 +64,9 @@ def make(parts: list[str]) -> None:
     (release / "COMMIT").write_text(commit, encoding="utf-8")
     refresh()
     (TREE / "cmake/commit.txt").write_text(commit, encoding="utf-8")
+    check_copy_matches(*LOCK_AND_PATCHES)
     describe(release, execute(steps_of(parts)))
+    check_copy_matches(*LOCK_AND_PATCHES)
     release.rename(finished)
     say(f"the release is in {finished.relative_to(SOURCE)}")
     print(output("ls", "-1sh", finished), end="")

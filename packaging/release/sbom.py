@@ -35,8 +35,7 @@ def write(artifact: pathlib.Path, inside: list[Component], version: str, seconds
         "metadata": {
             "timestamp": datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc).isoformat(),
             "component": {"type": "file", "bom-ref": artifact.name, "name": artifact.name,
-                          "version": version, "hashes": _hashes(sha256(artifact)),
-                          "licenses": [{"license": {"id": "Apache-2.0"}}]}},
+                          "version": version, "hashes": _hashes(sha256(artifact))}},
         "components": [entries[purl] for purl in sorted(entries)],
         "dependencies": [{"ref": artifact.name, "dependsOn": sorted(entries)}]}
     document["serialNumber"] = uuid.uuid5(uuid.NAMESPACE_OID, json.dumps(document)).urn

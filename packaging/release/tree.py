@@ -6,7 +6,7 @@ import os
 import pathlib
 import shutil
 
-from steps import SOURCE, WORK, output
+from steps import SOURCE, WORK, Failure, output
 
 TREE = WORK / "tree"
 
@@ -24,6 +24,15 @@ def refresh() -> None:
         if not (copy.is_file() and filecmp.cmp(source, copy, shallow=False)):
             copy.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(source, copy, follow_symlinks=False)
+
+
+def check_copy_matches(*patterns: str) -> None:
+    """For files that a release reads from the checkout, which can change while it builds."""
+    here, copied = ({(file.relative_to(root), file.read_bytes())
+                     for pattern in patterns for file in root.glob(pattern)} for root in (SOURCE, TREE))
+    if different := here ^ copied:
+        raise Failure(f"{min(different)[0]} is not tracked by git, or has changed since the release began. "
+                      "If it is new, add it with `git add`. Then run the release again.")
 
 
 def sharing_objects() -> dict[str, str]:
