@@ -15,10 +15,8 @@ from collections.abc import Sequence
 from . import conditions
 from .pages import render
 from .parts import ALL_PARTS, PARTS, version_of
-from .results import FiguresError, Result, Results, read_results, write_results
+from .results import RESULTS, FiguresError, Result, Results, read_results, write_results
 from .runner import ROOT, TOOLS, Runner
-
-RESULTS = "bench/figures/results.json"
 
 
 class Measurement:

@@ -7,7 +7,8 @@ from .comparisons import Table, large_size, rival
 from .markdown import median, number, percent, ratio, side_by_side
 from .parts import DEFAULT_MEMORY_MIB, DEFAULT_TICK_MS
 from .record_sets import SETS
-from .results import Result, Results
+from .results import RESULTS, Result, Results
+from .runner import ROOT
 
 CHART = "performance.svg"
 CHART_TEXT = "Ratios of Firn to RocksDB, LMDB and etcd, from the tables of the performance page"
@@ -21,10 +22,17 @@ def machine_of(result: Result) -> str:
     return "{cores} cores ({cpu}) with {memory_gib} GiB of memory".format(**result.machine)
 
 
+def release_of(result: Result, path_to_root: str = "") -> str:
+    """Users' pages number only the current release. The results have the number of any other."""
+    if f"project(firn VERSION {result.version} " in (ROOT / "CMakeLists.txt").read_text("utf-8"):
+        return f"Firn {result.version}"
+    return f"Firn ([an earlier version]({path_to_root}{RESULTS}))"
+
+
 def conditions(results: Results) -> str:
     engine = results["engine"]
     syncs = engine.runs["fillsync over a raw loop"]["raw_sync_p50_us"]["firn"]
-    return (f"All figures are for the release build of Firn {engine.version}, on "
+    return (f"All figures are for the release build of {release_of(engine, '../')}, on "
             f"{machine_of(engine)},\n{engine.machine['system']} and "
             f"{engine.machine['file_system']}. The disk syncs 4 KiB in {median(syncs)} µs.\n\n"
             f"![{CHART_TEXT}]({CHART})")
@@ -138,7 +146,7 @@ def readme_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
     public = statistics.geometric_mean(
         pair.ratio for name, pair in tables["lz4"].row("space").pairs.items() if name != "kubernetes")
     return {"headline": markdown.table(["measured", "beside", "Firn"], lines, 2) + (
-        f"\n\nFirn {results['records'].version} at its default options, on "
+        f"\n\n{release_of(results['records'])} at its default options, on "
         f"{machine_of(results['records'])}.\n"
         f"Figures for real records are geometric means of {len(SETS)} sets. "
         f"Without the one of generated objects, the space is {1 / public:.0%}.\n"

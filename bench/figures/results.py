@@ -8,6 +8,8 @@ from typing import Any
 Sizes = dict[str, float]
 Runs = dict[str, dict[str, dict[str, list[float]]]]  # By row, figure and system.
 
+RESULTS = "bench/figures/results.json"
+
 
 class FiguresError(Exception):
     """Its message is for the user."""

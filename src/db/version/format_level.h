@@ -15,7 +15,7 @@ enum class FormatLevel : std::uint8_t {
   kTables,       // Every release reads it.
   kBlobFiles,    // Large values go to blob files. Read from 0.3.0 on.
   kDenseTables,  // Dense pages and dictionaries. Read from 0.4.0 on.
-  kPackedPages,  // Read by the releases after 0.4.0.
+  kPackedPages,  // Read from 0.5.0 on.
 };
 
 struct FormatRow {
