@@ -65,6 +65,14 @@ def test_the_pages_show_the_committed_results():
         assert path.read_text("utf-8") == content
 
 
+@pytest.mark.parametrize("current, name", [("1.0.0", "Firn 1.0.0"), ("1.1.0", "an earlier version")])
+def test_only_figures_of_this_release_have_its_number(tmp_path, results, monkeypatch, current, name):
+    (tmp_path / "CMakeLists.txt").write_text(f"project(firn VERSION {current} LANGUAGES CXX)")
+    monkeypatch.setattr("bench.figures.blocks.ROOT", tmp_path)
+    files = rendered(tmp_path, results)
+    assert name in files["README.md"] and name in files["performance.md"]
+
+
 def test_ratios_favor_the_lower_cost_and_the_higher_rate(tmp_path, results):
     files = rendered(tmp_path, results)
     for line in ("| put, synced to disk, µs | 10 | 20 | 2.0 | 20% |",
