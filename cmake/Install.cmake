@@ -18,8 +18,9 @@ if(TARGET firn_cli)
   find_program(FIRN_PYTHON python3 REQUIRED)
   # Generate man pages and completions from the installed program's help.
   install(CODE "set(prefix \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}\")
+    set(emulator [[${CMAKE_CROSSCOMPILING_EMULATOR}]])
     execute_process(COMMAND \"${FIRN_PYTHON}\" -B \"${PROJECT_SOURCE_DIR}/packaging/help_files.py\"
-      \"\${prefix}/bin/firn\" ${PROJECT_VERSION} \"\${prefix}/share\" COMMAND_ERROR_IS_FATAL ANY)"
+      \${emulator} \"\${prefix}/bin/firn\" ${PROJECT_VERSION} \"\${prefix}/share\" COMMAND_ERROR_IS_FATAL ANY)"
     COMPONENT program)
 endif()
 

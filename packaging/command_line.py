@@ -102,9 +102,9 @@ def read_help(text: str, words: list[str]) -> Verb:
     return verb
 
 
-def read_verb(program: str, words: Sequence[str] = ()) -> Verb | None:
+def read_verb(program: Sequence[str], words: Sequence[str] = ()) -> Verb | None:
     """Reads the help of a verb and its descendants. Returns None if the verb has no help."""
-    done = subprocess.run([program, *words, "--help"], capture_output=True, encoding="utf-8",
+    done = subprocess.run([*program, *words, "--help"], capture_output=True, encoding="utf-8",
                           check=False)
     if done.returncode != 0:
         return None
@@ -115,9 +115,9 @@ def read_verb(program: str, words: Sequence[str] = ()) -> Verb | None:
     return verb
 
 
-def read_program(program: str) -> Verb:
-    """Reads the whole verb tree."""
+def read_program(program: Sequence[str]) -> Verb:
+    """Reads the whole verb tree. `program` is the command that runs firn."""
     whole = read_verb(program)
     if whole is None or not whole.verbs:
-        raise ValueError(f"{program} --help names no verbs")
+        raise ValueError(f"{' '.join(program)} --help names no verbs")
     return whole

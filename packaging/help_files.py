@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Generates man pages and shell completions from the program's --help.
 
-usage: help_files.py PROGRAM VERSION SHARE
+usage: help_files.py [EMULATOR...] PROGRAM VERSION SHARE
 """
 import gzip
 import pathlib
@@ -13,7 +13,7 @@ import manual_pages
 
 
 def main() -> None:
-    program, version, share = sys.argv[1:]
+    *program, version, share = sys.argv[1:]
     whole = command_line.read_program(program)
     files = {f"man/man1/{name}.1.gz": text
              for name, text in manual_pages.pages(whole, version).items()}

@@ -36,7 +36,7 @@ def lines_of(option: command_line.Entry) -> list[str]:
 
 def main() -> None:
     program, path = sys.argv[1:]
-    serve = command_line.read_verb(program, ("serve",))
+    serve = command_line.read_verb([program], ("serve",))
     if serve is None:
         raise ValueError(f"{program} serve --help failed")
     lines = [line for option in serve.options
