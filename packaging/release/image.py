@@ -24,7 +24,7 @@ def _fill(root: pathlib.Path, machine: Machine) -> list[Component]:
     suite, tools = debian.suite(SUITE, machine.debian), emptied(WORK / "image" / LOCALE)
     others = [*(suite.unpack(root, package) for package in PACKAGES), suite.unpack(tools, LOCALE)]
     shutil.copytree(tools / "usr/lib/locale", root / "usr/lib/locale")  # For the shell's editor.
-    for applet in output(root / "usr/bin/busybox", "--list").split():
+    for applet in output(*machine.emulator, root / "usr/bin/busybox", "--list").split():
         if applet != "busybox":
             (root / "usr/bin" / applet).symlink_to("busybox")
     authorities = sorted(root.glob("usr/share/ca-certificates/mozilla/*.crt"))
@@ -36,8 +36,8 @@ def _fill(root: pathlib.Path, machine: Machine) -> list[Component]:
              "etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\n"}
     for name, text in files.items():
         (root / name).write_text(text, encoding="utf-8")
-    shutil.copy(program.INSTALLED / "bin/firn", root / "usr/bin")
-    shutil.copytree(program.INSTALLED / "share/doc/firn", root / "usr/share/doc/firn")
+    shutil.copy(program.installed(machine) / "bin/firn", root / "usr/bin")
+    shutil.copytree(program.installed(machine) / "share/doc/firn", root / "usr/share/doc/firn")
     (root / "usr/local/bin").mkdir(parents=True)
     (root / "usr/local/bin/etcd").symlink_to("/usr/bin/firn")
     return program.unpack_components(machine) + others
@@ -53,7 +53,7 @@ def _make(release: pathlib.Path, machine: Machine) -> Contents:
         + dockerfile[dockerfile.index("ARG RUN_AS"):], encoding="utf-8")
     # A number lets Kubernetes verify runAsNonRoot. Only Docker's format has a health check.
     run("buildah", "--root", storage / "root", "--runroot", storage / "run", "--storage-driver=vfs",
-        "build", "--format=docker", "--isolation=chroot", "--pull-never",
+        "build", "--format=docker", "--isolation=chroot", "--pull-never", f"--arch={machine.debian}",
         f"--timestamp={commit_time()}", f"--build-arg=RUN_AS={USER}",
         f"--tag=docker-archive:{context}/image.tar:docker.io/library/firn:{version()}", context)
     # Not compressed, because not every tool could load it then.

@@ -10,8 +10,8 @@ from functools import partial
 import debian
 from components import Component
 from plan import Build, Fetch, Step
-from steps import JOBS, WORK, emptied, once, run
-from toolchain import COMPILE_FLAGS, GCC, X86_64, Machine, conda, conda_component
+from steps import JOBS, emptied, once, run
+from toolchain import COMPILE_FLAGS, GCC, X86_64, Machine
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,19 +35,21 @@ configure_with_cmake() {
     -DCMAKE_C_COMPILER_LAUNCHER=ccache -DCMAKE_CXX_COMPILER_LAUNCHER=ccache "$@"
 }
 with_cmake() { configure_with_cmake "$@"; cmake --build out -j "$jobs"; cmake --install out; }
-configure() { CFLAGS="-O2 $CFLAGS" CXXFLAGS="-O2 $CXXFLAGS" ./configure --prefix="$prefix" "$@"; }
+configure() {
+  CFLAGS="-O2 $CFLAGS" CXXFLAGS="-O2 $CXXFLAGS" ./configure --prefix="$prefix" --build="$build" --host="$host" "$@"
+}
 with_autotools() { configure --disable-shared --enable-static "$@"; make -j "$jobs" install; }
 copy_headers() { cp -r "$@" "$prefix/include"; }
 """
 
-EXPAT = "2.8.5"
-
-# What libfirn, libfirn_s3 and libfirn_client need, besides Expat.
+# What libfirn, libfirn_s3 and libfirn_client need.
 ENGINE = [
     Library("xxhash", "with_cmake -S cmake_unofficial -DXXHASH_BUILD_XXHSUM=OFF"),
     Library("lz4", "with_cmake -S build/cmake -DLZ4_BUILD_CLI=OFF"),
     Library("libzstd", """make -j "$jobs" -C lib install-static install-includes install-pc \\
       PREFIX="$prefix" CFLAGS="-O3 $CFLAGS" ZSTD_LEGACY_SUPPORT=0"""),
+    Library("expat", """with_cmake -S expat -DEXPAT_SHARED_LIBS=OFF -DEXPAT_BUILD_TOOLS=OFF \\
+      -DEXPAT_BUILD_EXAMPLES=OFF -DEXPAT_BUILD_TESTS=OFF -DEXPAT_BUILD_DOCS=OFF"""),
     Library("nlohmann-json3", "with_cmake -DJSON_BuildTests=OFF"),
     # The machine's openssl.cnf and modules are made for the machine's OpenSSL.
     Library("openssl", """./Configure "linux-$machine" -O2 --prefix="$prefix" --libdir=lib \\
@@ -66,12 +68,14 @@ ENGINE = [
 
 # What the program needs besides, in the order of their dependencies.
 PROGRAM = [
-    Library("zlib", "configure --static; make -j \"$jobs\" libz.a; make install"),
+    Library("zlib", """CFLAGS="-O2 $CFLAGS" ./configure --prefix="$prefix" --static
+      make -j "$jobs" libz.a; make install"""),
     # Debian's protoc has the same version. CMake looks for it if protobuf has no package file.
     Library("protobuf", """with_cmake -Dprotobuf_BUILD_TESTS=OFF -Dprotobuf_WITH_ZLIB=OFF \\
       -Dprotobuf_BUILD_PROTOC_BINARIES=OFF -DCMAKE_CXX_FLAGS_RELEASE='-O2 -DNDEBUG'
       rm -r "$prefix"/lib/cmake/protobuf"""),
-    Library("jemalloc", """configure --disable-shared --disable-doc
+    # It refuses to start on a kernel whose pages are larger than those that it was built for.
+    Library("jemalloc", """configure --disable-shared --disable-doc --with-lg-page="$page_bits_max"
       make -j "$jobs" install_lib_static install_include"""),
     Library("libxcrypt", """./autogen.sh; with_autotools --disable-obsolete-api --disable-werror"""),
     Library("libyaml", "./bootstrap; with_autotools"),
@@ -100,58 +104,35 @@ PROGRAM = [
 def steps(machine: Machine, libraries: list[Library]) -> list[Step]:
     return [*(Fetch(f"fetching the source of {library.package}", library.source) for library in libraries),
             Fetch(f"fetching the compiler for {machine.name}", machine.provide),
-            Fetch(f"fetching Expat for {machine.name}", partial(expat, machine)),
-            Build(f"installing Expat for {machine.name}", partial(_provide_expat, machine)),
             *(Build(f"building {library.package} for {machine.name}", partial(_provide, machine, library))
               for library in libraries)]
 
 
 def components(machine: Machine, libraries: list[Library]) -> list[Component]:
-    """Includes Expat and the compiler's libraries, which every binary has."""
-    return [*(library.component() for library in libraries),
-            conda_component(expat(machine), _expat_package(machine), "expat"), *machine.runtime()]
+    """Includes the compiler's libraries, which every binary has."""
+    return [*(library.component() for library in libraries), *machine.runtime()]
 
 
 def _provide(machine: Machine, library: Library) -> None:
     """Builds it if its source, patches or script have changed. Debian's updates keep a library's ABI."""
     sources = map(debian.suite(library.suite).source_component, (library.package, *library.inlines))
-    inputs = (library, [(source.sha256, source.patches) for source in sources], FUNCTIONS, GCC, COMPILE_FLAGS)
+    inputs = (library, [(source.sha256, source.patches) for source in sources], FUNCTIONS,
+              _variables(machine), GCC, COMPILE_FLAGS)
     with once(machine.prefix / "stamps" / library.package, inputs) as is_needed:
         if is_needed:
             _build(machine, library)
 
 
-def _expat_package(machine: Machine) -> str:
-    """For arm64, conda-forge's current Expat is only the shared library."""
-    return "expat" if machine == X86_64 else "libexpat"
-
-
-def expat(machine: Machine = X86_64) -> pathlib.Path:
-    return conda(WORK / f"expat-{machine.name}", f"{_expat_package(machine)}={EXPAT}",
-                 platform=machine.conda)
-
-
-def _provide_expat(machine: Machine) -> None:
-    (machine.prefix / "lib/pkgconfig").mkdir(parents=True, exist_ok=True)
-    shutil.copytree(expat() / "include", machine.prefix / "include", dirs_exist_ok=True)
-    library = "expat"
-    if machine == X86_64:
-        shutil.copy2(expat() / "lib/libexpat.a", machine.prefix / "lib")
-    else:
-        # auditwheel expects every system to have libexpat.so.1, but Python's slim images lack it.
-        # Under another name, it goes into the wheel.
-        library, name = "firn-expat", "libfirn-expat.so"
-        copy = shutil.copy(expat(machine) / "lib/libexpat.so.1", machine.prefix / "lib" / name)
-        run("patchelf", "--set-soname", name, "--remove-rpath", copy)
-    (machine.prefix / "lib/pkgconfig/expat.pc").write_text(
-        f"Name: expat\nDescription: XML\nVersion: {EXPAT}\nLibs: -L{machine.prefix}/lib -l{library}\n",
-        encoding="utf-8")
+def _variables(machine: Machine) -> str:
+    """Those that decide what a script builds."""
+    return (f"machine={machine.name} build={X86_64.triple} host={machine.triple} "
+            f"page_bits_max={machine.page_bits_max}")
 
 
 def _build(machine: Machine, library: Library) -> None:
     folder = emptied(machine.folder / "building" / library.package)
     run("cp", "--archive", f"{library.source()}/.", folder)
-    names = f"prefix={shlex.quote(str(machine.prefix))} machine={machine.name} jobs={JOBS}"
+    names = f"prefix={shlex.quote(str(machine.prefix))} jobs={JOBS} {_variables(machine)}"
     run("sh", "-ec", f"{names}\n{FUNCTIONS}\n{library.script}", folder=folder,
         environment=machine.environment())
     shutil.rmtree(folder)

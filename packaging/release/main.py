@@ -19,6 +19,7 @@ import wheels
 from components import Contents
 from plan import Fetch, Step, execute
 from steps import LOG, SOURCE, WORK, Failure, commit_time, emptied, output, say, sha256, version
+from toolchain import MACHINES
 from tree import TREE, check_copy_matches, refresh
 from update import update_lock
 
@@ -29,7 +30,7 @@ LOCK_AND_PATCHES = ("packaging/release/inputs.lock", "packaging/release/patches/
 
 
 def program_steps(release: pathlib.Path) -> list[Step]:
-    return [step for machine in program.MACHINES
+    return [step for machine in MACHINES
             for step in program.steps(release, machine) + image.steps(release, machine)]
 
 

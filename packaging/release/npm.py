@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The package for Node.js, with its native module."""
+"""The package for Node.js, with a native module for each machine."""
 import pathlib
 import shutil
 from functools import partial
@@ -11,29 +11,38 @@ import notices
 from components import NPM, Component, Contents, licence_in
 from plan import Build, Fetch, Step
 from steps import JOBS, emptied, run
-from toolchain import X86_64
+from toolchain import MACHINES, Machine
 from tree import TREE, sharing_objects
 
 PACKAGE = TREE / "clients/node"
 
 
-def _install_headers(name: str) -> Component:
-    pin, folder = lock.pin(node_headers.GROUP, name), emptied(PACKAGE / "node_modules" / name)
-    # The copies get the current time, because npm gives the files of all versions the same one.
-    shutil.copytree(node_headers.provide(name), folder, copy_function=shutil.copy, dirs_exist_ok=True)
-    return Component(NPM, name, pin.version, pin.sha256, licence_in(folder))
-
-
-def _make(release: pathlib.Path) -> Contents:
+def _install_dependencies() -> None:
     # `npm pack` loads the module as a check, which needs these. They are not packed.
     run("npm", "install", "--omit=dev", "--ignore-scripts", "--no-audit", folder=PACKAGE)
-    headers = [_install_headers(name) for name in node_headers.PACKAGES]
+    for name in node_headers.PACKAGES:
+        # The copies get the current time, because npm gives the files of all versions the same one.
+        shutil.copytree(node_headers.provide(name), emptied(PACKAGE / "node_modules" / name),
+                        copy_function=shutil.copy, dirs_exist_ok=True)
+
+
+def _headers(name: str) -> Component:
+    pin = lock.pin(node_headers.GROUP, name)
+    return Component(NPM, name, pin.version, pin.sha256, licence_in(node_headers.provide(name)))
+
+
+def _build_module(machine: Machine) -> None:
+    emptied(TREE / "build/node")  # It has the objects of another machine.
     run("npm", "run", "build", folder=PACKAGE,
-        environment={**X86_64.environment(), **sharing_objects(), "CMAKE_BUILD_PARALLEL_LEVEL": JOBS})
-    module = PACKAGE / f"prebuilds/linux-{X86_64.node}/firn.node"
-    run(X86_64.tool("strip"), module)
-    X86_64.check_needs_only_glibc(module)
-    others = libraries.components(X86_64, libraries.ENGINE) + headers
+        environment={**machine.environment(), **sharing_objects(), "CMAKE_BUILD_PARALLEL_LEVEL": JOBS})
+    module = PACKAGE / f"prebuilds/linux-{machine.node}/firn.node"
+    run(machine.tool("strip"), module)
+    machine.check_needs_only_glibc(module)
+
+
+def _pack(release: pathlib.Path) -> Contents:
+    others = [*(each for machine in MACHINES for each in libraries.components(machine, libraries.ENGINE)),
+              *map(_headers, node_headers.PACKAGES)]
     notices.write(PACKAGE / "prebuilds", others)
     (PACKAGE / "LICENSE").write_bytes((TREE / "LICENSE").read_bytes())
     run("npm", "pack", "--pack-destination", release, folder=PACKAGE)
@@ -42,7 +51,10 @@ def _make(release: pathlib.Path) -> Contents:
 
 
 def steps(release: pathlib.Path) -> list[Step]:
-    return [*libraries.steps(X86_64, libraries.ENGINE),
+    return [*(step for machine in MACHINES for step in libraries.steps(machine, libraries.ENGINE)),
             *(Fetch(f"fetching {name}", partial(node_headers.provide, name))
               for name in node_headers.PACKAGES),
-            Build("building the package for Node.js", partial(_make, release))]
+            Build("installing the dependencies of the package for Node.js", _install_dependencies),
+            *(Build(f"building the module for Node.js on {machine.name}", partial(_build_module, machine))
+              for machine in MACHINES),
+            Build("packing the package for Node.js", partial(_pack, release))]

@@ -9,15 +9,18 @@ import libraries
 import notices
 from components import Component, Contents
 from plan import Build, Step
-from steps import JOBS, WORK, archive, emptied, run, version
-from toolchain import X86_64, Machine
+from steps import JOBS, archive, emptied, run, version
+from toolchain import Machine
 from tree import TREE, sharing_objects
 
-MACHINES = (X86_64,)
-INSTALLED = WORK / "program"
 LIBRARIES = libraries.ENGINE + libraries.PROGRAM
 # Firn's build compiles these itself: CLI11's headers, and llhttp's generated parser.
 SUITE, PACKAGES = debian.DEBIAN_12, ("libcli11-dev", "node-llhttp")
+
+
+def installed(machine: Machine) -> pathlib.Path:
+    """Has the files of the archive, once that is made."""
+    return machine.folder / "installed"
 
 
 def unpack_components(machine: Machine) -> list[Component]:
@@ -28,7 +31,6 @@ def unpack_components(machine: Machine) -> list[Component]:
 
 
 def _make(release: pathlib.Path, machine: Machine) -> Contents:
-    """Also leaves the archive's files in INSTALLED."""
     others = unpack_components(machine)
     # Anew, because the files of an updated package may be older than the last build.
     build = emptied(machine.folder / "program")
@@ -37,12 +39,12 @@ def _make(release: pathlib.Path, machine: Machine) -> Contents:
         "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON",
         environment=environment)
     run("cmake", "--build", build, "-j", JOBS, "--target", "firn_cli", environment=environment)
-    run("cmake", "--install", build, "--component", "program", "--strip", "--prefix",
-        emptied(INSTALLED))
-    machine.check_needs_only_glibc(INSTALLED / "bin/firn")
-    notices.write(INSTALLED / "share/doc/firn", others)
-    shutil.copy(TREE / "LICENSE", INSTALLED / "share/doc/firn")
-    return {archive(INSTALLED, release, f"firn-{version()}-linux-{machine.name}"): others}
+    files = emptied(installed(machine))
+    run("cmake", "--install", build, "--component", "program", "--strip", "--prefix", files)
+    machine.check_needs_only_glibc(files / "bin/firn")
+    notices.write(files / "share/doc/firn", others)
+    shutil.copy(TREE / "LICENSE", files / "share/doc/firn")
+    return {archive(files, release, f"firn-{version()}-linux-{machine.name}"): others}
 
 
 def steps(release: pathlib.Path, machine: Machine) -> list[Step]:

@@ -31,6 +31,11 @@ set(PKG_CONFIG_ARGN --static)
 set(FIRN_S3 ON CACHE STRING "No package of a release may lack buckets")
 set(FIRN_CLIENT ON CACHE STRING "No package of a release may lack the client")
 """
+CROSS_TOOLCHAIN = """\
+set(CMAKE_SYSTEM_NAME Linux)
+set(CMAKE_SYSTEM_PROCESSOR {name})
+set(CMAKE_CROSSCOMPILING_EMULATOR [[{emulator}]])
+"""
 
 
 def conda(folder: pathlib.Path, *packages: str, platform: str = "linux-64") -> pathlib.Path:
@@ -45,11 +50,10 @@ def conda(folder: pathlib.Path, *packages: str, platform: str = "linux-64") -> p
     return folder
 
 
-def conda_component(folder: pathlib.Path, package: str, name: str, licence: str = "") -> Component:
-    """Describes a package that is installed in `folder`, by default with its own licence files."""
+def conda_component(folder: pathlib.Path, package: str, name: str, licence: str) -> Component:
+    """Describes a package that is installed in `folder`."""
     [file] = folder.glob(f"conda-meta/{package}-[0-9]*.json")
     record = json.loads(file.read_text("utf-8"))
-    licence = licence or licence_in(pathlib.Path(record["extracted_package_dir"]), ["info/licenses/*"])
     return Component(CONDA, name, record["version"], record.get("sha256"), licence,
                      {"build": record["build"], "channel": CONDA, "subdir": record["subdir"]},
                      package=package)
@@ -63,6 +67,7 @@ class Machine:
     conda: str
     debian: str
     node: str
+    page_bits_max: int  # Of the largest memory page that its kernels use.
 
     @property
     def folder(self) -> pathlib.Path:
@@ -80,6 +85,15 @@ class Machine:
     @property
     def toolchain_file(self) -> pathlib.Path:
         return self.folder / "toolchain.cmake"
+
+    @property
+    def sysroot(self) -> pathlib.Path:
+        return self.folder / "gcc" / self.triple / "sysroot"
+
+    @property
+    def emulator(self) -> list[str]:
+        """The words that go before one of its programs, to run it here."""
+        return [] if self == X86_64 else [f"qemu-{self.name}", "-L", str(self.sysroot)]
 
     def tool(self, name: str) -> pathlib.Path:
         return self.folder / "gcc/bin" / f"{self.triple}-{name}"
@@ -99,9 +113,9 @@ class Machine:
                     f"sysroot_{self.conda}={GLIBC[0]}.{GLIBC[1]}")
         for specs in gcc.glob("lib/gcc/*/*/specs"):  # Would add the compiler's folder as an RPATH.
             specs.unlink()
-        text = TOOLCHAIN.format(prefix=self.prefix, sysroot=gcc / self.triple / "sysroot")
+        text = TOOLCHAIN.format(prefix=self.prefix, sysroot=self.sysroot)
         if self != X86_64:
-            text += f"set(CMAKE_SYSTEM_NAME Linux)\nset(CMAKE_SYSTEM_PROCESSOR {self.name})\n"
+            text += CROSS_TOOLCHAIN.format(name=self.name, emulator=";".join(self.emulator))
         if not self.toolchain_file.exists() or self.toolchain_file.read_text("utf-8") != text:
             self.toolchain_file.write_text(text, encoding="utf-8")
 
@@ -125,5 +139,6 @@ class Machine:
             raise Failure(f"{binary} would not run everywhere: it needs {', '.join(sorted(set(needs)))}")
 
 
-X86_64 = Machine("x86_64", conda="linux-64", debian="amd64", node="x64")
-ARM64 = Machine("aarch64", conda="linux-aarch64", debian="arm64", node="arm64")
+X86_64 = Machine("x86_64", conda="linux-64", debian="amd64", node="x64", page_bits_max=12)
+ARM64 = Machine("aarch64", conda="linux-aarch64", debian="arm64", node="arm64", page_bits_max=16)
+MACHINES = (X86_64, ARM64)

@@ -10,6 +10,7 @@ import node_headers
 import program
 import wheels
 from steps import say
+from toolchain import MACHINES
 
 
 def update_lock() -> None:
@@ -18,7 +19,7 @@ def update_lock() -> None:
     for library in libraries.ENGINE + libraries.PROGRAM:
         suite = debian.suite(library.suite)
         groups[suite.source_group].append(suite.newest_source(library.package))
-    for machine in program.MACHINES:
+    for machine in MACHINES:
         for name, packages in ((program.SUITE, program.PACKAGES),
                                (image.SUITE, (*image.PACKAGES, image.LOCALE))):
             suite = debian.suite(name, machine.debian)

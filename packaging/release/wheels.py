@@ -63,8 +63,7 @@ def _make(release: pathlib.Path, machine: Machine, number: str) -> Contents:
                      "SETUPTOOLS_EXT_SUFFIX": f".{suffix}.so"})
     run(audit / "auditwheel", "repair", "--wheel-dir", folder / "repaired",
         *(folder / "built").iterdir(),
-        environment={"PATH": f"{audit}:/usr/bin:/bin", "SOURCE_DATE_EPOCH": commit_time(),
-                     "AUDITWHEEL_LD_LIBRARY_PATH": str(machine.prefix / "lib")})
+        environment={"PATH": f"{audit}:/usr/bin:/bin", "SOURCE_DATE_EPOCH": commit_time()})
     [wheel] = (folder / "repaired").iterdir()
     if f"manylinux_{GLIBC[0]}_{GLIBC[1]}_" not in wheel.name:
         raise Failure(f"{wheel} is not tagged for glibc {GLIBC[0]}.{GLIBC[1]}")

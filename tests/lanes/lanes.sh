@@ -93,7 +93,7 @@ lane_packages() {
 }
 
 lane_release() {
-  cmd_setup debootstrap dnsmasq-base etcd-client qemu-user skopeo socat systemd systemd-container umoci
+  cmd_setup debootstrap dnsmasq-base etcd-client qemu-user-static skopeo socat systemd systemd-container umoci
   provide_object_store minio minio-server
   provide_object_store weed seaweedfs
   ./dev release

@@ -42,6 +42,7 @@ def texts_in(archive):
 
 @pytest.mark.parametrize("pattern, inside", [
     ("firn-*-linux-x86_64.tar.gz", "curl expat jemalloc libxcrypt nghttp2 node-llhttp openssl protozero"),
+    ("firn-*-linux-aarch64.tar.gz", "curl expat jemalloc libxcrypt nghttp2 node-llhttp openssl protozero"),
     ("firn-*-cp311-*x86_64.whl", "curl expat libstdc++ libzstd lz4 nghttp2 openssl protozero pybind11"),
     ("firn-*-cp311-*aarch64.whl", "curl expat libstdc++ libzstd lz4 nghttp2 openssl protozero pybind11"),
     ("firn-level-*.tgz", "curl expat libstdc++ libzstd lz4 nghttp2 node-addon-api openssl protozero"),

@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import shlex
 import shutil
 import subprocess
 import tarfile
@@ -11,17 +12,19 @@ import termios
 import pytest
 
 from bare_debian import BareDebian, Container, Unavailable, check_available, run
+from namespaces import private_network
 from released import released
 from site_with_bucket import Site
 from waiting import LONG_SECONDS_MAX, until
 
 
 class Image:
-    def __init__(self, folder):
-        file = released("firn-*-image-*.tar")
+    def __init__(self, folder, machine):
+        file = released(f"firn-*-image-{machine}.tar")
         with tarfile.open(file) as archive:
             [self.manifest] = json.load(archive.extractfile("manifest.json"))
-            self.config = json.load(archive.extractfile(self.manifest["Config"]))["config"]
+            described = json.load(archive.extractfile(self.manifest["Config"]))
+        self.architecture, self.config = described["architecture"], described["config"]
         run("skopeo", "copy", f"docker-archive:{file}", f"oci:{folder}/layout:firn")
         run("umoci", "raw", "unpack", "--image", f"{folder}/layout:firn", folder / "root")
         self.system = BareDebian(folder / "root")
@@ -58,7 +61,7 @@ def _image(tmp_path):
         check_available()
     except Unavailable as why:
         pytest.skip(str(why))
-    return Image(tmp_path)
+    return Image(tmp_path, "x86_64")
 
 
 def test_it_serves_as_a_user_keeps_its_data_and_stops_gracefully(image):
@@ -120,3 +123,26 @@ def test_it_archives_as_the_manifests_user_with_a_read_only_root(image, tmp_path
             f'{mounts}; exec chroot --userspec=10001:10001 {root} sh -ec "$0"', commands,
             env={**image.variables, **site.environment, "URL": site.url("pod")}, timeout=300)
     assert (volume / "data/IDENTITY").stat().st_uid == 10001
+
+
+def test_the_image_for_arm64_serves_and_keeps_its_data(image, tmp_path):
+    """Each command names the emulator, because registering it with the kernel would change the host."""
+    (tmp_path / "arm64").mkdir()
+    arm64 = Image(tmp_path / "arm64", "aarch64")
+    assert (image.architecture, arm64.architecture) == ("amd64", "arm64")
+    assert arm64.config == image.config
+    root, config = arm64.system.root, arm64.config
+    shutil.copy(shutil.which("qemu-aarch64-static"), root / "emulator")
+    script = root / "usr/local/bin/firn"  # For the entry point.
+    script.write_text('#!/emulator /bin/sh\nexec /emulator /usr/bin/firn "$@"\n', "utf-8")
+    script.chmod(0o755)
+    serve = f"$inside {shlex.join(config['Entrypoint'] + config['Cmd'])} &"
+    commands = f"""hostname db1; mount -t proc proc {root}/proc; mount --rbind /dev {root}/dev
+      inside="unshare --root={root} --wd={config['WorkingDir']} --setuid={config['User']} /emulator"
+      {serve} $inside /usr/bin/firn put --timeout 120 user:1 Alice; kill $!; wait $!
+      {serve} value=$($inside /usr/bin/firn get --timeout 120 user:1); kill $!; wait $!
+      echo "$value on $($inside /usr/bin/uname -m)" """
+    with private_network():
+        printed = run("/usr/bin/unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "sh", "-ec",
+                      commands, env=arm64.variables, timeout=600)
+    assert printed.endswith("Alice on aarch64\n")

@@ -1,8 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The package for Node.js, with Debian's own Node.js."""
+"""The package for Node.js, with Debian's own Node.js, and with conda-forge's for arm64."""
+import shlex
+import shutil
+
 import node_url
 import rows
-from released import User
+from bare_debian import run
+from pages import sections
+from released import EMULATOR, RELEASE, User
 from site_with_bucket import Site
 
 ARCHIVING = """
@@ -30,3 +35,19 @@ def test_npm_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
         site.connect(system.root)
         site.trust(system.root)
         assert user.shell("node archiving.mjs", URL=site.url("node"), **site.environment) == "hello\n"
+
+
+def test_the_same_package_runs_on_arm64(tmp_path):
+    run("micromamba", "create", "--yes", "--prefix", tmp_path / "node", "--platform=linux-aarch64",
+        "--override-channels", "--channel=conda-forge", "nodejs=20")
+    (tmp_path / "release").symlink_to(RELEASE)
+    shutil.copy(rows.PROGRAMS / "rows.mjs", tmp_path)
+
+    def shell(commands):
+        return run("sh", "-ec", f'node() {{ {shlex.join(EMULATOR)} node/bin/node "$@"; }}; {commands}', cwd=tmp_path)
+
+    assert shell("node -p process.arch") == "arm64\n"
+    shell(sections("install.md")["Node.js"])
+    rows.check_stores_and_reads(shell, "node rows.mjs", tmp_path)
+    with node_url.expecting_put_with_tls(tmp_path) as url:
+        shell(f"node {node_url.NODEJS} '{url}'")

@@ -2,6 +2,7 @@
 """Each wheel, on its Python."""
 import os
 import re
+import shlex
 import shutil
 
 import pytest
@@ -9,7 +10,7 @@ import pytest
 import node_url
 import rows
 from bare_debian import run
-from released import DIST, RELEASE, User, released, sysroot
+from released import DIST, EMULATOR, RELEASE, User, released
 from servers import Firn
 from site_with_bucket import Site
 
@@ -29,6 +30,7 @@ def test_pip_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
     user = User(system, "ca-certificates", "python3-venv")
     assert user.compilers() == []
     user.follow("Python")
+    user.shell("venv/bin/pip uninstall --yes grpcio protobuf")  # Only the client needs them.
     rows.check_stores_and_reads(user.shell, "venv/bin/python rows.py", user.folder)
     with node_url.expecting_put() as url:
         user.shell(f"venv/bin/python {node_url.PYTHON} {url}")
@@ -39,13 +41,21 @@ def test_pip_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
                           **site.environment) == "hello\n"
 
 
+def test_the_manuals_packages_suffice_for_the_client(system):
+    user = User(system, "ca-certificates", "python3-venv")
+    user.follow("Python")
+    with node_url.expecting_put() as url:
+        user.shell('venv/bin/python -c "$PROGRAM"', PROGRAM=(
+            f"import firn; firn.SyncClient(['{url.removeprefix('firn://')}']).Put(key='user:1', value='Alice')"))
+
+
 @pytest.mark.parametrize("name", sorted(WHEELS))
 def test_each_wheel_stores_rows_opens_a_url_and_archives(name, tmp_path):
     tag, machine = name.split("-")
     number = f"3.{tag[3:]}"
     python = f"{DIST}/{machine}/python-{number}/bin/python3"
     if machine == "aarch64":
-        python = f"qemu-aarch64 -L {sysroot(machine)} {python}"
+        python = shlex.join([*EMULATOR, python])
 
     def shell(commands, **more):
         return run("sh", "-ec", commands, cwd=tmp_path,

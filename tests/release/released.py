@@ -24,6 +24,10 @@ def sysroot(machine):
     return DIST / machine / f"gcc/{machine}-conda-linux-gnu/sysroot"
 
 
+# With an old processor's instructions only.
+EMULATOR = ("qemu-aarch64", "-cpu", "cortex-a53", "-L", str(sysroot("aarch64")))
+
+
 class User:
     """Works in /project, which has the release and the programs of rows.py."""
 
@@ -40,7 +44,8 @@ class User:
     def shell(self, commands, **environment):
         """Runs in the caller's network."""
         return self.system.run("bash", "-ec", f"cd /project; {commands}",
-                               environment={"NODE_EXTRA_CA_CERTS": CERTIFICATES, **environment})
+                               environment={"NODE_EXTRA_CA_CERTS": CERTIFICATES, "PIP_CERT": CERTIFICATES,
+                                            **environment})
 
     def follow(self, heading):
         return self.shell(sections("install.md")[heading])

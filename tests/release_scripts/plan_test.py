@@ -9,6 +9,7 @@ import lock
 import node_headers
 import patching
 import program
+import toolchain
 import wheels
 from plan import Build, Fetch, execute
 
@@ -26,7 +27,7 @@ def test_steps_are_counted_and_run_once_with_fetches_first(capsys):
 def test_the_lock_file_has_every_input_and_no_url():
     for library in program.LIBRARIES:
         assert lock.pin(debian.suite(library.suite).source_group, library.package)
-    for machine in program.MACHINES:
+    for machine in toolchain.MACHINES:
         for suite, names in (program.SUITE, program.PACKAGES), (image.SUITE, [*image.PACKAGES, image.LOCALE]):
             assert all(lock.pin(debian.suite(suite, machine.debian).binary_group, name) for name in names)
     for numbers in wheels.PYTHONS.values():
