@@ -785,6 +785,28 @@ TEST_F(Dense, ADenseKeyspaceSettlesInADatabaseOfLz4) {
   ExpectNoMoreWork();
 }
 
+TEST_F(Dense, BlobFilesSettleByTheCompressionOfTheirKeyspace) {
+  for (const Compression of_database : {kLz4, kDense}) {
+    options_.compression = of_database;
+    test_.is_open() ? StartOver() : Open();
+    database_.Keyspace("dense", {.compression = kDense}).value();
+    database_.Keyspace("lz4", {.compression = kLz4}).value();
+    database_.CompactRange().value();  // Or a table would share the rows that list them.
+    for (const char* name : {"lz4", "dense"}) {
+      LoadKeyspace(name, kLz4HcBlobs.rows());
+      database_.Flush().value();
+    }
+    Rest();
+    std::vector<TableMeta> blobs = Files();
+    std::erase_if(blobs, [](const TableMeta& file) { return !IsBlobFile(file); });
+    std::ranges::sort(blobs, {}, [](const TableMeta& file) { return file.name.blob; });
+    ASSERT_EQ(blobs.size(), 2u);
+    EXPECT_TRUE(IsQuick(blobs[0]));
+    EXPECT_LT(blobs[1].bytes(), blobs[0].bytes() * 9 / 10);
+    ExpectNoMoreWork();
+  }
+}
+
 TEST_F(Dense, RandomValuesAreNotRewrittenAndTakeNoMoreSpace) {
   for (const std::size_t value_bytes : {std::size_t{100}, kPageValueBytes, kBlobBytes}) {
     SCOPED_TRACE(value_bytes);
