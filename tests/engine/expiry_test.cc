@@ -183,6 +183,24 @@ TEST(Expiry, Before1970HasPassed) {
   EXPECT_EQ(engine.Get("k").value(), std::nullopt);
 }
 
+TEST(ExpireAfter, ThatEndsBefore1970HasPassed) {
+  TestEngine engine;
+  engine.Open({}).value();
+  Database database = engine.Handle();
+  for (const milliseconds lifetime :
+       {milliseconds(std::chrono::years(-100)), milliseconds::min()}) {
+    const WriteOptions options{.expire_after = lifetime};
+    database.Put("put", "1", options).value();
+    database.Add("add", 1, options).value();
+    Transaction transaction = database.Begin();
+    transaction.Put("commit", "1");
+    transaction.Commit(options).value();
+    for (const char* key : {"put", "add", "commit"}) {
+      EXPECT_EQ(database.Get(key).value(), std::nullopt) << key;
+    }
+  }
+}
+
 TEST(Expiry, IsExactForAHotCounterWhoseBaseIsInATable) {
   TestEngine engine;
   engine.Open({}).value();
