@@ -27,8 +27,9 @@ Result<Listening> ExplainBindError(const Config& config, std::string_view settin
   const Error& error = listening.error();
   const std::string advice = "set " + config.NameOf(setting, "--") + " to another address";
   if (error.code == ErrorCode::kBusy) {
-    return InvalidConfig(
-        error.context + ": stop the process that is using the port (see `ss -ltnp`), or " + advice);
+    return Error{
+        error.code,
+        error.context + ": stop the process that is using the port (see `ss -ltnp`), or " + advice};
   }
   if (error.code == ErrorCode::kNotFound) {
     return InvalidConfig(error.context + ": this machine has no such address; " + advice);

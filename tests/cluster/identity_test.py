@@ -67,10 +67,38 @@ async def test_first_node_with_an_empty_disk_waits_for_the_others(new_nodes):
     first.start()
     first.await_log("no cluster member found yet")  # Without the setting it would found by now.
     assert "needs 2 empty nodes, and has 1" in readiness(first)
-    assert "needs 2 empty nodes, and has 1" in ask([first], "status").stdout
+    assert "needs 2 empty nodes, and has 1" in ask([first], "status", exit_code=3).stderr
     await start(others)
     await first.ready()
     assert ask([first], "get", "old").stdout.strip() == "value"
+
+
+async def test_commands_do_not_take_a_waiting_node_for_a_cluster(new_nodes):
+    [member] = new_nodes(1)
+    await start([member])
+    waiting = new_nodes(3, bootstrap="majority")[0]
+    waiting.start()
+    waiting.await_log("no cluster member found yet")
+    for command in ("status", "status --json", "members", "members --json", "top", "get --etcd k",
+                    "undo --prefix k --to now"):
+        failed = ask([waiting], *command.split(), exit_code=3)
+        assert failed.stdout == ""
+        assert f"{waiting.client_address}: not in a cluster yet" in failed.stderr
+    for command in ("status", "members"):
+        assert member.client_address in ask([waiting, member], command).stdout
+        ask([waiting, member], command, "--node", waiting.client_address, exit_code=3)
+
+
+@pytest.mark.parametrize("port", ["client", "peer", "http"])
+async def test_port_of_another_node_is_reported_as_busy(new_nodes, port):
+    [first] = new_nodes(1)
+    await start([first])
+    [second] = new_nodes(1)
+    second.addresses[port] = first.addresses[port]
+    second.start()
+    assert second.wait() == 1
+    assert f"busy: listen on {first.addresses[port]}" in second.log()
+    assert "resolve the problem above" in second.log()
 
 
 async def test_second_cluster_stops_for_good_and_keeps_its_data(new_nodes):

@@ -8,6 +8,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/text_table.h"
 #include "cli/store/client_command.h"
+#include "cli/store/member_status.h"
 
 namespace firn::cli {
 
@@ -64,11 +65,11 @@ void AddMembersCommand(const ClientRoot& root) {
   const ClientCommand command(root, "members", "List the members and their replication progress",
                               "  firn members\n");
   command.Run([&](const ClientContext& context) -> Outcome {
-    FIRN_TRY_ASSIGN(auto status, context.Call(v1::GetStatusRequest()));
+    FIRN_TRY_ASSIGN(auto status, AskMemberStatus(context, context.options));
     if (context.options.endpoint.empty() && !status.leader_address().empty() &&
         status.leader_id() != status.node_id()) {
-      client::Reply<v1::GetStatusResponse> leader = context.client->Call(
-          v1::GetStatusRequest(), {.timeout = kStatusTimeout, .endpoint = status.leader_address()});
+      client::Reply<v1::GetStatusResponse> leader = AskMemberStatus(
+          context, {.timeout = kStatusTimeout, .endpoint = status.leader_address()});
       if (leader) {
         status = std::move(*leader);
       }

@@ -24,6 +24,7 @@
 #include "cli/common/key_presses.h"
 #include "cli/common/terminal_size.h"
 #include "cli/store/client_command.h"
+#include "cli/store/member_status.h"
 #include "env/thread_scheduler.h"
 
 namespace firn::cli {
@@ -83,8 +84,7 @@ std::string ApiOf(const v1::LoadSample& sample) {
 // With --node, only that node.
 client::Reply<std::vector<WatchedMember>> MembersToWatch(const ClientContext& context) {
   std::string answered_by;
-  FIRN_TRY_ASSIGN(const auto status,
-                  context.client->Call(v1::GetStatusRequest(), context.options, &answered_by));
+  FIRN_TRY_ASSIGN(const auto status, AskMemberStatus(context, context.options, &answered_by));
   std::vector<WatchedMember> members{{.node = status.node_id(), .address = answered_by}};
   for (const v1::Member& member : status.members()) {
     if (context.options.endpoint.empty() && member.node_id() != status.node_id() &&

@@ -26,6 +26,7 @@
 #include "cli/store/directory_command.h"
 #include "cli/store/directory_opener.h"
 #include "cli/store/etcd_connection.h"
+#include "cli/store/member_status.h"
 #include "cli/store/stores.h"
 #include "cli/undo/prefix_undo.h"
 #include "db/database_handle.h"
@@ -88,8 +89,7 @@ client::Reply<UndoCluster> DiscoverCluster(const ClientContext& context,
     FIRN_TRY_ASSIGN(cluster.id, etcd->AskClusterId());
   } else {
     std::string endpoint;
-    FIRN_TRY_ASSIGN(const auto first,
-                    context.client->Call(v1::GetStatusRequest(), context.options, &endpoint));
+    FIRN_TRY_ASSIGN(const auto first, AskMemberStatus(context, context.options, &endpoint));
     cluster.id = first.cluster_id();
     NoteMemberStatus(first, endpoint, cluster);
     for (const v1::Member& member : first.members()) {
@@ -182,7 +182,7 @@ std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluste
   std::vector<PrefixUndo> undos;
   if (request.api != "etcd") {
     undos.emplace_back(context, request.options, PrefixUndo::Api::kFirn, [&]() -> Connection {
-      FIRN_TRY_ASSIGN(const auto status, context.Call(v1::GetStatusRequest()));
+      FIRN_TRY_ASSIGN(const auto status, AskMemberStatus(context, context.options));
       if (status.cluster_id() != cluster.id) {
         return client::Failure{client::FailureKind::kInvalid,
                                "--endpoints and --etcd-endpoint name different clusters"};

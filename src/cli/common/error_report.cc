@@ -73,6 +73,9 @@ std::string AdviceFor(const std::string& command, const Error& error) {
   if (IsOutOfDescriptors(error)) {
     return std::string(command == "restore" ? "nothing was restored; " : "") + kDescriptorShortage;
   }
+  if (error.code == ErrorCode::kBusy && error.context.starts_with("listen on ")) {
+    return "resolve the problem above and retry";  // Another directory would not help.
+  }
   return AdviceForCode(command, error.code);
 }
 

@@ -110,7 +110,8 @@ int ClientContext::Report(const Outcome& outcome) const {
         "node's --listen address (port 7101 by default)");
     return exit_code;
   }
-  if ((exit_code == kUnavailable || exit_code == kOutcomeUnknown) && IsLeaderless(*this)) {
+  if ((exit_code == kUnavailable || exit_code == kOutcomeUnknown) && command != "status" &&
+      IsLeaderless(*this)) {
     Warn("no leader is known; an election needs a quorum, see 'firn status' for the live nodes");
   }
   Warn(advice);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text/byte_size.h"
+#include "cli/store/member_status.h"
 #include "cli/store/plaintext_output.h"
 #include "client/calls/endpoint_text.h"
 #include "client/calls/metadata.h"
@@ -120,9 +121,8 @@ Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Open(client::ClientOption
 Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Discover(
     const ClientContext& context, const client::ClientOptions& options) {
   std::string node;
-  const auto status = context.client->Call(
-      v1::GetStatusRequest(), {.timeout = options.timeout, .endpoint = context.options.endpoint},
-      &node);
+  const auto status = AskMemberStatus(
+      context, {.timeout = options.timeout, .endpoint = context.options.endpoint}, &node);
   if (!status && status.error().Has(client::WireCause::kUnknownFirnMethod)) {
     std::string endpoints;
     for (const std::string& endpoint : options.endpoints) {

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A node that waits for its cluster answers GetStatus too, but knows nothing about that cluster.
+#pragma once
+
+#include <string>
+
+#include "cli/store/client_command.h"
+
+namespace firn::cli {
+
+// Returns the status of a node that is in a cluster, or kUnavailable with what a node waits for.
+client::Reply<v1::GetStatusResponse> AskMemberStatus(const ClientContext& context,
+                                                     const client::CallOptions& options,
+                                                     std::string* answered_by = nullptr);
+
+}  // namespace firn::cli
