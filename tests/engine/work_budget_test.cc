@@ -645,5 +645,46 @@ TEST(OverdueLevel0, LeavesTheCpuToReadsOnceWritesHaveEnded) {
   EXPECT_LT(store.level0_tables(), 2u);
 }
 
+// The load waits on a thread of its own. The latches let only one thread use the scheduler at a
+// time.
+TEST(OverdueLevel0, RaisesThePriorityOfACompactionThatABulkLoadWaitsFor) {
+  Options options{.compression = Compression::kNone};
+  options.level0_tables_max = 2;
+  options.background_threads = 2;
+  Store store(options);
+  SteppedScheduler& scheduler = store.test.scheduler();
+  store.NeglectLevel0();
+  store.Update(1);
+  store.Load(2'500);
+  Database database = store.test.Handle();
+  BulkLoad load = database.BeginBulkLoad().value();
+  load.Put("loaded", "value").value();
+  scheduler.Advance(1s);
+  scheduler.RunUntilIdle();
+  std::latch load_waits(1);
+  std::latch job_has_ended(1);
+  std::thread loader;
+  store.OnOutput([&] {
+    if (loader.joinable()) {
+      return;
+    }
+    EXPECT_EQ(scheduler.MostAtOnce(kOverdueLane), 0u);
+    scheduler.Submit(kFlushLane, [&] {
+      scheduler.Advance(1s);
+      load_waits.count_down();
+      job_has_ended.wait();
+    });
+    loader = std::thread([&load] { EXPECT_TRUE(load.Finish()); });
+    load_waits.wait();
+  });
+  store.test.engine().SetOptions({.auto_compaction = true}).value();
+  scheduler.RunUntilIdle();
+  store.test.files().SetHook(nullptr);
+  ASSERT_TRUE(loader.joinable());
+  EXPECT_EQ(scheduler.MostAtOnce(kOverdueLane), 1u);
+  job_has_ended.count_down();
+  loader.join();
+}
+
 }  // namespace
 }  // namespace firn::work_budget_test
