@@ -87,8 +87,8 @@ class Placement {
   void AddValue(std::string_view key, const BatchOperation& operation,
                 std::optional<std::chrono::milliseconds> lifetime) {
     if (lifetime && operation.kind == Kind::kPut) {
-      const UnixTime expires = EndAfter(now_, std::max(*lifetime, -now_));  // As in UnixTimeOf.
-      EncodePut(operations_, key, WithExpiry(expires, operation.value), Kind::kPutWithExpiry);
+      EncodePut(operations_, key, WithExpiry(EndAfter(now_, *lifetime), operation.value),
+                Kind::kPutWithExpiry);
     } else if (lifetime && operation.kind == Kind::kMerge && !HasTimes(operation.value)) {
       // A transaction may read the operand before the engine stamps its write time.
       const std::string operand = WithLifetime(operation.value, *lifetime);

@@ -37,9 +37,9 @@ inline std::chrono::system_clock::time_point TimePointOf(UnixTime time) {
   return System::time_point(std::min(time, last));
 }
 
-// Returns now + lifetime. Saturates at the maximum, which never expires.
+// Returns now + lifetime. Saturates at 1970, and at the maximum, which never expires.
 inline UnixTime EndAfter(UnixTime now, std::chrono::milliseconds lifetime) {
-  return lifetime > UnixTime::max() - now ? UnixTime::max() : now + lifetime;
+  return lifetime > UnixTime::max() - now ? UnixTime::max() : now + std::max(lifetime, -now);
 }
 
 inline std::string WithExpiry(UnixTime expires, std::string_view value) {

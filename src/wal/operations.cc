@@ -119,7 +119,6 @@ std::string WithWriteTimes(std::string_view operations, UnixTime now) {
 
 std::string WithLifetimes(std::string_view operations, UnixTime now,
                           std::chrono::milliseconds lifetime) {
-  const UnixTime end = EndAfter(now, std::max(lifetime, -now));  // As in UnixTimeOf.
   return WithValues(operations, [&](const BatchOperation& operation, std::string& out) {
     if (operation.kind == Kind::kMerge) {
       EncodePut(out, operation.key, WithLifetime(operation.value, lifetime), Kind::kMerge);
@@ -128,7 +127,8 @@ std::string WithLifetimes(std::string_view operations, UnixTime now,
     const bool expires = operation.kind == Kind::kPutWithExpiry;
     if (expires || operation.kind == Kind::kPut) {
       const std::string_view value = expires ? WithoutExpiry(operation.value) : operation.value;
-      EncodePut(out, operation.key, WithExpiry(end, value), Kind::kPutWithExpiry);
+      EncodePut(out, operation.key, WithExpiry(EndAfter(now, lifetime), value),
+                Kind::kPutWithExpiry);
       return true;
     }
     return false;
