@@ -86,7 +86,8 @@ async def test_commands_do_not_take_a_waiting_node_for_a_cluster(new_nodes):
         assert f"{waiting.client_address}: not in a cluster yet" in failed.stderr
     for command in ("status", "members"):
         assert member.client_address in ask([waiting, member], command).stdout
-        ask([waiting, member], command, "--node", waiting.client_address, exit_code=3)
+    ask([waiting, member], "members", "--node", waiting.client_address, exit_code=3)
+    assert "not in a cluster yet" in ask([member], "status", "--node", waiting.client_address).stdout
 
 
 @pytest.mark.parametrize("port", ["client", "peer", "http"])

@@ -305,6 +305,9 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
       text += NodeName(node.node) + " cannot commit writes: " + node.status->write_problem() + "\n";
     }
   }
+  if (nodes.empty() && !first.failure().empty()) {  // It waits for a cluster.
+    text += first.failure() + "\n";
+  }
   return text + WarningsText(nodes);
 }
 
@@ -315,7 +318,10 @@ void AddStatusCommand(const ClientRoot& root) {
       root, "status", "Show each node's role and log position",
       "  firn status\n  firn status --json --endpoints 10.0.0.1:7101,10.0.0.2:7101\n");
   command.Run([&](const ClientContext& context) -> Outcome {
-    FIRN_TRY_ASSIGN(const auto first, AskMemberStatus(context, context.options));
+    // Health checks name a node. If a waiting one failed them, its peers might never start.
+    FIRN_TRY_ASSIGN(const auto first, context.options.endpoint.empty()
+                                          ? AskMemberStatus(context, context.options)
+                                          : context.Call(v1::GetStatusRequest()));
     std::vector<NodeStatus> nodes = QueryMembers(context, first);
     const Result<void> checked = CheckEndpoints(context, nodes);
     DiscardStrangers(first.cluster_id(), nodes);
