@@ -3,6 +3,9 @@
 # it, and `npm install` provides the headers.
 cmake_path(GET CMAKE_CURRENT_SOURCE_DIR PARENT_PATH package)
 set(packages ${package}/node_modules)
+if(NOT EXISTS ${packages})  # For a git URL, npm installs them at the root.
+  set(packages ${PROJECT_SOURCE_DIR}/node_modules)
+endif()
 add_library(firn_node_module MODULE archive.cc bulk_load.cc changes.cc database.cc directory.cc
   dispatcher.cc keyspace.cc module.cc open.cc operation.cc options.cc scan.cc task.cc thread_pool.cc
   transaction.cc work_queue.cc)

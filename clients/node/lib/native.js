@@ -8,14 +8,14 @@ const path = require('path')
 
 const PLATFORM = `${process.platform}-${process.arch}`
 const FILE = path.join(__dirname, '..', 'prebuilds', PLATFORM, 'firn.node')
-const RELEASED_PLATFORM = 'linux-x64'
+const RELEASED_PLATFORMS = ['linux-x64', 'linux-arm64']
 const GLIBC_MIN = '2.28'
 const BUILD = 'run npm run build in clients/node of a source checkout, and install what npm pack writes there'
 
 // Returns why a release's module cannot run here, or undefined if it can.
 function platformProblem () {
-  if (PLATFORM !== RELEASED_PLATFORM) {
-    return `Releases have a module only for ${RELEASED_PLATFORM}. Use a container of that platform`
+  if (!RELEASED_PLATFORMS.includes(PLATFORM)) {
+    return `Releases have a module only for ${RELEASED_PLATFORMS.join(' and ')}. Use a container of such a platform`
   }
   const header = process.report?.getReport().header // Slow, so only after a failure.
   if (header === undefined) return undefined

@@ -5,10 +5,12 @@ const fs = require('fs')
 const path = require('path')
 const vm = require('vm')
 const test = require('tape')
-const { files, types } = require('../package.json')
+const manifest = require('../package.json')
 const { newPath } = require('./helpers')
 
 const ROOT = path.join(__dirname, '..')
+const SOURCE = process.env.FIRN_SOURCE ?? path.join(ROOT, '../..')
+const { files, main, types } = manifest
 
 test('the package has every file that it loads', async function (t) {
   const needed = new Set([require.cache[require.resolve('..')]])
@@ -18,6 +20,19 @@ test('the package has every file that it loads', async function (t) {
   const names = [path.normalize(types), ...Array.from(needed, ({ filename }) => path.relative(ROOT, filename))]
   t.ok(names.some(name => name.endsWith('firn.node')))
   t.same(names.filter(name => !files.some(entry => name === entry || name.startsWith(entry + path.sep))), [])
+})
+
+test('the package.json for git URLs describes the same package', async function (t) {
+  const installed = ({ '//': comment, scripts, ...fields }) => fields
+  const fromRoot = name => path.posix.join('clients/node', name)
+  const headers = Object.entries(manifest.devDependencies).filter(([name]) => name.startsWith('node-'))
+  t.same(installed(require(path.join(SOURCE, 'package.json'))), {
+    ...installed(manifest),
+    main: fromRoot(main),
+    types: fromRoot(types),
+    files: files.map(fromRoot),
+    devDependencies: Object.fromEntries(headers)
+  })
 })
 
 // Runs the loader on a pretended system, with a file that is no module or without one. Returns its error.
@@ -38,7 +53,8 @@ function loadOn (system, glibcVersionRuntime, hasFile) {
 }
 
 test('the loader says what is wrong and what to do', async function (t) {
-  t.match(loadOn('darwin-arm64').message, /no native module for darwin-arm64.*only for linux-x64/s)
+  t.match(loadOn('darwin-arm64').message, /no native module for darwin-arm64.*only for linux-x64 and linux-arm64/s)
+  t.match(loadOn('linux-arm64', '2.27', true).message, /linux-arm64.firn.node.*this system has 2.27/s)
   t.match(loadOn('linux-x64', undefined, true).message, /musl. Use an image/)
   t.match(loadOn('linux-x64', '2.9', true).message, /glibc 2.28 or later, and this system has 2.9/)
   t.match(loadOn('linux-x64', '2.28').message, /firn.node is missing\nInstall a release's package, or run npm run build/)
