@@ -21,15 +21,26 @@ endif()
 # break of the ABI, which tests/compat forbids.
 set(FIRN_COMPATIBLE_VERSION 0.2)
 
-# firn_limit_exports(TARGET MAP): a shared library exports only what the version script MAP lists,
-# and has no undefined symbol. Apple's linker takes no such script, so there visibility decides.
+# firn_limit_exports(TARGET MAP): TARGET exports only what the version script MAP lists. A shared
+# library has no undefined symbol, while a module leaves its interpreter's symbols undefined.
+# Apple's linker takes no such script: it gets a module's few names, and visibility decides for a library.
 function(firn_limit_exports target map)
+  get_target_property(type ${target} TYPE)
   if(APPLE)
+    if(type STREQUAL MODULE_LIBRARY)
+      set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${map})
+      file(READ ${map} script)
+      string(REGEX MATCH "global:(.*)local:" script "${script}")
+      string(REGEX MATCHALL "[A-Za-z0-9_]+" exports "${CMAKE_MATCH_1}")
+      list(TRANSFORM exports PREPEND LINKER:-exported_symbol,_)
+      target_link_options(${target} PRIVATE ${exports} LINKER:-undefined,dynamic_lookup)
+    endif()
     return()
   endif()
   target_link_options(${target} PRIVATE -Wl,--version-script=${map})
   set_target_properties(${target} PROPERTIES LINK_DEPENDS ${map})
-  if(NOT FIRN_SANITIZE)  # Sanitized libraries leave the sanitizer's own symbols to the program.
+  # Sanitized libraries leave the sanitizer's own symbols to the program.
+  if(type STREQUAL SHARED_LIBRARY AND NOT FIRN_SANITIZE)
     target_link_options(${target} PRIVATE -Wl,--no-undefined)
   endif()
 endfunction()

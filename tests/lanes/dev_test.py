@@ -24,8 +24,8 @@ echo 'set_tests_properties(one PROPERTIES LABELS quick)' >>build/program/CTestTe
 def _dev(tmp_path):
     """Runs shell commands with the functions of a copy of ./dev."""
     for name in ("dev", ".ci/run", "cmake/compile.sh", "tests/skips/skips.py", "tests/lanes/lanes.sh",
-                 "tests/lanes/lint.sh", "tests/lanes/platforms.sh", "tests/lanes/programs.sh",
-                 "tests/lanes/runner.sh"):
+                 "tests/lanes/lint.sh", "tests/lanes/macos.sh", "tests/lanes/platforms.sh",
+                 "tests/lanes/programs.sh", "tests/lanes/runner.sh"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "tests/skips/expected.txt").write_text("# A comment.\n* one: runs elsewhere\n")

@@ -131,10 +131,14 @@ lane_musl() {
 
 lane_macos() {
   provide_zig_target macos
-  provide_client_headers macos
-  build_targets macos firn firn_shared firn_client_static firn_s3_static
-  llvm-nm-19 --undefined-only build/macos/libfirn.dylib >build/macos/imports.txt
-  ! grep -Ex '_f(data)?sync' build/macos/imports.txt || fail "only F_FULLFSYNC is durable on macOS"
+  provide_macos_libraries
+  provide_macos_python
+  provide_macos_runtime
+  build_targets macos all
+  check_macos_syncs build/macos/libfirn{,_client,_s3}.dylib
+  check_macos_module build/macos/clients/python/extension/_engine.*.so '_?Py' PyInit__engine
+  check_macos_module build/macos/prebuilds/darwin-arm64/firn.node 'napi_|node_api_' \
+    napi_register_module_v1 node_api_module_get_api_version_v1
 }
 
 lane_coverage() {

@@ -2,6 +2,8 @@
 # shellcheck shell=bash
 # Part of ./dev: gets the compilers and libraries of other platforms (cmake/toolchains).
 
+source tests/lanes/macos.sh
+
 readonly ZIG_VERSION=0.15.2
 
 export ZIG_GLOBAL_CACHE_DIR=$PWD/build/zig-cache ZIG_LOCAL_CACHE_DIR=$PWD/build/zig-cache
@@ -56,17 +58,4 @@ provide_zig_target() { # musl|macos
   DESTDIR=$root.build/root cmake --install "$root.build" >/dev/null
   mv "$root.build/root" "$root"
   rm -r "$root.build"
-}
-
-# With Debian's headers, the client and libfirn_s3 compile for macOS. Linking would take a build of OpenSSL.
-provide_client_headers() { # TARGET
-  local usr=build/roots/$1/usr package
-  mkdir -p "$usr"/{include,lib/pkgconfig,share/cmake}
-  cp -rp /usr/include/{expat.h,expat_external.h,nghttp2,nlohmann,openssl,protozero} "$usr/include"
-  cp -rp "/usr/include/$(gcc -print-multiarch)"/{curl,openssl} "$usr/include"
-  cp -rp /usr/share/cmake/nlohmann_json "$usr/share/cmake"
-  for package in expat libcurl libnghttp2 libssl libcrypto; do
-    printf 'Name: %s\nDescription:\nVersion: %s\nCflags: -I/usr/include\n' \
-      "$package" "$(pkg-config --modversion "$package")" >"$usr/lib/pkgconfig/$package.pc"
-  done
 }

@@ -12,12 +12,11 @@ endif()
 find_package(pybind11 REQUIRED)
 pybind11_add_module(firn_python ${extras}
   archive.cc changes.cc database.cc failure.cc following.cc module.cc options.cc reader.cc)
-set_target_properties(firn_python PROPERTIES OUTPUT_NAME _engine LIBRARY_OUTPUT_DIRECTORY ${folder}
-  LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+set_target_properties(firn_python PROPERTIES OUTPUT_NAME _engine LIBRARY_OUTPUT_DIRECTORY ${folder})
 target_include_directories(firn_python PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For the table of options.
 target_compile_options(firn_python PRIVATE -fvisibility=hidden)
 target_link_libraries(firn_python PRIVATE firn)
-target_link_options(firn_python PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+firn_limit_exports(firn_python ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 firn_link_stores(firn_python)
 if(FIRN_TESTS)
   firn_cold_code(firn_python)

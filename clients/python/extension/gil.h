@@ -27,9 +27,10 @@ inline constexpr std::chrono::milliseconds kSignalInterval{20};
 // Wraps a Python call that may wait for the GIL. Up to 3.13, Python terminates a daemon thread that
 // requests the GIL during shutdown by unwinding its stack, which would release Python objects
 // without the GIL. We park such a thread until the process exits, as Python 3.14 does (gh-87135).
-// `call` must own no Python object.
+// `call` must own no Python object. macOS and musl end a thread without unwinding its stack.
 template <typename Call>
 auto SurviveExit(const Call& call) noexcept {
+#ifdef __GLIBCXX__
   try {
     return call();
   } catch (const abi::__forced_unwind&) {
@@ -37,6 +38,9 @@ auto SurviveExit(const Call& call) noexcept {
       ::pause();
     }
   }
+#else
+  return call();
+#endif
 }
 
 // Calls a Python C API function that may run application code.
