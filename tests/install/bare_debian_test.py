@@ -10,6 +10,7 @@ import tempfile
 
 import pytest
 
+import install_page
 import rows
 from bare_debian import BareDebian, Container, Unavailable, run
 from clone import ROOT, clean_clone
@@ -31,7 +32,7 @@ zpty -r -m shell line '*--file*' && print found
 """
 folder = tempfile.TemporaryDirectory()
 root = pathlib.Path(folder.name)
-packages = root / "clone/build/package/debian"
+packages = root / "firn/build/package/debian"
 
 
 def setup_module():
@@ -39,7 +40,8 @@ def setup_module():
         BareDebian.make(root / "bare")
     except Unavailable as why:
         pytest.skip(str(why))
-    run(clean_clone(root / "clone") / "dev", "package")
+    url = clean_clone(root / "repository").as_uri()
+    run("sh", "-ec", install_page.command("Debian's packages", url), cwd=root)
 
 
 def teardown_module():

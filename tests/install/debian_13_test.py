@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the README on a minimal Debian 13, which has nothing but a clean clone."""
+"""Follows docs/install.md and the README on a minimal Debian 13, which has nothing but git and the repository."""
 import re
 
 import pytest
 
+import install_page
 from bare_debian import DEBIAN_13, BareDebian, Container, Unavailable
 from clone import ROOT, clean_clone
 
@@ -14,9 +15,12 @@ def test_the_first_command_serves_a_put_and_a_get(tmp_path):
     except Unavailable as why:
         pytest.skip(str(why))
     assert (system.root / "etc/debian_version").read_text().startswith("13.")
-    clean_clone(system.root / "firn")
+    clean_clone(system.root / "repository")
+    system.install("git")
+    command = install_page.command("the server", "file:///repository")
     # This downloads, so it has the host's network. The server then gets a network of its own.
-    assert "warning:" not in system.run("/firn/dev", "run", "--help").partition("== building")[2]
+    output = system.run("sh", "-ec", f"cd /; {command} --help")
+    assert "warning:" not in output.partition("== building")[2]
     commands, = re.findall(r"(?s)## Put and get.*?```sh\n(.*?)```", (ROOT / "README.md").read_text())
     with Container(system, "/firn/dev", "run", options=["--kill-signal=SIGINT"]) as container:  # Ctrl-C
         container.run("sh", "-c", "until /firn/build/program/bin/firn members; do :; done")

@@ -4,6 +4,7 @@ import pathlib
 import re
 import tempfile
 
+import install_page
 from clone import ROOT, clean_clone
 from node_url import expecting_put
 from shared_object import run
@@ -12,10 +13,10 @@ from shared_object import run
 def test_adds_only_the_library_and_leaves_the_project_unchanged():
     with tempfile.TemporaryDirectory() as folder:
         root = pathlib.Path(folder)
-        url = clean_clone(root / "repository").as_uri()
+        declaration = install_page.command("C and C++", clean_clone(root / "repository").as_uri())
         build = root / "build"
         said = run("cmake", "-S", ROOT / "tests/install/fetching", "-B", build, "-G", "Ninja",
-                   f"-DFIRN_URL={url}")
+                   f"-DDECLARATION={declaration}")
         # firn::s3 exists where its dependencies are installed.
         assert re.search("Firn brings tests '' and folders 'src;src/archive/encryption(;src/archive/s3)?"
                          ";src/client/calls;src/client/http2;src/client/database'", said)

@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 
+import install_page
 import rows
 import rust_project
 from bare_debian import BareDebian, Unavailable, run
@@ -14,26 +15,18 @@ from clone import ROOT, clean_clone
 
 SHARING = ("CXX", "CMAKE_CXX_COMPILER_LAUNCHER", "CMAKE_CXX_LINKER_LAUNCHER", "FIRN_SHARED_OBJECTS")
 CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
-PACKAGE_ROWS = {"cpp": ["every build"], "python": ["every build", "Python"],
-                "nodejs": ["every build", "Node.js"]}
-
-
-def packages_for(page, text):
-    """Those of the page's own commands, and of its rows in docs/install.md."""
-    table = dict(re.findall(r"(?m)^\| ([^|]+) \| `([^`]+)`", (ROOT / "docs/install.md").read_text("utf-8")))
-    own = re.findall(r"sudo apt-get install ([^#\n]*)", text)
-    return " ".join(own + [table[row] for row in PACKAGE_ROWS.get(page, ())]).split()
 
 
 class Newcomer:
     """Works in /srv, beside a clean clone."""
 
-    def __init__(self, system, page):
+    def __init__(self, system, page, packages=()):
         self.system, self.home = system, system.root / "srv"
         self.text = (ROOT / f"docs/library/{page}.md").read_text("utf-8")
         clean_clone(self.home / "firn-source")
         shutil.copytree(rows.PROGRAMS, self.home, dirs_exist_ok=True)
-        system.install("ccache", *packages_for(page, self.text))
+        own = " ".join(re.findall(r"sudo apt-get install ([^#\n]*)", self.text))
+        system.install("ccache", *packages, *own.split())
         if (system.root / CERTIFICATES[1:]).exists():  # The host may reach registries by a proxy.
             shutil.copy(CERTIFICATES, system.root / CERTIFICATES[1:])
 
@@ -73,22 +66,51 @@ def _system(bare, tmp_path):
 
 
 def test_cpp(system):
-    user = Newcomer(system, "cpp")
+    user = Newcomer(system, "cpp", install_page.packages("every build"))
     paths = user.commands("Set the search paths")
     user.run(f"{user.commands('Install the library')}{paths}"
              "g++ -std=c++20 rows.cc -o rows $(pkg-config --cflags --libs firn)")
     user.check("LD_LIBRARY_PATH=~/.local/lib ./rows")
 
 
+def add_feature(system, packages, option):
+    """Installs the library with a feature, for which CMake must first ask for exactly these packages."""
+    user = Newcomer(system, "cpp", install_page.packages("every build"))
+    configure = "cmake -S firn-source -B probe -DFIRN_SERVER=OFF -DFIRN_TESTS=OFF"
+    assert set(packages) <= set(user.run(configure).split())
+    refusal = user.run(f"! {configure} {option} >/dev/null")
+    assert set(re.findall(r"\S+-dev\b", refusal)) == set(packages)
+    system.install(*packages)
+    user.run(f"{configure} {option}")
+    user.run(user.commands("Install the library"))
+    return user
+
+
+def test_clusters(system):
+    user = add_feature(system, install_page.packages("clusters"), install_page.option("clusters"))
+    assert "libnghttp2" in user.run("readelf -d ~/.local/lib/libfirn_client.so")
+
+
+def test_buckets_and_then_encryption(system):
+    user = add_feature(system, install_page.packages("buckets"), install_page.option("buckets"))
+    needed = user.run("readelf -d ~/.local/lib/libfirn_s3.so")
+    assert "libcurl" in needed and "libcrypto" not in needed
+    system.install(*install_page.packages("encryption"))
+    user.run(user.commands("Install the library"))
+    assert "libcrypto" in user.run("readelf -d ~/.local/lib/libfirn_s3.so")
+
+
 def test_python(system):
-    user = Newcomer(system, "python")
+    user = Newcomer(system, "python", install_page.packages("every build", "Python"))
     user.run(user.commands("Install the package"))
     user.check("venv/bin/python rows.py")
 
 
-def test_nodejs(system):
-    user = Newcomer(system, "nodejs")
-    user.run(user.commands("Install the package"))
+@pytest.mark.parametrize("way", ["from_git", "from_checkout"])
+def test_nodejs(system, way):
+    user = Newcomer(system, "nodejs", install_page.packages("every build", "Node.js"))
+    user.run(install_page.command("Node.js", "file:///srv/firn-source") if way == "from_git"
+             else user.commands("Install the package"))
     user.check("node rows.mjs")
 
 

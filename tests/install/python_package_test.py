@@ -12,6 +12,7 @@ import tomllib
 import pytest
 from packaging.requirements import Requirement
 
+import install_page
 import node_url
 import rows
 from clone import ROOT, clean_clone
@@ -62,23 +63,24 @@ def test_grpcio_tools_have_a_wheel_for_every_python_that_grpcio_has_one_for():
             assert has_wheel(pip, needed[0], version), f"{needed} on {version}"
 
 
+def wheel_from_sdist(source, root):
+    pip = (environment(root / "maker"), "-m", "pip", "--quiet")
+    run(*pip, "install", "build")
+    run(pip[0], "-m", "build", "--sdist", "--outdir", root / "sdist", source)
+    run(*pip, "wheel", "--no-deps", "--wheel-dir", root, next((root / "sdist").glob("firn-*.tar.gz")))
+    return next(root.glob("firn-*.whl"))
+
+
 @pytest.mark.parametrize("way", ["from_git", "from_sdist"])
 def test_the_example_runs_and_the_cluster_extra_provides_the_client(way):
     with tempfile.TemporaryDirectory() as folder:
         root = pathlib.Path(folder)
         source = clean_clone(root / "repository")
-        pip = (environment(root / "maker"), "-m", "pip", "--quiet")
-        if way == "from_sdist":
-            run(*pip, "install", "build")
-            run(pip[0], "-m", "build", "--sdist", "--outdir", root / "sdist", source)
-            address = next((root / "sdist").glob("firn-*.tar.gz"))
-        else:
-            address = f"git+{source.as_uri()}"
-        run(*pip, "wheel", "--no-deps", "--wheel-dir", root, address)
-        wheel = next(root.glob("firn-*.whl"))
-
         python = environment(root / "user")
-        run(python, "-m", "pip", "--quiet", "install", "--no-index", wheel)
+        if way == "from_sdist":
+            run(python, "-m", "pip", "--quiet", "install", "--no-index", wheel_from_sdist(source, root))
+        else:
+            shell_in(root)(". user/bin/activate; " + install_page.command("Python", source.as_uri()))
         example = re.search(r"```python\n(.*?)```", README.read_text("utf-8"), re.S)[1]
         assert run(python, "-c", example, cwd=root) == SAID
         rows.check_stores_and_reads(shell_in(root), f"{python} {rows.PROGRAMS}/rows.py", root)
@@ -86,5 +88,6 @@ def test_the_example_runs_and_the_cluster_extra_provides_the_client(way):
             shell_in(root)(f"{python} {node_url.PYTHON} {url}")
         assert "firn[cluster]" in run(python, "-c", WITHOUT_CLIENT, cwd=root)
 
-        run(python, "-m", "pip", "--quiet", "install", f"{wheel}[cluster]")
+        # pip keeps the installed package, and adds what its extra needs.
+        assert "already satisfied: firn" in run(python, "-m", "pip", "install", "firn[cluster]")
         assert "Client" in run(python, "-c", "import firn; print(firn.Client)", cwd=root)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the sections of docs/library that build Firn, in an empty folder beside a clean clone."""
+"""Follows the manual's commands that build Firn, in an empty folder beside a clean clone."""
 import os
 import pathlib
 import shutil
@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import install_page
 import node_url
 import rows
 from clone import clean_clone
@@ -21,10 +22,14 @@ def _folder(tmp_path: pathlib.Path) -> pathlib.Path:
 
 def build(page: str, heading: str, directory: pathlib.Path, **environment: str) -> str:
     """Runs a section without a Shell's time and network limits."""
+    return build_with(sections(page)[heading], page, directory, **environment)
+
+
+def build_with(commands: str, page: str, directory: pathlib.Path, **environment: str) -> str:
     clean_clone(directory / "firn-source")
     save_files(page, directory)
     shutil.copytree(rows.PROGRAMS, directory, dirs_exist_ok=True)
-    done = subprocess.run(["bash", "-ec", sections(page)[heading]], cwd=directory, text=True,
+    done = subprocess.run(["bash", "-ec", commands], cwd=directory, text=True,
                           env={**os.environ, "PYTHONPATH": "", **environment},
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     assert done.returncode == 0, done.stdout
@@ -64,8 +69,19 @@ def test_pip_installs_the_package(folder: pathlib.Path) -> None:
         subprocess.run(f"venv/bin/python -I {node_url.PYTHON} {url}", shell=True, cwd=folder, check=True)
 
 
-def test_npm_installs_the_package(folder: pathlib.Path) -> None:
+def test_npm_installs_the_package_from_git(folder: pathlib.Path) -> None:
+    command = install_page.command("Node.js", (folder / "firn-source").as_uri())
+    # npm hides the warnings of this build.
+    build_with(f"npm init -y; {command}", NODEJS, folder, NODE_ENV="production", LDFLAGS="-Werror=odr")
+    check_node_package(folder)
+
+
+def test_a_package_file_for_nodejs_installs(folder: pathlib.Path) -> None:
     build(NODEJS, "Install the package", folder, NODE_ENV="production")
+    check_node_package(folder)
+
+
+def check_node_package(folder: pathlib.Path) -> None:
     shutil.rmtree(folder / "firn-source")
     with Shell(folder) as shell:
         check_nodejs(shell)

@@ -9,7 +9,7 @@ const manifest = require('../package.json')
 const { newPath } = require('./helpers')
 
 const ROOT = path.join(__dirname, '..')
-const SOURCE = process.env.FIRN_SOURCE ?? path.join(ROOT, '../..')
+const SOURCE = process.env.FIRN_SOURCE ?? path.join(__dirname, '../../..')
 const { files, main, types } = manifest
 
 test('the package has every file that it loads', async function (t) {

@@ -12,7 +12,7 @@ foreach(name IN LISTS names)
 endforeach()
 
 include(FetchContent)
-FetchContent_Declare(firn GIT_REPOSITORY ${FIRN_URL} GIT_TAG main)
+cmake_language(EVAL CODE "${DECLARATION}")  # From docs/install.md.
 FetchContent_MakeAvailable(firn)
 
 foreach(name IN LISTS names)
