@@ -10,13 +10,16 @@ import grpc
 import pki
 from archiving import Member
 from etcd import rpc_pb2
+from firn.v1 import database_pb2
 from object_stores import BUCKET, CREDENTIALS, Minio
 from program import run
 from scrape import Scrape, fetch
 from waiting import until
 
 PREFIX = b"/registry/"
-USER = "apiserver"
+USER, TRANSACTION_USER = "apiserver", "clerk"
+GRANTS = {USER: [f"--prefix {PREFIX.decode()}"],
+          TRANSACTION_USER: ["--all", "--all-keyspaces"]}  # The stream of changes covers all keys.
 SECONDS_MAX = 240  # For any wait. The machine may be saturated.
 # Each member has an address of its own, so that nothing takes its ports while it is down.
 HOSTS = ("127.0.80.1", "127.0.80.2", "127.0.80.3")
@@ -27,7 +30,7 @@ BUCKET_ACCESS = {**CREDENTIALS, "AWS_CONFIG_FILE": os.devnull,
 
 
 class Connection:
-    """A TLS connection to a member's etcd API. The certificate names the user."""
+    """A TLS connection to one of a member's two APIs. The certificate names the user."""
 
     def __init__(self, address, certificates, user):
         files = ("ca.pem", f"{user}.key", f"{user}.pem")
@@ -35,16 +38,18 @@ class Connection:
             address, grpc.ssl_channel_credentials(*((certificates / name).read_bytes() for name in files)),
             [("grpc.max_receive_message_length", -1), ("grpc.use_local_subchannel_pool", 1),
              ("grpc.enable_http_proxy", 0), ("grpc.max_reconnect_backoff_ms", 1000)])
-        self.range = self._method("KV/Range", rpc_pb2.RangeResponse)
-        self.txn = self._method("KV/Txn", rpc_pb2.TxnResponse)
-        self.compact = self._method("KV/Compact", rpc_pb2.CompactionResponse)
-        self.grant = self._method("Lease/LeaseGrant", rpc_pb2.LeaseGrantResponse)
-        self.hash = self._method("Maintenance/HashKV", rpc_pb2.HashKVResponse)
-        self.watch = self._method("Watch/Watch", rpc_pb2.WatchResponse, "stream_stream")
+        self.range = self._method("etcdserverpb.KV/Range", rpc_pb2.RangeResponse)
+        self.txn = self._method("etcdserverpb.KV/Txn", rpc_pb2.TxnResponse)
+        self.compact = self._method("etcdserverpb.KV/Compact", rpc_pb2.CompactionResponse)
+        self.grant = self._method("etcdserverpb.Lease/LeaseGrant", rpc_pb2.LeaseGrantResponse)
+        self.hash = self._method("etcdserverpb.Maintenance/HashKV", rpc_pb2.HashKVResponse)
+        self.watch = self._method("etcdserverpb.Watch/Watch", rpc_pb2.WatchResponse, "stream_stream")
+        self.read = self._method("firn.v1.DatabaseService/Read", database_pb2.ReadResponse)
+        self.keyspace = self._method("firn.v1.DatabaseService/Keyspace", database_pb2.KeyspaceResponse)
 
     def _method(self, name, response, kind="unary_unary"):
         return getattr(self._channel, kind)(
-            f"/etcdserverpb.{name}", lambda request: request.SerializeToString(), response.FromString)
+            f"/{name}", lambda request: request.SerializeToString(), response.FromString)
 
     def __enter__(self):
         return self
@@ -78,8 +83,8 @@ class SecureMember(Member):
         self.settings.update(listen=self.addresses["client"], **{
             f"{port}_listen": self.addresses[port] for port in ("peer", "etcd", "http")})
 
-    def connect(self, user=USER):
-        return Connection(self.address, self._certificates, user)
+    def connect(self, user=USER, port="etcd"):
+        return Connection(self.addresses[port], self._certificates, user)
 
     def metrics(self):
         return Scrape(types.SimpleNamespace(address=self.addresses["http"]))
@@ -107,7 +112,7 @@ class Deployment(contextlib.ExitStack):
     def start(self, retention):
         self.certificates.mkdir()
         pki.issue(self.certificates, "firn-node", ",".join(f"IP:{host}" for host in HOSTS))
-        for user in "root", USER:
+        for user in "root", *GRANTS:
             pki.issue(self.certificates, user, f"email:{user}@example.org")
         self.key_file.write_text(os.urandom(32).hex())
         self.bucket = self._own(Minio(self.directory / "minio"))
@@ -122,11 +127,18 @@ class Deployment(contextlib.ExitStack):
         first = self.members[0]
         until(lambda: first.firn("members").stdout.count("voter") == len(HOSTS), "three voters",
               seconds=SECONDS_MAX, interval=0.2)
-        for command in ("user add root --no-password", "user grant root root", f"role add {USER}",
-                        f"role grant {USER} readwrite --prefix {PREFIX.decode()}",
-                        f"user add {USER} --no-password", f"user grant {USER} {USER}", "auth enable"):
+        commands = ["user add root --no-password", "user grant root root"]
+        for user, grants in GRANTS.items():
+            commands += [f"role add {user}", *(f"role grant {user} readwrite {keys}" for keys in grants),
+                         f"user add {user} --no-password", f"user grant {user} {user}"]
+        for command in *commands, "auth enable":
             run(*command.split(), "--endpoints", first.addresses["client"], "--timeout", SECONDS_MAX,
                 **first.environment)
+
+    def database_url(self, user, timeout):
+        hosts, files = ",".join(each.addresses["client"] for each in self.members), self.certificates
+        return (f"firns://{hosts}?ca={files}/ca.pem&cert={files}/{user}.pem&key={files}/{user}.key"
+                f"&timeout={timeout}")
 
     def new_member(self, directory, host=HOSTS[0], **settings):
         return SecureMember(directory, host, self.certificates, **settings)

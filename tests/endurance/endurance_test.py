@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs three members with TLS, users and an encrypted archive under Kubernetes' load and recurring
-faults, for FIRN_SOAK_MINUTES or until every kind of fault has occurred (docs/testing.md).
+"""Runs three members with TLS, users and an encrypted archive under Kubernetes' load, transactions
+and recurring faults, for FIRN_SOAK_MINUTES or until every kind of fault has occurred (docs/testing.md).
 
 FIRN_ENDURANCE_RATE sets the requests per second. FIRN_ENDURANCE_SEED repeats the choice of faults,
 though real processes are not deterministic."""
@@ -24,6 +24,7 @@ from load import POD_COUNT, Load
 from object_stores import Minio
 from program import run
 from restores import KEY, Restores, files_with_plaintext
+from transaction_load import TransactionLoad
 
 MINUTES = float(os.environ.get("FIRN_SOAK_MINUTES", "5"))
 RATE = float(os.environ.get("FIRN_ENDURANCE_RATE", "200"))
@@ -91,14 +92,14 @@ def check_and_remove_members(members, damaged):
         member.data.rename(member.directory / "set-aside")
 
 
-def check_bucket(deployment, history, marks, survivor):
+def check_bucket(deployment, history, transaction_history, marks, survivor):
     """Restores the moments around one fault of each kind, and more in a longer run. The folder of a
     member whose log was damaged may refuse earlier revisions (docs/archive/failures.md), so those
     that the survivor lacks are selected by their time."""
-    rng, restores = random.Random(SEED), Restores(deployment, history)
+    rng, restores = random.Random(SEED), Restores(deployment, history, transaction_history)
     restores.check_secrecy()
     restores.check_newest()
-    spans = restores.revisions_of(survivor)
+    spans = restores.revisions_of(survivor, "etcd_revision")
     one_of_each = {mark.name: mark for mark in rng.sample(marks, len(marks))}
     for mark in [*one_of_each.values(), *rng.sample(marks, min(len(marks), int(MINUTES / 2)))]:
         revision = mark.moment.revision_min
@@ -110,8 +111,13 @@ def check_bucket(deployment, history, marks, survivor):
         except AssertionError as failure:
             failure.add_note(str(mark))
             raise
+    spans = restores.revisions_of(survivor, "revision")
+    positions = [mark.attempt.floor for mark in marks
+                 if any(transaction_history.sequence_at(mark.attempt.floor) in span for span in spans)]
+    for position in rng.sample(positions, min(len(positions), 3 + int(MINUTES / 10))):
+        restores.check_commit(position)
     say(f"restores: {listed(restores.counts)}")
-    assert restores.counts["right by revision"] and restores.counts["right by time"]
+    assert all(restores.counts[f"right by {what}"] for what in ("revision", "time", "commit"))
     run("archive", "verify", deployment.url, KEY, deployment.key_file, **BUCKET_ACCESS)
 
 
@@ -134,27 +140,33 @@ def report_resources(sampler, survivor, start, end):
 def endure(deployment):
     members, history = deployment.members, History(PREFIX)
     check_user_is_confined(members[0])
-    with Load(members, history, SEED, RATE) as load:
-        faults = Faults(deployment, load, history, SEED)
-        with resources.Sampler(members, deployment.bucket_folder, lambda: load.written_bytes,
+    with Load(members, history, SEED, RATE) as load, TransactionLoad(deployment, load) as transactions:
+        faults = Faults(deployment, load, history, transactions, SEED)
+        with resources.Sampler(members, deployment.bucket_folder,
+                               lambda: load.written_bytes + transactions.written_bytes,
                                deployment.directory / "samples.csv") as sampler:
+            transactions.start()
             load.start()
             load.await_writes(2 * POD_COUNT, members)
             try:
                 start, end = inject_faults(faults)
             finally:
                 load.stop_requests()
+                transactions.stop_requests()
                 say(f"faults: {listed(faults.counts)}")
                 say(f"load: {listed(load.counts)}")
                 say(f"errors: {listed(load.errors)}")
+                say(f"transactions: {listed(transactions.counts)}")
         leaks = report_resources(sampler, faults.survivor, start, end)
         check_engine_was_busy(faults.survivor, load)
         check_members_agree(members, load, history)
+        transactions.finish()
         faults.await_archives()
     load.check()
-    say(f"history: {history.revision:,} revisions are linearizable")
+    say(f"history: {history.revision:,} revisions are linearizable, "
+        f"and {transactions.history.position:,} commits are strictly serializable")
     check_and_remove_members(members, faults.damaged)
-    check_bucket(deployment, history, faults.marks, faults.survivor)
+    check_bucket(deployment, history, transactions.history, faults.marks, faults.survivor)
     assert leaks == []
 
 

@@ -12,17 +12,18 @@ from archiving import moment
 from damaging import delete, flip, synced_writes, truncate
 from program import try_run
 
-# A moment to restore later. Only a kill of all members may leave a gap in the archive.
-Mark = collections.namedtuple("Mark", "name moment may_be_lost")
+# A moment to restore later, and an empty transaction around it. Only a kill of all members
+# may leave a gap in the archive.
+Mark = collections.namedtuple("Mark", "name moment attempt may_be_lost")
 
 
 class Faults:
-    def __init__(self, deployment, load, history, seed):
+    def __init__(self, deployment, load, history, transactions, seed):
         self.counts = collections.Counter()
         self.marks = []
         self.damaged = collections.defaultdict(set)  # File names, by member.
         self._members, self._bucket = deployment.members, deployment.bucket
-        self._load, self._history = load, history
+        self._load, self._history, self._transactions = load, history, transactions
         self._random = random.Random(seed)
         # It is never damaged. Restarts hide leaks, so after a while it is not killed either.
         self.survivor = self._random.choice(self._members)
@@ -86,11 +87,13 @@ class Faults:
         self.await_archives()
 
     def _mark(self, when, may_be_lost=False):
-        self.marks.append(Mark(f"{when}: {self._name}", self._history.moment(moment), may_be_lost))
+        with self._transactions.history.reading() as attempt:
+            self.marks.append(Mark(f"{when}: {self._name}", self._history.moment(moment), attempt, may_be_lost))
 
     def _serve(self, members, seconds):
-        """Waits for the writes that the load makes in about that time."""
+        """Waits for the writes that the load makes in about that time, and for transactions."""
         self._load.await_writes(self._load.rate * seconds / 2, members)
+        self._transactions.await_commits(members)
 
     def _others(self, member):
         return [each for each in self._members if each is not member]

@@ -74,14 +74,14 @@ class Moment:
     revision_max: int | None = None
 
 
-def _locked(method):
-    def locked(self, *arguments, **options):
+def locked(method):
+    def call(self, *arguments, **options):
         with self._lock:
             return method(self, *arguments, **options)
-    return locked
+    return call
 
 
-def _require(holds, anomaly, *evidence):
+def require(holds, anomaly, *evidence):
     if not holds:
         raise Anomaly(f"{anomaly}: " + ", ".join(map(repr, evidence)))
 
@@ -105,85 +105,85 @@ class History:
         self._deferred = []  # A heap of checks that wait for the model.
         self._order = itertools.count()
 
-    @_locked
+    @locked
     def begin_write(self, key, expected, digest=None, lease=0):
         """Unless its outcome is reported, the write may take effect once, at any later time."""
         write = Write(key, expected, digest, lease, self.floor, len(self._moments))
         self._open_writes[write.signature].add(write)
         return write
 
-    @_locked
+    @locked
     def succeeded(self, write, revision):
-        _require(revision > write.floor, "write ordered before an earlier response", revision, write)
+        require(revision > write.floor, "write ordered before an earlier response", revision, write)
         for moment in reversed(self._moments[:write.moments_before]):
             if moment.revision_max is not None and moment.revision_max < revision:
                 break
             moment.revision_max = revision - 1
 
         def check():
-            _require(write.revision == revision, "lost write", write, self._changes_at(revision))
-            _require(write in write.rivals, "two writes succeeded with one change", write)
+            require(write.revision == revision, "lost write", write, self._changes_at(revision))
+            require(write in write.rivals, "two writes succeeded with one change", write)
             write.rivals.intersection_update({write})
         self._check_at(revision, check)
 
-    @_locked
+    @locked
     def conflicted(self, write, revision, row):
         """The comparison has failed, and the transaction has read `row` instead."""
-        _require(mod_revision_of(row) != write.expected, "true comparison failed", write, row)
+        require(mod_revision_of(row) != write.expected, "true comparison failed", write, row)
         self._withdraw(write)
         self._read(write.floor, revision, write.key, row)
 
-    @_locked
+    @locked
     def refused(self, write):
         """The error promises that the write had no effect."""
         self._withdraw(write)
 
-    @_locked
+    @locked
     def begin_grant(self, lease, seconds):
         self._expiries[lease] = self._clock() + seconds
 
-    @_locked
+    @locked
     def read(self, floor, revision, key, row):
         self._read(floor, revision, key, row)
 
-    @_locked
+    @locked
     def listed(self, floor, revision, start, end, limit, rows, count, has_more):
         """One page. If the request has named the revision, that is also its floor."""
-        _require(revision >= floor, "stale list", revision, floor)
+        require(revision >= floor, "stale list", revision, floor)
 
         def check():
             state = self._rows | self._overwritten_since(revision)
             wanted = sorted(row for key, row in state.items() if row and start <= key < end)
-            _require(rows == wanted[:limit], "wrong page", revision, start,
-                     sorted(set(rows) ^ set(wanted[:limit]))[:4])
-            _require((count, has_more) == (len(wanted), len(wanted) > limit), "wrong count",
-                     revision, start, count, has_more, len(wanted))
+            require(rows == wanted[:limit], "wrong page", revision, start,
+                    sorted(set(rows) ^ set(wanted[:limit]))[:4])
+            require((count, has_more) == (len(wanted), len(wanted) > limit), "wrong count",
+                    revision, start, count, has_more, len(wanted))
         self._check_at(revision, check)
 
-    @_locked
+    @locked
     def watched(self, watcher, revision, changes):
         """All events of one revision. The first watcher of all keys to report it extends the model."""
         previous, watcher.revision = watcher.revision, revision
-        _require(revision > previous, "repeated or reordered event", watcher, previous)
+        require(revision > previous, "repeated or reordered event", watcher, previous)
         if watcher.prefix == self._prefix:
-            _require(revision == previous + 1, "missing event", watcher, previous)
+            require(revision == previous + 1, "missing event", watcher, previous)
             if revision > self.revision:
                 self._extend(changes)
 
         def check():
             missed = self._first_event(watcher.prefix, previous + 1, revision)
-            _require(not missed, "missing event", watcher.name, missed)
+            require(not missed, "missing event", watcher.name, missed)
             wanted = self._changes_at(revision, watcher.prefix)
-            _require(changes == wanted, "wrong events", watcher.name, revision, changes, wanted)
+            require(changes == wanted, "wrong events", watcher.name, revision, changes, wanted)
         self._check_at(revision, check)
 
-    @_locked
+    @locked
     def has_seen(self, watcher, revision):
         """Whether the watcher has all its events up to the revision."""
         return self.revision >= revision and not self._first_event(
             watcher.prefix, watcher.revision + 1, revision + 1)
 
-    @_locked
+    @locked
     def leased_keys(self):
         return sum(row.lease != 0 for row in self._rows.values())
 
@@ -193,20 +193,20 @@ class History:
             self._moments.append(Moment(now, floor))
             return self._moments[-1]
 
-    @_locked
+    @locked
     def restored(self, rows, revision, revision_min, revision_max):
         """A restore has reported `revision`, and had to choose one within these bounds."""
-        _require(revision_min <= revision <= min(revision_max, self.revision),
-                 "restore of another moment", revision, revision_min, revision_max)
+        require(revision_min <= revision <= min(revision_max, self.revision),
+                "restore of another moment", revision, revision_min, revision_max)
         fingerprint = fingerprint_of(rows)
         if fingerprint != self._fingerprints[revision]:
             equal = [at for at, each in enumerate(self._fingerprints) if each == fingerprint]
             raise Anomaly(f"wrong restore of revision {revision}: it equals revisions {equal}")
 
-    @_locked
+    @locked
     def finish(self):
         """Call once the watchers have reached the store's last revision."""
-        _require(self.floor == self.revision, "lost revisions", self.floor, self.revision)
+        require(self.floor == self.revision, "lost revisions", self.floor, self.revision)
 
     def _check_at(self, revision, check):
         self.floor = max(self.floor, revision)
@@ -215,24 +215,24 @@ class History:
             heapq.heappop(self._deferred)[2]()
 
     def _read(self, floor, revision, key, row):
-        _require(revision >= floor, "stale read", key, revision, floor)
+        require(revision >= floor, "stale read", key, revision, floor)
 
         def check():
             wanted = self._overwritten_since(revision).get(key, self._rows.get(key))
-            _require(row == wanted, "wrong read", revision, row, wanted)
+            require(row == wanted, "wrong read", revision, row, wanted)
         self._check_at(revision, check)
 
     def _withdraw(self, write):
         if write.rivals is not None:
             write.rivals.discard(write)
-            _require(write.rivals, "failed write took effect", write)
+            require(write.rivals, "failed write took effect", write)
         else:
             self._open_writes[write.signature].discard(write)
             if not self._open_writes[write.signature]:
                 del self._open_writes[write.signature]
 
     def _changes_at(self, revision, prefix=b""):
-        _require(revision in self._changes, "too late to be checked", revision, self.revision)
+        require(revision in self._changes, "too late to be checked", revision, self.revision)
         return [change for change in self._changes[revision] if change.key.startswith(prefix)]
 
     def _first_event(self, prefix, start, end):
@@ -250,35 +250,35 @@ class History:
         self._fingerprints.append(self._fingerprints[-1] ^ fingerprint_of(
             row for change in changes for row in (change.before, change.after)))
         for key, before, after in changes:
-            _require(before == self._rows.get(key), "wrong previous value", self.revision, before,
-                     self._rows.get(key))
+            require(before == self._rows.get(key), "wrong previous value", self.revision, before,
+                    self._rows.get(key))
             if after:
                 wanted = after._replace(
                     create_revision=before.create_revision if before else self.revision,
                     mod_revision=self.revision, version=before.version + 1 if before else 1)
-                _require(after == wanted, "wrong revision or version", after, wanted)
+                require(after == wanted, "wrong revision or version", after, wanted)
                 self._rows[key] = after
             else:
-                _require(self._rows.pop(key, None), "delete of an absent key", self.revision, key)
+                require(self._rows.pop(key, None), "delete of an absent key", self.revision, key)
         if all(not after and before.lease for _, before, after in changes):
             self._explain_expiry({change.before.lease for change in changes})
         else:
-            _require(len(changes) == 1, "several writes in one revision", self.revision, changes)
+            require(len(changes) == 1, "several writes in one revision", self.revision, changes)
             self._explain_write(*changes[0])
 
     def _explain_expiry(self, leases):
         """No client deletes a key that has a lease, or revokes one."""
         for lease in leases:
-            _require(lease in self._expiries, "lease expired twice", self.revision, lease)
-            _require(self._clock() >= self._expiries.pop(lease), "lease expired early", lease)
+            require(lease in self._expiries, "lease expired twice", self.revision, lease)
+            require(self._clock() >= self._expiries.pop(lease), "lease expired early", lease)
         left = [row for row in self._rows.values() if row.lease in leases]
-        _require(not left, "keys outlived their lease", self.revision, left)
+        require(not left, "keys outlived their lease", self.revision, left)
 
     def _explain_write(self, key, before, after):
         """A matching signature proves that the write's comparison held."""
         signature = key, mod_revision_of(before), after and after.digest, after.lease if after else 0
         writes = self._open_writes.pop(signature, set())
         rivals = {write for write in writes if write.floor < self.revision}
-        _require(rivals, "change that no write explains", self.revision, before, after)
+        require(rivals, "change that no write explains", self.revision, before, after)
         for write in rivals:
             write.revision, write.rivals = self.revision, rivals

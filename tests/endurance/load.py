@@ -86,11 +86,11 @@ class Load(contextlib.ExitStack):
         self.callback(self._stop_watches)
         self.callback(self.stop_requests)
         for member in self._members:
-            self._spawn(self._watching, self._watch, Watcher(member.name, PREFIX), member)
+            self.spawn(self._watching, self._watch, Watcher(member.name, PREFIX), member)
         for prefix in PODS, NODE_LEASES, EVENTS:
-            self._spawn(self._watching, self._watch, Watcher(prefix.decode(), prefix), None)
+            self.spawn(self._watching, self._watch, Watcher(prefix.decode(), prefix), None)
         for work in [self._compact, self._list] + [self._work] * WORKERS:
-            self._spawn(self._requesters, work)
+            self.spawn(self._requesters, work)
 
     def check(self):
         if self._failures:
@@ -113,9 +113,7 @@ class Load(contextlib.ExitStack):
                    lambda: f"revision {revision} in {self._watchers}")
 
     def stop_requests(self):
-        self._stops_requests.set()
-        for thread in self._requesters:
-            thread.join()
+        self.stop(self._requesters, self._stops_requests)
 
     def list_all(self, connection, prefix, timeout):
         """Reads pages at the revision of the first. Returns that revision."""
@@ -132,7 +130,7 @@ class Load(contextlib.ExitStack):
                 return revision
             start = page.kvs[-1].key + b"\0"
 
-    def _spawn(self, threads, work, *arguments):
+    def spawn(self, threads, work, *arguments):
         rng = random.Random(f"{self._seed} {next(self._numbers)}")
 
         def run():
@@ -142,6 +140,18 @@ class Load(contextlib.ExitStack):
                 self._failures.append(failure)
         threads.append(threading.Thread(target=run, daemon=True))
         threads[-1].start()
+
+    @staticmethod
+    def stop(threads, event):
+        event.set()
+        for thread in threads:
+            thread.join()
+
+    def tolerate(self, error, *texts):
+        if error.code() not in TRANSIENT and not any(text in error.details() for text in texts):
+            raise error
+        with self._lock:
+            self.errors[f"{error.code().name}: {error.details().split(';')[0][:60]}"] += 1
 
     def _stop_watches(self):
         self._stops_watches.set()
@@ -155,12 +165,6 @@ class Load(contextlib.ExitStack):
         with self._lock:
             self.counts[what] += count
 
-    def _tolerate(self, error, *texts):
-        if error.code() not in TRANSIENT and not any(text in error.details() for text in texts):
-            raise error
-        with self._lock:
-            self.errors[f"{error.code().name}: {error.details().split(';')[0][:60]}"] += 1
-
     def _work(self, rng):
         """Stays with a member for a while, so that one that hangs does not stop all workers."""
         operations = {self._write_pod: 30, self._renew_node_lease: 25, self._create_event: 10,
@@ -171,7 +175,7 @@ class Load(contextlib.ExitStack):
             try:
                 rng.choices(list(operations), operations.values())[0](rng, member)
             except grpc.RpcError as error:
-                self._tolerate(error, *NO_EFFECT)
+                self.tolerate(error, *NO_EFFECT)
                 member, due = rng.choice(self._members), time.monotonic() + RETRY_SECONDS
             if rng.random() < 0.05:
                 member = rng.choice(self._members)
@@ -252,7 +256,7 @@ class Load(contextlib.ExitStack):
                 with rng.choice(self._members).connect() as connection:
                     self.list_all(connection, rng.choice([PODS, NODE_LEASES, EVENTS]), CALL_SECONDS_MAX)
             except grpc.RpcError as error:
-                self._tolerate(error, *([COMPACTED] if self._compacted > floor else []))
+                self.tolerate(error, *([COMPACTED] if self._compacted > floor else []))
 
     def _compact(self, rng):
         """Compacts to the revision of the previous round, but spares what a watcher still needs.
@@ -267,7 +271,7 @@ class Load(contextlib.ExitStack):
                         connection.compact(rpc_pb2.CompactionRequest(revision=revision), CALL_SECONDS_MAX)
                     self._count("compactions")
                 except grpc.RpcError as error:
-                    self._tolerate(error)
+                    self.tolerate(error)
             revision = self._history.floor
 
     def _watch(self, rng, watcher, member):
@@ -293,5 +297,5 @@ class Load(contextlib.ExitStack):
                     self._count("watch events", len(response.events))
             except grpc.RpcError as error:
                 if error.code() != CODES.DEADLINE_EXCEEDED and not self._stops_watches.is_set():
-                    self._tolerate(error)
+                    self.tolerate(error)
             self._stops_watches.wait(RETRY_SECONDS)

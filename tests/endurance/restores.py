@@ -2,6 +2,7 @@
 """Checks the bucket once the members are gone: what it restores, and what it gives away."""
 import collections
 import json
+import math
 import os
 import re
 import shutil
@@ -10,9 +11,12 @@ from deployment import BUCKET_ACCESS, PREFIX, SECONDS_MAX
 from etcd import rpc_pb2
 from load import PLAINTEXT, WORKERS, end_of, row_of
 from program import run, try_run
+from transaction_load import read_member
 
 KEY = "--archive-key-file"
 SPLIT_ENTRY = "shares its log entry with later writes"
+ENTRY_WRITES_MAX = 10 * WORKERS  # Writes that have timed out may share an entry too.
+ANY = 0, math.inf
 
 
 def files_with_plaintext(folder):
@@ -22,13 +26,13 @@ def files_with_plaintext(folder):
 
 
 class Restores:
-    def __init__(self, deployment, history):
+    def __init__(self, deployment, history, transaction_history):
         self.counts = collections.Counter()
-        self._deployment, self._history = deployment, history
+        self._deployment, self._history, self._transactions = deployment, history, transaction_history
         self._folder = deployment.directory / "restored"
 
     def check_newest(self):
-        self._compare(self._restore(), self._history.revision, self._history.revision)
+        self._compare(self._restore(), (self._history.revision,) * 2, (self._transactions.position,) * 2)
         self.counts["right at the end"] += 1
 
     def check_time(self, mark):
@@ -37,22 +41,31 @@ class Restores:
         if done.returncode == 1 and mark.may_be_lost and "gap" in done.stderr:
             self.counts["in the gap of a kill of all members"] += 1
         else:
-            self._compare(done, moment.revision_min, moment.revision_max or self._history.revision)
+            self._compare(done, (moment.revision_min, moment.revision_max or self._history.revision),
+                          (mark.attempt.floor, mark.attempt.ceiling))
             self.counts["right by time"] += 1
 
     def check_revision(self, revision):
         done = self._restore("--etcd-revision", revision)
-        if SPLIT_ENTRY in done.stderr:  # Writes that have timed out may share it too.
-            self._compare(done, revision - 10 * WORKERS, revision - 1)
+        if SPLIT_ENTRY in done.stderr:
+            self._compare(done, (revision - ENTRY_WRITES_MAX, revision - 1))
         else:
-            self._compare(done, revision, revision)
+            self._compare(done, (revision, revision))
         self.counts["right by revision"] += 1
 
-    def revisions_of(self, member):
-        """Returns the ranges of etcd revisions that its folder lists."""
+    def check_commit(self, position):
+        done = self._restore("--revision", self._transactions.sequence_at(position))
+        if SPLIT_ENTRY in done.stderr:
+            self._compare(done, positions=(position - ENTRY_WRITES_MAX, position - 1))
+        else:
+            self._compare(done, positions=(position, position))
+        self.counts["right by commit"] += 1
+
+    def revisions_of(self, member, field):
+        """Returns the ranges of one API's revisions that its folder lists."""
         listed = run("archive", "list", self._deployment.url, "--json", KEY, self._deployment.key_file,
                      **BUCKET_ACCESS)
-        return [range(span["first"]["etcd_revision"], span["last"]["etcd_revision"] + 1)
+        return [range(span["first"][field], span["last"][field] + 1)
                 for span in json.loads(listed.stdout)["spans"]
                 if span["member"].endswith(f"-{member.addresses['node']}")]
 
@@ -70,12 +83,16 @@ class Restores:
         return try_run("restore", self._deployment.url, "--data", self._folder / "data", *flags,
                        KEY, self._deployment.key_file, **BUCKET_ACCESS)
 
-    def _compare(self, done, revision_min, revision_max):
-        """Starts the restored node, and reads it as the load's user, before its leases expire."""
+    def _compare(self, done, revisions=ANY, positions=ANY):
+        """Starts the restored node, and reads it as the loads' users, before its leases expire.
+        The keys of each API must equal their model at the reported revision, within its bounds."""
         assert done.returncode == 0, done
         with self._deployment.new_member(self._folder) as member, member.start().connect() as connection:
             response = connection.range(rpc_pb2.RangeRequest(key=PREFIX, range_end=end_of(PREFIX)),
                                         SECONDS_MAX, wait_for_ready=True)
-        revision = int(re.search(r"etcd revision (\d+)", done.stdout)[1])
-        self._history.restored(map(row_of, response.kvs), revision, revision_min, revision_max)
+            state = {(read.keyspace, key): value
+                     for read in read_member(member, SECONDS_MAX) for key, value in read.rows}
+        sequence, revision = map(int, re.search(r"revision (\d+), etcd revision (\d+)", done.stdout).groups())
+        self._history.restored(map(row_of, response.kvs), revision, *revisions)
+        self._transactions.restored(state, sequence, *positions)
         shutil.rmtree(self._folder)
