@@ -16,6 +16,7 @@ def test_the_first_command_serves_a_put_and_a_get(tmp_path):
         pytest.skip(str(why))
     assert (system.root / "etc/debian_version").read_text().startswith("13.")
     clean_clone(system.root / "repository")
+    system.run("apt-get", "update")
     system.install("git")
     command = install_page.command("the server", "file:///repository")
     # This downloads, so it has the host's network. The server then gets a network of its own.
