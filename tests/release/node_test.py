@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The package for Node.js, with Debian's own Node.js, and with conda-forge's for arm64."""
+"""The package for Node.js, with Debian's own Node.js."""
 import shlex
 import shutil
 
 import node_url
 import rows
-from bare_debian import run
+from bare_debian import DEBIAN_12, mirror, run
 from pages import sections
-from released import EMULATOR, RELEASE, User
+from released import RELEASE, User, emulator
 from site_with_bucket import Site
 
 ARCHIVING = """
@@ -37,14 +37,23 @@ def test_npm_installs_without_a_compiler_and_the_package_archives(system, tmp_pa
         assert user.shell("node archiving.mjs", URL=site.url("node"), **site.environment) == "hello\n"
 
 
+def unpack_node_for_arm64(root):
+    """Returns the command that runs it."""
+    run("debootstrap", "--arch=arm64", "--variant=minbase", "--include=nodejs", "--download-only",
+        DEBIAN_12, root, mirror())
+    for package in root.glob("var/cache/apt/archives/*.deb"):
+        if package.name.startswith(("lib", "node", "zlib")):
+            run("dpkg-deb", "--extract", package, root)
+    return shlex.join([*emulator(root), f"{root}/usr/bin/node"])
+
+
 def test_the_same_package_runs_on_arm64(tmp_path):
-    run("micromamba", "create", "--yes", "--prefix", tmp_path / "node", "--platform=linux-aarch64",
-        "--override-channels", "--channel=conda-forge", "nodejs=20")
+    node = unpack_node_for_arm64(tmp_path / "debian")
     (tmp_path / "release").symlink_to(RELEASE)
     shutil.copy(rows.PROGRAMS / "rows.mjs", tmp_path)
 
     def shell(commands):
-        return run("sh", "-ec", f'node() {{ {shlex.join(EMULATOR)} node/bin/node "$@"; }}; {commands}', cwd=tmp_path)
+        return run("sh", "-ec", f'node() {{ {node} "$@"; }}; {commands}', cwd=tmp_path)
 
     assert shell("node -p process.arch") == "arm64\n"
     shell(sections("install.md")["Node.js"])
