@@ -6,7 +6,7 @@ import re
 import pytest
 
 from clone import ROOT
-from install_page import RELEASE_PART, SOURCE_PART, table
+from install_page import RELEASE_PART, SOURCE_PART, libraries, table
 from pages import sections
 
 COLUMNS = ["command", "packages", "option"]  # install_page has a function for each.
@@ -33,12 +33,16 @@ def test_a_test_uses_each_row(column: str) -> None:
     assert set(table(column)) - names_after(rf"install_page\.{column}\(", "install", "manual") == set()
 
 
+def test_a_test_of_the_release_links_each_library() -> None:
+    assert set(libraries()) == names_after(r"install_page\.library\(", "release")
+
+
 def test_there_is_no_other_table_of_commands() -> None:
+    assert re.findall(r"(?m)^\| (\w+) .*\n\|[-: ]+\|", RELEASE_PART) == ["file", "for"]
     assert re.findall(r"(?m)^(.*)\n\|[-: ]+\|", SOURCE_PART) == [f"| for | {column} |" for column in COLUMNS]
 
 
 def test_there_is_no_command_outside_the_blocks_and_those_tables() -> None:
     text = re.sub(r"(?s)```.*?```", "", RELEASE_PART) + re.sub(r"(?m)^\|.*", "", SOURCE_PART)
     spans = {span for span in re.findall(r"`([^`]+)`", text) if " " in span}
-    libraries = {span for span in spans if all(word.startswith("lib") for word in span.split())}
-    assert spans - libraries - MENTIONED == set()
+    assert spans - {span for row in libraries().values() for span in row} - MENTIONED == set()
