@@ -4,10 +4,10 @@ set(work ${PROJECT_SOURCE_DIR}/build/dist)
 set(tests ${PROJECT_SOURCE_DIR}/tests)
 set(x86_64 ${work}/x86_64/installed/bin/firn)
 set(aarch64 ${CMAKE_CURRENT_BINARY_DIR}/emulated/firn)
-file(GENERATE OUTPUT ${aarch64} FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE CONTENT "#!/bin/sh
+file(GENERATE OUTPUT ${aarch64} CONTENT "#!/bin/sh
 exec qemu-aarch64 -cpu neoverse-n1 -L '${work}/aarch64/gcc/aarch64-conda-linux-gnu/sysroot' \\
   '${work}/aarch64/installed/bin/firn' \"$@\"
-")
+" FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
 file(GLOB files CONFIGURE_DEPENDS *_test.py)
 firn_python_test(release.files release PYTEST ${files} ENVIRONMENT FIRN_DIST=${work}
   FIRN_PROGRAM=${x86_64}
