@@ -23,7 +23,7 @@ from toolchain import MACHINES
 from tree import TREE, check_copy_matches, refresh
 from update import update_lock
 
-DURATION = "a first release of all parts takes about an hour and a half on two busy cores"
+DURATION = "a first release of all parts takes about two hours on two busy cores"
 UNFINISHED = WORK / "unfinished"
 # If these changed after a library was built, the SBOMs would name a source that is not inside.
 LOCK_AND_PATCHES = ("packaging/release/inputs.lock", "packaging/release/patches/*/*.patch")
