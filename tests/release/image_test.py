@@ -130,7 +130,7 @@ def test_the_image_for_arm64_serves_and_keeps_its_data(image, tmp_path):
     (tmp_path / "arm64").mkdir()
     arm64 = Image(tmp_path / "arm64", "aarch64")
     assert (image.architecture, arm64.architecture) == ("amd64", "arm64")
-    assert arm64.config == image.config
+    assert arm64.config | {"Hostname": ""} == image.config | {"Hostname": ""}  # Buildah makes one up.
     root, config = arm64.system.root, arm64.config
     shutil.copy(shutil.which("qemu-aarch64-static"), root / "emulator")
     script = root / "usr/local/bin/firn"  # For the entry point.
