@@ -50,9 +50,7 @@ def test_its_archive_has_the_same_files():
 
 
 def test_its_allocator_accepts_the_largest_pages(arm64):
-    """jemalloc's stats_print would deadlock at the start, on both machines."""
-    report = program.run("--version", program=arm64, MALLOC_CONF="stats_interval:100000,stats_interval_opts:mdablxe")
-    assert "Page size: 65536" in report.stderr
+    assert "Page size: 65536" in program.run("--version", program=arm64, MALLOC_CONF="stats_print:true").stderr
 
 
 def test_a_node_stores_and_archives_rows_that_both_machines_read(arm64, tmp_path, monkeypatch):
