@@ -10,13 +10,15 @@ import os
 import pathlib
 import random
 import shutil
-import socket
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Iterator
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tests/harness"))
+from ports import free_port
 
 HERE = pathlib.Path(__file__).parent
 KEY, SECRET = "benchmark", "benchmark-secret"
@@ -53,8 +55,7 @@ def delayed_bucket(folder: pathlib.Path, delay: float) -> Iterator[str]:
     os.environ.update(AWS_ACCESS_KEY_ID=KEY, AWS_SECRET_ACCESS_KEY=SECRET, HOME=str(folder),
                       MINIO_ROOT_USER=KEY, MINIO_ROOT_PASSWORD=SECRET, MINIO_CI_CD="on",
                       MINIO_UPDATE="off", MINIO_CALLHOME_ENABLE="off", MINIO_BROWSER="off")
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        port = listener.getsockname()[1]
+    port = free_port()
     with (running("minio", "server", "--quiet", f"--address=127.0.0.1:{port}", folder / "minio"),
           running(sys.executable, HERE / "delay_proxy.py", port, delay) as proxy):
         subprocess.run(["curl", "-qs", "--retry", "30", "--retry-delay", "1", "--retry-connrefused",

@@ -9,14 +9,17 @@ import itertools
 import json
 import pathlib
 import secrets
-import socket
 import ssl
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tests/harness"))
+from ports import free_port
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 RENEW_SECONDS = 10  # As a kubelet does.
@@ -65,9 +68,7 @@ class ControlPlane:
 @contextlib.contextmanager
 def control_plane(store: list[Any], options: argparse.Namespace,
                   folder: pathlib.Path) -> Iterator[ControlPlane]:
-    with contextlib.ExitStack() as stack:
-        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-                 for _ in range(3)]
+    ports = [free_port() for _ in range(3)]
     client, peer = (f"http://127.0.0.1:{port}" for port in ports[:2])
     server, token = f"https://127.0.0.1:{ports[2]}", secrets.token_hex()
     subprocess.check_output([options.firn, "cert", "dev", "--directory", folder, "--nodes", "1"])

@@ -9,12 +9,15 @@ import os
 import pathlib
 import re
 import shutil
-import socket
 import statistics
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tests/harness"))
+from ports import free_address
 
 ETCD_VERSION = "v3.7.4"
 GET = b"\x0a\x03key"  # Both APIs number the key 1 and the value 2.
@@ -34,11 +37,6 @@ def build(folder: pathlib.Path) -> None:
     for name, package in (("etcd", server), ("load", ".")):
         subprocess.run(["go", "build", "-mod=mod", "-buildvcs=false", "-o", name, package],
                        cwd=folder, check=True)
-
-
-def free_address() -> str:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return f"127.0.0.1:{listener.getsockname()[1]}"
 
 
 @contextlib.contextmanager

@@ -20,8 +20,9 @@ from typing import Any
 import pki
 from comparisons import Setup
 from deferred_work import seconds_until_work
+from ports import free_address, free_port
 from program import run
-from servers import ANY_PORT, FirnServer, Server, free_port
+from servers import ANY_PORT, FirnServer, Server
 from waiting import SECONDS_MAX, until
 
 LEADER_LEASE = "100ms"
@@ -261,7 +262,7 @@ class EtcdCluster(Cluster):
         peers = {f"n{index}": f"http://127.0.0.1:{free_port()}" for index in range(self.setup.nodes)}
         for name, peer in peers.items():
             server = self.add_server(Server())
-            server.address = f"127.0.0.1:{free_port()}"
+            server.address = free_address()
             server.launch([
                 self.program, f"--name={name}", f"--data-dir={server.directory}",
                 *(f"--{flag}-client-urls=http://{server.address}"

@@ -13,8 +13,9 @@ import pytest
 
 from archiving import Member, cluster_of, moment, noise, outage, restored, spans
 from database_sample import DatabaseSample
+from ports import free_address, free_port
 from program import PROGRAM, run
-from servers import FirnAsEtcd, free_port
+from servers import FirnAsEtcd
 from waiting import SECONDS_MAX, until
 from wire import Wire
 
@@ -371,5 +372,5 @@ def test_a_node_that_runs_as_etcd_archives_and_undoes(archive):
             revision = wire.call("KV/Put", {"key": b"/a", "value": b"1"})["header"]["revision"]
             wire.call("KV/DeleteRange", {"key": b"/a"})
             run("undo", "--prefix", "/", "--etcd-revision", revision, "--archive", archive,
-                "--etcd-endpoint", etcd.address, "--endpoints", f"127.0.0.1:{free_port()}")
+                "--etcd-endpoint", etcd.address, "--endpoints", free_address())
             assert wire.call("KV/Range", {"key": b"/a"})["count"] == "1"

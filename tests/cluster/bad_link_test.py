@@ -13,7 +13,7 @@ import pytest_asyncio
 from cluster import Cluster
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from history import Workload
-from servers import free_port
+from ports import free_port
 from waiting import SECONDS_MAX, until_async
 
 MEGABITS = 100

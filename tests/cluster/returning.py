@@ -1,23 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Steps for tests of nodes that share a join list, or return without their disks."""
 import shutil
-import socket
 import urllib.error
 import urllib.request
 
 import firn
+from ports import free_address
 from waiting import SECONDS_MAX
 
 
 def free_addresses(count):
-    """Returns local addresses with ephemeral ports."""
-    sockets = [socket.socket() for _ in range(count)]
-    for one in sockets:
-        one.bind(("127.0.0.1", 0))
-    addresses = ["127.0.0.1:%d" % one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return addresses
+    return [free_address() for _ in range(count)]
 
 
 def lose_disk(node):

@@ -6,7 +6,6 @@ import contextlib
 import json
 import os
 import pathlib
-import socket
 import subprocess
 import urllib.request
 
@@ -18,6 +17,7 @@ from archiving import moment, restored
 from cluster import Cluster, Loopback, Node
 from database_sample import DatabaseCalls, DatabaseSample, reason_of
 from firn.v1 import kv_pb2, kv_pb2_grpc
+from ports import free_address
 from program import PROGRAM
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
 
@@ -345,10 +345,7 @@ async def test_releases_form_a_cluster_together(tmp_path, release, has_peer_urls
                  for name in "abc"}
         for node in nodes.values():
             stack.callback(node.kill)
-            held = stack.enter_context(socket.socket())
-            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            held.bind(("127.0.0.1", 0))
-            node.addresses["peer"] = "127.0.0.1:%d" % held.getsockname()[1]
+            node.addresses["peer"] = free_address()
         listed = ",".join(f"{name}=http://{node.addresses['peer']}" for name, node in nodes.items())
         for names in ("ab", "c") if has_peer_urls else "abc":
             for name in names:

@@ -18,8 +18,9 @@ import pytest
 
 import firn
 from firn.v1 import cluster_pb2, database_pb2, database_pb2_grpc
+from ports import free_address, free_port
 from program import run
-from servers import ANY_PORT, Firn, FirnServer, free_port
+from servers import ANY_PORT, Firn, FirnServer
 from waiting import SECONDS_MAX, until
 
 PASSWORD = "zq@/?#zq"
@@ -123,7 +124,7 @@ def test_tls_with_a_client_certificate_and_a_password(tmp_path: pathlib.Path) ->
 
 def test_new_connections_use_renewed_certificates(tmp_path: pathlib.Path,
                                                   monkeypatch: pytest.MonkeyPatch) -> None:
-    address = f"127.0.0.1:{free_port()}"
+    address = free_address()
 
     def serve(name: str) -> Node:
         return Node(listen=address, tls_certificate=tmp_path / name / "node-1.pem",

@@ -10,8 +10,9 @@ import pytest
 
 from flags_test import fetch, listening
 from pki import as_arguments, file_flags, issue
+from ports import free_port
 from program import run, try_run
-from servers import Firn, FirnAsEtcd, NotReady, free_port
+from servers import Firn, FirnAsEtcd, NotReady
 from wire import Wire
 
 Path = pathlib.Path

@@ -10,8 +10,9 @@ import pytest
 
 from flags_test import client, fetch
 from pki import as_arguments, file_flags, issue
+from ports import free_port
 from program import PROGRAM
-from servers import ETCD, Server, free_port
+from servers import ETCD, Server
 
 Path = pathlib.Path
 HOST = "127.0.0.2"

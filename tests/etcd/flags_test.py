@@ -13,8 +13,9 @@ import grpc
 import pytest
 
 from pki import revoke
+from ports import free_port
 from program import run, try_run
-from servers import FirnAsEtcd, free_port
+from servers import FirnAsEtcd
 from waiting import until
 from wire import Wire
 

@@ -12,7 +12,8 @@ import pytest
 
 from flags_test import client, fetch
 from pki import as_arguments, file_flags, issue
-from servers import FirnAsEtcd, free_port
+from ports import free_port
+from servers import FirnAsEtcd
 
 Path = pathlib.Path
 CURL = ["curl", "-qsSk", "--noproxy", "*", "--max-time", "30"]

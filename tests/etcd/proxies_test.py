@@ -10,7 +10,8 @@ import pytest
 
 from flags_test import client, fetch
 from pki import issue
-from servers import FirnAsEtcd, Server, free_port
+from ports import free_port
+from servers import FirnAsEtcd, Server
 from waiting import until
 from wire import Wire
 

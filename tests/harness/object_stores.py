@@ -7,7 +7,8 @@ import pathlib
 import shutil
 import subprocess
 
-from servers import Server, free_port
+from ports import free_address, free_port
+from servers import Server
 
 BUCKET = "bucket"
 ACCESS_KEY, SECRET_KEY = "firn-test-key", "firn/test+secret"
@@ -29,7 +30,7 @@ class S3Server(Server):
 
     def __init__(self, directory=None):
         super().__init__(directory)
-        self.address = f"127.0.0.1:{free_port()}"
+        self.address = free_address()
         self.endpoint = f"http://{self.address}"
         (self.directory / "data").mkdir(parents=True, exist_ok=True)
         self._words, self._environment = self.command()
@@ -89,9 +90,7 @@ class SeaweedFs(S3Server):
         ports = {"s3.port": int(self.address.split(":")[1])}
         for name in ("master.port", "master.port.grpc", "volume.port", "volume.port.grpc",
                      "filer.port", "filer.port.grpc", "s3.port.grpc"):
-            while name not in ports:
-                if (port := free_port()) not in ports.values():
-                    ports[name] = port
+            ports[name] = free_port()
         self._ports = ports
         return (["-logtostderr", "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", f"-dir={self.directory}/data",
                  "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=1024",

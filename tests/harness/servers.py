@@ -6,13 +6,13 @@ import os
 import pathlib
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 
 import grpc
 
 from firn.v1 import cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
+from ports import free_address, free_port
 from program import PROGRAM, clean_environment
 from waiting import SECONDS_MAX, until
 from wire import Wire
@@ -29,12 +29,6 @@ def in_network_namespace(*words):
     root."""
     return ["unshare", "--net", "--pid", "--kill-child", "--mount-proc",
             "sh", "-c", 'ip link set lo up && "$@"; exit', "sh", *words]
-
-
-def free_port():
-    with socket.socket() as listening:
-        listening.bind(("127.0.0.1", 0))
-        return listening.getsockname()[1]
 
 
 class NotReady(Exception):
@@ -251,7 +245,7 @@ class Etcd(Server):
 
     def __init__(self, data=None, program=ETCD):
         super().__init__()
-        self.address = f"127.0.0.1:{free_port()}"
+        self.address = free_address()
         client, peer = f"http://{self.address}", f"http://127.0.0.1:{free_port()}"
         self.launch([program, "--data-dir", data or self.directory / "data",
                      "--listen-client-urls", client,

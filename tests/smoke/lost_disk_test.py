@@ -7,8 +7,9 @@ import threading
 
 import pytest
 
+from ports import free_address
 from program import run
-from servers import FirnServer, free_port
+from servers import FirnServer
 from waiting import until
 
 
@@ -104,7 +105,7 @@ def test_a_node_without_tls_notices_diallers_with_it(survivors):
 
 @pytest.mark.parametrize("scheme", ["http", "https"])
 def test_health_checks_of_the_peer_port_do_not_block_a_new_cluster(folder, scheme):
-    peer = f"127.0.0.1:{free_port()}"
+    peer = free_address()
     with FirnServer() as node:
         def check():
             subprocess.run(["curl", "-sk", "--noproxy", "*", f"{scheme}://{peer}"], check=False)
@@ -118,7 +119,7 @@ def test_health_checks_of_the_peer_port_do_not_block_a_new_cluster(folder, schem
 def test_a_proxy_without_its_node_does_not_block_a_new_cluster(folder):
     with socketserver.TCPServer(("127.0.0.1", 0), socketserver.BaseRequestHandler) as proxy, FirnServer() as node:
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
-        own = f"127.0.0.1:{free_port()}"
+        own = free_address()
         node.serve({**tls(folder), "listen": own, "join": f"{own},127.0.0.1:{proxy.server_address[1]}"})
         node.await_ready()
         proxy.shutdown()
