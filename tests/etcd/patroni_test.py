@@ -15,7 +15,7 @@ from program import PROGRAM
 from servers import in_network_namespace
 
 SOURCES = pathlib.Path(os.environ.get("FIRN_PATRONI")
-                       or pathlib.Path(__file__).parents[2] / "build/patroni/source")
+                       or pathlib.Path(__file__).parents[2] / "build/patroni/unpatched")
 POSTGRES = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))
 # Releases of the time of Debian 12's Patroni 3.0, which sets no upper bounds itself.
 CLIENT = ("behave==1.2.6", "click==8.1.*", "coverage==7.2.*", "prettytable==3.6.*", "psutil==5.9.*",
@@ -62,4 +62,7 @@ def test_patroni_behave_suite_passes(suite):
         cwd=folder, env=environment, capture_output=True, text=True, timeout=SECONDS_MAX,
         check=False)
     print(done.stdout, done.stderr)
+    output = folder / "features/output"
+    for log in [*output.glob("etcd3.log"), *sorted(output.glob("*_failed/patroni_*.log"))]:
+        print(f"== {log.relative_to(output)}\n{log.read_text(errors='replace')[-2000:]}")
     assert done.returncode == 0 and re.search(r"(?m)^[1-9]\d* features? passed, 0 failed", done.stdout)

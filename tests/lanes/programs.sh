@@ -103,10 +103,11 @@ download_from_debian() { # FOLDER TYPE ARGUMENT...: TYPE begins a line of source
 # Patroni's suite is only in its source package.
 provide_patroni() {
   local folder=$PWD/build/patroni
-  [ ! -d "${FIRN_PATRONI:-$folder/source}" ] || return 0
+  [ ! -d "${FIRN_PATRONI:-$folder/unpatched}" ] || return 0
   say "downloading Patroni's sources"
   if download_from_debian "$folder" deb-src source --download-only patroni; then
-    dpkg-source --extract "$folder"/patroni_*.dsc "$folder/source"
+    # Debian's patches make the suite start an installed Patroni instead of these sources.
+    dpkg-source --skip-patches --extract "$folder"/patroni_*.dsc "$folder/unpatched"
   else
     skip "cannot download Debian's source package of Patroni: set FIRN_PATRONI to its sources"
   fi
