@@ -50,16 +50,18 @@ inline std::shared_ptr<grpc::Channel> Connection(const std::string& address) {
   return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
 }
 
-// Keeps all sockets open until the last is bound, so that the ports are distinct.
-inline Strings FreeAddresses(std::size_t count) {
-  std::vector<posix::Descriptor> sockets;
+// While `sockets` stay open, Linux does not choose their ports for another process, but a server
+// with SO_REUSEADDR can listen on them.
+inline Strings ReserveAddresses(std::size_t count, std::vector<posix::Descriptor>& sockets) {
+  const int on = 1;
   Strings addresses(count);
   for (std::string& text : addresses) {
     const int socket = sockets.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)).get();
     sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
     auto* const generic = reinterpret_cast<sockaddr*>(&address);
     socklen_t size = sizeof address;
-    Require(::bind(socket, generic, size) == 0 && ::getsockname(socket, generic, &size) == 0,
+    Require(::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+                ::bind(socket, generic, size) == 0 && ::getsockname(socket, generic, &size) == 0,
             "cannot find a free port on loopback");
     text = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
   }
@@ -161,7 +163,7 @@ class Cluster {
   void StartEtcd(const ClusterOptions& options) {
     Require(::access(options.etcd.c_str(), X_OK) == 0,
             "cannot run " + options.etcd + "; apt-get install etcd-server, or pass --peer none");
-    const Strings addresses = FreeAddresses(2 * nodes_.size());
+    const Strings addresses = ReserveAddresses(2 * nodes_.size(), reserved_ports_);
     Strings members;
     for (Node& node : nodes_) {
       const std::string name = "member" + std::to_string(members.size() + 1);
@@ -228,6 +230,7 @@ class Cluster {
   }
 
   const bool is_etcd_;
+  std::vector<posix::Descriptor> reserved_ports_;
   std::vector<Node> nodes_;
 };
 
