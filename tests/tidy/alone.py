@@ -57,7 +57,8 @@ class Checker:
 
     def start_of(self, path: str) -> str | None:
         """The header that a file starts from. Headers in a circle do not start from each other."""
-        below = [header for header in self.headers[path] if path not in self.headers[header]]
+        below = [header for header in self.headers[path]
+                 if header.endswith(".h") and path not in self.headers[header]]
         if not below:
             return None
         return max(below, key=lambda header: (len(self.included[header]), header))

@@ -79,6 +79,11 @@ def test_tests_are_checked_too(project):
     assert check(project)[1] == ["src/user_test.cc"]
 
 
+def test_a_source_may_include_another(project):
+    project.write("src/second.cc", '#include "first.cc"\nUser user;')
+    assert check(project) == (["src/second.cc"], [])
+
+
 def test_a_guarded_variable_needs_its_lock(project):
     project.write("src/second.cc", 'struct __attribute__((capability("mutex"))) Mutex {} mutex;\n'
                   "int count __attribute__((guarded_by(mutex)));\nvoid Add() { ++count; }")
