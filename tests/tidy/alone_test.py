@@ -84,6 +84,12 @@ def test_a_source_may_include_another(project):
     assert check(project) == (["src/second.cc"], [])
 
 
+def test_a_source_that_relies_on_its_includer_fails(project):
+    project.write("src/first.cc", "std::vector<int> numbers;")
+    project.write("src/second.cc", '#include <vector>\n#include "first.cc"')
+    assert check(project)[1] == ["src/first.cc"]
+
+
 def test_a_guarded_variable_needs_its_lock(project):
     project.write("src/second.cc", 'struct __attribute__((capability("mutex"))) Mutex {} mutex;\n'
                   "int count __attribute__((guarded_by(mutex)));\nvoid Add() { ++count; }")
