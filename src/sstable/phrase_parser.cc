@@ -66,7 +66,8 @@ struct HashedPrefix {
   }
   [[gnu::always_inline]] HashedPrefix ExtendedBy(std::size_t bytes) const {
     if (bytes < 8) {
-      return {end + bytes, Scrambled(hash + (WordAt(end, bytes) * 8 + bytes))};
+      // Without % 8, GCC at -O0 warns of an overflow where this branch is dead.
+      return {end + bytes, Scrambled(hash + (WordAt(end, bytes % 8) * 8 + bytes))};
     }
     const std::uint64_t next = Scrambled(hash ^ WordAt(end));
     return {end + bytes, Scrambled(bytes > 8 ? Scrambled(next ^ WordAt(end + 8)) : next)};
