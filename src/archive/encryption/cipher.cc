@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/encryption/cipher.h"
 
+#include "archive/encryption/openssl_exit.h"
+
 #ifdef FIRN_WITHOUT_OPENSSL
 
 namespace firn::encryption {
@@ -13,7 +15,6 @@ Error WithoutOpenSsl() {
 
 }  // namespace
 
-bool KeepOpenSslDuringExit() { return false; }
 Result<std::string> SecureRandom(std::size_t) { return WithoutOpenSsl(); }
 Result<std::string> HmacSha256(std::string_view, std::string_view) { return WithoutOpenSsl(); }
 Result<std::unique_ptr<Aead>> Aead::Create(std::string_view) { return WithoutOpenSsl(); }
@@ -22,7 +23,6 @@ Result<std::unique_ptr<Aead>> Aead::Create(std::string_view) { return WithoutOpe
 
 #else
 
-#include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -106,15 +106,6 @@ class AesGcm final : public Aead {
 }
 
 }  // namespace
-
-// This loads no configuration and no algorithm, so the program can still choose those.
-bool KeepOpenSslDuringExit() {
-#ifdef OPENSSL_INIT_NO_ATEXIT
-  return OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1;
-#else
-  return true;  // BoringSSL and LibreSSL have no exit handler.
-#endif
-}
 
 Result<std::string> SecureRandom(std::size_t bytes) {
   std::string random(bytes, '\0');

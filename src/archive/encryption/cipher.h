@@ -18,15 +18,6 @@ namespace firn::encryption {
 inline constexpr std::size_t kSecretBytes = 32;
 inline constexpr std::size_t kTagBytes = 16;
 
-// OpenSSL registers an exit handler at its first use, which is usually after the program's globals
-// were constructed. That handler would free OpenSSL's state before a global Database closes, and
-// beneath the threads of one that is never closed. Only the first use can decline the handler, so
-// this runs when the library is loaded, ahead of the program's initializers. If a shared library
-// has used OpenSSL even earlier, the handler is older than those globals, and runs after their
-// destructors. Returns false in a build without OpenSSL.
-bool KeepOpenSslDuringExit();
-inline constexpr int kBeforeProgramInitializers = 101;  // For gnu::constructor.
-
 // Returns the requested number of random bytes. Thread-safe. Only tests use another source than
 // SecureRandom.
 using RandomSource = std::function<Result<std::string>(std::size_t bytes)>;

@@ -12,7 +12,7 @@
 #include <optional>
 #include <utility>
 
-#include "archive/encryption/cipher.h"
+#include "archive/encryption/openssl_exit.h"
 #include "base/clock.h"
 #include "base/text/ascii.h"
 #include "env/descriptor_table.h"
