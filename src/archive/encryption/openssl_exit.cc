@@ -3,8 +3,8 @@
 
 #ifndef FIRN_WITHOUT_OPENSSL
 #include <openssl/crypto.h>
-// A program that does not encrypt may link libfirn_s3.a without -lcrypto. The loader then finds
-// this function among libcurl's dependencies.
+// On Linux, a program that does not encrypt may link libfirn_s3.a without -lcrypto. The loader then
+// finds this function among the dependencies of libcurl.
 #pragma weak OPENSSL_init_crypto
 #endif
 
