@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The generated blocks of the pages: tables, with sentences that state their sizes."""
 import statistics
+from collections.abc import Sequence
 
 from . import markdown
-from .comparisons import Table, large_size, rival
+from .comparisons import SPACE, Table, large_size, rival
 from .markdown import median, number, percent, ratio, side_by_side
 from .parts import DEFAULT_MEMORY_MIB, DEFAULT_TICK_MS
-from .record_sets import SETS
+from .record_sets import SETS, SMALL_SETS
 from .results import RESULTS, Result, Results
 from .runner import ROOT
 
@@ -38,23 +39,35 @@ def conditions(results: Results) -> str:
             f"![{CHART_TEXT}]({CHART})")
 
 
-def records(results: Results, tables: dict[str, Table]) -> str:
+def describe_sets(result: Result, names: Sequence[str]) -> tuple[str, str]:
+    """Returns a caption, and a table of Firn's own figures."""
     def of_sets(figure: str) -> list[float]:
-        return [statistics.median(results["records"].runs[name][figure]["firn"]) for name in SETS]
+        return [statistics.median(result.runs[name][figure]["firn"]) for name in names]
 
     data = of_sets("data bytes")
-    sets = markdown.table(["set", *SETS], [
+    caption = (f"Figures are {runs_of(result.sizes['repeats'])}. The *small budget* is a "
+               f"fifth of the data: {min(data) / 5e6:.0f} to {max(data) / 5e6:.0f} MB.")
+    return caption, markdown.table(["set", *names], [
         ["mean record, bytes", *map(number, of_sets("record bytes"))],
         ["data, MB", *(number(size / 1e6) for size in data)],
-        ["on Firn's disk", *map(percent, of_sets("load and compaction: space / data"))],
+        ["on Firn's disk", *map(percent, of_sets(SPACE))],
         ["Firn's cached get, µs", *map(number, of_sets("get, hot: us"))],
         ["Firn's put during the load, µs", *map(number, of_sets("load: us"))]])
+
+
+def records(results: Results, tables: dict[str, Table]) -> str:
+    caption, sets = describe_sets(results["records"], SETS)
     return "\n\n".join([
-        f"Figures are {runs_of(results['records'].sizes['repeats'])}. The *small budget* is a "
-        f"fifth of the data: {min(data) / 5e6:.0f} to {max(data) / 5e6:.0f} MB.\nThe rows with "
+        f"{caption}\nThe rows with "
         f"{large_size(results)} are {runs_of(results['large-records'].sizes['repeats'])} on copies "
         "of a set, again with a fifth of that as the budget.",
         sets, *(markdown.ratios_by_set(tables[name]) for name in ("lz4", "zstd", "lmdb"))])
+
+
+def small_records(results: Results, tables: dict[str, Table]) -> str:
+    return "\n\n".join([
+        *describe_sets(results["small-records"], SMALL_SETS),
+        *(markdown.ratios_by_set(tables[name]) for name in ("small-lz4", "small-zstd"))])
 
 
 def archive_blocks(result: Result, compared: Table) -> dict[str, str]:
@@ -124,6 +137,7 @@ def captions(results: Results) -> dict[str, str]:
 
 def performance_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
     return {"conditions": conditions(results), "records": records(results, tables),
+            "small-records": small_records(results, tables),
             **archive_blocks(results["archive"], tables["archive"]),
             **{name: f"{caption}\n\n{side_by_side(tables[name])}"
                for name, caption in captions(results).items()},

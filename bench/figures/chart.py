@@ -18,6 +18,7 @@ GROUPS = [
                               "small budget: p99.9 of YCSB A", "load: bytes written"]}),
     ("Real records", {"zstd": ["space", "small budget: get"]}),
     ("Real records", {"lmdb": ["space", "cached: get", "cached: YCSB B"]}),
+    ("Small records", {"small-lz4": ["space", "cached: get", "small budget: get"]}),
     ("The server", {"node": ["clientv3: gets a second", "clientv3: puts a second"],
                     "cluster": ["64 in flight: puts a second"],
                     "pods": ["peak: updates a second", "peak RSS, MiB", "disk, MB"],

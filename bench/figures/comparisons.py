@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Chooses the rows of the page that compare Firn with something else, and computes their ratios."""
 import dataclasses
+import functools
 import statistics
 from collections.abc import Sequence
 
-from .record_sets import LARGE_SETS, SETS
+from .record_sets import LARGE_SETS, SETS, SMALL_SETS
 from .results import FiguresError, Results
 
 RIVAL_NAMES = {"rocksdb": "RocksDB", "lmdb": "LMDB", "etcd": "etcd", "kubernetes": "Kubernetes"}
 WATCHERS = 10_000  # Of bench/requests/load.go.
+SPACE, LOAD_CPU = "load and compaction: space / data", "load and compaction: CPU us"
 
 
 def spread(values: Sequence[float]) -> float | None:
@@ -62,6 +64,10 @@ class Table:
     rival: str
     rows: list[Row]
 
+    @property
+    def sets(self) -> list[str]:
+        return list(dict.fromkeys(name for row in self.rows for name in row.pairs if name))
+
     def row(self, label: str) -> Row:
         return {row.label: row for row in self.rows}[label]
 
@@ -76,24 +82,26 @@ def large_size(results: Results) -> str:
     return f"{results['large-records'].sizes['megabytes'] / 1000:.2g} GB"
 
 
+def record_rows(results: Results, part: str, engine: str, figures: dict[str, str],
+                firn: str = "firn") -> list[Row]:
+    def pair(systems: dict[str, list[float]]) -> Pair:
+        rivals = systems[engine], systems.get(f"{engine}-blob", systems[engine])
+        return Pair(systems[firn], min(rivals, key=statistics.median))
+
+    sets = {"large-records": LARGE_SETS, "small-records": SMALL_SETS}.get(part, SETS)
+    return [Row(label, {name: pair(results[part].runs[name][figure]) for name in sets})
+            for label, figure in figures.items()]
+
+
 def record_tables(results: Results) -> dict[str, Table]:
-    def rows(part: str, engine: str, figures: dict[str, str], firn: str = "firn") -> list[Row]:
-        def pair(systems: dict[str, list[float]]) -> Pair:
-            rivals = systems[engine], systems.get(f"{engine}-blob", systems[engine])
-            return Pair(systems[firn], min(rivals, key=statistics.median))
-
-        return [Row(label, {name: pair(results[part].runs[name][figure])
-                            for name in (LARGE_SETS if part == "large-records" else SETS)})
-                for label, figure in figures.items()]
-
-    space, cpu = "load and compaction: space / data", "load and compaction: CPU us"
+    rows = functools.partial(record_rows, results)
     cached = {"cached: get": "get, hot: us", "cached: scan": "scan, hot: us",
               **{f"cached: YCSB {name}": f"YCSB {name}, hot: us" for name in "ABE"}}
     large, rocksdb = large_size(results), rival(results, "rocksdb")
     return {
         "lz4": Table("Real records", f"{rocksdb} with LZ4", rows("records", "lz4", {
-            "space": space, "load: time": "load: us", "load: bytes written": "load: written / data",
-            "load and compaction: CPU": cpu, **cached,
+            "space": SPACE, "load: time": "load: us", "load: bytes written": "load: written / data",
+            "load and compaction: CPU": LOAD_CPU, **cached,
             "cached: p99.9 of YCSB A": "YCSB A, hot: p99.9",
             "cached: p99.9 of YCSB F": "YCSB F, hot: p99.9",
             "small budget: get": "get, 5x: us", "small budget: scan": "scan, 5x: us",
@@ -105,11 +113,28 @@ def record_tables(results: Results) -> dict[str, Table]:
             f"{large}: get": "get, 5x: us", f"{large}: get, two threads": "get, 5x, 2 threads: us",
             f"{large}: get from the disk": "get, disk: us"})),
         "zstd": Table("Real records", f"{rocksdb} with Zstd dictionaries", rows(
-            "dictionaries", "zdict", {"space": space, "load and compaction: CPU": cpu,
+            "dictionaries", "zdict", {"space": SPACE, "load and compaction: CPU": LOAD_CPU,
                                       "small budget: get": "get, 5x: us"},
-        ) + rows("dictionaries", "zdict", {"space, Firn with Zstd": space}, "firn-zstd")),
+        ) + rows("dictionaries", "zdict", {"space, Firn with Zstd": SPACE}, "firn-zstd")),
         "lmdb": Table("Real records", rival(results, "lmdb"), rows("records", "lmdb", {
-            "space": space, "load: time": "load: us", "load and compaction: CPU": cpu, **cached})),
+            "space": SPACE, "load: time": "load: us", "load and compaction: CPU": LOAD_CPU,
+            **cached})),
+    }
+
+
+def small_record_tables(results: Results) -> dict[str, Table]:
+    rows = functools.partial(record_rows, results, "small-records")
+    rocksdb = rival(results, "rocksdb")
+    return {
+        "small-lz4": Table("Small records", f"{rocksdb} with LZ4", rows("lz4", {
+            "space": SPACE, "load: time": "load: us", "load and compaction: CPU": LOAD_CPU,
+            "cached: get": "get, hot: us", "cached: scan": "scan, hot: us",
+            "small budget: get": "get, 5x: us",
+            "small budget: seek and read 10 records": "seek+10, 5x: us",
+            "small budget: scan": "scan, 5x: us", "small budget: YCSB A": "YCSB A, 5x: us"})),
+        "small-zstd": Table("Small records", f"{rocksdb} with Zstd dictionaries", rows("zdict", {
+            "space": SPACE, "load and compaction: CPU": LOAD_CPU,
+            "small budget: get": "get, 5x: us"})),
     }
 
 
@@ -229,7 +254,7 @@ def kubernetes_table(results: Results) -> Table:
 
 def all_tables(results: Results) -> dict[str, Table]:
     """In the order of the page."""
-    return record_tables(results) | {
+    return record_tables(results) | small_record_tables(results) | {
         "engine": engine_table(results), "load": load_table(results),
         "archive": archive_table(results), "node": node_table(results),
         "cluster": cluster_table(results), "pods": pods_table(results),

@@ -5,7 +5,6 @@ import statistics
 from collections.abc import Iterable, Sequence
 
 from .comparisons import Table
-from .record_sets import SETS
 
 NOT_FASTER_BELOW = 1.1  # A smaller gain is within what runs vary.
 
@@ -48,8 +47,9 @@ def side_by_side(compared: Table) -> str:
 
 
 def ratios_by_set(compared: Table) -> str:
-    return table([f"beside {compared.rival}", *SETS, "mean", "spread"], (
-        [row.label, *(ratio(row.pairs[name].ratio) if name in row.pairs else "" for name in SETS),
+    sets = compared.sets
+    return table([f"beside {compared.rival}", *sets, "mean", "spread"], (
+        [row.label, *(ratio(row.pairs[name].ratio) if name in row.pairs else "" for name in sets),
          ratio(row.ratio), percent(row.spread)] for row in compared.rows))
 
 
@@ -61,7 +61,7 @@ def not_faster(tables: Iterable[Table]) -> str:
             ratios = {name: pair.ratio for name, pair in row.pairs.items()
                       if pair.ratio < NOT_FASTER_BELOW or not pair.wins_every_run}
             if ratios:
-                sets = "all" if len(ratios) == len(SETS) else ", ".join(ratios)
+                sets = "all" if len(ratios) == len(compared.sets) else ", ".join(ratios)
                 lines.append([link, compared.rival, row.label, sets, ratio(min(ratios.values()))])
     return (f"This table has every row of this page with a ratio below {NOT_FASTER_BELOW}, or in "
             "which Firn's worst run does not beat the other's best.\n\n" +

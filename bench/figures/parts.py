@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from .record_sets import LARGE_SETS, SETS, provide_sets
+from .record_sets import LARGE_SETS, SETS, SMALL_SETS, provide_sets
 from .results import FiguresError, Runs, Sizes
 from .runner import Runner, installed, script
 
@@ -82,6 +82,11 @@ def dictionaries(runner: Runner, sizes: Sizes) -> Measured:
 
 def large_records(runner: Runner, sizes: Sizes) -> Measured:
     return run_records(runner, sizes, LARGE_SETS, "firn,lz4,lz4-blob", ["get, 5x", "get, disk"])
+
+
+def small_records(runner: Runner, sizes: Sizes) -> Measured:
+    return run_records(runner, sizes, SMALL_SETS, "firn,lz4,zdict", [
+        "get, hot$", "scan", "get, 5x$", "seek+10, 5x", "YCSB A, 5x"])
 
 
 def engine(runner: Runner, sizes: Sizes) -> Measured:
@@ -184,6 +189,8 @@ PARTS = {
     "large-records": Part(large_records, 12, 8,
                           FULL_SETS | {"repeats": 1, "effort": 16, "megabytes": 1340},
                           TRIAL_SETS | {"megabytes": 3}),
+    "small-records": Part(small_records, 10, 3, FULL_SETS | {"repeats": 3, "effort": 4},
+                          TRIAL_SETS),
     "engine": Part(engine, 15, 4,
                    {"repeats": 3, "entries": 2_000_000, "reads": 300_000, "syncs": 1000,
                     "memtable-mib": 64, "cache-mib": 2048},

@@ -14,7 +14,7 @@ import pytest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT))
 
-from bench.figures import __main__ as command, conditions, markdown, pages
+from bench.figures import __main__ as command, conditions, markdown, pages, record_sets
 from bench.figures.parts import EXTRA_PARTS, PARTS, Measured
 from bench.figures.results import FiguresError, Result, read_results, write_results
 from bench.figures.runner import Runner
@@ -59,8 +59,9 @@ def losing_rows(files):
 
 def test_the_pages_show_the_committed_results():
     results = read_results(ROOT / command.RESULTS)
-    assert {name: result.sizes for name, result in results.items()} == {
-        name: part.full for name, part in PARTS.items()}, "measure them with ./dev figures"
+    expected = {name: part.full for name, part in PARTS.items()}
+    assert {name: result.sizes for name, result in results.items()} == expected, (
+        "measure them with ./dev figures")
     for path, content in pages.render(ROOT, results).items():
         assert path.read_text("utf-8") == content
 
@@ -96,6 +97,38 @@ def test_every_ratio_below_the_threshold_is_listed_even_if_its_mean_is_above(tmp
         "| [Real records](#real-records) | RocksDB 11.1.0 with LZ4 | cached: get | shapes, models "
         "| 0.50 |",
         "| [Many pods](#many-pods) | etcd 3.7.1 | peak: events a second | | 0.25 |"]
+
+
+def test_small_records_have_their_own_tables_and_means(tmp_path, results):
+    for name in record_sets.SMALL_SETS:
+        results["small-records"].runs[name]["load and compaction: space / data"]["lz4"] = [5]
+    files = rendered(tmp_path, results)
+    assert "with LZ4 | series | index | rows | hashes | mean |" in files["performance.md"]
+    assert losing_rows(files) == [
+        "| [Small records](#small-records) | RocksDB 11.1.0 with LZ4 | space | all | 0.50 |"]
+    assert "Small records, beside" in files["performance.svg"]
+    assert "| 50% of the space |" in files["README.md"]
+
+
+def test_the_sets_are_made_again_only_if_one_is_missing(tmp_path, monkeypatch):
+    def make(*words):
+        made.append(out := words[-1])
+        names = record_sets.SETS + record_sets.SMALL_SETS
+        for path in [out] if out.suffix == ".bin" else [out / f"{name}.bin" for name in names]:
+            path.parent.mkdir(exist_ok=True)
+            path.touch()
+
+    made, runner = [], Runner(tmp_path, tmp_path)
+    monkeypatch.setattr(runner, "run", make)
+    monkeypatch.setattr(record_sets, "installed", pathlib.Path)
+    monkeypatch.setattr(record_sets, "DOWNLOADS", tmp_path / "downloads")
+    runner.clear_data()
+    for folder in (record_sets.provide_sets(runner, 1, 9), record_sets.DOWNLOADS):
+        (folder / "series.bin").unlink()
+    assert (record_sets.provide_sets(runner, 1, 9) / "series.bin").exists()
+    made.clear()
+    record_sets.provide_sets(runner, 1, 9)
+    assert made == []
 
 
 def test_a_gain_within_the_noise_is_listed(tmp_path, results):
