@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Measures all that docs/performance.md shows, and writes its tables, its chart and README's table.
+"""Measures the figures of the two performance pages and the README, and writes tables and a chart.
 
 Without a PART, it measures those that have no results for these sources on this machine, so it
 resumes after an interruption. The pages are written once all parts have such results.
-The parts rivals and sustained run only if they are named, and each write a file of tables."""
+The part sustained runs only if it is named, and writes a file of tables."""
 import argparse
 import contextlib
 import pathlib

@@ -3,7 +3,7 @@
 import statistics
 from collections.abc import Sequence
 
-from . import markdown
+from . import markdown, rivals
 from .comparisons import SPACE, Table, large_size, rival
 from .markdown import median, number, percent, ratio, side_by_side
 from .parts import DEFAULT_MEMORY_MIB, DEFAULT_TICK_MS
@@ -12,7 +12,7 @@ from .results import RESULTS, Result, Results
 from .runner import ROOT
 
 CHART = "performance.svg"
-CHART_TEXT = "Ratios of Firn to RocksDB, LMDB and etcd, from the tables of the performance page"
+CHART_TEXT = "Ratios of Firn to RocksDB, LMDB, etcd, Valkey and PostgreSQL"
 
 
 def runs_of(count: float) -> str:
@@ -144,6 +144,26 @@ def performance_blocks(results: Results, tables: dict[str, Table]) -> dict[str, 
             "not-faster": markdown.not_faster(tables.values())}
 
 
+def cluster_blocks(results: Results) -> dict[str, str]:
+    result = results["rivals"]
+    valkey, postgres, etcd = (rival(results, name) for name in rivals.RIVALS)
+    return {
+        "conditions":
+            f"The release build of {release_of(result, '../')} runs beside {valkey}, {postgres} and "
+            f"{etcd}. Figures are {runs_of(result.sizes['rounds'])}.\n"
+            f"All nodes and the client share {machine_of(result)}, and one disk: "
+            f"{result.machine['file_system']}, {result.machine['journal']}.",
+        **{name: rivals.rates_table(results, section) for name, section in rivals.SECTIONS.items()},
+        "costs": rivals.costs_table(results)}
+
+
+def cluster_headline(tables: dict[str, Table]) -> str:
+    compared = tables["three-nodes-valkey"], tables["three-nodes-postgres"]
+    return markdown.table(["three nodes each", *(f"Firn beside {each.rival}" for each in compared)], (
+        [label, *(f"{ratio(each.row(label).ratio)}× as fast" for each in compared)]
+        for label in rivals.BASIC_LABELS.values()))
+
+
 def readme_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
     def line(text: str, name: str, label: str, unit: str) -> list[str]:
         value = tables[name].row(label).ratio
@@ -153,15 +173,21 @@ def readme_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
     lines = [line("cached gets of real records", "lz4", "cached: get", "speed"),
              line("loading real records, before their compaction", "lz4", "load: time", "speed"),
              line("real records on disk, compacted", "lz4", "space", "space"),
+             line("small records on disk, compacted", "small-lz4", "space", "space"),
+             line("gets of small records, with the memory budget cut to a fifth of the data",
+                  "small-lz4", "small budget: get", "speed"),
              line("synced puts on three nodes, 64 in flight", "cluster",
                   "64 in flight: puts a second", "speed"),
              line(f"one member with {results['pods'].sizes['pods']:,} pods", "pods",
                   "peak RSS, MiB", "peak RSS")]
     public = statistics.geometric_mean(
         pair.ratio for name, pair in tables["lz4"].row("space").pairs.items() if name != "kubernetes")
+    small = [results["small-records"].runs[name]["record bytes"]["firn"][0] for name in SMALL_SETS]
     return {"headline": markdown.table(["measured", "beside", "Firn"], lines, 2) + (
         f"\n\n{release_of(results['records'])} at its default options, on "
         f"{machine_of(results['records'])}.\n"
         f"Figures for real records are geometric means of {len(SETS)} sets. "
         f"Without the one of generated objects, the space is {1 / public:.0%}.\n"
-        "etcd's RSS includes its mapped file.")}
+        f"Those for small records cover {len(SMALL_SETS)} more sets, with {min(small):.0f} to "
+        f"{max(small):.0f} bytes a record. etcd's RSS includes its mapped file.\n\n"
+        f"{cluster_headline(tables)}")}

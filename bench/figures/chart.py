@@ -23,6 +23,8 @@ GROUPS = [
                     "cluster": ["64 in flight: puts a second"],
                     "pods": ["peak: updates a second", "peak RSS, MiB", "disk, MB"],
                     "kubernetes": ["p99 of an update, ms"]}),
+    *(("Three nodes", {f"three-nodes-{name}": ["puts on 64 connections", "gets on 64 connections"]})
+      for name in ("valkey", "postgres")),
 ]
 UNIT = re.compile(r", (µs|ms|s|MB|MiB)$")
 WIDTH, LINE, TOP = 820, 18, 44

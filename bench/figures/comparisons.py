@@ -8,7 +8,8 @@ from collections.abc import Sequence
 from .record_sets import LARGE_SETS, SETS, SMALL_SETS
 from .results import FiguresError, Results
 
-RIVAL_NAMES = {"rocksdb": "RocksDB", "lmdb": "LMDB", "etcd": "etcd", "kubernetes": "Kubernetes"}
+RIVAL_NAMES = {"rocksdb": "RocksDB", "lmdb": "LMDB", "etcd": "etcd", "kubernetes": "Kubernetes",
+               "valkey": "Valkey", "postgres": "PostgreSQL"}
 WATCHERS = 10_000  # Of bench/requests/load.go.
 SPACE, LOAD_CPU = "load and compaction: space / data", "load and compaction: CPU us"
 
@@ -63,6 +64,7 @@ class Table:
     section: str  # Its heading on the page.
     rival: str
     rows: list[Row]
+    page: str = ""  # Empty for the performance page.
 
     @property
     def sets(self) -> list[str]:
@@ -252,7 +254,7 @@ def kubernetes_table(results: Results) -> Table:
             "disk, MiB": "store disk (MiB)"}.items()])
 
 
-def all_tables(results: Results) -> dict[str, Table]:
+def performance_tables(results: Results) -> dict[str, Table]:
     """In the order of the page."""
     return record_tables(results) | small_record_tables(results) | {
         "engine": engine_table(results), "load": load_table(results),

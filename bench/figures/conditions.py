@@ -33,6 +33,16 @@ def require_committed_product(root: pathlib.Path) -> None:
         raise FiguresError(f"the product's sources are modified; commit or undo this:\n{changes}")
 
 
+def describe_journal(folder: pathlib.Path) -> str:
+    device = folder.stat().st_dev
+    name = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}").resolve().name
+    try:
+        task = pathlib.Path(f"/sys/fs/ext4/{name}/journal_task").read_text()
+    except OSError:
+        return "whose journal is unknown"
+    return "without a journal" if "none" in task else "with a journal"
+
+
 def describe_machine(folder: pathlib.Path) -> dict[str, Any]:
     model = re.search(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
     mounts = subprocess.check_output(["df", "--output=fstype", folder], text=True)
@@ -40,6 +50,7 @@ def describe_machine(folder: pathlib.Path) -> dict[str, Any]:
             "cores": len(os.sched_getaffinity(0)),
             "memory_gib": round(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30),
             "file_system": mounts.split()[-1],
+            "journal": describe_journal(folder),
             "system": platform.freedesktop_os_release()["PRETTY_NAME"]}
 
 

@@ -56,13 +56,13 @@ def ratios_by_set(compared: Table) -> str:
 def not_faster(tables: Iterable[Table]) -> str:
     lines = []
     for compared in tables:
-        link = f"[{compared.section}](#{compared.section.lower().replace(' ', '-')})"
+        link = f"[{compared.section}]({compared.page}#{compared.section.lower().replace(' ', '-')})"
         for row in compared.rows:
             ratios = {name: pair.ratio for name, pair in row.pairs.items()
                       if pair.ratio < NOT_FASTER_BELOW or not pair.wins_every_run}
             if ratios:
                 sets = "all" if len(ratios) == len(compared.sets) else ", ".join(ratios)
                 lines.append([link, compared.rival, row.label, sets, ratio(min(ratios.values()))])
-    return (f"This table has every row of this page with a ratio below {NOT_FASTER_BELOW}, or in "
-            "which Firn's worst run does not beat the other's best.\n\n" +
+    return (f"This table has every row with a ratio below {NOT_FASTER_BELOW}, or in which Firn's "
+            "worst run does not beat the other's best.\n\n" +
             table(["section", "beside", "measured", "on the sets", "lowest ratio"], lines, 4))

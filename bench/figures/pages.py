@@ -3,10 +3,11 @@
 import pathlib
 import re
 
-from .blocks import CHART, performance_blocks, readme_blocks
+from .blocks import CHART, cluster_blocks, performance_blocks, readme_blocks
 from .chart import draw_chart
-from .comparisons import all_tables
+from .comparisons import performance_tables
 from .results import FiguresError, Results, require_one_set
+from .rivals import CLUSTER_PAGE, rival_tables
 
 END = "<!-- end of figures -->"
 BLOCK = re.compile(rf"^<!-- figures: (\S+) -->\n(?:(?!<!-- figures: ).*\n)*?{END}$", re.MULTILINE)
@@ -31,8 +32,10 @@ def fill(path: pathlib.Path, blocks: dict[str, str]) -> str:
 def render(root: pathlib.Path, results: Results) -> dict[pathlib.Path, str]:
     """Returns the new content of each file."""
     require_one_set(results)
-    tables = all_tables(results)
+    tables = performance_tables(results) | rival_tables(results)
     page, readme = root / "docs/performance.md", root / "README.md"
+    cluster_page = page.with_name(CLUSTER_PAGE)
     return {page: fill(page, performance_blocks(results, tables)),
+            cluster_page: fill(cluster_page, cluster_blocks(results)),
             page.with_name(CHART): draw_chart(tables),
             readme: fill(readme, readme_blocks(results, tables))}

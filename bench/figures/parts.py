@@ -162,11 +162,11 @@ def run_rivals(runner: Runner, sizes: Sizes, *words: object) -> Measured:
 
 def rivals(runner: Runner, sizes: Sizes) -> Measured:
     return run_rivals(runner, sizes, "--rivals", runner.install_rivals(), "--rows", "three-nodes",
-                      "one-node", "five-nodes", "tls", "libraries", "compacting")
+                      "one-node", "five-nodes", "tls", "libraries")
 
 
 def sustained(runner: Runner, sizes: Sizes) -> Measured:
-    return run_rivals(runner, sizes, "--rows", "sustained", "joining")
+    return run_rivals(runner, sizes, "--rows", "compacting", "sustained", "joining")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -183,40 +183,39 @@ class Part:
 
 FULL_SETS: Sizes = {"set-megabytes-max": 200, "set-pods": 450}
 TRIAL_SETS: Sizes = {"set-megabytes-max": 1, "set-pods": 9, "repeats": 1, "effort": 0}
+TRIAL_RIVALS: Sizes = {"rounds": 1, "seconds": 0.05, "keys-max": 5000}
 PARTS = {
-    "records": Part(records, 12, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
-    "dictionaries": Part(dictionaries, 5, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
-    "large-records": Part(large_records, 12, 8,
+    "records": Part(records, 11, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
+    "dictionaries": Part(dictionaries, 4, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
+    "large-records": Part(large_records, 11, 8,
                           FULL_SETS | {"repeats": 1, "effort": 16, "megabytes": 1340},
                           TRIAL_SETS | {"megabytes": 3}),
-    "small-records": Part(small_records, 10, 3, FULL_SETS | {"repeats": 3, "effort": 4},
+    "small-records": Part(small_records, 13, 3, FULL_SETS | {"repeats": 3, "effort": 4},
                           TRIAL_SETS),
-    "engine": Part(engine, 15, 4,
+    "engine": Part(engine, 11, 4,
                    {"repeats": 3, "entries": 2_000_000, "reads": 300_000, "syncs": 1000,
                     "memtable-mib": 64, "cache-mib": 2048},
                    {"repeats": 1, "entries": 5000, "reads": 300, "syncs": 10, "memtable-mib": 1}),
     "load": Part(load, 2, 4, {"runs": 3, "input": 640, "row-bytes": 1000, "memory": 64},
                  {"runs": 2, "input": 2}),
-    "archive": Part(archive, 6, 14,
+    "archive": Part(archive, 4, 14,
                     {"repeats": 3, "delay": 20, "entries": 4_000_000, "gigabytes": 1,
                      "megabytes": 300},
                     {"repeats": 1, "delay": 1, "entries": 20_000, "gigabytes": 0.02,
                      "megabytes": 8}),
     "node": Part(node, 2, 2, {"rounds": 3, "seconds": 3}, {"rounds": 1, "seconds": 1}),
-    "cluster": Part(cluster, 4, 4,
+    "cluster": Part(cluster, 3, 4,
                     {"repeats": 3, "rounds": 2, "keys": 10_000, "seconds": 2, "warm-up": 0.5},
                     {"repeats": 1, "rounds": 1, "keys": 200, "seconds": 0.5, "warm-up": 0.1}),
-    "pods": Part(pods, 9, 12,
+    "pods": Part(pods, 8, 12,
                  {"runs": 3, "pods": 200_000, "in-flight": 256, "rate": 2000, "garbage": 1000,
                   "duration": 15, "compact-every": 10, "quiet": 2},
                  {"runs": 2, "pods": 600, "in-flight": 8, "rate": 100, "garbage": 50,
                   "duration": 0.5, "compact-every": 0.2, "quiet": 0.3}),
-    "kubernetes": Part(kubernetes, 7, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
+    "kubernetes": Part(kubernetes, 4, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
                        {"runs": 1, "nodes": 5, "pods": 10}),
+    "rivals": Part(rivals, 14, 8, {"rounds": 5}, TRIAL_RIVALS),
 }
-TRIAL_RIVALS: Sizes = {"rounds": 1, "seconds": 0.05, "keys-max": 5000}
-# These run only if they are named. No page is rendered from them: they make the tables of
-# bench/README.md.
-EXTRA_PARTS = {"rivals": Part(rivals, 12, 8, {"rounds": 5}, TRIAL_RIVALS),
-               "sustained": Part(sustained, 6, 14, {"memory": DEFAULT_MEMORY_MIB}, TRIAL_RIVALS)}
+# These run only if they are named, and no page is rendered from them.
+EXTRA_PARTS = {"sustained": Part(sustained, 8, 14, {"memory": DEFAULT_MEMORY_MIB}, TRIAL_RIVALS)}
 ALL_PARTS = collections.ChainMap(EXTRA_PARTS, PARTS)

@@ -87,7 +87,8 @@ class Runner:
         return folder / "etcd"
 
     def install_rivals(self) -> pathlib.Path:
-        folder = (ROOT / "build/rivals").resolve()
+        """A trial gets its own copy, so that PostgreSQL's user need not read the repository."""
+        folder = ((ROOT / "build" if self.folder == TOOLS else self.folder) / "rivals").resolve()
         self.run(ROOT / "bench/rivals/install.sh", folder)
         return folder
 

@@ -6,12 +6,13 @@ import dataclasses
 import time
 from collections.abc import Iterator
 
+from bench.figures.rivals import RATE
 from clusters import FirnCluster
 from comparisons import CONCURRENCY, WIRE, Setup, request
 from latencies import Histogram, pooled_latencies
 from launcher import Launcher, rotations
 from runs import Figures, Runs
-from tables import NAMES, RATE, cell, medians, print_table
+from tables import NAMES, cell, medians, print_table
 from usage import ThreadMeter
 
 KEY_BYTES = 16

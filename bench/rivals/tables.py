@@ -7,32 +7,20 @@ from collections.abc import Sequence
 
 from bench.figures.conditions import describe_machine
 from bench.figures.markdown import number, table
+from bench.figures.rivals import RATE, RIVALS, SYSTEM_NAMES
 from comparisons import ROWS
 from runs import Figures, Runs
 
-RATE = "operations_per_second"
-NAMES = {"firn": "Firn", "before": "Firn before", "valkey": "Valkey", "postgres": "PostgreSQL",
-         "etcd": "etcd", "floor": "the floor"}
-RIVALS = ("valkey", "postgres", "etcd")
+NAMES = {"firn": "Firn", "before": "Firn before"} | SYSTEM_NAMES
 DETAILS_HEAD = table(["row", "system", "operations/s (range)", "Firn / rival", "attempts",
                       "slowest client", "client CPU, µs", "server CPU, µs", "p50, µs", "p99, µs"],
                      [], text_columns=2)
 
 
-def describe_journal(folder: pathlib.Path) -> str:
-    device = folder.stat().st_dev
-    name = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}").resolve().name
-    try:
-        task = pathlib.Path(f"/sys/fs/ext4/{name}/journal_task").read_text()
-    except OSError:
-        return "whose journal is unknown"
-    return "without a journal" if "none" in task else "with a journal"
-
-
 def print_conditions(folder: pathlib.Path, versions: dict[str, str]) -> None:
     machine = describe_machine(folder)
     print(f"All nodes and the client share {machine['cores']} cores ({machine['cpu']}), and one "
-          f"disk: {machine['file_system']}, {describe_journal(folder)}.\n"
+          f"disk: {machine['file_system']}, {machine['journal']}.\n"
           + "".join(f"{NAMES[system]} is {version}. " for system, version in versions.items())
           + f"The load average was {os.getloadavg()[0]:.1f} at the start.")
 

@@ -5,6 +5,7 @@ import dataclasses
 import os
 import pathlib
 import re
+import runpy
 import subprocess
 import sys
 import xml.etree.ElementTree as ElementTree
@@ -19,8 +20,11 @@ from bench.figures.parts import EXTRA_PARTS, PARTS, Measured
 from bench.figures.results import FiguresError, Result, read_results, write_results
 from bench.figures.runner import Runner
 
-MACHINE = {"cpu": "Z80", "cores": 2, "memory_gib": 8, "file_system": "ext4", "system": "Debian"}
-RIVALS = {"rocksdb": "11.1.0", "lmdb": "0.9.1", "etcd": "3.7.1", "kubernetes": "1.2.3"}
+MACHINE = {"cpu": "Z80", "cores": 2, "memory_gib": 8, "file_system": "ext4", "system": "Debian",
+           "journal": "with a journal"}
+RIVALS = {"rocksdb": "11.1.0", "lmdb": "0.9.1", "etcd": "3.7.1", "kubernetes": "1.2.3",
+          "valkey": "9.0.1", "postgres": "18.1"}
+RIVAL_ROWS = runpy.run_path(ROOT / "bench/rivals/comparisons.py")["ROWS"]
 
 
 class Systems(dict):
@@ -46,6 +50,11 @@ def results():
     for name in ("discarding bucket", "MinIO", "no archive"):
         for figure in ("put_us", "put_cpu_us", "get_us"):
             made["archive"].runs[name][figure]["firn"] = [2 if name == "no archive" else 1]
+    for name, row in RIVAL_ROWS.items():
+        for figure in ("operations_per_second", "server_cpu_us", "client_cpu_us",
+                       "p50_over_reference"):
+            made["rivals"].runs[name][figure] = {
+                system: Systems(figure)[system] for system in row.workload}
     return made
 
 
@@ -107,7 +116,28 @@ def test_small_records_have_their_own_tables_and_means(tmp_path, results):
     assert losing_rows(files) == [
         "| [Small records](#small-records) | RocksDB 11.1.0 with LZ4 | space | all | 0.50 |"]
     assert "Small records, beside" in files["performance.svg"]
-    assert "| 50% of the space |" in files["README.md"]
+    assert re.findall(r"(\w+) records on disk.* (\d+)%", files["README.md"]) == [
+        ("real", "50"), ("small", "200")]
+
+
+def test_a_loss_of_the_cluster_shows_on_every_page(tmp_path, results):
+    results["rivals"].runs["get"]["operations_per_second"] |= {
+        "valkey": [80], "postgres": [40], "floor": [200]}
+    files = rendered(tmp_path, results)
+    for line in ("| `get` | 20 | 80 | 40 | 200 | 0.25 | 0% |", "| `scan` | 20 | | 10 | | 2.0 | 20% |",
+                 "| `transfers` | 20 | | 10 | 10 | 2.0 | 20% |"):
+        assert line in files["cluster-performance.md"]
+    assert "| gets, one at a time | 0.25× as fast | 0.50× as fast |" in files["README.md"]
+    assert "0.25×" in files["performance.svg"]
+    link = "[Three nodes](cluster-performance.md#three-nodes)"
+    assert losing_rows(files) == [f"| {link} | Valkey 9.0.1 | gets, one at a time | | 0.25 |",
+                                  f"| {link} | PostgreSQL 18.1 | gets, one at a time | | 0.50 |"]
+
+
+def test_system_calls_are_shown_only_if_they_were_counted(tmp_path, results):
+    results["rivals"].runs["put"]["system_calls"] = {"firn": [50], "postgres": [90]}
+    assert re.findall("system calls.*", rendered(tmp_path, results)["cluster-performance.md"]) == [
+        "system calls of all nodes for a lone put | 50 | | 90 | |"]
 
 
 def test_the_sets_are_made_again_only_if_one_is_missing(tmp_path, monkeypatch):
@@ -267,7 +297,12 @@ def test_a_run_resumes_after_a_failure_and_measures_stale_parts_again(
     assert measured == [name for name in PARTS if name != "engine"]
     assert not (tmp_path / "docs").exists()
     broken.clear()
-    assert run() == ["pods"] and run() == []
+    (tmp_path / "README.md").write_text("A page without markers fails the rendering.")
+    with pytest.raises(FiguresError, match="two lines once"):
+        run()
+    assert measured == ["pods"]
+    (tmp_path / "README.md").unlink()
+    assert run() == [] and run() == []
     assert (tmp_path / "docs/performance.md").read_text("utf-8").count("| 2.0 | 20% |") > 50
 
     saved = read_results(tmp_path / command.RESULTS)
@@ -280,12 +315,12 @@ def test_a_run_resumes_after_a_failure_and_measures_stale_parts_again(
 
 
 def test_an_extra_part_writes_its_tables_and_no_page_waits_for_it(tmp_path, monkeypatch):
-    monkeypatch.setitem(EXTRA_PARTS, "rivals", dataclasses.replace(
-        EXTRA_PARTS["rivals"], measure=lambda *_: Measured({}, [], "| table |")))
+    monkeypatch.setitem(EXTRA_PARTS, "sustained", dataclasses.replace(
+        EXTRA_PARTS["sustained"], measure=lambda *_: Measured({}, [], "| table |")))
     measurement = command.Measurement(tmp_path, pathlib.Path(os.environ["FIRN_PROGRAM"]).parent)
     assert measurement.missing() == list(PARTS)
-    command.run(["rivals"], measurement)
-    assert (tmp_path / "rivals.md").read_text() == "| table |"
+    command.run(["sustained"], measurement)
+    assert (tmp_path / "sustained.md").read_text() == "| table |"
 
 
 @pytest.mark.parametrize("arguments, message", [

@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Chooses the rows of the page that compares a cluster with Valkey and PostgreSQL."""
+import dataclasses
+import statistics
+
+from . import markdown
+from .comparisons import RIVAL_NAMES, Pair, Row, Table, rival
+from .results import Results
+
+CLUSTER_PAGE = "cluster-performance.md"
+RATE = "operations_per_second"
+RIVALS = ("valkey", "postgres", "etcd")
+SYSTEM_NAMES = {"firn": "Firn", **{name: RIVAL_NAMES[name] for name in RIVALS}, "floor": "the floor"}
+
+RunsByRow = dict[str, dict[str, list[float]]]  # Then by system. Not every system runs every row.
+
+
+@dataclasses.dataclass(frozen=True)
+class Section:
+    heading: str
+    unit: str
+    labels: dict[str, str]  # By row of bench/rivals.
+
+
+def basic_labels(kind: str) -> dict[str, str]:
+    return {kind: f"{kind}s, one at a time", f"{kind}-connections": f"{kind}s on 64 connections"}
+
+
+def operation_labels(kind: str) -> dict[str, str]:
+    return basic_labels(kind) | {f"{kind}-pipelined": f"{kind}s, 64 in flight on one connection",
+                                 f"{kind}-threads": f"{kind}s, with Firn's library on 64 threads",
+                                 f"{kind}-batches": f"{kind}s in batches of 100"}
+
+
+BASIC_LABELS = basic_labels("put") | basic_labels("get")
+SECTIONS = {
+    "three-nodes": Section("Three nodes", "records", {
+        **operation_labels("put"), "python-puts": "puts from Python, one at a time",
+        **operation_labels("get"), "get-lease": "gets with a leader lease, one at a time",
+        "scan": "a scan of all keys"}),
+    "setups": Section("Other cluster sizes and TLS", "records", {
+        f"{name}-{suffix}": f"{setup}: {label}"
+        for suffix, setup in {"1-node": "one node", "5-nodes": "five nodes", "tls": "TLS"}.items()
+        for name, label in BASIC_LABELS.items()}),
+    "libraries": Section("Client libraries", "operations", {
+        "python-gets": "gets from Python",
+        "python-gets-tuned": "gets from Python, with redis-py tuned",
+        "transfers": "transfers among 10,000 accounts",
+        "hot-transfers": "transfers among ten accounts"}),
+}
+
+
+def rates_of(results: Results, section: Section) -> RunsByRow:
+    return {name: results["rivals"].runs[name][RATE] for name in section.labels}
+
+
+def rival_tables(results: Results) -> dict[str, Table]:
+    """Returns a table for each section and rival, such as `three-nodes-valkey`."""
+    tables = {}
+    for block, section in SECTIONS.items():
+        for system in RIVALS:
+            rows = [Row(section.labels[name], {"": Pair(runs["firn"], runs[system], is_rate=True)})
+                    for name, runs in rates_of(results, section).items() if system in runs]
+            if rows:
+                tables[f"{block}-{system}"] = Table(
+                    section.heading, rival(results, system), rows, CLUSTER_PAGE)
+    return tables
+
+
+def systems_in(rows: RunsByRow) -> dict[str, str]:
+    return {system: name for system, name in SYSTEM_NAMES.items()
+            if any(system in runs for runs in rows.values())}
+
+
+def median_cells(rows: RunsByRow, name: str) -> list[str]:
+    return [markdown.median(rows[name][system]) if system in rows[name] else ""
+            for system in systems_in(rows)]
+
+
+def rates_table(results: Results, section: Section) -> str:
+    rates, lines = rates_of(results, section), []
+    for name, runs in rates.items():
+        best = max((runs[system] for system in RIVALS if system in runs), key=statistics.median)
+        row = Row(section.labels[name], {"": Pair(runs["firn"], best, is_rate=True)})
+        lines.append([row.label, f"`{name}`", *median_cells(rates, name),
+                      markdown.ratio(row.ratio), markdown.percent(row.spread)])
+    return markdown.table([f"{section.unit} a second", "row", *systems_in(rates).values(),
+                           "ratio", "spread"], lines, 2)
+
+
+def costs_table(results: Results) -> str:
+    """Has no system calls if perf could not count them."""
+    runs = results["rivals"].runs
+    costs = {label: runs[name][figure] for label, name, figure in (
+        ("system calls of all nodes for a lone put", "put", "system_calls"),
+        ("system calls of all nodes for a lone get", "get", "system_calls"),
+        ("system calls of all nodes for a lone get with a lease", "get-lease", "system_calls"),
+        ("CPU of all nodes for a get in `get-pipelined`, µs", "get-pipelined", "server_cpu_us"),
+        ("CPU of the client for a get in `get-threads`, µs", "get-threads", "client_cpu_us"),
+        ("latency of a lone get after a burst, relative to any other", "get-after-burst",
+         "p50_over_reference")) if figure != "system_calls" or figure in runs[name]}
+    return markdown.table(["cost", *systems_in(costs).values()],
+                          ([label, *median_cells(costs, label)] for label in costs))
