@@ -159,9 +159,11 @@ def cluster_blocks(results: Results) -> dict[str, str]:
 
 def cluster_headline(tables: dict[str, Table]) -> str:
     compared = tables["three-nodes-valkey"], tables["three-nodes-postgres"]
+    labels = [rivals.operation_labels(kind)[kind + load]
+              for kind in ("put", "get") for load in ("", "-connections", "-pipelined")]
     return markdown.table(["three nodes each", *(f"Firn beside {each.rival}" for each in compared)], (
         [label, *(f"{ratio(each.row(label).ratio)}× as fast" for each in compared)]
-        for label in rivals.BASIC_LABELS.values()))
+        for label in labels))
 
 
 def readme_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:

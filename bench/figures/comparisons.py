@@ -129,7 +129,8 @@ def small_record_tables(results: Results) -> dict[str, Table]:
     rocksdb = rival(results, "rocksdb")
     return {
         "small-lz4": Table("Small records", f"{rocksdb} with LZ4", rows("lz4", {
-            "space": SPACE, "load: time": "load: us", "load and compaction: CPU": LOAD_CPU,
+            "space": SPACE, "load: time": "load: us", "load: bytes written": "load: written / data",
+            "load and compaction: CPU": LOAD_CPU,
             "cached: get": "get, hot: us", "cached: scan": "scan, hot: us",
             "small budget: get": "get, 5x: us",
             "small budget: seek and read 10 records": "seek+10, 5x: us",
