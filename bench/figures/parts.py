@@ -190,7 +190,7 @@ PARTS = {
     "large-records": Part(large_records, 11, 8,
                           FULL_SETS | {"repeats": 1, "effort": 16, "megabytes": 1340},
                           TRIAL_SETS | {"megabytes": 3}),
-    "small-records": Part(small_records, 13, 3, FULL_SETS | {"repeats": 3, "effort": 4},
+    "small-records": Part(small_records, 20, 3, FULL_SETS | {"repeats": 3, "effort": 4},
                           TRIAL_SETS),
     "engine": Part(engine, 11, 4,
                    {"repeats": 3, "entries": 2_000_000, "reads": 300_000, "syncs": 1000,
