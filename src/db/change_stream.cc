@@ -170,7 +170,8 @@ class LocalChanges final : public internal::ChangeReader {
 
 Result<ChangeStream> Database::ChangesSince(std::uint64_t sequence) const {
   if (is_remote()) {
-    return remote::RemoteChangesSince(handle().remote(), sequence);
+    FIRN_TRY(handle().remote()->CheckOpen());
+    return ChangeStream(remote::RemoteChangesSince(handle().remote(), sequence));
   }
   FIRN_TRY(handle().engine().CheckOpen());
   const SequenceNumber seen{sequence};

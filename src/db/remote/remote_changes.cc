@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/read/change_reader.h"
 #include "format/expiry.h"
 
 namespace firn::remote {
@@ -59,10 +58,9 @@ class PagedChanges final : public internal::ChangeReader {
 
 }  // namespace
 
-Result<ChangeStream> RemoteChangesSince(std::shared_ptr<RemoteDatabase> database,
-                                        std::uint64_t revision) {
-  FIRN_TRY(database->CheckOpen());
-  return ChangeStream(std::make_unique<PagedChanges>(std::move(database), revision));
+std::unique_ptr<internal::ChangeReader> RemoteChangesSince(std::shared_ptr<RemoteDatabase> database,
+                                                           std::uint64_t revision) {
+  return std::make_unique<PagedChanges>(std::move(database), revision);
 }
 
 }  // namespace firn::remote

@@ -7,12 +7,12 @@
 #include <cstdint>
 #include <memory>
 
+#include "db/read/change_reader.h"
 #include "db/remote/remote_database.h"
-#include "firn/change_stream.h"
 
 namespace firn::remote {
 
-Result<ChangeStream> RemoteChangesSince(std::shared_ptr<RemoteDatabase> database,
-                                        std::uint64_t revision);
+std::unique_ptr<internal::ChangeReader> RemoteChangesSince(std::shared_ptr<RemoteDatabase> database,
+                                                           std::uint64_t revision);
 
 }  // namespace firn::remote
