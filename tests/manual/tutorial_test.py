@@ -60,6 +60,8 @@ def test_each_step_prints_what_the_page_shows(tmp_path: pathlib.Path) -> None:
     with Shell(tmp_path) as shell:
         for commands, shown in steps():
             check_step(shell, commands, shown)
+            if "start_node" in commands:  # A reader who sees no output may run the block again.
+                check_step(shell, commands, shown)
         assert shell.run("jobs -r; ls") == ""
 
 
