@@ -70,7 +70,7 @@ def test_a_key_keeps_a_lease_that_is_alive(node):
     assert node.etcd_keys() == {"lock/2": "held"}
 
 
-def test_an_interrupted_undo_is_finished_and_spares_concurrent_writes(node):
+def test_an_interrupted_undo_is_finished_and_spares_concurrent_writes(node, tmp_path):
     old = noise(3_000, 400)
     node.put(old)
     node.etcd_put(old)
@@ -78,20 +78,24 @@ def test_an_interrupted_undo_is_finished_and_spares_concurrent_writes(node):
     node.delete(old)
     node.etcd_delete("k")
     words = [PROGRAM, "undo", "--endpoints", node.addresses["client"], "--prefix", "k", "--to", before]
+    # A coverage build locks its counters while it exits. If paused then, it would block all others.
+    environment = {**clean_environment(), "GCOV_PREFIX": str(tmp_path / "counters")}
     newer = {}
     for api, put, keys in (("firn", node.put, node.keys), ("etcd", node.etcd_put, node.etcd_keys)):
-        with subprocess.Popen([*words, "--api", api], env=clean_environment()) as killed:
+        with subprocess.Popen([*words, "--api", api], env=environment) as killed:
             until(keys, "the first keys", node)
             killed.kill()
-        with subprocess.Popen([*words, "--api", api], env=clean_environment()) as repeated:
+        with subprocess.Popen([*words, "--api", api], env=environment) as repeated:
             for round_ in range(10):  # While it is paused, some keys are between its read and write.
                 repeated.send_signal(signal.SIGSTOP)
-                present = keys()
-                missing = [key for key in old if key not in present][:100:7]
-                if missing:
-                    put(written := dict.fromkeys(missing, f"newer{round_}"))
-                    newer[api] = {**newer.get(api, {}), **written}
-                repeated.send_signal(signal.SIGCONT)
+                try:
+                    present = keys()
+                    missing = [key for key in old if key not in present][:100:7]
+                    if missing:
+                        put(written := dict.fromkeys(missing, f"newer{round_}"))
+                        newer[api] = {**newer.get(api, {}), **written}
+                finally:
+                    repeated.send_signal(signal.SIGCONT)
                 until(lambda: repeated.poll() is not None or len(keys()) > len(present) + 15,
                       "progress", node)
         assert repeated.returncode == 0
