@@ -19,19 +19,6 @@ set(FIRN_COLD_PARTS db_directory db_repair ${FIRN_ARCHIVE_PARTS} stores s3 encry
   replica_restore page status server cli_common archive_commands cli_etcd import cli_store undo commands)
 # GCC compiles a quarter faster than at -O0, where it emits every small function of the library.
 set(FIRN_QUICKEST_LEVEL -Og)
-# GCC needs up to a tenth less time at that level with these, and its code is about as large.
-set(FIRN_QUICKEST_GCC_OPTIONS -fno-tree-fre -fno-tree-ccp -fno-tree-copy-prop -fno-forward-propagate
-  -fno-cprop-registers -fno-shrink-wrap -fno-combine-stack-adjustments -fno-split-wide-types
-  -fno-guess-branch-probability -fno-lifetime-dse -fno-dce -fira-algorithm=priority)
-
-# firn_use_level(TARGET [LEVEL]): compiles TARGET at LEVEL. Without one, the build type decides.
-function(firn_use_level target)
-  target_compile_options(${target} PRIVATE ${ARGN})
-  if(ARGN STREQUAL FIRN_QUICKEST_LEVEL)
-    target_compile_options(${target} PRIVATE
-      "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:${FIRN_QUICKEST_GCC_OPTIONS}>")
-  endif()
-endfunction()
 
 # firn_level_of(PART RESULT): the flag for PART, or nothing if the build type decides.
 function(firn_level_of part result)
@@ -49,7 +36,7 @@ endfunction()
 # firn_cold_code(TARGET): for code outside the parts that takes longer to optimise than it runs.
 function(firn_cold_code target)
   if(FIRN_OPTIMIZE_BY_PART)
-    firn_use_level(${target} ${FIRN_QUICKEST_LEVEL})
+    target_compile_options(${target} PRIVATE ${FIRN_QUICKEST_LEVEL})
   endif()
 endfunction()
 
