@@ -27,9 +27,11 @@ ETCDCTL = "etcdctl --endpoints https://$live"
 WRITE_INTERVAL_SECONDS = 0.02
 
 
-@pytest.fixture(name="kubernetes")
+@pytest.fixture(name="kubernetes", scope="session")
 def _kubernetes() -> list[pathlib.Path]:
-    """The folders to add to PATH for Kubernetes' programs."""
+    """The folders to add to PATH for Kubernetes' programs.
+
+    It may download them. Its scope makes it run before a fixture whose Shell has no outside network."""
     for tool in ("curl", "jq", "openssl"):
         if not shutil.which(tool):
             pytest.skip(f"{tool} is missing: apt-get install {tool}")
