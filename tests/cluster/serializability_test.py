@@ -4,6 +4,8 @@ Runs each fault once, or repeats them on new clusters for FIRN_SOAK_MINUTES."""
 import random
 import time
 
+import pytest
+
 from cluster import Cluster
 from porcupine import HistoryChecker
 from random_faults import MINUTES, MISFORTUNES, SEED, heal
@@ -13,6 +15,12 @@ from waiting import until_async
 COMMITS = 25  # Required before, during and after each fault.
 REQUIRED_EVENTS = {"held commit", "resent commit", "conflict", "snapshot", "Put", "DeleteRange",
                    "CompareAndSet", "Scan"}
+
+
+@pytest.fixture(name="checker", scope="session")
+def _checker(tmp_path_factory):
+    """Its build may download modules, so list it before `net`, which leaves the machine's network."""
+    return HistoryChecker(tmp_path_factory.mktemp("checker"))
 
 
 async def inject_faults(cluster, net, workload, choices):
@@ -29,9 +37,8 @@ async def inject_faults(cluster, net, workload, choices):
     await workload.await_commits(COMMITS)
 
 
-async def test_transactions_are_strictly_serializable_under_faults(net, grown, tmp_path):
+async def test_transactions_are_strictly_serializable_under_faults(checker, net, grown):
     print(f"FIRN_MISFORTUNE_SEED={SEED}")
-    checker = HistoryChecker(tmp_path)
     choices = random.Random(SEED)
     deadline = time.monotonic() + 60 * MINUTES
 
