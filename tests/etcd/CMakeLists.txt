@@ -15,7 +15,6 @@ firn_etcd_tests(extended members disk_space snapshot settings alerts runbooks in
   discovery distributions stuck_disk)
 firn_etcd_tests(outside release kubeadm suites clients kubernetes patroni patroni_failover proxies
   kubernetes_pages kubernetes_storage)
-set_tests_properties(etcd.kubeadm etcd.kubernetes_pages PROPERTIES RESOURCE_LOCK kubernetes_download)
 set_tests_properties(etcd.release PROPERTIES RUN_SERIAL ON)  # Some of its tests assert latencies.
 # Its bounds hold while reclaiming gets CPU time (docs/etcd/disk-space.md).
 set_tests_properties(etcd.disk_space PROPERTIES RUN_SERIAL ON)

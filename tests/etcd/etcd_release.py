@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 import go_toolchain
+from downloads import exclusively
 from go_suites import GoTests
 
 VERSION = "3.7.4"
@@ -31,9 +32,10 @@ class EtcdRelease:
             self._prebuilt or f"{os.environ['FIRN_GO_FOLDER']}/etcd-{VERSION}").absolute()
         if not self._prebuilt:
             self.folder.mkdir(parents=True, exist_ok=True)
-            self._fetch()
-            for name, package in PACKAGES.items():
-                self._run("build", "-o", self.folder / "bin" / name, package)
+            with exclusively(self.folder):
+                self._fetch()
+                for name, package in PACKAGES.items():
+                    self._run("build", "-o", self.folder / "bin" / name, package)
 
     def _run(self, *words):
         return subprocess.run([self._go, *map(str, words)], cwd=self.folder, check=True,

@@ -31,7 +31,7 @@ WRITE_INTERVAL_SECONDS = 0.02
 def _kubernetes() -> list[pathlib.Path]:
     """The folders to add to PATH for Kubernetes' programs.
 
-    It may download them. Its scope makes it run before a fixture whose Shell has no outside network."""
+    It may download them. Session scope makes it run before a test's shell enters a private network."""
     for tool in ("curl", "jq", "openssl"):
         if not shutil.which(tool):
             pytest.skip(f"{tool} is missing: apt-get install {tool}")

@@ -21,7 +21,6 @@ firn_python_test(manual.examples outside PYTEST examples_test.py
 firn_python_test(manual.deploy processes PYTEST deploy_test.py -k "not test_manifest")
 firn_python_test(manual.deploy.kubernetes outside PYTEST deploy_test.py -k test_manifest
   ENVIRONMENT FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go)
-set_tests_properties(manual.deploy.kubernetes PROPERTIES RESOURCE_LOCK kubernetes_download)
 firn_python_test(manual.ops processes PYTEST ops_test.py -k "not test_rollback")
 firn_python_test(manual.ops.rollback outside PYTEST ops_test.py -k test_rollback
   ENVIRONMENT FIRN_RELEASES=${PROJECT_BINARY_DIR}/releases)
