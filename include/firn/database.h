@@ -55,6 +55,7 @@
 #include "firn/statistics.h"
 #include "firn/transaction.h"
 #include "firn/write_batch.h"
+#include "firn/write_outcome.h"
 
 #pragma GCC visibility push(default)
 namespace firn {
@@ -195,6 +196,13 @@ class Database {
   Result<void> Append(std::string_view key, std::string_view bytes,
                       const WriteOptions& options = {});
   Result<void> Write(const WriteBatch& batch, const WriteOptions& options = {});
+
+  // Decides the write with this ID, which failed with kUnknownOutcome (firn/write_outcome.h). Any
+  // handle or process of the same user may ask, repeatedly. The handle that sent the write settles
+  // it by itself before any later call, except for reads from earlier snapshots. Until then, a read
+  // through another handle may miss a write that is applied afterwards. Returns kUnavailable if the
+  // cluster cannot decide yet, and kInvalidArgument if the ID is not one of this cluster.
+  Result<WriteOutcome> Settle(std::string_view write_id) const;
 
   // Changes options at run time, for the whole database.
   Result<void> SetOptions(const MutableOptions& changed);

@@ -45,7 +45,8 @@ Reply<std::string> BackupStream::Take() {
        .encode = [](const RequestTag&) { return v1::BackupRequest().SerializeAsString(); },
        .options = options,
        .send = [this](const OutgoingRequest& outgoing,
-                      std::function<void(Attempt)> done) { Read(outgoing, std::move(done)); }});
+                      std::function<void(Attempt)> done) { Read(outgoing, std::move(done)); },
+       .uses_current_data = !has_begun_});
   if (!answer) {
     return failure_ ? *failure_ : answer.error();
   }

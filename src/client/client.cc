@@ -60,6 +60,15 @@ class ScanStream Client::ScanStream(v1::ScanRequest request, const StreamOptions
   return {retry_loop_, std::move(request), options};
 }
 
+// The client learns its cluster only here, so that it can refuse the ID of another.
+Reply<WriteOutcome> Client::Settle(const WriteId& id, const CallOptions& options) {
+  if (id.cluster != 0 && retry_loop_->cluster_id() == 0) {
+    FIRN_TRY_ASSIGN(const v1::GetStatusResponse status, Call(v1::GetStatusRequest(), options));
+    retry_loop_->SetRoutes({.cluster_id = status.cluster_id()});
+  }
+  return retry_loop_->Settle(id, options, nullptr);
+}
+
 Reply<std::optional<std::string>> Client::Get(std::string_view key) {
   v1::GetRequest request;
   request.set_key(std::string(key));

@@ -73,6 +73,10 @@ class Client {
   Reply<std::uint64_t> Delete(std::string_view key);
   Reply<std::uint64_t> DeleteRange(std::string_view start, std::optional<std::string_view> end);
 
+  // Decides a write that failed with kUnknownOutcome, here or in another client of this user. This
+  // client settles its own before any later call for data.
+  Reply<WriteOutcome> Settle(const WriteId& id, const CallOptions& options = {});
+
   // Fails all current and future calls and streams with kClosed, and waits for their callbacks.
   // Must not be called from such a callback.
   void Close() { retry_loop_->Close(); }
@@ -109,7 +113,8 @@ CallSpec Client::MakeSpec(Request request, const CallOptions& options) {
             }
             return request.SerializeAsString();
           },
-      .options = options};
+      .options = options,
+      .uses_current_data = UsesData(method)};
 }
 
 template <typename Response>

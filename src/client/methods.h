@@ -4,6 +4,8 @@
 // by its request type.
 #pragma once
 
+#include <string_view>
+
 #include "client/calls/method_info.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/database.pb.h"
@@ -51,6 +53,12 @@ FIRN_CLIENT_METHOD(ClusterService, RemoveMember, kIfNotApplied, true);
 FIRN_CLIENT_METHOD(ClusterService, TransferLeadership, kIfNotApplied, true);
 
 #undef FIRN_CLIENT_METHOD
+
+// Whether the method reads or writes keys, as opposed to managing nodes.
+constexpr bool UsesData(const MethodInfo& method) {
+  const std::string_view path = method.path;
+  return path.starts_with("/firn.v1.KVService/") || path.starts_with("/firn.v1.DatabaseService/");
+}
 
 template <typename Request>
 using ResponseTo = typename MethodOf<Request>::Response;

@@ -30,7 +30,8 @@ Reply<v1::ScanResponse> ScanStream::FetchPage() {
       .encode = [](const RequestTag&) { return std::string(); },
       .options = {.timeout = options_.timeout, .endpoint = options_.endpoint},
       .send = [this](const OutgoingRequest& outgoing,
-                     std::function<void(Attempt)> done) { Read(outgoing, std::move(done)); }};
+                     std::function<void(Attempt)> done) { Read(outgoing, std::move(done)); },
+      .uses_current_data = !has_begun_};
   FIRN_TRY_ASSIGN(const RetryLoop::Answer answer, retry_loop_->Await(std::move(spec)));
   v1::ScanResponse page;
   if (!page.ParseFromString(answer.response)) {

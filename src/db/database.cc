@@ -240,6 +240,14 @@ Result<void> Database::Write(const WriteBatch& batch, const WriteOptions& option
   return batch.bytes() == 0 ? Result<void>() : handle().Write(batch, options);
 }
 
+Result<WriteOutcome> Database::Settle(std::string_view write_id) const {
+  if (!is_remote()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "only writes to a cluster have IDs: open the cluster's URL to settle one"};
+  }
+  return handle().remote()->connection().Settle(write_id);
+}
+
 Result<BackupInfo> Database::Backup(const std::string& folder) {
   FIRN_TRY(handle().RequireEngine("a backup to a folder", "run 'firn backup'"));
   FIRN_TRY(RequireLocalPath(*PosixFileSystem(), folder));

@@ -20,7 +20,7 @@ enum class FailureKind : std::uint8_t {
   kInvalid,         // Not applied, and can never succeed. Fix the request.
   kRefused,         // Not applied: rejected in the current state. The text says why.
   kUnavailable,     // Not applied before the deadline. Retry later or raise the timeout.
-  kUnknownOutcome,  // May or may not have been applied. Read, then decide.
+  kUnknownOutcome,  // May be applied, even later. Settle it by the write ID in the text.
   kScanExpired,     // A snapshot or the next changes are gone. Start again.
   kServer,          // Server error; may have been applied. Check the text and the node.
   kClosed,          // The client was closed. Treat like kUnknownOutcome.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A call is kept alive by its pending callback in Sessions, Tokens, Transport or Alarms. Only one
-// is outstanding at a time, so its members need no lock.
+// A call is kept alive by its pending callback in Sessions, Tokens, UnknownWrites, Transport or
+// Alarms. Only one is outstanding at a time, so its members need no lock.
 #include "client/calls/retry_loop.h"
 
 #include <algorithm>
@@ -14,6 +14,7 @@
 #include "base/text/hex.h"
 #include "client/calls/cluster_search.h"
 #include "client/calls/failure.h"
+#include "client/calls/fence.h"
 #include "client/calls/metadata.h"
 #include "client/calls/retry_policy.h"
 
@@ -83,6 +84,10 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       return Fail(FailureKind::kUnavailable,
                   "another cluster has replaced the one that was called");
     }
+    if (awaits_unknown_writes_ && retry_loop_.unknown_writes_.has_unsettled()) {
+      return AwaitUnknownWrites();
+    }
+    awaits_unknown_writes_ = false;
     if (retry_loop_.tokens_.can_log_in() && !spec_.method.is_public) {
       token_ = retry_loop_.tokens_.current();
       if (token_ == nullptr) {
@@ -126,9 +131,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
  private:
-  // A call is parked while it waits for an id, a token or an alarm. The thread that unparks it
-  // continues it. After a cancellation or an expiry, the late callback only tells the loop that the
-  // call has finished.
+  // A call is parked while it waits for an id, a token, a fence or an alarm. The thread that
+  // unparks it continues it. After a cancellation or an expiry, the late callback only tells the
+  // loop that the call has finished.
   void Park() {
     is_parked_ = true;
     DeliverIfCancelled();
@@ -244,6 +249,27 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     }
   }
 
+  void AwaitUnknownWrites() {
+    static constexpr const char* kStep = "not sent, because an earlier write is not settled yet: ";
+    if (last_error_.empty()) {
+      last_error_ = std::string(kStep) + "timed out waiting for the cluster";
+    }
+    Queue([this] {
+      retry_loop_.unknown_writes_.SettleAll([self = shared_from_this()](const Failure* failure) {
+        if (!self->Unpark()) {
+          return self->retry_loop_.OnCallFinished(*self);
+        }
+        if (failure != nullptr) {
+          return self->OnPreparationFailed(kStep, *failure);
+        }
+        self->awaits_unknown_writes_ = false;
+        self->last_error_.clear();
+        self->Prepare();
+      });
+      return false;
+    });
+  }
+
   void LogIn() {
     Queue([this, remaining = Remaining()] {
       return retry_loop_.tokens_.Take(
@@ -357,9 +383,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     }
     const Diagnosis diagnosis = Review(attempt);
     Describe(attempt, diagnosis);
-    // A conflict is the result of the request's id, so no earlier attempt was applied either.
-    maybe_applied_ =
-        (maybe_applied_ || diagnosis.maybe_applied) && diagnosis.kind != FailureKind::kConflict;
+    maybe_applied_ = (maybe_applied_ || diagnosis.maybe_applied) && !IsRejectionByLog(attempt);
     if (diagnosis.remedy == Remedy::kGiveUp) {
       return Fail(diagnosis.kind, last_error_);
     }
@@ -538,8 +562,13 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     retry_loop_.OnCallFinished(*this);
   }
 
+  // An unknown write keeps its id until it is settled, so that the session cannot forget it.
   void Deliver(Reply<Answer>&& reply) {
-    if (tag_.session != 0) {
+    if (tag_.session != 0 && !reply && maybe_applied_) {
+      const WriteId id{cluster_id_, tag_.session, tag_.sequence};
+      reply = Failure{reply.error().kind, WithWriteId(reply.error().context, id)};
+      retry_loop_.unknown_writes_.Add(id, spec_.options.endpoint);
+    } else if (tag_.session != 0) {
       sessions().Return(tag_);
     }
     if (done_) {
@@ -570,6 +599,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   std::string endpoint_;         // Target of the last attempt.
   std::string last_error_;       // Error text of the last attempt.
   std::string overload_reason_;  // Set if the last reason a node gave was overload.
+  bool awaits_unknown_writes_ = spec_.uses_current_data;  // Only those that precede the call.
   bool maybe_applied_ = false;
   int attempts_ = 0;
   bool may_forward_ = false;  // Whether the last attempt allowed forwarding.
@@ -642,7 +672,62 @@ std::vector<std::uint64_t> RetryLoop::Drain(milliseconds grace) {
       call->Cancel();
     }
   }
-  return SessionsAt(cluster_id_, "").Detach();
+  std::vector<std::uint64_t> sessions = SessionsAt(cluster_id_, "").Detach();
+  std::erase_if(sessions, std::bind_front(&UnknownWrites::UsesSession, &unknown_writes_));
+  return sessions;
+}
+
+void RetryLoop::StartFence(const WriteId& id, const std::string& endpoint) {
+  const auto fence = std::make_shared<FenceCall>(id);
+  CallSpec spec = fence->Spec(transport());
+  spec.options.endpoint = endpoint;
+  spec.only_cluster = id.cluster;
+  Start(std::move(spec), [this, id, endpoint, fence](const Reply<Answer>& reply) {
+    OnFenceEnded(id, endpoint, fence->OutcomeOf(reply ? nullptr : &reply.error()));
+  });
+}
+
+void RetryLoop::OnFenceEnded(const WriteId& id, const std::string& endpoint,
+                             Reply<WriteOutcome> outcome) {
+  // The write names its cluster, so the one that has replaced that cluster will never accept it.
+  if (!outcome && id.cluster != cluster_id_) {
+    outcome = WriteOutcome::kForgotten;
+  }
+  if (outcome) {
+    Sessions& sessions = SessionsAt(id.cluster, endpoint);
+    *outcome == WriteOutcome::kForgotten ? sessions.Expired(id.session)
+                                         : sessions.Return({id.session, id.sequence});
+  }
+  unknown_writes_.OnFenceEnded(id, outcome);
+}
+
+Reply<WriteOutcome> RetryLoop::Settle(const WriteId& id, CallOptions options,
+                                      InterruptCheck is_interrupted) {
+  const std::optional<std::string> own_endpoint = unknown_writes_.FindUnsettled(id);
+  if (const std::optional<WriteOutcome> known = unknown_writes_.FindOutcome(id)) {
+    return *known;
+  }
+  const std::uint64_t cluster = own_endpoint ? id.cluster : cluster_id_.load();
+  if (id.cluster != 0 && id.cluster != cluster) {
+    return Failure{FailureKind::kInvalid,
+                   "the write went to cluster " + text::HexNumber(id.cluster, 16) +
+                       ", but this is cluster " + text::HexNumber(cluster, 16) +
+                       ": check the address; after a restore, read to find out whether it is here"};
+  }
+  FenceCall fence(id);
+  CallSpec spec = fence.Spec(transport());
+  spec.options = std::move(options);
+  spec.is_interrupted = is_interrupted;
+  spec.ends_at_drain = true;
+  spec.only_cluster = cluster;
+  const Reply<Answer> reply = Await(std::move(spec));
+  const Reply<WriteOutcome> outcome = fence.OutcomeOf(reply ? nullptr : &reply.error());
+  if (own_endpoint && (outcome || id.cluster != cluster_id_)) {
+    OnFenceEnded(id, *own_endpoint, outcome);
+  }
+  // The fence in the background may have seen a result that the session has forgotten since.
+  const std::optional<WriteOutcome> known = unknown_writes_.FindOutcome(id);
+  return known ? *known : outcome;
 }
 
 void RetryLoop::BeginTask() {
@@ -683,7 +768,9 @@ void RetryLoop::SetRoutes(const Routes& routes) {
   }
   cluster_id_ = routes.cluster_id;
   has_one_member_ = routes.has_one_member;
-  endpoints_.SetAddresses(routes.endpoints);
+  if (!routes.endpoints.empty()) {
+    endpoints_.SetAddresses(routes.endpoints);
+  }
   if (!routes.leader.empty()) {
     endpoints_.SetLeader(routes.leader);
   }

@@ -21,46 +21,23 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/random.h"
+#include "base/write_id.h"
+#include "client/calls/call_spec.h"
 #include "client/calls/endpoints.h"
 #include "client/calls/failure.h"
 #include "client/calls/forwarding.h"
-#include "client/calls/method_info.h"
 #include "client/calls/options.h"
-#include "client/calls/retry_policy.h"
 #include "client/calls/sessions.h"
 #include "client/calls/tokens.h"
 #include "client/calls/transport.h"
+#include "client/calls/unknown_writes.h"
+#include "firn/write_outcome.h"
 
 namespace firn::client {
 
-struct CallSpec {
-  MethodInfo method;
-  // Serializes the request with this id. Called again only if a new session changes the id.
-  std::function<std::string(const RequestTag&)> encode;
-  CallOptions options{};
-  // If set, replaces Transport::Send for each attempt.
-  std::function<void(OutgoingRequest, std::function<void(Attempt)>)> send{};
-  // If it returns true, Await fails with kUnavailable, or kUnknownOutcome if the call may have
-  // written.
-  InterruptCheck is_interrupted = nullptr;
-  // If set, sees each failed attempt, and may change its diagnosis.
-  std::function<void(const Attempt&, Diagnosis&)> review{};
-  // The deadline starts anew whenever the leader says that the request waits behind a hold.
-  bool waits_for_holds = false;
-  bool ends_at_drain = false;
-  std::chrono::milliseconds attempt_time_min{0};  // For a method that a healthy node delays.
-  // If this exceeds the call's timeout, an attempt may use it while a transfer makes progress.
-  std::chrono::milliseconds transfer_timeout{0};
-  std::optional<std::uint64_t> only_cluster{};  // The call fails once this cluster is replaced.
-  std::chrono::nanoseconds time_spent{0};       // The call began this much earlier.
-};
-
-// The context of a failure after an interrupt or a drain.
-inline constexpr const char* kInterrupted = "the call was interrupted";
-
 // What a client has learned about the way to its cluster.
 struct Routes {
-  std::vector<std::string> endpoints{};  // At least one.
+  std::vector<std::string> endpoints{};  // Empty keeps the known ones.
   std::string leader{};                  // Empty keeps the presumed leader.
   bool follows_redirects = true;         // Otherwise followers forward each request.
   std::uint64_t cluster_id = 0;  // 0 if unknown. Otherwise nodes of other clusters refuse calls.
@@ -91,12 +68,20 @@ class RetryLoop {
   // called from such a callback.
   void Close() FIRN_EXCLUDES(mutex_);
   // Interrupts the current and future calls that have `ends_at_drain`. Current writes first get up
-  // to `grace` to finish. Returns the sessions of unpinned calls, for the caller to close.
+  // to `grace` to finish. Returns the sessions of unpinned calls, for the caller to close. Those
+  // with an unknown write are left open, because another process may ask for its outcome.
   std::vector<std::uint64_t> Drain(std::chrono::milliseconds grace) FIRN_EXCLUDES(mutex_);
+
+  // Blocks until a fence has decided the write, which any client of this user may have sent.
+  Reply<WriteOutcome> Settle(const WriteId& id, CallOptions options, InterruptCheck is_interrupted)
+      FIRN_EXCLUDES(mutex_);
+  // A call that fails adds its own write.
+  UnknownWrites& unknown_writes() { return unknown_writes_; }
 
   // Ignores the routes of another cluster than the known one.
   void SetRoutes(const Routes& routes) FIRN_EXCLUDES(mutex_);
-  std::string leader() const FIRN_EXCLUDES(mutex_);  // Empty if unknown.
+  std::string leader() const FIRN_EXCLUDES(mutex_);         // Empty if unknown.
+  std::uint64_t cluster_id() const { return cluster_id_; }  // 0 if unknown.
   bool has_one_member() const FIRN_EXCLUDES(mutex_);
   bool is_closing() const FIRN_EXCLUDES(mutex_);
   Transport& transport() const { return *deps_.transport; }
@@ -108,7 +93,12 @@ class RetryLoop {
   // one node must not depend on another for its id.
   Sessions& SessionsAt(std::uint64_t cluster_id, const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   void OpenSession(std::uint64_t cluster_id, const std::string& endpoint) FIRN_EXCLUDES(mutex_);
-  // Fails the calls that wait for an id or a token beyond their deadline. They share one alarm.
+  void StartFence(const WriteId& id, const std::string& endpoint) FIRN_EXCLUDES(mutex_);
+  // Passes on the end of a fence for one of this client's writes.
+  void OnFenceEnded(const WriteId& id, const std::string& endpoint, Reply<WriteOutcome> outcome)
+      FIRN_EXCLUDES(mutex_);
+  // Fails the calls that wait for an id, a token or a fence beyond their deadline. They share one
+  // alarm.
   void ExpireQueuedCalls() FIRN_EXCLUDES(mutex_);
   // Close waits for tasks, which use the loop outside a call. A task ends by making sure that
   // ExpireQueuedCalls runs no later than `expiry`.
@@ -123,6 +113,7 @@ class RetryLoop {
   const ClientOptions options_;
   const Dependencies deps_;
   Tokens tokens_;
+  UnknownWrites unknown_writes_{std::bind_front(&RetryLoop::StartFence, this)};
   mutable Mutex mutex_;
   ConditionVariable call_ended_;
   bool is_closing_ FIRN_GUARDED_BY(mutex_) = false;

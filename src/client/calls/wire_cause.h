@@ -29,7 +29,7 @@ enum class WireCause : std::uint8_t {
   kKeysHeld,
   kOutOfSpace,
   kClocksDisagree,
-  kReservedKey,
+  kRejectedByLog,  // The session remembers this failure as the result of the request's id.
 
   // etcd's API.
   kAuthError,

@@ -15,6 +15,7 @@ struct CallGrouper::Group {
   std::size_t size = 0;
 
   OneShotEvent due;  // Wakes the sender.
+  GroupTicket ticket;
 
   bool has_probe = false;  // Only the sender uses it.
   std::atomic<Time> probe_ended_at{Time::max()};
@@ -76,9 +77,7 @@ Result<const GroupReply*> CallGrouper::Caller::Await() {
     }
   }
   if ((index_ == 0 && !SendGroup()) || !SleepUntilReply()) {
-    const bool is_write = grouper_.setup_.is_write;
-    return CallErrors(is_write).ErrorOf(
-        {is_write ? FailureKind::kUnknownOutcome : FailureKind::kUnavailable, kInterrupted});
+    return Leave();
   }
   const GroupReply& reply = group_->reply;
   if (!reply.outcome) {
@@ -88,14 +87,28 @@ Result<const GroupReply*> CallGrouper::Caller::Await() {
   return &reply;
 }
 
+// A forked child must not take the parent's locks, and the write is the parent's to settle.
+Error CallGrouper::Caller::Leave() {
+  const Setup& setup = grouper_.setup_;
+  Failure failure{FailureKind::kUnavailable, kInterrupted};
+  if (setup.is_write && grouper_.mark_.is_inherited()) {
+    failure.kind = FailureKind::kUnknownOutcome;
+  } else if (const auto id = setup.is_write ? group_->ticket.Withdraw() : std::nullopt) {
+    setup.unknown_writes.Add(*id, "");
+    failure = {FailureKind::kUnknownOutcome, WithWriteId(kInterrupted, *id)};
+  }
+  return CallErrors(setup.is_write).ErrorOf(failure);
+}
+
 // An interrupt check may run a signal handler for any length of time. The sender leaves the
 // transport for it, so that another thread does the group's I/O meanwhile.
 bool CallGrouper::Caller::SendGroup() {
   const Setup& setup = grouper_.setup_;
   std::function<void()> start = [this, &setup] {
-    setup.start(std::move(group_->parts), [&grouper = grouper_, group = group_](GroupReply reply) {
-      grouper.Settle(*group, std::move(reply));
-    });
+    setup.start(std::move(group_->parts), {group_, &group_->ticket},
+                [&grouper = grouper_, group = group_](GroupReply reply) {
+                  grouper.Settle(*group, std::move(reply));
+                });
   };
   while (!setup.dependencies.transport->Await(group_->sender, start, [] { return true; })) {
     start = [] {};
@@ -114,7 +127,7 @@ bool CallGrouper::Caller::SendGroup() {
 // margin covers a member that answers both at once after a stall.
 bool CallGrouper::Caller::IsDelayedByKey() {
   if (time_spent() >= kSlowTime && !std::exchange(group_->has_probe, true)) {
-    grouper_.setup_.start("", [&grouper = grouper_, group = group_](const GroupReply&) {
+    grouper_.setup_.start("", nullptr, [&grouper = grouper_, group = group_](const GroupReply&) {
       group->probe_ended_at = grouper.Now();
     });
   }

@@ -18,6 +18,8 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "client/calls/transport.h"
+#include "client/calls/unknown_writes.h"
+#include "client/database/group_ticket.h"
 #include "client/database/responses.h"
 
 namespace firn::client {
@@ -52,8 +54,9 @@ class CallGrouper {
     const Dependencies& dependencies;
     InterruptCheck is_interrupted = nullptr;
     bool is_write = false;
-    // Starts the request for the callers' concatenated parts. A probe has none.
-    std::function<void(std::string parts, Done)> start;
+    UnknownWrites& unknown_writes;  // Gets the write of a caller that leaves.
+    // Starts the request for the callers' concatenated parts. A probe has no parts and no ticket.
+    std::function<void(std::string parts, std::shared_ptr<GroupTicket>, Done)> start;
   };
   // All requests must end before the grouper is destroyed.
   explicit CallGrouper(Setup setup) : setup_(std::move(setup)) {}
@@ -78,6 +81,7 @@ class CallGrouper {
     bool SendGroup();
     bool SleepUntilReply() const;
     bool IsDelayedByKey();
+    Error Leave();
 
     CallGrouper& grouper_;
     std::shared_ptr<Group> group_;

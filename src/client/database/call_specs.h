@@ -6,15 +6,14 @@
 #include <string>
 #include <utility>
 
+#include "client/calls/fence.h"
 #include "client/calls/retry_loop.h"
 
 namespace firn::client {
 
 inline constexpr MethodInfo kReadMethod{.path = "/firn.v1.DatabaseService/Read"};
-inline constexpr MethodInfo kCommitMethod{.path = "/firn.v1.DatabaseService/Commit"};
 inline constexpr MethodInfo kChangesMethod{.path = "/firn.v1.DatabaseService/Changes"};
 inline constexpr MethodInfo kKeyspaceMethod{.path = "/firn.v1.DatabaseService/Keyspace"};
-inline constexpr MethodInfo kCloseSessionMethod{.path = "/firn.v1.KVService/CloseSession"};
 inline constexpr MethodInfo kStatusMethod{.path = "/firn.v1.ClusterService/GetStatus",
                                           .is_public = true};
 inline constexpr MethodInfo kLoginMethod{.path = "/etcdserverpb.Auth/Authenticate",

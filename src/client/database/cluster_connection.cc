@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/fork.h"
 #include "base/mutex.h"
+#include "base/write_id.h"
 #include "client/database/call_specs.h"
 #include "client/database/data_calls.h"
 #include "client/database/errors.h"
@@ -54,6 +55,12 @@ class ClusterConnection final : public remote::Connection {
   Result<void> Commit(const remote::CommitRequest& request) override {
     FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
     return SendCommit(**link, request);
+  }
+
+  Result<WriteOutcome> Settle(std::string_view write_id) override {
+    FIRN_TRY_ASSIGN(const WriteId id, ParseWriteId(write_id));
+    FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
+    return (*link)->Settle(id);
   }
 
   Result<remote::ChangePage> Changes(std::uint64_t after_revision,

@@ -114,19 +114,31 @@ Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder 
                                       .review = review,
                                       .waits_for_holds = true,
                                       .ends_at_drain = true,
+                                      .uses_current_data = true,
                                       .time_spent = time_spent});
   return FinishCall(std::move(answer), errors, start - time_spent);
+}
+
+Result<WriteOutcome> ClusterLink::Settle(const WriteId& id) {
+  FIRN_TRY(outage_.Admit(dependencies_.clock->Now()));
+  const Reply<WriteOutcome> outcome = loop_.Settle(id, {}, setup_.is_interrupted);
+  if (!outcome) {
+    return is_closed_ ? ClosedError() : CallErrors(false).ErrorOf(outcome.error());
+  }
+  return *outcome;
 }
 
 CallGrouper::Setup ClusterLink::GrouperSetup(bool is_write) {
   return {.dependencies = dependencies_,
           .is_interrupted = setup_.is_interrupted,
           .is_write = is_write,
+          .unknown_writes = loop_.unknown_writes(),
           .start = std::bind_front(&ClusterLink::StartGroup, this, is_write)};
 }
 
-void ClusterLink::StartGroup(bool is_write, std::string parts, CallGrouper::Done done) {
-  const auto call = std::make_shared<GroupCall>(is_write, std::move(parts));
+void ClusterLink::StartGroup(bool is_write, std::string parts, std::shared_ptr<GroupTicket> ticket,
+                             CallGrouper::Done done) {
+  const auto call = std::make_shared<GroupCall>(is_write, std::move(parts), std::move(ticket));
   const std::chrono::nanoseconds start = dependencies_.clock->Now();
   auto finish = [this, call, start, done = std::move(done)](Reply<Answer> answer) {
     if (!answer && call->ShouldSplit(answer.error())) {
@@ -134,7 +146,7 @@ void ClusterLink::StartGroup(bool is_write, std::string parts, CallGrouper::Done
     }
     done(call->ReplyOf(FinishCall(std::move(answer), call->errors(), start)));
   };
-  loop_.Start(call->Spec(loop_.transport()), std::move(finish));
+  loop_.Start(call->Spec(loop_), std::move(finish));
 }
 
 Result<ClusterLink::Answer> ClusterLink::FinishCall(Reply<Answer> answer, const CallErrors& errors,
@@ -207,6 +219,11 @@ void ClusterLink::Close() {
   leases_.Flush();  // A write may be waiting for one of these holds.
   for (const std::uint64_t session : loop_.Drain(limit)) {
     background_.Start(SpecOf(kCloseSessionMethod, EncodeCloseSession(session)));
+  }
+  if (loop_.unknown_writes().has_unsettled()) {  // The linger then covers their fences.
+    CallSpec after_fences = SpecOf(kStatusMethod, "");
+    after_fences.uses_current_data = true;
+    background_.Start(std::move(after_fences));
   }
   leases_.Flush();
   background_.Linger(std::max(

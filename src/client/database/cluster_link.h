@@ -47,6 +47,7 @@ class ClusterLink {
   // Reads from a snapshot's member. Fails with kSnapshotLost if that member is dead, or if it hangs
   // and the cluster has others.
   Result<Answer> ReadAt(const std::string& endpoint, const Encoder& encode);
+  Result<WriteOutcome> Settle(const WriteId& id);
   // Afterwards only ReadAt works.
   void Close();
 
@@ -65,7 +66,8 @@ class ClusterLink {
   Result<Answer> FinishCall(Reply<Answer> answer, const CallErrors& errors,
                             std::chrono::nanoseconds start);
   CallGrouper::Setup GrouperSetup(bool is_write);
-  void StartGroup(bool is_write, std::string parts, CallGrouper::Done done);
+  void StartGroup(bool is_write, std::string parts, std::shared_ptr<GroupTicket> ticket,
+                  CallGrouper::Done done);
   Result<Answer> TryMember(CallSpec spec, std::chrono::milliseconds transfer_timeout);
 
   const LinkSetup setup_;

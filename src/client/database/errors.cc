@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "base/write_id.h"
+
 namespace firn::client {
 
 void CallErrors::Review(const Attempt& attempt, Diagnosis& diagnosis) {
@@ -47,7 +49,10 @@ ErrorCode CallErrors::CodeOf(const Failure& failure) const {
 Error CallErrors::ErrorOf(const Failure& failure) const {
   Error error{CodeOf(failure), failure.context};
   if (error.code == ErrorCode::kUnknownOutcome) {
-    error.context += "; the write may or may not be applied: read before you repeat it";
+    error.context += FindWriteId(error.context).empty()
+                         ? "; the write may or may not be applied: read before you repeat it"
+                         : "; the write may or may not be applied, even later: before you repeat "
+                           "it, settle it by that ID, or read through this handle";
   } else if (code_ == rpc::RpcCode::kUnauthenticated && error.code == ErrorCode::kInvalidArgument) {
     error.context += "; a URL takes user:password@ before its hosts, or the parameter token";
   } else if (failure.Has(WireCause::kMessageTooLarge)) {

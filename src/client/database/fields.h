@@ -90,9 +90,6 @@ inline constexpr unsigned kId = 1, kOptions = 2;
 namespace keyspace_response {
 inline constexpr unsigned kKeyspaces = 1, kHasMore = 2;
 }
-namespace close_session_request {
-inline constexpr unsigned kSession = 1;
-}
 namespace status_response {
 inline constexpr unsigned kClusterId = 1, kNodeId = 2, kLeaderId = 5, kMembers = 10;
 }

@@ -10,27 +10,18 @@
 #include "client/database/requests.h"
 
 namespace firn::client {
-namespace {
 
-// Whether this is the remembered result of the request's id, rather than a refusal of one attempt.
-bool IsRejectionByLog(const Attempt& attempt, const Diagnosis& diagnosis) {
-  return diagnosis.kind == FailureKind::kConflict || diagnosis.kind == FailureKind::kNoKeyspace ||
-         HasCause(attempt.text, WireCause::kReservedKey) ||
-         HasCause(attempt.text, WireCause::kClocksDisagree);
-}
-
-}  // namespace
-
-GroupCall::GroupCall(bool is_write, std::string parts)
-    : is_write_(is_write), parts_(std::move(parts)) {}
+GroupCall::GroupCall(bool is_write, std::string parts, std::shared_ptr<GroupTicket> ticket)
+    : is_write_(is_write), parts_(std::move(parts)), ticket_(std::move(ticket)) {}
 
 // Concatenated protobuf messages are one message with the fields of all.
-CallSpec GroupCall::Spec(Transport& transport) {
+CallSpec GroupCall::Spec(RetryLoop& loop) {
   CallSpec spec{.method = {.path = kReadMethod.path, .is_local = true},
                 .encode = [this](const RequestTag&) { return parts_ + EncodeRead({}, {}); },
                 .review = std::bind_front(&GroupCall::Review, this),
                 .waits_for_holds = true,
-                .ends_at_drain = true};
+                .ends_at_drain = true,
+                .uses_current_data = true};
   if (is_write_) {
     spec.method = AsWrite(kCommitMethod);
     spec.encode = [this](const RequestTag& tag) {
@@ -38,11 +29,11 @@ CallSpec GroupCall::Spec(Transport& transport) {
       return WithRequestId(parts_ + EncodeCommit({}, {.hold_id = kNoWaitHoldId}),
                            RequestIdField::kCommit, tag);
     };
-    spec.send = [this, &transport](OutgoingRequest outgoing, std::function<void(Attempt)> done) {
-      if (may_have_written_) {
-        outgoing.request = WithRequestId(EncodeFence(), RequestIdField::kCommit, tag_);
+    spec.send = [this, &loop](OutgoingRequest outgoing, std::function<void(Attempt)> done) {
+      if (may_have_written_ || !ticket_->Admit({loop.cluster_id(), tag_.session, tag_.sequence})) {
+        outgoing.request = EncodeFence(tag_);
       }
-      transport.Send(std::move(outgoing), std::move(done));
+      loop.transport().Send(std::move(outgoing), std::move(done));
     };
   }
   return spec;
@@ -52,7 +43,7 @@ CallSpec GroupCall::Spec(Transport& transport) {
 void GroupCall::Review(const Attempt& attempt, Diagnosis& diagnosis) {
   errors_.Review(attempt, diagnosis);
   may_have_written_ = may_have_written_ || (is_write_ && diagnosis.maybe_applied);
-  is_rejected_ = IsRejectionByLog(attempt, diagnosis);
+  is_rejected_ = IsRejectionByLog(attempt);
   const bool is_selective = diagnosis.remedy == Remedy::kRetrySameNode ||
                             diagnosis.remedy == Remedy::kKeepPlace ||
                             attempt.code == rpc::RpcCode::kDataLoss;

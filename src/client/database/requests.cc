@@ -174,11 +174,6 @@ std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields
   });
 }
 
-// No cluster has the id 0, and a point of another cluster is a conflict.
-std::string EncodeFence() {
-  return BuildRequest([](Writer& message) { AddReadSet(message, {}); });
-}
-
 void AppendQuery(std::string& request, const remote::Query& query) {
   Writer message(request);
   AddQuery(message, query);
@@ -241,12 +236,6 @@ std::string WithRequestId(std::string request, RequestIdField field, const Reque
     id.add_uint64(fields::request_id::kSequence, tag.sequence);
   }
   return request;
-}
-
-std::string EncodeCloseSession(std::uint64_t session) {
-  return BuildRequest([&](Writer& message) {
-    message.add_uint64(fields::close_session_request::kSession, session);
-  });
 }
 
 std::string EncodeAuthenticate(std::string_view user, std::string_view password) {

@@ -28,9 +28,6 @@ struct LeaseFields {
 std::string EncodeRead(const remote::ReadRequest& request, const LeaseFields& leases);
 // Uses only `hold_id` and `releases`.
 std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields& leases);
-// A commit that always conflicts, and names no key. It uses up its request id, or gets the result
-// of an earlier commit with that id.
-std::string EncodeFence();
 // These add one field to a ReadRequest and to a CommitRequest.
 void AppendQuery(std::string& request, const remote::Query& query);
 void AppendMutation(std::string& request, const remote::Mutation& mutation);
@@ -45,7 +42,6 @@ std::string EncodeKeepChanges(std::chrono::milliseconds at_least);
 enum class RequestIdField : std::uint8_t { kCommit = 3, kKeyspace = 5 };
 std::string WithRequestId(std::string request, RequestIdField field, const RequestTag& tag);
 
-std::string EncodeCloseSession(std::uint64_t session);
 std::string EncodeAuthenticate(std::string_view user, std::string_view password);
 
 }  // namespace firn::client

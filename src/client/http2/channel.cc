@@ -216,7 +216,18 @@ void Channel::TimeOut(Exchange& exchange) {
     // Later requests use a new connection. Those in flight may still succeed here.
     is_retired_ = true;
   }
-  session_.Abort(exchange, {.code = rpc::RpcCode::kDeadlineExceeded, .text = std::move(text)});
+  GiveUp(exchange, {.code = rpc::RpcCode::kDeadlineExceeded, .text = std::move(text)});
+}
+
+// After an ordinary close the kernel goes on sending for minutes, also after the process has ended,
+// and could deliver a write long after its failure was reported. With this option, any close resets
+// the connection and discards those bytes.
+void Channel::GiveUp(Exchange& exchange, Attempt end) {
+  if (exchange.was_sent && !exchange.is_streaming && socket_.valid()) {
+    const linger reset{.l_onoff = 1, .l_linger = 0};
+    ::setsockopt(socket_.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+  }
+  session_.Abort(exchange, std::move(end));
 }
 
 }  // namespace firn::client::http2

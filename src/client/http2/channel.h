@@ -43,6 +43,8 @@ class Channel {
   void Watch() const;
   // Ends an exchange whose deadline has passed.
   void TimeOut(Exchange& exchange);
+  // Ends an exchange whose caller no longer waits for it.
+  void GiveUp(Exchange& exchange, Attempt end);
 
   ClientSession& session() { return session_; }
   // The last progress of a long transfer, behind which any exchange may have to wait.

@@ -27,7 +27,7 @@ bool IsFlagged(const Exchange& exchange) {
 
 void CancelExchange(Exchange& exchange) {
   if (!exchange.end) {
-    exchange.channel->session().Abort(exchange, Cancelled());
+    exchange.channel->GiveUp(exchange, Cancelled());
   }
 }
 

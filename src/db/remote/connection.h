@@ -16,6 +16,7 @@
 #include "firn/options.h"
 #include "firn/result.h"
 #include "firn/write_batch.h"
+#include "firn/write_outcome.h"
 
 namespace firn::remote {
 
@@ -139,7 +140,7 @@ struct KeyspaceInfo {
 
 // Thread-safe. Calls block, and retry on other members until their deadline. Errors:
 //   kUnavailable     nothing was written
-//   kUnknownOutcome  the write may or may not be applied
+//   kUnknownOutcome  the write may or may not be applied; later calls settle it first
 //   kSnapshotLost    the snapshot's member has dropped it or cannot be reached
 //   kNotFound        a keyspace is missing, or changes are lost
 //   kConflict, kInvalidArgument, kNoSpace, kUnsupported, kCorruption, kIo, kClosed
@@ -151,6 +152,8 @@ class Connection {
   virtual Result<ReadResponse> Read(const ReadRequest& request) = 0;
   // Applies the request at most once.
   virtual Result<void> Commit(const CommitRequest& request) = 0;
+  // See Database::Settle.
+  virtual Result<WriteOutcome> Settle(std::string_view write_id) = 0;
   // Covers all keyspaces, and does not wait for a change.
   virtual Result<ChangePage> Changes(std::uint64_t after_revision, std::uint64_t cluster_id) = 0;
 
@@ -178,7 +181,7 @@ using Connector = Result<std::shared_ptr<Connection>> (*)(std::string_view url,
 
 // Changes with every edit of this file after a release, so that two libraries from different
 // releases refuse each other.
-inline constexpr int kConnectionVersion = 1;
+inline constexpr int kConnectionVersion = 2;
 
 // libfirn_client calls this when it is loaded.
 [[gnu::visibility("default")]] void RegisterConnector(int version, Connector connector);

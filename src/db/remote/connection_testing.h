@@ -59,6 +59,7 @@ class ScriptedConnection final : public Connection {
     return {};
   }
 
+  Result<WriteOutcome> Settle(std::string_view) override { return WriteOutcome::kForgotten; }
   Result<ChangePage> Changes(std::uint64_t, std::uint64_t) override { return ChangePage{}; }
   Result<KeyspaceInfo> OpenKeyspace(std::string_view, bool, const KeyspaceOptions&) override {
     return KeyspaceInfo{.number = 1};

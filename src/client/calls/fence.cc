@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/calls/fence.h"
+
+#include <functional>
+#include <protozero/pbf_writer.hpp>
+#include <utility>
+
+namespace firn::client {
+
+// No cluster has the id 0, and a read point of another cluster is a conflict.
+std::string EncodeFence(const RequestTag& tag) {
+  constexpr unsigned kReadSets = 1, kRequestId = 3, kPoint = 1, kSession = 1, kSequence = 2;
+  std::string reads;
+  protozero::pbf_writer(reads).add_message(kPoint, "", 0);
+  std::string id;
+  protozero::pbf_writer(id).add_uint64(kSession, tag.session);
+  protozero::pbf_writer(id).add_uint64(kSequence, tag.sequence);
+  std::string request;
+  protozero::pbf_writer(request).add_message(kReadSets, reads);
+  protozero::pbf_writer(request).add_message(kRequestId, id);
+  return request;
+}
+
+std::string EncodeCloseSession(std::uint64_t session) {
+  constexpr unsigned kSession = 1;
+  std::string request;
+  protozero::pbf_writer(request).add_uint64(kSession, session);
+  return request;
+}
+
+bool IsRejectionByLog(const Attempt& attempt) {
+  return attempt.detail.reason == Reason::kConflict ||
+         attempt.detail.reason == Reason::kKeyspaceNotFound ||
+         HasCause(attempt.text, WireCause::kRejectedByLog);
+}
+
+// The client may be unable to reach the leader, or be pinned to a node that no longer leads.
+CallSpec FenceCall::Spec(Transport& transport) {
+  const auto send = [this, &transport](OutgoingRequest outgoing,
+                                       std::function<void(Attempt)> done) {
+    if (closes_session_) {
+      outgoing.path = kCloseSessionMethod.path;
+      outgoing.request = EncodeCloseSession(tag_.session);
+    }
+    outgoing.may_forward = true;
+    transport.Send(std::move(outgoing), std::move(done));
+  };
+  return {.method = kCommitMethod,
+          .encode = [this](const RequestTag&) { return EncodeFence(tag_); },
+          .send = send,
+          .review = std::bind_front(&FenceCall::Review, this)};
+}
+
+void FenceCall::Review(const Attempt& attempt, Diagnosis& diagnosis) {
+  const Reason reason = attempt.detail.reason;
+  if (IsRejectionByLog(attempt)) {
+    outcome_ = WriteOutcome::kNeverApplied;
+  } else if (reason == Reason::kSessionExpired || reason == Reason::kResultForgotten) {
+    outcome_ = WriteOutcome::kForgotten;
+  } else if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod) ||
+             HasCause(attempt.text, WireCause::kLevelLacksDatabase)) {
+    closes_session_ = true;
+    diagnosis.remedy = Remedy::kRetrySameNode;
+  }
+  if (outcome_) {
+    diagnosis.remedy = Remedy::kGiveUp;
+  }
+}
+
+Reply<WriteOutcome> FenceCall::OutcomeOf(const Failure* failure) const {
+  if (failure == nullptr) {
+    return closes_session_ ? WriteOutcome::kForgotten : WriteOutcome::kApplied;
+  }
+  if (outcome_) {
+    return *outcome_;
+  }
+  return *failure;
+}
+
+}  // namespace firn::client
