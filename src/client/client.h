@@ -76,6 +76,7 @@ class Client {
   // Decides a write that failed with kUnknownOutcome, here or in another client of this user. This
   // client settles its own before any later call for data.
   Reply<WriteOutcome> Settle(const WriteId& id, const CallOptions& options = {});
+  std::vector<WriteId> UnsettledWrites() { return retry_loop_->unknown_writes().ListUnsettled(); }
 
   // Fails all current and future calls and streams with kClosed, and waits for their callbacks.
   // Must not be called from such a callback.
@@ -98,6 +99,7 @@ class Client {
 template <typename Request>
 CallSpec Client::MakeSpec(Request request, const CallOptions& options) {
   const MethodInfo method = MethodFor(request);
+  const bool uses_current_data = UsesCurrentData(request);
   return {
       .method = method,
       .encode =
@@ -114,7 +116,7 @@ CallSpec Client::MakeSpec(Request request, const CallOptions& options) {
             return request.SerializeAsString();
           },
       .options = options,
-      .uses_current_data = UsesData(method)};
+      .uses_current_data = uses_current_data};
 }
 
 template <typename Response>

@@ -54,9 +54,15 @@ FIRN_CLIENT_METHOD(ClusterService, TransferLeadership, kIfNotApplied, true);
 
 #undef FIRN_CLIENT_METHOD
 
-// Whether the method reads or writes keys, as opposed to managing nodes.
-constexpr bool UsesData(const MethodInfo& method) {
-  const std::string_view path = method.path;
+// Whether the request reads or writes the newest keys. A stale read must work without a quorum.
+template <typename Request>
+bool UsesCurrentData(const Request& request) {
+  if constexpr (requires { request.consistency(); }) {
+    if (request.consistency().has_stale()) {
+      return false;
+    }
+  }
+  const std::string_view path = MethodOf<Request>::kInfo.path;
   return path.starts_with("/firn.v1.KVService/") || path.starts_with("/firn.v1.DatabaseService/");
 }
 

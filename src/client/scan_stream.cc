@@ -31,7 +31,7 @@ Reply<v1::ScanResponse> ScanStream::FetchPage() {
       .options = {.timeout = options_.timeout, .endpoint = options_.endpoint},
       .send = [this](const OutgoingRequest& outgoing,
                      std::function<void(Attempt)> done) { Read(outgoing, std::move(done)); },
-      .uses_current_data = !has_begun_};
+      .uses_current_data = !has_begun_ && !request_.consistency().has_stale()};
   FIRN_TRY_ASSIGN(const RetryLoop::Answer answer, retry_loop_->Await(std::move(spec)));
   v1::ScanResponse page;
   if (!page.ParseFromString(answer.response)) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "replica/state/state_machine.h"
+#include "replica/types/origin.h"
 
 namespace firn {
 namespace {
@@ -23,6 +24,8 @@ void PublishedStore::SetStore(const StateMachine& machine) {
     ++version_;
     now_.state = machine.state().etcd;
     is_auth_enabled_ = now_.state.auth_enabled;
+    recorded_origin_ = machine.recorded_origin();
+    was_never_restored_ = ProvesNoRestore(machine.state().index);
     cluster_level_ = machine.cluster_level();
     keyspace_count_ = machine.keyspace_count();
     now_.key_counts = machine.key_counts();
@@ -43,6 +46,11 @@ void PublishedStore::SetLeader(Term term, NodeId leader) {
   ++version_;
   now_.term = term;
   now_.leader = leader;
+}
+
+std::uint64_t PublishedStore::OriginOf(std::uint64_t cluster) const {
+  const std::uint64_t recorded = recorded_origin_;
+  return recorded == 0 && was_never_restored_ ? cluster : recorded;
 }
 
 std::shared_ptr<Engine> PublishedStore::engine() {

@@ -25,6 +25,8 @@ class PublishedStore {
   EtcdNow etcd() FIRN_EXCLUDES(mutex_);
   bool is_auth_enabled() const { return is_auth_enabled_; }
   std::uint64_t cluster_level() const { return cluster_level_; }
+  // See Replica::origin.
+  std::uint64_t OriginOf(std::uint64_t cluster) const;
   std::size_t keyspace_count() const { return keyspace_count_; }
 
  private:
@@ -41,6 +43,8 @@ class PublishedStore {
   std::atomic<std::uint64_t> version_{0};
   std::atomic<bool> is_auth_enabled_{false};
   std::atomic<std::uint64_t> cluster_level_{0};
+  std::atomic<std::uint64_t> recorded_origin_{0};
+  std::atomic<bool> was_never_restored_{false};
   std::atomic<std::size_t> keyspace_count_{0};
   Mutex mutex_;
   EtcdNow now_ FIRN_GUARDED_BY(mutex_){};

@@ -397,6 +397,7 @@ EtcdNow Replica::etcd() const { return store_->etcd(); }
 std::shared_ptr<Engine> Replica::engine() const { return store_->engine(); }
 bool Replica::is_auth_enabled() const { return store_->is_auth_enabled(); }
 std::uint64_t Replica::cluster_level() const { return store_->cluster_level(); }
+std::uint64_t Replica::origin() const { return store_->OriginOf(identity().cluster); }
 std::size_t Replica::keyspace_count() const { return store_->keyspace_count(); }
 
 Result<std::unique_ptr<BackupSource>> Replica::BeginBackup() const {

@@ -125,6 +125,8 @@ class Replica final : private DriverHost {
   bool is_auth_enabled() const;
   // The locally applied cluster level (command.h). Cheap.
   std::uint64_t cluster_level() const;
+  // The id of the cluster in which the data began (origin.h), or 0 if that is unknown. Cheap.
+  std::uint64_t origin() const;
   std::size_t keyspace_count() const;
   // Backs up the applied state. See BackupSource::Begin. Damage that it finds gets repaired.
   Result<std::unique_ptr<BackupSource>> BeginBackup() const FIRN_EXCLUDES(mutex_);

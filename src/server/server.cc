@@ -412,7 +412,8 @@ Result<void> RunningServer::StartFirn(std::unique_ptr<net::ClientListener> liste
   firn_services_ = std::make_unique<FirnServices>(*runtime_, membership_->runner(), facts);
   rpc::RpcServer::Options options = RpcOptions();
   firn_services_->table().AddTo(options.session.methods);
-  RefuseOtherClusters(runtime_->replica.identity().cluster, options.session);
+  RefuseOtherClusters(runtime_->replica.identity().cluster,
+                      std::bind_front(&Replica::origin, &runtime_->replica), options.session);
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(listener),
                                              .server = std::move(options),
                                              .reflection = config_.reflection,

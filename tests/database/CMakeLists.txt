@@ -4,10 +4,14 @@ firn_python_test(database.calls quick PYTEST calls_test.py)
 firn_python_test(database.changes processes PYTEST changes_test.py)
 firn_python_test(database.connection processes PYTEST connection_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
+firn_python_test(database.identity processes PYTEST identity_test.py
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.limits processes PYTEST limits_test.py)
 firn_python_test(database.loops processes PYTEST loops_test.py)
 firn_python_test(database.manual processes PYTEST manual_test.py)
 firn_python_test(database.members processes PYTEST members_test.py)
+firn_python_test(database.unknown_outcome processes PYTEST unknown_outcome_test.py
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.users processes PYTEST users_test.py)
 
 # The engine's model, through the library's client.

@@ -124,23 +124,23 @@ def test_tls_with_a_client_certificate_and_a_password(tmp_path: pathlib.Path) ->
 
 def test_new_connections_use_renewed_certificates(tmp_path: pathlib.Path,
                                                   monkeypatch: pytest.MonkeyPatch) -> None:
-    address = free_address()
-
-    def serve(name: str) -> Node:
-        return Node(listen=address, tls_certificate=tmp_path / name / "node-1.pem",
-                    tls_key=tmp_path / name / "node-1.key")
+    def certificate(name: str) -> dict[str, object]:
+        return {"tls_certificate": tmp_path / name / "node-1.pem", "tls_key": tmp_path / name / "node-1.key"}
 
     for name in ("old", "new"):
         run("cert", "dev", "--nodes", 1, "--directory", tmp_path / name, LD_PRELOAD="")
-    with serve("old") as node, monkeypatch.context() as patch:
-        patch.chdir(tmp_path)
-        db = firn.open(node.url("firns://") + "&ca=old/ca.pem")
-    with db:
-        for pem in ((tmp_path / "new/ca.pem").read_text(), "damaged"):
-            (tmp_path / "old/ca.pem").write_text(pem)
-            with serve("new"):  # This is a new cluster too, as after a restore.
-                assert "k" not in db
-                db["k"] = "v"
+    with Node(listen=free_address(), **certificate("old")) as node:
+        with monkeypatch.context() as patch:
+            patch.chdir(tmp_path)
+            db = firn.open(node.url("firns://") + "&ca=old/ca.pem")
+        with db:
+            for pem in ((tmp_path / "new/ca.pem").read_text(), "damaged"):
+                (tmp_path / "old/ca.pem").write_text(pem)
+                node.stop()
+                node.serve({"tick": "10ms", "listen": node.client, **certificate("new")})
+                node.await_ready()
+                db.add("n", 1)
+            assert db["n"] == b"2"
 
 
 def test_a_member_refuses_calls_for_another_cluster() -> None:

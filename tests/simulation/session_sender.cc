@@ -7,6 +7,8 @@
 
 namespace firn::simulation {
 
+constexpr std::uint64_t kSessionOffset = 0x9e37'79b9'7f4a'7c15;
+
 void SessionSender::Send(const Command& command, std::function<void(const Outcome&)> on_done) {
   command_ = command;
   if (has_session() && command.kind != Command::Kind::kHold) {
@@ -18,8 +20,9 @@ void SessionSender::Send(const Command& command, std::function<void(const Outcom
 }
 
 void SessionSender::OpenSession() {
-  Send({.kind = Command::Kind::kOpenSession},
-       [this](const Outcome& outcome) { tag_.session = outcome.revision; });
+  Send({.kind = Command::Kind::kOpenSession}, [this](const Outcome& outcome) {
+    tag_.session = SessionIdOf(command_.tag.sequence, outcome.revision);
+  });
 }
 
 void SessionSender::Step() {
@@ -27,6 +30,10 @@ void SessionSender::Step() {
     if (TestReplica* node = context_.DrawNode(random_)) {
       reply_ = std::make_shared<std::optional<CommandReply>>();
       sent_ = context_.cluster.now();
+      if (command_.kind == Command::Kind::kOpenSession) {
+        const bool has_offset = node->replica().cluster_level() >= kLevelOfSessionOffsets;
+        command_.tag.sequence = has_offset ? kSessionOffset : 0;
+      }
       command_.author = AuthorAt(*node, "transactions");
       node->replica().Submit(command_, true,
                              [slot = reply_](const CommandReply& reply) { *slot = reply; });

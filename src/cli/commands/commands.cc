@@ -35,6 +35,7 @@ void AddClientCommands(const ClientRoot& root) {
   AddFlushCommand(root);
   AddCompactCommand(root);
   AddBackupCommand(root);
+  AddSettleCommand(root);
 }
 
 void DeclareProgram(const Command& firn, const char* commit) {

@@ -68,6 +68,7 @@ void AddLevelsCommand(const ClientRoot& root);
 void AddLoadCommand(const ClientRoot& root);
 void AddMembersCommand(const ClientRoot& root);
 void AddPromoteCommand(const ClientRoot& root);
+void AddSettleCommand(const ClientRoot& root);
 void AddPutCommand(const ClientRoot& root);
 void AddRemoveMemberCommand(const ClientRoot& root);
 void AddRoleCommand(const ClientRoot& root);

@@ -20,7 +20,7 @@ constexpr CommandGroup kCommandGroups[] = {
     {"Manage members", "status members transfer add-member promote remove-member"},
     {"Manage access", "user role auth"},
     {"Examine and tune", "du top stats levels inspect flush compact bench"},
-    {"Back up and recover", "backup restore archive undo verify repair recover"},
+    {"Back up and recover", "backup restore archive undo verify repair recover settle"},
     {"About", "help version"},
 };
 

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/saved_text.h"
 #include "base/text/hex.h"
+#include "base/write_id.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
 #include "client/calls/endpoint_text.h"
@@ -59,6 +60,18 @@ bool IsLeaderless(const ClientContext& context) {
   const client::Reply<v1::GetStatusResponse> status = context.client->Call(
       v1::GetStatusRequest(), {.timeout = kLeaderTimeout, .endpoint = context.options.endpoint});
   return status && status->leader_id() == 0;
+}
+
+// The failure names one write, but a command may have had others in flight.
+std::string UnknownWriteIdsOf(client::Client& client, const client::Failure& failure) {
+  const std::string_view named = FindWriteId(failure.context);
+  std::string ids(named);
+  for (const WriteId& id : client.UnsettledWrites()) {
+    if (const std::string text = FormatWriteId(id); text != named) {
+      ids += (ids.empty() ? "" : " ") + text;
+    }
+  }
+  return ids;
 }
 
 // A node of an earlier release lacks some methods too, but never GetStatus.
@@ -115,6 +128,9 @@ int ClientContext::Report(const Outcome& outcome) const {
     Warn("no leader is known; an election needs a quorum, see 'firn status' for the live nodes");
   }
   Warn(advice);
+  if (const std::string ids = UnknownWriteIdsOf(*client, failure); !ids.empty()) {
+    Warn("a read can miss a write that is applied later, so check with 'firn settle " + ids + "'");
+  }
   return exit_code;
 }
 

@@ -35,6 +35,8 @@ ErrorDetail ReadErrorDetail(const rpc::MetadataList& trailers) {
   std::from_chars(delay.data(), delay.data() + delay.size(), detail.retry_after_ms);
   const std::string_view cluster = TrailerOf(trailers, kClusterMetadata);
   std::from_chars(cluster.data(), cluster.data() + cluster.size(), detail.foreign_cluster, 16);
+  const std::string_view origin = TrailerOf(trailers, kOriginMetadata);
+  std::from_chars(origin.data(), origin.data() + origin.size(), detail.foreign_origin, 16);
   return detail;
 }
 

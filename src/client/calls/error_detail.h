@@ -33,6 +33,8 @@ enum class Reason : std::uint8_t {
 
 // Names the expected cluster in a request, and the actual one in a refusal, in 16 hex digits.
 inline constexpr const char* kClusterMetadata = "firn-cluster";
+// Names the origin of the actual cluster in such a refusal, if it knows that.
+inline constexpr const char* kOriginMetadata = "firn-origin";
 
 struct ErrorDetail {
   Reason reason = Reason::kUnspecified;
@@ -40,6 +42,7 @@ struct ErrorDetail {
   std::uint64_t retry_after_ms = 0;
   // The node's cluster, if it refused a call that was meant for another one. Only a trailer has it.
   std::uint64_t foreign_cluster = 0;
+  std::uint64_t foreign_origin = 0;  // See GetStatusResponse::origin_id.
 };
 
 // Parses a name such as "NOT_LEADER". A reason from a newer version is kUnspecified.

@@ -224,6 +224,10 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     return true;
   }
 
+  bool IsUnrelated(const Attempt& attempt) const {
+    return AreUnrelated(retry_loop_.origin_id_, attempt.detail.foreign_origin);
+  }
+
   void SearchCluster(const Attempt& attempt) {
     const std::vector<std::string>& named = retry_loop_.options_.endpoints;
     // A timeout just before the deadline says nothing about the node.
@@ -233,8 +237,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       if (search_.cluster_id() == 0) {
         tried_ = {endpoint_};  // A search visits each node anew.
       }
-      search_.OnForeignNode(endpoint_, attempt.detail.foreign_cluster,
-                            std::ranges::find(named, endpoint_) != named.end());
+      const bool is_named = std::ranges::find(named, endpoint_) != named.end();
+      search_.OnForeignNode(endpoint_, attempt.detail, is_named && !IsUnrelated(attempt));
     } else if (attempt.was_sent) {
       search_ = {};
     } else if (!was_cut_short) {
@@ -244,6 +248,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     // After a drain, the old cluster's sessions are being closed.
     if (search_.NextOf(retry_loop_.endpoints_.addresses()) == nullptr &&
         retry_loop_.cluster_id_ == cluster_id_ && !retry_loop_.is_drained_) {
+      retry_loop_.origin_id_ = search_.origin_id();
       retry_loop_.cluster_id_ = search_.cluster_id();
       retry_loop_.endpoints_.SetLeader(search_.address());
     }
@@ -413,17 +418,24 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     return diagnosis;
   }
 
-  // Keeps a node's reason for pushing back (overload, full disk) in the error text, even if a later
-  // attempt gets no response.
+  // Keeps a node's reason for pushing back (overload, full disk), or for being passed over, in the
+  // error text, even if a later attempt gets no response.
   void Describe(const Attempt& attempt, const Diagnosis& diagnosis) {
     last_error_ = endpoint_ + ": " + attempt.text;
     if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod)) {
       last_error_ += "; upgrade this member to use keyspaces, expiry and changes";
     }
-    if (attempt.detail.reason == Reason::kUnspecified) {
-      last_error_ += overload_reason_.empty() ? "" : "; previous error: " + overload_reason_;
+    if (IsUnrelated(attempt)) {
+      last_error_ = endpoint_ + ": this node belongs to cluster " +
+                    text::HexNumber(attempt.detail.foreign_cluster, 16) +
+                    ", which shares no data with this handle's cluster " +
+                    text::HexNumber(cluster_id_, 16) +
+                    "; check the address, or open the database again to use that cluster";
+      lasting_reason_ = last_error_;
+    } else if (attempt.detail.reason == Reason::kUnspecified) {
+      last_error_ += lasting_reason_.empty() ? "" : "; previous error: " + lasting_reason_;
     } else {
-      overload_reason_ = diagnosis.remedy == Remedy::kRetrySameNode ? last_error_ : "";
+      lasting_reason_ = diagnosis.remedy == Remedy::kRetrySameNode ? last_error_ : "";
     }
   }
 
@@ -596,9 +608,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   Tokens::Token token_;
   RequestTag tag_;
   std::string request_;
-  std::string endpoint_;         // Target of the last attempt.
-  std::string last_error_;       // Error text of the last attempt.
-  std::string overload_reason_;  // Set if the last reason a node gave was overload.
+  std::string endpoint_;                                  // Target of the last attempt.
+  std::string last_error_;                                // Error text of the last attempt.
+  std::string lasting_reason_;                            // See Describe.
   bool awaits_unknown_writes_ = spec_.uses_current_data;  // Only those that precede the call.
   bool maybe_applied_ = false;
   int attempts_ = 0;
@@ -767,6 +779,7 @@ void RetryLoop::SetRoutes(const Routes& routes) {
     return;
   }
   cluster_id_ = routes.cluster_id;
+  origin_id_ = std::max(origin_id_.load(), routes.origin_id);  // A joining member reports none.
   has_one_member_ = routes.has_one_member;
   if (!routes.endpoints.empty()) {
     endpoints_.SetAddresses(routes.endpoints);

@@ -42,6 +42,7 @@ struct Routes {
   bool follows_redirects = true;         // Otherwise followers forward each request.
   std::uint64_t cluster_id = 0;  // 0 if unknown. Otherwise nodes of other clusters refuse calls.
   bool has_one_member = false;
+  std::uint64_t origin_id = 0;  // 0 if unknown. See GetStatusResponse::origin_id.
 };
 
 class RetryLoop {
@@ -123,7 +124,9 @@ class RetryLoop {
   ConditionVariable writes_drained_;
   int tasks_ FIRN_GUARDED_BY(mutex_) = 0;
   std::chrono::nanoseconds next_expiry_ FIRN_GUARDED_BY(mutex_) = std::chrono::nanoseconds::max();
-  std::atomic<std::uint64_t> cluster_id_{0};  // Changes under the mutex.
+  // These two change under the mutex.
+  std::atomic<std::uint64_t> cluster_id_{0};
+  std::atomic<std::uint64_t> origin_id_{0};
   bool has_one_member_ FIRN_GUARDED_BY(mutex_) = false;
   std::map<std::pair<std::uint64_t, std::string>, std::unique_ptr<Sessions>> sessions_
       FIRN_GUARDED_BY(mutex_);

@@ -67,6 +67,13 @@ void UnknownWrites::SettleAll(Callback callback) {
   }
 }
 
+std::vector<WriteId> UnknownWrites::ListUnsettled() const {
+  const MutexLock lock(mutex_);
+  std::vector<WriteId> ids(unsettled_.size());
+  std::ranges::transform(unsettled_, ids.begin(), [](const auto& each) { return each.first; });
+  return ids;
+}
+
 std::optional<std::string> UnknownWrites::FindUnsettled(const WriteId& id) const {
   const MutexLock lock(mutex_);
   const auto write = unsettled_.find(id);

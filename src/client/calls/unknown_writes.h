@@ -2,7 +2,7 @@
 //
 // The writes that a client has given up without learning their outcome. The kernel, a proxy or a
 // paused member may still deliver one. A later read could then miss it, and a later write be
-// overwritten by it, so those calls wait here until a fence has decided each such write (I-R52).
+// overwritten by it, so those calls wait here until a fence has decided each such write (I-L8).
 //
 // A fence starts as soon as the write is given up. If the fence fails too, the next call that waits
 // starts another, so an idle client stays idle. No new write passes meanwhile, which bounds the
@@ -48,6 +48,7 @@ class UnknownWrites {
   bool has_unsettled() const { return has_unsettled_.load(std::memory_order_acquire); }
   void SettleAll(Callback callback) FIRN_EXCLUDES(mutex_);
 
+  std::vector<WriteId> ListUnsettled() const FIRN_EXCLUDES(mutex_);
   // Returns the endpoint that Add was given, unless the write is settled or was never added.
   std::optional<std::string> FindUnsettled(const WriteId& id) const FIRN_EXCLUDES(mutex_);
   std::optional<WriteOutcome> FindOutcome(const WriteId& id) const FIRN_EXCLUDES(mutex_);

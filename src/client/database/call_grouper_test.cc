@@ -195,7 +195,7 @@ TEST_F(CallGrouperTest, OnlyTheLogSplitsWritesThatMayBeApplied) {
   for (const Attempt& refusal :
        {FailsWith(RpcCode::kPermissionDenied), FailsWith(RpcCode::kInvalidArgument),
         FailsBecause(Reason::kRefused), FailsBecause(Reason::kSessionExpired)}) {
-    EXPECT_EQ(RunPair(link_.writes(), {lost, refusal}), "unknown");
+    EXPECT_EQ(RunPair(link_.writes(), {lost, refusal, FailsBecause(Reason::kConflict)}), "unknown");
   }
 }
 
@@ -240,10 +240,24 @@ TEST_F(CallGrouperTest, AnInterruptEndsOnlyItsOwnCall) {
   Caller& third = Join("c");
   interrupt_check = [] { return true; };
   EXPECT_EQ(OutcomeOf(sender), "unknown");
-  EXPECT_EQ(OutcomeOf(second), "unknown");
+  EXPECT_EQ(WriteIdOf(second.Await().error()), "7-2");
   callers_.erase(callers_.begin(), callers_.end() - 1);
-  std::exchange(transport_->waiting, {}).at(0)({});
+  ASSERT_EQ(transport_->sent.size(), 2U);
+  EXPECT_EQ(transport_->sent.back().request, EncodeFence({7, 2}));
+  for (const auto& answer : std::exchange(transport_->waiting, {})) {
+    answer({});
+  }
   EXPECT_EQ(OutcomeOf(third), "shared");
+}
+
+TEST_F(CallGrouperTest, AWriteThatLeavesAnUnsentGroupIsNeverSent) {
+  const auto [sender, second] = JoinPair(link_.writes());
+  interrupt_check = [] { return true; };
+  EXPECT_EQ(OutcomeOf(second), kInterrupted);
+  interrupt_check = [] { return false; };
+  transport_->script = {FailsBecause(Reason::kConflict)};
+  EXPECT_EQ(OutcomeOf(sender), "alone");
+  EXPECT_EQ(SentCommit(0).mutations_size(), 0);
 }
 
 TEST_F(CallGrouperTest, CloseEndsAnUnsentGroup) {

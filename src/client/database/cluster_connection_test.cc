@@ -62,7 +62,8 @@ class ClusterConnectionTest : public ::testing::Test {
     }
     if (const auto own = clusters_.find(outgoing.endpoint);
         own != clusters_.end() && ClusterOf(outgoing) != own->second) {
-      return {{.code = RpcCode::kFailedPrecondition, .detail = {.foreign_cluster = own->second}}};
+      return {{.code = RpcCode::kFailedPrecondition,
+               .detail = {.foreign_cluster = own->second, .foreign_origin = foreign_origin_}}};
     }
     if (method == "GetStatus") {
       return {Answer(status_)};
@@ -109,6 +110,15 @@ class ClusterConnectionTest : public ::testing::Test {
     return connection_->Commit(
         {.mutations = {{.key = "k"}}, .snapshot = snapshot.get(), .releases_snapshot = true});
   }
+  // Returns the ID of a write that fails with an unknown outcome. Its fence gets no answer either.
+  std::string LoseWrite() {
+    faults_["Commit"] = {.delay = 1h};
+    const std::string id = WriteIdOf(Write().error());
+    cluster_->PassTime(1min);
+    faults_.clear();
+    cluster_->sent.clear();
+    return id;
+  }
   const std::vector<OutgoingRequest>& Sent(const char* method) { return cluster_->sent[method]; }
   v1::ReadRequest LastRead() { return FromBytes<v1::ReadRequest>(Sent("Read").back().request); }
   std::chrono::nanoseconds Now() const { return cluster_->clock->Now(); }
@@ -118,6 +128,7 @@ class ClusterConnectionTest : public ::testing::Test {
       members { node_id: 1 client_address: 'a:1' } members { node_id: 2 client_address: 'b:1' })");
   std::map<std::string, Step> faults_;             // By endpoint or method.
   std::map<std::string, std::uint64_t> clusters_;  // The endpoints of other clusters.
+  std::uint64_t foreign_origin_ = 0;
   std::set<std::string> open_snapshots_;
   int snapshots_ = 0;
   int list_max_ = 10'000;
@@ -169,13 +180,99 @@ TEST_F(ClusterConnectionTest, FollowsARestoreInANewSession) {
   }
 }
 
+TEST_F(ClusterConnectionTest, RefusesAReplacementOnlyIfBothOriginsAreKnownAndDiffer) {
+  for (const std::uint64_t own : {0U, 5U}) {
+    for (const std::uint64_t foreign : {0U, 5U, 6U}) {
+      faults_.clear();
+      clusters_.clear();
+      status_.set_origin_id(own);
+      ASSERT_TRUE(Open("firn://a:1"));
+      faults_["b:1"] = {Unreachable()};
+      clusters_["a:1"] = 2;
+      foreign_origin_ = foreign;
+      const Result<void> written = Write();
+      ASSERT_EQ(written.has_value(), own != 5 || foreign != 6) << own << " " << foreign;
+      if (!written) {
+        EXPECT_EQ(written.error().code, ErrorCode::kUnavailable);
+        EXPECT_NE(written.error().context.find("cluster 0000000000000002, which shares no data "
+                                               "with this handle's cluster 0000000000000001"),
+                  std::string::npos);
+      }
+    }
+  }
+}
+
+TEST_F(ClusterConnectionTest, SendsNoLaterCallUntilAnUnknownWriteIsSettled) {
+  const Snapshot snapshot = TakeSnapshot();
+  const std::string id = LoseWrite();
+  EXPECT_EQ(id, "0000000000000001-7-1");
+  faults_["Commit"] = {FailsBecause(Reason::kNoLeader)};
+  EXPECT_EQ(Read().error().code, ErrorCode::kUnavailable);
+  EXPECT_EQ(Write().error().code, ErrorCode::kUnavailable);
+  EXPECT_EQ(connection_->Changes(0, 0).error().code, ErrorCode::kUnavailable);
+  EXPECT_EQ(connection_->Settle(id).error().code, ErrorCode::kUnavailable);
+  EXPECT_TRUE(Sent("Changes").empty());
+  for (const OutgoingRequest& read : Sent("Read")) {
+    EXPECT_EQ(FromBytes<v1::ReadRequest>(read.request).renew_snapshots_size(), 1);
+  }
+  for (const OutgoingRequest& commit : Sent("Commit")) {
+    EXPECT_EQ(commit.request, EncodeFence({7, 1}));
+  }
+  EXPECT_TRUE(Read(snapshot));
+  faults_["Commit"] = {FailsBecause(Reason::kConflict)};
+  EXPECT_TRUE(Read());
+  faults_["Commit"] = {FailsBecause(Reason::kResultForgotten)};
+  EXPECT_EQ(connection_->Settle(id).value(), WriteOutcome::kNeverApplied);
+  connection_->Close();
+  EXPECT_TRUE(Sent("CloseSession").empty());
+}
+
+TEST_F(ClusterConnectionTest, OnlyTheLogDecidesAnUnknownWrite) {
+  using enum WriteOutcome;
+  const auto refused = [](const char* text) {
+    return Says(RpcCode::kFailedPrecondition, text, Reason::kRefused);
+  };
+  for (const auto& [answer, expected] :
+       std::vector<std::pair<Attempt, std::optional<WriteOutcome>>>{
+           {{}, kApplied},
+           {FailsBecause(Reason::kConflict), kNeverApplied},
+           {FailsBecause(Reason::kKeyspaceNotFound), kNeverApplied},
+           {refused("an append would exceed the size limit"), kNeverApplied},
+           {refused("cannot create a keyspace"), kNeverApplied},
+           {FailsBecause(Reason::kSessionExpired), kForgotten},
+           {FailsBecause(Reason::kResultForgotten), kForgotten},
+           {refused("DatabaseService needs cluster level 7"), kForgotten},
+           {refused("for a new reason"), std::nullopt},
+           {FailsWith(RpcCode::kUnauthenticated), std::nullopt},
+           {Overloaded("the leader's disk is full"), std::nullopt}}) {
+    ASSERT_TRUE(Open("firn://a:1"));
+    const std::string id = LoseWrite();
+    faults_["Commit"] = {answer};
+    const Result<WriteOutcome> outcome = connection_->Settle(id);
+    EXPECT_EQ(outcome ? std::optional(*outcome) : std::nullopt, expected) << answer.text;
+    EXPECT_EQ(Read().has_value(), expected.has_value()) << answer.text;
+    EXPECT_EQ(Sent("CloseSession").size(), answer.text.starts_with("DatabaseService") ? 1 : 0);
+    faults_.clear();
+  }
+}
+
+TEST_F(ClusterConnectionTest, AnIdleHandleStopsFencingUntilItCloses) {
+  LoseWrite();
+  cluster_->PassTime(1h);
+  EXPECT_TRUE(cluster_->sent.empty());
+  connection_->Close();
+  EXPECT_EQ(Sent("Commit").size(), 1);
+}
+
 TEST_F(ClusterConnectionTest, NeverResendsAnAmbiguousWriteToARestoredCluster) {
   ASSERT_TRUE(Write());
   clusters_ = {{"a:1", 2}, {"b:1", 2}};
   cluster_->script["Commit"] = {{FailsWith(RpcCode::kUnavailable)}};
-  EXPECT_EQ(Write().error().code, ErrorCode::kUnknownOutcome);
+  const std::string id = WriteIdOf(Write().error());
   EXPECT_EQ(ClusterOf(Sent("Commit").back()), 1);
   EXPECT_TRUE(Read());
+  EXPECT_EQ(connection_->Settle(id).value(), WriteOutcome::kForgotten);
+  EXPECT_EQ(connection_->Settle("0000000000000001-7-9").error().code, ErrorCode::kInvalidArgument);
   connection_.reset();
   EXPECT_TRUE(Sent("CloseSession").empty());
 }
@@ -310,6 +407,8 @@ TEST_F(ClusterConnectionTest, MapsEachFailureToItsCode) {
                          {refused("DatabaseService needs cluster level 7"), kUnsupported},
                          {refused("no majority of the voters' clocks agrees"), kUnavailable},
                          {refused("an append would exceed the size limit"), kInvalidArgument}}) {
+    faults_.clear();
+    ASSERT_TRUE(Open("firn://a:1"));  // The previous write may be unsettled.
     faults_ = {{"Read", {each.attempt}}, {"Commit", {each.attempt}}};
     const auto before = Now();
     EXPECT_EQ(Read().error().code, each.of_read) << each.attempt.text;

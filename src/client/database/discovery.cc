@@ -48,7 +48,8 @@ Routes RoutesOf(const ClusterUrl& url, const std::string& endpoint, const Decode
   Routes routes{.endpoints = url.endpoints,
                 .follows_redirects = !url.is_unix && (is_direct || is_alias),
                 .cluster_id = status.cluster_id,
-                .has_one_member = status.members.size() == 1};
+                .has_one_member = status.members.size() == 1,
+                .origin_id = status.origin_id};
   // A socket or a tunnel may be what keeps the traffic private.
   if (url.is_unix || (!is_direct && IsMachineLocal(endpoint))) {
     return routes;

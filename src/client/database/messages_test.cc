@@ -3,6 +3,7 @@
 // Compares requests.h and responses.h with the code that protoc generates.
 #include <gtest/gtest.h>
 
+#include "client/calls/fence.h"
 #include "client/database/requests.h"
 #include "client/database/responses.h"
 #include "client/database/virtual_cluster_testing.h"
@@ -85,6 +86,8 @@ TEST(Messages, EncodesTheOtherRequests) {
   ExpectMessage<v1::ChangesRequest>(EncodeChanges(1, 2),
                                     "after_revision: 1 cluster_id: 2 all_keyspaces: true");
   ExpectMessage<v1::CloseSessionRequest>(EncodeCloseSession(3), "session: 3");
+  ExpectMessage<v1::CommitRequest>(EncodeFence({3, 4}),
+                                   "read_sets { point {} } request_id { session: 3 sequence: 4 }");
 }
 
 TEST(Messages, DecodesAReadButNoPartOfIt) {

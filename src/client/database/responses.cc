@@ -304,6 +304,7 @@ DecodedStatus ParseStatus(pbf_reader message) {
   while (message.next()) {
     switch (message.tag_and_type()) {
       case Varint(field::kClusterId): status.cluster_id = message.get_uint64(); break;
+      case Varint(field::kOriginId): status.origin_id = message.get_uint64(); break;
       case Varint(field::kNodeId): status.node_id = message.get_uint64(); break;
       case Varint(field::kLeaderId): status.leader_id = message.get_uint64(); break;
       case Delimited(field::kMembers):

@@ -53,6 +53,7 @@ struct DecodedStatus {
   std::uint64_t leader_id = 0;
   std::vector<Member> members{};
   std::uint64_t cluster_id = 0;
+  std::uint64_t origin_id = 0;
 };
 Result<DecodedStatus> DecodeStatus(std::string_view bytes);
 

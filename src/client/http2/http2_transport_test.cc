@@ -4,10 +4,12 @@
 #include "client/http2/http2_transport.h"
 
 #include <gtest/gtest.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
 #include <filesystem>
 #include <future>
 #include <thread>
@@ -177,6 +179,32 @@ TEST_F(Http2Client, ReplacesASilentConnection) {
   call = Call("b");
   Accept().Echo();
   EXPECT_EQ(call.get().response, "b");
+}
+
+// An ordinary close would leave the request to the kernel, which goes on sending it.
+TEST_F(Http2Client, ResetsAConnectionWhoseRequestWasGivenUp) {
+  const posix::Descriptor tcp(::socket(AF_INET, SOCK_STREAM, 0));
+  sockaddr_in bound{};
+  bound.sin_family = AF_INET;
+  bound.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t size = sizeof bound;
+  auto* const any = reinterpret_cast<sockaddr*>(&bound);
+  ASSERT_TRUE(::bind(tcp.get(), any, size) == 0 && ::listen(tcp.get(), 1) == 0 &&
+              ::getsockname(tcp.get(), any, &size) == 0);
+  std::future<Attempt> call = Call("a", "127.0.0.1:" + std::to_string(ntohs(bound.sin_port)));
+  const Peer peer{posix::Descriptor(::accept(tcp.get(), nullptr, nullptr))};
+  peer.Read(NGHTTP2_CLIENT_MAGIC_LEN);
+  peer.Write(frames::Settings());
+  peer.Await(NGHTTP2_DATA);
+  Advance(30s);
+  EXPECT_EQ(call.get().code, rpc::RpcCode::kDeadlineExceeded);
+  deps.transport->CancelAll();
+  char byte = 0;
+  ssize_t received = 1;
+  while (received > 0) {
+    received = ::recv(peer.socket.get(), &byte, 1, 0);
+  }
+  EXPECT_EQ(received < 0 ? errno : 0, ECONNRESET);
 }
 
 TEST_F(Http2Client, TheTimeoutMeasuresSilenceUpToItsMaximum) {

@@ -17,6 +17,7 @@
 #include "replica/state/historical_reader.h"
 #include "replica/state/state_machine.h"
 #include "replica/types/command.h"
+#include "replica/types/origin.h"
 #include "wal/segment_reader.h"
 
 namespace firn {
@@ -25,9 +26,6 @@ namespace {
 
 constexpr std::string_view kStorePrefix = "store-";
 constexpr std::string_view kLogFolder = "raft";
-// More entries than a node can miss while it is down (hours at full load), yet few enough that
-// revisions are still exact as doubles after sixty recoveries.
-constexpr std::uint64_t kUnseenEntriesMax = std::uint64_t{1} << 30;
 
 // A backup does not know what earlier restores of it went on to write. Only the wall clock tells
 // two restores apart, so the new revisions depend on it.

@@ -14,6 +14,7 @@
 #include "replica/state/change_rows.h"
 #include "replica/state/needed_rows.h"
 #include "replica/state/read_checks.h"
+#include "replica/types/origin.h"
 
 namespace firn {
 namespace {
@@ -143,6 +144,8 @@ Result<Outcome> DatabaseWriter::RunWrite(const Command& command, GroupBatch& bat
   ForEachOperation(command, [&](const BatchOperation& operation) {
     if (operation.key == kClusterLevelKey) {
       batch.cluster_level_row = operation.value;
+    } else if (operation.key == kOriginKey) {
+      batch.origin_row = operation.value;
     } else if (row_.keeps_changes() && !operation.key.starts_with(kReservedPrefix)) {
       changes.commit.mutations.push_back(MutationOf(operation));
       changes.revisions.push_back(batch.NextRevision() + count);

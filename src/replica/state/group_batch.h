@@ -39,7 +39,9 @@ struct GroupBatch {
   UnixTime time{0};
   std::chrono::milliseconds uncertainty{0};  // See ClusterTime.
   std::optional<GroupReader> stored;
-  std::optional<std::string_view> cluster_level_row;  // If the last command wrote it.
+  // The rows that StateMachine caches, if the last command wrote them.
+  std::optional<std::string_view> cluster_level_row;
+  std::optional<std::string_view> origin_row;
 
  private:
   // Consecutive operations, as offsets into `operations`.

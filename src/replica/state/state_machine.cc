@@ -18,6 +18,7 @@
 #include "replica/state/etcd_rows.h"
 #include "replica/state/group_batch.h"
 #include "replica/state/historical_reader.h"
+#include "replica/types/origin.h"
 
 namespace firn {
 namespace {
@@ -81,6 +82,7 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
                   etcd::ReadLeaseAges(HistoricalReader(engine, engine->TakeSnapshot())));
   FIRN_TRY_ASSIGN(SessionTable sessions, SessionTable::Load(*engine));
   FIRN_TRY_ASSIGN(const TracedRead level, engine->Get(kClusterLevelKey, {}));
+  FIRN_TRY_ASSIGN(const TracedRead origin, engine->Get(kOriginKey, {}));
   auto database = std::make_unique<DatabaseWriter>(*engine);
   if (state.time != UnixTime{0}) {
     FIRN_TRY(database->Load());
@@ -89,6 +91,7 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
       new StateMachine(std::move(engine), std::move(sessions), std::move(state)));
   machine->database_ = std::move(database);
   machine->SetClusterLevel(level.value.value_or(""));
+  machine->recorded_origin_ = DecodeOrigin(origin.value.value_or(""));
   const auto rows = OpenRows(machine->engine(), etcd::LeaseRows());
   for (; rows->valid(); rows->Next()) {
     FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(rows->value()));
@@ -267,9 +270,10 @@ Result<Outcome> StateMachine::Run(const Command& command, Group& group) {
     return Outcome{.code = Outcome::Code::kAuthChanged, .revision = group.LastRevision()};
   }
   if (command.kind == Command::Kind::kOpenSession) {
-    const std::uint64_t id = group.NextRevision();
-    group.count += sessions_.Open(id, UseBy(command.author), group.operations);
-    return Outcome{.code = Outcome::Code::kApplied, .revision = id};
+    const std::uint64_t revision = group.NextRevision();
+    group.count += sessions_.Open(SessionIdOf(command.tag.sequence, revision),
+                                  UseBy(command.author), group.operations);
+    return Outcome{.code = Outcome::Code::kApplied, .revision = revision};
   }
   if (state_.etcd.auth_enabled &&
       sessions_.IsOwnedByOtherUser(command.tag.session, command.author.user)) {
@@ -304,6 +308,9 @@ Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
   FIRN_TRY_ASSIGN(const Outcome outcome, database_->Run(command, group));
   if (const auto level = std::exchange(group.cluster_level_row, std::nullopt)) {
     SetClusterLevel(*level);
+  }
+  if (const auto origin = std::exchange(group.origin_row, std::nullopt)) {
+    recorded_origin_ = DecodeOrigin(*origin);
   }
   if (command.tag.session != 0) {
     group.count +=

@@ -79,6 +79,8 @@ class StateMachine {
   const std::shared_ptr<etcd::KeyCounts>& key_counts() const { return key_counts_; }
   const SessionTable& sessions() const { return sessions_; }
   std::uint64_t cluster_level() const { return cluster_level_; }
+  // The row of origin.h, or 0. It changes only together with the level.
+  std::uint64_t recorded_origin() const { return recorded_origin_; }
   std::size_t keyspace_count() const;
   // Apply does not touch it, so another thread may use it meanwhile. Replay keeps it current.
   etcd::Lessor& lessor() { return lessor_; }
@@ -115,7 +117,9 @@ class StateMachine {
   ReplicaState state_;
   const std::shared_ptr<etcd::KeyCounts> key_counts_ =
       std::make_shared<etcd::KeyCounts>(state_.etcd);
-  std::uint64_t cluster_level_ = 0;  // Cached from its row.
+  // These two are cached from their rows.
+  std::uint64_t cluster_level_ = 0;
+  std::uint64_t recorded_origin_ = 0;
   // Empty buffers that the next entry reuses.
   std::vector<Command> spare_commands_;
   std::string spare_operations_;

@@ -94,6 +94,22 @@ TEST_F(StateMachineTest, RetryReturnsTheRecordedResultWithoutApplying) {
   EXPECT_EQ(outcomes[2], outcomes[3]);
 }
 
+TEST_F(StateMachineTest, ASessionWithAnOffsetAnswersOnlyToItsOwnId) {
+  constexpr std::uint64_t kOffset = 0xfedc'ba98'7654'3211;
+  const std::uint64_t earlier = OpenSession();
+  const std::uint64_t revision =
+      ApplyOne({.kind = Command::Kind::kOpenSession, .tag = {.sequence = kOffset}}).revision;
+  const std::uint64_t session = SessionIdOf(kOffset, revision);
+  EXPECT_LT(session, std::uint64_t{1} << 53);
+  const std::string a = PutOf("k", "a");
+  for (const std::uint64_t foreign : {revision, SessionIdOf(kOffset + 2, revision)}) {
+    EXPECT_EQ(ApplyOne(WriteOf(a, {foreign, 1})).code, Outcome::Code::kUnknownSession);
+  }
+  for (const std::uint64_t own : {earlier, session}) {
+    EXPECT_EQ(ApplyOne(WriteOf(a, {own, 1})).code, Outcome::Code::kApplied);
+  }
+}
+
 TEST_F(StateMachineTest, SessionRequestsMayArriveOutOfOrder) {
   const ExpectedLimit limit(Limit::kSessionResults);
   const std::uint64_t session = OpenSession();

@@ -23,11 +23,19 @@ inline constexpr std::string_view kReservedPrefix = "\xff\xff\xff\xff";
 // Identifies a client request, so that a retry is not applied twice. Session 0 disables
 // deduplication.
 struct RequestTag {
-  std::uint64_t session = 0;   // Its id: the revision at which it was opened.
-  std::uint64_t sequence = 0;  // Counts the session's requests from 1.
+  std::uint64_t session = 0;   // See SessionIdOf.
+  std::uint64_t sequence = 0;  // Counts the session's requests from 1. kOpenSession: its offset.
 
   friend bool operator==(const RequestTag&, const RequestTag&) = default;
 };
+
+// Returns the id of a session that was opened at this revision. Every new cluster repeats the same
+// revisions, so from kLevelOfSessionOffsets on each cluster adds a random offset of its own. Such
+// ids lie above all ordinary revisions, and are still exact as doubles.
+constexpr std::uint64_t SessionIdOf(std::uint64_t offset, std::uint64_t revision) {
+  constexpr std::uint64_t kFirstId = std::uint64_t{1} << 52;
+  return offset == 0 ? revision : kFirstId + (offset + revision) % kFirstId;
+}
 
 // The user who sent a command, and the etcd::StoreState::auth_revision at which it was authorized.
 // The command is applied only at that revision. Empty while authentication is disabled.
@@ -139,7 +147,7 @@ struct GroupHeader {
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
 // features (docs/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 7;  // The highest that this release supports.
+inline constexpr std::uint64_t kClusterLevel = 8;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
@@ -153,6 +161,8 @@ inline constexpr std::uint64_t kLevelOfStamps = 5;
 inline constexpr std::uint64_t kLevelOfRowLoads = 5;  // See ColdRowGate.
 inline constexpr std::uint64_t kLevelOfDenseTables = ClusterLevelOf(FormatLevel::kDenseTables);
 inline constexpr std::uint64_t kLevelOfTransactions = 7;
+inline constexpr std::uint64_t kLevelOfSessionOffsets = 8;
+inline constexpr std::uint64_t kLevelOfOrigins = 8;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

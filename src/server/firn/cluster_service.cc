@@ -296,6 +296,7 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
   response.set_directory_id(FormatId(identity.directory));
   response.set_peer_address(service.facts.peer_address);
   response.set_supported_level(kClusterLevel);
+  response.set_origin_id(service.replica.origin());
   response.mutable_cluster_level()->set_level(service.replica.cluster_level());
   for (const std::string& url : service.facts.etcd_urls) {
     response.add_etcd_urls(url);

@@ -21,6 +21,7 @@
 
 #include "db/traced_multi_get.h"
 #include "firn/v1/kv.pb.h"
+#include "server/firn/open_session_call.h"
 #include "server/firn/pending_write.h"
 #include "server/firn/request_range.h"
 #include "server/firn/scan_plan.h"
@@ -495,7 +496,8 @@ std::span<const Method> KvService::Methods() {
        .group = RequestGroup::kWrite},
       {.path = "/firn.v1.KVService/OpenSession",
        .rule = AnyUser(),
-       .handler = Unary<AnswerWrite<v1::OpenSessionRequest, v1::OpenSessionResponse>>()},
+       .handler = Unary<StartCall<OpenSessionCall, KvService, v1::OpenSessionRequest,
+                                  v1::OpenSessionResponse>>()},
       {.path = "/firn.v1.KVService/CloseSession",
        .rule = AnyUser(),  // The log treats other users' sessions as unknown.
        .handler = Unary<AnswerWrite<v1::CloseSessionRequest, v1::CloseSessionResponse>>()},

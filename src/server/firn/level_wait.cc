@@ -12,8 +12,8 @@ namespace {
 
 struct LevelFeature {
   std::uint64_t level;
-  const char* name;
-  const char* advice;
+  const char* name = nullptr;  // Null if the call can do without the level.
+  const char* advice = nullptr;
 };
 constexpr LevelFeature kRangeDeleteFeature{
     kLevelOfRangeDeletes, "DeleteRange",
@@ -24,6 +24,7 @@ constexpr LevelFeature kDatabaseFeature{
 
 // How long a call waits while another call raises the level.
 constexpr std::chrono::seconds kLevelWaitMax{5};
+constexpr std::chrono::seconds kOptionalLevelWaitMax{1};  // Within a client's first attempt.
 
 struct LevelWait {
   // A node without a leader answers as for any write, rather than occupy a worker.
@@ -39,25 +40,27 @@ struct LevelWait {
 
   void Raise() const {
     constexpr std::uint64_t kLevelRetryMs = 100;
-    const std::string name = feature.name;
     const auto obstacle = service.level.RaiseTo(feature.level);
-    if (!obstacle) {
+    const bool may_wait = obstacle && obstacle->member.empty() && service.clock.Now() < deadline &&
+                          service.availability.is_open() && !call.IsAbandoned();
+    if (may_wait) {
+      service.replica.RetryLater([*this] { Start(); });
+    } else if (!obstacle || feature.name == nullptr) {
       call.Post([&restarted = call] { restarted.Restart(); });
     } else if (!obstacle->member.empty()) {
       call.End(StatusOf(RpcErrorOf(CommandStatus::kRefused, RequestKind::kWrite, {},
-                                   name + " needs cluster level " + std::to_string(feature.level) +
-                                       ", but " + obstacle->member + "; " + feature.advice)));
-    } else if (service.clock.Now() < deadline && service.availability.is_open() &&
-               !call.IsAbandoned()) {
-      service.replica.RetryLater([*this] { Start(); });
+                                   std::string(feature.name) + " needs cluster level " +
+                                       std::to_string(feature.level) + ", but " + obstacle->member +
+                                       "; " + feature.advice)));
     } else {
-      call.End(StatusOf(Overloaded(name + " waits for the cluster level to rise", kLevelRetryMs)));
+      call.End(StatusOf(Overloaded(
+          std::string(feature.name) + " waits for the cluster level to rise", kLevelRetryMs)));
     }
   }
 
   const KeyService& service;
   CallContext& call;
-  const LevelFeature& feature;
+  LevelFeature feature;
   std::chrono::nanoseconds deadline;
 };
 
@@ -71,6 +74,10 @@ bool RequireLevel(const KeyService& service, CallContext& call, Command::Kind ki
   }
   LevelWait{service, call, feature, service.clock.Now() + kLevelWaitMax}.Start();
   return false;
+}
+
+void TryLevel(const KeyService& service, CallContext& call, std::uint64_t level) {
+  LevelWait{service, call, {level}, service.clock.Now() + kOptionalLevelWaitMax}.Start();
 }
 
 }  // namespace firn::server

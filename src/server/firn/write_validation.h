@@ -58,9 +58,7 @@ std::optional<RpcError> Answer(const Outcome& outcome, Response& response) {
     return InvalidRequest(
         "the request id belongs to a failed CompareAndSet; use a new sequence for each request");
   }
-  if constexpr (requires { response.session(); }) {
-    response.set_session(outcome.revision);
-  } else if constexpr (requires { response.revision(); }) {
+  if constexpr (requires { response.revision(); }) {
     response.set_revision(outcome.revision);
   }
   return RpcErrorOf(outcome);

@@ -9,6 +9,7 @@
 #include "cluster/member/blocking_replica.h"
 #include "db/engine.h"
 #include "net/log.h"
+#include "replica/types/origin.h"
 
 namespace firn::server {
 
@@ -46,6 +47,10 @@ void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
   if (is_new(kLevelOfTransactions)) {
     net::Log(net::LogLevel::kInfo, "every member supports transactions, keyspaces and expiry");
   }
+  if (is_new(kLevelOfSessionOffsets)) {
+    net::Log(net::LogLevel::kInfo,
+             "every member supports session IDs that differ between clusters");
+  }
 }
 
 void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
@@ -56,7 +61,8 @@ void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
       : level < kLevelOfLeaseAges    ? "each new leader restarts all leases"
       : level < kLevelOfStamps       ? "archives lack the times at which their member was away"
       : level < kLevelOfDenseTables  ? "tables are not dense, and take more space"
-                                     : "transactions, keyspaces and expiry are refused";
+      : level < kLevelOfTransactions ? "transactions, keyspaces and expiry are refused"
+                                     : "another cluster may issue the same session IDs";
   net::Log(net::LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
            {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
             {"advice", obstacle.needs_upgrade ? "upgrade every member"
@@ -138,11 +144,15 @@ std::optional<ClusterLevel::Obstacle> ClusterLevel::TryToRaise(Trigger trigger,
   if (support.level > before) {
     std::string row;
     PutVarint(row, before);
-    const CommandReply reply =
-        blocking_.Write(EncodeClusterLevel(support.level),
-                        {.kind = before == 0 ? Condition::Kind::kAbsent : Condition::Kind::kValue,
-                         .key = kClusterLevelKey,
-                         .value = before == 0 ? std::string_view() : row});
+    std::string operations = EncodeClusterLevel(support.level);
+    if (const std::uint64_t origin = setup_.replica.origin();
+        origin != 0 && support.level >= kLevelOfOrigins) {
+      operations += EncodeOrigin(origin);
+    }
+    const CommandReply reply = blocking_.Write(
+        operations, {.kind = before == 0 ? Condition::Kind::kAbsent : Condition::Kind::kValue,
+                     .key = kClusterLevelKey,
+                     .value = before == 0 ? std::string_view() : row});
     if (reply.status != CommandStatus::kDone || setup_.replica.cluster_level() == before) {
       return Obstacle{};
     }

@@ -83,7 +83,8 @@ std::pair<rpc::RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
     case ErrorCode::kUnsupported:
       return {rpc::RpcCode::kUnimplemented, "try a node that runs a newer version"};
     case ErrorCode::kClosed: return {rpc::RpcCode::kUnavailable, "try another node"};
-    case ErrorCode::kUnknownOutcome: return {rpc::RpcCode::kUnknown, "read before you retry"};
+    case ErrorCode::kUnknownOutcome:
+      return {rpc::RpcCode::kUnknown, "retry with the same request id"};
     case ErrorCode::kSnapshotLost:
     case ErrorCode::kConflict: return {rpc::RpcCode::kAborted, "retry"};
     case ErrorCode::kUnavailable: return {rpc::RpcCode::kUnavailable, "retry, or try another node"};

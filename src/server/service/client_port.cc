@@ -21,14 +21,20 @@ rpc::SessionOptions SessionOptionsFor(const Limits& limits, rpc::MethodMap metho
               Overloaded("in-flight calls have used up --request-memory", kBudgetRetryMs))};
 }
 
-void RefuseOtherClusters(std::uint64_t cluster_id, rpc::SessionOptions& options) {
-  options.admit = [own = text::HexNumber(cluster_id, 16)](const rpc::MetadataList& metadata) {
+void RefuseOtherClusters(std::uint64_t cluster_id, std::function<std::uint64_t()> origin,
+                         rpc::SessionOptions& options) {
+  options.admit = [own = text::HexNumber(cluster_id, 16),
+                   origin = std::move(origin)](const rpc::MetadataList& metadata) {
     for (const auto& [name, value] : metadata) {
       if (std::string_view(name) == "firn-cluster" && value != own) {
-        return rpc::RpcStatus{
+        rpc::RpcStatus refusal{
             rpc::RpcCode::kFailedPrecondition,
             "this node belongs to another cluster, " + own + ": check the address",
             {{name, own}}};
+        if (const std::uint64_t known = origin(); known != 0) {
+          refusal.trailers.emplace_back("firn-origin", text::HexNumber(known, 16));
+        }
+        return refusal;
       }
     }
     return rpc::RpcStatus{};

@@ -4,6 +4,8 @@
 // and reflection.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -19,8 +21,10 @@ namespace firn::server {
 // The transport's settings for firn.v1.
 rpc::SessionOptions SessionOptionsFor(const Limits& limits, rpc::MethodMap methods);
 
-// Makes a port refuse each call whose metadata `firn-cluster` names another cluster.
-void RefuseOtherClusters(std::uint64_t cluster_id, rpc::SessionOptions& options);
+// Makes a port refuse each call whose metadata `firn-cluster` names another cluster. The refusal
+// reports the result of `origin`, unless that is 0.
+void RefuseOtherClusters(std::uint64_t cluster_id, std::function<std::uint64_t()> origin,
+                         rpc::SessionOptions& options);
 
 class ClientPort {
  public:
