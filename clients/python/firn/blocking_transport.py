@@ -121,7 +121,7 @@ class BlockingTransport:
             # Given a serializer, grpcio would swallow what a signal handler raises during it.
             stub = self._stubs[key] = self._channel(endpoint, is_main).unary_unary(method.path)
         response = self._invoke(stub, request.SerializeToString(), timeout,
-                                self._connector.metadata[may_forward])
+                                self._connector.metadata(method, may_forward))
         try:
             return method.response.FromString(response)
         except DecodeError as error:
@@ -133,8 +133,8 @@ class BlockingTransport:
         stream breaks."""
         stub = self._channel(endpoint, False).unary_stream(
             method.path, method.request.SerializeToString, method.response.FromString)
-        call = _on_helper_thread(
-            lambda: self._invoke(stub, request, None, self._connector.metadata[False]), math.inf)
+        metadata = self._connector.metadata(method, False)
+        call = _on_helper_thread(lambda: self._invoke(stub, request, None, metadata), math.inf)
         try:
             self._streams.add(call)
             while (response := _on_helper_thread(lambda: self._invoke(next, call, None),

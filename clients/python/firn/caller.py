@@ -3,20 +3,29 @@
 fails permanently or times out.
 
 Both clients run it: from the tasks of one event loop, or from many threads (see waits.py). A call
-remembers across attempts whether its request may have been applied."""
+remembers across attempts whether its request may have been applied.
+
+A write that ends without a known outcome is unsettled until its fence is answered (see fence.py).
+Meanwhile no current read starts, because it could miss a write that is applied afterwards. No write
+gets a request id either. It could be overwritten by the earlier one, or push that one's result out
+of the session. This also limits the unsettled writes to those that were in flight together."""
 import asyncio
+import collections
+import contextlib
 import dataclasses
 import functools
 import time
 import typing
+import warnings
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable
 from random import random as fraction
 
 import grpc
 from google.protobuf.message import Message
 
-from firn import failures, waits
+from firn import failures, fence, waits
 from firn.diagnosis import AttemptFailed, Diagnosis, Remedy, diagnose
+from firn.fence import Verdict, WriteId
 from firn.methods import METHODS, Method, Repeat
 from firn.options import Options
 from firn.v1 import kv_pb2
@@ -35,10 +44,15 @@ SESSIONS_MAX = 8
 # The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 BYTES_PER_SECOND = 1_000_000
 DOUBLINGS_MAX = 10
+# A program may ask for a verdict after other calls have settled the write and moved the session on.
+# This covers the most writes that can be in flight together.
+VERDICTS_MAX = SESSIONS_MAX * WINDOW
+SETTLING_TIME_AT_CLOSE = 1.0
 ATTEMPTS_AT_ONCE_MAX = waits.ATTEMPTS_AT_ONCE_MAX  # Released programs import it from here.
 
 _Write = typing.Union[kv_pb2.PutRequest, kv_pb2.DeleteRequest, kv_pb2.DeleteRangeRequest,
                       kv_pb2.BatchWriteRequest, kv_pb2.CompareAndSetRequest]
+_Unknown = type[failures.UnknownOutcome] | type[failures.ServerFailure]
 
 
 class Transport(typing.Protocol):
@@ -147,6 +161,8 @@ class Progress:
     deadline: float
     session: Session | None = None
     perhaps_done: bool = False
+    is_sending: bool = False  # Stays set if the attempt is cancelled or interrupted.
+    always_forwards: bool = False
     problem: str = "timed out before the first attempt"
     overload_reason: str = ""  # Set if the last reason a node gave was overload.
     attempts: int = 0
@@ -161,6 +177,23 @@ class Progress:
         """Only the requests of Repeat.WITH_REQUEST_ID methods have one."""
         return typing.cast(_Write, self.request).request_id
 
+    @property
+    def unknown_write(self) -> WriteId | None:
+        """The write's id, if its outcome would be unknown were the call to end now."""
+        if self.session is None or not (self.perhaps_done or self.is_sending):
+            return None
+        return WriteId(self.request_id.session, self.request_id.sequence)
+
+
+class _NoFence(failures.FirnError):
+    """The endpoint cannot settle writes. Every release of Firn can, so it is probably a proxy."""
+
+
+def _naming(write: WriteId, kind: _Unknown, problem: str) -> failures.FirnError:
+    failure = kind(f"{problem}; {fence.advice_for(write)}")
+    failure.write_id = str(write)
+    return failure
+
 
 class Caller:
     def __init__(self, endpoints: Iterable[str], options: Options, world: World) -> None:
@@ -171,16 +204,18 @@ class Caller:
         # another for its id.
         self._pools: dict[str, SessionPool] = {}
         self.waits = world.waits or LoopWaits(world.sleep)
+        # These two change only within waits.notify.
+        self._unsettled: set[WriteId] = set()
+        self._verdicts = collections.OrderedDict[WriteId, Verdict]()  # Oldest first.
 
     async def call(self, name: str, request: Message, *, timeout: float | None = None,
                    endpoint: str = "") -> tuple[Message, str]:
         """Returns the response and the address of the responding node."""
         self.waits.enter()
-        method = METHODS[name]
-        started = self.world.clock()
-        call = Progress(method, request, endpoint, started,
-                        started + (timeout or self.options.timeout))
-        has_id = method.repeat is Repeat.WITH_REQUEST_ID and self.options.request_ids
+        call = self._start(METHODS[name], request, endpoint, timeout)
+        if self._unsettled and fence.needs_settled_writes(call.method, request):
+            await self._settle_before(call)
+        has_id = call.method.repeat is Repeat.WITH_REQUEST_ID and self.options.request_ids
         try:
             while True:
                 if has_id and call.session is None:
@@ -189,6 +224,10 @@ class Caller:
                     return await self._attempt(call), call.target
                 except AttemptFailed as failed:
                     await self._handle_failure(call, failed)
+        except BaseException as error:
+            if (write := call.unknown_write) and not isinstance(error, failures.FirnError):
+                error.add_note(fence.advice_for(write))  # A cancellation, or Ctrl-C.
+            raise
         finally:
             self._release(call)
 
@@ -199,15 +238,16 @@ class Caller:
         snapshot, so a failure is final."""
         self.waits.enter()
         timeout = timeout or self.options.timeout
-        started = self.world.clock()
-        call = Progress(METHODS[name], request, endpoint, started, started + timeout)
+        call = self._start(METHODS[name], request, endpoint, timeout)
+        if self._unsettled and fence.needs_settled_writes(call.method, request):
+            await self._settle_before(call)
         may_retry = not endpoint
         while True:
             # A first response may take long, so a quick call finds a node that is alive.
             call.target = endpoint
             if not endpoint:
                 _, call.target = await self.call("GetStatus", METHODS["GetStatus"].request(),
-                                                 timeout=self._time_left(call))
+                                                 timeout=self._time_until(call.deadline))
             try:
                 async for response in self.world.transport.stream(call.target, call.method, request,
                                                                   timeout=timeout):
@@ -219,23 +259,116 @@ class Caller:
                     raise diagnose(failed).failure(failed.text) from failed
                 await self._handle_failure(call, failed)
 
-    def _time_left(self, call: Progress) -> float:
+    async def settle(self, write: WriteId, *, timeout: float | None = None,
+                     endpoint: str = "") -> Verdict:
+        """Never raises Unavailable or Refused, which a program would take for "not applied"."""
+        self.waits.enter()
+        try:
+            return await self._settle(write, endpoint, timeout)
+        except failures.FirnError as failure:
+            raise _naming(write, failures.UnknownOutcome, str(failure)) from failure
+
+    async def settle_before_close(self) -> None:
+        if self._unsettled:
+            # RuntimeError means that the client belongs to another event loop or process.
+            with contextlib.suppress(failures.FirnError, RuntimeError):
+                self.waits.enter()
+                await self._settle_all("", self.world.clock() + SETTLING_TIME_AT_CLOSE)
+
+    def _start(self, method: Method, request: Message, endpoint: str,
+               timeout: float | None) -> Progress:
+        started = self.world.clock()
+        return Progress(method, request, endpoint, started,
+                        started + (timeout or self.options.timeout))
+
+    async def _settle_before(self, call: Progress) -> None:
+        try:
+            await self._settle_all(call.endpoint, call.deadline)
+        except failures.FirnError as failure:
+            # Retrying does not help against a refusal, such as that of an expired token.
+            is_refusal = isinstance(failure, failures.Refused)
+            kind = failures.Refused if is_refusal else failures.Unavailable
+            raise kind("the call was not sent, because an earlier write with an unknown outcome "
+                       f"could not be settled: {failure}") from failure
+
+    async def _settle_all(self, endpoint: str, deadline: float) -> None:
+        """Settles the writes that are unsettled now. One call sends the fences while the others
+        wait, but a pinned call uses only its own node, and waits for no call to another."""
+        async def settle(write: WriteId) -> None:
+            try:
+                await self._settle(write, endpoint, self._time_until(deadline))
+            except _NoFence as failure:  # Waiting would stop this client for ever.
+                self.waits.notify(lambda: self._unsettled.discard(write))
+                warnings.warn(f"write ID {write} may still be applied: {failure}", RuntimeWarning)
+
+        async def settle_rest() -> typing.Literal[True]:
+            await self.waits.run_all([functools.partial(settle, write) for write in writes
+                                      if write in self._unsettled])
+            return True
+
+        writes = self._unsettled.copy()
+        if not await self.waits.exclusively(f"fence {endpoint}", settle_rest,
+                                            deadline - self.world.clock()):
+            raise failures.Unavailable("timed out waiting for another call to settle it")
+
+    async def _settle(self, write: WriteId, endpoint: str, timeout: float | None) -> Verdict:
+        def record() -> None:
+            self._verdicts.setdefault(write, verdict)  # A slower fence may find it forgotten.
+            if len(self._verdicts) > VERDICTS_MAX:
+                self._verdicts.popitem(last=False)
+            self._unsettled.discard(write)
+
+        verdict = self._verdicts.get(write) or await self._fence(write, endpoint, timeout)
+        self.waits.notify(record)
+        return self._verdicts.get(write, verdict)
+
+    async def _fence(self, write: WriteId, endpoint: str, timeout: float | None) -> Verdict:
+        call = self._start(*fence.commit_for(write), endpoint, timeout)
+        call.always_forwards = bool(endpoint)  # A follower that serves reads must get it answered.
+        closes_session = False
+        while True:
+            try:
+                await self._attempt(call)
+                return "forgotten" if closes_session else "applied"
+            except AttemptFailed as failed:
+                if verdict := fence.verdict_of(failed):
+                    return verdict
+                if not fence.is_unsupported(failed):
+                    await self._handle_failure(call, failed)
+                elif closes_session:
+                    raise _NoFence(f"{call.target} offers neither Commit nor CloseSession; let "
+                                   "any proxy in front of the node pass them") from failed
+                else:
+                    closes_session = True
+                    call.method, call.request = fence.close_for(write)
+
+    def _time_until(self, deadline: float) -> float:
         """For a nested call, where 0 would mean the default timeout."""
-        return max(call.deadline - self.world.clock(), 0.001)
+        return max(deadline - self.world.clock(), 0.001)
 
     def _release(self, call: Progress) -> None:
+        def release(session: Session) -> None:
+            # An expired session applies nothing more, and has no result to ask for.
+            if (write := call.unknown_write) and not session.is_expired:
+                self._unsettled.add(write)
+            session.release(call.request_id.sequence)
+
         if call.session is not None:
-            self.waits.notify(functools.partial(call.session.release, call.request_id.sequence))
+            self.waits.notify(functools.partial(release, call.session))
             call.session = None
 
     async def _assign_request_id(self, call: Progress) -> None:
         pool = self._pools.setdefault(call.endpoint, SessionPool())
         while await self.waits.until(
-                lambda: pool.try_assign(call, self.world.clock()) or pool.needs_session,
+                lambda: (bool(self._unsettled) or pool.try_assign(call, self.world.clock())
+                         or pool.needs_session),
                 call.deadline - self.world.clock()):
             if call.session is not None:
                 return
-            await self._await_session(call, pool)
+            if self._unsettled:
+                await self._settle_before(call)
+            else:
+                await self._await_session(call, pool)
         raise self._failure(call, failures.Unavailable)
 
     async def _await_session(self, call: Progress, pool: SessionPool) -> None:
@@ -254,7 +387,7 @@ class Caller:
         """Uses a single attempt's timeout, so that a call with a short deadline is not stuck behind
         one with a long deadline."""
         if pool.needs_session:
-            remaining = self._time_left(call)
+            remaining = self._time_until(call.deadline)
             response, _ = await self.call("OpenSession", METHODS["OpenSession"].request(),
                                           timeout=min(remaining, self.options.attempt_timeout),
                                           endpoint=call.endpoint)
@@ -292,9 +425,11 @@ class Caller:
         call.target = call.endpoint or self.endpoints.next()
         call.attempts += 1
         call.may_forward = call.attempts % ATTEMPTS_A_ROUND == 0
-        response = await self.world.transport.send(call.target, call.method, call.request,
-                                                   timeout=self._attempt_timeout(call),
-                                                   may_forward=call.may_forward)
+        call.is_sending = True
+        response = await self.world.transport.send(
+            call.target, call.method, call.request, timeout=self._attempt_timeout(call),
+            may_forward=call.may_forward or call.always_forwards)
+        call.is_sending = call.perhaps_done = False
         if not call.endpoint:
             self.endpoints.on_success(call.target)
         return response
@@ -304,13 +439,14 @@ class Caller:
         diagnosis = diagnose(failed)
         self._describe(call, failed, diagnosis)
         call.perhaps_done |= diagnosis.perhaps_done
+        call.is_sending = False
         call.timeouts += (failed.code is grpc.StatusCode.DEADLINE_EXCEEDED
                           and not call.may_forward)
         repeat = call.method.repeat
         if diagnosis.remedy is Remedy.GIVE_UP:
             raise self._failure(call, diagnosis.failure)
         if call.perhaps_done and repeat is not Repeat.FREELY and call.session is None:
-            raise failures.UnknownOutcome(call.problem)
+            raise self._failure(call, failures.UnknownOutcome)
         if diagnosis.remedy is Remedy.ASK_LEADER:
             if call.endpoint:
                 raise self._failure(call, failures.Refused)
@@ -341,7 +477,7 @@ class Caller:
         if call.session is not None:
             call.session.is_expired = True
         if call.perhaps_done or call.session is None:
-            raise failures.UnknownOutcome(call.problem)
+            raise self._failure(call, failures.UnknownOutcome)
         self._release(call)
 
     async def _await_leader(self, call: Progress) -> None:
@@ -362,6 +498,13 @@ class Caller:
 
     def _failure(self, call: Progress, kind: type[failures.FirnError]) -> failures.FirnError:
         """An earlier attempt may have been applied, regardless of how the last one failed."""
-        is_unknown = (call.perhaps_done and call.method.repeat is not Repeat.FREELY
-                      and kind is not failures.ServerFailure)
-        return failures.UnknownOutcome(call.problem) if is_unknown else kind(call.problem)
+        if not call.perhaps_done or call.method.repeat is Repeat.FREELY:
+            return kind(call.problem)
+        unknown: _Unknown = (failures.ServerFailure if kind is failures.ServerFailure
+                             else failures.UnknownOutcome)
+        if write := call.unknown_write:
+            return _naming(write, unknown, call.problem)
+        if call.method.repeat is Repeat.WITH_REQUEST_ID:
+            return unknown(f"{call.problem}; without a request ID, the write may still be applied "
+                           "after a read has missed it: repeat it only if that is harmless")
+        return unknown(call.problem)

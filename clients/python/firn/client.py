@@ -14,6 +14,7 @@ from firn import failures
 from firn.backup_file import BackupFile
 from firn.caller import Caller, World
 from firn.endpoint_text import read_endpoint
+from firn.fence import Verdict, read_write_id
 from firn.methods import METHODS
 from firn.options import CallOptions, Options, Overrides
 from firn.token_text import read_token
@@ -122,9 +123,13 @@ class Client:
         await self.close()
 
     async def close(self) -> None:
-        """Fails every call in flight as if it had timed out."""
-        self._caller.waits.close()
-        await self._world.transport.close()
+        """Spends up to a second on settling the writes that were given up, and then fails every
+        call in flight as if it had timed out. Sessions stay open, so other clients can `settle`."""
+        try:
+            await self._caller.settle_before_close()
+        finally:
+            self._caller.waits.close()
+            await self._world.transport.close()
 
     @property
     def leader(self) -> str:
@@ -202,6 +207,12 @@ class Client:
             value=None if value is None else _bytes(value), revision=revision,
             new_value=None if new_value is None else _bytes(new_value),
             delete=True if delete else None)
+
+    async def settle(self, write_id: str | None, **kwargs: Unpack[CallOptions]) -> Verdict:
+        """Makes sure that a write with an unknown outcome can no longer be applied, and says
+        whether it was. After "forgotten", only a read can tell. The write may be that of any client
+        of the same user. Raises UnknownOutcome again if the cluster gives no answer."""
+        return await self._caller.settle(read_write_id(write_id), **kwargs)
 
     async def Scan(self, *, endpoint: str = "", timeout: float | None = None,
                    **scan: Unpack[ScanFields]) -> kv_pb2.ScanResponse:

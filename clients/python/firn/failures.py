@@ -19,7 +19,10 @@ class Unavailable(FirnError):
 
 
 class UnknownOutcome(FirnError):
-    """The request may or may not have been applied. Read, then decide."""
+    """The request may have been applied, or may be applied later. Pass `write_id` to `settle`, and
+    repeat the write only if the answer is "never applied"."""
+
+    write_id: str | None = None  # None if the request had no request ID.
 
 
 class ScanExpired(FirnError):
@@ -28,3 +31,5 @@ class ScanExpired(FirnError):
 
 class ServerFailure(FirnError):
     """The node failed, and the request may have been applied. Check the message and the node."""
+
+    write_id: str | None = None  # As in UnknownOutcome.

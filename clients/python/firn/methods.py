@@ -6,7 +6,7 @@ import types
 
 from google.protobuf.message import Message
 
-from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
+from firn.v1 import cluster_pb2, database_pb2, kv_pb2, storage_pb2
 
 
 class Repeat(enum.Enum):
@@ -22,17 +22,22 @@ class Method:
     response: type[Message]
     repeat: Repeat = Repeat.FREELY
     is_slow: bool = False  # One attempt may use the whole call's timeout.
+    reads_keys: bool = False
+    cluster: str = ""  # If set, the nodes of every other cluster refuse the request.
 
 
 def _methods(service: str, module: types.ModuleType, names: list[str],
-             repeat: Repeat = Repeat.FREELY, is_slow: bool = False) -> dict[str, Method]:
+             repeat: Repeat = Repeat.FREELY, is_slow: bool = False,
+             reads_keys: bool = False) -> dict[str, Method]:
     return {name: Method(f"/firn.v1.{service}/{name}", getattr(module, name + "Request"),
-                         getattr(module, name + "Response"), repeat, is_slow) for name in names}
+                         getattr(module, name + "Response"), repeat, is_slow, reads_keys)
+            for name in names}
 
 
 METHODS = {
-    **_methods("KVService", kv_pb2,
-               ["Get", "MultiGet", "Scan", "Estimate", "OpenSession", "CloseSession"]),
+    **_methods("KVService", kv_pb2, ["Get", "MultiGet", "Scan", "Estimate"], reads_keys=True),
+    **_methods("KVService", kv_pb2, ["OpenSession", "CloseSession"]),
+    **_methods("DatabaseService", database_pb2, ["Commit"]),  # Only as a fence.
     **_methods("KVService", kv_pb2, ["Put", "Delete", "DeleteRange", "BatchWrite", "CompareAndSet"],
                repeat=Repeat.WITH_REQUEST_ID),
     **_methods("StorageService", storage_pb2, ["FlushMemTable", "TriggerCompaction"], is_slow=True),
@@ -43,7 +48,8 @@ METHODS = {
     **_methods("ClusterService", cluster_pb2,
                ["PromoteMember", "RemoveMember", "TransferLeadership"],
                repeat=Repeat.IF_NOT_DONE, is_slow=True),
-    "ScanStream": Method("/firn.v1.KVService/ScanStream", kv_pb2.ScanRequest, kv_pb2.ScanResponse),
+    "ScanStream": Method("/firn.v1.KVService/ScanStream", kv_pb2.ScanRequest, kv_pb2.ScanResponse,
+                         reads_keys=True),
     "Backup": Method("/firn.v1.StorageService/Backup", storage_pb2.BackupRequest,
-                     storage_pb2.BackupResponse),
+                     storage_pb2.BackupResponse, reads_keys=True),
 }

@@ -128,6 +128,7 @@ class SyncClient:
     estimate = _blocking(Client.estimate)
     BatchWrite = _blocking(Client.BatchWrite)
     CompareAndSet = _blocking(Client.CompareAndSet)
+    settle = _blocking(Client.settle)
     Scan = _blocking(Client.Scan)
     ScanStream = _iterating(Client.ScanStream)
     _scan_pages = _iterating(Client._scan_pages)

@@ -72,7 +72,7 @@ def failure_of(error: grpc.RpcError) -> AttemptFailed:
     return _add_hint(AttemptFailed(
         code=error.code(), text=text, reason=reason, leader=trailers.get("firn-leader", ""),
         retry_after=_number(trailers.get("firn-retry-after-ms", "")) / 1000,
-        was_sent=not text.startswith(_NOT_SENT)))
+        was_sent=not text.startswith(_NOT_SENT), other_cluster=trailers.get("firn-cluster", "")))
 
 
 class Connector:
@@ -83,7 +83,11 @@ class Connector:
                                                                  tls.certificate)
         identity = (("token", token),) if token else ()
         # By whether the node may forward the request.
-        self.metadata = {True: identity, False: (*identity, ("firn-forward", "no"))}
+        self._metadata = {True: identity, False: (*identity, ("firn-forward", "no"))}
+
+    def metadata(self, method: Method, may_forward: bool) -> tuple[tuple[str, str], ...]:
+        usual = self._metadata[may_forward]
+        return (*usual, ("firn-cluster", method.cluster)) if method.cluster else usual
 
     def open(self, api: types.ModuleType, endpoint: str) -> typing.Any:
         """Returns a channel of `api`, which is grpc or grpc.aio."""
@@ -117,7 +121,8 @@ class GrpcTransport:
         stub = (await self._channel(endpoint)).unary_unary(
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
-        call = stub(request, timeout=timeout, metadata=self._connector.metadata[may_forward])
+        call = stub(request, timeout=timeout,
+                    metadata=self._connector.metadata(method, may_forward))
         with self._track(call), self._translate_errors():
             response: Message = await call
         return response
@@ -154,7 +159,7 @@ class GrpcTransport:
         stub = (await self._channel(endpoint)).unary_stream(
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
-        call = stub(request, metadata=self._connector.metadata[False])
+        call = stub(request, metadata=self._connector.metadata(method, False))
         with self._track(call):
             while True:
                 with self._translate_errors():

@@ -9,7 +9,7 @@ import collections
 import os
 import threading
 import typing
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 
 # Further attempts queue here. Queuing in the transport would use up their timeouts and cause
 # retries, although the nodes are not the bottleneck.
@@ -39,6 +39,10 @@ class Waits(typing.Protocol):
     async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]],
                           timeout: float) -> _Result | None:
         """Runs one `work` at a time for each key. Returns None if the wait times out."""
+
+    async def run_all(self, works: Iterable[Callable[[], Awaitable[object]]]) -> None:
+        """Runs them, concurrently where that needs no thread. Raises the first exception, once none
+        is running."""
 
     async def acquire_slot(self, timeout: float) -> bool:
         """Admits an attempt. Returns False on timeout."""
@@ -123,6 +127,11 @@ class LoopWaits:
         finally:
             lock.release()
 
+    async def run_all(self, works: Iterable[Callable[[], Awaitable[object]]]) -> None:
+        for outcome in await asyncio.gather(*(work() for work in works), return_exceptions=True):
+            if isinstance(outcome, BaseException):
+                raise outcome
+
     async def acquire_slot(self, timeout: float) -> bool:
         try:  # Without a timeout, wait_for starts no task.
             return await asyncio.wait_for(self._slots.acquire(),
@@ -179,6 +188,10 @@ class ThreadWaits:
                 lock.release()
             except RuntimeError:  # Another thread holds it.
                 pass
+
+    async def run_all(self, works: Iterable[Callable[[], Awaitable[object]]]) -> None:
+        for work in works:
+            await work()
 
     async def acquire_slot(self, timeout: float) -> bool:
         return True  # The number of threads limits the attempts.

@@ -77,7 +77,7 @@ async def test_error_keeps_the_overload_reason_after_a_lost_response():
     full.text = "the disk is full"
     world = ScriptedWorld(SESSION, full, *[LOST] * 1000)
     with pytest.raises(firn.UnknownOutcome,
-                       match="as scripted; before that, a:1: the disk is full$"):
+                       match="as scripted; before that, a:1: the disk is full; the outcome"):
         await client_in(world).Put(key="k", value="v")
 
 

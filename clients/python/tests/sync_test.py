@@ -48,6 +48,9 @@ class FakeNode(kv_pb2_grpc.KVServiceServicer):
         self.sessions += 1
         return kv_pb2.OpenSessionResponse(session=self.sessions)
 
+    def CloseSession(self, request: object, context: Context) -> kv_pb2.CloseSessionResponse:
+        return kv_pb2.CloseSessionResponse()
+
     def Put(self, request: kv_pb2.PutRequest, context: Context) -> kv_pb2.PutResponse:
         self.ids.append((request.request_id.session, request.request_id.sequence))
         if request.key == b"stall":

@@ -2,7 +2,7 @@
 """A user's program, which types_test.py type-checks and never runs. In strict mode an ignore
 comment is an error unless the line has the named mistake, so each one asserts a refusal."""
 from collections.abc import Mapping, MutableMapping
-from typing import assert_type
+from typing import Literal, assert_type
 
 import firn
 from firn.v1 import kv_pb2
@@ -63,6 +63,8 @@ def blocking() -> None:
         assert_type(client.delete_range("a", None).revision, int)
         assert_type(next(client.scan(prefix="user:")).key, bytes)
         assert_type(next(client.Backup()), bytes)
+        assert_type(client.settle(firn.UnknownOutcome().write_id),
+                    Literal["applied", "never applied", "forgotten"])
 
         client.Put(key="key", value=7)  # type: ignore[arg-type]
         client.Put(key="key")  # type: ignore[call-arg]

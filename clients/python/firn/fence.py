@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The fence, which settles a write whose outcome is unknown (docs/protocol/grpc.md#retries).
+
+A request that the client has given up may still be in a socket, a proxy or a paused node. A fence
+is a commit with the same request ID that always conflicts. The session remembers the result of
+whichever reaches the log first, and gives it to the other. So once the fence is answered, the write
+has been applied or never will be."""
+import dataclasses
+import re
+import typing
+
+import grpc
+from google.protobuf.message import Message
+
+from firn.diagnosis import AttemptFailed, Reason
+from firn.methods import METHODS, Method
+from firn.v1 import database_pb2
+
+Verdict = typing.Literal["applied", "never applied", "forgotten"]
+
+_WRITE_ID = re.compile(r"(?:([0-9a-f]{16})-)?([0-9]{1,20})-([0-9]{1,20})")
+_BELOW_LEVEL = "DatabaseService needs cluster level"
+# The log's rejections that have no reason of their own. Any other refusal concerns only one attempt
+# of the fence, and says nothing about the write.
+_REJECTIONS = ("are reserved for keyspaces", "cannot create a keyspace", "an append would exceed",
+               "cannot start a lifetime")
+
+
+class WriteId(typing.NamedTuple):
+    session: int
+    sequence: int
+    cluster: str = ""  # In hex. Only the native client knows its cluster.
+
+    def __str__(self) -> str:
+        return f"{self.cluster}-{self.session}-{self.sequence}".removeprefix("-")
+
+
+def read_write_id(text: object) -> WriteId:
+    match = _WRITE_ID.fullmatch(text.strip()) if isinstance(text, str) else None
+    if match is None or not all(0 < int(number) < 1 << 64 for number in match.group(2, 3)):
+        raise ValueError(f"{text!r} is not a write ID: pass the write_id of an UnknownOutcome, "
+                         "which is SESSION-SEQUENCE or CLUSTER-SESSION-SEQUENCE")
+    return WriteId(int(match[2]), int(match[3]), match[1] or "")
+
+
+def advice_for(write: WriteId) -> str:
+    return (f"the outcome of write ID {write} is unknown: repeat the write only if "
+            f"settle(\"{write}\") or 'firn settle {write}' answers \"never applied\"")
+
+
+def commit_for(write: WriteId) -> tuple[Method, Message]:
+    """The read set conflicts because its point has the cluster ID 0, which no cluster has."""
+    request = database_pb2.CommitRequest(
+        read_sets=[database_pb2.ReadSet(point=database_pb2.ReadPoint(cluster_id=0))],
+        request_id={"session": write.session, "sequence": write.sequence})
+    return dataclasses.replace(METHODS["Commit"], cluster=write.cluster), request
+
+
+def close_for(write: WriteId) -> tuple[Method, Message]:
+    """The fence of a cluster without commits. It also discards the write's result."""
+    method = dataclasses.replace(METHODS["CloseSession"], cluster=write.cluster)
+    return method, method.request(session=write.session)
+
+
+def is_unsupported(failed: AttemptFailed) -> bool:
+    return (failed.code is grpc.StatusCode.UNIMPLEMENTED
+            or (failed.reason == Reason.REFUSED and _BELOW_LEVEL in failed.text))
+
+
+def verdict_of(failed: AttemptFailed) -> Verdict | None:
+    """Returns None if the failure is not an answer of the log. A compare-and-set whose comparison
+    failed is remembered as a conflict, and has written nothing."""
+    if failed.reason in (Reason.SESSION_EXPIRED, Reason.RESULT_FORGOTTEN) or failed.other_cluster:
+        return "forgotten"
+    if failed.reason in (Reason.CONFLICT, Reason.KEYSPACE_NOT_FOUND):
+        return "never applied"
+    is_refusal = failed.reason == Reason.REFUSED or failed.code is grpc.StatusCode.INVALID_ARGUMENT
+    if is_refusal and any(text in failed.text for text in _REJECTIONS):
+        return "never applied"
+    return None
+
+
+def needs_settled_writes(method: Method, request: Message) -> bool:
+    """Whether a program may conclude from this read that an earlier write was not applied. It may
+    not from a stale read, which must also work without a quorum, or from a scan's later pages."""
+    if not method.reads_keys or getattr(request, "page_token", None):
+        return False
+    consistency = getattr(request, "consistency", None)
+    return consistency is None or not consistency.HasField("stale")
