@@ -5,8 +5,10 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -17,8 +19,10 @@ import (
 // The empty ID names the keys of KVService. The Keyspace call returns the IDs of the others.
 var keyspace = &firnv1.KeyspaceId{}
 
+var errUnknown = errors.New("the outcome is unknown")
+
 // transfer moves an amount between two accounts in one transaction, unless that overdraws the first.
-// If the commit fails with a timeout or SESSION_EXPIRED, its outcome is unknown.
+// It is safe to repeat after any error but errUnknown.
 func transfer(ctx context.Context, database firnv1.DatabaseServiceClient,
 	nextID func() *firnv1.RequestId, from, to string, amount int64) error {
 	for conflicts := 0; ; conflicts++ {
@@ -38,15 +42,41 @@ func transfer(ctx context.Context, database firnv1.DatabaseServiceClient,
 			return err
 		}
 		// Each attempt has a new ID. If a response is lost, cluster.Invoke resends the same request.
+		id := nextID()
 		_, err = database.Commit(ctx, &firnv1.CommitRequest{
 			ReadSets:  []*firnv1.ReadSet{read.ReadSet},
 			Mutations: []*firnv1.Mutation{add(from, -amount), add(to, amount)},
-			Retries:   &firnv1.CommitRequest_RequestId{RequestId: nextID()},
+			Retries:   &firnv1.CommitRequest_RequestId{RequestId: id},
 			HoldId:    request.Hold.GetId(),
 		})
-		if status.Code(err) != codes.Aborted { // Aborted is a conflict, which has written nothing.
-			return err
+		if err == nil {
+			return nil
 		}
+		if status.Code(err) != codes.Aborted { // Aborted is a conflict, which has written nothing.
+			return settle(database, id, err)
+		}
+	}
+}
+
+// settle returns nil if a commit was applied although it failed with cause. The commit may still be
+// on its way, so a read cannot tell. A fence has the same ID and always conflicts, and both get the
+// result of whichever comes first.
+func settle(database firnv1.DatabaseServiceClient, id *firnv1.RequestId, cause error) error {
+	// The commit's context may have ended.
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	_, err := database.Commit(ctx, &firnv1.CommitRequest{
+		ReadSets: []*firnv1.ReadSet{{Point: &firnv1.ReadPoint{}}},
+		Retries:  &firnv1.CommitRequest_RequestId{RequestId: id},
+	})
+	switch status.Code(err) {
+	case codes.OK:
+		return nil
+	case codes.Aborted:
+		return fmt.Errorf("never applied: %w", cause)
+	default:
+		return fmt.Errorf("%w: do not repeat it before 'firn settle %d-%d': %w",
+			errUnknown, id.Session, id.Sequence, cause)
 	}
 }
 

@@ -15,6 +15,7 @@ from cluster import Cluster
 from database_sample import DatabaseCalls
 from firn.v1 import database_pb2
 from go_toolchain import find_go
+from late_proxy import LateProxy
 from pages import DOCS, sections
 from waiting import SECONDS_MAX
 
@@ -71,6 +72,24 @@ def check_retries(node, run_example):
         (0, 0), (0, 0), (third.hold_id, 2)]
 
 
+def check_fences(node, run_example):
+    with LateProxy(node.client_address) as proxy:
+        def failure():
+            with pytest.raises(subprocess.CalledProcessError) as raised:
+                run_example([proxy.address])
+            return raised.value.stderr
+
+        proxy.plan("Commit", "lose response")
+        run_example([proxy.address])
+        proxy.plan("Commit", "hold")
+        assert "never applied" in failure()
+        assert proxy.deliver() == [grpc.StatusCode.ABORTED]
+        proxy.plan("Commit", "hold", "hold")
+        text = failure()
+        held = database_pb2.CommitRequest.FromString(proxy.held[0].request).request_id
+        assert f"'firn settle {held.session}-{held.sequence}'" in text
+
+
 @pytest.mark.parametrize("language", ["Go", "Java"])
 def test_example_follows_the_leader_and_transfers_once(language: str, tmp_path: pathlib.Path) -> None:
     path = os.pathsep.join([str(tmp_path / "prefix/bin"), tool_folder(language), os.environ["PATH"]])
@@ -79,9 +98,12 @@ def test_example_follows_the_leader_and_transfers_once(language: str, tmp_path: 
     commands = sections(PAGE)[language]
 
     def leader_after(commands: str, folder: pathlib.Path, endpoints: list[str]) -> str:
-        output = subprocess.run(
-            ["bash", "-euc", commands], cwd=folder, stdout=subprocess.PIPE, text=True, check=True,
-            env={**os.environ, "PATH": path, "FIRN_ENDPOINTS": ",".join(endpoints)}).stdout
+        done = subprocess.run(
+            ["bash", "-euc", commands], cwd=folder, capture_output=True, text=True, check=False,
+            env={**os.environ, "PATH": path, "FIRN_ENDPOINTS": ",".join(endpoints)})
+        print(done.stderr)
+        done.check_returncode()
+        output = done.stdout
         results, _, leader = output[output.index("example/1"):].partition("the leader is ")
         assert f"```text\n{results}the leader is " in (DOCS / PAGE).read_text()
         return leader.strip()
@@ -98,6 +120,7 @@ def test_example_follows_the_leader_and_transfers_once(language: str, tmp_path: 
         first = asyncio.run(cluster.leader())
         assert named == first.client_address
         check_retries(first, run_again)
+        check_fences(first, run_again)
 
         first.kill()
         others = [address for address in cluster.endpoints if address != named]

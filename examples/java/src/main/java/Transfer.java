@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import firn.v1.Database;
 import firn.v1.DatabaseServiceGrpc;
+import firn.v1.Kv;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.security.SecureRandom;
@@ -11,9 +12,22 @@ final class Transfer {
   private static final Database.KeyspaceId KEYSPACE = Database.KeyspaceId.getDefaultInstance();
   private static final SecureRandom RANDOM = new SecureRandom();
 
+  /** The transfer may have been applied, or may be applied later. */
+  static final class UnknownOutcomeException extends RuntimeException {
+    UnknownOutcomeException(Kv.RequestId id, Throwable cause) {
+      super(
+          "the outcome is unknown: do not repeat it before 'firn settle "
+              + Long.toUnsignedString(id.getSession())
+              + "-"
+              + id.getSequence()
+              + "'",
+          cause);
+    }
+  }
+
   /**
-   * Returns false if the first account has insufficient funds. If the commit fails with a timeout
-   * or SESSION_EXPIRED, its outcome is unknown.
+   * Returns false if the first account has insufficient funds. It is safe to repeat after any
+   * exception but UnknownOutcomeException.
    */
   static boolean run(Example cluster, String from, String to, long amount)
       throws InterruptedException {
@@ -42,15 +56,48 @@ final class Transfer {
               .setHoldId(holdId)
               .build();
       try {
-        cluster.call(DatabaseServiceGrpc::newBlockingStub, database -> database.commit(commit));
+        commit(cluster, commit);
         return true;
-      } catch (StatusRuntimeException error) {
-        // ABORTED is a conflict, which has written nothing.
-        if (error.getStatus().getCode() != Status.Code.ABORTED) {
-          throw error;
+      } catch (StatusRuntimeException | InterruptedException error) {
+        if (error instanceof InterruptedException) {
+          Thread.currentThread().interrupt(); // The fence fails, and the caller gets the ID.
+        }
+        if (!isConflict(error)) {
+          settle(cluster, commit.getRequestId(), error);
+          return true;
         }
       }
     }
+  }
+
+  /**
+   * Returns if a commit was applied although it failed. The commit may still be on its way, so a
+   * read cannot tell. A fence has the same ID and always conflicts, and both get the result of
+   * whichever comes first.
+   */
+  private static void settle(Example cluster, Kv.RequestId id, Exception cause) {
+    var fence = Database.CommitRequest.newBuilder().setRequestId(id);
+    fence.addReadSetsBuilder().setPoint(Database.ReadPoint.getDefaultInstance());
+    try {
+      commit(cluster, fence.build());
+    } catch (StatusRuntimeException | InterruptedException error) {
+      if (error instanceof InterruptedException) {
+        Thread.currentThread().interrupt();
+      }
+      throw isConflict(error)
+          ? new IllegalStateException("never applied", cause)
+          : new UnknownOutcomeException(id, cause);
+    }
+  }
+
+  /** A conflict has written nothing. */
+  private static boolean isConflict(Exception error) {
+    return Status.fromThrowable(error).getCode() == Status.Code.ABORTED;
+  }
+
+  private static void commit(Example cluster, Database.CommitRequest request)
+      throws InterruptedException {
+    cluster.call(DatabaseServiceGrpc::newBlockingStub, database -> database.commit(request));
   }
 
   private static Database.ReadResponse read(Example cluster, Database.ReadRequest request)
