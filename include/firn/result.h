@@ -37,7 +37,7 @@ enum class ErrorCode : std::uint8_t {
   kClosed,           // The database was closed, or belongs to the parent of a forked process.
   kConflict,     // Another writer changed data that the transaction read. Retry the transaction.
   kUnavailable,  // The cluster or the archive's store is failing. Retry later; no need to reopen.
-  kUnknownOutcome,  // A cluster may or may not apply the write. Read before you repeat it.
+  kUnknownOutcome,  // A cluster may or may not apply the write. Settle it (firn/write_outcome.h).
   kSnapshotLost,    // The member that held the snapshot has failed or dropped it. Start again.
 };
 

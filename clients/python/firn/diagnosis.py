@@ -29,7 +29,6 @@ class AttemptFailed(Exception):
     leader: str = ""
     retry_after: float = 0.0
     was_sent: bool = True  # False if the node was unreachable.
-    other_cluster: str = ""  # The node's cluster, if the request named another.
 
 
 @dataclasses.dataclass(frozen=True)

@@ -70,7 +70,7 @@ def is_unsupported(failed: AttemptFailed) -> bool:
 def verdict_of(failed: AttemptFailed) -> Verdict | None:
     """Returns None if the failure is not an answer of the log. A compare-and-set whose comparison
     failed is remembered as a conflict, and has written nothing."""
-    if failed.reason in (Reason.SESSION_EXPIRED, Reason.RESULT_FORGOTTEN) or failed.other_cluster:
+    if failed.reason in (Reason.SESSION_EXPIRED, Reason.RESULT_FORGOTTEN):
         return "forgotten"
     if failed.reason in (Reason.CONFLICT, Reason.KEYSPACE_NOT_FOUND):
         return "never applied"

@@ -72,7 +72,7 @@ def failure_of(error: grpc.RpcError) -> AttemptFailed:
     return _add_hint(AttemptFailed(
         code=error.code(), text=text, reason=reason, leader=trailers.get("firn-leader", ""),
         retry_after=_number(trailers.get("firn-retry-after-ms", "")) / 1000,
-        was_sent=not text.startswith(_NOT_SENT), other_cluster=trailers.get("firn-cluster", "")))
+        was_sent=not text.startswith(_NOT_SENT)))
 
 
 class Connector:

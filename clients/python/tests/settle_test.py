@@ -200,11 +200,12 @@ def test_client_keeps_a_verdict_that_the_session_has_forgotten(node, client, oth
     assert (client.settle(write_id), other.settle(write_id)) == ("applied", "forgotten")
 
 
-def test_write_of_another_cluster_or_session_is_forgotten(client, other, proxy):
+def test_only_the_cluster_of_a_write_settles_it(client, other, proxy):
     write_id = give_up(client, proxy, "lose response").write_id
     cluster = other.GetStatus().cluster_id
     assert other.settle(f"{cluster:016x}-{write_id}") == "applied"
-    assert other.settle(f"{cluster ^ 1:016x}-{write_id}") == "forgotten"
+    with pytest.raises(firn.UnknownOutcome, match=f"another cluster, {cluster:016x}"):
+        other.settle(f"{cluster ^ 1:016x}-{write_id}")
     assert other.settle(f"{2 ** 63 - 1}-1") == "forgotten"
 
 
