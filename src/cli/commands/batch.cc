@@ -15,6 +15,11 @@ namespace firn::cli {
 
 namespace {
 
+// Only the source could tell whether its keys have more than the lines show.
+constexpr const char* kScanIsNoCopy =
+    "lines of 'firn scan' have no expiry times and no keyspaces: to copy keys with those, use "
+    "'firn dump | firn load -'";
+
 // Totals of the batches applied so far.
 struct BatchProgress {
   std::uint64_t operations = 0;
@@ -45,6 +50,9 @@ Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& line
     if (batch.operations_size() == 0) {
       break;
     }
+    if (done.batches == 0 && lines.is_scan_output()) {
+      context.Warn(kScanIsNoCopy);
+    }
     FIRN_TRY_ASSIGN(const WriteOutcome written, WriteOperations(store, batch));
     done.revision = written.revision;
     done.operations += static_cast<std::uint64_t>(batch.operations_size());
@@ -69,10 +77,12 @@ void AddBatchCommand(const ClientRoot& root) {
   const StoreCommand command(
       root, "batch", "Apply puts and deletes atomically, one per line",
       "  printf 'put a 1\\nput b two\\\\x20words\\ndel c\\n' | firn batch\n"
-      "  firn batch --file operations.txt\n"
-      "  firn scan --endpoints old:7101 | firn batch --endpoints new:7101\n\n"
+      "  firn batch --file operations.txt\n\n"
       "Unlike arguments, the input is escaped text: \\\\, \\xNN, \\n, \\t, \\r and \\0 are "
-      "decoded.\n",
+      "decoded.\n"
+      "The output of 'firn scan' is valid input, but it has no expiry times and only one "
+      "keyspace.\n"
+      "To copy keys, use 'firn dump' and 'firn load'.\n",
       StoreAccess::kCreate);
   const bool& literal = command.Flag("--literal", "Keep backslashes instead of decoding escapes");
   command.argument("--literal").Excludes({"--escaped", "--hex", "--base64"});

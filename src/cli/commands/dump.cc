@@ -31,6 +31,7 @@ constexpr const char* kDumpHelp = R"(Examples:
   firn dump --data db | zstd > db.jsonl.zst
   firn dump users.csv --prefix user: --table
   firn dump --prefix event: --values
+  firn dump --endpoints old:7101 | firn load - --endpoints new:7101
   firn dump --etcd | firn load - --etcd --endpoints other:7101
 
 Reads one snapshot, also while another process writes the directory. JSON Lines keeps every byte,

@@ -47,6 +47,9 @@ class BatchLines {
   // The last line whose operations were returned.
   std::size_t line() const { return pending_.empty() ? number_ : number_ - 1; }
 
+  // Whether the lines so far are in the format of `firn scan`, which escapes backslashes.
+  bool is_scan_output() const { return kind_ == Kind::kEntries && !format_.keeps_backslashes; }
+
   // Describes the first escape that was decoded although it may be meant literally. Usually empty.
   const std::string& warning() const { return warning_; }
 
