@@ -77,7 +77,8 @@ Result<void> StagedLoad::CheckLimits(const Record& record, bool is_in_keyspace) 
   if (!options_.reserved_prefix.empty() && record.key.starts_with(options_.reserved_prefix)) {
     return BadInput("the key " + Quoted(record.key) +
                     " is in the range that a cluster reserves: dump with --escaped --end '" +
-                    Printable(options_.reserved_prefix) + "'");
+                    Printable(options_.reserved_prefix) +
+                    "', and if a keyspace has such keys, copy them with --keyspace and --start");
   }
   if ((options_.target == LoadTarget::kDirectory || keyspaces_.size() > 1) &&
       IsKeyspaceKey(record.key)) {
