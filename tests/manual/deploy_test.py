@@ -2,6 +2,7 @@
 """Runs the deployment pages of docs/server on the simulated machines of hosts.sh."""
 import base64
 import json
+import os
 import pathlib
 import re
 import shlex
@@ -14,6 +15,7 @@ import pytest
 
 from dockerfile import instructions
 from kubernetes_pages_test import _kubernetes
+from mixed_sample import sample_in, sample_writer
 from pages import DOCS, Shell, sections
 
 __all__ = ["_kubernetes"]  # A fixture, which pytest finds by name.
@@ -99,9 +101,14 @@ def check_new_certificates_serve(shell: Shell, commands: str) -> None:
 
 def test_service_keeps_its_data_in_a_new_directory(shell: Shell) -> None:
     install(shell, "db1")
-    output = call(shell, "ssh", "db1", "".join(sections("server/systemd.md").values()))
+    *set_up, move = sections("server/systemd.md").values()
+    output = call(shell, "ssh", "db1", "".join(set_up))
     assert re.search(r"memory\b.*1GiB.*/etc/firn/firn.toml", output)
-    assert output.endswith("hello\n")
+    call(shell, "on", "db1", "env", f"PYTHONPATH={os.environ['PYTHONPATH']}",
+         *sample_writer("firn://127.0.0.1?timeout=60s"))
+    sample = sample_in(shell.run("on db1 firn dump"))
+    assert call(shell, "ssh", "db1", move).endswith("hello\n")
+    assert sample_in(shell.run("on db1 firn dump")) == sample
     assert shell.run("on db1 ls -A /var/lib/firn") == ""
     assert shell.run("on db1 systemd-analyze verify --man=no firn.service") == ""
 

@@ -17,6 +17,7 @@ import plyvel
 import pytest
 
 import firn
+from mixed_sample import DAY, Lifetime, contents, sample_in, write_sample
 from pages import DOCS, HEADING_OR_BLOCK, Shell, archive_headings, sections
 
 CPP, RECIPES, ROCKSDB, LEVELDB, PYTHON, NODEJS = (
@@ -193,6 +194,18 @@ def test_archive_pages_print_what_their_comments_say(web: Shell, name: str) -> N
     assert promised and set(promised) <= set(said.splitlines())
 
 
+def test_the_program_that_undoes_a_delete_keeps_lifetimes(web: Shell) -> None:
+    save_files("archive/restore.md", web.directory)
+    with firn.open(web.directory / "users.db", archive=web.directory / "bucket/users") as database:
+        database.sync_archive()
+        database["user:1"] = "Alice"
+        database.add("user:2", 5, expire_after=DAY)
+        database.delete_range("user:", "user;")
+    web.run("python3 undo.py")
+    assert contents(web.run("firn dump --data users.db")) == {
+        ("", b"user:1"): (b"Alice", 0), ("", b"user:2"): (b"5", Lifetime(DAY))}
+
+
 def test_workers_read_a_live_database_without_a_server(web: Shell) -> None:
     save_files(READERS, web.directory)
     assert web.follow(READERS) == "price 10\nprice 12\nb'12'\n"
@@ -232,7 +245,9 @@ def test_nodejs_programs_store_lock_and_migrate(shell: Shell) -> None:
 
 def test_a_program_moves_from_a_directory_to_a_cluster(web: Shell) -> None:
     save_files("library/cluster.md", web.directory)
+    write_sample(web.directory / "app.db")
     assert re.findall(r"visit \d", web.follow("library/cluster.md")) == ["visit 1", "visit 2"]
+    assert sample_in(web.run("firn dump")) == sample_in(web.run("firn dump --data app.db"))
 
 
 def serve(shell: Shell, data: str) -> None:
@@ -263,23 +278,25 @@ def test_task_pages_print_what_their_comments_say(web: Shell, page: str, on_serv
     assert any(web.directory.glob("*.db")) != on_server
 
 
-def check_restored(shell: Shell, data: str, on_server: bool) -> None:
+def check_backup(shell: Shell, on_server: bool, data: str, *headings: str) -> None:
+    """Follows these sections of the page, or all, which restore the sample to `data`."""
+    commands = choose_database(shell, "backup.md", on_server)
+    write_sample("firn://127.0.0.1?timeout=60s" if on_server else shell.directory / "users.db")
+    before = contents(shell.run("firn dump $db"))
+    shell.run("".join(map(sections("backup.md").__getitem__, headings) if headings else commands))
     if on_server:
         shell.run("kill $!; wait $!")
         serve(shell, data)
-    store = "" if on_server else f"--data {data}"
-    assert shell.run(f"firn scan --keyspace users {store}") == "1\tAlice\n"
+    restored = contents(shell.run("firn dump" if on_server else f"firn dump --data {data}"))
+    assert restored == {**before, ("users", None): {}, ("users", b"1"): (b"Alice", 0)}
 
 
 @on_directory_and_server
 def test_backup_restores_the_keys(shell: Shell, on_server: bool) -> None:
-    choose_database(shell, "backup.md", on_server)
-    shell.follow("backup.md", "Take a backup", "Restore a backup")
-    check_restored(shell, "restored", on_server)
+    check_backup(shell, on_server, "restored", "Take a backup", "Restore a backup")
 
 
 @pytest.mark.skipif(not all(map(shutil.which, ("age", "zstd"))), reason="needs age and zstd")
 @on_directory_and_server
 def test_encrypted_backup_restores_the_keys(shell: Shell, on_server: bool) -> None:
-    shell.run("".join(choose_database(shell, "backup.md", on_server)))
-    check_restored(shell, "decrypted", on_server)
+    check_backup(shell, on_server, "decrypted")

@@ -14,6 +14,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from mixed_sample import LEASED, contents, sample_in, write_sample
 from pages import DOCS, Shell, sections
 from program import PROGRAM
 
@@ -53,6 +54,7 @@ class Hosts:
 
     def __init__(self, shell: Shell) -> None:
         self.shell = shell
+        self.sample: object = None
         self.programs: dict[int, str | pathlib.Path] = dict.fromkeys((*NODES, 4), PROGRAM)
         shell.run(SYSTEMCTL + f"export FIRN_ENDPOINTS={ENDPOINTS} ETCDCTL_ENDPOINTS=db1:2379")
         for host in self.programs:
@@ -106,13 +108,26 @@ class Hosts:
         self.run("firn put user:1 Alice")
         self.expect_voters(*NODES[:count])
 
+    def start_with_sample(self, count: int = 3) -> None:
+        self.start(count)
+        self.write_sample()
+
+    def write_sample(self, url: str = "firn://127.0.1.1?") -> None:
+        write_sample(f"{url}timeout=60s")
+        self.sample = sample_in(self.dump())
+
+    def dump(self, flags: str = "--no-etcd") -> str:
+        return self.run(f"firn dump --timeout 60 {flags} 2> /dev/null")
+
     def expect_voters(self, *hosts: int) -> None:
-        """Waits until exactly these hosts are members, vote, and have the key."""
+        """Waits until exactly these hosts are members, vote, and have the key and any sample."""
         wanted = json.dumps([[f"127.0.1.{host}:7101", False, 0] for host in hosts])
         self.await_success("firn members --json | jq -e "
                            f"'[.members[] | [.client_address, .learner, .lag]] | sort == {wanted}'")
         for host in hosts:
             self.await_success(f"firn get user:1 --stale 0 --node db{host}:7101 | grep -x Alice")
+            if self.sample:
+                assert sample_in(self.dump(f"--no-etcd --node db{host}:7101")) == self.sample
 
     def install(self, program: str | pathlib.Path, *hosts: int) -> None:
         for host in hosts:
@@ -178,7 +193,7 @@ def _old() -> pathlib.Path:
 
 
 def test_member_is_added_and_removed(hosts: Hosts) -> None:
-    hosts.start()
+    hosts.start_with_sample()
     assert hosts.follow(1, "members", "List the members").count("voter") == 3
     hosts.configure(4)
     hosts.follow(4, "members", "Add a member")
@@ -190,7 +205,7 @@ def test_member_is_added_and_removed(hosts: Hosts) -> None:
 
 
 def test_learner_replaces_a_voter(hosts: Hosts) -> None:
-    hosts.start()
+    hosts.start_with_sample()
     hosts.configure(4)
     hosts.follow(4, "members", "Start a learner")
     hosts.await_success("firn members | grep -E 'learner.* 0 +active'")
@@ -258,7 +273,7 @@ def test_deleted_value_remains_where_the_encryption_page_says(hosts: Hosts) -> N
 
 
 def test_restore_returns_the_cluster_to_the_backup(hosts: Hosts) -> None:
-    hosts.start()
+    hosts.start_with_sample()
     hosts.run("etcdctl put /app/config before")
     hosts.follow(2, "backup", "Nightly backup")
     hosts.run("firn del user:1; etcdctl put /app/config after")
@@ -283,24 +298,30 @@ def start_with_client_certificates(hosts: Hosts) -> None:
 
 
 @pytest.mark.parametrize("has_users", [False, True])
-def test_deleted_keys_are_restored_byte_for_byte(hosts: Hosts, has_users: bool) -> None:
+def test_deleted_keys_come_back_whole_and_others_stay(hosts: Hosts, has_users: bool) -> None:
     if has_users:
         start_with_client_certificates(hosts)
         hosts.follow(1, "backup", "Credentials for backups")
+        folder = hosts.shell.directory
+        hosts.write_sample(f"firns://127.0.1.1?ca={folder}/ca.pem&cert={folder}/root.pem"
+                           f"&key={folder}/root.key&")
     else:
-        hosts.start(1)
-    hosts.run(r"printf 'a\0\377\\\n\n' > original; firn put user:1 --file original;"
-              "firn put order:1 --file original; etcdctl put /app/config < original")
+        hosts.start_with_sample(1)
+    hosts.run(r"printf 'a\0\377\\\n\n' > original; firn put user:1 --file original --ttl 1d;"
+              "firn put user:10 Jo; firn put --etcd /app/config --file original --ttl 1d")
     hosts.follow(1, "backup", "Nightly backup")
-    hosts.run("firn del user:1; firn del order:1; etcdctl del /app/config; firn put user:2 Bob")
+    saved = contents(hosts.dump())
+    hosts.run("firn del user:1; firn del --prefix order:; firn keyspace drop sessions --yes;"
+              "etcdctl del /app/config; firn keyspace drop empty --yes; firn put user:10 Joe;"
+              "firn put --keyspace orders order:reserved pie")
     hosts.follow(1, "backup", "Start a temporary node", "Copy a firn.v1 key", "Copy a prefix",
-                 "Copy an etcd key", "Clean up")
-    for key in ("user:1", "order:1"):
-        hosts.run(f"firn get {key} --raw | cmp - original")
-    for revision in (0, 2):
-        hosts.run(f"etcdctl get /app/config --rev {revision} --print-value-only | head -c -1 |"
-                  "cmp - original")
-    assert hosts.run("firn get user:2") == "Bob\n"
+                 "Copy a keyspace", "Copy an etcd key", "Clean up")
+    del saved["empty", None]
+    assert contents(hosts.dump()) == {**saved, ("", b"user:10"): (b"Joe", 0),
+                                      ("orders", b"order:reserved"): (b"pie", 0)}
+    original = (hosts.shell.directory / "original").read_bytes()
+    assert contents(hosts.dump("--etcd")) == {("", b"/app/config"): (original, LEASED)}
+    hosts.run("etcdctl get /app/config --rev 2 --print-value-only | head -c -1 | cmp - original")
 
 
 def test_a_restore_drill_adds_nothing_to_the_archive(hosts: Hosts) -> None:
@@ -314,14 +335,14 @@ def test_a_restore_drill_adds_nothing_to_the_archive(hosts: Hosts) -> None:
 
 
 def test_first_node_rejoins_after_losing_its_disk(hosts: Hosts) -> None:
-    hosts.start()
+    hosts.start_with_sample()
     hosts.run("systemctl stop firn; rm -r db1/var/lib/firn")
     hosts.follow(1, "recovery", "Lost disk")
     hosts.expect_voters(*NODES)
 
 
 def test_damaged_node_is_repaired_and_can_be_rebuilt(hosts: Hosts) -> None:
-    hosts.start()
+    hosts.start_with_sample()
     table = hosts.damage(3)
     hosts.await_success("grep -q 'repair finished' ~/db3.log")
     assert table in hosts.run("cat ~/db3.log")
@@ -331,20 +352,20 @@ def test_damaged_node_is_repaired_and_can_be_rebuilt(hosts: Hosts) -> None:
 
 
 def test_damaged_single_node_is_salvaged(hosts: Hosts) -> None:
-    hosts.start(1)
+    hosts.start_with_sample(1)
     table = hosts.damage(1)
     assert table in hosts.fail(commands_of("recovery", "Verify a node").replace("db3", "db1"))
     output = hosts.follow(1, "recovery", "Salvage a single node")
     assert "lost:" in output and "Alice" in output
     hosts.run("find db1/var/lib/firn -mindepth 1 -delete")
-    hosts.start(1)
-    hosts.run("firn del user:1")
+    hosts.configure(1, join="")
+    hosts.run("systemctl start firn")
     hosts.follow(1, "recovery", "Load the salvaged keys")
-    assert hosts.run("firn get user:1") == "Alice\n"
+    hosts.expect_voters(1)
 
 
 def test_survivor_recovers_from_quorum_loss(hosts: Hosts) -> None:
-    hosts.start()
+    hosts.start_with_sample()
     hosts.run("kill -9 $(cat db[12]/var/lib/pid)")
     hosts.await_success("curl -s db3:7301/readyz | grep 'no leader is known'")
     compare = shlex.quote(commands_of("recovery", "Compare the survivors"))
