@@ -20,6 +20,7 @@ namespace firn::cli {
 namespace {
 
 constexpr const char* kCommit =
+#include "cli/common/notation.h"
 #include "commit.inc"
     ;
 
@@ -70,7 +71,7 @@ int Main(int argc, char** argv) {
   const Result<int> exit_code = line.Run(arguments);
   if (!exit_code) {
     std::fprintf(stderr, "%s\nRun with --help for more information.\n",
-                 exit_code.error().context.c_str());
+                 EscapeMessage(exit_code.error().context).c_str());
     return kUsage;
   }
   return *exit_code;
@@ -86,7 +87,7 @@ int main(int argc, char** argv) {
   try {
     return firn::cli::FinishOutput(firn::cli::Main(argc, argv));
   } catch (const std::exception& error) {  // Thrown by libraries, such as std::bad_alloc.
-    std::fprintf(stderr, "firn: %s\n", error.what());
+    std::fprintf(stderr, "firn: %s\n", firn::cli::EscapeMessage(error.what()).c_str());
     return firn::cli::kFailed;
   }
 }

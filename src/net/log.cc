@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "base/printable.h"
+#include "base/text/url_secrets.h"
 
 namespace firn::net {
 namespace {
@@ -45,7 +46,7 @@ std::string FormatEvent(std::string_view event, std::initializer_list<LogField> 
   std::string line(event);
   for (const auto& [name, value] : fields) {
     line.append(" ").append(name).append("=");
-    const std::string shown = Printable(value, kValueMax);
+    const std::string shown = text::HideUrlSecrets(Printable(value, kValueMax));
     if (shown.empty() || shown.find_first_of(" \"=") != std::string::npos) {
       line += '"';
       for (const char c : shown) {

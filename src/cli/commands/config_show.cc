@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "base/text/url_secrets.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/setting_flags.h"
 #include "cli/common/command_line.h"
@@ -22,7 +23,8 @@ namespace {
 std::string FormatSetting(const server::Setting& setting, const server::Config& config) {
   const std::string value = setting.get(config);
   return std::string(setting.name) + " = " +
-         JsonValue(setting.is_secret && !value.empty() ? "(hidden)" : value).Text();
+         JsonValue(setting.is_secret && !value.empty() ? "(hidden)" : text::HideUrlSecrets(value))
+             .Text();
 }
 
 }  // namespace

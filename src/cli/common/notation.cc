@@ -6,6 +6,7 @@
 #include "base/invisible.h"
 #include "base/text/base64.h"
 #include "base/text/hex.h"
+#include "base/text/url_secrets.h"
 #include "base/utf8.h"
 
 namespace firn::cli {
@@ -76,7 +77,9 @@ std::string Write(Notation notation, std::string_view bytes) {
   return WriteEscaped(bytes, false);
 }
 
-std::string EscapeMessage(std::string_view message) { return WriteEscaped(message, true); }
+std::string EscapeMessage(std::string_view message) {
+  return WriteEscaped(text::HideUrlSecrets(message), true);
+}
 
 Result<std::string> Read(Notation notation, std::string_view text) {
   switch (notation) {

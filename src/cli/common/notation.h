@@ -17,7 +17,8 @@ namespace firn::cli {
 enum class Notation : std::uint8_t { kLiteral, kEscaped, kHex, kBase64 };
 
 std::string Write(Notation notation, std::string_view bytes);
-// Makes a message safe for a terminal, since it may quote arguments or come from any server.
+// Makes a message safe for a terminal and a log, since it may quote arguments or come from any
+// server. Hides the secrets of URLs.
 std::string EscapeMessage(std::string_view message);
 // Returns kInvalidArgument with the offset if the text is malformed.
 Result<std::string> Read(Notation notation, std::string_view text);

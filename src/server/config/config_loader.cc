@@ -15,6 +15,7 @@
 #include "base/text/byte_size.h"
 #include "db/option_field.h"
 #include "env/posix_file_system.h"
+#include "env/url.h"
 #include "firn/limits.h"
 #include "net/endpoint.h"
 #include "server/config/config.h"
@@ -90,6 +91,13 @@ Result<void> Assign(LoadedConfig& loaded, std::string_view name, const std::stri
   if (setting == nullptr) {
     return InvalidConfig(origin + ": unknown setting '" + std::string(name) +
                          "'; the closest match is '" + std::string(NearestTo(name)) + "'");
+  }
+  // `data` has its own check, because an earlier release took a URL for a path.
+  if (const auto url = SplitAtScheme(text);
+      url && url->scheme.starts_with("firn") && name != "data") {
+    return InvalidConfig(origin + ": " + std::string(name) +
+                         ": a cluster's URL is for clients; a node's settings take addresses as "
+                         "host:port, and local paths");
   }
   if (Result<void> set = setting->set(loaded.config, text); !set) {
     const bool is_translated = loaded.config.spellings.contains(name);
