@@ -38,14 +38,14 @@ FIRN_CLIENT_METHOD(DatabaseService, Read, kAlways, false);
 FIRN_CLIENT_METHOD(DatabaseService, Commit, kWithRequestId, false);
 FIRN_CLIENT_METHOD(DatabaseService, Changes, kAlways, false);
 FIRN_CLIENT_METHOD(DatabaseService, Keyspace, kWithRequestId, false);
-FIRN_CLIENT_METHOD(StorageService, FlushMemTable, kAlways, true);
-FIRN_CLIENT_METHOD(StorageService, TriggerCompaction, kAlways, true);
+FIRN_CLIENT_METHOD(StorageService, FlushMemTable, kRepeatable, true);
+FIRN_CLIENT_METHOD(StorageService, TriggerCompaction, kRepeatable, true);
 FIRN_CLIENT_METHOD(StorageService, GetLevels, kAlways, false);
 FIRN_CLIENT_METHOD(StorageService, GetStorageStats, kAlways, false);
 FIRN_CLIENT_METHOD(StorageService, GetSpaceUsage, kAlways, true);
 FIRN_CLIENT_METHOD(StorageService, GetLoad, kAlways, false);
 FIRN_CLIENT_METHOD(ClusterService, GetStatus, kAlways, false);
-FIRN_CLIENT_METHOD(ClusterService, AddMember, kAlways, true);
+FIRN_CLIENT_METHOD(ClusterService, AddMember, kRepeatable, true);
 FIRN_CLIENT_METHOD(ClusterService, PromoteMember, kIfNotApplied, true);
 FIRN_CLIENT_METHOD(ClusterService, RemoveMember, kIfNotApplied, true);
 FIRN_CLIENT_METHOD(ClusterService, TransferLeadership, kIfNotApplied, true);
@@ -58,6 +58,13 @@ using ResponseTo = typename MethodOf<Request>::Response;
 template <typename Request>
 MethodInfo MethodFor(const Request& /*request*/) {
   return MethodOf<Request>::kInfo;
+}
+
+// A login needs a leader, and the status must tell why there is none.
+inline MethodInfo MethodFor(const v1::GetStatusRequest& /*request*/) {
+  MethodInfo method = MethodOf<v1::GetStatusRequest>::kInfo;
+  method.is_public = true;
+  return method;
 }
 
 // A lookup needs no session, whose opening would be a write.

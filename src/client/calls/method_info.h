@@ -8,7 +8,8 @@
 namespace firn::client {
 
 enum class RetryPolicy : std::uint8_t {
-  kAlways,         // Idempotent.
+  kAlways,         // Has no effect that a caller must know of.
+  kRepeatable,     // Has an effect, but is idempotent.
   kWithRequestId,  // Idempotent because it carries a request id.
   kIfNotApplied,   // Retried only if the previous attempt certainly had no effect.
 };

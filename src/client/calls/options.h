@@ -10,9 +10,12 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "client/calls/tokens.h"
 #include "firn/result.h"
 
 namespace firn::client {
+
+class RetryLoop;
 
 // The strings hold PEM data, not paths.
 struct TlsOptions {
@@ -49,6 +52,11 @@ struct ClientOptions {
   std::function<Result<TlsOptions>()> reload_tls{};
   // Auth token from `firn etcd token`, if authentication is enabled.
   std::string token{};
+  // Optional; see Tokens::LogIn. Calls then carry its token, and get a new one whenever a node
+  // refuses it.
+  std::function<void(RetryLoop&, std::chrono::milliseconds, Tokens::Callback)> log_in{};
+  // What callers use instead of `timeout` for work that grows with the data.
+  std::chrono::milliseconds long_timeout = std::chrono::days(365);
 };
 
 struct CallOptions {
@@ -57,6 +65,8 @@ struct CallOptions {
   std::string endpoint{};
   // Name-value pairs sent with each attempt. A value is binary if its name ends in "-bin".
   std::vector<std::pair<std::string, std::string>> metadata{};
+  // For a call with a long timeout: no retry begins later than this. 0 retries until the timeout.
+  std::chrono::milliseconds retry_timeout{0};
 };
 
 struct StreamOptions {

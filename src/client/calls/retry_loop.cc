@@ -83,9 +83,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       return Fail(FailureKind::kUnavailable,
                   "another cluster has replaced the one that was called");
     }
-    if (retry_loop_.tokens_.can_log_in() && !spec_.method.is_public) {
+    if (retry_loop_.tokens_.can_log_in()) {
       token_ = retry_loop_.tokens_.current();
-      if (token_ == nullptr) {
+      if (token_ == nullptr && !spec_.method.is_public) {
         return LogIn();
       }
     }
@@ -197,7 +197,10 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   milliseconds TransferTime() const { return milliseconds(request_.size() / kBytesPerMillisecond); }
-  bool MayRetry() const { return spec_.method.retry == RetryPolicy::kAlways || tag_.session != 0; }
+  bool MayRetry() const {
+    return spec_.method.retry == RetryPolicy::kAlways ||
+           spec_.method.retry == RetryPolicy::kRepeatable || tag_.session != 0;
+  }
 
   Sessions& sessions() const { return retry_loop_.SessionsAt(cluster_id_, spec_.options.endpoint); }
 
@@ -508,7 +511,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (is_closing) {
       return Fail(FailureKind::kClosed, last_error_);
     }
-    if (wait >= Remaining()) {
+    const milliseconds retry_timeout = spec_.options.retry_timeout;
+    if (wait >= Remaining() ||
+        (retry_timeout.count() > 0 && Now() - began_ + wait >= retry_timeout)) {
       return TimeOut();
     }
     Park();
@@ -580,10 +585,11 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   int waits_ = 0;
 };
 
-RetryLoop::RetryLoop(ClientOptions options, Dependencies dependencies, Tokens::LogIn log_in)
+RetryLoop::RetryLoop(ClientOptions options, Dependencies dependencies)
     : options_(std::move(options)),
       deps_(std::move(dependencies)),
-      tokens_(std::move(log_in)),
+      tokens_(options_.log_in ? std::bind_front(options_.log_in, std::ref(*this))
+                              : Tokens::LogIn()),
       endpoints_(options_.endpoints),
       random_(deps_.seed) {}
 

@@ -76,8 +76,7 @@ class RetryLoop {
   };
   using Done = std::function<void(Reply<Answer>)>;
 
-  // With `log_in`, calls carry its token, and get a new one whenever a node refuses it.
-  RetryLoop(ClientOptions options, Dependencies dependencies, Tokens::LogIn log_in = nullptr);
+  RetryLoop(ClientOptions options, Dependencies dependencies);
   // Calls Close.
   ~RetryLoop();
   RetryLoop(const RetryLoop&) = delete;
@@ -100,6 +99,7 @@ class RetryLoop {
   bool has_one_member() const FIRN_EXCLUDES(mutex_);
   bool is_closing() const FIRN_EXCLUDES(mutex_);
   Transport& transport() const { return *deps_.transport; }
+  Tokens::Token token() const { return tokens_.current(); }  // Null before a login.
 
  private:
   class Call;

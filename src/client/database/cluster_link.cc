@@ -31,7 +31,8 @@ ClientOptions ClientOptionsOf(const LinkSetup& setup) {
           .timeout = setup.url.timeout,
           .tls = setup.tls,
           .reload_tls = setup.reload_tls,
-          .token = setup.url.token};
+          .token = setup.url.token,
+          .log_in = LoginOf(setup.url)};
 }
 
 bool HasTimedOut(const Result<ClusterLink::Answer>& answer) {
@@ -49,9 +50,7 @@ Error MemberLost(const std::string& cause) {
 ClusterLink::ClusterLink(LinkSetup setup, const Routes& routes)
     : setup_(std::move(setup)),
       dependencies_(setup_.make_dependencies(ClientOptionsOf(setup_))),
-      loop_(
-          ClientOptionsOf(setup_), dependencies_,
-          setup_.url.user.empty() ? Tokens::LogIn() : std::bind_front(&ClusterLink::LogIn, this)) {
+      loop_(ClientOptionsOf(setup_), dependencies_) {
   loop_.SetRoutes(routes);
 }
 
@@ -60,10 +59,6 @@ ClusterLink::~ClusterLink() {
   leases_.Flush();
   background_.Linger(kFinalLinger);
   loop_.Close();
-}
-
-void ClusterLink::LogIn(milliseconds timeout, Tokens::Callback done) {
-  StartLogin(loop_, setup_.url, timeout, std::move(done));
 }
 
 Result<Routes> ClusterLink::Connect() {

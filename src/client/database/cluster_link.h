@@ -60,7 +60,6 @@ class ClusterLink {
   std::string next_endpoint() const { return loop_.leader(); }  // Empty if unknown.
 
  private:
-  void LogIn(std::chrono::milliseconds timeout, Tokens::Callback done);
   void RefreshRoutesIfDue(std::chrono::nanoseconds now);
   Result<Answer> FinishCall(Reply<Answer> answer, const CallErrors& errors,
                             std::chrono::nanoseconds start);

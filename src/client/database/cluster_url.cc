@@ -6,7 +6,6 @@
 #include "client/database/cluster_url.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -17,6 +16,7 @@
 #include "base/duration.h"
 #include "base/text/ascii.h"
 #include "base/text/percent.h"
+#include "client/calls/endpoint_text.h"
 #include "env/url.h"
 
 namespace firn::client {
@@ -24,7 +24,6 @@ namespace {
 
 constexpr std::size_t kNowhere = std::string_view::npos;
 constexpr std::size_t kUrlBytesMax = 32'768;
-constexpr std::uint16_t kDefaultPort = 7101;
 constexpr std::chrono::hours kUrlTimeoutMax{24 * 365};
 
 struct UrlParameter {
@@ -84,25 +83,18 @@ bool IsQuotablePath(std::string_view path) {
          path.find('\0') == kNowhere;
 }
 
+// A host has fewer characters than an endpoint may, so that part of a password rarely passes as
+// one.
 std::optional<std::string> ParseHostAndPort(std::string_view item) {
-  const bool is_ipv6 = item.starts_with('[');
-  const std::size_t colon = item.find(':', is_ipv6 ? item.find(']') : 0);
-  std::string host(item.substr(0, colon));
-  if (is_ipv6 ? !host.ends_with(']') || !IsWordWith(host.substr(1, host.size() - 2), ":.%-_")
-              : !IsWordWith(host, ".-_")) {
+  const std::optional<HostAndPort> address = SplitHostAndPort(item);
+  if (!address || !IsWordWith(address->host, item.starts_with('[') ? "[]:.%-_" : ".-_")) {
     return std::nullopt;
   }
+  std::string host(address->host);
   if (const std::size_t zone = host.find("%25"); zone != kNowhere) {
     host.erase(zone + 1, 2);
   }
-  std::uint16_t port = kDefaultPort;
-  if (colon != kNowhere) {
-    const char* const end = item.data() + item.size();
-    const auto parsed = std::from_chars(item.data() + colon + 1, end, port);
-    if (parsed.ec != std::errc() || parsed.ptr != end || port == 0) {
-      return std::nullopt;
-    }
-  }
+  const std::uint16_t port = address->port == 0 ? kDefaultPort : address->port;
   return EncodeEndpoint(host + ":" + std::to_string(port));
 }
 
@@ -204,6 +196,7 @@ Result<void> SetUrlParameter(const UrlParameter& parameter, std::size_t number, 
       return InvalidUrl("the timeout is not between 1ms and 365d: use a value like 500ms or 10s");
     }
     url.timeout = *timeout;
+    url.has_timeout = true;
     return {};
   }
   if (name == "token") {

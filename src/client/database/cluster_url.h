@@ -21,6 +21,7 @@ struct ClusterUrl {
   bool has_tls = false;
   bool is_unix = false;
   std::chrono::milliseconds timeout{10'000};
+  bool has_timeout = false;  // Otherwise `timeout` is the default.
   std::string user{};
   std::string password{};
   std::string token{};

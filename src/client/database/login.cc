@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/database/login.h"
 
+#include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -39,9 +41,7 @@ Reply<Tokens::Token> TokenOf(const Reply<RetryLoop::Answer>& answer) {
   return std::make_shared<const std::string>(*token);
 }
 
-}  // namespace
-
-void StartLogin(RetryLoop& loop, const ClusterUrl& url, std::chrono::milliseconds timeout,
+void StartLogin(const ClusterUrl& url, RetryLoop& loop, std::chrono::milliseconds timeout,
                 Tokens::Callback done) {
   CallSpec spec =
       SpecOf(kLoginMethod, EncodeAuthenticate(url.user, url.password), {.timeout = timeout});
@@ -50,6 +50,15 @@ void StartLogin(RetryLoop& loop, const ClusterUrl& url, std::chrono::millisecond
   loop.Start(std::move(spec), [done = std::move(done)](const Reply<RetryLoop::Answer>& answer) {
     done(TokenOf(answer));
   });
+}
+
+}  // namespace
+
+decltype(ClientOptions::log_in) LoginOf(const ClusterUrl& url) {
+  if (url.user.empty()) {
+    return nullptr;
+  }
+  return std::bind_front(StartLogin, url);
 }
 
 }  // namespace firn::client

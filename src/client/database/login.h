@@ -4,15 +4,12 @@
 // therefore the TLS settings of the URL.
 #pragma once
 
-#include <chrono>
-
 #include "client/calls/retry_loop.h"
 #include "client/database/cluster_url.h"
 
 namespace firn::client {
 
-// See Tokens::LogIn.
-void StartLogin(RetryLoop& loop, const ClusterUrl& url, std::chrono::milliseconds timeout,
-                Tokens::Callback done);
+// Returns ClientOptions::log_in for the URL's user, or null if it has none.
+decltype(ClientOptions::log_in) LoginOf(const ClusterUrl& url);
 
 }  // namespace firn::client
