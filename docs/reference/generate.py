@@ -176,20 +176,21 @@ class Reference:
 
         verbs = {" ".join(["firn", *verb.words]): verb for verb in self.verbs()}
         shared = [flag for flag in verbs["firn get"].options if flag in verbs["firn status"].options]
-        notes = "\n\n".join("\n".join(verbs["firn get"].footer).strip().split("\n\n")[-2:])
+        notation, exit_codes = "\n".join(verbs["firn get"].footer).strip().split("\n\n")[-2:]
+        notes = f"{notation}\n\n{exit_codes}"
         text = ""
         for name, verb in verbs.items():
             footer, own, see = "\n".join(verb.footer), verb.options, ""
             if verb.words and verb.footer == verbs[name.rpartition(" ")[0]].footer:
                 footer = ""  # Inherited from the parent.
-            if notes in footer:
+            if exit_codes in footer:
                 own = [flag for flag in own if flag not in shared]
                 see = " Uses the [client flags and exit codes](#client-flags-and-exit-codes)."
             elif own == verbs["firn serve"].options:
                 own = [flag for flag in own if flag.name == "--config"]
                 see = " Accepts the [settings](settings.md) as flags."
             text += f"## {name}\n\n{verb.about.rstrip('.')}.{see}\n\n"
-            text += block(verb.usage, footer.replace(notes, "")) + flags(verb.arguments + own)
+            text += block(verb.usage, footer.replace(notes, "").replace(exit_codes, "")) + flags(verb.arguments + own)
             text += table("command | description", (
                 [f"[{each.name}](#{name.replace(' ', '-')}-{each.name})", each.about]
                 for each in verb.subcommands))

@@ -26,3 +26,6 @@ firn_python_test(smoke.load.long extended PYTEST load_test.py -k "memory_does or
 firn_python_test(smoke.exports full PYTEST exports_test.py)
 firn_python_test(smoke.foreign_paths quick PYTEST foreign_paths_test.py -k "rocksdb or not refuse")
 firn_python_test(smoke.foreign_paths.all slow PYTEST foreign_paths_test.py -k refuse)
+firn_python_test(smoke.locations quick PYTEST locations_test.py -k "not every")
+firn_python_test(smoke.locations.all extended PYTEST locations_test.py -k every)
+firn_python_test(smoke.long_work extended PYTEST long_work_test.py)

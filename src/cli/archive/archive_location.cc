@@ -9,6 +9,7 @@
 #include "archive/s3/store_url.h"
 #include "base/check.h"
 #include "base/text/ascii.h"
+#include "cli/common/path_kind.h"
 #include "firn/s3.h"
 
 namespace firn::cli {
@@ -41,6 +42,7 @@ SplitUrl SplitStoreUrl(std::string_view url) {
 }
 
 Result<BackupPlace> OpenBackupPlace(std::string_view url) {
+  FIRN_TRY(RejectCluster(std::string(url)));
   SplitUrl split = SplitStoreUrl(url);
   FIRN_TRY_ASSIGN(auto store, OpenObjectStore(split.parent));
   if (split.name.empty() || url.substr(0, url.find('?')).ends_with('/')) {
@@ -52,6 +54,7 @@ Result<BackupPlace> OpenBackupPlace(std::string_view url) {
 
 Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std::string& from,
                                                const encryption::OptionalKey& key) {
+  FIRN_TRY(RejectCluster(url));
   if (const SplitUrl split = SplitStoreUrl(url); from.empty() && MemberFolder::Parse(split.name)) {
     return FindArchives(split.parent, split.name, key);
   }

@@ -17,6 +17,7 @@
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
+#include "cli/common/progress_ticker.h"
 #include "cli/common/text_table.h"
 #include "cli/store/directory_opener.h"
 #include "replica/restore/archive_catalog.h"
@@ -90,7 +91,8 @@ int ListArchives(const std::vector<FoundArchive>& archives, bool is_json) {
 Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
   int exit_code = kOk;
   for (const FoundArchive& archive : archives) {
-    Result<ArchiveReport> report = VerifyArchive(archive.store);
+    Result<ArchiveReport> report =
+        WithProgress("verifying", [&] { return VerifyArchive(archive.store); });
     const bool has_no_base = !report && report.error().code == ErrorCode::kNotFound;
     if (has_no_base && archives.size() > 1) {
       const Result<HistoryPoint> end = ReadLogEnd(archive);

@@ -16,6 +16,7 @@
 #include "cli/commands/usage_output.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
+#include "cli/common/progress_ticker.h"
 #include "cli/store/directory_opener.h"
 #include "cli/store/store_command.h"
 #include "db/engine.h"
@@ -209,7 +210,8 @@ void AddDuCommand(const ClientRoot& root) {
                              "  firn du --data ./db --keyspace users --json\n",
                              StoreAccess::kRead);
   const PrefixFlags flags(command, 20);
-  command.argument("--firn").Excludes({"--etcd", "--data"});
+  command.argument("--firn").Excludes({"--etcd"});
+  command.ExcludeDataFor("--firn");
   command.Run([command, flags](const ClientContext& context) -> Outcome {
     command.WarnIfDatabase(context, flags.prefix);
     const StoreFlags& store = command.store_flags();
@@ -228,9 +230,10 @@ void AddDuCommand(const ClientRoot& root) {
     if (std::max(query.prefix.size(), query.keyspace.size()) > kKeyBytesMax) {
       return Error{ErrorCode::kInvalidArgument, "--keyspace or PREFIX is longer than any key"};
     }
-    FIRN_TRY_ASSIGN(const SpaceReport report, command.kind() == StoreKind::kDirectory
-                                                  ? AsReply(MeasureDirectory(store, query))
-                                                  : MeasureNode(context, query));
+    FIRN_TRY_ASSIGN(const SpaceReport report, WithProgress("measuring", [&] {
+                      return command.has_directory() ? AsReply(MeasureDirectory(store, query))
+                                                     : MeasureNode(context, query);
+                    }));
     return context.PrintResult(SpaceJson(context, report), SpaceText(context, report));
   });
 }

@@ -11,6 +11,7 @@
 #include "cli/commands/commands.h"
 #include "cli/common/command_output.h"
 #include "cli/common/json_output.h"
+#include "cli/common/path_kind.h"
 #include "cli/common/prefix_end.h"
 #include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
@@ -53,7 +54,7 @@ struct DumpFlags {
     command.Bind("--no-keyspaces", omits_keyspaces, "Dump only the keys outside of keyspaces")
         .Excludes({"--keyspace"});
     command.Bind("--no-etcd", omits_etcd, "Dump firn.v1 without a warning about etcd's keys")
-        .Excludes({"--etcd", "--etcd-endpoint", "--data"});
+        .Excludes({"--etcd", "--etcd-endpoint"});
     command.Bind("--no-expiry", options.drops_expiry, "Omit expiry times and leases");
     DeclareLayouts(command);
     command.Bind("--plain", options.is_plain, "CSV: for programs; no guards or byte order mark");
@@ -205,6 +206,7 @@ class DumpJob {
 
  private:
   Outcome Dump() {
+    FIRN_TRY(RejectCluster(flags_.path));
     FIRN_TRY_ASSIGN(const transfer::DumpOptions options, flags_.ReadDumpOptions());
     FIRN_TRY_ASSIGN(const KeySpan keys, flags_.ReadSpan(context_));
     if (command_.kind() == StoreKind::kDirectory) {
@@ -352,6 +354,7 @@ void AddDumpCommand(const ClientRoot& root) {
   }
   auto& flags = command.New<DumpFlags>();
   flags.Declare(command);
+  command.ExcludeDataFor("--no-etcd");
   const StrictFlag strict(command);
   command.Run([command, &flags, strict](const ClientContext& context) -> Outcome {
     return DumpJob(command, flags, strict, context).Run();

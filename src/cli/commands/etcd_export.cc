@@ -7,6 +7,7 @@
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
 #include "cli/common/command_output.h"
+#include "cli/common/progress_ticker.h"
 #include "cli/store/etcd_command.h"
 #include "cli/store/plaintext_output.h"
 #include "etcd/rpc.pb.h"
@@ -18,22 +19,26 @@ void AddEtcdExportCommand(const Command& parent) {
   const Command command = parent.Add("export", "Save a snapshot that etcd can restore");
   const auto& path = command.Required("FILE", "Output file, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
-  RunLoggedIn(command, std::chrono::hours(1), [&](EtcdConnection& connection) -> Result<int> {
+  RunLoggedIn(command, std::chrono::seconds(30), [&](EtcdConnection& connection) -> Result<int> {
     FIRN_TRY_ASSIGN(CommandOutput file,
                     CommandOutput::Open(path, {.may_replace = force, .is_binary = true}));
     etcdserverpb::SnapshotResponse response;
     Result<void> appended;
-    const Reply<Done> read = connection.ReadStream("/etcdserverpb.Maintenance/Snapshot",
-                                                   etcdserverpb::SnapshotRequest(), response, [&] {
-                                                     appended = file.Append(response.blob());
-                                                     return appended.has_value();
-                                                   });
+    const Reply<Done> read = WithProgress("exporting", [&] {
+      return connection.ReadStream("/etcdserverpb.Maintenance/Snapshot",
+                                   etcdserverpb::SnapshotRequest(), response, [&] {
+                                     appended = file.Append(response.blob());
+                                     return appended.has_value();
+                                   });
+    });
     FIRN_TRY(read ? appended : AsError(read.error()));
     FIRN_TRY(file.Finish());
     file.PrintSummary(path + ": revision " + std::to_string(response.header().revision()) + "\n");
     PlaintextFile{path, connection.HasArchiveKey()}.WarnIfNeeded("etcd export");
     return kOk;
   });
+  command.argument("--timeout")
+      .Help("Timeout in seconds for each response [wait while the node responds]");
 }
 
 }  // namespace firn::cli

@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/progress_ticker.h"
 #include "cli/store/etcd_command.h"
 #include "cluster/takeover/snapshot_import.h"
 #include "etcd/command.h"
@@ -128,8 +130,11 @@ void AddEtcdImportCommand(const Command& parent) {
       "clients have seen writes after the snapshot",
       0, InRange(std::uint64_t{0}, kRevisionBumpMax).Unlisted());
   RunLoggedIn(command, std::chrono::minutes(10), [&](EtcdConnection& connection) -> Result<int> {
+    FIRN_TRY(RejectCluster(path));
     FIRN_TRY_ASSIGN(const auto snapshot, cluster::OpenSnapshot(path));
-    FIRN_TRY_ASSIGN(const auto imported, ImportIntoCluster(connection, snapshot, revision_bump));
+    FIRN_TRY_ASSIGN(const auto imported, WithProgress("importing", [&] {
+                      return ImportIntoCluster(connection, snapshot, revision_bump);
+                    }));
     std::printf("%s: %llu changes up to revision %llu\n", path.c_str(),
                 static_cast<unsigned long long>(imported.changes),
                 static_cast<unsigned long long>(imported.revision));

@@ -11,11 +11,21 @@ namespace firn::cli {
 
 void AddEtcdTokenCommand(const Command& parent) {
   const Command token = parent.Add("token", "Log in and print an auth token");
-  RunLoggedIn(token, std::chrono::seconds(30), [](EtcdConnection& connection) {
-    std::puts(connection.token().c_str());
-    return kOk;
-  });
-  token.argument("--user").Required();
+  RunLoggedIn(
+      token, std::chrono::seconds(30),
+      [](EtcdConnection& connection) -> Result<int> {
+        const Reply<std::string> fresh = connection.FreshToken();
+        if (!fresh) {
+          return AsError(fresh.error());
+        }
+        if (fresh->empty()) {
+          return Error{ErrorCode::kInvalidArgument,
+                       "the cluster has no users enabled, so it issues no token"};
+        }
+        std::puts(fresh->c_str());
+        return kOk;
+      },
+      UserFlag::kRequired);
 }
 
 }  // namespace firn::cli

@@ -4,19 +4,37 @@
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
+#include "cli/common/progress_ticker.h"
 #include "cli/store/directory_command.h"
 #include "cli/store/directory_opener.h"
+#include "cli/store/long_call.h"
 
 namespace firn::cli {
 
 namespace {
 
-int PrintFlushed(const ClientContext& context, const TableInfo& table) {
+// `node` is empty for a directory.
+int PrintFlushed(const ClientContext& context, const TableInfo& table,
+                 const std::string& node = "") {
   const std::string text = table.name + ": " + std::to_string(table.entries) + " entries, " +
                            text::RoundedSize(table.size_bytes) + "\n";
-  return context.PrintResult(
-      {{"sstable", table.name}, {"entries", table.entries}, {"size_bytes", table.size_bytes}},
-      table.name.empty() ? "nothing to flush\n" : text);
+  JsonObject json{
+      {"sstable", table.name}, {"entries", table.entries}, {"size_bytes", table.size_bytes}};
+  if (!node.empty()) {
+    json.Add("node", node);
+  }
+  return context.PrintResult(json, table.name.empty() ? "nothing to flush\n" : text);
+}
+
+Outcome FlushNode(const ClientContext& context) {
+  FIRN_TRY_ASSIGN(const ChosenNode node, ChooseNode(context));
+  FIRN_TRY_ASSIGN(const auto table, WithProgress("flushing " + node.address, [&] {
+                    return RunOnNode(context, node.address, v1::FlushMemTableRequest());
+                  }));
+  return PrintFlushed(
+      context,
+      {.name = table.sstable(), .size_bytes = table.size_bytes(), .entries = table.entries()},
+      node.address);
 }
 
 }  // namespace
@@ -26,13 +44,17 @@ void AddFlushCommand(const ClientRoot& root) {
                                  "  firn flush\n  firn flush --data /var/lib/app\n"
                                  "  firn flush --keep-changes 1h\n",
                                  StoreAccess::kWrite);
+  command.argument("--timeout").Help(kLongTimeoutHelp);
+  command.DescribeNoKeys();
   command.AllowWithoutData("--keep-changes");
   command.argument("--keep-changes")
       .Help("Keep the changes of the cluster or database for 'firn watch' this long; 0 stops");
   command.Run([command](const ClientContext& context) -> Outcome {
     if (command.has_directory()) {
       return RunAndClose(command.OpenDirectory(), [&](Store& store) -> Outcome {
-        FIRN_TRY_ASSIGN(const FlushResult flushed, AsReply(store.database()->Flush()));
+        FIRN_TRY_ASSIGN(
+            const FlushResult flushed,
+            AsReply(WithProgress("flushing", [&] { return store.database()->Flush(); })));
         return PrintFlushed(context, flushed.table.entries > 0 ? flushed.table : TableInfo{});
       });
     }
@@ -44,10 +66,11 @@ void AddFlushCommand(const ClientRoot& root) {
           static_cast<std::uint64_t>(time.count()));
       FIRN_TRY(context.Call(request));
     }
-    FIRN_TRY_ASSIGN(const auto table, context.Call(v1::FlushMemTableRequest()));
-    return PrintFlushed(
-        context,
-        {.name = table.sstable(), .size_bytes = table.size_bytes(), .entries = table.entries()});
+    const int exit_code = context.Report(FlushNode(context));
+    if (exit_code != kOk && command.Has("--keep-changes")) {
+      context.Warn("only the flush has failed: --keep-changes was applied");
+    }
+    return exit_code;
   });
 }
 

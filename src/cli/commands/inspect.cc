@@ -343,6 +343,7 @@ Files are only read, so the database may be in use. A write in progress may then
         std::fputs("FILE or --data is required\nRun with --help for more information.\n", stderr);
         return kUsage;
       }
+      FIRN_TRY(RejectCluster(file));
       FIRN_TRY(RejectOtherProducts(SplitPath(file).directory));  // Their files are not corrupt.
       return kind.dump(file);
     });

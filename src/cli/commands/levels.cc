@@ -360,8 +360,9 @@ void AddLevelsCommand(const ClientRoot& root) {
   const ClientCommand command(root, "levels", "Show the LSM levels of a node or a local database",
                               "  firn levels\n  firn levels --node 127.0.0.1:7102 --json\n"
                               "  firn levels --data /var/lib/app --html levels.html\n");
-  const auto& directory = DirectoryArgument(
-      command, "Read this database instead of querying a node", /*is_required=*/false);
+  auto& directory =
+      DirectoryArgument(command, "Database directory, or a cluster's URL", /*is_required=*/false);
+  command.UseDataAsLocation(directory);
   const auto& page = command.Option("--html", "Write an HTML animation of the history of DIR");
   command.argument("--html").Placeholder("FILE");
   command.Run([&, command](const ClientContext& context) -> Outcome {

@@ -388,6 +388,7 @@ void AddLoadCommand(const ClientRoot& root) {
   }
   auto& flags = command.New<LoadFlags>();
   flags.Declare(command);
+  command.ExcludeDataFor("--resume-from");
   command.Run([command, &flags](const ClientContext& context) -> Outcome {
     return LoadJob(command, flags, context).Run();
   });

@@ -110,7 +110,7 @@ void LoadFlags::Declare(const Command& command) {
   command
       .Bind("--resume-from", resume_from,
             "Continue a failed load into a cluster, as it has printed")
-      .Excludes({"--data", "--dry-run"});
+      .Excludes({"--dry-run"});
   command.Bind("--progress", shows_progress, "Show progress even without a terminal");
 }
 

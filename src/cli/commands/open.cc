@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text/url_secrets.h"
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
 #include "cli/common/input.h"
@@ -85,7 +86,7 @@ class LineEditor {
       std::puts("");
       return std::optional<std::string>();
     }
-    if (*line != '\0') {
+    if (*line != '\0' && text::HideUrlSecrets(line.get()) == line.get()) {
       add_history(line.get());
       if (!history_.empty()) {
         write_history(history_.c_str());  // Save now, because Ctrl-C kills the process.
@@ -135,6 +136,24 @@ Result<std::unique_ptr<Store>> OpenForShell(const DirectoryOpener& opener,
   return NewDirectoryStore(Reader(std::move(followed)));
 }
 
+// `firn open` has no flags for a connection, because the URL holds all settings.
+Result<int> RunShellOnCluster(const Command& command, const std::string& url, bool is_read_only,
+                              bool is_json) {
+  for (const std::string flag : {"--archive", KeyFlag::kName, "--keep-changes"}) {
+    if (command.Has(flag)) {
+      return Error{ErrorCode::kInvalidArgument, flag + " requires a directory"};
+    }
+  }
+  ConnectionFlags connection;
+  connection.UseUrl(url);
+  ClientContext context{.command = command.name(), .streams = {}};
+  FIRN_TRY(connection.Connect({}, context));
+  const std::unique_ptr<Store> store = NewFirnStore(*context.client, context.options);
+  return RunShell({.context = {.command = command.name(), .streams = {}, .is_json = is_json},
+                   .store = *store,
+                   .is_read_only = is_read_only});
+}
+
 }  // namespace
 
 void AddOpenCommand(const Command& firn) {
@@ -144,12 +163,15 @@ void AddOpenCommand(const Command& firn) {
 
 Reads one command per line, with history and completion on a terminal. With --read-only, another
 process may be writing to the database.)");
-  const auto& directory = DirectoryArgument(command, "Database directory");
+  const auto& directory = DirectoryArgument(command, "Database directory, or a cluster's URL");
   const bool& create = command.Flag("--create", "Create the database if it is missing");
   const bool& read_only = command.Flag("--read-only", "Open the database read-only");
   const bool& is_json = command.Flag("--json", "Print JSON");
   const DirectoryOpener& opener = DirectoryOpener::AddToWriter(command);
-  command.Run([&]() -> Result<int> {
+  command.Run([&, command]() -> Result<int> {
+    if (NamesCluster(directory)) {
+      return RunShellOnCluster(command, directory, read_only, is_json);
+    }
     FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store,
                     OpenForShell(opener, directory, create, read_only));
     Result<int> exit_code = RunShell(
@@ -166,6 +188,11 @@ void AddShellCommand(const ClientRoot& root) {
       "  echo 'count /registry/' | firn shell --etcd --read-only\n\n"
       "Reads one command per line, like 'firn open'. Exits with 1 if any command failed.\n",
       StoreAccess::kCreate);
+  command.RemoveArgument("--data");
+  command
+      .Bind("DIR,--data", command.store_flags().directory,
+            "Database directory, or a cluster's URL (DIR or --data)")
+      .Placeholder("TEXT");
   command.Bind("--read-only", command.store_flags().is_read_only, "Refuse writes");
   command.Run([command](const ClientContext& context) {
     return command.WithStore(context, [&](Store& store) -> Outcome {

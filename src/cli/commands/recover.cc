@@ -15,6 +15,7 @@
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
 #include "cli/common/private_files.h"
+#include "cli/common/progress_ticker.h"
 #include "cli/etcd/etcd_data_directory.h"
 #include "replica/node/recovery.h"
 
@@ -83,7 +84,8 @@ Exit codes: 0 success, 1 failure, 2 usage error or not confirmed.)");
       std::fputs("firn recover: aborted; nothing was changed\n", stderr);
       return kUsage;
     }
-    FIRN_TRY_ASSIGN(const Identity identity, recovery->Finish());
+    FIRN_TRY_ASSIGN(const Identity identity,
+                    WithProgress("copying", [&] { return recovery->Finish(); }));
     FIRN_TRY(TransferOwnership(target, owner));
     PrintNewCluster(to, identity, "",
                     recovery->has_peer_urls() ? FlagStyle::kEtcd : FlagStyle::kFirn);

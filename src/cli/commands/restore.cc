@@ -55,7 +55,7 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
   const bool& check = command.Flag("--check", "Only verify the backup");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");
   const StrictFlag strict(command);
-  const ArchiveRestoreFlags archive(command, strict);
+  const ArchiveRestoreFlags archive(command, strict, progress);
   const KeyFlag key_flag(command);
   command.Run([&, archive, key_flag, strict]() -> Result<int> {
     KeepNewFilesPrivate();
@@ -63,6 +63,7 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
       std::fputs("firn restore: specify --data DIR, or --check to verify the backup\n", stderr);
       return kUsage;
     }
+    FIRN_TRY(RejectCluster(path));
     FIRN_TRY_ASSIGN(const encryption::OptionalKey key, key_flag.Read());
     FIRN_TRY_ASSIGN(const auto exit_code,
                     archive.RestoreIfArchive(path, check ? "" : directory, key));

@@ -17,6 +17,7 @@
 #include "cli/common/notation.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
+#include "cli/common/progress_ticker.h"
 #include "db/database_handle.h"
 #include "db/option_values.h"
 
@@ -24,15 +25,21 @@ namespace firn::cli {
 
 namespace {
 
-Result<int> RestoreLibraryMoment(const FoundMoment& moment, const std::string& directory) {
+Result<int> RestoreLibraryMoment(const FoundMoment& moment, const std::string& directory,
+                                 bool shows_progress) {
   FIRN_TRY(RejectNodeDirectory(directory));
   const std::string target = ResolvePath(directory).string();
   const auto owner = IntendedOwner(target);
   OptionValues defaults;
-  FIRN_TRY_ASSIGN(
-      const StatePoint state,
-      RestorePlanned(SystemEnvironment(defaults), {.options = {.store = moment.archive.store}},
-                     target, moment.plan, RestoredTables::kDownloaded));
+  FIRN_TRY_ASSIGN(const StatePoint state,
+                  WithProgress(
+                      "restoring",
+                      [&] {
+                        return RestorePlanned(SystemEnvironment(defaults),
+                                              {.options = {.store = moment.archive.store}}, target,
+                                              moment.plan, RestoredTables::kDownloaded);
+                      },
+                      shows_progress));
   FIRN_TRY(TransferOwnership(target, owner));
   std::printf("%s: a database with the state of %s\n", directory.c_str(),
               DescribePoint(state).c_str());
@@ -40,13 +47,19 @@ Result<int> RestoreLibraryMoment(const FoundMoment& moment, const std::string& d
 }
 
 Result<int> RestoreMemberMoment(const FoundMoment& moment, const std::string& directory,
-                                bool is_cold) {
+                                bool is_cold, bool shows_progress) {
   FIRN_TRY(RequireTarget(directory, {PathKind::kUnfinishedNode}));
   const std::string target = ResolvePath(directory).string();
   const auto owner = IntendedOwner(target);
   FIRN_TRY_ASSIGN(const RestoredNode node,
-                  RestoreNode(moment, NewNodeSetup(target),
-                              is_cold ? RestoredTables::kCold : RestoredTables::kDownloaded));
+                  WithProgress(
+                      "restoring",
+                      [&] {
+                        return RestoreNode(
+                            moment, NewNodeSetup(target),
+                            is_cold ? RestoredTables::kCold : RestoredTables::kDownloaded);
+                      },
+                      shows_progress));
   FIRN_TRY(TransferOwnership(target, owner));
   const std::string source = LocationOf(*moment.archive.store);
   PrintNewCluster(directory, node.identity,
@@ -119,14 +132,16 @@ Result<int> ArchiveRestoreFlags::RestoreMoment(const std::vector<FoundArchive>& 
     std::fprintf(stderr, "firn restore: %s\n", note.c_str());
   }
   FIRN_TRY(moment_.WarnOrStop(moment));
-  return is_library ? RestoreLibraryMoment(moment, directory)
-                    : RestoreMemberMoment(moment, directory, is_cold_);
+  return is_library ? RestoreLibraryMoment(moment, directory, shows_progress_)
+                    : RestoreMemberMoment(moment, directory, is_cold_, shows_progress_);
 }
 
-ArchiveRestoreFlags::ArchiveRestoreFlags(const Command& command, const StrictFlag& strict)
+ArchiveRestoreFlags::ArchiveRestoreFlags(const Command& command, const StrictFlag& strict,
+                                         const bool& shows_progress)
     : moment_(command, "--at", strict),
       is_cold_(
-          command.Flag("--cold", "Leave the tables in the archive, for --archive-local-limit")) {}
+          command.Flag("--cold", "Leave the tables in the archive, for --archive-local-limit")),
+      shows_progress_(shows_progress) {}
 
 Result<std::optional<int>> ArchiveRestoreFlags::RestoreIfArchive(
     const std::string& source, const std::string& directory,

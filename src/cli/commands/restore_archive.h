@@ -14,7 +14,7 @@ namespace firn::cli {
 
 class ArchiveRestoreFlags {
  public:
-  ArchiveRestoreFlags(const Command& command, const StrictFlag& strict);
+  ArchiveRestoreFlags(const Command& command, const StrictFlag& strict, const bool& shows_progress);
 
   // Creates a node from a member's archive, or a database from the library's, and returns the exit
   // code. Returns nothing if `source` may be a backup instead. `directory` is empty for --check.
@@ -28,6 +28,7 @@ class ArchiveRestoreFlags {
 
   const MomentFlags moment_;
   const bool& is_cold_;
+  const bool& shows_progress_;
 };
 
 }  // namespace firn::cli

@@ -9,6 +9,7 @@
 #include "cli/common/new_cluster.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
+#include "cli/common/progress_ticker.h"
 #include "cluster/takeover/snapshot_import.h"
 #include "replica/node/unfinished_node.h"
 
@@ -62,7 +63,11 @@ Result<void> RestoreEtcdSnapshot(const RestoreRequest& request) {
   const auto owner = IntendedOwner(setup.directory);
   FIRN_TRY_ASSIGN(const auto node,
                   UnfinishedNode::Begin(setup, 0));  // A snapshot names no cluster.
-  FIRN_TRY_ASSIGN(const auto summary, CreateStoreFrom(snapshot, setup, request.signals));
+  FIRN_TRY_ASSIGN(
+      const auto summary,
+      WithProgress(
+          "restoring", [&] { return CreateStoreFrom(snapshot, setup, request.signals); },
+          request.shows_progress));
   FIRN_TRY_ASSIGN(const Identity identity, node->Bootstrap(NodeId{1}));
   FIRN_TRY(TransferOwnership(setup.directory, owner));
   PrintNewCluster(request.directory, identity, ", with " + DescribeImport(summary),

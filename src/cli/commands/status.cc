@@ -318,6 +318,7 @@ void AddStatusCommand(const ClientRoot& root) {
       root, "status", "Show each node's role and log position",
       "  firn status\n  firn status --json --endpoints 10.0.0.1:7101,10.0.0.2:7101\n");
   command.Run([&](const ClientContext& context) -> Outcome {
+    FIRN_TRY(LogInForStatus(context, 2 * kStatusTimeout));
     // Health checks name a node. If a waiting one failed them, its peers might never start.
     FIRN_TRY_ASSIGN(const auto first, context.options.endpoint.empty()
                                           ? AskMemberStatus(context, context.options)

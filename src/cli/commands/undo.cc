@@ -23,6 +23,7 @@
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
+#include "cli/common/progress_ticker.h"
 #include "cli/store/directory_command.h"
 #include "cli/store/directory_opener.h"
 #include "cli/store/etcd_connection.h"
@@ -88,6 +89,7 @@ client::Reply<UndoCluster> DiscoverCluster(const ClientContext& context,
     FIRN_TRY_ASSIGN(const auto etcd, ConnectToEtcd(context, request.etcd_url));
     FIRN_TRY_ASSIGN(cluster.id, etcd->AskClusterId());
   } else {
+    FIRN_TRY(LogInForStatus(context, context.options.timeout));
     std::string endpoint;
     FIRN_TRY_ASSIGN(const auto first, AskMemberStatus(context, context.options, &endpoint));
     cluster.id = first.cluster_id();
@@ -239,7 +241,11 @@ int RunUndos(const ClientContext& context, const UndoRequest& request, const Fou
   std::uint64_t keys = 0;
   std::uint64_t too_large = 0;
   for (PrefixUndo& undo : undos) {
-    exit_code = exit_code == kOk ? context.Report(undo.Run(past)) : exit_code;
+    if (exit_code == kOk) {
+      const auto run = [&] { return undo.Run(past); };
+      // A dry run lists its keys, with which progress would mix.
+      exit_code = context.Report(request.options.is_dry_run ? run() : WithProgress("undoing", run));
+    }
     if (const Reply<Done> closed = undo.Close(); !closed && exit_code == kOk) {
       exit_code = context.Report(closed.error());
     }
@@ -283,7 +289,8 @@ Outcome UndoInCluster(const ClientContext& context, UndoRequest request) {
   FIRN_TRY_ASSIGN(const UndoCluster cluster, DiscoverCluster(context, request));
   FIRN_TRY_ASSIGN(const FoundMoment moment, AwaitMoment(cluster, request));
   FIRN_TRY(AnnounceMoment(context, request, moment));
-  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store, OpenPastStore(moment));
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store,
+                  WithProgress("reading the archive", [&] { return OpenPastStore(moment); }));
   // Hides the keys that have expired since. To write one would delete the key's present value.
   const StoreView view(store, std::chrono::floor<UnixTime>(MonotonicClock().UnixNow()));
   view.CatchUpWithClock();
@@ -326,7 +333,8 @@ Outcome UndoInDirectory(const ClientContext& context, const DirectoryCommand& co
   FIRN_TRY_ASSIGN(const FoundMoment moment, FindMoment({&archive, 1}, request.wanted));
   FIRN_TRY(RefuseIfArchiveLags(flags, moment));
   FIRN_TRY(AnnounceMoment(context, request, moment));
-  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> past, OpenPastDatabase(moment));
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> past,
+                  WithProgress("reading the archive", [&] { return OpenPastDatabase(moment); }));
   const std::unique_ptr<Store> keys = NewDirectoryStore(DatabaseOf(past));
   if (PastKeyspace& keyspace = request.options.keyspace; !keyspace.name.empty()) {
     FIRN_TRY(keys->SelectKeyspace(keyspace.name));

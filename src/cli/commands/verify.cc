@@ -8,6 +8,7 @@
 #include "cli/common/command_line.h"
 #include "cli/common/error_report.h"
 #include "cli/common/path_kind.h"
+#include "cli/common/progress_ticker.h"
 #include "cli/store/directory_opener.h"
 #include "firn/database.h"
 
@@ -15,8 +16,20 @@ namespace firn::cli {
 
 namespace {
 
+Result<std::uint64_t> VerifyWithProgress(const Engine& engine, bool shows_progress) {
+  std::uint64_t all = 0;
+  for (const LevelInfo& level : engine.Levels()) {
+    all += level.total_bytes;
+  }
+  const std::uint64_t before = engine.GetStatistics().table_bytes_read;
+  const ProgressTicker ticker(stderr, shows_progress, "verifying", [&] {
+    return WorkDone{.done = engine.GetStatistics().table_bytes_read - before, .all = all};
+  });
+  return engine.Verify();
+}
+
 // Opening replays the log, which checks it; Verify reads the tables.
-int Verify(const std::string& path, const DirectoryOpener& opener) {
+int Verify(const std::string& path, const DirectoryOpener& opener, bool shows_progress) {
   const Result<std::string> found = FindTables(path);
   if (!found) {
     return Fail("verify", found.error());
@@ -29,7 +42,7 @@ int Verify(const std::string& path, const DirectoryOpener& opener) {
   if (!engine) {
     return fail(engine.error());
   }
-  const Result<std::uint64_t> verified = (*engine)->Verify();
+  const Result<std::uint64_t> verified = VerifyWithProgress(**engine, shows_progress);
   if (!verified) {
     return fail(verified.error());
   }
@@ -52,7 +65,8 @@ Reads every table block and the write-ahead log, without modifying anything. The
 use. In a node's directory, it reads the store, but not the Raft log.)");
   const auto& directory = DirectoryArgument(verify, "Directory of a database or a node");
   const DirectoryOpener& opener = DirectoryOpener::AddTo(verify);
-  verify.Run([&] { return Verify(directory, opener); });
+  const bool& progress = verify.Flag("--progress", "Show progress even without a terminal");
+  verify.Run([&] { return Verify(directory, opener, progress); });
 }
 
 }  // namespace firn::cli

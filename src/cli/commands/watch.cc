@@ -218,7 +218,7 @@ Outcome RunWatch(const StoreCommand& command, const ClientContext& context,
   }
   FIRN_TRY_ASSIGN(const server::StopSignals signals, server::StopSignals::Install());
   WatchLoop::Limits limits{.revisions = limit, .outage = std::nullopt};
-  if (command.Has("--timeout") && !command.has_directory()) {
+  if (context.has_timeout()) {
     limits.outage = context.client_options.timeout;
   }
   return WatchLoop(context, **feed, signals, limits).Run();

@@ -346,6 +346,11 @@ Argument Argument::ShowDefault() const {
   return *this;
 }
 
+Argument Argument::HideFromHelp() const {
+  option_->group("");
+  return *this;
+}
+
 Argument Argument::Placeholder(const std::string& text) const {
   option_->option_text(text);
   return *this;
@@ -490,7 +495,7 @@ void DefaultFromEnvironment(const char* variable, std::string& value) {
 }
 
 // The help lists both forms, and must not call each of them required.
-const std::string& DirectoryArgument(const Command& command, const char* help, bool is_required) {
+std::string& DirectoryArgument(const Command& command, const char* help, bool is_required) {
   auto& directory = command.New<std::string>();
   const Argument argument =
       command.Bind("DIR,--data", directory, std::string(help) + " (DIR or --data)")

@@ -63,6 +63,7 @@ class Argument {
   // These change only the help.
   Argument Help(const std::string& text) const;
   Argument ShowDefault() const;
+  Argument HideFromHelp() const;
   Argument Placeholder(const std::string& text) const;  // Replaces the type and the default.
 
   // The rest is for the command's action.
@@ -175,8 +176,7 @@ class CommandLine {
 
 // Declares a directory that is given either as the word DIR or with --data. Command::Has takes
 // both names.
-const std::string& DirectoryArgument(const Command& command, const char* help,
-                                     bool is_required = true);
+std::string& DirectoryArgument(const Command& command, const char* help, bool is_required = true);
 
 // Declares an option that rejects negative numbers. CLI11 would parse -1 as the largest value.
 const std::uint64_t& UnsignedOption(const Command& command, const char* name, const char* help);

@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "base/check.h"
+#include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
 
 namespace firn::cli {
@@ -72,6 +73,7 @@ mode_t FileTypeOf(const posix::Descriptor& file) {
 }  // namespace
 
 Result<CommandOutput> CommandOutput::Open(const std::string& name, const OutputOptions& options) {
+  FIRN_TRY(RejectCluster(name));
   const bool is_dash = name == "-";
   CommandOutput output(is_dash ? "standard output" : name);
   FIRN_TRY(is_dash ? output.ShareDescriptor(::fileno(options.out)) : output.OpenPath(options));

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -192,7 +193,31 @@ bool IsEtcdSnapshot(std::string_view head) {
   return head.size() >= kBoltMagicOffset && head.substr(kBoltMagicOffset).starts_with(kBoltMagic);
 }
 
+bool HasClusterScheme(std::string_view text) {
+  const std::optional<UrlParts> url = SplitAtScheme(text);
+  return url && (url->scheme == "firn" || url->scheme == "firns" || url->scheme == "firn+unix");
+}
+
+// Earlier releases took a URL for a relative path, below a folder such as "firn:". Where that
+// folder exists, a script may mean a database in it, and its writes must not go to a cluster
+// instead.
+bool NamesCluster(const std::string& location) {
+  return HasClusterScheme(location) &&
+         !PosixFileSystem()->List(location.substr(0, location.find('/')));
+}
+
+Result<void> RejectCluster(const std::string& location) {
+  if (!NamesCluster(location)) {
+    return {};
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               "expected a path, not a URL of a cluster, because this argument names files: a "
+               "command that works on a cluster, such as 'firn backup FILE', 'firn dump FILE' or "
+               "'firn load FILE', takes the URL as --endpoints"};
+}
+
 Result<PathKind> RecognizePath(const std::string& path) {
+  FIRN_TRY(RejectCluster(path));
   FIRN_TRY(RequireLocalPath(*PosixFileSystem(), path));
   std::error_code error;
   switch (std::filesystem::status(path, error).type()) {
@@ -248,6 +273,7 @@ Result<void> RejectOtherProducts(const std::string& directory) {
 }
 
 Result<void> RejectNodeDirectory(const std::string& directory) {
+  FIRN_TRY(RejectCluster(directory));
   FIRN_TRY(RequireLocalPath(*PosixFileSystem(), directory));
   const std::filesystem::path resolved = ResolvePath(directory);
   for (const std::filesystem::path& path : {resolved, resolved.parent_path()}) {

@@ -33,6 +33,15 @@ enum class PathKind : std::uint8_t {
 // Whether a file that begins with these bytes is one.
 bool IsEtcdSnapshot(std::string_view head);
 
+// Whether the text starts with firn://, firns:// or firn+unix://.
+bool HasClusterScheme(std::string_view text);
+
+// Whether an argument that may also be a path is a cluster's URL.
+bool NamesCluster(const std::string& location);
+
+// For an argument that cannot name a cluster. Returns kInvalidArgument if it does.
+Result<void> RejectCluster(const std::string& location);
+
 // Fails if the path cannot be read, or is a URL. db/directory/location.h has the part of this
 // knowledge that the library shares.
 Result<PathKind> RecognizePath(const std::string& path);

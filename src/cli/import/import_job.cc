@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/text/byte_size.h"
 #include "cli/common/paths.h"
+#include "cli/common/progress_ticker.h"
 #include "env/posix_file_system.h"
 #include "firn/limits.h"
 #include "format/keyspace.h"
@@ -64,6 +65,7 @@ void ImportFlags::Warn(const std::string& text) const {
 
 Result<void> ImportJob::Check(const std::string& from, const std::string& to) {
   for (std::size_t family = 0; family < families_.size(); ++family) {
+    const ProgressTicker ticker(stderr, false, "checking");
     FIRN_TRY(CheckFamily(family));
   }
   const bool stops =
@@ -133,6 +135,8 @@ Result<void> ImportJob::CheckSpace(const std::string& from, const std::string& t
 }
 
 Result<void> ImportJob::Fill(Database& database) {
+  const ProgressTicker ticker(stderr, false, "copying",
+                              [this] { return WorkDone{.done = copied_bytes_, .all = bytes_}; });
   for (std::size_t family = 0; family < families_.size(); ++family) {
     if (const std::optional<std::string>& name = families_[family].keyspace) {
       FIRN_TRY_ASSIGN(Database keyspace, database.Keyspace(*name));
@@ -159,6 +163,7 @@ Result<void> ImportJob::CopyFamily(std::size_t family, Database& target) {
       return {};
     }
     ++copied;
+    copied_bytes_ += entry.key.size() + entry.value.size();
     const Result<void> put = entry.expires ? load.Put(entry.key, entry.value, *entry.expires)
                                            : load.Put(entry.key, entry.value);
     return put ? put

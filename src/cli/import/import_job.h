@@ -4,6 +4,7 @@
 // and then to write.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -63,6 +64,7 @@ class ImportJob {
   const std::vector<SourceFamily> families_;
   std::map<std::string_view, Loss> losses_;
   std::uint64_t bytes_ = 0;
+  std::atomic<std::uint64_t> copied_bytes_ = 0;  // The progress line reads it from its thread.
   std::string report_;
   std::uint64_t keys_ = 0;
 };

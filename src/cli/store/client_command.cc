@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/client_command.h"
 
-#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <cstdlib>
@@ -14,7 +13,9 @@
 #include "base/text/hex.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
-#include "client/calls/endpoint_text.h"
+#include "cli/common/path_kind.h"
+#include "cli/store/cluster_address.h"
+#include "client/database/login.h"
 #include "net/tls/pem_pair.h"
 
 namespace firn::cli {
@@ -23,11 +24,13 @@ namespace {
 
 using client::FailureKind;
 
-constexpr const char* kFooter = R"(
+constexpr const char* kNotationHelp = R"(
 Keys and values are taken literally. In the output, \\ is a backslash and \xNN is an arbitrary byte.
 --escaped accepts these escapes in arguments too; --hex and --base64 apply to arguments and output.
 Put -- before a key or value that looks like an option.
+)";
 
+constexpr const char* kExitCodeHelp = R"(
 Exit codes: 0 success, 1 key not found or condition failed, 2 usage error, 3 unavailable (not
 applied), 4 refused (not applied), 5 outcome unknown, 6 other failure.)";
 
@@ -70,24 +73,37 @@ bool IsEtcdPort(const ClientContext& context, const client::Failure& failure) {
   return !status && status.error().Has(client::WireCause::kUnknownFirnMethod);
 }
 
-}  // namespace
-
-// Ignores a trailing comma, and quotes that shells and config files leave around the list.
-std::vector<std::string> SplitEndpoints(std::string_view list) {
-  while (list.size() > 1 && list.front() == list.back() &&
-         (list.front() == '"' || list.front() == '\'')) {
-    list = list.substr(1, list.size() - 2);
-  }
-  std::vector<std::string> parts;
-  for (std::size_t at = 0; at <= list.size();) {
-    const std::size_t comma = std::min(list.find(',', at), list.size());
-    if (comma > at || parts.empty()) {
-      parts.emplace_back(list.substr(at, comma - at));
-    }
-    at = comma + 1;
-  }
-  return parts;
+std::string EnvironmentValue(const char* variable) {
+  std::string value;
+  DefaultFromEnvironment(variable, value);
+  return value;
 }
+
+std::string ChooseSetting(const std::optional<std::string>& flag, const std::string& of_url,
+                          const char* variable) {
+  return flag.value_or(of_url.empty() ? EnvironmentValue(variable) : of_url);
+}
+
+// Replaces the paths in `tls` with the files' contents.
+Result<void> LoadTlsFiles(client::TlsOptions& tls, std::FILE* in) {
+  const std::string mismatch = "key " + tls.key + " does not match certificate " + tls.certificate;
+  for (std::string* pem : {&tls.authorities, &tls.certificate, &tls.key}) {
+    if (const std::string path = *pem; !path.empty()) {
+      FIRN_TRY_ASSIGN(const std::string saved, ReadInput(path, in));
+      *pem = DecodeSavedText(saved);
+      if (pem->find("-----BEGIN ") == std::string::npos) {
+        return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
+      }
+    }
+  }
+  if (!tls.certificate.empty() && !tls.key.empty() &&
+      !net::KeyMatchesCertificate({.certificate = tls.certificate, .key = tls.key})) {
+    return Error{ErrorCode::kInvalidArgument, mismatch};
+  }
+  return {};
+}
+
+}  // namespace
 
 int ClientContext::Report(const Outcome& outcome) const {
   if (const int* exit_code = std::get_if<int>(&outcome)) {
@@ -131,77 +147,106 @@ int ClientContext::PrintResult(const JsonObject& json, const std::string& text) 
   return kOk;
 }
 
+// The help shows no value of the environment, which may hold a password.
 void ConnectionFlags::Declare(const Command& command) {
-  const auto add = [&command](const char* flag, const char* variable, std::string& value,
-                              const std::string& help) {
-    DefaultFromEnvironment(variable, value);
-    return command.Bind(flag, value, help + " (env: " + variable + ")");
-  };
-  add("--endpoints", "FIRN_ENDPOINTS", endpoints_, "Comma-separated host:port of any nodes")
-      .ShowDefault();
-  command.Bind("--node", node_, "Send requests only to this node (host:port)");
+  command.Bind(
+      "--endpoints", endpoints_,
+      "A cluster's URL, or comma-separated host:port of any nodes (env: FIRN_ENDPOINTS) [" +
+          client::ClientOptions().endpoints.front() + "]");
+  command.Bind("--node", node_, "Send requests only to this node (host:port or URL)");
   command
       .Bind("--timeout", timeout_seconds_,
             "Timeout in seconds, including retries [10, or 1 if no node is reachable]")
       .Duration();
-  client::TlsOptions& tls = options_.tls;
-  command.Bind("--tls", tls.is_on, "Use TLS with the system's trust store");
-  add("--tls-ca", "FIRN_CLIENT_TLS_CA", tls.authorities, "Use TLS with this CA bundle (PEM)");
-  add("--tls-cert", "FIRN_CLIENT_TLS_CERT", tls.certificate, "Client certificate file (PEM)");
-  add("--tls-key", "FIRN_CLIENT_TLS_KEY", tls.key, "Client private key file (PEM)");
-  add("--token", "FIRN_CLIENT_TOKEN", options_.token, "Auth token from 'firn etcd token'");
+  command.Bind("--tls", has_tls_, "Use TLS with the system's trust store");
+  command.Bind("--tls-ca", ca_file_, "Use TLS with this CA bundle (PEM) (env: FIRN_CLIENT_TLS_CA)");
+  command.Bind("--tls-cert", certificate_file_,
+               "Client certificate file (PEM) (env: FIRN_CLIENT_TLS_CERT)");
+  command.Bind("--tls-key", key_file_, "Client private key file (PEM) (env: FIRN_CLIENT_TLS_KEY)");
+  command.Bind("--token", token_, "Auth token from 'firn etcd token' (env: FIRN_CLIENT_TOKEN)");
 }
 
 bool ConnectionFlags::HasEndpoints(const Command& command) {
-  std::string from_environment;
-  DefaultFromEnvironment("FIRN_ENDPOINTS", from_environment);
-  return !from_environment.empty() || command.Has("--endpoints") || command.Has("--node");
+  return !EnvironmentValue("FIRN_ENDPOINTS").empty() || command.Has("--endpoints") ||
+         command.Has("--node");
 }
 
-// Replaces the paths in options_.tls with the files' contents.
-Result<void> ConnectionFlags::LoadTlsFiles(std::FILE* in) {
-  client::TlsOptions& tls = options_.tls;
-  const std::string mismatch = "key " + tls.key + " does not match certificate " + tls.certificate;
-  tls.is_on = tls.is_on || !tls.authorities.empty() || !tls.certificate.empty();
-  for (std::string* pem : {&tls.authorities, &tls.certificate, &tls.key}) {
-    if (const std::string path = *pem; !path.empty()) {
-      FIRN_TRY_ASSIGN(const std::string saved, ReadInput(path, in));
-      *pem = DecodeSavedText(saved);
-      if (pem->find("-----BEGIN ") == std::string::npos) {
-        return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
-      }
+// A plain --node selects a member of the URL's cluster, so the URL's other settings still apply.
+Result<client::ClusterUrl> ConnectionFlags::ReadAddress(bool has_tls) const {
+  std::string endpoints = client::ClientOptions().endpoints.front();
+  DefaultFromEnvironment("FIRN_ENDPOINTS", endpoints);
+  endpoints = endpoints_.value_or(endpoints);
+  if (node_.empty()) {
+    return ReadClusterAddress(endpoints, has_tls);
+  }
+  client::ClusterUrl cluster;
+  if (!IsClusterUrlValue(node_) && IsClusterUrlValue(endpoints)) {
+    FIRN_TRY_ASSIGN(cluster, ReadClusterAddress(endpoints, has_tls));
+  }
+  FIRN_TRY_ASSIGN(client::ClusterUrl node, ReadClusterAddress(node_, has_tls || cluster.has_tls));
+  if (node.endpoints.size() > 1) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "--node names one node: pass several addresses as --endpoints"};
+  }
+  cluster.endpoints = node.endpoints;
+  return IsClusterUrlValue(node_) ? node : cluster;
+}
+
+Result<void> ConnectionFlags::SetTimeouts(const client::ClusterUrl& url,
+                                          ClientContext& context) const {
+  client::ClientOptions& options = context.client_options;
+  if (!timeout_seconds_ && !url.has_timeout) {
+    options.absence_timeout = kAbsenceTimeout;
+    return {};
+  }
+  options.timeout = url.timeout;
+  if (timeout_seconds_) {
+    const bool is_valid = *timeout_seconds_ > 0 && *timeout_seconds_ <= 86'400;
+    if (!is_valid) {
+      return Error{ErrorCode::kInvalidArgument, "--timeout must be positive and at most 86400"};
     }
+    options.timeout = std::chrono::milliseconds(std::llround(std::ceil(*timeout_seconds_ * 1000)));
   }
-  if (!tls.certificate.empty() && !tls.key.empty() &&
-      !net::KeyMatchesCertificate({.certificate = tls.certificate, .key = tls.key})) {
-    return Error{ErrorCode::kInvalidArgument, mismatch};
-  }
+  options.long_timeout = options.timeout;
+  context.options.timeout = options.timeout;
   return {};
 }
 
+// A URL without TLS does not turn it off, because that could send a token in the clear.
 Result<void> ConnectionFlags::Connect(const ClientEnvironment& environment,
-                                      ClientContext& context) {
-  options_.endpoints = node_.empty() ? SplitEndpoints(endpoints_) : std::vector{node_};
-  if (!timeout_seconds_) {
-    options_.absence_timeout = kAbsenceTimeout;
-  } else if (*timeout_seconds_ > 0 && *timeout_seconds_ <= 86'400) {
-    options_.timeout = std::chrono::milliseconds(std::llround(std::ceil(*timeout_seconds_ * 1000)));
-    context.options.timeout = options_.timeout;
+                                      ClientContext& context) const {
+  const auto tls_of = [this](const client::ClusterUrl& url) {
+    client::TlsOptions tls{
+        .authorities = ChooseSetting(ca_file_, url.ca_file, "FIRN_CLIENT_TLS_CA"),
+        .certificate =
+            ChooseSetting(certificate_file_, url.certificate_file, "FIRN_CLIENT_TLS_CERT"),
+        .key = ChooseSetting(key_file_, url.key_file, "FIRN_CLIENT_TLS_KEY")};
+    tls.is_on = has_tls_ || url.has_tls || !tls.authorities.empty() || !tls.certificate.empty();
+    return tls;
+  };
+  FIRN_TRY_ASSIGN(const client::ClusterUrl url, ReadAddress(tls_of({}).is_on));
+  FIRN_TRY(SetTimeouts(url, context));
+  client::ClientOptions& options = context.client_options;
+  options.endpoints = url.endpoints;
+  options.tls = tls_of(url);
+  FIRN_TRY(LoadTlsFiles(options.tls, environment.streams.in));
+  if (!token_ && !url.user.empty()) {
+    options.log_in = client::LoginOf(url);
   } else {
-    return Error{ErrorCode::kInvalidArgument, "--timeout must be positive and at most 86400"};
+    options.token = ChooseSetting(token_, url.token, "FIRN_CLIENT_TOKEN");
   }
-  FIRN_TRY(LoadTlsFiles(environment.streams.in));
   if (!node_.empty()) {
-    FIRN_TRY_ASSIGN(context.options.endpoint, client::ReadEndpoint(node_, options_.tls.is_on));
+    context.options.endpoint = url.endpoints.front();
   }
-  context.client_options = options_;
-  FIRN_TRY_ASSIGN(context.client, environment.connect(options_));
+  FIRN_TRY_ASSIGN(context.client, environment.connect(options));
   return {};
 }
 
 struct ClientCommand::Flags {
   ConnectionFlags connection;
-  std::string local_option;
+  std::string examples;
+  std::string* directory = nullptr;  // Null if the command has no --data.
+  bool has_url_as_data = false;
   bool is_json = false;
   bool is_escaped = false;
   bool is_hex = false;
@@ -210,9 +255,11 @@ struct ClientCommand::Flags {
 
 ClientCommand::ClientCommand(const ClientRoot& root, const std::string& name,
                              const std::string& summary, const std::string& examples)
-    : Command(root.firn.Add(name, summary, "Examples:\n" + examples + kFooter)),
+    : Command(
+          root.firn.Add(name, summary, "Examples:\n" + examples + kNotationHelp + kExitCodeHelp)),
       environment_(root.environment),
       flags_(New<Flags>()) {
+  flags_.examples = examples;
   flags_.connection.Declare(*this);
   Bind("--json", flags_.is_json, "Print JSON");
   Bind("--escaped", flags_.is_escaped, "Accept \\xNN escapes in keys and values");
@@ -222,8 +269,34 @@ ClientCommand::ClientCommand(const ClientRoot& root, const std::string& name,
   ListOptionsLast();
 }
 
-void ClientCommand::WorkLocallyWith(const std::string& option) const {
-  flags_.local_option = option;
+void ClientCommand::DescribeNoKeys() const {
+  SetFooter("Examples:\n" + flags_.examples + kExitCodeHelp);
+  for (const char* notation : {"--escaped", "--hex", "--base64"}) {
+    argument(notation).HideFromHelp();
+  }
+}
+
+void ClientCommand::UseDataAsLocation(std::string& directory) const {
+  flags_.directory = &directory;
+}
+
+bool ClientCommand::has_url_as_data() const { return flags_.has_url_as_data; }
+
+Outcome ClientCommand::ConnectAndRun(const std::function<Outcome(const ClientContext&)>& action,
+                                     ClientContext& context) const {
+  if (flags_.directory != nullptr && Has("--data")) {
+    if (!NamesCluster(*flags_.directory)) {
+      return action(context);
+    }
+    if (Has("--endpoints")) {
+      return Error{ErrorCode::kInvalidArgument, "specify either --data or --endpoints"};
+    }
+    flags_.connection.UseUrl(std::exchange(*flags_.directory, ""));
+    flags_.has_url_as_data = true;
+    argument("--data").Forget();
+  }
+  FIRN_TRY(flags_.connection.Connect(environment_, context));
+  return action(context);
 }
 
 void ClientCommand::Run(std::function<Outcome(const ClientContext&)> action) const {
@@ -234,10 +307,7 @@ void ClientCommand::Run(std::function<Outcome(const ClientContext&)> action) con
                        : flags_.is_base64  ? Notation::kBase64
                        : flags_.is_escaped ? Notation::kEscaped
                                            : Notation::kLiteral;
-    const bool is_local = !flags_.local_option.empty() && Has(flags_.local_option);
-    const Result<void> connected =
-        is_local ? Result<void>() : flags_.connection.Connect(environment_, context);
-    const int exit_code = context.Report(connected ? action(context) : connected.error());
+    const int exit_code = context.Report(ConnectAndRun(action, context));
     if (std::fflush(context.streams.out) != 0 || std::ferror(context.streams.out) != 0) {
       context.Warn("cannot write to standard output");
       std::clearerr(context.streams.out);  // It is reported.

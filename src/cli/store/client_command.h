@@ -21,6 +21,10 @@
 #include "cli/common/notation.h"
 #include "client/client.h"
 
+namespace firn::client {
+struct ClusterUrl;
+}  // namespace firn::client
+
 namespace firn::cli {
 
 struct Streams {
@@ -45,6 +49,9 @@ struct ClientContext {
   auto Call(const Request& request) const {
     return client->Call(request, options);
   }
+
+  // Whether --timeout or the URL has set a deadline.
+  bool has_timeout() const { return options.timeout.count() > 0; }
 
   // Prints the error, if any, and returns the exit code.
   int Report(const Outcome& outcome) const;
@@ -77,27 +84,32 @@ struct ClientRoot {
   const ClientEnvironment& environment;
 };
 
-// The flags that say how to reach a cluster, through either API.
+// The flags that say how to reach a cluster, through either API. A flag overrides the same setting
+// in a URL, and a URL overrides the environment's.
 class ConnectionFlags {
  public:
-  // The command must own this object.
+  // The command must own this object. Without this call, only a URL and the environment count.
   void Declare(const Command& command);
   // Whether a flag or the environment names a node.
   static bool HasEndpoints(const Command& command);
+  // Makes `url` the value of --endpoints.
+  void UseUrl(std::string url) { endpoints_ = std::move(url); }
   // Sets the context's client and options.
-  Result<void> Connect(const ClientEnvironment& environment, ClientContext& context);
+  Result<void> Connect(const ClientEnvironment& environment, ClientContext& context) const;
 
  private:
-  Result<void> LoadTlsFiles(std::FILE* in);
+  Result<client::ClusterUrl> ReadAddress(bool has_tls) const;
+  Result<void> SetTimeouts(const client::ClusterUrl& url, ClientContext& context) const;
 
-  client::ClientOptions options_;
-  std::string endpoints_ = options_.endpoints.front();
+  std::optional<std::string> endpoints_;
   std::string node_;
   std::optional<double> timeout_seconds_;
+  bool has_tls_ = false;
+  std::optional<std::string> ca_file_;
+  std::optional<std::string> certificate_file_;
+  std::optional<std::string> key_file_;
+  std::optional<std::string> token_;
 };
-
-// Splits the value of a flag such as --endpoints.
-std::vector<std::string> SplitEndpoints(std::string_view list);
 
 // A subcommand with the common flags.
 class ClientCommand : public Command {
@@ -108,12 +120,20 @@ class ClientCommand : public Command {
   // Sets the action, which runs once the client has been created.
   void Run(std::function<Outcome(const ClientContext&)> action) const;
 
- protected:
-  // If this option is given, the action gets no client.
-  void WorkLocallyWith(const std::string& option) const;
+  // For a command without keys or values. It accepts the flags for their notation, but its help
+  // leaves them out.
+  void DescribeNoKeys() const;
+
+  // Makes --data, which the command has bound to `directory`, a location. With a path, the action
+  // gets no client. A cluster's URL counts as --endpoints, and the action sees no --data.
+  void UseDataAsLocation(std::string& directory) const;
+  bool has_url_as_data() const;  // For the command's action.
 
  private:
   struct Flags;
+
+  Outcome ConnectAndRun(const std::function<Outcome(const ClientContext&)>& action,
+                        ClientContext& context) const;
 
   const ClientEnvironment& environment_;
   Flags& flags_;

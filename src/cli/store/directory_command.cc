@@ -92,8 +92,9 @@ DirectoryCommand::DirectoryCommand(const ClientRoot& root, const std::string& na
       store_flags_(New<StoreFlags>()),
       scopes_(New(FlagScopes{.directory = {"--archive", KeyFlag::kName},
                              .cluster = {"--endpoints", "--node"}})) {
-  Bind("--data", store_flags_.directory, "Use the embedded database in this directory");
-  WorkLocallyWith("--data");
+  Bind("--data", store_flags_.directory,
+       "Use the embedded database in this directory, or a cluster's URL");
+  UseDataAsLocation(store_flags_.directory);
   if (access == StoreAccess::kCreate) {
     Bind("--create", store_flags_.creates, "Create the database and keyspace if missing");
   }
@@ -134,11 +135,14 @@ void DirectoryCommand::Run(std::function<Outcome(const ClientContext&)> action) 
 Result<void> DirectoryCommand::CheckFlags() const {
   for (const std::string& flag : has_directory() ? scopes_.cluster : scopes_.directory) {
     if (Has(flag)) {
+      const char* const needed = has_url_as_data() ? "a directory as --data" : "--data";
       return Error{ErrorCode::kInvalidArgument, has_directory() ? "specify either --data or " + flag
-                                                                : flag + " requires --data"};
+                                                                : flag + " requires " + needed};
     }
   }
-  if (store_flags_.creates && !has_directory() && store_flags_.keyspace.empty()) {
+  // A script that passes --create must work with either kind of location.
+  if (store_flags_.creates && !has_directory() && !has_url_as_data() &&
+      store_flags_.keyspace.empty()) {
     return Error{ErrorCode::kInvalidArgument, "--create requires --data or --keyspace"};
   }
   if (has_directory() && store_flags_.directory.empty()) {
@@ -159,6 +163,10 @@ Reply<std::unique_ptr<Store>> DirectoryCommand::OpenCluster(const ClientContext&
 
 bool DirectoryCommand::WarnIfDatabase(const ClientContext& context,
                                       const std::string& argument) const {
+  if (HasClusterScheme(argument)) {
+    context.Warn("'" + argument + "' is taken as a key: pass a cluster's URL as --endpoints");
+    return true;
+  }
   const PathKind kind =
       has_directory() ? PathKind::kMissing : RecognizePath(argument).value_or(PathKind::kMissing);
   if (kind != PathKind::kDatabase && kind != PathKind::kNode) {

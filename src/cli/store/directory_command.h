@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A command that works on a cluster, or with --data DIR on an embedded database. Its action has no
-// client if it has a directory.
+// client if it has a directory. --data also takes a cluster's URL.
 #pragma once
 
 #include <cstdint>
@@ -61,7 +61,7 @@ class DirectoryCommand : public ClientCommand {
   // Opens the cluster's firn.v1 keys. `context` must outlive the result.
   Reply<std::unique_ptr<Store>> OpenCluster(const ClientContext& context,
                                             Staleness staleness = {}) const;
-  // Warns if an argument that the command takes as a key of a cluster names a database.
+  // Warns if an argument that the command takes as a key of a cluster names a database or a URL.
   // Returns whether it does.
   bool WarnIfDatabase(const ClientContext& context, const std::string& argument) const;
 

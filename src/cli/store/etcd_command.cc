@@ -57,7 +57,7 @@ void EtcdCommand::RunConnected(
 }
 
 void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
-                 std::function<Result<int>(EtcdConnection&)> action) {
+                 std::function<Result<int>(EtcdConnection&)> action, UserFlag user_flag) {
   auto& endpoint = command.Option<std::string>(
       "--endpoint", "Address of the etcd API, unless --endpoints tells it", "127.0.0.1:2379");
   command.Bind("--etcd-endpoint", endpoint, "The same as --endpoint");
@@ -67,12 +67,18 @@ void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
   connection.Declare(command);
   command.argument("--timeout")
       .Help("Timeout in seconds for each response [" + std::to_string(timeout.count()) + "]");
-  command.Run([&, command, timeout, action = std::move(action)]() -> Result<int> {
+  command.Run([&, command, timeout, user_flag, action = std::move(action)]() -> Result<int> {
     KeepNewFilesPrivate();
     ClientContext context{.command = command.name(), .streams = {}};
     FIRN_TRY(connection.Connect({}, context));
     client::ClientOptions options = context.client_options;
-    options.timeout = command.Has("--timeout") ? options.timeout : timeout;
+    options.timeout = context.has_timeout() ? options.timeout : timeout;
+    if (!user.empty()) {
+      options.log_in = nullptr;
+    } else if (user_flag == UserFlag::kRequired && !options.log_in) {
+      context.Warn("--user is required, unless the URL has a user");
+      return kUsage;
+    }
     const bool is_named = command.Has("--endpoint") || command.Has("--etcd-endpoint");
     const auto etcd = ConnectionFlags::HasEndpoints(command) && !is_named
                           ? EtcdConnection::Discover(context, options)

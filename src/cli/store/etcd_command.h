@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -25,11 +26,15 @@ class EtcdCommand : public ClientCommand {
   const std::string& endpoint_;
 };
 
+// A user in the URL takes the place of a required --user.
+enum class UserFlag : std::uint8_t { kOptional, kRequired };
+
 // For the subcommands of `firn etcd`, which can log in by themselves and exit with kFailed.
 // Declares the connection flags, and sets an action that runs after the login. `timeout` is the
 // default of --timeout.
 void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
-                 std::function<Result<int>(EtcdConnection&)> action);
+                 std::function<Result<int>(EtcdConnection&)> action,
+                 UserFlag user_flag = UserFlag::kOptional);
 
 Error AsError(const client::Failure& failure);
 

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/text/byte_size.h"
+#include "cli/store/cluster_address.h"
+#include "cli/store/long_call.h"
 #include "cli/store/member_status.h"
 #include "cli/store/plaintext_output.h"
 #include "client/calls/endpoint_text.h"
@@ -75,6 +77,29 @@ client::Attempt TranslateEtcdError(client::Attempt attempt, bool has_certificate
   return attempt;
 }
 
+Reply<Done> ParseEtcdAnswer(const Reply<client::RetryLoop::Answer>& answer,
+                            google::protobuf::MessageLite& response) {
+  if (!answer) {
+    return answer.error();
+  }
+  if (!response.ParseFromString(answer->response)) {
+    return client::Failure{client::FailureKind::kServer, answer->endpoint + ": malformed response"};
+  }
+  return Done{};
+}
+
+// Turns a status without a leader into a failure, which is retried.
+client::Attempt RequireEtcdLeader(client::Attempt attempt) {
+  etcdserverpb::StatusResponse status;
+  if (attempt.code == rpc::RpcCode::kOk && status.ParseFromString(attempt.response) &&
+      status.leader() == 0) {
+    attempt.code = rpc::RpcCode::kUnavailable;
+    attempt.detail.reason = Reason::kNoLeader;
+    attempt.text = "no leader is known";
+  }
+  return attempt;
+}
+
 std::string HostOf(const std::string& endpoint) { return endpoint.substr(0, endpoint.rfind(':')); }
 
 bool IsLoopbackHost(const std::string& host) {
@@ -104,14 +129,11 @@ std::string EtcdUrlOf(const v1::GetStatusResponse& status, const std::string& en
 
 Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Open(client::ClientOptions options,
                                                             const std::string& endpoints) {
-  options.endpoints = SplitEndpoints(endpoints);
-  for (std::string& endpoint : options.endpoints) {
-    Result<std::string> address = client::ReadEndpoint(endpoint, options.tls.is_on);
-    if (!address) {
-      return InvalidRequest(address.error().context);
-    }
-    endpoint = *std::move(address);
+  Result<std::vector<std::string>> addresses = ReadEtcdAddresses(endpoints, options.tls.is_on);
+  if (!addresses) {
+    return InvalidRequest(addresses.error().context);
   }
+  options.endpoints = *std::move(addresses);
   // The transport would keep sending its token after a login.
   FIRN_TRY_ASSIGN(std::string token, AsReply(client::ReadToken(std::exchange(options.token, ""))));
   return std::make_unique<EtcdConnection>(options, std::move(token));
@@ -159,15 +181,29 @@ EtcdConnection::EtcdConnection(const client::ClientOptions& options, std::string
       token_(std::move(token)),
       retry_loop_(options, client::MakeHttp2Dependencies(options)) {}
 
-std::vector<std::pair<std::string, std::string>> EtcdConnection::Metadata() const {
-  if (token_.empty()) {
+std::vector<std::pair<std::string, std::string>> EtcdConnection::MetadataOf(
+    const std::string& token) {
+  if (token.empty()) {
     return {};
   }
-  return {{"token", token_}};
+  return {{"token", token}};
 }
 
-Reply<Done> EtcdConnection::Exchange(const client::MethodInfo& method, const Message& request,
-                                     Message& response) {
+// The retry loop renews the token only when a unary call is refused.
+Reply<std::string> EtcdConnection::FreshToken() {
+  if (!options_.log_in) {
+    return token_;
+  }
+  const auto status =
+      Read<etcdserverpb::StatusResponse>(kEtcdStatus, etcdserverpb::StatusRequest());
+  const client::Tokens::Token token = retry_loop_.token();
+  if (token == nullptr && !status) {
+    return status.error();
+  }
+  return token == nullptr ? std::string() : *token;
+}
+
+client::CallSpec EtcdConnection::SpecFor(const client::MethodInfo& method, const Message& request) {
   const auto send = [this](client::OutgoingRequest outgoing,
                            std::function<void(client::Attempt)> done) {
     outgoing.may_forward = true;  // etcd's API has no redirects.
@@ -176,22 +212,62 @@ Reply<Done> EtcdConnection::Exchange(const client::MethodInfo& method, const Mes
           done(TranslateEtcdError(std::move(attempt), !options_.tls.certificate.empty()));
         });
   };
-  FIRN_TRY_ASSIGN(
-      const client::RetryLoop::Answer answer,
-      retry_loop_.Await(
-          {.method = method,
-           .encode = [&request](const client::RequestTag&) { return request.SerializeAsString(); },
-           .options = {.metadata = Metadata()},
-           .send = send}));
-  if (!response.ParseFromString(answer.response)) {
-    return client::Failure{client::FailureKind::kServer, answer.endpoint + ": malformed response"};
+  return {
+      .method = method,
+      .encode = [bytes = request.SerializeAsString()](const client::RequestTag&) { return bytes; },
+      .options = {.metadata = MetadataOf(token_)},
+      .send = send};
+}
+
+Reply<Done> EtcdConnection::Exchange(const client::MethodInfo& method, const Message& request,
+                                     Message& response) {
+  return ParseEtcdAnswer(retry_loop_.Await(SpecFor(method, request)), response);
+}
+
+// A member without a leader holds a call, so an answer that names none counts as no answer.
+void EtcdConnection::Probe(const std::string& endpoint, bool needs_leader,
+                           std::function<void(Reply<Done>)> done) {
+  client::CallSpec spec = SpecFor({.path = kEtcdStatus}, etcdserverpb::StatusRequest());
+  spec.options.endpoint = endpoint;
+  if (needs_leader) {
+    spec.send = [send = spec.send](client::OutgoingRequest outgoing,
+                                   std::function<void(client::Attempt)> answered) {
+      send(std::move(outgoing), [answered = std::move(answered)](client::Attempt attempt) {
+        answered(RequireEtcdLeader(std::move(attempt)));
+      });
+    };
   }
-  return Done{};
+  retry_loop_.Start(std::move(spec), [done = std::move(done)](const auto& answer) {
+    done(answer ? Reply<Done>(Done{}) : answer.error());
+  });
+}
+
+Reply<Done> EtcdConnection::ExchangePatiently(const char* path, const Message& request,
+                                              bool is_write, Message& response) {
+  PendingReply<Done> first;  // Finds a live member.
+  Probe("", false, first.callback());
+  const Reply<Done> alive = first.Take();
+  if (!alive && alive.error().kind == client::FailureKind::kUnavailable) {
+    return alive.error();
+  }
+  const std::string member = alive ? retry_loop_.leader() : "";  // The user may be denied a status.
+  const auto retry = is_write ? client::RetryPolicy::kIfNotApplied : client::RetryPolicy::kAlways;
+  client::CallSpec spec = SpecFor({.path = path, .retry = retry, .is_slow = true}, request);
+  spec.options = LongCallOptions(options_, member);
+  spec.options.metadata = MetadataOf(token_);
+  PendingReply<client::RetryLoop::Answer> answer;
+  retry_loop_.Start(std::move(spec), answer.callback());
+  const Reply<Done> ended =
+      AwaitWhileAlive({.await = [&](std::chrono::milliseconds wait) { return answer.Await(wait); },
+                       .probe = [&](auto done) { Probe(member, true, std::move(done)); }});
+  if (!ended && is_write) {
+    return client::Failure{client::FailureKind::kUnknownOutcome, ended.error().context};
+  }
+  return ended ? ParseEtcdAnswer(answer.Take(), response) : ended;
 }
 
 Reply<bool> EtcdConnection::HasArchiveKey() {
-  return NodeHasArchiveKey(retry_loop_, "/etcdserverpb.Maintenance/Status",
-                           {.metadata = Metadata()});
+  return NodeHasArchiveKey(retry_loop_, kEtcdStatus, {.metadata = MetadataOf(token_)});
 }
 
 bool EtcdStream::Await(std::chrono::milliseconds wait) {
@@ -218,13 +294,14 @@ Reply<bool> EtcdStream::Read(google::protobuf::MessageLite& response) {
 
 EtcdStream EtcdConnection::OpenStream(const char* path, const Message& request,
                                       std::chrono::milliseconds timeout, bool needs_leader) {
+  const Reply<std::string> token = FreshToken();  // Without one, the stream reports the cause.
   const std::string answered = retry_loop_.leader();
   const std::string& endpoint = answered.empty() ? options_.endpoints.front() : answered;
   client::OutgoingRequest outgoing{.path = path,
                                    .endpoint = endpoint,
                                    .request = request.SerializeAsString(),
                                    .may_forward = true,
-                                   .metadata = Metadata()};
+                                   .metadata = MetadataOf(token ? *token : "")};
   if (needs_leader) {
     outgoing.metadata.emplace_back("hasleader", "true");
   }
@@ -234,8 +311,11 @@ EtcdStream EtcdConnection::OpenStream(const char* path, const Message& request,
 
 Reply<Done> EtcdConnection::ReadStream(const char* path, const Message& request, Message& response,
                                        const std::function<bool()>& on_response) {
-  EtcdStream stream = OpenStream(path, request, options_.timeout);
+  EtcdStream stream = OpenStream(path, request, options_.long_timeout);
   for (;;) {
+    FIRN_TRY(AwaitWhileAlive(
+        {.await = [&](std::chrono::milliseconds wait) { return stream.Await(wait); },
+         .probe = [&](auto done) { Probe(stream.endpoint(), false, std::move(done)); }}));
     FIRN_TRY_ASSIGN(const bool has_response, stream.Read(response));
     if (!has_response || !on_response()) {
       return Done{};
@@ -247,11 +327,11 @@ std::future<bool> EtcdConnection::Ping(const std::string& endpoint) {
   const auto answered = std::make_shared<std::promise<bool>>();
   std::future<bool> result = answered->get_future();
   retry_loop_.transport().Send(
-      {.path = "/etcdserverpb.Maintenance/Status",
+      {.path = kEtcdStatus,
        .endpoint = endpoint,
        .timeout = options_.timeout,
        .may_forward = true,
-       .metadata = Metadata()},
+       .metadata = MetadataOf(token_)},
       [answered](const client::Attempt& attempt) {
         answered->set_value(attempt.code != rpc::RpcCode::kDeadlineExceeded);
       });
@@ -261,8 +341,8 @@ std::future<bool> EtcdConnection::Ping(const std::string& endpoint) {
 // A write above the quota raises an alarm that stops the writes of all clients. A key that is
 // replaced frees nothing until its history is compacted.
 Reply<Done> EtcdConnection::CheckQuota(std::uint64_t bytes) {
-  const auto status = Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
-                                                         etcdserverpb::StatusRequest());
+  const auto status =
+      Read<etcdserverpb::StatusResponse>(kEtcdStatus, etcdserverpb::StatusRequest());
   if (!status && status.error().kind == client::FailureKind::kUnavailable) {
     return status.error();
   }

@@ -25,6 +25,7 @@ inline constexpr const char* kEtcdEndpointHelp =
     "Comma-separated addresses of the etcd API [as the node reports it]";
 
 inline constexpr const char* kEtcdTxn = "/etcdserverpb.KV/Txn";
+inline constexpr const char* kEtcdStatus = "/etcdserverpb.Maintenance/Status";
 inline constexpr const char* kEtcdAuthStatus = "/etcdserverpb.Auth/AuthStatus";
 
 // The responses to one request. It must not outlive its connection. Not thread-safe.
@@ -77,12 +78,19 @@ class EtcdConnection {
     return Call<Response>(
         {.path = path, .retry = client::RetryPolicy::kIfNotApplied, .is_slow = true}, request);
   }
+  // Like Read or Write, for work that grows with the data (long_call.h).
+  template <typename Response>
+  Reply<Response> CallPatiently(const char* path, const Message& request, bool is_write) {
+    Response response;
+    FIRN_TRY(ExchangePatiently(path, request, is_write, response));
+    return response;
+  }
   // Goes to the endpoint that has answered before, or else to the first. Nothing is retried. A
   // member ends a stream that `needs_leader` once it has none.
   EtcdStream OpenStream(const char* path, const Message& request, std::chrono::milliseconds timeout,
                         bool needs_leader = false);
-  // Parses each response of such a stream into `response`, and calls `on_response`. The timeout
-  // applies to each response.
+  // Parses each response of such a stream into `response`, and calls `on_response`. Each response
+  // is awaited like a long call.
   Reply<Done> ReadStream(const char* path, const Message& request, Message& response,
                          const std::function<bool()>& on_response);
 
@@ -93,9 +101,10 @@ class EtcdConnection {
   // Fails if so many more bytes would exceed the quota. Succeeds if the server hides that.
   Reply<Done> CheckQuota(std::uint64_t bytes);
 
-  // Replaces the token.
+  // Replaces the token. The options must have no `log_in`.
   Reply<Done> LogIn(const std::string& name, const std::string& password);
-  const std::string& token() const { return token_; }
+  // Returns the token for the next call, after a login if the options have `log_in`.
+  Reply<std::string> FreshToken();
 
  private:
   template <typename Response>
@@ -105,7 +114,11 @@ class EtcdConnection {
     return response;
   }
   Reply<Done> Exchange(const client::MethodInfo& method, const Message& request, Message& response);
-  std::vector<std::pair<std::string, std::string>> Metadata() const;
+  Reply<Done> ExchangePatiently(const char* path, const Message& request, bool is_write,
+                                Message& response);
+  client::CallSpec SpecFor(const client::MethodInfo& method, const Message& request);
+  void Probe(const std::string& endpoint, bool needs_leader, std::function<void(Reply<Done>)> done);
+  static std::vector<std::pair<std::string, std::string>> MetadataOf(const std::string& token);
 
   const client::ClientOptions options_;
   std::string token_;

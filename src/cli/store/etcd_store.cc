@@ -109,7 +109,9 @@ class EtcdStore final : public Store {
     }
     RangeRequest request = RangeOf(keys, staleness);
     request.set_count_only(true);
-    FIRN_TRY_ASSIGN(const RangeResponse response, Range(request));
+    FIRN_TRY_ASSIGN(
+        const auto response,
+        etcd_->CallPatiently<RangeResponse>("/etcdserverpb.KV/Range", request, /*is_write=*/false));
     return static_cast<std::uint64_t>(response.count());
   }
 
@@ -164,8 +166,9 @@ class EtcdStore final : public Store {
     }
     etcdserverpb::DeleteRangeRequest request;
     SetEtcdRange(request, keys);
-    FIRN_TRY_ASSIGN(const auto response, etcd_->Write<etcdserverpb::DeleteRangeResponse>(
-                                             "/etcdserverpb.KV/DeleteRange", request));
+    FIRN_TRY_ASSIGN(const auto response,
+                    etcd_->CallPatiently<etcdserverpb::DeleteRangeResponse>(
+                        "/etcdserverpb.KV/DeleteRange", request, /*is_write=*/true));
     return WriteOutcome{.revision = static_cast<std::uint64_t>(response.header().revision()),
                         .keys = static_cast<std::uint64_t>(response.deleted())};
   }

@@ -11,6 +11,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/lifetime_text.h"
 #include "cli/common/prefix_end.h"
+#include "cli/common/progress_ticker.h"
 #include "cli/store/batch_lines.h"
 
 namespace firn::cli {
@@ -139,7 +140,9 @@ Reply<WriteOutcome> KeyActions::DeletePrefix(const std::string& prefix, bool is_
   if (prefix.empty() && !is_confirmed) {
     return InvalidRequest("an empty prefix deletes every key; add --yes to confirm");
   }
-  FIRN_TRY_ASSIGN(const WriteOutcome deleted, store.DeleteRange(SpanOfPrefix(prefix)));
+  FIRN_TRY_ASSIGN(const WriteOutcome deleted, WithProgress("deleting", [&] {
+                    return store.DeleteRange(SpanOfPrefix(prefix));
+                  }));
   JsonObject json;
   std::string text = "prefix deleted";
   if (deleted.keys) {
@@ -171,7 +174,8 @@ Reply<std::uint64_t> KeyActions::Scan(const StoreScan& scan, std::uint64_t lines
 }
 
 Reply<std::uint64_t> KeyActions::Count(const KeySpan& keys, Staleness staleness) const {
-  FIRN_TRY_ASSIGN(const std::uint64_t count, store.Count(keys, staleness));
+  FIRN_TRY_ASSIGN(const std::uint64_t count,
+                  WithProgress("counting", [&] { return store.Count(keys, staleness); }));
   context.PrintResult({{"count", count}}, std::to_string(count) + "\n");
   return count;
 }

@@ -35,4 +35,16 @@ client::Reply<v1::GetStatusResponse> AskMemberStatus(const ClientContext& contex
   return client::Failure{client::FailureKind::kUnavailable, asked + ": " + first->failure()};
 }
 
+client::Reply<Done> LogInForStatus(const ClientContext& context,
+                                   std::chrono::milliseconds timeout) {
+  if (!context.client_options.log_in) {
+    return Done{};
+  }
+  const auto reply = context.client->Call(v1::GetStorageStatsRequest(), {.timeout = timeout});
+  if (!reply && reply.error().kind != client::FailureKind::kUnavailable) {
+    return reply.error();
+  }
+  return Done{};
+}
+
 }  // namespace firn::cli

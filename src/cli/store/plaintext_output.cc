@@ -40,7 +40,7 @@ client::Reply<bool> NodeHasArchiveKey(const ClientContext& context) {
 
 client::Reply<bool> NodeHasArchiveKey(client::RetryLoop& calls, const char* status_path,
                                       client::CallOptions options) {
-  options.timeout = std::chrono::seconds(5);  // That of an export is an hour.
+  options.timeout = std::chrono::seconds(5);  // A warning is not worth more.
   // The value of the trailer replaces the response, which is not needed.
   const auto send = [&calls](client::OutgoingRequest outgoing,
                              std::function<void(client::Attempt)> done) {

@@ -77,7 +77,7 @@ void StoreCommand::PointToOtherApi(const ClientContext& context, const KeySpan& 
     return;
   }
   client::ClientOptions options = context.client_options;
-  options.timeout = Has("--timeout") ? options.timeout : kOtherApiTimeout;
+  options.timeout = context.has_timeout() ? options.timeout : kOtherApiTimeout;
   options.absence_timeout = std::chrono::milliseconds(1);
   std::unique_ptr<Store> other;
   if (kind() == StoreKind::kEtcd) {
