@@ -22,17 +22,12 @@ const {
   checkText, checkCounts, checkArchive, toKeyspaceName, fromKeyspaceName, toMoment, toArchiveKey, fromClassicOptions,
   toDatabaseOptions
 } = require('./option-values')
+const { withoutSecrets } = require('./secrets')
 const { WriteGate } = require('./write-gate')
 
 function checkArchiveCall (archive, options) {
   checkArchive(archive)
   return checkStaticCall(options, PLACES.archive)
-}
-
-// Drops the user, the password and the parameters. If it is unclear where they end, drops the hosts too.
-function withoutSecrets (url) {
-  const [, scheme, rest] = /^(.*?:\/\/)(.*)$/s.exec(url)
-  return scheme + rest.split('?')[0].slice(rest.lastIndexOf('@') + 1)
 }
 
 // Only a failure waits for libuv's threads, to get the error that programs expect of Node.js.
@@ -68,7 +63,7 @@ class FirnLevel extends BaseKeyspace {
   }
 
   get location () {
-    return this.#isClusterUrl ? withoutSecrets(this.#location) : this.#location
+    return withoutSecrets(this.#location, this.#isClusterUrl)
   }
 
   async [kOpen] (options) {

@@ -3,6 +3,7 @@
 
 const { once } = require('events')
 const fs = require('fs')
+const { inspect } = require('util')
 const test = require('tape')
 const { FirnLevel } = require('..')
 const { newPath, newDatabase, failure } = require('./helpers')
@@ -65,4 +66,22 @@ test('a database that is already at a URL opens with a warning, unless it is str
   const [[warning]] = await Promise.all([once(process, 'warning'), open(URL)])
   t.is(warning.code, 'FIRN_AMBIGUOUS_LOCATION')
   t.match((await failure(open(URL, { strict: true }))).message, /existing local directory/)
+})
+
+test('nothing shows the secret of a mistyped URL', async function (t) {
+  enterEmptyFolder(t)
+  for (const url of ['firn://127.0.0.1&token=secret', 'firn://127.0.0.1/token=secret', 'firn://127.0.0.1;tokn=secret',
+    'firn://ann:secret', 'firn://ann:secret/127.0.0.1', 'firn+unix:///socket&token=secret', 'firn+unix://ann:secret/socket',
+    'frin://ann:secret@127.0.0.1', 'firn:/ann:secret@127.0.0.1', 'firn//127.0.0.1?token=secret', '"firn://ann:secret@127.0.0.1"']) {
+    const db = new FirnLevel(url)
+    const error = await failure(db.open())
+    t.is(error.code, 'LEVEL_DATABASE_NOT_OPEN')
+    t.doesNotMatch(inspect([db, db.location, error], { depth: 8, showHidden: true, getters: true }), /secret/, url)
+  }
+  for (const [given, shown] of [['firn://ann:secret@a,[::1]:1/?unknown=1', 'firn://a,[::1]:1/'], ['firn+unix:///socket?unknown=1', 'firn+unix:///socket'],
+    ['a:b@c', 'a:b@c'], [URL, URL]]) {
+    const db = new FirnLevel(given)
+    t.is(db.location, shown)
+    await failure(db.close())
+  }
 })
