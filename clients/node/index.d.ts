@@ -95,7 +95,8 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
 
   /**
    * Runs `body` in a transaction and commits it, retrying on conflict. If `body` throws, nothing is
-   * written. After four conflicts, writes to what it has read wait for it.
+   * written. After four conflicts, writes to what it has read wait for it. A generator function
+   * is refused with FIRN_INVALID_ARGUMENT.
    */
   transact<T> (
     body: (transaction: TransactionView<KDefault, VDefault>) => T | PromiseLike<T>,
@@ -235,9 +236,19 @@ export type Change<K = Buffer, V = Buffer> = {
   | { type: 'put', key: K, value: V, expires: Date | undefined }
   | { type: 'del', key: K }
   | { type: 'clear', gte: Buffer, lt: Buffer | undefined }
-  | { type: 'add', key: K, value: bigint }
-  | { type: 'append' | 'merge', key: K, value: Buffer }
+  | { type: 'add', key: K, value: bigint } & OperandTimes
+  | { type: 'append' | 'merge', key: K, value: Buffer } & OperandTimes
 )
+
+interface OperandTimes {
+  /** When the key expires if it was missing. Any other key keeps its expiry. */
+  expires?: Date
+  /**
+   * Always set. A key that expires at or before this time counts as missing.
+   * It is not enumerable, so copy it by its name.
+   */
+  readonly writeTime?: Date
+}
 
 /** Makes an iterator return each entry's expiry too. */
 interface WithExpiry { expiry: true }

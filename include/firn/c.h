@@ -367,6 +367,10 @@ FIRN_API firn_error* firn_change_stream_next(firn_change_stream* stream, firn_en
 /* Returns 1 if the entry from the last call was the last operation of an atomic batch, or else 0.
  */
 FIRN_API int firn_change_stream_ends_batch(const firn_change_stream* stream);
+/* If the entry from the last call was a merge, add or append, returns when it was written, as Unix
+ * time in milliseconds, or else 0. A key that expires at or before that time counts as missing. The
+ * entry's `expires` applies only if the key is missing. */
+FIRN_API uint64_t firn_change_stream_write_time(const firn_change_stream* stream);
 FIRN_API void firn_change_stream_free(firn_change_stream* stream);
 
 /* Tuple keys, which sort by their parts: see firn/tuple_key.h.

@@ -10,6 +10,7 @@
 //   }                                    // Caught up: poll again later.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -43,6 +44,11 @@ class ChangeStream {
   // or power loss rolled back. The consumer must then copy all keys again. A Reader that has not
   // reached the consumer's sequence has no change yet, and detects a rollback once it has.
   Result<std::optional<Change>> Next();
+
+  // If Next has just returned a merge, add or append, returns when that was written. A key that
+  // expires at or before that time counts as missing. The change creates a missing key, which then
+  // expires at `entry.expires`. Any other key keeps its expiry.
+  std::optional<std::chrono::system_clock::time_point> write_time() const;
 
  private:
   std::unique_ptr<internal::ChangeReader> implementation_;

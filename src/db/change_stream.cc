@@ -15,6 +15,7 @@
 #include "db/remote/remote_changes.h"
 #include "db/write/change_log.h"
 #include "format/keyspace.h"
+#include "format/operand.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -33,7 +34,8 @@ class LocalChanges final : public internal::ChangeReader {
   LocalChanges(std::shared_ptr<Engine> engine, SequenceNumber seen, bool is_ahead)
       : engine_(std::move(engine)), seen_(seen), is_ahead_(is_ahead) {}
 
-  Result<std::optional<Change>> Next() override {
+ private:
+  Result<std::optional<Change>> ReadNext() override {
     if (is_ahead_) {
       return LostWrite(seen_);
     }
@@ -61,7 +63,6 @@ class LocalChanges final : public internal::ChangeReader {
     return std::optional(change);
   }
 
- private:
   // Loads the row with the operation after `seen_`. Returns false if there is none yet.
   Result<bool> TakeRow() {
     if (engine_->LatestSequence() <= seen_) {
@@ -117,6 +118,11 @@ class LocalChanges final : public internal::ChangeReader {
   BatchEntry EntryFor(const BatchOperation& operation) {
     BatchEntry entry = EntryOf(operation);
     entry.keyspace = "";
+    if (operation.kind == Kind::kMerge) {
+      // An operand from an early release has no write time, and counts as written when it is read.
+      SetOperandTimes(WriteTimeOf(operation.value).value_or(engine_->UnixNow()),
+                      LifetimeOf(operation.value), entry);
+    }
     if (!IsKeyspaceKey(operation.key)) {
       return entry;
     }
@@ -185,5 +191,8 @@ ChangeStream::ChangeStream(ChangeStream&&) noexcept = default;
 ChangeStream& ChangeStream::operator=(ChangeStream&&) noexcept = default;
 ChangeStream::~ChangeStream() = default;
 Result<std::optional<Change>> ChangeStream::Next() { return implementation_->Next(); }
+std::optional<std::chrono::system_clock::time_point> ChangeStream::write_time() const {
+  return implementation_->write_time();
+}
 
 }  // namespace firn

@@ -161,6 +161,10 @@ std::string WithWriteTime(std::string_view operand, UnixTime written) {
   return Encode(parsed);
 }
 
+std::optional<UnixTime> WriteTimeOf(std::string_view operand) {
+  return HasTimes(operand) ? std::optional(Parse(operand).written) : std::nullopt;
+}
+
 std::optional<std::chrono::milliseconds> LifetimeOf(std::string_view operand) {
   const std::uint64_t stored = Parse(operand).lifetime;
   return stored > 0 ? std::optional(std::chrono::milliseconds(stored - 1)) : std::nullopt;

@@ -39,6 +39,7 @@ std::string WithWriteTime(std::string_view operand, UnixTime written);
 // Sets the lifetime of a value that the operand creates, counted from the write time.
 std::string WithLifetime(std::string_view operand, std::chrono::milliseconds lifetime);
 std::optional<std::chrono::milliseconds> LifetimeOf(std::string_view operand);
+std::optional<UnixTime> WriteTimeOf(std::string_view operand);
 bool HasTimes(std::string_view operand);
 
 // The user's original operand. Not valid for combined operands.

@@ -196,5 +196,35 @@ TEST(Changes, AreNotSkippedWhenKeyspaceNameIsUnreadable) {
   EXPECT_EQ(Follow(database, seen), "/a=1,/b=2,users/c=3;");
 }
 
+TEST(Changes, SayWhenAnOperandWasWrittenAndWhenItsKeyExpires) {
+  using std::chrono::seconds;
+  TestEngine engine;
+  Options options = RetainingChanges();
+  options.callbacks.merge = [](auto, auto, auto operand) { return std::string(operand); };
+  engine.Open(options).value();
+  Database database = engine.Handle();
+  Database brief = database.Keyspace("brief", {.expire_after = seconds(1)}).value();
+  ChangeStream changes = database.ChangesSince(database.TakeSnapshot().sequence()).value();
+  Transaction transaction = database.Begin();
+  transaction.For(brief).Append("of the keyspace", "x");
+  transaction.SetWriteOptions({.expire_after = seconds(2)}).Merge("of the write", "x");
+  engine.scheduler().Advance(seconds(10));
+  const auto written = TimePointOf(engine.engine().UnixNow());
+  transaction.Commit().value();
+  database.Merge("merged", "x", {.expire_after = seconds(3)}).value();
+  database.Add("lasting", 1).value();
+  database.Put("put", "x").value();
+  engine.scheduler().Advance(seconds(10));
+
+  for (const seconds lifetime : {seconds(1), seconds(2), seconds(3)}) {
+    EXPECT_EQ(changes.Next().value()->entry.expires, written + lifetime);
+    EXPECT_EQ(changes.write_time(), written);
+  }
+  EXPECT_EQ(changes.Next().value()->entry.expires, std::nullopt);
+  EXPECT_EQ(changes.write_time(), written);
+  EXPECT_EQ(changes.Next().value()->entry.key, "put");
+  EXPECT_EQ(changes.write_time(), std::nullopt);
+}
+
 }  // namespace
 }  // namespace firn::changes_test

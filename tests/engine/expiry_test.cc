@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Compares expiring values and their operands with a model that applies each operand at write time.
-// The result must not depend on when a flush, compaction or recovery applies it.
+// The result must not depend on when a flush, compaction or recovery applies it. A follower that
+// lags by any time must reach the same state from the changes alone.
 #include <gtest/gtest.h>
 
 #include <charconv>
@@ -27,13 +28,20 @@ class ExpiryRun {
  public:
   explicit ExpiryRun(std::uint64_t seed) : random_(seed), engine_(seed), options_(SmallOptions()) {
     options_.auto_compaction = !random_.OneIn(3);
+    if (seed % 2 == 0) {
+      options_.keep_changes_for = std::chrono::years(2);  // Beyond the future that a run visits.
+    }
   }
 
   void Run(int steps) {
     engine_.Open(options_).value();
     for (int step = 0; step < steps && !testing::Test::HasFailure(); ++step) {
       Step();
-      Check();
+      Check(model_);
+      if (options_.keep_changes_for.count() > 0 && random_.OneIn(40)) {
+        CatchUp();
+        Check(copy_);
+      }
     }
   }
 
@@ -42,6 +50,13 @@ class ExpiryRun {
     std::string bytes;
     std::optional<milliseconds> expires;
   };
+  using Values = std::map<std::string, Value>;
+
+  static std::string Sum(std::string_view text, std::int64_t addend) {
+    std::int64_t number = 0;  // Stays 0 if the text overflows.
+    std::from_chars(text.data(), text.data() + text.size(), number);
+    return std::to_string(number + addend);
+  }
 
   void Step() {
     switch (random_.Below(16)) {
@@ -66,7 +81,7 @@ class ExpiryRun {
     if (random_.OneIn(2)) {
       engine_.engine().CompactRange({}).value();
     }
-    Check();
+    Check(model_);
     engine_.SetWallClockError(milliseconds(0));
   }
 
@@ -107,13 +122,7 @@ class ExpiryRun {
         batch.Append(key, "1");
         model_[key].bytes += "1";
         break;
-      default: {
-        batch.Add(key, 3);
-        const std::string& before = model_[key].bytes;
-        std::int64_t number = 0;  // Stays 0 if the text overflows.
-        std::from_chars(before.data(), before.data() + before.size(), number);
-        model_[key].bytes = std::to_string(number + 3);
-      }
+      default: batch.Add(key, 3); model_[key].bytes = Sum(model_[key].bytes, 3);
     }
     if (is_new && model_.contains(key)) {
       model_[key].expires = expires;
@@ -121,10 +130,35 @@ class ExpiryRun {
     handle.Write(batch, {.expire_after = lifetime}).value();
   }
 
-  void Check() {
+  // Follows docs/changes.md, and uses no clock.
+  void CatchUp() {
+    ChangeStream changes = engine_.Handle().ChangesSince(copied_sequence_).value();
+    while (const std::optional<Change> change = changes.Next().value()) {
+      copied_sequence_ = change->sequence;
+      const BatchEntry& entry = change->entry;
+      const std::string key(entry.key);
+      const auto expires = entry.expires ? std::optional(UnixTimeOf(*entry.expires)) : std::nullopt;
+      const auto written = changes.write_time();
+      const auto old = copy_.find(key);
+      if (!written || old == copy_.end() ||
+          old->second.expires.value_or(milliseconds::max()) <= UnixTimeOf(*written)) {
+        copy_[key] = {"", expires};
+      }
+      std::string& bytes = copy_[key].bytes;
+      if (entry.kind == BatchEntry::Kind::kDelete) {
+        copy_.erase(key);
+      } else if (entry.kind == BatchEntry::Kind::kAdd) {
+        bytes = Sum(bytes, std::stoll(std::string(entry.value)));
+      } else {
+        bytes += entry.value;
+      }
+    }
+  }
+
+  void Check(const Values& expected) {
     const milliseconds now = engine_.engine().UnixNow();
     std::map<std::string, std::string> living;
-    for (const auto& [key, value] : model_) {
+    for (const auto& [key, value] : expected) {
       if (!value.expires || *value.expires > now) {
         living[key] = value.bytes;
       }
@@ -133,7 +167,7 @@ class ExpiryRun {
     Iterator rows = engine_.engine().NewIterator({});
     for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
       got.emplace(rows.key(), rows.value());
-      const std::optional<milliseconds> expires = model_.at(std::string(rows.key())).expires;
+      const std::optional<milliseconds> expires = expected.at(std::string(rows.key())).expires;
       ASSERT_EQ(rows.expires(), expires ? std::optional(TimePointOf(*expires)) : std::nullopt);
     }
     ASSERT_EQ(got, living);
@@ -147,7 +181,9 @@ class ExpiryRun {
   Random random_;
   TestEngine engine_;
   Options options_;
-  std::map<std::string, Value> model_;
+  Values model_;
+  Values copy_;
+  std::uint64_t copied_sequence_ = 0;
 };
 
 TEST(Expiry, MergedValuesMatchTheModel) {

@@ -24,6 +24,7 @@ struct ModelOptions {
   std::size_t keyspaces = 1;  // The first is the database itself.
   bool has_similar_values = false;
   bool has_merges = false;
+  bool has_lifetimes = false;  // Some merges have one, which is too long to end during the run.
   bool is_remote = false;
 };
 

@@ -5,12 +5,14 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <system_error>
 
 #include "engine/model_context.h"
+#include "firn/database.h"
 #include "firn/write_batch.h"
 
 namespace firn {
@@ -35,7 +37,11 @@ struct ModelWrite {
   // A put, or sometimes an add or an append.
   static ModelWrite DrawUpdate(ModelContext& model, std::size_t slot) {
     if (model.options.has_merges && model.random.OneIn(2)) {
-      return At(model, slot, model.random.OneIn(3) ? Kind::kAppend : Kind::kAdd);
+      ModelWrite merge = At(model, slot, model.random.OneIn(3) ? Kind::kAppend : Kind::kAdd);
+      if (model.options.has_lifetimes && model.random.OneIn(2)) {
+        merge.lifetime = std::chrono::days(1 + model.random.Below(100));
+      }
+      return merge;
     }
     return At(model, slot, Kind::kPut);
   }
@@ -73,15 +79,33 @@ struct ModelWrite {
 
   bool is_merge() const { return kind == Kind::kAdd || kind == Kind::kAppend; }
 
-  // `writer` is a Database, a WriteBatch or a Transaction.
-  template <typename Writer>
-  auto SendTo(Writer& writer) const {
+  template <typename Writer, typename... Options>
+  auto Send(Writer& writer, const Options&... options) const {
     switch (kind) {
-      case Kind::kDelete: return writer.Delete(key);
-      case Kind::kDeleteRange: return writer.DeleteRange(key, upper);
-      case Kind::kAdd: return writer.Add(key, NumberIn(value));
-      case Kind::kAppend: return writer.Append(key, value);
-      default: return writer.Put(key, value);
+      case Kind::kDelete: return writer.Delete(key, options...);
+      case Kind::kDeleteRange: return writer.DeleteRange(key, upper, options...);
+      case Kind::kAdd: return writer.Add(key, NumberIn(value), options...);
+      case Kind::kAppend: return writer.Append(key, value, options...);
+      default: return writer.Put(key, value, options...);
+    }
+  }
+
+  Result<void> SendTo(Database& database) const {
+    return Send(database, WriteOptions{.expire_after = lifetime});
+  }
+  void SendTo(Transaction& transaction) const {
+    Send(lifetime ? transaction.SetWriteOptions({.expire_after = lifetime}) : transaction);
+    if (lifetime) {
+      transaction.SetWriteOptions({});
+    }
+  }
+  void SendTo(WriteBatch& batch) const {
+    if (!lifetime) {
+      Send(batch);
+    } else if (kind == Kind::kAdd) {
+      batch.AddWithExpiry(key, NumberIn(value), *lifetime);
+    } else {
+      batch.AppendWithExpiry(key, value, *lifetime);
     }
   }
 
@@ -98,6 +122,7 @@ struct ModelWrite {
   std::optional<std::string> upper{};
   std::string value{};
   std::uint32_t number = 0;
+  std::optional<std::chrono::days> lifetime{};  // Only for a merge.
   bool is_expired_put = false;  // A batch sends this delete as a put that has already expired.
 
  private:

@@ -60,6 +60,8 @@ class Change(NamedTuple):
     key: str
     value: str | None  # A range delete has its upper bound here.
     ends_batch: bool
+    expires: int = 0  # Here and below, 0 is none.
+    write_time: int = 0
 
 
 @contextlib.contextmanager
@@ -99,11 +101,11 @@ class Target:
     def delete_range(self, lower: str, upper: str | None) -> None:
         self._access("delete_range", lower, upper)
 
-    def add(self, key: str, number: int) -> None:
-        self._access("add", key, number)
+    def add(self, key: str, number: int, expire_after: int | None = None) -> None:
+        self._access("add", key, number, expire_after)
 
-    def append(self, key: str, value: str) -> None:
-        self._access("append", key, value)
+    def append(self, key: str, value: str, expire_after: int | None = None) -> None:
+        self._access("append", key, value, expire_after)
 
     def get(self, key: str) -> Any:
         return self._access("get", key)[0]
@@ -217,6 +219,6 @@ class Agent(Target):
         self.send("count", workers)
 
     def changes_since(self, sequence: int) -> dict[int, Change]:
-        return {int(number): Change(kind, keyspace, key, value, ends == "1")
-                for number, kind, keyspace, key, value, ends
-                in groups(self.call("changes", sequence), 6)}
+        return {int(number): Change(kind, keyspace, key, value, ends == "1", int(expires), int(written))
+                for number, kind, keyspace, key, value, ends, expires, written
+                in groups(self.call("changes", sequence), 8)}

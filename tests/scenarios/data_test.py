@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads, writes, keyspaces, expiry and changes are the same in every language and place."""
+import datetime
+import json
 import time
+from collections.abc import Iterable
 
 import pytest
 
+import firn
 from agent import Agent, Change, Code, Target, fails
+from program import run
 from waiting import until
 
 HOUR = 3_600_000
@@ -109,13 +114,68 @@ def test_changes_mark_ends_of_batches_and_resume_inside_one(agent: Agent, locati
     agent.delete_range("c", "d")
     agent.keyspace("named").delete_range("b", None)
     changes = agent.changes_since(start)
-    assert list(changes.values()) == [
+    assert [change._replace(write_time=0) for change in changes.values()] == [
         Change("put", "", "a", "1", False), Change("add", "named", "b", "-2", False),
         Change("append", "", "c", "3", True), Change("delete", "", "a", "", True),
         Change("delete_range", "", "c", "d", True),
         Change("delete_range", "named", "b", None, True)]
     assert list(agent.changes_since(min(changes)).items()) == list(changes.items())[1:]
     assert agent.changes_since(max(changes)) == {}
+
+
+def replay(changes: Iterable[Change], keyspace: str) -> dict[str, tuple[str, int]]:
+    """Returns each key's value and expiry, by the rule of docs/changes.md."""
+    copy: dict[str, tuple[str, int]] = {}
+    for change in changes:
+        if change.keyspace == keyspace and change.value is not None:
+            value, expires = copy.get(change.key, ("", change.expires))
+            if change.kind == "put" or 0 < expires <= change.write_time:
+                value, expires = "", change.expires
+            is_add = change.kind == "add"
+            copy[change.key] = (str(int(value or 0) + int(change.value)) if is_add
+                                else value + change.value, expires)
+    return copy
+
+
+@pytest.mark.parametrize("writer", ["database", "batch", "transaction"])
+def test_late_follower_rebuilds_counters_that_expire(agent: Agent, location: str, writer: str) -> None:
+    with firn.open(location) as setup:
+        setup.keyspace("hourly", expire_after=HOUR / 1000)
+    agent.open(location, "changes")
+    start = agent.sequence()
+    names = "", "hourly"
+    for is_first in True, False:
+        writes = agent if writer == "database" else begin(agent, writer)
+        for view in map(writes.keyspace, names):
+            view.add("kept", 1, expire_after=2 * HOUR if is_first else 1)
+            view.add("default", 1)
+            view.add("renewed", 1, expire_after=1 if is_first else 3 * HOUR)
+            view.append("restarted", "x", expire_after=1 if is_first else None)
+        if writer != "database":
+            writes.commit()
+        if is_first:
+            until(lambda: all(len(agent.keyspace(name).scan()) == 2 for name in names),
+                  "the brief keys expire")
+    for variant in "changes", "reader":
+        agent.open(location, variant)
+        changes = agent.changes_since(start).values()
+        for name in names:
+            copy, stored = replay(changes, name), agent.keyspace(name)
+            assert stored.scan() == [("default", "2"), ("kept", "2"), ("renewed", "1"), ("restarted", "x")]
+            assert copy == {key: (value, stored.expiries()[key]) for key, value in stored.scan()}
+
+
+def test_watch_prints_the_times_that_the_library_reports(location: str) -> None:
+    with firn.open(location, change_retention=3600) as database:
+        start = database.snapshot().sequence
+        database.add("hits", 1, expire_after=3600)
+        change, = database.changes_since(start)
+    store = ("--endpoints", location.split("://")[1].split("?")[0]) if "://" in location else ("--data", location)
+    printed = json.loads(run("watch", *store, "--from-revision", start + 1, "--limit", 1, "--json").stdout)
+    assert list(printed) == ["revision", "type", "key", "value", "expires", "write_time"]
+    for name in "expires", "write_time":
+        time_printed = datetime.datetime.fromisoformat(printed[name]).timestamp()
+        assert time_printed == pytest.approx(getattr(change, name), rel=0, abs=1e-4)
 
 
 @pytest.mark.parametrize("variant", ["read_only", "reader"])

@@ -27,7 +27,7 @@ const char* TypeOf(BatchEntry::Kind kind) {
 }
 
 struct CopiedChange {
-  explicit CopiedChange(const Change& change)
+  CopiedChange(const Change& change, const ChangeStream& stream)
       : sequence(change.sequence),
         ends_batch(change.ends_batch),
         kind(change.entry.kind),
@@ -35,7 +35,8 @@ struct CopiedChange {
         key(change.entry.key),
         value(change.entry.value),
         upper(change.entry.upper),
-        expires(change.entry.expires) {}
+        expires(change.entry.expires),
+        write_time(stream.write_time()) {}
 
   std::uint64_t sequence;
   bool ends_batch;
@@ -45,6 +46,7 @@ struct CopiedChange {
   std::string value;
   std::optional<std::string> upper;
   std::optional<std::chrono::system_clock::time_point> expires;
+  std::optional<std::chrono::system_clock::time_point> write_time;
 };
 
 struct ChangePage {
@@ -71,7 +73,7 @@ Result<ChangePage> ReadPage(Result<ChangeStream>& stream) {
       page.is_last = true;
       break;
     }
-    page.changes.emplace_back(*change);
+    page.changes.emplace_back(*change, *stream);
     bytes += change->entry.key.size() + change->entry.value.size();
   }
   return page;
@@ -87,6 +89,7 @@ Napi::Value ObjectOf(Napi::Env env, const CopiedChange& change) {
   object.Set("value", ValueOf(env, change.value, false));
   object.Set("upper", ValueConverter(false)(env, change.upper));
   object.Set("expires", DateOf(env, change.expires));
+  object.Set("writeTime", DateOf(env, change.write_time));
   return object;
 }
 

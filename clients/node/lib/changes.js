@@ -15,13 +15,16 @@ const decoderOf = encoding => (bytes) => {
   }
 }
 
-function decodeChange ({ sequence, endsBatch, type, keyspace, key, value, upper, expires }, decodeKey, decodeValue) {
+function decodeChange ({ sequence, endsBatch, type, keyspace, key, value, upper, expires, writeTime }, decodeKey, decodeValue) {
   const change = { sequence, endsBatch, type, keyspace: keyspace.length > 0 ? fromKeyspaceName(keyspace) : undefined }
   if (type === 'clear') return { ...change, gte: key, lt: upper }
   change.key = decodeKey(key)
   if (type === 'put') return { ...change, value: decodeValue(value), expires }
-  if (type !== 'del') change.value = type === 'add' ? BigInt(value.toString()) : value
-  return change
+  if (type === 'del') return change
+  change.value = type === 'add' ? BigInt(value.toString()) : value
+  if (expires !== undefined) change.expires = expires
+  // Not enumerable, because programs compare whole changes with the objects that they expect.
+  return Object.defineProperty(change, 'writeTime', { value: writeTime })
 }
 
 async function * readChanges (database, sequence, { keyEncoding, valueEncoding }) {

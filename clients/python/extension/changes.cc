@@ -426,7 +426,7 @@ class HeldBulkLoad {
 
 // A Change's views are invalidated by the next read, which another thread may issue.
 struct CopiedChange {
-  explicit CopiedChange(const Change& change)
+  CopiedChange(const Change& change, const ChangeStream& stream)
       : sequence(change.sequence),
         kind(change.entry.kind),
         key(change.entry.key),
@@ -434,7 +434,8 @@ struct CopiedChange {
         upper(change.entry.upper),
         expires(change.entry.expires),
         keyspace(change.entry.keyspace.value_or(std::string_view())),
-        ends_batch(change.ends_batch) {}
+        ends_batch(change.ends_batch),
+        write_time(stream.write_time()) {}
 
   std::uint64_t sequence;
   BatchEntry::Kind kind;
@@ -444,19 +445,21 @@ struct CopiedChange {
   Expiry expires;
   std::string keyspace;
   bool ends_batch;
+  std::optional<std::chrono::system_clock::time_point> write_time;
 };
 
 py::object ObjectOf(const CopiedChange& change) {
   // In the order of BatchEntry::Kind.
   constexpr std::array kKinds = {"put", "delete", "delete_range", "merge", "add", "append"};
-  // The stream has moved on, so an error for a name that is not UTF-8 would lose the change.
-  const py::object keyspace =
-      CallPython(PyUnicode_DecodeUTF8, change.keyspace.data(),
-                 static_cast<Py_ssize_t>(change.keyspace.size()), "surrogateescape");
-  return Call(py::module_::import("firn.change").attr("Change"), change.sequence,
-              kKinds.at(static_cast<std::size_t>(change.kind)), BytesOf(change.key),
-              BytesOf(change.value), BytesOrNone(change.upper), UnixSecondsOf(change.expires),
-              keyspace, change.ends_batch);
+  py::object object =
+      Call(py::module_::import("firn.change").attr("Change"), change.sequence,
+           kKinds.at(static_cast<std::size_t>(change.kind)), BytesOf(change.key),
+           BytesOf(change.value), BytesOrNone(change.upper), UnixSecondsOf(change.expires),
+           NameOf(change.keyspace), change.ends_batch);
+  if (change.write_time) {
+    object.attr("write_time") = UnixSecondsOf(change.write_time);
+  }
+  return object;
 }
 
 // An iterator that can be resumed after exhaustion to get newer changes.
@@ -473,7 +476,7 @@ class HeldChangeStream {
     stream_->Use()->Do([&](ChangeStream& stream) {
       Result<std::optional<Change>> next = stream.Next();
       if (next && *next) {
-        change.emplace(**next);
+        change.emplace(**next, stream);
       }
       return next;
     });

@@ -356,19 +356,25 @@ void DefineMaintenance(DatabaseClass& type) {
 void DefineKeyspaces(DatabaseClass& type) {
   type.def(
           "keyspace",
-          [](const Database& self, const std::string& name, const py::kwargs& arguments) {
+          [](const Database& self, const py::object& name, const py::kwargs& arguments) {
             const KeyspaceOptions options = KeyspaceOptionsOf(arguments);
-            return self.Keyspace(name, arguments.empty() ? nullptr : &options);
+            return self.Keyspace(BytesOfName(name), arguments.empty() ? nullptr : &options);
           },
           py::arg("name"))
       .def("keyspaces",
            [](const Database& self) {
-             return self.Do([](firn::Database& database) { return database.Keyspaces(); });
+             py::list names;
+             for (const std::string& name :
+                  self.Do([](firn::Database& database) { return database.Keyspaces(); })) {
+               names.append(NameOf(name));
+             }
+             return names;
            })
       .def(
           "drop_keyspace",
-          [](const Database& self, const std::string& name) {
-            self.Do([&](firn::Database& database) { return database.DropKeyspace(name); });
+          [](const Database& self, const py::object& name) {
+            const std::string bytes = BytesOfName(name);
+            self.Do([&](firn::Database& database) { return database.DropKeyspace(bytes); });
           },
           py::arg("name"));
 }
@@ -468,7 +474,7 @@ DatabaseClass DefineDatabase(py::module_& module) {
       .def("__enter__", [](py::object self) { return self; })
       .def("__exit__", [](Database& self, const py::args&) { self.Close(); })
       .def("__repr__", [](const Database& self) {
-        return "<firn.Database " + py::repr(py::str(self.name())).cast<std::string>() +
+        return "<firn.Database " + py::repr(NameOf(self.name())).cast<std::string>() +
                (self.held()->released() ? ", closed>" : ">");
       });
   database.def("pop", &Pop, py::arg("key"))

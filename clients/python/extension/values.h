@@ -34,6 +34,25 @@ inline py::object BytesOrNone(std::optional<std::string_view> text) {
   return text ? py::object(BytesOf(*text)) : py::none();
 }
 
+// A keyspace's name or a path. As in os.fsdecode, bytes that are not UTF-8 become surrogates.
+inline py::object NameOf(std::string_view bytes) {
+  return CallPython(PyUnicode_DecodeUTF8, bytes.data(), static_cast<Py_ssize_t>(bytes.size()),
+                    "surrogateescape");
+}
+
+// The reverse of NameOf. It also takes bytes.
+inline std::string BytesOfName(const py::object& name) {
+  if (PyUnicode_Check(name.ptr()) != 0) {
+    return CallPython(PyUnicode_AsEncodedString, name.ptr(), "utf-8", "surrogateescape")
+        .cast<std::string>();
+  }
+  if (PyObject_CheckBuffer(name.ptr()) == 0) {
+    throw py::type_error("a keyspace's name must be a str, not " +
+                         py::repr(name).cast<std::string>());
+  }
+  return CallPython(PyBytes_FromObject, name.ptr()).cast<std::string>();
+}
+
 using Expiry = std::optional<std::chrono::system_clock::time_point>;
 
 inline std::optional<double> UnixSecondsOf(const Expiry& time) {

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests how long databases stay open, and what their objects keep."""
+import pickle
+
 import pytest
 
 import firn
@@ -98,3 +100,23 @@ def test_a_change_keeps_a_keyspace_name_that_is_not_text(path):
     with firn.open(path, change_retention=3600) as database:
         database.keyspace(b"\xff")["k"] = "v"
         assert list(database.changes_since())[-1].keyspace == "\udcff"
+
+
+def test_a_listed_keyspace_opens_and_drops_even_if_its_name_is_not_text(path):
+    with firn.open(path) as database:
+        database.keyspace(b"\xff")["k"] = "v"
+        name, = database.keyspaces()
+        assert database.keyspace(name)["k"] == b"v" and r"\udcff" in repr(database.keyspace(name))
+        database.drop_keyspace(name)
+        assert database.keyspaces() == []
+        with pytest.raises(TypeError):
+            database.keyspace(7)
+
+
+def test_a_change_unpacks_into_eight_items_and_its_copies_keep_the_write_time(path):
+    with firn.open(path, change_retention=3600) as database:
+        database.add("hits", 1, expire_after=60)
+        change, = database.changes_since()
+    assert change == firn.Change(*change) and len(change) == 8
+    for copied in change, change._replace(key=b"other"), pickle.loads(pickle.dumps(change)):
+        assert copied.expires - copied.write_time == pytest.approx(60, abs=1e-3)

@@ -46,6 +46,12 @@ pub struct Change {
     pub operation: Operation,
     /// Whether it is the last operation of an atomic write, such as a batch or a transaction.
     pub ends_batch: bool,
+    /// When the key expires. A merge, add or append sets this only if the key is missing, and
+    /// otherwise keeps the key's expiry.
+    pub expires: Option<SystemTime>,
+    /// When a merge, add or append was written. A key that expires at or before that time counts as
+    /// missing.
+    pub write_time: Option<SystemTime>,
 }
 
 /// What a [`Change`] did.
@@ -95,7 +101,8 @@ impl<'a> Changes<'a> {
         unsafe {
             check(ffi::firn_change_stream_next(self.0.raw(), entry.as_mut_ptr(), &mut has_entry))?;
             let ends_batch = ffi::firn_change_stream_ends_batch(self.0.raw()) != 0;
-            (has_entry != 0).then(|| copy(&entry.assume_init(), ends_batch)).transpose()
+            let write_time = time::from_expiry(ffi::firn_change_stream_write_time(self.0.raw()));
+            (has_entry != 0).then(|| copy(&entry.assume_init(), ends_batch, write_time)).transpose()
         }
     }
 }
@@ -126,7 +133,11 @@ impl Iterator for Changes<'_> {
 /// # Safety
 ///
 /// The entry's strings are valid.
-unsafe fn copy(entry: &ffi::firn_entry, ends_batch: bool) -> Result<Change> {
+unsafe fn copy(
+    entry: &ffi::firn_entry,
+    ends_batch: bool,
+    write_time: Option<SystemTime>,
+) -> Result<Change> {
     // SAFETY: Guaranteed by the caller.
     let (keyspace, key, value) = unsafe {
         (
@@ -135,8 +146,9 @@ unsafe fn copy(entry: &ffi::firn_entry, ends_batch: bool) -> Result<Change> {
             ffi::bytes(entry.value, entry.value_size).to_vec(),
         )
     };
+    let expires = time::from_expiry(entry.expires);
     let operation = match entry.kind {
-        ffi::FIRN_ENTRY_PUT => Operation::Put { value, expires: time::from_expiry(entry.expires) },
+        ffi::FIRN_ENTRY_PUT => Operation::Put { value, expires },
         ffi::FIRN_ENTRY_DELETE => Operation::Delete,
         ffi::FIRN_ENTRY_DELETE_RANGE => {
             Operation::DeleteRange { upper: (!entry.value.is_null()).then_some(value) }
@@ -151,5 +163,6 @@ unsafe fn copy(entry: &ffi::firn_entry, ends_batch: bool) -> Result<Change> {
             )));
         }
     };
-    Ok(Change { sequence: entry.sequence, keyspace, key, operation, ends_batch })
+    let sequence = entry.sequence;
+    Ok(Change { sequence, keyspace, key, operation, ends_batch, expires, write_time })
 }

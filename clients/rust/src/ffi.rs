@@ -347,6 +347,7 @@ functions! {
     fn firn_change_stream_next(stream: *mut firn_change_stream, entry: *mut firn_entry,
         has_entry: *mut c_int) -> *mut firn_error;
     fn firn_change_stream_ends_batch(stream: *const firn_change_stream) -> c_int;
+    fn firn_change_stream_write_time(stream: *const firn_change_stream) -> u64;
     fn firn_change_stream_free(stream: *mut firn_change_stream);
 
     fn firn_open_directory_store(directory: *const c_char, store: *mut *mut firn_store)

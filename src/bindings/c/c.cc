@@ -21,6 +21,7 @@
 #include "firn/database.h"
 #include "firn/reader.h"
 #include "firn/resources.h"
+#include "format/expiry.h"
 #include "format/merge_failure.h"
 
 struct firn_resources {
@@ -95,9 +96,9 @@ inline std::chrono::system_clock::time_point ExpiryAt(std::uint64_t milliseconds
   constexpr std::uint64_t kLatest = INT64_MAX / 1'000'000;  // The clock counts nanoseconds.
   return std::chrono::system_clock::time_point(Milliseconds(std::min(milliseconds, kLatest)));
 }
-inline std::uint64_t ExpiryOrZero(std::optional<std::chrono::system_clock::time_point> expires) {
-  const auto since_1970 = expires.value_or(ExpiryAt(0)).time_since_epoch();
-  return static_cast<std::uint64_t>(since_1970 / std::chrono::milliseconds(1));
+// Zero means no time, so a key that expired at the start of 1970 gets a millisecond more.
+inline std::uint64_t TimeOrZero(std::optional<std::chrono::system_clock::time_point> time) {
+  return time ? static_cast<std::uint64_t>(std::max(UnixTimeOf(*time), UnixTime(1)).count()) : 0;
 }
 
 firn_error* NotAReader() {
@@ -116,7 +117,7 @@ firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
           .value_size = value.size(),
           .keyspace = entry.keyspace ? entry.keyspace->data() : nullptr,
           .keyspace_size = entry.keyspace ? entry.keyspace->size() : 0,
-          .expires = ExpiryOrZero(entry.expires),
+          .expires = TimeOrZero(entry.expires),
           .sequence = sequence};
 }
 
@@ -504,6 +505,9 @@ firn_error* firn_change_stream_next(firn_change_stream* stream, firn_entry* entr
 int firn_change_stream_ends_batch(const firn_change_stream* stream) {
   return stream->ends_batch ? 1 : 0;
 }
+uint64_t firn_change_stream_write_time(const firn_change_stream* stream) {
+  return TimeOrZero(stream->stream.write_time());
+}
 void firn_change_stream_free(firn_change_stream* stream) { delete stream; }
 
 firn_error* firn_begin_bulk_load(firn_database* database, firn_bulk_load** load) {
@@ -551,7 +555,7 @@ const char* firn_iterator_value(const firn_iterator* iterator, size_t* size) {
   return value.data();
 }
 uint64_t firn_iterator_expires(const firn_iterator* iterator) {
-  return ExpiryOrZero(iterator->iterator.expires());
+  return TimeOrZero(iterator->iterator.expires());
 }
 firn_error* firn_iterator_status(const firn_iterator* iterator) {
   return ErrorOf(iterator->iterator.status());

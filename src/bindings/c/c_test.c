@@ -344,6 +344,12 @@ static void TestChanges(firn_database* database) {
     OK(firn_change_stream_next(changes, &entry, &has_entry));
     CHECK(has_entry == (i < 2) && firn_change_stream_ends_batch(changes) == (i == 1));
   }
+  firn_batch* expired = firn_batch_new();
+  firn_batch_put_until(expired, "k", 1, "", 0, 0);
+  OK(firn_write(database, expired, NULL));
+  firn_batch_free(expired);
+  OK(firn_change_stream_next(changes, &entry, &has_entry));
+  CHECK(has_entry && entry.expires == 1 && firn_change_stream_write_time(changes) == 0);
   firn_change_stream_free(changes);
 }
 

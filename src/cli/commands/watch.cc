@@ -11,11 +11,13 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/text/timestamp.h"
 #include "cli/commands/commands.h"
 #include "cli/store/change_feed.h"
 #include "cli/store/etcd_connection.h"
 #include "cli/store/key_actions.h"
 #include "cli/store/store_command.h"
+#include "format/expiry.h"
 #include "server/stop_signals.h"
 
 namespace firn::cli {
@@ -41,6 +43,9 @@ std::string ChangeLine(const ClientContext& context, const KeyChange& change) {
     AddBytes(json, is_range ? "end" : "value", *last, context.notation);
   }
   AddExpiry(json, entry.expires, change.lease);
+  if (change.write_time) {
+    json.Add("write_time", text::Timestamp(UnixTimeOf(*change.write_time)));
+  }
   return JsonLine(json);
 }
 

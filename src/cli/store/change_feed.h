@@ -24,6 +24,7 @@ struct KeyChange {
   std::uint64_t revision = 0;  // In a directory, the sequence number.
   BatchEntry entry{};          // A deleted range is cut to the watched one.
   std::int64_t lease = 0;
+  std::optional<std::chrono::system_clock::time_point> write_time{};  // See ChangeStream.
 };
 
 class ChangeFeed {

@@ -46,7 +46,9 @@ class DirectoryFeed final : public ChangeFeed {
       }
       BatchEntry& entry = (*change)->entry;
       if (entry.keyspace == flags_.keyspace && NarrowTo(keys_, entry) &&
-          !visit({.revision = (*change)->sequence, .entry = entry})) {
+          !visit({.revision = (*change)->sequence,
+                  .entry = entry,
+                  .write_time = changes_->write_time()})) {
         break;
       }
       next_ = (*change)->sequence + 1;

@@ -11,6 +11,7 @@
 #include "cli/store/client_command.h"
 #include "cli/store/cluster_keyspace.h"
 #include "cli/store/keyspace_catalog.h"
+#include "format/expiry.h"
 
 namespace firn::cli {
 namespace {
@@ -52,6 +53,19 @@ Reply<BatchEntry> BatchEntryOf(const v1::Mutation& mutation, std::string& number
                          "the next change is of an unknown kind: upgrade this program"};
 }
 
+// The lifetime of an add or an append counts from its commit.
+KeyChange KeyChangeOf(const v1::Change& change, const BatchEntry& entry) {
+  KeyChange converted{.revision = change.revision(), .entry = entry};
+  if (entry.kind == BatchEntry::Kind::kAdd || entry.kind == BatchEntry::Kind::kAppend) {
+    const UnixTime written(change.time_ms());
+    converted.write_time = TimePointOf(written);
+    if (const std::uint64_t lifetime = change.mutation().expire_after_ms(); lifetime != 0) {
+      converted.entry.expires = TimePointOf(EndAfter(written, std::chrono::milliseconds(lifetime)));
+    }
+  }
+  return converted;
+}
+
 class FirnFeed final : public ChangeFeed {
  public:
   FirnFeed(std::unique_ptr<client::Client> client, std::string node, v1::ChangesRequest request)
@@ -73,7 +87,7 @@ class FirnFeed final : public ChangeFeed {
     std::string number;
     for (const v1::Change& change : page.changes()) {
       FIRN_TRY_ASSIGN(const BatchEntry entry, BatchEntryOf(change.mutation(), number));
-      if (!visit({.revision = change.revision(), .entry = entry})) {
+      if (!visit(KeyChangeOf(change, entry))) {
         return Done{};
       }
       request_.set_after_revision(change.revision());

@@ -64,7 +64,7 @@ namespace changes_request {
 inline constexpr unsigned kAfterRevision = 1, kClusterId = 2, kAllKeyspaces = 4;
 }
 namespace change {
-inline constexpr unsigned kRevision = 1, kMutation = 2, kEndsCommit = 4;
+inline constexpr unsigned kRevision = 1, kMutation = 2, kTime = 3, kEndsCommit = 4;
 }
 namespace changes_response {
 inline constexpr unsigned kChanges = 1, kRevision = 2, kClusterId = 3, kHasMore = 4;

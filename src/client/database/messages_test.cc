@@ -146,6 +146,7 @@ TEST(Messages, DecodesEveryKindOfChange) {
     v1::Change& change = *response.add_changes();
     *change.mutable_mutation() = mutation;
     change.set_revision(++revision);
+    change.set_time_ms(100 + revision);
     change.set_ends_commit(revision == 2);
   }
   const std::string bytes = response.SerializeAsString();
@@ -153,6 +154,7 @@ TEST(Messages, DecodesEveryKindOfChange) {
   remote::CommitRequest decoded;
   for (const remote::ChangeRecord& change : page.changes) {
     decoded.mutations.push_back(change.mutation);
+    EXPECT_EQ(change.time_ms, 100 + change.revision);
     EXPECT_EQ(change.ends_commit, change.revision == 2);
   }
   EXPECT_EQ(EncodeCommit(decoded, {}), commit);

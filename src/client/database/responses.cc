@@ -218,6 +218,7 @@ remote::ChangeRecord ParseChange(pbf_reader message) {
       case Delimited(field::kMutation):
         ParseMutation(message.get_message(), change.mutation);
         break;
+      case Varint(field::kTime): change.time_ms = message.get_uint64(); break;
       case Varint(field::kEndsCommit): change.ends_commit = GetFlag(message); break;
       default: message.skip();
     }

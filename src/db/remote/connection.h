@@ -121,6 +121,7 @@ struct CommitRequest {
 struct ChangeRecord {
   std::uint64_t revision = 0;
   Mutation mutation{};
+  std::uint64_t time_ms = 0;
   bool ends_commit = false;
 };
 

@@ -13,12 +13,17 @@
 namespace firn::remote {
 namespace {
 
+std::chrono::milliseconds SaturatedTime(std::uint64_t milliseconds) {
+  return std::chrono::milliseconds(std::min<std::uint64_t>(milliseconds, INT64_MAX));
+}
+
 class PagedChanges final : public internal::ChangeReader {
  public:
   PagedChanges(std::shared_ptr<RemoteDatabase> database, std::uint64_t revision)
       : database_(std::move(database)), page_{.revision = revision} {}
 
-  Result<std::optional<Change>> Next() override {
+ private:
+  Result<std::optional<Change>> ReadNext() override {
     FIRN_TRY(database_->CheckOpen());
     while (next_ == page_.changes.size()) {
       FIRN_TRY_ASSIGN(page_, database_->connection().Changes(page_.revision, page_.cluster_id));
@@ -28,13 +33,12 @@ class PagedChanges final : public internal::ChangeReader {
       }
     }
     const ChangeRecord& record = page_.changes[next_++];
-    return std::optional(Change{.sequence = record.revision,
-                                .entry = EntryFor(record.mutation),
-                                .ends_batch = record.ends_commit});
+    return std::optional(Change{
+        .sequence = record.revision, .entry = EntryFor(record), .ends_batch = record.ends_commit});
   }
 
- private:
-  BatchEntry EntryFor(const Mutation& mutation) {
+  BatchEntry EntryFor(const ChangeRecord& record) {
+    const Mutation& mutation = record.mutation;
     BatchEntry entry{.kind = mutation.kind,
                      .key = mutation.key,
                      .value = mutation.value,
@@ -43,9 +47,12 @@ class PagedChanges final : public internal::ChangeReader {
     if (mutation.kind == BatchEntry::Kind::kAdd) {
       entry.value = delta_ = std::to_string(mutation.delta);
     }
-    if (mutation.expires_at_ms != 0) {
-      entry.expires =
-          TimePointOf(UnixTime(std::min<std::uint64_t>(mutation.expires_at_ms, INT64_MAX)));
+    if (mutation.kind == BatchEntry::Kind::kAdd || mutation.kind == BatchEntry::Kind::kAppend) {
+      const std::uint64_t lifetime = mutation.expire_after_ms;
+      SetOperandTimes(SaturatedTime(record.time_ms),
+                      lifetime != 0 ? std::optional(SaturatedTime(lifetime)) : std::nullopt, entry);
+    } else if (mutation.expires_at_ms != 0) {
+      entry.expires = TimePointOf(SaturatedTime(mutation.expires_at_ms));
     }
     return entry;
   }

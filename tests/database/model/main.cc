@@ -26,6 +26,7 @@ class ClientRun {
       : model_({.seed = seed,
                 .keyspaces = kModelKeyspaces.size(),
                 .has_merges = true,
+                .has_lifetimes = true,
                 .is_remote = database.is_remote()}),
         run_(model_, [this](std::span<const ModelWrite> writes) { NoteCommit(writes); }) {
     const std::vector<std::string> leftovers = database.Keyspaces().value();

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -29,7 +30,7 @@ class ModelFollower {
 
   void NoteCommit(std::span<const ModelWrite> writes) {
     for (const ModelWrite& write : writes) {
-      Describe(write.kind, write.slots, write.value, expected_);
+      Describe(write.kind, write.slots, write.value + Describe(write.lifetime), expected_);
     }
     EndBatch(expected_);
   }
@@ -85,11 +86,23 @@ class ModelFollower {
         entry.kind == BatchEntry::Kind::kDeleteRange
             ? model_.SlotsIn(keyspace, entry.key, entry.upper)
             : model_.SlotsIn(keyspace, entry.key, std::string(entry.key) + '\0');
-    if (entry.expires) {  // See ModelWrite::is_expired_put.
-      Describe(BatchEntry::Kind::kDelete, slots, "", lines);
-    } else {
-      Describe(entry.kind, slots, entry.value, lines);
+    const auto written = stream_->write_time();
+    if (written.has_value() !=
+        (entry.kind == BatchEntry::Kind::kAdd || entry.kind == BatchEntry::Kind::kAppend)) {
+      model_.Complain("a change must have a write time exactly if it is a merge");
     }
+    if (entry.expires && !written) {  // See ModelWrite::is_expired_put.
+      return Describe(BatchEntry::Kind::kDelete, slots, "", lines);
+    }
+    std::optional<std::chrono::days> lifetime;
+    if (entry.expires) {  // A cluster adds the uncertainty of its clock.
+      lifetime = std::chrono::floor<std::chrono::days>(*entry.expires - *written);
+    }
+    Describe(entry.kind, slots, std::string(entry.value) + Describe(lifetime), lines);
+  }
+
+  static std::string Describe(std::optional<std::chrono::days> lifetime) {
+    return lifetime ? " for " + std::to_string(lifetime->count()) + " days" : "";
   }
 
   void Describe(BatchEntry::Kind kind, SlotRange slots, std::string_view value,

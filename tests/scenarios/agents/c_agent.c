@@ -208,8 +208,12 @@ static firn_error* write_to_database(firn_database* keyspace, const firn_write_o
 static void write_to_batch(void) {
   if (word_is(0, "delete")) {
     firn_batch_delete(batch, WORD(3));
+  } else if (word_is(0, "add") && words[5] != NULL) {
+    firn_batch_add_with_expiry(batch, WORD(3), number_at(4), (uint64_t)number_at(5));
   } else if (word_is(0, "add")) {
     firn_batch_add(batch, WORD(3), number_at(4));
+  } else if (word_is(0, "append") && words[5] != NULL) {
+    firn_batch_append_with_expiry(batch, WORD(3), WORD(4), (uint64_t)number_at(5));
   } else if (word_is(0, "append")) {
     firn_batch_append(batch, WORD(3), WORD(4));
   } else if (words[5] != NULL) {
@@ -236,7 +240,7 @@ static void write_to_transaction(firn_transaction* transaction) {
 static firn_error* write_key(firn_database* keyspace, firn_transaction* transaction) {
   firn_write_options* options = firn_write_options_new();
   firn_error* error = NULL;
-  if (word_is(0, "put") && words[5] != NULL) {
+  if (word_count > 5 && words[5] != NULL) {
     error = firn_write_options_set(options, "expire_after", (uint64_t)number_at(5));
   }
   if (transaction) {
@@ -365,6 +369,8 @@ static firn_error* changes(void) {
     add_bytes(entry.key, entry.key_size);
     add_bytes(entry.kind == FIRN_ENTRY_DELETE ? "" : entry.value, entry.value_size);
     add_number((uint64_t)firn_change_stream_ends_batch(stream));
+    add_number(entry.expires);
+    add_number(firn_change_stream_write_time(stream));
   }
   firn_change_stream_free(stream);
   return error;

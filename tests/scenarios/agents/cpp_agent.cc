@@ -92,14 +92,17 @@ Database Open(const std::string& location, const std::string& variant) {
   return Check(Database::Open(location, options));
 }
 
+std::string TimeOrZero(std::optional<std::chrono::system_clock::time_point> time) {
+  return std::to_string(time ? time->time_since_epoch() / milliseconds(1) : 0);
+}
+
 Words Scan(Iterator iterator, bool reverse) {
   Words rows;
   for (reverse ? iterator.SeekToLast() : iterator.SeekToFirst(); iterator.valid();
        reverse ? iterator.Prev() : iterator.Next()) {
-    const auto expires = iterator.expires();
     rows.emplace_back(iterator.key());
     rows.emplace_back(iterator.value());
-    rows.emplace_back(std::to_string(expires ? expires->time_since_epoch() / milliseconds(1) : 0));
+    rows.emplace_back(TimeOrZero(iterator.expires()));
   }
   Check(iterator.status());
   return rows;
@@ -122,7 +125,7 @@ Words Read(auto& source, const Words& words, const auto&... options) {
   return Check(source.MultiGet(keys, options...));
 }
 
-auto Write(auto& writer, const Words& words, const auto&... expiry) {
+auto Write(auto& writer, const Words& words, const auto&... options) {
   if (words[0] == "delete") {
     return writer.Delete(*words[3]);
   }
@@ -130,12 +133,23 @@ auto Write(auto& writer, const Words& words, const auto&... expiry) {
     return writer.DeleteRange(*words[3], words[4]);
   }
   if (words[0] == "add") {
-    return writer.Add(*words[3], std::stoll(*words[4]));
+    return writer.Add(*words[3], std::stoll(*words[4]), options...);
   }
   if (words[0] == "append") {
-    return writer.Append(*words[3], *words[4]);
+    return writer.Append(*words[3], *words[4], options...);
   }
-  return writer.Put(*words[3], *words[4], expiry...);
+  return writer.Put(*words[3], *words[4], options...);
+}
+
+void WriteExpiring(WriteBatch& batch, const Words& words, milliseconds lifetime) {
+  if (words[0] == "add") {
+    batch.AddWithExpiry(*words[3], std::stoll(*words[4]), lifetime);
+  } else if (words[0] == "append") {
+    batch.AppendWithExpiry(*words[3], *words[4], lifetime);
+  } else {
+    batch.Put(*words[3], *words[4],
+              std::chrono::sys_time<milliseconds>(milliseconds(std::stoll(*words[6]))));
+  }
 }
 
 // Hands a Failure to Transact as the body's result.
@@ -250,7 +264,7 @@ class Agent {
                                      : Read(keyspace, words, options);
     }
     WriteOptions options;
-    if (words[0] == "put" && words[5]) {
+    if (words.size() > 5 && words[5]) {
       options.expire_after = milliseconds(std::stoll(*words[5]));
     }
     if (target == "database") {
@@ -258,8 +272,7 @@ class Agent {
     } else if (target == "transaction") {
       Write(transaction->For(keyspace).SetWriteOptions(options), words);
     } else if (options.expire_after) {
-      Write(batch_.For(keyspace), words,
-            std::chrono::sys_time<milliseconds>(milliseconds(std::stoll(*words[6]))));
+      WriteExpiring(batch_.For(keyspace), words, *options.expire_after);
     } else {
       Write(batch_.For(keyspace), words);
     }
@@ -298,6 +311,8 @@ class Agent {
       words.emplace_back(entry.key);
       words.emplace_back(entry.kind == BatchEntry::Kind::kDeleteRange ? entry.upper : entry.value);
       words.emplace_back(change->ends_batch ? "1" : "0");
+      words.emplace_back(TimeOrZero(entry.expires));
+      words.emplace_back(TimeOrZero(stream.write_time()));
     }
     return words;
   }

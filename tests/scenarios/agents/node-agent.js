@@ -48,6 +48,7 @@ async function select (target, keyspace) {
 async function access (command, [target, keyspace, ...words]) {
   const [view, options] = await select(String(target), String(keyspace))
   const [key, value, extra] = words
+  const expiring = { ...options, expireAfter: extra && Number(extra) }
   switch (command) {
     case 'get': return [await view.get(key, options)]
     case 'multi_get': return view.getMany(words, options)
@@ -55,11 +56,11 @@ async function access (command, [target, keyspace, ...words]) {
       const iterator = view.iterator({ ...options, ...rangeOf(key, value), reverse: String(extra) === 'reverse', expiry: true })
       return (await iterator.all()).flatMap(([key, value, expires]) => [key, value, Number(expires ?? 0)])
     }
-    case 'put': return view.put(key, value, { ...options, expireAfter: extra && Number(extra) })
+    case 'put': return view.put(key, value, expiring)
     case 'delete': return view.del(key, options)
     case 'delete_range': return view.clear(rangeOf(key, value))
-    case 'add': return view.add(key, BigInt(value), options)
-    case 'append': return view.append(key, value, options)
+    case 'add': return view.add(key, BigInt(value), expiring)
+    case 'append': return view.append(key, value, expiring)
     default: throw new Error(`unknown command ${command}`)
   }
 }
@@ -90,6 +91,7 @@ async function changes (sequence) {
     const kind = { del: 'delete', clear: 'delete_range' }[change.type] ?? change.type
     const operands = change.type === 'clear' ? [change.gte, change.lt] : [change.key, change.value ?? '']
     words.push(change.sequence, kind, change.keyspace ?? '', ...operands, Number(change.endsBatch))
+    words.push(Number(change.expires ?? 0), Number(change.writeTime ?? 0))
   }
   return words
 }

@@ -30,6 +30,10 @@ def reply(*words: object) -> None:
     print(*("-" if word is None else encode(word) for word in words), flush=True)
 
 
+def milliseconds(seconds: float | None) -> int:
+    return round((seconds or 0) * 1000)
+
+
 def access(command: str, target: bytearray, keyspace: bytearray, *words: Any) -> Iterable[object]:
     view, db = targets[target.decode()], targets["database"]
     if keyspace:
@@ -42,11 +46,10 @@ def access(command: str, target: bytearray, keyspace: bytearray, *words: Any) ->
             return list(view.multi_get(words))
         case "scan":
             scan = view.scan(words[0], words[1], reverse=words[2] == b"reverse")
-            return [word for entry in scan for word in (*entry, round((scan.expires or 0) * 1000))]
-        case "put":
-            view.put(words[0], words[1], expire_after=words[2] and int(words[2]) / 1000)
-        case "add":
-            view.add(words[0], int(words[1]))
+            return [word for entry in scan for word in (*entry, milliseconds(scan.expires))]
+        case "put" | "add" | "append":
+            getattr(view, command)(words[0], int(words[1]) if command == "add" else words[1],
+                                   expire_after=words[2] and int(words[2]) / 1000)
         case _:
             getattr(view, command)(*words)
     return []
@@ -79,7 +82,8 @@ def changes(db: firn.Database, sequence: int) -> Iterator[object]:
     for change in db.changes_since(sequence):
         value = change.upper if change.kind == "delete_range" else change.value
         yield from (change.sequence, change.kind, change.keyspace, change.key, value,
-                    int(change.ends_batch))
+                    int(change.ends_batch), milliseconds(change.expires),
+                    milliseconds(change.write_time))
 
 
 def execute(command: str, words: list[Any]) -> Iterable[object]:

@@ -2,7 +2,7 @@
 //! The scenarios' agent for Rust. `../../agent.py` defines the protocol.
 
 use std::ops::{Bound, Deref};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{io, str, thread};
 
 use firn::{
@@ -51,6 +51,10 @@ fn word(text: impl ToString) -> Option<Vec<u8>> {
     Some(text.to_string().into())
 }
 
+fn milliseconds(time: Option<SystemTime>) -> Option<Vec<u8>> {
+    word(time.unwrap_or(UNIX_EPOCH).duration_since(UNIX_EPOCH).unwrap().as_millis())
+}
+
 fn reply(status: &str, words: Words) {
     for word in [word(status)].into_iter().chain(words) {
         print!(" {}", if word.is_some() { 'x' } else { '-' });
@@ -86,9 +90,7 @@ fn scan<Source>(mut cursor: Cursor<'_, Source>, reverse: bool) -> Result<Words> 
     let mut rows = Words::new();
     while let Some((key, value)) = if reverse { cursor.move_prev()? } else { cursor.move_next()? } {
         rows.extend([Some(key.to_vec()), Some(value.to_vec())]);
-        rows.push(word(
-            cursor.expires().unwrap_or(UNIX_EPOCH).duration_since(UNIX_EPOCH)?.as_millis(),
-        ));
+        rows.push(milliseconds(cursor.expires()));
     }
     Ok(rows)
 }
@@ -123,6 +125,7 @@ fn changes(db: &Database, sequence: u64) -> Result<Words> {
         };
         words.extend([word(change.sequence), word(kind), word(change.keyspace), Some(change.key)]);
         words.extend([value, word(u8::from(change.ends_batch))]);
+        words.extend([change.expires, change.write_time].map(milliseconds));
     }
     Ok(words)
 }
@@ -157,7 +160,7 @@ impl<'a> Session<'a> {
         transaction: Option<&Transaction<'_>>,
     ) -> Result<Words> {
         let mut options = WriteOptions::new();
-        if request.text(0) == "put" && request.0[5].is_some() {
+        if matches!(request.text(0), "put" | "add" | "append") && request.0[5].is_some() {
             options = options.expire_after(Duration::from_millis(request.text(5).parse()?));
         }
         let keyspace = match request.text(2) {
