@@ -5,6 +5,7 @@
 // asynchronous body: after a few conflicts, writes to what it has read wait, so that it commits.
 // In a directory, the WriteGate holds them back. A cluster has its own holds, which the library takes.
 
+const { isGeneratorObject } = require('util').types
 const ModuleError = require('module-error')
 const { kDatabase, kNativeDatabase, kOptionChecker, kWriteGate, checkOpen, whenOpen, invalidArgument } = require('./internal')
 const { ALL_KEYS, KeySet } = require('./key-set')
@@ -22,6 +23,15 @@ const HOLD_LIMIT_MIN = 1000
 
 const NO_KEYS = new KeySet()
 
+// Nobody iterates a generator before the commit. After real work, it may be an ordinary result.
+function checkHasRun (value, state) {
+  if (!isGeneratorObject(value)) return
+  if (!state.isUsed) {
+    throw invalidArgument("The function of transact() has returned a generator instead of doing its work, so nothing was written: define it without '*'")
+  }
+  process.emitWarning('The function of transact() has returned a generator, whose work is not part of the transaction: return an array', { code: 'FIRN_DEFERRED_WORK' })
+}
+
 // Resolves to the body's value, or to the error, the transaction's state and the body's duration.
 async function attemptOnce (keyspace, body, attempt) {
   checkOpen(keyspace)
@@ -31,6 +41,7 @@ async function attemptOnce (keyspace, body, attempt) {
   try {
     const start = performance.now()
     const value = await body(transaction)
+    checkHasRun(value, state)
     duration = performance.now() - start
     await state.commit(attempt.sync, attempt.takeTurn)
     return { isCommitted: true, value }

@@ -18,6 +18,7 @@ function notOpen () {
 class TransactionState {
   readRanges // Undefined unless reads are recorded.
   writtenRanges = []
+  isUsed = false // Whether a read or a write has been called.
   #sync = false // Whether a write has asked for a sync.
   #database
   #hold

@@ -291,6 +291,7 @@ class HeldTransaction final : public Reader {
   }
   void Discard() { state_->End(); }
   bool has_ended() const { return state_->has_ended(); }
+  bool has_views() const { return state_.use_count() > 1; }
 
  private:
   static Error EndedElsewhere() {
@@ -310,6 +311,41 @@ struct BodyOutcome {
   bool needs_commit = false;  // False if it has raised, or has ended the transaction itself.
   bool may_rerun = true;
 };
+
+// Whether a function has returned its work instead of doing it, as one with `async` or `yield`
+// does. A generator expression is an ordinary result: the function that returns it has run.
+bool IsDeferredWork(const py::object& result) {
+  PyObject* const object = result.ptr();
+  if (PyGen_Check(object) != 0) {
+    return !result.attr("gi_code").attr("co_name").equal(py::str("<genexpr>"));
+  }
+  const PyAsyncMethods* const methods = Py_TYPE(object)->tp_as_async;
+  return PyAsyncGen_CheckExact(object) != 0 || (methods != nullptr && methods->am_await != nullptr);
+}
+
+// Raises TypeError if the body has left work that could still use the transaction, which only the
+// caller may otherwise refer to. A body may return other work, such as a message to send after the
+// commit.
+void CheckBodyHasRun(const py::object& result, const py::object& transaction) {
+  const auto is_referenced = [&transaction] {
+    return transaction.ref_count() > 1 || transaction.cast<HeldTransaction&>().has_views();
+  };
+  if (!IsDeferredWork(result) || !is_referenced()) {
+    return;
+  }
+  Call(py::module_::import("gc").attr("collect"));  // Garbage in a cycle may hold the reference.
+  if (!is_referenced()) {
+    return;
+  }
+  if (PyCoro_CheckExact(result.ptr()) != 0) {
+    Call(result.attr("close"));  // Python would also warn that it was never awaited.
+  }
+  PyErr_Format(PyExc_TypeError,
+               "the function of transact has returned a '%s' object instead of doing its work, so "
+               "nothing was written: define it with a plain def, without async or yield",
+               Py_TYPE(result.ptr())->tp_name);
+  throw py::error_already_set();
+}
 
 // Lends `transaction` to `body`. The Python object ends on return, even if the application keeps a
 // reference, for example in a generator.
@@ -331,6 +367,9 @@ BodyOutcome RunBody(const Database& database, const py::function& body, Transact
   BodyOutcome outcome;
   try {
     outcome.result = Call(body, object);
+    if (!lent.has_ended()) {
+      CheckBodyHasRun(outcome.result, object);
+    }
     outcome.needs_commit = lent.NeedsCommit();
   } catch (const py::error_already_set& exception) {
     outcome.exception = exception;

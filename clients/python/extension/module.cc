@@ -62,7 +62,7 @@ PYBIND11_MODULE(_engine, module) {
     firn::python::HideWrongArguments(module, name);
   }
   // Import eagerly: an import runs Python code, which may terminate a daemon thread (gil.h).
-  for (const char* const used : {"datetime", "firn.change", "firn.errors", "firn.views"}) {
+  for (const char* const used : {"datetime", "firn.change", "firn.errors", "firn.views", "gc"}) {
     pybind11::module_::import(used);
   }
   const auto kinds = pybind11::module_::import("collections.abc");

@@ -109,7 +109,8 @@ class Database(Reader, MutableMapping[bytes, bytes]):
         """Calls `body` with a transaction and commits it. Calls it again after a conflict, or if a
         cluster has lost its snapshot. After a few conflicts, other writes to what it has read wait
         for it. The transaction ends with the call, so return values rather than a generator that
-        reads them later."""
+        reads them later. Raises TypeError, and writes nothing, if `body` is defined with `async` or
+        `yield`, or returns such a function's result that has the transaction."""
     def bulk_load(self) -> BulkLoad: ...
     def changes_since(self, sequence: int = 0) -> ChangeStream:
         """Requires the change_retention option. Reading the stream raises NotFound if some of the
@@ -117,7 +118,8 @@ class Database(Reader, MutableMapping[bytes, bytes]):
     def keyspace(self, name: str, *, compression: _Compression | None = ...,
                  expire_after: _Time | None = ...) -> Database:
         """Returns a separate namespace within this database, creating it if it is missing."""
-    def keyspaces(self) -> list[str]: ...
+    def keyspaces(self) -> list[str]:
+        """Bytes that are not UTF-8 appear as in os.fsdecode, and the other calls accept that."""
     def drop_keyspace(self, name: str) -> None: ...
     def flush(self) -> None: ...
     def sync(self) -> None: ...

@@ -177,3 +177,47 @@ def test_only_the_outer_block_closes_a_snapshot(database):
         assert not outer
     with pytest.raises(firn.Closed):
         inner.get("a")
+
+
+async def pay_in_a_coroutine(transaction):
+    transaction["paid"] = "1"
+
+
+def pay_in_a_generator(transaction):
+    yield transaction.put("paid", "1")
+
+
+async def pay_in_an_async_generator(transaction):
+    yield transaction.put("paid", "1")
+
+
+class AwaitablePayment:
+    def __init__(self, transaction):
+        self._transaction = transaction
+
+    def __await__(self):
+        return pay_in_a_generator(self._transaction)
+
+
+@pytest.mark.parametrize("pay", [pay_in_a_coroutine, pay_in_a_generator, pay_in_an_async_generator,
+                                 AwaitablePayment])
+def test_transact_refuses_a_body_that_has_not_run(pay, database):
+    def begin_and_delegate(transaction):
+        transaction["begun"] = "1"
+        return pay(transaction.keyspace(database))
+
+    for body in pay, begin_and_delegate:
+        with pytest.raises(TypeError, match="nothing was written"):
+            database.transact(body)
+    assert not database
+
+
+def test_a_body_may_return_work_that_does_not_have_the_transaction(database):
+    def body(transaction):
+        garbage = [transaction]
+        garbage.append(garbage)
+        transaction["ordered"] = "1"
+        return pay_in_a_generator(database)
+
+    list(database.transact(body))
+    assert list(database) == [b"ordered", b"paid"]
