@@ -141,6 +141,13 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
   dropKeyspace (name: string | Uint8Array): Promise<void>
 
   /**
+   * Decides a write that failed with FIRN_UNKNOWN_OUTCOME, by its error's `writeId`: if it has not been applied yet, it
+   * never will be. 'forgotten' means that only a read can tell. Any process of the same user may ask, repeatedly.
+   * Settle a write before you repeat it, or read through the same database. A read through another can miss the write.
+   */
+  settle (writeId: string): Promise<'applied' | 'never applied' | 'forgotten'>
+
+  /**
    * Yields the writes to all keyspaces after `sequence`, and ends once it has caught up. Needs the option
    * `changeRetention`, and rejects with FIRN_NOT_FOUND if changes are lost. Both encodings default to 'buffer'.
    */

@@ -50,7 +50,7 @@ enum {
   FIRN_CLOSED = 10,
   FIRN_CONFLICT = 11,        /* Retry the transaction. */
   FIRN_UNAVAILABLE = 12,     /* The cluster or the archive's store is failing. Retry later. */
-  FIRN_UNKNOWN_OUTCOME = 13, /* A cluster may or may not apply the write. Read before you repeat. */
+  FIRN_UNKNOWN_OUTCOME = 13, /* A cluster may or may not apply the write: see firn_settle. */
   FIRN_SNAPSHOT_LOST = 14    /* The member that held the snapshot has dropped it. Start again. */
 };
 
@@ -59,6 +59,9 @@ typedef struct firn_error firn_error;
 FIRN_API firn_error* firn_error_new(int code, const char* text);
 FIRN_API int firn_error_code(const firn_error* error);
 FIRN_API const char* firn_error_text(const firn_error* error); /* The full error message. */
+/* Returns the ID of the write whose outcome the error leaves unknown, or NULL. The error owns it.
+ */
+FIRN_API const char* firn_error_write_id(const firn_error* error);
 FIRN_API void firn_error_free(firn_error* error);
 
 /* Returns the version of the loaded library, such as "0.2.0". */
@@ -196,6 +199,16 @@ FIRN_API firn_error* firn_append(firn_database* database, const char* key, size_
 FIRN_API firn_error* firn_write(firn_database* database, const firn_batch* batch,
                                 const firn_write_options* options);
 FIRN_API firn_error* firn_sync(firn_database* database);
+/* After FIRN_UNKNOWN_OUTCOME, settle the write before you repeat it, or read through the same
+ * handle. A read through another handle or process can miss a write that is applied afterwards.
+ * `write_id` comes from firn_error_write_id, and any handle of the same user can settle it.
+ * `outcome` is 0 after an error. */
+enum {
+  FIRN_WRITE_APPLIED = 1,
+  FIRN_WRITE_NEVER_APPLIED = 2, /* It is safe to repeat the write. */
+  FIRN_WRITE_FORGOTTEN = 3      /* It can no longer be applied, but it may have been. Read. */
+};
+FIRN_API firn_error* firn_settle(const firn_database* database, const char* write_id, int* outcome);
 /* Accepts memory_budget_bytes, memtable_bytes, durability, auto_compaction, compact_when_idle and
  * background_bytes_per_second. */
 FIRN_API firn_error* firn_set_option(firn_database* database, const char* name, uint64_t value);

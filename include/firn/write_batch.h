@@ -34,7 +34,7 @@ struct BatchEntry {
   std::string_view key;    // For kDeleteRange, the inclusive lower bound.
   std::string_view value;  // The value of a put, or the operand (as text for kAdd).
   std::optional<std::string_view> upper{};                         // For kDeleteRange.
-  std::optional<std::chrono::system_clock::time_point> expires{};  // For kPut.
+  std::optional<std::chrono::system_clock::time_point> expires{};  // For kPut; see ChangeStream.
   std::optional<std::string_view> keyspace{};  // Unset: the keyspace the batch is written to.
                                                // Empty: the database itself.
 };

@@ -5,7 +5,7 @@ A request and its reply are one line each. A word is "x" and its bytes in hexade
 none. Numbers are decimal text, and times are milliseconds. The methods below define the requests.
 
     request:  COMMAND ARGUMENT...
-    reply:    ok RESULT...  |  error CODE MESSAGE  |  attempt
+    reply:    ok RESULT...  |  error CODE MESSAGE WRITE_ID  |  attempt
 
 Reads and writes start with a target (database, batch, transaction or snapshot) and a keyspace.
 Each of them opens a new handle of that keyspace and drops it. A request's buffers are overwritten
@@ -45,9 +45,9 @@ class Code(enum.Enum):
 class Failure(Exception):
     """The message has all that the language prints for the error."""
 
-    def __init__(self, code: Code | str, message: str) -> None:
+    def __init__(self, code: Code | str, message: str, write_id: str | None) -> None:
         super().__init__(code, message)
-        self.code, self.message = code, message
+        self.code, self.message, self.write_id = code, message, write_id
 
 
 class NewAttempt(Exception):
@@ -162,7 +162,7 @@ class Agent(Target):
             raise NewAttempt()
         self.is_idle = True
         if words[0] == "error":
-            raise Failure(self._codes.get(words[1], words[1]), words[2])
+            raise Failure(self._codes.get(words[1], words[1]), words[2], words[3])
         return words[1:]
 
     def call(self, *words: object) -> list[Any]:
@@ -212,6 +212,9 @@ class Agent(Target):
             except AssertionError:
                 self.is_idle = False
                 raise
+
+    def settle(self, write_id: str | None) -> str:
+        return str(self.call("settle", write_id)[0])
 
     def start_counting(self, workers: int) -> None:
         """Concurrent workers increment "counter" by `transact` until it reaches "goal". After each

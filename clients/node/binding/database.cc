@@ -65,6 +65,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
                         InstanceMethod<&Self::ListKeyspaces>("keyspaces"),
                         InstanceMethod<&Self::DropKeyspace>("dropKeyspace"),
                         InstanceMethod<&Self::Begin>("begin"),
+                        InstanceMethod<&Self::Settle>("settle"),
                         InstanceMethod<&Self::IsRemote>("isRemote"),
                         InstanceMethod<&Self::NewChanges>("changes"),
                         InstanceMethod<&Self::HoldWrites>("holdWrites"),
@@ -168,6 +169,15 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   }
 
   Napi::Value Begin(const Info& info) { return HeldTransaction::New(info, database(), queues_); }
+
+  // Runs on the read queue, so that it does not wait behind writes that a hold delays.
+  Napi::Value Settle(const Info& info) {  // write ID
+    return queues_->reads->AddWithValue(
+        Env(), [database = database(), id = BytesOf(info[0])] { return database->Settle(id); },
+        [](Napi::Env env, WriteOutcome outcome) {
+          return Napi::String::New(env, std::string(Name(outcome)));
+        });
+  }
 
   Napi::Value NewChanges(const Info& info) {  // sequence
     std::uint64_t sequence = 0;

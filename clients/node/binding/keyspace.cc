@@ -59,6 +59,15 @@ Operation OperationOf(const Napi::Object& given) {
   return operation;
 }
 
+// The outcome of one commit is not that of the whole clear, so the error must have no write ID.
+Error PartialClear(std::size_t deleted, const Error& cause) {
+  return {ErrorCode::kUnknownOutcome,
+          "clear failed after deleting " + std::to_string(deleted) + " keys: " +
+              (cause.code == ErrorCode::kUnknownOutcome
+                   ? "the next ones may or may not be deleted: read them through this database"
+                   : cause.Describe())};
+}
+
 // Uses one batch, unless a cluster limits its size.
 Result<void> DeleteKeys(Database& database, std::span<const std::string> keys,
                         const WriteOptions& options) {
@@ -76,10 +85,9 @@ Result<void> DeleteKeys(Database& database, std::span<const std::string> keys,
     } else if (!written && written.error().code == ErrorCode::kInvalidArgument &&
                written.error().context.find("; split ") != std::string::npos && step > 1) {
       step /= 2;
-    } else if (!written && keys.size() < count) {
-      return Error{ErrorCode::kUnknownOutcome, "clear failed after deleting " +
-                                                   std::to_string(count - keys.size()) +
-                                                   " keys: " + written.error().Describe()};
+    } else if (!written && (keys.size() < count ||
+                            (step < count && written.error().code == ErrorCode::kUnknownOutcome))) {
+      return PartialClear(count - keys.size(), written.error());
     } else {
       return written;
     }

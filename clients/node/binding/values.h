@@ -115,6 +115,9 @@ inline const char* CodeOf(ErrorCode code) {
 inline Napi::Error ErrorOf(Napi::Env env, const Error& error) {
   Napi::Error js_error = Napi::Error::New(env, error.Describe());
   js_error.Set("code", Napi::String::New(env, CodeOf(error.code)));
+  if (const std::string write_id = WriteIdOf(error); !write_id.empty()) {
+    js_error.Set("writeId", write_id);
+  }
   return js_error;
 }
 

@@ -142,6 +142,12 @@ class FirnLevel extends BaseKeyspace {
     }))
   }
 
+  async settle (writeId, options) {
+    checkText(writeId, 'writeId')
+    this[kOptionChecker].checkUnobserved(options, PLACES.settle)
+    return whenOpen(this, () => this[kNativeDatabase].settle(writeId))
+  }
+
   changesSince (sequence, options) {
     if (!Number.isSafeInteger(sequence) || sequence < 0) {
       throw invalidArgument("The first argument 'sequence' must be a non-negative integer, such as await snapshot.sequence()")

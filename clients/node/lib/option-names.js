@@ -43,6 +43,7 @@ const PLACES = {
   view: place("a transaction's keyspace()", []),
   keyspaces: place('keyspaces()', []),
   dropKeyspace: place('dropKeyspace()', []),
+  settle: place('settle()', []),
   checkpoint: place('checkpoint()', []),
   backup: place('backup()', []),
   restore: place('restore()', ['strict']),

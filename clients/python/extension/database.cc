@@ -287,6 +287,12 @@ void DefineWrites(DatabaseClass& type) {
         });
       },
       py::arg("lower"), py::arg("upper"));
+  type.def(
+      "settle",
+      [](const Database& self, const std::string& write_id) {
+        return Name(self.Do([&](firn::Database& database) { return database.Settle(write_id); }));
+      },
+      py::arg("write_id"));
 }
 
 void DefineMaintenance(DatabaseClass& type) {

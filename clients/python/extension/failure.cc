@@ -3,7 +3,9 @@
 
 #include <array>
 #include <cstddef>
+#include <string>
 
+#include "firn/write_outcome.h"
 #include "pybind.h"
 
 namespace firn::python {
@@ -35,7 +37,15 @@ void Failure::Restore() const {
   }
   const auto text = own(PyUnicode_DecodeUTF8(
       error_.context.data(), static_cast<Py_ssize_t>(error_.context.size()), "backslashreplace"));
-  PyErr_SetObject(type.ptr(), text.ptr());
+  const std::string write_id = WriteIdOf(error_);
+  if (write_id.empty()) {
+    return PyErr_SetObject(type.ptr(), text.ptr());
+  }
+  const auto exception = own(PyObject_CallFunctionObjArgs(type.ptr(), text.ptr(), nullptr));
+  const auto id = own(exception ? PyUnicode_FromString(write_id.c_str()) : nullptr);
+  if (id && PyObject_SetAttrString(exception.ptr(), "write_id", id.ptr()) == 0) {
+    PyErr_SetObject(type.ptr(), exception.ptr());
+  }
 }
 
 }  // namespace firn::python

@@ -111,6 +111,10 @@ class Database(Reader, MutableMapping[bytes, bytes]):
         for it. The transaction ends with the call, so return values rather than a generator that
         reads them later. Raises TypeError, and writes nothing, if `body` is defined with `async` or
         `yield`, or returns such a function's result that has the transaction."""
+    def settle(self, write_id: str) -> typing.Literal["applied", "never applied", "forgotten"]:
+        """Decides the write of an UnknownOutcome: if it has not been applied yet, it never will be.
+        "forgotten" means that only a read can tell. Any process of the same user may ask,
+        repeatedly. Raises Unavailable if the cluster cannot decide yet."""
     def bulk_load(self) -> BulkLoad: ...
     def changes_since(self, sequence: int = 0) -> ChangeStream:
         """Requires the change_retention option. Reading the stream raises NotFound if some of the

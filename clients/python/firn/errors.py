@@ -57,7 +57,9 @@ class StoreUnavailable(DatabaseError, failures.Unavailable):
 
 
 class UnknownOutcome(DatabaseError, failures.UnknownOutcome):
-    """A cluster may or may not apply the write. Read before you repeat it.
+    """A cluster may or may not apply the write. Before you repeat it, pass `write_id` to
+    Database.settle, or read through the same Database. A read through another, or in another
+    process, can miss a write that is applied afterwards.
 
     firn.UnknownOutcome is the base class, which Client raises too."""
 

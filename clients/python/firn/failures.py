@@ -20,6 +20,7 @@ class Unavailable(FirnError):
 
 class UnknownOutcome(FirnError):
     """The request may or may not have been applied. Read, then decide."""
+    write_id: str | None = None  # For Database.settle. Only a Database sets it.
 
 
 class ScanExpired(FirnError):

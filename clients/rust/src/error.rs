@@ -20,6 +20,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub struct Error {
     kind: ErrorKind,
     message: String,
+    write_id: Option<Box<str>>,
 }
 
 /// The cause of an [`Error`], which implies what to do next.
@@ -51,7 +52,9 @@ pub enum ErrorKind {
     Conflict,
     /// The cluster or the archive's object store is failing. Retry later.
     Unavailable,
-    /// A cluster may or may not apply the write. Read before you repeat it.
+    /// A cluster may or may not apply the write. Before you repeat it,
+    /// [settle](crate::Keyspace::settle) it, or read through the same database. A read through another
+    /// can miss a write that is applied afterwards.
     UnknownOutcome,
     /// The member of a cluster that held the snapshot has failed or dropped it. Start again.
     SnapshotLost,
@@ -63,12 +66,19 @@ impl Error {
         self.kind
     }
 
+    /// Returns the ID of the write whose outcome is unknown, for [`settle`](crate::Keyspace::settle).
+    pub fn write_id(&self) -> Option<&str> {
+        self.write_id.as_deref()
+    }
+
     pub(crate) fn invalid_argument(context: impl fmt::Display) -> Self {
-        Self { kind: ErrorKind::InvalidArgument, message: format!("invalid argument: {context}") }
+        let message = format!("invalid argument: {context}");
+        Self { kind: ErrorKind::InvalidArgument, message, write_id: None }
     }
 
     pub(crate) fn unsupported(context: impl fmt::Display) -> Self {
-        Self { kind: ErrorKind::Unsupported, message: format!("unsupported: {context}") }
+        let message = format!("unsupported: {context}");
+        Self { kind: ErrorKind::Unsupported, message, write_id: None }
     }
 }
 
@@ -124,12 +134,14 @@ pub(crate) unsafe fn check(error: *mut ffi::firn_error) -> Result<()> {
     if error.is_null() {
         return Ok(());
     }
-    // SAFETY: The error is live, and its text is copied before it is freed.
+    // SAFETY: The error is live, and its texts are copied before it is freed.
     unsafe {
         let kind = kind_of(ffi::firn_error_code(error));
         let message = ffi::text(ffi::firn_error_text(error)).into_owned();
+        let write_id = ffi::firn_error_write_id(error);
+        let write_id = (!write_id.is_null()).then(|| ffi::text(write_id).into());
         ffi::firn_error_free(error);
-        Err(Error { kind, message })
+        Err(Error { kind, message, write_id })
     }
 }
 

@@ -117,6 +117,9 @@ constants! {
     FIRN_UNAVAILABLE: c_int = 12,
     FIRN_UNKNOWN_OUTCOME: c_int = 13,
     FIRN_SNAPSHOT_LOST: c_int = 14,
+    FIRN_WRITE_APPLIED: c_int = 1,
+    FIRN_WRITE_NEVER_APPLIED: c_int = 2,
+    FIRN_WRITE_FORGOTTEN: c_int = 3,
     FIRN_MERGE_FAILED: usize = usize::MAX,
     FIRN_KEEP: c_int = 0,
     FIRN_DELETE: c_int = 1,
@@ -174,6 +177,7 @@ functions! {
     fn firn_error_new(code: c_int, text: *const c_char) -> *mut firn_error;
     fn firn_error_code(error: *const firn_error) -> c_int;
     fn firn_error_text(error: *const firn_error) -> *const c_char;
+    fn firn_error_write_id(error: *const firn_error) -> *const c_char;
     fn firn_error_free(error: *mut firn_error);
     fn firn_version() -> *const c_char;
     fn firn_value_data(value: *const firn_value) -> *const u8;
@@ -242,6 +246,8 @@ functions! {
     fn firn_write(database: *mut firn_database, batch: *const firn_batch,
         options: *const firn_write_options) -> *mut firn_error;
     fn firn_sync(database: *mut firn_database) -> *mut firn_error;
+    fn firn_settle(database: *const firn_database, write_id: *const c_char, outcome: *mut c_int)
+        -> *mut firn_error;
     fn firn_set_option(database: *mut firn_database, name: *const c_char, value: u64)
         -> *mut firn_error;
 

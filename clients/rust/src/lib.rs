@@ -105,6 +105,7 @@ mod time;
 mod transact;
 mod transaction;
 mod tuple_key;
+mod write_outcome;
 mod write_settings;
 mod xxh3;
 
@@ -137,6 +138,7 @@ pub use snapshot::Snapshot;
 pub use statistics::{Estimate, ScrubStatus, Statistics};
 pub use transaction::{Transaction, TransactionView};
 pub use tuple_key::{parse_tuple_key, tuple_key, tuple_range};
+pub use write_outcome::WriteOutcome;
 
 /// Returns the version of the linked library.
 ///

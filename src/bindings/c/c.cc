@@ -127,11 +127,16 @@ using namespace firn;
 using namespace firn::c;
 
 static_assert(FIRN_SNAPSHOT_LOST == static_cast<int>(ErrorCode::kSnapshotLost) + 1);
+static_assert(FIRN_WRITE_NEVER_APPLIED == static_cast<int>(WriteOutcome::kNeverApplied) + 1);
+static_assert(FIRN_WRITE_FORGOTTEN == static_cast<int>(WriteOutcome::kForgotten) + 1);
 static_assert(FIRN_REPLACE == static_cast<int>(FilterVerdict::Action::kReplace));
 
 firn_error* firn_error_new(int code, const char* text) { return new firn_error{code, text}; }
 int firn_error_code(const firn_error* error) { return error->code; }
 const char* firn_error_text(const firn_error* error) { return error->text.c_str(); }
+const char* firn_error_write_id(const firn_error* error) {
+  return error->write_id.empty() ? nullptr : error->write_id.c_str();
+}
 void firn_error_free(firn_error* error) { delete error; }
 
 const char* firn_version(void) { return FIRN_VERSION; }
@@ -228,6 +233,12 @@ firn_error* firn_write(firn_database* database, const firn_batch* batch,
   return ErrorOf(database->database.Write(batch->batch, Or(options)));
 }
 firn_error* firn_sync(firn_database* database) { return ErrorOf(database->database.Sync()); }
+firn_error* firn_settle(const firn_database* database, const char* write_id, int* outcome) {
+  const Result<WriteOutcome> settled =
+      database->database.Settle(write_id != nullptr ? write_id : "");
+  *outcome = settled ? static_cast<int>(*settled) + 1 : 0;
+  return ErrorOf(settled);
+}
 
 firn_error* firn_get(const firn_database* database, const char* key, size_t key_size,
                      const firn_snapshot* snapshot, firn_value** value) {

@@ -21,6 +21,7 @@
 struct firn_error {
   int code;
   std::string text;
+  std::string write_id{};
 };
 struct firn_value {
   std::variant<std::string, firn::PinnedValue> bytes;
@@ -48,7 +49,7 @@ namespace firn::c {
 
 // C error codes start at 1.
 inline firn_error* ErrorOf(const Error& error) {
-  return new firn_error{static_cast<int>(error.code) + 1, error.Describe()};
+  return new firn_error{static_cast<int>(error.code) + 1, error.Describe(), WriteIdOf(error)};
 }
 template <typename T>
 firn_error* ErrorOf(const Result<T>& result) {

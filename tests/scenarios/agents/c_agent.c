@@ -376,6 +376,14 @@ static firn_error* changes(void) {
   return error;
 }
 
+static firn_error* settle(void) {
+  const char* const outcomes[] = {"", "applied", "never applied", "forgotten"};
+  int outcome = 0;
+  firn_error* error = firn_settle(database, words[1], &outcome);
+  add_text(outcomes[outcome]);
+  return error;
+}
+
 static firn_error* keyspaces(void) {
   firn_value* names = NULL;
   firn_error* error = firn_keyspaces(database, &names);
@@ -445,7 +453,8 @@ static firn_error* execute(void) {
                   {"checkpoint", checkpoint}, {"backup", backup},
                   {"compact", compact},       {"verify", verify},
                   {"merge", merge},           {"bulk_load", bulk_load},
-                  {"tuple_key", tuple_key},   {"rotate_key", rotate_key}};
+                  {"tuple_key", tuple_key},   {"rotate_key", rotate_key},
+                  {"settle", settle}};
   for (size_t index = 0; index < sizeof commands / sizeof commands[0]; ++index) {
     if (word_is(0, commands[index].name)) {
       return commands[index].run();
@@ -462,6 +471,8 @@ int main(void) {
       start_reply("error");
       add_number((uint64_t)firn_error_code(error));
       add_text(firn_error_text(error));
+      const char* write_id = firn_error_write_id(error);
+      add_bytes(write_id, write_id ? strlen(write_id) : 0);
       firn_error_free(error);
     }
     send_reply();

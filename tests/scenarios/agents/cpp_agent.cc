@@ -200,6 +200,8 @@ class Agent {
       Count(std::stoul(*words[1]));
     } else if (command == "changes") {
       return Changes(std::stoull(*words[1]));
+    } else if (command == "settle") {
+      return {std::string(Name(Check(database_.Settle(*words[1]))))};
     } else if (command == "keyspaces") {
       const std::vector<std::string> names = Check(database_.Keyspaces());
       return {names.begin(), names.end()};
@@ -329,9 +331,11 @@ void Serve() {
     try {
       Reply("ok", agent.Execute(words));
     } catch (const Failure& failure) {
-      Reply("error", {std::string(Name(failure.error.code)), failure.error.Describe()});
+      const std::string write_id = WriteIdOf(failure.error);
+      Reply("error", {std::string(Name(failure.error.code)), failure.error.Describe(),
+                      write_id.empty() ? std::nullopt : std::optional(write_id)});
     } catch (const std::runtime_error& error) {
-      Reply("error", {"exception", error.what()});
+      Reply("error", {"exception", error.what(), std::nullopt});
     }
   }
 }

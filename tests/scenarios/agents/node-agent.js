@@ -111,6 +111,7 @@ const commands = {
   transact: () => db.transact(serveBody, { sync: true }),
   count: (workers) => Promise.all(Array.from({ length: Number(workers) }, count)),
   changes,
+  settle: async (writeId) => [await db.settle(String(writeId))],
   keyspaces: () => db.keyspaces(),
   drop_keyspace: (name) => db.dropKeyspace(String(name)),
   checkpoint: (path) => db.checkpoint(String(path)),
@@ -130,7 +131,7 @@ async function serve (command, words) {
 async function main () {
   for await (const [command, words] of requests()) {
     // abstract-level wraps the error of a failed open.
-    await serve(command, words).catch((error) => reply('error', (error.cause ?? error).code, describe(error)))
+    await serve(command, words).catch((error) => reply('error', (error.cause ?? error).code, describe(error), error.writeId))
   }
 }
 

@@ -111,6 +111,8 @@ def execute(command: str, words: list[Any]) -> Iterable[object]:
                 list(pool.map(count, [db] * int(first)))
         case "changes":
             return changes(db, int(first))
+        case "settle":
+            return [db.settle(first)]
         case "keyspaces":
             return list(db.keyspaces())
         case "drop_keyspace" | "checkpoint" | "backup":
@@ -137,7 +139,8 @@ def main() -> None:
         try:
             reply("ok", *execute(command, words))
         except (firn.FirnError, RuntimeError) as error:
-            reply("error", type(error).__name__, f"{error!r}\n{traceback.format_exc()}")
+            reply("error", type(error).__name__, f"{error!r}\n{traceback.format_exc()}",
+                  getattr(error, "write_id", None))
 
 
 if __name__ == "__main__":

@@ -177,6 +177,21 @@ test('calls about files say that they are not supported', async function (t) {
   t.notOk(fs.existsSync('firn:'))
 })
 
+test('combined writes with an unknown outcome have one ID, and settle before later calls', async function (t) {
+  await open(t)
+  const db = new FirnLevel(`firn://${new URL(FIRN_URL).host}?timeout=2s`)
+  t.teardown(() => { signal('SIGCONT'); return db.close() })
+  await db.put('log', '')
+  signal('SIGSTOP')
+  // Both appends wait for the clear, which is empty and needs no server, and then leave together.
+  const [, error, other] = await Promise.all([db.clear({ gt: 'b', lt: 'a' }), failure(db.append('log', 'a')), failure(db.append('log', 'b'))])
+  signal('SIGCONT')
+  t.same([error.code, other.writeId], ['FIRN_UNKNOWN_OUTCOME', error.writeId])
+  await db.append('log', 'c')
+  const log = await db.get('log')
+  t.is(log, { applied: 'abc', 'never applied': 'c' }[await db.settle(error.writeId)])
+})
+
 test('nothing shows a password or a token', async function (t) {
   const { host } = new URL(FIRN_URL)
   for (const url of [`firn://ann:secret@${host}`, `firn://${host}?token=secret`, `FIRN://ann:secret@${host}?unknown=1`]) {

@@ -7,7 +7,7 @@ use std::{io, str, thread};
 
 use firn::{
     Archive, ArchiveKey, Batch, Cursor, Database, Durability, FilterVerdict, OldKey, Operation,
-    Options, Reader, Resources, Snapshot, Transaction, WriteOptions,
+    Options, Reader, Resources, Snapshot, Transaction, WriteOptions, WriteOutcome,
 };
 
 type Words = Vec<Option<Vec<u8>>>;
@@ -227,6 +227,13 @@ impl<'a> Session<'a> {
                 workers.into_iter().try_for_each(|worker| worker.join().unwrap())
             })?,
             ("changes", sequence) => return changes(db, sequence.parse()?),
+            ("settle", write_id) => {
+                return Ok(vec![word(match db.settle(write_id)? {
+                    WriteOutcome::Applied => "applied",
+                    WriteOutcome::NeverApplied => "never applied",
+                    _ => "forgotten",
+                })]);
+            }
             ("keyspaces", _) => return Ok(db.keyspaces()?.iter().map(word).collect()),
             ("drop_keyspace", name) => db.drop_keyspace(name)?,
             ("checkpoint", path) => db.checkpoint(path)?,
@@ -251,9 +258,10 @@ fn report(result: Result<Words>) {
     match result {
         Ok(words) => reply("ok", words),
         Err(error) => {
-            let kind =
-                error.downcast_ref::<firn::Error>().map(|error| format!("{:?}", error.kind()));
-            reply("error", vec![kind.map(Vec::from), word(format!("{error} {error:?}"))]);
+            let cause = error.downcast_ref::<firn::Error>();
+            let kind = cause.and_then(|cause| word(format!("{:?}", cause.kind())));
+            let write_id = cause.and_then(firn::Error::write_id).and_then(word);
+            reply("error", vec![kind, word(format!("{error} {error:?}")), write_id]);
         }
     }
 }
