@@ -317,7 +317,7 @@ struct BodyOutcome {
 bool IsDeferredWork(const py::object& result) {
   PyObject* const object = result.ptr();
   if (PyGen_Check(object) != 0) {
-    return !result.attr("gi_code").attr("co_name").equal(py::str("<genexpr>"));
+    return result.attr("gi_code").attr("co_name").cast<std::string>() != "<genexpr>";
   }
   const PyAsyncMethods* const methods = Py_TYPE(object)->tp_as_async;
   return PyAsyncGen_CheckExact(object) != 0 || (methods != nullptr && methods->am_await != nullptr);

@@ -22,6 +22,6 @@ class Change(_Fields):
     write_time: float | None = None
 
     def _replace(self, **fields: typing.Any) -> "Change":
-        changed = self._make(super()._replace(**fields))
+        changed = Change(*super()._replace(**fields))
         changed.write_time = self.write_time
         return changed
