@@ -5,7 +5,7 @@ A request and its reply are one line each. A word is "x" and its bytes in hexade
 none. Numbers are decimal text, and times are milliseconds. The methods below define the requests.
 
     request:  COMMAND ARGUMENT...
-    reply:    ok RESULT...  |  error CODE MESSAGE  |  attempt
+    reply:    ok RESULT...  |  error CODE MESSAGE WRITE_ID  |  attempt
 
 Reads and writes start with a target (database, batch, transaction or snapshot) and a keyspace.
 Each of them opens a new handle of that keyspace and drops it. A request's buffers are overwritten
@@ -45,9 +45,9 @@ class Code(enum.Enum):
 class Failure(Exception):
     """The message has all that the language prints for the error."""
 
-    def __init__(self, code: Code | str, message: str) -> None:
+    def __init__(self, code: Code | str, message: str, write_id: str | None) -> None:
         super().__init__(code, message)
-        self.code, self.message = code, message
+        self.code, self.message, self.write_id = code, message, write_id
 
 
 class NewAttempt(Exception):
@@ -60,6 +60,8 @@ class Change(NamedTuple):
     key: str
     value: str | None  # A range delete has its upper bound here.
     ends_batch: bool
+    expires: int = 0  # Here and below, 0 is none.
+    write_time: int = 0
 
 
 @contextlib.contextmanager
@@ -99,11 +101,11 @@ class Target:
     def delete_range(self, lower: str, upper: str | None) -> None:
         self._access("delete_range", lower, upper)
 
-    def add(self, key: str, number: int) -> None:
-        self._access("add", key, number)
+    def add(self, key: str, number: int, expire_after: int | None = None) -> None:
+        self._access("add", key, number, expire_after)
 
-    def append(self, key: str, value: str) -> None:
-        self._access("append", key, value)
+    def append(self, key: str, value: str, expire_after: int | None = None) -> None:
+        self._access("append", key, value, expire_after)
 
     def get(self, key: str) -> Any:
         return self._access("get", key)[0]
@@ -160,7 +162,7 @@ class Agent(Target):
             raise NewAttempt()
         self.is_idle = True
         if words[0] == "error":
-            raise Failure(self._codes.get(words[1], words[1]), words[2])
+            raise Failure(self._codes.get(words[1], words[1]), words[2], words[3])
         return words[1:]
 
     def call(self, *words: object) -> list[Any]:
@@ -211,12 +213,15 @@ class Agent(Target):
                 self.is_idle = False
                 raise
 
+    def settle(self, write_id: str | None) -> str:
+        return str(self.call("settle", write_id)[0])
+
     def start_counting(self, workers: int) -> None:
         """Concurrent workers increment "counter" by `transact` until it reaches "goal". After each
         commit, a worker adds 1 to "sum" outside the transaction. `receive` awaits their end."""
         self.send("count", workers)
 
     def changes_since(self, sequence: int) -> dict[int, Change]:
-        return {int(number): Change(kind, keyspace, key, value, ends == "1")
-                for number, kind, keyspace, key, value, ends
-                in groups(self.call("changes", sequence), 6)}
+        return {int(number): Change(kind, keyspace, key, value, ends == "1", int(expires), int(written))
+                for number, kind, keyspace, key, value, ends, expires, written
+                in groups(self.call("changes", sequence), 8)}

@@ -291,6 +291,7 @@ class HeldTransaction final : public Reader {
   }
   void Discard() { state_->End(); }
   bool has_ended() const { return state_->has_ended(); }
+  bool has_views() const { return state_.use_count() > 1; }
 
  private:
   static Error EndedElsewhere() {
@@ -310,6 +311,41 @@ struct BodyOutcome {
   bool needs_commit = false;  // False if it has raised, or has ended the transaction itself.
   bool may_rerun = true;
 };
+
+// Whether a function has returned its work instead of doing it, as one with `async` or `yield`
+// does. A generator expression is an ordinary result: the function that returns it has run.
+bool IsDeferredWork(const py::object& result) {
+  PyObject* const object = result.ptr();
+  if (PyGen_Check(object) != 0) {
+    return result.attr("gi_code").attr("co_name").cast<std::string>() != "<genexpr>";
+  }
+  const PyAsyncMethods* const methods = Py_TYPE(object)->tp_as_async;
+  return PyAsyncGen_CheckExact(object) != 0 || (methods != nullptr && methods->am_await != nullptr);
+}
+
+// Raises TypeError if the body has left work that could still use the transaction, which only the
+// caller may otherwise refer to. A body may return other work, such as a message to send after the
+// commit.
+void CheckBodyHasRun(const py::object& result, const py::object& transaction) {
+  const auto is_referenced = [&transaction] {
+    return transaction.ref_count() > 1 || transaction.cast<HeldTransaction&>().has_views();
+  };
+  if (!IsDeferredWork(result) || !is_referenced()) {
+    return;
+  }
+  Call(py::module_::import("gc").attr("collect"));  // Garbage in a cycle may hold the reference.
+  if (!is_referenced()) {
+    return;
+  }
+  if (PyCoro_CheckExact(result.ptr()) != 0) {
+    Call(result.attr("close"));  // Python would also warn that it was never awaited.
+  }
+  PyErr_Format(PyExc_TypeError,
+               "the function of transact has returned a '%s' object instead of doing its work, so "
+               "nothing was written: define it with a plain def, without async or yield",
+               Py_TYPE(result.ptr())->tp_name);
+  throw py::error_already_set();
+}
 
 // Lends `transaction` to `body`. The Python object ends on return, even if the application keeps a
 // reference, for example in a generator.
@@ -331,6 +367,9 @@ BodyOutcome RunBody(const Database& database, const py::function& body, Transact
   BodyOutcome outcome;
   try {
     outcome.result = Call(body, object);
+    if (!lent.has_ended()) {
+      CheckBodyHasRun(outcome.result, object);
+    }
     outcome.needs_commit = lent.NeedsCommit();
   } catch (const py::error_already_set& exception) {
     outcome.exception = exception;
@@ -426,7 +465,7 @@ class HeldBulkLoad {
 
 // A Change's views are invalidated by the next read, which another thread may issue.
 struct CopiedChange {
-  explicit CopiedChange(const Change& change)
+  CopiedChange(const Change& change, const ChangeStream& stream)
       : sequence(change.sequence),
         kind(change.entry.kind),
         key(change.entry.key),
@@ -434,7 +473,8 @@ struct CopiedChange {
         upper(change.entry.upper),
         expires(change.entry.expires),
         keyspace(change.entry.keyspace.value_or(std::string_view())),
-        ends_batch(change.ends_batch) {}
+        ends_batch(change.ends_batch),
+        write_time(stream.write_time()) {}
 
   std::uint64_t sequence;
   BatchEntry::Kind kind;
@@ -444,19 +484,21 @@ struct CopiedChange {
   Expiry expires;
   std::string keyspace;
   bool ends_batch;
+  std::optional<std::chrono::system_clock::time_point> write_time;
 };
 
 py::object ObjectOf(const CopiedChange& change) {
   // In the order of BatchEntry::Kind.
   constexpr std::array kKinds = {"put", "delete", "delete_range", "merge", "add", "append"};
-  // The stream has moved on, so an error for a name that is not UTF-8 would lose the change.
-  const py::object keyspace =
-      CallPython(PyUnicode_DecodeUTF8, change.keyspace.data(),
-                 static_cast<Py_ssize_t>(change.keyspace.size()), "surrogateescape");
-  return Call(py::module_::import("firn.change").attr("Change"), change.sequence,
-              kKinds.at(static_cast<std::size_t>(change.kind)), BytesOf(change.key),
-              BytesOf(change.value), BytesOrNone(change.upper), UnixSecondsOf(change.expires),
-              keyspace, change.ends_batch);
+  py::object object =
+      Call(py::module_::import("firn.change").attr("Change"), change.sequence,
+           kKinds.at(static_cast<std::size_t>(change.kind)), BytesOf(change.key),
+           BytesOf(change.value), BytesOrNone(change.upper), UnixSecondsOf(change.expires),
+           NameOf(change.keyspace), change.ends_batch);
+  if (change.write_time) {
+    object.attr("write_time") = UnixSecondsOf(change.write_time);
+  }
+  return object;
 }
 
 // An iterator that can be resumed after exhaustion to get newer changes.
@@ -473,7 +515,7 @@ class HeldChangeStream {
     stream_->Use()->Do([&](ChangeStream& stream) {
       Result<std::optional<Change>> next = stream.Next();
       if (next && *next) {
-        change.emplace(**next);
+        change.emplace(**next, stream);
       }
       return next;
     });

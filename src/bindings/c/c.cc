@@ -21,6 +21,7 @@
 #include "firn/database.h"
 #include "firn/reader.h"
 #include "firn/resources.h"
+#include "format/expiry.h"
 #include "format/merge_failure.h"
 
 struct firn_resources {
@@ -95,9 +96,9 @@ inline std::chrono::system_clock::time_point ExpiryAt(std::uint64_t milliseconds
   constexpr std::uint64_t kLatest = INT64_MAX / 1'000'000;  // The clock counts nanoseconds.
   return std::chrono::system_clock::time_point(Milliseconds(std::min(milliseconds, kLatest)));
 }
-inline std::uint64_t ExpiryOrZero(std::optional<std::chrono::system_clock::time_point> expires) {
-  const auto since_1970 = expires.value_or(ExpiryAt(0)).time_since_epoch();
-  return static_cast<std::uint64_t>(since_1970 / std::chrono::milliseconds(1));
+// Zero means no time, so a key that expired at the start of 1970 gets a millisecond more.
+inline std::uint64_t TimeOrZero(std::optional<std::chrono::system_clock::time_point> time) {
+  return time ? static_cast<std::uint64_t>(std::max(UnixTimeOf(*time), UnixTime(1)).count()) : 0;
 }
 
 firn_error* NotAReader() {
@@ -116,7 +117,7 @@ firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
           .value_size = value.size(),
           .keyspace = entry.keyspace ? entry.keyspace->data() : nullptr,
           .keyspace_size = entry.keyspace ? entry.keyspace->size() : 0,
-          .expires = ExpiryOrZero(entry.expires),
+          .expires = TimeOrZero(entry.expires),
           .sequence = sequence};
 }
 
@@ -126,11 +127,16 @@ using namespace firn;
 using namespace firn::c;
 
 static_assert(FIRN_SNAPSHOT_LOST == static_cast<int>(ErrorCode::kSnapshotLost) + 1);
+static_assert(FIRN_WRITE_NEVER_APPLIED == static_cast<int>(WriteOutcome::kNeverApplied) + 1);
+static_assert(FIRN_WRITE_FORGOTTEN == static_cast<int>(WriteOutcome::kForgotten) + 1);
 static_assert(FIRN_REPLACE == static_cast<int>(FilterVerdict::Action::kReplace));
 
 firn_error* firn_error_new(int code, const char* text) { return new firn_error{code, text}; }
 int firn_error_code(const firn_error* error) { return error->code; }
 const char* firn_error_text(const firn_error* error) { return error->text.c_str(); }
+const char* firn_error_write_id(const firn_error* error) {
+  return error->write_id.empty() ? nullptr : error->write_id.c_str();
+}
 void firn_error_free(firn_error* error) { delete error; }
 
 const char* firn_version(void) { return FIRN_VERSION; }
@@ -227,6 +233,12 @@ firn_error* firn_write(firn_database* database, const firn_batch* batch,
   return ErrorOf(database->database.Write(batch->batch, Or(options)));
 }
 firn_error* firn_sync(firn_database* database) { return ErrorOf(database->database.Sync()); }
+firn_error* firn_settle(const firn_database* database, const char* write_id, int* outcome) {
+  const Result<WriteOutcome> settled =
+      database->database.Settle(write_id != nullptr ? write_id : "");
+  *outcome = settled ? static_cast<int>(*settled) + 1 : 0;
+  return ErrorOf(settled);
+}
 
 firn_error* firn_get(const firn_database* database, const char* key, size_t key_size,
                      const firn_snapshot* snapshot, firn_value** value) {
@@ -504,6 +516,9 @@ firn_error* firn_change_stream_next(firn_change_stream* stream, firn_entry* entr
 int firn_change_stream_ends_batch(const firn_change_stream* stream) {
   return stream->ends_batch ? 1 : 0;
 }
+uint64_t firn_change_stream_write_time(const firn_change_stream* stream) {
+  return TimeOrZero(stream->stream.write_time());
+}
 void firn_change_stream_free(firn_change_stream* stream) { delete stream; }
 
 firn_error* firn_begin_bulk_load(firn_database* database, firn_bulk_load** load) {
@@ -551,7 +566,7 @@ const char* firn_iterator_value(const firn_iterator* iterator, size_t* size) {
   return value.data();
 }
 uint64_t firn_iterator_expires(const firn_iterator* iterator) {
-  return ExpiryOrZero(iterator->iterator.expires());
+  return TimeOrZero(iterator->iterator.expires());
 }
 firn_error* firn_iterator_status(const firn_iterator* iterator) {
   return ErrorOf(iterator->iterator.status());

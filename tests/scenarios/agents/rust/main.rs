@@ -2,12 +2,12 @@
 //! The scenarios' agent for Rust. `../../agent.py` defines the protocol.
 
 use std::ops::{Bound, Deref};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{io, str, thread};
 
 use firn::{
     Archive, ArchiveKey, Batch, Cursor, Database, Durability, FilterVerdict, OldKey, Operation,
-    Options, Reader, Resources, Snapshot, Transaction, WriteOptions,
+    Options, Reader, Resources, Snapshot, Transaction, WriteOptions, WriteOutcome,
 };
 
 type Words = Vec<Option<Vec<u8>>>;
@@ -51,6 +51,10 @@ fn word(text: impl ToString) -> Option<Vec<u8>> {
     Some(text.to_string().into())
 }
 
+fn milliseconds(time: Option<SystemTime>) -> Option<Vec<u8>> {
+    word(time.unwrap_or(UNIX_EPOCH).duration_since(UNIX_EPOCH).unwrap().as_millis())
+}
+
 fn reply(status: &str, words: Words) {
     for word in [word(status)].into_iter().chain(words) {
         print!(" {}", if word.is_some() { 'x' } else { '-' });
@@ -86,9 +90,7 @@ fn scan<Source>(mut cursor: Cursor<'_, Source>, reverse: bool) -> Result<Words> 
     let mut rows = Words::new();
     while let Some((key, value)) = if reverse { cursor.move_prev()? } else { cursor.move_next()? } {
         rows.extend([Some(key.to_vec()), Some(value.to_vec())]);
-        rows.push(word(
-            cursor.expires().unwrap_or(UNIX_EPOCH).duration_since(UNIX_EPOCH)?.as_millis(),
-        ));
+        rows.push(milliseconds(cursor.expires()));
     }
     Ok(rows)
 }
@@ -123,6 +125,7 @@ fn changes(db: &Database, sequence: u64) -> Result<Words> {
         };
         words.extend([word(change.sequence), word(kind), word(change.keyspace), Some(change.key)]);
         words.extend([value, word(u8::from(change.ends_batch))]);
+        words.extend([change.expires, change.write_time].map(milliseconds));
     }
     Ok(words)
 }
@@ -157,7 +160,7 @@ impl<'a> Session<'a> {
         transaction: Option<&Transaction<'_>>,
     ) -> Result<Words> {
         let mut options = WriteOptions::new();
-        if request.text(0) == "put" && request.0[5].is_some() {
+        if matches!(request.text(0), "put" | "add" | "append") && request.0[5].is_some() {
             options = options.expire_after(Duration::from_millis(request.text(5).parse()?));
         }
         let keyspace = match request.text(2) {
@@ -224,6 +227,13 @@ impl<'a> Session<'a> {
                 workers.into_iter().try_for_each(|worker| worker.join().unwrap())
             })?,
             ("changes", sequence) => return changes(db, sequence.parse()?),
+            ("settle", write_id) => {
+                return Ok(vec![word(match db.settle(write_id)? {
+                    WriteOutcome::Applied => "applied",
+                    WriteOutcome::NeverApplied => "never applied",
+                    _ => "forgotten",
+                })]);
+            }
             ("keyspaces", _) => return Ok(db.keyspaces()?.iter().map(word).collect()),
             ("drop_keyspace", name) => db.drop_keyspace(name)?,
             ("checkpoint", path) => db.checkpoint(path)?,
@@ -248,9 +258,10 @@ fn report(result: Result<Words>) {
     match result {
         Ok(words) => reply("ok", words),
         Err(error) => {
-            let kind =
-                error.downcast_ref::<firn::Error>().map(|error| format!("{:?}", error.kind()));
-            reply("error", vec![kind.map(Vec::from), word(format!("{error} {error:?}"))]);
+            let cause = error.downcast_ref::<firn::Error>();
+            let kind = cause.and_then(|cause| word(format!("{:?}", cause.kind())));
+            let write_id = cause.and_then(firn::Error::write_id).and_then(word);
+            reply("error", vec![kind, word(format!("{error} {error:?}")), write_id]);
         }
     }
 }
