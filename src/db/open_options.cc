@@ -9,6 +9,7 @@
 #include "db/option_field.h"
 #include "db/option_table.h"
 #include "db/option_values.h"
+#include "db/size_options.h"
 
 namespace firn {
 namespace {
@@ -16,7 +17,7 @@ namespace {
 OpenOptions& SetByName(OpenOptions& options, std::string_view name, const OptionValue& value) {
   OptionValues& values = options.values();
   const std::optional<OptionField> field = FindOption(values, name);
-  const bool is_set = field && field->Set(value);
+  const bool is_set = field && field->Set(WithSizeParsed(name, value));
   if (!is_set && values.status) {
     values.status = Error{ErrorCode::kInvalidArgument,
                           "option " + std::string(name) +

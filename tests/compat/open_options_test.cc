@@ -110,6 +110,12 @@ TEST(OpenOptions, ExtendedOptionsReachTheEnvironmentOfTheEngine) {
             7U);
 }
 
+TEST(OpenOptions, ASizeMayHaveAUnit) {
+  EXPECT_EQ(OpenOptions().Set("memory_budget_bytes", "512Mi").options().memory_budget_bytes,
+            512U << 20);
+  EXPECT_FALSE(OpenOptions().Set("memory_budget_bytes", "much").values().status);
+}
+
 TEST(OpenOptions, EveryWayToOpenReportsTheFirstMistake) {
   const TemporaryDirectory directory;
   const auto store = OpenDirectoryStore(directory / "store").value();

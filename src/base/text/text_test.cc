@@ -82,9 +82,23 @@ TEST(Text, WritesAndParsesSizes) {
   for (const char* exact : {"0", "1025", "1KiB", "1536MiB", "1024GiB"}) {
     EXPECT_EQ(ExactSize(ParseSize(exact).value()), exact);
   }
-  for (const char* bad : {"", "KiB", "1B", "1TiB", "1 KiB", "-1", "8589934592GiB"}) {
+  for (const char* bad : {"", "KiB", "-1", "8589934592GiB", "1.5", "1.5B", "1.G", ".5G", "1,5G",
+                          "1 ", "1  G", "1Gbit", "1iB", "1e9", "0.0001K", "9223372.1TB"}) {
     EXPECT_FALSE(ParseSize(bad)) << bad;
   }
+}
+
+TEST(Text, SizesAreDecimalUnlessTheirUnitHasAnI) {
+  for (const char* size : {"1G", "1GB", "1g", "1 gb", "1000M", "0.001T", "1000000000B"}) {
+    EXPECT_EQ(ParseSize(size), 1'000'000'000U) << size;
+  }
+  for (const char* size : {"512Mi", "512MiB", "512mib", "0.5GiB", "0.50 Gi", "524288Ki"}) {
+    EXPECT_EQ(ParseSize(size), 512U << 20) << size;
+  }
+  EXPECT_EQ(ParseSize("1.5TiB"), std::uint64_t{3} << 39);
+  EXPECT_EQ(ParseSize("4.35M"), 4'350'000U);
+  EXPECT_EQ(ParseSize("0.99999999999999999999999KiB"), 1023U);
+  EXPECT_EQ(ParseSize("0.0G"), 0U);
 }
 
 TEST(Text, WritesAndParsesTimestamps) {

@@ -11,6 +11,7 @@
 #include "bindings/c/handles.h"
 #include "db/option_field.h"
 #include "db/option_table.h"
+#include "db/size_options.h"
 #include "firn/c.h"
 
 namespace firn::c {
@@ -83,7 +84,7 @@ firn_error* firn_options_set_double(firn_options* options, const char* name, dou
 
 firn_error* firn_options_set_string(firn_options* options, const char* name, const char* value,
                                     size_t value_size) {
-  return SetOpenOption(*options, name, OptionValue(std::string(View(value, value_size))));
+  return SetOpenOption(*options, name, WithSizeParsed(name, std::string(View(value, value_size))));
 }
 
 firn_error* firn_write_options_set(firn_write_options* options, const char* name, uint64_t value) {

@@ -56,6 +56,13 @@ TEST(COptions, ARefusedValueIsExplainedAndChangesNothing) {
   EXPECT_EQ(Differences(options.open.values(), {}), "");
 }
 
+TEST(COptions, OnlySizesTakeAUnit) {
+  firn_options options;
+  EXPECT_EQ(TextOf(firn_options_set_string(&options, "memtable_bytes", "1.5MiB", 6)), "");
+  EXPECT_EQ(options.open.options().memtable_bytes, 3U << 19);
+  EXPECT_NE(TextOf(firn_options_set_string(&options, "level_ratio", "1K", 2)), "");
+}
+
 TEST(COptions, CompressionAppliesToDatabasesAndKeyspaces) {
   firn_options options;
   EXPECT_EQ(TextOf(firn_options_set_string(&options, "compression", "zstd", 4)), "");

@@ -12,13 +12,14 @@
 #include "base/duration.h"
 #include "base/text/byte_size.h"
 #include "db/option_values.h"
+#include "db/size_options.h"
 #include "server/config/config.h"
 #include "server/config/setting_values.h"
 
 namespace firn::server {
 namespace {
 
-bool IsSize(const OptionRow& row) { return row.name.find("bytes") != std::string_view::npos; }
+bool IsSize(const OptionRow& row) { return IsSizeOption(row.name); }
 
 template <typename T>
 Result<OptionValue> AsOptionValue(Result<T> parsed) {
