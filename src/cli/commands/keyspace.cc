@@ -9,6 +9,7 @@
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
 #include "cli/store/directory_command.h"
+#include "cli/transfer/record.h"
 
 namespace firn::cli {
 namespace {
@@ -25,15 +26,29 @@ JsonObject KeyspaceJson(const ClientContext& context, const std::string& name) {
   return json;
 }
 
+// Adds the options that are set, under the names that they have in a dump.
+JsonObject WithKeyspaceOptions(JsonObject json, const KeyspaceOptions& options) {
+  if (options.compression) {
+    json.Add("compression", std::string(transfer::kCompressionNames.at(
+                                static_cast<std::size_t>(*options.compression))));
+  }
+  if (options.expire_after && options.expire_after->count() > 0) {
+    json.Add("expire_after_ms", options.expire_after->count());
+  }
+  return json;
+}
+
 void AddKeyspaceListCommand(const ClientRoot& parent) {
   const DirectoryCommand command(parent, "list", "List the keyspaces",
-                                 "  firn keyspace list\n  firn keyspace list --data app.db\n",
+                                 "  firn keyspace list\n  firn keyspace list --data app.db\n\n"
+                                 "--json also shows each keyspace's compression and lifetime.\n",
                                  StoreAccess::kRead);
   command.Run([command](const ClientContext& context) {
     return WithKeyspaces(command, context, [&](Store& store) -> Outcome {
-      FIRN_TRY_ASSIGN(const std::vector<std::string> names, store.ListKeyspaces());
-      for (const std::string& name : names) {
-        context.PrintResult(KeyspaceJson(context, name), context.Encode(name) + "\n");
+      FIRN_TRY_ASSIGN(const std::vector<WantedKeyspace> keyspaces, store.DescribeKeyspaces());
+      for (const auto& [name, options] : keyspaces) {
+        context.PrintResult(WithKeyspaceOptions(KeyspaceJson(context, name), options),
+                            context.Encode(name) + "\n");
       }
       return kOk;
     });

@@ -137,6 +137,7 @@ class LoadJob {
                       : flags_.duplicates == "last" ? Duplicates::kKeepLast
                                                     : Duplicates::kFail,
         .drops_expiry = flags_.drops_expiry,
+        .is_dump = options_.is_dump(),
         .now_ms = MonotonicClock().UnixNow().count(),
         .memory_bytes = transfer::SortMemory(memory_bytes),
         .temp_directory = flags_.temp_directory};
@@ -193,13 +194,14 @@ class LoadJob {
     if (std::ranges::none_of(staged.keyspaces(), takes_lifetime)) {
       return {};
     }
-    const Reply<std::vector<std::string>> names = store.ListKeyspacesWithLifetime();
-    if (!names) {
+    const Reply<std::vector<WantedKeyspace>> stored = store.DescribeKeyspaces();
+    if (!stored) {
       return {};
     }
-    for (const std::string& name : *names) {
+    for (const auto& [name, options] : *stored) {
       const transfer::StagedKeyspace& keyspace = staged.keyspaces()[staged.IndexOf(name)];
-      if (keyspace.name == name && takes_lifetime(keyspace)) {
+      if (keyspace.name == name && takes_lifetime(keyspace) &&
+          options.expire_after > std::chrono::milliseconds(0)) {
         FIRN_TRY(input_.WarnOrStop(
             "the keyspace " + transfer::Quoted(name) + " gives its lifetime to " +
             transfer::Counted(keyspace.permanent_rows, "row") +

@@ -165,16 +165,14 @@ class DirectoryStore final : public Store {
     return CreateKeyspace(*name, {});
   }
 
-  Reply<std::vector<std::string>> ListKeyspacesWithLifetime() override {
-    FIRN_TRY_ASSIGN(const std::vector<std::string> all, ListKeyspaces());
-    std::vector<std::string> names;
-    for (const std::string& name : all) {
+  Reply<std::vector<WantedKeyspace>> DescribeKeyspaces() override {
+    FIRN_TRY_ASSIGN(const std::vector<std::string> names, ListKeyspaces());
+    std::vector<WantedKeyspace> keyspaces;
+    for (const std::string& name : names) {
       FIRN_TRY_ASSIGN(const auto options, AsReply(StoredKeyspaceOptions(*database(), name)));
-      if (options && options->expire_after > std::chrono::milliseconds(0)) {
-        names.push_back(name);
-      }
+      keyspaces.push_back({name, options.value_or(KeyspaceOptions())});
     }
-    return names;
+    return keyspaces;
   }
 
   Reply<KeyspaceOptions> SelectedKeyspaceOptions() override {

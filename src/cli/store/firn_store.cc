@@ -223,8 +223,23 @@ class FirnStore final : public Store {
     return outcomes;
   }
 
-  Reply<std::vector<std::string>> ListKeyspaces() override { return ListNames(0); }
-  Reply<std::vector<std::string>> ListKeyspacesWithLifetime() override { return ListNames(1); }
+  Reply<std::vector<std::string>> ListKeyspaces() override {
+    FIRN_TRY_ASSIGN(const std::vector<WantedKeyspace> keyspaces, DescribeKeyspaces());
+    std::vector<std::string> names(keyspaces.size());
+    std::ranges::transform(keyspaces, names.begin(), &WantedKeyspace::name);
+    return names;
+  }
+
+  Reply<std::vector<WantedKeyspace>> DescribeKeyspaces() override {
+    client::SnapshotReader reader(client_, options_);
+    FIRN_TRY_ASSIGN(const std::vector<v1::KeyspaceInfo> listed, ListAllKeyspaces(reader));
+    std::vector<WantedKeyspace> keyspaces;
+    keyspaces.reserve(listed.size());
+    for (const v1::KeyspaceInfo& keyspace : listed) {
+      keyspaces.push_back({keyspace.id().name(), KeyspaceOptionsOf(keyspace)});
+    }
+    return keyspaces;
+  }
 
   Reply<Done> SelectKeyspace(const std::optional<std::string>& name) override {
     return Select(name ? catalog().Find(*name, staleness_) : v1::KeyspaceInfo());
@@ -264,18 +279,6 @@ class FirnStore final : public Store {
   bool is_named() const { return !keyspace_.name().empty(); }
   ClusterKeyspace selected() const { return {client_, options_, keyspace_}; }
   KeyspaceCatalog catalog() const { return {client_, options_}; }
-
-  Reply<std::vector<std::string>> ListNames(std::uint64_t lifetime_ms_min) {
-    client::SnapshotReader reader(client_, options_);
-    FIRN_TRY_ASSIGN(const std::vector<v1::KeyspaceInfo> keyspaces, ListAllKeyspaces(reader));
-    std::vector<std::string> names;
-    for (const v1::KeyspaceInfo& keyspace : keyspaces) {
-      if (keyspace.options().expire_after_ms() >= lifetime_ms_min) {
-        names.push_back(keyspace.id().name());
-      }
-    }
-    return names;
-  }
 
   Reply<Done> Select(const Reply<v1::KeyspaceInfo>& found) {
     if (!found) {

@@ -55,7 +55,7 @@ Reply<bool> Store::SelectKeyspaceIfExists(const std::string& name) {
 
 Reply<std::vector<std::string>> Store::ListKeyspaces() { return InvalidRequest(kNoKeyspaces); }
 
-Reply<std::vector<std::string>> Store::ListKeyspacesWithLifetime() {
+Reply<std::vector<WantedKeyspace>> Store::DescribeKeyspaces() {
   return InvalidRequest(kNoKeyspaces);
 }
 

@@ -158,7 +158,8 @@ class Store {
 
   // etcd's API has no keyspaces, and returns kInvalid.
   virtual Reply<std::vector<std::string>> ListKeyspaces();
-  virtual Reply<std::vector<std::string>> ListKeyspacesWithLifetime();
+  // The same keyspaces, with their options.
+  virtual Reply<std::vector<WantedKeyspace>> DescribeKeyspaces();
   // Switches to a keyspace, or without a name to the default one. A missing one is kNoKeyspace.
   virtual Reply<Done> SelectKeyspace(const std::optional<std::string>& name);
   // A named keyspace must be selected. `expire_after` is always set in the result.

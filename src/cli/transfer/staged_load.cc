@@ -175,8 +175,8 @@ Error StagedLoad::DescribeDuplicate(const std::string& key) {
     }
     return BadInput(record.origin.Describe() + ": the key " + Quoted(record.key) + " is also " +
                     first +
-                    ": add a field to --key, add --number-rows, or choose a row with --duplicates "
-                    "first or last");
+                    (options_.is_dump ? ": " : ": add a field to --key, add --number-rows, or ") +
+                    "choose a row with --duplicates first or last");
   };
   return sorter_.ForEach(ExternalSorter::Content::kKeysAndValues, visit).error();
 }

@@ -28,6 +28,7 @@ struct StagingOptions {
   std::size_t keyspace_name_bytes_max = kKeyBytesMax - kKeyspacePrefixBytes;
   Duplicates duplicates = Duplicates::kFail;
   bool drops_expiry = false;
+  bool is_dump = false;     // No flag can then change the keys.
   std::int64_t now_ms = 0;  // For expired_rows.
   std::size_t memory_bytes = std::size_t{64} << 20;
   std::string temp_directory = ".";
