@@ -28,6 +28,7 @@ void DeclareLoadTableFlags(const Command& command, LoadFlags& flags) {
       .Bind("--keep-backslashes", flags.keeps_backslashes, "CSV: backslashes are text; do not warn")
       .Excludes({"--unescape", "--unescape-quotes"});
   command.Bind("--null", flags.null_text, "CSV: this text without quotes is null");
+  command.Bind("--comment", flags.comment, "CSV: skip lines that begin with this, such as '#'");
   command.Bind("--trim", flags.input.trims, "CSV: remove the spaces around cells");
   command.Bind("--pad-rows", flags.input.pads_rows, "CSV: rows may omit their empty last cells");
   command
@@ -41,6 +42,12 @@ Result<void> ReadLoadTableFlags(const Command& command, const LoadFlags& flags,
   options.header_rows = flags.header_rows;
   if (command.Has("--null")) {
     options.null_text = flags.null_text;
+  }
+  if (flags.comment.find_first_of("\r\n") != std::string::npos) {
+    return transfer::BadInput("--comment must not contain a line end");
+  }
+  if (command.Has("--comment")) {
+    options.comment = flags.comment;
   }
   if (!flags.apostrophes.empty()) {
     options.has_guards = flags.apostrophes == "remove";

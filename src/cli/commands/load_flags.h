@@ -35,6 +35,7 @@ struct LoadFlags {
   std::string separator;
   std::string columns;
   std::string null_text;
+  std::string comment;
   std::string apostrophes;
   std::string memory = "256MiB";
   std::string temp_directory;

@@ -78,7 +78,9 @@ Result<std::string_view> StripSavedLine(std::string_view line) {
   if (HasUtf16Mark(line)) {
     return Error{ErrorCode::kInvalidArgument, "the text is UTF-16; save it as UTF-8"};
   }
-  line.remove_prefix(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+  while (line.starts_with(kByteOrderMark)) {  // An empty file may consist of its mark.
+    line.remove_prefix(kByteOrderMark.size());
+  }
   line.remove_suffix(line.ends_with('\r') ? 1 : 0);
   return line;
 }

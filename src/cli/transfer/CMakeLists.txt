@@ -7,7 +7,7 @@ firn_part(transfer
     dialect_check.cc json_advice.cc json_columns.cc json_cursor.cc json_reader.cc table_frame.cc
     file_format.cc file_reader.cc json_row.cc json_text.cc record.cc spill_file.cc
     spreadsheet_guard.cc staged_load.cc table_header.cc table_reader.cc table_row.cc text_input.cc
-    cell_text.cc table_writer.cc value_writer.cc
+    cell_text.cc comment_lines.cc seam_check.cc table_writer.cc value_writer.cc
   USES db env format base)
 target_link_libraries(firn_transfer PRIVATE PkgConfig::simdjson PkgConfig::zstd ZLIB::ZLIB)
 if(FIRN_TESTS)

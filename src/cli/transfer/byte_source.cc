@@ -229,6 +229,33 @@ const Magic* FindMagic(std::span<const Magic> known, std::string_view start) {
   return found == known.end() ? nullptr : &*found;
 }
 
+// Leaves out the marks that the converter understands, or rejects by itself.
+std::vector<std::string> MisreadMarks(const std::string& encoding) {
+  std::vector<std::string> misread;
+  for (const Magic& mark : kByteOrderMarks) {
+    // A converter for "UTF-16" keeps the byte order of its first input, even after a reset.
+    iconv_t converter = iconv_open("UTF-8", encoding.c_str());
+    if (converter == reinterpret_cast<iconv_t>(-1)) {
+      break;
+    }
+    std::string bytes(mark.bytes);
+    std::string text(4 * bytes.size(), '\0');
+    char* from = bytes.data();
+    char* to = text.data();
+    std::size_t from_left = bytes.size();
+    std::size_t to_left = text.size();
+    const bool is_invalid =
+        iconv(converter, &from, &from_left, &to, &to_left) == static_cast<std::size_t>(-1) &&
+        errno == EILSEQ;
+    text.resize(text.size() - to_left);
+    if (!is_invalid && !text.empty() && !text.starts_with(kByteOrderMark)) {
+      misread.push_back(std::move(text));
+    }
+    iconv_close(converter);
+  }
+  return misread;
+}
+
 }  // namespace
 
 Result<ByteSource> Decompressed(ByteSource source, std::size_t memory_bytes) {
@@ -246,7 +273,7 @@ Result<ByteSource> Decompressed(ByteSource source, std::size_t memory_bytes) {
   return source;
 }
 
-Result<ByteSource> AsUtf8(ByteSource source, const std::string& encoding) {
+Result<Utf8Source> AsUtf8(ByteSource source, const std::string& encoding) {
   FIRN_TRY_ASSIGN(const std::string magic, ReadMagic(source));
   const Magic* mark = FindMagic(kByteOrderMarks, magic);
   source = AfterMagic(magic, mark != nullptr ? mark->bytes.size() : 0, std::move(source));
@@ -254,14 +281,15 @@ Result<ByteSource> AsUtf8(ByteSource source, const std::string& encoding) {
                            : encoding.empty() ? UnmarkedEncoding(magic)
                                               : encoding;
   if (from.empty()) {
-    return source;
+    return Utf8Source{std::move(source), mark != nullptr, {"\xff\xfe", "\xfe\xff"}};
   }
   iconv_t converter = iconv_open("UTF-8", from.c_str());
   if (converter == reinterpret_cast<iconv_t>(-1)) {
     return BadInput("unknown encoding " + Quoted(from) +
                     ": use a name such as windows-1252, iso-8859-2, shift_jis or gb18030");
   }
-  return SourceOf(std::make_shared<EncodingFilter>(std::move(source), converter, from));
+  return Utf8Source{SourceOf(std::make_shared<EncodingFilter>(std::move(source), converter, from)),
+                    mark != nullptr, MisreadMarks(from)};
 }
 
 }  // namespace firn::transfer

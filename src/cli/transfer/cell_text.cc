@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/saved_text.h"
 #include "base/text/ascii.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/record.h"
@@ -18,8 +19,9 @@ Result<void> AppendCellText(std::string& row, std::string_view text, CellStyle s
   const auto is_special = [](char c) {
     return c == '"' || c == ',' || c == ';' || c == '\t' || c == '\r' || c == '\n';
   };
+  // A load drops a byte order mark at the start of a row.
   const bool is_quoted = style.is_quoted || std::ranges::any_of(text, is_special) ||
-                         text::Trim(text).size() != text.size();
+                         text::Trim(text).size() != text.size() || text.starts_with(kByteOrderMark);
   row.append(is_quoted ? 1 : 0, '"');
   row.append(style.is_guarded ? 1 : 0, '\'');
   for (std::size_t quote = text.find('"'); quote != text.npos; quote = text.find('"')) {

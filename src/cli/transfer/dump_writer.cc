@@ -86,10 +86,9 @@ Result<void> DumpWriter::AppendCell(std::string_view text, bool is_key) {
                     ", whose apostrophe a load would remove: dump without --plain");
   }
   // A bare "key" would repeat the header.
-  return AppendCellText(
-      buffer_, text,
-      {.is_guarded = !options_.is_plain && NeedsGuard(text),
-       .is_quoted = is_key && (text.empty() || text == "key" || text.starts_with(kByteOrderMark))});
+  return AppendCellText(buffer_, text,
+                        {.is_guarded = !options_.is_plain && NeedsGuard(text),
+                         .is_quoted = is_key && (text.empty() || text == "key")});
 }
 
 Result<void> DumpWriter::AppendRow(const Record& record) {

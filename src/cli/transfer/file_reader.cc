@@ -60,6 +60,7 @@ const char* GivenTableFlag(const InputOptions& options) {
       {options.escapes == Escapes::kNone, "--keep-backslashes"},
       {options.null_text.has_value(), "--null"},
       {options.has_guards.has_value(), "--apostrophes"},
+      {options.comment.has_value(), "--comment"},
       {options.pads_rows, "--pad-rows"},
       {options.trims, "--trim"}};
   const auto* given = std::ranges::find(flags, true, &std::pair<bool, const char*>::first);
@@ -69,11 +70,34 @@ const char* GivenTableFlag(const InputOptions& options) {
 // An empty file is what a failed export leaves.
 Error EmptyFile(const std::string& name, const InputOptions& options) {
   return BadInput(name + " is empty" +
-                  (options.skipped_lines > 0 ? " after --skip"
+                  (options.skipped_lines > 0               ? " after --skip"
+                   : !options.comment.value_or("").empty() ? " without its comments"
                    : options.is_dump()
                        ? ", as after a failed dump: if the store may be empty, dump it with "
                          "--mark-empty"
                        : ""));
+}
+
+// Consumes the lines of --skip, and then blank lines and comments. Returns the last line of --skip.
+Result<std::string> SkipToContent(TextInput& input, const InputOptions& options) {
+  const std::string comment = options.comment.value_or("");
+  std::string skipped;
+  while (true) {
+    do {
+      FIRN_TRY(input.Fill(kSniffedBytes));
+    } while (input.SkipMarks());
+    const std::string_view text = input.text();
+    if (text.empty()) {
+      return EmptyFile(std::string(input.origin().file), options);
+    }
+    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+    if (input.line() <= options.skipped_lines) {
+      skipped = line;
+    } else if (!text::Trim(line).empty() && (comment.empty() || !line.starts_with(comment))) {
+      return skipped;
+    }
+    FIRN_TRY(input.SkipLine());
+  }
 }
 
 }  // namespace
@@ -82,18 +106,7 @@ Result<void> ReadRecords(const std::string& name, ByteSource source, const Input
                          RecordSink& sink) {
   FIRN_TRY_ASSIGN(TextInput input,
                   TextInput::Open(name, std::move(source), options.encoding, options.memory_bytes));
-  while (true) {
-    FIRN_TRY(input.Fill(kSniffedBytes));
-    const std::string_view text = input.text();
-    if (text.empty()) {
-      return EmptyFile(name, options);
-    }
-    if (input.line() > options.skipped_lines &&
-        !text::Trim(text.substr(0, text.find_first_of("\r\n"))).empty()) {
-      break;
-    }
-    FIRN_TRY(input.SkipLine());
-  }
+  FIRN_TRY_ASSIGN(const std::string skipped_line, SkipToContent(input, options));
   const bool is_json =
       options.format ? options.format == FileFormat::kJsonLines
                      : LooksLikeJson(text::Trim(input.text())) ||
@@ -107,7 +120,7 @@ Result<void> ReadRecords(const std::string& name, ByteSource source, const Input
     return BadInput(name + " is read as JSON, but " + flag +
                     " is for CSV and TSV: remove it, or add --format csv");
   }
-  return is_json ? ReadJson(input, options, sink) : ReadTable(input, options, sink);
+  return is_json ? ReadJson(input, options, sink) : ReadTable(input, skipped_line, options, sink);
 }
 
 }  // namespace firn::transfer

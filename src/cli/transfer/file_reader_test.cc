@@ -51,7 +51,7 @@ InputOptions OptionsOf(const golden::Command& command) {
                        .pads_rows = command.Get("pad") == "yes"};
   for (const auto& [name, text] :
        {std::pair("value", &options.value_field), std::pair("array", &options.array_field),
-        std::pair("null", &options.null_text)}) {
+        std::pair("null", &options.null_text), std::pair("comment", &options.comment)}) {
     if (command.named.contains(name)) {
       *text = command.Get(name);
     }
@@ -92,6 +92,11 @@ TEST(FileReader, ReadsJsonLinesOrNamesLineAndCause) {
 
 TEST(FileReader, ReadsJsonDocumentsOrNamesLineAndCause) {
   golden::RunFile("src/cli/transfer/testdata/json_documents.golden", Read);
+}
+
+TEST(FileReader, NeverLoadsASeamOrACommentSilently) {
+  golden::RunFile("src/cli/transfer/testdata/seams.golden", Read);
+  golden::RunFile("src/cli/transfer/testdata/comments.golden", Read);
 }
 
 TEST(FileReader, WarnsWhereATableHasTwoReadings) {
@@ -160,6 +165,33 @@ TEST(FileReader, ReadsUtf16AndUtf32) {
             "error: f, line 4: the file is truncated\n");
   EXPECT_EQ(ListFile(SourceOfBytes(file + "\0\xdc\n\0"s), kById),
             "error: f, line 4: the text is not valid UTF-16LE: check --encoding\n");
+}
+
+TEST(FileReader, JoinedFilesOfAnyEncodingsLoadExactlyOrAreReported) {
+  const std::vector<std::string> files = {"1,ann\n",
+                                          "\xef\xbb\xbf"s + "1,ann\n",
+                                          Encoded<char16_t>(u"\ufeff1,ann\n", false),
+                                          Encoded<char16_t>(u"\ufeff1,ann\n", true),
+                                          Encoded<char16_t>(u"1,ann\n", false),
+                                          Encoded<char32_t>(U"\ufeff1,ann\n", false),
+                                          Encoded<char32_t>(U"\ufeff1,ann\n", true)};
+  for (const char* encoding : {"", "windows-1252", "utf-8", "gb18030"}) {
+    InputOptions options = kById;
+    options.columns = {"id", "name"};
+    options.separator = ',';
+    options.pads_rows = true;  // Lets almost any line load.
+    options.encoding = encoding;
+    for (const std::string& first : files) {
+      for (const std::string& second : files) {
+        const std::string listing = ListFile(SourceOfBytes(first + second, 3), options);
+        const bool is_exact = listing == "1=ann\n1=ann\n";
+        const bool is_reported =
+            listing.find("warning: ") != listing.npos || listing.find("error: ") != listing.npos;
+        EXPECT_TRUE(is_exact || is_reported) << encoding << ": " << listing;
+        EXPECT_TRUE(is_exact || first != second || !options.encoding.empty()) << listing;
+      }
+    }
+  }
 }
 
 std::string Gzip(std::string text) {

@@ -63,6 +63,7 @@ struct InputOptions {
   std::optional<Escapes> escapes{};    // If unset, it has none, likewise.
   std::optional<bool> has_guards{};    // If unset, only a dump has, likewise.
   std::optional<std::string> null_text{};
+  std::optional<std::string> comment{};  // Begins comment lines. If empty, there are none.
   bool trims = false;
   bool pads_rows = false;
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/saved_text.h"
 #include "base/text/ascii.h"
 #include "cli/transfer/json_advice.h"
 #include "cli/transfer/json_columns.h"
@@ -99,6 +98,7 @@ class JsonReader {
     const char line_end = LineEnd();
     rows_.IgnoreReturns();
     while (!input_.text().empty() || !input_.reaches_end()) {
+      input_.SkipMarks();
       const std::string_view text = input_.text();
       const std::size_t length = std::min(text.find(line_end), text.size());
       const std::string_view line = text::Trim(text.substr(0, length));
@@ -110,15 +110,13 @@ class JsonReader {
       if (is_open && ContinuesObject(line, text.substr(std::min(length + 1, text.size())))) {
         return ReadSequence();
       }
-      FIRN_TRY(ReadLine(text.substr(0, length), length < text.size()));
+      FIRN_TRY(ReadLine(line, length < text.size()));
       input_.Consume(std::min(length + 1, text.size()), 1);
     }
     return {};
   }
 
   Result<void> ReadLine(std::string_view line, bool has_line_end) {
-    // Files that were concatenated have marks on later lines too.
-    line = text::Trim(line.substr(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0));
     if (line.empty()) {
       return {};
     }

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/text/ascii.h"
+#include "cli/transfer/comment_lines.h"
 #include "cli/transfer/dialect_check.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/record.h"
@@ -220,16 +221,18 @@ Error NoHeader(TextInput& input, const InputOptions& options,
       *std::ranges::min_element(candidates, {}, [](const HeaderCandidate& row) {
         return std::tuple(row.filled < 2, row.lines_above, ~row.filled);
       });
+  const std::string_view marker = CommentMarkerOf(input.text(), options);
+  const std::string comments = marker.empty() ? "" : "; " + AdviceOnComments(marker);
   input.Consume(likely.bytes_above, likely.lines_above);
   if (options.columns.empty()) {
-    return NoSuchColumn(likely.header.names, options);
+    return BadInput(NoSuchColumn(likely.header.names, options).context + comments);
   }
   const std::string advice = AdviceOnEscapes(input.text().substr(0, likely.bytes),
                                              likely.header.dialect.separator, options);
   return BadInput("--columns has " + Counted(options.columns.size(), "name") +
                   ", but the row has " + Counted(likely.header.names.size(), "cell") +
-                  (advice.empty() ? "" : ", and " + advice) +
-                  (likely.header.names.size() < options.columns.size()
+                  (advice.empty() ? "" : ", and " + advice) + comments +
+                  (likely.header.names.size() < options.columns.size() && comments.empty()
                        ? "; if rows omit their empty last cells, add --pad-rows and --separator"
                        : ""));
 }
@@ -249,7 +252,8 @@ Result<std::vector<Dialect>> DialectsToTry(TextInput& input, const InputOptions&
     dialects.push_back({.separator = separator,
                         .has_quotes = options.has_quotes.value_or(true),
                         .escapes = options.escapes.value_or(Escapes::kNone),
-                        .trims = options.trims});
+                        .trims = options.trims,
+                        .comment = options.comment.value_or("")});
   };
   // The names show whether a rule is only a row of dashes, or underlines a title.
   if (offsets.empty() || !WantedColumns(options).empty()) {
@@ -315,9 +319,13 @@ Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options
   const HeaderCandidate& first =
       *std::ranges::min_element(fitting, {}, &HeaderCandidate::lines_above);
   input.Consume(first.bytes_above, first.lines_above);
-  if (std::ranges::count_if(fitting, [&](const HeaderCandidate& row) {
-        return row.lines_above == first.lines_above && row.header.names.size() > 1;
-      }) > 1) {
+  // The name of a TSV file settles a tie, and tab is tried first. That of a CSV file does not,
+  // because spreadsheets in many countries save it with semicolons.
+  const bool is_tsv = options.format == FileFormat::kTsv &&
+                      first.header.dialect.separator == '\t' && first.header.names.size() > 1;
+  if (!is_tsv && std::ranges::count_if(fitting, [&](const HeaderCandidate& row) {
+                   return row.lines_above == first.lines_above && row.header.names.size() > 1;
+                 }) > 1) {
     return input.Locate(BadInput("several separators fit this row: choose one with --separator"));
   }
   if (!first.header.dialect.offsets.empty() && !options.trims) {
@@ -439,6 +447,12 @@ Result<void> CheckUnconfirmedHeader(const TextInput& input, const Names& names,
                                  " may be data: name the columns with --columns, or add "
                                  "--header-rows 1 if it is the header"));
   }
+  if (LooksLikeProseComment(input.text(), options)) {
+    return options.warn(
+        input.Where(input.line()) + "took " + ColumnNames(names) +
+        " as the header: " + AdviceOnComments(CommentMarkerOf(input.text(), options)) +
+        ", or --header-rows 1 if it is the header");
+  }
   options.note(input.Where(input.line()) + "took this row as the header: " + ColumnNames(names));
   return {};
 }
@@ -471,6 +485,8 @@ Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& option
     return input.Locate(assigned.error());
   }
   found.header.line = input.line();
+  found.header.comment_marker =
+      options.columns.empty() ? CommentMarkerOf(input.text(), options) : "";
   FIRN_TRY(ReportRepeatedNames(input, found.header, options));
   input.Consume(found.bytes, found.lines);
   return std::move(found.header);

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/transfer/input_options.h"
@@ -29,6 +30,7 @@ struct TableHeader {
   std::vector<std::string> written_names{};  // Trimmed. Some may be empty or repeated.
   std::vector<std::string> names{};          // Distinct and not empty, except in a dump.
   bool is_quoted = false;                    // Its first cell.
+  std::string_view comment_marker{};         // If the row of names begins with one.
   std::vector<std::size_t> key_columns{};
   std::optional<std::size_t> value_column{};
 };

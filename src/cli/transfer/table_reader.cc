@@ -5,10 +5,11 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/saved_text.h"
 #include "base/text/ascii.h"
+#include "cli/transfer/comment_lines.h"
 #include "cli/transfer/dialect_check.h"
 #include "cli/transfer/json_text.h"
+#include "cli/transfer/seam_check.h"
 #include "cli/transfer/spreadsheet_guard.h"
 #include "cli/transfer/table_frame.h"
 #include "cli/transfer/table_header.h"
@@ -25,6 +26,7 @@ class TableReader {
         sink_(sink),
         check_(input, header_, options),
         frame_(input, header_, options),
+        seams_(input, header_, options),
         has_guards_(options.has_guards.value_or(options.is_dump())),
         header_rows_left_(std::max<std::uint64_t>(options.header_rows, 1) - 1) {
     for (const std::string& name : header_.names) {
@@ -40,9 +42,15 @@ class TableReader {
     }
   }
 
-  Result<void> Run() {
+  Result<void> Run(std::string_view skipped_line) {
+    seams_.AddIgnoredLine(skipped_line);
     FIRN_TRY(check_.ObserveHeader());
-    while (!input_.text().empty() || !input_.reaches_end()) {
+    while (true) {
+      follows_mark_ = input_.SkipMarks() || follows_mark_;
+      // The `copy` command of Windows ends the files that it joins with a Ctrl-Z.
+      if (input_.reaches_end() && (input_.text().empty() || input_.text() == "\x1a")) {
+        break;
+      }
       const Result<bool> is_whole =
           row_.Parse(input_.text(), input_.reaches_end(), header_.dialect);
       if (is_whole && !*is_whole) {
@@ -50,6 +58,7 @@ class TableReader {
         continue;
       }
       FIRN_TRY(is_whole ? ReadRow() : RejectUnparsed(is_whole.error()));
+      follows_mark_ = follows_mark_ && (row_.is_comment() || IsEmptyLine());
       input_.Consume(row_.bytes(), row_.lines());
     }
     if (frame_.may_wrap() && options_.key_fields.empty()) {
@@ -68,7 +77,12 @@ class TableReader {
   bool IsEmptyLine() const { return row_.cells().size() == 1 && text::Trim(row_text()).empty(); }
 
   Result<void> ReadRow() {
+    if (row_.is_comment()) {
+      NoteCommentedRow();
+      return {};
+    }
     if (header_rows_left_ > 0) {
+      seams_.AddIgnoredLine(row_text());
       header_rows_left_ -= IsEmptyLine() ? 0 : 1;
       return {};
     }
@@ -88,12 +102,29 @@ class TableReader {
       return RejectRagged();
     }
     if (!IsValidUtf8(row_text())) {
-      return Reject(BadInput(kNotUtf8));
+      return Reject(BadInput(seams_.ExplainEncoding(row_text())));
     }
+    FIRN_TRY(RepeatsHeader() ? Result<void>() : seams_.Observe(row_, follows_mark_));
     FIRN_TRY(WarnOfRow(is_ragged));
     FIRN_TRY(check_.Observe(row_));
     const Result<void> added = AddRecord();
     return added ? added : Reject(added.error());
+  }
+
+  // The marker of comments may begin rows too.
+  void NoteCommentedRow() {
+    const auto separators = std::ranges::count(row_text(), header_.dialect.separator);
+    if (separators > 0 && std::cmp_equal(separators + 1, header_.names.size()) &&
+        !std::exchange(has_commented_row_, true)) {
+      options_.note(input_.Where(input_.line()) + "skipped " + Quoted(text::Trim(row_text())) +
+                    " as a comment, although it looks like a row");
+    }
+  }
+
+  // --comment would also skip a header such as "#id,name".
+  std::string AdviceOnComment(std::string_view marker) const {
+    return AdviceOnComments(marker) +
+           (marker == header_.comment_marker ? " and replace the header with --columns" : "");
   }
 
   Result<void> WarnOfRow(bool is_ragged) {
@@ -103,6 +134,13 @@ class TableReader {
     if (options_.numbers_rows && IsBlank() && !std::exchange(has_blank_row_, true)) {
       FIRN_TRY(
           warn("rows such as this have no text, but count as data: remove them if they are not"));
+    }
+    const std::string_view marker = CommentMarkerOf(row_text(), options_);
+    if (!marker.empty() && !options_.is_dump() &&
+        (is_ragged || LooksLikeProseComment(row_text(), options_)) &&
+        !std::exchange(has_loaded_comment_, true)) {
+      FIRN_TRY(warn("the row " + Quoted(text::Trim(row_text())) + " counts as data: " +
+                    AdviceOnComment(marker) + "; if they are rows, add --comment ''"));
     }
     if (options_.is_stream && !is_ragged && !HasLineEnd()) {
       FIRN_TRY(warn(
@@ -173,7 +211,13 @@ class TableReader {
   Result<void> RejectUnparsed(const Error& error) {
     frame_.CountMalformedRow();
     open_cell_line_ = header_.dialect.has_quotes ? input_.line() : 0;
-    return RejectMalformed(error, row_.bytes() > 0);
+    const std::string_view line = input_.text().substr(0, input_.text().find_first_of("\r\n"));
+    const std::string_view marker = CommentMarkerOf(line, options_);
+    std::string cause = seams_.ExplainMalformed(line);
+    if (cause.empty()) {
+      cause = marker.empty() ? error.context : "the row is malformed: " + AdviceOnComment(marker);
+    }
+    return RejectMalformed(BadInput(cause), row_.bytes() > 0);
   }
 
   // Only a row whose end is certain can be set aside. With several lines, a stray quote may have
@@ -192,21 +236,51 @@ class TableReader {
   Result<void> RejectRagged() {
     const std::string_view text = row_text();
     const std::size_t count = row_.cells().size();
-    std::string cause = "expected " + Counted(header_.names.size(), "cell") + ", but the row has " +
-                        std::to_string(count) + ": " + Quoted(text::Trim(text));
-    if (count > header_.names.size() && last_line_ == 0 && options_.numbers_rows) {
-      cause += "; quote cells that contain the separator, or add --skip for lines above the header";
-    } else if (count > header_.names.size()) {
-      cause += "; quote cells that contain the separator";
-    } else {
-      cause += HasLineEnd() ? "" : "; the file may be truncated";
-      if (!options_.is_dump() && !frame_.is_padded()) {
-        cause += "; if rows omit their empty last cells, add --pad-rows";
-      }
-    }
     // A truncated file lacks more than this row, so setting the row aside would hide the loss.
-    return RejectMalformed(BadInput(IsValidUtf8(text) ? cause : kNotUtf8),
-                           count > header_.names.size() || HasLineEnd());
+    const bool has_end = count > header_.names.size() || HasLineEnd();
+    std::string cause =
+        IsValidUtf8(text) ? seams_.ExplainMalformed(text) : seams_.ExplainEncoding(text);
+    if (cause.empty()) {
+      const std::string advice = AdviceOnRagged();
+      cause = "expected " + Counted(header_.names.size(), "cell") + ", but the row has " +
+              std::to_string(count) + ": " + Quoted(text::Trim(text)) +
+              (has_end ? "" : "; the file may be truncated") + (advice.empty() ? "" : "; ") +
+              advice;
+    }
+    return RejectMalformed(BadInput(cause), has_end);
+  }
+
+  // --pad-rows makes any short line load, so it is advised only if nothing else explains the line.
+  std::string AdviceOnRagged() const {
+    const std::string_view text = row_text();
+    if (const std::string_view marker = CommentMarkerOf(text, options_); !marker.empty()) {
+      return AdviceOnComment(marker);
+    }
+    const bool is_first = last_line_ == 0;
+    if (row_.cells().size() > header_.names.size()) {
+      return std::string("quote cells that contain the separator") +
+             (is_first && options_.numbers_rows ? ", or add --skip for lines above the header"
+                                                : "");
+    }
+    if (options_.is_dump() || frame_.is_padded()) {
+      return "";
+    }
+    if (row_.lines() > 1 && header_.dialect.has_quotes && !options_.has_quotes) {
+      return "a quoted cell spans lines: add --no-quotes if quotes are ordinary characters, or "
+             "--quotes if they enclose cells";
+    }
+    // Unless a name confirms the header, a comma in a title or a name may pass for the separator.
+    const bool is_guess = is_first && row_.cells().size() == 1 && !options_.separator &&
+                          options_.columns.empty() && !options_.has_row_keys() &&
+                          !options_.value_field && options_.header_rows == 0;
+    if (is_guess && text.find_first_of(",;\t|") != text.npos) {
+      return "add --skip " + std::to_string(header_.line) +
+             " if the line above is a title, or --header-rows 1 if it is the header";
+    }
+    if (is_guess && options_.format == FileFormat::kTsv && header_.dialect.separator != '\t') {
+      return "if the table has one column, add --separator tab";
+    }
+    return "if rows omit their empty last cells, add --pad-rows";
   }
 
   // A row of totals cannot be told from data for certain, so it is loaded.
@@ -231,9 +305,7 @@ class TableReader {
   bool RepeatsHeader() const {
     const std::vector<Cell>& cells = row_.cells();
     for (std::size_t i = 0; i < cells.size(); ++i) {
-      std::string_view text = TextOf(cells[i]);
-      text.remove_prefix(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
-      if (text::Trim(text) != header_.written_names[i]) {
+      if (text::Trim(TextOf(cells[i])) != header_.written_names[i]) {
         return false;
       }
     }
@@ -267,11 +339,13 @@ class TableReader {
       is_empty = is_empty && cell.text.empty() && !(cell.is_quoted && options_.is_dump());
     }
     if (is_empty) {
-      return BadInput("the key is empty: " + Quoted(header_.names[header_.key_columns.front()]) +
-                      " has no text" +
-                      (last_line_ == 0 && !options_.is_dump() && options_.columns.empty()
-                           ? "; if the row belongs to the header, add --header-rows"
-                           : ""));
+      return BadInput(
+          "the key is empty: " + Quoted(header_.names[header_.key_columns.front()]) +
+          " has no text" +
+          (last_line_ == 0 && !options_.is_dump() && options_.columns.empty()
+               ? "; if the row belongs to the header, add --header-rows " +
+                     std::to_string(std::max<std::uint64_t>(options_.header_rows, 1) + 1)
+               : ""));
     }
     return {};
   }
@@ -320,6 +394,7 @@ class TableReader {
   RecordSink& sink_;
   DialectCheck check_;
   TableFrame frame_;
+  SeamCheck seams_;
   const bool has_guards_;
   std::uint64_t header_rows_left_;
   std::vector<std::string> json_names_;
@@ -330,15 +405,19 @@ class TableReader {
   std::string last_label_;
   std::uint64_t last_line_ = 0;
   std::uint64_t open_cell_line_ = 0;  // Of the last row that was set aside for its quotes.
+  bool follows_mark_ = false;         // No row has come since the last byte order mark.
+  bool has_commented_row_ = false;
+  bool has_loaded_comment_ = false;
   bool has_blank_row_ = false;
   bool has_unnamed_cell_ = false;
 };
 
 }  // namespace
 
-Result<void> ReadTable(TextInput& input, const InputOptions& options, RecordSink& sink) {
+Result<void> ReadTable(TextInput& input, std::string_view skipped_line, const InputOptions& options,
+                       RecordSink& sink) {
   FIRN_TRY_ASSIGN(TableHeader header, ReadTableHeader(input, options));
-  return TableReader(input, std::move(header), options, sink).Run();
+  return TableReader(input, std::move(header), options, sink).Run(skipped_line);
 }
 
 }  // namespace firn::transfer

@@ -45,6 +45,10 @@ Result<bool> TableRow::Parse(std::string_view text, bool reaches_end, const Dial
   fault_.clear();
   unescaped_used_ = at_ = 0;
   lines_ = 1;
+  is_comment_ = !dialect.comment.empty() && text.starts_with(dialect.comment);
+  if (is_comment_) {
+    return TakeComment(text, reaches_end);
+  }
   Result<bool> is_whole = dialect.offsets.empty() ? TakeCells(text, reaches_end, dialect)
                                                   : TakeAligned(text, reaches_end, dialect);
   if (!is_whole) {
@@ -81,6 +85,12 @@ Result<bool> TableRow::TakeCells(std::string_view text, bool reaches_end, const 
     }
   }
   return BadInput("the row has more than " + Counted(kCellsMax, "cell"));
+}
+
+bool TableRow::TakeComment(std::string_view text, bool reaches_end) {
+  cells_.push_back({.text = ""});
+  at_ = std::min(text.find_first_of("\r\n"), text.size());
+  return (at_ < text.size() && (text[at_++] == '\n' || SkipLineFeed(text))) || reaches_end;
 }
 
 // A line without a space before each offset is one cell.

@@ -32,6 +32,7 @@ struct Dialect {
   bool trims = false;         // The spaces around cells without quotes.
   // If not empty, no separator counts: the cells after the first begin at these characters.
   std::vector<std::size_t> offsets{};
+  std::string comment{};  // If not empty, a line that begins with it is one empty cell.
 };
 
 struct Cell {
@@ -53,12 +54,14 @@ class TableRow {
   const std::vector<Cell>& cells() const { return cells_; }
   std::size_t bytes() const { return at_; }  // With the line end.
   std::uint64_t lines() const { return lines_; }
+  bool is_comment() const { return is_comment_; }
   // The number of cells with more than white space.
   std::size_t CountFilled() const;
 
  private:
   // These return false if the text ends too early to tell.
   Result<bool> TakeCells(std::string_view text, bool reaches_end, const Dialect& dialect);
+  bool TakeComment(std::string_view text, bool reaches_end);
   bool TakeAligned(std::string_view text, bool reaches_end, const Dialect& dialect);
   bool SkipLineFeed(std::string_view text);  // Call after a CR.
   bool TakeQuoted(std::string_view text, Escapes escapes);
@@ -73,6 +76,7 @@ class TableRow {
   std::size_t unescaped_used_ = 0;
   std::size_t at_ = 0;
   std::uint64_t lines_ = 0;
+  bool is_comment_ = false;
   std::string fault_;  // The first one that leaves the end of the row known.
 };
 

@@ -147,9 +147,8 @@ Result<void> TableWriter::AppendHeader(std::string& out) {
     if (column.flag == nullptr && column.last_row == 0 && rows_ > 0) {
       return BadInput("no value has the field " + Quoted(column.name) + ": correct --fields");
     }
-    const CellStyle style{
-        .is_guarded = !options_.is_plain && NeedsGuard(column.name),
-        .is_quoted = column.name.empty() || column.name.starts_with(kByteOrderMark)};
+    const CellStyle style{.is_guarded = !options_.is_plain && NeedsGuard(column.name),
+                          .is_quoted = column.name.empty()};
     FIRN_TRY(AppendCellText(out, column.name, style));
     guards_ += style.is_guarded ? 1 : 0;
     out += separator_;

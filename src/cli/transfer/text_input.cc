@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "base/saved_text.h"
 #include "cli/transfer/record.h"
 #include "firn/limits.h"
 
@@ -19,15 +20,16 @@ constexpr std::size_t kRowBytesMax = 6 * (kValueBytesMax + 3 * kKeyBytesMax);
 
 Result<TextInput> TextInput::Open(std::string name, ByteSource source, const std::string& encoding,
                                   std::size_t memory_bytes) {
-  Result<ByteSource> text = Decompressed(std::move(source), memory_bytes);
-  if (text) {
-    text = AsUtf8(*std::move(text), encoding);
-  }
+  Result<ByteSource> bytes = Decompressed(std::move(source), memory_bytes);
+  Result<Utf8Source> text = bytes ? AsUtf8(*std::move(bytes), encoding) : bytes.error();
   if (!text) {
     const bool is_content = text.error().code == ErrorCode::kInvalidArgument;
     return is_content ? BadInput(name + ": " + text.error().context) : text.error();
   }
-  return TextInput(std::move(name), *std::move(text));
+  TextInput input(std::move(name), std::move(text->source));
+  input.is_marked_ = text->is_marked;
+  input.foreign_marks_ = std::move(text->foreign_marks);
+  return input;
 }
 
 Result<void> TextInput::ReadMore() {
@@ -70,6 +72,14 @@ Result<void> TextInput::SkipLine() {
   const std::string_view end = text().substr(length, 2);
   Consume(length + (end == "\r\n" ? 2 : end.empty() ? 0 : 1), 1);
   return {};
+}
+
+bool TextInput::SkipMarks() {
+  const std::size_t before = begin_;
+  while (text().starts_with(kByteOrderMark)) {
+    begin_ += kByteOrderMark.size();
+  }
+  return begin_ > before;
 }
 
 std::string TextInput::Where(std::uint64_t line) const {

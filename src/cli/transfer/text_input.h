@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "cli/transfer/byte_source.h"
 #include "cli/transfer/record.h"
@@ -43,6 +44,13 @@ class TextInput {
   Result<void> Fill(std::size_t bytes);
   // Consumes a line, if there is one.
   Result<void> SkipLine();
+  // Consumes the byte order marks that text() starts with, and returns whether it had any. Files
+  // that were joined have one before each part.
+  bool SkipMarks();
+
+  // Both are as in Utf8Source.
+  bool is_marked() const { return is_marked_; }
+  const std::vector<std::string>& foreign_marks() const { return foreign_marks_; }
 
   // "users.csv, line 7: "
   std::string Where(std::uint64_t line) const;
@@ -52,6 +60,8 @@ class TextInput {
  private:
   std::string name_;
   ByteSource source_;
+  bool is_marked_ = false;
+  std::vector<std::string> foreign_marks_;
   std::string buffer_;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
