@@ -68,6 +68,8 @@ async def test_first_node_with_an_empty_disk_waits_for_the_others(new_nodes):
     first.await_log("no cluster member found yet")  # Without the setting it would found by now.
     assert "needs 2 empty nodes, and has 1" in readiness(first)
     assert "needs 2 empty nodes, and has 1" in ask([first], "status", exit_code=3).stderr
+    said = ask([first], "members", exit_code=3).stderr
+    assert "is not a member yet" in said and "nodes are running" not in said
     await start(others)
     await first.ready()
     assert ask([first], "get", "old").stdout.strip() == "value"

@@ -65,7 +65,13 @@ void AddMembersCommand(const ClientRoot& root) {
   const ClientCommand command(root, "members", "List the members and their replication progress",
                               "  firn members\n");
   command.Run([&](const ClientContext& context) -> Outcome {
-    FIRN_TRY_ASSIGN(auto status, AskMemberStatus(context, context.options));
+    std::string asked;
+    FIRN_TRY_ASSIGN(auto status, AskBestStatus(context, context.options, asked));
+    if (AwaitsCluster(status)) {
+      context.Warn("unavailable: " + asked + ": " + status.failure());
+      context.Warn("this node runs, but is not a member yet; retry once it has joined its cluster");
+      return kUnavailable;
+    }
     if (context.options.endpoint.empty() && !status.leader_address().empty() &&
         status.leader_id() != status.node_id()) {
       client::Reply<v1::GetStatusResponse> leader = AskMemberStatus(

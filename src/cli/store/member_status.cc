@@ -3,36 +3,44 @@
 
 namespace firn::cli {
 
-namespace {
-
 bool AwaitsCluster(const v1::GetStatusResponse& status) {
   return status.node_id() == 0 && !status.failure().empty();
 }
 
-}  // namespace
+client::Reply<v1::GetStatusResponse> AskBestStatus(const ClientContext& context,
+                                                   const client::CallOptions& options,
+                                                   std::string& answered_by) {
+  auto first = context.client->Call(v1::GetStatusRequest(), options, &answered_by);
+  if (!first || !AwaitsCluster(*first) || !options.endpoint.empty()) {
+    return first;
+  }
+  for (const std::string& endpoint : context.client_options.endpoints) {
+    if (endpoint == answered_by) {
+      continue;
+    }
+    std::string asked;
+    auto other = context.client->Call(v1::GetStatusRequest(),
+                                      {.timeout = kStatusTimeout, .endpoint = endpoint}, &asked);
+    if (other && !AwaitsCluster(*other)) {
+      answered_by = asked;
+      return other;
+    }
+  }
+  return first;
+}
 
 client::Reply<v1::GetStatusResponse> AskMemberStatus(const ClientContext& context,
                                                      const client::CallOptions& options,
                                                      std::string* answered_by) {
   std::string asked;
-  auto first = context.client->Call(v1::GetStatusRequest(), options, &asked);
+  auto status = AskBestStatus(context, options, asked);
   if (answered_by != nullptr) {
     *answered_by = asked;
   }
-  if (!first || !AwaitsCluster(*first)) {
-    return first;
+  if (status && AwaitsCluster(*status)) {
+    return client::Failure{client::FailureKind::kUnavailable, asked + ": " + status->failure()};
   }
-  for (const std::string& endpoint : context.client_options.endpoints) {
-    if (!options.endpoint.empty() || endpoint == asked) {
-      continue;
-    }
-    auto other = context.client->Call(
-        v1::GetStatusRequest(), {.timeout = kStatusTimeout, .endpoint = endpoint}, answered_by);
-    if (other && !AwaitsCluster(*other)) {
-      return other;
-    }
-  }
-  return client::Failure{client::FailureKind::kUnavailable, asked + ": " + first->failure()};
+  return status;
 }
 
 }  // namespace firn::cli

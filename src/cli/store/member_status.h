@@ -9,6 +9,13 @@
 
 namespace firn::cli {
 
+bool AwaitsCluster(const v1::GetStatusResponse& status);
+
+// Returns the status of a node that is in a cluster, or else that of the first node that answers.
+client::Reply<v1::GetStatusResponse> AskBestStatus(const ClientContext& context,
+                                                   const client::CallOptions& options,
+                                                   std::string& answered_by);
+
 // Returns the status of a node that is in a cluster, or kUnavailable with what a node waits for.
 client::Reply<v1::GetStatusResponse> AskMemberStatus(const ClientContext& context,
                                                      const client::CallOptions& options,

@@ -285,6 +285,13 @@ TEST_F(FoundingTest, TakeoverExplainsItsWaitEverywhereAndKeepsEtcdsVoters) {
             (Membership{.voters = {{1}, {2}, {3}, {4}}, .learners = {{5}}}));
 }
 
+TEST_F(FoundingTest, AMajorityThatWaitsForTheOthersDoesNotClaimToLackNodes) {
+  StartListed("bde");
+  Run(4);
+  ASSERT_EQ(Those(StartKind::kFounded), "");
+  EXPECT_TRUE(Says('b', "3 empty nodes are enough")) << nodes_['b'].progress.why;
+}
+
 TEST_F(FoundingTest, MajorityOfAListFoundsWithoutItsFirstNodeAndVotesFromTheFirstEntry) {
   StartListed("bd");
   Run(2'000);

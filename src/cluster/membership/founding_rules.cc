@@ -102,9 +102,13 @@ MajorityDecision DecideByMajority(const std::vector<ProbeResult>& probes,
   }
   std::string problems;
   const auto nodes = Electorate(probes, *self, problems);
-  MajorityDecision decision{.why = "a new cluster needs " + std::to_string(probes.size() / 2 + 1) +
-                                   " empty nodes, and has " + std::to_string(nodes.size()) +
-                                   problems};
+  const std::string count = std::to_string(nodes.size());
+  MajorityDecision decision{
+      .why = (IsMajority(nodes.size(), probes.size())
+                  ? count + " empty nodes are enough for a new cluster, but have no founder yet"
+                  : "a new cluster needs " + std::to_string(probes.size() / 2 + 1) +
+                        " empty nodes, and has " + count) +
+             problems};
   if (!IsMajority(nodes.size(), probes.size()) || !nodes.begin()->second->member().wants_vote ||
       std::ranges::any_of(probes, IsFirstInOwnList) ||
       !(has_timed_out || std::ranges::all_of(probes, IsEmpty))) {
