@@ -16,6 +16,8 @@ def test_an_archive_of_the_library_becomes_a_database(tmp_path):
     for value, flags in (("first", ["--revision", first]), ("second", ["--at", "now"])):
         run("restore", archive, *flags, "--data", tmp_path / value)
         assert value in run("open", tmp_path / value, given="get key\n").stdout
+    run("restore", archive, "--to", "now", "--data", tmp_path / "to")
+    assert "second" in run("get", "key", "--data", tmp_path / "to").stdout
     for flags in (["--etcd-revision", 1], ["--cold"], ["--at", "1 week ago"]):
         run("restore", archive, *flags, "--data", tmp_path / "refused", exit_code=1)
         assert not (tmp_path / "refused").exists()

@@ -15,7 +15,7 @@ namespace firn::cli {
 
 class MomentFlags {
  public:
-  // `time_flag` names the one that takes a time.
+  // The time is given with --at or --to. `time_flag` is the one that the help names first.
   MomentFlags(const Command& command, const std::string& time_flag, const StrictFlag& strict);
 
   // These are for the command's action.

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <clocale>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -55,10 +56,34 @@ bool ChooseMultibyteLocale() {
   return MB_CUR_MAX > 1;
 }
 
+volatile std::sig_atomic_t line_is_cancelled = 0;
+
+// While it lives, Ctrl-C cancels the line instead of ending the process. While a command runs,
+// Ctrl-C still ends the process, because nothing else can stop a long scan.
+class LineCancellation {
+ public:
+  // Without `interrupts_read`, the terminal discards the line, and the read waits for the next.
+  explicit LineCancellation(bool interrupts_read) {
+    line_is_cancelled = 0;
+    struct sigaction action{};
+    action.sa_handler = [](int /*signal*/) { line_is_cancelled = 1; };
+    action.sa_flags = interrupts_read ? 0 : SA_RESTART;
+    sigemptyset(&action.sa_mask);
+    ::sigaction(SIGINT, &action, &before_);
+  }
+  LineCancellation(const LineCancellation&) = delete;
+  LineCancellation& operator=(const LineCancellation&) = delete;
+  ~LineCancellation() { ::sigaction(SIGINT, &before_, nullptr); }
+
+ private:
+  struct sigaction before_{};
+};
+
 class LineEditor {
  public:
   LineEditor()
-      : is_terminal_(isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0),
+      : is_typed_(isatty(STDIN_FILENO) != 0),
+        is_terminal_(is_typed_ && isatty(STDOUT_FILENO) != 0),
         edits_(is_terminal_ && ChooseMultibyteLocale()) {
     if (edits_) {
       rl_attempted_completion_function = CompleteCommand;
@@ -70,8 +95,12 @@ class LineEditor {
     }
   }
 
-  // Returns nullopt at the end of input.
+  // Returns nullopt at the end of input. A cancelled line is never returned.
   Result<std::optional<std::string>> Next(const std::string& prompt) const {
+    std::optional<LineCancellation> cancellation;
+    if (is_typed_) {
+      cancellation.emplace(edits_);
+    }
     if (!edits_) {
       if (is_terminal_) {
         std::fputs(prompt.c_str(), stdout);
@@ -81,6 +110,10 @@ class LineEditor {
       return lines.Next();
     }
     const std::unique_ptr<char, decltype(&std::free)> line(readline(prompt.c_str()), &std::free);
+    if (line_is_cancelled != 0) {
+      std::puts("^C");
+      return std::optional<std::string>("");
+    }
     if (line == nullptr) {
       std::puts("");
       return std::optional<std::string>();
@@ -88,13 +121,16 @@ class LineEditor {
     if (*line != '\0') {
       add_history(line.get());
       if (!history_.empty()) {
-        write_history(history_.c_str());  // Save now, because Ctrl-C kills the process.
+        write_history(history_.c_str());  // Save now, because Ctrl-C may end the command.
       }
     }
     return std::optional<std::string>(line.get());
   }
 
+  bool is_typed() const { return is_typed_; }
+
  private:
+  const bool is_typed_;
   const bool is_terminal_;
   const bool edits_;
   std::string history_;  // History file; empty if there is none.
@@ -104,8 +140,11 @@ class LineEditor {
 Result<int> RunShell(ShellSession session) {
   const LineEditor editor;
   int exit_code = kOk;
-  while (!session.has_ended && std::ferror(stdout) == 0) {
+  for (bool is_first = true; !session.has_ended && std::ferror(stdout) == 0; is_first = false) {
     FIRN_TRY_ASSIGN(const std::optional<std::string> line, editor.Next(session.Prompt()));
+    if (!line && is_first && !editor.is_typed()) {  // This is what a failed producer leaves.
+      session.context.Warn("warning: standard input was empty, so no command was run");
+    }
     if (!line) {
       break;
     }

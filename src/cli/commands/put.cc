@@ -33,6 +33,10 @@ void AddPutCommand(const ClientRoot& root) {
     return command.WithStore(context, [&](Store& store) -> Outcome {
       const KeyActions actions{context, store};
       FIRN_TRY(actions.Write({.key = key, .value = value}, ttl));
+      if (value.empty() && !command.Has("VALUE")) {  // This is what a failed producer leaves.
+        context.Warn("warning: " + (file.empty() || file == "-" ? "standard input" : file) +
+                     " was empty, so the value is now empty; if you mean that, pass '' as VALUE");
+      }
       return kOk;
     });
   });

@@ -329,8 +329,13 @@ int RunServe(const server::ConfigSources& sources) {
   if (!loaded) {
     return FailUsage("serve", loaded.error());
   }
-  const Result<void> usable =
-      RequireTarget(loaded->config.data, {PathKind::kNode, PathKind::kUnfinishedNode});
+  const std::string& data = loaded->config.data;
+  Result<void> usable = RequireTarget(data, {PathKind::kNode, PathKind::kUnfinishedNode});
+  if (!usable && RecognizePath(data).value_or(PathKind::kMissing) == PathKind::kDatabase) {
+    usable = Error{usable.error().code,
+                   usable.error().context + "; to serve its keys, start a node in a new " +
+                       "directory, and run 'firn dump --data " + data + " | firn load -'"};
+  }
   const Result<int> served = usable ? Serve(*loaded, sources) : usable.error();
   return served ? kOk : Fail("serve", served.error());
 }

@@ -61,22 +61,37 @@ bool HasShapeOfOption(std::string_view word) {
   return std::isalpha(first) != 0 || (dashes == 2 && (std::isdigit(first) != 0 || first >= 0x80));
 }
 
-// Suggests a similar option of this command, or another command that has the option.
+// Suggests another command that has the option, or a similar option of this one. A user may run
+// the named command with the same arguments, so it must not write more than this one would.
 std::string SuggestOption(const CLI::App& app, const CLI::App& command, std::string_view name) {
+  if (command.get_name() == "del" && name == "--dry-run") {
+    return " (to preview a prefix, use 'firn scan' or 'firn count')";
+  }
+  const auto belongs_to = [&](std::string_view other) {
+    const auto has_it = [&](const CLI::App* each) {
+      return each->get_name() == other && each->get_option_no_throw(std::string(name)) != nullptr;
+    };
+    return std::ranges::count(kKeyCommands, command.get_name()) > 0 &&
+           !app.get_subcommands(has_it).empty();
+  };
+  for (const std::string_view other : {"get", "scan", "watch", "cas"}) {
+    const bool is_safe =
+        other != "cas" || (command.get_name() == "put" && name.starts_with("--if-"));
+    if (is_safe && belongs_to(other)) {
+      return " (it belongs to 'firn " + std::string(other) + "')";
+    }
+  }
   const std::string_view word = WithoutDashes(name);
+  std::string nearest;
   for (const CLI::Option* option : command.get_options()) {
     for (const std::string& known : option->get_lnames()) {
-      if (IsSimilar(word, known)) {
-        return " (did you mean --" + known + "?)";
+      if (IsSimilar(word, known) &&
+          (nearest.empty() || EditDistance(word, known) < EditDistance(word, nearest))) {
+        nearest = known;
       }
     }
   }
-  for (const CLI::App* other : app.get_subcommands({})) {
-    if (other->get_option_no_throw(std::string(name)) != nullptr) {
-      return " (it belongs to 'firn " + other->get_name() + "')";
-    }
-  }
-  return "";
+  return nearest.empty() ? "" : " (did you mean --" + nearest + "?)";
 }
 
 // Keys and values are arbitrary text, such as "-5" or a certificate, which CLI11 would mistake for
@@ -157,6 +172,72 @@ Result<std::vector<std::string>> SeparateValues(const CLI::App& app,
   return words;
 }
 
+// The places in `words` of the names that lead to `command`, such as "user" and "add". Empty
+// unless all other words before the last name are options that only `command` takes.
+std::vector<std::size_t> FindNames(const CLI::App& command, const std::vector<std::string>& words) {
+  std::vector<const CLI::App*> path;
+  for (const CLI::App* each = &command; each->get_parent() != nullptr; each = each->get_parent()) {
+    path.insert(path.begin(), each);
+  }
+  std::vector<std::size_t> places;
+  for (std::size_t i = 0; i < words.size() && places.size() < path.size(); ++i) {
+    const CLI::App& next = *path[places.size()];
+    if (words[i] == next.get_name()) {
+      places.push_back(i);
+      continue;
+    }
+    const std::string name(OptionName(words[i]));
+    const CLI::Option* option = HasDash(name) ? command.get_option_no_throw(name) : nullptr;
+    if (option == nullptr || next.get_parent()->get_option_no_throw(name) != nullptr) {
+      return {};
+    }
+    i += option->get_items_expected_min() > 0 && name == words[i] ? 1 : 0;
+  }
+  return places.size() == path.size() ? places : std::vector<std::size_t>();
+}
+
+// Turns "--data db get k" into "get --data db k". Only the command knows which options take a
+// value, so each is tried. The one whose name ends first wins.
+std::vector<std::string> MoveCommandFirst(const std::vector<const CLI::App*>& commands,
+                                          std::vector<std::string> words) {
+  std::vector<std::size_t> best;
+  for (const CLI::App* command : commands) {
+    std::vector<std::size_t> places = FindNames(*command, words);
+    if (!places.empty() && (best.empty() || places.back() < best.back())) {
+      best = std::move(places);
+    }
+  }
+  auto front = words.begin();
+  for (const std::size_t place : best) {
+    const auto name = words.begin() + static_cast<std::ptrdiff_t>(place);
+    std::rotate(front++, name, name + 1);
+  }
+  return words;
+}
+
+const CLI::App& ParsedCommand(const CLI::App& app) {
+  const CLI::App* command = &app;
+  while (!command->get_subcommands().empty()) {
+    command = command->get_subcommands().front();
+  }
+  return *command;
+}
+
+// CLI11 lists all surplus words, in reverse order. The first one is the mistake.
+std::string DescribeSurplus(const CLI::App& app) {
+  std::vector<std::string> words = app.remaining(true);
+  std::erase(words, "--");
+  if (words.empty() || !HasDash(words.front())) {
+    return "unexpected argument" + (words.empty() ? "" : ": " + words.front());
+  }
+  const std::string name(OptionName(words.front()));
+  const CLI::App& command = ParsedCommand(app);
+  if (command.get_option_no_throw(name) != nullptr) {  // Another word has kept it from moving.
+    return "put " + name + " after the command";
+  }
+  return "unknown option " + name + SuggestOption(app, command, name);
+}
+
 // Suggests a similar command if `word` is unknown.
 Result<const CLI::App*> FindCommand(const CLI::App& app, const std::string& word) {
   std::string nearest;
@@ -177,10 +258,7 @@ Result<const CLI::App*> FindCommand(const CLI::App& app, const std::string& word
 
 // Continues CLI11's "A subcommand is required" with the choices, if the line ends at a group.
 std::string SuggestSubcommands(const CLI::App& app) {
-  const CLI::App* command = &app;
-  while (!command->get_subcommands().empty()) {
-    command = command->get_subcommands().front();
-  }
+  const CLI::App* command = &ParsedCommand(app);
   if (command == &app) {
     return "";
   }
@@ -359,6 +437,7 @@ struct CommandLineState {
   CLI::App app{"Firn, an ordered key-value store", "firn"};
   std::vector<std::unique_ptr<void, void (*)(void*)>> values;
   std::shared_ptr<CommandFormatter> formatter = std::make_shared<CommandFormatter>();
+  std::vector<const CLI::App*> runnable;  // The commands that have an action.
   int exit_code = kOk;
 };
 
@@ -370,6 +449,7 @@ CommandLine::~CommandLine() = default;
 
 Result<int> CommandLine::Run(std::vector<std::string> arguments) {
   CLI::App& app = state_->app;
+  arguments = MoveCommandFirst(state_->runnable, std::move(arguments));
   if (!arguments.empty() && !arguments.front().empty() && !arguments.front().starts_with('-')) {
     FIRN_TRY_ASSIGN(const CLI::App* command, FindCommand(app, arguments.front()));
     if (std::ranges::count(kKeyCommands, arguments.front()) > 0) {
@@ -385,6 +465,8 @@ Result<int> CommandLine::Run(std::vector<std::string> arguments) {
     return app.exit(request);
   } catch (const CLI::RequiredError& error) {
     return UsageError(error.what() + SuggestSubcommands(app));
+  } catch (const CLI::ExtrasError&) {
+    return UsageError(DescribeSurplus(app));
   } catch (const CLI::ParseError& error) {
     return UsageError(error.what());
   }
@@ -477,6 +559,7 @@ std::string Command::HelpText() const {
 bool Command::Has(const std::string& name) const { return app_->count(name) > 0; }
 
 void Command::Run(std::function<Result<int>()> action) const {
+  line_->runnable.push_back(app_);
   app_->callback([line = line_, name = name_, action = std::move(action)] {
     const Result<int> exit_code = action();
     line->exit_code = exit_code ? *exit_code : Fail(name, exit_code.error());

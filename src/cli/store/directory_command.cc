@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/directory_command.h"
 
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
@@ -8,6 +10,7 @@
 #include "cli/common/path_kind.h"
 #include "cli/store/directory_opener.h"
 #include "cli/store/stores.h"
+#include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "env/url.h"
 
@@ -49,6 +52,17 @@ const char* HowToCreate(StoreAccess access) {
   return access == StoreAccess::kCreate ? "; --create creates it" : "";
 }
 
+// --create makes only the last directory of a path, so that a missing mount is noticed.
+std::string HowToCreateDirectory(const StoreFlags& flags, StoreAccess access) {
+  const std::string parent = posix::ParentOf(flags.directory);
+  std::error_code error;
+  if (std::filesystem::exists(parent, error) ||
+      (access != StoreAccess::kCreate && !flags.creates)) {
+    return flags.creates ? "" : HowToCreate(access);
+  }
+  return "; create the parent directory " + parent + (flags.creates ? "" : ", and add --create");
+}
+
 Reply<std::unique_ptr<Store>> InKeyspace(std::unique_ptr<Store> store, const StoreFlags& flags,
                                          StoreAccess access) {
   if (flags.keyspace.empty()) {
@@ -75,7 +89,7 @@ Reply<std::unique_ptr<Store>> OpenDirectoryStore(const StoreFlags& flags, StoreA
     if (store.error().code == ErrorCode::kBusy && access != StoreAccess::kRead) {
       failure.context += "; stop that process to write, or only read";
     } else if (store.error().code == ErrorCode::kNotFound && RequireTarget(flags.directory)) {
-      failure.context += HowToCreate(access);
+      failure.context += HowToCreateDirectory(flags, access);
     }
     return failure;
   }

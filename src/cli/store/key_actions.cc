@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/key_actions.h"
 
+#include <unistd.h>
+
 #include <cstdio>
 #include <utility>
 
@@ -62,6 +64,13 @@ Reply<std::optional<StoredValue>> GetWithExpiry(const KeyActions& actions, std::
   return found;
 }
 
+// Whether a person has piped the output into a program, which would not expect escapes. A script
+// has no terminal, so it gets no hint.
+bool IsPipedByHand(const ClientContext& context) {
+  return context.notation == Notation::kLiteral && ::isatty(::fileno(context.streams.out)) == 0 &&
+         ::isatty(::fileno(context.streams.err)) != 0;
+}
+
 void AddLeaseTtl(const KeyActions& actions, JsonObject& json, std::int64_t lease) {
   if (const Reply<Ttl> ttl = actions.store.LeaseTtl(lease)) {
     json.Add("lease_ttl", ttl->value_or(std::chrono::seconds(0)).count());
@@ -120,8 +129,14 @@ Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness) const {
       }
     }
     context.Print(JsonLine(json));
+  } else if (found && is_raw) {
+    context.Print(found->value);
   } else if (found) {
-    context.Print(is_raw ? found->value : context.Encode(found->value) + "\n");
+    const std::string text = context.Encode(found->value);
+    context.Print(text + "\n");
+    if (!is_shell && text != found->value && IsPipedByHand(context)) {
+      context.Warn("the value is printed with escapes; for its exact bytes, add --raw");
+    }
   }
   return found.has_value();
 }

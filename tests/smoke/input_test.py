@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Ordinary slips at the command line: each works, or gets a hint that is safe to follow."""
+import json
+import os
+import pathlib
+import pty
+import re
+import select
+import shlex
+import signal
+import subprocess
+
+import pytest
+
+from program import COMMAND_SECONDS_MAX, PROGRAM, clean_environment, run, try_run
+from servers import Firn
+from waiting import until
+
+DATA = ("--data", "db")
+
+
+@pytest.fixture(autouse=True)
+def _in_folder_with_database(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run("put", "user:1", "Ann", "--create", *DATA)
+
+
+def test_empty_input_gets_a_warning_that_an_empty_argument_ends():
+    pathlib.Path("empty").touch()
+    for source, name in (((), "standard input"), (("--file", "empty"), "empty")):
+        assert re.search(f"warning: {name} was empty.*''", run("put", "k", *source, *DATA).stderr)
+    assert run("put", "k", *DATA, given="\n").stderr == run("put", "k", "", *DATA).stderr == ""
+    assert run("get", "k", "--raw", *DATA).stdout == ""
+    for shell in ("shell", "open"):
+        assert "standard input was empty" in run(shell, *DATA).stderr
+        assert run(shell, *DATA, given="\n").stderr == ""
+    for words in (("batch", *DATA), ("load", "-", *DATA), ("restore", "-", "--data", "new")):
+        assert try_run(*words).returncode != 0
+
+
+def test_flags_may_precede_the_command():
+    run("--data", "db", "--keyspace", "get", "--create", "put", "scan", "-5")
+    assert run("--data=db", "--keyspace", "get", "--raw", "get", "scan").stdout == "-5"
+    for words in ("--data db keyspace list", "keyspace --data db list"):
+        assert run(*words.split()).stdout == "get\n"
+    assert "did you mean --json" in run("--jsn", "get", "k", exit_code=2).stderr
+    run("--dry-run", "etcd", "serve", exit_code=2)
+
+
+def test_a_surplus_word_is_named_without_what_follows_it():
+    for words, said in (("verify db --fiel secret", "unknown option --fiel\n"),
+                        ("dump --data db --prefx u", "unknown option --prefx (did you mean --prefix?)\n"),
+                        ("verify db more words", "unexpected argument: more\n")):
+        assert run(*words.split(), exit_code=2).stderr.startswith(said)
+
+
+def test_a_flag_of_another_command_never_leads_to_a_write():
+    commands = ("get", "put", "del", "cas", "scan", "count", "watch")
+    helps = "".join(run(command, "--help").stdout for command in commands)
+    flags = set(re.findall(r"(?m)^  (--[a-z-]+)", helps))
+    for command in ("get", "del"):
+        for flag in flags - set(re.findall("--[a-z-]+", run(command, "--help").stdout)):
+            said = run(command, flag, *DATA, exit_code=2).stderr
+            assert set(re.findall(r"'firn (\w+)'", said)) <= {"get", "scan", "watch"}, said
+    for slip in ("get --prefix user:", "del --prefix user: --dry-run"):
+        meant = re.search(r"'firn (\w+)'", run(*slip.split(), *DATA, exit_code=2).stderr)[1]
+        assert run(meant, "--prefix", "user:", *DATA).stdout == "user:1\tAnn\n"
+    assert "'firn cas'" in run("put", "k", "v", "--if-absent", exit_code=2).stderr
+
+
+def test_restore_and_undo_take_both_flags_for_a_time():
+    for command in ("restore missing --data new", "undo --prefix user: --data db --archive missing"):
+        at, to = (try_run(*command.split(), flag, "1s ago") for flag in ("--at", "--to"))
+        assert (at.returncode, at.stderr) == (to.returncode, to.stderr)
+        assert "unknown option" not in at.stderr
+
+
+def test_a_missing_parent_directory_is_named():
+    put = ("put", "k", "v", "--data", "missing/db")
+    assert "create the parent directory missing, and add --create" in try_run(*put).stderr
+    assert try_run(*put, "--create").stderr.endswith("; create the parent directory missing\n")
+    os.mkdir("missing")
+    assert "--create creates it" in try_run(*put).stderr
+    run(*put, "--create")
+
+
+def test_flags_settings_and_files_share_one_grammar_for_sizes():
+    for size, shown in (("1G", "1000000000"), ("1GB", "1000000000"), ("512Mi", "512MiB"),
+                        ("1.5GiB", "1536MiB")):
+        pathlib.Path("firn.toml").write_text(f'memory = "{size}"\n')
+        for done in (run("config", "show", "--memory", size), run("config", "show", FIRN_MEMORY=size),
+                     run("config", "show", "--config", "firn.toml")):
+            assert re.search(rf"(?m)^memory\W+{shown}\b", done.stdout)
+        run("load", "-", "--memory", size, *DATA, given="[]")
+
+
+def test_get_hints_at_raw_only_if_a_person_pipes_an_escaped_value():
+    def said_on_terminal(*words):
+        screen, terminal = pty.openpty()
+        with open(screen, "rb", buffering=0) as shown, open(terminal, "wb", buffering=0) as errors:
+            subprocess.run([PROGRAM, "get", *words, *DATA], stdout=subprocess.PIPE, stderr=errors,
+                           env=clean_environment(), check=True)
+            errors.write(b"end\n")
+            return shown.readline()
+
+    value = json.dumps({"name": '"Bud"'})
+    run("put", "k", value, *DATA)
+    assert b"add --raw" in said_on_terminal("k")
+    assert run("get", "k", "--raw", *DATA).stdout == value
+    for words in ("user:1", "k --raw", "k --json", "k --escaped"):
+        assert said_on_terminal(*words.split()) == b"end\r\n"
+    assert run("get", "k", *DATA).stderr == ""
+
+
+def test_the_copy_that_serve_advises_keeps_keyspaces_and_their_options():
+    declared = '{"keyspace":"a"}\n{"keyspace":"b","compression":"zstd","expire_after_ms":60000}\n'
+    run("load", "-", *DATA, given=declared)
+    assert run("keyspace", "list", "--json", *DATA).stdout == declared
+    said = run("serve", *DATA, exit_code=1).stderr
+    dump, load = re.search(r"'firn (.*) \| firn (.*)'", said).groups()
+    with Firn(tick="10ms") as node:
+        cluster = ("--endpoints", node.addresses["client"], "--timeout", "60")
+        run(*shlex.split(load), *cluster, given=run(*shlex.split(dump)).stdout)
+        assert run("dump", *cluster).stdout == run("dump", *DATA).stdout
+        assert run("keyspace", "list", "--json", *cluster).stdout == declared
+        assert run("keyspace", "list", *cluster).stdout == "a\nb\n"
+
+
+@pytest.mark.parametrize("output", ["terminal", "file"])
+def test_ctrl_c_discards_the_line_and_keeps_the_shell(output, tmp_path):
+    screen, terminal = pty.openpty()
+    # A session leader that opens a terminal is controlled by it, so Ctrl-C sends a signal.
+    redirect = "" if output == "terminal" else ">output"
+    script = f'exec "$0" shell --data db <>{os.ttyname(terminal)} >&0 2>&0 {redirect}'
+    with open(screen, "r+b", buffering=0) as keys, open(terminal, "rb"), subprocess.Popen(
+            ["sh", "-c", script, PROGRAM], start_new_session=True,
+            env=clean_environment(HOME=str(tmp_path), TERM="xterm"),
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as shell:
+        def press(typed, awaited):
+            keys.write(typed)
+            shown = b""
+            while awaited not in shown:
+                assert select.select([keys], [], [], COMMAND_SECONDS_MAX)[0], shown
+                shown += keys.read(4096)
+
+        def waits_for_a_key():
+            status = pathlib.Path(f"/proc/{shell.pid}/status").read_text()
+            caught = int(re.search(r"SigCgt:\s*(\w+)", status)[1], 16)
+            return re.search(r"State:\s*S", status) and caught >> (signal.SIGINT - 1) & 1
+
+        try:
+            press(b"get missing\n", b"no such key")
+            for half in (b"del user:1", b""):
+                until(waits_for_a_key, "the prompt")
+                press(half, half)
+                until(waits_for_a_key, "the rest of the line")
+                press(b"\x03", b"^C\r\nfirn> " if output == "terminal" else b"^C")
+            keys.write(b"put user:2 Bob\nexit\n")
+            assert shell.wait(COMMAND_SECONDS_MAX) == 1  # For the missing key.
+        finally:
+            shell.kill()
+    assert run("scan", *DATA).stdout == "user:1\tAnn\nuser:2\tBob\n"
