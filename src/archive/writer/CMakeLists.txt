@@ -23,7 +23,11 @@ firn_part(archive_writer
     seal_plan.cc
     shortfall.cc
     standing.cc
+    standing_facts.cc
     survey.cc
     writer_state.cc
   USES archive_restore archive_cold archive_identity archive_format archive_setup stores db version
     sstable wal format env base)
+if(FIRN_TESTS)
+  firn_test(archive_writer_test SOURCES verdict_test.cc LINKS firn_archive_writer)
+endif()

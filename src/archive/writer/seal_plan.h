@@ -9,6 +9,7 @@
 // between the two runs.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,52 @@
 #include "archive/writer/standing.h"
 
 namespace firn {
+
+// The end of the newest base's run, if that is intact and no later run has records.
+struct ArchivedEnd {
+  bool is_own = false;     // This directory has written it.
+  bool is_shared = false;  // The directory's shared prefix ends exactly there.
+};
+
+struct SealFacts {
+  // The claimant.
+  bool is_replica = false;
+  bool rewinds = false;         // See Standing.
+  bool replaces_store = false;  // See Claimant.
+  bool has_known_gap = false;
+  SequenceNumber sequence{};
+  bool is_unchanged = false;  // An embedded database has written nothing since its shared prefix.
+  std::optional<CommonState> common{};
+
+  // The archive.
+  std::optional<std::uint64_t> base_run{};
+  std::uint64_t log_end = 0;
+  std::optional<PieceHeader> last_piece{};
+  bool has_lost_manifests = false;
+  std::optional<ArchivedEnd> end{};  // Read only if nothing else says whether there is a gap.
+};
+
+struct SealVerdict {
+  // Every reason but the first starts a run.
+  enum class Reason : std::uint8_t {
+    kContinues,
+    kNothingArchived,
+    kEveryWriteArchived,
+    // These are gaps.
+    kLostManifests,
+    kRewind,
+    kKnownGap,
+    kReplacedStore,
+    kWritesMayBeMissing,
+  };
+
+  Reason reason = Reason::kContinues;
+  bool records_rewind = false;
+  bool owes_full_check = false;
+};
+
+// A pure function. testdata/seal.golden has its cases.
+SealVerdict DecideSeal(const SealFacts& facts);
 
 struct SealPlan {
   PieceHeader seal{};

@@ -11,13 +11,48 @@
 // therefore goes on, and records a rewind, so that restores keep the two histories apart.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "archive/writer/claimant.h"
 #include "archive/writer/shortfall.h"
+#include "archive/writer/standing_facts.h"
 #include "archive/writer/survey.h"
+#include "db/log_copy.h"
 
 namespace firn {
+
+struct StandingVerdict {
+  enum class Action : std::uint8_t {
+    kClaim,
+    kRewind,   // A replica claims the archive although it is behind.
+    kCatchUp,  // An embedded database must first apply OwnLogFacts::pieces.
+    kRefuse,   // The directory is behind, and stays so.
+    kRetry,    // The archive's state is unknown, and a later attempt may learn it.
+  };
+  enum class Reason : std::uint8_t {
+    kCurrent,
+    kTakesOver,
+    kFollowsNoWriter,
+    kForgoesOwnLog,
+    kOfflineEnd,
+    kOutrun,
+    kSuccessor,
+    kLacksWrites,
+    kOutOfReach,  // The log does not lead from the directory's base to the archive's end.
+    kLacksWritesWithoutManifest,
+    kTableOfLaterWriter,
+    kTableWithLaterWrites,
+    kLacksEntries,
+  };
+
+  Action action = Action::kClaim;
+  Reason reason = Reason::kCurrent;
+  bool is_only_unflushed = false;  // See Shortfall.
+};
+
+// A pure function. testdata/standing.golden has its cases.
+StandingVerdict DecideStanding(const StandingFacts& facts);
 
 struct Standing {
   ArchiveSurvey survey{};
@@ -25,7 +60,11 @@ struct Standing {
   bool rewinds = false;                  // It is a replica that is behind, and may still write.
 };
 
-// Only reads from the store.
+// Reads the facts, decides, and explains a refusal. Only reads from the store.
 Result<Standing> FindStanding(ArchiveStore& store, const Claimant& claimant);
+
+// Succeeds if a catch-up can read its records, and reaches the synced write. Changes nothing.
+Result<void> CheckCanCatchUp(ArchiveStore& store, Scheduler& scheduler, LocalRecord record,
+                             const LogLoss& loss);
 
 }  // namespace firn
