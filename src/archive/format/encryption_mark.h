@@ -8,24 +8,11 @@
 #include <string>
 #include <string_view>
 
-#include "base/check.h"
 #include "db/directory/plaintext_warning.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 
 namespace firn {
-
-inline Result<void> WriteEncryptionMark(FileSystem& files, const std::string& directory) {
-  FIRN_TRY_ASSIGN(const bool exists, HasEncryptionMark(files, directory));
-  if (exists) {
-    return {};
-  }
-  FIRN_TRY_ASSIGN(const auto mark,
-                  files.CreateAppendable(JoinPath(directory, kEncryptionMarkName)));
-  FIRN_TRY(mark->Sync());
-  FIRN_TRY(mark->Close());
-  return files.SyncDirectory(directory);
-}
 
 // Each put fails with this error if the directory has the mark, but was opened without a key.
 inline Error PlaintextRefusal(const std::string& directory) {

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "db/directory/leveldb_guard.h"
+#include "db/directory/plaintext_warning.h"
 #include "db/version/manifest.h"
 #include "db/version/superblock.h"
 #include "wal/wal_file_name.h"
@@ -28,7 +29,7 @@ Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& dir
     } else if (name == kUnfinishedRepairFileName) {
       listing.has_repair_mark = true;
     } else if (name.starts_with(kArchiveFilePrefix)) {
-      listing.has_archive = true;
+      listing.has_archive |= name != kEncryptionMarkName;  // A repaired database has only that.
       listing.notes.push_back(name);
     } else if (name == kLockFileName || name == kCurrentFileName || name == kEventsFileName ||
                name == kOlderEventsFileName || name == kScrubFileName || IsReserveFileName(name)) {

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/check.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 
@@ -25,6 +26,18 @@ inline Result<bool> HasEncryptionMark(FileSystem& files, const std::string& dire
     return mark.error();
   }
   return mark.has_value();
+}
+
+inline Result<void> WriteEncryptionMark(FileSystem& files, const std::string& directory) {
+  FIRN_TRY_ASSIGN(const bool exists, HasEncryptionMark(files, directory));
+  if (exists) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const auto mark,
+                  files.CreateAppendable(JoinPath(directory, kEncryptionMarkName)));
+  FIRN_TRY(mark->Sync());
+  FIRN_TRY(mark->Close());
+  return files.SyncDirectory(directory);
 }
 
 // A mark that cannot be read counts as present, because a needless warning does less harm.

@@ -15,6 +15,7 @@
 #include "base/printable.h"
 #include "db/directory/directory.h"
 #include "db/directory/directory_lock.h"
+#include "db/directory/plaintext_warning.h"
 #include "db/directory/read_only_file_system.h"
 #include "db/repair/blob_repair.h"
 #include "db/repair/known_tables.h"
@@ -221,6 +222,9 @@ class Repairer {
     FIRN_TRY_ASSIGN(known_, FindKnownTables(*original_, request_.from, listing_));
     FIRN_TRY(MeasureInput());
     FIRN_TRY(directory_.Create());
+    if (NeedsPlaintextWarning(*original_, request_.from)) {
+      FIRN_TRY(WriteEncryptionMark(*request_.files, request_.to));
+    }
     FIRN_TRY(known_.is_certain ? RecoverLiveTables() : RecoverAllTables());
     edit_.last_sequence = last_sequence_;
     for (const VersionEdit::Added& added : edit_.added) {

@@ -7,6 +7,10 @@
 // files are used and each key's highest sequence wins. The log is replayed next, even past damage
 // (wal/log_salvage.h). The new SUPER is written last; until then a marker file flags the directory
 // as unfinished.
+//
+// The new database remembers that the original has had an archive key (I-A21). It gets no local
+// record, because it may lack archived writes below its last sequence. So the original's archive
+// refuses it as another database (I-A12).
 #pragma once
 
 #include <cstdint>
