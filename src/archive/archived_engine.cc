@@ -178,7 +178,9 @@ class Attachment {
       refusal.context +=
           ". If this directory is that database, as after a restored backup or a start with "
           "another URL, create the empty file " +
-          JoinPath(path(), mark) + " and set the option archive_take_over once";
+          JoinPath(path(), mark) +
+          " and set the option archive_take_over once, which drops the archive's writes that this "
+          "directory lacks";
     }
     return refusal;
   }

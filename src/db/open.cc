@@ -15,6 +15,7 @@
 #include "db/directory/directory_lock.h"
 #include "db/directory/leveldb_guard.h"
 #include "db/directory/read_only_file_system.h"
+#include "db/directory/recovery_note.h"
 #include "db/directory/reserve_files.h"
 #include "db/directory/unlocked_files.h"
 #include "db/log_copy.h"
@@ -125,6 +126,7 @@ class Opener {
       last_sequence_ = SkipLostSequences(*active_, last_sequence_, setup_.UnixNow());
     }
     if (!setup_.options.read_only) {
+      FIRN_TRY(NoteRecoveryForArchive(last_before_skip));
       FIRN_TRY(PrepareSyncMark(last_before_skip));
       FIRN_TRY(StartManifest());
       FIRN_TRY(DeleteOldManifests());
@@ -153,6 +155,27 @@ class Opener {
   }
 
   FileSystem& files() { return setup_.files(); }
+  LogCopy* log_copy() const { return dynamic_cast<LogCopy*>(setup_.environment.observer.get()); }
+
+  RecoveryNote Found(SequenceNumber recovered) const {
+    return {.manifest = versions_->durable_position().manifest,
+            .recovered = recovered,
+            .last = last_sequence_,
+            .was_log_closed = versions_->clean_end().has_value()};
+  }
+
+  // The new manifest syncs the directory. A replica compares Raft indexes, and needs no note.
+  Result<void> NoteRecoveryForArchive(SequenceNumber recovered) {
+    RecoveryNote first = Found(recovered);
+    if (!setup_.environment.retention) {
+      FIRN_TRY_ASSIGN(first, NoteFirstRecovery(files(), setup_.directory, listing_, first));
+    }
+    if (log_copy() != nullptr) {
+      log_copy()->OnRecovered(
+          first, [versions = versions_.get()] { return versions->durable_position().manifest; });
+    }
+    return {};
+  }
 
   // From here on, the listing has every table that can be read.
   void AddColdTables() {
@@ -354,10 +377,11 @@ class Opener {
       return {};
     }
     Error error = complete.error();
-    auto* const copy = dynamic_cast<LogCopy*>(setup_.environment.observer.get());
-    if (checks_mark && copy != nullptr) {
+    if (checks_mark && log_copy() != nullptr) {
+      FIRN_TRY_ASSIGN(const RecoveryNote first, ReadFirstRecovery(files(), setup_.directory,
+                                                                  listing_, Found(last_sequence_)));
       const Result<void> promised =
-          copy->PromiseLostWrites({error, last_sequence_, mark_.sequence});
+          log_copy()->PromiseLostWrites({error, last_sequence_, mark_.sequence, first});
       if (promised) {
         lost_writes_ = std::move(error);
         return {};

@@ -6,9 +6,10 @@
 //   3. Check that every live table exists.
 //   4. Replay the log into memtables, and check its end against SUPER. Nothing has been written
 //   yet.
-//   5. Start a new manifest, because a crash may have torn the old one.
-//   6. Start a new log segment, which records where its predecessor ended.
-//   7. Delete unreferenced files.
+//   5. If the directory has an archive, note what has been recovered (recovery_note.h).
+//   6. Start a new manifest, because a crash may have torn the old one.
+//   7. Start a new log segment, which records where its predecessor ended.
+//   8. Delete unreferenced files.
 // If the disk is full, the files of the SpaceReserve are deleted and all steps are repeated.
 // A read-only open stops after step 4 and tolerates damage: a missing table fails only the reads
 // that need it, and a damaged log is replayed up to the damage. Verify, and scans that reach their

@@ -7,12 +7,12 @@
 
 #include "archive/format/frames.h"
 #include "base/check.h"
+#include "db/directory/recovery_note.h"
 #include "env/provisional_file.h"
 
 namespace firn {
 namespace {
 
-constexpr std::string_view kRecordPrefix = "ARCHIVE-RECORD-";
 constexpr std::string_view kRecordMagic = "frnarchr";
 
 Result<std::vector<std::string>> ListRecords(FileSystem& files, const std::string& directory) {
@@ -20,7 +20,8 @@ Result<std::vector<std::string>> ListRecords(FileSystem& files, const std::strin
   if (!names) {
     return names.error().code == ErrorCode::kNotFound ? std::vector<std::string>() : names;
   }
-  std::erase_if(*names, [](const std::string& name) { return !NumberAfter(kRecordPrefix, name); });
+  std::erase_if(*names,
+                [](const std::string& name) { return !NumberAfter(kRecordFilePrefix, name); });
   return names;
 }
 
@@ -129,11 +130,11 @@ Result<std::optional<LocalRecord>> ReadLocalRecord(FileSystem& files,
 Result<void> WriteLocalRecord(FileSystem& files, const std::string& directory,
                               const LocalRecord& record) {
   FIRN_TRY_ASSIGN(const std::vector<std::string> earlier, ListRecords(files, directory));
-  const std::uint64_t last = earlier.empty() ? 0 : NumberAfter(kRecordPrefix, earlier.back());
+  const std::uint64_t last = earlier.empty() ? 0 : NumberAfter(kRecordFilePrefix, earlier.back());
   const std::string bytes = EncodeLocalRecord(record);
   for (const std::uint64_t number : {last + 1, last + 2}) {
     const std::string path =
-        JoinPath(directory, std::string(kRecordPrefix) + SortableNumber(number));
+        JoinPath(directory, std::string(kRecordFilePrefix) + SortableNumber(number));
     FIRN_TRY_ASSIGN(std::unique_ptr<AppendableFile> created, files.CreateAppendable(path));
     ProvisionalFile file(files, path, std::move(created));
     FIRN_TRY(file.Append(bytes));

@@ -25,6 +25,7 @@ firn_part(archive_writer
     standing.cc
     standing_facts.cc
     survey.cc
+    upload_mark.cc
     writer_state.cc
   USES archive_restore archive_cold archive_identity archive_format archive_setup stores db version
     sstable wal format env base)

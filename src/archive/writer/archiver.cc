@@ -64,9 +64,18 @@ Result<void> Archiver::PromiseLostWrites(const LogLoss& loss) {
     return Error{ErrorCode::kInvalidArgument, "this open takes the archive over"};
   }
   FIRN_TRY(state_.scheduler().Start(std::array{kTransferLane}));
-  FIRN_TRY(CheckCanCatchUp(*state_.setup.store, state_.scheduler(), state_.record.current, loss));
+  LocalRecord record = state_.record.current;
+  EndSharedPrefix(record.lineage, loss.first_recovery,
+                  state_.upload_mark.ReadMarkOf(record.lineage.followed));
+  FIRN_TRY(CheckCanCatchUp(*state_.setup.store, state_.scheduler(), std::move(record), loss));
   log_loss_ = loss.error;
   return {};
+}
+
+void Archiver::OnRecovered(const RecoveryNote& first,
+                           std::function<ManifestNumber()> current_manifest) {
+  state_.first_recovery = first;
+  state_.upload_mark.set_current_manifest(std::move(current_manifest));
 }
 
 Result<void> Archiver::OnStart(Start start) {
@@ -91,10 +100,11 @@ Result<void> Archiver::OnStart(Start start) {
   const StatePoint state = state_.backlog.Start(
       {.sequence = start.last_sequence, .applied = start.tree.version->applied()},
       state_.record.current.common, start.memory);
-  claim_.emplace(*state_.setup.store, state_.record, state_.saved,
+  claim_.emplace(*state_.setup.store, state_.record, state_.upload_mark, state_.saved,
                  Claimant{.database_id = state_.setup.database_id,
                           .writer = state_.setup.writer,
                           .record = state_.record.current,
+                          .mark = state_.upload_mark.ReadMarkOf(lineage().followed),
                           .state = state,
                           .opened_at = state_.scheduler().clock().ExactUnixNow(),
                           .retention = archive.options.retention,

@@ -54,6 +54,8 @@ class Archiver final : public EngineObserver, public LogCopy {
   const Lineage& lineage() const { return state_.record.current.lineage; }
 
   Result<void> PromiseLostWrites(const LogLoss& loss) override;
+  void OnRecovered(const RecoveryNote& first,
+                   std::function<ManifestNumber()> current_manifest) override;
   // Set if the open has succeeded only because of PromiseLostWrites.
   const std::optional<Error>& log_loss() const { return log_loss_; }
   // Whether this open has restored the directory.

@@ -130,6 +130,9 @@ Result<void> Claim::Survey() {
     return UploadSavedPieces();  // They move the end of the log, so another survey follows.
   }
   FIRN_TRY_ASSIGN(plan_, PlanSeal(store_, claimant_, standing_, plan_.gap));
+  if (!claimant_.is_replica) {
+    mark_.Begin(claimant_.writer, claimant_.state.sequence, plan_.seal.number + 1);
+  }
   FIRN_TRY(record_.Replace(plan_.record));
   Advance(Stage::kSurveying, Stage::kSealing);
   return {};
@@ -302,6 +305,7 @@ Result<void> Claim::CatchUp(Engine& engine, Scheduler& scheduler) {
   record_.current.common.reset();
   if (position == claimant_.state.sequence) {
     // After a crash, the recovered sequence says where to resume.
+    mark_.Begin(lineage.followed, position, claimant_.mark ? claimant_.mark->log_end : UINT64_MAX);
     lineage.shared = SharedPrefix::Growing();
   }
   FIRN_TRY(record_.Store());

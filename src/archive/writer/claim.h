@@ -52,9 +52,11 @@ class Claim {
     kCatchingUp,  // It applies those changes. The next open makes a claim of its own.
   };
 
-  Claim(ArchiveStore& store, RecordFile& record, SavedPieces& saved, Claimant claimant)
+  Claim(ArchiveStore& store, RecordFile& record, UploadMarkFile& mark, SavedPieces& saved,
+        Claimant claimant)
       : store_(store),
         record_(record),
+        mark_(mark),
         saved_(saved),
         claimant_(std::move(claimant)),
         handover_(store) {}
@@ -95,6 +97,7 @@ class Claim {
 
   ArchiveStore& store_;
   RecordFile& record_;
+  UploadMarkFile& mark_;
   SavedPieces& saved_;
   Claimant claimant_;
   std::uint64_t puts_ = 0;  // Counts the attempts to put the seal or the manifest.

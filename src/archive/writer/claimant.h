@@ -6,11 +6,13 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "archive/format/local_record.h"
 #include "archive/format/log_piece.h"
 #include "archive/setup/archive_setup.h"
 #include "archive/writer/survey.h"
+#include "archive/writer/upload_mark.h"
 
 namespace firn {
 
@@ -27,8 +29,9 @@ struct Claimant {
 
   std::uint64_t database_id = 0;
   std::uint64_t writer = 0;
-  LocalRecord record{};  // The local record as it was before the claim.
-  StatePoint state{};    // The state of the database when it was opened.
+  LocalRecord record{};              // The local record as it was before the claim.
+  std::optional<UploadMark> mark{};  // The mark of the writer that `record` follows.
+  StatePoint state{};                // The state of the database when it was opened.
   StampTime opened_at{0};
   std::chrono::seconds retention{0};
   RetentionChoice retention_choice = RetentionChoice::kChosen;

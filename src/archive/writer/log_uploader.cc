@@ -43,9 +43,7 @@ void LogUploader::Prepare(BacklogBatch batch) {
                            .is_closed = batch.is_closed};
   content_ = std::move(batch.frames);
   content_->PrependHeader(Encode(header));
-  if (header.frames_bytes > 0) {
-    before_put_();
-  }
+  before_put_(header);
 }
 
 bool LogUploader::TakeNext(std::uint64_t ticket) {

@@ -32,8 +32,9 @@ struct RunPlace {
 
 class LogUploader {
  public:
-  // `before_put` runs once for each piece with records.
-  LogUploader(ArchiveStore& store, LogBacklog& backlog, std::function<void()> before_put)
+  // `before_put` runs once for each piece.
+  LogUploader(ArchiveStore& store, LogBacklog& backlog,
+              std::function<void(const PieceHeader&)> before_put)
       : store_(store), backlog_(backlog), before_put_(std::move(before_put)) {}
 
   void Start(const PieceHeader& seal, Authorship authorship) FIRN_EXCLUDES(mutex_);
@@ -73,7 +74,7 @@ class LogUploader {
 
   ArchiveStore& store_;
   LogBacklog& backlog_;
-  const std::function<void()> before_put_;
+  const std::function<void(const PieceHeader&)> before_put_;
   Authorship authorship_;
   std::uint64_t writer_ = 0;
   Uploaded previous_;  // The last piece that was uploaded, saved or skipped.

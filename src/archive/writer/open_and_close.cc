@@ -34,14 +34,22 @@ std::optional<CommonState> SaveBacklog(WriterState& state, const Claim& claim) {
              : std::nullopt;
 }
 
+// Updates the lineage of an embedded database after its open. Returns whether it has changed.
+bool NoteRecovery(WriterState& state, Lineage& lineage, const EngineObserver::Start& start) {
+  const bool has_ended = EndSharedPrefix(lineage, state.first_recovery,
+                                         state.upload_mark.ReadMarkOf(lineage.followed));
+  return NoteSkippedSequences(lineage, start) || has_ended;
+}
+
 // Keeps the stored record of an embedded database, before one for another URL replaces it (I-A26).
-Result<void> LeaveFormerArchive(const RecordFile& record, const EngineObserver::Start& start) {
+Result<void> LeaveFormerArchive(WriterState& state, const EngineObserver::Start& start) {
+  const RecordFile& record = state.record;
   FIRN_TRY_ASSIGN(std::optional<LocalRecord> stored,
                   ReadLocalRecord(record.files, record.directory));
   if (!stored) {
     return {};
   }
-  NoteRecovery(stored->lineage, start);  // Only this open knows what a crash has left.
+  NoteRecovery(state, stored->lineage, start);  // The next record ends the note and the mark.
   FIRN_TRY(KeepFormerRecord(record.files, record.directory, *stored));
   start.report(
       {.kind = Event::Kind::kArchive,
@@ -103,14 +111,15 @@ Result<void> ResumeFromRecord(WriterState& state, const EngineObserver::Start& s
   if (state.setup.is_replica()) {
     static_cast<void>(SwitchArchiveOfReplica(state));  // A full disk must not prevent a start.
   } else if (state.setup.is_record_new) {
-    FIRN_TRY(LeaveFormerArchive(state.record, start));
+    FIRN_TRY(LeaveFormerArchive(state, start));
   }
   if (record.proof.cold_read_at.count() == 0) {
     record.proof.cold_read_at = state.scheduler().clock().UnixNow();
   }
   const std::uint64_t limit = state.setup.archive.options.local_bytes_max;
   const bool has_new_limit = std::exchange(record.local_bytes_max, limit) != limit;
-  const bool has_new_lineage = !state.setup.is_replica() && NoteRecovery(record.lineage, start);
+  const bool has_new_lineage =
+      !state.setup.is_replica() && NoteRecovery(state, record.lineage, start);
   if (has_new_lineage || has_new_limit || state.setup.is_record_new) {
     // A full disk must not prevent opening. The claim stores the record again.
     if (Result<void> stored = state.record.Store();

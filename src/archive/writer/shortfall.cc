@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/writer/shortfall.h"
 
+#include <algorithm>
 #include <string>
 
 #include "base/check.h"
@@ -10,17 +11,37 @@ namespace firn {
 Error BehindItsArchive(const ArchiveStore& store, const std::string& reason) {
   return {ErrorCode::kBusy,
           store.url() + ": the directory is behind this archive, because " + reason +
-              ". To continue the archive, restore it into an empty directory. To keep this "
-              "directory's state, give it a new prefix, or set the option archive_take_over once"};
+              ". To continue the archive, restore it into an empty directory, and keep this one "
+              "for any writes that only it has. To keep both databases, give it a new prefix. To "
+              "drop the archive's writes that it lacks, set the option archive_take_over once"};
 }
 
-bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start) {
-  if (lineage.shared.is_growing()) {
-    lineage.shared = SharedPrefix::UpToSequence(start.recovered_sequence);
-    // After the crash, an open without the archive may have written anything.
-    lineage.unchanged_at = start.was_log_closed ? std::nullopt : std::optional(start.last_sequence);
-    return true;
+// The recovered sequence is the end of the shared prefix only if nothing but the followed writer
+// has written to the directory. Every open that may write starts a new manifest, so that is proved
+// if the note has the same manifest as the mark.
+//
+// With another manifest, an earlier release may have written in between, and equal sequences mean
+// nothing. The prefix then ends with what the mark proves. After a plain crash that is all that the
+// archive has confirmed, so only a copy or a snapshot is refused for it.
+//
+// A writer of an earlier release leaves no mark, and the note is all that there is. If the log was
+// closed, another open has come first, which may have written anything.
+bool EndSharedPrefix(Lineage& lineage, const RecoveryNote& first,
+                     const std::optional<UploadMark>& mark) {
+  if (!lineage.shared.is_growing()) {
+    return false;
   }
+  FIRN_INVARIANT("I-A12", !mark || mark->writer == lineage.followed);
+  const SequenceNumber shared = mark && mark->manifest != first.manifest
+                                    ? std::min(mark->durable, first.recovered)
+                                    : first.recovered;
+  const bool is_unchanged = mark ? shared == first.recovered : !first.was_log_closed;
+  lineage.shared = SharedPrefix::UpToSequence(shared);
+  lineage.unchanged_at = is_unchanged ? std::optional(first.last) : std::nullopt;
+  return true;
+}
+
+bool NoteSkippedSequences(Lineage& lineage, const EngineObserver::Start& start) {
   const bool has_only_skipped = lineage.unchanged_at &&
                                 start.last_sequence != start.recovered_sequence &&
                                 (start.recovered_sequence == lineage.unchanged_at ||

@@ -8,6 +8,8 @@
 
 #include "archive/format/local_record.h"
 #include "archive/restore/log_reader.h"
+#include "archive/writer/upload_mark.h"
+#include "db/directory/recovery_note.h"
 #include "db/engine.h"
 
 namespace firn {
@@ -18,14 +20,19 @@ struct Shortfall {
   StatePoint end{};  // The archive's newest state.
   // Set if the directory can catch up by replaying these pieces.
   std::optional<PieceRange> pieces{};
-  // The directory has the newest base. Without a durable log, a crash explains the missing writes.
+  // The directory has the newest base, and is not known to be a copy. Without a durable log, a
+  // crash then explains the missing writes.
   bool is_only_unflushed = false;
 };
 
 Error BehindItsArchive(const ArchiveStore& store, const std::string& reason);
 
-// Updates the lineage with what an open has found in the directory. Returns whether it has changed.
-bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start);
+// Ends a shared prefix that a crash has left growing. `first` is from the first open after that
+// crash that has left a note, and `mark` is the followed writer's. Returns whether it was growing.
+bool EndSharedPrefix(Lineage& lineage, const RecoveryNote& first,
+                     const std::optional<UploadMark>& mark);
+// Lets an unchanged directory stay so although its open skips sequences. Returns whether it does.
+bool NoteSkippedSequences(Lineage& lineage, const EngineObserver::Start& start);
 
 // Writes the records after `position`, a sequence of the log, and advances it.
 RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position);

@@ -15,7 +15,7 @@ StandingVerdict JudgeWithoutManifest(const OwnLogFacts& log) {
   using enum StandingVerdict::Action;
   using enum StandingVerdict::Reason;
   if (log.end && log.end->sequence > log.shared) {
-    return {kRefuse, kLacksWritesWithoutManifest, /*is_only_unflushed=*/true};
+    return {kRefuse, kLacksWritesWithoutManifest, /*is_only_unflushed=*/!log.is_copy};
   }
   if (log.has_table_of_later_writer) {
     return {kRefuse, kTableOfLaterWriter};
@@ -31,6 +31,10 @@ StandingVerdict JudgeWithoutManifest(const OwnLogFacts& log) {
 // A directory that is behind can replay the rest, provided that it still has exactly the shared
 // prefix. Replaying on top of its own writes would apply changes to a state that their author never
 // saw.
+//
+// A database without a WAL flushes before it confirms a write. So a crash takes only unconfirmed
+// ones, and the database may do without them. That does not hold for a copy or a snapshot: its
+// original may have confirmed any write.
 StandingVerdict JudgeOwnLog(const OwnLogFacts& log) {
   using enum StandingVerdict::Action;
   using enum StandingVerdict::Reason;
@@ -40,10 +44,11 @@ StandingVerdict JudgeOwnLog(const OwnLogFacts& log) {
   if (!log.end || (log.pieces && log.end->sequence <= log.shared)) {
     return {};
   }
+  const bool is_only_unflushed = log.has_newest_base && !log.is_copy;
   if (!log.pieces) {
-    return {kRefuse, kOutOfReach, log.has_newest_base};
+    return {kRefuse, kOutOfReach, is_only_unflushed};
   }
-  return {log.is_unchanged ? kCatchUp : kRefuse, kLacksWrites, log.has_newest_base};
+  return {log.is_unchanged ? kCatchUp : kRefuse, kLacksWrites, is_only_unflushed};
 }
 
 // A replica is behind if the archive has a base or an entry that its directory lacks. A store from
@@ -94,7 +99,8 @@ std::string DescribeShortfall(StandingVerdict::Reason reason, const OwnLogFacts&
     case kSuccessor: return "another writer has continued it";
     case kLacksWrites:
       return "it lacks the writes from sequence " + std::to_string(log.shared.value + 1) + " to " +
-             std::to_string(log.end->sequence.value);
+             std::to_string(log.end->sequence.value) +
+             (log.is_unchanged ? "" : ", and may have used those sequences for other writes");
     case kOutOfReach: return "it is an older copy, which the log cannot bring up to date";
     case kLacksWritesWithoutManifest:
       return "it is an older copy, and the manifests that could bring it up to date are missing";
@@ -156,12 +162,8 @@ Result<Standing> FindStanding(ArchiveStore& store, const Claimant& claimant) {
 
 Result<void> CheckCanCatchUp(ArchiveStore& store, Scheduler& scheduler, LocalRecord record,
                              const LogLoss& loss) {
-  Claimant claimant{.record = std::move(record), .state = {.sequence = loss.recovered}};
-  Lineage& lineage = claimant.record.lineage;
-  if (lineage.shared.is_growing()) {
-    lineage.shared = SharedPrefix::UpToSequence(loss.recovered);
-    lineage.unchanged_at = loss.recovered;
-  }
+  const Claimant claimant{.record = std::move(record), .state = {.sequence = loss.recovered}};
+  const Lineage& lineage = claimant.record.lineage;
   FIRN_TRY_ASSIGN(
       const ArchiveSurvey survey,
       SurveyOwnArchive(store, {claimant.record.database_id, lineage.writers, lineage.log_end}));

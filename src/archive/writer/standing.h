@@ -6,6 +6,10 @@
 // or the disk has returned to a snapshot. If such a directory became the writer, the newest state
 // of the archive would go back in time. So an embedded database must catch up, or is refused.
 //
+// Equal sequences do not prove equal histories, because a copy that writes without the archive uses
+// the same ones for other writes. So the archive is compared with the prefix that both are known to
+// share (EndSharedPrefix), and never with the directory's last sequence.
+//
 // A member of a cluster cannot catch up from the archive, since it applies only its Raft log. But
 // its peers may send it the same entries again, or other entries with the same indexes. It
 // therefore goes on, and records a rewind, so that restores keep the two histories apart.
@@ -63,7 +67,8 @@ struct Standing {
 // Reads the facts, decides, and explains a refusal. Only reads from the store.
 Result<Standing> FindStanding(ArchiveStore& store, const Claimant& claimant);
 
-// Succeeds if a catch-up can read its records, and reaches the synced write. Changes nothing.
+// Succeeds if a catch-up can read its records, and reaches the synced write. The shared prefix of
+// `record` must have ended. Changes nothing.
 Result<void> CheckCanCatchUp(ArchiveStore& store, Scheduler& scheduler, LocalRecord record,
                              const LogLoss& loss);
 

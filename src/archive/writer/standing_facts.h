@@ -24,6 +24,7 @@ struct OwnLogFacts {
   // The pieces that lead from the directory's last base to `end`, if the log has them.
   std::optional<PieceRange> pieces{};
   bool has_newest_base = false;  // The directory has uploaded or restored the newest base.
+  bool is_copy = false;  // That writer has put a piece since the directory was copied from its own.
   // Without a manifest, only the tables may show that the archive has moved on.
   bool has_table_of_later_writer = false;
   std::string table_with_later_writes{};  // An object of the followed writer, or empty.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The golden cases of DecideStanding and DecideSeal. A word sets a fact, and name=N gives a number.
+// The golden cases of the pure functions of a claim. A word sets a fact, and name=N gives a number.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -37,6 +37,7 @@ OwnLogFacts ParseOwnLog(Arguments& in) {
                   .is_unchanged = in.Has("unchanged"),
                   .has_manifest = !in.Has("no-manifest"),
                   .has_newest_base = in.Has("newest-base"),
+                  .is_copy = in.Has("copy"),
                   .has_table_of_later_writer = in.Has("table-of-later-writer"),
                   .table_with_later_writes = in.Has("table-with-later-writes") ? "tables/1" : ""};
   if (const auto end = in.Number("end")) {
@@ -128,6 +129,33 @@ std::string RunSeal(const golden::Command& command) {
   return std::string(kReasons.at(static_cast<std::size_t>(verdict.reason))) +
          (verdict.records_rewind ? ", records a rewind" : "") +
          (verdict.owes_full_check ? ", owes a full check\n" : "\n");
+}
+
+std::string RunSharedPrefix(const golden::Command& command) {
+  Arguments in(command);
+  Lineage lineage;
+  if (const auto closed_at = in.Number("closed-at")) {
+    lineage = {.shared = SharedPrefix::UpToSequence({*closed_at}),
+               .unchanged_at = SequenceNumber{*closed_at}};
+  }
+  const SequenceNumber recovered{in.Number("recovered").value_or(0)};
+  const RecoveryNote first{.manifest = {in.Number("manifest").value_or(0)},
+                           .recovered = recovered,
+                           .last = {in.Number("skipped-to").value_or(recovered.value)},
+                           .was_log_closed = in.Has("log-closed")};
+  std::optional<UploadMark> mark;
+  if (const auto durable = in.Number("marked")) {
+    mark = {.manifest = {in.Number("marked-manifest").value_or(0)}, .durable = {*durable}};
+  }
+  EndSharedPrefix(lineage, first, mark);
+  return "shared up to " + std::to_string(lineage.shared.last_sequence().value) +
+         (lineage.unchanged_at ? ", unchanged at " + std::to_string(lineage.unchanged_at->value)
+                               : ", changed") +
+         "\n";
+}
+
+TEST(ArchiveSharedPrefix, MatchesGoldenFile) {
+  golden::RunFile("src/archive/writer/testdata/shared_prefix.golden", RunSharedPrefix);
 }
 
 TEST(ArchiveStanding, MatchesGoldenFile) {

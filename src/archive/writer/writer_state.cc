@@ -29,13 +29,24 @@ WriterState::WriterState(WriterSetup attached)
     : record{attached.files->disk(), attached.files->directory(),
              std::exchange(attached.record, {})},
       setup(std::move(attached)),
+      upload_mark(record.files, record.directory),
       saved(record.files, record.directory),
       backlog(record.files, record.directory, saved, setup.archive),
-      // The WAL is synced before each piece, so that a power loss leaves the directory ahead of the
-      // archive. An error does not stop the upload: a failing disk needs its archive all the more.
-      log(*setup.store, backlog, [this] { static_cast<void>(engine.sync_log()); }),
+      log(*setup.store, backlog, [this](const PieceHeader& piece) { PrepareDirectoryFor(piece); }),
       bases(setup.archive, *setup.files, backlog, log) {
   setup.store->CountOfflineAsLost();
+}
+
+// The WAL is synced before each piece, so that a power loss leaves the directory ahead of the
+// archive. An error does not stop the upload: a failing disk needs its archive all the more.
+void WriterState::PrepareDirectoryFor(const PieceHeader& piece) {
+  const bool is_in_wal = piece.frames_bytes > 0 && engine.sync_log() && setup.has_wal;
+  SequenceNumber durable = is_in_wal ? piece.last.sequence : SequenceNumber{};
+  {
+    MutexLock lock(mutex);
+    durable = std::max(durable, bases.tree().last_sequence);
+  }
+  upload_mark.NotePiece(piece, durable);
 }
 
 bool WriterState::MayRun(ArchiveDuty duty) const {

@@ -18,6 +18,8 @@
 #include "archive/writer/duty_failures.h"
 #include "archive/writer/life_cycle.h"
 #include "archive/writer/proof_status.h"
+#include "archive/writer/upload_mark.h"
+#include "db/directory/recovery_note.h"
 #include "db/tree/engine_observer.h"
 #include "env/alarm.h"
 
@@ -89,6 +91,8 @@ class WriterState {
   RecordFile record;
   const WriterSetup setup;
   EngineObserver::Start engine;  // It is constant after OnStart, and has no tree.
+  RecoveryNote first_recovery;   // It is constant from OnStart on.
+  UploadMarkFile upload_mark;    // It has one user at a time: the open, the claim, then the log.
   SavedPieces saved;
   LogBacklog backlog;
   LogUploader log;
@@ -110,6 +114,7 @@ class WriterState {
     std::uint64_t backlog_gaps_before_last = 0;
   };
 
+  void PrepareDirectoryFor(const PieceHeader& piece) FIRN_EXCLUDES(mutex);
   std::map<ArchiveDuty, Error> Failures() const FIRN_REQUIRES(mutex);
   void NoteOutcome(ArchiveDuty duty, const Result<void>& result) FIRN_REQUIRES(mutex);
 

@@ -121,6 +121,14 @@ class TestArchive {
     database = DatabaseOf(std::move(engine));
     return {};
   }
+  // As releases up to 0.5.0 do, which leave the recovery note as it is.
+  Result<void> OpenWithoutArchiveOrNote() {
+    const std::string path = JoinPath(kTestDirectory, "ARCHIVE-RECOVERY");
+    const std::string note = ReadWholeFile(*memory, path).value_or("");
+    FIRN_TRY(OpenWithoutArchive());
+    memory->SetContent(path, note);
+    return {};
+  }
   Result<void> Close() { return std::exchange(database, {}).Close(); }
 
   // Continues with copies of the disk and the store, which the old engine cannot change.

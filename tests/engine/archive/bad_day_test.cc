@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A model test with the faults of a bad day: a store that throttles, denies, loses and damages, bad
-// bytes on the local disk, power losses, clocks that jump, replaced machines that return, and
-// mistyped URLs.
+// bytes on the local disk, power losses, clocks that jump, replaced machines that return, scripts
+// on older snapshots, and mistyped URLs.
 //
 // - Every restore equals the model at its moment, or fails.
 // - Whenever the status is healthy, a restore gives the current state. Harm to the store may go
@@ -77,11 +77,12 @@ class BadDay {
   }
 
   void Episode() {
-    switch (random_.Below(9)) {
+    switch (random_.Below(10)) {
       case 0: ReplaceMachine(); break;
       case 1:
       case 2: DamageLocalCopies(); break;
       case 3: MistypeUrl(); break;
+      case 4: RunScriptOnSnapshot(); break;
       default:
         for (int faults = random_.OneIn(3) ? 2 : 1; faults > 0; --faults) {
           BeginFault();
@@ -374,6 +375,29 @@ class BadDay {
     Write();
     Sync();
     TestArchive old = machine_.Beside(old_disk);
+    ExpectStale(old);
+  }
+
+  // The script uses the sequences of a confirmed write that the snapshot lacks.
+  void RunScriptOnSnapshot() {
+    TestArchive old = machine_.Beside(machine_.memory->CloneAfterPowerLoss(random_));
+    Write();
+    Sync();
+    const Result<void> opened =
+        random_.OneIn(2) ? old.OpenWithoutArchive() : old.OpenWithoutArchiveOrNote();
+    if (!opened) {
+      EXPECT_TRUE(has_limit()) << opened.error().Describe();
+      return;
+    }
+    Note("script on a snapshot");
+    for (std::uint64_t count = 1 + random_.Below(20); count > 0; --count) {
+      ASSERT_ARCHIVE_OK(old.database.Put("script", "write"));
+    }
+    ASSERT_ARCHIVE_OK(old.Close());
+    ExpectStale(old);
+  }
+
+  void ExpectStale(TestArchive& old) {
     const bool is_blind = random_.OneIn(2);
     Note("stale directory", is_blind ? "during an outage" : "");
     store().SetUnreachable(is_blind);
@@ -538,8 +562,8 @@ TEST(ArchiveOnABadDay, ManySeedsMeetEveryFault) {
   for (const char* event :
        {"refusal", "lost folder", "lost object", "damaged object", "truncated object",
         "objects that return", "damaged table", "damaged cache", "power loss", "clock jump",
-        "stale directory", "short jobs", "mistyped URL", "failed sync", "healthy", "restore",
-        "refused restore"}) {
+        "stale directory", "script on a snapshot", "short jobs", "mistyped URL", "failed sync",
+        "healthy", "restore", "refused restore"}) {
     std::cout << event << ": " << counts[event] << "\n";
     EXPECT_GT(counts[event], 100) << event;
   }

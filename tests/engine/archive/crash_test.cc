@@ -160,12 +160,25 @@ class ArchivePowerLoss : public ::testing::TestWithParam<Variant> {
     for (std::size_t index = 0; index < all_.size(); index += PlaceStep()) {
       SCOPED_TRACE(index);
       ASSERT_NO_FATAL_FAILURE(Check(all_[index], /*is_store_down=*/index % 3 == 2));
+      if (!GetParam().has_limit && index % 3 == 0) {  // Cold tables keep a script out.
+        ASSERT_NO_FATAL_FAILURE(CheckAfterScript(all_[index], /*leaves_note=*/index % 2 == 0));
+      }
     }
   }
 
+  // A directory that has only crashed is not behind, whatever a script writes to it.
+  void CheckAfterScript(const Remains& remains, bool leaves_note) {
+    TestArchive script = machine_.Beside(remains.disk->CloneAfterKill());
+    ASSERT_ARCHIVE_OK(leaves_note ? script.OpenWithoutArchive()
+                                  : script.OpenWithoutArchiveOrNote());
+    const auto& [key, value] = *model_.begin();
+    ASSERT_TRUE(script.database.Put(key, value) && script.Close());
+    Check({script.memory, remains.store, remains.confirmed}, /*is_store_down=*/false);
+  }
+
   void Check(const Remains& remains, bool is_store_down) {
-    TestArchive after = machine_.Beside(remains.disk);
-    after.store = remains.store;
+    TestArchive after = machine_.Beside(remains.disk->CloneAfterKill());
+    after.store = remains.store->Clone();
     after.store->SetUnreachable(is_store_down);
     ASSERT_ARCHIVE_OK(after.Open());
     after.store->SetUnreachable(false);
