@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides whether a directory is behind its archive, and applies the writes that it lacks.
+// What a directory that is behind its archive lacks, and how it applies those writes.
 #pragma once
 
 #include <optional>
@@ -8,9 +8,9 @@
 
 #include "archive/format/local_record.h"
 #include "archive/restore/log_reader.h"
-#include "archive/writer/survey.h"
+#include "archive/writer/upload_mark.h"
+#include "db/directory/recovery_note.h"
 #include "db/engine.h"
-#include "db/log_copy.h"
 
 namespace firn {
 
@@ -20,34 +20,19 @@ struct Shortfall {
   StatePoint end{};  // The archive's newest state.
   // Set if the directory can catch up by replaying these pieces.
   std::optional<PieceRange> pieces{};
-  // The directory has the newest base. Without a durable log, a crash explains the missing writes.
+  // The directory has the newest base, and is not known to be a copy. Without a durable log, a
+  // crash then explains the missing writes.
   bool is_only_unflushed = false;
 };
 
 Error BehindItsArchive(const ArchiveStore& store, const std::string& reason);
 
-// Updates the lineage with what an open has found in the directory. Returns whether it has changed.
-bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start);
-
-std::optional<Shortfall> ShortfallToSuccessor(const ArchiveStore& store,
-                                              const ArchiveSurvey& survey,
-                                              const LocalRecord& record);
-// `sequence` is the database's at its open.
-Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const ArchiveSurvey& survey,
-                                                   const LocalRecord& record,
-                                                   SequenceNumber sequence);
-// A replica applies only its own log, so it cannot catch up. Call if there is no successor.
-Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
-                                                    const ArchiveSurvey& survey,
-                                                    const LocalRecord& record);
-
-// Checks a replica's store that has never claimed the archive. The archive's log ends at `end`.
-std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const LocalRecord& record,
-                                             const StatePoint& state, const StatePoint& end);
-
-// Succeeds if a catch-up can read its records, and reaches the synced write. Changes nothing.
-Result<void> CheckCanCatchUp(ArchiveStore& store, Scheduler& scheduler, LocalRecord record,
-                             const LogLoss& loss);
+// Ends a shared prefix that a crash has left growing. `first` is from the first open after that
+// crash that has left a note, and `mark` is the followed writer's. Returns whether it was growing.
+bool EndSharedPrefix(Lineage& lineage, const RecoveryNote& first,
+                     const std::optional<UploadMark>& mark);
+// Lets an unchanged directory stay so although its open skips sequences. Returns whether it does.
+bool NoteSkippedSequences(Lineage& lineage, const EngineObserver::Start& start);
 
 // Writes the records after `position`, a sequence of the log, and advances it.
 RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position);
