@@ -14,13 +14,13 @@
 
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
+#include "cli/common/notation.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::cli {
 namespace {
 
 constexpr const char* kCommit =
-#include "cli/common/notation.h"
 #include "commit.inc"
     ;
 
