@@ -87,7 +87,7 @@ def _is_help(text: str) -> bool:
 @functools.cache
 def messages(source: str) -> list[str]:
     """The strings of a file that name a command or a flag, except for bare names and --help."""
-    declaration = rf"((-\w|[A-Z]+),)?{FLAG}(,{FLAG})*=?|{_command_pattern()}"
+    declaration = rf"((-\w|[A-Z]*),)?{FLAG}(,{FLAG})*=?|{_command_pattern()}"
     return [text for text in _strings(ROOT / source)
             if re.search("--|firn |tl ", text) and remedies_in(text)
             and not re.fullmatch(declaration, text) and not _is_help(text)]

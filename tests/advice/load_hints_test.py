@@ -1,101 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the hints of `firn load` and `firn dump`, and compares all data afterwards."""
+"""Follows the hints of `firn load` and `firn dump` that concern keyspaces, lifetimes and stored keys.
+tests/smoke/load_advice_test.py follows those about the syntax of a file."""
 import re
 
-import pytest
-
-import finding
 from mixed_sample import DAY, Lifetime
 from user import ETCD_KEYS, GONE, follows, hints, put
-
-ANN, FIRST, SECOND = '{"id":"1","name":"Ann"}', "000000000001", "000000000002"
-NAMES = "--key id --value name"
-# The file with the hint, the input, the flags of the first attempt, the flags that the hint adds,
-# and the resulting keys. Brackets enclose flags that the hint replaces, and braces what it leaves
-# to the user.
-CASES = [
-    ("text_input.h", b"id,name\n1,Ren\xe9\n", NAMES, "--encoding windows-1252", {"1": "René"}),
-    ("byte_source.cc", b"id,name\n1,Ren\xe9\n", f"{NAMES} [--encoding ascii]",
-     "--encoding {windows-1252}", {"1": "René"}),
-    ("file_reader.cc", "{id},name\n1, Ann\n", "--key '{id}' --value name --trim", "--format csv",
-     {"1": "Ann"}),
-    ("dialect_check.cc", "id\tname\n1\ta\\tb\n", NAMES, "--unescape", {"1": "a\tb"}),
-    ("dialect_check.cc", "id\tname\n1\tC:\\temp\n", NAMES, "--keep-backslashes", {"1": "C:\\temp"}),
-    ("dialect_check.cc", 'id,name\n1,"a \\"b\\""\n', NAMES, "--unescape-quotes", {"1": 'a "b"'}),
-    ("dialect_check.cc", "id,name\n1,\\N\n", "--key id", "--null '\\N'",
-     {"1": '{"id":"1","name":null}'}),
-    ("dialect_check.cc", 'id\tname\n1\t"Heroes"\n', NAMES, "--no-quotes", {"1": '"Heroes"'}),
-    ("dialect_check.cc", 'id\tname\n1\t"Heroes"\n', NAMES, "--quotes", {"1": "Heroes"}),
-    ("dialect_check.cc", "id,name\n1,'007\n", NAMES, "--apostrophes remove", {"1": "007"}),
-    ("json_advice.cc", f'{{"rows":[{ANN}]}}', NAMES, '--array "rows"', {"1": "Ann"}),
-    ("json_advice.cc", '{"id":{"0":1,"1":2},"name":{"0":"Ann","1":"Bob"}}', NAMES, "--transpose",
-     {"1": "Ann", "2": "Bob"}),
-    ("json_advice.h", ANN, "", "--members", {"id": "1", "name": "Ann"}),
-    ("json_row.h", ANN, "", "--key {id}", {"1": ANN}),
-    ("json_row.h", f"{ANN}\n{ANN}\n", "", "--number-rows", {FIRST: ANN, SECOND: ANN}),
-    ("json_row.cc", '{"key":"a"}', "", "--key {key}", {"a": '{"key":"a"}'}),
-    ("json_row.cc", '[[1,"Ann"]]', "[--key id]", "--number-rows", {FIRST: '[1,"Ann"]'}),
-    ("json_row.cc", '["Ann"]', "--number-rows --bad-rows bad.jsonl", "--value 0", {FIRST: "Ann"}),
-    ("json_row.cc", '{"key":"a","value":"\\ud83d"}\n{"key":"b","value":"1"}\n', "",
-     "--bad-rows {bad.jsonl}", {"b": "1"}),
-    ("staged_load.cc", "id,name\n1,Ann\n1,Bob\n", NAMES, "--duplicates first", {"1": "Ann"}),
-    ("staged_load.cc", "id,name\n1,Ann\n1,Bob\n", "[--key id] --value name", "--key {id,name}",
-     {"1:Ann": "Ann", "1:Bob": "Bob"}),
-    ("staged_load.cc", "id,name\n1,Ann\n1,Bob\n", NAMES, "--number-rows",
-     {f"1:{FIRST}": "Ann", f"1:{SECOND}": "Bob"}),
-    ("table_frame.cc", "id,a,b,c\n--,-,-,-\n1,Ann,x,y\n", "--key id --value a", "--header-rows 2",
-     {"1": "Ann"}),
-    ("table_frame.cc", "id|name\n--------|--------\n1|Ann\n", NAMES, "--trim", {"1": "Ann"}),
-    ("table_frame.h", "id  name\n--  ----\n1   Ann\n", NAMES, "--trim", {"1": "Ann"}),
-    ("table_header.cc", "id,name\n1,Ann\n", "", "--key {id}", {"1": ANN}),
-    ("table_header.cc", "id,name\n1,Ann\n", "", "--number-rows", {FIRST: ANN}),
-    ("table_header.cc", "1,Ann\n", NAMES, "--columns {id,name}", {"1": "Ann"}),
-    ("table_header.cc", "a;id;b,id,c\n1;2;3,4,5\n", "--key id", "--separator {,}",
-     {"4": '{"a;id;b":"1;2;3","id":"4","c":"5"}'}),
-    ("table_header.cc", "exported,today\nby,Bob\nid,name\n1,Ann\n", NAMES, "--skip 2", {"1": "Ann"}),
-    ("table_header.cc", "2024,name\n1,Ann\n", "--number-rows", "--header-rows 1",
-     {FIRST: '{"2024":"1","name":"Ann"}'}),
-    ("table_header.cc", "1\n2;Bob\n", f"{NAMES} --columns id,name", "--pad-rows{ }--separator {';'}",
-     {"1": "", "2": "Bob"}),
-    ("table_reader.cc", "id,name\n1,Ann\n2\n", NAMES, "--pad-rows", {"1": "Ann", "2": ""}),
-    ("table_reader.cc", "id,name\n1 ,Ann\n", NAMES, "--trim", {"1": "Ann"}),
-    ("table_reader.cc", "id,name,weight\n,,kg\n1,Ann,60\n", NAMES, "--header-rows {2}", {"1": "Ann"}),
-    ("table_reader.cc", 'id,name\n1,"Ann" A.\n2,12"\n', f"{NAMES} --bad-rows bad.jsonl", "--no-quotes",
-     {"1": '"Ann" A.', "2": '12"'}),
-    ("table_reader.cc", "id  name\n--- ----\n  1 Ann\n", "--number-rows --trim", "--key {id}",
-     {f"1:{FIRST}": ANN}),
-    ("table_reader.cc", "id,name,\n1,Ann,x\n", "--key id", "--skip {1 }--columns {id,name,note}",
-     {"1": '{"id":"1","name":"Ann","note":"x"}'}),
-    ("table_row.cc", 'id,name\n1,"Ann" A.\n', NAMES, "--no-quotes", {"1": '"Ann" A.'})]
-
-
-def case(source, text, flags, added, keys):
-    advice = hints(f"cli/transfer/{source}", *re.findall(finding.FLAG, added))
-    return pytest.param(text, flags, added, keys, marks=follows(*advice), id=f"{source} {added}")
-
-
-@pytest.mark.parametrize("text, flags, added, keys", [case(*row) for row in CASES])
-def test_the_advised_flag_loads_the_rows_that_were_meant(user, text, flags, added, keys):
-    user.copy("database", "db")
-    user.write("file", text)
-    said = user.fail(f"firn load file --data db --strict {re.sub('[][]', '', flags)}")
-    assert all(part.strip() in said for part in re.split(r"\{.*?\}", added)), said
-    user.check_database("db")
-    flags = re.sub(r"\[.*\]", "", flags)
-    user.run(f"firn load file --data db --strict {flags} {re.sub('[{}]', '', added)}")
-    user.check_database("db", {place: entry for key, value in keys.items()
-                               for place, entry in put(key, value).items()})
-
-
-@follows(*hints("cli/commands/load.cc", "--append", "--first-number"))
-def test_numbered_rows_are_appended_or_replaced(user):
-    user.copy("database", "db")
-    load = "firn load - --format csv --data db --number-rows --value name --strict"
-    user.run(load, "name\nAnn\n")
-    assert "--first-number 1" in user.fail(load, "name\nBob\n")
-    user.run(f"{load} --append", "name\nBob\n")
-    user.run(f"{load} --first-number 1", "name\nCy\n")
-    user.check_database("db", put(FIRST, "Cy") | put(SECOND, "Bob"))
 
 
 @follows(*hints("cli/transfer/row_numberer.h", "--key-prefix"))
@@ -104,7 +13,7 @@ def test_numbers_that_run_out_start_again_under_a_prefix(user):
     load = "firn load - --format csv --data db --number-rows --value name"
     user.fail(f"{load} --first-number {'9' * 12}", "name\nAnn\nBob\n")
     user.run(f"{load} --key-prefix b:", "name\nAnn\nBob\n")
-    user.check_database("db", put(f"b:{FIRST}", "Ann") | put(f"b:{SECOND}", "Bob"))
+    user.check_database("db", put("b:000000000001", "Ann") | put("b:000000000002", "Bob"))
 
 
 @follows(*hints("cli/commands/load.cc", "--no-expiry"))

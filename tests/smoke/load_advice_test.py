@@ -221,6 +221,10 @@ def test_hints_about_what_a_cluster_cannot_hold():
         hint = re.search("--escaped --end '.*'", said)[0]
         run(*load, given=run(*follow(hint, said, dump)).stdout)
         assert stored(*cluster, "--no-etcd") == {"a": "kept", "p": "x"}
+        run("put", "--hex", "ff" * 16, "00", "--data", "db", "--keyspace", "s")
+        rest = ["dump", "--data", "db", "--keyspace", "s", "--escaped"]
+        run(*load, "--keyspace", "s", given=run(*follow(r"--start <'\xff'>", said, rest)).stdout)
+        assert run("scan", "--hex", "--keyspace", "s", *cluster).stdout == "ff" * 16 + "\t00\n"
 
 
 def test_every_flag_that_a_message_names_is_followed_here():
