@@ -26,7 +26,7 @@ JAVASCRIPT_TOKEN = re.compile(rf"{COMMENT}|({QUOTED}|'(?:\\.|[^'\\\n])*'|`[^`]*`
 NO_PRODUCT = re.compile(
     r"/(tests?|testdata|node_modules|target|build|page)/|[_-]test(ing)?\.|/tests\.")
 FOR_DEVELOPERS = re.compile(r"docs/(decisions/|format/|internals/|testing\.md)")
-FLAG = r"(?<![\w-])--[a-z][a-z0-9-]*[a-z0-9]"
+FLAG = r"(?<![\w-])--[a-z][a-z0-9-]*[a-z0-9](?![\w-])"
 
 
 @functools.cache

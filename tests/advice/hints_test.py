@@ -102,7 +102,7 @@ def test_a_backup_is_replaced_and_goes_to_the_command_that_reads_it(user):
 def test_a_database_moves_to_a_node(user):
     user.copy("database", "db")
     copy = quoted(user.fail("firn serve --data db"), "firn dump")
-    user.fail("firn import leveldb db --to firn://127.0.0.1")
+    user.fail("firn repair db --to firn://127.0.0.1")
     user.serve("empty")
     user.run(copy.replace("ADDRESS", "firn://127.0.0.1"))
     assert user.data("--no-etcd") == user.sample.in_database
