@@ -29,7 +29,7 @@ if(TARGET firn_s3_shared)
   list(APPEND features s3)
 endif()
 firn_list_sources(sources.txt ${parts})
-if(TARGET firn_client_shared)  # The tests of earlier releases allow no more parts in sources.txt.
+if(TARGET firn_client_shared)
   string(REGEX MATCHALL "client_[a-z0-9_]+" parts "${FIRN_CLIENT_OBJECTS}")
   firn_list_sources(client_sources.txt ${parts})
   list(APPEND features client)
