@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests a rolling upgrade from earlier releases while clients write. FIRN_RELEASES names the folder
-that caches their builds."""
+that caches their builds. A program at RELEASE/firn in that folder is used without a build."""
 import asyncio
 import contextlib
 import json
@@ -18,12 +18,13 @@ from cluster import Cluster, Loopback, Node
 from database_sample import DatabaseCalls, DatabaseSample, reason_of
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from ports import free_address
-from program import PROGRAM
+from program import PROGRAM, run
+from session_sample import SessionSample, await_highest_level, levels_of
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
 
 SOURCE = pathlib.Path(__file__).parents[2]
 RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5", "0.3.0": "a904aa1b",
-            "0.4.0": "54f98ebd"}
+            "0.4.0": "54f98ebd", "0.5.0": "33362273"}
 BUILT_IN_DEV = ("0.1.0", "0.2.0-pre", "0.2.0", "0.3.0")  # Later presets use build/program.
 WITHOUT_DELETE_RANGE = ("0.1.0", "0.2.0-pre", "0.2.0")
 WITH_USERS = "0.2.0-pre"  # The first of these releases with authentication.
@@ -35,6 +36,8 @@ SETTINGS = {"memtable": "64KiB", "log_segment": "1MiB", "log_kept": "1MiB"}
 def build(release):
     """Builds the program of a release."""
     folder = pathlib.Path(os.environ["FIRN_RELEASES"], release)
+    if (folder / "firn").exists():
+        return folder / "firn"
     folder.mkdir(parents=True, exist_ok=True)
     if not (folder / "dev").exists():
         archive = subprocess.run(["git", "-C", SOURCE, "archive", RELEASES[release]],
@@ -160,6 +163,53 @@ async def test_rolling_upgrade_while_clients_write(grown, release):
         await await_in_any_log(cluster, "every member supports blob files")
 
 
+@pytest.mark.parametrize("release", ["0.5.0"])
+async def test_sessions_and_their_results_outlast_an_upgrade_and_a_new_level(grown, release):
+    """Each stage opens another session and writes another round of the sample. Every member then
+    honours all sessions so far, whichever release opened them and whichever leads."""
+    old = await asyncio.to_thread(build, release)
+    sessions, sample = [], None
+
+    async def check_with_each_leader():
+        nonlocal sample
+        for number, leader in enumerate(cluster.nodes, 1):
+            await client.TransferLeadership(node_id=number)
+            sessions.append(SessionSample.open(leader))
+            for session in sessions:
+                session.check_retries(leader)
+                session.write(leader)
+        sample = DatabaseSample(cluster.nodes[0], sample)
+        for node in cluster.nodes:
+            sample.check_member(node)
+        await all_agree(cluster)
+
+    # With etcd's API, the leader raises the level as soon as it can.
+    async with (grown(Cluster(program=old, etcd_listen="127.0.0.1:0", **SETTINGS), 3) as cluster,
+                cluster.client(timeout=SECONDS_MAX) as client):
+        first, second, last = cluster.nodes
+        old_level = await_highest_level(first)
+        await check_with_each_leader()
+        await install(first)
+        await install(second)
+        await check_with_each_leader()
+        assert [levels_of(node).current for node in cluster.nodes] == [old_level] * 3
+        await install(second, old)  # The sessions of upgraded leaders have not ended rollback.
+        await check_with_each_leader()
+        await install(second)
+        await install(last)
+        for node in cluster.nodes:
+            await_highest_level(node)
+        await check_with_each_leader()
+
+        writer = Writer(client)
+        await restart(last, PROGRAM, writer)  # It gets the sessions from a snapshot.
+        await writer.end()
+        await check_with_each_leader()
+        endpoints = "--endpoints", ",".join(cluster.endpoints)
+        run("put", "old", "client", "--ttl", "1h", *endpoints, program=old)
+        assert run("get", "old", *endpoints, program=old).stdout == "client\n"
+
+
 @pytest.mark.parametrize("release", WITHOUT_DELETE_RANGE)
 async def test_delete_range_is_refused_until_the_last_node_is_upgraded(grown, release):
     old = await asyncio.to_thread(build, release)
@@ -225,7 +275,7 @@ async def test_transactions_name_the_old_member_until_it_is_upgraded(grown, rele
         await all_agree(cluster)
 
 
-@pytest.mark.parametrize("release", ["0.3.0", "0.4.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0"])
 async def test_an_old_member_that_is_down_counts_with_its_recorded_level(grown, release):
     old = await asyncio.to_thread(build, release)
     async with grown(Cluster(program=old), 3) as cluster:
@@ -244,7 +294,7 @@ async def test_an_old_member_that_is_down_counts_with_its_recorded_level(grown, 
         await all_agree(cluster)
 
 
-@pytest.mark.parametrize("release", ["0.3.0", "0.4.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0"])
 async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp_path, release):
     old = await asyncio.to_thread(build, release)
     archive = tmp_path / "archive"
@@ -334,7 +384,7 @@ async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
         await all_agree(cluster)
 
 
-@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0"])
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
 @pytest.mark.parametrize("has_peer_urls", [False, True])
 @pytest.mark.parametrize("released", ["a", "b", "c"])
 async def test_releases_form_a_cluster_together(tmp_path, release, has_peer_urls, released):

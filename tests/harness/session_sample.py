@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A session and the results that a cluster remembers for it, for the tests of upgrades. A fixture in
+tests/compat stores its requests, so do not change them."""
+import dataclasses
+from typing import Any, NamedTuple
+
+import grpc
+
+from database_sample import DatabaseCalls, reason_of
+from firn.v1 import cluster_pb2, cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
+from waiting import SECONDS_MAX, until
+
+
+def call(node: Any, stub: Any, method: str, request: Any) -> Any:
+    """Retries only while the node has no leader, so that an expired session fails the test."""
+    def response() -> Any:
+        with grpc.insecure_channel(node.addresses["client"],
+                                   [("grpc.use_local_subchannel_pool", 1)]) as channel:
+            try:
+                return getattr(stub(channel), method)(request, timeout=SECONDS_MAX)
+            except grpc.RpcError as error:
+                if reason_of(error) != "NO_LEADER":
+                    raise
+                return None
+    return until(response, f"a response to {method}", node)
+
+
+class Levels(NamedTuple):
+    current: int
+    supported: int
+
+
+def levels_of(node: Any) -> Levels:
+    status = call(node, cluster_pb2_grpc.ClusterServiceStub, "GetStatus",
+                  cluster_pb2.GetStatusRequest())
+    return Levels(status.cluster_level.level, status.supported_level)
+
+
+def await_highest_level(node: Any) -> int:
+    """Waits until the cluster has the highest level that the node supports, and returns it."""
+    highest = levels_of(node).supported
+    until(lambda: levels_of(node).current == highest, f"cluster level {highest}", node)
+    return highest
+
+
+@dataclasses.dataclass
+class SessionSample:
+    """Each round has a request of both services. If one is applied twice, the counter or the
+    result of the compare-and-set shows it."""
+    session: int
+    revisions: list[list[int]] = dataclasses.field(default_factory=list)  # Of each round's requests.
+
+    @classmethod
+    def open(cls, node: Any) -> "SessionSample":
+        return cls(call(node, kv_pb2_grpc.KVServiceStub, "OpenSession",
+                        kv_pb2.OpenSessionRequest()).session)
+
+    def _key(self, name: str) -> bytes:
+        return f"session/{self.session}/{name}".encode()
+
+    def _send(self, node: Any, number: int) -> list[int]:
+        created = call(node, kv_pb2_grpc.KVServiceStub, "CompareAndSet", kv_pb2.CompareAndSetRequest(
+            key=self._key(str(number)), absent=True, new_value=b"created",
+            request_id={"session": self.session, "sequence": 2 * number + 1}))
+        assert created.applied
+        added = DatabaseCalls(node).call(
+            "Commit", mutations=[{"keyspace": {}, "add": {"key": self._key("count"), "delta": 1}}],
+            request_id={"session": self.session, "sequence": 2 * number + 2})
+        return [created.revision, added.revision]
+
+    def _check_count(self, node: Any) -> None:
+        read = DatabaseCalls(node).read({"keyspace": {}, "key": self._key("count")})
+        assert sum(int(entry.value) for entry in read.results[0].entries) == len(self.revisions)
+
+    def write(self, node: Any) -> None:
+        """The session accepts new requests, and applies them."""
+        self.revisions.append(self._send(node, len(self.revisions)))
+        self._check_count(node)
+
+    def check_retries(self, node: Any) -> None:
+        """Every earlier request gets its first result, and is not applied again."""
+        assert [self._send(node, number) for number in range(len(self.revisions))] == self.revisions
+        self._check_count(node)
