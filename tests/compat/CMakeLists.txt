@@ -10,7 +10,7 @@ target_link_libraries(write_sample PRIVATE firn_build_flags firn_archive)
 firn_python_test(compat.c_api quick PYTEST c_api_test.py releases_test.py)
 if(FIRN_INSTALL)
   firn_python_test(compat.built_for_releases full PYTEST built_for_releases_test.py
-    ENVIRONMENT ${FIRN_CONSUMER_ENVIRONMENT})
+    ENVIRONMENT ${FIRN_CONSUMER_ENVIRONMENT} FIRN_HAS_SERVER=$<$<BOOL:${FIRN_SERVER}>:1>)
 endif()
 
 if(FIRN_SERVER)

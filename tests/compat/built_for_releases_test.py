@@ -14,6 +14,16 @@ CONSUMER = HERE.parent / "install/consumer"
 SONAME = "libfirn.so.0.2"
 RELEASES = sorted(path.name.removeprefix("headers-").removesuffix(".tar.xz")
                   for path in HERE.glob("headers-*.tar.xz"))
+PROJECT_WITH_CLIENT = """
+cmake_minimum_required(VERSION 3.25)
+project(consumer CXX)
+find_package(Firn 0.5 CONFIG REQUIRED)
+foreach(library client client_shared)
+  add_executable(${library} program.o)
+  set_target_properties(${library} PROPERTIES LINKER_LANGUAGE CXX)
+  target_link_libraries(${library} PRIVATE firn::${library})
+endforeach()
+"""
 each_release = pytest.mark.parametrize("release", RELEASES)
 
 
@@ -40,7 +50,7 @@ def run(*command, **environment):
 @pytest.fixture(name="prefix", scope="module")
 def _prefix(tmp_path_factory):
     prefix = tmp_path_factory.mktemp("prefix")
-    for component in ("library", "s3", "development"):
+    for component in ("library", "s3", "client", "development"):
         run("cmake", "--install", os.environ["FIRN_BUILD"], "--prefix", prefix,
             "--component", component)
     return prefix
@@ -92,14 +102,16 @@ def test_symbols_keep_their_versions_and_new_c_functions_get_new_ones(prefix, re
     released, exported = symbols_of(release), exported_by(next(prefix.rglob(SONAME)))
     assert released - exported == set()
     added = c_versions(exported - released)
-    assert added and added & c_versions(released) == set(), (
-        "list them in the newest node of cmake/firn.map")
+    assert added or release == RELEASES[-1]
+    assert added & c_versions(released) == set(), "list them in a new node of cmake/firn.map"
 
 
-def test_the_library_for_buckets_keeps_its_symbols(prefix):
-    if not (library := next(prefix.rglob("libfirn_s3.so.0.2"), None)):
-        pytest.skip("built without libfirn_s3")
-    released = {each for path in HERE.glob("s3_symbols_*.txt") for each in path.read_text().split()}
+@pytest.mark.parametrize("name", ["s3", "client"])
+def test_an_optional_library_keeps_its_symbols(prefix, name):
+    if not (library := next(prefix.rglob(f"libfirn_{name}.so.0.2"), None)):
+        pytest.skip(f"built without libfirn_{name}")
+    released = {each for path in HERE.glob(f"{name}_symbols_*.txt")
+                for each in path.read_text().split()}
     assert released and released - exported_by(library) == set()
 
 
@@ -109,6 +121,27 @@ def test_a_project_that_asks_for_0_2_builds(prefix, tmp_path):
     run("cmake", "--build", tmp_path)
     for name in ("consumer", "consumer_shared"):
         assert run(tmp_path / name, tmp_path / f"{name}.db") == "user:1=Alice\n"
+
+
+@pytest.mark.skipif(not os.environ["FIRN_HAS_SERVER"], reason="built without the server")
+def test_a_program_of_0_5_0_opens_a_cluster_however_it_links_the_client(prefix, tmp_path):
+    import node_url  # It needs the messages that only a build with the server has.
+
+    with tarfile.open(HERE / "headers-0.5.0.tar.xz") as archive:
+        archive.extractall(tmp_path)
+    compiler = (os.environ["CXX"], "-std=c++20", *os.environ["CXXFLAGS"].split())
+    compiled = tmp_path / "program.o"
+    run(*compiler, "-c", "-I", tmp_path, HERE / "program_0.5.0.cc", "-o", compiled)
+    (tmp_path / "CMakeLists.txt").write_text(PROJECT_WITH_CLIENT)
+    build = tmp_path / "build"
+    run("cmake", "-S", tmp_path, "-B", build, f"-DCMAKE_PREFIX_PATH={prefix}")
+    run("cmake", "--build", build)
+    flags = run("pkg-config", "--libs", "firn-client >= 0.5.0",
+                PKG_CONFIG_PATH=str(next(prefix.rglob("firn.pc")).parent))
+    run(*compiler, compiled, *flags.split(), "-o", build / "pkg-config")
+    for name in ("client", "client_shared", "pkg-config"):
+        with node_url.expecting_put() as url:
+            run(build / name, url, LD_LIBRARY_PATH=str(next(prefix.rglob(SONAME)).parent))
 
 
 @each_release

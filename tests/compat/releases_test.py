@@ -7,12 +7,14 @@ import re
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 VERSION = re.search(r"project\(firn VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
-LATEST, *EARLIER = re.findall(r"(?m)^\| (\d\S+) \| ([^|]+) \|",
-                              (ROOT / "docs/internals/releasing.md").read_text())
+RELEASES = re.findall(r"(?m)^\| (\d\S+) \| ([^|]+) \|",
+                      (ROOT / "docs/internals/releasing.md").read_text())
+# The tree keeps the version of the last release until the next one is prepared.
+RELEASED = [(version, commit) for version, commit in RELEASES if commit != "this tree"]
 
 
 def test_every_copy_of_the_version_is_current():
-    assert LATEST == (VERSION, "this tree")
+    assert RELEASES[0][0] == VERSION and RELEASED in (RELEASES, RELEASES[1:])
     assert json.loads((ROOT / "clients/node/package.json").read_text())["version"] == VERSION
     assert f'\nversion = "{VERSION}"\n' in (ROOT / "clients/rust/Cargo.toml").read_text()
     for crate in ("clients/rust", "bench/rust", "tests/scenarios/agents/rust"):
@@ -22,13 +24,13 @@ def test_every_copy_of_the_version_is_current():
 
 def test_the_manual_lists_every_release():
     listed = re.findall(r"(?m)^\| (\d\S+) \|", (ROOT / "docs/releases.md").read_text())
-    assert listed == [version for version, _ in (LATEST, *EARLIER)]
+    assert listed == [version for version, _ in RELEASES]
 
 
-def test_every_earlier_release_has_fixtures_and_an_upgrade_test():
+def test_every_release_has_fixtures_and_an_upgrade_test():
     upgrades = (ROOT / "tests/cluster/upgrade_test.py").read_text()
-    assert EARLIER
-    for version, commit in EARLIER:
+    assert RELEASED
+    for version, commit in RELEASED:
         for kind, reader in (("engine", "stored_test.cc"), ("server", "server_test.py")):
             assert (HERE / f"{kind}-{version}.tar.xz").exists()
             assert f'"{kind}-{version}"' in (HERE / reader).read_text()
@@ -36,9 +38,16 @@ def test_every_earlier_release_has_fixtures_and_an_upgrade_test():
 
 
 def test_the_last_release_has_programs_and_symbols():
-    version, _ = EARLIER[0]
+    version, _ = RELEASED[0]
     for name in ("headers-{}.tar.xz", "c-program-{}.tar.xz", "program_{}.cc", "symbols_{}.txt"):
         assert (HERE / name.format(version)).exists()
+
+
+def test_the_last_release_is_in_the_release_check_and_the_first_upgrade() -> None:
+    version, commit = RELEASED[0]
+    suites = (ROOT / "tests/released/CMakeLists.txt").read_text()
+    assert f"\nfirn_released_tests({version} {commit} processes" in suites
+    assert f"upgrade extended -k {version})" in (ROOT / "tests/cluster/CMakeLists.txt").read_text()
 
 
 def test_options_gain_no_field():

@@ -10,6 +10,7 @@ import tempfile
 
 import pytest
 
+from database_sample import DatabaseCalls, read_rounds
 from program import run
 from server_test import FOLDER, ask, everything
 from servers import ANY_PORT, FirnWithStubs
@@ -27,7 +28,8 @@ def entries(turn: int) -> dict[bytes, bytes]:
             for pod in range(12)}
 
 
-def expect_restores(root: pathlib.Path, turn: int, *flags: object, **more: bytes) -> None:
+def expect_restores(root: pathlib.Path, turn: int, *flags: object, has_keyspaces: bool = False,
+                    **more: bytes) -> None:
     directory = tempfile.mkdtemp(dir=root)
     run("restore", root / "archive", "--data", f"{directory}/data", *flags)
     with FirnWithStubs(directory, "--etcd-listen", ANY_PORT) as server:
@@ -35,6 +37,8 @@ def expect_restores(root: pathlib.Path, turn: int, *flags: object, **more: bytes
         assert everything(server) == entries(turn) | {key.encode(): more[key] for key in more}, flags
         pods = ask(server, "kv/range", key="AA==", range_end="AA==")["kvs"]
         assert [int(pod["version"]) for pod in pods] == [turn] * 12, flags
+        if has_keyspaces:
+            read_rounds(DatabaseCalls(server), turn)
 
 
 def moments(root: pathlib.Path) -> dict[str, dict[str, object]]:
@@ -60,15 +64,17 @@ def test_its_node_continues_it_and_keeps_its_moments(root: pathlib.Path) -> None
         expect_restores(root, int(turn), "--at", flags["--at"])
 
 
-def test_a_killed_node_of_0_4_0_continues_its_encrypted_archive(tmp_path: pathlib.Path) -> None:
+@pytest.mark.parametrize("release, has_keyspaces", [("0.4.0", False), ("0.5.0", True)])
+def test_a_killed_node_continues_its_encrypted_archive(tmp_path: pathlib.Path, release: str,
+                                                       has_keyspaces: bool) -> None:
     """It has written two rounds, with a restart between them."""
-    with tarfile.open(FOLDER / "server-archive-0.4.0.tar.xz") as stored:
+    with tarfile.open(FOLDER / f"server-archive-{release}.tar.xz") as stored:
         stored.extractall(tmp_path)
     key = "--archive-key-file", tmp_path / "test.key"
-    expect_restores(tmp_path, 2, *key)
+    expect_restores(tmp_path, 2, *key, has_keyspaces=has_keyspaces)
     with FirnWithStubs(tmp_path, "--archive", tmp_path / "archive", *key,
                        "--archive-retention", "36500d") as server:
         server.put(b"new", b"today")
         assert server.stop() == 0, server.log()
     run("archive", "verify", tmp_path / "archive", *key)
-    expect_restores(tmp_path, 2, *key, new=b"today")
+    expect_restores(tmp_path, 2, *key, has_keyspaces=has_keyspaces, new=b"today")

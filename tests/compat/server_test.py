@@ -21,6 +21,7 @@ from firn.v1 import kv_pb2
 from namespaces import private_network
 from program import PROGRAM, clean_environment
 from servers import FirnAsEtcd, FirnWithStubs
+from session_sample import SessionSample, await_highest_level
 from wire import Wire
 
 FOLDER = pathlib.Path(__file__).parent
@@ -59,6 +60,23 @@ def documents():
     return {b"doc/%03d" % number: b"".join(field(b"%d/%d" % (number, at))
                                            for at in range({0: 350, 1: 100}.get(number % 50, 16)))
             for number in range(500)}
+
+
+def readings():
+    """Small records, which 0.5.0 has packed."""
+    return {b"stations/alpine/readings/snow-depth/%d" % (1_700_000_000 + 10 * number):
+            b"%d" % (number * 7 % 900) for number in range(12_000)}
+
+
+def expect_sample_of_0_5_0(server):
+    """Returns the keyspaces."""
+    keyspaces, _ = read_rounds(DatabaseCalls(server), 3)
+    assert {key: value for key, value in everything(server).items()
+            if not key.startswith(b"session/")} == readings()
+    assert ask(server, "kv/range", key="YQ==")["kvs"][0]["version"] == "3"
+    assert ask(server, "lease/timetolive", ID=7, keys=True)["keys"] == [
+        base64.b64encode(b"held").decode()]
+    return keyspaces
 
 
 def everything(server):
@@ -259,3 +277,33 @@ class TestStored:
                 lease = ask(server, "lease/timetolive", ID=lease_id, keys=True)
                 assert lease["keys"] == [base64.b64encode(b"held").decode()]
                 assert ask(server, "kv/put", key="AA==")["header"]["revision"] == "40"
+
+    def test_a_killed_node_of_0_5_0_keeps_its_data_changes_and_sessions(self, tmp_path):
+        """The last round and the second session are only in the log. That release gave these
+        results. The first start raises the cluster level, if this release has a higher one."""
+        unpack("server-0.5.0", tmp_path)
+        assert b"packed pages" in firn("inspect", "table", tmp_path / "data/store-1/L1_003.sst")
+        sessions = [
+            SessionSample(655360, [[1310720, 1376256], [1900544, 1966080], [2490368, 2555904]]),
+            SessionSample(2686976, [[2752512, 2818048]])]
+        for _ in range(2):
+            with FirnWithStubs(tmp_path, "--etcd-listen", "127.0.0.1:0") as server:
+                await_highest_level(server)
+                counters, _ = expect_sample_of_0_5_0(server)
+                assert [change.mutation.WhichOneof("operation")
+                        for change in DatabaseCalls(server).changes(counters, 720896)] == [
+                    "add", "append", "put", "delete_range"] * 3
+                sessions.append(SessionSample.open(server))
+                for session in sessions:
+                    session.check_retries(server)
+                    session.write(server)
+                firn("compact", "--all", "--node", server.addresses["client"])
+                assert server.stop() == 0, server.log()
+
+    def test_a_backup_of_0_5_0_is_restored_whole(self, tmp_path):
+        backup = tmp_path / "backup.firn"
+        backup.write_bytes(lzma.decompress((FOLDER / "backup-0.5.0.firn.xz").read_bytes()))
+        firn("restore", backup, "--data", tmp_path / "data")
+        with FirnWithStubs(tmp_path, "--etcd-listen", "127.0.0.1:0") as server:
+            expect_sample_of_0_5_0(server)
+            SessionSample.open(server).write(server)

@@ -217,7 +217,8 @@ TEST(StoredBy010, BecomesDenseAsItIsCompacted) {
 
 class StoredArchiveFormat : public ::testing::TestWithParam<const char*> {};
 INSTANTIATE_TEST_SUITE_P(Each, StoredArchiveFormat,
-                         ::testing::Values("archive-7614ebb", "archive-format-2", "engine-0.4.0"));
+                         ::testing::Values("archive-7614ebb", "archive-format-2", "engine-0.4.0",
+                                           "engine-0.5.0"));
 
 TEST_P(StoredArchiveFormat, RestoresItsMomentsAndGoesOn) {
   const TemporaryDirectory directory;
@@ -400,15 +401,23 @@ TEST(StoredBy030, ArchiveIsContinuedAtItsUrl) {
   ExpectContinuesAtItsUrl({"engine-0.3.0", "db", "archive"});
 }
 
-TEST(StoredBy040, ArchiveIsContinuedAtItsUrlAfterEachKindOfExit) {
-  ExpectContinuesAtItsUrl({"engine-0.4.0", "cold", "bucket"});
+void ExpectContinuesAfterEachKindOfExit(const std::string& release) {
+  ExpectContinuesAtItsUrl({"engine-" + release, "cold", "bucket"});
   for (const std::string exit : {"closed", "killed", "outage"}) {
-    ExpectContinuesAtItsUrl({.fixture = "archive-exits-0.4.0",
+    ExpectContinuesAtItsUrl({.fixture = "archive-exits-" + release,
                              .directory = exit,
                              .bucket = exit + "-bucket",
                              .gaps = exit == "killed" ? 1U : 0U,
                              .has_unarchived_write = exit != "closed"});
   }
+}
+
+TEST(StoredBy040, ArchiveIsContinuedAtItsUrlAfterEachKindOfExit) {
+  ExpectContinuesAfterEachKindOfExit("0.4.0");
+}
+
+TEST(StoredBy050, ArchiveIsContinuedAtItsUrlAfterEachKindOfExit) {
+  ExpectContinuesAfterEachKindOfExit("0.5.0");
 }
 
 TEST(StoredBy040, OpensWholeAndGoesOn) {
@@ -421,6 +430,19 @@ TEST(StoredBy040, OpensWholeAndGoesOn) {
     GoOn(root + name, SampleOfDense());
   }
   GoOn(root + "killed", Sample());
+}
+
+TEST(StoredBy050, OpensWholeAndGoesOn) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("engine-0.5.0", directory.path()));
+  const std::string root = directory.path() + "/";
+  Database::Restore(root + "backups/000001", root + "restored").value();
+  for (const char* name : {"packed", "restored"}) {
+    SCOPED_TRACE(name);
+    EXPECT_EQ(FilesWithFeature(root + name, table_format::kPackedPages), 1);
+    GoOn(root + name, SampleOfPacked());
+  }
+  ExpectHoldsKinds(root + "killed");
 }
 
 TEST(StoredSuper, HasItsWritersOptionsAndShowsADeletedLog) {
