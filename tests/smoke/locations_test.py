@@ -34,7 +34,7 @@ MISTYPED = (f"firn://127.0.0.1:1&token={SECRET}", f"firn:/ann:{SECRET}@127.0.0.1
 NEEDED = {"cas": "1 --if-absent", "del": "k", "put": "1", "keyspace drop": "--yes",
           "undo": "--revision 1", "role grant": "--key k", "role revoke": "--key k",
           "add-member": "--id 2", "watch": "--etcd", "du": "k"}
-VALUES = {"TYPE": "read", "ACCESS": "read", "--peer": "127.0.0.1:1", "--client": "127.0.0.1:2",
+VALUES = {"ID": "0123456789abcdef-65536-1", "TYPE": "read", "ACCESS": "read", "--peer": "127.0.0.1:1", "--client": "127.0.0.1:2",
           "--directory": "0123456789abcdef"}
 INPUTS = {"batch": "put k v\n", "load": '{"key":"k","value":"v"}\n', "shell": "get k\n"}
 
@@ -75,6 +75,8 @@ def words_for(verb, entry=None, value=None):
     words = list(verb.words)
     for number, argument in enumerate(verb.arguments):
         is_given = entry is not None and argument.name == entry.name
+        if entry is not None and not is_given and argument.about == entry.about:
+            continue  # The option is another spelling of this argument.
         if number <= last or (not is_given and {argument.name, argument.name + "..."} & {*required}):
             words.append(value if is_given else VALUES.get(argument.name, "1"))
     for option in verb.options:
@@ -101,25 +103,27 @@ def test_every_command_treats_a_url_like_the_flags_that_it_replaces(verbs):
                 return done.returncode, done.stderr
 
             expected = outcome("--endpoints", address, "--token", token, *PATIENT)
-            assert expected[0] == 0 or "denied" in expected[1] or name == "undo", (name, expected)
+            has_reached_node = "denied" in expected[1] or node.addresses["cluster"] in expected[1]
+            assert expected[0] == 0 or has_reached_node or name == "undo", (name, expected)
             assert outcome(FIRN_ENDPOINTS=url) == expected, name
             for flag in {"--endpoints", "--node", "--data"} & {*names}:
                 assert outcome(flag, url) == expected, (name, flag)
 
 
 def test_every_command_on_files_refuses_a_url_and_names_what_works(verbs):
-    for verb in verbs:
-        names = [option.name for option in verb.options]
-        for entry in verb.arguments + verb.options:
-            takes_files = entry.name in ("FILE", "DIR", "URL", "--data") and "cluster's URL" not in entry.about
-            if takes_files and verb.words not in (["config", "show"], ["archive", "rotate-key"]):
-                words = words_for(verb, entry, WITH_PASSWORD) + ["--yes"] * ("--yes" in names)
-                if verb.words == ["restore"]:
-                    run("put", "k", "v", "--create", "--data", "db")
-                    words = [word.replace("1", "db") if word == "1" else word for word in words]
-                    words += ["--check"] * (entry.name == "FILE")
-                done = try_run(*words, FIRN_ENDPOINTS=NOWHERE)
-                assert done.returncode != 0 and "takes the URL as --endpoints" in done.stderr, (words, done.stderr)
+    run("put", "k", "v", "--create", "--data", "1")  # A source for `restore`.
+    with Firn(tick="10ms") as node:
+        for verb in verbs:
+            if verb.words in (["config", "show"], ["archive", "rotate-key"]):
+                continue  # One opens nothing, and the other asks for its keys first.
+            flags = ["--yes"] if verb.words == ["recover"] else []
+            for entry in verb.arguments + verb.options:
+                if entry.name in ("FILE", "DIR", "URL", "--data") and "cluster's URL" not in entry.about:
+                    words = words_for(verb, entry, WITH_PASSWORD) + flags
+                    if verb.words == ["restore"] and entry.name == "FILE":
+                        words.append("--check")
+                    done = try_run(*words, FIRN_ENDPOINTS=f"firn://{node.addresses['client']}?timeout=60s")
+                    assert done.returncode != 0 and "takes the URL as --endpoints" in done.stderr, done
 
 
 def test_every_argument_hides_the_secret(verbs):
@@ -131,10 +135,13 @@ def test_every_argument_hides_the_secret(verbs):
         if SECRET in done.stdout + done.stderr:
             shown.append((words, environment, done.stdout + done.stderr))
 
+    shared = next(verb for verb in verbs if verb.words == ["status"]).options
     for verb in verbs:
+        # One class reads the shared flags for all commands.
+        options = [option for option in verb.options if option not in shared or verb.words == ["get"]]
         check(*verb.words, "--help", FIRN_ENDPOINTS=WITH_PASSWORD)
         check(*verb.words, *[WITH_PASSWORD] * 4)
-        for entry in verb.arguments + [option for option in verb.options if option.takes_value]:
+        for entry in verb.arguments + [option for option in options if option.takes_value]:
             check(*words_for(verb, entry, WITH_PASSWORD))
             if entry.name in ("FILE", "DIR", "URL") or (verb.words == ["get"] and entry.value == "TEXT"):
                 for url in MISTYPED:

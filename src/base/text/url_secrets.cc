@@ -26,7 +26,7 @@ struct UrlStart {
 // slash it must begin the word, or else it is a folder in a path.
 UrlStart FindUrlStart(std::string_view word) {
   const std::string lower = LowerCase(word);
-  const std::size_t separator = lower.find("://");
+  const std::size_t separator = lower.find(":/");  // Path libraries reduce "://" to that.
   for (std::size_t at = lower.find("firn"); at < separator; at = lower.find("firn", at + 1)) {
     const std::size_t end = std::min(lower.find_first_of(":/", at), lower.size());
     const std::string_view scheme = std::string_view(lower).substr(at, end - at);
@@ -37,7 +37,10 @@ UrlStart FindUrlStart(std::string_view word) {
       return {.rest = rest, .is_cluster = true};
     }
   }
-  return {.rest = separator == kAbsent ? kAbsent : separator + 3};
+  if (separator == kAbsent) {
+    return {};
+  }
+  return {.rest = separator + (word.substr(separator).starts_with("://") ? 3 : 2)};
 }
 
 // Whether `rest` begins with "name:text", where the text cannot be a port.

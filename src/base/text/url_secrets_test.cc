@@ -17,14 +17,26 @@ TEST(UrlSecrets, KeepsTheRestOfTheMessage) {
 }
 
 TEST(UrlSecrets, HidesTheSecretsOfMistypedUrls) {
-  for (const char* url :
-       {"firn://ann:SECRET", "firn://SECRET@db1", "firn:/ann:SECRET@db1", "firns//ann:SECRET@db1",
-        "firns/ann:SECRET@db1", "FIRN:ann:SECRET@db1", "frin://ann:SECRET@db1",
-        "/srv/firn:/ann:SECRET@db1", "--data=firn://ann:SECRET@db1", "firn://db1&token=SECRET",
-        "firn://db1?tokn=SECRET", "db1:7101?token=SECRET", "frin://db1;Password=SECRET",
-        "firn+unix://ann:SECRET@/run/s", "firn://ann:SECRET @/?=,SECRET@db1?token=SECRET",
-        "firn://ann:12/SECRET@db1", "firn://db1:7101?token=SECRET@SECRET",
-        "firn://db1?token=SECRET@SECRET", "firn://a:SECRET@db1,firn://b:SECRET@db2"}) {
+  for (const char* url : {"firn://ann:SECRET",
+                          "firn://SECRET@db1",
+                          "firn:/ann:SECRET@db1",
+                          "firns//ann:SECRET@db1",
+                          "firns/ann:SECRET@db1",
+                          "FIRN:ann:SECRET@db1",
+                          "frin://ann:SECRET@db1",
+                          "frin:/ann:SECRET@db1",
+                          "/srv/firn:/ann:SECRET@db1",
+                          "--data=firn://ann:SECRET@db1",
+                          "firn://db1&token=SECRET",
+                          "firn://db1?tokn=SECRET",
+                          "db1:7101?token=SECRET",
+                          "frin://db1;Password=SECRET",
+                          "firn+unix://ann:SECRET@/run/s",
+                          "firn://ann:SECRET @/?=,SECRET@db1?token=SECRET",
+                          "firn://ann:12/SECRET@db1",
+                          "firn://db1:7101?token=SECRET@SECRET",
+                          "firn://db1?token=SECRET@SECRET",
+                          "firn://a:SECRET@db1,firn://b:SECRET@db2"}) {
     const std::string shown = HideUrlSecrets("'" + std::string(url) + "' is wrong");
     EXPECT_EQ(shown.find("SECRET"), std::string::npos) << shown;
     EXPECT_TRUE(shown.ends_with("' is wrong")) << shown;

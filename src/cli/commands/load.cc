@@ -125,6 +125,9 @@ class LoadJob {
  private:
   Outcome Load() {
     FIRN_TRY(command_.CheckFlags());
+    for (const std::string& path : flags_.paths) {
+      FIRN_TRY(RejectCluster(path));
+    }
     FIRN_TRY_ASSIGN(options_, flags_.ReadInputOptions(command_, context_));
     FIRN_TRY_ASSIGN(const std::size_t memory_bytes, server::ParseBytes(flags_.memory));
     if (memory_bytes < kLoadMemoryMin) {

@@ -10,7 +10,6 @@
 
 #include "base/check.h"
 #include "base/text/byte_size.h"
-#include "cli/common/path_kind.h"
 #include "cli/transfer/file_reader.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/row_numberer.h"
@@ -55,7 +54,6 @@ Result<void> LoadInput::MeasureFiles() {
   const bool replaces = ::stat(flags_.bad_rows_path.c_str(), &replaced) == 0;
   bool has_size = true;
   for (const std::string& path : flags_.paths) {
-    FIRN_TRY(RejectCluster(path));
     struct stat status{};
     if (path == "-") {
       ::fstat(::fileno(context_.streams.in), &status);
