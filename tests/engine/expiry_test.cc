@@ -164,7 +164,7 @@ class ExpiryRun {
       }
     }
     std::map<std::string, std::string> got;
-    Iterator rows = engine_.engine().NewIterator({});
+    Iterator rows = engine_.Handle().NewIterator();
     for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
       got.emplace(rows.key(), rows.value());
       const std::optional<milliseconds> expires = expected.at(std::string(rows.key())).expires;
