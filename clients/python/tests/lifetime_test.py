@@ -102,8 +102,8 @@ def test_a_change_keeps_a_keyspace_name_that_is_not_text(path):
         assert list(database.changes_since())[-1].keyspace == "\udcff"
 
 
-def test_a_listed_keyspace_opens_and_drops_even_if_its_name_is_not_text(path):
-    with firn.open(path) as database:
+def test_a_listed_keyspace_opens_and_drops_even_if_its_name_is_not_text(tmp_path):
+    with firn.open(tmp_path) as database:
         database.keyspace(b"\xff")["k"] = "v"
         name, = database.keyspaces()
         assert database.keyspace(name)["k"] == b"v" and r"\udcff" in repr(database.keyspace(name))
@@ -113,8 +113,8 @@ def test_a_listed_keyspace_opens_and_drops_even_if_its_name_is_not_text(path):
             database.keyspace(7)
 
 
-def test_a_change_unpacks_into_eight_items_and_its_copies_keep_the_write_time(path):
-    with firn.open(path, change_retention=3600) as database:
+def test_a_change_unpacks_into_eight_items_and_its_copies_keep_the_write_time(tmp_path):
+    with firn.open(tmp_path, change_retention=3600) as database:
         database.add("hits", 1, expire_after=60)
         change, = database.changes_since()
     assert change == firn.Change(*change) and len(change) == 8
