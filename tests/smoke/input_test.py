@@ -117,7 +117,7 @@ def test_the_copy_that_serve_advises_keeps_keyspaces_and_their_options():
     run("load", "-", *DATA, given=declared)
     assert run("keyspace", "list", "--json", *DATA).stdout == declared
     said = run("serve", *DATA, exit_code=1).stderr
-    dump, load = re.search(r"'firn (.*) \| firn (.*)'", said).groups()
+    dump, load = re.search(r"'firn (dump .*) \| firn (.*) --endpoints ADDRESS'", said).groups()
     with Firn(tick="10ms") as node:
         cluster = ("--endpoints", node.addresses["client"], "--timeout", "60")
         run(*shlex.split(load), *cluster, given=run(*shlex.split(dump)).stdout)

@@ -319,9 +319,9 @@ Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options
   const HeaderCandidate& first =
       *std::ranges::min_element(fitting, {}, &HeaderCandidate::lines_above);
   input.Consume(first.bytes_above, first.lines_above);
-  // The name of a TSV file settles a tie, and tab is tried first. That of a CSV file does not,
-  // because spreadsheets in many countries save it with semicolons.
-  const bool is_tsv = options.format == FileFormat::kTsv &&
+  // The name of a TSV file settles a tie in its header, and tab is tried first. That of a CSV file
+  // does not, because spreadsheets in many countries save it with semicolons.
+  const bool is_tsv = options.format == FileFormat::kTsv && options.columns.empty() &&
                       first.header.dialect.separator == '\t' && first.header.names.size() > 1;
   if (!is_tsv && std::ranges::count_if(fitting, [&](const HeaderCandidate& row) {
                    return row.lines_above == first.lines_above && row.header.names.size() > 1;
@@ -445,7 +445,8 @@ Result<void> CheckUnconfirmedHeader(const TextInput& input, const Names& names,
   if (std::ranges::any_of(names, is_number)) {
     return input.Locate(BadInput("the row " + ColumnNames(names) +
                                  " may be data: name the columns with --columns, or add "
-                                 "--header-rows 1 if it is the header"));
+                                 "--header-rows 1 if it is the header, or --skip " +
+                                 std::to_string(input.line()) + " if it is a title"));
   }
   if (LooksLikeProseComment(input.text(), options)) {
     return options.warn(

@@ -280,7 +280,9 @@ class TableReader {
     if (is_guess && options_.format == FileFormat::kTsv && header_.dialect.separator != '\t') {
       return "if the table has one column, add --separator tab";
     }
-    return "if rows omit their empty last cells, add --pad-rows";
+    // A line without a separator may as well be a note or a footer.
+    return std::string(row_.cells().size() == 1 ? "remove the line if it is not data; " : "") +
+           "if rows omit their empty last cells, add --pad-rows";
   }
 
   // A row of totals cannot be told from data for certain, so it is loaded.
