@@ -17,7 +17,7 @@ import grpc
 import pytest
 
 from database_sample import DatabaseCalls, read_rounds
-from firn.v1 import kv_pb2
+from firn.v1 import cluster_pb2, kv_pb2
 from namespaces import private_network
 from program import PROGRAM, clean_environment
 from servers import FirnAsEtcd, FirnWithStubs
@@ -307,3 +307,16 @@ class TestStored:
         with FirnWithStubs(tmp_path, "--etcd-listen", "127.0.0.1:0") as server:
             expect_sample_of_0_5_0(server)
             SessionSample.open(server).write(server)
+
+    def test_an_origin_and_sessions_with_offsets_are_read(self, tmp_path):
+        """The first session is in a table, and the second only in the log."""
+        unpack("server-level-8", tmp_path)
+        with FirnWithStubs(tmp_path) as server:
+            for session in (SessionSample(7934780556230633, [[327680, 393216]]),
+                            SessionSample(6535492285438719, [[140481622441984, 140481622507520]])):
+                session.check_retries(server)
+                session.write(server)
+            status = server.cluster.GetStatus(cluster_pb2.GetStatusRequest(), timeout=60)
+            assert (status.cluster_id, status.origin_id) == (0xc619885fbea4430f, 0x20159b926990ad6b)
+            assert {key: value for key, value in everything(server).items()
+                    if not key.startswith(b"session/")} == sample()

@@ -402,7 +402,6 @@ TEST(StoredBy030, ArchiveIsContinuedAtItsUrl) {
 }
 
 void ExpectContinuesAfterEachKindOfExit(const std::string& release) {
-  ExpectContinuesAtItsUrl({"engine-" + release, "cold", "bucket"});
   for (const std::string exit : {"closed", "killed", "outage"}) {
     ExpectContinuesAtItsUrl({.fixture = "archive-exits-" + release,
                              .directory = exit,
@@ -413,11 +412,17 @@ void ExpectContinuesAfterEachKindOfExit(const std::string& release) {
 }
 
 TEST(StoredBy040, ArchiveIsContinuedAtItsUrlAfterEachKindOfExit) {
+  ExpectContinuesAtItsUrl({"engine-0.4.0", "cold", "bucket"});
   ExpectContinuesAfterEachKindOfExit("0.4.0");
 }
 
 TEST(StoredBy050, ArchiveIsContinuedAtItsUrlAfterEachKindOfExit) {
+  ExpectContinuesAtItsUrl({"engine-0.5.0", "cold", "bucket"});
   ExpectContinuesAfterEachKindOfExit("0.5.0");
+}
+
+TEST(StoredWithRecoveryNote, ArchiveIsContinuedAtItsUrlAfterEachKindOfExit) {
+  ExpectContinuesAfterEachKindOfExit("0c4c50e");
 }
 
 TEST(StoredBy040, OpensWholeAndGoesOn) {
