@@ -134,8 +134,8 @@ TEST_F(CallerTest, TimeoutDoesNotHideTheOverloadReason) {
   }
   const Reply<std::uint64_t> reply = client().Put("k", "v");
   ASSERT_FALSE(reply);
-  EXPECT_TRUE(
-      reply.error().context.ends_with(": as scripted; previous error: a:1: the disk is full"))
+  EXPECT_TRUE(reply.error().context.ends_with(
+      ": as scripted; previous error: a:1: the disk is full; write ID 7-1"))
       << reply.error().context;
 }
 
@@ -280,8 +280,9 @@ TEST_F(CallerTest, RenewsAnExpiredSessionIfNothingWasApplied) {
 
 TEST_F(CallerTest, NeverRetriesAnAmbiguousWriteInANewSession) {
   Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable),
-          FailsBecause(Reason::kSessionExpired)});
+          FailsBecause(Reason::kSessionExpired), FailsBecause(Reason::kSessionExpired)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
+  EXPECT_EQ(client().Settle({.session = 7, .sequence = 1}).value(), WriteOutcome::kForgotten);
   Script({Answer(Session(8)), Answer(Written(5))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
 }

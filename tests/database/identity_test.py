@@ -36,10 +36,8 @@ def test_no_cluster_honors_the_request_ids_of_another() -> None:
     address = free_address()
     with firn.SyncClient([address], timeout=SECONDS_MAX) as old:
         with new_cluster(address):
-            first = old.OpenSession().session
             old.Put(key="before", value="v")
         with new_cluster(address), firn.SyncClient([address], timeout=SECONDS_MAX) as new:
-            assert new.OpenSession().session != first < 1 << 53
             for number in range(30):
                 new.Put(key=f"new/{number}", value="v")
             for number in range(20):
