@@ -111,7 +111,7 @@ LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.)");
   const auto& to = command.Option("--to", "Directory for the new database");
   const ImportFlags& flags = ImportFlags::AddTo(command);
   command.Run([&]() -> Result<int> {
-    FIRN_TRY(RejectCluster(from));
+    FIRN_TRY(RejectCluster(from));  // The canonical path would no longer look like a URL.
     std::error_code error;
     // Canonicalize: "." cannot be renamed, and "x/" cannot take a suffix.
     const std::string directory = fs::weakly_canonical(from, error).string();
