@@ -17,7 +17,7 @@ std::string SizeInMebibytes(std::uint64_t bytes);
 
 // For settings, in the largest exact unit up to GiB: "1000", "64MiB".
 std::string ExactSize(std::uint64_t bytes);
-// Parses a whole number with an optional KiB, MiB or GiB. The size must be below 2^63.
+// Parses "512", "1.5G" or "1GB" (powers of 1000), and "512Mi" or "1GiB" (of 1024), below 2^63.
 std::optional<std::uint64_t> ParseSize(std::string_view text);
 
 }  // namespace firn::text
