@@ -19,8 +19,9 @@ from database_sample import DatabaseCalls, DatabaseSample, reason_of
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from ports import free_address
 from program import PROGRAM, run
+from servers import FirnServer, FirnWithStubs
 from session_sample import SessionSample, await_highest_level, levels_of
-from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
+from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until, until_async
 
 SOURCE = pathlib.Path(__file__).parents[2]
 RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5", "0.3.0": "a904aa1b",
@@ -208,6 +209,19 @@ async def test_sessions_and_their_results_outlast_an_upgrade_and_a_new_level(gro
         endpoints = "--endpoints", ",".join(cluster.endpoints)
         run("put", "old", "client", "--ttl", "1h", *endpoints, program=old)
         assert run("get", "old", *endpoints, program=old).stdout == "client\n"
+
+
+@pytest.mark.parametrize("release", ["0.5.0"])
+def test_a_release_stops_at_a_session_that_it_would_misread(tmp_path, release):
+    with FirnWithStubs(tmp_path) as node:
+        session = SessionSample.open(node)
+        session.write(node)
+    with FirnServer(tmp_path) as old:
+        old.program = build(release)
+        old.serve({"tick": "10ms"})
+        until(lambda: "command 10 needs a newer version" in old.log(), "the refusal", old)
+    with FirnWithStubs(tmp_path) as node:
+        session.check_retries(node)
 
 
 @pytest.mark.parametrize("release", WITHOUT_DELETE_RANGE)

@@ -101,6 +101,10 @@ TEST_F(StateMachineTest, ASessionWithAnOffsetAnswersOnlyToItsOwnId) {
       ApplyOne({.kind = Command::Kind::kOpenSession, .tag = {.sequence = kOffset}}).revision;
   const std::uint64_t session = SessionIdOf(kOffset, revision);
   EXPECT_LT(session, std::uint64_t{1} << 53);
+  GroupBuilder group({});
+  const std::size_t header_bytes = group.size();
+  group.Add({.kind = Command::Kind::kOpenSession, .tag = {.sequence = kOffset}});
+  EXPECT_EQ(group.Take().at(header_bytes), 10) << "earlier releases must not know the kind";
   const std::string a = PutOf("k", "a");
   for (const std::uint64_t foreign : {revision, SessionIdOf(kOffset + 2, revision)}) {
     EXPECT_EQ(ApplyOne(WriteOf(a, {foreign, 1})).code, Outcome::Code::kUnknownSession);

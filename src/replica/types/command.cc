@@ -19,6 +19,15 @@ constexpr std::uint8_t kTimedGroupVersion = 3;
 constexpr std::uint8_t kClusterTimeGroupVersion = 5;
 constexpr std::uint8_t kGroupVersionMax = kClusterTimeGroupVersion + 1;
 constexpr std::uint8_t kAuthorKind = 5;  // Prefixes a command; numbered like Command::Kind.
+// A kOpenSession with an offset has a kind of its own, at which earlier releases stop. Otherwise
+// they would give the session another id than the other members, and skip all its writes.
+constexpr std::uint8_t kOffsetSessionKind = 10;
+
+char StoredKindOf(const Command& command) {
+  const bool has_offset = command.kind == Command::Kind::kOpenSession && command.tag.sequence != 0;
+  return static_cast<char>(has_offset ? kOffsetSessionKind
+                                      : static_cast<std::uint8_t>(command.kind));
+}
 
 char GroupVersionOf(const GroupHeader& header, bool is_wide) {
   const std::uint8_t narrow = header.time          ? kClusterTimeGroupVersion
@@ -108,14 +117,18 @@ Result<void> DecodeCommand(Decoder& in, Command& command) {
     }
     kind = in.Little<std::uint8_t>();
   }
-  if (kind == 0 || kind == kAuthorKind || kind > static_cast<std::uint8_t>(Command::Kind::kHold)) {
+  if (kind == 0 || kind == kAuthorKind || kind > kOffsetSessionKind) {
     return in.ok() ? Error{ErrorCode::kUnsupported,
                            "group: command " + std::to_string(kind) + " needs a newer version"}
                    : Corrupt("truncated command");
   }
-  command.kind = static_cast<Command::Kind>(kind);
+  command.kind =
+      kind == kOffsetSessionKind ? Command::Kind::kOpenSession : static_cast<Command::Kind>(kind);
   command.tag.session = in.Varint();
   command.tag.sequence = in.Varint();
+  if (in.ok() && StoredKindOf(command) != static_cast<char>(kind)) {
+    return Corrupt("a session's offset does not match its kind");
+  }
   if (command.kind == Command::Kind::kEtcd) {
     command.operations = in.String();
     FIRN_TRY(etcd::DecodeRequest(command.operations));
@@ -201,7 +214,7 @@ void GroupBuilder::Add(const Command& command) {
     PutString(bytes_, command.author.user);
     PutVarint(bytes_, command.author.auth_revision);
   }
-  bytes_.push_back(static_cast<char>(command.kind));
+  bytes_.push_back(StoredKindOf(command));
   PutVarint(bytes_, command.tag.session);
   PutVarint(bytes_, command.tag.sequence);
   if (command.kind == Command::Kind::kWrite) {
