@@ -15,7 +15,8 @@ void OpenSessionCall::Start() {
   if (replica.cluster_level() >= kLevelOfSessionOffsets) {
     // Some bits of a cluster's id come from etcd's token, and are not random.
     offset_ = Mix64(0, replica.identity().cluster) | 1;
-  } else if (!std::exchange(has_tried_level_, true)) {
+  } else if (!std::exchange(has_tried_level_, true) &&
+             !service_.level.DeferIfObstructed(kLevelOfSessionOffsets)) {
     return TryLevel(service_, call_, kLevelOfSessionOffsets);
   }
   auto write = std::get<ValidatedWrite>(Validate(request_, service_.limits));

@@ -116,6 +116,23 @@ std::optional<ClusterLevel::Obstacle> ClusterLevel::RaiseFor(Trigger trigger,
   return obstacle;
 }
 
+bool ClusterLevel::DeferIfObstructed(std::uint64_t wanted) {
+  const MemberLevels::Connections connections = setup_.connections();
+  bool is_due = false;
+  {
+    const MutexLock lock(mutex_);
+    const Failure& last = failures_[{Trigger::kRequest, wanted}];
+    if (last.obstacle.member.empty() || !std::ranges::includes(last.connections, connections)) {
+      return false;
+    }
+    is_due = !is_busy_ && setup_.clock.Now() >= last.retry_at;
+  }
+  if (is_due) {
+    setup_.workers.Submit([this, wanted] { RaiseTo(wanted); });
+  }
+  return true;
+}
+
 void ClusterLevel::MaybeRaiseInBackground() {
   if (setup_.replica.cluster_level() >= kClusterLevel) {
     return;

@@ -61,6 +61,11 @@ class ClusterLevel {
     return RaiseFor(Trigger::kRequest, wanted);
   }
 
+  // For a request that can do without the level, and so should not wait for a member that hangs.
+  // Returns true if a member has prevented the last attempt, and none has reconnected since. It
+  // then tries again in the background. Does not block.
+  bool DeferIfObstructed(std::uint64_t wanted) FIRN_EXCLUDES(mutex_);
+
   // Call periodically. The leader raises the level in the background if the etcd API, including
   // auth, is in use, or if the store has data for a newer file format. So does any member with an
   // archive. Until then, every member keeps the record of the members' levels current.

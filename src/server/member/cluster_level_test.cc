@@ -163,6 +163,19 @@ TEST_F(ClusterLevelTest, RecordsARollbackAndNoLevelThatOnlyOneMemberHas) {
   EXPECT_EQ(replica_->cluster_level(), kLevelOfBlobFiles);
 }
 
+TEST_F(ClusterLevelTest, AnOptionalLevelWaitsForAnOldMemberOnlyOnceForEachConnection) {
+  Connect(kLevelOfTransactions);
+  EXPECT_FALSE(level_->DeferIfObstructed(kClusterLevel));
+  ASSERT_NE(level_->RaiseTo(kClusterLevel), std::nullopt);
+  asked_.clear();
+  clock_.Advance(std::chrono::minutes(1));
+  EXPECT_TRUE(level_->DeferIfObstructed(kClusterLevel));
+  workers_.Drain();
+  EXPECT_EQ(asked_.size(), 1U) << "in the background";
+  connections_[{2}] = ++connection_count_;
+  EXPECT_FALSE(level_->DeferIfObstructed(kClusterLevel));
+}
+
 TEST_F(ClusterLevelTest, WaitsForTheAnswerOfAMemberThatHasReconnected) {
   Connect(kClusterLevel);
   Connect(silence_);
