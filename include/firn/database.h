@@ -200,8 +200,9 @@ class Database {
   // Decides the write with this ID, which failed with kUnknownOutcome (firn/write_outcome.h). Any
   // handle or process of the same user may ask, repeatedly. The handle that sent the write settles
   // it by itself before any later call, except for reads from earlier snapshots. Until then, a read
-  // through another handle may miss a write that is applied afterwards. Returns kUnavailable if the
-  // cluster cannot decide yet, and kInvalidArgument if the ID is not one of this cluster.
+  // through another handle may miss a write that is applied afterwards. Returns kUnknownOutcome
+  // again if the cluster cannot decide yet, and kInvalidArgument if the ID is not one of this
+  // cluster.
   Result<WriteOutcome> Settle(std::string_view write_id) const;
 
   // Changes options at run time, for the whole database.

@@ -37,7 +37,7 @@ Result<WriteId> ParseWriteId(std::string_view text) {
   if (id.session == 0 || id.sequence == 0 || FormatWriteId(id) != text) {
     return Error{ErrorCode::kInvalidArgument,
                  "this is not a write ID: pass the one from the error of an unknown outcome, such "
-                 "as 5a1e9c04d7b3f826-7301948226513920-42"};
+                 "as 7301948226513920-42"};
   }
   return id;
 }

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "client/calls/endpoint_text.h"
+#include "client/calls/fence.h"
 #include "client/calls/metadata.h"
 #include "client/http2/http2_transport.h"
 
@@ -63,8 +64,11 @@ class ScanStream Client::ScanStream(v1::ScanRequest request, const StreamOptions
 // The client learns its cluster only here, so that it can refuse the ID of another.
 Reply<WriteOutcome> Client::Settle(const WriteId& id, const CallOptions& options) {
   if (id.cluster != 0 && retry_loop_->cluster_id() == 0) {
-    FIRN_TRY_ASSIGN(const v1::GetStatusResponse status, Call(v1::GetStatusRequest(), options));
-    retry_loop_->SetRoutes({.cluster_id = status.cluster_id()});
+    const Reply<v1::GetStatusResponse> status = Call(v1::GetStatusRequest(), options);
+    if (!status || status->cluster_id() == 0) {
+      return StillUnknown(id, status ? "the node is not a member yet" : status.error().context);
+    }
+    retry_loop_->SetRoutes({.cluster_id = status->cluster_id()});
   }
   return retry_loop_->Settle(id, options, nullptr);
 }

@@ -88,6 +88,26 @@ def test_the_advice_of_a_command_settles_its_write(node: Node, proxy: LateProxy,
     assert node.command("get balance") == ("70" if lands else "100")
 
 
+def test_a_settlement_that_fails_does_not_say_that_nothing_was_applied(proxy: LateProxy) -> None:
+    proxy.plan("Commit", "hold", "hold")
+    code, output = command(proxy.address, "settle", "7-1", "--timeout", "50")
+    assert code == 5 and "not applied" not in output and "'firn settle 7-1'" in output
+    with open_through(proxy) as db, pytest.raises(firn.UnknownOutcome) as caught:
+        db.settle("7-1")
+    assert caught.value.write_id == "7-1"
+
+
+def test_a_write_that_a_close_ends_can_be_settled_elsewhere(node: Node, proxy: LateProxy) -> None:
+    db = open_through(proxy)
+    proxy.on_stall = lambda: (proxy.deliver(), db.close())
+    proxy.plan("Commit", "stall")
+    with pytest.raises(firn.UnknownOutcome) as caught:
+        db.add("balance", -30)
+    db.close()
+    assert "CloseSession" not in proxy.methods
+    assert command(node.client, "settle", caught.value.write_id)[0] == 0
+
+
 def test_an_id_of_another_cluster_or_a_mistyped_one_settles_nothing(node: Node) -> None:
     code, output = command(node.client, "settle", "1" * 16 + "-7-1")
     assert code == 2

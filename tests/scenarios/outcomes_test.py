@@ -78,13 +78,13 @@ def _link(node: Cluster) -> Iterator[Link]:
             link.shutdown()
 
 
-def patiently(call: Callable[[], Answer]) -> Answer:
+def patiently(call: Callable[[], Answer], timeout: Code = Code.UNAVAILABLE) -> Answer:
     """On a busy machine, any call may miss the link's short timeout."""
     def attempt() -> list[Answer]:
         try:
             return [call()]
         except Failure as failure:
-            assert failure.code == Code.UNAVAILABLE, failure.message
+            assert failure.code == timeout, failure.message
             return []
 
     answer: Answer = until(attempt, "the node answers")[0]
@@ -122,7 +122,7 @@ def test_settled_payment_happens_once(node: Cluster, link: Link, agent: Agent, d
         write_id = pay_with_unknown_outcome(agent, link, delays)
         if outcome == "applied":
             until(lambda: observer["balance"] == b"70", "the commit is applied")
-        assert patiently(lambda: agent.settle(write_id)) == outcome
+        assert patiently(lambda: agent.settle(write_id), Code.UNKNOWN_OUTCOME) == outcome
         agent.open(node.url)
         link.deliver()
         assert agent.settle(write_id) == outcome

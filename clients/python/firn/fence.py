@@ -63,7 +63,8 @@ def close_for(write: WriteId) -> tuple[Method, Message]:
 
 
 def is_unsupported(failed: AttemptFailed) -> bool:
-    return (failed.code is grpc.StatusCode.UNIMPLEMENTED
+    """A fence needs no permission, so only a proxy that passes some methods denies it."""
+    return (failed.code in (grpc.StatusCode.UNIMPLEMENTED, grpc.StatusCode.PERMISSION_DENIED)
             or (failed.reason == Reason.REFUSED and _BELOW_LEVEL in failed.text))
 
 

@@ -17,7 +17,7 @@ pub enum WriteOutcome {
 impl Keyspace {
     /// Decides the write with this [ID](Error::write_id): if it has not been applied yet, it never
     /// will be. Any handle or process of the same user may ask, repeatedly. Fails with
-    /// [`Unavailable`](crate::ErrorKind::Unavailable) if the cluster cannot decide yet.
+    /// [`UnknownOutcome`](crate::ErrorKind::UnknownOutcome) again if the cluster cannot decide yet.
     ///
     /// ```
     /// use firn::{Database, WriteOutcome};

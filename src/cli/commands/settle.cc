@@ -33,8 +33,8 @@ void AddSettleCommand(const ClientRoot& root) {
       root, "settle", "Find out whether a write with an unknown outcome was applied",
       "  firn settle 7301948226513920-42\n"
       "\nA write that has not been applied yet never will be. Run this as the user who wrote,\n"
-      "within an hour. It exits with 0 for applied, 1 for never applied and 5 for forgotten,\n"
-      "and for several writes with the highest of these.\n");
+      "within an hour. It exits with 0 for applied, 1 for never applied and 5 for forgotten\n"
+      "or still unknown, and for several writes with the highest of these.\n");
   const auto& texts =
       command.Required<std::vector<std::string>>("ID", "The write ID from the error");
   command.Run([&](const ClientContext& context) -> Outcome {

@@ -6,6 +6,16 @@
 #include <utility>
 
 namespace firn::client {
+namespace {
+
+// A fence needs no permission, so only a proxy that passes some methods denies it.
+bool LacksCommits(const Attempt& attempt) {
+  return attempt.code == rpc::RpcCode::kUnimplemented ||
+         attempt.code == rpc::RpcCode::kPermissionDenied ||
+         HasCause(attempt.text, WireCause::kLevelLacksDatabase);
+}
+
+}  // namespace
 
 // No cluster has the id 0, and a read point of another cluster is a conflict.
 std::string EncodeFence(const RequestTag& tag) {
@@ -34,6 +44,10 @@ bool IsRejectionByLog(const Attempt& attempt) {
          HasCause(attempt.text, WireCause::kRejectedByLog);
 }
 
+Failure StillUnknown(const WriteId& id, const std::string& cause) {
+  return {FailureKind::kUnknownOutcome, WithWriteId("cannot settle the write yet: " + cause, id)};
+}
+
 // The client may be unable to reach the leader, or be pinned to a node that no longer leads.
 CallSpec FenceCall::Spec(Transport& transport) {
   const auto send = [this, &transport](OutgoingRequest outgoing,
@@ -57,8 +71,7 @@ void FenceCall::Review(const Attempt& attempt, Diagnosis& diagnosis) {
     outcome_ = WriteOutcome::kNeverApplied;
   } else if (reason == Reason::kSessionExpired || reason == Reason::kResultForgotten) {
     outcome_ = WriteOutcome::kForgotten;
-  } else if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod) ||
-             HasCause(attempt.text, WireCause::kLevelLacksDatabase)) {
+  } else if (!closes_session_ && LacksCommits(attempt)) {
     closes_session_ = true;
     diagnosis.remedy = Remedy::kRetrySameNode;
   }

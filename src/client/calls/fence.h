@@ -29,6 +29,10 @@ std::string EncodeCloseSession(std::uint64_t session);
 // No attempt with that id can then ever write.
 bool IsRejectionByLog(const Attempt& attempt);
 
+// The failure of a caller who could not settle a write. Every other kind than kUnknownOutcome would
+// read as "not applied", and invite a second write.
+Failure StillUnknown(const WriteId& id, const std::string& cause);
+
 // The call that sends one fence.
 class FenceCall {
  public:

@@ -43,6 +43,7 @@ constexpr milliseconds kHeldIntervalMax{250};
 constexpr milliseconds kHoldReportTime{1'750};
 // A login or OpenSession with the same deadline as its waiter gets this long to report its error.
 constexpr milliseconds kQueueGrace{20};
+constexpr milliseconds kCancelTime{100};  // Usually enough for a cancelled call to end.
 constexpr std::chrono::nanoseconds kNotQueued = std::chrono::nanoseconds::max();
 
 // Returns the session of an OpenSessionResponse, or 0 if the message is malformed.
@@ -690,6 +691,12 @@ std::vector<std::uint64_t> RetryLoop::Drain(milliseconds grace) {
       call->Cancel();
     }
   }
+  {
+    const MutexLock lock(mutex_);
+    if (!draining_writes_.empty()) {  // A cancelled write is known to be unknown only once it ends.
+      writes_drained_.WaitFor(mutex_, std::min(grace, kCancelTime));
+    }
+  }
   std::vector<std::uint64_t> sessions = SessionsAt(cluster_id_, "").Detach();
   std::erase_if(sessions, std::bind_front(&UnknownWrites::UsesSession, &unknown_writes_));
   return sessions;
@@ -745,7 +752,10 @@ Reply<WriteOutcome> RetryLoop::Settle(const WriteId& id, CallOptions options,
   }
   // The fence in the background may have seen a result that the session has forgotten since.
   const std::optional<WriteOutcome> known = unknown_writes_.FindOutcome(id);
-  return known ? *known : outcome;
+  if (known || outcome) {
+    return known ? *known : *outcome;
+  }
+  return StillUnknown(id, outcome.error().context);
 }
 
 void RetryLoop::BeginTask() {

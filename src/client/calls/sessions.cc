@@ -2,7 +2,6 @@
 #include "client/calls/sessions.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace firn::client {
@@ -107,15 +106,19 @@ void Sessions::Expired(std::uint64_t session) {
 }
 
 std::vector<std::uint64_t> Sessions::Detach() {
-  std::vector<std::uint64_t> ids;
+  std::vector<std::uint64_t> idle;
   {
     const MutexLock lock(mutex_);
-    std::ranges::transform(sessions_, std::back_inserter(ids), &Session::id);
+    for (const Session& session : sessions_) {
+      if (session.in_use.empty()) {
+        idle.push_back(session.id);
+      }
+    }
   }
-  for (const std::uint64_t id : ids) {
+  for (const std::uint64_t id : idle) {
     Expired(id);
   }
-  return ids;
+  return idle;
 }
 
 std::uint64_t Sessions::current() const {

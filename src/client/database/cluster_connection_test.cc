@@ -210,7 +210,7 @@ TEST_F(ClusterConnectionTest, SendsNoLaterCallUntilAnUnknownWriteIsSettled) {
   EXPECT_EQ(Read().error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(Write().error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(connection_->Changes(0, 0).error().code, ErrorCode::kUnavailable);
-  EXPECT_EQ(connection_->Settle(id).error().code, ErrorCode::kUnavailable);
+  EXPECT_EQ(WriteIdOf(connection_->Settle(id).error()), id);
   EXPECT_TRUE(Sent("Changes").empty());
   for (const OutgoingRequest& read : Sent("Read")) {
     EXPECT_EQ(FromBytes<v1::ReadRequest>(read.request).renew_snapshots_size(), 1);

@@ -115,10 +115,11 @@ Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder 
 }
 
 Result<WriteOutcome> ClusterLink::Settle(const WriteId& id) {
-  FIRN_TRY(outage_.Admit(dependencies_.clock->Now()));
-  const Reply<WriteOutcome> outcome = loop_.Settle(id, {}, setup_.is_interrupted);
+  const Result<void> admitted = outage_.Admit(dependencies_.clock->Now());
+  const Reply<WriteOutcome> outcome = admitted ? loop_.Settle(id, {}, setup_.is_interrupted)
+                                               : StillUnknown(id, admitted.error().context);
   if (!outcome) {
-    return is_closed_ ? ClosedError() : CallErrors(false).ErrorOf(outcome.error());
+    return CallErrors(false).ErrorOf(outcome.error());
   }
   return *outcome;
 }
