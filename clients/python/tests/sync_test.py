@@ -280,3 +280,10 @@ def test_stream_outlives_the_event_loop_it_began_in(node: FakeNode,
         return next(pages)
 
     assert [page.entries[0].key for page in (asyncio.run(first_page()), *pages)] == [b"a", b"b"]
+
+
+@pytest.mark.parametrize("url", ["firn://ann:zq@db1", "firns://db1?token=zq", "firn:/ann:zq"])
+def test_a_url_in_place_of_an_endpoint_keeps_its_secret(url):
+    with pytest.raises(ValueError, match="firn.open") as caught:
+        firn.SyncClient([url])
+    assert "zq" not in str(caught.value)
