@@ -2,6 +2,7 @@
 //
 // Atomic writes (firn.Batch, firn.Transaction, firn.BulkLoad), and firn.ChangeStream, which
 // iterates over past writes.
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -217,11 +218,13 @@ class HeldTransaction final : public Reader {
         state_(other.state_),
         keyspace_(keyspace.held()),
         nesting_(other.nesting_.ForView()),
-        has_inner_failure_(other.has_inner_failure_) {}
+        has_inner_failure_(other.has_inner_failure_),
+        is_used_(other.is_used_) {}
 
   // Calls `work` on the transaction, targeting this object's keyspace.
   template <typename Work>
   auto Do(const Work& work) const {
+    *is_used_ = true;
     const auto state = state_->Use();
     const std::shared_ptr<OpenDatabase> keyspace = keyspace_->Use();
     return state->Do([&](TransactionSlot& slot) {
@@ -291,6 +294,7 @@ class HeldTransaction final : public Reader {
   }
   void Discard() { state_->End(); }
   bool has_ended() const { return state_->has_ended(); }
+  bool is_used() const { return *is_used_; }
   bool has_views() const { return state_.use_count() > 1; }
 
  private:
@@ -302,6 +306,7 @@ class HeldTransaction final : public Reader {
   HeldDatabase keyspace_;
   BlockNesting nesting_;
   std::shared_ptr<bool> has_inner_failure_ = std::make_shared<bool>(false);
+  std::shared_ptr<bool> is_used_ = std::make_shared<bool>(false);  // For a read or a write.
 };
 
 // How one run of the function of `transact` has ended.
@@ -323,27 +328,45 @@ bool IsDeferredWork(const py::object& result) {
   return PyAsyncGen_CheckExact(object) != 0 || (methods != nullptr && methods->am_await != nullptr);
 }
 
-// Raises TypeError if the body has left work that could still use the transaction, which only the
-// caller may otherwise refer to. A body may return other work, such as a message to send after the
-// commit.
+// Whether the work has a transaction as an argument or an attribute.
+bool TakesTransaction(const py::object& work) {
+  const py::object referents = Call(py::module_::import("gc").attr("get_referents"), work);
+  return std::any_of(referents.begin(), referents.end(),
+                     [](py::handle each) { return py::isinstance<HeldTransaction>(each); });
+}
+
+// Checks that the body has left no work that could still use the transaction, which only the caller
+// may otherwise refer to. A body may return other work, such as a message to send after the commit.
+//
+// If the body has used the transaction and has not passed it on, the program may want the commit.
+// A lazy iterator, such as a generator expression or a map, raises what its first step would raise.
 void CheckBodyHasRun(const py::object& result, const py::object& transaction) {
-  const auto is_referenced = [&transaction] {
-    return transaction.ref_count() > 1 || transaction.cast<HeldTransaction&>().has_views();
-  };
-  if (!IsDeferredWork(result) || !is_referenced()) {
+  const auto& held = transaction.cast<const HeldTransaction&>();
+  const auto is_referenced = [&] { return transaction.ref_count() > 1 || held.has_views(); };
+  const bool is_deferred = IsDeferredWork(result);
+  const bool is_lazy = !held.is_used() && PyIter_Check(result.ptr()) != 0;
+  if (!(is_deferred || is_lazy) || !is_referenced()) {
     return;
   }
   Call(py::module_::import("gc").attr("collect"));  // Garbage in a cycle may hold the reference.
   if (!is_referenced()) {
     return;
   }
+  if (held.is_used() && !TakesTransaction(result)) {
+    return Warn(
+        "the function of transact has returned work that is not part of the transaction: do it "
+        "before the function returns");
+  }
   if (PyCoro_CheckExact(result.ptr()) != 0) {
     Call(result.attr("close"));  // Python would also warn that it was never awaited.
   }
-  PyErr_Format(PyExc_TypeError,
+  const py::object closed = py::module_::import("firn.errors").attr("Closed");
+  PyErr_Format(is_deferred ? PyExc_TypeError : closed.ptr(),
                "the function of transact has returned a '%s' object instead of doing its work, so "
-               "nothing was written: define it with a plain def, without async or yield",
-               Py_TYPE(result.ptr())->tp_name);
+               "nothing was written: %s",
+               Py_TYPE(result.ptr())->tp_name,
+               is_deferred ? "define it with a plain def, without async or yield"
+                           : "the transaction has ended, so return a list");
   throw py::error_already_set();
 }
 

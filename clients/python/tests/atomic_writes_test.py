@@ -221,3 +221,22 @@ def test_a_body_may_return_work_that_does_not_have_the_transaction(database):
 
     list(database.transact(body))
     assert list(database) == [b"ordered", b"paid"]
+
+
+def test_transact_refuses_an_iterator_that_has_done_none_of_its_writes(database):
+    for body in (lambda t: (t.put(key, "1") for key in "ab"), lambda t: map(t.put, "ab", "12")):
+        with pytest.raises(firn.Closed, match="nothing was written"):
+            database.transact(body)
+
+
+def test_a_body_that_only_keeps_its_transaction_commits_with_a_warning(database):
+    kept = []
+
+    def body(transaction):
+        kept.append(transaction)
+        transaction["ordered"] = "1"
+        return pay_in_a_generator(database)
+
+    with pytest.warns(RuntimeWarning, match="not part of the transaction"):
+        database.transact(body)
+    assert list(database) == [b"ordered"]
