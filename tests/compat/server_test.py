@@ -312,11 +312,11 @@ class TestStored:
         """The first session is in a table, and the second only in the log."""
         unpack("server-level-8", tmp_path)
         with FirnWithStubs(tmp_path) as server:
-            for session in (SessionSample(7934780556230633, [[327680, 393216]]),
-                            SessionSample(6535492285438719, [[140481622441984, 140481622507520]])):
+            for session in (SessionSample(5616476028916221, [[327680, 393216]]),
+                            SessionSample(8764563113386759, [[140585918267392, 140585918332928]])):
                 session.check_retries(server)
                 session.write(server)
             status = server.cluster.GetStatus(cluster_pb2.GetStatusRequest(), timeout=60)
-            assert (status.cluster_id, status.origin_id) == (0xc619885fbea4430f, 0x20159b926990ad6b)
+            assert (status.cluster_id, status.origin_id) == (0x95d6b24b6b66cc51, 0xca5f1eeb17f00248)
             assert {key: value for key, value in everything(server).items()
                     if not key.startswith(b"session/")} == sample()
