@@ -22,6 +22,13 @@ std::chrono::seconds RetentionOf(const Claimant& claimant, std::chrono::seconds 
   return may_be_omitted ? std::max(stored, claimant.retention) : claimant.retention;
 }
 
+// Call if the directory goes on following its previous writer.
+void RestoreMark(UploadMarkFile& file, const std::optional<UploadMark>& previous) {
+  if (previous) {
+    file.Begin(previous->writer, previous->durable, previous->log_end);
+  }
+}
+
 }  // namespace
 
 void Claim::Advance(Stage from, Stage to) {
@@ -133,7 +140,10 @@ Result<void> Claim::Survey() {
   if (!claimant_.is_replica) {
     mark_.Begin(claimant_.writer, claimant_.state.sequence, plan_.seal.number + 1);
   }
-  FIRN_TRY(record_.Replace(plan_.record));
+  if (Result<void> stored = record_.Replace(plan_.record); !stored) {
+    RestoreMark(mark_, claimant_.mark);
+    return stored;
+  }
   Advance(Stage::kSurveying, Stage::kSealing);
   return {};
 }
@@ -154,6 +164,7 @@ Result<void> Claim::PutSeal() {
     handover_.Withdraw();
     return {};
   }
+  RestoreMark(mark_, claimant_.mark);
   record_.current = claimant_.record;
   FIRN_TRY(record_.Store());
   return handover_.NoteLostRace(plan_.seal.number);

@@ -41,6 +41,17 @@ bool NoteRecovery(WriterState& state, Lineage& lineage, const EngineObserver::St
   return NoteSkippedSequences(lineage, start) || has_ended;
 }
 
+// A restore leaves no mark. Its common state shows that the directory is a copy, but a catch-up or
+// a close may reset that state before any claim has succeeded.
+void MarkCommonState(WriterState& state) {
+  const LocalRecord& record = state.record.current;
+  const Lineage& lineage = record.lineage;
+  if (record.common && lineage.followed != 0 && !state.upload_mark.ReadMarkOf(lineage.followed)) {
+    state.upload_mark.Begin(lineage.followed, lineage.shared.last_sequence(),
+                            record.common->pieces_end);
+  }
+}
+
 // Keeps the stored record of an embedded database, before one for another URL replaces it (I-A26).
 Result<void> LeaveFormerArchive(WriterState& state, const EngineObserver::Start& start) {
   const RecordFile& record = state.record;
@@ -126,6 +137,9 @@ Result<void> ResumeFromRecord(WriterState& state, const EngineObserver::Start& s
         !stored && (state.setup.is_record_new || stored.error().code != ErrorCode::kNoSpace)) {
       return stored;
     }
+  }
+  if (!state.setup.is_replica()) {
+    MarkCommonState(state);
   }
   return state.saved.Load(record.lineage.saved_end);
 }

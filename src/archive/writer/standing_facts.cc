@@ -207,13 +207,16 @@ Result<OwnLogFacts> ReadOwnLogFacts(ArchiveStore& store, const Claimant& claiman
   OwnLogFacts facts{.shared = lineage.shared.last_sequence(),
                     .is_unchanged = lineage.unchanged_at == claimant.state.sequence,
                     .has_manifest = survey.manifest.has_value()};
-  const auto is_beyond_mark = [&claimant](const std::optional<PieceHeader>& piece) {
-    return piece && claimant.mark && piece->number >= claimant.mark->log_end;
+  // A close or a restore sets the common state, and a claim resets it before its first piece. So
+  // while it is set, no crash explains a write that the directory lacks.
+  const auto is_put_elsewhere = [&claimant](const std::optional<PieceHeader>& piece) {
+    return claimant.record.common ||
+           (piece && claimant.mark && piece->number >= claimant.mark->log_end);
   };
   if (!survey.manifest) {
     if (survey.last_piece && survey.last_piece->writer == lineage.followed) {
       facts.end = survey.last_piece->last;
-      facts.is_copy = is_beyond_mark(survey.last_piece);
+      facts.is_copy = is_put_elsewhere(survey.last_piece);
     }
     if (!facts.end || facts.end->sequence <= facts.shared) {
       FIRN_TRY(ReadLaterTables(store, record, facts));
@@ -231,7 +234,7 @@ Result<OwnLogFacts> ReadOwnLogFacts(ArchiveStore& store, const Claimant& claiman
   }
   facts.end = std::move(end->point);
   facts.has_newest_base = base.manifest <= record.manifest;
-  facts.is_copy = is_beyond_mark(end->piece);
+  facts.is_copy = is_put_elsewhere(end->piece);
   if (facts.has_newest_base) {  // The mark follows the pieces, and a base may go beyond them.
     facts.shared = std::max(facts.shared, base.point.sequence);
   }

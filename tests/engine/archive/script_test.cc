@@ -48,13 +48,19 @@ class ArchiveScript : public WriterFixture {
     return other;
   }
 
-  // The service confirms orders that the snapshot lacks.
-  void FallBehind() {
+  // The service confirms orders that the snapshot, or a restored directory, lacks.
+  void FallBehind(bool is_restored = false) {
     Start();
     WriteTables(1);
     ASSERT_ARCHIVE_OK(machine_.database.Sync());
     ASSERT_ARCHIVE_OK(machine_.database.SyncArchive());
     snapshot_ = machine_.memory->CloneAfterKill();
+    if (is_restored) {
+      TestArchive copy = WithDisk(std::make_shared<MemoryFileSystem>());
+      ASSERT_ARCHIVE_OK(RestoreFromArchive(copy.environment(), copy.CurrentSetup(), kTestDirectory,
+                                           {}, RestoredTables::kDownloaded));
+      snapshot_ = copy.memory;
+    }
     early_ = model_;
     // Keeps the next flush from getting a base, so that only the log has the orders.
     store().Deny(StoreRequest::kPut, "tables/");
@@ -312,6 +318,130 @@ TEST_F(ArchiveScript, OnASnapshotWithoutAWalDoesNotPassForACrashDuringAnOutage) 
   volume.store->SetUnreachable(false);
   EXPECT_EQ(volume.database.SyncArchive().error().code, ErrorCode::kBusy);
   EXPECT_TRUE(volume.Restore().value() == model_);
+}
+
+TEST_F(ArchiveScript, OnARestoredDirectoryWithoutAWalDoesNotPassForACrash) {
+  machine_.options.wal = false;
+  ASSERT_NO_FATAL_FAILURE(FallBehind(/*is_restored=*/true));
+  TestArchive volume = AfterScript();
+  ExpectRefused(volume);
+  ExpectRefused(volume);
+
+  TestArchive unmarked = AfterScript();
+  unmarked.files->Plant(
+      {.kind = OperationKind::kWrite, .name_part = "ARCHIVE-UPLOAD", .for_ever = true});
+  ExpectRefused(unmarked);
+
+  // This close resets the common state, which the script has left behind.
+  TestArchive offline = AfterScript();
+  offline.store->SetUnreachable(true);
+  ASSERT_ARCHIVE_OK(offline.Open());
+  static_cast<void>(offline.Close());
+  offline.store->SetUnreachable(false);
+  ExpectRefused(offline);
+}
+
+TEST_F(ArchiveScript, IsNotNeededForARestoredDirectoryToStayBehindDuringAnOutage) {
+  machine_.options.wal = false;
+  ASSERT_NO_FATAL_FAILURE(FallBehind(/*is_restored=*/true));
+  TestArchive volume = WithDisk(snapshot_);
+  volume.store->SetUnreachable(true);
+  ASSERT_ARCHIVE_OK(volume.Open());
+  volume.store->SetUnreachable(false);
+  EXPECT_EQ(volume.database.SyncArchive().error().code, ErrorCode::kBusy);
+  static_cast<void>(volume.Close());
+  EXPECT_TRUE(volume.Restore().value() == model_);
+  ExpectContinues(volume, model_);
+}
+
+// The second open of the note is the one for writing.
+constexpr std::uint64_t kOpenForWriting = 2;
+
+TEST_F(ArchiveScript, OfAnotherUserLeavesANoteThatIsReplacedAtomically) {
+  ASSERT_NO_FATAL_FAILURE(FallBehind());
+  // Without the mark, only the note protects.
+  ASSERT_ARCHIVE_OK(snapshot_->Delete(JoinPath(kTestDirectory, "ARCHIVE-UPLOAD")));
+  ASSERT_ARCHIVE_OK(snapshot_->SyncDirectory(kTestDirectory));
+  TestArchive volume = WithDisk(snapshot_);
+  ASSERT_TRUE(volume.OpenWithoutArchive() && PutSettings(volume.database, 2 * kOrders) &&
+              volume.database.Sync());
+  volume.Kill();
+  volume.files->Plant(
+      {.kind = OperationKind::kOpen, .name_part = "ARCHIVE-RECOVERY", .nth = kOpenForWriting});
+  Random random(1);
+  std::vector<std::shared_ptr<MemoryFileSystem>> disks;
+  volume.files->SetHook([&](const Operation& operation) {
+    if (operation.path.find("ARCHIVE-RECOVERY") != std::string::npos) {
+      disks.push_back(volume.memory->CloneAfterPowerLoss(random));
+      disks.push_back(volume.memory->CloneAfterKill());
+    }
+  });
+  ASSERT_TRUE(volume.OpenWithoutArchive() && volume.Close());
+  volume.files->SetHook(nullptr);
+  EXPECT_EQ(volume.files->faults_hit(), 1U);
+  ExpectRefused(volume);
+  for (std::size_t index = 0; index < disks.size(); ++index) {
+    SCOPED_TRACE(index);
+    TestArchive after = WithDisk(disks[index]);
+    ASSERT_NO_FATAL_FAILURE(ExpectRefused(after));
+  }
+}
+
+TEST_F(ArchiveScript, StopsAnOpenThatCannotReadItsNote) {
+  ASSERT_NO_FATAL_FAILURE(FallBehind());
+  TestArchive volume = AfterScript();
+  volume.files->Plant({.kind = OperationKind::kOpen, .name_part = "ARCHIVE-RECOVERY"});
+  const Result<void> opened = volume.Open();
+  ASSERT_FALSE(opened);
+  EXPECT_TRUE(Mentions(opened.error(), "ARCHIVE-RECOVERY")) << opened.error().Describe();
+  ExpectRefused(volume);
+}
+
+TEST_F(ArchiveScript, OfAnotherUserLeavesAMarkThatIsReplacedEvenIfUnreadable) {
+  Start();
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  const std::string path = JoinPath(kTestDirectory, "ARCHIVE-UPLOAD");
+  const std::string before = ReadWholeFile(*machine_.memory, path).value();
+  machine_.files->Plant(
+      {.kind = OperationKind::kOpen, .name_part = "ARCHIVE-UPLOAD", .for_ever = true});
+  machine_.files->SetHook([this](const Operation& operation) {
+    if (operation.kind == OperationKind::kDelete &&
+        operation.path.find("ARCHIVE-UPLOAD") != std::string::npos) {
+      machine_.files->ClearFaults();  // New files belong to this user.
+    }
+  });
+  Start();
+  machine_.files->SetHook(nullptr);
+  EXPECT_NE(ReadWholeFile(*machine_.memory, path).value(), before);
+}
+
+// The old writer's piece takes the number of the seal.
+TEST_F(ArchiveScript, OnASnapshotWithoutAWalDoesNotPassForACrashAfterALostSeal) {
+  machine_.options.wal = false;
+  Start();
+  WriteTables(1);
+  ASSERT_TRUE(machine_.database.Sync() && machine_.database.SyncArchive());
+  snapshot_ = machine_.memory->CloneAfterKill();
+  const std::shared_ptr<FaultyObjectStore> early = store().Clone();
+  Write(machine_);
+  TestArchive volume = AfterScript();
+  volume.store = early;
+  bool has_raced = false;
+  volume.files->SetHook([&](const Operation& operation) {
+    if (operation.kind == OperationKind::kWrite && operation.path.ends_with("ARCHIVE-UPLOAD") &&
+        !std::exchange(has_raced, true)) {
+      ArchiveStore from(store().Clone());
+      ArchiveStore to(early);
+      const std::vector<ObjectInfo> pieces = from.List(kLogPrefix, "", 1000).value();
+      for (const ObjectInfo& piece : pieces) {
+        to.PutOnce(piece.name, from.Get(piece.name).value()).value();
+      }
+    }
+  });
+  ExpectRefused(volume);
+  volume.files->SetHook(nullptr);
+  EXPECT_TRUE(has_raced);
+  ExpectRefused(volume);
 }
 
 TEST_F(ArchiveScript, LeavesCopiesThatTheArchiveTakesForAnotherDatabase) {
