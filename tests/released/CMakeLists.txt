@@ -22,5 +22,5 @@ endfunction()
 # A release has most tests of the one before it, so the release check runs only the last one's.
 firn_released_tests(0.3.0 a904aa1b extended)
 firn_released_tests(0.4.0 54f98ebd extended)
-firn_released_tests(0.5.0 33362273 processes node_cluster scenarios model)
+firn_released_tests(0.5.0 33362273 processes node_cluster connection scenarios model)
 firn_python_test(released.verdict quick PYTEST private_test.py run_test.py)

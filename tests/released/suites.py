@@ -123,6 +123,10 @@ def node_cluster(checkout: pathlib.Path) -> Outcomes:
                       FIRN_NODE_PACKAGE=str(node_package(checkout)))
 
 
+def connection(checkout: pathlib.Path) -> Outcomes:
+    return run_pytest(checkout, "tests/database", "connection_test.py")
+
+
 def cargo_target() -> str:
     return os.environ["CARGO_TARGET_DIR"] + "-released"
 
@@ -188,4 +192,4 @@ def model(checkout: pathlib.Path) -> Outcomes:
 SUITES: dict[str, Callable[[pathlib.Path], Outcomes]] = {
     suite.__name__: suite
     for suite in (commands, slow_commands, archive_commands, cluster_commands, python, node,
-                  node_cluster, rust, c, scenarios, model)}
+                  node_cluster, connection, rust, c, scenarios, model)}
