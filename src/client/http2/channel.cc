@@ -21,6 +21,8 @@ constexpr std::chrono::microseconds kUncheckedIdleTime{200};
 constexpr std::chrono::seconds kIdleTimeMax{55};
 // TCP resends a SYN ever more seldom, so a new socket finds a returning node sooner.
 constexpr std::chrono::milliseconds kDialTimeMax{4'000};
+// A retired connection gets a ping after so much silence, and fails after as much again.
+constexpr std::chrono::seconds kRetiredSilenceMax{30};
 // Keeps a fast sender from delaying other channels and deadlines.
 constexpr int kReadsPerRoundMax = 16;
 
@@ -99,12 +101,31 @@ Result<void> Channel::Transfer() {
     has_slow_handshake_ = true;
     return Error{ErrorCode::kIo, "timed out waiting for the node's handshake"};
   }
+  FIRN_TRY(CheckSilence());
   FIRN_TRY(Write());
   const bool has_sent =
       context_.now >= backlog_.next_sample() && backlog_.Sample(socket_.get(), context_.now);
   if (session_.TakeProgress() || has_sent) {
     progress_at_ = context_.now;
   }
+  return {};
+}
+
+Instant Channel::SilenceCheckAt() const {
+  return is_retired_ ? pinged_at_.value_or(heard_at_) + kRetiredSilenceMax : kNever;
+}
+
+// A proxy's kernel answers TCP's keepalives even if the proxy forwards nothing. No further request
+// tests a retired connection, so a call without a deadline would wait there for ever.
+Result<void> Channel::CheckSilence() {
+  if (context_.now < SilenceCheckAt()) {
+    return {};
+  }
+  if (pinged_at_) {
+    return Error{ErrorCode::kIo, "timed out waiting for the connection to answer a ping"};
+  }
+  pinged_at_ = context_.now;
+  session_.Ping();
   return {};
 }
 
@@ -119,6 +140,7 @@ Result<void> Channel::Read(bool stops_at_short_read) {
       return SocketError(size == 0 ? EPIPE : errno);
     }
     heard_at_ = context_.now;
+    pinged_at_.reset();
     FIRN_TRY(Consume({buffer.data(), static_cast<std::size_t>(size)}));
     if (stops_at_short_read && size < std::ssize(buffer)) {
       break;
@@ -200,7 +222,7 @@ void Channel::Watch() const {
     return dialer_.Watch(poller);
   }
   poller.Watch(socket_.get(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
-  poller.WakeAt(backlog_.next_sample());
+  poller.WakeAt(std::min(backlog_.next_sample(), SilenceCheckAt()));
   if (!session_.is_established()) {
     poller.WakeAt(heard_at_ + connect_timeout_);
   }

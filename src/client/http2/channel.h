@@ -56,6 +56,9 @@ class Channel {
   bool accepts_requests() const { return !is_retired_ && session_.accepts_requests(); }
   void Dial();
   Result<void> Transfer();
+  // When CheckSilence must next run.
+  Instant SilenceCheckAt() const;
+  Result<void> CheckSilence();
   // A short read usually means that no input is left. Only another read reveals a close behind it.
   Result<void> Read(bool stops_at_short_read);
   Result<void> Consume(std::string_view bytes);
@@ -73,7 +76,8 @@ class Channel {
   ClientSession session_;
   std::string output_;
   std::size_t written_ = 0;
-  Instant heard_at_;  // The last input, or the last step of dialing.
+  Instant heard_at_;                  // The last input, or the last step of dialing.
+  std::optional<Instant> pinged_at_;  // Set until the next input.
   SendBacklog backlog_;
   Instant progress_at_ = Instant::min();
   bool has_slow_handshake_ = false;

@@ -47,6 +47,7 @@ class ClientSession {
   // Ends an exchange that has not ended yet, and resets its stream.
   void Abort(Exchange& exchange, Attempt end);
   void AbortAll(const Attempt& end);
+  void Ping() { nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr); }
 
   // After an error of either, the connection is unusable.
   Result<void> Receive(std::string_view bytes);

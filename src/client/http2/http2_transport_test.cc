@@ -181,6 +181,23 @@ TEST_F(Http2Client, ReplacesASilentConnection) {
   EXPECT_EQ(call.get().response, "b");
 }
 
+TEST_F(Http2Client, ACallWithoutADeadlineEndsOnceItsSilentConnectionMissesAPing) {
+  OutgoingRequest patient = Request("long");
+  patient.timeout = 1000h;
+  auto call = std::async(std::launch::async, SendAndWait, std::ref(*deps.transport), patient);
+  const Peer silent = Accept();
+  silent.Await(NGHTTP2_DATA);
+  auto probe = Call("probe");
+  silent.Await(NGHTTP2_DATA);
+  Advance(30s);
+  EXPECT_EQ(probe.get().code, rpc::RpcCode::kDeadlineExceeded);
+  silent.Await(NGHTTP2_PING);
+  Advance(30s);
+  const Attempt lost = call.get();
+  EXPECT_EQ(lost.code, rpc::RpcCode::kUnavailable);
+  EXPECT_TRUE(lost.was_sent);
+}
+
 // An ordinary close would leave the request to the kernel, which goes on sending it.
 TEST_F(Http2Client, ResetsAConnectionWhoseRequestWasGivenUp) {
   const posix::Descriptor tcp(::socket(AF_INET, SOCK_STREAM, 0));
