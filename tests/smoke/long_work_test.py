@@ -37,9 +37,18 @@ def test_a_compaction_outlasts_the_usual_deadline():
 
 def test_a_timeout_does_not_claim_that_nothing_was_applied():
     with node_with_tables("64KiB") as (_, flags):
-        for words in ((*flags, "--timeout", 3), ("--data", f"firn://{flags[1]}?timeout=3s")):
-            said = run("compact", *words, exit_code=5).stderr
-            assert "it finishes the work" in said and "not applied" not in said
+        said = run("compact", *flags, "--timeout", 3, exit_code=5).stderr
+        assert "it finishes the work" in said and "not applied" not in said
+
+
+def test_the_timeout_of_a_url_does_not_end_the_work():
+    with node_with_tables("64KiB") as (_, flags):
+        with subprocess.Popen([PROGRAM, "compact", "--progress", "--data", f"firn://{flags[1]}?timeout=3s"],
+                              stderr=subprocess.PIPE, text=True, env=clean_environment()) as compact:
+            try:
+                assert any(line.endswith(" 4 s\n") for line in compact.stderr)
+            finally:
+                compact.kill()
 
 
 @pytest.mark.parametrize("fault", ["kill", "pause"])

@@ -223,7 +223,7 @@ Outcome RunWatch(const StoreCommand& command, const ClientContext& context,
   }
   FIRN_TRY_ASSIGN(const server::StopSignals signals, server::StopSignals::Install());
   WatchLoop::Limits limits{.revisions = limit, .outage = std::nullopt};
-  if (context.has_timeout()) {
+  if (command.Has("--timeout") && !command.has_directory()) {
     limits.outage = context.client_options.timeout;
   }
   return WatchLoop(context, **feed, signals, limits).Run();

@@ -222,8 +222,8 @@ Result<void> ConnectionFlags::SetTimeouts(const client::ClusterUrl& url,
       return Error{ErrorCode::kInvalidArgument, "--timeout must be positive and at most 86400"};
     }
     options.timeout = std::chrono::milliseconds(std::llround(std::ceil(*timeout_seconds_ * 1000)));
+    options.long_timeout = options.timeout;  // A URL's timeout is meant for an application's calls.
   }
-  options.long_timeout = options.timeout;
   context.options.timeout = options.timeout;
   return {};
 }
