@@ -54,6 +54,11 @@ def test_a_surplus_word_is_named_without_what_follows_it():
         assert run(*words.split(), exit_code=2).stderr.startswith(said)
 
 
+def test_no_flag_is_corrected_to_its_opposite():
+    for words in ("undo --prefix a --no-overwrite", "dump --expiry", "load x --expiry 1h", "dump --no-force"):
+        assert "did you mean" not in run(*words.split(), exit_code=2).stderr
+
+
 def test_a_flag_of_another_command_never_leads_to_a_write():
     commands = ("get", "put", "del", "cas", "scan", "count", "watch")
     helps = "".join(run(command, "--help").stdout for command in commands)

@@ -85,7 +85,8 @@ std::string SuggestOption(const CLI::App& app, const CLI::App& command, std::str
   std::string nearest;
   for (const CLI::Option* option : command.get_options()) {
     for (const std::string& known : option->get_lnames()) {
-      if (IsSimilar(word, known) &&
+      const bool is_opposite = word.starts_with("no") != known.starts_with("no");
+      if (!is_opposite && IsSimilar(word, known) &&
           (nearest.empty() || EditDistance(word, known) < EditDistance(word, nearest))) {
         nearest = known;
       }
