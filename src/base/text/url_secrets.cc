@@ -80,7 +80,11 @@ SecretRange FindCredentials(std::string_view word, std::string_view line, const 
   }
   const std::size_t colon = word.find(':', url.rest);
   const bool has_password = BeginsWithPassword(word.substr(url.rest));
-  const std::size_t at = (has_password ? line : word).rfind('@');
+  // What looks like a port may be the first word of a password.
+  const bool may_go_on = url.is_cluster && colon != kAbsent && word.find('@') == kAbsent &&
+                         TrimRight(word, kClosingMarks) == word;
+  const std::string_view two_words = line.substr(0, line.find_first_of(kWordEnds, word.size() + 1));
+  const std::size_t at = (has_password ? line : may_go_on ? two_words : word).rfind('@');
   if (at == kAbsent || at < url.rest) {  // The host may be missing.
     return has_password && url.is_cluster
                ? SecretRange{colon + 1, TrimRight(word, kClosingMarks).size()}

@@ -34,6 +34,7 @@ TEST(UrlSecrets, HidesTheSecretsOfMistypedUrls) {
                           "firn+unix://ann:SECRET@/run/s",
                           "firn://ann:SECRET @/?=,SECRET@db1?token=SECRET",
                           "firn://ann:12/SECRET@db1",
+                          "firn://ann:12 SECRET@db1",
                           "firn://db1:7101?token=SECRET@SECRET",
                           "firn://db1?token=SECRET@SECRET",
                           "firn://a:SECRET@db1,firn://b:SECRET@db2"}) {
