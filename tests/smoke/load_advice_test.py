@@ -23,13 +23,13 @@ LOADS = [
     ("id,v\n1,a\n# a note\n#3,c\n2,b\n", ROW, ["--comment '#'"], BOTH),
     ("id,v\n1,a\n// one, two, three\n2,b\n", ROW, ["--comment '//'"], BOTH),
     ("id,v\n1,a\n-- a note\n2,b\n", ROW, ["--comment '-- '"], BOTH),
-    ("id,v\n1,a\n# one, two\n2,b\n", ROW, ["--comment '#'"], BOTH),
-    ("id,v\n# 1,a\n", ROW, ["--comment ''"], {"# 1": "a"}),
+    ("id,v,w\n#1,a,x\n#2,b\n3,c,x\n", ROW, ["--pad-rows"], {"#1": "a", "#2": "b", "3": "c"}),
+    ("id,v\n#1,a\n#2\n", ROW, ["--pad-rows"], {"#1": "a", "#2": ""}),
+    ("id,v,w\n1,a,x\n#3,c\n2,b,x\n", ROW, ["--comment '#'"], BOTH),
     ("#zones\n1\ta\tx\n#more\n2\tb\n", f"{ROW} --columns id,v,note",
      ["--comment '#'", "--pad-rows"], BOTH),
     ("#id,v\n1,a\n#note\n2,b\n", "--key '#id' --value v",
      ["--comment '#'", "--columns <'#id,v'>"], BOTH),
-    ("# by me, today\nid,v\n1,a\n2,b\n", "--number-rows", ["--comment '#'"], NUMBERED),
     ("id,v\n1,a\n2\n", ROW, ["--pad-rows"], {"1": "a", "2": ""}),
     ("Sales, 2024\nid;v\n1;a\n2;b\n", "--number-rows", ["--skip 1"], NUMBERED),
     ("Sales, net\nid;v\n1;a\n2;b\n", "--number-rows", ["--skip 1"], NUMBERED),
@@ -122,6 +122,8 @@ def test_a_hint_of_a_load_leads_to_the_right_data(text, flags, hints, expected):
 
 @pytest.mark.parametrize("text, flags, wrong", [
     ("id,v\n1,a\n# a note\n", ROW, "--pad-rows"),
+    ("key,value\n#a,1\n#b\n", "", "--comment"),
+    ('key,value\n#a,1\n#b,"2\n', "", "--comment"),
     ("#zones\n1,a\n", f"{ROW} --columns id,v", "--pad-rows"),
     ("Sales, net\nid;v\n1;a\n", "--number-rows", "--pad-rows"),
     ("id,v\n1,Zo\xc3\xab\n2,Ren\xe9\n", ROW, "windows-1252"),
@@ -134,8 +136,39 @@ def test_a_flag_that_would_load_wrong_data_is_not_advised(text, flags, wrong):
     assert wrong not in said
 
 
+@pytest.mark.parametrize("text, flags, expected", [
+    ("en,de\nde,en\nhouse,Haus\n", "--key en --value de", {"de": "en", "house": "Haus"}),
+    ("id,v\n1,x\ufeffy\n", f"{ROW} --pad-rows", {"1": "x\ufeffy"}),
+    ("id,v\n# of users,3\nb,4\n", ROW, {"# of users": "3", "b": "4"}),
+    ("id,v,w\n#f00,red,warm\n#0f0,green\n", f"{ROW} --pad-rows", {"#f00": "red", "#0f0": "green"}),
+    ("# of users,n\n5,3\n", "--number-rows", {FIRST: '{"# of users":"5","n":"3"}'})])
+def test_a_guess_about_a_valid_file_does_not_stop_a_strict_load(text, flags, expected):
+    said = run("load", "-", "--data", "db", "--strict", *flags.split(), given=text.encode()).stderr
+    assert re.search("one by one|--comment", said)
+    assert stored("--data", "db") == expected
+
+
+@pytest.mark.parametrize("text, flags, hint, expected", [
+    ("id,v\n1,a\n# one, two\n2,b\n", ROW, "--comment '#'", BOTH),
+    ("id,v\n# 1,a\n", ROW, "--comment ''", {"# 1": "a"}),
+    ("# by me, today\nid,v\n1,a\n2,b\n", "--number-rows", "--comment '#'", NUMBERED)])
+def test_the_hint_of_a_note_leads_to_the_right_data(text, flags, hint, expected):
+    words = ["load", "-", "--strict", *flags.split()]
+    said = run(*words, "--data", "first", given=text).stderr
+    assert "--comment" not in run(*follow(hint, said, words), "--data", "db", given=text).stderr
+    assert stored("--data", "db") == expected
+
+
+def test_joined_files_whose_columns_differ_in_order_load_one_by_one():
+    pathlib.Path("a").write_text("id,v\n1,a\n")
+    pathlib.Path("b").write_text("v,id\nb,2\n")
+    load = ("load", "--strict", *ROW.split())
+    assert "one by one" in run(*load, "-", "--data", "first", given="id,v\n1,a\nv,id\nb,2\n").stderr
+    run(*load, "a", "b", "--data", "db")
+    assert stored("--data", "db") == BOTH
+
+
 @pytest.mark.parametrize("first, second", [
-    ("id,v\n1,a\n".encode(), "v,id\nb,2\n".encode()),
     ("id,v\n1,a\n".encode("utf-8-sig"), "id,v\n2,b\n".encode("utf-8-sig")),
     ("id,v\n1,a".encode("utf-8-sig"), "id,v\n2,b".encode("utf-8-sig")),
     ("id,v\n1,a\n".encode(), "id,v\n2,b\n".encode("utf-16")),

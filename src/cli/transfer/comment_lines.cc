@@ -6,7 +6,7 @@ namespace firn::transfer {
 std::string_view CommentMarkerOf(std::string_view line, const InputOptions& options) {
   // Two dashes without a space may be the rule of an SQL shell.
   for (const std::string_view marker : {"#", "//", "%", "-- "}) {
-    if (!options.comment && line.starts_with(marker)) {
+    if (!options.comment && !options.is_dump() && line.starts_with(marker)) {
       return marker;
     }
   }

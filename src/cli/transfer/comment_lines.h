@@ -2,6 +2,7 @@
 //
 // Recognizes lines of a table that may be comments, in order to advise --comment. Only that flag
 // makes the load skip them, because a row may begin with the same characters, as "#ff0000" does.
+// For the same reason, such a line that loads gets a note, at which --strict does not stop.
 #pragma once
 
 #include <string>
@@ -11,7 +12,8 @@
 
 namespace firn::transfer {
 
-// The usual marker of comments that `line` starts with, or "". Always "" if --comment is given.
+// The usual marker of comments that `line` starts with, or "". Always "" if --comment is given,
+// and in a dump, which has no comments.
 std::string_view CommentMarkerOf(std::string_view line, const InputOptions& options);
 
 // Whether `line` looks like a comment even if it is a valid row: "# note", but not "#42".

@@ -47,20 +47,24 @@ void SeamCheck::AddIgnoredLine(std::string_view line) {
 Result<void> SeamCheck::Observe(const TableRow& row, bool follows_mark) {
   const std::string_view text = input_.text().substr(0, row.bytes());
   is_surely_utf8_ = is_surely_utf8_ || !HasOnlyAscii(text);
-  const char* doubt = has_warned_ ? nullptr : DoubtAbout(row, text, follows_mark);
-  if (doubt == nullptr) {
+  if (has_warned_) {
     return {};
   }
-  has_warned_ = true;
-  return options_.warn(input_.Where(input_.line()) + doubt + ", but the row counts as data" +
-                       kSeamAdvice);
+  if (StartsOtherEncoding(text)) {
+    has_warned_ = true;
+    return options_.warn(input_.Where(input_.line()) + kOtherEncoding +
+                         ", but the row counts as data" + kSeamAdvice);
+  }
+  if (const char* doubt = has_noted_ ? nullptr : DoubtAbout(row, text, follows_mark)) {
+    has_noted_ = true;
+    options_.note(input_.Where(input_.line()) + doubt +
+                  ", but the row counts as data: if files were joined here, pass them one by one");
+  }
+  return {};
 }
 
 const char* SeamCheck::DoubtAbout(const TableRow& row, std::string_view text,
                                   bool follows_mark) const {
-  if (StartsOtherEncoding(text)) {
-    return kOtherEncoding;
-  }
   // A dump may have any key and value, and the reader rejects the header of a later one.
   if (options_.is_dump()) {
     return nullptr;

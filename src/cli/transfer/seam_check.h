@@ -3,6 +3,9 @@
 // Recognizes the place where two files of a table were joined, as by `cat`, so that it never
 // becomes data silently. The next file may bring its own header or encoding, and the previous one
 // may lack its last line end. The reader itself drops the byte order mark of a later file.
+//
+// Another encoding garbles the row, and gets a warning. A single valid file can show each of the
+// other signs, so they get a note, at which --strict does not stop.
 #pragma once
 
 #include <string>
@@ -22,7 +25,8 @@ class SeamCheck {
 
   // Takes a line above the data that the load ignores. A later file would repeat it.
   void AddIgnoredLine(std::string_view line);
-  // Takes each row that is about to be loaded, which is at the start of the input. Warns once.
+  // Takes each row that is about to be loaded, which is at the start of the input. Warns once, and
+  // notes once.
   Result<void> Observe(const TableRow& row, bool follows_mark);
 
   // For a row that cannot be loaded: the seam that explains it, with advice, or "".
@@ -41,6 +45,7 @@ class SeamCheck {
   std::vector<std::string> ignored_lines_;
   bool is_surely_utf8_;  // It has a mark, or has had a valid character beyond ASCII.
   bool has_warned_ = false;
+  bool has_noted_ = false;
 };
 
 }  // namespace firn::transfer

@@ -223,6 +223,8 @@ Error NoHeader(TextInput& input, const InputOptions& options,
       });
   const std::string_view marker = CommentMarkerOf(input.text(), options);
   const std::string comments = marker.empty() ? "" : "; " + AdviceOnComments(marker);
+  const bool may_be_row = marker.empty() || (likely.header.names.size() > 1 &&
+                                             !LooksLikeProseComment(input.text(), options));
   input.Consume(likely.bytes_above, likely.lines_above);
   if (options.columns.empty()) {
     return BadInput(NoSuchColumn(likely.header.names, options).context + comments);
@@ -231,10 +233,11 @@ Error NoHeader(TextInput& input, const InputOptions& options,
                                              likely.header.dialect.separator, options);
   return BadInput("--columns has " + Counted(options.columns.size(), "name") +
                   ", but the row has " + Counted(likely.header.names.size(), "cell") +
-                  (advice.empty() ? "" : ", and " + advice) + comments +
-                  (likely.header.names.size() < options.columns.size() && comments.empty()
+                  (advice.empty() ? "" : ", and " + advice) +
+                  (likely.header.names.size() < options.columns.size() && may_be_row
                        ? "; if rows omit their empty last cells, add --pad-rows and --separator"
-                       : ""));
+                       : "") +
+                  comments);
 }
 
 Result<std::vector<Dialect>> DialectsToTry(TextInput& input, const InputOptions& options) {
@@ -448,13 +451,11 @@ Result<void> CheckUnconfirmedHeader(const TextInput& input, const Names& names,
                                  "--header-rows 1 if it is the header, or --skip " +
                                  std::to_string(input.line()) + " if it is a title"));
   }
-  if (LooksLikeProseComment(input.text(), options)) {
-    return options.warn(
-        input.Where(input.line()) + "took " + ColumnNames(names) +
-        " as the header: " + AdviceOnComments(CommentMarkerOf(input.text(), options)) +
-        ", or --header-rows 1 if it is the header");
-  }
-  options.note(input.Where(input.line()) + "took this row as the header: " + ColumnNames(names));
+  const std::string comments = LooksLikeProseComment(input.text(), options)
+                                   ? "; " + AdviceOnComments(CommentMarkerOf(input.text(), options))
+                                   : "";
+  options.note(input.Where(input.line()) + "took this row as the header: " + ColumnNames(names) +
+               comments);
   return {};
 }
 

@@ -2,6 +2,7 @@
 #include "cli/transfer/table_reader.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -105,6 +106,7 @@ class TableReader {
       return Reject(BadInput(seams_.ExplainEncoding(row_text())));
     }
     FIRN_TRY(RepeatsHeader() ? Result<void>() : seams_.Observe(row_, follows_mark_));
+    NoteLoadedComment(is_ragged);
     FIRN_TRY(WarnOfRow(is_ragged));
     FIRN_TRY(check_.Observe(row_));
     const Result<void> added = AddRecord();
@@ -127,6 +129,36 @@ class TableReader {
            (marker == header_.comment_marker ? " and replace the header with --columns" : "");
   }
 
+  void NoteLoadedComment(bool is_ragged) {
+    const std::string_view marker = CommentMarkerOf(row_text(), options_);
+    if (marker.empty()) {
+      return;
+    }
+    if (!is_ragged) {
+      markers_of_rows_.insert(marker);
+    }
+    if ((is_ragged || LooksLikeProseComment(row_text(), options_)) &&
+        !std::exchange(has_loaded_comment_, true)) {
+      options_.note(input_.Where(input_.line()) + "the row " + Quoted(text::Trim(row_text())) +
+                    " counts as data: " + AdviceOnComment(marker) +
+                    "; if they are rows, add --comment ''");
+    }
+  }
+
+  // Adds --comment to the advice on a bad line. That flag skips every row with the marker, so it
+  // is only the alternative if the line may be a row. Otherwise it replaces the advice, because
+  // --pad-rows would turn comments into keys.
+  std::string WithAdviceOnComment(std::string_view line, const std::string& advice) const {
+    const std::string_view marker = CommentMarkerOf(line, options_);
+    if (marker.empty()) {
+      return advice;
+    }
+    const bool may_be_row =
+        markers_of_rows_.contains(marker) || (line.find(header_.dialect.separator) != line.npos &&
+                                              !LooksLikeProseComment(line, options_));
+    return (may_be_row && !advice.empty() ? advice + "; or, " : "") + AdviceOnComment(marker);
+  }
+
   Result<void> WarnOfRow(bool is_ragged) {
     const auto warn = [this](const std::string& doubt) {
       return options_.warn(input_.Where(input_.line()) + doubt);
@@ -134,13 +166,6 @@ class TableReader {
     if (options_.numbers_rows && IsBlank() && !std::exchange(has_blank_row_, true)) {
       FIRN_TRY(
           warn("rows such as this have no text, but count as data: remove them if they are not"));
-    }
-    const std::string_view marker = CommentMarkerOf(row_text(), options_);
-    if (!marker.empty() && !options_.is_dump() &&
-        (is_ragged || LooksLikeProseComment(row_text(), options_)) &&
-        !std::exchange(has_loaded_comment_, true)) {
-      FIRN_TRY(warn("the row " + Quoted(text::Trim(row_text())) + " counts as data: " +
-                    AdviceOnComment(marker) + "; if they are rows, add --comment ''"));
     }
     if (options_.is_stream && !is_ragged && !HasLineEnd()) {
       FIRN_TRY(warn(
@@ -212,10 +237,10 @@ class TableReader {
     frame_.CountMalformedRow();
     open_cell_line_ = header_.dialect.has_quotes ? input_.line() : 0;
     const std::string_view line = input_.text().substr(0, input_.text().find_first_of("\r\n"));
-    const std::string_view marker = CommentMarkerOf(line, options_);
     std::string cause = seams_.ExplainMalformed(line);
     if (cause.empty()) {
-      cause = marker.empty() ? error.context : "the row is malformed: " + AdviceOnComment(marker);
+      cause = WithAdviceOnComment(line, error.context);
+      cause.insert(0, cause.starts_with(error.context) ? "" : "the row is malformed: ");
     }
     return RejectMalformed(BadInput(cause), row_.bytes() > 0);
   }
@@ -241,7 +266,7 @@ class TableReader {
     std::string cause =
         IsValidUtf8(text) ? seams_.ExplainMalformed(text) : seams_.ExplainEncoding(text);
     if (cause.empty()) {
-      const std::string advice = AdviceOnRagged();
+      const std::string advice = WithAdviceOnComment(text, AdviceOnRagged());
       cause = "expected " + Counted(header_.names.size(), "cell") + ", but the row has " +
               std::to_string(count) + ": " + Quoted(text::Trim(text)) +
               (has_end ? "" : "; the file may be truncated") + (advice.empty() ? "" : "; ") +
@@ -253,9 +278,6 @@ class TableReader {
   // --pad-rows makes any short line load, so it is advised only if nothing else explains the line.
   std::string AdviceOnRagged() const {
     const std::string_view text = row_text();
-    if (const std::string_view marker = CommentMarkerOf(text, options_); !marker.empty()) {
-      return AdviceOnComment(marker);
-    }
     const bool is_first = last_line_ == 0;
     if (row_.cells().size() > header_.names.size()) {
       return std::string("quote cells that contain the separator") +
@@ -400,7 +422,8 @@ class TableReader {
   const bool has_guards_;
   std::uint64_t header_rows_left_;
   std::vector<std::string> json_names_;
-  std::vector<std::size_t> unnamed_columns_;  // Except an index, and those of the key.
+  std::vector<std::size_t> unnamed_columns_;    // Except an index, and those of the key.
+  std::set<std::string_view> markers_of_rows_;  // The comment markers that began full rows.
   TableRow row_;
   std::string key_;
   std::string object_;
