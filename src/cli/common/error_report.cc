@@ -58,7 +58,8 @@ const char* AdviceForCode(const std::string& command, ErrorCode code) {
     case ErrorCode::kNoSpace: return "free disk space and retry";
     case ErrorCode::kReadOnly: return "fix the original failure, then restart";
     case ErrorCode::kUnsupported: return "use the version of firn that wrote the file";
-    case ErrorCode::kUnknownOutcome: return "run 'firn settle' with the write ID before you repeat the command";
+    case ErrorCode::kUnknownOutcome:
+      return "run 'firn settle' with the write ID before you repeat the command";
     case ErrorCode::kSnapshotLost:
     case ErrorCode::kClosed:
     case ErrorCode::kConflict: return "retry the command";
