@@ -150,14 +150,14 @@ def test_what_a_cluster_cannot_hold_is_refused_before_any_write(node):
     assert node.firn("dump").stdout == DUMP
 
 
-def test_a_refused_load_does_not_raise_the_level(tmp_path):
+def test_a_refused_load_creates_no_keyspace(tmp_path):
     with Member(tmp_path / "node", etcd_listen="", value_max="64KiB") as node:
         node.start()
         for keyspace in ("", "a"):
             node.firn("load", "-", exit_code=2, given=lines_of(
                 {"keyspace": "a", "key": "k" * 2_000, "value": ""},
                 {"keyspace": keyspace, "key": "k", "value": "v" * 70_000}))
-        assert "supports transactions" not in node.log()
+        assert node.firn("dump").stdout == ""
 
 
 def test_a_batch_of_a_load_spans_keyspaces(node):
@@ -350,18 +350,16 @@ def use_nothing_new(node):
     assert node.firn("dump", "--strict", "--start", "a").stdout == dump
 
 
-def test_commands_that_use_nothing_new_do_not_raise_the_level(tmp_path):
+def test_only_commands_that_write_raise_the_level(tmp_path):
     with Member(tmp_path / "node", etcd_listen="") as node:
         node.start()
-        node.firn("load", "-", given=lines_of({"key": "a", "value": "v" * 2_000}))
-        node.firn(*NUMBER_ROWS, "--append", given="n\nx\ny\nz\n")
-        node.firn("shell", "--json", given="put a 1\nget a\nkeyspaces\n")
+        node.firn("shell", "--json", given="count\nkeyspaces\n")
         node.firn("dump")
         node.firn("get", "a", "--keyspace", "typo", exit_code=2)
         node.firn("watch", exit_code=4)
-        assert "supports transactions" not in node.log()
-        node.firn("put", "a", "1", "--ttl", "1h")
-        node.await_log("supports transactions")
+        assert "every member supports" not in node.log()
+        node.firn("put", "a", "1")
+        node.await_log("supports session IDs")
 
 
 def test_a_member_of_an_earlier_release_is_named_only_by_what_needs_a_newer_one(tmp_path):

@@ -122,7 +122,7 @@ def test_settled_payment_happens_once(node: Cluster, link: Link, agent: Agent, d
         write_id = pay_with_unknown_outcome(agent, link, delays)
         if outcome == "applied":
             until(lambda: observer["balance"] == b"70", "the commit is applied")
-        assert patiently(lambda: agent.settle(write_id), Code.UNKNOWN_OUTCOME) == outcome
+        assert patiently(lambda: agent.settle(write_id), Code.UNKNOWN) == outcome
         agent.open(node.url)
         link.deliver()
         assert agent.settle(write_id) == outcome

@@ -107,7 +107,7 @@ Result<std::vector<ClusterLoad::Row>> ClusterLoad::FindRowsToCheck(const ResumeP
   for (auto& [measure, row] : largest) {
     rows.push_back(std::move(row));
   }
-  // A commit that passes its check raises the cluster level, which ends rollback. So commits come
+  // A commit that passes its check may raise the level of a cluster of 0.5.0. So commits come
   // last, and the largest of them first.
   std::ranges::sort(rows, std::greater(), [this](const Row& row) {
     const std::string& keyspace = KeyspaceOf(row).name;

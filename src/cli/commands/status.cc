@@ -226,7 +226,7 @@ std::string ArchiveText(const v1::Archive& archive) {
   return text;
 }
 
-// The level rises when data needs it, so a low one is no sign of an unfinished upgrade.
+// The level rises when a write needs it, so a low one is no sign of an unfinished upgrade.
 std::string LevelText(const v1::GetStatusResponse& first, const std::vector<NodeStatus>& nodes) {
   const std::uint64_t level = first.cluster_level().level();
   const std::string text =

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The operations of a Store on one keyspace of a cluster, through DatabaseService. Every write
-// raises the cluster level, so firn_store.cc comes here only for what KVService cannot do.
+// needs cluster level 7, so firn_store.cc comes here only for what KVService cannot do.
 #pragma once
 
 #include <chrono>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The keys of a cluster's firn.v1 API. It uses KVService wherever that suffices, because every
-// release serves it, and a commit would raise the cluster level and so end rollback.
+// release serves it, also while an earlier one keeps the cluster below level 7.
 #include <algorithm>
 #include <latch>
 #include <memory>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds, creates and drops the keyspaces of a cluster. Only a change raises the cluster level.
+// Finds, creates and drops the keyspaces of a cluster. Only a change needs cluster level 7.
 #pragma once
 
 #include <string>
