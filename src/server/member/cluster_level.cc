@@ -53,16 +53,26 @@ void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
   }
 }
 
+// What the cluster lacks first at this level.
+const char* ConsequenceOf(std::uint64_t level) {
+  constexpr std::pair<std::uint64_t, const char*> kLackedBelow[] = {
+      {kLevelOfAuthors, "writes do not record their user, and large deletes are rejected"},
+      {kLevelOfBlobFiles, "large values are not stored in blob files"},
+      {kLevelOfRangeDeletes, "DeleteRange is refused"},
+      {kLevelOfLeaseAges, "each new leader restarts all leases"},
+      {kLevelOfStamps, "archives lack the times at which their member was away"},
+      {kLevelOfDenseTables, "tables are not dense, and take more space"},
+      {kLevelOfTransactions, "transactions, keyspaces and expiry are refused"}};
+  for (const auto& [needed, consequence] : kLackedBelow) {
+    if (level < needed) {
+      return consequence;
+    }
+  }
+  return "another cluster may issue the same session IDs";
+}
+
 void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
-  const std::string consequence =
-      level < kLevelOfAuthors ? "writes do not record their user, and large deletes are rejected"
-      : level < kLevelOfBlobFiles    ? "large values are not stored in blob files"
-      : level < kLevelOfRangeDeletes ? "DeleteRange is refused"
-      : level < kLevelOfLeaseAges    ? "each new leader restarts all leases"
-      : level < kLevelOfStamps       ? "archives lack the times at which their member was away"
-      : level < kLevelOfDenseTables  ? "tables are not dense, and take more space"
-      : level < kLevelOfTransactions ? "transactions, keyspaces and expiry are refused"
-                                     : "another cluster may issue the same session IDs";
+  const std::string consequence = ConsequenceOf(level);
   net::Log(net::LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
            {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
             {"advice", obstacle.needs_upgrade ? "upgrade every member"
