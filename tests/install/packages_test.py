@@ -15,7 +15,7 @@ from shared_object import run
 
 BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
 PACKAGES = ("firn", "firn-leveldb", "libfirn0.2", "libfirn-s3-0.2", "libfirn-client0.2", "libfirn-dev")
-OPTION = re.compile(r"^  (?:-\w,)?(--[\w-]+)", re.M)
+OPTION_NAMES = re.compile(r"^  (?:-\w,)?(--[\w,-]+)", re.M)
 # Prints bash's completions for the last word.
 COMPLETE = """source "$1"; shift; compopt() { :; }
 COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _firn; printf '%s\\n' "${COMPREPLY[@]}" """
@@ -23,6 +23,12 @@ COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _firn; printf '%s\\n' "${COMPREPLY[@]}
 
 def section(text, title):
     return text.partition(f"\n{title}:\n")[2].partition("\n\n")[0] + "\n"
+
+
+def options_in(text):
+    """Lists the long names of the options in a help text, aliases included."""
+    return [name for names in OPTION_NAMES.findall(section(text, "Options"))
+            for name in names.split(",")]
 
 
 def verbs_in(text, words):
@@ -114,7 +120,7 @@ class TestPackages:
         for words, text in self.verbs:
             name = "-".join(["firn", *words[:1]])
             page = gzip.decompress((self.files / f"usr/share/man/man1/{name}.1.gz").read_bytes())
-            options = OPTION.findall(section(text, "Options"))
+            options = options_in(text)
             assert "--help" in options
             for option in options:
                 assert ("\\fB" + option.replace("-", "\\-") + "\\fR"
@@ -124,7 +130,7 @@ class TestPackages:
         script = self.files / "usr/share/bash-completion/completions/firn"
         for words, text in self.verbs:
             options = run("bash", "-c", COMPLETE, "bash", script, "firn", *words, "--").split()
-            assert options == OPTION.findall(section(text, "Options")), f"{words}"
+            assert options == options_in(text), f"{words}"
             verbs = verbs_in(text, words)
             offered = run("bash", "-c", COMPLETE, "bash", script, "firn", *words, "").split()
             assert offered == [verb for verb in verbs if verb != "bench"], f"{words}"
