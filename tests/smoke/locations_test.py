@@ -149,6 +149,12 @@ def test_every_argument_hides_the_secret(verbs):
     assert not shown, "\n".join(map(str, shown))
 
 
+@pytest.mark.parametrize("words", [("--data", WITH_PASSWORD), ("cluster", f"--data={WITH_PASSWORD}")])
+def test_a_benchmark_refuses_a_url(words):
+    done = try_run("bench", *words)
+    assert done.returncode != 0 and "not a URL" in done.stderr and SECRET not in done.stderr
+
+
 @pytest.mark.parametrize("url", [WITH_PASSWORD, *MISTYPED])
 def test_commands_variables_and_configuration_files_hide_the_secret(url):
     pathlib.Path("firn.toml").write_text(f'join = "{url}"\n')

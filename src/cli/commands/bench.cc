@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "cli/commands/commands.h"
 #include "cli/common/child_process.h"
+#include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
 #include "env/posix_descriptor.h"
 
@@ -21,6 +22,12 @@ void AddBenchCommand(const Command& firn) {
     FIRN_TRY_ASSIGN(const std::string self, OwnProgram());
     std::string program = SplitPath(self).directory + "/firn-bench";
     std::vector<std::string> arguments = bench.unparsed_arguments();
+    // The benchmarks start their own stores. They would name a directory after a URL and its
+    // secret.
+    for (const std::string& argument : arguments) {
+      const size_t equals = argument.starts_with("--") ? argument.find('=') : std::string::npos;
+      FIRN_TRY(RejectCluster(equals == std::string::npos ? argument : argument.substr(equals + 1)));
+    }
     if (!arguments.empty() && arguments.front() == "cluster") {
       program += "-cluster";
       arguments.erase(arguments.begin());
