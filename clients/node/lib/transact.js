@@ -23,7 +23,7 @@ const HOLD_LIMIT_MIN = 1000
 
 const NO_KEYS = new KeySet()
 
-// Nobody iterates a generator before the commit. After real work, it may be an ordinary result.
+// A generator is not iterated before the commit. After real work, it may be an ordinary result.
 function checkHasRun (value, state) {
   if (!isGeneratorObject(value)) return
   if (!state.isUsed) {
