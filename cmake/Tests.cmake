@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Test programs. Each CTest test has one label, which selects its lanes (docs/testing.md):
+# Test programs. Each CTest test has one label, which selects its lanes (docs/internals/testing.md):
 #
 #   quick              ./dev test, and the lane asan
 #   full               all seeds of the sampled cases, long tests, and those that need the linters

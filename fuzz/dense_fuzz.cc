@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Dense pages and dictionaries that passed their checksums (docs/format/dense.md). The first byte
-// selects what the rest is. Buffers have their exact sizes, so that the sanitizer sees an overrun.
+// Dense pages and dictionaries that passed their checksums (docs/internals/format/dense.md). The
+// first byte selects what the rest is. Buffers have their exact sizes, so that the sanitizer sees
+// an overrun.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Packed pages that passed their checksums, and the encoders (docs/format/packed.md). The first
-// byte selects what the rest is. Buffers have their exact sizes, so that the sanitizer sees an
-// overrun.
+// Packed pages that passed their checksums, and the encoders (docs/internals/format/packed.md). The
+// first byte selects what the rest is. Buffers have their exact sizes, so that the sanitizer sees
+// an overrun.
 #include <algorithm>
 #include <compare>
 #include <cstddef>

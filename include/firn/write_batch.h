@@ -79,7 +79,7 @@ class WriteBatch {
   // Size of the encoded batch, which is roughly what it adds to the WAL.
   std::size_t bytes() const { return operations_.size(); }
 
-  // The operations as the log stores them (docs/format/wal.md, "operation").
+  // The operations as the log stores them (docs/internals/format/wal.md, "operation").
   std::string_view encoded() const { return operations_; }
 
  private:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Opens an engine with an archive. docs/internals/archive.md is the guide to this folder, and
-// docs/glossary.md defines its terms.
+// docs/internals/glossary.md defines its terms.
 #pragma once
 
 #include <chrono>

@@ -47,7 +47,7 @@ std::string DescribeValues(const Values&... values) {
                                        ::firn::internal::DescribeValues(__VA_ARGS__)))
 
 // FIRN_INVARIANT("I-R3", condition, values…) is a FIRN_CHECK that also prints the number of an
-// invariant in docs/invariants.md.
+// invariant in docs/internals/invariants.md.
 #define FIRN_INVARIANT(number, condition, ...)                                                  \
   (static_cast<bool>(condition)                                                                 \
        ? static_cast<void>(0)                                                                   \

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The hold id of a commit that must not wait for holds (docs/protocol/peer.md, "Holds").
+// The hold id of a commit that must not wait for holds (docs/internals/protocol/peer.md, "Holds").
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Streams a backup (docs/format/backup.md) in chunks from the first node to respond. Until then the
-// client retries as for any call. A later failure is final, because another node would produce a
-// different backup.
+// Streams a backup (docs/internals/format/backup.md) in chunks from the first node to respond.
+// Until then the client retries as for any call. A later failure is final, because another node
+// would produce a different backup.
 //
 //   BackupStream backup = client->Backup();
 //   for (auto part = backup.Next().value(); part; part = backup.Next().value()) { … *part … }

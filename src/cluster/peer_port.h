@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The peer port as an adapter of the membership machine (docs/protocol/peer.md, "Calls").
+// The peer port as an adapter of the membership machine (docs/internals/protocol/peer.md, "Calls").
 #pragma once
 
 #include <atomic>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Commits a bulk load in one atomic step (docs/invariants.md I-E21).
+// Commits a bulk load in one atomic step (docs/internals/invariants.md I-E21).
 //
 // The load's sequence was reserved at its start, so its tables are ingested below newer data and
 // above older data. That fails if no such level exists, if a snapshot taken meanwhile would see the

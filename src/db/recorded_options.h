@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A directory records the options of the program that writes it, so that a command writes the same
-// kind of files. The record is text in each slot of SUPER (docs/format/manifest.md). It is thus as
-// durable as the slot, and an earlier release that writes the directory erases it.
+// kind of files. The record is text in each slot of SUPER (docs/internals/format/manifest.md). It
+// is thus as durable as the slot, and an earlier release that writes the directory erases it.
 #pragma once
 
 #include <memory>

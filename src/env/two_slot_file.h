@@ -2,7 +2,7 @@
 //
 // A small file that is updated atomically without a rename. Writes alternate between two slots,
 // each with a generation and a checksum, so a torn write leaves the other slot intact. The owner
-// defines the payload (docs/format/manifest.md, docs/format/raft-log.md).
+// defines the payload (docs/internals/format/manifest.md, docs/internals/format/raft-log.md).
 #pragma once
 
 #include <cstdint>

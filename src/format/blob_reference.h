@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A separated value lies in a blob file, in chunks with consecutive ordinals, and its table entry
-// holds a reference (docs/format/blob.md). A reference names neither a file on disk nor an offset,
-// so a blob file can be rewritten without touching a table.
+// holds a reference (docs/internals/format/blob.md). A reference names neither a file on disk nor
+// an offset, so a blob file can be rewritten without touching a table.
 #pragma once
 
 #include <cstddef>

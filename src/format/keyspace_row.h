@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rows that list the keyspaces (docs/format/keyspaces.md).
+// The rows that list the keyspaces (docs/internals/format/keyspaces.md).
 #pragma once
 
 #include <cstdint>

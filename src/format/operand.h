@@ -5,8 +5,8 @@
 // first. Few remain, because flushes and compactions fold them, and a write folds its operand
 // immediately if the memtable has the value.
 //
-// An operand records its write time (docs/format/operands.md). Whenever it is applied, it changes
-// an expiring value if it was written before the expiry, and starts a new value otherwise.
+// An operand records its write time (docs/internals/format/operands.md). Whenever it is applied, it
+// changes an expiring value if it was written before the expiry, and starts a new value otherwise.
 #pragma once
 
 #include <cstdint>

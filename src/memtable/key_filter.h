@@ -26,7 +26,8 @@ class KeyFilter {
         words_(reinterpret_cast<std::uint64_t*>(arena.AllocateZeroed(bytes_).bytes)),
         shift_(64 - static_cast<unsigned>(std::countr_zero(bytes_ / sizeof(std::uint64_t)))) {}
 
-  // Takes the key's Hash64. Call before publishing its sequence (docs/invariants.md I-M16).
+  // Takes the key's Hash64. Call before publishing its sequence (docs/internals/invariants.md
+  // I-M16).
   void Add(std::uint64_t hash) {
     const std::atomic_ref word(WordOf(hash));
     word.store(word.load(std::memory_order_relaxed) | BitsOf(hash), std::memory_order_relaxed);

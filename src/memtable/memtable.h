@@ -2,7 +2,7 @@
 //
 // The memtable. The newest writes are kept in a B+-tree with 64 key heads per node. One thread
 // inserts while any number read without locks. Nothing is freed until the memtable is destroyed.
-// See docs/invariants.md (I-M1…) for why this is safe.
+// See docs/internals/invariants.md (I-M1…) for why this is safe.
 #pragma once
 
 #include <cstddef>
@@ -79,7 +79,8 @@ class Memtable {
     return tree_.ApproximateFractionBefore(key);
   }
 
-  // For tests: aborts if the tree violates docs/invariants.md. Must not run during inserts.
+  // For tests: aborts if the tree violates docs/internals/invariants.md. Must not run during
+  // inserts.
   void CheckInvariants() const { tree_.CheckInvariants(); }
 
   class Cursor;

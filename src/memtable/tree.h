@@ -2,7 +2,7 @@
 //
 // The memtable's B+-tree. One thread inserts while any number read without locks. Nodes hold key
 // heads and leaves refer to key records (node.h). Nothing is moved or freed during the tree's
-// lifetime. See docs/invariants.md, I-M1 to I-M17.
+// lifetime. See docs/internals/invariants.md, I-M1 to I-M17.
 //
 // Readers use optimistic lock coupling: they read the child's version before validating the
 // parent's, so the leaf they reach covered the key at that version. Ascending inserts take a fast

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The frames that follow the peer handshake (docs/protocol/peer.md). FrameDecoder takes bytes in
-// pieces of any size and yields messages. It treats input as untrusted: lengths are checked before
-// buffering, and memory grows with the bytes received, not the length announced. Not thread-safe.
+// The frames that follow the peer handshake (docs/internals/protocol/peer.md). FrameDecoder takes
+// bytes in pieces of any size and yields messages. It treats input as untrusted: lengths are
+// checked before buffering, and memory grows with the bytes received, not the length announced. Not
+// thread-safe.
 #pragma once
 
 #include <array>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The peer handshake (docs/protocol/peer.md), without I/O. The dialler sends a hello, the acceptor
-// answers, and each verifies the other's identity. This keeps clusters apart and stops a wiped node
-// from posing as its former self (I-R8). Thread-safe.
+// The peer handshake (docs/internals/protocol/peer.md), without I/O. The dialler sends a hello, the
+// acceptor answers, and each verifies the other's identity. This keeps clusters apart and stops a
+// wiped node from posing as its former self (I-R8). Thread-safe.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A single request to a peer port, for nodes that are not yet members (docs/protocol/peer.md).
+// A single request to a peer port, for nodes that are not yet members
+// (docs/internals/protocol/peer.md).
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs the worked examples of docs/protocol/peer.md: handshake, frames and payloads.
+// Runs the worked examples of docs/internals/protocol/peer.md: handshake, frames and payloads.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -143,7 +143,7 @@ std::string RunExample(const golden::Command& command) {
 }
 
 TEST(PeerProtocol, MatchesTheDocumentation) {
-  golden::RunFile("docs/protocol/peer.md", RunExample);
+  golden::RunFile("docs/internals/protocol/peer.md", RunExample);
 }
 
 }  // namespace

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The transport between cluster nodes: framed messages over TCP or Unix sockets, with optional
-// mutual TLS (docs/protocol/peer.md). Each node dials every other member, once for data and once
-// for control messages. It sends on the connections it dialled, and reads from those it accepted.
-// Messages to an unreachable or slow peer are dropped. Each peer's queue is bounded in bytes, so a
-// stalled peer delays no other.
+// mutual TLS (docs/internals/protocol/peer.md). Each node dials every other member, once for data
+// and once for control messages. It sends on the connections it dialled, and reads from those it
+// accepted. Messages to an unreachable or slow peer are dropped. Each peer's queue is bounded in
+// bytes, so a stalled peer delays no other.
 //
 // Thread-safe. Send writes to the socket on the calling thread and never blocks: at the end of the
 // caller's DeferralScope, which may outlive the transport, or at once without a scope. Large
@@ -63,8 +63,8 @@ struct PeerTransportConfig {
   std::chrono::milliseconds redial_min{20};            // Doubles with each failure, with jitter.
   std::chrono::milliseconds redial_max{1'000};
   // The longest pause between attempts to reach a peer that is down. A node that has lost its disk
-  // relies on it to notice its cluster (docs/decisions/0027-cluster-bootstrap.md). A connection
-  // that lasts this long resets the backoff.
+  // relies on it to notice its cluster (docs/internals/decisions/0027-cluster-bootstrap.md). A
+  // connection that lasts this long resets the backoff.
   std::chrono::milliseconds connect_interval{60};
   std::chrono::milliseconds accept_pause{100};  // After a failed accept.
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Raft's messages and membership entries as bytes (docs/protocol/raft.md). Decoding yields views
-// and encoding reuses the caller's buffer, so neither allocates for a message.
+// Raft's messages and membership entries as bytes (docs/internals/protocol/raft.md). Decoding
+// yields views and encoding reuses the caller's buffer, so neither allocates for a message.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +30,7 @@ enum class RaftMessageKind : std::uint8_t {
   kPreVoteReply = 18,
 };
 
-// docs/protocol/raft.md says which kind uses which field.
+// docs/internals/protocol/raft.md says which kind uses which field.
 struct RaftMessage {
   RaftMessageKind kind{};
   NodeId to{};

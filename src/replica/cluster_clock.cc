@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// docs/protocol/peer.md, "Clocks", defines the messages.
+// docs/internals/protocol/peer.md, "Clocks", defines the messages.
 #include "replica/cluster_clock.h"
 
 #include <algorithm>

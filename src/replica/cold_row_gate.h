@@ -5,8 +5,8 @@
 // command whose rows cannot be fetched is refused, and other commands overtake one that waits.
 //
 // Each member evicts other tables. One that has cold tables tells the voters, and the leader then
-// sends it the names of each command's rows (docs/protocol/peer.md, "Cold rows"). Only availability
-// depends on this: an entry that meets a cold row all the same waits for it (I-A7).
+// sends it the names of each command's rows (docs/internals/protocol/peer.md, "Cold rows"). Only
+// availability depends on this: an entry that meets a cold row all the same waits for it (I-A7).
 //
 // Runs on the driver's thread.
 #pragma once

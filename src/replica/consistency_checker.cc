@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// docs/protocol/peer.md, "Consistency checks", defines the encoding and the checksums.
+// docs/internals/protocol/peer.md, "Consistency checks", defines the encoding and the checksums.
 #include "replica/consistency_checker.h"
 
 #include <algorithm>

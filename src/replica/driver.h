@@ -15,7 +15,7 @@
 // A command is answered once its entry is applied here, a read once its read index is.
 //
 // Not thread-safe. Timeouts count ticks; leases and the age of reads use the clock. Rules are
-// numbered in docs/invariants.md.
+// numbered in docs/internals/invariants.md.
 #pragma once
 
 #include <algorithm>

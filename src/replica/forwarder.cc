@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// See docs/protocol/peer.md, "Forwarding". Statuses and codes are sent as their numeric values.
+// See docs/internals/protocol/peer.md, "Forwarding". Statuses and codes are sent as their numeric
+// values.
 #include "replica/forwarder.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The leader's holds, and the writes that wait for them (docs/protocol/peer.md, "Holds"). Only
-// progress depends on them: every commit is validated when it is applied.
+// The leader's holds, and the writes that wait for them (docs/internals/protocol/peer.md, "Holds").
+// Only progress depends on them: every commit is validated when it is applied.
 //
 // A hold or a parked write is a claim on keys, with a ticket. It waits for the overlapping holds
 // that are active, and for the overlapping claims that have an earlier ticket. Writes do not wait

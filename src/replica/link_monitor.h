@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds links that pass heartbeats but not data, such as those with too small an MTU, and tells
-// whether another voter is better connected than this one (docs/protocol/peer.md, "Links").
+// whether another voter is better connected than this one (docs/internals/protocol/peer.md,
+// "Links").
 //
 // Once per election timeout, a round, each member sends every other a probe on the data connection
 // and a report on the control connection. A link is stalled if the peer keeps reporting that

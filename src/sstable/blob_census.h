@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A table records which chunks of which blob files it references, so that a blob file can be
-// rewritten without reading any table's blocks (docs/format/blob.md).
+// rewritten without reading any table's blocks (docs/internals/format/blob.md).
 #pragma once
 
 #include <cstdint>

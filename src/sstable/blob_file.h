@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A blob file is a table without a filter whose keys are ordinals and whose values are the chunks
-// of separated values, one for each block (docs/format/blob.md). Whatever caches, verifies, scrubs
-// or copies tables therefore works on blob files too.
+// of separated values, one for each block (docs/internals/format/blob.md). Whatever caches,
+// verifies, scrubs or copies tables therefore works on blob files too.
 #pragma once
 
 #include <array>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An uncompressed block is a header followed by columns (docs/format/table.md, "Block"). Data
-// blocks and the index use the same format.
+// An uncompressed block is a header followed by columns (docs/internals/format/table.md, "Block").
+// Data blocks and the index use the same format.
 //
 //   header | heads | head lengths | stamps | tail ends | value ends | prefix | tails | values |
 //   zeros

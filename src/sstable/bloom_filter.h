@@ -4,7 +4,8 @@
 // 512-bit line and a few bits in it, so a query costs one cache miss. Lines are unevenly loaded, so
 // the false positive rate is slightly above a classic filter's: 1.1% at 10 bits per key.
 //
-// Stored as an array of lines (docs/format/table.md, "Filter"). Hashes are Hash64 of the key.
+// Stored as an array of lines (docs/internals/format/table.md, "Filter"). Hashes are Hash64 of the
+// key.
 #pragma once
 
 #include <algorithm>

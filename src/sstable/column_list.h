@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A list of short strings with a fixed layout, such as numbers, binary rows and hashes
-// (docs/format/packed.md). Each byte position is a column, which takes only as many bits as its
-// different values need. All strings take the same number of bits, so each decodes alone.
+// (docs/internals/format/packed.md). Each byte position is a column, which takes only as many bits
+// as its different values need. All strings take the same number of bits, so each decodes alone.
 #pragma once
 
 #include <array>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A dense page is a block whose values are encoded so that each decodes alone
-// (docs/format/dense.md). Its keys are stored as they are, so a search reads the page in place.
+// (docs/internals/format/dense.md). Its keys are stored as they are, so a search reads the page in
+// place.
 //
 //   the block up to its values | code ends | codes
 //

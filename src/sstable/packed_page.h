@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A packed page is a block of small records whose keys are compressed as well as its values
-// (docs/format/packed.md, decision 50). It needs no dictionary.
+// (docs/internals/format/packed.md, decision 50). It needs no dictionary.
 //
 //   the block's header | stamps | prefix | the rest of each key | the values
 //

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The phrases of dense pages (docs/format/dense.md). A 16-bit code names one byte, or a phrase of
-// up to 32 bytes. Many files share a table, but each stores only the phrases that it uses, so no
-// file holds text of another. In memory, a table is the union of what its open files have added.
+// The phrases of dense pages (docs/internals/format/dense.md). A 16-bit code names one byte, or a
+// phrase of up to 32 bytes. Many files share a table, but each stores only the phrases that it
+// uses, so no file holds text of another. In memory, a table is the union of what its open files
+// have added.
 //
 // Thread-safe. Decoding takes no lock, and may run while phrases are added.
 #pragma once

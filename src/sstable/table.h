@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A table (SSTable) is an immutable, self-contained file of sorted entries (docs/format/table.md).
-// An open table keeps its index and filter in flat arrays and reads data blocks through the block
-// cache. Every byte is verified by a checksum when loaded.
+// A table (SSTable) is an immutable, self-contained file of sorted entries
+// (docs/internals/format/table.md). An open table keeps its index and filter in flat arrays and
+// reads data blocks through the block cache. Every byte is verified by a checksum when loaded.
 //
 // Point reads use Table::Find, iterators use Table::Cursor (table_cursor.h), and compactions use
 // Table::Scan (table_scan.h). A table is thread-safe.

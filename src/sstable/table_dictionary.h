@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The dictionary section of a table (docs/format/dense.md). All blocks depend on it, so it is
-// stored twice, in pieces with checksums of their own. It can be read while one copy of each piece
-// is intact.
+// The dictionary section of a table (docs/internals/format/dense.md). All blocks depend on it, so
+// it is stored twice, in pieces with checksums of their own. It can be read while one copy of each
+// piece is intact.
 #pragma once
 
 #include <cstdint>

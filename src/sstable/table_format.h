@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table file format (docs/format/table.md): sections, trailers, properties and footer. The
-// footer's position and layout are the same in every format version, so any reader can tell
-// corruption from an unknown version.
+// The table file format (docs/internals/format/table.md): sections, trailers, properties and
+// footer. The footer's position and layout are the same in every format version, so any reader can
+// tell corruption from an unknown version.
 //
 //   block … block | filter | index | properties | dictionary? | footer
 #pragma once

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs the worked examples in docs/format/table.md, dense.md and packed.md, and prints annotated
-// dumps.
+// Runs the worked examples in docs/internals/format/table.md, dense.md and packed.md, and prints
+// annotated dumps.
 #include "sstable/table_format.h"
 
 #include <gtest/gtest.h>
@@ -174,7 +174,7 @@ std::string DumpTable(const golden::Command& command) {
 }
 
 TEST(TableFormat, MatchesTheSpecification) {
-  golden::RunFile("docs/format/table.md", [](const golden::Command& command) {
+  golden::RunFile("docs/internals/format/table.md", [](const golden::Command& command) {
     EXPECT_EQ(command.name, "table") << command.place;
     return DumpTable(command);
   });
@@ -239,7 +239,7 @@ std::string DumpPage(const golden::Command& command) {
 }
 
 TEST(TableFormat, DensePagesMatchTheSpecification) {
-  golden::RunFile("docs/format/dense.md", [](const golden::Command& command) {
+  golden::RunFile("docs/internals/format/dense.md", [](const golden::Command& command) {
     EXPECT_EQ(command.name, "page") << command.place;
     return DumpPage(command);
   });
@@ -316,7 +316,7 @@ std::string DumpTokenList(const golden::Command& command) {
 }
 
 TEST(TableFormat, PackedPagesMatchTheSpecification) {
-  golden::RunFile("docs/format/packed.md", [](const golden::Command& command) {
+  golden::RunFile("docs/internals/format/packed.md", [](const golden::Command& command) {
     return command.name == "page" ? DumpPackedPage(command) : DumpTokenList(command);
   });
 }

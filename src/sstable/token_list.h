@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A list of strings of any length, such as names, paths and JSON (docs/format/packed.md). A string
-// is a row of tokens. Each adds text that the list stores once, or bytes of the string before it.
-// Frequent tokens have short codes. The strings form small groups, each of which decodes alone.
+// A list of strings of any length, such as names, paths and JSON (docs/internals/format/packed.md).
+// A string is a row of tokens. Each adds text that the list stores once, or bytes of the string
+// before it. Frequent tokens have short codes. The strings form small groups, each of which decodes
+// alone.
 //
 // The list stores the very tables that the reader uses, so opening it costs next to nothing.
 #pragma once

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The writer of the write-ahead log. The log is a chain of preallocated segments of framed records
-// (docs/format/wal.md). One thread appends while others may sync.
+// (docs/internals/format/wal.md). One thread appends while others may sync.
 #pragma once
 
 #include <atomic>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The log segment format (docs/format/wal.md). A segment holds one header, then records, then
-// zeros. Each record has two checksums. The header checksum is seeded with the segment and offset,
-// so a reader can find records past corruption. The running checksum chains the records, so one is
-// accepted only if it followed the last accepted record.
+// The log segment format (docs/internals/format/wal.md). A segment holds one header, then records,
+// then zeros. Each record has two checksums. The header checksum is seeded with the segment and
+// offset, so a reader can find records past corruption. The running checksum chains the records, so
+// one is accepted only if it followed the last accepted record.
 //
 //   0        4         8        12         16            23    24
 //   | header | running | length | unsynced | first       | kind | payload, zeros to 8 bytes

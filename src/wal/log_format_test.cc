@@ -138,7 +138,9 @@ std::string RunCommand(const golden::Command& command) {
   return command.name == "segment" ? DescribeSegment(file) : DescribeRecords(file);
 }
 
-TEST(LogFormat, MatchesTheSpecification) { golden::RunFile("docs/format/wal.md", RunCommand); }
+TEST(LogFormat, MatchesTheSpecification) {
+  golden::RunFile("docs/internals/format/wal.md", RunCommand);
+}
 
 TEST(LogFormat, SegmentHeadersRoundTripAndDetectEveryBitFlip) {
   const SegmentHeader header = {

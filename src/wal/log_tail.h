@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads the batches of a log while another process appends to it. It follows the same chain as
-// replay (docs/format/wal.md), but an invalid record is only the end so far: it may be half
-// written, or its segment may have been recycled. Read-only and not thread-safe.
+// replay (docs/internals/format/wal.md), but an invalid record is only the end so far: it may be
+// half written, or its segment may have been recycled. Read-only and not thread-safe.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Encodes and decodes the operations of a write batch, which are concatenated without a count
-// (docs/format/wal.md, "operation"). The decoder is safe on arbitrary input: it yields operations
-// within the engine's limits, or an error. Stateless and thread-safe.
+// (docs/internals/format/wal.md, "operation"). The decoder is safe on arbitrary input: it yields
+// operations within the engine's limits, or an error. Stateless and thread-safe.
 #pragma once
 
 #include <cstddef>

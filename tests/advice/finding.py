@@ -25,7 +25,7 @@ C_TOKEN = re.compile(rf"{COMMENT}|{RAW}|{CHARACTER}|(?P<joined>(?:{QUOTED}\s*)+)
 JAVASCRIPT_TOKEN = re.compile(rf"{COMMENT}|({QUOTED}|'(?:\\.|[^'\\\n])*'|`[^`]*`)", re.DOTALL)
 NO_PRODUCT = re.compile(
     r"/(tests?|testdata|node_modules|target|build|page)/|[_-]test(ing)?\.|/tests\.")
-FOR_DEVELOPERS = re.compile(r"docs/(decisions/|format/|internals/|testing\.md)")
+FOR_DEVELOPERS = "docs/internals/"
 FLAG = r"(?<![\w-])--[a-z][a-z0-9-]*[a-z0-9](?![\w-])"
 
 
@@ -120,6 +120,6 @@ def runbooks() -> set[str]:
         page, current = str(path.relative_to(ROOT)), ""
         for heading, language, _ in HEADING_OR_BLOCK.findall(path.read_text("utf-8")):
             current = heading or current
-            if language == "sh" and not FOR_DEVELOPERS.match(page):
+            if language == "sh" and not page.startswith(FOR_DEVELOPERS):
                 found.add(f"{page}: {current}")
     return found

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs three members with TLS, users and an encrypted archive under Kubernetes' load, transactions
-and recurring faults, for FIRN_SOAK_MINUTES or until every kind of fault has occurred (docs/testing.md).
+and recurring faults, for FIRN_SOAK_MINUTES or until every kind of fault has occurred (docs/internals/testing.md).
 
 FIRN_ENDURANCE_RATE sets the requests per second. FIRN_ENDURANCE_SEED repeats the choice of faults,
 though real processes are not deterministic."""

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A newer version of a key is never below an older one (docs/invariants.md I-V3). Tests the
-// checker, which TestEngine runs after tree changes, and past violations.
+// A newer version of a key is never below an older one (docs/internals/invariants.md I-V3). Tests
+// the checker, which TestEngine runs after tree changes, and past violations.
 #include "db/compaction/version_order.h"
 
 #include <gtest/gtest.h>

@@ -3,7 +3,7 @@
 import shutil
 import struct
 
-# docs/format/wal.md
+# docs/internals/format/wal.md
 FIRST_RECORD = 4096
 RECORD_HEADER = struct.Struct("<8xI11xB")  # The length and the kind.
 MARKER = 2

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Part of ./dev: the lanes of the release check and of the soak (docs/testing.md).
+# Part of ./dev: the lanes of the release check and of the soak (docs/internals/testing.md).
 
 lane_lint() { cmd_lint; }
 

@@ -96,15 +96,12 @@ CLIMB = re.compile(r"""(\b(?:\w*ROOT|SOURCE|(?:PROJECT|CMAKE)_SOURCE_DIR)\b[}\s/
                    r"""["']?((?:/?(?<![\w.])\.\.(?![\w.]))+)""")
 PYTHON_CLIMB = re.compile(r"\b(__file__|ROOT|SOURCE)\b\)?(?:\.resolve\(\))?"
                           r"((?:\.parents\[\d+\]|\.parent\b)+)")
-USER_PAGE = re.compile(r"docs/.*|(clients/\w+/)?README\.md")  # Unless it is one of these:
-MAINTAINER_PAGES = ("docs/architecture.md", "docs/invariants.md", "docs/testing.md",
-                    "docs/decisions/", "docs/format/", "docs/internals/",
-                    "docs/protocol/peer.md", "docs/protocol/raft.md")
+USER_PAGE = re.compile(r"docs/(?!internals/).*|(clients/\w+/)?README\.md|CHANGELOG\.md")
 FOR_MAINTAINERS = [
-    (re.compile(r"^#+ (What is tested|Tests)$"), "move this section to docs/testing.md"),
+    (re.compile(r"^#+ (What is tested|Tests)$"), "move this section to docs/internals/testing.md"),
     (re.compile(r"^```golden"), "show what a user types; move the transcript to testdata/"),
-    (re.compile(r"[`(](\.\./)*(src|tests|fuzz|decisions)/"),
-     "move this path to docs/testing.md or docs/internals"),
+    (re.compile(r"[`(](\.\./)*(src|tests|fuzz|internals/decisions)/"),
+     "move this path to docs/internals"),
     (INVARIANT, "state the rule instead of its number"),
 ]
 # Only these users' pages name earlier releases. The first one lists them, below the current one.
@@ -162,7 +159,7 @@ class Tree:
         self.includes: dict[str, dict[str, tuple[str, int]]] = {}
         # For each file of src but tests, the files that include it, with their lines.
         self.includers: dict[str, list[tuple[str, int]]] = {}
-        self.invariants = self.matches("docs/invariants.md", r"\*\*(I-[A-Z]\d+)\b")
+        self.invariants = self.matches("docs/internals/invariants.md", r"\*\*(I-[A-Z]\d+)\b")
         self.built = {posixpath.normpath(posixpath.join(posixpath.dirname(path), name))
                       for path in self.paths if path.endswith("CMakeLists.txt")
                       for name in self.matches(path, r"[\w./]+\.cc")}
@@ -322,7 +319,7 @@ def check_cells(tree: Tree, path: str) -> None:
 
 
 def check_document(tree: Tree, path: str) -> None:
-    is_for_users = USER_PAGE.fullmatch(path) and not path.startswith(MAINTAINER_PAGES)
+    is_for_users = USER_PAGE.fullmatch(path)
     if is_for_users:
         check_user_page(tree, path)
         check_history(tree, path)
@@ -374,7 +371,7 @@ def check(root: str) -> list[tuple[str, int, str, str]]:
             for name in FORMER_NAME.findall(line):
                 tree.report(path, number, "glossary", f"write {GLOSSARY[name]} for {name}")
             for name in set(INVARIANT.findall(line)) - tree.invariants:
-                tree.report(path, number, "invariant", f"{name} is not in docs/invariants.md")
+                tree.report(path, number, "invariant", f"{name} is not in docs/internals/invariants.md")
             if path.endswith((".cc", ".h")):
                 check_dependencies(tree, path, number, line)
             if path.startswith("src/") and (friend := FRIEND.search(line.split("//")[0])):

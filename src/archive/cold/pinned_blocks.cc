@@ -15,8 +15,8 @@ namespace firn {
 namespace {
 
 // Returns the bounds [lower, upper) of Firn's own rows, in order. A node's rows are described in
-// docs/format/replica-state.md and etcd-rows.md. Those that grow with the data are left out:
-// changes ("c"), and etcd's leased keys ("eL"), history ("eh"), keys ("ek") and values ("ev").
+// docs/internals/format/replica-state.md and etcd-rows.md. Those that grow with the data are left
+// out: changes ("c"), and etcd's leased keys ("eL"), history ("eh"), keys ("ek") and values ("ev").
 // Only a node reserves their prefix. In any other database, such keys are the program's data.
 std::vector<std::pair<std::string, std::string>> OwnRowBounds(bool is_replica) {
   if (!is_replica) {

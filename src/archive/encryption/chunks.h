@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The chunks of an encrypted object (docs/format/encryption.md). Each repeats the object's header,
-// so a range needs no second request. Only the last chunk is not full, so a truncated object is
-// detected. In this folder, to seal means to encrypt and authenticate; it is unrelated to a
-// writer's seal. The decoders are safe on arbitrary input; their errors give the cause, but not the
-// object.
+// The chunks of an encrypted object (docs/internals/format/encryption.md). Each repeats the
+// object's header, so a range needs no second request. Only the last chunk is not full, so a
+// truncated object is detected. In this folder, to seal means to encrypt and authenticate; it is
+// unrelated to a writer's seal. The decoders are safe on arbitrary input; their errors give the
+// cause, but not the object.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Encrypts a backup, whose size is not known in advance: a head with its own data key, and then
-// chunks (docs/format/encryption.md). Not thread-safe. Errors are final, and do not name the
-// backup.
+// chunks (docs/internals/format/encryption.md). Not thread-safe. Errors are final, and do not name
+// the backup.
 //
 // `object` is the backup's name in a store, to which it is then bound. It is empty for a file or a
 // pipe, which may be renamed.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An archive's manifests are numbered and written only if absent. Each is complete: it names the
-// tables of one base, and says which earlier manifests are still valid (docs/format/archive.md).
+// tables of one base, and says which earlier manifests are still valid
+// (docs/internals/format/archive.md).
 //
 // A run is a stretch of the log that holds every change of the database. It is identified by the
 // number of its first piece. A base is a tree of tables to which the rest of its run applies.

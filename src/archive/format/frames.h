@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The checksummed, compressed frames of which the archive's objects and local files consist
-// (docs/format/archive.md). The decoders are safe on arbitrary input; their errors give the cause,
-// but not the object.
+// (docs/internals/format/archive.md). The decoders are safe on arbitrary input; their errors give
+// the cause, but not the object.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a database's directory knows about its archive: the file ARCHIVE-RECORD-N. A table that it
-// lists may be absent from the directory (docs/format/archive.md).
+// lists may be absent from the directory (docs/internals/format/archive.md).
 #pragma once
 
 #include <chrono>

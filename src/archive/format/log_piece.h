@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The archive's log is a series of pieces, numbered across all writers and written only if absent.
-// A piece is a header and frames of records (docs/format/archive.md).
+// A piece is a header and frames of records (docs/internals/format/archive.md).
 #pragma once
 
 #include <cstdint>

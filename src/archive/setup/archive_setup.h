@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The options and callbacks with which an archive is opened (docs/decisions/0039-archive.md).
+// The options and callbacks with which an archive is opened
+// (docs/internals/decisions/0039-archive.md).
 #pragma once
 
 #include <chrono>

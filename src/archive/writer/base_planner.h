@@ -3,7 +3,7 @@
 // Chooses the tables of the next base. Compactions rewrite each byte many times, and the archive
 // needs none of their outputs: the previous base plus the tables flushed since has the same data.
 // A base is such an extended tree until the budget for uploads covers the engine's own tree
-// (docs/decisions/0042-archive-costs.md). Does no I/O. Not thread-safe.
+// (docs/internals/decisions/0042-archive-costs.md). Does no I/O. Not thread-safe.
 #pragma once
 
 #include <chrono>

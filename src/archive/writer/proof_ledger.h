@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the proofs of a directory have read and what they must read next: the file ARCHIVE-PROOF
-// (docs/format/archive.md). With it, many short opens do the work of one long one, at its cost.
+// (docs/internals/format/archive.md). With it, many short opens do the work of one long one, at its
+// cost.
 //
 // The file may be absent, stale or damaged, and that only causes objects to be read again. So the
 // one fact that must not be lost, that a full check is owed, is in the local record instead. Each

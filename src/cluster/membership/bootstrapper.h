@@ -2,7 +2,7 @@
 //
 // The phases before a node has an identity: it founds a cluster or joins one. To tell a new cluster
 // from a lost disk, it probes the listed nodes and listens for former peers
-// (docs/decisions/0027-cluster-bootstrap.md).
+// (docs/internals/decisions/0027-cluster-bootstrap.md).
 #pragma once
 
 #include <chrono>

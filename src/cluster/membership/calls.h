@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What nodes ask each other about membership, on either port (docs/protocol/peer.md, "Calls").
+// What nodes ask each other about membership, on either port (docs/internals/protocol/peer.md,
+// "Calls").
 #pragma once
 
 #include <cstdint>

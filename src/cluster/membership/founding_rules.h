@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Decides whether a new node founds a cluster, joins one or waits, after probing the --join list
-// (docs/decisions/0027-cluster-bootstrap.md). No node founds while a listed node answers as a
-// member. Otherwise a majority of the list chooses the founder or, without --bootstrap majority,
-// the first listed node founds on its own. Pure functions.
+// (docs/internals/decisions/0027-cluster-bootstrap.md). No node founds while a listed node answers
+// as a member. Otherwise a majority of the list chooses the founder or, without --bootstrap
+// majority, the first listed node founds on its own. Pure functions.
 #pragma once
 
 #include <cstdint>

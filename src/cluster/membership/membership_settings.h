@@ -60,7 +60,7 @@ struct MembershipSettings {
 
 inline constexpr std::string_view kAdvertisedFileName = "ADVERTISED";
 
-// See docs/format/raft-log.md.
+// See docs/internals/format/raft-log.md.
 struct StoredMembership {
   std::optional<Identity> identity{};
   std::optional<JoinAttempt> join{};

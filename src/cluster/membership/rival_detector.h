@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Stops a cluster that was created by mistake, after nodes had lost their disks and while their
-// peers were down (docs/decisions/0027-cluster-bootstrap.md). Its rival is the cluster that
-// its nodes had belonged to.
+// peers were down (docs/internals/decisions/0027-cluster-bootstrap.md). Its rival is the cluster
+// that its nodes had belonged to.
 #pragma once
 
 #include <cstdint>

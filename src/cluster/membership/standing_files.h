@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The files that limit a member's right to serve (docs/format/raft-log.md). Their format is that of
-// name_value_lines.h.
+// The files that limit a member's right to serve (docs/internals/format/raft-log.md). Their format
+// is that of name_value_lines.h.
 #pragma once
 
 #include <optional>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The file ORIGIN of a node that has taken etcd's data over (docs/format/raft-log.md). No other
-// member can repair it, so it has a checksum and a copy.
+// The file ORIGIN of a node that has taken etcd's data over (docs/internals/format/raft-log.md). No
+// other member can repair it, so it has a checksum and a copy.
 #pragma once
 
 #include <string>

@@ -5,7 +5,8 @@
 // chunks, and copies those as they are stored, unless they need another codec or settle. A chunk
 // that needs a dictionary is always compressed anew, because that may hold text of dead values.
 //
-// Compactions may run meanwhile, because they only ever drop references (docs/invariants.md I-B2).
+// Compactions may run meanwhile, because they only ever drop references
+// (docs/internals/invariants.md I-B2).
 #pragma once
 
 #include <cstdint>

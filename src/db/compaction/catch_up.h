@@ -11,8 +11,9 @@
 // job of that size.
 //
 // The caller of Open or Close waits for these jobs, so they must not depend on that caller or on an
-// object store (docs/invariants.md I-C15). They keep the operands of the program's merge operators,
-// leave their outputs due for its compaction filter, and read no cold file. Not thread-safe.
+// object store (docs/internals/invariants.md I-C15). They keep the operands of the program's merge
+// operators, leave their outputs due for its compaction filter, and read no cold file. Not
+// thread-safe.
 #pragma once
 
 #include <cstdint>

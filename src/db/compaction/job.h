@@ -9,7 +9,7 @@
 // that point. This avoids a second copy of that level and lets outputs move further down while the
 // job runs. Reads are unaffected, because they search the upper level first and it keeps its tables
 // until the end. If the job fails, its installed parts remain, and the next job sees entries that
-// are in both levels (docs/invariants.md I-C5).
+// are in both levels (docs/internals/invariants.md I-C5).
 //
 // A large job is split into slices (slices.h). The caller merges them in order, and idle threads
 // take the next ones. Each slice installs its own parts. If one fails, the others stop.
@@ -64,7 +64,8 @@ struct CompactionSetup {
   const MergeRegistry* merges = nullptr;
   LargeValueMemory* large_values = nullptr;  // May be null.
   UnixTime now{0};                           // Entries that have expired by this time are dropped.
-  // Keeps expired entries that an operand above the inputs may change (docs/invariants.md I-C10).
+  // Keeps expired entries that an operand above the inputs may change (docs/internals/invariants.md
+  // I-C10).
   std::function<bool(std::string_view key)> has_operand_above{};
   StoredFilter filter{};  // Null keeps everything.
   // Gets each blob reference that the job keeps, on any of its threads. May be null.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Asserts the invariants (docs/invariants.md) of a plan, and of the edits that its job makes,
-// before they change the tree. Looks at the metadata of tables, never at their entries.
+// Asserts the invariants (docs/internals/invariants.md) of a plan, and of the edits that its job
+// makes, before they change the tree. Looks at the metadata of tables, never at their entries.
 #pragma once
 
 #include <optional>

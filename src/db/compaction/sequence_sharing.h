@@ -3,7 +3,7 @@
 // Gives neighbouring entries of a compaction one sequence, which a block then stores only once
 // (decision 3). The newest version of a key is raised to it, as if the same value had been written
 // again at that point. No reader can tell, because the version passes neither a reader nor another
-// write to its key (docs/invariants.md I-C14).
+// write to its key (docs/internals/invariants.md I-C14).
 #pragma once
 
 #include <cstdint>

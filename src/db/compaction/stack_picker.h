@@ -3,7 +3,7 @@
 // Tiered compaction below level 0, for a database that is larger than its disk. Tables are cut
 // where those of the last level end, so the tables of one key range form a stack. A new table sinks
 // onto its stack unread. It is compacted with older ones only if that is cheap for each new byte,
-// or if no level is free (docs/decisions/0042-archive-costs.md). Pure.
+// or if no level is free (docs/internals/decisions/0042-archive-costs.md). Pure.
 #pragma once
 
 #include <functional>

@@ -3,8 +3,8 @@
 // Decides which versions of a key a flush or compaction keeps. A version is needed while an open
 // snapshot or the latest state can see it. Between two adjacent readers only the newest version
 // matters. Keys with history (Retention) stay readable at every retained sequence. A tombstone that
-// every reader sees is dropped when no older version can lie below (docs/invariants.md I-C1, I-C2).
-// So is an entry that a range tombstone hides from all its readers.
+// every reader sees is dropped when no older version can lie below (docs/internals/invariants.md
+// I-C1, I-C2). So is an entry that a range tombstone hides from all its readers.
 #pragma once
 
 #include <algorithm>

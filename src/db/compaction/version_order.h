@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks the order that every read relies on (docs/invariants.md I-V3): a newer version of a key
-// never lies below an older one. Metadata clears most tables; the rest are read, without their
-// large values.
+// Checks the order that every read relies on (docs/internals/invariants.md I-V3): a newer version
+// of a key never lies below an older one. Metadata clears most tables; the rest are read, without
+// their large values.
 #pragma once
 
 #include <functional>

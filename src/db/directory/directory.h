@@ -24,7 +24,7 @@ inline constexpr std::string_view kEventsFileName = "EVENTS.log";
 inline constexpr std::string_view kOlderEventsFileName = "EVENTS.old.log";
 // How far the scrub has come.
 inline constexpr std::string_view kScrubFileName = "SCRUB";
-// Starts the names of the archive's local files (docs/format/archive.md).
+// Starts the names of the archive's local files (docs/internals/format/archive.md).
 inline constexpr std::string_view kArchiveFilePrefix = "ARCHIVE-";
 // Followed by the name of a cold table.
 inline constexpr std::string_view kTailFilePrefix = "ARCHIVE-TAIL-";

@@ -9,7 +9,7 @@
 //              spare link to each manifest.
 //
 // Earlier releases wrote only CURRENT. There RepairDB moves the manifests to lost/, where they
-// serve as spares too. See docs/format/manifest.md.
+// serve as spares too. See docs/internals/format/manifest.md.
 #pragma once
 
 #include <memory>

@@ -12,7 +12,7 @@
 namespace firn {
 namespace {
 
-// The entries of a node's directory (docs/format/raft-log.md).
+// The entries of a node's directory (docs/internals/format/raft-log.md).
 constexpr std::string_view kNodeIdentityName = "IDENTITY";
 constexpr std::string_view kNodeLogName = "raft";
 constexpr std::string_view kNodeStorePrefix = "store-";

@@ -6,7 +6,7 @@
 // snapshot of a running database, only the next open can find that sequence, because later writes
 // use the following ones. That open may be a script without the archive, which cannot decode the
 // record. So every open that may write first notes what it has recovered, and later opens keep the
-// note until the record has been replaced. docs/format/archive.md has the format.
+// note until the record has been replaced. docs/internals/format/archive.md has the format.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Follows a writer through its directory. SUPER tells of each change of the tree: the writer
-// rewrites it after an edit is durable, and before it deletes any file (docs/format/manifest.md).
+// rewrites it after an edit is durable, and before it deletes any file
+// (docs/internals/format/manifest.md).
 #pragma once
 
 #include <functional>

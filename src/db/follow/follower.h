@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps a reader's View equal to a recent state of the writer (docs/invariants.md I-E23, I-E24).
-// It takes the place of the write path, the flusher and the compactor. Each round reads a chunk of
-// the log, then the tree, and only then applies the chunk, so that no write is visible before a
-// bulk load that preceded it. The memtables hold exactly the writes after the flushed sequence,
-// because an operand that was also in a table would be applied twice. While the writer is
+// Keeps a reader's View equal to a recent state of the writer (docs/internals/invariants.md I-E23,
+// I-E24). It takes the place of the write path, the flusher and the compactor. Each round reads a
+// chunk of the log, then the tree, and only then applies the chunk, so that no write is visible
+// before a bulk load that preceded it. The memtables hold exactly the writes after the flushed
+// sequence, because an operand that was also in a table would be applied twice. While the writer is
 // idle, it sleeps instead of polling (I-E25). Thread-safe.
 #pragma once
 

@@ -2,7 +2,7 @@
 //
 // MergingCursor combines a View's memtables and sorted runs (RunCursor) into one bidirectional
 // stream that yields each key once. Sources are ordered newest first, so the first source wins a
-// tie without comparing sequences (docs/invariants.md I-V3).
+// tie without comparing sequences (docs/internals/invariants.md I-V3).
 //
 // The valid sources wait in a sorted queue. Most keys come from the largest run, which keeps its
 // place at the front with one comparison, however many sources there are. The queue remembers which

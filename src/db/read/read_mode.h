@@ -6,7 +6,7 @@
 namespace firn {
 
 // What a read needs of the keys that it finds. Both modes find the same keys, sequences and expiry
-// times (docs/invariants.md I-B4).
+// times (docs/internals/invariants.md I-B4).
 enum class ReadMode : std::uint8_t {
   kValues,
   kKeysOnly,  // Values are empty. Reads no blob file and calls no merge operator.

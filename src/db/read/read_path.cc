@@ -18,7 +18,8 @@ namespace firn {
 namespace {
 
 // Keeps a value alive beyond its ReadContext. Pins a computed value, a block or a memtable, none of
-// which keeps a file (docs/invariants.md I-E9). A forked child never releases the memtable.
+// which keeps a file (docs/internals/invariants.md I-E9). A forked child never releases the
+// memtable.
 internal::Pin PinOf(ReadContext& read_context, const ReadTrace& trace) {
   using Block = ReadContext::BlockReference;
   using Owner = ForkSafe<std::shared_ptr<const Memtable>>;
@@ -58,7 +59,8 @@ Result<void> ReadPath::CheckReadable(const Snapshot* snapshot) const {
 }
 
 // Takes the sequence before the View, so that the View has every write up to it. The View may
-// already lack versions for that sequence, but is complete at its own (docs/invariants.md I-E2).
+// already lack versions for that sequence, but is complete at its own (docs/internals/invariants.md
+// I-E2).
 ViewHold ReadPath::HoldForRead(const Snapshot* snapshot, SequenceNumber& sequence) const {
   sequence = snapshot != nullptr ? snapshot->handle().sequence() : state_.snapshots.latest();
   if (snapshot != nullptr && snapshot->handle().view() != nullptr) {

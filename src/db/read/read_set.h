@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A transaction's read set, which is validated at commit (docs/invariants.md I-E20). A scan
-// contributes only the keys that its iterator has passed. ReadSet is thread-safe, because an
+// A transaction's read set, which is validated at commit (docs/internals/invariants.md I-E20). A
+// scan contributes only the keys that its iterator has passed. ReadSet is thread-safe, because an
 // iterator may outlive its transaction or move on another thread.
 #pragma once
 

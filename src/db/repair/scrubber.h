@@ -6,8 +6,8 @@
 //
 // The work is done in short steps on its own lane. A step takes no lock that flushes or compactions
 // need, and between steps the scrubber holds neither a table nor a descriptor. The position is kept
-// in the file SCRUB (docs/format/manifest.md), so short-lived processes cover the whole database.
-// Thread-safe.
+// in the file SCRUB (docs/internals/format/manifest.md), so short-lived processes cover the whole
+// database. Thread-safe.
 #pragma once
 
 #include <atomic>

@@ -2,7 +2,8 @@
 //
 // Flushes and compactions stream large values, but a merge operator or a compaction filter needs a
 // value in one piece. This lends the memory for that from the cache, to one borrower at a time, so
-// that the peak does not grow with the number of threads (docs/invariants.md I-E6). Thread-safe.
+// that the peak does not grow with the number of threads (docs/internals/invariants.md I-E6).
+// Thread-safe.
 #pragma once
 
 #include <cstddef>

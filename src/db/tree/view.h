@@ -55,7 +55,7 @@ struct View final : ReadOwner {
   std::vector<FrozenMemtable> frozen_newest_first;
   std::shared_ptr<const Version> version;
   // Versions hidden from readers at or above this sequence may be gone. A reader without a snapshot
-  // that chose an older sequence takes this one (docs/invariants.md I-E2).
+  // that chose an older sequence takes this one (docs/internals/invariants.md I-E2).
   SequenceNumber oldest_readable;
   std::shared_ptr<const UnrecoveredWrites> unrecovered_writes;  // Usually null.
   // Shared by all Views between two bulk loads.

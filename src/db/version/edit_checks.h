@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Asserts the invariants (docs/invariants.md) of an edit that this process made, before it is
-// logged. Not for edits from a manifest: Version::Apply reports their faults as kCorruption.
+// Asserts the invariants (docs/internals/invariants.md) of an edit that this process made, before
+// it is logged. Not for edits from a manifest: Version::Apply reports their faults as kCorruption.
 #pragma once
 
 namespace firn {

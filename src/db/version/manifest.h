@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The manifest (docs/format/manifest.md) is a log of version edits: a header, then frames whose
-// checksums cover the manifest number and frame offset. The first frames hold all earlier state.
-// Each later frame is synced before the files that it makes obsolete are deleted.
+// The manifest (docs/internals/format/manifest.md) is a log of version edits: a header, then frames
+// whose checksums cover the manifest number and frame offset. The first frames hold all earlier
+// state. Each later frame is synced before the files that it makes obsolete are deleted.
 #pragma once
 
 #include <cstdint>

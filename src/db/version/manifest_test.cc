@@ -422,25 +422,26 @@ TEST(ManifestFormat, MatchesSpecificationExamples) {
   edit.next_table = TableNumber{3};
   edit.min_wal = WalNumber{4};
   edit.last_sequence = SequenceNumber{300};
-  golden::RunFile("docs/format/manifest.md", [&](const golden::Command& command) -> std::string {
-    if (command.name == "header") {
-      return golden::HexDump(EncodeManifestHeader({1}));
-    }
-    if (command.name == "frame") {
-      return golden::HexDump(EncodeManifestFrame({1}, 28, Encode(edit)));
-    }
-    if (command.name == "super-slot") {
-      const SuperSlot slot{.generation = 2, .durable = {.manifest = {1}, .edit = 1}};
-      return golden::HexDump(Encode(slot, 0).substr(0, 48));
-    }
-    if (command.name == "closed-super-slot") {
-      const SuperSlot slot{.generation = 3,
-                           .durable = {.manifest = {1}, .edit = 1},
-                           .clean_end = CleanEnd{.segment = {4}, .last_sequence = {305}}};
-      return golden::HexDump(Encode(slot, 1).substr(0, 80));
-    }
-    return "unknown command";
-  });
+  golden::RunFile(
+      "docs/internals/format/manifest.md", [&](const golden::Command& command) -> std::string {
+        if (command.name == "header") {
+          return golden::HexDump(EncodeManifestHeader({1}));
+        }
+        if (command.name == "frame") {
+          return golden::HexDump(EncodeManifestFrame({1}, 28, Encode(edit)));
+        }
+        if (command.name == "super-slot") {
+          const SuperSlot slot{.generation = 2, .durable = {.manifest = {1}, .edit = 1}};
+          return golden::HexDump(Encode(slot, 0).substr(0, 48));
+        }
+        if (command.name == "closed-super-slot") {
+          const SuperSlot slot{.generation = 3,
+                               .durable = {.manifest = {1}, .edit = 1},
+                               .clean_end = CleanEnd{.segment = {4}, .last_sequence = {305}}};
+          return golden::HexDump(Encode(slot, 1).substr(0, 80));
+        }
+        return "unknown command";
+      });
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SUPER is a two-slot file (env/two_slot_file.h, docs/format/manifest.md) that names the current
-// manifest and its number of durable edits. Close also records where the log ended, so that a copy
-// missing its last segment is detected.
+// SUPER is a two-slot file (env/two_slot_file.h, docs/internals/format/manifest.md) that names the
+// current manifest and its number of durable edits. Close also records where the log ended, so that
+// a copy missing its last segment is detected.
 #pragma once
 
 #include <cstdint>

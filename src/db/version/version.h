@@ -4,9 +4,9 @@
 // by applying an edit. Level 0 holds flushed memtables that may overlap. Each deeper level is one
 // sorted run, in which at most one table can hold a key.
 //
-// Invariants (docs/invariants.md I-V1…): from level 1 on, a level's ranges are disjoint and sorted;
-// a table is in only one level; a key's versions in a level are at least as new as those in deeper
-// levels. Immutable, and therefore thread-safe.
+// Invariants (docs/internals/invariants.md I-V1…): from level 1 on, a level's ranges are disjoint
+// and sorted; a table is in only one level; a key's versions in a level are at least as new as
+// those in deeper levels. Immutable, and therefore thread-safe.
 #pragma once
 
 #include <array>

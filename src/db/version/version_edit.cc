@@ -13,7 +13,7 @@ namespace firn {
 
 namespace {
 
-// docs/format/manifest.md, "fields". Never renumber.
+// docs/internals/format/manifest.md, "fields". Never renumber.
 enum class Field : std::uint8_t {
   kRemoved = 1,
   kAdded = 2,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A version edit is one manifest record (docs/format/manifest.md): a change to the set of live
-// tables and to the counters that recovery needs.
+// A version edit is one manifest record (docs/internals/format/manifest.md): a change to the set of
+// live tables and to the counters that recovery needs.
 #pragma once
 
 #include <chrono>

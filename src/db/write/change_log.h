@@ -40,7 +40,8 @@ void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
                   std::chrono::seconds retention);
 
 // After a restore or a power loss, followers may have seen writes after `last` that are lost. Skips
-// all sequences that those could have had (docs/invariants.md I-E22), and returns the last one.
+// all sequences that those could have had (docs/internals/invariants.md I-E22), and returns the
+// last one.
 SequenceNumber SkipLostSequences(Memtable& memtable, SequenceNumber last, UnixTime now);
 
 }  // namespace firn

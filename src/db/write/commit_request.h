@@ -31,7 +31,7 @@ struct ReplicaWrite {
 // One request for the leader: a single operation, an encoded batch, or something to run while
 // nothing else commits.
 struct CommitRequest {
-  // A batch, in the encoding of docs/format/wal.md; or, when empty, the operation below.
+  // A batch, in the encoding of docs/internals/format/wal.md; or, when empty, the operation below.
   std::string_view operations;
   Kind kind = Kind::kPut;
   std::string_view key;

@@ -2,8 +2,9 @@
 //
 // Lets a thread hold back the writes to the keys that its transaction reads, so that it cannot
 // conflict. The holder runs the program's code, which may wait for one of those writers. So a hold
-// has a time limit, after which the first thread that waits for it ends it (docs/invariants.md
-// I-E28). Only progress depends on the gate: every commit is still validated.
+// has a time limit, after which the first thread that waits for it ends it
+// (docs/internals/invariants.md I-E28). Only progress depends on the gate: every commit is still
+// validated.
 //
 // Holds whose footprints conflict take turns in order of arrival, and others run side by side. A
 // hold gets a rank when its turn comes, and a writer when it arrives. Each then waits only for

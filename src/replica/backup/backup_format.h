@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The backup format. A backup is a point-in-time copy of one node's
 // store or of an embedded database, as a single byte stream that can be piped
-// (docs/format/backup.md).
+// (docs/internals/format/backup.md).
 #pragma once
 
 #include <cstddef>

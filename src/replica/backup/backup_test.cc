@@ -211,7 +211,9 @@ std::string Example(const golden::Command& command) {
   return text;
 }
 
-TEST(Backup, MatchesTheDocumentation) { golden::RunFile("docs/format/backup.md", Example); }
+TEST(Backup, MatchesTheDocumentation) {
+  golden::RunFile("docs/internals/format/backup.md", Example);
+}
 
 }  // namespace
 }  // namespace firn

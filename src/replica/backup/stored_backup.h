@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps a backup in an object store (docs/format/backup.md). A Put needs its size in advance, so
-// the stream is cut into pieces: NAME, NAME.000001, and so on. NAME is written last, which makes
-// the backup visible. An upload never overwrites. Not thread-safe.
+// Keeps a backup in an object store (docs/internals/format/backup.md). A Put needs its size in
+// advance, so the stream is cut into pieces: NAME, NAME.000001, and so on. NAME is written last,
+// which makes the backup visible. An upload never overwrites. Not thread-safe.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// The Raft log on disk (docs/format/raft-log.md). It stores consecutive entries in WAL segments,
-// and replaces the engine's own WAL, which a replica disables. Writing an entry at or below the
-// last index truncates the log from there.
+// The Raft log on disk (docs/internals/format/raft-log.md). It stores consecutive entries in WAL
+// segments, and replaces the engine's own WAL, which a replica disables. Writing an entry at or
+// below the last index truncates the log from there.
 //
 // Write runs on the I/O thread. Everything else runs on the driver's thread, which adopts entries
 // once they are durable, so Raft sees only what is on disk (or in the page cache, at process

@@ -314,7 +314,7 @@ std::string RangeDeleteGroupOf(const golden::Command& command) {
   return group.Take();
 }
 
-// The worked examples of docs/format/raft-log.md.
+// The worked examples of docs/internals/format/raft-log.md.
 std::string RunExample(const golden::Command& command) {
   const auto number = [&](const char* name) { return std::stoull(command.Get(name)); };
   if (command.name == "entry") {
@@ -351,7 +351,7 @@ std::string RunExample(const golden::Command& command) {
 }
 
 TEST(RaftLogFormat, MatchesTheDocumentation) {
-  golden::RunFile("docs/format/raft-log.md", RunExample);
+  golden::RunFile("docs/internals/format/raft-log.md", RunExample);
 }
 
 // Checks random appends, truncations, trims, resets and power losses against a vector. The log must

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// The two-slot file VOTE (docs/format/raft-log.md): what a node must know about itself whatever
-// happens to its log and its store. A node that forgets a vote can vote twice, so every change is
-// synced before peers learn of it, in every durability mode (Raft §5.2; I-R2).
+// The two-slot file VOTE (docs/internals/format/raft-log.md): what a node must know about itself
+// whatever happens to its log and its store. A node that forgets a vote can vote twice, so every
+// change is synced before peers learn of it, in every durability mode (Raft §5.2; I-R2).
 //
 // Each record is written to both slots in turn. One bad slot is therefore harmless: the other holds
 // the same record, or a neighbour of a write that never finished.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The layouts are in docs/protocol/peer.md, "Checkpoints".
+// The layouts are in docs/internals/protocol/peer.md, "Checkpoints".
 #include "replica/snapshot/checkpoint_transfer.h"
 
 #include <utility>

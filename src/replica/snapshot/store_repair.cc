@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Requests and offers travel as a fetch of checkpoint 0, which earlier releases answer with "gone"
-// (docs/protocol/peer.md, "Checkpoints").
+// (docs/internals/protocol/peer.md, "Checkpoints").
 #include "replica/snapshot/store_repair.h"
 
 #include <string>

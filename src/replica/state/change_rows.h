@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rows of the change feed (docs/format/replica-state.md, "Changes"). Each expires, and names
-// the revision of the change before it. A follower thus knows whether it has missed one, although
-// revisions have gaps (I-R47).
+// The rows of the change feed (docs/internals/format/replica-state.md, "Changes"). Each expires,
+// and names the revision of the change before it. A follower thus knows whether it has missed one,
+// although revisions have gaps (I-R47).
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The row that describes a cluster's database as a whole (docs/format/replica-state.md).
+// The row that describes a cluster's database as a whole (docs/internals/format/replica-state.md).
 #pragma once
 
 #include <chrono>

@@ -38,7 +38,8 @@ struct NeededRows {
   std::vector<std::string> checks{};    // Encoded commits that have only checks of ranges.
 };
 
-// See docs/protocol/peer.md, "Cold rows". The encoding does not tell probed names from others.
+// See docs/internals/protocol/peer.md, "Cold rows". The encoding does not tell probed names from
+// others.
 void PutNeededRows(std::string& out, const NeededRows& rows);
 NeededRows TakeNeededRows(Decoder& in);
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The layout is in docs/format/replica-state.md. Adding or removing a field needs a new version.
-// Version 2 adds the etcd fields and is written only once the etcd API was used, so that earlier
-// releases can read other clusters. Version 3 is written only while there is a revision floor, and
-// version 4 only during a joint membership change. Version 5 is written while a member has peer
-// URLs, version 6 once there is a stamp, and version 7 once there is a time.
+// The layout is in docs/internals/format/replica-state.md. Adding or removing a field needs a new
+// version. Version 2 adds the etcd fields and is written only once the etcd API was used, so that
+// earlier releases can read other clusters. Version 3 is written only while there is a revision
+// floor, and version 4 only during a joint membership change. Version 5 is written while a member
+// has peer URLs, version 6 once there is a stamp, and version 7 once there is a time.
 
 #include "replica/state/replica_state.h"
 

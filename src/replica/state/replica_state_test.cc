@@ -108,9 +108,9 @@ std::string RowsOf(const golden::Command& command) {
   return text;
 }
 
-// The worked examples of docs/format/replica-state.md.
+// The worked examples of docs/internals/format/replica-state.md.
 TEST(ReplicaStateFormat, MatchesTheDocumentation) {
-  golden::RunFile("docs/format/replica-state.md", [](const golden::Command& command) {
+  golden::RunFile("docs/internals/format/replica-state.md", [](const golden::Command& command) {
     if (command.name == "checksum") {
       return ChecksumOf(command);
     }

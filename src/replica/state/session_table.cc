@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Layout and rules are in docs/format/replica-state.md. They determine which rows exist, so any
-// change, even to a limit, must take effect on all nodes at the same entry.
+// Layout and rules are in docs/internals/format/replica-state.md. They determine which rows exist,
+// so any change, even to a limit, must take effect on all nodes at the same entry.
 //
 //   session row   prefix 's' id:u64be                   -> used_ms:varint [owner:string]
 //   result row    prefix 'r' id:u64be slot:u16be        -> sequence:varint code:u8 revision:varint

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The payload of a Raft log entry: a group of client commands, applied in order and each atomically
-// (docs/format/raft-log.md, "group"). The leader decides everything nondeterministic, especially
-// time, and records it in the group.
+// (docs/internals/format/raft-log.md, "group"). The leader decides everything nondeterministic,
+// especially time, and records it in the group.
 #pragma once
 
 #include <chrono>
@@ -74,9 +74,9 @@ struct Command {
   Kind kind = Kind::kWrite;
   RequestTag tag{};
   Condition condition{};
-  // kWrite: one or more puts and deletes (docs/format/wal.md). kDeleteRange: one range delete that
-  // ends at or before the reserved rows. kEtcd: an etcd command (etcd/command.h). The last three
-  // kinds: see database_commands.h.
+  // kWrite: one or more puts and deletes (docs/internals/format/wal.md). kDeleteRange: one range
+  // delete that ends at or before the reserved rows. kEtcd: an etcd command (etcd/command.h). The
+  // last three kinds: see database_commands.h.
   std::string_view operations{};
   Author author{};
 
@@ -146,7 +146,7 @@ struct GroupHeader {
 
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
-// features (docs/format/replica-state.md, "Cluster level").
+// features (docs/internals/format/replica-state.md, "Cluster level").
 inline constexpr std::uint64_t kClusterLevel = 8;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The commands behind DatabaseService, which Command::operations holds in encoded form
-// (docs/format/raft-log.md, "Transactions"). They own none of their bytes. Decoding fails with
-// kCorruption for anything that the state machine could not apply.
+// (docs/internals/format/raft-log.md, "Transactions"). They own none of their bytes. Decoding fails
+// with kCorruption for anything that the state machine could not apply.
 #pragma once
 
 #include <chrono>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The reply to a command that waits behind a hold (docs/protocol/peer.md, "Holds"). Unlike other
-// overload, it lets a client wait beyond its deadline.
+// The reply to a command that waits behind a hold (docs/internals/protocol/peer.md, "Holds").
+// Unlike other overload, it lets a client wait beyond its deadline.
 #pragma once
 
 #include "replica/types/requests.h"

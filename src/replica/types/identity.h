@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A node's identity, written once to the file IDENTITY when its data directory is created
-// (docs/format/raft-log.md). A directory without it never starts as a member, because a node whose
-// disk was wiped could vote twice in a term (I-R8).
+// (docs/internals/format/raft-log.md). A directory without it never starts as a member, because a
+// node whose disk was wiped could vote twice in a term (I-R8).
 #pragma once
 
 #include <cstdint>

@@ -16,7 +16,7 @@
 
 namespace firn {
 
-// The numeric values are sent between nodes and must never change (docs/protocol/peer.md,
+// The numeric values are sent between nodes and must never change (docs/internals/protocol/peer.md,
 // "Forwarding").
 enum class CommandStatus : std::uint8_t {
   kDone = 0,        // Applied, with an outcome; or the read may proceed.
@@ -75,8 +75,8 @@ inline CommandWaiter& NewWaiter(CommandCallback callback) {
   return *waiter.release();
 }
 
-// The numeric values of Kind and MembershipError are sent between nodes (docs/protocol/peer.md,
-// "Calls").
+// The numeric values of Kind and MembershipError are sent between nodes
+// (docs/internals/protocol/peer.md, "Calls").
 struct MembershipRequest {
   enum class Kind : std::uint8_t {
     kAdd,       // Adds a learner. If the directory is already a member, returns its id.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keys as clients name them, and where the store keeps them (docs/format/keyspaces.md).
+// Keys as clients name them, and where the store keeps them (docs/internals/format/keyspaces.md).
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Records the level that each member supports in a row of the store, so that the cluster level can
-// rise while a member is down (docs/format/replica-state.md, "Members' levels").
+// rise while a member is down (docs/internals/format/replica-state.md, "Members' levels").
 //
 // A member changes its release only at a restart, and then connects again. So every node asks its
 // peers after each new connection. Followers do too, because the leader may be of a release that

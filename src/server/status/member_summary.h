@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a member tells the others about itself, for their live pages (docs/protocol/peer.md,
-// "Calls"). Pure functions.
+// What a member tells the others about itself, for their live pages
+// (docs/internals/protocol/peer.md, "Calls"). Pure functions.
 #pragma once
 
 #include <chrono>
