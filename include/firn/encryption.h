@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Encrypts and authenticates an archive before it leaves the machine (docs/encryption.md).
+// Encrypts and authenticates an archive before it leaves the machine (docs/archive/encryption.md).
 //
 //   const std::string key = firn::ReadArchiveKey("/etc/app/archive.key").value();
 //   options.SetArchiveStore(firn::OpenEncryptedStore(bucket, key).value());

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counts how often a node reaches each of its limits (docs/server/limits.md). Code that refuses,
+// Counts how often a node reaches each of its limits (docs/reference/limits.md). Code that refuses,
 // drops or evicts work at a limit notes that here, and the server turns the counts into a metric
 // and log lines. Like the log, the counts belong to the process. No decision may depend on them.
 // Thread-safe.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the example with passwords in docs/security.md verbatim, in a private network namespace."""
+"""Runs the example with passwords in docs/server/security.md verbatim, in a private network namespace."""
 import os
 import pathlib
 import re
@@ -9,7 +9,7 @@ import pytest
 
 from program import PROGRAM
 
-PAGE = pathlib.Path(__file__).parents[2] / "docs/security.md"
+PAGE = pathlib.Path(__file__).parents[2] / "docs/server/security.md"
 SECONDS_MAX = 120
 
 

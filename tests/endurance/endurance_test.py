@@ -94,7 +94,7 @@ def check_and_remove_members(members, damaged):
 
 def check_bucket(deployment, history, transaction_history, marks, survivor):
     """Restores the moments around one fault of each kind, and more in a longer run. The folder of a
-    member whose log was damaged may refuse earlier revisions (docs/archive/failures.md), so those
+    member whose log was damaged may refuse earlier revisions (docs/reference/archive-errors.md), so those
     that the survivor lacks are selected by their time."""
     rng, restores = random.Random(SEED), Restores(deployment, history, transaction_history)
     restores.check_secrecy()

@@ -130,7 +130,7 @@ class ExpiryRun {
     handle.Write(batch, {.expire_after = lifetime}).value();
   }
 
-  // Follows docs/changes.md, and uses no clock.
+  // Follows docs/data/changes.md, and uses no clock.
   void CatchUp() {
     ChangeStream changes = engine_.Handle().ChangesSince(copied_sequence_).value();
     while (const std::optional<Change> change = changes.Next().value()) {

@@ -14,7 +14,11 @@ firn_python_test(manual.archive processes PYTEST archive_test.py)
 firn_python_test(manual.keys processes PYTEST keys_test.py)
 firn_python_test(manual.node processes PYTEST node_test.py)
 firn_python_test(manual.space_and_load processes PYTEST space_and_load_test.py)
-firn_python_test(manual.library processes PYTEST library_test.py -k "not nodejs"
+firn_python_test(manual.data processes PYTEST data_test.py)
+firn_python_test(manual.python processes PYTEST python_test.py)
+firn_python_test(manual.library processes PYTEST library_test.py
+  ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
+firn_python_test(manual.archive.embedded processes PYTEST embedded_archive_test.py
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 firn_python_test(manual.examples outside PYTEST examples_test.py
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
@@ -26,6 +30,6 @@ firn_python_test(manual.ops.rollback outside PYTEST ops_test.py -k test_rollback
   ENVIRONMENT FIRN_RELEASES=${PROJECT_BINARY_DIR}/releases)
 set_tests_properties(manual.ops.rollback PROPERTIES DEPENDS cluster.upgrade.older)  # That builds the releases.
 if(FIRN_NODE)
-  firn_python_test(manual.nodejs slow PYTEST library_test.py -k nodejs_programs ENVIRONMENT
+  firn_python_test(manual.nodejs slow PYTEST nodejs_test.py ENVIRONMENT
     FIRN_NODE_PACKAGE=${FIRN_NODE_PACKAGE} FIRN_PRELOAD=${FIRN_SANITIZER_RUNTIME})
 endif()

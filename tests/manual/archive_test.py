@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the archive's pages on a node. library_test.py follows their other sections."""
+"""Follows the archive's pages on a node. embedded_archive_test.py follows the other sections."""
 import pathlib
 import shutil
 
@@ -42,11 +42,11 @@ def test_more_data_than_the_disk(tmp_path: pathlib.Path) -> None:
 
 def test_encryption_and_rotation(tmp_path: pathlib.Path) -> None:
     with Shell(tmp_path) as shell:
-        encrypt, rotate = sections("encryption.md")
-        said = shell.follow("encryption.md", encrypt)
+        encrypt, rotate = sections("archive/encryption.md")
+        said = shell.follow("archive/encryption.md", encrypt)
         write_sample(NODE)
         sample = sample_in(shell.run(DUMP))
-        said += shell.follow("encryption.md", rotate)
+        said += shell.follow("archive/encryption.md", rotate)
         assert sample_in(shell.run(DUMP)) == sample
         assert said.count(": only key ") == 2 and ": whole, " in said and ", encrypted, " in said
         assert shell.run("grep -rl swordfish archive monday.firn || true") == ""

@@ -21,7 +21,7 @@ from pages import DOCS, Shell, sections
 __all__ = ["_kubernetes"]  # A fixture, which pytest finds by name.
 
 CLUSTER, KUBERNETES = "server/cluster.md", "server/kubernetes.md"
-CREATE_USERS = sections("security.md")["With client certificates"]
+CREATE_USERS = sections("server/security.md")["With client certificates"]
 HOSTS = ("db1", "db2", "db3")
 PACKAGING = DOCS.parent / "packaging"
 IMAGE = dict(instructions((PACKAGING / "Dockerfile").read_text()))

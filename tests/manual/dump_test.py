@@ -8,8 +8,8 @@ from pages import DOCS, Shell
 
 def test_dump(tmp_path: pathlib.Path) -> None:
     with Shell(tmp_path) as shell:
-        said = shell.follow("dump.md")
-        for shown in re.findall(r"```text\n(.*?)```", (DOCS / "dump.md").read_text(), re.DOTALL):
+        said = shell.follow("data/dump.md")
+        for shown in re.findall(r"```text\n(.*?)```", (DOCS / "data/dump.md").read_text(), re.DOTALL):
             assert shown in said
         shell.run("firn dump --data copy | cmp - db.jsonl")
     assert (tmp_path / "orders.csv").read_text() == "\ufeffkey,value\n'7:1001,'9.90\n"

@@ -11,8 +11,11 @@ import install_page
 import node_url
 import rows
 from clone import clean_clone
-from library_test import ALICE, CPP, NODEJS, PYTHON, check_linking, check_nodejs, save_files
+from library_test import ALICE, CPP, check_linking
+from nodejs_test import NODEJS, check_nodejs
 from pages import Shell, sections
+from programs import save_files
+from python_test import PYTHON
 
 
 @pytest.fixture(name="folder")

@@ -8,7 +8,7 @@ from pages import DOCS, Shell, sections
 
 
 @pytest.mark.parametrize("page, prefix", [
-    ("keys.md", ""), ("changes.md", "Watch"), ("library/commands.md", "")])
+    ("data/keys.md", ""), ("data/changes.md", "Watch"), ("library/commands.md", "")])
 def test_examples_print_what_the_page_shows(tmp_path: pathlib.Path, page: str, prefix: str) -> None:
     headings = [heading for heading in sections(page) if heading.startswith(prefix)]
     assert headings

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the example of docs/protocol/node.md."""
+"""Follows the example of docs/reference/line-protocol.md."""
 import pathlib
 
 from pages import DOCS, Shell
 
-PAGE = "protocol/node.md"
+PAGE = "reference/line-protocol.md"
 
 
 def test_example_prints_the_replies_on_the_page(tmp_path: pathlib.Path) -> None:

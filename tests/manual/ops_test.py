@@ -230,7 +230,7 @@ def test_encrypted_backup_restores_only_whole_and_with_its_key(hosts: Hosts) -> 
     hosts.start(1)
     secret = random.Random(1).randbytes(16).hex()
     hosts.run(f"firn put secret {secret}")
-    page = sections("backup.md")
+    page = sections("data/backup.md")
     encrypt = page["Compress and encrypt a backup"].replace(" $db", "")
     hosts.run(encrypt)
     hosts.run(f"firn backup plain; grep -q {secret} plain")

@@ -12,7 +12,7 @@ from pages import Shell
 @pytest.mark.skipif(not shutil.which("jq"), reason="needs jq")
 def test_space_and_load(tmp_path: pathlib.Path) -> None:
     with Shell(tmp_path) as shell:
-        said = shell.follow("space-and-load.md")
+        said = shell.follow("data/space-and-load.md")
     print(said)
     assert re.search(r" 67% +10 +/registry/pods/\n", said), said
     assert re.search(r" 1 +keyspace users\n", said), said

@@ -124,7 +124,7 @@ def test_changes_mark_ends_of_batches_and_resume_inside_one(agent: Agent, locati
 
 
 def replay(changes: Iterable[Change], keyspace: str) -> dict[str, tuple[str, int]]:
-    """Returns each key's value and expiry, by the rule of docs/changes.md."""
+    """Returns each key's value and expiry, by the rule of docs/data/changes.md."""
     copy: dict[str, tuple[str, int]] = {}
     for change in changes:
         if change.keyspace == keyspace and change.value is not None:

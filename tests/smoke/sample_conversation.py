@@ -57,7 +57,7 @@ Talk to it yourself, one message a line; --data keeps what you write:
   {init}
   {put}
 
-docs/protocol/node.md describes every message."""
+docs/reference/line-protocol.md describes every message."""
 
 
 def play(node):

@@ -105,13 +105,13 @@ FOR_MAINTAINERS = [
     (INVARIANT, "state the rule instead of its number"),
 ]
 # Only these users' pages name earlier releases. The first one lists them, below the current one.
-RELEASE_PAGES = ("docs/releases.md", "docs/server/upgrade.md")
+RELEASE_PAGES = ("CHANGELOG.md", "docs/server/upgrade.md")
 VERSION = re.compile(r"(?<![\w.])\d+\.\d+\.\d+(?:-pre)?(?!\.?\d)")
 COMMIT = re.compile(r"\b(?=\d*[a-f])(?=[a-f]*\d)(?:[\da-f]{7,12}|[\da-f]{40})\b")
 FIGURE = r"\d[\d,.]*(?: ?[^\s\d,;/()]{1,3})?"  # With a short unit.
 TWO_FIGURES = re.compile(rf"{FIGURE}(?:(?: and |, | ?/ ?){FIGURE})+|{FIGURE} \([\d.]+-[\d.]+\)"
                          rf"|{FIGURE}[^;.]*; {FIGURE}.*")
-LIMITS_SOURCE, LIMITS_PAGE = "src/limits/limit.cc", "docs/server/limits.md"
+LIMITS_SOURCE, LIMITS_PAGE = "src/limits/limit.cc", "docs/reference/limits.md"
 LIMIT_CASE = r'case (k\w+):\s+return \{\s*"(\w+)"'
 EXPECTED_LIMIT = r'(?:ExpectedLimit \w+\(Limit::|expected_limit\(\w+, ")(\w+)'
 HOME_FOLDER = re.compile(r"""["'](~|/home|/root)/|Path\.home\(|expanduser\(|homedir\(""")

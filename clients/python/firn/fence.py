@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The fence, which settles a write whose outcome is unknown (docs/protocol/grpc.md#fences).
+"""The fence, which settles a write whose outcome is unknown (docs/reference/protocol.md#fences).
 
 A request that the client has given up may still be in a socket, a proxy or a paused node. A fence
 is a commit with the same request ID that always conflicts. The session remembers the result of

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn du` shows which prefixes take the space of a directory or a node
-// (docs/space-and-load.md).
+// (docs/data/space-and-load.md).
 #include <algorithm>
 #include <cmath>
 #include <set>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn top` sums the members' samples of their load by client, user, keyspace, prefix or method
-// (docs/space-and-load.md).
+// (docs/data/space-and-load.md).
 #include <unistd.h>
 
 #include <algorithm>

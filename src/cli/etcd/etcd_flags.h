@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Translates the command line, environment and configuration file of etcd 3.4 to 3.7 into Firn's
-// settings. docs/etcd/flags.md describes the result for operators.
+// settings. docs/reference/etcd-flags.md describes the result for operators.
 #pragma once
 
 #include <cstdint>

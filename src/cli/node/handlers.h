@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Handlers for the messages of docs/protocol/node.md. The figures in replies come from the engine;
-// handlers only relay them. The engine and the log must outlive the node.
+// Handlers for the messages of docs/reference/line-protocol.md. The figures in replies come from
+// the engine; handlers only relay them. The engine and the log must outlive the node.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Parses a line of the protocol (docs/protocol/node.md), which holds the envelope {"src", "dest",
-// "body"}. Input is untrusted, so depth, value count and field count are bounded, and duplicate
-// fields are rejected. Memory and time are linear in the line length. Stateless and thread-safe.
+// Parses a line of the protocol (docs/reference/line-protocol.md), which holds the envelope {"src",
+// "dest", "body"}. Input is untrusted, so depth, value count and field count are bounded, and
+// duplicate fields are rejected. Memory and time are linear in the line length. Stateless and
+// thread-safe.
 #pragma once
 
 #include <nlohmann/json.hpp>

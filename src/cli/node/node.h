@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The message dispatcher of `firn node` (docs/protocol/node.md). Node turns a request line into a
-// reply line. It deals with the envelope, message ids, errors and `init`, and leaves all other
-// message types to handlers.
+// The message dispatcher of `firn node` (docs/reference/line-protocol.md). Node turns a request
+// line into a reply line. It deals with the envelope, message ids, errors and `init`, and leaves
+// all other message types to handlers.
 //
 //   Node node;
 //   node.On("echo", [](const Request& request) -> Result<Reply> {

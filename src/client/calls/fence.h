@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides a write whose outcome is unknown (docs/protocol/grpc.md, "Fences"). A fence is a commit
-// with the write's request id that always conflicts. It names no key, so no role, hold or full disk
-// stops it. The session remembers the result of whichever reaches the log first, and the other gets
-// that result too.
+// Decides a write whose outcome is unknown (docs/reference/protocol.md, "Fences"). A fence is a
+// commit with the write's request id that always conflicts. It names no key, so no role, hold or
+// full disk stops it. The session remembers the result of whichever reaches the log first, and the
+// other gets that result too.
 //
 // A cluster below level 7 has no commits. There the fence closes the session instead, which stops
 // the write as surely, but discards its result.
