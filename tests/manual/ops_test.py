@@ -145,6 +145,15 @@ class Hosts:
             self.follow(host, "backup", "Start the others")
         self.expect_voters(*NODES)
 
+    def copy_from_backup(self, *headings: str) -> None:
+        """Runs the temporary node in the background, where a reader uses a second terminal."""
+        self.run(commands_of("backup", "Start a temporary node").rstrip() +
+                 " &> scratch.log &\necho $! > scratch.pid")
+        self.await_success("grep 'serving .*17101' scratch.log")
+        self.follow(1, "backup", *headings)
+        self.run("kill -INT $(< scratch.pid); tail -f -s 0.05 --pid $(< scratch.pid) /dev/null")
+        self.follow(1, "backup", "Clean up")
+
     def load(self, keys: int, rounds: int = 1) -> None:
         """Writes incompressible entries of about 1 KiB in random order."""
         rng = random.Random(1)
@@ -172,7 +181,7 @@ def commands_of(page: str, *headings: str) -> str:
 
 def table_of(page: str, heading: str) -> list[list[str]]:
     """Returns the body of the table in a section, without backticks."""
-    section = (DOCS / f"server/{page}.md").read_text().split(f"## {heading}\n")[1].split("\n#")[0]
+    section = (DOCS / f"{page}.md").read_text().split(f"## {heading}\n")[1].split("\n#")[0]
     rows = re.findall(r"(?m)^\| (.*) \|$", section)[1:]
     assert rows
     return [[cell.strip(" `") for cell in row.split("|")] for row in rows]
@@ -314,8 +323,8 @@ def test_deleted_keys_come_back_whole_and_others_stay(hosts: Hosts, has_users: b
     hosts.run("firn del user:1; firn del --prefix order:; firn keyspace drop sessions --yes;"
               "etcdctl del /app/config; firn keyspace drop empty --yes; firn put user:10 Joe;"
               "firn put --keyspace orders order:reserved pie")
-    hosts.follow(1, "backup", "Start a temporary node", "Copy a firn.v1 key", "Copy a prefix",
-                 "Copy a keyspace", "Copy an etcd key", "Clean up")
+    hosts.copy_from_backup("Copy a firn.v1 key", "Copy a prefix", "Copy a keyspace",
+                           "Copy an etcd key")
     del saved["empty", None]
     assert contents(hosts.dump()) == {**saved, ("", b"user:10"): (b"Joe", 0),
                                       ("orders", b"order:reserved"): (b"pie", 0)}
@@ -329,7 +338,7 @@ def test_a_restore_drill_adds_nothing_to_the_archive(hosts: Hosts) -> None:
     hosts.start(1, archive="/var/lib/archive", archive_key_file="/etc/firn/archive.key",
                 archive_local_limit="1GiB", archive_retention="30d")
     hosts.follow(1, "backup", "Nightly backup")
-    hosts.follow(1, "backup", "Start a temporary node", "Copy a firn.v1 key", "Clean up")
+    hosts.copy_from_backup("Copy a firn.v1 key")
     hosts.run("systemctl stop firn; firn restore /var/lib/archive --data restored "
               "--archive-key-file /etc/firn/archive.key")
 
@@ -337,7 +346,7 @@ def test_a_restore_drill_adds_nothing_to_the_archive(hosts: Hosts) -> None:
 def test_first_node_rejoins_after_losing_its_disk(hosts: Hosts) -> None:
     hosts.start_with_sample()
     hosts.run("systemctl stop firn; rm -r db1/var/lib/firn")
-    hosts.follow(1, "recovery", "Lost disk")
+    hosts.follow(1, "recovery", "A node lost its disk")
     hosts.expect_voters(*NODES)
 
 
@@ -442,7 +451,7 @@ def test_slow_disk_shows_under_the_documented_names(hosts: Hosts) -> None:
     assert "currently slow: this node's disk is slow" in stats
     page = hosts.run("curl -fsS db1:7301/page/node_panels.js")  # The live page's labels.
     metrics = hosts.run("curl -fsS db1:7301/metrics")
-    for _, in_stats, on_page, metric in table_of("slow-writes", "Signals"):
+    for _, in_stats, on_page, metric in table_of("server/slow-writes", "Signals"):
         assert in_stats in stats and on_page in page and metric in metrics
 
 
@@ -453,16 +462,24 @@ def test_prometheus_scrapes_every_node_and_answers_the_queries(hosts: Hosts) -> 
     hosts.follow(1, "monitoring", "Scrape with Prometheus")
     hosts.run("prometheus --config.file prometheus.yml --storage.tsdb.path tsdb"
               " --web.listen-address 127.0.0.1:9090 &> prometheus.log &")
-    queries = [query for query, _ in table_of("monitoring", "What else to watch")]
+    queries = [query for query, _ in table_of("reference/metrics", "Useful queries")]
     for query in ["sum(firn_ready) == 3", *queries]:
         hosts.await_success("curl -s 127.0.0.1:9090/api/v1/query"
                             f" --data-urlencode 'query={query}' |"
                             "grep -F '\"value\"'")
 
 
-def test_every_alert_has_a_remedy() -> None:
-    alerts = re.findall(r"alert: (\w+)", (DOCS / "monitoring/alerts.yml").read_text())
-    assert [row[0] for row in table_of("monitoring", "Alerts")] == alerts
+@pytest.mark.parametrize("file", ["alerts.yml", "etcd-alerts.yml"])
+def test_every_alert_has_a_remedy(file: str) -> None:
+    alerts = (DOCS / "monitoring" / file).read_text().split("- alert: ")[1:]
+    assert alerts
+    for alert in alerts:
+        for annotation in ("summary", "description"):
+            assert re.search(rf'{annotation}: ("[^"]|>-\n {{12}}\S)', alert), alert
+        for page, anchor in re.findall(r"docs/(\S+\.md)#?([\w-]*)", alert):
+            headings = re.findall(r"(?m)^#+ (.*)", (DOCS / page).read_text().lower())
+            anchors = [re.sub(r"[^\w -]", "", heading).replace(" ", "-") for heading in headings]
+            assert not anchor or anchor in anchors, alert
 
 
 def test_alerts_fire_for_a_lagging_node_and_a_dead_one(hosts: Hosts) -> None:

@@ -62,8 +62,15 @@ std::string MembersText(const ClientContext& context, const v1::GetStatusRespons
 }  // namespace
 
 void AddMembersCommand(const ClientRoot& root) {
-  const ClientCommand command(root, "members", "List the members and their replication progress",
-                              "  firn members\n");
+  const ClientCommand command(
+      root, "members", "List the members and their replication progress",
+      "  firn members\n\n"
+      "NODE is the ID that other commands take. IDs follow the order of joining, and are never\n"
+      "reused. MEMBER is voter or learner. A learner replicates the data, but does not count\n"
+      "toward the quorum. LAG is the number of log entries by which a member trails the leader.\n"
+      "It is unknown until the member has accepted an entry from that leader. STATE is 'leads',\n"
+      "'active', 'gets snapshot', or 'silent' if the member is not responding. Without a\n"
+      "leader, the state is unknown.\n");
   command.Run([&](const ClientContext& context) -> Outcome {
     std::string asked;
     FIRN_TRY_ASSIGN(auto status, AskBestStatus(context, context.options, asked));

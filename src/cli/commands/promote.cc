@@ -8,8 +8,15 @@
 namespace firn::cli {
 
 void AddPromoteCommand(const ClientRoot& root) {
-  const ClientCommand command(root, "promote", "Promote a learner to a voter",
-                              "  firn promote 4\n  firn promote 4 --replace 2\n");
+  const ClientCommand command(
+      root, "promote", "Promote a learner to a voter",
+      "  firn promote 4\n  firn promote 4 --replace 2\n\n"
+      "A learner has caught up when its store is at most two election timeouts and 16 MiB\n"
+      "behind the leader's. If the learner is down or still lags, the command exits with 4, and\n"
+      "you can retry it. The only voter of a cluster cannot be replaced in one step.\n"
+      "\n"
+      "A node that joins without the setting 'learner' is promoted automatically, once it has\n"
+      "caught up and all voters respond.\n");
   const auto& id = command.Required<std::uint64_t>("NODE", "ID of a learner that has caught up");
   const auto& replaces =
       command.Option<std::uint64_t>("--replace", "Remove this voter in the same step", 0,

@@ -8,8 +8,12 @@
 namespace firn::cli {
 
 void AddRemoveMemberCommand(const ClientRoot& root) {
-  const ClientCommand command(root, "remove-member", "Permanently remove a member from the cluster",
-                              "  firn remove-member 4\n");
+  const ClientCommand command(
+      root, "remove-member", "Permanently remove a member from the cluster",
+      "  firn remove-member 4\n\n"
+      "Remove a member before you stop it. The leader refuses if the remaining voters that are\n"
+      "up would not form a quorum. Tokens that the member has signed become invalid. The\n"
+      "removed node keeps running, and reports that it is not ready.\n");
   const auto& id = command.Required<std::uint64_t>("NODE", "Node ID");
   command.Run([&](const ClientContext& context) -> Outcome {
     v1::RemoveMemberRequest request;

@@ -164,7 +164,11 @@ void AddStatsCommand(const ClientRoot& root) {
       root, "stats", "Show the storage statistics of a node or a database",
       "  firn stats\n  firn stats --data /var/lib/app\n\n"
       "A node reports its counters and latencies. A directory stores none, so --data shows what\n"
-      "its files hold.\n",
+      "its files hold.\n\n"
+      "RECENT is the median latency of the last 30 seconds. Stalls for 'memtables' mean that\n"
+      "all memtables wait for a flush. Stalls for 'level 0' or 'compaction debt' mean that\n"
+      "levels stay above their size limits. A leader then throttles writes, and a follower\n"
+      "applies them more slowly. The limit of level 0 grows with the memtable size.\n",
       StoreAccess::kRead);
   command.Run([command](const ClientContext& context) -> Outcome {
     if (command.has_directory()) {

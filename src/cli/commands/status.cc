@@ -316,7 +316,15 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
 void AddStatusCommand(const ClientRoot& root) {
   const ClientCommand command(
       root, "status", "Show each node's role and log position",
-      "  firn status\n  firn status --json --endpoints 10.0.0.1:7101,10.0.0.2:7101\n");
+      "  firn status\n  firn status --json --endpoints 10.0.0.1:7101,10.0.0.2:7101\n\n"
+      "If APPLIED trails COMMIT, the node's store cannot keep up, for example because all\n"
+      "memtables wait for a flush. If TERM grows, the leader has changed.\n"
+      "\n"
+      "In 'cluster level 2 of 8', the second number is the highest level that the answering\n"
+      "node supports. A new cluster starts at level 0, which needs no action.\n"
+      "\n"
+      "Given several endpoints, the command exits with 6 if they belong to different clusters,\n"
+      "or if one member runs at two peer addresses.\n");
   command.Run([&](const ClientContext& context) -> Outcome {
     FIRN_TRY(LogInForStatus(context, 2 * kStatusTimeout));
     // Health checks name a node. If a waiting one failed them, its peers might never start.
