@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Measures the figures of the two performance pages and the README, and writes tables and a chart.
+"""Measures the figures of bench/results.md, the performance page and the README, and writes them.
 
 Without a PART, it measures those that have no results for these sources on this machine, so it
 resumes after an interruption. The pages are written once all parts have such results.

@@ -1,18 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The generated blocks of the pages: tables, with sentences that state their sizes."""
+"""The generated blocks of bench/results.md: the full tables, with sentences that state their sizes."""
 import statistics
 from collections.abc import Sequence
 
 from . import markdown, rivals
 from .comparisons import SPACE, Table, large_size, rival
-from .markdown import median, number, percent, ratio, side_by_side
+from .markdown import median, number, percent, side_by_side
 from .parts import DEFAULT_MEMORY_MIB, DEFAULT_TICK_MS
 from .record_sets import SETS, SMALL_SETS
 from .results import RESULTS, Result, Results
 from .runner import ROOT
-
-CHART = "performance.svg"
-CHART_TEXT = "Ratios of Firn to RocksDB, LMDB, etcd, Valkey and PostgreSQL"
 
 
 def runs_of(count: float) -> str:
@@ -35,8 +32,7 @@ def conditions(results: Results) -> str:
     syncs = engine.runs["fillsync over a raw loop"]["raw_sync_p50_us"]["firn"]
     return (f"All figures are for the release build of {release_of(engine, '../')}, on "
             f"{machine_of(engine)},\n{engine.machine['system']} and "
-            f"{engine.machine['file_system']}. The disk syncs 4 KiB in {median(syncs)} µs.\n\n"
-            f"![{CHART_TEXT}]({CHART})")
+            f"{engine.machine['file_system']}. The disk syncs 4 KiB in {median(syncs)} µs.")
 
 
 def describe_sets(result: Result, names: Sequence[str]) -> tuple[str, str]:
@@ -135,61 +131,22 @@ def captions(results: Results) -> dict[str, str]:
                       f"Figures are {runs_of(kubernetes['runs'])}."}
 
 
-def performance_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
+def cluster_blocks(results: Results) -> dict[str, str]:
+    result = results["rivals"]
+    valkey, postgres, etcd = (rival(results, name) for name in rivals.RIVALS)
+    return {
+        "rivals": f"Firn runs beside {valkey}, {postgres} and {etcd}. Figures are "
+                  f"{runs_of(result.sizes['rounds'])}.\n"
+                  "All nodes and the client share the cores and one disk: "
+                  f"{result.machine['file_system']}, {result.machine['journal']}.",
+        **{name: rivals.rates_table(results, section) for name, section in rivals.SECTIONS.items()},
+        "costs": rivals.costs_table(results)}
+
+
+def result_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
     return {"conditions": conditions(results), "records": records(results, tables),
             "small-records": small_records(results, tables),
             **archive_blocks(results["archive"], tables["archive"]),
             **{name: f"{caption}\n\n{side_by_side(tables[name])}"
                for name, caption in captions(results).items()},
-            "not-faster": markdown.not_faster(tables.values())}
-
-
-def cluster_blocks(results: Results) -> dict[str, str]:
-    result = results["rivals"]
-    valkey, postgres, etcd = (rival(results, name) for name in rivals.RIVALS)
-    return {
-        "conditions":
-            f"The release build of {release_of(result, '../')} runs beside {valkey}, {postgres} and "
-            f"{etcd}. Figures are {runs_of(result.sizes['rounds'])}.\n"
-            f"All nodes and the client share {machine_of(result)}, and one disk: "
-            f"{result.machine['file_system']}, {result.machine['journal']}.",
-        **{name: rivals.rates_table(results, section) for name, section in rivals.SECTIONS.items()},
-        "costs": rivals.costs_table(results)}
-
-
-def cluster_headline(tables: dict[str, Table]) -> str:
-    compared = tables["three-nodes-valkey"], tables["three-nodes-postgres"]
-    labels = [rivals.operation_labels(kind)[kind + load]
-              for kind in ("put", "get") for load in ("", "-connections", "-pipelined")]
-    return markdown.table(["three nodes each", *(f"Firn beside {each.rival}" for each in compared)], (
-        [label, *(f"{ratio(each.row(label).ratio)}× as fast" for each in compared)]
-        for label in labels))
-
-
-def readme_blocks(results: Results, tables: dict[str, Table]) -> dict[str, str]:
-    def line(text: str, name: str, label: str, unit: str) -> list[str]:
-        value = tables[name].row(label).ratio
-        return [text, tables[name].rival,
-                f"{ratio(value)}× as fast" if unit == "speed" else f"{1 / value:.0%} of the {unit}"]
-
-    lines = [line("cached gets of real records", "lz4", "cached: get", "speed"),
-             line("loading real records, before their compaction", "lz4", "load: time", "speed"),
-             line("real records on disk, compacted", "lz4", "space", "space"),
-             line("small records on disk, compacted", "small-lz4", "space", "space"),
-             line("gets of small records, with the memory budget cut to a fifth of the data",
-                  "small-lz4", "small budget: get", "speed"),
-             line("synced puts on three nodes, 64 in flight", "cluster",
-                  "64 in flight: puts a second", "speed"),
-             line(f"one member with {results['pods'].sizes['pods']:,} pods", "pods",
-                  "peak RSS, MiB", "peak RSS")]
-    public = statistics.geometric_mean(
-        pair.ratio for name, pair in tables["lz4"].row("space").pairs.items() if name != "kubernetes")
-    small = [results["small-records"].runs[name]["record bytes"]["firn"][0] for name in SMALL_SETS]
-    return {"headline": markdown.table(["measured", "beside", "Firn"], lines, 2) + (
-        f"\n\n{release_of(results['records'])} at its default options, on "
-        f"{machine_of(results['records'])}.\n"
-        f"Figures for real records are geometric means of {len(SETS)} sets. "
-        f"Without the one of generated objects, the space is {1 / public:.0%}.\n"
-        f"Those for small records cover {len(SMALL_SETS)} more sets, with {min(small):.0f} to "
-        f"{max(small):.0f} bytes a record. etcd's RSS includes its mapped file.\n\n"
-        f"{cluster_headline(tables)}")}
+            **cluster_blocks(results)}

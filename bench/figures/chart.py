@@ -7,10 +7,10 @@ import math
 import re
 from xml.sax.saxutils import escape
 
-from .blocks import CHART_TEXT
 from .comparisons import Row, Table
 from .markdown import ratio
 
+CHART_TEXT = "Ratios of Firn to RocksDB, LMDB, etcd, Valkey and PostgreSQL"
 # The rows of each group, by table. A group also shows its worst row.
 GROUPS = [
     ("Real records", {"lz4": ["space", "load: time", "cached: get", "cached: scan", "cached: YCSB A",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Chooses the rows of the page that compare Firn with something else, and computes their ratios."""
+"""Chooses the rows of the tables that compare Firn with something else, and computes their ratios."""
 import dataclasses
 import functools
 import statistics
@@ -10,6 +10,7 @@ from .results import FiguresError, Results
 
 RIVAL_NAMES = {"rocksdb": "RocksDB", "lmdb": "LMDB", "etcd": "etcd", "kubernetes": "Kubernetes",
                "valkey": "Valkey", "postgres": "PostgreSQL"}
+CLEAR_WIN_FROM = 1.1  # A smaller gain is within what runs vary.
 WATCHERS = 10_000  # Of bench/requests/load.go.
 SPACE, LOAD_CPU = "load and compaction: space / data", "load and compaction: CPU us"
 
@@ -38,6 +39,10 @@ class Pair:
         lower, higher = (self.rival, self.firn) if self.is_rate else (self.firn, self.rival)
         return max(lower) < min(higher)
 
+    @property
+    def is_clear_win(self) -> bool:
+        return self.ratio >= CLEAR_WIN_FROM and self.wins_every_run
+
 
 @dataclasses.dataclass(frozen=True)
 class Row:
@@ -64,7 +69,6 @@ class Table:
     section: str  # Its heading on the page.
     rival: str
     rows: list[Row]
-    page: str = ""  # Empty for the performance page.
 
     @property
     def sets(self) -> list[str]:

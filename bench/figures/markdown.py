@@ -4,9 +4,7 @@ import math
 import statistics
 from collections.abc import Iterable, Sequence
 
-from .comparisons import Table
-
-NOT_FASTER_BELOW = 1.1  # A smaller gain is within what runs vary.
+from .comparisons import CLEAR_WIN_FROM, Pair, Table
 
 
 def number(value: float) -> str:
@@ -23,9 +21,15 @@ def median(values: Sequence[float]) -> str:
 def ratio(value: float) -> str:
     if value < 0.01:
         return f"{value:.1g}"
-    if value < NOT_FASTER_BELOW:
-        return f"{min(value, NOT_FASTER_BELOW - 0.01):.2f}"  # Never rounded up to the threshold.
+    if value < CLEAR_WIN_FROM:
+        return f"{min(value, CLEAR_WIN_FROM - 0.01):.2f}"  # Never rounded up to the threshold.
     return f"{value:.{1 if value < 9.95 else 0}f}"
+
+
+def lowest_ratio(*pairs: Pair) -> str:
+    """In bold unless Firn clearly beats each rival."""
+    text = ratio(min(pair.ratio for pair in pairs))
+    return text if all(pair.is_clear_win for pair in pairs) else f"**{text}**"
 
 
 def percent(share: float | None) -> str:
@@ -42,27 +46,13 @@ def table(head: Sequence[str], lines: Iterable[Sequence[str]], text_columns: int
 
 def side_by_side(compared: Table) -> str:
     return table(["measured", "Firn", compared.rival, "ratio", "spread"], (
-        [row.label, median(row.pairs[""].firn), median(row.pairs[""].rival), ratio(row.ratio),
-         percent(row.spread)] for row in compared.rows))
+        [row.label, median(row.pairs[""].firn), median(row.pairs[""].rival),
+         lowest_ratio(row.pairs[""]), percent(row.spread)] for row in compared.rows))
 
 
 def ratios_by_set(compared: Table) -> str:
     sets = compared.sets
     return table([f"beside {compared.rival}", *sets, "mean", "spread"], (
-        [row.label, *(ratio(row.pairs[name].ratio) if name in row.pairs else "" for name in sets),
+        [row.label,
+         *(lowest_ratio(row.pairs[name]) if name in row.pairs else "" for name in sets),
          ratio(row.ratio), percent(row.spread)] for row in compared.rows))
-
-
-def not_faster(tables: Iterable[Table]) -> str:
-    lines = []
-    for compared in tables:
-        link = f"[{compared.section}]({compared.page}#{compared.section.lower().replace(' ', '-')})"
-        for row in compared.rows:
-            ratios = {name: pair.ratio for name, pair in row.pairs.items()
-                      if pair.ratio < NOT_FASTER_BELOW or not pair.wins_every_run}
-            if ratios:
-                sets = "all" if len(ratios) == len(compared.sets) else ", ".join(ratios)
-                lines.append([link, compared.rival, row.label, sets, ratio(min(ratios.values()))])
-    return (f"This table has every row with a ratio below {NOT_FASTER_BELOW}, or in which Firn's "
-            "worst run does not beat the other's best.\n\n" +
-            table(["section", "beside", "measured", "on the sets", "lowest ratio"], lines, 4))

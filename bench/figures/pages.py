@@ -3,11 +3,12 @@
 import pathlib
 import re
 
-from .blocks import CHART, cluster_blocks, performance_blocks, readme_blocks
+from .blocks import result_blocks
 from .chart import draw_chart
 from .comparisons import performance_tables
 from .results import FiguresError, Results, require_one_set
-from .rivals import CLUSTER_PAGE, rival_tables
+from .rivals import rival_tables
+from .summaries import performance_blocks, readme_blocks
 
 END = "<!-- end of figures -->"
 BLOCK = re.compile(rf"^<!-- figures: (\S+) -->\n(?:(?!<!-- figures: ).*\n)*?{END}$", re.MULTILINE)
@@ -33,9 +34,8 @@ def render(root: pathlib.Path, results: Results) -> dict[pathlib.Path, str]:
     """Returns the new content of each file."""
     require_one_set(results)
     tables = performance_tables(results) | rival_tables(results)
-    page, readme = root / "docs/performance.md", root / "README.md"
-    cluster_page = page.with_name(CLUSTER_PAGE)
-    return {page: fill(page, performance_blocks(results, tables)),
-            cluster_page: fill(cluster_page, cluster_blocks(results)),
-            page.with_name(CHART): draw_chart(tables),
-            readme: fill(readme, readme_blocks(results, tables))}
+    pages = {root / "bench/results.md": result_blocks(results, tables),
+             root / "docs/performance.md": performance_blocks(results, tables),
+             root / "README.md": readme_blocks(results, tables)}
+    return {root / "docs/performance.svg": draw_chart(tables),
+            **{path: fill(path, blocks) for path, blocks in pages.items()}}

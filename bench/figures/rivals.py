@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Chooses the rows of the page that compares a cluster with Valkey and PostgreSQL."""
+"""Chooses the rows of the tables that compare a cluster with Valkey and PostgreSQL."""
 import dataclasses
-import statistics
 
 from . import markdown
 from .comparisons import RIVAL_NAMES, Pair, Row, Table, rival
 from .results import Results
 
-CLUSTER_PAGE = "cluster-performance.md"
 RATE = "operations_per_second"
 RIVALS = ("valkey", "postgres", "etcd")
 SYSTEM_NAMES = {"firn": "Firn", **{name: RIVAL_NAMES[name] for name in RIVALS}, "floor": "the floor"}
@@ -62,8 +60,7 @@ def rival_tables(results: Results) -> dict[str, Table]:
             rows = [Row(section.labels[name], {"": Pair(runs["firn"], runs[system], is_rate=True)})
                     for name, runs in rates_of(results, section).items() if system in runs]
             if rows:
-                tables[f"{block}-{system}"] = Table(
-                    section.heading, rival(results, system), rows, CLUSTER_PAGE)
+                tables[f"{block}-{system}"] = Table(section.heading, rival(results, system), rows)
     return tables
 
 
@@ -80,10 +77,11 @@ def median_cells(rows: RunsByRow, name: str) -> list[str]:
 def rates_table(results: Results, section: Section) -> str:
     rates, lines = rates_of(results, section), []
     for name, runs in rates.items():
-        best = max((runs[system] for system in RIVALS if system in runs), key=statistics.median)
-        row = Row(section.labels[name], {"": Pair(runs["firn"], best, is_rate=True)})
+        pairs = [Pair(runs["firn"], runs[system], is_rate=True)
+                 for system in RIVALS if system in runs]
+        row = Row(section.labels[name], {"": min(pairs, key=lambda pair: pair.ratio)})
         lines.append([row.label, f"`{name}`", *median_cells(rates, name),
-                      markdown.ratio(row.ratio), markdown.percent(row.spread)])
+                      markdown.lowest_ratio(*pairs), markdown.percent(row.spread)])
     return markdown.table([f"{section.unit} a second", "row", *systems_in(rates).values(),
                            "ratio", "spread"], lines, 2)
 

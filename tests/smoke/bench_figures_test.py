@@ -62,8 +62,15 @@ def rendered(folder, results):
     return {path.name: text for path, text in pages.render(folder, results).items()}
 
 
-def losing_rows(files):
-    return re.findall(r"(?m)^\| \[.*", files["performance.md"])
+def bold_ratios(files):
+    """Returns each row of the full tables in which Firn is not clearly better, with those ratios."""
+    return [(line.split("|")[1].strip(), *ratios) for line in files["results.md"].splitlines()
+            if (ratios := re.findall(r"\*\*(.+?)\*\*", line))]
+
+
+def losses(files):
+    return dict(re.findall(r"(?s)<!-- figures: (\S+) -->(.*?)<!--", files["performance.md"]))[
+        "losses"].strip().splitlines()[2:]
 
 
 def test_the_pages_show_the_committed_results():
@@ -80,7 +87,7 @@ def test_only_figures_of_this_release_have_its_number(tmp_path, results, monkeyp
     (tmp_path / "CMakeLists.txt").write_text(f"project(firn VERSION {current} LANGUAGES CXX)")
     monkeypatch.setattr("bench.figures.blocks.ROOT", tmp_path)
     files = rendered(tmp_path, results)
-    assert name in files["README.md"] and name in files["performance.md"]
+    assert all(name in files[page] for page in ("README.md", "performance.md", "results.md"))
 
 
 def test_ratios_favor_the_lower_cost_and_the_higher_rate(tmp_path, results):
@@ -88,55 +95,71 @@ def test_ratios_favor_the_lower_cost_and_the_higher_rate(tmp_path, results):
     for line in ("| put, synced to disk, µs | 10 | 20 | 2.0 | 20% |",
                  "| clientv3: gets a second | 20 | 10 | 2.0 | 20% |",
                  "| 1.3 GB: get | 2.0 | | 2.0 | 2.0 | | | 2.0 | 20% |"):
-        assert line in files["performance.md"]
+        assert line in files["results.md"]
     assert "| etcd 3.7.1 | 2.0× as fast |" in files["README.md"]
     assert "| RocksDB 11.1.0 with LZ4 | 50% of the space |" in files["README.md"]
-    assert losing_rows(files) == []
+    assert "| puts a second | 20 | 10 |" in files["performance.md"]
+    assert bold_ratios(files) == losses(files) == []
 
 
-def test_every_ratio_below_the_threshold_is_listed_even_if_its_mean_is_above(tmp_path, results):
+def test_every_ratio_below_the_threshold_is_marked_even_if_its_mean_is_above(tmp_path, results):
     runs = results["records"].runs
     runs["models"]["get, hot: us"]["lz4-blob"] = [5]  # The better RocksDB counts.
     runs["shapes"]["get, hot: us"]["lz4"] = [10.9]
     runs["cities"]["get, hot: us"]["lz4"] = [11.1]
     results["pods"].runs["fast disk"]["events a second"]["etcd"] = [80]
     files = rendered(tmp_path, results)
-    assert "| cached: get | 1.1 | 1.09 | 2.0 | 2.0 | 2.0 | 0.50 | 1.3 |" in files["performance.md"]
-    assert losing_rows(files) == [
-        "| [Real records](#real-records) | RocksDB 11.1.0 with LZ4 | cached: get | shapes, models "
-        "| 0.50 |",
-        "| [Many pods](#many-pods) | etcd 3.7.1 | peak: events a second | | 0.25 |"]
+    assert "| cached: get | 1.1 | **1.09** | 2.0 | 2.0 | 2.0 | **0.50** | 1.3 |" in files["results.md"]
+    assert bold_ratios(files) == [("cached: get", "1.09", "0.50"), ("peak: events a second", "0.25")]
+
+
+def test_the_performance_page_adds_the_worst_row_beside_each_system(tmp_path, results):
+    results["engine"].runs["deleterandom settled"]["written_mib"]["rocksdb"] = [2]
+    results["cluster"].runs["restart"]["restart_ms"]["etcd"] = [5]
+    results["pods"].runs["fast disk"]["events a second"]["etcd"] = [80]
+    results["pods"].runs["fast disk"]["updates a second"]["etcd"] = [40]
+    assert losses(rendered(tmp_path, results)) == [
+        "| random deletes | RocksDB 11.1.0 | 5.0× the bytes written |",
+        "| restart after kill -9 | etcd 3.7.1 | 0.50× as fast |",
+        "| Many pods, peak: events a second | etcd 3.7.1 | 0.25× as fast |"]
+
+
+def test_generated_objects_do_not_flatter_the_headline_for_space(tmp_path, results):
+    results["records"].runs["kubernetes"]["load and compaction: space / data"]["firn"] = [1]
+    files = rendered(tmp_path, results)
+    for page in ("README.md", "performance.md"):
+        assert set(re.findall(r"(\d+)% of the space", files[page])) == {"50"}
 
 
 def test_small_records_have_their_own_tables_and_means(tmp_path, results):
     for name in record_sets.SMALL_SETS:
         results["small-records"].runs[name]["load and compaction: space / data"]["lz4"] = [5]
     files = rendered(tmp_path, results)
-    assert "with LZ4 | series | index | rows | hashes | mean |" in files["performance.md"]
-    assert losing_rows(files) == [
-        "| [Small records](#small-records) | RocksDB 11.1.0 with LZ4 | space | all | 0.50 |"]
+    assert "with LZ4 | series | index | rows | hashes | mean |" in files["results.md"]
+    assert bold_ratios(files) == [("space", *["0.50"] * len(record_sets.SMALL_SETS))]
     assert "Small records, beside" in files["performance.svg"]
-    assert re.findall(r"(\w+) records on disk.* (\d+)%", files["README.md"]) == [
-        ("real", "50"), ("small", "200")]
+    assert re.findall(r"on disk.* (\d+)%", files["README.md"]) == ["50"]
 
 
 def test_a_loss_of_the_cluster_shows_on_every_page(tmp_path, results):
     results["rivals"].runs["get"]["operations_per_second"] |= {
         "valkey": [80], "postgres": [40], "floor": [200]}
     files = rendered(tmp_path, results)
-    for line in ("| `get` | 20 | 80 | 40 | 200 | 0.25 | 0% |", "| `scan` | 20 | | 10 | | 2.0 | 20% |",
+    for line in ("| `get` | 20 | 80 | 40 | 200 | **0.25** | 0% |",
+                 "| `scan` | 20 | | 10 | | 2.0 | 20% |",
                  "| `transfers` | 20 | | 10 | 10 | 2.0 | 20% |"):
-        assert line in files["cluster-performance.md"]
-    assert "| gets, one at a time | 0.25× as fast | 0.50× as fast |" in files["README.md"]
+        assert line in files["results.md"]
+    assert "one at a time | Valkey 9.0.1 | 0.25× as fast |" in files["README.md"]
+    assert "| gets, one at a time | 20 | 80 | 40 |" in files["performance.md"]
     assert "0.25×" in files["performance.svg"]
-    link = "[Three nodes](cluster-performance.md#three-nodes)"
-    assert losing_rows(files) == [f"| {link} | Valkey 9.0.1 | gets, one at a time | | 0.25 |",
-                                  f"| {link} | PostgreSQL 18.1 | gets, one at a time | | 0.50 |"]
+    assert losses(files) == [
+        "| gets on three nodes, one at a time | PostgreSQL 18.1 | 0.50× as fast |",
+        "| Three nodes, gets, one at a time | Valkey 9.0.1 | 0.25× as fast |"]
 
 
 def test_system_calls_are_shown_only_if_they_were_counted(tmp_path, results):
     results["rivals"].runs["put"]["system_calls"] = {"firn": [50], "postgres": [90]}
-    assert re.findall("system calls.*", rendered(tmp_path, results)["cluster-performance.md"]) == [
+    assert re.findall("system calls.*", rendered(tmp_path, results)["results.md"]) == [
         "system calls of all nodes for a lone put | 50 | | 90 | |"]
 
 
@@ -161,13 +184,13 @@ def test_the_sets_are_made_again_only_if_one_is_missing(tmp_path, monkeypatch):
     assert made == []
 
 
-def test_a_gain_within_the_noise_is_listed(tmp_path, results):
+def test_a_gain_within_the_noise_is_marked(tmp_path, results):
     runs = results["pods"].runs["fast disk"]
     runs["on disk, MB"]["etcd"] = [11, 20, 20]
     runs["events a second"]["firn"] = [20, 10, 20]
-    assert losing_rows(rendered(tmp_path, results)) == [
-        "| [Many pods](#many-pods) | etcd 3.7.1 | disk, MB | | 2.0 |",
-        "| [Many pods](#many-pods) | etcd 3.7.1 | peak: events a second | | 2.0 |"]
+    results["rivals"].runs["put"]["operations_per_second"]["postgres"] = [1, 1, 25]  # Not the fastest.
+    assert bold_ratios(rendered(tmp_path, results)) == [
+        ("disk, MB", "2.0"), ("peak: events a second", "2.0"), ("puts, one at a time", "2.0")]
 
 
 def test_the_chart_adds_the_worst_row_and_cuts_nothing_off(tmp_path, results):
@@ -180,7 +203,7 @@ def test_the_chart_adds_the_worst_row_and_cuts_nothing_off(tmp_path, results):
 
 def test_failed_requests_are_stated(tmp_path, results):
     results["cluster"].runs["put 64"]["failed"] = {"firn": [0, 3], "etcd": [0, 0]}
-    page = rendered(tmp_path, results)["performance.md"]
+    page = rendered(tmp_path, results)["results.md"]
     assert re.findall(".* failed.", page) == ["In `put 64`, 3 requests to firn failed."]
 
 
@@ -303,7 +326,7 @@ def test_a_run_resumes_after_a_failure_and_measures_stale_parts_again(
     assert measured == ["pods"]
     (tmp_path / "README.md").unlink()
     assert run() == [] and run() == []
-    assert (tmp_path / "docs/performance.md").read_text("utf-8").count("| 2.0 | 20% |") > 50
+    assert (tmp_path / "bench/results.md").read_text("utf-8").count("| 2.0 | 20% |") > 50
 
     saved = read_results(tmp_path / command.RESULTS)
     saved["node"].sources = "older"

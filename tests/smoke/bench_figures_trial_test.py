@@ -22,7 +22,7 @@ def folder():
 def test_a_trial_measures_every_part_and_writes_only_to_its_folder(folder):
     if not shutil.which("micromamba"):
         pytest.skip("needs micromamba")
-    pages = [ROOT / "README.md", ROOT / "docs/performance.md", ROOT / "docs/cluster-performance.md"]
+    pages = [ROOT / "README.md", ROOT / "docs/performance.md", ROOT / "bench/results.md"]
     before = [page.stat().st_mtime_ns for page in pages]
     subprocess.run([ROOT / "dev", "figures", "--trial", folder], check=True)
     assert [page.stat().st_mtime_ns for page in pages] == before
@@ -30,8 +30,9 @@ def test_a_trial_measures_every_part_and_writes_only_to_its_folder(folder):
     assert results["records"]["rivals"]["rocksdb"].startswith("11.")
     assert results["cluster"]["rivals"]["etcd"].startswith("3.7.")
     assert len(results["pods"]["runs"]["fast disk"]["updates a second"]["etcd"]) == 2
-    assert "| until all pods run, s |" in (folder / "docs/performance.md").read_text("utf-8")
-    assert "| `hot-transfers` |" in (folder / "docs/cluster-performance.md").read_text("utf-8")
+    assert "| until all pods run, s |" in (folder / "bench/results.md").read_text("utf-8")
+    assert "| `hot-transfers` |" in (folder / "bench/results.md").read_text("utf-8")
+    assert "| cached gets |" in (folder / "docs/performance.md").read_text("utf-8")
     assert "× as fast |" in (folder / "README.md").read_text("utf-8")
     assert "<circle" in (folder / "docs/performance.svg").read_text("utf-8")
     assert list((folder / "data").iterdir()) == []
