@@ -151,7 +151,8 @@ class Hosts:
                  " &> scratch.log &\necho $! > scratch.pid")
         self.await_success("grep 'serving .*17101' scratch.log")
         self.follow(1, "backup", *headings)
-        self.run("kill -INT $(< scratch.pid); tail -f -s 0.05 --pid $(< scratch.pid) /dev/null")
+        # SIGTERM stands in for Ctrl-C, because a background job ignores SIGINT.
+        self.run("kill $(< scratch.pid); tail -f -s 0.05 --pid $(< scratch.pid) /dev/null")
         self.follow(1, "backup", "Clean up")
 
     def load(self, keys: int, rounds: int = 1) -> None:
