@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # A container image for one node, built from the packages of `./dev package`:
 #   docker build -t firn -f packaging/Dockerfile build/package/debian
+# Unlike a release's image, which has only the program, glibc and BusyBox, this one has apt. You can
+# therefore add packages, such as RocksDB's library for `firn import`.
 FROM debian:12-slim
 COPY firn_*.deb /tmp/
 RUN apt-get update \
@@ -25,6 +27,7 @@ ENV FIRN_DATA=/var/lib/firn \
   FIRN_INSECURE=true
 
 STOPSIGNAL SIGTERM
+# With TLS, this needs the FIRN_CLIENT_TLS_* variables, and a node certificate that names 127.0.0.1.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
   CMD ["firn", "status", "--node", "127.0.0.1:7101"]
 # Advertises the container's host name by default.

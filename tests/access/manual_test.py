@@ -15,7 +15,10 @@ SECONDS_MAX = 120
 
 @pytest.mark.skipif(os.getuid() != 0, reason="needs root, for a network of its own")
 def test_documented_commands_enable_authentication(tmp_path):
-    [commands] = re.findall(r"### With passwords\n.*?```sh\n(.*?)```", PAGE.read_text("utf-8"), re.S)
+    [section] = re.findall(r"### With passwords\n(.*?)\n## ", PAGE.read_text("utf-8"), re.S)
+    start, *steps = re.findall(r"```sh\n(.*?)```", section, re.S)
+    commands = ("export FIRN_READY_FILE=ready\n" + start +
+                "until [ -e ready ]; do sleep 0.1; done\n" + "".join(steps))
     script = tmp_path / "commands.sh"
     script.write_text("set -euo pipefail\nip link set lo up\n" + commands +
                       "\nfirn get other/key && exit 1\nkill $(jobs -p)\n", encoding="utf-8")

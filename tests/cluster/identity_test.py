@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests docs/server/identity.md: lost disks in a full outage, copied disks and reused addresses."""
+"""Tests docs/internals/membership.md: lost disks in a full outage, copied disks and reused addresses."""
 import asyncio
 import json
 import shutil

@@ -23,6 +23,7 @@ __all__ = ["_kubernetes"]  # A fixture, which pytest finds by name.
 CLUSTER, KUBERNETES = "server/cluster.md", "server/kubernetes.md"
 CREATE_USERS = sections("server/security.md")["With client certificates"]
 HOSTS = ("db1", "db2", "db3")
+THREE_VOTERS = "[[ $({firn} members | grep -cE 'voter .* (leads|active) ') == 3 ]]"
 PACKAGING = DOCS.parent / "packaging"
 IMAGE = dict(instructions((PACKAGING / "Dockerfile").read_text()))
 
@@ -54,11 +55,20 @@ def install(shell: Shell, host: str) -> None:
          "/etc/firn/firn.toml")
 
 
+def connect_as_root(shell: Shell) -> None:
+    """Repeats the page's commands until they list three voters, as the page tells its reader to."""
+    shell.await_success(sections(CLUSTER)["Wait for three voters"].strip())
+    shell.await_success(THREE_VOTERS.format(firn="firn"))
+
+
 def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: Shell) -> None:
     for host in HOSTS:
         install(shell, host)
-    *set_up, try_user, fail_over, renew, replace_ca = sections(CLUSTER).values()
-    shell.run("".join(set_up) + CREATE_USERS + try_user)
+    certificates, start, _, try_user, fail_over = sections(CLUSTER).values()
+    renew, replace_ca = sections("server/certificates.md").values()
+    shell.run(certificates + start)
+    connect_as_root(shell)
+    shell.run(CREATE_USERS + try_user)
     assert "permission denied" in failure(shell, "firn get --tls-cert app.pem --tls-key app.key a")
     assert '"firn-node" is not a user' in failure(
         shell, "firn get --tls-cert db1/node.pem --tls-key db1/node.key app/greeting")
@@ -68,11 +78,14 @@ def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: 
     assert "firn.v1 has this key" in failure(shell, "firn get --etcd --timeout 60 app/greeting")
 
     assert "hello" in shell.run(fail_over).splitlines()
+    shell.await_success(THREE_VOTERS.format(firn="firn"))
     roles = {node["address"]: node["role"]
              for node in json.loads(shell.run("firn status --json"))["nodes"]}
     assert sorted(roles.values()) == ["follower", "follower", "leader"]
     assert roles[shell.run("echo -n $leader")] == "follower"
 
+    # A year later, the reader has a new shell.
+    shell.run("unset hosts; unset -f new_certificate issue issue_{user,node} copy_certificates")
     check_new_certificates_serve(shell, renew)
     files = "cat root.* db1/*; on db1 cat /etc/firn/tls/node.key"
     before = shell.run(files)
@@ -86,6 +99,7 @@ def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: 
     for host in HOSTS:
         shell.await_success(f"if {version.replace('db1', host)} --cert old.pem --key old.key; then false; fi")
     assert "hello" in shell.run(fail_over).splitlines()  # The nodes connect anew.
+    shell.await_success(THREE_VOTERS.format(firn="firn"))
 
 
 def check_new_certificates_serve(shell: Shell, commands: str) -> None:
@@ -101,7 +115,7 @@ def check_new_certificates_serve(shell: Shell, commands: str) -> None:
 
 def test_service_keeps_its_data_in_a_new_directory(shell: Shell) -> None:
     install(shell, "db1")
-    *set_up, move = sections("server/systemd.md").values()
+    *set_up, move, local_server = sections("server/systemd.md").values()
     output = call(shell, "ssh", "db1", "".join(set_up))
     assert re.search(r"memory\b.*1GiB.*/etc/firn/firn.toml", output)
     call(shell, "on", "db1", "env", f"PYTHONPATH={os.environ['PYTHONPATH']}",
@@ -112,15 +126,22 @@ def test_service_keeps_its_data_in_a_new_directory(shell: Shell) -> None:
     assert shell.run("on db1 ls -A /var/lib/firn") == ""
     assert shell.run("on db1 systemd-analyze verify --man=no firn.service") == ""
 
+    shell.run(local_server)
+    assert shell.run("firn get --data firn+unix:///run/app/firn.sock greeting") == "hello\n"
+    assert shell.run("ss -Hlnt") == ""
+
 
 def test_containers_serve_and_pass_the_health_check(shell: Shell) -> None:
     command = json.loads(IMAGE["ENTRYPOINT"]) + json.loads(IMAGE["CMD"])
     shell.run(f"image_environment=({IMAGE['ENV']}) image_command=({shlex.join(command)})")
     shell.follow(CLUSTER, "Create certificates")
-    for example in sections("server/container.md").values():
-        assert shell.run(example).endswith("hello\n")
+    one_node, three_nodes, check = sections("server/container.md").values()
+    assert shell.run(one_node).endswith("hello\n")
+    shell.run(three_nodes)
+    shell.await_success(THREE_VOTERS.format(firn="docker exec db1 firn"))
+    assert shell.run(check).endswith("hello\n")
     shell.run("endpoints=db1:7101")
-    shell.follow(CLUSTER, "Wait for three voters")
+    connect_as_root(shell)
     shell.run(CREATE_USERS)
     shell.follow(CLUSTER, "Enable authentication")
     health_check = json.loads(IMAGE["HEALTHCHECK"].partition("CMD")[2])

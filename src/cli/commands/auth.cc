@@ -14,7 +14,17 @@ void AddAuthCommand(const ClientRoot& root) {
   firn user add root; firn user grant root root; firn auth enable
   export FIRN_CLIENT_TOKEN=$(firn etcd token --user root); firn auth disable
 
-Both APIs share users and roles. The node must run with --etcd-listen.)");
+Both APIs share users and roles. The node must run with --etcd-listen.
+
+After three failed logins, further attempts from that address are spaced up to two seconds apart. An
+attempt that would wait for more than five seconds fails with RESOURCE_EXHAUSTED. Behind a proxy, a
+wrong password delays only the clients that log in as the same user.
+
+The member that answers a change to users or roles logs it at the level info. A member also logs up
+to 20 logins and 20 denials a second, and its metrics count all of them.
+
+Firn ignores a byte order mark and line ends in a saved secret. Tokens and passwords may be in
+UTF-16, but PEM files may not.)");
   const ClientRoot parent{auth, root.environment};
   EtcdCommand(parent, "enable", "Require a user for every request", "  firn auth enable\n")
       .RunConnected([](const ClientContext& context, EtcdConnection& etcd) -> Outcome {

@@ -194,10 +194,16 @@ void AddRoleShow(const ClientRoot& parent) {
 }
 
 void AddRoleGrant(const ClientRoot& parent) {
-  const EtcdCommand command(parent, "grant", "Let a role read or write keys, in both APIs",
-                            "  firn role grant app readwrite --prefix app/\n"
-                            "  firn role grant auditor read --all\n"
-                            "  firn role grant app readwrite --keyspace sessions\n");
+  const EtcdCommand command(
+      parent, "grant", "Let a role read or write keys, in both APIs",
+      "  firn role grant app readwrite --prefix app/\n"
+      "  firn role grant auditor read --all\n"
+      "  firn role grant app readwrite --keyspace sessions\n\n"
+      "A grant without a keyspace, even one for all keys, covers no named keyspace. A grant on\n"
+      "keyspaces covers no other key, and the keyspaces need not exist yet. A user can open and\n"
+      "list each keyspace on which it has any grant. To create, configure or drop a keyspace,\n"
+      "the user needs write access to all of it. etcd's tools show these grants as ranges that\n"
+      "start with ff f1 52 4e a7 3c 9b e4.\n");
   const auto& name = command.Required("NAME", "Role name");
   const auto& access = command.Required("ACCESS", "read, write or readwrite");
   const PermissionFlags keys(command);

@@ -354,7 +354,12 @@ void AddServeCommand(const Command& firn) {
 
 Flags override environment variables (FIRN_PEER_LISTEN for --peer-listen), which override the
 configuration file. `firn config show` prints the effective settings. On SIGTERM or Ctrl-C the node
-transfers leadership, finishes the requests in flight, flushes its memtables and exits.
+transfers leadership, finishes the requests in flight, flushes its memtables and exits. A second
+signal stops it immediately. SIGHUP reloads the log level and the certificates, but shuts the node
+down if its terminal has closed. A signal that is ignored at startup, as under nohup, stays ignored.
+
+The node creates files with mode 0600 and directories with mode 0700, regardless of the umask. So do
+the commands that back up, restore, recover or export its data.
 
 Exit codes: 0 clean shutdown, 1 failure, 2 invalid settings.)");
   AddSettingFlags(serve);

@@ -39,10 +39,12 @@ Result<std::string> ReadNewPassword(const ClientContext& context, const std::str
 }
 
 void AddUserAdd(const ClientRoot& parent) {
-  const EtcdCommand command(parent, "add", "Add a user; the password is read from standard input",
-                            "  firn user add ann\n"
-                            "  firn user add ann < password.txt\n"
-                            "  firn user add app --no-password\n");
+  const EtcdCommand command(
+      parent, "add", "Add a user; the password is read from standard input",
+      "  firn user add ann\n"
+      "  firn user add ann < password.txt\n"
+      "  firn user add app --no-password\n\n"
+      "A password has at most 72 bytes and no zero byte. Firn stores its bcrypt hash.\n");
   const auto& name = command.Required("NAME", "User name");
   const bool& has_no_password =
       command.Flag("--no-password", "The user logs in only with a certificate, now and later");

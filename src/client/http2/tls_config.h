@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Builds OpenSSL's context from a client's options and from gRPC's environment variables, which
-// docs/server/security.md lists. Thread-safe.
+// docs/reference/settings.md lists. Thread-safe.
 #pragma once
 
 #include <openssl/ssl.h>

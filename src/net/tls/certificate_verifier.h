@@ -2,7 +2,7 @@
 //
 // Decides whether to trust a certificate. The handshakes of clients and peers ask here, and so do
 // certified signatures. The rules are those of Go's crypto/x509, for which etcd's users have made
-// their certificates (docs/server/security.md). Thread-safe.
+// their certificates (docs/internals/certificates.md). Thread-safe.
 #pragma once
 
 #include <cstdint>

@@ -203,7 +203,8 @@ std::vector<Setting> WithOtherEngineOptions(std::span<const Setting> placed) {
 std::span<const Setting> Settings() {
   static const std::vector<Setting> placed = {
       Define("data", kDirectory, "Data directory; created if missing", &Config::data),
-      Define("listen", kAddressOrSocket, "Address for clients; port 0 picks a free port",
+      Define("listen", kAddressOrSocket,
+             "Address for clients, or unix:///PATH for a local server; port 0 picks a free port",
              &Config::listen),
       Define("peer-listen", kEndpoints, "Addresses for other members", &Config::peer_listen),
       Define("http-listen", kPageAddress,
@@ -245,11 +246,13 @@ std::span<const Setting> Settings() {
              "Client addresses of the cluster's nodes; give all nodes the same list, and "
              "--bootstrap majority",
              &Config::join),
-      Define(
-          "bootstrap", Choice<kBootstraps>("RULE"),
-          "Who may create a cluster: majority, for a majority of --join, or first, for its first "
-          "node, which risks a second cluster after a lost disk",
-          &Config::bootstrap),
+      Define("bootstrap", Choice<kBootstraps>("RULE"),
+             "Who may create a cluster: majority, for a majority of --join, or first, for its "
+             "first node, which risks a second cluster after a lost disk. With first, a first node "
+             "with an empty disk creates a cluster if the other nodes are silent for five seconds. "
+             "That suits deployments that start one node after the other, but the new cluster has "
+             "no data and no users. You can change a running cluster to majority node by node",
+             &Config::bootstrap),
       Define("join-token", kSecret,
              "Root token for joining, instead of --join-token-file; not allowed as a flag",
              &Config::join_token),
@@ -272,7 +275,9 @@ std::span<const Setting> Settings() {
              &Config::discovery_srv),
       Define("discovery-srv-name", kMemberName,
              "Suffix of the service that --discovery-srv looks up", &Config::discovery_srv_name),
-      Define("ready-file", kFile, "Write the bound addresses to this JSON file once serving",
+      Define("ready-file", kFile,
+             "Write the bound addresses to this JSON file once serving. The file has no secrets "
+             "and stays readable, so put it outside the data directory",
              &Config::ready_file),
       Define("log-level", Choice<kLogLevels>("LEVEL"),
              "Minimum log level: info, warning or error; reloaded on SIGHUP", &Config::log_level),
@@ -333,8 +338,12 @@ std::span<const Setting> Settings() {
       EngineOption("memory_budget_bytes"),
       EngineOption("memtable_bytes"),
       Define("durability", Choice<kDurabilities>("MODE"),
-             "What acknowledged writes survive: disk (power loss) or process (server crashes, but "
-             "not a cluster-wide power loss)",
+             "What acknowledged writes survive: disk (power loss) or process (server crashes). "
+             "With process, a write only has to reach the page caches of a majority. It survives "
+             "the loss of a minority of machines, but a cluster-wide power loss can lose about the "
+             "last 100 ms. A clean shutdown syncs everything. If a machine restarts without a "
+             "clean shutdown, its node does not vote until a leader "
+             "has refilled its log. If that happens to a majority, you must recover the cluster",
              &Config::durability),
       EngineOption("compression"),
       EngineOption("auto_compaction"),
@@ -350,7 +359,11 @@ std::span<const Setting> Settings() {
              &Config::election_ticks),
       Define("leader-lease", kDuration,
              "Time for which a leader answers reads without a quorum, trusting the rates of "
-             "clocks; 0 is off, 100ms is typical",
+             "clocks; 0 is off, 100ms is typical. This saves a round trip on each linearizable "
+             "read, although a follower still asks the leader. Give every member the same lease, "
+             "of at least three round trips and at most half the election timeout. A failover "
+             "takes at least one lease. Reads can be stale if a virtual machine is paused, or if "
+             "one member's clock runs over 10% faster than the leader's",
              &Config::leader_lease),
       Define("workers", kCount,
              "Threads for requests that read from disk; 0 means two per CPU, at least four, or 64 "
@@ -361,29 +374,40 @@ std::span<const Setting> Settings() {
       Define("archive", kStoreUrl,
              "Archive every write to s3://BUCKET/PREFIX or a directory; members can share it",
              &Config::archive, &ArchiveConfig::url),
-      Define("archive-key-file", kFile, "Encrypt the archive with the key in this file",
+      Define("archive-key-file", kFile,
+             "Encrypt the archive with the key in this file; give all members the same key",
              &Config::archive, &ArchiveConfig::key_file),
-      Define("archive-retention", kPeriod, "How far back a restore can go, such as 36h or 30d",
+      Define("archive-retention", kPeriod,
+             "How far back a restore can go, such as 36h or 30d; older history is deleted",
              &Config::archive, &ArchiveConfig::retention),
-      Define("archive-interval", kDuration, "Maximum delay before a write's upload starts",
+      Define("archive-interval", kDuration,
+             "Maximum delay before a write's upload starts; each interval with writes costs one "
+             "request",
              &Config::archive, &ArchiveConfig::interval),
       Define("archive-backlog", kBytes,
              "Disk space for writes that await their upload; beyond it, the history gets a gap",
              &Config::archive, &ArchiveConfig::backlog_bytes),
       EngineOption("archive_take_over"),
       Define("archive-local-limit", kBytes,
-             "Disk space for the store, beyond which tables are only in the archive; 0 keeps all",
+             "Disk space for the store, without the Raft log, beyond which tables are only in the "
+             "archive; 0 keeps all",
              &Config::archive, &ArchiveConfig::local_bytes),
 
-      Define("value-max", kBytes, "Maximum value size, up to 64MiB", &Config::limits,
-             &Limits::value_bytes_max),
-      Define("batch-max", kBytes, "Maximum size of a write batch, and of the values of a MultiGet",
+      Define(
+          "value-max", kBytes,
+          "Maximum value size, up to 64MiB. It must also stay 512KiB below a quarter of --memory",
+          &Config::limits, &Limits::value_bytes_max),
+      Define("batch-max", kBytes,
+             "Maximum size of a write batch, and of the values of a MultiGet. It must stay 512KiB "
+             "below a quarter of --memory",
              &Config::limits, &Limits::batch_bytes_max),
       Define("batch-operations-max", kCount, "Maximum operations per batch, and keys per MultiGet",
              &Config::limits, &Limits::batch_operations_max),
-      Define("etcd-request-max", kBytes,
-             "Maximum etcd request size; lowered to fit a quarter of --memory, and to 64MiB",
-             &Config::limits, &Limits::etcd_request_bytes_max),
+      Define(
+          "etcd-request-max", kBytes,
+          "Maximum etcd request size; lowered to fit a quarter of --memory, and to 64MiB. It must "
+          "stay 512KiB below that quarter, and the node logs a warning when it lowers the value",
+          &Config::limits, &Limits::etcd_request_bytes_max),
       Define("etcd-operations-max", kCount, "Maximum operations per etcd transaction",
              &Config::limits, &Limits::etcd_operations_max),
       Define("page-max", kBytes, "Maximum scan page size", &Config::limits,
