@@ -7,6 +7,16 @@
 //
 // This is in libfirn_s3 (CMake: firn::s3, pkg-config: firn-s3), so that libfirn does not depend on
 // OpenSSL. A build without OpenSSL returns kUnsupported. A key is 32 random bytes.
+//
+// Encryption adds 0.3% to an archive's size, and no request to a read. It does not hide the names,
+// sizes and times of objects. Anyone who may write to the store can still delete objects, so that
+// an older state looks like the newest, or substitute objects that were encrypted with the same key
+// elsewhere. So give each database a key of its own.
+//
+// Checkpoints and backups of the library are not encrypted. If the database has ever had a key,
+// making one reports an event. Python also issues a RuntimeWarning, and Node.js the warning
+// FIRN_PLAINTEXT_COPY. A directory remembers that it has had a key, also after a repair, a recovery
+// or a restore with a key, but checkpoints and backups do not. Firn archives those without a key.
 #pragma once
 
 #include <cstdint>
@@ -37,7 +47,11 @@ Result<std::shared_ptr<ObjectStore>> OpenEncryptedStore(std::shared_ptr<ObjectSt
 enum class OldKey : std::uint8_t { kRevoke, kKeep };
 
 // Lets `new_key` open the archive, and uploads no data. `store` is the one that OpenEncryptedStore
-// takes, not its result. Safe beside a writer, and may be repeated after a failure.
+// takes, not its result. Safe beside a writer, and may be repeated after a failure. With kKeep, the
+// old key works until a writer starts with the new one. Run one rotation at a time.
+//
+// Old objects are not encrypted again. Anyone who has the old key and an earlier copy of the folder
+// FIRN-KEYS/, as a versioned bucket keeps it, can still read them.
 Result<void> RotateArchiveKey(const std::shared_ptr<ObjectStore>& store, std::string_view old_key,
                               std::string_view new_key, OldKey old = OldKey::kRevoke);
 

@@ -68,7 +68,9 @@ class ObjectStore {
   virtual std::string Url() const = 0;
 };
 
-// Returns a store in `directory`, which the first Put creates. It may be on a network file system.
+// Returns a store in `directory`, which the first Put creates. It may be on a network file system,
+// which needs hard links. Unfinished objects are in its folder "~drafts", where the next writer
+// deletes them. Do not delete that folder: a writer then assumes that the file system is unmounted.
 Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& directory);
 
 }  // namespace firn

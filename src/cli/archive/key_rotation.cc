@@ -134,7 +134,12 @@ void AddRotateKeyCommand(const Command& archive) {
   firn archive rotate-key s3://bucket/firn --archive-key-file old.key --new-key-file new.key
 
 Uploads no data, and can be repeated. For a running cluster, run it with --keep-old-key, restart
-the nodes with the new key, and run it again without that flag.
+the nodes with the new key, and run it again without that flag. If nothing is running,
+one run without the flag is enough. To roll back, repeat the command with the keys swapped.
+
+The command needs to put and delete objects. Run one rotation at a time; if two have overlapped,
+let each run to its end. Old objects are not encrypted again, so anyone who has the old key and an
+earlier copy of the folder FIRN-KEYS/, as a versioned bucket keeps it, can still read them.
 
 Exit codes: 0 success, 1 failure, 2 usage error.)");
   const auto& source = command.Required("URL", "Archive or backup: a URL or a path");

@@ -162,7 +162,15 @@ Works on the archive of 'firn serve --archive' or of the library. Only rotate-ke
 
 Exit codes: 0 success, 1 failure or damage, 2 usage error.)");
 
-  const Command list = archive.Add("list", "Show the periods that can be restored");
+  const Command list = archive.Add("list", "Show the periods that can be restored", R"(Examples:
+  firn archive list s3://bucket/firn
+  firn archive list --data /var/lib/app
+
+Each row is a span, in which every moment can be restored. A new span can begin after a crash, a
+takeover, a loss of objects, a bulk load or a full backlog. One also begins when a member receives
+a snapshot from its leader, which the list shows as a restore.
+
+Exit codes: 0 success, 1 failure or damage, 2 usage error.)");
   const bool& is_json = list.Flag("--json", "Print JSON");
   RunOnArchives(list, [&](const auto& archives) { return ListArchives(archives, is_json); });
   RunOnArchives(archive.Add("verify", "Download and check every object that a restore needs"),

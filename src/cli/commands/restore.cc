@@ -46,6 +46,14 @@ From the URL or directory of an archive, it restores the newest state or an earl
 archive of the library, or the output of 'firn backup --data', becomes a database. So does a
 backup or checkpoint of the library. Of a folder of such backups, it restores the newest.
 
+A time is an age ('2 days 3h ago'), a time of today, a date and time, RFC 3339, or @ and Unix
+seconds. Without a zone it is local. A time with more than three decimals names a microsecond, and
+any other time a whole millisecond. Check the time that the command reports: an archive that has
+lost the newest objects of its log just seems to end earlier.
+
+A restore changes nothing in the archive, and can be repeated if it is interrupted. The new cluster
+can archive to the same URL, where it gets folders of its own.
+
 Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
   const auto& path =
       command.Required("FILE", "Backup, archive or etcd snapshot; - for standard input");

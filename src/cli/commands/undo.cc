@@ -363,7 +363,16 @@ void AddUndoCommand(const ClientRoot& root) {
       "  firn undo --prefix /app/ --to 11:42 --etcd-endpoint db1:2379 --archive "
       "s3://bucket/firn\n\n"
       "Recreates the keys, of both APIs or a directory, that the prefix had then and that are\n"
-      "missing now. All other writes since then stay. An interrupted undo can be repeated.\n",
+      "missing now. All other writes since then stay. An interrupted undo can be repeated.\n\n"
+      "A key comes back with its former expiry time, or without one if it was permanent, whatever\n"
+      "its keyspace's default lifetime. It is left out if that time has passed on this machine's\n"
+      "clock. A key whose lease is alive is attached to the lease again, and a counter comes back\n"
+      "with its sum as its value. A key that is written while the undo runs is kept.\n\n"
+      "A dropped keyspace is created with its former options. For an existing keyspace, an empty\n"
+      "prefix with --overwrite also restores its former default lifetime, and any compression\n"
+      "that was set for it. With --from, the keys can come from a former cluster.\n\n"
+      "The exit code is 1 if the prefix had no key at that moment and no keyspace was restored.\n"
+      "It is 4 if a key is too large to write.\n",
       StoreAccess::kWrite);
   command.AddKeyspaceFlag();
   const auto& prefix = command.Required("--prefix", "Prefix of the keys; '' means all keys");
