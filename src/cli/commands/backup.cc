@@ -151,19 +151,32 @@ std::string BackupSummary(const ClientContext& context, const std::string& name,
                               saved + ", cluster " + cluster + up_to);
 }
 
+constexpr const char* kBackupHelp =
+    R"(  firn backup monday.firn
+  firn backup - --node 10.0.0.2:7101 | zstd > monday.firn.zst
+  firn backup s3://bucket/backups/monday.firn
+  firn backup monday.firn --data /var/lib/app
+  firn restore monday.firn --data /var/lib/firn
+
+The backup contains every write acknowledged before it starts. The file is
+renamed into place once it is complete and synced.
+
+The backup of a directory needs memory for up to twice the unflushed writes. If the application runs
+without a WAL, the backup has only the flushed writes. The backup of a cluster aborts if the program
+that reads it stalls for ten minutes. On NFS, a killed backup leaves a .part file behind.
+
+In a bucket, an object is never replaced, even with --force. A backup called NAME that is encrypted
+or exceeds 32 MiB becomes the objects NAME, NAME.000001 and so on, which cat joins into a backup
+file. NAME is written last. If NAME is missing and NAME.rotating exists, repeat the interrupted
+rotation of the encryption key. If both are missing, the backup is incomplete, and you can delete
+its numbered objects.
+)";
+
 }  // namespace
 
 void AddBackupCommand(const ClientRoot& root) {
-  const DirectoryCommand command(
-      root, "backup", "Save an online backup of a cluster or a database",
-      "  firn backup monday.firn\n"
-      "  firn backup - --node 10.0.0.2:7101 | zstd > monday.firn.zst\n"
-      "  firn backup s3://bucket/backups/monday.firn\n"
-      "  firn backup monday.firn --data /var/lib/app\n"
-      "  firn restore monday.firn --data /var/lib/firn\n\n"
-      "The backup contains every write acknowledged before it starts. The file is\n"
-      "renamed into place once it is complete and synced.\n",
-      StoreAccess::kRead);
+  const DirectoryCommand command(root, "backup", "Save an online backup of a cluster or a database",
+                                 kBackupHelp, StoreAccess::kRead);
   command.AllowWithoutData(KeyFlag::kName);
   command.argument("--timeout")
       .Help("Seconds to wait for each response [120 once the transfer has started]");

@@ -71,19 +71,23 @@ Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& line
   return context.PrintResult(json, text + ", revision " + std::to_string(done.revision) + "\n");
 }
 
+constexpr const char* kBatchHelp =
+    R"(  printf 'put a 1\nput b two\\x20words\ndel c\n' | firn batch
+  firn batch --file operations.txt
+
+Unlike arguments, the input is escaped text: \\, \xNN, \n, \t, \r and \0 are decoded.
+The output of 'firn scan' is valid input, but it has no expiry times and only one keyspace.
+To copy keys, use 'firn dump' and 'firn load'.
+
+Input that exceeds the default limits of an atomic write is split into several batches. If one of
+them fails, the error names the last line that was applied.
+)";
+
 }  // namespace
 
 void AddBatchCommand(const ClientRoot& root) {
-  const StoreCommand command(
-      root, "batch", "Apply puts and deletes atomically, one per line",
-      "  printf 'put a 1\\nput b two\\\\x20words\\ndel c\\n' | firn batch\n"
-      "  firn batch --file operations.txt\n\n"
-      "Unlike arguments, the input is escaped text: \\\\, \\xNN, \\n, \\t, \\r and \\0 are "
-      "decoded.\n"
-      "The output of 'firn scan' is valid input, but it has no expiry times and only one "
-      "keyspace.\n"
-      "To copy keys, use 'firn dump' and 'firn load'.\n",
-      StoreAccess::kCreate);
+  const StoreCommand command(root, "batch", "Apply puts and deletes atomically, one per line",
+                             kBatchHelp, StoreAccess::kCreate);
   const bool& literal = command.Flag("--literal", "Keep backslashes instead of decoding escapes");
   command.argument("--literal").Excludes({"--escaped", "--hex", "--base64"});
   const auto& file = command.Option("--file", "Read this file instead of standard input");

@@ -28,13 +28,18 @@ Outcome CompareAndSet(const ClientContext& context, Store& store, const KeyCondi
   return outcome.applied ? kOk : kNotFoundOrMismatch;
 }
 
+constexpr const char* kCasHelp =
+    R"(  firn cas lock --if-absent me
+  firn cas counter --if-value 7 8
+  firn cas lock --if-revision 131072 --delete
+
+The keys of an embedded database have no revisions, so --if-revision needs a cluster.
+)";
+
 }  // namespace
 
 void AddCasCommand(const ClientRoot& root) {
-  const StoreCommand command(root, "cas", "Write or delete a key if a condition holds",
-                             "  firn cas lock --if-absent me\n"
-                             "  firn cas counter --if-value 7 8\n"
-                             "  firn cas lock --if-revision 131072 --delete\n",
+  const StoreCommand command(root, "cas", "Write or delete a key if a condition holds", kCasHelp,
                              StoreAccess::kCreate);
   const auto& key_text = command.Required("KEY", "Key to compare and set");
   const auto& value_text = command.Option("VALUE", "New value");

@@ -8,11 +8,18 @@
 
 namespace firn::cli {
 
+constexpr const char* kDelHelp =
+    R"(  firn del user:1
+  firn del --prefix session:
+  firn del --data app.db --keyspace cache --prefix '' --yes
+
+Deleting a prefix is atomic, except that a cluster may delete the keys in several batches during an
+upgrade. firn.v1 does not report how many keys it has deleted, and etcd's API limits their number.
+After deleting a key, the command prints a hint if the cluster's other API has that key.
+)";
+
 void AddDelCommand(const ClientRoot& root) {
-  const StoreCommand command(root, "del", "Delete a key, or all keys with a prefix",
-                             "  firn del user:1\n"
-                             "  firn del --prefix session:\n"
-                             "  firn del --data app.db --keyspace cache --prefix '' --yes\n",
+  const StoreCommand command(root, "del", "Delete a key, or all keys with a prefix", kDelHelp,
                              StoreAccess::kWrite);
   const auto& key_text = command.Option("KEY", "Key to delete");
   const auto& prefix = command.Option("--prefix", "Delete the keys with this prefix");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn du` shows which prefixes take the space of a directory or a node
-// (docs/data/space-and-load.md).
+// (docs/data/space.md).
 #include <algorithm>
 #include <cmath>
 #include <set>
@@ -201,13 +201,28 @@ JsonObject SpaceJson(const ClientContext& context, const SpaceReport& report) {
       report.files);
 }
 
+constexpr const char* kDuHelp =
+    R"(  firn du
+  firn du --etcd /registry/ --depth 2
+  firn du --data ./db --keyspace users --json
+
+Sizes are those of one node's tables and blob files. Data that is not flushed counts uncompressed.
+The Raft log and the garbage in blob files do not count. The sample reads at most about 512 tables,
+and each cold table costs a request. Expect an error of about 1% of the total, and more for OLD, for
+KEYS, and for prefixes that compress very differently.
+
+KEYS counts live keys. An expired key counts as OLD, but one that an add or append wrote may count
+as live until a compaction. A cluster needs room for one small write to free expired keys.
+
+The row "changes" is the change feed. "internal" holds sessions, leases, users, and the keyspaces
+that are dropped, beyond --limit or not readable by you. In a directory, "rest" holds such keyspaces
+and the change log. (other) holds the prefixes that are small or that you may not read in full.
+)";
+
 }  // namespace
 
 void AddDuCommand(const ClientRoot& root) {
-  const StoreCommand command(root, "du", "Show which key prefixes take the space",
-                             "  firn du\n"
-                             "  firn du --etcd /registry/ --depth 2\n"
-                             "  firn du --data ./db --keyspace users --json\n",
+  const StoreCommand command(root, "du", "Show which key prefixes take the space", kDuHelp,
                              StoreAccess::kRead);
   const PrefixFlags flags(command, 20);
   command.argument("--firn").Excludes({"--etcd"});

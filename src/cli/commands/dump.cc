@@ -41,6 +41,15 @@ restore. --table and --values write the values without their keys. In CSV and TS
 guards each cell that a spreadsheet would run or convert. FILE appears only once it is complete and
 synced.
 
+A dump with --keyspace has neither the name nor the options of that keyspace. To load a dump into
+etcd's API, add --no-expiry, and either --keyspace or --no-keyspaces. A dump cannot read values that
+need your own merge operator. A dump of a cluster fails if your roles can read only a part of a
+keyspace, and warns if they hide whole keyspaces.
+
+A table has at most 16,384 columns, and needs a temporary file of about its size. --fields,
+--key-column and --value-column imply --table. In a pipe, check the exit code of the dump, because a
+CSV or TSV dump that is killed may end within a cell.
+
 Exit codes: 0 success, 2 usage error or unfit format, 3 unavailable, 4 refused, 6 other failure.)";
 
 struct DumpFlags {

@@ -37,13 +37,20 @@ Outcome FlushNode(const ClientContext& context) {
       node.address);
 }
 
+constexpr const char* kFlushHelp =
+    R"(  firn flush
+  firn flush --data /var/lib/app
+  firn flush --keep-changes 1h
+
+Lowering a cluster's --keep-changes affects only later changes. A time of 0 deletes all kept
+changes.
+)";
+
 }  // namespace
 
 void AddFlushCommand(const ClientRoot& root) {
   const DirectoryCommand command(root, "flush", "Flush the memtables of a node or a database",
-                                 "  firn flush\n  firn flush --data /var/lib/app\n"
-                                 "  firn flush --keep-changes 1h\n",
-                                 StoreAccess::kWrite);
+                                 kFlushHelp, StoreAccess::kWrite);
   command.argument("--timeout").Help(kLongTimeoutHelp);
   command.DescribeNoKeys();
   command.AllowWithoutData("--keep-changes");

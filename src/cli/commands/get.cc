@@ -8,13 +8,21 @@
 
 namespace firn::cli {
 
+constexpr const char* kGetHelp =
+    R"(  firn get user:1
+  firn get --etcd /app/config
+  firn get --data /var/lib/app --json user:1
+  firn get --raw photo:7 > photo.jpg
+
+A read on a cluster is linearizable, unless --stale allows older data. If the key is missing, the
+command looks for it in the cluster's other API and prints a hint, unless you pass --json.
+
+For a key that expires, --json adds "expires", a time in UTC. In etcd's API it adds "lease", and the
+remaining seconds in "lease_ttl", which --stale omits.
+)";
+
 void AddGetCommand(const ClientRoot& root) {
-  const StoreCommand command(root, "get", "Read a key",
-                             "  firn get user:1\n"
-                             "  firn get --etcd /app/config\n"
-                             "  firn get --data /var/lib/app --json user:1\n"
-                             "  firn get --raw photo:7 > photo.jpg\n",
-                             StoreAccess::kRead);
+  const StoreCommand command(root, "get", "Read a key", kGetHelp, StoreAccess::kRead);
   const auto& key_text = command.Required("KEY", "Key to read");
   const bool& raw = command.Flag("--raw", "Print the value unescaped, without a newline");
   const StaleFlag stale(command);

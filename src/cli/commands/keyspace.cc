@@ -38,10 +38,17 @@ JsonObject WithKeyspaceOptions(JsonObject json, const KeyspaceOptions& options) 
   return json;
 }
 
+constexpr const char* kKeyspaceListHelp =
+    R"(  firn keyspace list
+  firn keyspace list --data app.db
+
+--json also shows each keyspace's compression and lifetime.
+
+A cluster lists only the keyspaces that your roles can access.
+)";
+
 void AddKeyspaceListCommand(const ClientRoot& parent) {
-  const DirectoryCommand command(parent, "list", "List the keyspaces",
-                                 "  firn keyspace list\n  firn keyspace list --data app.db\n\n"
-                                 "--json also shows each keyspace's compression and lifetime.\n",
+  const DirectoryCommand command(parent, "list", "List the keyspaces", kKeyspaceListHelp,
                                  StoreAccess::kRead);
   command.Run([command](const ClientContext& context) {
     return WithKeyspaces(command, context, [&](Store& store) -> Outcome {

@@ -48,6 +48,19 @@ All files are checked and sorted first, so a bad file writes nothing. Where a ce
 otherwise, a warning names the flags that decide, and --strict stops instead. A failure says which
 keys were written.
 
+--dry-run does not check a cluster's size limits or etcd's quota. The load itself checks them before
+it writes, and needs read access to check the limits of firn.v1.
+
+--bad-rows still stops at a truncated file, a row whose end is uncertain, a duplicate key or a
+cluster's limit. It also sets aside rows with text in an unnamed column, except the first or a key.
+
+Row numbers have twelve digits, and come after the fields of --key. With --key or --etcd, --append
+reads all keys of the prefix. On a cluster, an append is slower than a plain load and its batches
+are not atomic. It never replaces a row, and stops if another writer takes one of its keys.
+
+--memory excludes the program, a few copies of the longest row, and 64 bytes for each lease.
+--transpose doubles the size of the temporary files. Those files vanish even after a kill.
+
 Exit codes: 0 success, 2 usage error or bad file, 3 unavailable, 4 refused, 5 outcome unknown,
 6 other failure.)";
 

@@ -220,13 +220,23 @@ process may be writing to the database.)");
   });
 }
 
+constexpr const char* kShellHelp =
+    R"(  firn shell                             then: scan user: / del --prefix tmp: / help
+  echo 'count /registry/' | firn shell --etcd --read-only
+
+Reads one command per line, like 'firn open'. Exits with 1 if any command failed.
+
+In the shell, scan and count take a prefix. A JSON object or array is stored as you type it. Other
+words are escaped text, and need double quotes if they contain a space. Single quotes also work
+around text with a space or a double quote, but become part of any other word.
+
+On a terminal, the history is kept in ~/.firn_history. Ctrl-C discards the line that you are typing,
+and ends the shell only while a command runs.
+)";
+
 void AddShellCommand(const ClientRoot& root) {
-  const StoreCommand command(
-      root, "shell", "Open a shell on a cluster or an embedded database",
-      "  firn shell                             then: scan user: / del --prefix tmp: / help\n"
-      "  echo 'count /registry/' | firn shell --etcd --read-only\n\n"
-      "Reads one command per line, like 'firn open'. Exits with 1 if any command failed.\n",
-      StoreAccess::kCreate);
+  const StoreCommand command(root, "shell", "Open a shell on a cluster or an embedded database",
+                             kShellHelp, StoreAccess::kCreate);
   command.RemoveArgument("--data");
   command
       .Bind("DIR,--data", command.store_flags().directory,

@@ -9,14 +9,20 @@
 
 namespace firn::cli {
 
+constexpr const char* kPutHelp =
+    R"(  firn put user:1 Alice
+  firn put photo:7 --file photo.jpg
+  echo -n Bob | firn put --data app.db --create user:2
+  firn put --keyspace sessions --create --ttl 10m 7 open
+  firn put --hex 00ff 01
+
+The command warns if standard input is empty. To store an empty value, pass '' as VALUE. --ttl
+counts whole seconds. In etcd's API the key gets a lease of its own, which the server may extend to
+its minimum lifetime.
+)";
+
 void AddPutCommand(const ClientRoot& root) {
-  const StoreCommand command(root, "put", "Write a key",
-                             "  firn put user:1 Alice\n"
-                             "  firn put photo:7 --file photo.jpg\n"
-                             "  echo -n Bob | firn put --data app.db --create user:2\n"
-                             "  firn put --keyspace sessions --create --ttl 10m 7 open\n"
-                             "  firn put --hex 00ff 01\n",
-                             StoreAccess::kCreate);
+  const StoreCommand command(root, "put", "Write a key", kPutHelp, StoreAccess::kCreate);
   const auto& key_text = command.Required("KEY", "Key to write");
   const auto& value_text = command.Option("VALUE", "Value; read from standard input if omitted");
   const auto& file = command.Option("--file", "Read the value from this file");

@@ -8,13 +8,18 @@
 
 namespace firn::cli {
 
+constexpr const char* kScanHelp =
+    R"(  firn scan
+  firn scan --prefix user: --limit 10
+  firn scan a b --reverse --keys-only
+  firn scan --etcd --prefix /registry/ --keys-only
+
+Without END, the scan reads from START to the last key. To list only a prefix, use --prefix.
+)";
+
 void AddScanCommand(const ClientRoot& root) {
   const StoreCommand command(root, "scan", "List keys and values in order, separated by a tab",
-                             "  firn scan\n"
-                             "  firn scan --prefix user: --limit 10\n"
-                             "  firn scan a b --reverse --keys-only\n"
-                             "  firn scan --etcd --prefix /registry/ --keys-only\n",
-                             StoreAccess::kRead);
+                             kScanHelp, StoreAccess::kRead);
   const SpanFlags span(command, "List");
   const auto& limit = UnsignedOption(command, "--limit", "Maximum number of keys (0: no limit)");
   const bool& reverse = command.Flag("--reverse", "List in descending order");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn top` sums the members' samples of their load by client, user, keyspace, prefix or method
-// (docs/data/space-and-load.md).
+// (docs/data/space.md).
 #include <unistd.h>
 
 #include <algorithm>
@@ -439,13 +439,27 @@ Outcome WatchLoad(const ClientContext& context, const LoadView& view, const Refr
   return kOk;
 }
 
+constexpr const char* kTopHelp =
+    R"(  firn top
+  firn top --etcd /registry/pods/ --by client,method
+  firn top --json --interval 10
+
+The tables sum all members. OUT/S includes scans and watch events. MS/S is the time that reads and
+writes took, including their waits. A range or a watch counts for the key at which it starts. A
+batch or a transaction counts as one request, for one of its keys at random. Behind a proxy, the
+client is the proxy. The user is (none) if authentication is off or has refused the request.
+
+A member samples only while this command runs, in at most 26 MB of memory. The figures are exact
+below about 2,000 requests a second. Above that rate, a row with a tenth of the load is within about
+10%. The command connects to the port of firn.v1, also for etcd's keys. If authentication is on, it
+needs the root role.
+)";
+
 }  // namespace
 
 void AddTopCommand(const ClientRoot& root) {
   const ClientCommand command(root, "top", "Show which clients, users and prefixes cause the load",
-                              "  firn top\n"
-                              "  firn top --etcd /registry/pods/ --by client,method\n"
-                              "  firn top --json --interval 10\n");
+                              kTopHelp);
   const PrefixFlags flags(command, 10);
   const bool& only_etcd = command.Flag("--etcd", "Show only the calls of etcd's API");
   command.argument("--firn").Excludes({"--etcd"});

@@ -229,19 +229,33 @@ Outcome RunWatch(const StoreCommand& command, const ClientContext& context,
   return WatchLoop(context, **feed, signals, limits).Run();
 }
 
+constexpr const char* kWatchHelp =
+    R"(  firn watch --keyspace jobs
+  firn watch --etcd --prefix /app/
+  firn watch --data /var/lib/app --prefix user: --json
+  firn watch --etcd --from-revision 4711 --limit 1
+
+Prints the revision, the type, the key and the value of each change. It resumes after a
+lost connection, and fails rather than skip a change. A directory and firn.v1 must keep
+changes, as after 'firn flush --keep-changes 1h'.
+
+A watch covers one keyspace, and starts after the last acknowledged write. On a directory it takes
+no lock, and follows the writer through restarts. On a cluster it resumes at another of the
+endpoints, and repeats no change. It exits with 4 if the changes that it needs are gone.
+
+The type del-range names a first key and an exclusive end, both cut to the prefix. Without an end,
+the range reaches to the last key. The end of an etcd lease appears as a del. Only --json shows the
+expires, write_time and lease of a change.
+
+If the keyspace is dropped, a watch on a cluster prints all changes and then exits with 4. A watch
+on a directory may print a del-range in place of the last changes, so let it catch up first.
+)";
+
 }  // namespace
 
 void AddWatchCommand(const ClientRoot& root) {
-  const StoreCommand command(
-      root, "watch", "Print the changes of a prefix as they happen",
-      "  firn watch --keyspace jobs\n"
-      "  firn watch --etcd --prefix /app/\n"
-      "  firn watch --data /var/lib/app --prefix user: --json\n"
-      "  firn watch --etcd --from-revision 4711 --limit 1\n\n"
-      "Prints the revision, the type, the key and the value of each change. It resumes after a\n"
-      "lost connection, and fails rather than skip a change. A directory and firn.v1 must keep\n"
-      "changes, as after 'firn flush --keep-changes 1h'.\n",
-      StoreAccess::kRead);
+  const StoreCommand command(root, "watch", "Print the changes of a prefix as they happen",
+                             kWatchHelp, StoreAccess::kRead);
   command.argument("--timeout")
       .Help("Seconds to wait for a cluster [10 at the start, then for ever]");
   const auto& prefix = command.Option("PREFIX,--prefix", "Watch the keys with this prefix [all]");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Estimates which key prefixes take a store's space, from a sample of bounded size
-// (docs/data/space-and-load.md).
+// (docs/data/space.md).
 // Serves `firn du`, for a directory and through StorageService, and the live page.
 #pragma once
 
