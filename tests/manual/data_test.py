@@ -40,6 +40,42 @@ def test_task_pages_print_what_their_comments_say(python: Shell, page: str, on_s
     assert any(python.directory.glob("*.db")) != on_server
 
 
+# Applies the rule for `write_time` in firn/change_stream.h, which data/changes.md links to.
+COUNTERS = """\
+import math
+import sys
+import firn
+
+with firn.open(sys.argv[1], change_retention=3600) as database:
+    hits = database.keyspace("hits")
+    with database.snapshot() as snapshot:
+        scan = snapshot.keyspace(hits).scan()
+        copy = {key: (int(value), scan.expires) for key, value in scan}
+        changes = database.changes_since(snapshot.sequence)
+
+    hits.add("ann", 5, expire_after=0.01)
+    while "ann" in hits:  # The first window ends.
+        pass
+    hits.add("ann", 1, expire_after=60)
+    hits.add("ann", 1, expire_after=60)
+
+    for change in changes:
+        if change.keyspace == "hits" and change.kind == "add":
+            count, expires = copy.get(change.key, (0, change.expires))
+            if (expires or math.inf) <= change.write_time:
+                count, expires = 0, change.expires
+            copy[change.key] = count + int(change.value), expires
+    print(copy[b"ann"][0], int(hits["ann"]))
+"""
+
+
+@on_directory_and_server
+def test_write_time_keeps_a_copy_of_expiring_counters_exact(python: Shell, on_server: bool) -> None:
+    choose_database(python, "data/changes.md", on_server)
+    (python.directory / "counters.py").write_text(COUNTERS)
+    assert python.run('python3 counters.py "$db"') == "2 2\n"
+
+
 def check_backup(shell: Shell, on_server: bool, data: str, *headings: str) -> None:
     """Follows these sections of the page, or all, which restore the sample to `data`."""
     commands = choose_database(shell, "data/backup.md", on_server)
