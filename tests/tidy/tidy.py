@@ -11,6 +11,8 @@ import re
 import subprocess
 import sys
 
+import links
+
 # Former private names, and the terms of the field that replace them.
 GLOSSARY = {
     "Catalog": "VersionSet", "NotShown": "UnrecoveredWrites", "EmptyRanges": "TombstoneSkipCache",
@@ -85,7 +87,6 @@ SYSTEM_FACILITIES = [
 ]
 STRING = re.compile(r'"(\\.|[^"\\])*"')
 INCLUDE = re.compile(r'^\s*#\s*include\s+(["<])([^">]+)[">]')
-LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 INVARIANT = re.compile(r"\bI-[A-Z]\d+\b")
 METHOD = re.compile(r"`([A-Z]\w+)::(\w+)`")
 BANNER = re.compile(r"\s*// *(---|===)")
@@ -104,8 +105,8 @@ FOR_MAINTAINERS = [
      "move this path to docs/internals"),
     (INVARIANT, "state the rule instead of its number"),
 ]
-# Only these users' pages name earlier releases. The first one lists them, below the current one.
-RELEASE_PAGES = ("CHANGELOG.md", "docs/server/upgrade.md")
+# No other page for users names earlier releases. This one lists them, below the current one.
+CHANGELOG = "CHANGELOG.md"
 VERSION = re.compile(r"(?<![\w.])\d+\.\d+\.\d+(?:-pre)?(?!\.?\d)")
 COMMIT = re.compile(r"\b(?=\d*[a-f])(?=[a-f]*\d)(?:[\da-f]{7,12}|[\da-f]{40})\b")
 FIGURE = r"\d[\d,.]*(?: ?[^\s\d,;/()]{1,3})?"  # With a short unit.
@@ -164,7 +165,7 @@ class Tree:
                       for path in self.paths if path.endswith("CMakeLists.txt")
                       for name in self.matches(path, r"[\w./]+\.cc")}
         self.dev_commands = self.matches("dev", r"(?m)^cmd_(\w+)\(")
-        releases = "\n".join(self.lines(RELEASE_PAGES[0])) if RELEASE_PAGES[0] in self.paths else ""
+        releases = "\n".join(self.lines(CHANGELOG)) if CHANGELOG in self.paths else ""
         self.earlier_releases = re.findall(r"(?m)^\| (\d\S+) \|", releases)[1:]
         self.identifiers = {name for path in self.paths if path.endswith((".cc", ".h", ".rs"))
                             for name in self.matches(path, r"\w+")}
@@ -285,15 +286,6 @@ def check_is_built(tree: Tree, path: str) -> None:
         tree.report(path, 1, "unbuilt", f"add it to {posixpath.dirname(path)}/CMakeLists.txt")
 
 
-def check_link(tree: Tree, path: str, number: int, target: str, anchor: str) -> None:
-    linked = posixpath.join(posixpath.dirname(path), target) if target else path
-    if not (tree.root / linked).exists():
-        tree.report(path, number, "link", f"{target} does not exist")
-    elif anchor and anchor not in {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-")
-                                   for title in tree.matches(linked, r"(?m)^#+ (.*)")}:
-        tree.report(path, number, "link", f"{target or path} has no heading #{anchor}")
-
-
 def check_user_page(tree: Tree, path: str) -> None:
     for number, line in enumerate(tree.lines(path), 1):
         for pattern, remedy in FOR_MAINTAINERS:
@@ -306,9 +298,8 @@ def check_history(tree: Tree, path: str) -> None:
         for commit in COMMIT.findall(line):
             tree.report(path, number, "history", f"{commit}: name a version or a cluster level")
         for version in VERSION.findall(line):
-            if version in tree.earlier_releases and path not in RELEASE_PAGES:
-                tree.report(path, number, "history",
-                            f"{version}: move this to {' or '.join(RELEASE_PAGES)}")
+            if version in tree.earlier_releases and path != CHANGELOG:
+                tree.report(path, number, "history", f"{version}: move this to {CHANGELOG}")
 
 
 def check_cells(tree: Tree, path: str) -> None:
@@ -339,9 +330,14 @@ def check_document(tree: Tree, path: str) -> None:
         for names in METHOD.findall(line):
             if not tree.identifiers.issuperset(names):
                 tree.report(path, number, "link", f"{'::'.join(names)} is not in the source")
-        for target, anchor in LINK.findall(re.sub(r"`[^`]*`", "", line)):
-            if not re.match(r"[a-z]+:", target):
-                check_link(tree, path, number, target, anchor)
+        for problem in links.broken_links(tree.root, path, line):
+            tree.report(path, number, "link", problem)
+
+
+def check_named_pages(tree: Tree, path: str) -> None:
+    for number, line in enumerate(tree.lines(path), 1):
+        for problem in links.broken_names(tree.root, line) if "docs/" in line else ():
+            tree.report(path, number, "link", problem)
 
 
 def check_limits(tree: Tree) -> None:
@@ -364,6 +360,8 @@ def check_limits(tree: Tree) -> None:
 def check(root: str) -> list[tuple[str, int, str, str]]:
     tree = Tree(root)
     for path in tree.paths:
+        if not path.startswith("tests/tidy/"):
+            check_named_pages(tree, path)
         if "/corpus/" in path or path.startswith("tests/tidy/") or not path.endswith(
                 (".cc", ".h", ".py", ".js", ".md", ".proto", ".cmake", ".golden", ".txt")):
             continue
