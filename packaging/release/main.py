@@ -11,6 +11,7 @@ import crate
 import debs
 import image
 import lock
+import manual
 import notices
 import npm
 import program
@@ -36,7 +37,7 @@ def program_steps(release: pathlib.Path) -> list[Step]:
 
 PARTS: dict[str, Callable[[pathlib.Path], list[Step]]] = {
     "program": program_steps, "wheels": wheels.steps, "npm": npm.steps, "crate": crate.steps,
-    "debian": debs.steps}
+    "debian": debs.steps, "manual": manual.steps}
 
 
 def steps_of(parts: list[str]) -> list[Step]:

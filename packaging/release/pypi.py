@@ -19,6 +19,7 @@ class Tools:
     name: str
     python: Word
     requirements: tuple[str, ...]
+    checks_hashes: bool = True  # Otherwise only the versions are locked, which suits any Python.
 
     @property
     def group(self) -> str:
@@ -56,7 +57,7 @@ class Tools:
     def _install(self, pins: list[lock.Pin]) -> None:
         with lock.downloading(f"the wheels of {self.group}"):
             wheels = self._download("--no-deps", *(f"{pin.name}=={pin.version}" for pin in pins))
-        for wheel in wheels:
+        for wheel in wheels if self.checks_hashes else ():
             lock.pin(self.group, _name_and_version(wheel)[0]).verify(wheel)
         try:
             self._pip("--isolated", "install", "--no-index", "--no-compile", *wheels, *self.requirements)

@@ -6,7 +6,8 @@ import debian
 import image
 import libraries
 import lock
-import node_headers
+import manual
+import npm_inputs
 import program
 import wheels
 from steps import say
@@ -25,10 +26,10 @@ def update_lock() -> None:
             suite = debian.suite(name, machine.debian)
             groups[suite.binary_group] += map(suite.newest_binary, packages)
     numbers = sorted({number for numbers in wheels.PYTHONS.values() for number in numbers})
-    for tools in wheels.AUDIT_TOOLS, *map(wheels.build_tools, numbers):
+    for tools in wheels.AUDIT_TOOLS, manual.TOOLS, *map(wheels.build_tools, numbers):
         say(f"looking up {tools.group}")
         groups[tools.group] = tools.newest()
-    say("looking up npm's headers")
-    groups[node_headers.GROUP] += map(node_headers.newest, node_headers.PACKAGES)
+    say("looking up npm's packages")
+    groups[npm_inputs.GROUP] += map(npm_inputs.newest, (*npm_inputs.HEADERS, manual.SHIM))
     lock.write(groups)
     say(f"wrote {lock.FILE}: review and commit its changes")

@@ -70,6 +70,8 @@ lint() { # [--all]
   sources | xargs clang-format-19 --dry-run -Werror
   say "glossary, dependencies and docs"
   python3 tests/tidy/tidy.py
+  say "site"
+  cmd_docs
   say "shell"
   shell_scripts | xargs shellcheck
   say "Python"

@@ -2,7 +2,7 @@
 import pytest
 
 import debian
-import node_headers
+import npm_inputs
 import pypi
 import steps
 
@@ -10,5 +10,5 @@ import steps
 @pytest.fixture(autouse=True)
 def _private_work_folder(tmp_path, monkeypatch):
     monkeypatch.setattr(steps, "LOG", tmp_path / "log")
-    for module in debian, node_headers, pypi:
+    for module in debian, npm_inputs, pypi:
         monkeypatch.setattr(module, "WORK", tmp_path / "work")

@@ -7,7 +7,7 @@ import pytest
 
 import debian
 import lock
-import node_headers
+import npm_inputs
 import patching
 import pypi
 from steps import Failure, emptied, run
@@ -94,9 +94,9 @@ def test_changed_binary_packages_wheels_and_headers_are_refused(tmp_path, monkey
     suite, tools = debian.Suite("stable", "arm64"), pypi.Tools("tools", "true", ("demo",))
     monkeypatch.setattr(suite, "apt", lambda *_, folder: shutil.copy(wheel, folder / "demo.deb"))
     monkeypatch.setattr(pypi.Tools, "_download", lambda *_: [wheel])
-    monkeypatch.setattr(node_headers, "_download", lambda *_: ("1.0", wheel))
+    monkeypatch.setattr(npm_inputs, "_download", lambda *_: ("1.0", wheel))
     lock.write({group: [lock.Pin("demo", "1.0", "0" * 64)]
-                for group in (suite.binary_group, tools.group, node_headers.GROUP)})
-    for fetch in (lambda: suite.binary("demo"), tools.provide, lambda: node_headers.provide("demo")):
+                for group in (suite.binary_group, tools.group, npm_inputs.GROUP)})
+    for fetch in (lambda: suite.binary("demo"), tools.provide, lambda: npm_inputs.provide("demo")):
         with pytest.raises(Failure, match=DIFFERS):
             fetch()

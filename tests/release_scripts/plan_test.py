@@ -6,7 +6,8 @@ import debian
 import image
 import libraries
 import lock
-import node_headers
+import manual
+import npm_inputs
 import patching
 import program
 import toolchain
@@ -33,7 +34,8 @@ def test_the_lock_file_has_every_input_and_no_url():
     for numbers in wheels.PYTHONS.values():
         assert all(lock.pin(f"pypi/python-{number}", "pybind11") for number in numbers)
     assert lock.pin(wheels.AUDIT_TOOLS.group, "auditwheel")
-    assert all(lock.pin(node_headers.GROUP, name) for name in node_headers.PACKAGES)
+    assert all(lock.pin(npm_inputs.GROUP, name) for name in (*npm_inputs.HEADERS, manual.SHIM))
+    assert all(lock.pin(manual.TOOLS.group, name) for name in (*manual.TOOLS.requirements, manual.THEME))
     assert "://" not in lock.FILE.read_text()
 
 

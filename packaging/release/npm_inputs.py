@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The headers of the Node.js module, from the registry that this machine's npm uses."""
+"""Packages of npm, such as the headers of the Node.js module, from the registry that this machine's npm uses."""
 import json
 import pathlib
 
@@ -7,7 +7,7 @@ import lock
 from steps import SOURCE, WORK, emptied, once, output, run, sha256
 
 GROUP = "npm"
-PACKAGES = ("node-addon-api", "node-api-headers")
+HEADERS = ("node-addon-api", "node-api-headers")
 
 
 def _download(name: str, versions: str) -> tuple[str, pathlib.Path]:
@@ -19,7 +19,7 @@ def _download(name: str, versions: str) -> tuple[str, pathlib.Path]:
 
 def newest(name: str) -> lock.Pin:
     manifest = json.loads((SOURCE / "clients/node/package.json").read_text("utf-8"))
-    version, file = _download(name, manifest["devDependencies"][name])
+    version, file = _download(name, manifest["devDependencies"].get(name, "latest"))
     return lock.Pin(name, version, sha256(file))
 
 
