@@ -9,13 +9,17 @@ import re
 import subprocess
 from collections.abc import Iterable, Iterator, Sequence
 
+import alerts
 import command_line  # In packaging/.
+import etcd_flags
+import limits
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 REGION = re.compile(r"(?s)<!-- generated: (\w+) -->\n(.*?)<!-- end -->")
 MISSING = "UNDOCUMENTED"
 LITERALS = r'((?:"[^"]*"\s*)+)'  # Adjacent C++ string literals.
 ENUMERATED_LABELS = {"cause", "direction", "kind", "result"}
+COMMON_FLAG_COMMANDS_MIN = 10  # A flag of so many commands is described once.
 Rows = Iterable[Sequence[str]]
 
 
@@ -107,6 +111,15 @@ def series(scrape: str, metric: str) -> list[str]:
     return re.findall(rf"(?m)^{metric}(?:_count)?[ {{].*", scrape)
 
 
+def common_flags(flags: Iterable[command_line.Entry]) -> list[command_line.Entry]:
+    """Returns the flags that many commands describe alike, with one description for each name."""
+    every, common = list(flags), {}
+    for flag in sorted(every, key=every.count):
+        if every.count(flag) >= COMMON_FLAG_COMMANDS_MIN:
+            common[flag.name] = flag
+    return [common[name] for name in sorted(common)]
+
+
 class Reference:
     """Each method that takes `old` renders the region of its name, given its current text."""
 
@@ -132,6 +145,9 @@ class Reference:
         for entry in verb.subcommands:
             if entry.name != "bench":  # A separate program, which few builds have.
                 yield from self.verbs(*words, entry.name)
+
+    def defaults(self) -> dict[str, str]:
+        return dict(re.findall(r'(?m)^(\S+) = "(.*)"', self.run("config", "show")))
 
     def options(self, old: str) -> str:
         header = source("include/firn/options.h")
@@ -162,7 +178,23 @@ class Reference:
         values = {flag.name[2:]: flag.value for flag in next(self.verbs("serve")).options}
         return table("setting | value | default | description", (
             [code(name), code(values.get(name, "")), code(default), unquote(about[name])]
-            for name, default in re.findall(r'(?m)^(\S+) = "(.*)"', self.run("config", "show"))))
+            for name, default in self.defaults().items()))
+
+    def limits(self, old: str) -> str:
+        return limits.render(limits.TEMPLATE.read_text("utf-8"), self.defaults()) + "\n"
+
+    def alerts(self, old: str) -> str:
+        return alerts.render()
+
+    def translated_etcd_flags(self, old: str) -> str:
+        rows = etcd_flags.translated()  # Most flags need no note.
+        return annotated(old, "etcd flag | Firn setting | notes", rows).replace(MISSING, "")
+
+    def refused_etcd_flags(self, old: str) -> str:
+        return table("etcd flag | accepted values | reason or alternative", etcd_flags.refused())
+
+    def ignored_etcd_flags(self, old: str) -> str:
+        return table("etcd flag | reason", etcd_flags.ignored())
 
     def commands(self, old: str) -> str:
         def flags(entries: Iterable[command_line.Entry]) -> str:
@@ -178,6 +210,8 @@ class Reference:
         shared = [flag for flag in verbs["firn get"].options if flag in verbs["firn status"].options]
         notation, exit_codes = "\n".join(verbs["firn get"].footer).strip().split("\n\n")[-2:]
         notes = f"{notation}\n\n{exit_codes}"
+        common = common_flags(flag for verb in verbs.values() for flag in verb.options
+                              if flag not in shared and flag.name != "--help")
         text = ""
         for name, verb in verbs.items():
             footer, own, see = "\n".join(verb.footer), verb.options, ""
@@ -190,11 +224,15 @@ class Reference:
                 own = [flag for flag in own if flag.name == "--config"]
                 see = " Accepts the [settings](settings.md) as flags."
             text += f"## {name}\n\n{verb.about.rstrip('.')}.{see}\n\n"
-            text += block(verb.usage, footer.replace(notes, "").replace(exit_codes, "")) + flags(verb.arguments + own)
+            text += block(verb.usage, footer.replace(notes, "").replace(exit_codes, ""))
+            text += flags(verb.arguments + [flag for flag in own if flag not in common])
+            if names := [flag.name for flag in own if flag in common]:
+                text += f"[Common flags](#common-flags): {code(*names)}\n\n"
             text += table("command | description", (
                 [f"[{each.name}](#{name.replace(' ', '-')}-{each.name})", each.about]
                 for each in verb.subcommands))
-        return text + "## Client flags and exit codes\n\n" + flags(shared) + block(notes)
+        return (f"{text}## Common flags\n\n{flags(common)}"
+                f"## Client flags and exit codes\n\n{flags(shared)}{block(notes)}")
 
     def exit_codes(self, old: str) -> str:
         listed, = parse(r"(?s)Exit codes: (.*)\.", self.run("get", "--help"))

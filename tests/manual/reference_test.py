@@ -14,7 +14,10 @@ import pytest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / folder) for folder in ("docs/reference", "packaging")]
 
+import alerts
+import constants
 import generate
+import limits
 from cluster import Cluster, Node
 from program import PROGRAM
 from waiting import SECONDS_MAX, until
@@ -24,7 +27,8 @@ REGIONS = {
     "options.md": ["options"], "settings.md": ["settings"], "commands.md": ["commands"],
     "errors.md": ["error_codes", "exit_codes", "reasons", "statuses"], "grpc.md": ["grpc"],
     "http.md": ["status_routes", "probe_routes", "json_routes"], "metrics.md": ["metrics"],
-    "permissions.md": ["permissions"]}
+    "permissions.md": ["permissions"], "limits.md": ["limits"], "alerts.md": ["alerts"],
+    "etcd-flags.md": ["translated_etcd_flags", "refused_etcd_flags", "ignored_etcd_flags"]}
 
 
 def fetch(address: str, path: str, body: str | None = None) -> tuple[int, str]:
@@ -105,3 +109,46 @@ def test_remedies_are_kept_and_missing_ones_are_marked() -> None:
     new = generate.annotated(old, "name | code | remedy", [["a", "1"], ["b", "2"], ["c", "3"]])
     assert new.strip().splitlines()[2:] == [
         "| a | 1 | Retry. |", "| b | 2 | UNDOCUMENTED |", "| c | 3 | UNDOCUMENTED |"]
+
+
+def test_limits_follow_the_sources_and_the_settings(monkeypatch: pytest.MonkeyPatch) -> None:
+    files = {"a.h": """constexpr std::size_t kBytes = std::size_t{3} << 19;
+                       constexpr int kTicks = 1'000;
+                       constexpr int kHalf = kTicks / 2;
+                       std::chrono::milliseconds wait{2'500};
+                       constexpr auto kIdle = 15min;""",
+             "firn/limits.h": "",
+             "limits/limit.cc": 'case kScans: return {"scans", "raise --scans-max"};'}
+    monkeypatch.setattr(constants, "read", files.__getitem__)
+    template = ("| `scans` | {{setting scans-max}} | {{advice}} |\n{{size a.h:kBytes}}, "
+                "{{count a.h:kHalf + 1}}, {{time a.h:wait}}, {{time a.h:kIdle}}, "
+                "{{time a.h:kTicks * --tick}}")
+    assert limits.render(template, {"scans-max": "2000", "tick": "50ms"}).splitlines() == [
+        "| `scans` | 2,000 (`scans-max`) | Raise `scans-max`. |",
+        "1.5 MiB, 501, 2.5 s, 15 minutes, 50 s"]
+    with pytest.raises(ValueError, match="a.h defines kRenamed 0 times"):
+        limits.render("{{count a.h:kRenamed}}", {})
+
+
+def test_an_alert_shows_its_remedy_and_must_have_one() -> None:
+    rule = """
+      - alert: Full
+        expr: >
+          free
+          < 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize }} left"
+"""
+    remedy = """\
+          description: >-
+            Free space. See
+            docs/server/recovery.md#disk-is-full
+"""
+    assert alerts.render_rules(rule + remedy).split("\n\n") == [
+        "### Full", "**NODE has VALUE left.** Free space. See "
+        "[server/recovery.md#disk-is-full](../server/recovery.md#disk-is-full).",
+        "```text\n# warning, after 5m\nfree < 1\n```", ""]
+    with pytest.raises(ValueError, match="Full needs the annotation description"):
+        alerts.render_rules(rule)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Bounds the resources that an unauthenticated client can use (docs/protocol/http.md). Each limit
-// is checked before the memory or time is spent.
+// Bounds the resources that an unauthenticated client can use (docs/reference/limits.md). Each
+// limit is checked before the memory or time is spent.
 #pragma once
 
 #include <chrono>

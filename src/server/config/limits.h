@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Resource limits per request, connection and server (docs/reference/protocol.md). Each is checked
+// Resource limits per request, connection and server (docs/reference/limits.md). Each is checked
 // before the memory or work is spent.
 #pragma once
 
