@@ -268,7 +268,7 @@ def test_only_the_products_sources_count(tmp_path):
         return conditions.product_digest(tmp_path)
 
     conditions.git(tmp_path, "init", "-q")
-    assert commit("src/a.cc") == commit("docs/a.md") != commit("src/b.cc")
+    assert commit("src/a.cc") == commit("docs/a.svg") != commit("src/b.cc")
 
 
 def test_a_busy_machine_and_a_full_disk_are_refused(monkeypatch):
