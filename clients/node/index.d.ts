@@ -31,18 +31,30 @@ type Format = string | Buffer | Uint8Array
 /** A database, a keyspace or a sublevel. */
 type AnyLevel = Pick<AbstractLevel<Format>, 'status' | 'prefixKey'>
 
-/** What a database and its keyspaces have in common. */
+/**
+ * What a database and its keyspaces have in common.
+ *
+ * Writes and commits are applied in the order of their calls, whether or not you await them. `close`,
+ * `backup`, `checkpoint`, `verify`, `compactRange`, `syncArchive` and `dropKeyspace` wait for the earlier
+ * writes. Only `transact` may commit later, when it meets conflicts. Concurrent writes share their syncs, and
+ * an invalid write fails alone.
+ *
+ * You may reuse a buffer, the options, or an array of keys or operations as soon as a call returns. While a
+ * database or sublevel is still opening, other objects that you pass as keys or values are encoded later, so
+ * await the call before you change them.
+ */
 declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDefault, VDefault> {
   get (key: KDefault): Promise<VDefault | undefined>
   get<K = KDefault, V = VDefault> (key: K, options: GetOptions<K, V>): Promise<V | undefined>
 
-  /** On a cluster, it blocks the event loop for a round trip. */
+  /** On a cluster, `getSync` blocks the event loop for a round trip. No other call does. */
   getSync (key: KDefault): VDefault | undefined
   getSync<K = KDefault, V = VDefault> (key: K, options: GetOptions<K, V>): V | undefined
 
   getMany (keys: KDefault[]): Promise<Array<VDefault | undefined>>
   getMany<K = KDefault, V = VDefault> (keys: K[], options: GetManyOptions<K, V>): Promise<Array<V | undefined>>
 
+  /** Like `hasMany` and `keys`, `has` does not read large values. */
   has (key: KDefault): Promise<boolean>
   has<K = KDefault> (key: K, options: HasOptions<K>): Promise<boolean>
 
@@ -65,15 +77,22 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
   del (key: KDefault): Promise<void>
   del<K = KDefault> (key: K, options: DelOptions<K>): Promise<void>
 
-  /** Adds an integer to a number that is stored as text, without reading it. Any other value counts as 0. */
+  /**
+   * Adds an integer to a number that is stored as text, without reading it. Any other value counts as 0.
+   *
+   * `add` and `append` bypass the value encoding. They are also methods of sublevels and chained batches, and
+   * types of operation in `batch` and in `write` events. Both fail with LEVEL_NOT_SUPPORTED on a database or
+   * sublevel that has a prewrite hook or an overridden method.
+   */
   add<K = KDefault> (key: K, delta: number | bigint, options?: MergeOptions<K>): Promise<void>
 
   /** Appends bytes to a value without reading it. They bypass the value encoding. */
   append<K = KDefault> (key: K, bytes: string | Uint8Array, options?: MergeOptions<K>): Promise<void>
 
   /**
-   * Writes entries directly into tables, all or none. Their encoded keys must ascend. It emits no event,
-   * and is not supported on a cluster.
+   * Writes entries from any iterable directly into tables, all or none. Their encoded keys must ascend. It
+   * emits no event. It fails with LEVEL_NOT_SUPPORTED on a cluster, and on a database that has a prewrite
+   * hook or an overridden method.
    */
   bulkLoad<K = KDefault, V = VDefault> (
     entries: Array<ExpiryEntry<K, V>> | Iterable<Readonly<ExpiryEntry<K, V>>> | AsyncIterable<Readonly<ExpiryEntry<K, V>>>,
@@ -84,19 +103,40 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
   batch<K = KDefault, V = VDefault> (operations: Array<PutOrDel<K, V> | MergeOperation<K>>, options: BatchOptions<K, V>): Promise<void>
   batch (): ChainedBatch<typeof this, KDefault, VDefault>
 
+  /**
+   * Deletes a range of keys, or all keys.
+   *
+   * On a cluster, a `clear` with a `limit` or a `snapshot` is atomic only for up to 10,000 keys that fit into
+   * one write. If such a call fails after several commits, its error has no `writeId`.
+   */
   clear (): Promise<void>
   clear<K = KDefault> (options: AbstractClearOptions<K> & WriteOptions): Promise<void>
 
+  /**
+   * abstract-level defers a write to a sublevel that is still opening, so later writes can overtake that
+   * write, and `close` rejects it. The same applies to a commit that has such a write. Where the order
+   * matters, `await sublevel.open()` first.
+   */
   sublevel (name: string | string[]): Sublevel<typeof this, string, string>
   sublevel<K = string, V = string> (name: string | string[], options: AbstractSublevelOptions<K, V>): Sublevel<typeof this, K, V>
 
-  /** Begins an optimistic transaction, whose methods work on this keyspace. */
+  /**
+   * Begins a transaction on this keyspace, which makes a single attempt. End it with `commit`, `discard` or
+   * `await using`. Otherwise it keeps old versions on the disk until it is garbage collected.
+   */
   transaction (): Promise<Transaction<KDefault, VDefault>>
 
   /**
-   * Runs `body` in a transaction and commits it, retrying on conflict. If `body` throws, nothing is
-   * written. After four conflicts, writes to what it has read wait for it. A generator function
-   * is refused with FIRN_INVALID_ARGUMENT.
+   * Runs `body` in a transaction and commits it. After a conflict, it runs `body` again. If `body` throws,
+   * nothing is written. If a cluster has lost the transaction's snapshot, `transact` runs `body` again,
+   * whichever error `body` has thrown.
+   *
+   * In `body`, do not await a write or a backup outside the transaction. After four conflicts, `transact`
+   * holds back other writes to the keys that it has read, and all writes that are queued behind those. After
+   * eight conflicts, or in its last attempt, it holds back every write. It fails once it has used its
+   * `attempts`, or when it has held back writes for too long three times.
+   *
+   * A generator function is refused with FIRN_INVALID_ARGUMENT, because its work would run after the commit.
    */
   transact<T> (
     body: (transaction: TransactionView<KDefault, VDefault>) => T | PromiseLike<T>,
@@ -118,19 +158,45 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
   compactRange<K = KDefault> (start: K, end: K, options: RangeOptions<K>): Promise<void>
 }
 
-/** A database in a directory, or on a cluster at a URL. KDefault and VDefault are the default key and value types. */
+/**
+ * A database in a directory, or on a cluster at a URL. KDefault and VDefault are the default key and value
+ * types.
+ *
+ * Calls run on the package's own threads, so a slow disk, bucket or cluster does not occupy libuv's pool.
+ * Worker threads may use the package, and may be terminated at any time. Only one handle can have a directory
+ * open for writing. A second handle fails to open with the cause LEVEL_LOCKED, even in the same thread.
+ *
+ * On a cluster:
+ *
+ * - Concurrent gets share round trips, and so do concurrent writes.
+ * - A write waits until the cluster has answered the earlier reads of its handle, so that those reads do not
+ *   see the write. They may see what other clients write meanwhile.
+ * - Writes keep the order of their calls, even after FIRN_UNKNOWN_OUTCOME.
+ * - While the cluster does not answer, calls queue up. A call that times out in the queue is never sent, and
+ *   fails with FIRN_UNAVAILABLE.
+ * - The commits of `transact` run side by side. Explicit commits keep the order of their calls, and take one
+ *   round trip each.
+ */
 declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {
+  /**
+   * `location` is a local directory, which is created with its missing parents, or the URL of a cluster. Any
+   * other URL, and a server's data directory, are refused. If such a path already holds an embedded database,
+   * that database opens with a FIRN_AMBIGUOUS_LOCATION warning, or fails to open with `strict: true`.
+   */
   constructor (location: string, options?: DatabaseOptions<KDefault, VDefault> | undefined)
 
-  /** A cluster's URL is returned without its user, password and parameters. */
+  /**
+   * A cluster's URL is returned without its user, password and parameters, and also without its hosts if they
+   * are malformed.
+   */
   get location (): string
 
   open (): Promise<void>
   open (options: OpenOptions): Promise<void>
 
   /**
-   * Opens a keyspace, by default creating it if it is missing. Keep the handle: each one stays open
-   * until it or the database is closed.
+   * Opens a keyspace, and creates a missing one unless `createIfMissing` is false. Keep the handle, because
+   * each handle stays open until it or the database is closed.
    */
   keyspace<K = string, V = string> (name: string | Uint8Array, options?: KeyspaceOptions<K, V>): Promise<Keyspace<K, V>>
 
@@ -141,22 +207,34 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
   dropKeyspace (name: string | Uint8Array): Promise<void>
 
   /**
-   * Decides a write that failed with FIRN_UNKNOWN_OUTCOME, by its error's `writeId`: if it has not been applied yet, it
-   * never will be. 'forgotten' means that only a read can tell. Any process of the same user may ask, repeatedly.
-   * Settle a write before you repeat it, or read through the same database. A read through another can miss the write.
+   * Finds out whether a write that failed with FIRN_UNKNOWN_OUTCOME was applied. Pass the error's `writeId`.
+   * If the write has not been applied yet, it never will be. Repeat it only if the answer is 'never applied'.
+   * 'forgotten' means that only a read can tell. Any process of the same user may ask, repeatedly. Writes
+   * that shared a round trip have the same `writeId` and outcome.
+   *
+   * A read through the database that sent the write is safe without `settle`. A read through another database
+   * can miss a write that is applied afterwards.
    */
   settle (writeId: string): Promise<'applied' | 'never applied' | 'forgotten'>
 
   /**
-   * Yields the writes to all keyspaces after `sequence`, and ends once it has caught up. Needs the option
-   * `changeRetention`, and rejects with FIRN_NOT_FOUND if changes are lost. Both encodings default to 'buffer'.
+   * Yields the writes to all keyspaces after `sequence`, and ends once it has caught up. To keep following,
+   * call it again with the `sequence` of a change that has `endsBatch`. It needs the option
+   * `changeRetention`, and rejects with FIRN_NOT_FOUND if changes are lost. Both encodings default to
+   * 'buffer'.
    */
   changesSince<K = Buffer, V = Buffer> (sequence: number, options?: EncodingOptions<K, V>): AsyncGenerator<Change<K, V>, void, unknown>
 
-  /** Creates a copy that hard-links the tables. `location` is a new path on the same file system. */
+  /**
+   * Creates a copy that hard-links the tables. `location` is a new path on the same file system. The copy has
+   * every write that was called before, awaited or not.
+   */
   checkpoint (location: string): Promise<void>
 
-  /** Adds a backup that shares tables with earlier ones in `folder`, and returns its directory. */
+  /**
+   * Adds a backup that shares tables with earlier ones in `folder`, and returns its directory for
+   * `FirnLevel.restore`. The backup has every write that was called before, awaited or not.
+   */
   backup (folder: string): Promise<string>
 
   /** Checks every block, and returns the bytes read. Rejects with LEVEL_CORRUPTION. */
@@ -212,7 +290,10 @@ export class Resources {
   private readonly brand: never
 }
 
-/** A bigint is stored as an integer, and a number as a double. All integers sort before all doubles. */
+/**
+ * A bigint is stored as an integer, and a number as a double, so write `9n` for the part that other languages
+ * write as `9`. All integers sort before all doubles.
+ */
 export type Tuple = ReadonlyArray<null | Uint8Array | string | bigint | number | boolean>
 
 /** A `keyEncoding` for keys that sort by their parts. It has the same bytes in every language. */
@@ -257,7 +338,7 @@ interface OperandTimes {
   readonly writeTime?: Date
 }
 
-/** Makes an iterator return each entry's expiry too. */
+/** Gives each entry of an iterator a third element: the `Date` when it expires, or undefined if it never does. */
 interface WithExpiry { expiry: true }
 
 export type ExpiryEntry<K, V> = [key: K, value: V, expires?: Date | undefined]
@@ -297,7 +378,14 @@ interface SublevelMethods<TSelf, KDefault, VDefault> extends Pick<BaseKeyspace<K
   sublevel<K = string, V = string> (name: string | string[], options: AbstractSublevelOptions<K, V>): Sublevel<TSelf, K, V>
 }
 
-/** A transaction's reads and writes on one keyspace or sublevel. If a write fails, so does the commit. */
+/**
+ * A transaction's reads and writes on one keyspace or sublevel. If a write fails, so does the commit. Hooks
+ * run at each write, and events are emitted after the commit. A put's `expireAfter` counts from the commit.
+ *
+ * A transaction fails with LEVEL_NOT_SUPPORTED if a subclass or a plugin overrides the reads, the writes or
+ * `emit` of its database, its sublevel or that sublevel's parent. Calling such a method could break
+ * atomicity, and skipping it could skip encryption. Use hooks, events and encodings instead.
+ */
 export interface TransactionView<KDefault = string, VDefault = string> {
   /** Returns a view of this transaction on the database, or on any of its keyspaces or sublevels. */
   keyspace<K, V> (level: Typed<K, V>): TransactionView<K, V>
@@ -311,7 +399,11 @@ export interface TransactionView<KDefault = string, VDefault = string> {
   hasMany<K = KDefault> (keys: K[], options: Unpinned<AbstractHasOptions<K>>): Promise<boolean[]>
   hasMany (keys: KDefault[]): Promise<boolean[]>
 
-  /** An iterator sees the writes before its creation, and closes with the transaction. */
+  /**
+   * An iterator sees the writes before its creation, and closes with the transaction. It reads ahead, so the
+   * commit also conflicts with changes to keys that you have not seen. To avoid that, give the iterator a
+   * `limit`.
+   */
   iterator<K = KDefault, V = VDefault> (options: Unpinned<AbstractIteratorOptions<K, V>> & WithExpiry): ExpiryIterator<AnyLevel, K, V>
   iterator<K = KDefault, V = VDefault> (options?: Unpinned<AbstractIteratorOptions<K, V>>): AbstractIterator<AnyLevel, K, V>
   keys<K = KDefault> (options?: Unpinned<AbstractKeyIteratorOptions<K>>): AbstractKeyIterator<AnyLevel, K>
@@ -439,9 +531,33 @@ export interface OpenOptions extends AbstractOpenOptions, IgnoredOptions {
   localBytesMax?: number | undefined
   /** Open a state of the archive read-only. The location then holds scratch files until `close`. */
   at?: Moment | undefined
-  /** Names of options to accept on every call, although Firn does not use them. */
+  /**
+   * Names of options to accept on every call, although Firn does not use them.
+   *
+   * Firn always accepts the options of abstract-level, classic-level and level. If a hook, a write listener,
+   * a subclass or a plugin could read other names, Firn accepts those too. It still reports likely mistakes,
+   * such as `ttl`, and its own options if they are misspelled or passed to the wrong call, such as
+   * `read_only`.
+   */
   userlandOptions?: readonly string[] | undefined
-  /** Refuse an option that has no effect, on this call and on all calls of the database, instead of warning. */
+  /**
+   * By default, an unknown option gets a FIRN_IGNORED_OPTION warning, once for each kind of call, and the
+   * call goes on. With `strict` on the database or on a static method, the call fails with a TypeError
+   * instead.
+   *
+   * These calls fail even without `strict`:
+   *
+   * - `clear` with a name such as `prefix`, `start` or `end` in place of `gte` or `lt`, because it would
+   *   delete other keys too.
+   * - `clear` without bounds, but with an unknown option, a list in `keys`, a `limit` such as '1', or a key
+   *   in place of the options, because it would delete every key.
+   * - A chained batch's `write` with a `sublevel` that is not the level of each operation, because it would
+   *   use the wrong keys.
+   * - A read or write whose options hold a transaction or another level, except as a batch's `sublevel`,
+   *   because it would bypass the transaction or use the wrong keys.
+   * - An open with `archive_key` or `archive_key_file` in place of the camel-case name, because the archive
+   *   would not be encrypted.
+   */
   strict?: boolean | undefined
 }
 

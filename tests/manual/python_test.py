@@ -20,6 +20,23 @@ def app(environ, start_response):
     start_response("200 OK", [])
     return [database["visits"]]
 """
+PUBLISHER = """
+import sys
+import firn
+
+with firn.open("catalog.db") as database:
+    database["price"] = sys.argv[1]
+    database.checkpoint(sys.argv[2])
+"""
+READ_ONLY_APPLICATION = r"""
+import firn
+
+catalog = firn.open("current", read_only=True)
+
+def app(environ, start_response):
+    start_response("200 OK", [])
+    return [b"price %s\n" % catalog["price"]]
+"""
 
 
 @pytest.fixture(name="web")
@@ -40,7 +57,7 @@ def wait_for_log(shell: Shell, log: str, text: str, count: int) -> None:
 
 
 def test_first_python_example_prints_its_key(web: Shell) -> None:
-    assert web.follow(PYTHON, "Embed Firn in Python") == "b'user:1' b'Alice'\n"
+    assert web.follow(PYTHON, "Store and read data") == "b'user:1' b'Alice'\n"
 
 
 def test_second_worker_gets_busy(web: Shell) -> None:
@@ -75,8 +92,18 @@ def test_workers_count_every_visit_through_a_server(web: Shell) -> None:
 
 
 def test_read_only_workers_switch_to_a_new_checkpoint(web: Shell) -> None:
-    assert web.follow(PYTHON, "Several read-only workers") == "price 10\n"
-    web.follow(PYTHON, "Publish new data")
+    """The docstring of Database.checkpoint describes these steps."""
+    (web.directory / "publish.py").write_text(PUBLISHER)
+    (web.directory / "readers.py").write_text(READ_ONLY_APPLICATION)
+    assert web.run("""
+        python3 publish.py 10 catalog-1
+        ln -s catalog-1 current
+        gunicorn --workers 4 --bind 127.0.0.1:8002 --pid readers.pid readers:app &>readers.log &
+        curl -fs --retry 30 --retry-connrefused 127.0.0.1:8002""") == "price 10\n"
+    web.run("""
+        python3 publish.py 12 catalog-2
+        ln -sfn catalog-2 current
+        kill -HUP $(cat readers.pid)""")
     wait_for_log(web, "readers.log", "Worker exiting", 4)
     web.run("rm -r catalog-1")
     assert {get(8002) for _ in range(VISITS)} == {"price 12\n"}

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// firn._engine: the embedded engine for Python. See firn/_engine.pyi for its types and the
-// package's README for documentation.
+// firn._engine: the embedded engine for Python. Its types and docstrings are in firn/_engine.pyi.
 #include <exception>
 #include <string>
 

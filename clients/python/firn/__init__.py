@@ -10,8 +10,15 @@
         response = client.Get(key="user:1")
         assert response.found and response.value == b"Alice"
 
-See README.md next to this package. The engine and the client are imported on first use, so using
-one does not require the other's dependencies.
+The engine and the client are imported on first use, so using one does not require the other's
+dependencies. The docstrings of the engine's classes are in `_engine.pyi`, beside this file.
+
+Firn issues a `RuntimeWarning` for calls that look like mistakes. Run Python with `-W error` to make
+those calls fail instead.
+
+The package is fully typed, including the cluster's response messages. To check their repeated
+fields, install `types-protobuf`. mypy before 1.7 needs `--enable-incomplete-feature=Unpack` to
+check keyword options.
 """
 import importlib
 import pkgutil

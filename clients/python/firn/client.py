@@ -42,8 +42,10 @@ class ScanFields(typing.TypedDict, total=False):
 
 
 class HasEndpoints(typing.Protocol):
+    """Any object that lists the addresses of a cluster's nodes."""
     @property
-    def endpoints(self) -> Iterable[str]: ...
+    def endpoints(self) -> Iterable[str]:
+        """The nodes, each as `"host:port"`."""
 
 
 def _bytes(text: Text) -> bytes:
@@ -96,16 +98,47 @@ def _scan_request(*, start: Text = b"", end: Text = b"", prefix: Text | None = N
 
 
 class Client:
-    """A cluster client. `endpoints` lists any of the cluster's nodes as "host:port".
+    """An asyncio client that calls the gRPC methods of a cluster directly. It needs the extra
+    `firn[cluster]`.
 
-    Keys and values are str (as UTF-8) or bytes. Besides the request fields, calls accept `timeout`,
-    in seconds for the whole call, and `endpoint`, which pins the call to one node. They raise the
-    exceptions in firn.failures. Any number of calls may run concurrently on one event loop. Once
-    that is closed, the client can be used on another.
+    Use it for asyncio and for administration. It has no keyspaces or transactions: for those, pass
+    the cluster's URL to `firn.open`. The client finds the leader, survives a failover, and retries
+    only when that is safe, so it never applies a write twice.
+
+    ```python
+    async with firn.Client(["127.0.0.1:7101", "127.0.0.1:7102"]) as client:
+        await client.Put(key="user:1", value="Alice")
+        response = await client.Get(key="user:1")
+    ```
+
+    **Calls.** A method with a capital letter is named after its RPC, takes the request's fields as
+    keyword arguments, and returns the response message. Keys and values are `bytes`, or `str` as
+    UTF-8. Every call also takes `timeout`, in seconds for the whole call, and `endpoint`, which
+    pins the call to one node. Reads are linearizable by default. With `stale_ms=500`, a read
+    accepts a state that is at most half a second old, and with `stale_ms=0` a state of any age.
+
+    **Errors.** Calls raise `InvalidRequest`, `Refused`, `Unavailable`, `UnknownOutcome`,
+    `ScanExpired` or `ServerFailure`, which are all subclasses of `FirnError`. After
+    `UnknownOutcome` or `ServerFailure`, call `settle` before you repeat a write.
+
+    **Event loops.** Any number of calls can be in flight on one event loop. Each thread needs its
+    own client. Once its loop is closed, the client can move to another loop, as in a second
+    `asyncio.run`. Using the client from another loop before that raises `RuntimeError`.
+
+    **Forks.** In a forked child, a client that the parent has used raises `RuntimeError`. grpcio
+    survives a fork only if no call is in flight, no `Client` is connected, and
+    `GRPC_ENABLE_FORK_SUPPORT` is not 0. Otherwise the child's calls can hang or crash, so fork
+    before the first call, or start processes with `spawn`.
+
+    With grpcio 1.51, a program can also hang or crash in the fork itself while a `Client` is open,
+    even through `subprocess` with `preexec_fn`. If its children make no calls, start the program
+    with `GRPC_ENABLE_FORK_SUPPORT=0` and `GRPC_POLL_STRATEGY=poll`.
     """
 
     def __init__(self, endpoints: str | Iterable[str], options: Options | None = None, *,
                  world: World | None = None, **overrides: Unpack[Overrides]) -> None:
+        """`endpoints` lists any of the cluster's nodes as `"host:port"`. You can pass the fields of
+        `Options` as keyword arguments, such as `timeout=30`."""
         endpoints = [endpoints] if isinstance(endpoints, str) else list(endpoints)
         if not endpoints:
             raise ValueError("endpoints must be a non-empty list of host:port")
@@ -123,8 +156,13 @@ class Client:
         await self.close()
 
     async def close(self) -> None:
-        """Spends up to a second on settling the writes that were given up, and then fails every
-        call in flight as if it had timed out. Sessions stay open, so other clients can `settle`."""
+        """Closes the client. It first spends up to a second on settling the writes whose outcome is
+        unknown.
+
+        Calls that are still in flight fail with `Unavailable`, or with `UnknownOutcome` if they may
+        have been applied. The client's sessions stay open, so that another client can `settle`
+        those writes.
+        """
         try:
             await self._caller.settle_before_close()
         finally:
@@ -133,7 +171,7 @@ class Client:
 
     @property
     def leader(self) -> str:
-        """The address of the node that calls go to; empty while none is known."""
+        """The address of the node that calls go to. It is empty while no leader is known."""
         return self._caller.endpoints.leader
 
     async def _call(self, answer: type[_Response], kwargs: CallOptions,
@@ -147,12 +185,15 @@ class Client:
 
     async def Get(self, *, key: Text, stale_ms: int | None = None,
                   **kwargs: Unpack[CallOptions]) -> kv_pb2.GetResponse:
+        """Reads one key. The response has `found`, `value`, and the `revision` that wrote the
+        value."""
         return await self._call(kv_pb2.GetResponse, kwargs, key=_bytes(key),
                                 consistency=_consistency(stale_ms))
 
     async def multi_get(self, keys: Iterable[Text], *, stale_ms: int | None = None,
                         **kwargs: Unpack[CallOptions]) -> list[bytes | None]:
-        """Returns the value of each key from one snapshot, or None if the key does not exist."""
+        """Returns the value of each key, or `None` for a missing key. All values come from one
+        snapshot."""
         if isinstance(keys, (str, bytes)):
             raise TypeError("keys must be a list of keys, not one key")
         response = await self._call(kv_pb2.MultiGetResponse, kwargs, keys=list(map(_bytes, keys)),
@@ -161,16 +202,22 @@ class Client:
 
     async def Put(self, *, key: Text, value: Text,
                   **kwargs: Unpack[CallOptions]) -> kv_pb2.PutResponse:
+        """Stores `value` under `key`. The response has the write's `revision`."""
         return await self._call(kv_pb2.PutResponse, kwargs, key=_bytes(key), value=_bytes(value))
 
     async def Delete(self, *, key: Text, **kwargs: Unpack[CallOptions]) -> kv_pb2.DeleteResponse:
+        """Deletes `key`. The response has the write's `revision`."""
         return await self._call(kv_pb2.DeleteResponse, kwargs, key=_bytes(key))
 
     async def delete_range(self, start: Text = b"", end: Text | None = b"", *,
                            prefix: Text | None = None,
                            **kwargs: Unpack[CallOptions]) -> kv_pb2.DeleteRangeResponse:
-        """Atomically deletes the keys from `start` up to `end`, or those with `prefix`. An `end` of
-        None deletes through the last key."""
+        """Deletes the keys from `start` up to, but excluding, `end`, or the keys with `prefix`. Any
+        number of keys take one atomic write.
+
+        With `end=None`, it deletes through the last key. An empty `end` or `prefix` raises
+        `ValueError`.
+        """
         if not prefix and (prefix is not None or (end is not None and not end)):
             raise ValueError("pass an end or a prefix that is not empty, or end=None to delete "
                              "through the last key")
@@ -180,15 +227,16 @@ class Client:
     async def estimate(self, start: Text = b"", end: Text | None = None, *,
                        prefix: Text | None = None, stale_ms: int | None = None,
                        **kwargs: Unpack[CallOptions]) -> kv_pb2.EstimateResponse:
-        """Estimates the `bytes` and `keys` of a range. Overwritten and deleted keys count until a
-        compaction drops them."""
+        """Estimates the `bytes` and `keys` from `start` up to `end`, or under `prefix`. Overwritten
+        and deleted keys count until a compaction drops them."""
         start, end = _range(start, end, prefix)
         return await self._call(kv_pb2.EstimateResponse, kwargs, start=start, end=end,
                                 consistency=_consistency(stale_ms))
 
     async def BatchWrite(self, *, operations: Iterable[Operation],
                          **kwargs: Unpack[CallOptions]) -> kv_pb2.BatchWriteResponse:
-        """Atomically applies ("put", key, value) and ("delete", key) operations."""
+        """Applies all `operations` atomically. Each operation is `("put", key, value)` or
+        `("delete", key)`."""
         return await self._call(kv_pb2.BatchWriteResponse, kwargs,
                                 operations=list(map(_operation, operations)))
 
@@ -196,8 +244,12 @@ class Client:
                             revision: int | None = None, new_value: Text | None = None,
                             delete: bool = False,
                             **kwargs: Unpack[CallOptions]) -> kv_pb2.CompareAndSetResponse:
-        """Pass exactly one condition (`absent`, `value` or `revision`) and one action (`new_value`
-        or `delete`). The response says whether the action was applied."""
+        """Changes `key` only if a condition holds. The response's `applied` says whether the key
+        was changed.
+
+        Pass exactly one condition (`absent`, `value` or `revision`) and one action (`new_value` or
+        `delete`).
+        """
         if absent + (value is not None) + (revision is not None) != 1:
             raise ValueError("pass exactly one of absent, value and revision")
         if (new_value is not None) == delete:
@@ -209,15 +261,44 @@ class Client:
             delete=True if delete else None)
 
     async def settle(self, write_id: str | None, **kwargs: Unpack[CallOptions]) -> Verdict:
-        """Makes sure that a write with an unknown outcome can no longer be applied, and says
-        whether it was. After "forgotten", only a read can tell. The write may be that of any client
-        of the same user. Raises UnknownOutcome again if the cluster gives no answer."""
+        """Finds out whether a write that raised `UnknownOutcome` was applied. If the write has not
+        been applied yet, it never will be.
+
+        Pass the exception's `write_id`. The answer is one of these:
+
+        - `"applied"`: do not repeat the write.
+        - `"never applied"`: the write is safe to repeat. A `CompareAndSet` whose comparison failed
+          gets this answer too.
+        - `"forgotten"`: the write can no longer be applied, but it may have been. Read to find out.
+
+        If the cluster does not answer, `settle` raises `UnknownOutcome` with the same `write_id`,
+        and you can call it again later. Any client of the same user can settle the write, and so
+        can the command `firn settle`. The cluster forgets a write after 1,024 more writes of its
+        session, or once the session has been idle for an hour. The client that sent the write
+        remembers its last 6,144 answers. Settling needs cluster level 7, and raises the level if it
+        can. While a member does not support that level, the answer is always `"forgotten"`.
+
+        **Reading with the same client is safe without `settle`.** The client settles its own writes
+        before its next read or write, and that call raises `Unavailable` if settling takes too
+        long. This includes a write that was ended by Ctrl-C or by the cancellation of its task,
+        whose ID is in a note on the exception. Stale reads, the later pages of a scan, and calls
+        about the cluster or a node's storage do not wait for settling.
+
+        **Other clients are not protected.** Until a write is settled, a read by another client or
+        process can miss the write, and the write can overwrite their later writes. A stale read can
+        miss the write even after it is settled. With `request_ids=False`, `write_id` is `None` and
+        nothing can be settled.
+        """
         return await self._caller.settle(read_write_id(write_id), **kwargs)
 
     async def Scan(self, *, endpoint: str = "", timeout: float | None = None,
                    **scan: Unpack[ScanFields]) -> kv_pb2.ScanResponse:
-        """Returns one page. Takes start, end, prefix, limit, reverse, keys_only, page_token and
-        stale_ms. Later pages must be requested from the same node; `scan` does that for you."""
+        """Returns one page of a scan. To get the entries of all pages, use `scan`.
+
+        The keyword arguments are `start`, `end`, `prefix`, `limit`, `reverse`, `keys_only`,
+        `page_token` and `stale_ms`. You must request the later pages from the node that served the
+        first.
+        """
         return (await self._scan_page(_scan_request(**scan), endpoint, timeout))[0]
 
     async def _scan_page(self, request: kv_pb2.ScanRequest, endpoint: str,
@@ -227,7 +308,11 @@ class Client:
 
     async def scan(self, *, endpoint: str = "", timeout: float | None = None,
                    **scan: Unpack[ScanFields]) -> AsyncGenerator[kv_pb2.KeyValue, None]:
-        """Yields every entry from one snapshot. `timeout` applies to each page."""
+        """Yields the entries of a range from one snapshot, each with a `key` and a `value`.
+
+        The keyword arguments are `start`, `end`, `prefix`, `limit`, `reverse`, `keys_only` and
+        `stale_ms`. `timeout` applies to each page.
+        """
         async for entries in self._scan_pages(endpoint=endpoint, timeout=timeout, **scan):
             for entry in entries:
                 yield entry
@@ -250,8 +335,12 @@ class Client:
 
     async def ScanStream(self, *, endpoint: str = "", timeout: float | None = None,
                          **scan: Unpack[ScanFields]) -> AsyncGenerator[kv_pb2.ScanResponse, None]:
-        """Yields pages as fast as they are consumed, each within `timeout`. A broken stream is not
-        restarted, because it would read a different snapshot."""
+        """Yields the pages of a scan as fast as you consume them. It takes the arguments of `scan`,
+        and `timeout` applies to each page.
+
+        The call fails over to another node until its first response. A stream that breaks later is
+        not restarted, because it would read a different snapshot.
+        """
         request = _scan_request(**scan)
         async for page in self._caller.stream("ScanStream", request, endpoint, timeout):
             yield typing.cast(kv_pb2.ScanResponse, page)
@@ -260,35 +349,48 @@ class Client:
 
     async def FlushMemTable(self,
                             **kwargs: Unpack[CallOptions]) -> storage_pb2.FlushMemTableResponse:
+        """Makes one node write the data that it buffers in memory to a table."""
         return await self._call(storage_pb2.FlushMemTableResponse, kwargs)
 
     async def TriggerCompaction(self, *, level: int = 0, all: bool = False,
                                 **kwargs: Unpack[CallOptions]
                                 ) -> storage_pb2.TriggerCompactionResponse:
+        """Makes one node compact `level` into the next level, or every level if `all` is true. It
+        waits until the compaction is done."""
         return await self._call(storage_pb2.TriggerCompactionResponse, kwargs, level=level, all=all)
 
     async def GetLevels(self, **kwargs: Unpack[CallOptions]) -> storage_pb2.GetLevelsResponse:
+        """Returns the levels, tables and blob files of one node."""
         return await self._call(storage_pb2.GetLevelsResponse, kwargs)
 
     async def GetStorageStats(self,
                               **kwargs: Unpack[CallOptions]) -> storage_pb2.GetStorageStatsResponse:
+        """Returns the counters, latencies and write stalls of one node's storage since the node
+        started."""
         return await self._call(storage_pb2.GetStorageStatsResponse, kwargs)
 
     async def GetSpaceUsage(self, *, api: int = 0, prefix: Text = b"", depth: int = 0,
                             separators: Text = b"", limit: int = 0,
                             **kwargs: Unpack[CallOptions]) -> storage_pb2.GetSpaceUsageResponse:
+        """Estimates how much space the key prefixes take on one node."""
         return await self._call(storage_pb2.GetSpaceUsageResponse, kwargs, api=api,
                                 prefix=_bytes(prefix), depth=depth, separators=_bytes(separators),
                                 limit=limit)
 
     async def GetLoad(self, *, since_ns: int = 0,
                       **kwargs: Unpack[CallOptions]) -> storage_pb2.GetLoadResponse:
+        """Returns a sample of the calls that one node has served. Call it about once a second, and
+        pass the last response's `until_ns` as `since_ns`."""
         return await self._call(storage_pb2.GetLoadResponse, kwargs, since_ns=since_ns)
 
     async def Backup(self, *, endpoint: str = "",
                      timeout: float | None = 120) -> AsyncGenerator[bytes, None]:
-        """Yields a backup of all acknowledged writes in chunks, each within `timeout`. The backup
-        is complete if no exception is raised."""
+        """Yields the bytes of a backup that has every acknowledged write. The backup is complete if
+        no exception is raised.
+
+        `timeout` applies to each chunk. The call fails over to another node until its first
+        response.
+        """
         async for response in self._caller.stream("Backup", storage_pb2.BackupRequest(), endpoint,
                                                   timeout):
             if part := typing.cast(storage_pb2.BackupResponse, response).part:
@@ -296,8 +398,11 @@ class Client:
 
     async def backup(self, path: str | os.PathLike[str], *, replace: bool = False,
                      **kwargs: Unpack[CallOptions]) -> None:
-        """Writes a backup file for `firn restore`. The file is renamed into place once it is
-        complete. An existing file is overwritten only if `replace` is set."""
+        """Writes a backup to a file that the command `firn restore` reads.
+
+        The file is renamed into place once it is complete, and replaces an existing file only with
+        `replace=True`. A pipe, `/dev/stdout` or `/dev/fd/N` is written directly.
+        """
         run_blocking = self._caller.waits.run_blocking
         with contextlib.closing(BackupFile(path, replace)) as file:
             async with contextlib.aclosing(self.Backup(**kwargs)) as parts:
@@ -308,32 +413,40 @@ class Client:
     # The cluster.
 
     async def GetStatus(self, **kwargs: Unpack[CallOptions]) -> cluster_pb2.GetStatusResponse:
+        """Returns one node's view of the cluster, with the node's role, the leader and the
+        members."""
         return await self._call(cluster_pb2.GetStatusResponse, kwargs)
 
     async def AddMember(self, *, peer_address: str, client_address: str, directory_id: str,
                         node_id: int = 0,
                         **kwargs: Unpack[CallOptions]) -> cluster_pb2.AddMemberResponse:
+        """Adds a node to the cluster as a learner, which receives the data but does not vote."""
         return await self._call(cluster_pb2.AddMemberResponse, kwargs, node_id=node_id,
                                 peer_address=peer_address, client_address=client_address,
                                 directory_id=directory_id)
 
     async def PromoteMember(self, *, node_id: int, replaces: int = 0,
                             **kwargs: Unpack[CallOptions]) -> cluster_pb2.PromoteMemberResponse:
+        """Makes a learner that has caught up a voter. `replaces` names a voter to remove in the
+        same step."""
         return await self._call(cluster_pb2.PromoteMemberResponse, kwargs, node_id=node_id,
                                 replaces=replaces)
 
     async def RemoveMember(self, *, node_id: int,
                            **kwargs: Unpack[CallOptions]) -> cluster_pb2.RemoveMemberResponse:
+        """Removes the member with this ID from the cluster."""
         return await self._call(cluster_pb2.RemoveMemberResponse, kwargs, node_id=node_id)
 
     async def TransferLeadership(self, *, node_id: int = 0,
                                  **kwargs: Unpack[CallOptions]
                                  ) -> cluster_pb2.TransferLeadershipResponse:
+        """Makes the voter with this ID the leader. With `node_id=0`, the cluster picks the voter
+        that is most up to date."""
         return await self._call(cluster_pb2.TransferLeadershipResponse, kwargs, node_id=node_id)
 
     async def follow_leader(self: _Self, timeout: float | None = None) -> _Self:
-        """Waits until a leader is found and directs later calls to it. Raises Unavailable on
-        timeout."""
+        """Waits until the leader is found, and sends later calls to it. This includes calls about
+        one node, such as `GetLevels`. It raises `Unavailable` after the timeout."""
         world, back_off = self._world, self.options.back_off
         deadline = world.clock() + (timeout or self.options.timeout)
         bound = back_off.first
@@ -369,8 +482,12 @@ class Client:
 
 async def find_leader(endpoints: str | Iterable[str] | HasEndpoints, options: Options | None = None,
                       **overrides: Unpack[Overrides]) -> Client:
-    """Returns a client whose calls go to the leader. `endpoints` is a list of host:port, or an
-    object with such a list as its `endpoints` attribute."""
+    """Returns a `Client` that already knows the leader, so that calls about one node, such as
+    `GetLevels`, go to the leader too.
+
+    `endpoints` is a list of `"host:port"`, or an object that has such a list as its attribute
+    `endpoints`.
+    """
     addresses = typing.cast(Iterable[str], getattr(endpoints, "endpoints", endpoints))
     client = Client(addresses, options, **overrides)
     try:

@@ -5,7 +5,8 @@ from firn.failures import FirnError
 
 
 class DatabaseError(FirnError):
-    """Base class of database errors. The message says what failed and where."""
+    """The base class of the errors that a `Database` raises. The message says what failed and
+    where."""
 
 
 class InvalidArgument(DatabaseError, ValueError):
@@ -21,7 +22,8 @@ class AlreadyExists(DatabaseError):
 
 
 class Busy(DatabaseError):
-    """The database is already open, in this process or another. Close it first."""
+    """Another handle, in this process or another, has the database open. Close that handle first,
+    or use `firn.open_reader`."""
 
 
 class Corruption(DatabaseError):
@@ -41,7 +43,8 @@ class ReadOnly(DatabaseError):
 
 
 class Unsupported(DatabaseError):
-    """The file or option requires a version or system feature that is not available."""
+    """The call is not supported on a cluster, or the file or option needs another version or a
+    missing system feature."""
 
 
 class Closed(DatabaseError):
@@ -65,4 +68,5 @@ class UnknownOutcome(DatabaseError, failures.UnknownOutcome):
 
 
 class SnapshotLost(DatabaseError):
-    """The member that held the snapshot of a read has failed or dropped it. Start again."""
+    """The member that held the snapshot of a read has failed, or has dropped the snapshot. Start
+    the scan, snapshot or transaction again."""

@@ -3,11 +3,11 @@
 
 
 class FirnError(Exception):
-    """Base class of all Firn errors. The message names the node, if any."""
+    """The base class of all of Firn's errors. The message names the node, if one is involved."""
 
 
 class InvalidRequest(FirnError):
-    """The request was not applied and can never succeed. Fix it."""
+    """The request was not applied, and can never succeed. Change the request."""
 
 
 class Refused(FirnError):
@@ -15,14 +15,15 @@ class Refused(FirnError):
 
 
 class Unavailable(FirnError):
-    """The request was not applied before the deadline. Retry later or raise the timeout."""
+    """The request was not applied before its deadline. Retry later, or raise the timeout."""
 
 
 class UnknownOutcome(FirnError):
-    """The request may have been applied, or may be applied later. Pass `write_id` to `settle`, and
-    repeat the write only if the answer is "never applied"."""
+    """The request may have been applied, or may be applied later. Pass `write_id` to the `settle`
+    of your database or client, and repeat the write only if the answer is `"never applied"`."""
 
-    write_id: str | None = None  # None if the request had no request ID.
+    write_id: str | None = None
+    """The ID to pass to `settle`. It is `None` if the request had no request ID."""
 
 
 class ScanExpired(FirnError):
@@ -30,6 +31,8 @@ class ScanExpired(FirnError):
 
 
 class ServerFailure(FirnError):
-    """The node failed, and the request may have been applied. Check the message and the node."""
+    """The node failed, and the request may have been applied. Check the node that the message
+    names, and `settle` a write before you repeat it."""
 
-    write_id: str | None = None  # As in UnknownOutcome.
+    write_id: str | None = None
+    """The ID to pass to `settle`. It is `None` if the request had no request ID."""

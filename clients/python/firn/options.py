@@ -6,29 +6,41 @@ import typing
 
 @dataclasses.dataclass(frozen=True)
 class Tls:
-    """PEM bytes, not paths. Without `authorities`, the system's trust store is used."""
+    """The certificates with which a `Client` or `SyncClient` connects over TLS. Each field holds
+    PEM bytes, and not a path."""
     authorities: bytes | None = None
-    certificate: bytes | None = None  # Client certificate, if required. Needs `key`.
+    """The authorities to trust. Without them, the client uses the system's trust store."""
+    certificate: bytes | None = None
+    """The client's certificate, if the cluster requires one."""
     key: bytes | None = None
+    """The private key of `certificate`."""
 
 
 @dataclasses.dataclass(frozen=True)
 class BackOff:
-    """Waits between attempts: uniformly random up to a bound that doubles from first to last."""
+    """How long a client waits between two attempts of a call. Each wait is random, up to a bound
+    that doubles from `first` to `last` seconds."""
     first: float = 0.02
     last: float = 0.5
 
 
 @dataclasses.dataclass(frozen=True)
 class Options:
-    timeout: float = 10.0  # Covers a whole call, including retries.
-    attempt_timeout: float = 2.0  # Time before an attempt is abandoned.
+    """The options of a `Client` or `SyncClient`. Both also take each field as a keyword
+    argument."""
+    timeout: float = 10.0
+    """The seconds that a whole call may take, including its retries."""
+    attempt_timeout: float = 2.0
+    """The seconds after which the client abandons one attempt of a call."""
     back_off: BackOff = BackOff()
-    # Gives each write an id, so that a retried write is applied once. Without ids, a write whose
-    # response is lost raises UnknownOutcome immediately.
+    """How long the client waits between attempts."""
     request_ids: bool = True
+    """Whether each write carries an ID, so that a retried write is applied only once. Without IDs,
+    a write whose response is lost raises `UnknownOutcome` immediately."""
     tls: Tls | None = None
-    token: str | bytes = ""  # Auth token from `firn etcd token`, if authentication is enabled.
+    """The certificates for TLS. Without them, the client connects in plaintext."""
+    token: str | bytes = ""
+    """The output of `firn etcd token`, which a cluster with users needs."""
 
 
 class Overrides(typing.TypedDict, total=False):

@@ -5,6 +5,7 @@ import typing
 
 
 class TableInfo(typing.TypedDict):
+    """One table file in a `LevelInfo`. Its `entries` include old versions and tombstones."""
     name: str
     size_bytes: int
     entries: int
@@ -13,6 +14,11 @@ class TableInfo(typing.TypedDict):
 
 
 class LevelInfo(typing.TypedDict):
+    """One level of the LSM tree, as `Database.levels` returns it.
+
+    The level is compacted once its `total_bytes` exceed `max_bytes`. `sorted` is true if its tables
+    do not overlap.
+    """
     level: int
     tables: list[TableInfo]
     total_bytes: int
@@ -21,28 +27,50 @@ class LevelInfo(typing.TypedDict):
 
 
 class BlobFileInfo(typing.TypedDict):
+    """One file of large values, as `Database.blob_files` returns it. `garbage_bytes` estimates the
+    part that no table refers to."""
     name: str
     size_bytes: int
     garbage_bytes: int
 
 
 class ScrubStatus(typing.TypedDict):
+    """The result of `Database.scrub_status`. `passes` counts the completed passes, and `damage`
+    describes the first known damage."""
     passes: int
     bytes_read: int
-    damage: str | None  # The first known damage.
+    damage: str | None
 
 
 class ReaderStatus(typing.TypedDict):
-    sequence: int  # The last write that reads see.
-    lag: float  # Reads see every write that was acknowledged at least this many seconds ago.
-    error: str | None  # Why the reader does not follow the writer.
+    """The result of `Database.reader_status`.
+
+    - `sequence` is the last write that reads see.
+    - `lag` is in seconds. Reads see every write that was acknowledged at least this long ago.
+    - `error` says why the reader does not follow the writer, or is `None`.
+    """
+    sequence: int
+    lag: float
+    error: str | None
 
 
 class ArchiveStatus(typing.TypedDict):
-    lag: float  # The age in seconds of the oldest write that a restore would miss.
+    """The result of `Database.archive_status`. The requests and transfers count from the opening of
+    the database.
+
+    - `lag` is the age in seconds of the oldest write that a restore would miss.
+    - `archived_sequence` is the write up to which a restore has all writes.
+    - `error` says why archiving is failing, or is `None`.
+    - `is_stopped` is true if another writer has taken the archive over.
+    - `gaps` counts the gaps that failures have left in the history since the database was opened.
+    - `backlog_bytes` is the size of the writes that wait for their upload.
+    - `local_bytes` is the size on the local disk, and `cold_bytes` the size of the tables that are
+      only in the archive.
+    """
+    lag: float
     archived_sequence: int
-    error: str | None  # Why archiving is failing.
-    is_stopped: bool  # Another writer has taken the archive over.
+    error: str | None
+    is_stopped: bool
     gaps: int
     backlog_bytes: int
     local_bytes: int
@@ -54,25 +82,30 @@ class ArchiveStatus(typing.TypedDict):
 
 
 class ArchivePoint(typing.TypedDict):
-    time: datetime.datetime  # In UTC.
+    """One state of an archived database, with its `time` in UTC and its `sequence`."""
+    time: datetime.datetime
     sequence: int
 
 
 class ArchiveSpan(typing.TypedDict):
-    """A period in which every moment can be restored."""
+    """A period in which every moment can be restored, as `firn.list_archive` returns it. `cause`
+    says why the period does not continue the previous one."""
     first: ArchivePoint
     last: ArchivePoint
-    cause: str  # Why it does not continue the previous one.
+    cause: str
 
 
 class ArchiveReport(typing.TypedDict):
+    """The result of `firn.verify_archive`. `objects` and `bytes` count what was checked, and
+    `damage` has one text for each damaged or missing object."""
     objects: int
     bytes: int
-    damage: list[str]  # One for each damaged or missing object.
+    damage: list[str]
 
 
 class Statistics(typing.TypedDict):
-    """The delays are in seconds."""
+    """The result of `Database.statistics`. The delays are in seconds, and the C++ header
+    `firn/statistics.h` explains each counter."""
     writes: int
     user_bytes: int
     wal_bytes: int

@@ -72,11 +72,40 @@ def _iterating(
 
 
 class SyncClient:
-    """A blocking cluster client with the arguments, methods and exceptions of firn.Client.
+    """A blocking client that calls the gRPC methods of a cluster directly. It needs the extra
+    `firn[cluster]`.
 
-    Calls run on the caller's thread, and threads may share a client. It also works where an event
-    loop is running, as in a notebook, but then blocks that loop. In a forked child it opens
-    connections and a session of its own.
+    A `SyncClient` has the arguments, methods and exceptions of `firn.Client`, which documents them.
+    Call the methods without `await`.
+
+    **Threads.** Threads may share a client, and each call runs on its caller's thread. The client
+    also works where an event loop is running, as in a notebook, but it blocks that loop during a
+    call.
+
+    **Signals.** Ctrl-C interrupts a call, and leaves the outcome of a write unknown. A signal
+    handler may use the client, but must not wait for another thread that uses the client.
+
+    **Exit.** The client works in `atexit`, and on a thread that outlives the main thread. On Python
+    3.12, `ScanStream` and backups can raise `RuntimeError` in `atexit`, because they start a
+    thread. Call them before the main thread ends.
+
+    **Forks.** In a forked child, the client opens connections and a session of its own. The child's
+    calls can hang or crash if a call was in flight during the fork, or under the other conditions
+    that `firn.Client` lists. To avoid a hang in grpcio 1.51, the client delays a fork until 20 ms
+    after its last call.
+
+    **gevent.** Enable grpcio's support for gevent before you create a client, and a call blocks
+    only its own greenlet:
+
+    ```python
+    from gevent import monkey
+    monkey.patch_all()
+    import grpc.experimental.gevent
+    grpc.experimental.gevent.init_gevent()
+    ```
+
+    Without `init_gevent()`, a call blocks every greenlet until the node responds or the attempt
+    times out, and `ScanStream` and backups hang.
     """
 
     def __init__(self, endpoints: str | Iterable[str], options: Options | None = None,
@@ -104,17 +133,19 @@ class SyncClient:
 
     @property
     def leader(self) -> str:
-        """The address of the node that calls go to; empty while none is known."""
+        """The address of the node that calls go to. It is empty while no leader is known."""
         return self._client().leader
 
     def follow_leader(self: _Self, timeout: float | None = None) -> _Self:
-        """Waits until a leader is found and directs later calls to it."""
+        """Waits until the leader is found, and sends later calls to it. This includes calls about
+        one node, such as `GetLevels`."""
         _run(self._client().follow_leader(timeout))
         return self
 
     def scan(self, *, endpoint: str = "", timeout: float | None = None,
              **scan: Unpack[ScanFields]) -> Generator[kv_pb2.KeyValue, None, None]:
-        """Yields every entry from one snapshot. `timeout` applies to each page."""
+        """Yields the entries of a range from one snapshot, as `Client.scan` does. `timeout` applies
+        to each page."""
         for entries in self._scan_pages(endpoint=endpoint, timeout=timeout, **scan):
             yield from entries
 

@@ -64,18 +64,25 @@ def _decode(key: bytes, at: int) -> tuple[Part, int]:
 
 
 def tuple_key(*parts: Part) -> bytes:
-    """Encodes the parts as a key."""
+    """Encodes the parts as one key that sorts by its parts, as in `tuple_key("order", 7, -3.5)`.
+
+    A part is `None`, a `bool`, an `int`, a `float`, a `str` or `bytes`. Numbers of one type sort by
+    their value, and all integers sort before all floats. The key has the same bytes in every
+    language.
+    """
     return b"".join(map(_encode, parts))
 
 
 def tuple_range(*parts: Part) -> tuple[bytes, bytes]:
-    """Lower and upper bound of all keys that begin with these parts."""
+    """Returns the lower and upper bound of all tuple keys that begin with these parts, as in
+    `database.scan(*tuple_range("order"))`."""
     lower = tuple_key(*parts)
     return lower, lower + b"\xff"
 
 
 def parse_tuple_key(key: bytes) -> tuple[Part, ...]:
-    """Decodes a tuple key. Raises ValueError if it is malformed."""
+    """Returns the parts of a key that `tuple_key` has encoded. It raises `ValueError` if the key is
+    malformed."""
     parts: list[Part] = []
     at = 0
     while at < len(key):

@@ -67,6 +67,8 @@ class _View(typing.Generic[_Item]):
 
 
 class Keys(_View[bytes], collections.abc.KeysView[bytes]):
+    """The view of keys that `Reader.keys` returns. It reads the database each time that you use
+    it."""
     _method = "_scan_keys"
 
     def __contains__(self, key: object) -> bool:
@@ -75,6 +77,8 @@ class Keys(_View[bytes], collections.abc.KeysView[bytes]):
 
 
 class Items(_View[tuple[bytes, bytes]], collections.abc.ItemsView[bytes, bytes]):
+    """The view of `(key, value)` pairs that `Reader.items` returns. It reads the database each time
+    that you use it."""
     def __contains__(self, item: object) -> bool:
         if not isinstance(item, tuple) or len(item) != 2:
             return False
@@ -84,6 +88,8 @@ class Items(_View[tuple[bytes, bytes]], collections.abc.ItemsView[bytes, bytes])
 
 
 class Values(_View[bytes], collections.abc.ValuesView[bytes]):
+    """The view of values that `Reader.values` returns. It reads the database each time that you use
+    it."""
     _method = "_scan_values"
 
     def __contains__(self, value: object) -> bool:

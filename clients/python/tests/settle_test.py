@@ -75,6 +75,13 @@ def test_following_the_advice_pays_once(client, other, proxy, settler, action, v
     assert (answer, payments(other), client.settle(write_id)) == (verdict, [paid], verdict)
 
 
+def test_asyncio_example_of_the_readme_prints_its_key(other, capsys):
+    readme = (pathlib.Path(__file__).parents[1] / "README.md").read_text("utf-8")
+    example = re.search(r"(?s)## asyncio.*?```python\n(.*?)```", readme)[1]
+    exec(example.replace("127.0.0.1:7101", other.endpoints[0]), {})
+    assert "b'user:1' b'Alice'\n" in capsys.readouterr().out
+
+
 @pytest.mark.parametrize("action", ["hold", "lose response"])
 def test_example_of_the_readme_writes_once(client, proxy, action):
     readme = (pathlib.Path(__file__).parents[1] / "README.md").read_text("utf-8")

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks the types that a user's program sees. `./dev lint` checks the package itself."""
+import ast
 import pathlib
 import shutil
 import subprocess
 import sys
+
+import pytest
 
 import firn
 from firn import options, reports
@@ -51,6 +54,25 @@ def test_reports_have_the_declared_fields(tmp_path):
         assert database.scrub_status().keys() == reports.ScrubStatus.__annotations__.keys()
         with firn.open_reader(tmp_path / "db") as reader:
             assert reader.reader_status().keys() == reports.ReaderStatus.__annotations__.keys()
+
+
+@pytest.mark.parametrize("name", [
+    "_engine.pyi", "change.py", "client.py", "errors.py", "failures.py", "options.py", "reports.py",
+    "sync_client.py", "tuple_key.py", "views.py"])
+def test_public_names_have_docstrings_for_the_manual(name):
+    def undocumented(scope):
+        public = [node for node in scope.body
+                  if isinstance(node, (ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef))
+                  and not node.name.startswith("_")]
+        documented = {node.name for node in public if ast.get_docstring(node)}  # In any overload.
+        for node in public:
+            if node.name not in documented:
+                yield node.name
+            if isinstance(node, ast.ClassDef):
+                yield from (f"{node.name}.{member}" for member in undocumented(node))
+
+    source = pathlib.Path(firn.__file__).with_name(name).read_text("utf-8")
+    assert not list(undocumented(ast.parse(source)))
 
 
 def test_stub_matches_the_extension(tmp_path, monkeypatch):
