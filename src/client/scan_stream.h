@@ -9,7 +9,7 @@
 //   for (auto row = rows.Next().value(); row; row = rows.Next().value()) { … row->key() … }
 //
 // Not thread-safe, except that Client::Close interrupts a blocked Next. May outlive its client. A
-// node aborts a stream whose reader stalls for too long (docs/reference/protocol.md).
+// node aborts a stream whose reader stalls for too long (docs/reference/limits.md).
 #pragma once
 
 #include <cstdint>

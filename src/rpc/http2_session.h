@@ -2,7 +2,7 @@
 //
 // gRPC over one HTTP/2 connection, without the socket: bytes and time go in, bytes come out.
 // nghttp2 does the framing, HPACK and flow control. Http2Session validates headers, maps streams to
-// calls and enforces the limits in docs/reference/protocol.md. It belongs to one event loop.
+// calls and enforces the limits in docs/reference/limits.md. It belongs to one event loop.
 #pragma once
 
 #include <chrono>

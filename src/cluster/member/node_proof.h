@@ -3,7 +3,7 @@
 // With auth enabled, a node signs a membership request instead of sending a password or token. The
 // signature is valid for that request and cluster, for a few minutes. A member signs with its node
 // key; a newcomer uses its peer certificate's key and attaches the chain. See
-// docs/reference/protocol.md for the encoding. Thread-safe.
+// docs/internals/services.md for the encoding. Thread-safe.
 #pragma once
 
 #include <chrono>
