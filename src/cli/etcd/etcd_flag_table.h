@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table of etcd's flags, with what Firn does for each.
+// The table of etcd's flags, with what Firn does for each. docs/reference/etcd_flags.py reads
+// the table's source to generate the reference.
 #pragma once
 
 #include <cstdint>
