@@ -16,7 +16,7 @@ firn_etcd_tests(extended members disk_space snapshot settings alerts runbooks in
 firn_etcd_tests(outside release kubeadm suites clients kubernetes patroni patroni_failover proxies
   kubernetes_pages kubernetes_storage)
 set_tests_properties(etcd.release PROPERTIES RUN_SERIAL ON)  # Some of its tests assert latencies.
-# Its bounds hold while reclaiming gets CPU time (docs/etcd/disk-space.md).
+# Its bounds hold while reclaiming gets CPU time (docs/etcd/operate.md).
 set_tests_properties(etcd.disk_space PROPERTIES RUN_SERIAL ON)
 firn_python_test(etcd.takeover.release outside PYTEST takeover_test.py recovery_pages_test.py
   ENVIRONMENT FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go FIRN_ETCD=release)

@@ -51,7 +51,7 @@ class Requests:
             max_mod_revision=self._revision, min_create_revision=self._revision,
             max_create_revision=self._revision), **({"range_end": b"\0"} if choose([0, 1]) else {})}
         if fields.get("limit") and fields.get("sort_target") and not fields.get("sort_order"):
-            fields["sort_order"] = 1  # Otherwise etcd limits before it sorts (docs/etcd/compatibility.md).
+            fields["sort_order"] = 1  # Otherwise etcd limits before it sorts (docs/reference/etcd-api.md).
         return "KV/Range", fields
 
     def _put(self):

@@ -16,7 +16,17 @@
 namespace firn::cli {
 
 void AddEtcdExportCommand(const Command& parent) {
-  const Command command = parent.Add("export", "Save a snapshot that etcd can restore");
+  const Command command = parent.Add("export", "Save a snapshot that etcd can restore",
+                                     R"(Examples:
+  firn etcd export firn.db && etcdutl snapshot restore firn.db --data-dir new.etcd
+
+The snapshot has etcd's keys, their history since the last compaction, leases, users and roles. It
+has neither alarms nor the keys of firn.v1. The node must serve etcd's API. If authentication is
+enabled, log in with the root role.
+
+The node scans the keys once, and then streams the snapshot without a temporary file. It needs
+memory for each key, and keeps compacted history until the stream ends. The export fails if the node
+waits a minute for memory or for the client.)");
   const auto& path = command.Required("FILE", "Output file, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
   RunLoggedIn(command, std::chrono::seconds(30), [&](EtcdConnection& connection) -> Result<int> {

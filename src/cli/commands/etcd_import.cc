@@ -122,7 +122,17 @@ Result<cluster::ImportSummary> ImportIntoCluster(EtcdConnection& connection,
 }  // namespace
 
 void AddEtcdImportCommand(const Command& parent) {
-  const Command command = parent.Add("import", "Import an etcd snapshot into an empty cluster");
+  const Command command = parent.Add("import", "Import an etcd snapshot into an empty cluster",
+                                     R"(Examples:
+  etcdctl --endpoints old:2379 snapshot save etcd.db && firn etcd import etcd.db
+
+The import copies keys, their history since the last compaction, leases, users and roles, but not
+alarms. The node must serve etcd's API. If authentication is enabled, log in with the root role.
+
+Before it writes, the import verifies the snapshot's checksum, if there is one, and checks that no
+key is too long and no revision is too large. Each revision is imported in one request, so a delete
+of tens of thousands of keys can be too large. Compact etcd's history past that delete before you
+take the snapshot, or raise the nodes' setting etcd-request-max.)");
   const auto& path = command.Required("FILE", "Snapshot file");
   const auto& revision_bump = command.Option<std::uint64_t>(
       "--bump-revision",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The disk space of a store as the etcd API sees it (docs/etcd/disk-space.md).
+// The disk space of a store as the etcd API sees it (docs/reference/etcd-api.md).
 #pragma once
 
 #include "db/engine.h"

@@ -19,7 +19,7 @@ struct Member {
   std::string directory;       // Random data directory id, so a wiped node counts as a new one.
   std::string peer_address;    // Where peers reach it, "host:port".
   std::string client_address;  // Where clients reach it.
-  // The rest is set only for members that are managed by their peer URLs (docs/etcd/members.md).
+  // The rest is set only for members that are managed by their peer URLs (docs/etcd/operate.md).
   std::string peer_urls{};  // Comma-separated, as given. The first one holds `peer_address`.
   std::string name{};       // From the initial cluster, until the member publishes its own.
   bool wants_vote = false;  // Announced as a voter, so it requests its own promotion.

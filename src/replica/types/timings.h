@@ -41,7 +41,7 @@ constexpr std::array<std::uint64_t, Count> DoublingBuckets(std::uint64_t first) 
 inline constexpr auto kDiskBuckets = DoublingBuckets<14>(1'000);
 inline constexpr auto kRoundTripBuckets = DoublingBuckets<16>(100);
 
-// The measurements behind etcd's metrics (docs/etcd/monitoring.md).
+// The measurements behind etcd's metrics (docs/reference/metrics.md).
 class EtcdMeasurements {
  public:
   enum class Counter : std::uint8_t {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's Cluster service (docs/etcd/members.md).
+// etcd's Cluster service (docs/reference/etcd-api.md).
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Serves the etcd API on its own port. docs/etcd/compatibility.md describes it for clients.
+// Serves the etcd API on its own port. docs/reference/etcd-api.md describes it for clients.
 #pragma once
 
 #include <atomic>

@@ -43,20 +43,28 @@ void WriteServerMetrics(MetricsText& out, const EtcdMetricsSources& from,
       .Add(cluster::IsLearner(status, from.node.id()));
   out.Counter("etcd_server_leader_changes_seen_total", "Terms in which a leader was seen.")
       .Add(measured.Sum(kLeaderChanges));
-  out.Gauge("etcd_server_proposals_committed_total", "Last entry known to be committed.")
+  out.Gauge("etcd_server_proposals_committed_total",
+            "Last entry known to be committed. One Raft entry holds a batch of writes.")
       .Add(status.raft.hard.commit.value);
-  out.Gauge("etcd_server_proposals_applied_total", "Last entry applied.").Add(status.applied.value);
+  out.Gauge("etcd_server_proposals_applied_total",
+            "Last entry applied. One Raft entry holds a batch of writes.")
+      .Add(status.applied.value);
   const std::uint64_t ended = measured.Sum(kProposalsEnded);
-  out.Gauge("etcd_server_proposals_pending", "Writes waiting to be applied.")
+  out.Gauge("etcd_server_proposals_pending",
+            "Writes waiting to be applied. Only writes through this member's etcd API count.")
       .Add(std::max(measured.Sum(kProposalsStarted), ended) - ended);
-  out.Counter("etcd_server_proposals_failed_total", "Writes that failed to replicate.")
+  out.Counter("etcd_server_proposals_failed_total",
+              "Writes that failed to replicate. Only writes through this member's etcd API count.")
       .Add(measured.Sum(kProposalsFailed));
   out.Counter("etcd_server_slow_apply_total", "Entries that took over 100 ms to apply.")
       .Add(measured.Sum(kSlowApplies));
-  out.Histogram("etcd_disk_wal_fsync_duration_seconds", "Latency of Raft log syncs.")
+  out.Histogram("etcd_disk_wal_fsync_duration_seconds",
+                "Latency of Raft log syncs. It includes writing the log. With durability process, "
+                "the background syncs are measured.")
       .Add(measured.log_syncs());
   out.Histogram("etcd_disk_backend_commit_duration_seconds",
-                "Latency of writing an entry to the store, including write stalls.")
+                "Latency of writing an entry to the store, including write stalls. Firn samples "
+                "one entry per 100 ms, and every entry that takes longer.")
       .Add(measured.commits());
   out.Gauge("etcd_debugging_server_alarms", "1 for each active alarm.");
   for (const auto& [type, member] : NamedAlarms(from.node)) {
@@ -97,7 +105,9 @@ void WriteStoreMetrics(MetricsText& out, const EtcdMetricsSources& from) {
   };
   out.Counter("etcd_mvcc_put_total", "Puts applied.").Add(measured.Sum(kPuts));
   out.Counter("etcd_mvcc_delete_total", "Deletes applied.").Add(measured.Sum(kDeletes));
-  out.Counter("etcd_mvcc_range_total", "Ranges read.")
+  out.Counter("etcd_mvcc_range_total",
+              "Ranges read. A range in a write transaction counts on every member, and any other "
+              "only on the member that served it.")
       .Add(measured.Sum(kRanges) + served("/etcdserverpb.KV/Range") +
            served("/etcdserverpb.KV/RangeStream"));
   out.Counter("etcd_mvcc_txn_total", "Transactions served.").Add(served("/etcdserverpb.KV/Txn"));
@@ -185,7 +195,9 @@ void WriteGrpcMetrics(MetricsText& out, const MethodTable& methods) {
       out.Add(method.metrics->Sum(counter), GrpcLabelsOf(method.row));
     }
   };
-  out.Counter("grpc_server_started_total", "Calls started.");
+  out.Counter("grpc_server_started_total",
+              "Calls started. All grpc_server metrics count etcd API calls over gRPC and JSON, "
+              "including those rejected under overload.");
   add_each(kStarted);
   out.Counter("grpc_server_msg_received_total", "Request messages.");
   add_each(kReceived);

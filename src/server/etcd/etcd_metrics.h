@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Renders the metrics that have etcd's names (docs/etcd/monitoring.md).
+// Renders the metrics that have etcd's names (docs/reference/metrics.md).
 #pragma once
 
 #include <string>

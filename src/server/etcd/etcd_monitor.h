@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // etcd's monitoring endpoints: /metrics, /health, /livez, /readyz and /version. They need no login
-// and expose no keys. docs/etcd/monitoring.md describes them for operators.
+// and expose no keys. docs/reference/etcd-api.md describes them for operators.
 #pragma once
 
 #include <functional>
