@@ -33,15 +33,21 @@ namespace internal {
 class OpenBulkLoad;
 }  // namespace internal
 
+// A load of ascending keys directly into tables, which Database::BeginBulkLoad starts. Nothing is
+// visible before Finish. Not thread-safe.
 class BulkLoad {
  public:
+  // For internal use. Call Database::BeginBulkLoad instead.
   explicit BulkLoad(std::unique_ptr<internal::OpenBulkLoad> implementation);
+
   BulkLoad(BulkLoad&&) noexcept;
   BulkLoad& operator=(BulkLoad&&) noexcept;
+  // Discards the load unless it was finished.
   ~BulkLoad();
 
-  // Keys must be in ascending order; otherwise returns kInvalidArgument. A failed Put may be
-  // retried. If the failure has lost earlier keys, every later Put and Finish fails too.
+  // Adds a key to the load. Keys must be in ascending order; otherwise returns kInvalidArgument. A
+  // failed Put may be retried. If the failure has lost earlier keys, every later Put and Finish
+  // fails too.
   Result<void> Put(std::string_view key, std::string_view value);
   // Puts a value that becomes invisible at `expires`, regardless of the keyspace's default.
   Result<void> Put(std::string_view key, std::string_view value,

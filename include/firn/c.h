@@ -18,11 +18,11 @@
  * thread safety.
  *
  * A program that links libfirn_client (pkg-config: firn-client) may pass a URL such as
- * "firn://db1,db2,db3" to firn_open and firn_open_reader. docs/library/cluster.md lists what then
- * differs.
+ * "firn://db1,db2,db3" to firn_open and firn_open_reader. The comments in firn/database.h say what
+ * differs on a cluster.
  *
- * Functions are added but never changed or removed. Before 1.0, the SONAME includes the minor
- * version, so a program must be relinked for each minor release. */
+ * Functions are added but never changed or removed. A program runs without a rebuild on every later
+ * release whose library has the same SONAME. */
 #ifndef FIRN_C_H_
 #define FIRN_C_H_
 

@@ -25,16 +25,21 @@ namespace internal {
 class ChangeReader;
 }  // namespace internal
 
+// One operation from a ChangeStream.
 struct Change {
   std::uint64_t sequence = 0;  // Increases with each operation, possibly with gaps.
   BatchEntry entry{};          // Valid until the next call. A dropped keyspace is a range delete.
-  bool ends_batch = false;     // True for the last operation of an atomic batch.
+  // True for the last operation of an atomic batch. Concurrent writes may appear as one batch.
+  bool ends_batch = false;
 };
 
-// Not thread-safe.
+// The writes after a given sequence, in order. Database::ChangesSince creates the stream. Not
+// thread-safe.
 class ChangeStream {
  public:
+  // For internal use. Call Database::ChangesSince instead.
   explicit ChangeStream(std::unique_ptr<internal::ChangeReader> implementation);
+
   ChangeStream(ChangeStream&&) noexcept;
   ChangeStream& operator=(ChangeStream&&) noexcept;
   ~ChangeStream();
@@ -48,6 +53,12 @@ class ChangeStream {
   // If Next has just returned a merge, add or append, returns when that was written. A key that
   // expires at or before that time counts as missing. The change creates a missing key, which then
   // expires at `entry.expires`. Any other key keeps its expiry.
+  //
+  // Compare expiry times with this time, not with your clock, so that a copy stays exact however
+  // late it reads the changes. In an embedded database, a snapshot hides a key that expires while
+  // you scan it for the first copy. So if a change that was written before the scan ended creates a
+  // key, copy that key again from a new snapshot. Then skip the key's changes up to that snapshot's
+  // sequence.
   std::optional<std::chrono::system_clock::time_point> write_time() const;
 
  private:

@@ -14,7 +14,9 @@
 #pragma GCC visibility push(default)
 namespace firn {
 
+// Something that happened in the database, such as a flush, a write stall or a full disk.
 struct Event {
+  // What happened.
   enum class Kind : std::uint8_t {
     kOpened,
     kClosed,

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// The size limits of an embedded database. A cluster has its own (docs/reference/limits.md).
 #pragma once
 
 #include <cstddef>
@@ -7,9 +9,11 @@
 
 namespace firn {
 
-// Maximum sizes of a key, a value and a batch.
+// The maximum size of a key. In a named keyspace, the limit is up to 12 bytes lower.
 inline constexpr std::size_t kKeyBytesMax = std::size_t{64} << 10;
+// The maximum size of a value in one write.
 inline constexpr std::size_t kValueBytesMax = std::size_t{64} << 20;
+// The maximum size of a batch, or of the writes of a transaction.
 inline constexpr std::size_t kBatchBytesMax = std::size_t{128} << 20;
 
 }  // namespace firn

@@ -32,20 +32,27 @@ struct OptionValues;
 #pragma GCC visibility push(default)
 namespace firn {
 
-// A value: copies are independent, and an open database does not refer to it. The const member
-// functions are thread-safe.
+// Holds every option of a database, and opens writers, readers and archives with them. Copies are
+// independent, and an open database does not refer to its OpenOptions. The const member functions
+// are thread-safe.
 class OpenOptions {
  public:
+  // Starts with the defaults.
   OpenOptions();
+  // Starts with `options`, and with the defaults of all other options.
   explicit OpenOptions(const Options& options);
+
   OpenOptions(const OpenOptions& other);
   OpenOptions& operator=(const OpenOptions& other);
   ~OpenOptions();
 
+  // Returns the options that are members of the struct Options, so that you can change them.
   Options& options();
+  // Returns the options that are members of the struct Options.
   const Options& options() const;
 
-  // The empty name is the database itself. The keyspace need not exist yet.
+  // Sets the merge operator of one keyspace, which need not exist yet. The empty name is the
+  // database itself.
   OpenOptions& SetMergeOperator(std::string_view keyspace, const MergeOperator& merge_operator);
   // Replaces all merge operators.
   OpenOptions& SetMergeOperators(const MergeOperators& merge_operators);
@@ -53,16 +60,20 @@ class OpenOptions {
   // Makes Open archive the database continuously (firn/archive.h). Readers and restores ignore it.
   // Replaces all options of the archive, including those that were set by name.
   OpenOptions& SetArchive(const ArchiveOptions& archive);
-  // As above, but keeps the other ArchiveOptions. Null turns the archive off.
+  // Makes Open archive the database continuously in `store`, and keeps the other ArchiveOptions.
+  // Null turns the archive off.
   OpenOptions& SetArchiveStore(const std::shared_ptr<ObjectStore>& store);
 
-  // For readers: see ReaderOptions and ArchiveReaderOptions. The other ways to open ignore them.
+  // Sets how often a reader looks for new writes: see ReaderOptions. The other ways to open ignore
+  // it.
   OpenOptions& SetPollInterval(std::chrono::milliseconds interval);
+  // Sets the place and size of the cache of an archive's reader: see ArchiveReaderOptions. The
+  // other ways to open ignore it.
   OpenOptions& SetArchiveReaderCache(const std::string& directory, std::uint64_t bytes);
 
-  // Sets any option by the name that the manual and the other languages use. A string may hold any
-  // bytes, and also names the value of an enumeration: Set("compression", "zstd"). After an unknown
-  // name or a value of the wrong type, every function below returns kInvalidArgument and names it.
+  // Sets an integer or boolean option by the name that the manual and the other languages use.
+  // After an unknown name or a value of the wrong type, every function that opens or restores
+  // returns kInvalidArgument and names the option.
   template <std::integral Integer>
   OpenOptions& Set(std::string_view name, Integer value) {
     if constexpr (std::same_as<Integer, bool>) {
@@ -73,19 +84,26 @@ class OpenOptions {
       return SetUnsigned(name, value);
     }
   }
+  // Sets an option by name to a real number.
   OpenOptions& Set(std::string_view name, double value);
+  // Sets an option by name to a duration.
   OpenOptions& Set(std::string_view name, std::chrono::milliseconds value);
+  // Sets an option by name to a string, which may hold any bytes. A string also names the value of
+  // an enumeration: Set("compression", "zstd").
   OpenOptions& Set(std::string_view name, std::string_view value);
 
-  // See Database::Open and Reader::Open.
+  // Opens the database in a directory or at a cluster's URL. Database::Open lists the errors.
   Result<Database> Open(const std::string& directory) const;
+  // Opens a reader that follows a writer in another process. Reader::Open lists the errors.
   Result<Reader> OpenReader(const std::string& directory) const;
 
-  // See the functions of the same names in firn/archive_reader.h and firn/archive.h.
+  // Opens a reader that follows an archive, like the function in firn/archive_reader.h.
   Result<Reader> OpenArchiveReader(const std::shared_ptr<ObjectStore>& store) const;
+  // Opens a past state of an archive read-only, like the function in firn/archive.h.
   Result<Database> OpenArchiveAt(const std::shared_ptr<ObjectStore>& store, const Moment& moment,
                                  const std::string& scratch_directory) const;
-  // Replays the log with the threads that the options allow. Ignores the tuning of the database.
+  // Restores an archive into `directory`, like the function in firn/archive.h. Replays the log with
+  // the threads that the options allow, and ignores the options that tune a database.
   Result<ArchivePoint> RestoreArchive(const std::shared_ptr<ObjectStore>& store,
                                       const std::string& directory,
                                       const Moment& moment = {}) const;

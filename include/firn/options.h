@@ -41,6 +41,12 @@ enum class WalAppend : std::uint8_t {
             // can kill the process if the log has been copied with cp.
 };
 
+// The codec for data blocks and large values.
+//
+// With kDense, long scans of small records that are not cached are slower than with kLz4. With
+// kDense and kZstd, different kinds of values in one file compress less well, so give each kind its
+// own keyspace. A small memory budget can cost disk space, so raise the budget if you have many
+// kinds of values.
 enum class Compression : std::uint8_t {
   kNone,  // Fastest reads when everything is cached and values do not compress.
   kLz4,   // Nearly free to read; a third to a half smaller on text. The least CPU for compactions.
@@ -59,6 +65,7 @@ using MergeFunction = std::function<std::string(
 
 // The merge function of one keyspace.
 struct MergeOperator {
+  // Computes the new value from the existing value and an operand.
   MergeFunction merge{};
 
   // Set this if operands and values have the same format, and merging two operands first gives the
@@ -73,6 +80,7 @@ using MergeOperators = std::map<std::string, MergeOperator, std::less<>>;
 
 // The decision of an EntryFilter.
 struct FilterVerdict {
+  // Whether the compaction keeps the entry, deletes it, or replaces its value.
   enum class Action : std::uint8_t { kKeep, kDelete, kReplace };
   Action action = Action::kKeep;
   std::string value{};  // The replacement value. Ignored if larger than 64 MiB.
@@ -89,12 +97,15 @@ using EntryFilter = std::function<FilterVerdict(std::string_view keyspace, std::
 
 // Application callbacks. They must not call the database.
 struct Callbacks {
+  // The merge function of all keyspaces that have no MergeOperator of their own.
   MergeFunction merge{};
+  // The compaction filter. With one, tables are rewritten at least every 30 days.
   EntryFilter filter{};
-  // Called synchronously on the thread where the event occurred.
+  // Receives each event, synchronously on the thread where the event occurred.
   std::function<void(const Event& event)> event{};
 };
 
+// The options with which a database is opened.
 struct Options {
   // Create the database if it does not exist. Turn off if a missing database means a wrong path.
   bool create_if_missing = true;
@@ -103,13 +114,15 @@ struct Options {
   bool error_if_exists = false;
 
   // Keep the whole database in memory until its last handle is destroyed, for caches and tests. The
-  // directory then serves only as a name, and the WAL options are ignored.
+  // directory then serves only as a name, and the WAL options are ignored. No write survives the
+  // process.
   bool in_memory = false;
 
   // Open without locking, background work or any file changes, to inspect a copy or a checkpoint.
-  // Fails with kBusy while a writer has the database open; use a Reader instead. A later
-  // writer affects reads only if it deletes a table that could not be kept open (beyond 1,024
-  // tables, or half the descriptor limit); those reads return kBusy.
+  // Fails with kBusy while a writer has the database open; use a Reader instead. A writer may open
+  // the database later, but this handle never sees its changes. That writer affects reads only if
+  // it deletes a table that could not be kept open (beyond 1,024 tables, or half the descriptor
+  // limit); those reads return kBusy.
   //
   // A corrupt database still serves its intact data: reads that need a corrupt or missing table
   // return kCorruption. With a corrupt WAL, reads see the state before the corruption, which is
@@ -119,6 +132,10 @@ struct Options {
   // Total memory for memtables, cached blocks, filters, indexes and range tombstones. Usage may
   // briefly exceed it by a quarter, and by more while iterators keep flushed memtables alive; see
   // Statistics::memtable_bytes. Raise this first when reads miss the cache.
+  //
+  // A write that is much larger than a memtable can exceed the budget, because Firn never splits a
+  // write. An archive holds up to three copies of a write within the budget, so with an archive
+  // choose at least 16 times your largest write.
   std::size_t memory_budget_bytes = std::size_t{256} << 20;
 
   // Size at which a memtable is frozen and flushed. Raise it to reduce write amplification; lower
@@ -134,14 +151,16 @@ struct Options {
   std::chrono::milliseconds sync_interval{100};
 
   // Keep a write-ahead log. Turn off only if another log, such as a replica's, can replay unflushed
-  // writes. Writes then become durable only on Flush, on Close or when a memtable fills up.
+  // writes. Writes then become durable only on Flush, on Close or when a memtable fills up. Only
+  // flushed writes survive a crash.
   bool wal = true;
 
   // How the WAL is written. Use kWrite on storage that can shrink under the file.
   WalAppend wal_append = WalAppend::kAuto;
 
   // Codec for data blocks and large values. A block that shrinks by less than an eighth is stored
-  // uncompressed.
+  // uncompressed. The codec can change at any open. Existing files keep their form while the disk
+  // lacks room for a larger result.
   Compression compression = Compression::kDense;
 
   // Approximate uncompressed size of a data block, 1 KiB to 1 MiB. Raise it for scans and better
@@ -186,7 +205,8 @@ struct Options {
 
   // Compact before a level is full if that frees space or speeds up reads: at rest, which a trickle
   // of writes does not end, and with a bounded share of the bandwidth under load. Turn off to
-  // minimize disk writes.
+  // minimize disk writes. Data can then stay in its larger, quick compression until CompactRange
+  // runs.
   bool compact_when_idle = true;
 
   // Rate limit for compaction writes, to leave disk bandwidth for other work; 0 means unlimited.
@@ -207,9 +227,11 @@ struct Options {
   Callbacks callbacks{};
 };
 
-// These options are stored with the keyspace. Opening it with different values updates them.
+// The options of a keyspace, which are stored with it. Opening the keyspace with different values
+// updates them.
 struct KeyspaceOptions {
-  // Overrides Options::compression.
+  // Overrides Options::compression. After a change from kLz4 to kDense, existing data may stay in
+  // LZ4 until the database is reopened or the node restarts.
   std::optional<Compression> compression{};
 
   // Default time to live (TTL) of values, unless the write overrides it. 0 disables expiry for
@@ -226,7 +248,8 @@ struct ChangedOptions {
   std::optional<bool> compact_when_idle{};
   std::optional<std::uint64_t> background_bytes_per_second{};
 };
-// The preferred name. The struct keeps its own, which is part of exported symbols.
+// The preferred name of ChangedOptions. The struct keeps its own name, which is part of exported
+// symbols.
 using MutableOptions = ChangedOptions;
 
 // The background scrub, which Database::SetScrub starts. It rereads every byte of the tables, the
@@ -240,6 +263,7 @@ struct ScrubOptions {
   std::chrono::milliseconds pause{86'400'000};
 };
 
+// Options for one write, batch or commit.
 struct WriteOptions {
   // Overrides Options::durability for this write.
   std::optional<Durability> durability{};
@@ -248,6 +272,9 @@ struct WriteOptions {
   // Append and Merge apply it only when they create the value; an existing value keeps its expiry.
   // Commit applies it to all of the transaction's writes. Deletes ignore it. Write rejects it,
   // because a batch sets the expiry per put.
+  //
+  // Compactions free the space of expired keys. A database that is open for less than ten minutes
+  // frees only the keys that had expired during an earlier run.
   std::optional<std::chrono::milliseconds> expire_after{};
 
   // Index of this write in the external log that replaces the WAL. Requires Options::wal to be off,
@@ -255,6 +282,7 @@ struct WriteOptions {
   std::optional<std::uint64_t> applied_index{};
 };
 
+// Options for reading single keys.
 struct ReadOptions {
   // Read as of this snapshot, which must belong to the same database. Null reads the latest state.
   const Snapshot* snapshot = nullptr;
@@ -263,6 +291,7 @@ struct ReadOptions {
   bool fill_cache = true;
 };
 
+// A range of keys, and how to read it.
 struct ScanOptions {
   // Inclusive lower bound. If empty, the scan starts at the first key.
   std::string lower{};
@@ -276,7 +305,9 @@ struct ScanOptions {
   // Makes a ScanRange iterate from the last key to the first.
   bool reverse = false;
 
+  // Scan as of this snapshot, which must belong to the same database. Null scans the latest state.
   const Snapshot* snapshot = nullptr;
+  // Cache the blocks that this scan fetches. Turn off for one-off scans.
   bool fill_cache = true;
 };
 

@@ -22,7 +22,7 @@
 #pragma GCC visibility push(default)
 namespace firn {
 
-// Each code implies what the caller should do next.
+// The kind of an Error. Each code implies what the caller should do next.
 enum class ErrorCode : std::uint8_t {
   kInvalidArgument,  // The request can never succeed as it stands. Change it.
   kNotFound,         // The named file, directory or table does not exist. Check the name.
@@ -44,12 +44,15 @@ enum class ErrorCode : std::uint8_t {
 // The name of a code as it appears in messages, such as "corruption".
 std::string_view Name(ErrorCode code);
 
-// `context` names what failed. It is lower case and has no final period.
+// Why a call failed. Match on `code`, because the wording of `context` can change.
 struct Error {
+  // The kind of failure.
   ErrorCode code;
+  // Names what failed. It is lower case and has no final period.
   std::string context{};
 
-  // "corruption: table L0_001.sst @4096: checksum 1f2e3d4c want 9ab01122"
+  // Returns the full message, such as "corruption: table L0_001.sst @4096: checksum 1f2e3d4c want
+  // 9ab01122".
   std::string Describe() const;
 
   friend bool operator==(const Error&, const Error&) = default;
@@ -77,7 +80,9 @@ class [[nodiscard]] Result {
  public:
   using value_type = T;
 
+  // Creates a successful result.
   constexpr Result(T value) : held_value(std::move(value)), state_(kValue) {}
+  // Creates a failed result.
   Result(const Error& error) : held_error(error), state_(kError) {}
   Result(Error&& error) noexcept : state_(kError) { internal::MoveError(error, &held_error); }
 
@@ -119,21 +124,27 @@ class [[nodiscard]] Result {
   }
   constexpr ~Result() { Destroy(); }
 
+  // Returns whether the call succeeded.
   bool has_value() const noexcept { return state_ == kValue; }
+  // Tests whether the call succeeded. It does not test the value.
   explicit operator bool() const noexcept { return has_value(); }
 
   // Returns the value, or aborts with the error message.
   T& value() & { return Checked(); }
+  // Returns the value, or aborts with the error message.
   const T& value() const& { return const_cast<Result*>(this)->Checked(); }
-  // Returns by value, so that a range-for over a temporary result does not dangle.
+  // Moves the value out, so that a range-for over a temporary result does not dangle. Aborts with
+  // the error message if there is no value.
   T value() && { return std::move(Checked()); }
+  // Returns the value like value(), and also aborts if the call failed.
   T& operator*() & { return Checked(); }
   const T& operator*() const& { return const_cast<Result*>(this)->Checked(); }
   T operator*() && { return std::move(Checked()); }
+  // Accesses a member of the value, or aborts with the error message.
   T* operator->() { return &Checked(); }
   const T* operator->() const { return &const_cast<Result*>(this)->Checked(); }
 
-  // Requires !has_value().
+  // Returns the error. Requires !has_value().
   const Error& error() const& {
     if (state_ != kError) {
       internal::ThrowOnBadErrorAccess();
@@ -142,6 +153,7 @@ class [[nodiscard]] Result {
   }
   Error&& error() && { return const_cast<Error&&>(error()); }
 
+  // Returns the value, or `fallback` if the call failed.
   template <typename U>
   T value_or(U&& fallback) && {
     return has_value() ? std::move(Checked()) : static_cast<T>(std::forward<U>(fallback));
@@ -188,16 +200,21 @@ class [[nodiscard]] Result<void> {
  public:
   using value_type = void;
 
+  // Creates a successful result.
   Result() noexcept = default;
+  // Creates a failed result.
   Result(const Error& error) : state_(error) {}
   Result(Error&& error) noexcept : state_(std::move(error)) {}
 
+  // Returns whether the call succeeded.
   bool has_value() const noexcept { return state_.has_value(); }
+  // Tests whether the call succeeded.
   explicit operator bool() const noexcept { return has_value(); }
 
   // Aborts with the error message if the result is an error.
   void value() const { state_.value(); }
 
+  // Returns the error. Requires !has_value().
   const Error& error() const& { return state_.error(); }
   Error&& error() && { return std::move(state_).error(); }
 

@@ -16,6 +16,7 @@
 #pragma GCC visibility push(default)
 namespace firn {
 
+// Describes a table: an immutable file of sorted keys.
 struct TableInfo {
   std::string name{};  // "L0_001.sst": a file in the database directory.
   std::uint64_t size_bytes = 0;
@@ -24,6 +25,7 @@ struct TableInfo {
   std::string max_key{};
 };
 
+// Describes one level of the LSM tree, as Database::Levels returns it.
 struct LevelInfo {
   int level = 0;
   std::vector<TableInfo> tables{};  // Level 0 newest first, others in key order.
@@ -32,18 +34,21 @@ struct LevelInfo {
   bool sorted = false;              // Whether at most one table can hold a key. False for level 0.
 };
 
-// Values larger than half a block are stored in blob files, and tables hold references to them.
+// Describes a blob file. Values larger than half a block are stored in blob files, and tables hold
+// references to them.
 struct BlobFileInfo {
   std::string name{};  // "B0_002_002.blob": a file in the database directory.
   std::uint64_t size_bytes = 0;
   std::uint64_t garbage_bytes = 0;  // An estimate of the part that no table references.
 };
 
+// The approximate size of a range of keys, as Database::Estimate returns it.
 struct RangeEstimate {
   std::uint64_t bytes = 0;    // In tables and memtables.
   std::uint64_t entries = 0;  // Includes old versions and tombstones.
 };
 
+// The place and size of the backup that Database::Backup has created.
 struct BackupInfo {
   std::string directory{};          // A database that can be opened, or restored elsewhere.
   std::uint64_t tables = 0;         // Total number of tables in the backup.
@@ -51,7 +56,7 @@ struct BackupInfo {
   std::uint64_t bytes_copied = 0;
 };
 
-// All fields are zero if there was nothing to compact.
+// The work that a manual compaction has done. All fields are zero if there was nothing to compact.
 struct CompactionResult {
   std::uint64_t tables_merged = 0;
   std::uint64_t tables_written = 0;
@@ -67,6 +72,7 @@ struct FlushResult {
   std::uint64_t filter_bits = 0;
 };
 
+// The progress of the background scrub, as Database::GetScrubStatus returns it.
 struct ScrubStatus {
   std::uint64_t passes = 0;  // Completed passes.
   std::uint64_t bytes_read = 0;
@@ -74,6 +80,8 @@ struct ScrubStatus {
   std::optional<Error> damage{};
 };
 
+// The engine's counters, as Database::GetStatistics returns them. They start at zero when the
+// database is opened.
 struct Statistics {
   // Writes.
   std::uint64_t writes = 0;      // Batches and single operations acknowledged.

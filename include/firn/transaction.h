@@ -36,9 +36,19 @@ namespace internal {
 class OpenTransaction;
 }  // namespace internal
 
+// A serializable transaction, which Database::Begin or Database::Transact creates. It reads one
+// state of the database plus its own writes, and commits only if nothing that it read has changed.
+// Not thread-safe.
+//
+// On a cluster, a key that another writer has added and deleted again causes no conflict. If you
+// must notice that, have writers also update a key that the transaction reads. A cluster also
+// limits how many keys a transaction that writes may read (docs/reference/limits.md).
+// Database::Transact describes two cases in which a transaction on a cluster keeps conflicting.
 class Transaction {
  public:
+  // For internal use. Call Database::Begin instead.
   explicit Transaction(std::unique_ptr<internal::OpenTransaction> implementation);
+
   Transaction(Transaction&&) noexcept;
   Transaction& operator=(Transaction&&) noexcept;
   ~Transaction();  // Discards uncommitted writes.
@@ -52,25 +62,38 @@ class Transaction {
   // strongest durability and the largest applied index of its options and those of the writes.
   Transaction& SetWriteOptions(const WriteOptions& options);
 
-  // Like the Database reads, but these also see the transaction's own writes; an iterator sees
-  // those made before its creation. A scan conflicts only with writes to the range it has visited.
-  // A value that expires before the commit counts as changed.
+  // Returns the value of `key`, or nullopt if the key is missing. Like all reads of a transaction,
+  // it sees the transaction's own writes. A value that expires before the commit counts as changed.
   Result<std::optional<std::string>> Get(std::string_view key);
+  // Returns the values of `keys`, in the same order. On a cluster, the keys share a round trip.
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys);
+  // Returns whether `key` has a value, without reading a large value.
   Result<bool> Contains(std::string_view key);
+  // Counts the keys in `range`, without reading their values.
   Result<std::uint64_t> Count(const ScanOptions& range = {});
+  // Creates an iterator, which sees the transaction's writes from before its creation. A scan
+  // conflicts only with writes to the range that it has visited.
   Iterator NewIterator(const ScanOptions& options = {});
+  // Scans a range in a range-based for loop, with the same rules as NewIterator.
   ScanRange Scan(const ScanOptions& options = {});
 
-  // Like the WriteBatch operations. Commit reports any invalid arguments.
+  // Sets the value of `key` at the commit. Commit reports the invalid arguments of all writes.
   void Put(std::string_view key, std::string_view value);
+  // Deletes `key` at the commit.
   void Delete(std::string_view key);
+  // Deletes all keys in [lower, upper) at the commit. Without `upper`, the range is unbounded
+  // above.
   void DeleteRange(std::string_view lower, std::optional<std::string_view> upper);
+  // Writes an operand for the keyspace's merge operator, without reading the value.
   void Merge(std::string_view key, std::string_view operand);
+  // Adds to a number that is stored as decimal text. It reads nothing, so it causes no conflict.
   void Add(std::string_view key, std::int64_t number);
+  // Adds bytes to the end of a value. It reads nothing, so it causes no conflict.
   void Append(std::string_view key, std::string_view bytes);
 
-  // Must be the last call, even if it fails. On kConflict, nothing was written.
+  // Applies the writes atomically. Commit must be the last call, even if it fails. On kConflict,
+  // nothing was written. On kUnknownOutcome, a cluster may still apply the writes: see
+  // Database::Settle.
   Result<void> Commit(const WriteOptions& options = {});
 
   // For internal use.

@@ -28,6 +28,7 @@ struct Keyspace;
 
 // One operation of a batch.
 struct BatchEntry {
+  // The call that added the operation.
   enum class Kind : std::uint8_t { kPut, kDelete, kDeleteRange, kMerge, kAdd, kAppend };
 
   Kind kind = Kind::kPut;
@@ -39,26 +40,35 @@ struct BatchEntry {
                                                // Empty: the database itself.
 };
 
+// A list of writes that Database::Write applies atomically, even across a crash. Later operations
+// on a key override earlier ones. Not thread-safe.
 class WriteBatch {
  public:
-  // Key and value size limits are checked when the batch is written, not here.
+  // Sets the value of `key`. The size limits of keys and values are checked when the batch is
+  // written.
   void Put(std::string_view key, std::string_view value);
-  // Puts a value that becomes invisible at `expires`.
+  // Puts a value that becomes invisible at `expires`. A time that you compute from a lifetime
+  // depends on the client's clock, even on a cluster.
   void Put(std::string_view key, std::string_view value,
            std::chrono::system_clock::time_point expires);
+  // Deletes `key`, whether or not it exists.
   void Delete(std::string_view key);
   // Deletes all keys in [lower, upper); without `upper`, the range is unbounded above. Does not
   // affect later operations in the batch.
   void DeleteRange(std::string_view lower, std::optional<std::string_view> upper);
-  // These update a value without reading it; see Database::Merge.
+  // Writes an operand for the keyspace's merge operator: see Database::Merge.
   void Merge(std::string_view key, std::string_view operand);
+  // Adds to a number that is stored as decimal text, without reading it: see Database::Add.
   void Add(std::string_view key, std::int64_t number);
+  // Adds bytes to the end of a value, without reading it: see Database::Append.
   void Append(std::string_view key, std::string_view bytes);
-  // Likewise, with the effect of WriteOptions::expire_after. ForEach does not show it.
+  // Like Merge, with the effect of WriteOptions::expire_after. ForEach does not show the expiry.
   void MergeWithExpiry(std::string_view key, std::string_view operand,
                        std::chrono::milliseconds expire_after);
+  // Like Add, with the effect of WriteOptions::expire_after. ForEach does not show the expiry.
   void AddWithExpiry(std::string_view key, std::int64_t number,
                      std::chrono::milliseconds expire_after);
+  // Like Append, with the effect of WriteOptions::expire_after. ForEach does not show the expiry.
   void AppendWithExpiry(std::string_view key, std::string_view bytes,
                         std::chrono::milliseconds expire_after);
 
@@ -72,8 +82,11 @@ class WriteBatch {
   // Calls `visit` for each operation, in order.
   void ForEach(const std::function<void(const BatchEntry&)>& visit) const;
 
+  // Removes all operations, so that the batch can be used again.
   void Clear();
+  // Returns whether the batch has no operations.
   bool empty() const { return count_ == 0; }
+  // Returns the number of operations.
   std::size_t count() const { return count_; }
 
   // Size of the encoded batch, which is roughly what it adds to the WAL.

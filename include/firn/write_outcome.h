@@ -21,13 +21,14 @@
 #pragma GCC visibility push(default)
 namespace firn {
 
+// The answer of Database::Settle about a write whose outcome was unknown.
 enum class WriteOutcome : std::uint8_t {
-  kApplied,
-  kNeverApplied,  // It is safe to repeat the write.
+  kApplied,       // The cluster has applied the write. Do not repeat it.
+  kNeverApplied,  // The write will never be applied, so it is safe to repeat.
   kForgotten,     // It can no longer be applied, but it may have been. Read to find out.
 };
 
-// "applied", "never applied" or "forgotten".
+// Returns "applied", "never applied" or "forgotten".
 std::string_view Name(WriteOutcome outcome);
 
 // Returns the ID of the write whose outcome `error` leaves unknown, or "" for any other error. The

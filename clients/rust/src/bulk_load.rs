@@ -40,7 +40,8 @@ impl<'a> BulkLoad<'a> {
         }
     }
 
-    /// Adds a key, which must be greater than the previous one. After any error other than
+    /// Adds a key, which must be greater than the previous one. A time to live from the
+    /// keyspace's handle starts at this call. After any error other than
     /// [`InvalidArgument`](ErrorKind::InvalidArgument), all later calls return that error.
     pub fn put(&mut self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Result<()> {
         if let Some(expires) = self.keyspace.settings().expires() {

@@ -222,7 +222,7 @@ impl Database {
     }
 
     /// Returns the largest [`applied_index`](crate::WriteOptions::applied_index) that has been
-    /// flushed, or 0.
+    /// flushed, or 0. On a cluster, it is always 0.
     pub fn applied_index(&self) -> u64 {
         // SAFETY: The database is live.
         unsafe { ffi::firn_applied_index(self.raw()) }

@@ -8,7 +8,7 @@ use crate::{Cursor, Error, Keyspace, Result};
 /// its creation, and ends after an error. To avoid the copies, use a [`Cursor`].
 ///
 /// `last` reads one entry. `nth`, `nth_back`, `skip` and `step_by` never skip an error, but may
-/// return it twice.
+/// return it twice. An error is an item, so `flatten` drops it and `count` counts it.
 ///
 /// ```
 /// # let db = firn::Database::in_memory()?;

@@ -85,6 +85,10 @@ impl Keyspace {
     }
 
     /// Iterates over the keys and values in a range, or with [`Iter::keys`] only over its keys.
+    ///
+    /// On a cluster, `range` and [`cursor`](Self::cursor) fix their state by reading the first page
+    /// of the range. Starting anywhere else, as `rev` and `last` do, takes a second round trip. In
+    /// a snapshot or a transaction, they read nothing before their first move.
     pub fn range(&self, range: impl KeyRange) -> Iter<'_> {
         Iter::new(self.cursor(range))
     }
@@ -101,7 +105,8 @@ impl Keyspace {
 
     /// Returns a handle whose writes use these options. They also apply where a
     /// [batch](Batch::in_keyspace), a [transaction](Transaction::in_keyspace) or a bulk load names
-    /// the handle.
+    /// the handle. A batch or a transaction gets the strongest durability of its handles, and a
+    /// handle that sets none has the database's default.
     ///
     /// They replace this handle's options, but [`Disk`](crate::Durability::Disk) stays unless they
     /// set a durability. To keep the others too, use [`and_with`](Self::and_with).

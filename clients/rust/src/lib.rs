@@ -27,8 +27,19 @@
 //! `firn://db1,db2,db3`. Calls then block on the network, including those that create a snapshot,
 //! an iterator or a transaction. These three report a failure at their first read. A write can fail
 //! with [`UnknownOutcome`](ErrorKind::UnknownOutcome), and a read with
-//! [`SnapshotLost`](ErrorKind::SnapshotLost). The manual's `library/cluster.md` lists what else
-//! differs.
+//! [`SnapshotLost`](ErrorKind::SnapshotLost). The manual's `library/cluster.md` explains these
+//! errors, and the comments of the C++ header `firn/database.h` say what differs for each call.
+//!
+//! # Build
+//!
+//! The build script compiles the engine, and reads these environment variables:
+//!
+//! | variable | effect |
+//! |---|---|
+//! | `FIRN_LIB_DIR` | Compiles no engine, and links the installed `libfirn.so` from this absolute path. The features `client` and `s3` also link `libfirn_client.so` and `libfirn_s3.so`. The loader must find them too, for example through `LD_LIBRARY_PATH`. |
+//! | `FIRN_STATIC=1` | Links the static libraries from `FIRN_LIB_DIR` instead. |
+//! | `CXX`, `CXXFLAGS` | Choose the compiler and add flags. Only GCC optimises the engine as a whole. |
+//! | `CXXSTDLIB` | Names the C++ runtime: by default `stdc++`, or `c++` on macOS. A static program, as with musl, links it statically. |
 //!
 //! # Ownership
 //!

@@ -166,7 +166,9 @@ void AddCompactCommand(const ClientRoot& root) {
       "  firn compact\n  firn compact --level 1\n  firn compact --all\n"
       "  firn compact --data /var/lib/app\n\n"
       "A node compacts level 0 into the next level by default. In a directory, all levels are\n"
-      "compacted by default, which frees the space of deleted and expired keys.\n",
+      "compacted by default, which frees the space of deleted and expired keys.\n"
+      "Compacting all levels also gives the data its dense compression at once, and downloads\n"
+      "any cold tables.\n",
       StoreAccess::kWrite);
   command.argument("--timeout").Help(kLongTimeoutHelp);
   command.DescribeNoKeys();

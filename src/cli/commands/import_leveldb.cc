@@ -106,7 +106,10 @@ void AddImportLevelDBCommand(const Command& parent) {
 
 Copies all keys and values into a Firn database. Without --to, the new database replaces DIR and the
 old one is kept as DIR.leveldb. Stop the application first. Afterwards, start it with
-LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.)");
+LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.
+
+The import stops at a key or value beyond Firn's limits, and warns if the disk seems too small for a
+second copy. It cannot read a database that has a custom comparator.)");
   const auto& from = command.Required("DIR", "LevelDB directory");
   const auto& to = command.Option("--to", "Directory for the new database");
   const ImportFlags& flags = ImportFlags::AddTo(command);

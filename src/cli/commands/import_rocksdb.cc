@@ -108,7 +108,11 @@ void AddImportRocksDBCommand(const Command& parent) {
 Copies each column family into a keyspace, and the default one into the database itself. DIR does
 not change. Stop the application first, or import a checkpoint. Needs RocksDB's shared library, in
 a release that can read the database. Reads all of DIR before it writes, and names what a copy would
-lose and the flag that accepts it.)");
+lose and the flag that accepts it. A failed import leaves no database behind.
+
+The library must be RocksDB 7.8 or later. It runs in a child process, so its crash only fails the
+import. The import cannot run your own merge operators: first let your application apply all
+operands with a full compaction.)");
   const auto& from = command.Required("DIR", "RocksDB directory");
   const auto& to = command.Required("--to", "Directory for the new database");
   const auto& library = command.Option("--library", "Path of librocksdb.so [the newest installed]");

@@ -155,6 +155,10 @@ Use this when a database fails to open or reads report corruption. Copies intact
 readable blocks of corrupt ones, and all readable log records. Tolerates a missing SUPER file,
 manifest, table or log segment. Reports each loss by file, offset and key range. DIR is not modified
 and must not be in use. The target must be missing or empty, and needs about as much space as DIR.
+A repair can write larger files than it reads, so leave room for them.
+
+If SUPER or the manifest is lost, deleted keys may reappear, and the report says so. The repaired
+database needs a new prefix for its archive, and the archive's key if the original had one.
 
 Exit codes: 0 no data lost, 3 repaired with the listed losses, 1 failure (output removed).)");
   const auto& from = DirectoryArgument(repair, "Directory of the corrupt database");

@@ -19,10 +19,12 @@ struct ExtendedOptions {
   // Where the reader of an archive keeps what it downloads. If empty, it keeps that in memory.
   std::string cache_directory{};
 
-  // Size of that cache, at least 1 MiB.
+  // Size of the cache of an archive's reader, at least 1 MiB.
   std::uint64_t cache_bytes = std::uint64_t{64} << 20;
 
-  // Makes the directory's state the archive's newest, even if the archive has later writes.
+  // Makes the directory's state the archive's newest, even if the archive has later writes. Only a
+  // restore of an earlier time then has those writes, until the retention ends. Set it for one open
+  // only.
   bool archive_take_over = false;
 };
 
