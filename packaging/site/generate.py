@@ -59,6 +59,7 @@ def main() -> None:
     (pages / "assets").mkdir()
     shutil.copy(shim, pages / "assets/iframe-worker.js")
     shutil.copy(HERE / "site.css", pages / "assets")
+    shutil.copy(HERE / "python_reference.py", folder)
     shutil.copytree(source / "clients/python/firn", folder / "python/firn")
     settings = (HERE / "mkdocs.yml").read_text("utf-8")
     (folder / "mkdocs.yml").write_text(f"{settings}nav: {json.dumps(_navigation(pages))}\n", "utf-8")

@@ -29,9 +29,13 @@ plugins:
           paths: [python]
           options:
             allow_inspection: false
+            extensions: [python_reference.py]
             filters: ["!^_[^_]", "!^__(all|slots|path|getattr|dir)__$"]
             members_order: source
-            separate_signature: false
+            merge_init_into_class: true
+            overloads_only: true
+            separate_signature: true
+            show_labels: false
             show_if_no_docstring: true
             show_root_heading: true
             show_root_full_path: false

@@ -11,7 +11,8 @@ import cpp_reference
 ELSEWHERE = {"CHANGELOG.md": "changelog.md", "CONTRIBUTING.md": "internals/contributing.md",
              "SECURITY.md": "security-policy.md", "bench/README.md": "internals/benchmarks.md",
              "bench/results.md": "internals/benchmark-results.md",
-             "clients/node/index.d.ts": "reference/nodejs-api.md"}
+             "clients/node/index.d.ts": "reference/nodejs-api.md",
+             "clients/python/README.md": "reference/python-package.md"}
 FOR_DEVELOPERS = "internals/"  # The search leaves these pages out.
 UNSEARCHED = "---\nsearch:\n  exclude: true\n---\n"
 # Code, a link, or the path of a page as comments and messages write it.
@@ -24,7 +25,7 @@ def places(source: pathlib.Path) -> dict[str, str]:
     """Maps each file of the repository that the site has to its place there."""
     def files(pattern: str) -> list[str]:
         return sorted(str(path.relative_to(source)) for path in source.glob(pattern)
-                      if path.is_file() and path.suffix not in (".py", ".pyc"))
+                      if path.is_file() and path.suffix not in (".py", ".pyc", ".template"))
 
     return {**{name: name.removeprefix("docs/") for name in files("docs/**/*")},
             **{name: f"reference/cpp/{pathlib.Path(name).stem}.md" for name in files("include/firn/*.h")},
