@@ -37,7 +37,7 @@ plugins:
             separate_signature: true
             show_labels: false
             show_if_no_docstring: true
+            show_object_full_path: true
             show_root_heading: true
-            show_root_full_path: false
             show_signature_annotations: true
             show_source: false
