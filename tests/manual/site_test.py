@@ -68,18 +68,18 @@ def test_the_cpp_reference_has_every_c_function_and_no_private_member(
 
 
 @pytest.mark.parametrize("name, text, message", [
-    ("docs/concepts.md", "[gone](tutorial.md#gone)\n", "anchor does not exist"),
-    ("docs/unlisted.md", "# Unlisted\n", "navigation lacks unlisted.md"),
-    ("include/firn/limits.h", "class {{ ) ;\n", "include/firn/limits.h: cannot parse")])
+    ("concepts.md", "[gone](tutorial.md#gone)\n", "anchor does not exist"),
+    ("unlisted.md", "# Unlisted\n", "navigation lacks unlisted.md"),
+    ("../include/firn/limits.h", "class {{ ) ;\n", "include/firn/limits.h: cannot parse")])
 def test_a_mistake_fails_the_build(clone: pathlib.Path, name: str, text: str, message: str) -> None:
-    with open(clone / name, "a", encoding="utf-8") as file:
+    with open(clone / "docs" / name, "a", encoding="utf-8") as file:
         file.write(text)
     done = build(clone)
     subprocess.run("git clean -fq docs && git checkout -q .", shell=True, cwd=clone, check=True)
     assert done.returncode != 0 and message in done.stdout, done.stdout
 
 
-@pytest.mark.skipif(not BROWSER, reason="there is no chromium")
+@pytest.mark.skipif(not BROWSER, reason="chromium is not installed: apt-get install chromium")
 def test_search_and_phone_width_in_a_browser_without_a_server(site: pathlib.Path, tmp_path: pathlib.Path) -> None:
     def visit(page: pathlib.Path) -> None:
         browser.call("Page.navigate", url=page.as_uri())
