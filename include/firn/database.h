@@ -187,6 +187,8 @@ class Database {
   // connections. A wrong password or a missing permission is kInvalidArgument. Options that tune
   // files and memory have no effect, `error_if_exists` always fails, and merge operators and
   // compaction filters return kUnsupported. Each new connection reads the certificate files again.
+  // Error messages never show the URL's password or token. Every member must support cluster
+  // level 7 (CHANGELOG.md lists the level of each release).
   //
   // A handle stays with the cluster that it opened. A restore creates a new cluster, and the handle
   // moves there only if the new cluster answers at a host in the URL and no member of the old one
@@ -235,7 +237,8 @@ class Database {
   // Closing a keyspace syncs it. The key size limit is up to 12 bytes lower. Returns kNotFound if
   // the keyspace does not exist and the database is read-only.
   //
-  // On a cluster, opening a keyspace costs a round trip, so keep the handle.
+  // On a cluster, opening a keyspace costs a round trip, so keep the handle. A cluster cannot
+  // create its first keyspace while a key starts with the reserved bytes that Put names.
   Result<Database> Keyspace(std::string_view name) const;
   // Opens or creates a keyspace, and stores `options` with it.
   Result<Database> Keyspace(std::string_view name, const KeyspaceOptions& options) const;
@@ -340,12 +343,12 @@ class Database {
                                                const ReadOptions& options = {}) const;
   // Reads all keys from one consistent state. Results are in the same order as `keys`. Disk reads
   // overlap, so keys that are not cached take a fraction of the time of separate Gets. On a
-  // cluster, the keys share one round trip for each page of results.
+  // cluster, MultiGet costs one round trip for each page of results.
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options = {}) const;
 
-  // Returns whether `key` has a value. It reads no large value and calls no merge operator. `if
-  // (Contains(key))` tests only for an error: the answer is the result's value.
+  // Returns whether `key` has a value. It reads no large value and calls no merge operator.
+  // `if (Contains(key))` tests only for an error: the answer is the result's value.
   Result<bool> Contains(std::string_view key, const ReadOptions& options = {}) const;
   // Returns for each of `keys` whether it has a value, without reading the values.
   Result<std::vector<bool>> MultiContains(std::span<const std::string_view> keys,

@@ -121,9 +121,11 @@ class Reader {
 
   // Blocks until reads see every write that was acknowledged before this call. Errors:
   //
-  //   kBusy        the writer outpaced the reader until the timeout: retry with more CPU
+  //   kBusy        the writer outpaced the reader until the timeout: retry, and give the reader
+  //                more CPU
   //   kNoSpace     the unflushed writes exceed three quarters of the memory budget, or descriptors
-  //                ran out; the reader continues by itself, such as after the writer's next flush
+  //                ran out: give the reader the writer's memory_budget_bytes, or raise `ulimit -n`.
+  //                The reader also continues by itself, such as after the writer's next flush
   //   kNotFound    the database was deleted or replaced, or has lost writes that the reader saw:
   //                open a new reader
   //   kCorruption  the named file is damaged; the reader retries by itself

@@ -16,7 +16,8 @@ CPP, ROCKSDB, LEVELDB, READERS, CLUSTER, REPAIR = (
     for name in ("cpp", "from-rocksdb", "from-leveldb", "readers", "cluster", "repair"))
 RECIPES = "reference/cpp-recipes.md"
 ROCKSDB_BLOG = pathlib.Path(__file__).parent / "testdata/rocksdb_blog"
-COMPACTING_PROGRAM = """#include "rocks_blog.h"
+COMPACTING_PROGRAM = """#include <stdexcept>
+#include "rocks_blog.h"
 int main() {
   RocksBlog blog("blog.rocksdb", /*create=*/false);
   auto& [db, families] = blog;

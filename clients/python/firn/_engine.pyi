@@ -133,6 +133,9 @@ class Database(Reader, MutableMapping[bytes, bytes]):
     - `firn.Unavailable` means that nothing was written. Retry later.
     - `firn.UnknownOutcome` means that the write may be applied. Call `settle` before you repeat it.
     - `firn.SnapshotLost` means that you must start the scan, snapshot or transaction again.
+
+    On a cluster, the calls about files and archives raise `firn.Unsupported`, for example `flush`,
+    `backup`, `levels` and `sync_archive`.
     """
     def __setitem__(self, key: _Text, value: _Text) -> None: ...
     def __delitem__(self, key: _Text) -> None: ...
@@ -160,7 +163,8 @@ class Database(Reader, MutableMapping[bytes, bytes]):
     def __exit__(self, *exception: object) -> None: ...
     def close(self) -> None:
         """Closes the database, and with it its keyspaces, scans, snapshots and transactions. The
-        end of a `with` block does the same.
+        end of a `with` block does the same. If you close the handle of a keyspace, the database
+        stays open.
 
         Without `close`, a database closes when its handle is dropped, even if a variable still
         holds one of its keyspaces. The exception is a database that has not been read or written by
@@ -246,7 +250,8 @@ class Database(Reader, MutableMapping[bytes, bytes]):
         is created.
 
         `compression` overrides the database's option for this keyspace. `expire_after` is the
-        default lifetime of the keys that are written later.
+        default lifetime of the keys that are written later. Both options are stored with the
+        keyspace.
         """
     def keyspaces(self) -> list[str]:
         """Returns the names of all keyspaces.
@@ -446,7 +451,8 @@ class Transaction(Reader):
         view's block commits the whole transaction.
 
         An exception in an inner block discards the whole transaction. If you catch the exception
-        and the outer block ends normally, a `RuntimeWarning` reports the loss.
+        and the outer block ends normally, a `RuntimeWarning` reports any earlier writes that were
+        lost.
         """
     def commit(self, *, durability: _Durability | None = None) -> None:
         """Applies the writes atomically. It raises `firn.Conflict`, and writes nothing, if another

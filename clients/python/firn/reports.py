@@ -64,8 +64,9 @@ class ArchiveStatus(typing.TypedDict):
     - `is_stopped` is true if another writer has taken the archive over.
     - `gaps` counts the gaps that failures have left in the history since the database was opened.
     - `backlog_bytes` is the size of the writes that wait for their upload.
-    - `local_bytes` is the size on the local disk, and `cold_bytes` the size of the tables that are
-      only in the archive.
+    - `local_bytes` is the size of the database's directory. Without a local limit, it counts only
+      the tables.
+    - `cold_bytes` is the size of the tables that are only in the archive.
     """
     lag: float
     archived_sequence: int
