@@ -10,10 +10,11 @@
 //
 // Other machines can follow the archive (firn/archive_reader.h).
 //
-// Pass the archive whenever you open the database for writing. Writes that are made without it are
-// uploaded only by the next open with it, and until then a restore of a later time silently returns
-// the state at the last close. Above all, give a directory from an older disk snapshot its archive
-// from the first open. docs/reference/archive-errors.md explains refusals and failures.
+// Pass the archive whenever you open the database for writing. Firn uploads writes that were made
+// without the archive only at the next open with the archive. Until then, a restore of a later time
+// silently returns the state at the last close that was archived. Above all, give a directory from
+// an older disk snapshot its archive from the first open. docs/reference/archive-errors.md explains
+// refusals and failures.
 //
 // The functions here need no open database, and change nothing in the archive. They return
 // kUnavailable if the store does not answer, kNotFound if it has no archive or not that moment, and
@@ -38,8 +39,8 @@ struct ArchiveOptions {
   // kBusy. With the option "archive_take_over" (OpenOptions::Set), it takes the archive over.
   std::shared_ptr<ObjectStore> store{};
 
-  // How far back a restore can go, up to 100 years. Older objects are deleted. An archive remembers
-  // a longer retention if a later open leaves this member at its default. So to shorten a retention
+  // How far back a restore can go, up to 100 years. Older objects are deleted. An archive keeps
+  // a longer retention if a later open leaves this field at its default. So to shorten a retention
   // to exactly 7 days, set "archive_retention" with OpenOptions::Set.
   //
   // Overwritten and deleted data stays in the store for longer. Its retention starts once a
@@ -47,7 +48,7 @@ struct ArchiveOptions {
   //
   // History also ages while the database is closed, so correct a clock that has jumped ahead before
   // you open the database. Firn disregards a pause only if it exceeds both the retention and a day.
-  // If a deletion of history is due at an open, SyncArchive and Close wait up to 10 s for it.
+  // If a deletion of history is due at an open, SyncArchive and Close wait up to 10 s in all.
   std::chrono::seconds retention{7 * 24 * 3600};
 
   // The longest that a write waits for its upload to start, 10 ms to 1 hour. Each interval with
@@ -97,6 +98,8 @@ struct ArchiveOptions {
 // within an hour. It reads back 64 MiB each of the tables and the log every hour, so finding
 // changed bytes takes 16 hours for each GiB. Only VerifyArchive checks all objects of earlier
 // moments.
+//
+// `gaps` counts neither bulk loads nor crashes that left no write unarchived.
 struct ArchiveStatus {
   // The age of the oldest write that a restore would miss, or 0 if there is none. It also grows
   // while the newest state is unproved. The writer checks the store at Open, and every hour.
@@ -138,6 +141,7 @@ struct ArchivePoint {
 
 // A period in which every moment can be restored. The moments after a bulk load may belong to no
 // span until the load's tables are uploaded, so call SyncArchive before you make a risky change.
+// A load that is larger than a memtable leaves a gap even with keep_changes_for.
 struct ArchiveSpan {
   ArchivePoint first{};
   ArchivePoint last{};

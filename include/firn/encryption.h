@@ -6,7 +6,7 @@
 //   options.SetArchiveStore(firn::OpenEncryptedStore(bucket, key).value());
 //
 // This is in libfirn_s3 (CMake: firn::s3, pkg-config: firn-s3), so that libfirn does not depend on
-// OpenSSL. A build without OpenSSL returns kUnsupported. A key is 32 random bytes.
+// OpenSSL. A build without OpenSSL returns kUnsupported. A key is 32 random bytes, not a password.
 //
 // Encryption adds 0.3% to an archive's size, and no request to a read. It does not hide the names,
 // sizes and times of objects. Anyone who may write to the store can still delete objects, so that

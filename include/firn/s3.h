@@ -43,8 +43,13 @@ struct S3Options {
   // line, Firn uses a profile's keys or process even if the profile also has SSO settings.
   //
   // Credentials are renewed 5 minutes before they expire, and when the server refuses them. They
-  // never appear in a URL or an error. Firn follows no redirect, does not ask for instance
-  // metadata, and uses no proxy for a container's endpoint.
+  // never appear in a URL or an error. If a credential_process fails, the error quotes the last
+  // line of its standard error, without the words that look like keys.
+  //
+  // Firn contacts only the addresses that you or the container's environment configure. It follows
+  // no redirect, and does not ask for instance metadata. A container's endpoint gets no proxy, and
+  // needs https unless it is on loopback or is the agent of ECS or EKS. With your own endpoint, a
+  // web identity token also needs AWS_ENDPOINT_URL_STS, unless AWS_ENDPOINT_URL names both servers.
   std::string access_key_id{};
   std::string secret_access_key{};
   std::string session_token{};
@@ -81,9 +86,14 @@ struct S3Options {
 // - owner: the account that must own the bucket.
 // - sse: AES256, aws:kms or aws:kms:dsse, for a policy that requires the header
 //   x-amz-server-side-encryption. It overrides the bucket's default, including its KMS key.
-// - sse-kms-key-id: by default the key that AWS manages. It needs libcurl 8.10.
+// - sse-kms-key-id: with sse=aws:kms, the default is the key that AWS manages. This parameter needs
+//   libcurl 8.10, and Debian 12 has 7.88.
 // Firn also honors https_proxy, http_proxy and no_proxy, and these variables or their keys:
 // AWS_CA_BUNDLE, and without an endpoint AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT.
+//
+// The server checks the CRC-32C of each upload. If a server rejects the checksum header, set
+// AWS_REQUEST_CHECKSUM_CALCULATION=when_required. The store's List gives the size 0 for objects
+// below tables/ or log/ that are in Glacier.
 //
 // A bucket's policy may demand If-None-Match on puts, so that no object can be overwritten. It must
 // exempt requests whose s3:ObjectCreationOperation is false, because the parts of an upload cannot

@@ -135,7 +135,8 @@ void AddRotateKeyCommand(const Command& archive) {
 
 Uploads no data, and can be repeated. For a running cluster, run it with --keep-old-key, restart
 the nodes with the new key, and run it again without that flag. If nothing is running,
-one run without the flag is enough. To roll back, repeat the command with the keys swapped.
+one run without the flag is enough. The old key works until a writer starts with the new one. To
+roll back after that, repeat the command with the keys swapped.
 
 The command needs to put and delete objects. Run one rotation at a time; if two have overlapped,
 let each run to its end. Old objects are not encrypted again, so anyone who has the old key and an

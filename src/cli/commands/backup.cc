@@ -169,7 +169,7 @@ In a bucket, an object is never replaced, even with --force. A backup called NAM
 or exceeds 32 MiB becomes the objects NAME, NAME.000001 and so on, which cat joins into a backup
 file. NAME is written last. If NAME is missing and NAME.rotating exists, repeat the interrupted
 rotation of the encryption key. If both are missing, the backup is incomplete, and you can delete
-its numbered objects.
+its numbered objects. Use only letters, digits, '-', '_' and '.' in NAME.
 )";
 
 }  // namespace

@@ -49,10 +49,12 @@ otherwise, a warning names the flags that decide, and --strict stops instead. A 
 keys were written.
 
 --dry-run does not check a cluster's size limits or etcd's quota. The load itself checks them before
-it writes, and needs read access to check the limits of firn.v1.
+it writes, and needs read access to check the limits of firn.v1. A cluster gets all keyspaces first,
+and then the keys in order, in a series of atomic batches.
 
 --bad-rows still stops at a truncated file, a row whose end is uncertain, a duplicate key or a
-cluster's limit. It also sets aside rows with text in an unnamed column, except the first or a key.
+cluster's limit, and if every row is bad. A row also counts as bad if it has text in a column
+without a name, unless that column is the first one or the key.
 
 Row numbers have twelve digits, and come after the fields of --key. With --key or --etcd, --append
 reads all keys of the prefix. On a cluster, an append is slower than a plain load and its batches

@@ -17,8 +17,8 @@ constexpr const char* kPutHelp =
   firn put --hex 00ff 01
 
 The command warns if standard input is empty. To store an empty value, pass '' as VALUE. --ttl
-counts whole seconds. In etcd's API the key gets a lease of its own, which the server may extend to
-its minimum lifetime.
+takes a duration of whole seconds. With --ttl, a key in etcd's API gets a lease of its own, which
+the server may extend to its minimum lifetime.
 )";
 
 void AddPutCommand(const ClientRoot& root) {

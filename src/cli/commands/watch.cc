@@ -248,7 +248,8 @@ the range reaches to the last key. The end of an etcd lease appears as a del. On
 expires, write_time and lease of a change.
 
 If the keyspace is dropped, a watch on a cluster prints all changes and then exits with 4. A watch
-on a directory may print a del-range in place of the last changes, so let it catch up first.
+on a directory may print a del-range in place of the last changes, so let the watch catch up before
+you drop the keyspace.
 )";
 
 }  // namespace
