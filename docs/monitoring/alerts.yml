@@ -19,16 +19,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not ready"
           description: >-
-            Read the reason in the response of the node's /readyz, and look it up. See
-            docs/reference/health.md#messages
+            The response of the node's /readyz gives the reason, and its live page gives the next
+            step. See docs/server/recovery.md and docs/reference/health.md#messages
       - alert: FirnNodeFailed
         expr: firn_failed == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has stopped after a fatal error"
           description: >-
-            Check the node's log and its disk, and then restart the node. If it fails again, rebuild
-            it. See docs/server/recovery.md#rebuild-the-node
+            Check the node's log and its disk, and then restart the node. If it fails again, and the
+            other nodes have a leader, rebuild it. Never rebuild a single node, because a rebuild
+            deletes the node's data. See docs/server/recovery.md#rebuild-the-node
       - alert: FirnNoLeader
         expr: sum(firn_raft_leader) < 1
         for: 1m
@@ -46,8 +47,10 @@ groups:
           summary: "The nodes report different cluster IDs"
           description: >-
             Unless this Prometheus monitors several clusters, a node with an empty disk has probably
-            created its own cluster. Set `join` and `bootstrap = "majority"`, and rebuild that node.
-            See docs/server/recovery.md#the-cluster-is-empty-or-split-in-two
+            created its own cluster, or an old node has returned after a restore or a recovery. Find
+            out which cluster has the right data before you rebuild any node, and set `join` and
+            `bootstrap = "majority"` on every node. See
+            docs/server/recovery.md#the-cluster-is-empty-or-split-in-two
       - alert: FirnMemberLags
         expr: scalar(max(firn_raft_commit_index)) - firn_raft_applied_index > 100000
         for: 5m
@@ -125,7 +128,8 @@ groups:
           summary: "{{ $labels.instance }} has stopped archiving: another writer has taken over"
           description: >-
             Stop the other process that runs with a copy of this member's data, and then restart the
-            node. See docs/reference/archive-errors.md
+            node. A single node needs the setting `archive-take-over` for that one start. See
+            docs/reference/archive-errors.md
       - alert: FirnArchiveGap
         expr: >-
           increase(firn_archive_gaps_total[1h]) > 0
@@ -151,7 +155,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} finds no majority of clocks that agree"
           description: >-
-            Keys expire late. Check the time synchronization of all voters, and start the voters
+            Keys may expire late. Check the time synchronization of all voters, and start the voters
             that are down.
       - alert: FirnTimeAhead
         expr: firn_clock_time_ahead_seconds > 1
@@ -161,5 +165,6 @@ groups:
           summary: "The cluster's time is {{ $value | humanizeDuration }} ahead of its clocks"
           description: >-
             Correct the clocks if they are behind. Otherwise wait, because the cluster corrects its
-            time by one minute in every 16. To reset the time at once, stop all writes, take a
-            backup and restore it. See docs/server/backup.md#restore-the-cluster
+            time by one minute in every 16. To reset the time at once, stop all writes, take a new
+            backup, and restore that backup instead of the nightly one. See
+            docs/server/backup.md#restore-the-cluster

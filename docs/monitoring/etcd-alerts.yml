@@ -17,7 +17,8 @@ groups:
           summary: "Members of {{ $labels.job }} are down or unreachable"
           description: >-
             Start the members that are down, and check the network between the members' peer ports.
-            If a member has lost its disk, see docs/etcd/operate.md#replace-a-member.
+            If a member has lost its disk, see docs/server/recovery.md#a-node-lost-its-disk, or with
+            etcd's flags docs/etcd/operate.md#replace-a-member.
       - alert: etcdInsufficientMembers
         expr: avg by (job) (up{job=~".*etcd.*"}) <= 0.5
         for: 3m
@@ -26,6 +27,7 @@ groups:
           summary: "{{ $labels.job }} has lost its quorum"
           description: >-
             Start members until a majority runs. If a majority is lost for good, see
+            docs/server/recovery.md#no-leader-quorum-is-lost, or with etcd's flags
             docs/etcd/recovery.md#recover-from-the-last-survivor.
       - alert: etcdNoLeader
         expr: etcd_server_has_leader == 0
@@ -35,7 +37,9 @@ groups:
           summary: "{{ $labels.instance }} has no leader"
           description: >-
             Check that a majority of the members is running, and that this member can reach their
-            peer ports. See docs/server/recovery.md#no-leader-quorum-is-lost.
+            peer ports. If a majority is lost for good, see
+            docs/server/recovery.md#no-leader-quorum-is-lost, or with etcd's flags
+            docs/etcd/recovery.md#recover-from-the-last-survivor.
       - alert: etcdHighNumberOfLeaderChanges
         expr: increase(max by (job) (etcd_server_leader_changes_seen_total)[15m:1m]) >= 4
         for: 5m

@@ -66,7 +66,7 @@ struct Config {
   std::string join_token;       // A root token.
   std::string join_token_file;  // Overrides join_token if set.
   bool learner = false;
-  // etcd's way to form a cluster (docs/etcd/operate.md#replace-a-member). `join` overrides it.
+  // etcd's way to form a cluster (docs/etcd/operate.md#create-a-cluster). `join` overrides it.
   std::string name;
   std::string initial_cluster;
   ClusterState initial_cluster_state = ClusterState::kNew;

@@ -342,8 +342,8 @@ std::span<const Setting> Settings() {
              "With process, a write only has to reach the page caches of a majority. It survives "
              "the loss of a minority of machines, but a cluster-wide power loss can lose about the "
              "last 100 ms. A clean shutdown syncs everything. If a machine restarts without a "
-             "clean shutdown, its node does not vote until a leader "
-             "has refilled its log. If that happens to a majority, you must recover the cluster",
+             "clean shutdown, its node does not vote until a leader has refilled its log. If that "
+             "happens to a majority, you must recover the cluster",
              &Config::durability),
       EngineOption("compression"),
       EngineOption("auto_compaction"),
@@ -403,11 +403,10 @@ std::span<const Setting> Settings() {
              &Config::limits, &Limits::batch_bytes_max),
       Define("batch-operations-max", kCount, "Maximum operations per batch, and keys per MultiGet",
              &Config::limits, &Limits::batch_operations_max),
-      Define(
-          "etcd-request-max", kBytes,
-          "Maximum etcd request size; lowered to fit a quarter of --memory, and to 64MiB. It must "
-          "stay 512KiB below that quarter, and the node logs a warning when it lowers the value",
-          &Config::limits, &Limits::etcd_request_bytes_max),
+      Define("etcd-request-max", kBytes,
+             "Maximum etcd request size; lowered with a warning to 512KiB below a quarter of "
+             "--memory, and to 64MiB",
+             &Config::limits, &Limits::etcd_request_bytes_max),
       Define("etcd-operations-max", kCount, "Maximum operations per etcd transaction",
              &Config::limits, &Limits::etcd_operations_max),
       Define("page-max", kBytes, "Maximum scan page size", &Config::limits,
