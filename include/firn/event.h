@@ -20,11 +20,13 @@ struct Event {
   enum class Kind : std::uint8_t {
     kOpened,
     kClosed,
-    kFlushed,     // A memtable was written to a table.
-    kMerged,      // A compaction rewrote, moved or dropped tables.
-    kHeldUp,      // A write stall; the text gives the cause.
-    kDamaged,     // A file is corrupt or unreadable; intact data is still served.
-    kNoSpace,     // The disk is full: puts fail until there is space.
+    kFlushed,  // A memtable was written to a table.
+    kMerged,   // A compaction rewrote, moved or dropped tables.
+    kHeldUp,   // A write stall; the text gives the cause.
+    kDamaged,  // A file is corrupt or unreadable; intact data is still served.
+    // The disk is full: puts fail until there is space. An idle database may take a minute to
+    // notice that another program has filled the disk.
+    kNoSpace,
     kSpaceAgain,  // Space is available and puts succeed again.
     kReadOnly,    // A write or sync failed: the database is read-only until reopened.
     kArchive,     // Archiving has failed, resumed, left a gap or stopped, or a copy is plaintext.

@@ -45,8 +45,8 @@ enum class WalAppend : std::uint8_t {
 //
 // With kDense, long scans of small records that are not cached are slower than with kLz4. With
 // kDense and kZstd, different kinds of values in one file compress less well, so give each kind its
-// own keyspace. A small memory budget can cost disk space, so raise the budget if you have many
-// kinds of values.
+// own keyspace. Each table of phrases uses at most 1 MiB, and Firn learns no new ones once they
+// take an eighth of the memory budget. So raise a small budget if you have many kinds of values.
 enum class Compression : std::uint8_t {
   kNone,  // Fastest reads when everything is cached and values do not compress.
   kLz4,   // Nearly free to read; a third to a half smaller on text. The least CPU for compactions.
@@ -87,11 +87,12 @@ struct FilterVerdict {
 };
 
 // A compaction filter, which lets the application drop obsolete data without a write. Called for
-// every value that a compaction keeps, unless the value is newer than an open snapshot. The result
-// is also visible to snapshots and to later Add and Merge operands. Runs on background threads, or
-// on the caller of a manual compaction, and must not call the database. The compactions of Open and
-// Close leave it to a later one. `keyspace` is empty for the database itself. If disk space is
-// short, a background compaction may ignore the replacement of a value in a blob file.
+// every value that a compaction keeps, after its merge operands are applied, unless the value is
+// newer than an open snapshot. The result is also visible to snapshots and to later Add and Merge
+// operands. Runs on background threads, or on the caller of a manual compaction, and must not call
+// the database. The compactions of Open and Close leave it to a later one. `keyspace` is empty for
+// the database itself. If disk space is short, a background compaction may ignore the replacement
+// of a value in a blob file.
 using EntryFilter = std::function<FilterVerdict(std::string_view keyspace, std::string_view key,
                                                 std::string_view value)>;
 
