@@ -1105,17 +1105,21 @@ bool Raft::HasQuorum(const PendingRead& read, std::uint64_t PeerProgress::* roun
   return Quorum(reached) >= read.round;
 }
 
+// A read with a witness needs fewer replies, so it does not wait for the reads before it.
 void Raft::ReleaseReads() {
-  std::string_view contexts = read_contexts_;
-  auto read = reads_.begin();
-  for (; read != reads_.end() && read->round != 0 && HasQuorum(*read, &PeerProgress::read_round);
-       ++read) {
+  std::size_t context_offset = 0;
+  for (auto read = reads_.begin(); read != reads_.end() && read->round != 0;) {
+    if (!HasQuorum(*read, &PeerProgress::read_round)) {
+      context_offset += read->context_size;
+      ++read;
+      continue;
+    }
     FIRN_INVARIANT("I-R39", read->index >= term_start_, read->index, term_start_);
-    AnswerRead(read->from, read->index, contexts.substr(0, read->context_size));
-    contexts.remove_prefix(read->context_size);
+    AnswerRead(read->from, read->index,
+               std::string_view(read_contexts_).substr(context_offset, read->context_size));
+    read_contexts_.erase(context_offset, read->context_size);
+    read = reads_.erase(read);
   }
-  reads_.erase(reads_.begin(), read);
-  read_contexts_.erase(0, read_contexts_.size() - contexts.size());
 }
 
 void Raft::AnswerRead(NodeId to, LogIndex index, std::string_view context) {

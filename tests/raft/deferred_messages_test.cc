@@ -162,5 +162,18 @@ TEST_F(DeferredMessagesTest, AFollowersRequestConfirmsNoOtherRead) {
   EXPECT_FALSE(IsAnswered(1));
 }
 
+TEST_F(DeferredMessagesTest, AFollowersReadDoesNotWaitForTheLeadersRound) {
+  Start();
+  paused = {2};
+  raft(1).ReadIndex("earlier");
+  EXPECT_EQ(Read(3), 3);
+  EXPECT_TRUE(IsAnswered(3));
+  EXPECT_TRUE(nodes[0].reads.empty());
+  paused = {};
+  Settle();
+  ASSERT_EQ(nodes[0].reads.size(), 1U);
+  EXPECT_EQ(nodes[0].reads[0].second, "earlier");
+}
+
 }  // namespace
 }  // namespace firn::deferred_messages_test
