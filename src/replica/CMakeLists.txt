@@ -6,14 +6,14 @@ firn_part(replica
     cluster_clock.cc hand_over.cc node_repair.cc time_marker.cc
     proposals.cc read_index_queue.cc replica.cc row_prefetcher.cc store_replacer.cc
     claim_index.cc hold_queue.cc published_store.cc request_inbox.cc turn_arbiter.cc
-    leader_lease.cc lease_promise.cc
+    leader_lease.cc lease_promise.cc batch_pacer.cc round_trip_meter.cc
   USES backup replica_snapshot replica_node replica_state member_archive db db_read replica_log
     replica_types wal etcd env raft base)
 if(FIRN_TESTS)
   firn_test(replicated_database_test SOURCES cluster_clock_test.cc state/database_writer_test.cc
     LINKS firn_replica firn_stores_testing)
   firn_test(replica_test SHARDS 3
-    SOURCES bad_link_test.cc blank_voter_test.cc
+    SOURCES bad_link_test.cc batch_pacer_test.cc blank_voter_test.cc
       archive_handover_test.cc cold_row_gate_test.cc cold_snapshot_test.cc entry_clock_test.cc
       consistency_checker_test.cc dense_tables_test.cc
       driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc

@@ -35,6 +35,7 @@ struct FaultRates {
   unsigned duplication = 0;
   std::uint64_t delay_max = 1;  // Maximum message delay, in steps.
   unsigned disk_idle = 0;       // Chance that a disk does nothing in a step.
+  std::uint64_t latency = 0;    // Steps that are added to the delay of every message.
 };
 
 inline constexpr std::uint64_t kWideLink = UINT64_MAX;
@@ -395,9 +396,10 @@ class TestCluster {
     if (random_.Below(100) < fault_rates.loss) {
       return;
     }
-    wire_.emplace(now_ + 1 + random_.Below(fault_rates.delay_max), letter);
+    const std::uint64_t earliest = now_ + 1 + fault_rates.latency;
+    wire_.emplace(earliest + random_.Below(fault_rates.delay_max), letter);
     if (random_.Below(100) < fault_rates.duplication) {
-      wire_.emplace(now_ + 1 + random_.Below(4 * fault_rates.delay_max), letter);
+      wire_.emplace(earliest + random_.Below(4 * fault_rates.delay_max), letter);
     }
   }
 

@@ -205,6 +205,7 @@ void Driver::TickRaft() {
     // Campaigns that began during a promise would all resume at its end, and split the vote.
     if (state_.leader != NodeId{} || !promise_.BlocksUntil(raft_->term().Next())) {
       raft_->Tick();
+      round_trips_.NoteTick(*raft_);
     }
   }
   // A campaign does this sooner, but learners and some voters never campaign.
@@ -288,6 +289,9 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
   leader_lease_.Receive(*message, *raft_);
   promise_.Receive(*message);
   raft_->Step(*message);
+  if (message->kind == RaftMessageKind::kHeartbeatReply) {
+    round_trips_.NoteHeartbeatReply(*raft_);
+  }
   NoteState();
 }
 
@@ -604,6 +608,7 @@ Result<void> Driver::Turn() {
   ProposeGroup();
   BeginWrite();
   SendOverdue();
+  batch_due_at_ = std::min(read_pacer_.TakeDeadline(), group_pacer_.TakeDeadline());
   leader_lease_.UpdateGate(*raft_, !is_unfit());
   prefetcher_.Turn(engine());
   return checker_.Turn(replica_state().membership);
@@ -620,6 +625,13 @@ void Driver::StartReadRound() {
   reads_.Confirm(raft_->commit(), *context);
   if (leader_lease_.IsRenewalDue(*raft_)) {
     raft_->SendHeartbeats();
+  }
+}
+
+// A round that a lease confirms does not come here, because it says nothing about the network.
+void Driver::OnReadIndex(LogIndex index, std::string_view context) {
+  if (const std::optional<std::chrono::nanoseconds> latency = reads_.Confirm(index, context)) {
+    round_trips_.AddSample(*latency);
   }
 }
 

@@ -35,6 +35,7 @@
 #include "raft/raft.h"
 #include "replica/applier.h"
 #include "replica/apply_lag.h"
+#include "replica/batch_pacer.h"
 #include "replica/cluster_clock.h"
 #include "replica/cold_row_gate.h"
 #include "replica/consistency_checker.h"
@@ -58,6 +59,7 @@
 #include "replica/proposals.h"
 #include "replica/range_delete_throttle.h"
 #include "replica/read_index_queue.h"
+#include "replica/round_trip_meter.h"
 #include "replica/row_prefetcher.h"
 #include "replica/snapshot/checkpoint_fetcher.h"
 #include "replica/snapshot/checkpoint_source.h"
@@ -115,8 +117,10 @@ class Driver final : private RaftHost {
 
   // Does all pending work without waiting. Errors are fatal: the node must stop.
   Result<void> Turn();
-  // When a Turn is due even without input. It rarely moves to an earlier time.
-  std::chrono::nanoseconds deadline() const { return std::min(overdue_at_, promise_ends_at_); }
+  // When a Turn is due even without input. It moves to an earlier time at most once for a batch.
+  std::chrono::nanoseconds deadline() const {
+    return std::min({overdue_at_, promise_ends_at_, batch_due_at_});
+  }
 
   // Whether the next Turn may have to wait for a file.
   bool may_use_files() const { return is_maintenance_due_ || is_fetching(); }
@@ -191,9 +195,7 @@ class Driver final : private RaftHost {
 
   // RaftHost.
   void Send(const RaftMessage& message) override;
-  void OnReadIndex(LogIndex index, std::string_view context) override {
-    reads_.Confirm(index, context);
-  }
+  void OnReadIndex(LogIndex index, std::string_view context) override;
   std::optional<StateSnapshot> Snapshot() override;
 
   Result<void> StartRaft();
@@ -304,6 +306,11 @@ class Driver final : private RaftHost {
   // Set while a write waits for that promise.
   std::chrono::nanoseconds promise_ends_at_ = std::chrono::nanoseconds::max();
 
+  RoundTripMeter round_trips_{clock_};
+  BatchPacer read_pacer_{clock_, round_trips_};
+  BatchPacer group_pacer_{clock_, round_trips_};
+  std::chrono::nanoseconds batch_due_at_ = std::chrono::nanoseconds::max();
+
   Applier applier_{context_, node_};
   RowPrefetcher prefetcher_{context_};
   ClusterClock cluster_clock_{{.config = config_,
@@ -326,7 +333,7 @@ class Driver final : private RaftHost {
        .mark = [this](CommandCallback reply) { entry_clock_.Mark(std::move(reply)); },
        .read = [this](ReadCallback reply) { Read(std::move(reply)); }}};
   Forwarder forwarder_{context_.peers, config_.boot, durable_vote_.term};
-  Proposals proposals_{config_};
+  Proposals proposals_{config_, group_pacer_};
   ColdRowGate gate_{{.context = context_,
                      .node = node_,
                      .applier = applier_,
@@ -345,7 +352,7 @@ class Driver final : private RaftHost {
        .visit_pending = [this](const auto& visit) { gate_.VisitPending(visit); },
        .keeps_order = [this](const Command& command) { return gate_.KeepsOrder(command); }}};
   RangeDeleteThrottle range_deletes_;
-  ReadIndexQueue reads_{context_};
+  ReadIndexQueue reads_{context_, read_pacer_};
   LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, gate_, reads_}};
   ConsistencyChecker checker_{context_};
   CheckpointSource source_{context_};

@@ -48,14 +48,18 @@ void Proposals::Add(const Command& command, CommandWaiter& waiter) {
   queue.push_back({.command = command, .waiter = &waiter, .bytes = bytes});
 }
 
-// Whatever its size, a group costs every voter a write and a round trip. It therefore waits until
-// it is as large as everything in flight.
-bool Proposals::IsGroupDue() const {
-  if (is_throttled_) {
+// Whatever its size, a group costs every voter a write and a round trip. That is worthwhile once
+// the group is as large as everything in flight.
+bool Proposals::IsGroupDue() {
+  const std::size_t count = waiting_.size() + large_.size();
+  if (is_throttled_ || count == 0) {
     return false;
   }
-  return waiting_bytes_ >= kDelayedBytesMax ||
-         waiting_.size() + large_.size() >= std::max<std::size_t>(proposed_count_, 1);
+  const bool is_large = count >= proposed_count_;
+  if (waiting_bytes_ >= kDelayedBytesMax || (is_large && has_leftovers_)) {
+    return pacer_.IsBatchDue(proposed_.size(), BatchSize::kFull);
+  }
+  return pacer_.IsBatchDue(proposed_.size(), is_large ? BatchSize::kLarge : BatchSize::kSmall);
 }
 
 std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now,
@@ -84,6 +88,7 @@ std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now
     group_.push_back(next);
     queue.pop_front();
   }
+  has_leftovers_ = !waiting_.empty() || !large_.empty();
   group.Reserve(bytes);  // The log's cache keeps this buffer, and counts only its size.
   for (const Waiting& member : group_) {
     group.Add(member.command);
@@ -98,7 +103,7 @@ void Proposals::OnProposed(ProposalStatus status) {
     had_large_ = is_large;
     elapsed_ms_ = 0;
     proposed_count_ += group.size();
-    proposed_[config_.boot + groups_] = std::move(group);
+    proposed_[config_.boot + groups_] = {.commands = std::move(group), .start = pacer_.NoteStart()};
   } else if (status == ProposalStatus::kThrottled) {
     is_throttled_ = true;
     for (; !group.empty(); group.pop_back()) {
@@ -117,7 +122,8 @@ void Proposals::CompleteApplied(const StateMachine::Applied& applied) {
   if (found == proposed_.end()) {
     return;
   }
-  const std::vector<Waiting> waiting = std::move(found->second);
+  pacer_.NoteEnd(found->second.start);
+  const std::vector<Waiting> waiting = std::move(found->second.commands);
   proposed_.erase(found);
   proposed_count_ -= waiting.size();
   FIRN_CHECK(waiting.size() == applied.outcomes.size(), waiting.size(), applied.outcomes.size());
@@ -130,13 +136,13 @@ void Proposals::VisitPending(const std::function<void(const Command&)>& visit) c
   std::ranges::for_each(waiting_, std::cref(visit), &Waiting::command);
   std::ranges::for_each(large_, std::cref(visit), &Waiting::command);
   for (const auto& [proposal, group] : proposed_) {
-    std::ranges::for_each(group, std::cref(visit), &Waiting::command);
+    std::ranges::for_each(group.commands, std::cref(visit), &Waiting::command);
   }
 }
 
 void Proposals::AbortPending() {
   for (const auto& [proposal, group] : std::exchange(proposed_, {})) {
-    for (const Waiting& waiting : group) {
+    for (const Waiting& waiting : group.commands) {
       waiting.waiter->OnReply({.status = CommandStatus::kUnknown});
     }
   }

@@ -45,7 +45,11 @@ class ProposalsTest : public testing::Test, public CommandWaiter {
     EncodePut(operations, "key", "value");
     return operations;
   }();
-  Proposals proposals_{{.boot = 1, .group_bytes_max = 1 << 20, .waiting_bytes_max = 1 << 20}};
+  ManualClock clock_;
+  RoundTripMeter round_trips_{clock_};  // Without samples, the round trip counts as short.
+  BatchPacer pacer_{clock_, round_trips_};
+  Proposals proposals_{{.boot = 1, .group_bytes_max = 1 << 20, .waiting_bytes_max = 1 << 20},
+                       pacer_};
   std::deque<StateMachine::Applied> groups_;
   int answered_ = 0;
 };
@@ -103,8 +107,8 @@ TEST_F(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
   EXPECT_EQ(answered_, 2);
 }
 
-TEST(Proposals, LargeCommandsAlternateWithSmallOnes) {
-  Proposals proposals({.boot = 1, .group_bytes_max = 1'000, .waiting_bytes_max = 10'000});
+TEST_F(ProposalsTest, LargeCommandsAlternateWithSmallOnes) {
+  Proposals proposals({.boot = 1, .group_bytes_max = 1'000, .waiting_bytes_max = 10'000}, pacer_);
   std::string small;
   std::string large;
   EncodePut(small, "key", "value");
@@ -132,6 +136,20 @@ TEST(Proposals, LargeCommandsAlternateWithSmallOnes) {
   }
   EXPECT_EQ(order, "LsLL");
   proposals.AbortPending();
+}
+
+TEST_F(ProposalsTest, CommandsThatNeedAnEntryEachAreNotSpacedOnALongRoundTrip) {
+  round_trips_.AddSample(std::chrono::milliseconds(10));
+  Proposals proposals({.boot = 1, .group_bytes_max = 1}, pacer_);
+  for (int i = 0; i < 8; ++i) {
+    proposals.Add({.operations = operations_}, *this);
+  }
+  int groups = 0;
+  for (; proposals.IsGroupDue(); ++groups) {
+    proposals.BuildGroup(false);
+    proposals.OnProposed(ProposalStatus::kAppended);
+  }
+  EXPECT_EQ(groups, 5) << "as many as on loopback";
 }
 
 TEST_F(ProposalsTest, GroupHasNoSpareCapacity) {

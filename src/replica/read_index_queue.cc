@@ -28,14 +28,19 @@ ReadIndexQueue::~ReadIndexQueue() {
   }
 }
 
-// After a leader change or a timeout, the round restarts with a new context.
+// After a leader change or a timeout, the rounds restart as one, with a new context.
 std::optional<std::string> ReadIndexQueue::StartRound(Term term, NodeId leader) {
-  if (round_ &&
-      (round_->ticks >= timeout_ticks_ || round_->leader != leader || round_->term != term)) {
-    std::ranges::move(round_->replies, std::back_inserter(new_));
-    round_.reset();
+  if (!rounds_.empty()) {
+    const Round& oldest = rounds_.front();
+    if (oldest.leader != leader || oldest.term != term) {
+      RequeueRounds();
+    } else if (oldest.ticks >= timeout_ticks_) {
+      pacer_.NoteEnd(oldest.began);  // Rounds soon stop overlapping if none is answered.
+      RequeueRounds();
+    }
   }
-  if (round_ || new_.empty()) {
+  // A round holds any number of reads.
+  if (new_.empty() || !pacer_.IsBatchDue(rounds_.size(), BatchSize::kSmall)) {
     return std::nullopt;
   }
   if (leader == NodeId{}) {
@@ -50,26 +55,42 @@ std::optional<std::string> ReadIndexQueue::StartRound(Term term, NodeId leader) 
   PutLittle(context, context_.config.id.value);
   PutLittle(context, context_.config.boot);
   PutLittle(context, ++contexts_);
-  round_ = {.context = context,
-            .term = term,
-            .leader = leader,
-            .began = context_.scheduler.clock().Now(),
-            .replies = std::exchange(new_, {})};
+  rounds_.push_back({.context = context,
+                     .term = term,
+                     .leader = leader,
+                     .began = pacer_.NoteStart(),
+                     .replies = std::exchange(new_, {})});
   new_ticks_ = 0;
   return context;
 }
 
-void ReadIndexQueue::Confirm(LogIndex index, std::string_view context) {
-  if (!round_ || context != round_->context) {
-    return;
+void ReadIndexQueue::RequeueRounds() {
+  for (Round& round : rounds_) {
+    std::ranges::move(round.replies, std::back_inserter(new_));
   }
+  rounds_.clear();
+}
+
+// The reads of earlier rounds arrived before this round began, so its index serves them too, and
+// their own replies may be lost. The index may lack a write that preceded a later round.
+std::optional<std::chrono::nanoseconds> ReadIndexQueue::Confirm(LogIndex index,
+                                                                std::string_view context) {
+  const auto answered = std::ranges::find(rounds_, context, &Round::context);
+  if (answered == rounds_.end()) {
+    return std::nullopt;
+  }
+  const std::chrono::nanoseconds began = answered->began;
   stalled_ticks_ = 0;
-  known_.push_back({.index = index, .at = round_->began});
+  known_.push_back({.index = index, .at = began});
   if (known_.size() > kKnownMax) {
     known_.pop_front();
   }
-  confirmed_.push_back({.index = index, .replies = std::move(round_->replies)});
-  round_.reset();
+  const auto end = std::next(answered);
+  for (auto round = rounds_.begin(); round != end; ++round) {
+    confirmed_.push_back({.index = index, .replies = std::move(round->replies)});
+  }
+  rounds_.erase(rounds_.begin(), end);
+  return pacer_.NoteEnd(began);
 }
 
 void ReadIndexQueue::CompleteApplied(LogIndex applied) {
@@ -87,11 +108,8 @@ void ReadIndexQueue::CompleteApplied(LogIndex applied) {
 }
 
 void ReadIndexQueue::FailAll(CommandStatus status) {
+  RequeueRounds();
   std::vector<ReadCallback> replies = std::exchange(new_, {});
-  if (round_) {
-    std::ranges::move(round_->replies, std::back_inserter(replies));
-    round_.reset();
-  }
   for (Confirmed& confirmed : std::exchange(confirmed_, {})) {
     std::ranges::move(confirmed.replies, std::back_inserter(replies));
   }
@@ -108,15 +126,15 @@ void ReadIndexQueue::SetUnfit(bool is_unfit) {
 }
 
 void ReadIndexQueue::Tick() {
-  const bool is_waited_for = !new_.empty() || round_ || !confirmed_.empty();
+  const bool is_waited_for = !new_.empty() || !rounds_.empty() || !confirmed_.empty();
   stalled_ticks_ = is_waited_for ? stalled_ticks_ + 1 : 0;
   if (stalled_ticks_ >= kStallTimeout * timeout_ticks_) {
     stalled_ticks_ = 0;
     FailAll(CommandStatus::kUnknown);  // This node may be unaware of its removal.
   }
   new_ticks_ = new_.empty() ? 0 : new_ticks_ + 1;
-  if (round_) {
-    ++round_->ticks;
+  for (Round& round : rounds_) {
+    ++round.ticks;
   }
   for (auto next = awaited_.begin(); next != awaited_.end();) {
     if (const auto awaited = next++;
@@ -145,7 +163,7 @@ void ReadIndexQueue::AddStale(std::uint64_t age_ms_max, LogIndex applied,
   }
   reply(CommandStatus::kDone);
   // Refresh at half the age limit, so that later reads need not wait.
-  if (is_old && !round_ && new_.empty()) {
+  if (is_old && rounds_.empty() && new_.empty()) {
     Add([](CommandStatus) {});
   }
 }

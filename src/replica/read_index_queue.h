@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Serves reads without log entries (Raft dissertation §6.4). A linearizable read gets the leader's
 // commit index, confirmed by a heartbeat round, and waits until it is applied locally. One round
-// serves all reads that arrived before it began.
+// serves all reads that arrived before it began, and no others (I-R7). BatchPacer decides whether
+// a round begins while others are in flight.
 //
 // A stale read accepts state up to a given age. Any round that began within that time and whose
 // index is applied proves the bound, however its messages were delayed. Age is measured by the
@@ -20,6 +21,7 @@
 #include <vector>
 
 #include "raft/raft.h"
+#include "replica/batch_pacer.h"
 #include "replica/node/driver_context.h"
 #include "replica/types/requests.h"
 
@@ -27,7 +29,8 @@ namespace firn {
 
 class ReadIndexQueue {
  public:
-  explicit ReadIndexQueue(const DriverContext& context) : context_(context) {}
+  ReadIndexQueue(const DriverContext& context, BatchPacer& pacer)
+      : context_(context), pacer_(pacer) {}
   ~ReadIndexQueue();
   ReadIndexQueue(const ReadIndexQueue&) = delete;
   ReadIndexQueue& operator=(const ReadIndexQueue&) = delete;
@@ -50,7 +53,8 @@ class ReadIndexQueue {
   // Returns the context to pass to Raft if a round is due. Contexts never repeat, so a reply cannot
   // confirm the wrong round (I-R7).
   std::optional<std::string> StartRound(Term term, NodeId leader);
-  void Confirm(LogIndex index, std::string_view context);
+  // Confirms the round and all earlier ones. Returns how long it took, if it was still in flight.
+  std::optional<std::chrono::nanoseconds> Confirm(LogIndex index, std::string_view context);
   // Replies to the reads whose index is applied.
   void CompleteApplied(LogIndex applied);
 
@@ -75,14 +79,17 @@ class ReadIndexQueue {
     std::chrono::nanoseconds at{};
   };
 
+  // Abandons the rounds in flight. Their reads wait for a new one.
+  void RequeueRounds();
   void FailAll(CommandStatus status);
 
   const DriverContext& context_;
+  BatchPacer& pacer_;
   const std::uint64_t timeout_ticks_ = context_.config.election_ticks;  // For one round.
   std::uint64_t contexts_ = 0;
   std::vector<ReadCallback> new_;
   std::uint64_t new_ticks_ = 0;  // How long new_ has waited for a round.
-  std::optional<Round> round_;
+  std::deque<Round> rounds_;     // In flight, oldest first. All have the same term and leader.
   std::deque<Confirmed> confirmed_;
   struct Awaited {
     ReadCallback reply;
@@ -92,7 +99,7 @@ class ReadIndexQueue {
   LogIndex applied_;
   bool is_unfit_ = false;
   std::uint64_t stalled_ticks_ = 0;  // How long reads have waited without progress.
-  std::deque<Known> known_;          // Ascending by index and time.
+  std::deque<Known> known_;          // Ascending by time.
 };
 
 }  // namespace firn
