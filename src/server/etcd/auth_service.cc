@@ -11,6 +11,7 @@
 #include "etcd/rpc.pb.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
+#include "server/etcd/login_session.h"
 #include "server/etcd/passwords.h"
 #include "server/etcd/proto_conversion.h"
 #include "server/service/handlers.h"
@@ -113,6 +114,8 @@ void ChangePassword(EtcdAuthService& service, CallContext& call, const etcd::Cha
 void LogIn(EtcdAuthService& service, CallContext& call,
            const etcdserverpb::AuthenticateRequest& request,
            etcdserverpb::AuthenticateResponse& response) {
+  // This is read first, so the log opens no session if users change after the state is read.
+  const std::uint64_t auth_revision = service.replica.etcd().state.auth_revision;
   const auto state = service.access.State();
   if (!state) {
     return call.End(EtcdStatusOf(state.error()));
@@ -136,7 +139,7 @@ void LogIn(EtcdAuthService& service, CallContext& call,
   service.access_log.NoteLogin(request.name(), address, true);
   service.node.FillHeader(*response.mutable_header());
   response.set_token(*token);
-  call.End(rpc::RpcStatus{});
+  EndLogin(service.replica, call, {.user = request.name(), .auth_revision = auth_revision});
 }
 
 // Also runs on a password thread, so that the first failures of a burst throttle the rest.

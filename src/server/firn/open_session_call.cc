@@ -5,18 +5,15 @@
 #include <utility>
 #include <variant>
 
-#include "base/hash.h"
 #include "server/firn/level_wait.h"
+#include "server/member/session_offset.h"
 
 namespace firn::server {
 
 void OpenSessionCall::Start() {
-  const Replica& replica = service_.replica;
-  if (replica.cluster_level() >= kLevelOfSessionOffsets) {
-    // Some bits of a cluster's id come from etcd's token, and are not random.
-    offset_ = Mix64(0, replica.identity().cluster) | 1;
-  } else if (!std::exchange(has_tried_level_, true) &&
-             !service_.level.DeferIfObstructed(kLevelOfSessionOffsets)) {
+  offset_ = SessionOffsetOf(service_.replica);
+  if (offset_ == 0 && !std::exchange(has_tried_level_, true) &&
+      !service_.level.DeferIfObstructed(kLevelOfSessionOffsets)) {
     return TryLevel(service_, call_, kLevelOfSessionOffsets);
   }
   auto write = std::get<ValidatedWrite>(Validate(request_, service_.limits));
