@@ -10,6 +10,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -28,7 +29,8 @@ struct GroupReply {
   // If this is unset, nothing was written, and each caller must send its own request.
   std::optional<Result<void>> outcome{};
   remote::ResponseBuffer buffer{};
-  ReadParts read{};  // For gets.
+  ReadParts read{};            // For gets.
+  std::uint64_t revision = 0;  // For writes.
 };
 
 class CallGrouper {

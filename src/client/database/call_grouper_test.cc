@@ -100,6 +100,23 @@ TEST_F(CallGrouperTest, WritesShareOneCommitThatWaitsForNoHold) {
   EXPECT_EQ(SentCommit(0).hold_id(), kNoWaitHoldId);
 }
 
+TEST_F(CallGrouperTest, AWriteReturnsItsGroupsRevisionEvenFromAFence) {
+  for (const bool loses_response : {false, true}) {
+    Saturate(link_.writes());
+    Caller& sender = Join("a");
+    PassDelay();
+    transport_->script = {Answer(FromText<v1::CommitResponse>("revision: 42"))};
+    if (loses_response) {
+      transport_->script.push_front(FailsWith(RpcCode::kUnavailable));
+    }
+    interrupt_check = [&, has_sent = false]() mutable {
+      return !std::exchange(has_sent, true) && OutcomeOf(sender) != "shared";
+    };
+    EXPECT_EQ(SendCommit(link_, {.mutations = {{.key = "b"}}}).value(), 42U);
+    EXPECT_EQ(SentCommit(0).mutations_size(), 2);
+  }
+}
+
 TEST_F(CallGrouperTest, AGetTakesItsOwnResultOrAsksAgain) {
   const char* const own = "results { count: 1 entries { key: 'b' value: 'B' } }";
   for (const char* result : {own, "results { rest { key: 'b' } }"}) {

@@ -52,7 +52,7 @@ class ClusterConnection final : public remote::Connection {
     return ReadCurrent(link, request);
   }
 
-  Result<void> Commit(const remote::CommitRequest& request) override {
+  Result<std::uint64_t> Commit(const remote::CommitRequest& request) override {
     FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
     return SendCommit(**link, request);
   }

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "client/database/virtual_cluster_testing.h"
+#include "db/remote/remote_database.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/database.pb.h"
 
@@ -106,7 +107,7 @@ class ClusterConnectionTest : public ::testing::Test {
   Result<remote::ReadResponse> Read(const Snapshot& snapshot = nullptr) {
     return connection_->Read({.snapshot = snapshot.get()});
   }
-  Result<void> Write(const Snapshot& snapshot = nullptr) {
+  Result<std::uint64_t> Write(const Snapshot& snapshot = nullptr) {
     return connection_->Commit(
         {.mutations = {{.key = "k"}}, .snapshot = snapshot.get(), .releases_snapshot = true});
   }
@@ -190,7 +191,7 @@ TEST_F(ClusterConnectionTest, RefusesAReplacementOnlyIfBothOriginsAreKnownAndDif
       faults_["b:1"] = {Unreachable()};
       clusters_["a:1"] = 2;
       foreign_origin_ = foreign;
-      const Result<void> written = Write();
+      const Result<std::uint64_t> written = Write();
       ASSERT_EQ(written.has_value(), own != 5 || foreign != 6) << own << " " << foreign;
       if (!written) {
         EXPECT_EQ(written.error().code, ErrorCode::kUnavailable);
@@ -505,6 +506,23 @@ TEST_F(ClusterConnectionTest, KeepsItsPlaceAmongHoldsBeyondTheDeadline) {
   EXPECT_EQ(Sent("Read").back().request, Sent("Read").front().request);
   EXPECT_TRUE(Write());
   EXPECT_EQ(Now(), 60s);
+}
+
+TEST_F(ClusterConnectionTest, ADatabaseKnowsTheHighestRevisionThatItHasWritten) {
+  const remote::RemoteDatabase database({.connection = connection_});
+  const auto commit = [&](const remote::CommitRequest& request, const Attempt& answer) {
+    cluster_->script["Commit"] = {{answer}};
+    EXPECT_EQ(database.Commit(request).has_value(), answer.code == RpcCode::kOk);
+    return database.written_revision();
+  };
+  const auto at = [](const char* text) { return Answer(FromText<v1::CommitResponse>(text)); };
+  const remote::CommitRequest put{.mutations = {{.key = "k"}}};
+  EXPECT_EQ(commit({.checks = {{}}}, at("revision: 5")), 0U);
+  EXPECT_EQ(commit(put, at("revision: 70000")), 70'000U);
+  EXPECT_EQ(commit(put, at("revision: 9")), 70'000U);
+  EXPECT_EQ(commit(put, FailsBecause(Reason::kConflict)), 70'000U);
+  EXPECT_EQ(commit(put, {.response = "\x08\xff"}), 70'000U);
+  EXPECT_EQ(commit({.checks = {{}}, .mutations = put.mutations}, at("revision: 70001")), 70'001U);
 }
 
 TEST_F(ClusterConnectionTest, OpensNoSessionUnlessItWrites) {

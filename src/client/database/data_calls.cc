@@ -118,8 +118,8 @@ Result<ClusterLink::Answer> CommitAtLeader(ClusterLink& link, const remote::Comm
   return link.Call(method, encode, time_spent);
 }
 
-Result<void> CommitAlone(ClusterLink& link, const remote::CommitRequest& request,
-                         std::chrono::nanoseconds time_spent) {
+Result<std::uint64_t> CommitAlone(ClusterLink& link, const remote::CommitRequest& request,
+                                  std::chrono::nanoseconds time_spent) {
   auto* const snapshot = static_cast<MemberSnapshot*>(request.snapshot);
   if (snapshot != nullptr && snapshot->is_inherited()) {
     return InheritedSnapshot();
@@ -138,7 +138,7 @@ Result<void> CommitAlone(ClusterLink& link, const remote::CommitRequest& request
     return committed.error();
   }
   release.OnAnswer(*committed);
-  return {};
+  return DecodeCommitRevision(committed->response);
 }
 
 // Larger operations gain little from a group, and would delay it.
@@ -178,11 +178,12 @@ Result<remote::ReadResponse> GetInGroup(const SharedLink& shared,
   return ReadAnyMember(shared, request, 0, caller.time_spent());
 }
 
-Result<void> WriteInGroup(ClusterLink& link, const remote::CommitRequest& request) {
+Result<std::uint64_t> WriteInGroup(ClusterLink& link, const remote::CommitRequest& request) {
   CallGrouper::Caller caller(
       link.writes(), [&](std::string& parts) { AppendMutation(parts, request.mutations.front()); });
   FIRN_TRY_ASSIGN(const GroupReply* const reply, caller.Await());
-  return reply != nullptr ? Result<void>() : CommitAlone(link, request, caller.time_spent());
+  return reply != nullptr ? Result<std::uint64_t>(reply->revision)
+                          : CommitAlone(link, request, caller.time_spent());
 }
 
 }  // namespace
@@ -218,7 +219,7 @@ Result<remote::ReadResponse> ReadSnapshot(const remote::ReadRequest& request) {
   return response;
 }
 
-Result<void> SendCommit(ClusterLink& link, const remote::CommitRequest& request) {
+Result<std::uint64_t> SendCommit(ClusterLink& link, const remote::CommitRequest& request) {
   return IsPlainWrite(request) && link.may_group() ? WriteInGroup(link, request)
                                                    : CommitAlone(link, request, {});
 }

@@ -60,6 +60,9 @@ inline constexpr unsigned kSession = 1, kSequence = 2;
 namespace commit_request {
 inline constexpr unsigned kReadSets = 1, kMutations = 2, kHoldId = 5, kReleaseSnapshots = 6;
 }
+namespace commit_response {
+inline constexpr unsigned kRevision = 1;
+}
 namespace changes_request {
 inline constexpr unsigned kAfterRevision = 1, kClusterId = 2, kAllKeyspaces = 4;
 }

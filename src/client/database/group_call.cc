@@ -66,7 +66,9 @@ GroupReply GroupCall::ReplyOf(Result<RetryLoop::Answer> answer) const {
     return {.outcome = Result<void>(answer.error())};
   }
   GroupReply reply{.outcome = Result<void>()};
-  if (!is_write_) {
+  if (is_write_) {
+    reply.revision = DecodeCommitRevision(answer->response);
+  } else {
     reply.buffer = std::make_shared<const std::string>(std::move(answer->response));
     Result<ReadParts> read = SplitRead(*reply.buffer);
     if (!read) {

@@ -317,6 +317,14 @@ DecodedStatus ParseStatus(pbf_reader message) {
   return status;
 }
 
+std::uint64_t ParseCommitRevision(pbf_reader message) {
+  std::uint64_t revision = 0;
+  while (message.next(fields::commit_response::kRevision, protozero::pbf_wire_type::varint)) {
+    revision = message.get_uint64();
+  }
+  return revision;
+}
+
 std::string_view ParseLogin(pbf_reader message) {
   std::string_view token;
   while (message.next(fields::authenticate_response::kToken,
@@ -339,6 +347,10 @@ Result<DecodedRead> DecodeRead(std::string_view bytes, const remote::ReadRequest
 }
 
 Result<ReadParts> SplitRead(std::string_view bytes) { return ParseResponse(bytes, ParseReadParts); }
+
+std::uint64_t DecodeCommitRevision(std::string_view bytes) {
+  return ParseResponse(bytes, ParseCommitRevision).value_or(0);
+}
 
 Result<remote::ChangePage> DecodeChanges(std::string_view bytes, std::uint64_t after_revision) {
   FIRN_TRY_ASSIGN(remote::ChangePage page, ParseResponse(bytes, ParseChanges));

@@ -29,6 +29,9 @@ struct ReadParts {
 };
 Result<ReadParts> SplitRead(std::string_view bytes);
 
+// Returns 0 for a malformed response. An error would tell the caller that nothing was written.
+std::uint64_t DecodeCommitRevision(std::string_view bytes);
+
 // Leaves the page's buffer unset. An operation of a newer release is kUnsupported.
 Result<remote::ChangePage> DecodeChanges(std::string_view bytes, std::uint64_t after_revision);
 

@@ -151,8 +151,10 @@ class Connection {
   virtual ~Connection() = default;
 
   virtual Result<ReadResponse> Read(const ReadRequest& request) = 0;
-  // Applies the request at most once.
-  virtual Result<void> Commit(const CommitRequest& request) = 0;
+  // Applies the request at most once. Returns the revision of the commit's last mutation, which may
+  // be that of another caller in its group, or the current revision if there is no mutation. The
+  // revision is 0 if the response is malformed, because the commit has succeeded nevertheless.
+  virtual Result<std::uint64_t> Commit(const CommitRequest& request) = 0;
   // See Database::Settle.
   virtual Result<WriteOutcome> Settle(std::string_view write_id) = 0;
   // Covers all keyspaces, and does not wait for a change.

@@ -43,7 +43,7 @@ class ScriptedConnection final : public Connection {
     return response;
   }
 
-  Result<void> Commit(const CommitRequest& request) override {
+  Result<std::uint64_t> Commit(const CommitRequest& request) override {
     delayed_writes += request.snapshot == nullptr && !held.empty() ? 1 : 0;
     checked.clear();
     for (const Check& check : request.checks) {
@@ -56,7 +56,7 @@ class ScriptedConnection final : public Connection {
     for (const Mutation& mutation : request.mutations) {
       rows[std::string(mutation.key)] = mutation.value;
     }
-    return {};
+    return revision += request.mutations.size();
   }
 
   Result<WriteOutcome> Settle(std::string_view) override { return WriteOutcome::kForgotten; }
@@ -69,6 +69,7 @@ class ScriptedConnection final : public Connection {
   void Close() override {}
 
   std::map<std::string, std::string, std::less<>> rows;
+  std::uint64_t revision = 0;
   std::size_t page_rows = 10'000;
   int losses = 0;           // The next reads from snapshots fail.
   int commit_failures = 0;  // The next commits with checks fail.

@@ -75,7 +75,14 @@ Result<void> RemoteDatabase::Write(std::vector<Mutation> mutations,
 Result<void> RemoteDatabase::Commit(const CommitRequest& request) const {
   FIRN_TRY(CheckWritable());
   Hold::MakeWayFor(request);
-  return connection().Commit(request);
+  FIRN_TRY_ASSIGN(const std::uint64_t revision, connection().Commit(request));
+  if (!request.mutations.empty()) {
+    // Concurrent commits return in any order.
+    std::uint64_t known = written_revision_;
+    while (known < revision && !written_revision_.compare_exchange_weak(known, revision)) {
+    }
+  }
+  return {};
 }
 
 }  // namespace firn::remote

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -46,6 +47,10 @@ class RemoteDatabase {
 
   Result<void> Write(std::vector<Mutation> mutations, const WriteOptions& options) const;
   Result<void> Commit(const CommitRequest& request) const;
+  // The highest revision of a successful Write or Commit, or 0. A copy of the store at this
+  // revision has all those writes. A write with an unknown outcome does not count, even if it is
+  // settled later.
+  std::uint64_t written_revision() const { return written_revision_; }
 
  private:
   Result<void> CheckWritable() const;
@@ -53,6 +58,7 @@ class RemoteDatabase {
   const Setup setup_;
   const void* const identity_ = NewDatabaseIdentity();
   std::atomic<bool> is_closed_{false};
+  mutable std::atomic<std::uint64_t> written_revision_{0};
 };
 
 }  // namespace firn::remote
