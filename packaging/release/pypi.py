@@ -27,7 +27,7 @@ class Tools:
 
     @property
     def folder(self) -> pathlib.Path:
-        return WORK / self.group
+        return WORK / (self.group if self.checks_hashes else f"{self.group}-unchecked")
 
     def _create(self) -> None:
         run(self.python, "-m", "venv", emptied(self.folder))

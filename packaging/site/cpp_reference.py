@@ -2,7 +2,7 @@
 """Turns a public header into a page: each comment, with the declarations that it describes.
 
 A comment describes the declarations below it, up to the next comment or blank line. Private members,
-function bodies and the namespace `internal` are left out."""
+function bodies, the namespace `internal` and what is marked for internal use are left out."""
 import dataclasses
 import itertools
 import re
@@ -16,10 +16,11 @@ CLASSES = ("class_specifier", "struct_specifier")
 TYPES = (*CLASSES, "enum_specifier")
 SCOPES = ("namespace_definition", "declaration_list", "linkage_specification", "preproc_ifdef")
 DECLARATIONS = (*TYPES, "declaration", "field_declaration", "function_definition", "friend_declaration",
-                "template_declaration", "alias_declaration", "type_definition", "concept_definition")
+                "template_declaration", "alias_declaration", "type_definition", "concept_definition", "preproc_def")
 # The parser runs no preprocessor, and these lines and words mean nothing to a reader.
-NOISE = re.compile(r"#ifdef __cplusplus\n.*\n#endif\n|#define FIRN_API.*\n|FIRN_API "
-                   r"|\[\[gnu::[^\]]*\]\]\s*")
+NOISE = re.compile(r"#ifdef __cplusplus\n.*\n#endif\n|#define FIRN_(API|\w+_H_).*\n|FIRN_API "
+                   r"|\[\[gnu::[^\]]*\]\]\s*|// namespace.*|/\* FIRN_\w+_H_ \*/")
+INTERNAL = re.compile(r"For internal use|For Firn's own bindings")
 
 
 @dataclasses.dataclass
@@ -55,12 +56,16 @@ def _name(node: tree_sitter.Node) -> str:
     if node.type.endswith("identifier") or node.type in ("operator_name", "destructor_name"):
         return _text(node)
     inner = node.child_by_field_name("declarator") or node.child_by_field_name("name")
+    if not inner and (values := node.child_by_field_name("body")):  # An enum without a name.
+        inner = next(value for value in values.named_children if value.type == "enumerator")
     if not inner and node.type.endswith("_declarator") and node.named_children:
         inner = node.named_children[-1]
     return _name(inner) if inner else ""
 
 
 def _code(node: tree_sitter.Node) -> str:
+    if node.type == "preproc_def":
+        return _text(node).strip()
     inner = _declared(node)
     end = node.end_byte
     if inner.type != "enum_specifier" and (body := inner.child_by_field_name("body")):
@@ -86,8 +91,6 @@ def _entries(nodes: list[tree_sitter.Node], owner: str = "", is_public: bool = T
         row, inner = node.start_point.row, _declared(node)
         is_comment = node.type == "comment"
         body = inner.child_by_field_name("body")
-        if is_comment and _text(node).startswith("// namespace"):
-            continue
         if is_comment and entry.code and (row == last_row or (
                 row == last_row + 1 and node.start_point.column > 8)):  # It trails a declaration.
             entry.code[-1] += ("  " if row == last_row else "\n    ") + _text(node)
@@ -159,6 +162,7 @@ def page(name: str, header: str) -> str:
                          f"If that is a macro, add it to NOISE in {__file__}")
     top = list(itertools.takewhile(lambda node: node.type == "comment", root.named_children))
     _license, *about = (line for node in top for line in _comment_lines(node))
-    entries = _entries(root.named_children[len(top):])
+    entries = (entry for entry in _entries(root.named_children[len(top):])
+               if not INTERNAL.match(" ".join(entry.comment).strip()))
     blocks = [f"# {name}", _prose(about), *(block for entry in entries for block in _section(entry))]
     return "\n\n".join(filter(None, blocks)) + "\n"

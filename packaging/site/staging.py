@@ -4,6 +4,7 @@ import pathlib
 import posixpath
 import re
 import shutil
+import sys
 
 import cpp_reference
 
@@ -32,9 +33,11 @@ def places(source: pathlib.Path) -> dict[str, str]:
             **ELSEWHERE, "docs/README.md": "index.md"}
 
 
-def _relinked(text: str, name: str, placed: dict[str, str]) -> str:
+def _relinked(source: pathlib.Path, text: str, name: str, placed: dict[str, str]) -> str:
     """A link to a file that the site lacks becomes the file's path in the repository."""
     def link(label: str, linked: str, anchor: str | None) -> str:
+        if not (source / linked).exists():
+            sys.exit(f"{name} links to {linked}, which does not exist")
         if linked not in placed:
             return f"`{linked}`" if linked.endswith(label.strip("`/")) else f"{label} (`{linked}`)"
         target = posixpath.relpath(placed[linked], posixpath.dirname(placed[name]) or ".")
@@ -68,7 +71,7 @@ def _page(source: pathlib.Path, name: str, placed: dict[str, str]) -> str:
     if name.endswith(".h"):
         text = cpp_reference.page(name.removeprefix("include/"), text)
     # What only the site's generator understands stands in a comment, which other readers hide.
-    text = re.sub(r"(?ms)^<!-- site\n(.*?)^-->$", r"\1", _relinked(text, name, placed))
+    text = re.sub(r"(?ms)^<!-- site\n(.*?)^-->$", r"\1", _relinked(source, text, name, placed))
     return UNSEARCHED + text if placed[name].startswith(FOR_DEVELOPERS) else text
 
 

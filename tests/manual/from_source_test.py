@@ -16,6 +16,9 @@ from nodejs_test import NODEJS, check_nodejs
 from pages import Shell, sections
 from programs import save_files
 from python_test import PYTHON
+from readme_test import EXAMPLE
+
+README = "../README.md"
 
 
 @pytest.fixture(name="folder")
@@ -70,6 +73,11 @@ def test_pip_installs_the_package(folder: pathlib.Path) -> None:
         rows.check_stores_and_reads(shell.run, "python3 rows.py", folder)
     with node_url.expecting_put() as url:
         subprocess.run(f"venv/bin/python -I {node_url.PYTHON} {url}", shell=True, cwd=folder, check=True)
+
+
+def test_readme_builds_the_package_and_runs_its_program(folder: pathlib.Path) -> None:
+    commands = f"cd firn-source\ncat >app.py <<'END'\n{EXAMPLE}END\n{sections(README)['Write a program']}"
+    assert build_with(commands, README, folder).endswith("Alice\nBob\n")
 
 
 def test_npm_installs_the_package_from_git(folder: pathlib.Path) -> None:

@@ -31,7 +31,7 @@ def test_program_runs_on_a_directory(tmp_path):
 
 
 def test_program_runs_on_a_cluster_with_one_changed_string(tmp_path):
-    (path, url), = re.findall(r'open\((".*?")\).*# or (".*")', EXAMPLE)
+    (path, url), = re.findall(r'open\((".*?")\).*, or (".*")', EXAMPLE)
     with running_cluster() as cluster:
         endpoints = ",".join(cluster.endpoints)
         check_program(EXAMPLE.replace(path, url.replace("db1,db2,db3", endpoints)), tmp_path)

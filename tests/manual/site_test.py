@@ -69,6 +69,7 @@ def test_the_cpp_reference_has_every_c_function_and_no_private_member(
 
 @pytest.mark.parametrize("name, text, message", [
     ("concepts.md", "[gone](tutorial.md#gone)\n", "anchor does not exist"),
+    ("concepts.md", "[gone](gone.md)\n", "docs/concepts.md links to"),
     ("unlisted.md", "# Unlisted\n", "navigation lacks unlisted.md"),
     ("../include/firn/limits.h", "class {{ ) ;\n", "include/firn/limits.h: cannot parse")])
 def test_a_mistake_fails_the_build(clone: pathlib.Path, name: str, text: str, message: str) -> None:

@@ -6,7 +6,8 @@ import posixpath
 import re
 from collections.abc import Iterator
 
-LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
+# The target of an inline link, or of a link's definition. A title may follow it.
+LINK = re.compile(r'(?:\]\(|^\[[^]]+\]: +)([^)#\s]*)(?:#([^)\s]*))?(?: "[^"]*")?(?:\)|$)')
 # A path from the root of the repository. Text that has no links names a page in this way.
 NAMED_PAGE = re.compile(r"(?<![\w/.])(docs/[\w/-]+\.(?:md|yml|json))\b(?:#([\w-]+))?")
 # The README of a package is also read where the package is installed, without the files around it.

@@ -27,7 +27,7 @@
 //! `firn://db1,db2,db3`. Calls then block on the network, including those that create a snapshot,
 //! an iterator or a transaction. These three report a failure at their first read. A write can fail
 //! with [`UnknownOutcome`](ErrorKind::UnknownOutcome), and a read with
-//! [`SnapshotLost`](ErrorKind::SnapshotLost). The manual's `library/cluster.md` explains these
+//! [`SnapshotLost`](ErrorKind::SnapshotLost). `docs/library/cluster.md` explains these
 //! errors, and the comments of the C++ header `firn/database.h` say what differs for each call.
 //!
 //! # Build
