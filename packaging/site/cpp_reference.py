@@ -139,10 +139,17 @@ def _section(entry: Entry) -> list[str]:
     names = list(dict.fromkeys(filter(None, entry.names)))
     if names and entry.owner and not entry.opens_class:
         names[0] = f"{entry.owner}::{names[0]}"
+    # The search ranks a title higher if it starts with the word, and guides should come first.
+    if names and not names[0].lower().startswith("firn_"):
+        names[0] = f"firn::{names[0]}"
     title = ", ".join(f"`{name}`" for name in names[:4]) + (", …" if len(names) > 4 else "")
     level = "###" if entry.owner and not entry.opens_class else "##"
     code = "\n".join(["```cpp", *entry.code, "```"])
     return [f"{level} {title}" if title else "", code if entry.code else "", _prose(entry.comment)]
+
+
+def _is_for_users(entry: Entry) -> bool:
+    return not INTERNAL.match(" ".join(entry.comment).strip())
 
 
 def _errors(node: tree_sitter.Node) -> Iterator[tree_sitter.Node]:
@@ -162,7 +169,6 @@ def page(name: str, header: str) -> str:
                          f"If that is a macro, add it to NOISE in {__file__}")
     top = list(itertools.takewhile(lambda node: node.type == "comment", root.named_children))
     _license, *about = (line for node in top for line in _comment_lines(node))
-    entries = (entry for entry in _entries(root.named_children[len(top):])
-               if not INTERNAL.match(" ".join(entry.comment).strip()))
+    entries = filter(_is_for_users, _entries(root.named_children[len(top):]))
     blocks = [f"# {name}", _prose(about), *(block for entry in entries for block in _section(entry))]
     return "\n\n".join(filter(None, blocks)) + "\n"

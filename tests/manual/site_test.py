@@ -53,7 +53,7 @@ def test_every_link_leads_to_a_file_and_nothing_loads_from_another_host(site: pa
 
 def test_the_search_knows_the_guides_and_the_apis_but_not_the_internals(index: dict[str, str]) -> None:
     assert "Grow the volume" in index["server/recovery.html#disk-is-full"]
-    assert "Runs body in a transaction" in index["reference/cpp/database.html#databasetransact"]
+    assert "Runs body in a transaction" in index["reference/cpp/database.html#firndatabasetransact"]
     assert "if the key is missing" in index["reference/python-api.html#firn.Reader.get"]
     assert "LEVEL_NOT_SUPPORTED" in " ".join(text for place, text in index.items() if "nodejs-api" in place)
     assert [place for place in index if place.startswith("internals/")] == []

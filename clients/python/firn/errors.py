@@ -27,7 +27,10 @@ class Busy(DatabaseError):
 
 
 class Corruption(DatabaseError):
-    """A checksum or structure is invalid. Other data stays readable. Rewrite the lost data."""
+    """A checksum or structure is invalid. Other data stays readable.
+
+    To recover the database, follow docs/library/repair.md.
+    """
 
 
 class IoError(DatabaseError):
