@@ -15,7 +15,7 @@ SECONDS_MAX = 120
 
 @pytest.mark.skipif(os.getuid() != 0, reason="needs root, for a network of its own")
 def test_documented_commands_enable_authentication(tmp_path):
-    [section] = re.findall(r"### With passwords\n(.*?)\n## ", PAGE.read_text("utf-8"), re.S)
+    [section] = re.findall(r"### Create a user with a password and access to a prefix\n(.*?)\n## ", PAGE.read_text("utf-8"), re.S)
     start, *steps = re.findall(r"```sh\n(.*?)```", section, re.S)
     commands = ("export FIRN_READY_FILE=ready\n" + start +
                 "until [ -e ready ]; do sleep 0.1; done\n" + "".join(steps))

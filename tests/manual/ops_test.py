@@ -206,7 +206,7 @@ def test_member_is_added_and_removed(hosts: Hosts) -> None:
     hosts.start_with_sample()
     assert hosts.follow(1, "members", "List the members").count("voter") == 3
     hosts.configure(4)
-    hosts.follow(4, "members", "Add a member")
+    hosts.follow(4, "members", "Add a node to the cluster")
     hosts.expect_voters(1, 2, 3, 4)
     hosts.follow(1, "members", "Remove a member")
     hosts.await_success("curl -s db4:7301/readyz | grep removed")
@@ -227,7 +227,7 @@ def test_learner_replaces_a_voter(hosts: Hosts) -> None:
 def test_backups_rotate_only_after_a_success(hosts: Hosts) -> None:
     hosts.start(1)
     hosts.run("mkdir /var/backups/firn; touch /var/backups/firn/200001{10..29}T030000Z.firn")
-    hosts.follow(1, "backup", "Nightly backup")
+    hosts.follow(1, "backup", "Schedule nightly backups")
     kept = hosts.run("ls /var/backups/firn").split()
     assert (len(kept), kept[0], kept[-1]) == (15, "20000117T030000Z.firn", "latest")
     hosts.run("systemctl start firn-backup.service; systemctl stop firn")
@@ -285,7 +285,7 @@ def test_deleted_value_remains_where_the_encryption_page_says(hosts: Hosts) -> N
 def test_restore_returns_the_cluster_to_the_backup(hosts: Hosts) -> None:
     hosts.start_with_sample()
     hosts.run("etcdctl put /app/config before")
-    hosts.follow(2, "backup", "Nightly backup")
+    hosts.follow(2, "backup", "Schedule nightly backups")
     hosts.run("firn del user:1; etcdctl put /app/config after")
     hosts.restore()
     assert hosts.run("etcdctl get /app/config --print-value-only") == "before\n"
@@ -319,7 +319,7 @@ def test_deleted_keys_come_back_whole_and_others_stay(hosts: Hosts, has_users: b
         hosts.start_with_sample(1)
     hosts.run(r"printf 'a\0\377\\\n\n' > original; firn put user:1 --file original --ttl 1d;"
               "firn put user:10 Jo; firn put --etcd /app/config --file original --ttl 1d")
-    hosts.follow(1, "backup", "Nightly backup")
+    hosts.follow(1, "backup", "Schedule nightly backups")
     saved = contents(hosts.dump())
     hosts.run("firn del user:1; firn del --prefix order:; firn keyspace drop sessions --yes;"
               "etcdctl del /app/config; firn keyspace drop empty --yes; firn put user:10 Joe;"
@@ -338,7 +338,7 @@ def test_a_restore_drill_adds_nothing_to_the_archive(hosts: Hosts) -> None:
     hosts.run("openssl rand -hex 32 > /etc/firn/archive.key; chown firn /etc/firn/archive.key")
     hosts.start(1, archive="/var/lib/archive", archive_key_file="/etc/firn/archive.key",
                 archive_local_limit="1GiB", archive_retention="30d")
-    hosts.follow(1, "backup", "Nightly backup")
+    hosts.follow(1, "backup", "Schedule nightly backups")
     hosts.copy_from_backup("Copy a firn.v1 key")
     hosts.run("systemctl stop firn; firn restore /var/lib/archive --data restored "
               "--archive-key-file /etc/firn/archive.key")
