@@ -104,6 +104,7 @@ struct ArchiveStatus {
   // The age of the oldest write that a restore would miss, or 0 if there is none. It also grows
   // while the newest state is unproved. The writer checks the store at Open, and every hour.
   std::chrono::milliseconds lag{0};
+
   std::uint64_t archived_sequence = 0;  // A restore has all writes up to this one.
   std::optional<Error> error{};         // The most urgent failure; it is retried unless stopped.
   bool is_stopped = false;              // For good: another writer has taken the archive over.

@@ -57,11 +57,13 @@ enum {
 typedef struct firn_error firn_error;
 /* Creates an error for the body of firn_transact to return. Copies `text`. */
 FIRN_API firn_error* firn_error_new(int code, const char* text);
+
 FIRN_API int firn_error_code(const firn_error* error);
 FIRN_API const char* firn_error_text(const firn_error* error); /* The full error message. */
 /* Returns the ID of the write whose outcome the error leaves unknown, or NULL. The error owns it.
  */
 FIRN_API const char* firn_error_write_id(const firn_error* error);
+
 FIRN_API void firn_error_free(firn_error* error);
 
 /* Returns the version of the loaded library, such as "0.2.0". */
@@ -96,6 +98,7 @@ FIRN_API firn_resources* firn_resources_new(size_t memory_budget_bytes);
 /* `background_threads` is as the option of that name, for all the databases together. */
 FIRN_API firn_resources* firn_resources_new_with_threads(size_t memory_budget_bytes,
                                                          unsigned background_threads);
+
 FIRN_API void firn_options_set_resources(firn_options* options, const firn_resources* resources);
 FIRN_API void firn_resources_free(firn_resources* resources);
 
@@ -189,6 +192,7 @@ FIRN_API firn_error* firn_delete(firn_database* database, const char* key, size_
 FIRN_API firn_error* firn_delete_range(firn_database* database, const char* lower,
                                        size_t lower_size, const char* upper, size_t upper_size,
                                        const firn_write_options* options);
+
 FIRN_API firn_error* firn_merge(firn_database* database, const char* key, size_t key_size,
                                 const char* operand, size_t operand_size,
                                 const firn_write_options* options);
@@ -233,6 +237,7 @@ FIRN_API firn_error* firn_count(const firn_database* database, const char* lower
 FIRN_API firn_snapshot* firn_take_snapshot(const firn_database* database);
 /* Fails if a cluster did not open the snapshot. Its reads then fail too, and its sequence is 0. */
 FIRN_API firn_error* firn_snapshot_status(const firn_snapshot* snapshot);
+
 FIRN_API uint64_t firn_snapshot_sequence(const firn_snapshot* snapshot);
 FIRN_API void firn_snapshot_free(firn_snapshot* snapshot);
 
@@ -249,6 +254,7 @@ FIRN_API void firn_batch_put(firn_batch* batch, const char* key, size_t key_size
 /* `expires` is Unix time in milliseconds. */
 FIRN_API void firn_batch_put_until(firn_batch* batch, const char* key, size_t key_size,
                                    const char* value, size_t value_size, uint64_t expires);
+
 FIRN_API void firn_batch_delete(firn_batch* batch, const char* key, size_t key_size);
 FIRN_API void firn_batch_delete_range(firn_batch* batch, const char* lower, size_t lower_size,
                                       const char* upper, size_t upper_size);
@@ -300,6 +306,7 @@ FIRN_API firn_iterator* firn_iterator_new(const firn_database* database, const c
 FIRN_API void firn_iterator_free(firn_iterator* iterator);
 /* Makes it scan only keys: all values are empty from now on. */
 FIRN_API void firn_iterator_skip_values(firn_iterator* iterator);
+
 FIRN_API void firn_iterator_seek_to_first(firn_iterator* iterator);
 FIRN_API void firn_iterator_seek_to_last(firn_iterator* iterator);
 FIRN_API void firn_iterator_seek(firn_iterator* iterator, const char* key, size_t key_size);
@@ -323,6 +330,7 @@ FIRN_API void firn_transaction_for(firn_transaction* transaction, const firn_dat
 /* Copies the options of subsequent writes. NULL means the database's defaults. */
 FIRN_API void firn_transaction_set_write_options(firn_transaction* transaction,
                                                  const firn_write_options* options);
+
 FIRN_API firn_error* firn_transaction_get(firn_transaction* transaction, const char* key,
                                           size_t key_size, firn_value** value);
 FIRN_API firn_error* firn_transaction_multi_get(firn_transaction* transaction, size_t count,
@@ -367,6 +375,7 @@ FIRN_API firn_error* firn_bulk_load_put(firn_bulk_load* load, const char* key, s
 FIRN_API firn_error* firn_bulk_load_put_until(firn_bulk_load* load, const char* key,
                                               size_t key_size, const char* value, size_t value_size,
                                               uint64_t expires);
+
 FIRN_API firn_error* firn_bulk_load_finish(firn_bulk_load* load);
 FIRN_API void firn_bulk_load_free(firn_bulk_load* load);
 
@@ -483,6 +492,7 @@ FIRN_API firn_error* firn_flush(firn_database* database);
  * rewrites each of their blob files that has a dead value or an old codec. May take minutes. */
 FIRN_API firn_error* firn_compact_range(firn_database* database, const char* lower,
                                         size_t lower_size, const char* upper, size_t upper_size);
+
 FIRN_API firn_error* firn_compact_level(firn_database* database, int level);
 FIRN_API firn_error* firn_checkpoint(firn_database* database, const char* directory);
 /* Sets `directory` to the path of the new backup. */

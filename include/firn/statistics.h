@@ -91,6 +91,7 @@ struct Statistics {
   // Memory now used by memtables or reserved for the next ones, and by flushed range tombstones.
   // Includes what open iterators and pinned values keep alive, which can exceed the budget.
   std::uint64_t memtable_bytes = 0;
+
   std::uint64_t write_delays = 0;               // Writes that were throttled or stalled.
   std::chrono::nanoseconds delay_memtables{0};  // Total stall time waiting for flushes.
   std::chrono::nanoseconds delay_level0{0};     // Total stall time waiting for level 0.

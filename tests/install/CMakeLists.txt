@@ -25,6 +25,7 @@ firn_install_test(library_only packages PYTEST library_only_test.py)
 firn_install_test(fetching packages PYTEST fetching_test.py)
 firn_install_test(python_sdist packages PYTEST python_package_test.py -k "not from_git")
 firn_install_test(node packages PYTEST node_package_test.py)
+firn_install_test(readme packages PYTEST ../manual/from_source_test.py -k test_readme)
 firn_install_test(node_file packages PYTEST ../manual/from_source_test.py -k test_a_package_file)
 firn_install_test(rust_client packages PYTEST rust_client_test.py)
 
