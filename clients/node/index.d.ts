@@ -134,7 +134,8 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
    * In `body`, do not await a write or a backup outside the transaction. After four conflicts, `transact`
    * holds back other writes to the keys that it has read, and all writes that are queued behind those. After
    * eight conflicts, or in its last attempt, it holds back every write. It fails once it has used its
-   * `attempts`, or when it has held back writes for too long three times.
+   * `attempts`, or when it has held back writes for too long three times. It stops holding back writes when
+   * one of their keys is about to expire.
    *
    * A generator function is refused with FIRN_INVALID_ARGUMENT, because its work would run after the commit.
    */

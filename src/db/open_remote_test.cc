@@ -183,6 +183,37 @@ TEST_F(OnACluster, AHoldCoversWholeScansAndEndsWithItsAttempt) {
   EXPECT_EQ(cluster_->held, "");
 }
 
+TEST_F(OnACluster, AHoldCoversAMarginOfAScanAndNamesTheWrittenKeys) {
+  cluster_->rows = {{"job/1234", ""}, {"job/5678", ""}};
+  const auto hold_of = [&](bool is_reverse) {
+    cluster_->commit_failures = 1;
+    std::string hold;
+    Transact([&](Transaction& transaction) {
+      Iterator jobs = transaction.NewIterator({.prefix = "job/"});
+      is_reverse ? jobs.SeekToLast() : jobs.SeekToFirst();
+      transaction.Put(jobs.key(), "taken");
+      hold = cluster_->held;
+      return jobs.status();
+    }).value();
+    return hold;
+  };
+  EXPECT_EQ(hold_of(false), "[job/,job/13) [job/1234,job/1234+) ");
+  EXPECT_EQ(hold_of(true), "[job/56,job0) [job/5678,job/5678+) ");
+}
+
+TEST_F(OnACluster, HoldsThatDoNotHelpBecomeRare) {
+  cluster_->commit_failures = 16;
+  std::vector<int> holds;
+  Transact([&](Transaction& transaction) -> Result<void> {
+    FIRN_TRY(ReadTwoAndWrite(transaction));
+    if (!cluster_->held.empty()) {
+      holds.push_back(attempts_);
+    }
+    return {};
+  }).value();
+  EXPECT_EQ(holds, (std::vector{2, 3, 4, 8, 16}));
+}
+
 TEST_F(OnACluster, ABodyThatConflictsWithItselfNeitherWaitsForItsHoldNorRunsForEver) {
   cluster_->commit_failures = 1'000;
   const Result<void> outcome = Transact([&](Transaction& transaction) -> Result<void> {

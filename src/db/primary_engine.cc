@@ -10,6 +10,7 @@
 #include "db/bulk_load.h"
 #include "db/checkpoint.h"
 #include "db/log_copy.h"
+#include "db/read/expiry_margin.h"
 #include "db/read/snapshot_handle.h"
 #include "db/repair/verify.h"
 #include "db/statistics.h"
@@ -62,7 +63,12 @@ PrimaryEngine::PrimaryEngine(EngineState::Start start)
                .background_error = state_.background_error,
                .counters = write_counters_,
                .flusher = flusher_,
-               .is_compacting = [this] { return compactor_.pending() > 0; }}),
+               .is_compacting = [this] { return compactor_.pending() > 0; },
+               .is_about_to_expire =
+                   [this](std::string_view key) {
+                     return IsAboutToExpire(core().reads.Get(key, {}, ReadMode::kKeysOnly),
+                                            UnixNow());
+                   }}),
       health_(state_.setup, {.tree = state_.tree,
                              .background_error = state_.background_error,
                              .reserve = reserve_,

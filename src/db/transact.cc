@@ -12,10 +12,12 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "db/database_handle.h"
 #include "db/engine_core.h"
+#include "db/hold_margin.h"
 #include "db/remote/remote_transaction.h"
 #include "db/transaction_attempts.h"
 #include "db/tree/event_log.h"
@@ -35,10 +37,15 @@ constexpr std::uint64_t kRemoteOptimisticAttempts = 1;
 constexpr std::uint64_t kYieldingAttempts = 12;
 // A proxy that spreads a client's calls over the members would lose snapshots for ever.
 constexpr int kLostSnapshotsMax = 16;
-// After this many holds that were too narrow, a transaction holds all keys.
+// After this many holds that were too narrow, a transaction holds the bounds of its scans.
+constexpr int kMarginMissesMax = 2;
+// After this many, it holds all keys.
 constexpr int kMissesMax = 4;
 // If holds have not helped by this attempt, they become exponentially rarer.
 constexpr std::uint64_t kUsualAttemptsMax = 32;
+// They also do after this many that covered all reads in vain. A key was expiring then, or the
+// leader has skipped the hold, and the same may well happen to the next one.
+constexpr int kFutileHoldsMax = 3;
 // A hold that times out has stalled writers, probably because the body waits for one.
 constexpr int kHoldTimeoutsMax = 3;
 constexpr std::chrono::nanoseconds kHoldLimitMin = std::chrono::seconds(1);
@@ -54,27 +61,35 @@ class HoldPlan {
 
   bool NeedsKeys(std::uint64_t attempt) const { return Holds(attempt) || Holds(attempt + 1); }
   bool Holds(std::uint64_t attempt) const {
+    const bool is_promising = attempt <= kUsualAttemptsMax && futile_holds_ < kFutileHoldsMax;
     return attempt > optimistic_attempts_ && timeouts_ < kHoldTimeoutsMax &&
-           (attempt <= kUsualAttemptsMax || std::has_single_bit(attempt));
+           (is_promising || std::has_single_bit(attempt));
   }
 
   void AddKeys(const TransactionKeys& attempt) {
+    for (const ScanBounds& scan : attempt.scan_bounds.RangesIn({})) {
+      for (ScanBounds& margin : MarginsOf(scan, attempt.used.reads)) {
+        keys_.reads.AddRange(std::move(margin));
+      }
+    }
+    read_.AddAll(attempt.used.reads);
     keys_.reads.AddAll(attempt.used.reads);
-    keys_.reads.AddAll(attempt.scan_bounds);
     keys_.writes.AddAll(attempt.used.writes);
   }
 
   // A hold on all keys runs alone, so nothing can disturb it.
   void NoteFailedHold(const TransactionKeys& attempt, const HoldOutcome& hold) {
     const bool is_miss = keys_.reads.AddAll(attempt.used.reads) || hold.is_disturbed;
-    AddKeys(attempt);
     if (is_miss && ++misses_ == kMissesMax) {
       keys_.reads.AddRange({});
       keys_.writes.AddRange({});
     }
+    AddKeys(attempt);
     timeouts_ += hold.has_timed_out && !hold.is_disturbed ? 1 : 0;
     is_own_conflict_ = hold.own_writes.Overlaps(attempt.used.reads);
-    has_other_cause_ |= !is_own_conflict_ && !is_miss;
+    const bool is_unexplained = !is_own_conflict_ && !is_miss;
+    has_other_cause_ |= is_unexplained;
+    futile_holds_ += is_unexplained && !hold.has_timed_out && !hold.has_yielded ? 1 : 0;
   }
 
   void NoteConflict(const std::optional<TransactionKeys>& attempt,
@@ -92,8 +107,16 @@ class HoldPlan {
   }
 
  private:
+  std::vector<ScanBounds> MarginsOf(const ScanBounds& scan, const KeySet& read) const {
+    return misses_ < kMarginMissesMax
+               ? MarginsIn(scan, read, read_, static_cast<std::size_t>(misses_))
+               : std::vector{scan};
+  }
+
   const std::uint64_t optimistic_attempts_;
   Footprint keys_;
+  KeySet read_;  // Without margins.
+  int futile_holds_ = 0;
   int misses_ = 0;
   int timeouts_ = 0;
   bool is_own_conflict_ = false;  // In the last hold.

@@ -34,24 +34,12 @@ std::vector<Span> SpansOfOperations(std::string_view operations) {
   return spans;
 }
 
-}  // namespace
+struct WrittenSpans {
+  std::vector<Span> spans;
+  std::uint64_t hold = 0;
+};
 
-KeyIntervals IntervalsOf(std::span<const Span> spans) {
-  KeyIntervals sorted(spans.size());
-  std::ranges::transform(spans, sorted.begin(), IntervalOf);
-  std::ranges::sort(sorted, {}, &KeyInterval::lower);
-  KeyIntervals disjoint;
-  for (const KeyInterval& next : sorted) {
-    if (!disjoint.empty() && next.lower <= disjoint.back().upper) {
-      disjoint.back().upper = std::max(disjoint.back().upper, next.upper);
-    } else if (next.lower < next.upper) {
-      disjoint.push_back(next);
-    }
-  }
-  return disjoint;
-}
-
-WrittenKeys KeysWrittenBy(const Command& command) {
+WrittenSpans SpansWrittenBy(const Command& command) {
   std::vector<Span> spans;
   std::uint64_t hold = 0;
   switch (command.kind) {
@@ -75,7 +63,43 @@ WrittenKeys KeysWrittenBy(const Command& command) {
     case Command::Kind::kEtcd:
     case Command::Kind::kHold: break;
   }
-  return {.intervals = IntervalsOf(spans), .hold = hold};
+  return {.spans = std::move(spans), .hold = hold};
+}
+
+}  // namespace
+
+KeyIntervals IntervalsOf(std::span<const Span> spans) {
+  KeyIntervals sorted(spans.size());
+  std::ranges::transform(spans, sorted.begin(), IntervalOf);
+  std::ranges::sort(sorted, {}, &KeyInterval::lower);
+  KeyIntervals disjoint;
+  for (const KeyInterval& next : sorted) {
+    if (!disjoint.empty() && next.lower <= disjoint.back().upper) {
+      disjoint.back().upper = std::max(disjoint.back().upper, next.upper);
+    } else if (next.lower < next.upper) {
+      disjoint.push_back(next);
+    }
+  }
+  return disjoint;
+}
+
+WrittenKeys KeysWrittenBy(const Command& command) {
+  const WrittenSpans written = SpansWrittenBy(command);
+  return {.intervals = IntervalsOf(written.spans), .hold = written.hold};
+}
+
+std::vector<std::string> SingleKeysOf(const Command& command) {
+  const std::vector<Span> spans = command.kind == Command::Kind::kHold
+                                      ? DecodeHold(command.operations).value().spans
+                                      : SpansWrittenBy(command).spans;
+  std::vector<std::string> keys;
+  for (const Span& span : spans) {
+    // The library sends the keys of a hold as ranges.
+    if (!span.is_range || span.end == std::string(span.start) + '\0') {
+      keys.push_back(StoredKeyOf(span.keyspace, span.start));
+    }
+  }
+  return keys;
 }
 
 void ClaimIndex::Insert(const KeyIntervals& intervals, ClaimId claim, std::uint64_t ticket) {

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -41,6 +42,8 @@ struct WrittenKeys {
 };
 // Requires CheckDatabaseCommand to have passed, if it applies.
 WrittenKeys KeysWrittenBy(const Command& command);
+// Returns the stored keys that a write or a hold names one by one, also inside its ranges.
+std::vector<std::string> SingleKeysOf(const Command& command);
 
 class ClaimIndex {
  public:

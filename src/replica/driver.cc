@@ -599,6 +599,7 @@ Result<void> Driver::Turn() {
   reads_.CompleteApplied(applied());  // A renewal may become a proposal here.
   reads_.SetUnfit(is_unfit());
   holds_.Turn();
+  expiry_checker_.Turn(engine());
   gate_.Turn();
   RecordChange();
   ProposeGroup();

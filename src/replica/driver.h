@@ -40,6 +40,7 @@
 #include "replica/consistency_checker.h"
 #include "replica/disk_health.h"
 #include "replica/entry_clock.h"
+#include "replica/expiry_checker.h"
 #include "replica/forwarder.h"
 #include "replica/hand_over.h"
 #include "replica/hold_queue.h"
@@ -116,7 +117,9 @@ class Driver final : private RaftHost {
   // Does all pending work without waiting. Errors are fatal: the node must stop.
   Result<void> Turn();
   // When a Turn is due even without input. It rarely moves to an earlier time.
-  std::chrono::nanoseconds deadline() const { return std::min(overdue_at_, promise_ends_at_); }
+  std::chrono::nanoseconds deadline() const {
+    return std::min({overdue_at_, promise_ends_at_, holds_.deadline()});
+  }
 
   // Whether the next Turn may have to wait for a file.
   bool may_use_files() const { return is_maintenance_due_ || is_fetching(); }
@@ -344,6 +347,7 @@ class Driver final : private RaftHost {
                          CommandWaiter& waiter) { gate_.Add(command, waiter); },
        .visit_pending = [this](const auto& visit) { gate_.VisitPending(visit); },
        .keeps_order = [this](const Command& command) { return gate_.KeepsOrder(command); }}};
+  ExpiryChecker expiry_checker_{context_, cluster_clock_, holds_};
   RangeDeleteThrottle range_deletes_;
   ReadIndexQueue reads_{context_};
   LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, gate_, reads_}};

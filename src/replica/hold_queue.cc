@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/no_wait_hold.h"
+#include "db/read/expiry_margin.h"
 #include "limits/limit.h"
 #include "replica/state/session_table.h"
 #include "replica/types/database_commands.h"
@@ -17,14 +18,14 @@ namespace {
 constexpr std::chrono::milliseconds kHoldTimeoutMax{5'000};
 constexpr std::chrono::minutes kHoldAgeMax{10};
 
-constexpr std::uint64_t kKeptTicketTicks = 100;
+constexpr std::chrono::seconds kKeptTicketTime{5};
 constexpr std::size_t kKeptTicketsMax = 4 * HoldQueue::kClaimsMax;
 
 // Leaves a margin, because a write can still be overtaken after it is passed on.
 constexpr std::uint64_t kSequencesBehindMax = SessionTable::kResultsMax * 7 / 8;
 
 // A few milliseconds of work.
-constexpr std::uint64_t kScannedKeysPerTick = 50'000;
+constexpr std::uint64_t kScannedKeysPerSweep = 50'000;
 
 // A collision only gives a command an earlier ticket.
 std::uint64_t FingerprintOf(const Command& command) {
@@ -40,9 +41,14 @@ std::uint64_t KeyBytesOf(const KeyIntervals& intervals) {
   return bytes;
 }
 
-std::uint64_t MemoryBytesOf(const KeyIntervals& intervals) {
+// The single keys outweigh the intervals only if many of them lie in one interval.
+std::uint64_t MemoryBytesOf(const KeyIntervals& intervals, const std::vector<std::string>& keys) {
   constexpr std::uint64_t kBytesPerInterval = 200;  // With its node in the index.
-  return KeyBytesOf(intervals) + intervals.size() * kBytesPerInterval;
+  std::uint64_t key_bytes = 0;
+  for (const std::string& key : keys) {
+    key_bytes += sizeof(key) + key.size();
+  }
+  return std::max(key_bytes, KeyBytesOf(intervals) + intervals.size() * kBytesPerInterval);
 }
 
 // Points the intervals at the returned copy.
@@ -92,6 +98,9 @@ void HoldQueue::SubmitHold(const Command& command, CommandWaiter& waiter) {
     waiter.OnReply({.status = CommandStatus::kDone});
   } else if (request.spans.empty()) {
     waiter.OnReply({.status = CommandStatus::kDone});
+  } else if (expiring_.erase(FingerprintOf(command)) > 0) {
+    EndClaim(known != nullptr ? known->id : 0);
+    waiter.OnReply({.status = CommandStatus::kDone});
   } else if (known != nullptr) {
     CommandWaiter* superseded = TakeWaiter(*known);
     AwaitTurn(*known, command, waiter);
@@ -118,7 +127,7 @@ void HoldQueue::SubmitWrite(const Command& command, CommandWaiter& waiter) {
     write.own_hold = hold->id;
     write.ticket = hold->ticket;
   }
-  if (FindBlocker(write) == 0) {
+  if (expiring_.erase(write.fingerprint) > 0 || FindBlocker(write) == 0) {
     PassOn(command, waiter, write.own_hold);
   } else if (written.hold == kNoWaitHoldId && write.own_hold == 0) {
     waiter.OnReply(HeldReply());
@@ -138,22 +147,39 @@ void HoldQueue::AbortPending() {
   }
 }
 
+// The forwarder counts in ticks, so at a fast tick it would give up before kWaitMax.
 void HoldQueue::Tick() {
   ++ticks_;
+  EndClaimsIf([this](const Claim& claim) {
+    return claim.waiter != nullptr && claim.answer_tick <= ticks_;
+  });
+}
+
+// Does all that depends on the time. A wait ends at the last sweep before its limit.
+void HoldQueue::Sweep(std::chrono::nanoseconds now) {
+  next_sweep_ = now + kExpiryCheckInterval;
+  is_check_due_ = true;
   is_scan_due_ = true;  // A pending write may have been refused.
-  scan_debt_ -= std::min(scan_debt_, kScannedKeysPerTick);
-  std::erase_if(kept_tickets_, [this](const auto& kept) { return kept.second.until <= ticks_; });
-  const std::chrono::nanoseconds now = setup_.clock.Now();
+  scan_debt_ -= std::min(scan_debt_, kScannedKeysPerSweep);
+  std::erase_if(kept_tickets_, [now](const auto& kept) { return kept.second.until <= now; });
+  EndClaimsIf([&](const Claim& claim) {
+    return claim.is_granted
+               ? now >= std::min(claim.renewed_at + claim.timeout, claim.granted_at + kHoldAgeMax)
+               : claim.waits_until < next_sweep_;
+  });
+}
+
+void HoldQueue::EndClaimsIf(const std::function<bool(const Claim&)>& is_overdue) {
   std::vector<ClaimId> ended;
   for (const auto& [id, claim] : claims_) {
-    if (!claim.is_granted && claim.waits_until <= ticks_) {
+    if (!is_overdue(claim)) {
+      continue;
+    }
+    if (!claim.is_granted) {
       NoteLimitOf(claim);
       KeepTicket(claim);
-      ended.push_back(id);
-    } else if (claim.is_granted &&
-               now >= std::min(claim.renewed_at + claim.timeout, claim.granted_at + kHoldAgeMax)) {
-      ended.push_back(id);
     }
+    ended.push_back(id);
   }
   for (const ClaimId id : ended) {
     EndClaim(id);
@@ -161,16 +187,90 @@ void HoldQueue::Tick() {
 }
 
 void HoldQueue::Turn() {
+  if (const std::chrono::nanoseconds now = setup_.clock.Now(); now >= next_sweep_) {
+    Sweep(now);
+  }
   AdvanceWoken();
-  if (!draining_.empty() && is_scan_due_ && scan_debt_ < kScannedKeysPerTick) {
+  if (!draining_.empty() && is_scan_due_ && scan_debt_ < kScannedKeysPerSweep) {
     GrantDrained();
   }
 }
 
+std::vector<HoldQueue::WaitingKeys> HoldQueue::TakeKeysToCheck() {
+  std::vector<WaitingKeys> waiting;
+  if (!std::exchange(is_check_due_, false)) {
+    return waiting;
+  }
+  for (const auto& [id, claim] : claims_) {
+    if (claim.single_keys != nullptr) {
+      waiting.push_back({.fingerprint = claim.fingerprint, .keys = claim.single_keys});
+    }
+  }
+  if (waiting.empty()) {
+    expiring_.clear();
+  }
+  return waiting;
+}
+
+// The holds that a write passes stay, because their transactions may not have read its keys.
+void HoldQueue::StopWaiting(const std::set<std::uint64_t>& fingerprints) {
+  std::set<std::pair<std::uint64_t, ClaimId>> by_ticket;
+  expiring_.clear();
+  for (const auto& [id, claim] : claims_) {
+    if (claim.single_keys != nullptr && fingerprints.contains(claim.fingerprint)) {
+      by_ticket.emplace(claim.ticket, id);
+    }
+  }
+  for (const auto& [ticket, id] : by_ticket) {
+    Claim* const claim = FindClaim(id);
+    if (claim == nullptr) {
+      continue;
+    }
+    if (claim->waiter == nullptr) {
+      expiring_.insert(claim->fingerprint);
+    } else if (claim->is_write()) {
+      Advance(*claim);
+    } else {
+      CommandWaiter* const waiter = TakeWaiter(*claim);
+      EndClaim(id);
+      waiter->OnReply({.status = CommandStatus::kDone});
+    }
+  }
+  Turn();  // Others may have waited for these claims.
+}
+
 HoldStatus HoldQueue::status() const {
   return {.granted = granted_count_,
-          .waiting = hold_usage_.claims - granted_count_,
-          .waiting_writes = write_usage_.claims};
+          .waiting = hold_room_.total.claims - granted_count_,
+          .waiting_writes = write_room_.total.claims};
+}
+
+// Any user may fill the room. Beyond it lies a reserve of half its size, of which each user gets an
+// eighth, so that one user cannot take away the holds of the others.
+bool HoldQueue::Room::Admits(const Claim& claim) const {
+  const auto fits = [&claim](const Usage& usage, std::uint64_t sixteenths) {
+    return usage.claims < kClaimsMax * sixteenths / 16 &&
+           usage.bytes + claim.bytes <= kMemoryBytesMax * sixteenths / 16;
+  };
+  const auto own = by_user.find(claim.user);
+  return total.claims == 0 || fits(total, 16) ||
+         (fits(total, 24) && fits(own != by_user.end() ? own->second : Usage{}, 1));
+}
+
+void HoldQueue::Room::Add(const Claim& claim) {
+  for (Usage* usage : {&total, &by_user[claim.user]}) {
+    *usage = {.claims = usage->claims + 1, .bytes = usage->bytes + claim.bytes};
+  }
+}
+
+void HoldQueue::Room::Remove(const Claim& claim) {
+  Usage& own = by_user.at(claim.user);
+  for (Usage* usage : {&total, &own}) {
+    *usage = {.claims = usage->claims - 1, .bytes = usage->bytes - claim.bytes};
+  }
+  if (own.claims == 0) {
+    by_user.erase(claim.user);
+  }
 }
 
 HoldQueue::Claim* HoldQueue::FindClaim(ClaimId id) {
@@ -225,20 +325,24 @@ void HoldQueue::KeepTicket(const Claim& claim) {
   if (kept_tickets_.size() < kKeptTicketsMax) {
     kept_tickets_.try_emplace(claim.fingerprint,
                               KeptTicket{.ticket = claim.ticket,
-                                         .until = ticks_ + kKeptTicketTicks,
+                                         .until = setup_.clock.Now() + kKeptTicketTime,
                                          .placeholder = claim.is_write() ? claim.id : 0});
   }
 }
 
 void HoldQueue::Enqueue(Claim claim, const Command& command, CommandWaiter& waiter) {
-  Usage& usage = UsageOf(claim);
-  const std::uint64_t bytes = MemoryBytesOf(claim.intervals);
-  if (usage.claims >= kClaimsMax || (usage.claims > 0 && usage.bytes + bytes > kMemoryBytesMax)) {
+  claim.single_keys = std::make_shared<const std::vector<std::string>>(SingleKeysOf(command));
+  claim.user = command.author.user;
+  claim.bytes = MemoryBytesOf(claim.intervals, *claim.single_keys);
+  if (!RoomOf(claim).Admits(claim)) {
     NoteLimitOf(claim);
+    if (!claim.is_write()) {
+      return waiter.OnReply({.status = CommandStatus::kDone});
+    }
     KeepTicket(claim);
     return waiter.OnReply({.status = CommandStatus::kOverloaded});
   }
-  usage = {.claims = usage.claims + 1, .bytes = usage.bytes + bytes};
+  RoomOf(claim).Add(claim);
   const ClaimId id = claim.id;
   Claim& queued = claims_.emplace(id, std::move(claim)).first->second;
   queued.keys = CopyKeysOf(queued.intervals);
@@ -253,7 +357,8 @@ void HoldQueue::Enqueue(Claim claim, const Command& command, CommandWaiter& wait
 // An unanswered command occupies the budgets of the members that it came through. One that is too
 // large for that is answered at once. Its claim stays as a placeholder, or it could starve.
 void HoldQueue::AwaitTurn(Claim& claim, const Command& command, CommandWaiter& waiter) {
-  claim.waits_until = ticks_ + kWaitTicksMax;
+  claim.waits_until = setup_.clock.Now() + kWaitMax;
+  claim.answer_tick = ticks_ + kUnansweredTicksMax;
   if (unanswered_bytes_ + command.queued_bytes() > kUnansweredBytesMax) {
     NoteLimitOf(claim);
     KeepTicket(claim);
@@ -278,11 +383,10 @@ void HoldQueue::EndClaim(ClaimId id) {
   }
   Claim& claim = ended.mapped();
   IndexOf(claim).Erase(claim.intervals, id);
-  Usage& usage = UsageOf(claim);
-  usage = {.claims = usage.claims - 1, .bytes = usage.bytes - MemoryBytesOf(claim.intervals)};
+  RoomOf(claim).Remove(claim);
   if (claim.is_granted) {
     --granted_count_;
-    holder_blamed_until_ = ticks_ + kWaitTicksMax;
+    holder_blamed_until_ = setup_.clock.Now() + kWaitMax;
   }
   holds_.erase(claim.name);
   draining_.erase(id);
@@ -353,6 +457,7 @@ void HoldQueue::Advance(Claim& claim) {
     queued_holds_.Erase(claim.intervals, claim.id);
     active_holds_.Insert(claim.intervals, claim.id, claim.ticket);
     claim.stage = Stage::kActiveHold;
+    claim.single_keys = nullptr;
     draining_.insert(claim.id);
     is_scan_due_ = true;
   } else if (CommandWaiter* waiter = TakeWaiter(claim)) {

@@ -15,6 +15,12 @@
 // A holder's commit skips the queue. If it writes into another active hold, it waits for that one,
 // unless the two would deadlock. Otherwise any hold would entitle a writer to ignore all others.
 //
+// A claim stops waiting once one of its keys is about to expire (db/read/expiry_margin.h): a write
+// is passed on, and a hold is skipped. So is a hold for which there is no room. A skipped hold is
+// answered like a granted one, so its transaction goes on without it.
+//
+// All limits in time are measured by the clock, so they hold at any tick.
+//
 // Runs on the driver's thread.
 #pragma once
 
@@ -23,6 +29,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <tuple>
@@ -39,8 +46,10 @@ namespace firn {
 
 class HoldQueue {
  public:
+  // Clients expect an answer within this time.
+  static constexpr std::chrono::milliseconds kWaitMax{1'500};
   // These three stay well below the forwarder's timeout and limits.
-  static constexpr std::uint64_t kWaitTicksMax = 30;
+  static constexpr std::uint64_t kUnansweredTicksMax = 30;
   static constexpr std::size_t kClaimsMax = 2'000;  // For holds, and again for writes.
   static constexpr std::uint64_t kUnansweredBytesMax = std::uint64_t{2} << 20;
   // For the keys of holds, and again for those of writes. A single claim may exceed it.
@@ -68,6 +77,20 @@ class HoldQueue {
   void NoteApplied() { is_scan_due_ = true; }
   void Tick();
   void Turn();
+  // When Turn must be called at the latest.
+  std::chrono::nanoseconds deadline() const {
+    return empty() ? std::chrono::nanoseconds::max() : next_sweep_;
+  }
+
+  // The fingerprint also names a claim that is sent again before its keys have been checked.
+  struct WaitingKeys {
+    std::uint64_t fingerprint = 0;
+    std::shared_ptr<const std::vector<std::string>> keys;  // In stored form.
+  };
+  // Returns those of all waiting claims once per kExpiryCheckInterval, and otherwise none.
+  std::vector<WaitingKeys> TakeKeysToCheck();
+  // Takes the claims that have a key which is about to expire.
+  void StopWaiting(const std::set<std::uint64_t>& fingerprints);
 
   HoldStatus status() const;
 
@@ -84,12 +107,17 @@ class HoldQueue {
     std::uint64_t fingerprint = 0;  // Recognizes the command if it is sent again.
     KeyIntervals intervals{};
     std::vector<char> keys{};  // Backs the intervals of a claim in the queue.
+    // See SingleKeysOf. Null for an active hold.
+    std::shared_ptr<const std::vector<std::string>> single_keys{};
+    std::string user{};
+    std::uint64_t bytes = 0;  // Its part of the Usage.
     // One of the claims that it waits for. For a granted hold, the one that its commit waits for.
     ClaimId blocker = 0;
 
     Command command{};                // Valid while there is a waiter.
     CommandWaiter* waiter = nullptr;  // Null once it is answered.
-    std::uint64_t waits_until = 0;    // A tick.
+    std::uint64_t answer_tick = 0;    // The waiter is answered by then.
+    std::chrono::nanoseconds waits_until{0};
 
     ClaimId own_hold = 0;  // For a holder's commit.
     // See Setup. For a hold, it describes a commit that was passed on and has no reply yet.
@@ -105,20 +133,31 @@ class HoldQueue {
   };
   struct KeptTicket {
     std::uint64_t ticket = 0;
-    std::uint64_t until = 0;  // A tick.
+    std::chrono::nanoseconds until{0};
     ClaimId placeholder = 0;  // See AwaitTurn.
   };
   struct Usage {
     std::size_t claims = 0;
     std::uint64_t bytes = 0;
   };
+  // The memory for holds, or that for writes.
+  struct Room {
+    bool Admits(const Claim& claim) const;
+    void Add(const Claim& claim);
+    void Remove(const Claim& claim);
+
+    Usage total;
+    std::map<std::string, Usage> by_user;
+  };
 
   // Includes the gaps between two holders.
-  bool had_holder() const { return granted_count_ > 0 || ticks_ < holder_blamed_until_; }
+  bool had_holder() const {
+    return granted_count_ > 0 || setup_.clock.Now() < holder_blamed_until_;
+  }
   Claim* FindClaim(ClaimId id);
   Claim* FindHold(const HoldName& name);
   ClaimIndex& IndexOf(const Claim& claim);
-  Usage& UsageOf(const Claim& claim) { return claim.is_write() ? write_usage_ : hold_usage_; }
+  Room& RoomOf(const Claim& claim) { return claim.is_write() ? write_room_ : hold_room_; }
   static void NoteLimitOf(const Claim& claim);
 
   Claim NewClaim(Stage stage, std::uint64_t fingerprint, KeyIntervals intervals);
@@ -129,6 +168,8 @@ class HoldQueue {
   CommandWaiter* TakeWaiter(Claim& claim);
   // Ignores a claim that has ended. Its waiter, if any, gets kOverloaded.
   void EndClaim(ClaimId id);
+  void EndClaimsIf(const std::function<bool(const Claim&)>& is_overdue);
+  void Sweep(std::chrono::nanoseconds now);
 
   ClaimId FindBlocker(const Claim& claim);
   void WakeBlockedBy(ClaimId blocker);
@@ -157,11 +198,15 @@ class HoldQueue {
   std::set<ClaimId> draining_;                         // Active holds that are not granted yet.
   bool is_scan_due_ = false;
   std::uint64_t scan_debt_ = 0;  // See GrantDrained.
-  Usage hold_usage_;
-  Usage write_usage_;
+  std::chrono::nanoseconds next_sweep_{0};
+  bool is_check_due_ = false;
+  // The fingerprints of the claims that stop waiting as soon as they are sent again.
+  std::set<std::uint64_t> expiring_;
+  Room hold_room_;
+  Room write_room_;
   std::uint64_t unanswered_bytes_ = 0;
   std::size_t granted_count_ = 0;
-  std::uint64_t holder_blamed_until_ = 0;  // A tick.
+  std::chrono::nanoseconds holder_blamed_until_{0};
 };
 
 }  // namespace firn

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "db/read/expiry_margin.h"
 #include "limits/limit_testing.h"
 #include "replica/elected_cluster_testing.h"
 #include "replica/state/session_table.h"
@@ -27,10 +28,11 @@ using enum CommandStatus;
 using Spans = std::vector<Span>;
 
 constexpr std::chrono::milliseconds kTick{kTickMs};
-constexpr std::chrono::milliseconds kLongestWait{kTickMs * HoldQueue::kWaitTicksMax};
+constexpr std::chrono::milliseconds kLongestWait = HoldQueue::kWaitMax;
 const Span kA = Span::Key(kDefaultKeyspace, "a");
 const Span kB = Span::Key(kDefaultKeyspace, "b");
 const Span kC = Span::Key(kDefaultKeyspace, "c");
+constexpr std::string_view kAfterA("a\0", 2);
 const Span kAll = Span::Range(kDefaultKeyspace, "", std::nullopt);
 
 TEST(ClaimIndexTest, FindsTheSameOverlapsAsComparingAllSpans) {
@@ -115,6 +117,16 @@ class HoldRequests : public testing::Test {
         Encode(CommitCommand{.hold = hold, .checks = checks, .mutations = {{.span = key}}}));
   }
 
+  // A lifetime of 0 is none.
+  Request& Renew(const Span& key, std::chrono::milliseconds lifetime,
+                 std::string_view value = "v") {
+    const auto expiry = lifetime > 0s ? Mutation::Expiry::kAfter : Mutation::Expiry::kNever;
+    return Send(
+        Command::Kind::kCommit,
+        Encode(CommitCommand{
+            .mutations = {{.span = key, .value = value, .expiry = expiry, .time = lifetime}}}));
+  }
+
   RequestTag tag_;
   std::string_view user_;
   std::uint64_t auth_revision_ = 0;
@@ -145,14 +157,30 @@ class HoldQueueTest : public HoldRequests {
     queue_.Turn();
   }
   void PassTime(std::chrono::milliseconds time) {
-    for (; time > 0s; time -= kTick) {
-      clock_.Advance(kTick);
-      queue_.Tick();
+    for (const auto end = clock_.Now() + time; clock_.Now() < end;) {
+      clock_.Advance(std::min({end, last_tick_ + tick_, queue_.deadline()}) - clock_.Now());
+      if (clock_.Now() == last_tick_ + tick_) {
+        last_tick_ = clock_.Now();
+        queue_.Tick();
+      }
       queue_.Turn();
     }
   }
+  // Does the work of the ExpiryChecker.
+  void ReportExpiring(const std::string& key) {
+    PassTime(kExpiryCheckInterval);
+    std::set<std::uint64_t> expiring;
+    for (const HoldQueue::WaitingKeys& claim : queue_.TakeKeysToCheck()) {
+      if (std::ranges::count(*claim.keys, key) > 0) {
+        expiring.insert(claim.fingerprint);
+      }
+    }
+    queue_.StopWaiting(expiring);
+  }
 
   ManualClock clock_;
+  std::chrono::milliseconds tick_ = kTick;
+  std::chrono::nanoseconds last_tick_ = clock_.Now();
   std::map<const char*, Request*> by_bytes_;
   std::vector<std::pair<Command, CommandWaiter*>> pending_;
   HoldQueue queue_{{.clock = clock_,
@@ -377,7 +405,8 @@ TEST_F(HoldQueueTest, LimitsTheNumberOfHoldsAndParkedWrites) {
     ASSERT_NE(Hold(id, {kA}).status, kOverloaded);
     ASSERT_FALSE(Put("a").status);
   }
-  EXPECT_EQ(Hold(HoldQueue::kClaimsMax + 1, {kB}).status, kOverloaded);
+  EXPECT_EQ(Hold(HoldQueue::kClaimsMax + 1, {kB}).status, kDone);  // It is skipped.
+  EXPECT_EQ(queue_.status().granted, 1U);
   EXPECT_EQ(Put("a").status, kOverloaded);
   EXPECT_TRUE(Put("b").is_passed_on);
 }
@@ -386,8 +415,93 @@ TEST_F(HoldQueueTest, LimitsTheMemoryOfHolds) {
   const ExpectedLimit limit(Limit::kHolds);
   const std::string key(HoldQueue::kMemoryBytesMax / 32, 'k');
   for (std::uint32_t id = 1; id <= 16; ++id) {
-    EXPECT_EQ(Hold(id, {Span::Key(id, key)}).status, id < 16 ? kDone : kOverloaded);
+    EXPECT_EQ(Hold(id, {Span::Key(id, key)}).status, kDone);
   }
+  EXPECT_EQ(queue_.status().granted, 15U);
+}
+
+TEST_F(HoldQueueTest, AUserWhoFillsTheRoomTakesNothingFromTheOthers) {
+  const ExpectedLimit holds(Limit::kHolds);
+  const ExpectedLimit writes(Limit::kHeldWrites);
+  user_ = "ann";
+  for (std::uint64_t id = 1; id <= 2 * HoldQueue::kClaimsMax; ++id) {
+    Hold(id, {kA});
+    Put("a");
+  }
+  user_ = "bob";
+  EXPECT_EQ(Hold(1, {kB}).status, kDone);
+  const Request& write = Put("b");
+  EXPECT_FALSE(write.status || write.is_passed_on);
+  Release(1);
+  EXPECT_TRUE(write.is_passed_on);
+}
+
+TEST_F(HoldQueueTest, TheReserveForOtherUsersIsLimited) {
+  const ExpectedLimit limit(Limit::kHolds);
+  for (std::uint32_t id = 1; id <= 2 * HoldQueue::kClaimsMax; ++id) {
+    static const std::string kUsers = "abcdefghijklmnopqrstuvwxyz0123456789";
+    user_ = std::string_view(kUsers).substr(id % kUsers.size(), 1);
+    Hold(id, {kA});
+  }
+  EXPECT_EQ(queue_.status().waiting + 1, HoldQueue::kClaimsMax * 3 / 2);
+}
+
+TEST_F(HoldQueueTest, OnlyClaimsWithAnExpiringKeyStopWaiting) {
+  Hold(1, {kAll});
+  std::string clear_and_put;
+  EncodeRangeDelete(clear_and_put, "a", "c");
+  EncodePut(clear_and_put, "a", "v");
+  const Request& batch = Send(Command::Kind::kWrite, clear_and_put);
+  const Request& hold = Hold(2, {kAll, Span::Range(kDefaultKeyspace, "a", kAfterA)});
+  const Request& other_write = Put("b");
+  const Request& other_hold = Hold(3, {kB});
+  ReportExpiring("a");
+  EXPECT_TRUE(batch.is_passed_on);
+  EXPECT_EQ(hold.status, kDone);
+  EXPECT_FALSE(other_write.is_passed_on);
+  EXPECT_FALSE(other_hold.status);
+  EXPECT_EQ(queue_.status().granted, 1U);
+}
+
+TEST_F(HoldQueueTest, AnExpiringWriteThatIsTooLargeToParkPassesWhenItIsSentAgain) {
+  Hold(1, {kA});
+  const Request& large = Put("a", std::string(HoldQueue::kUnansweredBytesMax, 'v'));
+  ReportExpiring("a");
+  EXPECT_TRUE(Resend(large).is_passed_on);
+  EXPECT_FALSE(Resend(large).is_passed_on);
+}
+
+// The limits of --tick.
+constexpr std::chrono::milliseconds kExtremeTicks[] = {5ms, 5s};
+
+class HoldQueueAtAnyTick : public HoldQueueTest,
+                           public testing::WithParamInterface<std::chrono::milliseconds> {
+ protected:
+  HoldQueueAtAnyTick() { tick_ = GetParam(); }
+};
+INSTANTIATE_TEST_SUITE_P(Ticks, HoldQueueAtAnyTick, testing::ValuesIn(kExtremeTicks),
+                         [](const auto& each) { return std::to_string(each.param.count()); });
+
+TEST_P(HoldQueueAtAnyTick, AWaitIsReportedInTimeAndKeepsItsPlace) {
+  Hold(1, {kA});
+  const Request& write = Put("a");
+  PassTime(kLongestWait);
+  EXPECT_EQ(write.outcome, HeldReply().outcome);
+  PassTime(2s);
+  const Request& later = Hold(2, {kA});
+  const Request& again = Resend(write);
+  Release(1);
+  EXPECT_TRUE(again.is_passed_on);
+  EXPECT_FALSE(later.status);
+}
+
+TEST_P(HoldQueueAtAnyTick, AHoldEndsAtItsTimeout) {
+  Hold(1, {kA}, 100ms);
+  const Request& write = Put("a");
+  PassTime(99ms);
+  EXPECT_FALSE(write.is_passed_on);
+  PassTime(1ms);
+  EXPECT_TRUE(write.is_passed_on);
 }
 
 class ClusterHolds : public HoldRequests {
@@ -476,6 +590,91 @@ TEST_F(ClusterHolds, AnElectionEndsAllHolds) {
   EXPECT_EQ(Await(parked), kNotLeader);
   EXPECT_EQ(queued.status, kNotLeader);
   EXPECT_EQ(leader_.driver().hold_status().granted, 0U);
+}
+
+class ClusterHoldsAtAnyTick : public ClusterHolds,
+                              public testing::WithParamInterface<std::chrono::milliseconds> {
+ protected:
+  ClusterHoldsAtAnyTick() {
+    for (TestReplica* node : cluster_.world.hosts()) {
+      node->Stop();
+      node->configure = [](ReplicaSetup& setup) { setup.tick = GetParam(); };
+      node->Start();
+    }
+    entrance_ = &cluster_.world.node(cluster_.leader().id().value % 3 + 1);
+    cluster_.world.Steps(static_cast<int>(25 * GetParam() / kStep));  // The clocks become known.
+  }
+
+  // Sends a write again for as long as it is held, like a client. Returns how long it has waited.
+  // Meanwhile hold 1 is renewed, and `key` must stay alive while other writes advance the time.
+  std::chrono::milliseconds AwaitBehindHold(const Request& first, const std::string& key) {
+    const Request* write = &first;
+    std::chrono::milliseconds waited{0};
+    std::chrono::milliseconds sent_at{0};
+    for (; write->status != kDone && waited < kPatience; waited += kStep) {
+      if (write->status) {
+        EXPECT_EQ(write->outcome, HeldReply().outcome);
+        tag_ = write->command.tag;
+        write = &Resend(*write);
+        sent_at = waited;
+      }
+      if (waited % 100ms == 0ms) {
+        tag_ = {};
+        Hold(1, {});
+        Renew(kC, 0s);
+      }
+      cluster_.world.Step();
+      if (waited - sent_at > kLongestWait + 100ms || !ValueAt(cluster_.leader(), key)) {
+        ADD_FAILURE() << (ValueAt(cluster_.leader(), key) ? "no answer" : "a live key has expired");
+        break;
+      }
+    }
+    return waited;
+  }
+
+  static constexpr std::chrono::milliseconds kPatience = 4s;
+};
+INSTANTIATE_TEST_SUITE_P(Ticks, ClusterHoldsAtAnyTick, testing::Values(10ms, 50ms, 500ms),
+                         [](const auto& each) { return std::to_string(each.param.count()); });
+
+TEST_P(ClusterHoldsAtAnyTick, AHoldNeverMakesALiveKeyExpire) {
+  ASSERT_EQ(Await(Renew(kA, 3s)), kDone);
+  ASSERT_EQ(Await(Hold(1, {kA})), kDone);
+  for (const std::chrono::milliseconds lifetime : {3s, 0s}) {
+    const std::chrono::milliseconds waited = AwaitBehindHold(Renew(kA, lifetime), "a");
+    EXPECT_GT(waited, 2s);
+    EXPECT_LT(waited, 3s);
+  }
+}
+
+TEST_P(ClusterHoldsAtAnyTick, ARenewalThatPassesAHoldIsAppliedOnce) {
+  const Request& opened = Send(Command::Kind::kOpenSession, "");
+  ASSERT_EQ(Await(opened), kDone);
+  const RequestTag tag{opened.outcome.revision, 1};
+  ASSERT_EQ(Await(Renew(kA, 3s)), kDone);
+  ASSERT_EQ(Await(Hold(1, {kA})), kDone);
+  const std::string append = Encode(
+      CommitCommand{.mutations = {{.kind = Mutation::Kind::kAppend, .span = kA, .value = "+"}}});
+  for (int copy = 0; copy < 2; ++copy) {
+    tag_ = tag;
+    EXPECT_LT(AwaitBehindHold(Send(Command::Kind::kCommit, append), "a"), 3s);
+    EXPECT_EQ(ValueAt(cluster_.leader(), "a"), "v+");
+  }
+}
+
+TEST_P(ClusterHoldsAtAnyTick, AQueuedHoldIsSkippedBeforeItsKeyExpires) {
+  ASSERT_EQ(Await(Renew(kA, 1s)), kDone);
+  ASSERT_EQ(Await(Hold(1, {kA})), kDone);
+  EXPECT_LT(AwaitBehindHold(Hold(2, {kA}), "a"), 1s);
+  EXPECT_LT(AwaitBehindHold(Commit(2, kA), "a"), 1s);
+}
+
+TEST_P(ClusterHoldsAtAnyTick, AWriteWaitsWhileItsKeyHasLongToLive) {
+  ASSERT_EQ(Await(Renew(kA, 1h)), kDone);
+  ASSERT_EQ(Await(Hold(1, {kA})), kDone);
+  const Request& write = Renew(kA, 1s, "new");
+  EXPECT_EQ(AwaitBehindHold(write, "a"), kPatience);
+  EXPECT_EQ(ValueAt(cluster_.leader(), "a"), "v");
 }
 
 }  // namespace

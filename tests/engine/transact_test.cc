@@ -265,6 +265,82 @@ TEST_F(Transact, RetriesWhileWhatItReadsExpires) {
   EXPECT_NE(events_.find("values that expire"), std::string::npos);
 }
 
+TEST_F(Transact, AHoldNeverMakesALiveKeyExpire) {
+  const std::function<void()> renewals[] = {
+      [&] { database_.Put("held n", "1", {.expire_after = seconds(5)}).value(); },
+      [&] { database_.Put("held n", "1").value(); },
+      [&] {
+        const auto starving = Starving(database_, "other", [](Transaction&) {});
+        const auto renew = [&](Transaction& transaction) {
+          transaction.Put("held n", "1");
+          return starving(transaction);
+        };
+        database_.Transact(renew).value();
+      }};
+  for (const std::function<void()>& renew : renewals) {
+    database_.Delete("held n").value();
+    database_.Add("held n", 1, {.expire_after = std::chrono::milliseconds(900)}).value();
+    const auto body = [&](Transaction&) {
+      const auto waited = OnAnotherThread(renew);
+      EXPECT_GT(waited, seconds(0));
+      EXPECT_LT(waited, std::chrono::milliseconds(900)) << "a live key has expired";
+    };
+    database_.Transact(Starving(database_, "n", body)).value();
+  }
+}
+
+TEST_F(Transact, AKeyWithLongToLiveIsHeldLikeAnyOther) {
+  database_.Put("held n", "", {.expire_after = seconds(2)}).value();
+  EXPECT_TRUE(IsHeldBack(
+      [](Transaction&) {},
+      [&] {
+        database_.Put("held n", "", {.expire_after = std::chrono::milliseconds(1)}).value();
+      }));
+}
+
+TEST_F(Transact, HoldsBecomeRareIfRenewalsKeepPassingThem) {
+  const auto renew = [&] {
+    database_.Put("n", "0", {.expire_after = std::chrono::milliseconds(600)}).value();
+  };
+  int attempt = 0;
+  std::vector<int> holds;
+  const auto body = [&](Transaction& transaction) {
+    transaction.Put("copy", transaction.Get("n").value().value_or(""));
+    if (++attempt < 20 && OnAnotherThread(renew) > seconds(0)) {
+      holds.push_back(attempt);
+    }
+    return Result<void>();
+  };
+  database_.Transact(body).value();
+  EXPECT_EQ(holds, (std::vector{5, 6, 7, 8, 16}));
+}
+
+TEST_F(Transact, AHoldOnAQueueSparesItsProducerUntilItHasMissedTwice) {
+  const auto job = [](int number) { return "job/" + std::to_string(1'000'000 + number); };
+  for (const int number : {1, 2, 3, 4, 5, 500, 50'000, 50'001}) {
+    database_.Put(job(number), "").value();
+  }
+  // Each attempt loses its job to another worker. The jobs 500 and 50,000 lie beyond the margin.
+  int attempt = 0;
+  std::string waits;
+  const auto body = [&](Transaction& transaction) -> Result<void> {
+    Iterator jobs = transaction.NewIterator({.prefix = "job/"});
+    jobs.SeekToFirst();
+    const std::string first(jobs.key());
+    transaction.Delete(first);
+    if (++attempt == kFirstHeldAttempt) {
+      EXPECT_EQ(AddOnAnotherThread(job(900'000)), seconds(0));
+      EXPECT_EQ(AddOnAnotherThread(job(50)), seconds(1)) << "the margin is held";
+      FIRN_TRY(database_.Delete(job(50)));
+    } else if (attempt > kFirstHeldAttempt) {
+      waits += AddOnAnotherThread(job(900'000)) > seconds(0) ? "wait " : "pass ";
+    }
+    return attempt < 8 ? database_.Delete(first) : Result<void>();
+  };
+  database_.Transact(body).value();
+  EXPECT_EQ(waits, "pass pass wait ");
+}
+
 TEST_F(Transact, RetriesWithRareHoldsWhileAnotherFiberWrites) {
   int attempt = kFirstHeldAttempt - 1;
   std::vector<int> late_holds;

@@ -11,6 +11,7 @@ const kNative = Symbol('native') // The native keyspace or snapshot.
 const kNativeDatabase = Symbol('nativeDatabase')
 const kOptionChecker = Symbol('optionChecker')
 const kWriteGate = Symbol('writeGate')
+const kLastKey = Symbol('lastKey')
 const kTag = Symbol('tag') // Names a keyspace in a KeySet.
 const kAfterWrites = Symbol('afterWrites')
 const kWaiting = Symbol('waiting') // Resolves once the work of kAfterWrites has started.
@@ -50,6 +51,7 @@ module.exports = {
   kNativeDatabase,
   kOptionChecker,
   kWriteGate,
+  kLastKey,
   kTag,
   kAfterWrites,
   kWaiting,

@@ -7,11 +7,11 @@ const { AbstractLevel } = require('abstract-level')
 const { prepareOperations } = require('./batch')
 const { bulkLoad } = require('./bulk-load')
 const {
-  kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
+  kAfterWrites, kDatabase, kLastKey, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
   TRANSACTION, keyspaceOf, checkOpen, whenOpen, invalidArgument
 } = require('./internal')
 const { FirnIterator } = require('./iterator')
-const { keyspaceTag, rangeOfKey, rangeOfBounds } = require('./key-set')
+const { keyspaceTag, rangeOfKey, rangeOfBounds, rangeOfScanned } = require('./key-set')
 const { firnLevel } = require('./level')
 const { PLACES } = require('./option-names')
 const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
@@ -21,6 +21,20 @@ const { transact } = require('./transact')
 const { Transaction, kState } = require('./transaction')
 
 const isText = options => options.valueEncoding === 'utf8'
+
+// Resolves to the time at which a stored key expires.
+async function expiryOf (keyspace, key) {
+  const scan = keyspace[kNative].scan({ gte: key, lte: key, expiry: true, keyEncoding: 'buffer', valueEncoding: 'buffer' })
+  try {
+    const [entry] = await scan.next(1)
+    return entry?.[2]?.getTime() ?? Infinity
+  } finally {
+    scan.close()
+  }
+}
+
+// Its third element lets the WriteGate look up the expiry of the key.
+const rangeOfWrite = (keyspace, key) => [...rangeOfKey(keyspace[kTag], key), () => expiryOf(keyspace, key)]
 
 // The database's own keys, or those of a named keyspace. A subclass sets kNative when it opens.
 class BaseKeyspace extends firnLevel(AbstractLevel) {
@@ -79,7 +93,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   async _put (key, value, options) {
     const transaction = this.#check(options, PLACES.put)
     if (transaction) return this.#write([{ type: 'put', key, value, expireAfter: options.expireAfter }], options)
-    this[kDatabase][kWriteGate].admit(() => [rangeOfKey(this[kTag], key)])
+    this[kDatabase][kWriteGate].admit(() => [rangeOfWrite(this, key)])
     return this[kNative].put(key, value, options.sync, toExpireAfter(options.expireAfter))
   }
 
@@ -98,7 +112,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   #write (operations, options) {
     const { keyspaces, lifetimes, sync } = prepareOperations(operations, this[kDatabase])
     const transaction = options[TRANSACTION]
-    const getRanges = () => operations.map(({ key, sublevel }) => rangeOfKey(keyspaceOf(sublevel ?? this)[kTag], key))
+    const getRanges = () => operations.map(({ key, sublevel }) => rangeOfWrite(keyspaceOf(sublevel ?? this), key))
     if (!transaction) {
       this[kDatabase][kWriteGate].admit(getRanges)
       return this[kNative].write(operations, keyspaces, lifetimes, sync || options.sync)
@@ -121,8 +135,13 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   _iterator (options) {
     const scan = options[TRANSACTION]?.native.scan(this[kNative], options) ??
       this[kNative].scan(options, snapshotOf(options, this[kDatabase]))
-    options[TRANSACTION]?.noteReads(() => [rangeOfBounds(this[kTag], options)])
-    return new FirnIterator(this, options, scan)
+    const iterator = new FirnIterator(this, options, scan)
+    options[TRANSACTION]?.noteScan((extraBytes) => {
+      const bounds = rangeOfBounds(this[kTag], options)
+      const lastKey = iterator[kLastKey]
+      return lastKey === undefined ? bounds : rangeOfScanned(bounds, this[kTag], { lastKey, reverse: options.reverse }, extraBytes)
+    })
+    return iterator
   }
 
   _snapshot (options) {

@@ -14,6 +14,8 @@ const { TransactionView, kState } = require('./transaction')
 const { TransactionState } = require('./transaction-state')
 
 const OPTIMISTIC_ATTEMPTS = 4
+// Later attempts hold the bounds of their scans, instead of what they have read and a margin.
+const MARGIN_ATTEMPTS = 6
 // Later attempts hold all keys, and so does the last.
 const NARROW_ATTEMPTS = 8
 const ATTEMPTS_DEFAULT = 32
@@ -75,14 +77,15 @@ async function retryInDirectory (keyspace, body, sync, attempts) {
   const gate = keyspace[kDatabase][kWriteGate]
   const place = gate.arrive()
   const takeTurn = written => written.length > 0 && (gate.stops(written) || gate.isPausedAfter(place))
-    ? gate.hold(NO_KEYS, new KeySet(written), HOLD_LIMIT_MIN, place)
+    ? gate.hold(NO_KEYS, new KeySet(written), HOLD_LIMIT_MIN, place, written)
     : undefined
   let holdLimit = HOLD_LIMIT_MIN
   let reads = NO_KEYS
   let writes = NO_KEYS
+  let lastWritten
   for (let attempt = 1, timeouts = 0; ; attempt++) {
     if (attempt > NARROW_ATTEMPTS || attempt === attempts) reads = writes = new KeySet([ALL_KEYS])
-    const hold = attempt > OPTIMISTIC_ATTEMPTS ? await gate.hold(reads, writes, holdLimit, place) : undefined
+    const hold = attempt > OPTIMISTIC_ATTEMPTS ? await gate.hold(reads, writes, holdLimit, place, lastWritten) : undefined
     const recordsReads = attempt >= OPTIMISTIC_ATTEMPTS
     const { isCommitted, value, error, isConflict, duration, state } =
       await attemptOnce(keyspace, body, { sync, hold, recordsReads, takeTurn }).finally(() => hold?.release())
@@ -92,7 +95,9 @@ async function retryInDirectory (keyspace, body, sync, attempts) {
     if (attempt === attempts || timeouts === HOLD_TIMEOUTS_MAX) throw keptConflicting(attempt, error)
     holdLimit = Math.max(holdLimit, 2 * duration)
     if (recordsReads) {
-      reads = reads.with(state.readRanges)
+      const extraBytes = attempt < MARGIN_ATTEMPTS ? attempt - OPTIMISTIC_ATTEMPTS : Infinity
+      reads = reads.with(state.readRanges.concat(state.scans.map(getRange => getRange(extraBytes))))
+      lastWritten = state.writtenRanges
       writes = writes.with(state.writtenRanges)
     }
   }

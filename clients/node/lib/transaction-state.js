@@ -17,6 +17,7 @@ function notOpen () {
 
 class TransactionState {
   readRanges // Undefined unless reads are recorded.
+  scans = [] // Each takes the extra bytes of a margin, and returns the range to hold.
   writtenRanges = []
   isUsed = false // Whether a read or a write has been called.
   #sync = false // Whether a write has asked for a sync.
@@ -65,6 +66,10 @@ class TransactionState {
   noteReads (getRanges) {
     if (this.readRanges === undefined) return
     for (const range of getRanges()) this.readRanges.push(range)
+  }
+
+  noteScan (getRange) {
+    if (this.readRanges !== undefined) this.scans.push(getRange)
   }
 
   // Called once the native transaction has a write, which then cannot fail.

@@ -7,13 +7,21 @@
 //
 // A `transact` that was called before the waiting writes need not follow them. Its holds and commits
 // pass them, unless they share a key.
+//
+// A hold ends early if a key of a write that waits for it is about to expire. The library lets such
+// a write pass instead (src/db/read/expiry_margin.h), but here that would break the call order.
 
 const { HoldIndex } = require('./hold-index')
+
+const EXPIRY_CHECK_INTERVAL = 50
+const EXPIRY_MARGIN = 500
 
 class WriteHold {
   hasTimedOut = false
   hasPausedQueue = false
   hasPassedQueue = false
+  checkedRanges = new Set()
+  firstExpiry = Infinity // Among those ranges.
   release
   released = new Promise((resolve) => { this.release = resolve })
 
@@ -38,6 +46,7 @@ class WriteGate {
   #arrivals = 0
   #holds = new HoldIndex() // Queued or granted, in order of arrival.
   #granted = new HoldIndex()
+  #queued = new Map() // The written ranges of each hold that waits for another.
   #pauses = [] // Each has the ranges of the writes between it and the next, until those can run.
 
   constructor (nativeDatabase) {
@@ -59,16 +68,19 @@ class WriteGate {
   }
 
   // Resolves after the earlier writes and conflicting holds. The hold lasts until it is released, or
-  // for `limit` milliseconds.
-  async hold (reads, writes, limit, place) {
+  // for `limit` milliseconds. `written` has the ranges of the writes that wait with it.
+  async hold (reads, writes, limit, place, written = []) {
     const hold = new WriteHold(this.arrive(), reads, writes)
     this.#holds.add(hold)
     hold.released.then(() => {
       clearTimeout(timer)
+      clearInterval(checker)
       this.#granted.delete(hold)
       this.#holds.delete(hold)
     })
+    this.#queued.set(hold, written)
     for (let earlier; (earlier = this.#lastConflictBefore(hold));) await earlier.released
+    this.#queued.delete(hold)
     this.#granted.add(hold)
     hold.hasPassedQueue = this.isPausedAfter(place) && !this.#pauses.some(({ ranges }) => hold.touches(ranges))
     await (hold.hasPassedQueue ? this.#pauses[0].reached : this.afterWrites())
@@ -76,6 +88,7 @@ class WriteGate {
       hold.hasTimedOut = true
       hold.release()
     }, limit)
+    const checker = setInterval(() => this.#checkExpiry(hold), EXPIRY_CHECK_INTERVAL).unref()
     return hold
   }
 
@@ -105,6 +118,22 @@ class WriteGate {
     await hold.released
     this.#pauses.shift()
     this.#native.resumeWrites()
+  }
+
+  #checkExpiry (hold) {
+    const note = (expiry) => {
+      hold.firstExpiry = Math.min(hold.firstExpiry, expiry)
+      if (hold.firstExpiry <= Date.now() + EXPIRY_MARGIN) hold.release()
+    }
+    note(Infinity)
+    const waiting = hold.hasPausedQueue ? this.#pauses.map(({ ranges }) => ranges) : []
+    for (const [other, written] of this.#queued) {
+      if (other.conflictsWith(hold)) waiting.push(written)
+    }
+    for (const range of waiting.flat()) {
+      if (!hold.checkedRanges.has(range)) range[2]?.().then(note, () => {}) // The write reports errors.
+      hold.checkedRanges.add(range)
+    }
   }
 
   #holdsOn (ranges) {

@@ -68,6 +68,61 @@ test('each kind of write waits only if it touches what was read', async function
   await dropped
 })
 
+test('a hold on a queue spares its producer, until it widens', async function (t) {
+  const db = await openWithoutTimeouts(t)
+  await db.batch(['job/1200', 'job/5500'].map(key => ({ type: 'put', key, value: '' })))
+  for (const [reverse, near, far] of [[false, 'job/1299', 'job/3000'], [true, 'job/5500', 'job/4000']]) {
+    const writes = []
+    const passed = []
+    let runs = 0
+    await db.transact(async (transaction) => {
+      await transaction.keys({ gt: 'job/', lt: 'job0', reverse }).next()
+      await transaction.put('k', await transaction.get(`other ${++runs}`) ?? '')
+      if (runs < 7) await db.put(`other ${runs}`, '')
+      if (runs === 5) await db.put(far, '')
+      if (runs === 7) {
+        writes.push(db.put(far, '').then(() => passed.push(far)))
+        await readSeveralTimes(db)
+        t.same(passed, [])
+      }
+    })
+    await Promise.all(writes)
+    let held
+    await starve(db, 'k', async () => {
+      held = db.put(near, '').then(() => 'written')
+      t.is(await Promise.race([held, readSeveralTimes(db)]), undefined, 'the margin is held')
+    }, transaction => transaction.keys({ gt: 'job/', lt: 'job0', reverse }).next())
+    await held
+  }
+})
+
+test('a hold ends before the key of a waiting write expires', async function (t) {
+  const db = await openWithoutTimeouts(t)
+  const { setInterval } = globalThis
+  const { now } = Date
+  let check
+  globalThis.setInterval = (callback) => { check = callback; return { unref () {} } }
+  t.teardown(() => { globalThis.setInterval = setInterval; Date.now = now })
+  for (const renew of [
+    () => db.put('worker', ''),
+    () => Promise.all([db.put('k', 'held'), db.batch([{ type: 'put', key: 'unread', value: '' }])]),
+    () => db.transact(transaction => transaction.put('worker', ''))
+  ]) {
+    Date.now = now
+    for (const key of ['worker', 'unread']) await db.put(key, '', { expireAfter: 3_600_000 })
+    let renewed
+    await starve(db, 'k', async () => {
+      renewed = renew().then(() => 'renewed')
+      await readSeveralTimes(db)
+      check()
+      t.is(await Promise.race([renewed, readSeveralTimes(db)]), undefined, 'it has long to live')
+      Date.now = () => now() + 3_599_900
+      check()
+      t.is(await renewed, 'renewed')
+    }, transaction => transaction.get('worker'))
+  }
+})
+
 test('a held write keeps its place in the call order', async function (t) {
   const db = await openWithoutTimeouts(t)
   let seen

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/remote/hold.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <utility>
@@ -39,20 +40,34 @@ Hold::Hold(const Footprint& footprint, KeyspacesByNumber keyspaces, std::chrono:
   KeySet wanted = footprint.reads;
   wanted.AddAll(footprint.writes);
   for (const auto& [number, keyspace] : keyspaces_) {
-    AddRanges(IdOf(keyspace), RangesOf(keyspace, wanted));
+    AddRanges(IdOf(keyspace), RangesOf(keyspace, wanted), RangesOf(keyspace, footprint.writes));
   }
 }
 
-// The leader has little memory for holds, so one range stands for very many.
-void Hold::AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges) {
+// The leader has little memory for holds, so one range stands for very many. A written key
+// inside a range is named again, because the leader checks the expiry of single keys only.
+void Hold::AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges,
+                     std::vector<ScanBounds> written) {
   constexpr std::size_t kHoldBytesMax = 128 << 10;
   constexpr std::size_t kSpanBytes = 64;
-  std::size_t bytes = 0;
-  for (const ScanBounds& range : ranges) {
-    bytes += kSpanBytes + keyspace.name.size() + 2 * range.lower.size();
-  }
-  if (bytes > kHoldBytesMax / keyspaces_.size()) {
+  const auto bytes_of = [&keyspace](const std::vector<ScanBounds>& all) {
+    std::size_t bytes = 0;
+    for (const ScanBounds& range : all) {
+      bytes += kSpanBytes + keyspace.name.size() + 2 * range.lower.size();
+    }
+    return bytes;
+  };
+  const std::size_t bytes_max = kHoldBytesMax / keyspaces_.size();
+  if (bytes_of(ranges) > bytes_max) {
     ranges = {ScanBounds{ranges.front().lower, ranges.back().upper}};
+  }
+  std::erase_if(written, [&ranges](const ScanBounds& key) {
+    const auto same = std::ranges::lower_bound(ranges, key.lower, {}, &ScanBounds::lower);
+    return key.upper != KeyAfter(key.lower) ||
+           (same != ranges.end() && same->lower == key.lower && same->upper == key.upper);
+  });
+  if (bytes_of(ranges) + bytes_of(written) <= bytes_max) {
+    ranges.insert(ranges.end(), written.begin(), written.end());
   }
   for (ScanBounds& range : ranges) {
     const ScanBounds& kept = ranges_.emplace_back(std::move(range));
@@ -92,6 +107,7 @@ void Hold::MakeWayFor(const CommitRequest& request) {
       hold->outcome_.own_writes.AddAll(written);
       snapshot->EndHold();
     } else if (hold->yields_to_any_write_) {
+      hold->outcome_.has_yielded = true;
       snapshot->EndHold();
     }
   }

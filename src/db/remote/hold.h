@@ -64,7 +64,8 @@ class Hold {
   std::shared_ptr<ServerSnapshot> LockSnapshot() const {
     return is_granted_ ? snapshot_.lock() : nullptr;
   }
-  void AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges);
+  void AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges,
+                 std::vector<ScanBounds> written);
 
   const KeyspacesByNumber keyspaces_;
   const std::chrono::milliseconds limit_;

@@ -5,6 +5,9 @@
 #include <limits>
 #include <thread>
 
+#include "db/read/expiry_margin.h"
+#include "wal/operations.h"
+
 namespace firn {
 
 // Guarded by the gate's mutex.
@@ -82,7 +85,9 @@ Result<void> WriteGate::Pass(std::string_view operations,
     const std::shared_ptr<HoldState> own = HoldOfThisThread();
     const std::uint64_t rank = own != nullptr ? own->rank : ++last_number_;
     writer = writers_.insert(writers_.end(), {operations, rank});
-    const bool has_waited = AwaitHolds([&](const HoldState& hold) {
+    Waiter waiter{.has_expiring_key = [&] { return HasExpiringKey(operations); },
+                  .next_check = scheduler_.clock().Now() + kExpiryCheckInterval};
+    const bool has_waited = AwaitHolds(waiter, [&](const HoldState& hold) {
       return hold.rank < rank && hold.keys.reads.IsWrittenBy(operations);
     });
     for (const auto& hold : holds_) {
@@ -122,11 +127,13 @@ std::shared_ptr<WriteGate::HoldState> WriteGate::HoldOfThisThread() const {
 }
 
 void WriteGate::AwaitTurn(HoldState& hold) {
-  AwaitHolds([&hold](const HoldState& other) {
+  Waiter waiter{.has_expiring_key = [&] { return HasExpiringKey(hold.keys.writes); },
+                .next_check = scheduler_.clock().Now() + kExpiryCheckInterval};
+  AwaitHolds(waiter, [&hold](const HoldState& other) {
     return (other.arrival < hold.arrival || other.is_nested) && other.keys.ConflictsWith(hold.keys);
   });
   hold.rank = ++last_number_;
-  scheduler_.Wait(mutex_, changed_, [&]() FIRN_REQUIRES(mutex_) {
+  Await(waiter, changed_, [&]() FIRN_REQUIRES(mutex_) {
     return std::ranges::none_of(writers_, [&hold](const Writer& writer) {
       return writer.rank < hold.rank && hold.keys.reads.IsWrittenBy(writer.operations);
     });
@@ -135,22 +142,55 @@ void WriteGate::AwaitTurn(HoldState& hold) {
 
 // Waits for the last blocking hold first, so that each hold in a queue wakes only its successor.
 // No timeout is missed: a hold that has not begun watches the deadlines of those before it.
-bool WriteGate::AwaitHolds(const HoldPredicate& blocks) {
+bool WriteGate::AwaitHolds(Waiter& waiter, const HoldPredicate& blocks) {
   const auto find_last = [&]() FIRN_REQUIRES(mutex_) {
     const auto found = std::ranges::find_if(holds_.rbegin(), holds_.rend(),
                                             [&](const auto& hold) { return blocks(*hold); });
-    return found == holds_.rend() ? nullptr : *found;
+    return waiter.has_stopped || found == holds_.rend() ? nullptr : *found;
   };
   bool has_waited = false;
   while (const std::shared_ptr<HoldState> hold = find_last()) {
     has_waited = true;
-    scheduler_.Wait(mutex_, hold->changed, [&hold] { return hold->has_begun; });
-    if (!scheduler_.WaitFor(mutex_, hold->changed, hold->deadline - scheduler_.clock().Now(),
-                            [&hold] { return hold->has_ended; })) {
+    Await(waiter, hold->changed, [&hold] { return hold->has_begun; });
+    if (!Await(waiter, hold->changed, [&hold] { return hold->has_ended; }, hold->deadline)) {
       EndHolds([&hold](const HoldState& other) { return other.rank == hold->rank; });
     }
   }
   return has_waited;
+}
+
+bool WriteGate::Await(Waiter& waiter, ConditionVariable& changed, const std::function<bool()>& done,
+                      std::chrono::nanoseconds deadline) {
+  while (!waiter.has_stopped) {
+    const std::chrono::nanoseconds until = std::min(deadline, waiter.next_check);
+    if (scheduler_.WaitFor(mutex_, changed, until - scheduler_.clock().Now(), done)) {
+      break;
+    }
+    if (until == deadline) {
+      return false;
+    }
+    mutex_.Unlock();
+    waiter.has_stopped = waiter.has_expiring_key();
+    mutex_.Lock();
+    waiter.next_check = scheduler_.clock().Now() + kExpiryCheckInterval;
+  }
+  return true;
+}
+
+bool WriteGate::HasExpiringKey(std::string_view operations) const {
+  while (!operations.empty()) {
+    const BatchOperation operation = DecodeOperation(operations).value();
+    if (operation.kind != Kind::kRangeDelete && is_about_to_expire_(operation.key)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+bool WriteGate::HasExpiringKey(const KeySet& keys) const {
+  return std::ranges::any_of(keys.RangesIn({}), [this](const ScanBounds& range) {
+    return range.upper == range.lower + '\0' && is_about_to_expire_(range.lower);
+  });
 }
 
 void WriteGate::EndHolds(const HoldPredicate& matches) {

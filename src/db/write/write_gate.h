@@ -11,6 +11,9 @@
 // lower ranks, so nothing starves or deadlocks. A holder's writes have the rank of its hold. If
 // they leave its footprint, they therefore wait for older holds, and disturb younger ones.
 //
+// A writer or a hold stops waiting once a key that it writes is about to expire
+// (db/read/expiry_margin.h). The holds that it passes stay.
+//
 // While nothing is held, a write costs the commit leader one load. Thread-safe.
 #pragma once
 
@@ -21,6 +24,7 @@
 #include <list>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/fork.h"
@@ -36,7 +40,8 @@ struct HoldOutcome {
   bool has_timed_out = false;
   // Another hold has delayed the holder, written to its keys, or ended this one.
   bool is_disturbed = false;
-  KeySet own_writes;  // The keys of the holder's writes that touched the hold.
+  bool has_yielded = false;  // On a cluster: it has ended for a write of its thread to other keys.
+  KeySet own_writes;         // The keys of the holder's writes that touched the hold.
 };
 
 class WriteGate {
@@ -62,7 +67,9 @@ class WriteGate {
     const std::shared_ptr<HoldState> state_;
   };
 
-  explicit WriteGate(Scheduler& scheduler) : scheduler_(scheduler) {}
+  // `is_about_to_expire` takes a stored key. The waiting thread calls it, without the mutex.
+  WriteGate(Scheduler& scheduler, std::function<bool(std::string_view)> is_about_to_expire)
+      : scheduler_(scheduler), is_about_to_expire_(std::move(is_about_to_expire)) {}
 
   // For the commit leader. Exact for requests that join the queue after a Hold is constructed.
   bool has_holds() const { return has_holds_.load(std::memory_order_relaxed); }
@@ -81,16 +88,28 @@ class WriteGate {
     std::string_view operations;
     std::uint64_t rank;
   };
+  struct Waiter {
+    std::function<bool()> has_expiring_key;
+    std::chrono::nanoseconds next_check;
+    bool has_stopped = false;
+  };
 
   // Returns the match that arrived first, or null.
   std::shared_ptr<HoldState> FindHold(const HoldPredicate& matches) const FIRN_REQUIRES(mutex_);
   std::shared_ptr<HoldState> HoldOfThisThread() const FIRN_REQUIRES(mutex_);
   void AwaitTurn(HoldState& hold) FIRN_REQUIRES(mutex_);
   // Returns whether it had to wait.
-  bool AwaitHolds(const HoldPredicate& blocks) FIRN_REQUIRES(mutex_);
+  bool AwaitHolds(Waiter& waiter, const HoldPredicate& blocks) FIRN_REQUIRES(mutex_);
+  // Returns false at the deadline, and true once `done` holds or the waiter has stopped.
+  bool Await(Waiter& waiter, ConditionVariable& changed, const std::function<bool()>& done,
+             std::chrono::nanoseconds deadline = std::chrono::nanoseconds::max())
+      FIRN_REQUIRES(mutex_);
+  bool HasExpiringKey(std::string_view operations) const;
+  bool HasExpiringKey(const KeySet& keys) const;
   void EndHolds(const HoldPredicate& matches) FIRN_REQUIRES(mutex_);
 
   Scheduler& scheduler_;
+  const std::function<bool(std::string_view)> is_about_to_expire_;
   std::atomic<bool> has_holds_{false};  // Changes under the mutex.
   mutable Mutex mutex_;
   ConditionVariable changed_;

@@ -106,7 +106,7 @@ class WriteGateOrder : public testing::Test {
   }
 
   BlockingScheduler scheduler_;
-  WriteGate gate_{scheduler_};
+  WriteGate gate_{scheduler_, [](std::string_view) { return false; }};
   std::string order_;
   std::vector<std::future<void>> threads_;
   std::optional<WriteGate::Hold> first_{std::in_place, gate_, Updating("a"), kLimit};
