@@ -366,12 +366,17 @@ class Database {
   // After four conflicts, Transact holds the keys that `body` has read: other threads that write to
   // those keys must wait while `body` runs again, so that the transaction can commit. Dropping the
   // keyspace of a held key waits too, as does finishing a bulk load whose range includes a held
-  // key. Reads and all other writes go on. A scan holds the whole range between its bounds, so give
-  // scans narrow bounds.
+  // key. Reads and all other writes go on. A scan holds the range that it has visited, and a margin
+  // of keys that start like the last one.
   //
   // If `body` reads other keys on its next run and conflicts again, Transact holds those keys too.
-  // After four such runs it holds all keys. Two transactions with holds take turns, in order of
-  // arrival, if one writes what the other reads.
+  // After two such runs it holds the whole range between the bounds of each scan, and after four it
+  // holds all keys. Two transactions with holds take turns, in order of arrival, if one writes what
+  // the other reads.
+  //
+  // A write stops waiting when one of its keys has half a second left to live, so a hold does not
+  // keep a key from being renewed. If `body` has read that key, it conflicts. After three holds
+  // that covered all reads in vain, Transact holds keys only in ever rarer attempts.
   //
   // A hold times out, so that a body which waits for another writer cannot deadlock. The timeout is
   // one second, or twice the body's longest run if that is more. After three timeouts, Transact

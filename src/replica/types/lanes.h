@@ -13,7 +13,7 @@ namespace firn {
 inline constexpr Lane kReplicaLane{"firn-replica"};
 // Applies committed entries, which may wait for the store's disk.
 inline constexpr Lane kApplyLane{"firn-apply"};
-// Loads the rows that entries will read once they are committed.
+// Loads the rows that entries will read once they are committed, and serves the ExpiryChecker.
 inline constexpr Lane kPrefetchLane{"firn-prefetch"};
 // Helps the tasks that read events for watchers.
 inline constexpr Lane kHistoryLane{.name = "firn-history", .order = Lane::Order::kSideBySide};
