@@ -41,6 +41,7 @@
 #include "replica/consistency_checker.h"
 #include "replica/disk_health.h"
 #include "replica/entry_clock.h"
+#include "replica/expiry_checker.h"
 #include "replica/forwarder.h"
 #include "replica/hand_over.h"
 #include "replica/hold_queue.h"
@@ -119,7 +120,7 @@ class Driver final : private RaftHost {
   Result<void> Turn();
   // When a Turn is due even without input. It moves to an earlier time at most once for a batch.
   std::chrono::nanoseconds deadline() const {
-    return std::min({overdue_at_, promise_ends_at_, batch_due_at_});
+    return std::min({overdue_at_, promise_ends_at_, batch_due_at_, holds_.deadline()});
   }
 
   // Whether the next Turn may have to wait for a file.
@@ -351,6 +352,7 @@ class Driver final : private RaftHost {
                          CommandWaiter& waiter) { gate_.Add(command, waiter); },
        .visit_pending = [this](const auto& visit) { gate_.VisitPending(visit); },
        .keeps_order = [this](const Command& command) { return gate_.KeepsOrder(command); }}};
+  ExpiryChecker expiry_checker_{context_, cluster_clock_, holds_};
   RangeDeleteThrottle range_deletes_;
   ReadIndexQueue reads_{context_, read_pacer_};
   LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, gate_, reads_}};
