@@ -120,6 +120,18 @@ def common_flags(flags: Iterable[command_line.Entry]) -> list[command_line.Entry
     return [common[name] for name in sorted(common)]
 
 
+def library_errors() -> list[list[str]]:
+    """Returns each error's name in C++, C, Python and Node.js, and its meaning."""
+    body, = parse(r"(?s)enum class ErrorCode.*?\n(.*?)\};", source("include/firn/result.h"))
+    c, = parse(r"(?s)(FIRN_INVALID_ARGUMENT =.*?)\};", source("include/firn/c.h"))
+    python = re.findall(r"class (\w+)\(DatabaseError", source("clients/python/firn/errors.py"))
+    node = dict(re.findall(r'case ErrorCode::(\w+):(?=[^"]*"(\w+)")',
+                           source("clients/node/binding/values.h")))
+    rows = zip(declarations(body), re.findall(r"FIRN_\w+", c), python, strict=True)
+    return [[*map(code, [name[:-1], *others, node[name[:-1]]]), about.split(".")[0] or MISSING]
+            for (name, about), *others in rows]
+
+
 class Reference:
     """Each method that takes `old` renders the region of its name, given its current text."""
 
@@ -181,7 +193,8 @@ class Reference:
             for name, default in self.defaults().items()))
 
     def limits(self, old: str) -> str:
-        return limits.render(limits.TEMPLATE.read_text("utf-8"), self.defaults()) + "\n"
+        page = limits.render(limits.TEMPLATE.read_text("utf-8"), self.defaults())
+        return limits.add_causes(page) + "\n"
 
     def alerts(self, old: str) -> str:
         return alerts.render()
@@ -240,15 +253,17 @@ class Reference:
                          (each.split(" ", 1) for each in " ".join(listed.split()).split(", ")))
 
     def error_codes(self, old: str) -> str:
-        body, = parse(r"(?s)enum class ErrorCode.*?\n(.*?)\};", source("include/firn/result.h"))
-        c, = parse(r"(?s)(FIRN_INVALID_ARGUMENT =.*?)\};", source("include/firn/c.h"))
-        python = re.findall(r"class (\w+)\(DatabaseError", source("clients/python/firn/errors.py"))
-        node = dict(re.findall(r'case ErrorCode::(\w+):(?=[^"]*"(\w+)")',
-                               source("clients/node/binding/values.h")))
-        rows = zip(declarations(body), re.findall(r"FIRN_\w+", c), python, strict=True)
-        return annotated(old, "C++ | C | Python | Node.js | cause | what to do", (
-            [*map(code, [name[:-1], *others, node[name[:-1]]]), about.split(".")[0] or MISSING]
-            for (name, about), *others in rows))
+        return annotated(old, "C++ | C | Python | Node.js | cause | what to do", library_errors())
+
+    def causes(self, old: str) -> str:
+        body, = parse(r"(?s)CAUSE_UNSPECIFIED = 0;(.*?)\}", source("proto/firn/v1/kv.proto"))
+        names = {row[0]: row[:4] for row in library_errors()}
+        errors, by_limit = limits.error_by_cause(), limits.cause_by_limit()
+        causes = {line.split()[0]: about for line, about in declarations(body)}
+        return table("cause | meaning and remedy | C++ | C | Python | Node.js | limits", (
+            [code(cause), about, *names[code(errors[cause])],
+             code(*(limit for limit, each in by_limit.items() if each == cause))]
+            for cause, about in causes.items()))
 
     def reasons(self, old: str) -> str:
         body, = parse(r"(?s)REASON_UNSPECIFIED = 0;(.*?)\}", source("proto/firn/v1/kv.proto"))

@@ -3,7 +3,9 @@
 
 {{setting NAME}}      the default of a setting, and its name
 {{FORMAT EXPRESSION}} arithmetic on FILE:CONSTANT and --SETTING; FORMATS has the formats
-{{advice}}            the advice that the log gives for the limit of this row"""
+{{advice}}            the advice that the log gives for the limit of this row
+
+Each table of limits gets a last column with the limit's cause and the library's error."""
 import pathlib
 import re
 from collections.abc import Callable, Mapping
@@ -42,10 +44,36 @@ def parse_default(text: str) -> tuple[float, str]:
     return (int(number) * SECONDS[unit], "time") if unit else (int(number), "count")
 
 
+def limit_rows() -> list[tuple[str, str, str]]:
+    """Returns each limit's name, its advice, and its cause as C++ names it."""
+    return re.findall(r'return \{\s*"(\w+)",\s*"(.*?)",\s*(?:Cause::)?k(\w+)\}',
+                      constants.read("limits/limit.cc"))
+
+
 def advice_by_limit() -> dict[str, str]:
-    found = re.findall(r'return \{\s*"(\w+)",\s*"(.*?)"\}', constants.read("limits/limit.cc"))
     return {name: re.sub(r"--([\w-]+)", r"`\1`", f"{text[0].upper()}{text[1:]}.")
-            for name, text in found}
+            for name, text, _ in limit_rows()}
+
+
+def cause_by_limit() -> dict[str, str]:
+    return {name: "CAUSE" + re.sub("(?=[A-Z])", "_", cause).upper()
+            for name, _, cause in limit_rows() if cause != "NoCause"}
+
+
+def error_by_cause() -> dict[str, str]:
+    return dict(re.findall(r'"(CAUSE_\w+)", ErrorCode::(\w+)', constants.read("base/rpc_cause.h")))
+
+
+def add_causes(page: str) -> str:
+    causes, errors = cause_by_limit(), error_by_cause()
+
+    def row(found: re.Match[str]) -> str:
+        cause = causes.get(found[1])
+        return found[0] + (f" `{cause}`, `{errors[cause]}` |" if cause else " |")
+
+    page = re.sub(r"(?m)^(\| limit \| value .*)\n(.*)$",
+                  r"\1 [cause and error](errors.md#grpc-causes) |\n\2---|", page)
+    return re.sub(r"(?m)^\| `(\w+)` \|.*$", row, page)
 
 
 def render(template: str, defaults: Mapping[str, str]) -> str:

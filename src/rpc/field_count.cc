@@ -21,10 +21,10 @@ using google::protobuf::Descriptor;
 using google::protobuf::internal::WireFormatLite;
 
 RpcStatus TooManyFields(std::size_t fields_max) {
-  NoteLimitReached(Limit::kRequestFields);
-  return {RpcCode::kResourceExhausted,
-          "the request has more than " + std::to_string(fields_max) + " fields: split it" +
-              (fields_max < kRequestFieldsMax ? ", or raise --request-memory" : "")};
+  return RefusedAtLimit(Limit::kRequestFields,
+                        "the request has more than " + std::to_string(fields_max) +
+                            " fields: split it" +
+                            (fields_max < kRequestFieldsMax ? ", or raise --request-memory" : ""));
 }
 
 // Each method returns false if the request must not be parsed.
@@ -187,7 +187,8 @@ FieldCount CountJsonFields(std::string_view json, const FieldLimits& limits) {
 }
 
 RpcStatus MalformedRequest(const Descriptor& type) {
-  return {RpcCode::kInternal, "the request is not a valid " + std::string(type.full_name())};
+  return Refused(RpcCode::kInternal, Cause::kInvalidRequest,
+                 "the request is not a valid " + std::string(type.full_name()));
 }
 
 }  // namespace firn::rpc

@@ -425,12 +425,11 @@ bool Http2Session::IsGrpcCall() const {
 
 RpcStatus Http2Session::CheckHead() {
   if (head_.bytes > options_.metadata_bytes_max) {
-    NoteLimitReached(Limit::kHeaderSize);
     credit_ -= kCostOfLargeHeaders;
-    return {RpcCode::kResourceExhausted, "the request has " + std::to_string(head_.bytes) +
-                                             " bytes of metadata, the limit is " +
-                                             std::to_string(options_.metadata_bytes_max) +
-                                             ": send less, or raise --metadata-max"};
+    return RefusedAtLimit(Limit::kHeaderSize, "the request has " + std::to_string(head_.bytes) +
+                                                  " bytes of metadata, the limit is " +
+                                                  std::to_string(options_.metadata_bytes_max) +
+                                                  ": send less, or raise --metadata-max");
   }
   if (credit_ < 0 || !state_->budget.Admits(kCallStateBytes + head_.bytes)) {
     return options_.overloaded;
@@ -439,12 +438,13 @@ RpcStatus Http2Session::CheckHead() {
     return {};
   }
   if (head_.encoding == MessageEncoding::kUnsupported) {
-    return {RpcCode::kUnimplemented,
-            "the request's grpc-encoding is not supported: use gzip",
-            {{"grpc-accept-encoding", "identity,gzip,deflate"}}};
+    return Refused(RpcCode::kUnimplemented, Cause::kUnsupported,
+                   "the request's grpc-encoding is not supported: use gzip",
+                   {{"grpc-accept-encoding", "identity,gzip,deflate"}});
   }
   if (head_.factory == nullptr) {
-    return {RpcCode::kUnimplemented, "unknown method " + Printable(unknown_path_, 128)};
+    return Refused(RpcCode::kUnimplemented, Cause::kUnknownMethod,
+                   "unknown method " + Printable(unknown_path_, 128));
   }
   return options_.admit ? options_.admit(head_.metadata) : RpcStatus{};
 }
@@ -674,7 +674,12 @@ void Http2Session::SubmitTrailers(const ServerCall& call) {
   if (!call.http2().has_sent_headers) {
     headers = {StaticHeader(":status", "200"), StaticHeader("content-type", "application/grpc")};
   }
-  const MetadataList trailers = EncodeTrailers(*call.final_status());
+  const RpcStatus& status = *call.final_status();
+  MetadataList trailers = EncodeTrailers(status);
+  if (options_.sends_causes && status.cause != Cause::kUnspecified) {
+    trailers.emplace_back(kCauseTrailer, Name(status.cause));
+    trailers.emplace_back(kEffectTrailer, Name(status.effect));
+  }
   for (const auto& [name, value] : trailers) {
     headers.push_back(Header(name, value));
   }
@@ -734,13 +739,15 @@ void Http2Session::Evict(ServerCall& call, Limit limit) {
   NoteEviction(limit, state_->budget.total(), state_->address, now());
   pace_.ForgetReads();
   state_->is_reader = false;
-  call.Abort({RpcCode::kUnavailable,
-              "the response was not read while --request-memory was short: read faster"});
+  call.Abort(
+      Interrupted(RpcCode::kUnavailable, CauseOf(limit),
+                  "the response was not read while --request-memory was short: read faster"));
 }
 
 void Http2Session::CheckCall(ServerCall& call, bool is_memory_wanted) {
   if (call.http2().deadline <= now()) {
-    return call.Abort({RpcCode::kDeadlineExceeded, "Deadline Exceeded"});
+    return call.Abort(
+        Interrupted(RpcCode::kDeadlineExceeded, Cause::kCancelled, "Deadline Exceeded"));
   }
   next_timer_ = std::min(next_timer_, call.http2().deadline);
   const auto stalled = now() - call.http2().progress_at;
@@ -750,10 +757,15 @@ void Http2Session::CheckCall(ServerCall& call, bool is_memory_wanted) {
       call.WantsInput() && !call.IsInputPaused() &&
       (call.shape() != ServerCall::Shape::kBidirectional || call.has_pending_input());
   if (is_draining_ && call.has_pending_output() && stalled >= kStallTimeoutInDrain) {
-    call.Abort({RpcCode::kUnavailable, "the node is stopping"});
+    call.Abort(Interrupted(RpcCode::kUnavailable, Cause::kNodeStopping, "the node is stopping"));
   } else if ((awaits_reader || awaits_writer) && stalled >= kStallTimeout) {
     NoteLimitReached(Limit::kStalledClient);
-    call.Abort({RpcCode::kUnavailable, "the request did not arrive in time: send it again"});
+    RpcStatus status = Interrupted(RpcCode::kUnavailable, CauseOf(Limit::kStalledClient),
+                                   "the request did not arrive in time: send it again");
+    if (awaits_writer && call.shape() != ServerCall::Shape::kBidirectional) {
+      status.effect = Effect::kNotApplied;  // The only message is incomplete.
+    }
+    call.Abort(std::move(status));
   } else if (const std::size_t bytes = call.reserved_input_bytes();
              awaits_writer && is_memory_wanted && bytes > ConnectionBudget::kGuaranteedBytes &&
              now() - call.http2().input_began_at > TransferTimeOf(bytes)) {

@@ -48,7 +48,10 @@ struct SessionOptions {
   // Off for the etcd API, whose Go client retries a call that times out on the server first.
   bool enforces_deadlines = true;
   // The answer to a request that does not fit into the RequestBudget.
-  RpcStatus overloaded{RpcCode::kResourceExhausted, "too many requests are in progress: retry"};
+  RpcStatus overloaded = Refused(RpcCode::kResourceExhausted, CauseOf(Limit::kRequestMemory),
+                                 "too many requests are in progress: retry");
+  // Adds the cause and the effect of a failure to its trailers. Off for the etcd API.
+  bool sends_causes = false;
 };
 
 class Http2Session {

@@ -12,10 +12,9 @@
 namespace firn::rpc {
 
 RpcStatus AnonymousMessageTooLarge() {
-  NoteLimitReached(Limit::kAnonymousSize);
-  return {RpcCode::kResourceExhausted, "the request is larger than " +
-                                           std::to_string(kAnonymousMessageBytesMax) +
-                                           " bytes, the limit for this method: send less"};
+  return RefusedAtLimit(Limit::kAnonymousSize, "the request is larger than " +
+                                                   std::to_string(kAnonymousMessageBytesMax) +
+                                                   " bytes, the limit for this method: send less");
 }
 
 ServerCall::~ServerCall() {
@@ -86,7 +85,8 @@ void ServerCall::ReceiveData(std::string_view bytes) {
     if (shape_ == Shape::kBidirectional && input_.empty()) {
       OnHalfClose();
     } else {
-      Finish({RpcCode::kInternal, "the request ended without a complete message"});
+      Finish(Refused(RpcCode::kInternal, Cause::kInvalidRequest,
+                     "the request ended without a complete message"));
     }
   }
 }
@@ -117,10 +117,9 @@ std::size_t ServerCall::DeliverMessages(std::string_view bytes) {
   while (WantsInput() && !IsInputPaused() && rest.size() >= kMessagePrefixBytes) {
     const std::size_t length = DecodeMessageLength(rest);
     if (const std::size_t limit = session_->options().message_bytes_max; length > limit) {
-      NoteLimitReached(Limit::kMessageSize);
-      Finish({RpcCode::kResourceExhausted, "Received message larger than max (" +
-                                               std::to_string(length) + " vs. " +
-                                               std::to_string(limit) + ")"});
+      Finish(RefusedAtLimit(Limit::kMessageSize, "Received message larger than max (" +
+                                                     std::to_string(length) + " vs. " +
+                                                     std::to_string(limit) + ")"));
       break;
     }
     const std::size_t framed = kMessagePrefixBytes + length;
@@ -157,7 +156,8 @@ void ServerCall::AcceptLargeMessages() {
 // Returns nullopt if it has finished the call or paused the input.
 std::optional<std::string> ServerCall::Decompress(std::string_view message) {
   if (encoding_ == MessageEncoding::kIdentity) {
-    Finish({RpcCode::kInternal, "the request is compressed but has no grpc-encoding"});
+    Finish(Refused(RpcCode::kInternal, Cause::kInvalidRequest,
+                   "the request is compressed but has no grpc-encoding"));
     return std::nullopt;
   }
   const std::size_t limit = session_->options().message_bytes_max;
@@ -283,7 +283,8 @@ void ServerCall::Respond(const RpcStatus& status, const google::protobuf::Messag
   const std::size_t length = status.ok() ? encoded_fields.size() + response.ByteSizeLong() : 0;
   if (length > INT32_MAX) [[unlikely]] {
     NoteLimitReached(Limit::kResponseSize);
-    return Respond({RpcCode::kResourceExhausted, "the response exceeds 2 GiB: ask for fewer keys"},
+    return Respond(Interrupted(RpcCode::kResourceExhausted, CauseOf(Limit::kResponseSize),
+                               "the response exceeds 2 GiB: ask for fewer keys"),
                    response);
   }
   Rope framed = status.ok() ? FrameSized(response, encoded_fields, length) : Rope();

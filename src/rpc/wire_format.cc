@@ -66,11 +66,13 @@ RpcStatus Inflate(std::string_view compressed, std::size_t bytes_max, std::strin
   const bool is_complete = result == Z_STREAM_END && stream.avail_in == 0;
   inflateEnd(&stream);
   if (out.size() > bytes_max) {
-    return {RpcCode::kResourceExhausted, "the request is larger than " + std::to_string(bytes_max) +
-                                             " bytes after decompression: send less"};
+    return Refused(RpcCode::kResourceExhausted, CauseOf(Limit::kMessageSize),
+                   "the request is larger than " + std::to_string(bytes_max) +
+                       " bytes after decompression: send less");
   }
   return is_complete ? RpcStatus{}
-                     : RpcStatus{RpcCode::kInternal, "the request is not valid gzip or deflate"};
+                     : Refused(RpcCode::kInternal, Cause::kInvalidRequest,
+                               "the request is not valid gzip or deflate");
 }
 
 std::optional<std::chrono::nanoseconds> ParseTimeout(std::string_view text) {

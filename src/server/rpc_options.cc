@@ -2,6 +2,7 @@
 #include "server/rpc_options.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "env/usable_cpus.h"
 #include "net/descriptor_budget.h"
@@ -20,10 +21,12 @@ std::size_t EventLoopsFor(std::size_t cpus, std::size_t descriptor_limit) {
 rpc::RpcServer::Options RpcOptionsOf(const Config& config, Scheduler& scheduler, const Clock& clock,
                                      rpc::RequestBudget& budget) {
   const std::size_t cpus = UsableCpus();
+  rpc::SessionOptions session = SessionOptionsFor(config.limits, {});
+  session.sends_causes = true;
   return {.scheduler = scheduler,
           .clock = clock,
           .budget = budget,
-          .session = SessionOptionsFor(config.limits, {}),
+          .session = std::move(session),
           .loops =
               config.event_loops != 0 ? config.event_loops : EventLoopsFor(cpus, DescriptorLimit()),
           .tls_threads = std::max<std::size_t>(1, cpus / 4),  // A flood must not take every CPU.

@@ -25,7 +25,7 @@ from waiting import SECONDS_MAX, until
 PAGES = ROOT / "docs/reference"
 REGIONS = {
     "options.md": ["options"], "settings.md": ["settings"], "commands.md": ["commands"],
-    "errors.md": ["error_codes", "exit_codes", "reasons", "statuses"], "grpc.md": ["grpc"],
+    "errors.md": ["error_codes", "exit_codes", "causes", "reasons", "statuses"], "grpc.md": ["grpc"],
     "http.md": ["status_routes", "probe_routes", "json_routes"], "metrics.md": ["metrics"],
     "permissions.md": ["permissions"], "limits.md": ["limits"], "alerts.md": ["alerts"],
     "etcd-flags.md": ["translated_etcd_flags", "refused_etcd_flags", "ignored_etcd_flags"]}
@@ -118,7 +118,8 @@ def test_limits_follow_the_sources_and_the_settings(monkeypatch: pytest.MonkeyPa
                        std::chrono::milliseconds wait{2'500};
                        constexpr auto kIdle = 15min;""",
              "firn/limits.h": "",
-             "limits/limit.cc": 'case kScans: return {"scans", "raise --scans-max"};'}
+             "limits/limit.cc": 'case kScans: return {"scans", "raise --scans-max", Cause::kBusy};',
+             "base/rpc_cause.h": '{"CAUSE_BUSY", ErrorCode::kUnavailable}'}
     monkeypatch.setattr(constants, "read", files.__getitem__)
     template = ("| `scans` | {{setting scans-max}} | {{advice}} |\n{{size a.h:kBytes}}, "
                 "{{count a.h:kHalf + 1}}, {{time a.h:wait}}, {{time a.h:kIdle}}, "
@@ -126,6 +127,7 @@ def test_limits_follow_the_sources_and_the_settings(monkeypatch: pytest.MonkeyPa
     assert limits.render(template, {"scans-max": "2000", "tick": "50ms"}).splitlines() == [
         "| `scans` | 2,000 (`scans-max`) | Raise `scans-max`. |",
         "1.5 MiB, 501, 2.5 s, 15 minutes, 50 s"]
+    assert limits.add_causes("| `scans` | 1 |") == "| `scans` | 1 | `CAUSE_BUSY`, `kUnavailable` |"
     with pytest.raises(ValueError, match="a.h defines kRenamed 0 times"):
         limits.render("{{count a.h:kRenamed}}", {})
 

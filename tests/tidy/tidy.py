@@ -115,6 +115,9 @@ TWO_FIGURES = re.compile(rf"{FIGURE}(?:(?: and |, | ?/ ?){FIGURE})+|{FIGURE} \([
 LIMITS_SOURCE, LIMITS_PAGE = "src/limits/limit.cc", "docs/reference/limits.md"
 LIMIT_CASE = r'case (k\w+):\s+return \{\s*"(\w+)"'
 EXPECTED_LIMIT = r'(?:ExpectedLimit \w+\(Limit::|expected_limit\(\w+, ")(\w+)'
+# A failed RpcStatus that is built from its fields has no cause, which only etcd's port allows.
+BARE_STATUS = re.compile(r"\{\s*(?:rpc::)?RpcCode::k(?!Ok\b)")
+SERVES_FIRN = re.compile(r"src/(?:rpc/(?!http/)|server/(?!etcd/|member/rpc_error\.cc))")
 HOME_FOLDER = re.compile(r"""["'](~|/home|/root)/|Path\.home\(|expanduser\(|homedir\(""")
 
 
@@ -357,6 +360,16 @@ def check_limits(tree: Tree) -> None:
         tree.report(LIMITS_PAGE, 1, "limit", f"{name} is not in {LIMITS_SOURCE}")
 
 
+def check_causes(tree: Tree) -> None:
+    """Each failure of firn.v1 has a cause. For an RpcError, the compiler checks that."""
+    for path in tree.paths:
+        if SERVES_FIRN.match(path) and path.endswith((".cc", ".h")) and not is_test(path):
+            text = "\n".join(tree.lines(path))
+            for found in BARE_STATUS.finditer(text):
+                tree.report(path, text.count("\n", 0, found.start()) + 1, "cause",
+                            "give it a cause with RpcError, rpc::Refused or rpc::Interrupted")
+
+
 def check(root: str) -> list[tuple[str, int, str, str]]:
     tree = Tree(root)
     for path in tree.paths:
@@ -385,6 +398,7 @@ def check(root: str) -> list[tuple[str, int, str, str]]:
     check_circles(tree)
     check_fronts(tree)
     check_limits(tree)
+    check_causes(tree)
     return sorted(tree.findings)
 
 

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "server/access/access_rule.h"
-#include "server/member/rpc_error.h"
 #include "server/member/status_watch.h"
 
 namespace firn::server {
@@ -222,8 +221,8 @@ Verdict AccessGuard::DecideByProof(const Question& question) const {
   }
   setup_.log.NoteRefusal(question.method.name, "", question.credentials.address,
                          refusal_reason::kInvalidProof);
-  return {.status = StatusOf(
-              RpcError{.code = rpc::RpcCode::kUnauthenticated, .text = proof.error().context})};
+  return {.status = rpc::Refused(rpc::RpcCode::kUnauthenticated, rpc::Cause::kLoginFailed,
+                                 proof.error().context)};
 }
 
 Verdict AccessGuard::DecideNow(const Question& question) const {

@@ -129,7 +129,8 @@ void LogIn(EtcdAuthService& service, CallContext& call,
   const Result<std::string> token = service.access.IssueToken(**state, request.name());
   if (!token) {
     const bool is_verify_only = token.error().code == ErrorCode::kUnsupported;
-    return call.End(is_verify_only ? rpc::RpcStatus{rpc::RpcCode::kUnknown, token.error().context}
+    return call.End(is_verify_only ? rpc::Refused(rpc::RpcCode::kUnknown, rpc::Cause::kLoginFailed,
+                                                  token.error().context)
                                    : EtcdStatusOf(token.error()));
   }
   service.throttle.NoteSuccess(request.name(), address);
@@ -149,9 +150,10 @@ void LogInWhenDue(EtcdAuthService& service, CallContext& call,
   if (!delay) {
     service.access_log.NoteRefusal(call.method().row.name(), request.name(), address,
                                    refusal_reason::kTooManyFailedLogins);
-    return call.End({rpc::RpcCode::kResourceExhausted,
+    return call.End(
+        rpc::Refused(rpc::RpcCode::kResourceExhausted, CauseOf(Limit::kLoginDelay),
                      "etcdserver: too many requests: logins from this address are throttled "
-                     "after repeated failures; try again later"});
+                     "after repeated failures; try again later"));
   }
   if (delay->count() == 0) {
     return LogIn(service, call, request, response);

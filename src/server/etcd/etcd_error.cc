@@ -6,6 +6,7 @@
 #include "base/descriptor_shortage.h"
 #include "env/descriptor_table.h"
 #include "limits/limit.h"
+#include "server/member/rpc_error.h"
 
 namespace firn::server {
 
@@ -65,8 +66,10 @@ rpc::RpcStatus StatusOf(Access::Denial denial) {
   return kErrUnhealthy;
 }
 
+namespace {
+
 // "request timed out" means that a write's outcome is unknown.
-rpc::RpcStatus EtcdStatusOf(CommandStatus status) {
+rpc::RpcStatus EtcdErrorOf(CommandStatus status) {
   switch (status) {
     case CommandStatus::kDone: return rpc::RpcStatus{};
     case CommandStatus::kNotLeader: return kErrNoLeader;
@@ -86,10 +89,19 @@ rpc::RpcStatus EtcdStatusOf(CommandStatus status) {
   return kErrUnhealthy;
 }
 
+}  // namespace
+
+// The cause reaches only a client that logs in on the port of firn.v1.
+rpc::RpcStatus EtcdStatusOf(CommandStatus status) {
+  rpc::RpcStatus error = EtcdErrorOf(status);
+  error.cause = error.ok() ? rpc::Cause::kUnspecified : CauseOf(status);
+  return error;
+}
+
 rpc::RpcStatus EtcdStatusOf(const Error& error) {
   const rpc::RpcCode code =
       error.code == ErrorCode::kCorruption ? rpc::RpcCode::kDataLoss : rpc::RpcCode::kUnavailable;
-  return {code, "etcdserver: " + error.Describe()};
+  return rpc::Interrupted(code, CauseOf(error), "etcdserver: " + error.Describe());
 }
 
 rpc::RpcStatus NotImplemented(const char* what) {

@@ -16,8 +16,13 @@ namespace firn::server {
 struct ConstStatus {
   rpc::RpcCode code;
   const char* message;
+  // Set for the refusals of a login, which the port of firn.v1 serves too.
+  rpc::Cause cause = rpc::Cause::kUnspecified;
 
-  operator rpc::RpcStatus() const { return {code, message}; }
+  operator rpc::RpcStatus() const {
+    return cause == rpc::Cause::kUnspecified ? rpc::RpcStatus{code, message}
+                                             : rpc::Refused(code, cause, message);
+  }
 };
 
 inline constexpr ConstStatus kErrEmptyKey{rpc::RpcCode::kInvalidArgument,
@@ -82,11 +87,13 @@ inline constexpr ConstStatus kErrDenied{rpc::RpcCode::kPermissionDenied,
                                         "etcdserver: permission denied"};
 inline constexpr ConstStatus kErrAuthFailed{
     rpc::RpcCode::kInvalidArgument,
-    "etcdserver: authentication failed, invalid user ID or password"};
+    "etcdserver: authentication failed, invalid user ID or password", rpc::Cause::kLoginFailed};
 inline constexpr ConstStatus kErrNoPasswordUser{
-    rpc::RpcCode::kUnknown, "auth: authentication failed, password was given for no password user"};
+    rpc::RpcCode::kUnknown, "auth: authentication failed, password was given for no password user",
+    rpc::Cause::kLoginFailed};
 inline constexpr ConstStatus kErrAuthNotEnabled{rpc::RpcCode::kFailedPrecondition,
-                                                "etcdserver: authentication is not enabled"};
+                                                "etcdserver: authentication is not enabled",
+                                                rpc::Cause::kUsersDisabled};
 inline constexpr ConstStatus kErrNoPermissionGiven{rpc::RpcCode::kInvalidArgument,
                                                    "etcdserver: permission not given"};
 

@@ -14,8 +14,9 @@ namespace firn::server {
 namespace {
 
 rpc::RpcStatus TooManyPasswords() {
-  return {rpc::RpcCode::kResourceExhausted,
-          "etcdserver: too many requests: other passwords are being checked; try again later"};
+  return rpc::Refused(
+      rpc::RpcCode::kResourceExhausted, CauseOf(Limit::kPasswordQueue),
+      "etcdserver: too many requests: other passwords are being checked; try again later");
 }
 
 }  // namespace
@@ -27,7 +28,9 @@ PasswordWorkers::PasswordWorkers(Scheduler& scheduler, const Clock& clock, std::
 
 void PasswordWorkers::Run(Task task) {
   const auto shared = std::make_shared<const Task>(std::move(task));
-  const auto run = [this, shared] { (*shared)(is_stopping_ ? kErrStopped : rpc::RpcStatus{}); };
+  const auto run = [this, shared] {
+    (*shared)(is_stopping_ ? EtcdStatusOf(CommandStatus::kStopped) : rpc::RpcStatus{});
+  };
   if (!lane_.TrySubmit(kQueuedMax, run)) {
     NoteLimitReached(Limit::kPasswordQueue);
     (*shared)(TooManyPasswords());
@@ -39,7 +42,7 @@ void PasswordWorkers::RunAfter(std::chrono::nanoseconds delay, Task task) {
   {
     MutexLock lock(mutex_);
     if (is_stopping_) {
-      refusal = kErrStopped;
+      refusal = EtcdStatusOf(CommandStatus::kStopped);
     } else if (delayed_.size() < kDelayedMax) {
       delayed_.emplace(clock_.Now() + delay, std::move(task));
       return;
@@ -73,7 +76,7 @@ void PasswordWorkers::Stop() {
     delayed.swap(delayed_);
   }
   for (const auto& [due, task] : delayed) {
-    task(kErrStopped);
+    task(EtcdStatusOf(CommandStatus::kStopped));
   }
 }
 

@@ -27,7 +27,8 @@ std::optional<RpcError> ChangePolls::Park(Poll poll) {
   constexpr std::uint64_t kPollRetryMs = 1'000;
   poll.slot = quota_.Acquire({poll.call->access().user(), poll.call->GetCredentials().address});
   if (poll.slot == nullptr) {
-    return Overloaded("too many calls wait for changes: " + quota_.Describe(), kPollRetryMs);
+    return Overloaded(CauseOf(Limit::kChangePolls),
+                      "too many calls wait for changes: " + quota_.Describe(), kPollRetryMs);
   }
   const std::uint64_t after = poll.after;
   {

@@ -17,6 +17,8 @@ constexpr std::chrono::milliseconds kChangeWaitMax{30'000};
 
 RpcError ChangesLost(const std::string& why) {
   return {.code = rpc::RpcCode::kNotFound,
+          .cause = rpc::Cause::kChangesLost,
+          .effect = rpc::Effect::kNotApplied,
           .reason = v1::ErrorDetail::CHANGES_LOST,
           .text = why + "; copy the keys from a snapshot, and continue at its revision"};
 }

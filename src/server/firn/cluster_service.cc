@@ -122,7 +122,7 @@ void CompleteChange(const MemberChange& change, const MembershipReply& reply) {
     return RedirectWithProof(change);
   }
   if (reply.status == CommandStatus::kOverloaded && reply.error == MembershipError::kUrlsInUse) {
-    return change.call.End(StatusOf(Overloaded(reply.reason, kRetryMs)));
+    return change.call.End(StatusOf(Overloaded(rpc::Cause::kBusy, reply.reason, kRetryMs)));
   }
   if (reply.status != CommandStatus::kDone) {
     return change.call.End(StatusOfFailure(reply.status, RequestKind::kMembership,
@@ -217,10 +217,10 @@ void AnswerTransferLeadership(ClusterService& service, CallContext& call,
   }
   const auto complete = [&call, &response](NodeId leader) {
     if (leader.value == 0) {
-      return call.End({rpc::RpcCode::kUnavailable,
-                       "leadership transfer timed out after " +
-                           std::to_string(kTransferMax.count()) +
-                           " s; check that the members are active and caught up, then retry"});
+      return call.End(rpc::Interrupted(
+          rpc::RpcCode::kUnavailable, rpc::Cause::kUnconfirmed,
+          "leadership transfer timed out after " + std::to_string(kTransferMax.count()) +
+              " s; check that the members are active and caught up, then retry"));
     }
     response.set_leader_id(leader.value);
     call.End({});

@@ -38,6 +38,8 @@ void CommitCall::OnOutcome(CallContext& call, const Outcome& outcome) {
     service_.conflicts.fetch_add(1, std::memory_order_relaxed);
     return call.End(StatusOf(RpcError{
         .code = rpc::RpcCode::kAborted,
+        .cause = rpc::Cause::kConflict,
+        .effect = rpc::Effect::kNeverApplied,
         .reason = v1::ErrorDetail::CONFLICT,
         .text = "a key that the transaction read has changed; nothing was written, run it again"}));
   }

@@ -66,7 +66,8 @@ bool ReadsPastState(const google::protobuf::Message& message) {
 rpc::ListLimit ListLimitOf(std::size_t length_max, const char* items) {
   return {.length_max = length_max,
           .refusal = StatusOf(InvalidRequest("the request exceeds the limit of " +
-                                             std::to_string(length_max) + items + "; split it"))};
+                                                 std::to_string(length_max) + items + "; split it",
+                                             CauseOf(Limit::kOperations)))};
 }
 
 rpc::ListLimit ReadListLimit(const Limits& limits) {

@@ -44,7 +44,7 @@ Mutation CheckMutation(const v1::Mutation& message, std::size_t value_bytes_max,
     return mutation;
   }
   if (const auto refusal = CheckValue(mutation.value, {.value_bytes_max = value_bytes_max})) {
-    checker.Refuse(refusal->text);
+    checker.Refuse(refusal->text, refusal->cause);
   }
   SetMutationExpiry(message, checker, mutation);
   return mutation;
@@ -53,10 +53,9 @@ Mutation CheckMutation(const v1::Mutation& message, std::size_t value_bytes_max,
 std::optional<RpcError> CheckCommitCounts(const v1::CommitRequest& request, const Limits& limits) {
   if (std::cmp_greater(std::max(request.mutations_size(), request.release_snapshots_size()),
                        limits.batch_operations_max)) {
-    NoteLimitReached(Limit::kOperations);
-    return InvalidRequest("the commit exceeds the limit of " +
-                          std::to_string(limits.batch_operations_max) +
-                          " mutations or released snapshots; split it");
+    return OverLimit(Limit::kOperations, "the commit exceeds the limit of " +
+                                             std::to_string(limits.batch_operations_max) +
+                                             " mutations or released snapshots; split it");
   }
   std::uint64_t keys = 0;
   for (const v1::ReadSet& reads : request.read_sets()) {
@@ -65,9 +64,9 @@ std::optional<RpcError> CheckCommitCounts(const v1::CommitRequest& request, cons
     }
   }
   if (keys > kCheckedKeysMax) {
-    NoteLimitReached(Limit::kCheckedKeys);
-    return InvalidRequest("the commit checks more than " + std::to_string(kCheckedKeysMax) +
-                          " keys; read fewer, or use a snapshot if the transaction writes nothing");
+    return OverLimit(Limit::kCheckedKeys,
+                     "the commit checks more than " + std::to_string(kCheckedKeysMax) +
+                         " keys; read fewer, or use a snapshot if the transaction writes nothing");
   }
   return std::nullopt;
 }
@@ -142,10 +141,9 @@ WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
   ValidatedWrite write{.kind = Command::Kind::kCommit, .operations = Encode(commit)};
   if (const std::size_t bytes_max = CommitBytesMax(commit, limits);
       write.operations.size() > bytes_max) {
-    NoteLimitReached(Limit::kWriteSize);
-    return InvalidRequest("commit of " + std::to_string(write.operations.size()) +
-                          " bytes exceeds the limit of " + std::to_string(bytes_max) +
-                          "; split it");
+    return OverLimit(Limit::kWriteSize, "commit of " + std::to_string(write.operations.size()) +
+                                            " bytes exceeds the limit of " +
+                                            std::to_string(bytes_max) + "; split it");
   }
   return WithRequestId(request.request_id(), std::move(write));
 }
@@ -164,11 +162,11 @@ std::optional<RpcError> CheckExpiryTimes(const v1::CommitRequest& request, UnixT
   if (ahead < kFarAhead || latest_past <= now - ahead) {
     return std::nullopt;
   }
-  return RpcErrorOf(CommandStatus::kRefused, RequestKind::kWrite, {},
-                    "expires_at_ms " + std::to_string(latest_past.count()) +
-                        " has passed by the cluster's time, which is " +
-                        std::to_string(ahead.count()) +
-                        " ms ahead of the members' clocks; use expire_after_ms");
+  return RefusedInThisState(rpc::Cause::kInvalidRequest,
+                            "expires_at_ms " + std::to_string(latest_past.count()) +
+                                " has passed by the cluster's time, which is " +
+                                std::to_string(ahead.count()) +
+                                " ms ahead of the members' clocks; use expire_after_ms");
 }
 
 WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits) {

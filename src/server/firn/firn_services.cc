@@ -15,27 +15,37 @@ RpcError DenialOf(const GuardedMethod& method, const std::string& user, Access::
   if (denial == Access::Denial::kNobody &&
       method.name == std::string_view(kAddMemberPath).substr(1)) {
     return {.code = rpc::RpcCode::kUnauthenticated,
+            .cause = rpc::Cause::kNoIdentity,
+            .effect = rpc::Effect::kNotApplied,
             .text =
                 "users are enabled: join with a peer certificate (--peer-tls-certificate) or a "
                 "root token (--join-token-file)"};
   }
   if (denial == Access::Denial::kNobody && !user.empty()) {
     return {.code = rpc::RpcCode::kUnauthenticated,
+            .cause = rpc::Cause::kNoIdentity,
+            .effect = rpc::Effect::kNotApplied,
             .text = "users are enabled, and the client certificate's common name \"" +
                     Printable(user) +
                     "\" is not a user: add it with `firn user add`, or pass a token as `--token`"};
   }
   if (denial == Access::Denial::kNobody) {
     return {.code = rpc::RpcCode::kUnauthenticated,
+            .cause = rpc::Cause::kNoIdentity,
+            .effect = rpc::Effect::kNotApplied,
             .text =
                 "users are enabled: get a token with `firn etcd token` and pass it as `--token` or "
                 "metadata `token`, or use a client certificate"};
   }
   if (denial == Access::Denial::kBadToken || denial == Access::Denial::kOldRevision) {
     return {.code = rpc::RpcCode::kUnauthenticated,
+            .cause = rpc::Cause::kInvalidToken,
+            .effect = rpc::Effect::kNotApplied,
             .text = "the token is not valid: get a new one with `firn etcd token`"};
   }
   return {.code = rpc::RpcCode::kPermissionDenied,
+          .cause = rpc::Cause::kPermissionDenied,
+          .effect = rpc::Effect::kNotApplied,
           .text = "permission denied: " + std::string(method.name) + " needs " +
                   std::string(method.rule.needs) + ", which user \"" + Printable(user) +
                   "\" does not have"};

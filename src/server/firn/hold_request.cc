@@ -113,8 +113,9 @@ void HoldRequest::OnReply(const CommandReply& reply) {
   } else if (!service_.availability.is_open()) {
     then_(StatusOf(service_.availability.WhyClosed()));
   } else {
-    then_(StatusOfFailure(reply.status, RequestKind::kRead, service_.replica,
-                          reply == HeldReply() ? "other transactions hold these keys" : ""));
+    then_(reply == HeldReply()
+              ? StatusOf(KeysHeld(RequestKind::kRead))
+              : StatusOfFailure(reply.status, RequestKind::kRead, service_.replica));
   }
 }
 

@@ -69,7 +69,9 @@ std::optional<RpcError> KeyspaceCall::ReadOpened(const StoreView& view) {
   if (row) {
     SetKeyspaceInfo(open.name(), *row, *response_.add_keyspaces());
   } else if (!open.create_if_missing() || has_changed_) {
-    return KeyspaceNotFound(open.name());
+    RpcError error = KeyspaceNotFound(open.name());
+    error.effect = has_changed_ ? rpc::Effect::kPossiblyApplied : error.effect;
+    return error;
   }
   return std::nullopt;
 }
@@ -122,6 +124,7 @@ void KeyspaceCall::OnOutcome(CallContext& call, const Outcome& outcome) {
     return call.End(StatusOf(*error));
   }
   has_changed_ = true;
+  call.NoteApplied();
   request_.has_drop() ? call.End({}) : ReadCurrent({}, false);
 }
 

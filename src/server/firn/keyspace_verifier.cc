@@ -10,6 +10,8 @@ namespace firn::server {
 
 RpcError KeyspaceNotFound(std::string_view name) {
   return {.code = rpc::RpcCode::kNotFound,
+          .cause = rpc::Cause::kKeyspaceNotFound,
+          .effect = rpc::Effect::kNotApplied,
           .reason = v1::ErrorDetail::KEYSPACE_NOT_FOUND,
           .text = "keyspace \"" + Printable(name) +
                   "\" does not exist or was dropped; create it, or open it again"};

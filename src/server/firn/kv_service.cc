@@ -94,7 +94,8 @@ rpc::ListLimit BatchListLimit(const Limits& limits) {
   return {.length_max = operations_max,
           .refusal =
               StatusOf(InvalidRequest("the batch exceeds the limit of " +
-                                      std::to_string(operations_max) + " operations; split it"))};
+                                          std::to_string(operations_max) + " operations; split it",
+                                      CauseOf(Limit::kOperations)))};
 }
 
 rpc::ListLimit MultiGetListLimit(const Limits& limits) {
@@ -360,7 +361,8 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
           InvalidRequest("ScanStream does not accept a page token or stop_at_limit: use Scan"));
     }
     if (!RegisterWith(service_.streams)) {
-      return Refuse(Overloaded("too many streaming scans", kScanRetryMs));
+      return Refuse(
+          Overloaded(CauseOf(Limit::kStreamedScans), "too many streaming scans", kScanRetryMs));
     }
     request_ = request;
     permitted_at_ = verdict.access.revision();

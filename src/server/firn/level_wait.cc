@@ -48,13 +48,14 @@ struct LevelWait {
     } else if (!obstacle || feature.name == nullptr) {
       call.Post([&restarted = call] { restarted.Restart(); });
     } else if (!obstacle->member.empty()) {
-      call.End(StatusOf(RpcErrorOf(CommandStatus::kRefused, RequestKind::kWrite, {},
-                                   std::string(feature.name) + " needs cluster level " +
-                                       std::to_string(feature.level) + ", but " + obstacle->member +
-                                       "; " + feature.advice)));
+      call.End(StatusOf(RefusedInThisState(rpc::Cause::kClusterLevel,
+                                           std::string(feature.name) + " needs cluster level " +
+                                               std::to_string(feature.level) + ", but " +
+                                               obstacle->member + "; " + feature.advice)));
     } else {
       call.End(StatusOf(Overloaded(
-          std::string(feature.name) + " waits for the cluster level to rise", kLevelRetryMs)));
+          rpc::Cause::kBusy, std::string(feature.name) + " waits for the cluster level to rise",
+          kLevelRetryMs)));
     }
   }
 

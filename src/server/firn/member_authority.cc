@@ -12,7 +12,10 @@ namespace firn::server {
 namespace {
 
 RpcError Denied(const std::string& why) {
-  return {.code = rpc::RpcCode::kPermissionDenied, .text = "permission denied: " + why};
+  return {.code = rpc::RpcCode::kPermissionDenied,
+          .cause = rpc::Cause::kPermissionDenied,
+          .effect = rpc::Effect::kNotApplied,
+          .text = "permission denied: " + why};
 }
 
 std::optional<RpcError> CheckAddition(const Member& newcomer, const cluster::NodeProof& proof,

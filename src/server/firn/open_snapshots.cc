@@ -11,7 +11,8 @@ std::variant<std::string, RpcError> OpenSnapshots::Open(const PinnedState& state
   constexpr std::uint64_t kSnapshotRetryMs = 200;
   ClientQuota::Slot slot = quota_.Acquire(client);
   if (slot == nullptr) {
-    return Overloaded("too many snapshots are open: " + quota_.Describe(), kSnapshotRetryMs);
+    return Overloaded(CauseOf(Limit::kSnapshots),
+                      "too many snapshots are open: " + quota_.Describe(), kSnapshotRetryMs);
   }
   return seal_.Seal({.node = self_,
                      .pin = pins_.Add(state, {}, std::move(slot)),
@@ -38,6 +39,8 @@ std::variant<PinnedState, RpcError> OpenSnapshots::Use(std::string_view token,
         opened.token ? "belongs to another user" : "is unknown, or predates a restart of the node";
   }
   return RpcError{.code = rpc::RpcCode::kAborted,
+                  .cause = rpc::Cause::kSnapshotLost,
+                  .effect = rpc::Effect::kNotApplied,
                   .reason = v1::ErrorDetail::SNAPSHOT_LOST,
                   .text = "the snapshot " + why + "; start again with a new one"};
 }

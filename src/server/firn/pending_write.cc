@@ -28,9 +28,9 @@ void PendingWrite::OnReply(const CommandReply& reply) {
   reply_ = reply;
   call_->Post([this] {
     if (reply_.status != CommandStatus::kDone) {
-      const char* reason =
-          reply_ == HeldReply() ? "a write must wait while a transaction holds its keys" : "";
-      call_->End(StatusOfFailure(reply_.status, RequestKind::kWrite, *replica_, reason));
+      call_->End(reply_ == HeldReply()
+                     ? StatusOf(KeysHeld(RequestKind::kWrite))
+                     : StatusOfFailure(reply_.status, RequestKind::kWrite, *replica_));
     } else if (reply_.outcome.code == Outcome::Code::kAuthChanged) {
       call_->Restart();
     } else {

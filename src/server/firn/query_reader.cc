@@ -56,9 +56,8 @@ class QueryReader {
       return std::nullopt;
     }
     if (stop_ != Stop::kNone && !request_.allow_partial()) {
-      NoteLimitReached(Limit::kResponseSize);
-      return InvalidRequest("the read exceeds the limit of " + DescribeLimit() +
-                            "; set allow_partial, or split it");
+      return OverLimit(Limit::kResponseSize, "the read exceeds the limit of " + DescribeLimit() +
+                                                 "; set allow_partial, or split it");
     }
     for (int i = next(); i < request_.queries_size(); ++i) {
       response_.EndResult(0, &request_.queries(i).span());

@@ -37,10 +37,10 @@ RequestChecker::RequestChecker(const google::protobuf::Message& request, const L
   }
 }
 
-void RequestChecker::Refuse(const std::string& text) {
+void RequestChecker::Refuse(const std::string& text, rpc::Cause cause) {
   if (!error_) {
     error_ = InvalidRequest(
-        list_ == nullptr ? text : list_ + (" " + std::to_string(index_)) + ": " + text);
+        list_ == nullptr ? text : list_ + (" " + std::to_string(index_)) + ": " + text, cause);
   }
 }
 
@@ -50,7 +50,8 @@ void RequestChecker::CheckFieldsAreKnown(const google::protobuf::Message& messag
   const google::protobuf::Reflection& fields = *message.GetReflection();
   if (const auto& unknown = fields.GetUnknownFields(message); !unknown.empty()) {
     Refuse(std::string(type.full_name()) + " has field " +
-           std::to_string(unknown.field(0).number()) + kUpgradeAdvice);
+               std::to_string(unknown.field(0).number()) + kUpgradeAdvice,
+           rpc::Cause::kUnsupported);
   }
   for (int i = 0; i < type.field_count() && !error_; ++i) {
     const Field* field = type.field(i);
@@ -58,7 +59,8 @@ void RequestChecker::CheckFieldsAreKnown(const google::protobuf::Message& messag
     if (kind == Field::TYPE_ENUM) {
       const int value = fields.GetEnumValue(message, field);
       if (value != 0 && field->enum_type()->FindValueByNumber(value) == nullptr) {
-        Refuse(std::string(field->full_name()) + " is " + std::to_string(value) + kUpgradeAdvice);
+        Refuse(std::string(field->full_name()) + " is " + std::to_string(value) + kUpgradeAdvice,
+               rpc::Cause::kUnsupported);
       }
     } else if (kind == Field::TYPE_MESSAGE && field->is_repeated()) {
       for (int at = 0, count = fields.FieldSize(message, field); at < count; ++at) {
@@ -74,7 +76,8 @@ void RequestChecker::CheckName(std::string_view name) {
   if (name.size() > kKeyspaceNameBytesMax && !error_) {
     NoteLimitReached(Limit::kKeySize);
     Refuse("keyspace name of " + std::to_string(name.size()) + " bytes exceeds the limit of " +
-           std::to_string(kKeyspaceNameBytesMax));
+               std::to_string(kKeyspaceNameBytesMax),
+           CauseOf(Limit::kKeySize));
   }
 }
 
@@ -109,13 +112,14 @@ void RequestChecker::CheckKeys(const Span& span) {
   const std::size_t bytes_max = KeyBytesMaxOf(span) + (span.is_range ? 1 : 0);
   if (!is_named && !span.is_range) {
     if (const std::optional<RpcError> refusal = CheckKey(span.start, limits_)) {
-      Refuse(refusal->text);
+      Refuse(refusal->text, refusal->cause);
     }
   } else if (bytes > bytes_max) {
     NoteLimitReached(Limit::kKeySize);
     Refuse((span.is_range ? "bound of " : "key of ") + std::to_string(bytes) +
-           " bytes exceeds the limit of " + std::to_string(bytes_max) +
-           (is_named ? " in a named keyspace" : ""));
+               " bytes exceeds the limit of " + std::to_string(bytes_max) +
+               (is_named ? " in a named keyspace" : ""),
+           CauseOf(Limit::kKeySize));
   }
 }
 

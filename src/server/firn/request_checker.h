@@ -42,7 +42,7 @@ class RequestChecker {
     list_ = list;
     index_ = index;
   }
-  void Refuse(const std::string& text);
+  void Refuse(const std::string& text, rpc::Cause cause = rpc::Cause::kInvalidRequest);
   void Require(bool holds, const char* text) {
     if (!holds) {
       Refuse(text);

@@ -32,9 +32,9 @@ template <typename Request>
 std::optional<RpcError> CheckBoundSizes(const Request& request, std::size_t bytes_max,
                                         const char* what) {
   if (std::max(request.start().size(), request.end().size()) > bytes_max) {
-    NoteLimitReached(Limit::kKeySize);
-    return InvalidRequest(std::string("a ") + what + " bound is too long: the limit is " +
-                          std::to_string(bytes_max) + " bytes");
+    return OverLimit(Limit::kKeySize, std::string("a ") + what +
+                                          " bound is too long: the limit is " +
+                                          std::to_string(bytes_max) + " bytes");
   }
   return std::nullopt;
 }

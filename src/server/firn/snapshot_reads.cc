@@ -30,7 +30,8 @@ void AppendKeyResult(std::optional<std::string_view> value, std::string& respons
 
 RpcError TooManyKeys(const Limits& limits) {
   return InvalidRequest("the request exceeds the limit of " +
-                        std::to_string(limits.batch_operations_max) + " keys; split it");
+                            std::to_string(limits.batch_operations_max) + " keys; split it",
+                        CauseOf(Limit::kOperations));
 }
 
 std::optional<RpcError> CheckRead(const v1::MultiGetRequest& request, const Limits& limits) {
@@ -70,10 +71,10 @@ std::optional<RpcError> ReadAt(const StoreView& view, const v1::MultiGetRequest&
     for (const TracedRead& read : *values) {
       bytes += read.value ? read.value->size() : 0;
       if (bytes > bytes_max && done > 0) {
-        NoteLimitReached(Limit::kResponseSize);
-        return InvalidRequest("the values exceed the limit of " + std::to_string(bytes_max) +
-                              " bytes, and only the first " + std::to_string(done) + " of " +
-                              std::to_string(keys.size()) + " fit; split the request");
+        return OverLimit(Limit::kResponseSize,
+                         "the values exceed the limit of " + std::to_string(bytes_max) +
+                             " bytes, and only the first " + std::to_string(done) + " of " +
+                             std::to_string(keys.size()) + " fit; split the request");
       }
       ++done;
     }

@@ -42,7 +42,8 @@ class BackupSender final
       return Refuse(service_.availability.WhyClosed());
     }
     if (!RegisterWith(service_.backups)) {
-      return Refuse(Overloaded("too many backups are running on this node", kBackupRetryMs));
+      return Refuse(Overloaded(CauseOf(Limit::kBackups),
+                               "too many backups are running on this node", kBackupRetryMs));
     }
     request_ = request;
     permitted_at_ = verdict.access.revision();
@@ -115,7 +116,8 @@ void RunMaintenance(StorageService& service, CallContext& call,
   if (!service.maintenance.TrySubmit(service.limits.maintenance_max,
                                      [&call, task = std::move(task)] { call.End(task()); })) {
     NoteLimitReached(Limit::kMaintenanceQueue);
-    call.End(StatusOf(Overloaded("too many flushes and compactions are queued", kQueueRetryMs)));
+    call.End(StatusOf(Overloaded(CauseOf(Limit::kMaintenanceQueue),
+                                 "too many flushes and compactions are queued", kQueueRetryMs)));
   }
 }
 
@@ -304,6 +306,8 @@ void MeasureAndEnd(StorageService& service, CallContext& call, SpaceQuery query,
   if (!areas) {
     RpcError error = RpcErrorOf(areas.error());
     if (!query.keyspace.empty() && areas.error().code == ErrorCode::kNotFound) {
+      error.cause = rpc::Cause::kKeyspaceNotFound;
+      error.effect = rpc::Effect::kNotApplied;
       error.reason = v1::ErrorDetail::KEYSPACE_NOT_FOUND;
     }
     return call.End(StatusOf(error));
@@ -335,7 +339,8 @@ void QueueMeasurement(StorageService& service, CallContext& call, const SpaceQue
         MeasureAndEnd(service, call, query, response);
       })) {
     NoteLimitReached(Limit::kEstimateQueue);
-    call.End(StatusOf(Overloaded("too many estimates of space are queued", kMeasureRetryMs)));
+    call.End(StatusOf(Overloaded(CauseOf(Limit::kEstimateQueue),
+                                 "too many estimates of space are queued", kMeasureRetryMs)));
   }
 }
 

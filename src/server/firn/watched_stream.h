@@ -23,7 +23,9 @@ class WatchedStream : public TypedStream<Service, Request, Response> {
   // Call from Receive, before Send. Returns false if the watch is full.
   bool RegisterWith(StreamWatch& watch) {
     watch_ = &watch;
-    slot_ = watch.Add([outbox = this->outbox_] { outbox->Abort(StatusOf(Cancelled())); });
+    slot_ = watch.Add([outbox = this->outbox_] {
+      outbox->Abort(StatusOf(Cancelled(CauseOf(Limit::kIdleStream))));
+    });
     return slot_.has_value();
   }
 

@@ -76,10 +76,9 @@ std::variant<Condition, RpcError> ConditionOf(const v1::CompareAndSetRequest& re
 
 std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits) {
   if (value.size() > limits.value_bytes_max) {
-    NoteLimitReached(Limit::kWriteSize);
-    return InvalidRequest("value of " + std::to_string(value.size()) +
-                          " bytes exceeds the limit of " + std::to_string(limits.value_bytes_max) +
-                          "; split it");
+    return OverLimit(Limit::kWriteSize, "value of " + std::to_string(value.size()) +
+                                            " bytes exceeds the limit of " +
+                                            std::to_string(limits.value_bytes_max) + "; split it");
   }
   return std::nullopt;
 }
@@ -100,12 +99,13 @@ std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits) {
     return InvalidRequest("the key is empty: use at least one byte");
   }
   if (key.size() > limits.key_bytes_max) {
-    NoteLimitReached(Limit::kKeySize);
-    return InvalidRequest("key of " + std::to_string(key.size()) + " bytes exceeds the limit of " +
-                          std::to_string(limits.key_bytes_max));
+    return OverLimit(Limit::kKeySize, "key of " + std::to_string(key.size()) +
+                                          " bytes exceeds the limit of " +
+                                          std::to_string(limits.key_bytes_max));
   }
   if (key.starts_with(kReservedPrefix)) {
-    return InvalidRequest("the key prefix ff ff ff ff is reserved: choose another key");
+    return InvalidRequest("the key prefix ff ff ff ff is reserved: choose another key",
+                          rpc::Cause::kReservedKey);
   }
   return std::nullopt;
 }
@@ -152,16 +152,15 @@ WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits
     return InvalidRequest("the batch is empty: add at least one operation");
   }
   if (count > limits.batch_operations_max) {
-    NoteLimitReached(Limit::kOperations);
-    return InvalidRequest("batch of " + std::to_string(count) +
-                          " operations exceeds the limit of " +
-                          std::to_string(limits.batch_operations_max) + "; split it");
+    return OverLimit(Limit::kOperations,
+                     "batch of " + std::to_string(count) + " operations exceeds the limit of " +
+                         std::to_string(limits.batch_operations_max) + "; split it");
   }
   const std::size_t bytes = request.ByteSizeLong();
   if (bytes > limits.batch_bytes_max) {
-    NoteLimitReached(Limit::kWriteSize);
-    return InvalidRequest("batch of " + std::to_string(bytes) + " bytes exceeds the limit of " +
-                          std::to_string(limits.batch_bytes_max) + "; split it");
+    return OverLimit(Limit::kWriteSize, "batch of " + std::to_string(bytes) +
+                                            " bytes exceeds the limit of " +
+                                            std::to_string(limits.batch_bytes_max) + "; split it");
   }
   ValidatedWrite validated;
   validated.operations.reserve(bytes);

@@ -55,8 +55,10 @@ std::optional<RpcError> Answer(const Outcome& outcome, Response& response) {
     response.set_applied(outcome.code == Outcome::Code::kApplied);
   } else if (outcome.code == Outcome::Code::kConditionFailed) {
     // Reusing a request id for another kind of request yields the original request's outcome.
-    return InvalidRequest(
+    RpcError error = InvalidRequest(
         "the request id belongs to a failed CompareAndSet; use a new sequence for each request");
+    error.effect = rpc::Effect::kNeverApplied;
+    return error;
   }
   if constexpr (requires { response.revision(); }) {
     response.set_revision(outcome.revision);

@@ -13,6 +13,10 @@ namespace firn::server {
 namespace {
 
 using Reason = v1::ErrorDetail;
+using rpc::Cause;
+using rpc::Effect;
+
+constexpr const char* kDetailsTrailer = "grpc-status-details-bin";
 
 // Roughly how long an election, a group commit or a flush takes to change the outcome.
 constexpr std::uint64_t kElectionRetryMs = 100;
@@ -30,11 +34,15 @@ RpcError NotLeader(const LeaderHint& leader) {
   if (leader.node.value == 0) {
     return {
         .code = rpc::RpcCode::kUnavailable,
+        .cause = Cause::kNoLeader,
+        .effect = Effect::kNotApplied,
         .reason = Reason::NO_LEADER,
         .text = "no leader is known; the request had no effect, retry shortly or try another node",
         .retry_after_ms = kElectionRetryMs};
   }
   return {.code = rpc::RpcCode::kFailedPrecondition,
+          .cause = Cause::kNotLeader,
+          .effect = Effect::kNotApplied,
           .reason = Reason::NOT_LEADER,
           .text = "this node is not the leader; the request had no effect, send it to node " +
                   std::to_string(leader.node.value) + " at " + leader.address,
@@ -46,6 +54,8 @@ RpcError NotLeader(const LeaderHint& leader) {
 RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
   if (kind == RequestKind::kRead) {
     return {.code = rpc::RpcCode::kUnavailable,
+            .cause = Cause::kUnconfirmed,
+            .effect = Effect::kNotApplied,
             .reason = Reason::NO_LEADER,
             .text = "no leader confirmed the read in time; retry",
             .leader = leader.node,
@@ -54,6 +64,8 @@ RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
   }
   return {
       .code = rpc::RpcCode::kUnknown,
+      .cause = Cause::kUnconfirmed,
+      .effect = Effect::kPossiblyApplied,
       .reason = Reason::OUTCOME_UNKNOWN,
       .text = kind == RequestKind::kWrite
                   ? "the leader changed or its reply was lost; the write may have been applied, "
@@ -94,18 +106,58 @@ std::pair<rpc::RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
 
 }  // namespace
 
+Cause CauseOf(CommandStatus status) {
+  switch (status) {
+    case CommandStatus::kNotLeader: return Cause::kNoLeader;
+    case CommandStatus::kOverloaded: return Cause::kBusy;  // The leader does not say which queue.
+    case CommandStatus::kStopped: return Cause::kNodeStopping;
+    case CommandStatus::kTooStale: return Cause::kTooStale;
+    case CommandStatus::kRefused: return Cause::kTooManyOperations;
+    case CommandStatus::kFull: return Cause::kNoSpace;
+    case CommandStatus::kUnfit: return Cause::kNodeFailed;
+    case CommandStatus::kColdRows: return Cause::kArchiveUnavailable;
+    case CommandStatus::kUnknown:
+    case CommandStatus::kDone: break;
+  }
+  return Cause::kUnconfirmed;
+}
+
+Cause CauseOf(const Error& error) {
+  switch (error.code) {
+    case ErrorCode::kInvalidArgument: return Cause::kInvalidRequest;
+    case ErrorCode::kBusy: return Cause::kBusy;
+    case ErrorCode::kCorruption: return Cause::kDataCorrupt;
+    case ErrorCode::kNoSpace: return Cause::kNoSpace;
+    case ErrorCode::kUnsupported: return Cause::kUnsupported;
+    case ErrorCode::kClosed: return Cause::kNodeStopping;
+    case ErrorCode::kConflict: return Cause::kConflict;
+    case ErrorCode::kUnavailable: return Cause::kArchiveUnavailable;
+    case ErrorCode::kUnknownOutcome: return Cause::kUnconfirmed;
+    case ErrorCode::kSnapshotLost: return Cause::kSnapshotLost;
+    case ErrorCode::kNotFound:
+    case ErrorCode::kAlreadyExists:
+    case ErrorCode::kIo:
+    case ErrorCode::kReadOnly: break;
+  }
+  return Cause::kNodeFailed;
+}
+
 RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
                     std::string_view reason) {
   const auto reason_or = [reason](std::string_view usual) {
     return std::string(reason.empty() ? usual : reason);
   };
+  const Cause cause = CauseOf(status);
   switch (status) {
     case CommandStatus::kNotLeader: return NotLeader(leader);
     case CommandStatus::kOverloaded:
-      return Overloaded(reason_or("too many requests are waiting for the disk or for a quorum"),
+      return Overloaded(cause,
+                        reason_or("too many requests are waiting for the disk or for a quorum"),
                         kOverloadRetryMs);
     case CommandStatus::kStopped:
       return {.code = rpc::RpcCode::kUnavailable,
+              .cause = cause,
+              .effect = kind == RequestKind::kRead ? Effect::kNotApplied : Effect::kPossiblyApplied,
               .reason = Reason::NODE_STOPPED,
               .text = kind == RequestKind::kRead
                           ? "the node has stopped; try another node"
@@ -114,6 +166,8 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
     case CommandStatus::kTooStale:
       return {
           .code = rpc::RpcCode::kUnavailable,
+          .cause = cause,
+          .effect = Effect::kNotApplied,
           .reason = Reason::TOO_STALE,
           .text =
               "this node cannot meet the staleness bound; try another node, or allow older data",
@@ -121,6 +175,8 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
           .leader_address = leader.address};
     case CommandStatus::kUnfit:
       return {.code = rpc::RpcCode::kUnavailable,
+              .cause = cause,
+              .effect = Effect::kNotApplied,
               .reason = Reason::TOO_STALE,
               .text =
                   "this node cannot apply writes to its store; the request had no effect, try "
@@ -128,16 +184,18 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
               .leader = leader.node,
               .leader_address = leader.address};
     case CommandStatus::kRefused:
-      return {.code = rpc::RpcCode::kFailedPrecondition,
-              .reason = Reason::REFUSED,
-              .text = reason_or("the write has too many operations for one log entry; split it")};
+      return RefusedInThisState(
+          kind == RequestKind::kMembership ? Cause::kMembershipRefused : cause,
+          reason_or("the write has too many operations for one log entry; split it"));
     case CommandStatus::kColdRows:
       return Overloaded(
+          cause,
           "the write reads cold data, and the archive's store is unavailable: `firn status` shows "
           "why",
           kFullRetryMs);
     case CommandStatus::kFull:
-      return Overloaded(posix::LacksDescriptors() ? kDescriptorShortage
+      return Overloaded(cause,
+                        posix::LacksDescriptors() ? kDescriptorShortage
                                                   : "the leader's disk is full: free space on it",
                         kFullRetryMs);
     case CommandStatus::kUnknown:
@@ -156,12 +214,16 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
     case Outcome::Code::kConditionFailed: return std::nullopt;
     case Outcome::Code::kUnknownSession:
       return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .cause = Cause::kSessionExpired,
+                      .effect = Effect::kNotApplied,
                       .reason = Reason::SESSION_EXPIRED,
                       .text =
                           "the session is closed, expired or unknown; open a new one, and check "
                           "whether the write was applied before retrying"};
     case Outcome::Code::kForgotten:
       return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .cause = CauseOf(Limit::kSessionResults),
+                      .effect = Effect::kNotApplied,
                       .reason = Reason::RESULT_FORGOTTEN,
                       .text =
                           "the session no longer has this request's result; check whether it was "
@@ -169,24 +231,34 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
     case Outcome::Code::kAuthChanged:
       return RpcError{
           .code = rpc::RpcCode::kUnavailable,
+          .cause = Cause::kBusy,
+          .effect = Effect::kNotApplied,
           .text = "users or roles changed concurrently; the request had no effect, retry"};
     case Outcome::Code::kNoKeyspace:
       return RpcError{.code = rpc::RpcCode::kNotFound,
+                      .cause = Cause::kKeyspaceNotFound,
+                      .effect = Effect::kNeverApplied,
                       .reason = Reason::KEYSPACE_NOT_FOUND,
                       .text = "a keyspace does not exist or was dropped; nothing was written"};
     case Outcome::Code::kReservedKey:
       return RpcError{.code = rpc::RpcCode::kInvalidArgument,
+                      .cause = Cause::kReservedKey,
+                      .effect = Effect::kNeverApplied,
                       .text =
                           "keys that start with ff f1 52 4e a7 3c 9b e4 are reserved for "
                           "keyspaces; use another key"};
     case Outcome::Code::kKeysUnderMark:
       return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .cause = Cause::kReservedKey,
+                      .effect = Effect::kNeverApplied,
                       .reason = Reason::REFUSED,
                       .text =
                           "cannot create a keyspace while keys start with ff f1 52 4e a7 3c 9b e4; "
                           "move or delete them"};
     case Outcome::Code::kValueTooLarge:
       return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .cause = CauseOf(Limit::kWriteSize),
+                      .effect = Effect::kNeverApplied,
                       .reason = Reason::REFUSED,
                       .text =
                           "an append would exceed the size limit of values; nothing was written: "
@@ -194,12 +266,16 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
     case Outcome::Code::kClocksDisagree:
       return RpcError{
           .code = rpc::RpcCode::kFailedPrecondition,
+          .cause = Cause::kClocksDisagree,
+          .effect = Effect::kNeverApplied,
           .reason = Reason::REFUSED,
           .text =
               "cannot start a lifetime, because no majority of the voters' clocks agrees; nothing "
               "was written: correct the clocks, or start the voters that are down"};
     case Outcome::Code::kTooManyKeyspaces:
       return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .cause = CauseOf(Limit::kKeyspaces),
+                      .effect = Effect::kNeverApplied,
                       .reason = Reason::REFUSED,
                       .text =
                           "cannot create a keyspace: the cluster has 100000, or has used all "
@@ -210,19 +286,50 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
 
 RpcError RpcErrorOf(const Error& error) {
   const auto [code, advice] = CodeAndAdvice(error.code);
+  // A flush or a compaction may fail halfway, unless the engine has refused to start it.
+  const bool is_refused = code == rpc::RpcCode::kInvalidArgument ||
+                          code == rpc::RpcCode::kUnimplemented || code == rpc::RpcCode::kAborted;
   return {.code = code,
+          .cause = CauseOf(error),
+          .effect = is_refused ? Effect::kNotApplied : Effect::kPossiblyApplied,
           .text = error.Describe() + "; " +
                   (IsOutOfDescriptors(error)
                        ? "try another node, and raise this one's open file limit (ulimit -n)"
                        : advice)};
 }
 
-RpcError InvalidRequest(std::string text) {
-  return {.code = rpc::RpcCode::kInvalidArgument, .text = std::move(text)};
+RpcError InvalidRequest(std::string text, Cause cause) {
+  return {.code = rpc::RpcCode::kInvalidArgument,
+          .cause = cause,
+          .effect = Effect::kNotApplied,
+          .text = std::move(text)};
 }
 
-RpcError Overloaded(std::string text, std::uint64_t retry_after_ms) {
+RpcError OverLimit(Limit limit, std::string text) {
+  NoteLimitReached(limit);
+  return InvalidRequest(std::move(text), CauseOf(limit));
+}
+
+RpcError RefusedInThisState(Cause cause, std::string text) {
+  return {.code = rpc::RpcCode::kFailedPrecondition,
+          .cause = cause,
+          .effect = Effect::kNotApplied,
+          .reason = Reason::REFUSED,
+          .text = std::move(text)};
+}
+
+RpcError KeysHeld(RequestKind kind) {
+  return kind == RequestKind::kRead
+             ? Overloaded(CauseOf(Limit::kHolds), "other transactions hold these keys",
+                          kOverloadRetryMs)
+             : Overloaded(CauseOf(Limit::kHeldWrites),
+                          "a write must wait while a transaction holds its keys", kOverloadRetryMs);
+}
+
+RpcError Overloaded(Cause cause, std::string text, std::uint64_t retry_after_ms) {
   return {.code = rpc::RpcCode::kResourceExhausted,
+          .cause = cause,
+          .effect = Effect::kNotApplied,
           .reason = Reason::OVERLOADED,
           .text = std::move(text) + "; the request had no effect, retry after " +
                   std::to_string(retry_after_ms) + " ms",
@@ -231,18 +338,24 @@ RpcError Overloaded(std::string text, std::uint64_t retry_after_ms) {
 
 RpcError ScanExpired(std::string text) {
   return {.code = rpc::RpcCode::kAborted,
+          .cause = Cause::kSnapshotLost,
+          .effect = Effect::kNotApplied,
           .reason = Reason::SCAN_EXPIRED,
           .text = std::move(text) + "; restart the scan"};
 }
 
 RpcError Draining() {
   return {.code = rpc::RpcCode::kUnavailable,
+          .cause = Cause::kNodeStopping,
+          .effect = Effect::kNotApplied,
           .reason = Reason::DRAINING,
           .text = "the node is shutting down; the request had no effect, try another node"};
 }
 
 RpcError Claimed(const std::string& by) {
   return {.code = rpc::RpcCode::kUnavailable,
+          .cause = Cause::kNotAMember,
+          .effect = Effect::kNotApplied,
           .reason = Reason::DRAINING,
           .text = by + " claims this node as a member of its cluster, so this node " +
                   "probably has the wrong data; the request had no effect, try another node"};
@@ -250,14 +363,18 @@ RpcError Claimed(const std::string& by) {
 
 RpcError NotJoinedYet(const std::string& why) {
   return {.code = rpc::RpcCode::kUnavailable,
+          .cause = Cause::kNotAMember,
+          .effect = Effect::kNotApplied,
           .reason = Reason::NO_LEADER,
           .text = "this node has not joined a cluster yet: " + why +
                   "; the request had no effect, try another node",
           .retry_after_ms = kElectionRetryMs};
 }
 
-RpcError Cancelled() {
+RpcError Cancelled(Cause cause) {
   return {.code = rpc::RpcCode::kCancelled,
+          .cause = cause,
+          .effect = Effect::kPossiblyApplied,
           .text = "the client disconnected or its deadline expired"};
 }
 
@@ -270,6 +387,8 @@ std::string DetailsOf(const RpcError& error) {
   detail.set_leader_id(error.leader.value);
   detail.set_leader_address(error.leader_address);
   detail.set_retry_after_ms(error.retry_after_ms);
+  detail.set_cause(static_cast<v1::Cause>(error.cause));
+  detail.set_effect(static_cast<v1::Effect>(error.effect));
   google::protobuf::Any any;
   any.PackFrom(detail);
   google::protobuf::UnknownFieldSet status;
@@ -291,7 +410,7 @@ std::string_view Name(rpc::RpcCode code) {
 rpc::RpcStatus StatusOf(const RpcError& error) {
   rpc::MetadataList metadata;
   if (error.reason != Reason::REASON_UNSPECIFIED) {
-    metadata.emplace_back("grpc-status-details-bin", DetailsOf(error));
+    metadata.emplace_back(kDetailsTrailer, DetailsOf(error));
     metadata.emplace_back("firn-reason", v1::ErrorDetail::Reason_Name(error.reason));
   }
   if (error.leader.value != 0) {
@@ -301,7 +420,14 @@ rpc::RpcStatus StatusOf(const RpcError& error) {
   if (error.retry_after_ms != 0) {
     metadata.emplace_back("firn-retry-after-ms", std::to_string(error.retry_after_ms));
   }
-  return {error.code, error.text, std::move(metadata)};
+  return {error.code, error.text, std::move(metadata), error.cause, error.effect};
+}
+
+rpc::RpcStatus AsPossiblyApplied(rpc::RpcStatus status) {
+  status.effect = Effect::kPossiblyApplied;
+  // The encoded details would contradict the trailer.
+  std::erase_if(status.trailers, [](const auto& each) { return each.first == kDetailsTrailer; });
+  return status;
 }
 
 }  // namespace firn::server

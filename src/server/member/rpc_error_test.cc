@@ -21,6 +21,7 @@ std::string Describe(const RpcError& refusal) {
       text.append("\n  ").append(name).append(": ").append(value);
     }
   }
+  text.append("\n  ").append(Name(status.cause)).append(", ").append(Name(status.effect));
   return text + "\n";
 }
 
@@ -48,7 +49,9 @@ std::string DescribeOutcomes() {
   std::string text;
   for (const Outcome::Code code :
        {Outcome::Code::kApplied, Outcome::Code::kConditionFailed, Outcome::Code::kUnknownSession,
-        Outcome::Code::kForgotten, Outcome::Code::kAuthChanged}) {
+        Outcome::Code::kForgotten, Outcome::Code::kAuthChanged, Outcome::Code::kNoKeyspace,
+        Outcome::Code::kReservedKey, Outcome::Code::kKeysUnderMark, Outcome::Code::kValueTooLarge,
+        Outcome::Code::kTooManyKeyspaces, Outcome::Code::kClocksDisagree}) {
     const auto refusal = RpcErrorOf(Outcome{.code = code, .revision = 7});
     text += std::to_string(static_cast<int>(code)) + ": " +
             (refusal ? Describe(*refusal) : std::string("answered\n"));
@@ -58,9 +61,10 @@ std::string DescribeOutcomes() {
 
 std::string DescribeOwn() {
   return Describe(InvalidRequest("the key is empty: use at least one byte")) +
-         Describe(Overloaded("too many streaming scans", 1'000)) +
+         Describe(Overloaded(CauseOf(Limit::kStreamedScans), "too many streaming scans", 1'000)) +
          Describe(ScanExpired("the snapshot at revision 9 has expired")) + Describe(Draining()) +
-         Describe(Cancelled());
+         Describe(Cancelled()) + Describe(KeysHeld(RequestKind::kRead)) +
+         Describe(KeysHeld(RequestKind::kWrite));
 }
 
 TEST(Refusals, MatchGoldenFile) {
@@ -107,6 +111,14 @@ TEST(Refusals, CarryReasonInStatusDetails) {
   EXPECT_EQ(detail.reason(), v1::ErrorDetail::NOT_LEADER);
   EXPECT_EQ(detail.leader_id(), 3U);
   EXPECT_EQ(detail.leader_address(), "h:1");
+  EXPECT_EQ(detail.cause(), v1::CAUSE_NOT_LEADER);
+  EXPECT_EQ(detail.effect(), v1::EFFECT_NOT_APPLIED);
+}
+
+TEST(Refusals, DoNotDenyAnAppliedCommand) {
+  const rpc::RpcStatus status = AsPossiblyApplied(StatusOf(Draining()));
+  EXPECT_EQ(status.effect, rpc::Effect::kPossiblyApplied);
+  EXPECT_EQ(status.trailers, (rpc::MetadataList{{"firn-reason", "DRAINING"}}));
 }
 
 }  // namespace

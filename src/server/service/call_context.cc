@@ -55,7 +55,7 @@ void CallContext::AwaitMemory(const std::function<void()>& task) {
   awaited_bytes_ = std::max(std::exchange(refused_bytes_, 0), 2 * awaited_bytes_);
   const auto then = [this, task](rpc::ResponseCharge granted) {
     if (granted.account()->is_closed()) {
-      return End({rpc::RpcCode::kCancelled});
+      return End(rpc::Abandoned());
     }
     reservation_ = std::move(granted);
     reserved_bytes_ = awaited_bytes_;
@@ -64,7 +64,7 @@ void CallContext::AwaitMemory(const std::function<void()>& task) {
   // Freed only once the call waits, so that it competes for this memory too.
   const rpc::ResponseCharge earlier = std::exchange(reservation_, {});
   if (!earlier.account()->Await(copies_ * awaited_bytes_, ticket_, then)) {
-    End({rpc::RpcCode::kCancelled});
+    End(rpc::Abandoned());
   }
 }
 

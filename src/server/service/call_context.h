@@ -77,9 +77,14 @@ class CallContext : public IncomingCall, public TaskRunner {
   // Whether the auth state has changed since the call was authorized. Check after choosing a read's
   // snapshot and before responding.
   bool NeedsRestart() const { return method().auth_revision() != access_.revision(); }
+  // For a handler that goes on after its command was applied. Whatever ends the call from now on,
+  // such as a denial after a restart, cannot claim that the request had no effect.
+  void NoteApplied() { has_applied_ = true; }
 
  protected:
   using IncomingCall::IncomingCall;
+
+  bool has_applied() const { return has_applied_; }
 
   // How a transport's responses use memory.
   struct ResponseCost {
@@ -119,6 +124,7 @@ class CallContext : public IncomingCall, public TaskRunner {
 
   Access access_;
   bool is_fresh_ = false;
+  bool has_applied_ = false;
 
   std::string encoded_fields_;
   rpc::ResponseCharge reservation_;

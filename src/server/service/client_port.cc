@@ -17,8 +17,9 @@ rpc::SessionOptions SessionOptionsFor(const Limits& limits, rpc::MethodMap metho
           .metadata_bytes_max = limits.metadata_bytes_max,
           .streams_max = static_cast<std::uint32_t>(limits.streams_max),
           .handshake_timeout = limits.handshake_max,
-          .overloaded = StatusOf(
-              Overloaded("in-flight calls have used up --request-memory", kBudgetRetryMs))};
+          .overloaded = StatusOf(Overloaded(CauseOf(Limit::kRequestMemory),
+                                            "in-flight calls have used up --request-memory",
+                                            kBudgetRetryMs))};
 }
 
 void RefuseOtherClusters(std::uint64_t cluster_id, std::function<std::uint64_t()> origin,
@@ -27,10 +28,9 @@ void RefuseOtherClusters(std::uint64_t cluster_id, std::function<std::uint64_t()
                    origin = std::move(origin)](const rpc::MetadataList& metadata) {
     for (const auto& [name, value] : metadata) {
       if (std::string_view(name) == "firn-cluster" && value != own) {
-        rpc::RpcStatus refusal{
-            rpc::RpcCode::kFailedPrecondition,
-            "this node belongs to another cluster, " + own + ": check the address",
-            {{name, own}}};
+        rpc::RpcStatus refusal = rpc::Refused(
+            rpc::RpcCode::kFailedPrecondition, rpc::Cause::kOtherCluster,
+            "this node belongs to another cluster, " + own + ": check the address", {{name, own}});
         if (const std::uint64_t known = origin(); known != 0) {
           refusal.trailers.emplace_back("firn-origin", text::HexNumber(known, 16));
         }

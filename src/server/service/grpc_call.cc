@@ -105,6 +105,9 @@ void GrpcUnaryCall::PostRead(OwnedLane& workers, std::function<void()> task) {
 }
 
 void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
+  if (has_applied() && status.effect != rpc::Effect::kPossiblyApplied) [[unlikely]] {
+    return End(AsPossiblyApplied(status));
+  }
   if (sends_gzip() && status.ok() && method().guard != nullptr &&
       connection().mailbox->IsLoopThread()) [[unlikely]] {
     if (const std::size_t bytes = encoded_fields().size() + exchange().response().ByteSizeLong();
@@ -127,7 +130,7 @@ void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
     }
   }
   const std::shared_ptr<rpc::ServerCall> self = std::exchange(self_, nullptr);
-  IsAbandoned() ? Respond({rpc::RpcCode::kCancelled}, exchange().response())
+  IsAbandoned() ? Respond(rpc::Abandoned(), exchange().response())
                 : Respond(status, exchange().response(), now, encoded_fields());
   std::string().swap(encoded_fields());
   if (reservation().bytes() > 0) [[unlikely]] {

@@ -17,7 +17,8 @@ HealthCheckResponse::ServingStatus ServingStatusOf(const HealthService& service)
 void AnswerCheck(HealthService& service, CallContext& call, const HealthCheckRequest& request,
                  HealthCheckResponse& response) {
   if (!service.Knows(request.service())) {
-    return call.End({rpc::RpcCode::kNotFound, "no such service"});
+    return call.End(
+        rpc::Refused(rpc::RpcCode::kNotFound, rpc::Cause::kInvalidRequest, "no such service"));
   }
   response.set_status(ServingStatusOf(service));
   call.End({});

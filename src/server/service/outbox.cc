@@ -21,7 +21,7 @@ void Outbox::Close() {
   is_open_ = false;
   std::swap(dropped, callbacks_);
   DropMessages();
-  end_ = rpc::RpcStatus{rpc::RpcCode::kCancelled};
+  end_ = rpc::Abandoned();
 }
 
 void Outbox::DropMessages() {

@@ -35,9 +35,8 @@ class ReflectionStream final
     }
     const auto admitted = outbox_->Admit(response.ByteSizeLong());
     if (!admitted) {
-      NoteLimitReached(Limit::kRequestMemory);
-      return outbox_->End({rpc::RpcCode::kResourceExhausted,
-                           "unread responses have used up --request-memory: try again"});
+      return outbox_->End(rpc::RefusedAtLimit(
+          Limit::kRequestMemory, "unread responses have used up --request-memory: try again"));
     }
     is_sending_ = true;
     outbox_->PutAndPause(Encode(response));
