@@ -7,6 +7,7 @@
 
 #include <optional>
 
+#include "client/calls/failures_testing.h"
 #include "client/calls/transport_testing.h"
 #include "client/client.h"
 #include "client/snapshot_reader.h"
@@ -78,6 +79,45 @@ TEST_F(CallerTest, FollowsARedirectImmediatelyAndCachesTheLeader) {
   EXPECT_EQ(Asked(), (Nodes{"a:1", "x:9", "x:9"}));
   EXPECT_TRUE(alarms_->delays.empty());
   EXPECT_EQ(client().leader(), "x:9");
+}
+
+class SharedFailuresTest : public CallerTest {
+ protected:
+  // Returns the kind of failure of a new client's put, whose attempts after `first` all fail.
+  std::string PutThatFails(const std::vector<Attempt>& first, const Attempt& failure) {
+    options_.timeout = milliseconds(1'000);
+    transport_->script.assign(1'000, failure);  // Also for the fence, and for closing.
+    client_.reset();
+    transport_->sent.clear();
+    transport_->script.insert(transport_->script.begin(), first.begin(), first.end());
+    transport_->script.push_front(Answer(Session(7)));
+    const auto put = client().Put("k", "v");
+    return put ? "none" : std::string(Name(put.error().kind));
+  }
+
+  std::string WhereRetried() const {
+    const std::vector<OutgoingRequest>& sent = transport_->sent;
+    if (sent.size() < 3 || std::string_view(sent[2].path) != sent[1].path) {
+      return "no";
+    }
+    return sent[2].endpoint == sent[1].endpoint ? "same" : "next";
+  }
+};
+
+TEST_F(SharedFailuresTest, RetriesAndFailsAsTheTableSays) {
+  for (const FailureCase& each : ReadFailureCases()) {
+    EXPECT_EQ(PutThatFails({}, each.attempt), each.failure) << each.row;
+    EXPECT_EQ(WhereRetried(), each.retry) << each.row;
+  }
+}
+
+TEST_F(SharedFailuresTest, OnlyARejectionByTheLogSettlesALostAttempt) {
+  for (const FailureCase& each : ReadFailureCases()) {
+    const bool keeps_kind = each.is_rejection_by_log || each.failure == "server failure";
+    EXPECT_EQ(PutThatFails({FailsWith(rpc::RpcCode::kUnavailable)}, each.attempt),
+              keeps_kind ? each.failure : "unknown outcome")
+        << each.row;
+  }
 }
 
 TEST_F(CallerTest, BacksOffInARedirectLoop) {

@@ -27,6 +27,18 @@ TEST(Diagnosis, OnlyExplicitRejectionsCountAsNotApplied) {
   }
 }
 
+TEST(Diagnosis, CausesAndEffectsAreThoseOfTheProto) {
+  ASSERT_EQ(std::ssize(rpc::kCauses), v1::Cause_ARRAYSIZE);
+  EXPECT_EQ(static_cast<int>(rpc::Cause::kMembershipRefused), v1::CAUSE_MEMBERSHIP_REFUSED);
+  for (int number = 0; number < v1::Cause_ARRAYSIZE; ++number) {
+    EXPECT_EQ(Name(static_cast<rpc::Cause>(number)), v1::Cause_Name(number));
+  }
+  ASSERT_EQ(std::ssize(rpc::kEffectNames), v1::Effect_ARRAYSIZE);
+  for (int number = 0; number < v1::Effect_ARRAYSIZE; ++number) {
+    EXPECT_EQ(Name(static_cast<rpc::Effect>(number)), v1::Effect_Name(number));
+  }
+}
+
 // When a node runs low on memory, gRPC may abort any call, even one that has committed.
 TEST(Diagnosis, BareStatusCountsAsNotAppliedOnlyForRequestErrors) {
   for (int code = 1; code <= static_cast<int>(rpc::RpcCode::kUnauthenticated); ++code) {

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # DatabaseService on real processes.
 firn_python_test(database.calls quick PYTEST calls_test.py)
+firn_python_test(database.causes processes PYTEST causes_test.py
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.changes processes PYTEST changes_test.py)
 firn_python_test(database.connection processes PYTEST connection_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})

@@ -42,6 +42,13 @@ def reason_of(error):
     return dict(error.trailing_metadata()).get("firn-reason", error.code().name)
 
 
+def codes_of(error):
+    """Returns the cause and the effect without their prefixes. Every failure has them (I-S18)."""
+    trailers = dict(error.trailing_metadata())
+    return (trailers["firn-cause"].removeprefix("CAUSE_"),
+            trailers["firn-effect"].removeprefix("EFFECT_"))
+
+
 def parse_exactly(kind: type[Message], encoded: bytes) -> Message:
     """The server encodes records itself, and must produce the bytes of the generated code."""
     response = kind.FromString(encoded)
@@ -54,6 +61,7 @@ def refused(reason, text=""):
     with pytest.raises(grpc.RpcError) as raised:
         yield
     assert reason_of(raised.value) == reason and text in raised.value.details(), raised.value
+    assert all(codes_of(raised.value))
 
 
 class Client(contextlib.ExitStack):

@@ -438,7 +438,8 @@ class Caller:
         """Returns when the next attempt is due, or raises the call's final error."""
         diagnosis = diagnose(failed)
         self._describe(call, failed, diagnosis)
-        call.perhaps_done |= diagnosis.perhaps_done
+        call.perhaps_done = ((call.perhaps_done or diagnosis.perhaps_done)
+                             and not failed.is_rejection_by_log)
         call.is_sending = False
         call.timeouts += (failed.code is grpc.StatusCode.DEADLINE_EXCEEDED
                           and not call.may_forward)

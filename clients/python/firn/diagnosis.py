@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Classifies a failed attempt by its ErrorDetail (see the table in kv.proto) or gRPC status. Each
-diagnosis says whether the request may have been applied."""
+"""Classifies a failed attempt by its ErrorDetail (see kv.proto) or gRPC status. Each diagnosis
+says whether the request may have been applied. src/client/calls/testdata/failures.txt has the
+cases, which the native client must pass too."""
 import dataclasses
 import enum
 
@@ -8,6 +9,7 @@ import grpc
 
 from firn import failures
 from firn.v1 import kv_pb2
+from firn.wire_cause import Codes, infer_codes
 
 Reason = kv_pb2.ErrorDetail
 
@@ -29,6 +31,16 @@ class AttemptFailed(Exception):
     leader: str = ""
     retry_after: float = 0.0
     was_sent: bool = True  # False if the node was unreachable.
+    sent_codes: Codes | None = None
+
+    @property
+    def codes(self) -> Codes:
+        return self.sent_codes or infer_codes(self.code, self.reason, self.text)
+
+    @property
+    def is_rejection_by_log(self) -> bool:
+        """Whether no attempt with the request's ID was applied or will be."""
+        return self.codes.effect == kv_pb2.EFFECT_NEVER_APPLIED
 
 
 @dataclasses.dataclass(frozen=True)
@@ -79,14 +91,32 @@ _BY_CODE = {
     grpc.StatusCode.ALREADY_EXISTS: _REFUSED_AMBIGUOUS,
     grpc.StatusCode.ABORTED: Diagnosis(Remedy.GIVE_UP, False, failures.ScanExpired),
 }
+# RESOURCE_EXHAUSTED is worth a retry, unless the request itself is too large.
+_BY_EXCEEDED_LIMIT: dict[int, Diagnosis] = {
+    kv_pb2.CAUSE_MESSAGE_TOO_LARGE: _REFUSED,
+    kv_pb2.CAUSE_METADATA_TOO_LARGE: _INVALID,
+    kv_pb2.CAUSE_TOO_MANY_OPERATIONS: _INVALID,
+    kv_pb2.CAUSE_RESPONSE_TOO_LARGE: _INVALID,
+}
 
 
-def diagnose(failed: AttemptFailed) -> Diagnosis:
-    """Classifies an AttemptFailed. Reasons from newer versions fall back to the status code."""
-    if not failed.was_sent:
-        return Diagnosis(Remedy.ASK_OTHER)
+def _diagnose_reason(failed: AttemptFailed) -> Diagnosis:
+    """Reasons and causes from newer versions fall back to the status code."""
     if failed.reason == Reason.NOT_LEADER and not failed.leader:
         return _BY_REASON[Reason.NO_LEADER]
     if failed.reason in _BY_REASON:
         return _BY_REASON[failed.reason]
+    cause = failed.codes.cause
+    if failed.code is grpc.StatusCode.RESOURCE_EXHAUSTED and cause in _BY_EXCEEDED_LIMIT:
+        return _BY_EXCEEDED_LIMIT[cause]
     return _BY_CODE.get(failed.code, Diagnosis(Remedy.GIVE_UP, True, failures.ServerFailure))
+
+
+def diagnose(failed: AttemptFailed) -> Diagnosis:
+    if not failed.was_sent:
+        return Diagnosis(Remedy.ASK_OTHER)
+    diagnosis, effect = _diagnose_reason(failed), failed.codes.effect
+    # The node knows better than its status suggests. A forgotten result stays unknown, to be safe.
+    if effect == kv_pb2.EFFECT_UNSPECIFIED or diagnosis.failure is failures.UnknownOutcome:
+        return diagnosis
+    return dataclasses.replace(diagnosis, perhaps_done=effect == kv_pb2.EFFECT_POSSIBLY_APPLIED)

@@ -14,16 +14,11 @@ from google.protobuf.message import Message
 
 from firn.diagnosis import AttemptFailed, Reason
 from firn.methods import METHODS, Method
-from firn.v1 import database_pb2
+from firn.v1 import database_pb2, kv_pb2
 
 Verdict = typing.Literal["applied", "never applied", "forgotten"]
 
 _WRITE_ID = re.compile(r"(?:([0-9a-f]{16})-)?([0-9]{1,20})-([0-9]{1,20})")
-_BELOW_LEVEL = "DatabaseService needs cluster level"
-# The log's rejections that have no reason of their own. Any other refusal concerns only one attempt
-# of the fence, and says nothing about the write.
-_REJECTIONS = ("are reserved for keyspaces", "cannot create a keyspace", "an append would exceed",
-               "cannot start a lifetime")
 
 
 class WriteId(typing.NamedTuple):
@@ -65,7 +60,7 @@ def close_for(write: WriteId) -> tuple[Method, Message]:
 def is_unsupported(failed: AttemptFailed) -> bool:
     """A fence needs no permission, so only a proxy that passes some methods denies it."""
     return (failed.code in (grpc.StatusCode.UNIMPLEMENTED, grpc.StatusCode.PERMISSION_DENIED)
-            or (failed.reason == Reason.REFUSED and _BELOW_LEVEL in failed.text))
+            or failed.codes.cause == kv_pb2.CAUSE_CLUSTER_LEVEL)
 
 
 def verdict_of(failed: AttemptFailed) -> Verdict | None:
@@ -73,12 +68,7 @@ def verdict_of(failed: AttemptFailed) -> Verdict | None:
     failed is remembered as a conflict, and has written nothing."""
     if failed.reason in (Reason.SESSION_EXPIRED, Reason.RESULT_FORGOTTEN):
         return "forgotten"
-    if failed.reason in (Reason.CONFLICT, Reason.KEYSPACE_NOT_FOUND):
-        return "never applied"
-    is_refusal = failed.reason == Reason.REFUSED or failed.code is grpc.StatusCode.INVALID_ARGUMENT
-    if is_refusal and any(text in failed.text for text in _REJECTIONS):
-        return "never applied"
-    return None
+    return "never applied" if failed.is_rejection_by_log else None
 
 
 def needs_settled_writes(method: Method, request: Message) -> bool:

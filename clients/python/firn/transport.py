@@ -14,6 +14,7 @@ from google.protobuf.message import Message
 from firn.diagnosis import AttemptFailed, Reason
 from firn.methods import Method
 from firn.options import Tls
+from firn.wire_cause import read_codes
 
 # Reconnect to a restarted node within a second, and ignore proxies set in the environment. The node
 # limits the response size.
@@ -42,7 +43,6 @@ def _add_hint(failed: AttemptFailed) -> AttemptFailed:
     """Translates gRPC's error messages into actionable ones."""
     code, text = failed.code, failed.text
     if code is grpc.StatusCode.RESOURCE_EXHAUSTED and "message larger than max" in text:
-        failed.reason = Reason.REFUSED  # The node never received it.
         failed.text = f"the request exceeds the node's size limit: {text}"
     elif code is grpc.StatusCode.DEADLINE_EXCEEDED and "Deadline Exceeded" in text:
         failed.text = "timed out waiting for a response"
@@ -72,7 +72,7 @@ def failure_of(error: grpc.RpcError) -> AttemptFailed:
     return _add_hint(AttemptFailed(
         code=error.code(), text=text, reason=reason, leader=trailers.get("firn-leader", ""),
         retry_after=_number(trailers.get("firn-retry-after-ms", "")) / 1000,
-        was_sent=not text.startswith(_NOT_SENT)))
+        was_sent=not text.startswith(_NOT_SENT), sent_codes=read_codes(trailers)))
 
 
 class Connector:

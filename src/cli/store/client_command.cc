@@ -79,11 +79,11 @@ std::string UnknownWriteIdsOf(client::Client& client, const client::Failure& fai
 
 // A node of an earlier release lacks some methods too, but never GetStatus.
 bool IsEtcdPort(const ClientContext& context, const client::Failure& failure) {
-  if (!failure.Has(client::WireCause::kUnknownFirnMethod)) {
+  if (failure.cause != rpc::Cause::kUnknownMethod) {
     return false;
   }
   const auto status = context.client->Call(v1::GetStatusRequest(), context.options);
-  return !status && status.error().Has(client::WireCause::kUnknownFirnMethod);
+  return !status && status.error().cause == rpc::Cause::kUnknownMethod;
 }
 
 std::string EnvironmentValue(const char* variable) {

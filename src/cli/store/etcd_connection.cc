@@ -145,7 +145,7 @@ Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Discover(
   std::string node;
   const auto status = AskMemberStatus(
       context, {.timeout = options.timeout, .endpoint = context.options.endpoint}, &node);
-  if (!status && status.error().Has(client::WireCause::kUnknownFirnMethod)) {
+  if (!status && status.error().cause == rpc::Cause::kUnknownMethod) {
     std::string endpoints;
     for (const std::string& endpoint : options.endpoints) {
       endpoints += endpoint + ",";

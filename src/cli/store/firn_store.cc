@@ -23,8 +23,7 @@ constexpr const char* kNoFirnLeases = "firn.v1 has no leases";
 
 // True if a member is too old, or has yet to show that it is not.
 bool LacksDeleteRange(const client::Failure& failure) {
-  return failure.Has(client::WireCause::kUnknownFirnMethod) ||
-         failure.Has(client::WireCause::kLevelLacksDeleteRange);
+  return failure.cause == rpc::Cause::kUnknownMethod || failure.cause == rpc::Cause::kClusterLevel;
 }
 
 std::optional<StoredValue> TakeValue(v1::GetResponse& response) {
@@ -155,7 +154,7 @@ class FirnStore final : public Store {
     // No key has that revision. A condition needs read access, so a caller who may only write
     // cannot ask.
     const auto tried = client_.Call(CompareAndSetOf({.revision = INT64_MAX}, entry), options_);
-    if (!tried && !tried.error().Has(client::WireCause::kPermissionDenied)) {
+    if (!tried && tried.error().cause != rpc::Cause::kPermissionDenied) {
       return tried.error();
     }
     return Done{};

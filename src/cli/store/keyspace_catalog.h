@@ -15,7 +15,7 @@ namespace firn::cli {
 // If a member predates DatabaseService, its cluster has neither keyspaces nor keys that expire.
 template <typename T>
 bool LacksDatabaseService(const Reply<T>& reply) {
-  return !reply && reply.error().Has(client::WireCause::kUnknownFirnMethod);
+  return !reply && reply.error().cause == rpc::Cause::kUnknownMethod;
 }
 
 template <typename Request>

@@ -55,7 +55,7 @@ client::Reply<bool> NodeHasArchiveKey(client::RetryLoop& calls, const char* stat
                    .options = std::move(options),
                    .send = send});
   // Firn tells every user its status, so a server that denies it is etcd, which has no key.
-  if (!answer && !answer.error().Has(client::WireCause::kPermissionDenied)) {
+  if (!answer && answer.error().cause != rpc::Cause::kPermissionDenied) {
     return answer.error();
   }
   return answer && !answer->response.empty();

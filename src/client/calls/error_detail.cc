@@ -6,6 +6,25 @@
 #include <iterator>
 
 namespace firn::client {
+namespace {
+
+rpc::Cause ParseCause(std::string_view name) {
+  const auto* found = std::ranges::find(rpc::kCauses, name, &rpc::CauseRow::name);
+  return found == std::end(rpc::kCauses) ? rpc::Cause::kUnspecified
+                                         : static_cast<rpc::Cause>(found - rpc::kCauses);
+}
+
+// A missing effect, or one from a newer version, promises nothing.
+rpc::Effect ParseEffect(std::string_view name) {
+  for (const rpc::Effect effect : {rpc::Effect::kNotApplied, rpc::Effect::kNeverApplied}) {
+    if (name == Name(effect)) {
+      return effect;
+    }
+  }
+  return rpc::Effect::kPossiblyApplied;
+}
+
+}  // namespace
 
 Reason ParseReason(std::string_view name) {
   static constexpr std::string_view kNames[] = {
@@ -37,6 +56,10 @@ ErrorDetail ReadErrorDetail(const rpc::MetadataList& trailers) {
   std::from_chars(cluster.data(), cluster.data() + cluster.size(), detail.foreign_cluster, 16);
   const std::string_view origin = TrailerOf(trailers, kOriginMetadata);
   std::from_chars(origin.data(), origin.data() + origin.size(), detail.foreign_origin, 16);
+  if (const std::string_view cause = TrailerOf(trailers, rpc::kCauseTrailer); !cause.empty()) {
+    detail.cause = ParseCause(cause);
+    detail.effect = ParseEffect(TrailerOf(trailers, rpc::kEffectTrailer));
+  }
   return detail;
 }
 

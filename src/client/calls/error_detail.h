@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/rpc_cause.h"
 #include "base/rpc_code.h"
 
 namespace firn::client {
@@ -43,6 +44,11 @@ struct ErrorDetail {
   // The node's cluster, if it refused a call that was meant for another one. Only a trailer has it.
   std::uint64_t foreign_cluster = 0;
   std::uint64_t foreign_origin = 0;  // See GetStatusResponse::origin_id.
+  // Both are unspecified if the failure comes from a proxy, a transport or a server up to 0.5.0.
+  // Otherwise the effect is set, and the cause unless it is from a newer version. To decide what to
+  // do, use CauseOf and EffectOf.
+  rpc::Cause cause = rpc::Cause::kUnspecified;
+  rpc::Effect effect = rpc::Effect::kUnspecified;
 };
 
 // Parses a name such as "NOT_LEADER". A reason from a newer version is kUnspecified.

@@ -34,10 +34,11 @@ std::string_view Name(FailureKind kind);
 struct Failure {
   FailureKind kind;
   std::string context;  // Lower case, no final period. Names the node, if any.
+  rpc::Cause cause = rpc::Cause::kUnspecified;  // Of the attempt that `context` describes.
 
   // "unavailable: 127.0.0.1:7101: connection refused"
   std::string Describe() const;
-  bool Has(WireCause cause) const { return HasCause(context, cause); }
+  bool Has(WireCause wanted) const { return HasCause(context, wanted); }
 
   friend bool operator==(const Failure&, const Failure&) = default;
 };

@@ -12,7 +12,7 @@ namespace {
 bool LacksCommits(const Attempt& attempt) {
   return attempt.code == rpc::RpcCode::kUnimplemented ||
          attempt.code == rpc::RpcCode::kPermissionDenied ||
-         HasCause(attempt.text, WireCause::kLevelLacksDatabase);
+         CauseOf(attempt) == rpc::Cause::kClusterLevel;
 }
 
 }  // namespace
@@ -38,10 +38,11 @@ std::string EncodeCloseSession(std::uint64_t session) {
   return request;
 }
 
+// The Keyspace call reports a missing keyspace without the log. Whatever an earlier attempt did to
+// that keyspace is gone with it.
 bool IsRejectionByLog(const Attempt& attempt) {
-  return attempt.detail.reason == Reason::kConflict ||
-         attempt.detail.reason == Reason::kKeyspaceNotFound ||
-         HasCause(attempt.text, WireCause::kRejectedByLog);
+  return EffectOf(attempt) == rpc::Effect::kNeverApplied ||
+         attempt.detail.reason == Reason::kKeyspaceNotFound;
 }
 
 Failure StillUnknown(const WriteId& id, const std::string& cause) {

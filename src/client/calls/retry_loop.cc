@@ -320,6 +320,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
 
   void OnPreparationFailed(const char* step, const Failure& failure) {
     last_error_ = step + failure.context;
+    last_cause_ = failure.cause;
     if (failure.kind != FailureKind::kUnavailable) {
       return Fail(failure.kind, last_error_);
     }
@@ -413,7 +414,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
     if (attempt.code == rpc::RpcCode::kUnauthenticated && token_ != nullptr) {
       diagnosis.remedy = Remedy::kRenewToken;
     } else if (spec_.waits_for_holds && diagnosis.remedy == Remedy::kRetrySameNode &&
-               HasCause(attempt.text, WireCause::kKeysHeld)) {
+               CauseOf(attempt) == rpc::Cause::kKeysHeld) {
       diagnosis.remedy = Remedy::kKeepPlace;
     }
     if (spec_.review && !is_cancelled_) {
@@ -426,7 +427,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   // error text, even if a later attempt gets no response.
   void Describe(const Attempt& attempt, const Diagnosis& diagnosis) {
     last_error_ = endpoint_ + ": " + attempt.text;
-    if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod)) {
+    last_cause_ = CauseOf(attempt);
+    if (PredatesDatabaseService(attempt)) {
       last_error_ += "; upgrade this member to use keyspaces, expiry and changes";
     }
     if (IsUnrelated(attempt)) {
@@ -436,10 +438,16 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
                     text::HexNumber(cluster_id_, 16) +
                     "; check the address, or open the database again to use that cluster";
       lasting_reason_ = last_error_;
+      lasting_cause_ = last_cause_;
     } else if (attempt.detail.reason == Reason::kUnspecified) {
       last_error_ += lasting_reason_.empty() ? "" : "; previous error: " + lasting_reason_;
+      const bool is_unanswered =
+          diagnosis.kind == FailureKind::kUnavailable &&
+          (last_cause_ == rpc::Cause::kUnspecified || last_cause_ == rpc::Cause::kCancelled);
+      last_cause_ = is_unanswered && !lasting_reason_.empty() ? lasting_cause_ : last_cause_;
     } else {
       lasting_reason_ = diagnosis.remedy == Remedy::kRetrySameNode ? last_error_ : "";
+      lasting_cause_ = last_cause_;
     }
   }
 
@@ -570,7 +578,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   Failure FailureOf(FailureKind kind, const std::string& context) const {
     const bool implies_not_applied = kind != FailureKind::kServer && kind != FailureKind::kClosed;
     const bool is_unknown = maybe_applied_ && is_write() && implies_not_applied;
-    return {is_unknown ? FailureKind::kUnknownOutcome : kind, context};
+    return {is_unknown ? FailureKind::kUnknownOutcome : kind, context,
+            context == last_error_ ? last_cause_ : rpc::Cause::kUnspecified};
   }
 
   void Fail(FailureKind kind, const std::string& context) { Finish(FailureOf(kind, context)); }
@@ -584,7 +593,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   void Deliver(Reply<Answer>&& reply) {
     if (tag_.session != 0 && !reply && maybe_applied_) {
       const WriteId id{cluster_id_, tag_.session, tag_.sequence};
-      reply = Failure{reply.error().kind, WithWriteId(reply.error().context, id)};
+      reply =
+          Failure{reply.error().kind, WithWriteId(reply.error().context, id), reply.error().cause};
       retry_loop_.unknown_writes_.Add(id, spec_.options.endpoint);
     } else if (tag_.session != 0) {
       sessions().Return(tag_);
@@ -618,6 +628,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   std::string last_error_;                                // Error text of the last attempt.
   std::string lasting_reason_;                            // See Describe.
   bool awaits_unknown_writes_ = spec_.uses_current_data;  // Only those that precede the call.
+  rpc::Cause last_cause_ = rpc::Cause::kUnspecified;      // Of last_error_.
+  rpc::Cause lasting_cause_ = rpc::Cause::kUnspecified;   // Of lasting_reason_.
   bool maybe_applied_ = false;
   int attempts_ = 0;
   bool may_forward_ = false;  // Whether the last attempt allowed forwarding.

@@ -35,24 +35,21 @@ Diagnosis DiagnoseBareStatus(rpc::RpcCode code) {
   }
 }
 
-}  // namespace
-
-bool IsTimeout(const Attempt& attempt) {
-  return attempt.code == rpc::RpcCode::kDeadlineExceeded ||
-         (!attempt.was_sent && HasCause(attempt.text, WireCause::kTimedOut));
+// RESOURCE_EXHAUSTED is worth a retry, unless the request itself is too large.
+Diagnosis DiagnoseCause(const Attempt& attempt) {
+  if (attempt.code == rpc::RpcCode::kResourceExhausted) {
+    switch (CauseOf(attempt)) {
+      case rpc::Cause::kMessageTooLarge: return {.kind = FailureKind::kRefused};
+      case rpc::Cause::kMetadataTooLarge:
+      case rpc::Cause::kTooManyOperations:
+      case rpc::Cause::kResponseTooLarge: return {.kind = FailureKind::kInvalid};
+      default: break;
+    }
+  }
+  return DiagnoseBareStatus(attempt.code);
 }
 
-Diagnosis Diagnose(const Attempt& attempt) {
-  if (!attempt.was_sent || attempt.detail.foreign_cluster != 0) {
-    return {.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable};
-  }
-  if (HasCause(attempt.text, WireCause::kUnknownDatabaseMethod)) {
-    return {.kind = FailureKind::kRefused};  // As by a newer member of the same cluster.
-  }
-  if (attempt.code == rpc::RpcCode::kResourceExhausted &&
-      HasCause(attempt.text, WireCause::kRequestOverLimit)) {
-    return {.kind = FailureKind::kInvalid};
-  }
+Diagnosis DiagnoseReason(const Attempt& attempt) {
   switch (attempt.detail.reason) {
     case Reason::kNotLeader:
       return {.remedy = attempt.detail.leader_address.empty() ? Remedy::kTryNextNode
@@ -78,8 +75,31 @@ Diagnosis Diagnose(const Attempt& attempt) {
     case Reason::kConflict: return {.kind = FailureKind::kConflict};
     case Reason::kKeyspaceNotFound: return {.kind = FailureKind::kNoKeyspace};
     case Reason::kRefused: return {.kind = FailureKind::kRefused};
-    default: return DiagnoseBareStatus(attempt.code);  // Includes reasons from newer versions.
+    default: return DiagnoseCause(attempt);  // Includes reasons from newer versions.
   }
+}
+
+}  // namespace
+
+bool IsTimeout(const Attempt& attempt) {
+  return attempt.code == rpc::RpcCode::kDeadlineExceeded ||
+         (!attempt.was_sent && HasCause(attempt.text, WireCause::kTimedOut));
+}
+
+Diagnosis Diagnose(const Attempt& attempt) {
+  if (!attempt.was_sent || attempt.detail.foreign_cluster != 0) {
+    return {.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable};
+  }
+  if (PredatesDatabaseService(attempt)) {
+    return {.kind = FailureKind::kRefused};  // As by a newer member of the same cluster.
+  }
+  Diagnosis diagnosis = DiagnoseReason(attempt);
+  // The node knows better than its status suggests. A forgotten result stays unknown, to be safe.
+  if (const rpc::Effect effect = EffectOf(attempt); effect != rpc::Effect::kUnspecified) {
+    diagnosis.maybe_applied =
+        effect == rpc::Effect::kPossiblyApplied || diagnosis.kind == FailureKind::kUnknownOutcome;
+  }
+  return diagnosis;
 }
 
 }  // namespace firn::client

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Classifies a failed attempt by its ErrorDetail (see the table in kv.proto) or gRPC status.
-// Each diagnosis says whether the request may have been applied, and the call
-// remembers that across all later attempts.
+// Classifies a failed attempt by its ErrorDetail (see kv.proto) or gRPC status. Each diagnosis says
+// whether the request may have been applied, and the call remembers that across all later attempts.
+// testdata/failures.txt has the cases, which Python's clients must pass too.
 #pragma once
 
 #include <cstdint>

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "client/calls/failures_testing.h"
 #include "client/database/virtual_cluster_testing.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/database.pb.h"
@@ -402,7 +403,7 @@ TEST_F(ClusterConnectionTest, MapsEachFailureToItsCode) {
                          {Says(RpcCode::kResourceExhausted, "6 bytes of metadata, the limit is 5"),
                           kInvalidArgument},
                          {Overloaded("the leader's disk is full"), kNoSpace},
-                         {Overloaded("too many snapshots are open"), kNoSpace},
+                         {Overloaded("too many snapshots are open"), kUnavailable},
                          {Overloaded("too many requests are waiting"), kUnavailable},
                          {refused("DatabaseService needs cluster level 7"), kUnsupported},
                          {refused("no majority of the voters' clocks agrees"), kUnavailable},
@@ -415,6 +416,34 @@ TEST_F(ClusterConnectionTest, MapsEachFailureToItsCode) {
     EXPECT_EQ(Write().error().code, each.of_write) << each.attempt.text;
     EXPECT_LE(Now() - before, 20s);
   }
+}
+
+TEST_F(ClusterConnectionTest, GivesEachCauseTheErrorThatTheManualNames) {
+  std::set<rpc::Cause> seen{rpc::Cause::kOtherCluster};  // Other tests search for the cluster.
+  for (const FailureCase& each : ReadFailureCases()) {
+    seen.insert(each.cause);
+    if (each.cause == rpc::Cause::kKeysHeld) {  // The call outwaits its deadline instead.
+      faults_.clear();
+      cluster_->script["Read"].assign(100, {each.attempt, 1s});
+      EXPECT_TRUE(Read()) << each.row;
+      continue;
+    }
+    faults_ = {{"Read", {each.attempt}}};
+    const ErrorCode code = Read().error().code;
+    EXPECT_TRUE(each.cause == rpc::Cause::kUnspecified || code == RowOf(each.cause).error)
+        << each.row << " gave " << Name(code);
+  }
+  EXPECT_EQ(seen.size(), std::size(rpc::kCauses)) << "failures.txt needs a row for each cause";
+  faults_.clear();
+}
+
+TEST_F(ClusterConnectionTest, KeepsTheCauseOfASessionThatCannotBeOpened) {
+  Attempt full = Overloaded("as scripted");
+  full.detail.cause = rpc::Cause::kNoSpace;
+  full.detail.effect = rpc::Effect::kNotApplied;
+  faults_ = {{"OpenSession", {full}}};
+  EXPECT_EQ(Write().error().code, ErrorCode::kNoSpace);
+  faults_.clear();
 }
 
 TEST_F(ClusterConnectionTest, LosesASnapshotSoonIfItsMemberIsHungOrDead) {

@@ -23,7 +23,7 @@ ErrorCode CallErrors::CodeOf(const Failure& failure) const {
     case FailureKind::kUnknownOutcome: return ErrorCode::kUnknownOutcome;
     case FailureKind::kClosed: return is_write_ ? ErrorCode::kUnknownOutcome : ErrorCode::kClosed;
     case FailureKind::kUnavailable:
-      return failure.Has(WireCause::kOutOfSpace) ? ErrorCode::kNoSpace : ErrorCode::kUnavailable;
+      return failure.cause == rpc::Cause::kNoSpace ? ErrorCode::kNoSpace : ErrorCode::kUnavailable;
     case FailureKind::kScanExpired:
       return reason_ == Reason::kChangesLost    ? ErrorCode::kNotFound
              : reason_ == Reason::kSnapshotLost ? ErrorCode::kSnapshotLost
@@ -36,14 +36,14 @@ ErrorCode CallErrors::CodeOf(const Failure& failure) const {
     case FailureKind::kInvalid:
     case FailureKind::kRefused: break;
   }
-  if (code_ == rpc::RpcCode::kUnimplemented || failure.Has(WireCause::kLevelLacksDatabase)) {
-    return ErrorCode::kUnsupported;
-  }
   if (code_ == rpc::RpcCode::kNotFound) {  // The member misses a file.
     return ErrorCode::kIo;
   }
-  return failure.Has(WireCause::kClocksDisagree) ? ErrorCode::kUnavailable
-                                                 : ErrorCode::kInvalidArgument;
+  if (failure.cause != rpc::Cause::kUnspecified) {
+    return RowOf(failure.cause).error;
+  }
+  return code_ == rpc::RpcCode::kUnimplemented ? ErrorCode::kUnsupported
+                                               : ErrorCode::kInvalidArgument;
 }
 
 Error CallErrors::ErrorOf(const Failure& failure) const {
@@ -55,7 +55,7 @@ Error CallErrors::ErrorOf(const Failure& failure) const {
                            "it, settle it by that ID, or read through this handle";
   } else if (code_ == rpc::RpcCode::kUnauthenticated && error.code == ErrorCode::kInvalidArgument) {
     error.context += "; a URL takes user:password@ before its hosts, or the parameter token";
-  } else if (failure.Has(WireCause::kMessageTooLarge)) {
+  } else if (failure.cause == rpc::Cause::kMessageTooLarge) {
     error.context += "; split the request";
   }
   return error;

@@ -29,7 +29,8 @@ Reply<Tokens::Token> TokenOf(const Reply<RetryLoop::Answer>& answer) {
   if (!answer) {
     // A member without this method lacks DatabaseService too, which the call itself then reports.
     const Failure& failure = answer.error();
-    if (failure.Has(WireCause::kAuthDisabled) || failure.Has(WireCause::kUnknownEtcdMethod)) {
+    if (failure.cause == rpc::Cause::kUsersDisabled ||
+        failure.cause == rpc::Cause::kUnknownMethod) {
       return std::make_shared<const std::string>();
     }
     return failure;

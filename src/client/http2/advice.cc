@@ -8,7 +8,6 @@ namespace firn::client::http2 {
 void AddAdvice(Attempt& attempt) {
   const auto has = [&attempt](WireCause cause) { return HasCause(attempt.text, cause); };
   if (attempt.code == rpc::RpcCode::kResourceExhausted && has(WireCause::kMessageTooLarge)) {
-    attempt.detail.reason = Reason::kRefused;  // The node never received it.
     attempt.text = "the request exceeds the node's size limit: " + attempt.text;
   } else if (attempt.code == rpc::RpcCode::kDeadlineExceeded && has(WireCause::kDeadlinePassed)) {
     attempt.text = "timed out waiting for a response";
