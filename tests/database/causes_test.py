@@ -90,6 +90,9 @@ def test_only_the_log_says_never_applied(db):
             error = failure_of(db.call, "Commit", **request,
                                request_id={"session": session, "sequence": sequence})
             assert codes_of(error) == (cause, "NEVER_APPLIED")
+        # Without an ID, an earlier attempt may have been applied, and may have caused the failure.
+        assert codes_of(failure_of(db.call, "Commit", may_apply_twice=True, **fields)) == (
+            cause, "NOT_APPLIED")
     detail = kv_pb2.ErrorDetail(reason="REFUSED", cause="CAUSE_WRITE_TOO_LARGE",
                                 effect="EFFECT_NEVER_APPLIED")
     assert dict(error.trailing_metadata())["grpc-status-details-bin"].endswith(

@@ -60,7 +60,7 @@ def close_for(write: WriteId) -> tuple[Method, Message]:
 def is_unsupported(failed: AttemptFailed) -> bool:
     """A fence needs no permission, so only a proxy that passes some methods denies it."""
     return (failed.code in (grpc.StatusCode.UNIMPLEMENTED, grpc.StatusCode.PERMISSION_DENIED)
-            or failed.codes.cause == kv_pb2.CAUSE_CLUSTER_LEVEL)
+            or failed.codes.cause == kv_pb2.CAUSE_CLUSTER_LEVEL_TOO_LOW)
 
 
 def verdict_of(failed: AttemptFailed) -> Verdict | None:

@@ -12,7 +12,7 @@ Reason = kv_pb2.ErrorDetail
 
 # Only the causes that change what this client does.
 _TEXTS_OF_CAUSES = {
-    "DatabaseService needs cluster level": kv_pb2.CAUSE_CLUSTER_LEVEL,
+    "DatabaseService needs cluster level": kv_pb2.CAUSE_CLUSTER_LEVEL_TOO_LOW,
     "the request has more than ": kv_pb2.CAUSE_TOO_MANY_OPERATIONS,
     "the request is larger than ": kv_pb2.CAUSE_MESSAGE_TOO_LARGE,
     "message larger than max": kv_pb2.CAUSE_MESSAGE_TOO_LARGE,

@@ -23,7 +23,8 @@ constexpr const char* kNoFirnLeases = "firn.v1 has no leases";
 
 // True if a member is too old, or has yet to show that it is not.
 bool LacksDeleteRange(const client::Failure& failure) {
-  return failure.cause == rpc::Cause::kUnknownMethod || failure.cause == rpc::Cause::kClusterLevel;
+  return failure.cause == rpc::Cause::kUnknownMethod ||
+         failure.cause == rpc::Cause::kClusterLevelTooLow;
 }
 
 std::optional<StoredValue> TakeValue(v1::GetResponse& response) {

@@ -12,7 +12,7 @@ namespace {
 bool LacksCommits(const Attempt& attempt) {
   return attempt.code == rpc::RpcCode::kUnimplemented ||
          attempt.code == rpc::RpcCode::kPermissionDenied ||
-         CauseOf(attempt) == rpc::Cause::kClusterLevel;
+         CauseOf(attempt) == rpc::Cause::kClusterLevelTooLow;
 }
 
 }  // namespace

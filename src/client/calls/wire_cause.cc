@@ -56,8 +56,8 @@ constexpr WireText<rpc::Cause> kTextsOfCauses[] = {
     {rpc::Cause::kUnknownMethod, "unknown method /firn.v1."},
     {rpc::Cause::kUnknownMethod, "unknown service firn.v1."},  // Go's gRPC.
     {rpc::Cause::kUnknownMethod, "unknown method /etcdserverpb.Auth/Authenticate"},
-    {rpc::Cause::kClusterLevel, "DeleteRange needs cluster level"},
-    {rpc::Cause::kClusterLevel, "DatabaseService needs cluster level"},
+    {rpc::Cause::kClusterLevelTooLow, "DeleteRange needs cluster level"},
+    {rpc::Cause::kClusterLevelTooLow, "DatabaseService needs cluster level"},
     {rpc::Cause::kTooManyOperations, "the request has more than ", Position::kStart},
     {rpc::Cause::kMessageTooLarge, "the request is larger than ", Position::kStart},
     {rpc::Cause::kMessageTooLarge, "message larger than max"},

@@ -25,9 +25,12 @@ ErrorCode CallErrors::CodeOf(const Failure& failure) const {
     case FailureKind::kUnavailable:
       return failure.cause == rpc::Cause::kNoSpace ? ErrorCode::kNoSpace : ErrorCode::kUnavailable;
     case FailureKind::kScanExpired:
-      return reason_ == Reason::kChangesLost    ? ErrorCode::kNotFound
-             : reason_ == Reason::kSnapshotLost ? ErrorCode::kSnapshotLost
-                                                : ErrorCode::kUnavailable;
+      if (reason_ == Reason::kChangesLost) {
+        return ErrorCode::kNotFound;
+      }
+      return reason_ == Reason::kSnapshotLost || failure.cause == rpc::Cause::kSnapshotLost
+                 ? ErrorCode::kSnapshotLost
+                 : ErrorCode::kUnavailable;
     case FailureKind::kServer:
       if (is_write_ && code_ != rpc::RpcCode::kOk) {
         return ErrorCode::kUnknownOutcome;

@@ -32,16 +32,16 @@ void CommitCall::Start() {
 
 void CommitCall::OnOutcome(CallContext& call, const Outcome& outcome) {
   if (const std::optional<RpcError> error = RpcErrorOf(outcome)) {
-    return call.End(StatusOf(*error));
+    return Reject(*error);
   }
   if (outcome.code == Outcome::Code::kConditionFailed) {
     service_.conflicts.fetch_add(1, std::memory_order_relaxed);
-    return call.End(StatusOf(RpcError{
-        .code = rpc::RpcCode::kAborted,
-        .cause = rpc::Cause::kConflict,
-        .effect = rpc::Effect::kNeverApplied,
-        .reason = v1::ErrorDetail::CONFLICT,
-        .text = "a key that the transaction read has changed; nothing was written, run it again"}));
+    return Reject(
+        {.code = rpc::RpcCode::kAborted,
+         .cause = rpc::Cause::kConflict,
+         .effect = rpc::Effect::kNeverApplied,
+         .reason = v1::ErrorDetail::CONFLICT,
+         .text = "a key that the transaction read has changed; nothing was written, run it again"});
   }
   service_.commits.fetch_add(1, std::memory_order_relaxed);
   response_.set_revision(outcome.revision);

@@ -121,7 +121,7 @@ void KeyspaceCall::Fail(const rpc::RpcStatus& status) {
 
 void KeyspaceCall::OnOutcome(CallContext& call, const Outcome& outcome) {
   if (const std::optional<RpcError> error = Answer(outcome, response_)) {
-    return call.End(StatusOf(*error));
+    return Reject(*error);
   }
   has_changed_ = true;
   call.NoteApplied();

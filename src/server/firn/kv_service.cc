@@ -106,7 +106,7 @@ template <typename Response>
 struct KvWrite final : PendingWrite {
   void OnOutcome(CallContext& call, const Outcome& outcome) override {
     const std::optional<RpcError> error = Answer(outcome, *response);
-    call.End(error ? StatusOf(*error) : rpc::RpcStatus{});
+    error ? Reject(*error) : call.End({});
   }
 
   Response* response = nullptr;

@@ -48,7 +48,7 @@ struct LevelWait {
     } else if (!obstacle || feature.name == nullptr) {
       call.Post([&restarted = call] { restarted.Restart(); });
     } else if (!obstacle->member.empty()) {
-      call.End(StatusOf(RefusedInThisState(rpc::Cause::kClusterLevel,
+      call.End(StatusOf(RefusedInThisState(rpc::Cause::kClusterLevelTooLow,
                                            std::string(feature.name) + " needs cluster level " +
                                                std::to_string(feature.level) + ", but " +
                                                obstacle->member + "; " + feature.advice)));

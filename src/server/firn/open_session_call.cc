@@ -24,7 +24,7 @@ void OpenSessionCall::Start() {
 void OpenSessionCall::OnOutcome(CallContext& call, const Outcome& outcome) {
   const std::optional<RpcError> error = RpcErrorOf(outcome);
   response_.set_session(SessionIdOf(offset_, outcome.revision));
-  call.End(error ? StatusOf(*error) : rpc::RpcStatus{});
+  error ? Reject(*error) : call.End({});
 }
 
 }  // namespace firn::server

@@ -24,6 +24,14 @@ void PendingWrite::Submit(const KeyService& service, CallContext& call, WriteOrE
   }
 }
 
+void PendingWrite::Reject(RpcError error) {
+  // Without a request ID, the log knows nothing of other attempts, and one of them may be applied.
+  if (error.effect == rpc::Effect::kNeverApplied && write_.tag.session == 0) {
+    error.effect = rpc::Effect::kNotApplied;
+  }
+  call_->End(StatusOf(error));
+}
+
 void PendingWrite::OnReply(const CommandReply& reply) {
   reply_ = reply;
   call_->Post([this] {

@@ -15,6 +15,10 @@ class PendingWrite : private CommandWaiter {
   // Calls OnOutcome on the call's loop, or else ends or restarts the call.
   void Submit(const KeyService& service, CallContext& call, WriteOrError write);
 
+ protected:
+  // Ends the call with the error of the write's outcome.
+  void Reject(RpcError error);
+
  private:
   virtual void OnOutcome(CallContext& call, const Outcome& outcome) = 0;
   void OnReply(const CommandReply& reply) final;

@@ -380,8 +380,7 @@ RpcError Cancelled(Cause cause) {
 
 namespace {
 
-// Encodes a google.rpc.Status: code = 1, message = 2, details = 3.
-std::string DetailsOf(const RpcError& error) {
+v1::ErrorDetail DetailOf(const RpcError& error) {
   v1::ErrorDetail detail;
   detail.set_reason(error.reason);
   detail.set_leader_id(error.leader.value);
@@ -389,15 +388,33 @@ std::string DetailsOf(const RpcError& error) {
   detail.set_retry_after_ms(error.retry_after_ms);
   detail.set_cause(static_cast<v1::Cause>(error.cause));
   detail.set_effect(static_cast<v1::Effect>(error.effect));
+  return detail;
+}
+
+// Encodes a google.rpc.Status: code = 1, message = 2, details = 3.
+std::string EncodeStatus(rpc::RpcCode code, const std::string& text,
+                         const v1::ErrorDetail& detail) {
   google::protobuf::Any any;
   any.PackFrom(detail);
   google::protobuf::UnknownFieldSet status;
-  status.AddVarint(1, static_cast<std::uint64_t>(error.code));
-  status.AddLengthDelimited(2, error.text);
+  status.AddVarint(1, static_cast<std::uint64_t>(code));
+  status.AddLengthDelimited(2, text);
   status.AddLengthDelimited(3, any.SerializeAsString());
   std::string details;
   status.SerializeToString(&details);
   return details;
+}
+
+// Reverses EncodeStatus.
+v1::ErrorDetail DetailIn(const std::string& encoded) {
+  google::protobuf::UnknownFieldSet status;
+  google::protobuf::Any any;
+  v1::ErrorDetail detail;
+  if (status.ParseFromString(encoded) && status.field_count() == 3 &&
+      any.ParseFromString(status.field(2).length_delimited())) {
+    any.UnpackTo(&detail);
+  }
+  return detail;
 }
 
 }  // namespace
@@ -410,7 +427,7 @@ std::string_view Name(rpc::RpcCode code) {
 rpc::RpcStatus StatusOf(const RpcError& error) {
   rpc::MetadataList metadata;
   if (error.reason != Reason::REASON_UNSPECIFIED) {
-    metadata.emplace_back(kDetailsTrailer, DetailsOf(error));
+    metadata.emplace_back(kDetailsTrailer, EncodeStatus(error.code, error.text, DetailOf(error)));
     metadata.emplace_back("firn-reason", v1::ErrorDetail::Reason_Name(error.reason));
   }
   if (error.leader.value != 0) {
@@ -425,8 +442,13 @@ rpc::RpcStatus StatusOf(const RpcError& error) {
 
 rpc::RpcStatus AsPossiblyApplied(rpc::RpcStatus status) {
   status.effect = Effect::kPossiblyApplied;
-  // The encoded details would contradict the trailer.
-  std::erase_if(status.trailers, [](const auto& each) { return each.first == kDetailsTrailer; });
+  for (auto& [name, value] : status.trailers) {
+    if (name == kDetailsTrailer) {
+      v1::ErrorDetail detail = DetailIn(value);
+      detail.set_effect(v1::EFFECT_POSSIBLY_APPLIED);
+      value = EncodeStatus(status.code, status.message, detail);
+    }
+  }
   return status;
 }
 

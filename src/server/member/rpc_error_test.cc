@@ -116,9 +116,11 @@ TEST(Refusals, CarryReasonInStatusDetails) {
 }
 
 TEST(Refusals, DoNotDenyAnAppliedCommand) {
-  const rpc::RpcStatus status = AsPossiblyApplied(StatusOf(Draining()));
-  EXPECT_EQ(status.effect, rpc::Effect::kPossiblyApplied);
-  EXPECT_EQ(status.trailers, (rpc::MetadataList{{"firn-reason", "DRAINING"}}));
+  RpcError error = Draining();
+  const rpc::RpcStatus status = AsPossiblyApplied(StatusOf(error));
+  error.effect = rpc::Effect::kPossiblyApplied;
+  EXPECT_EQ(status.effect, error.effect);
+  EXPECT_EQ(status.trailers, StatusOf(error).trailers);
 }
 
 }  // namespace
