@@ -135,7 +135,9 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
    * holds back other writes to the keys that it has read, and all writes that are queued behind those. After
    * eight conflicts, or in its last attempt, it holds back every write. It fails once it has used its
    * `attempts`, or when it has held back writes for too long three times. It stops holding back writes when
-   * one of their keys is about to expire.
+   * one of them puts a key that is about to expire: when a quarter of the life is left that the key had
+   * when the write was called, but at least 50 ms and at most 500 ms. So a hold cannot protect a body
+   * that runs longer than that wait, beside writers that keep renewing a key.
    *
    * A generator function is refused with FIRN_INVALID_ARGUMENT, because its work would run after the commit.
    */

@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "db/database_handle.h"
 #include "db/engine_core.h"
+#include "db/read/expiry_margin.h"
 #include "db/read/snapshot_handle.h"
 #include "db/version/local_read_scope.h"
 #include "db/write/insert_operation.h"
@@ -226,6 +227,9 @@ TransactionKeys LocalTransaction::UsedKeys() const {
     keys.used.reads.AddRange(std::move(range));
   }
   keys.used.writes.AddWrites(operations);
+  for (std::string& key : KeysRenewedBy(operations)) {
+    keys.used.renewed.insert(std::move(key));
+  }
   return keys;
 }
 

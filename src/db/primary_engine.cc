@@ -64,10 +64,11 @@ PrimaryEngine::PrimaryEngine(EngineState::Start start)
                .counters = write_counters_,
                .flusher = flusher_,
                .is_compacting = [this] { return compactor_.pending() > 0; },
-               .is_about_to_expire =
-                   [this](std::string_view key) {
-                     return IsAboutToExpire(core().reads.Get(key, {}, ReadMode::kKeysOnly),
-                                            UnixNow());
+               .shortest_life_of =
+                   [this](std::span<const std::string> keys) {
+                     return ShortestLifeOf(keys, UnixNow(), [this](std::string_view key) {
+                       return core().reads.Get(key, {}, ReadMode::kKeysOnly);
+                     });
                    }}),
       health_(state_.setup, {.tree = state_.tree,
                              .background_error = state_.background_error,

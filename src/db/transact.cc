@@ -75,6 +75,7 @@ class HoldPlan {
     read_.AddAll(attempt.used.reads);
     keys_.reads.AddAll(attempt.used.reads);
     keys_.writes.AddAll(attempt.used.writes);
+    keys_.renewed.insert(attempt.used.renewed.begin(), attempt.used.renewed.end());
   }
 
   // A hold on all keys runs alone, so nothing can disturb it.

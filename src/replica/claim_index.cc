@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "db/read/expiry_margin.h"
 #include "replica/types/database_commands.h"
 #include "wal/operations.h"
 
@@ -34,12 +35,31 @@ std::vector<Span> SpansOfOperations(std::string_view operations) {
   return spans;
 }
 
-struct WrittenSpans {
-  std::vector<Span> spans;
-  std::uint64_t hold = 0;
-};
+Kind OperationKindOf(const Mutation& mutation) {
+  if (mutation.kind == Mutation::Kind::kDelete) {
+    return mutation.span.is_range ? Kind::kRangeDelete : Kind::kDelete;
+  }
+  return mutation.kind == Mutation::Kind::kPut ? Kind::kPut : Kind::kMerge;
+}
 
-WrittenSpans SpansWrittenBy(const Command& command) {
+}  // namespace
+
+KeyIntervals IntervalsOf(std::span<const Span> spans) {
+  KeyIntervals sorted(spans.size());
+  std::ranges::transform(spans, sorted.begin(), IntervalOf);
+  std::ranges::sort(sorted, {}, &KeyInterval::lower);
+  KeyIntervals disjoint;
+  for (const KeyInterval& next : sorted) {
+    if (!disjoint.empty() && next.lower <= disjoint.back().upper) {
+      disjoint.back().upper = std::max(disjoint.back().upper, next.upper);
+    } else if (next.lower < next.upper) {
+      disjoint.push_back(next);
+    }
+  }
+  return disjoint;
+}
+
+WrittenKeys KeysWrittenBy(const Command& command) {
   std::vector<Span> spans;
   std::uint64_t hold = 0;
   switch (command.kind) {
@@ -63,43 +83,30 @@ WrittenSpans SpansWrittenBy(const Command& command) {
     case Command::Kind::kEtcd:
     case Command::Kind::kHold: break;
   }
-  return {.spans = std::move(spans), .hold = hold};
+  return {.intervals = IntervalsOf(spans), .hold = hold};
 }
 
-}  // namespace
-
-KeyIntervals IntervalsOf(std::span<const Span> spans) {
-  KeyIntervals sorted(spans.size());
-  std::ranges::transform(spans, sorted.begin(), IntervalOf);
-  std::ranges::sort(sorted, {}, &KeyInterval::lower);
-  KeyIntervals disjoint;
-  for (const KeyInterval& next : sorted) {
-    if (!disjoint.empty() && next.lower <= disjoint.back().upper) {
-      disjoint.back().upper = std::max(disjoint.back().upper, next.upper);
-    } else if (next.lower < next.upper) {
-      disjoint.push_back(next);
+std::vector<std::string> RenewedKeysOf(const Command& command) {
+  if (command.kind == Command::Kind::kWrite) {
+    return KeysRenewedBy(command.operations);
+  }
+  RenewalFinder finder;
+  if (command.kind == Command::Kind::kCommit) {
+    const CommitCommand commit = DecodeCommit(command.operations).value();
+    for (const Mutation& mutation : commit.mutations) {
+      finder.Note(OperationKindOf(mutation),
+                  StoredKeyOf(mutation.span.keyspace, mutation.span.start));
+    }
+  } else if (command.kind == Command::Kind::kHold) {
+    const HoldCommand hold = DecodeHold(command.operations).value();
+    for (const Span& span : hold.spans) {
+      // The library sends the keys of a hold as ranges.
+      if (!span.is_range || span.end == std::string(span.start) + '\0') {
+        finder.Note(Kind::kPut, StoredKeyOf(span.keyspace, span.start));
+      }
     }
   }
-  return disjoint;
-}
-
-WrittenKeys KeysWrittenBy(const Command& command) {
-  const WrittenSpans written = SpansWrittenBy(command);
-  return {.intervals = IntervalsOf(written.spans), .hold = written.hold};
-}
-
-std::vector<std::string> SingleKeysOf(const Command& command) {
-  const std::vector<Span> spans = command.kind == Command::Kind::kHold
-                                      ? DecodeHold(command.operations).value().spans
-                                      : SpansWrittenBy(command).spans;
-  std::vector<std::string> keys;
-  for (const Span& span : spans) {
-    // The library sends the keys of a hold as ranges.
-    if (!span.is_range || span.end == std::string(span.start) + '\0') {
-      keys.push_back(StoredKeyOf(span.keyspace, span.start));
-    }
-  }
-  return keys;
+  return std::move(finder.keys);
 }
 
 void ClaimIndex::Insert(const KeyIntervals& intervals, ClaimId claim, std::uint64_t ticket) {

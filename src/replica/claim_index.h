@@ -42,8 +42,9 @@ struct WrittenKeys {
 };
 // Requires CheckDatabaseCommand to have passed, if it applies.
 WrittenKeys KeysWrittenBy(const Command& command);
-// Returns the stored keys that a write or a hold names one by one, also inside its ranges.
-std::vector<std::string> SingleKeysOf(const Command& command);
+// Returns the stored keys whose life a write can extend (db/read/expiry_margin.h). A hold does not
+// say what it will write, so all keys count that it names one by one, also inside its ranges.
+std::vector<std::string> RenewedKeysOf(const Command& command);
 
 class ClaimIndex {
  public:

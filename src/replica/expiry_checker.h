@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Looks up the keys of the claims that wait in the HoldQueue, and tells the queue which claims have
-// a key that is about to expire (db/read/expiry_margin.h).
+// Looks up the keys of the claims that wait in the HoldQueue, and tells the queue when they expire
+// (db/read/expiry_margin.h).
 //
 // Runs on the driver's thread, and reads on the prefetch lane.
 #pragma once
 
-#include <algorithm>
-#include <cstdint>
+#include <chrono>
 #include <memory>
-#include <set>
-#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "db/engine.h"
 #include "db/read/expiry_margin.h"
-#include "db/version/local_read_scope.h"
 #include "replica/cluster_clock.h"
 #include "replica/hold_queue.h"
 #include "replica/node/driver_context.h"
@@ -34,40 +31,38 @@ class ExpiryChecker {
         task_(context, kPrefetchLane) {}
 
   void Turn(const std::shared_ptr<Engine>& engine) {
-    if (const auto expiring = task_.Take()) {
-      holds_.StopWaiting(*expiring);
+    if (const auto expiries = task_.Take()) {
+      holds_.NoteExpiries(*expiries);
     }
     if (task_.is_in_flight()) {
       return;
     }
     if (std::vector<HoldQueue::WaitingKeys> claims = holds_.TakeKeysToCheck(); !claims.empty()) {
-      const auto now = std::chrono::floor<UnixTime>(clock_.Now() + cluster_clock_.offset());
-      task_.Start(
-          [engine, now, claims = std::move(claims)] { return FindExpiring(*engine, claims, now); });
+      task_.Start([engine, now = clock_.Now(), offset = cluster_clock_.offset(),
+                   claims = std::move(claims)] {
+        return FindExpiries(*engine, claims, now, std::chrono::floor<UnixTime>(now + offset));
+      });
     }
   }
 
  private:
-  static std::set<std::uint64_t> FindExpiring(const Engine& engine,
-                                              const std::vector<HoldQueue::WaitingKeys>& claims,
-                                              UnixTime now) {
-    const LocalReadScope local;  // A download would delay the checks of all other keys.
-    const auto is_about_to_expire = [&](const std::string& key) {
-      return IsAboutToExpire(engine.Get(key, {}, ReadMode::kKeysOnly), now);
+  static HoldQueue::Expiries FindExpiries(const Engine& engine,
+                                          const std::vector<HoldQueue::WaitingKeys>& claims,
+                                          std::chrono::nanoseconds now, UnixTime cluster_time) {
+    const auto get = [&engine](std::string_view key) {
+      return engine.Get(key, {}, ReadMode::kKeysOnly);
     };
-    std::set<std::uint64_t> expiring;
+    HoldQueue::Expiries expiries;
     for (const HoldQueue::WaitingKeys& claim : claims) {
-      if (std::ranges::any_of(*claim.keys, is_about_to_expire)) {
-        expiring.insert(claim.fingerprint);
-      }
+      expiries.emplace(claim.ticket, now + ShortestLifeOf(*claim.keys, cluster_time, get));
     }
-    return expiring;
+    return expiries;
   }
 
   const Clock& clock_;
   const ClusterClock& cluster_clock_;
   HoldQueue& holds_;
-  LaneTask<std::set<std::uint64_t>> task_;
+  LaneTask<HoldQueue::Expiries> task_;
 };
 
 }  // namespace firn

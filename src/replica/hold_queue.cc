@@ -27,7 +27,8 @@ constexpr std::uint64_t kSequencesBehindMax = SessionTable::kResultsMax * 7 / 8;
 // A few milliseconds of work.
 constexpr std::uint64_t kScannedKeysPerSweep = 50'000;
 
-// A collision only gives a command an earlier ticket.
+// A collision gives a command the ticket and the wait of another, so it may pass a hold, or have
+// its own skipped. Only progress depends on that.
 std::uint64_t FingerprintOf(const Command& command) {
   const std::hash<std::string_view> hash;
   return (hash(command.author.user) + command.tag.session) * 31 + hash(command.operations);
@@ -41,7 +42,7 @@ std::uint64_t KeyBytesOf(const KeyIntervals& intervals) {
   return bytes;
 }
 
-// The single keys outweigh the intervals only if many of them lie in one interval.
+// The renewed keys outweigh the intervals only if many of them lie in one interval.
 std::uint64_t MemoryBytesOf(const KeyIntervals& intervals, const std::vector<std::string>& keys) {
   constexpr std::uint64_t kBytesPerInterval = 200;  // With its node in the index.
   std::uint64_t key_bytes = 0;
@@ -98,8 +99,8 @@ void HoldQueue::SubmitHold(const Command& command, CommandWaiter& waiter) {
     waiter.OnReply({.status = CommandStatus::kDone});
   } else if (request.spans.empty()) {
     waiter.OnReply({.status = CommandStatus::kDone});
-  } else if (expiring_.erase(FingerprintOf(command)) > 0) {
-    EndClaim(known != nullptr ? known->id : 0);
+  } else if (known != nullptr && MustStopWaiting(*known)) {
+    EndClaim(known->id);
     waiter.OnReply({.status = CommandStatus::kDone});
   } else if (known != nullptr) {
     CommandWaiter* superseded = TakeWaiter(*known);
@@ -127,7 +128,7 @@ void HoldQueue::SubmitWrite(const Command& command, CommandWaiter& waiter) {
     write.own_hold = hold->id;
     write.ticket = hold->ticket;
   }
-  if (expiring_.erase(write.fingerprint) > 0 || FindBlocker(write) == 0) {
+  if (MustStopWaiting(write) || FindBlocker(write) == 0) {
     PassOn(command, waiter, write.own_hold);
   } else if (written.hold == kNoWaitHoldId && write.own_hold == 0) {
     waiter.OnReply(HeldReply());
@@ -187,7 +188,12 @@ void HoldQueue::EndClaimsIf(const std::function<bool(const Claim&)>& is_overdue)
 }
 
 void HoldQueue::Turn() {
-  if (const std::chrono::nanoseconds now = setup_.clock.Now(); now >= next_sweep_) {
+  const std::chrono::nanoseconds now = setup_.clock.Now();
+  if (now >= next_stop_) {
+    AdvanceWoken();  // A hold whose turn has come need not be skipped.
+    StopDueWaits();
+  }
+  if (now >= next_sweep_) {
     Sweep(now);
   }
   AdvanceWoken();
@@ -198,37 +204,57 @@ void HoldQueue::Turn() {
 
 std::vector<HoldQueue::WaitingKeys> HoldQueue::TakeKeysToCheck() {
   std::vector<WaitingKeys> waiting;
-  if (!std::exchange(is_check_due_, false)) {
-    return waiting;
-  }
-  for (const auto& [id, claim] : claims_) {
-    if (claim.single_keys != nullptr) {
-      waiting.push_back({.fingerprint = claim.fingerprint, .keys = claim.single_keys});
+  const auto add = [&waiting](const Claim* claim) {
+    if (claim != nullptr && claim->renewed_keys != nullptr && !claim->renewed_keys->empty()) {
+      waiting.push_back({.ticket = claim->ticket, .keys = claim->renewed_keys});
+    }
+  };
+  if (std::exchange(is_check_due_, false)) {
+    for (const auto& [id, claim] : claims_) {
+      add(&claim);
+    }
+  } else {
+    for (const ClaimId id : unchecked_) {
+      add(FindClaim(id));
     }
   }
-  if (waiting.empty()) {
-    expiring_.clear();
-  }
+  unchecked_.clear();
   return waiting;
 }
 
+void HoldQueue::NoteExpiries(const Expiries& expiries) {
+  for (auto& [id, claim] : claims_) {
+    const auto expiry = expiries.find(claim.ticket);
+    if (claim.renewed_keys == nullptr || expiry == expiries.end()) {
+      continue;
+    }
+    claim.wait.stops_at = EndOfWait(claim.wait.began, expiry->second);
+    next_stop_ = std::min(next_stop_, claim.wait.stops_at);
+    if (const auto kept = kept_tickets_.find(claim.fingerprint); kept != kept_tickets_.end()) {
+      kept->second.wait = claim.wait;
+    }
+  }
+  Turn();
+}
+
 // The holds that a write passes stay, because their transactions may not have read its keys.
-void HoldQueue::StopWaiting(const std::set<std::uint64_t>& fingerprints) {
+// A claim that has been answered stops when it is sent again.
+void HoldQueue::StopDueWaits() {
   std::set<std::pair<std::uint64_t, ClaimId>> by_ticket;
-  expiring_.clear();
+  next_stop_ = std::chrono::nanoseconds::max();
   for (const auto& [id, claim] : claims_) {
-    if (claim.single_keys != nullptr && fingerprints.contains(claim.fingerprint)) {
+    if (MustStopWaiting(claim)) {
       by_ticket.emplace(claim.ticket, id);
+    } else if (claim.stage != Stage::kActiveHold) {
+      next_stop_ = std::min(next_stop_, claim.wait.stops_at);
     }
   }
   for (const auto& [ticket, id] : by_ticket) {
     Claim* const claim = FindClaim(id);
-    if (claim == nullptr) {
+    if (claim == nullptr || claim->waiter == nullptr) {
       continue;
     }
-    if (claim->waiter == nullptr) {
-      expiring_.insert(claim->fingerprint);
-    } else if (claim->is_write()) {
+    if (claim->is_write()) {
       Advance(*claim);
     } else {
       CommandWaiter* const waiter = TakeWaiter(*claim);
@@ -236,7 +262,6 @@ void HoldQueue::StopWaiting(const std::set<std::uint64_t>& fingerprints) {
       waiter->OnReply({.status = CommandStatus::kDone});
     }
   }
-  Turn();  // Others may have waited for these claims.
 }
 
 HoldStatus HoldQueue::status() const {
@@ -305,7 +330,8 @@ HoldQueue::Claim HoldQueue::NewClaim(Stage stage, std::uint64_t fingerprint,
           .stage = stage,
           .ticket = kept ? kept.mapped().ticket : id,
           .fingerprint = fingerprint,
-          .intervals = std::move(intervals)};
+          .intervals = std::move(intervals),
+          .wait = kept ? kept.mapped().wait : Wait{.began = setup_.clock.Now()}};
 }
 
 // Permissions have changed, and `intervals` are the keys that the user may still hold.
@@ -326,14 +352,15 @@ void HoldQueue::KeepTicket(const Claim& claim) {
     kept_tickets_.try_emplace(claim.fingerprint,
                               KeptTicket{.ticket = claim.ticket,
                                          .until = setup_.clock.Now() + kKeptTicketTime,
-                                         .placeholder = claim.is_write() ? claim.id : 0});
+                                         .placeholder = claim.is_write() ? claim.id : 0,
+                                         .wait = claim.wait});
   }
 }
 
 void HoldQueue::Enqueue(Claim claim, const Command& command, CommandWaiter& waiter) {
-  claim.single_keys = std::make_shared<const std::vector<std::string>>(SingleKeysOf(command));
+  claim.renewed_keys = std::make_shared<const std::vector<std::string>>(RenewedKeysOf(command));
   claim.user = command.author.user;
-  claim.bytes = MemoryBytesOf(claim.intervals, *claim.single_keys);
+  claim.bytes = MemoryBytesOf(claim.intervals, *claim.renewed_keys);
   if (!RoomOf(claim).Admits(claim)) {
     NoteLimitOf(claim);
     if (!claim.is_write()) {
@@ -351,6 +378,8 @@ void HoldQueue::Enqueue(Claim claim, const Command& command, CommandWaiter& wait
     holds_.emplace(queued.name, id);
   }
   woken_.emplace(queued.ticket, id);
+  unchecked_.push_back(id);
+  next_stop_ = std::min(next_stop_, queued.wait.stops_at);
   AwaitTurn(queued, command, waiter);
 }
 
@@ -457,7 +486,7 @@ void HoldQueue::Advance(Claim& claim) {
     queued_holds_.Erase(claim.intervals, claim.id);
     active_holds_.Insert(claim.intervals, claim.id, claim.ticket);
     claim.stage = Stage::kActiveHold;
-    claim.single_keys = nullptr;
+    claim.renewed_keys = nullptr;
     draining_.insert(claim.id);
     is_scan_due_ = true;
   } else if (CommandWaiter* waiter = TakeWaiter(claim)) {

@@ -15,15 +15,16 @@
 // A holder's commit skips the queue. If it writes into another active hold, it waits for that one,
 // unless the two would deadlock. Otherwise any hold would entitle a writer to ignore all others.
 //
-// A claim stops waiting once one of its keys is about to expire (db/read/expiry_margin.h): a write
-// is passed on, and a hold is skipped. So is a hold for which there is no room. A skipped hold is
-// answered like a granted one, so its transaction goes on without it.
+// A claim stops waiting once a key that it renews is about to expire (db/read/expiry_margin.h): a
+// write is passed on, and a hold is skipped. So is a hold for which there is no room. A skipped
+// hold is answered like a granted one, so its transaction goes on without it.
 //
 // All limits in time are measured by the clock, so they hold at any tick.
 //
 // Runs on the driver's thread.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -79,18 +80,19 @@ class HoldQueue {
   void Turn();
   // When Turn must be called at the latest.
   std::chrono::nanoseconds deadline() const {
-    return empty() ? std::chrono::nanoseconds::max() : next_sweep_;
+    return empty() ? std::chrono::nanoseconds::max() : std::min(next_sweep_, next_stop_);
   }
 
-  // The fingerprint also names a claim that is sent again before its keys have been checked.
+  // The ticket also names a claim that is sent again before its keys have been checked.
   struct WaitingKeys {
-    std::uint64_t fingerprint = 0;
+    std::uint64_t ticket = 0;
     std::shared_ptr<const std::vector<std::string>> keys;  // In stored form.
   };
-  // Returns those of all waiting claims once per kExpiryCheckInterval, and otherwise none.
+  // Returns those of all waiting claims once per kExpiryCheckInterval, and otherwise of new ones.
   std::vector<WaitingKeys> TakeKeysToCheck();
-  // Takes the claims that have a key which is about to expire.
-  void StopWaiting(const std::set<std::uint64_t>& fingerprints);
+  // By ticket, the time on the queue's clock at which the first of those keys expires.
+  using Expiries = std::map<std::uint64_t, std::chrono::nanoseconds>;
+  void NoteExpiries(const Expiries& expiries);
 
   HoldStatus status() const;
 
@@ -98,6 +100,11 @@ class HoldQueue {
   using ClaimId = ClaimIndex::ClaimId;
   using HoldName = std::pair<std::string, std::uint64_t>;  // Its user and id.
   enum class Stage : std::uint8_t { kParkedWrite, kQueuedHold, kActiveHold };
+  // It goes on when a command is sent again, so that the margin does not shrink.
+  struct Wait {
+    std::chrono::nanoseconds began{0};
+    std::chrono::nanoseconds stops_at = std::chrono::nanoseconds::max();
+  };
   struct Claim {
     bool is_write() const { return stage == Stage::kParkedWrite; }
 
@@ -107,8 +114,9 @@ class HoldQueue {
     std::uint64_t fingerprint = 0;  // Recognizes the command if it is sent again.
     KeyIntervals intervals{};
     std::vector<char> keys{};  // Backs the intervals of a claim in the queue.
-    // See SingleKeysOf. Null for an active hold.
-    std::shared_ptr<const std::vector<std::string>> single_keys{};
+    // See RenewedKeysOf. Null for an active hold.
+    std::shared_ptr<const std::vector<std::string>> renewed_keys{};
+    Wait wait{};
     std::string user{};
     std::uint64_t bytes = 0;  // Its part of the Usage.
     // One of the claims that it waits for. For a granted hold, the one that its commit waits for.
@@ -135,6 +143,7 @@ class HoldQueue {
     std::uint64_t ticket = 0;
     std::chrono::nanoseconds until{0};
     ClaimId placeholder = 0;  // See AwaitTurn.
+    Wait wait{};
   };
   struct Usage {
     std::size_t claims = 0;
@@ -170,6 +179,10 @@ class HoldQueue {
   void EndClaim(ClaimId id);
   void EndClaimsIf(const std::function<bool(const Claim&)>& is_overdue);
   void Sweep(std::chrono::nanoseconds now);
+  bool MustStopWaiting(const Claim& claim) const {
+    return claim.stage != Stage::kActiveHold && claim.wait.stops_at <= setup_.clock.Now();
+  }
+  void StopDueWaits();
 
   ClaimId FindBlocker(const Claim& claim);
   void WakeBlockedBy(ClaimId blocker);
@@ -200,8 +213,8 @@ class HoldQueue {
   std::uint64_t scan_debt_ = 0;  // See GrantDrained.
   std::chrono::nanoseconds next_sweep_{0};
   bool is_check_due_ = false;
-  // The fingerprints of the claims that stop waiting as soon as they are sent again.
-  std::set<std::uint64_t> expiring_;
+  std::vector<ClaimId> unchecked_;  // Claims that have arrived since the last check.
+  std::chrono::nanoseconds next_stop_ = std::chrono::nanoseconds::max();  // It may be too early.
   Room hold_room_;
   Room write_room_;
   std::uint64_t unanswered_bytes_ = 0;

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/no_wait_hold.h"
 #include "db/read/expiry_margin.h"
 #include "limits/limit_testing.h"
 #include "replica/elected_cluster_testing.h"
@@ -167,15 +168,14 @@ class HoldQueueTest : public HoldRequests {
     }
   }
   // Does the work of the ExpiryChecker.
-  void ReportExpiring(const std::string& key) {
-    PassTime(kExpiryCheckInterval);
-    std::set<std::uint64_t> expiring;
+  void ReportExpiring(const std::string& key, std::chrono::milliseconds life = 1ms) {
+    HoldQueue::Expiries expiries;
     for (const HoldQueue::WaitingKeys& claim : queue_.TakeKeysToCheck()) {
       if (std::ranges::count(*claim.keys, key) > 0) {
-        expiring.insert(claim.fingerprint);
+        expiries.emplace(claim.ticket, clock_.Now() + life);
       }
     }
-    queue_.StopWaiting(expiring);
+    queue_.NoteExpiries(expiries);
   }
 
   ManualClock clock_;
@@ -471,6 +471,65 @@ TEST_F(HoldQueueTest, AnExpiringWriteThatIsTooLargeToParkPassesWhenItIsSentAgain
   EXPECT_FALSE(Resend(large).is_passed_on);
 }
 
+TEST_F(HoldQueueTest, ARenewalIsCheckedAtOnceAndWaitsForAShareOfTheLifeThatIsLeft) {
+  Hold(1, {kA});
+  ReportExpiring("a");  // The next regular check is not due.
+  for (const auto& [life, wait] : {std::pair{900ms, 675ms}, {400ms, 300ms}, {120ms, 70ms}}) {
+    const Request& write = Put("a");
+    ReportExpiring("a", life);
+    PassTime(wait - 1ms);
+    EXPECT_FALSE(write.is_passed_on);
+    PassTime(1ms);
+    EXPECT_TRUE(write.is_passed_on);
+    ReportExpiring("a");
+  }
+  const Request& late = Put("a");
+  ReportExpiring("a", 30ms);
+  EXPECT_TRUE(late.is_passed_on);
+}
+
+TEST_F(HoldQueueTest, ARenewalThatIsSentAgainKeepsItsMargin) {
+  Hold(1, {kA});
+  const Request& write = Put("a");
+  ReportExpiring("a", 2'200ms);
+  PassTime(kLongestWait);
+  ASSERT_EQ(write.status, kOverloaded);
+  const Request& again = Resend(write);
+  ReportExpiring("a", 700ms);
+  PassTime(199ms);
+  EXPECT_FALSE(again.is_passed_on);
+  PassTime(1ms);
+  EXPECT_TRUE(again.is_passed_on);
+}
+
+TEST_F(HoldQueueTest, OnlyAWriteThatCanRenewItsKeyPassesAHold) {
+  using enum Mutation::Kind;
+  Hold(1, {kA});
+  const auto passes = [&](const std::vector<Mutation::Kind>& kinds) {
+    CommitCommand commit{.mutations = {{.kind = kAdd, .span = kA, .value = "1"}}};
+    for (const Mutation::Kind kind : kinds) {
+      commit.mutations.push_back({.kind = kind, .span = kB, .value = kind == kDelete ? "" : "1"});
+    }
+    const Request& write = Send(Command::Kind::kCommit, Encode(commit));
+    PassTime(kExpiryCheckInterval);
+    ReportExpiring("b");
+    return write.is_passed_on;
+  };
+  EXPECT_FALSE(passes({kAdd, kAppend, kDelete}));
+  EXPECT_TRUE(passes({kPut}));
+  EXPECT_TRUE(passes({kDelete, kAdd}));
+}
+
+// A client's group of writes is such a commit (CallGrouperTest.WritesShareOneCommitThatWaits...).
+TEST_F(HoldQueueTest, ACommitThatMustNotWaitIsAnsweredAtOnceAndKeepsNoPlace) {
+  Hold(1, {kA});
+  const Request& group = Commit(kNoWaitHoldId, kA);
+  EXPECT_EQ(group.status, kOverloaded);
+  EXPECT_EQ(group.outcome, HeldReply().outcome);
+  EXPECT_EQ(queue_.status().waiting_writes, 0U);
+  EXPECT_TRUE(Commit(kNoWaitHoldId, kB).is_passed_on);
+}
+
 // The limits of --tick.
 constexpr std::chrono::milliseconds kExtremeTicks[] = {5ms, 5s};
 
@@ -651,15 +710,23 @@ TEST_P(ClusterHoldsAtAnyTick, ARenewalThatPassesAHoldIsAppliedOnce) {
   const Request& opened = Send(Command::Kind::kOpenSession, "");
   ASSERT_EQ(Await(opened), kDone);
   const RequestTag tag{opened.outcome.revision, 1};
-  ASSERT_EQ(Await(Renew(kA, 3s)), kDone);
+  ASSERT_EQ(Await(Put("a")), kDone);
+  ASSERT_EQ(Await(Renew(kB, 3s)), kDone);
   ASSERT_EQ(Await(Hold(1, {kA})), kDone);
   const std::string append = Encode(
-      CommitCommand{.mutations = {{.kind = Mutation::Kind::kAppend, .span = kA, .value = "+"}}});
+      CommitCommand{.mutations = {{.kind = Mutation::Kind::kAppend, .span = kA, .value = "+"},
+                                  {.span = kB, .expiry = Mutation::Expiry::kAfter, .time = 3s}}});
   for (int copy = 0; copy < 2; ++copy) {
     tag_ = tag;
-    EXPECT_LT(AwaitBehindHold(Send(Command::Kind::kCommit, append), "a"), 3s);
+    EXPECT_LT(AwaitBehindHold(Send(Command::Kind::kCommit, append), "b"), 3s);
     EXPECT_EQ(ValueAt(cluster_.leader(), "a"), "v+");
   }
+}
+
+TEST_P(ClusterHoldsAtAnyTick, AKeyWithAShortLifeIsHeldForMostOfIt) {
+  ASSERT_EQ(Await(Renew(kA, 400ms)), kDone);
+  ASSERT_EQ(Await(Hold(1, {kA})), kDone);
+  EXPECT_GT(AwaitBehindHold(Renew(kA, 400ms), "a"), 200ms);
 }
 
 TEST_P(ClusterHoldsAtAnyTick, AQueuedHoldIsSkippedBeforeItsKeyExpires) {

@@ -234,6 +234,8 @@ def test_grouped_calls_apply_once_and_read_their_writes_across_a_failover() -> N
 
 
 def test_a_held_key_delays_no_other_write_of_its_group() -> None:
+    # That the group does not wait first is shown by WritesShareOneCommitThatWaitsForNoHold and
+    # ACommitThatMustNotWaitIsAnsweredAtOnceAndKeepsNoPlace.
     with (Node(tick="200ms") as node, grpc.insecure_channel(node.client) as channel,
           firn.open(node.url()) as db, ThreadPoolExecutor(48) as pool):
         db["held"] = "0"

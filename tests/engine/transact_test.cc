@@ -289,6 +289,38 @@ TEST_F(Transact, AHoldNeverMakesALiveKeyExpire) {
   }
 }
 
+TEST_F(Transact, ARenewalWaitsForAShareOfTheLifeThatIsLeft) {
+  using std::chrono::milliseconds;
+  for (const auto& [life, wait] : {std::pair{900, 675}, {400, 300}, {120, 70}, {30, 0}}) {
+    database_.Put("held n", "", {.expire_after = milliseconds(life)}).value();
+    std::chrono::nanoseconds waited{-1};
+    const auto body = [&](Transaction&) {
+      waited = OnAnotherThread([&] { database_.Put("held n", "").value(); });
+    };
+    database_.Transact(Starving(database_, "n", body)).value();
+    EXPECT_EQ(waited, milliseconds(wait)) << life;
+  }
+}
+
+TEST_F(Transact, OnlyAWriteThatCanRenewItsKeyPassesAHold) {
+  const auto is_held_back = [&](const std::function<void(WriteBatch&)>& fill) {
+    database_.Put("window", "1", {.expire_after = std::chrono::milliseconds(600)}).value();
+    WriteBatch batch;
+    batch.Add("held n", 1);
+    fill(batch);
+    return IsHeldBack([](Transaction&) {}, [&] { database_.Write(batch).value(); });
+  };
+  EXPECT_TRUE(
+      is_held_back([](WriteBatch& batch) { batch.AddWithExpiry("window", 1, seconds(1)); }));
+  EXPECT_TRUE(is_held_back([](WriteBatch& batch) { batch.Append("window", "1"); }));
+  EXPECT_TRUE(is_held_back([](WriteBatch& batch) { batch.Delete("window"); }));
+  EXPECT_FALSE(is_held_back([](WriteBatch& batch) { batch.Put("window", "1"); }));
+  EXPECT_FALSE(is_held_back([](WriteBatch& batch) {
+    batch.Delete("window");
+    batch.Add("window", 1);
+  }));
+}
+
 TEST_F(Transact, AKeyWithLongToLiveIsHeldLikeAnyOther) {
   database_.Put("held n", "", {.expire_after = seconds(2)}).value();
   EXPECT_TRUE(IsHeldBack(

@@ -34,7 +34,20 @@ async function expiryOf (keyspace, key) {
 }
 
 // Its third element lets the WriteGate look up the expiry of the key.
-const rangeOfWrite = (keyspace, key) => [...rangeOfKey(keyspace[kTag], key), () => expiryOf(keyspace, key)]
+const rangeOfRenewal = (keyspace, key) => [...rangeOfKey(keyspace[kTag], key), () => expiryOf(keyspace, key)]
+
+// A put can extend the life of its key. A merge keeps the stored expiry, unless it follows a delete.
+// `earlier` has the deletes of a transaction, and gets those of these writes.
+function rangesOfWrites (level, operations, earlier) {
+  const { deletedKeys, hasCleared } = earlier ?? { deletedKeys: new Set(), hasCleared: false }
+  return operations.map(({ type, key, sublevel }) => {
+    const keyspace = keyspaceOf(sublevel ?? level)
+    const range = rangeOfKey(keyspace[kTag], key)
+    if (type === 'del') deletedKeys.add(range[0])
+    const renews = type === 'put' || (type !== 'del' && (hasCleared || deletedKeys.has(range[0])))
+    return renews ? rangeOfRenewal(keyspace, key) : range
+  })
+}
 
 // The database's own keys, or those of a named keyspace. A subclass sets kNative when it opens.
 class BaseKeyspace extends firnLevel(AbstractLevel) {
@@ -93,7 +106,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   async _put (key, value, options) {
     const transaction = this.#check(options, PLACES.put)
     if (transaction) return this.#write([{ type: 'put', key, value, expireAfter: options.expireAfter }], options)
-    this[kDatabase][kWriteGate].admit(() => [rangeOfWrite(this, key)])
+    this[kDatabase][kWriteGate].admit(() => [rangeOfRenewal(this, key)])
     return this[kNative].put(key, value, options.sync, toExpireAfter(options.expireAfter))
   }
 
@@ -112,7 +125,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   #write (operations, options) {
     const { keyspaces, lifetimes, sync } = prepareOperations(operations, this[kDatabase])
     const transaction = options[TRANSACTION]
-    const getRanges = () => operations.map(({ key, sublevel }) => rangeOfWrite(keyspaceOf(sublevel ?? this), key))
+    const getRanges = () => rangesOfWrites(this, operations, transaction)
     if (!transaction) {
       this[kDatabase][kWriteGate].admit(getRanges)
       return this[kNative].write(operations, keyspaces, lifetimes, sync || options.sync)
@@ -130,6 +143,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
     }
     transaction.native.clear(this[kNative], options)
     transaction.onApplied(getRanges(), options.sync)
+    transaction.hasCleared = true
   }
 
   _iterator (options) {

@@ -19,6 +19,8 @@ class TransactionState {
   readRanges // Undefined unless reads are recorded.
   scans = [] // Each takes the extra bytes of a margin, and returns the range to hold.
   writtenRanges = []
+  deletedKeys = new Set()
+  hasCleared = false
   isUsed = false // Whether a read or a write has been called.
   #sync = false // Whether a write has asked for a sync.
   #database

@@ -8,20 +8,28 @@
 // A `transact` that was called before the waiting writes need not follow them. Its holds and commits
 // pass them, unless they share a key.
 //
-// A hold ends early if a key of a write that waits for it is about to expire. The library lets such
-// a write pass instead (src/db/read/expiry_margin.h), but here that would break the call order.
+// A hold ends early if a write that waits for it renews a key that is about to expire. The library
+// lets such a write pass instead (src/db/read/expiry_margin.h), but that would break the call order.
 
 const { HoldIndex } = require('./hold-index')
 
 const EXPIRY_CHECK_INTERVAL = 50
-const EXPIRY_MARGIN = 500
+const EXPIRY_MARGIN_MIN = 50
+const EXPIRY_MARGIN_MAX = 500
+
+// Like the library's EndOfWait.
+function endOfWait (began, expires) {
+  return expires - Math.min(Math.max((expires - began) / 4, EXPIRY_MARGIN_MIN), EXPIRY_MARGIN_MAX)
+}
 
 class WriteHold {
   hasTimedOut = false
   hasPausedQueue = false
   hasPassedQueue = false
-  checkedRanges = new Set()
-  firstExpiry = Infinity // Among those ranges.
+  #isReleased = false
+  #watched = new Set()
+  #endsAt = Infinity // For the sake of those ranges.
+  #endTimer
   release
   released = new Promise((resolve) => { this.release = resolve })
 
@@ -30,6 +38,33 @@ class WriteHold {
     this.ranges = reads.ranges.concat(writes.ranges)
     this.reads = reads
     this.writes = writes
+    this.released.then(() => {
+      this.#isReleased = true
+      clearTimeout(this.#endTimer)
+    })
+  }
+
+  // Looks up, once, the keys that are renewed by writes which wait since `began`.
+  watch ({ ranges, began }) {
+    for (const range of ranges) {
+      if (range[2] === undefined || this.#watched.has(range)) continue
+      this.#watched.add(range)
+      range[2]().then((expires) => {
+        const end = endOfWait(began, expires)
+        if (end >= this.#endsAt) return
+        this.#endsAt = end
+        this.endInTime()
+      }, () => {}) // The write reports errors.
+    }
+  }
+
+  // Call once per EXPIRY_CHECK_INTERVAL.
+  endInTime () {
+    const left = this.#endsAt - Date.now()
+    if (this.#isReleased || left > EXPIRY_CHECK_INTERVAL) return
+    clearTimeout(this.#endTimer)
+    if (left > 0) this.#endTimer = setTimeout(this.release, left)
+    else this.release()
   }
 
   touches (ranges) {
@@ -46,7 +81,7 @@ class WriteGate {
   #arrivals = 0
   #holds = new HoldIndex() // Queued or granted, in order of arrival.
   #granted = new HoldIndex()
-  #queued = new Map() // The written ranges of each hold that waits for another.
+  #queued = new Map() // The wait of each hold that waits for another.
   #pauses = [] // Each has the ranges of the writes between it and the next, until those can run.
 
   constructor (nativeDatabase) {
@@ -73,13 +108,15 @@ class WriteGate {
     const hold = new WriteHold(this.arrive(), reads, writes)
     this.#holds.add(hold)
     hold.released.then(() => {
-      clearTimeout(timer)
-      clearInterval(checker)
       this.#granted.delete(hold)
       this.#holds.delete(hold)
     })
-    this.#queued.set(hold, written)
-    for (let earlier; (earlier = this.#lastConflictBefore(hold));) await earlier.released
+    const wait = { ranges: written, began: Date.now() }
+    this.#queued.set(hold, wait)
+    for (let earlier; (earlier = this.#lastConflictBefore(hold));) {
+      if (!this.#queued.has(earlier)) earlier.watch(wait)
+      await earlier.released
+    }
     this.#queued.delete(hold)
     this.#granted.add(hold)
     hold.hasPassedQueue = this.isPausedAfter(place) && !this.#pauses.some(({ ranges }) => hold.touches(ranges))
@@ -89,6 +126,10 @@ class WriteGate {
       hold.release()
     }, limit)
     const checker = setInterval(() => this.#checkExpiry(hold), EXPIRY_CHECK_INTERVAL).unref()
+    hold.released.then(() => {
+      clearTimeout(timer)
+      clearInterval(checker)
+    })
     return hold
   }
 
@@ -107,33 +148,27 @@ class WriteGate {
     for (const hold of this.#holdsOn(ranges)) {
       if (!hold.hasPausedQueue) this.#pauseFor(hold)
     }
+    const wait = { ranges, began: Date.now() }
     for (const range of ranges) this.#pauses.at(-1)?.ranges.push(range)
+    for (const { hold } of this.#pauses) hold.watch(wait)
   }
 
   async #pauseFor (hold) {
     hold.hasPausedQueue = true
     const reached = this.#native.holdWrites()
-    this.#pauses.push({ arrival: this.arrive(), reached, ranges: [] })
+    this.#pauses.push({ arrival: this.arrive(), reached, hold, ranges: [] })
     await reached
     await hold.released
     this.#pauses.shift()
     this.#native.resumeWrites()
   }
 
+  // Finds the holds that were queued before this one was granted.
   #checkExpiry (hold) {
-    const note = (expiry) => {
-      hold.firstExpiry = Math.min(hold.firstExpiry, expiry)
-      if (hold.firstExpiry <= Date.now() + EXPIRY_MARGIN) hold.release()
+    for (const [other, wait] of this.#queued) {
+      if (other.conflictsWith(hold)) hold.watch(wait)
     }
-    note(Infinity)
-    const waiting = hold.hasPausedQueue ? this.#pauses.map(({ ranges }) => ranges) : []
-    for (const [other, written] of this.#queued) {
-      if (other.conflictsWith(hold)) waiting.push(written)
-    }
-    for (const range of waiting.flat()) {
-      if (!hold.checkedRanges.has(range)) range[2]?.().then(note, () => {}) // The write reports errors.
-      hold.checkedRanges.add(range)
-    }
+    hold.endInTime()
   }
 
   #holdsOn (ranges) {

@@ -123,6 +123,50 @@ test('a hold ends before the key of a waiting write expires', async function (t)
   }
 })
 
+test('a renewal is checked at once, and waits for a share of the life that is left', async function (t) {
+  const { setTimeout, setInterval } = globalThis
+  const { now } = Date
+  t.teardown(() => { Object.assign(globalThis, { setTimeout, setInterval }); Date.now = now })
+  for (const [life, wait] of [[3000, 2500], [900, 675], [400, 300], [120, 70], [30, 0]]) {
+    let time = 0
+    let check
+    let timer
+    Date.now = () => time
+    globalThis.setInterval = (callback) => { check = callback; return { unref () {} } }
+    globalThis.setTimeout = (callback, delay) => { timer = { fire: callback, at: time + delay } }
+    const gate = new WriteGate({ holdWrites: async () => {}, resumeWrites () {} })
+    const range = rangeOfKey('', 'k')
+    const hold = await gate.hold(new KeySet([range]), new KeySet([]), 10_000, gate.arrive())
+    let endedAt
+    hold.released.then(() => { endedAt = time })
+    gate.admit(() => [[...range, async () => life]])
+    for (; time <= life; time++) {
+      if (time > 0 && time % 50 === 0) check()
+      if (timer.at === time) timer.fire()
+      await new Promise(resolve => process.nextTick(resolve))
+    }
+    t.is(endedAt, wait)
+  }
+})
+
+test('only a write that can renew its key ends a hold', async function (t) {
+  const db = await openWithoutTimeouts(t)
+  const { now } = Date
+  t.teardown(() => { Date.now = now })
+  for (const [types, renews] of [[['add', 'append', 'del'], false], [['del', 'add'], true]]) {
+    Date.now = now
+    await db.put('window', '1', { expireAfter: 3_600_000 })
+    Date.now = () => now() + 3_600_000
+    const operations = types.map(type => ({ type, key: 'window', value: type === 'add' ? 1 : '1' }))
+    let written
+    await starve(db, 'k', async () => {
+      written = db.batch([{ type: 'del', key: 'k' }, ...operations]).then(() => true)
+      t.is(await (renews ? written : Promise.race([written, readSeveralTimes(db).then(() => false)])), renews)
+    })
+    await written
+  }
+})
+
 test('a held write keeps its place in the call order', async function (t) {
   const db = await openWithoutTimeouts(t)
   let seen

@@ -39,15 +39,19 @@ Hold::Hold(const Footprint& footprint, KeyspacesByNumber keyspaces, std::chrono:
     : keyspaces_(std::move(keyspaces)), limit_(limit) {
   KeySet wanted = footprint.reads;
   wanted.AddAll(footprint.writes);
+  KeySet renewed;
+  for (const std::string& key : footprint.renewed) {
+    renewed.AddRange({key, KeyAfter(key)});
+  }
   for (const auto& [number, keyspace] : keyspaces_) {
-    AddRanges(IdOf(keyspace), RangesOf(keyspace, wanted), RangesOf(keyspace, footprint.writes));
+    AddRanges(IdOf(keyspace), RangesOf(keyspace, wanted), RangesOf(keyspace, renewed));
   }
 }
 
-// The leader has little memory for holds, so one range stands for very many. A written key
+// The leader has little memory for holds, so one range stands for very many. A renewed key
 // inside a range is named again, because the leader checks the expiry of single keys only.
 void Hold::AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges,
-                     std::vector<ScanBounds> written) {
+                     std::vector<ScanBounds> renewed) {
   constexpr std::size_t kHoldBytesMax = 128 << 10;
   constexpr std::size_t kSpanBytes = 64;
   const auto bytes_of = [&keyspace](const std::vector<ScanBounds>& all) {
@@ -61,13 +65,13 @@ void Hold::AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges,
   if (bytes_of(ranges) > bytes_max) {
     ranges = {ScanBounds{ranges.front().lower, ranges.back().upper}};
   }
-  std::erase_if(written, [&ranges](const ScanBounds& key) {
+  std::erase_if(renewed, [&ranges](const ScanBounds& key) {
     const auto same = std::ranges::lower_bound(ranges, key.lower, {}, &ScanBounds::lower);
     return key.upper != KeyAfter(key.lower) ||
            (same != ranges.end() && same->lower == key.lower && same->upper == key.upper);
   });
-  if (bytes_of(ranges) + bytes_of(written) <= bytes_max) {
-    ranges.insert(ranges.end(), written.begin(), written.end());
+  if (bytes_of(ranges) + bytes_of(renewed) <= bytes_max) {
+    ranges.insert(ranges.end(), renewed.begin(), renewed.end());
   }
   for (ScanBounds& range : ranges) {
     const ScanBounds& kept = ranges_.emplace_back(std::move(range));

@@ -65,7 +65,7 @@ class Hold {
     return is_granted_ ? snapshot_.lock() : nullptr;
   }
   void AddRanges(const KeyspaceId& keyspace, std::vector<ScanBounds> ranges,
-                 std::vector<ScanBounds> written);
+                 std::vector<ScanBounds> renewed);
 
   const KeyspacesByNumber keyspaces_;
   const std::chrono::milliseconds limit_;

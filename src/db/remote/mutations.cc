@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "base/check.h"
+#include "db/read/expiry_margin.h"
 #include "db/remote/spans.h"
 #include "db/remote/unsupported.h"
 #include "format/expiry.h"
@@ -84,6 +85,21 @@ KeySet KeysWrittenBy(std::span<const Mutation> mutations) {
                   keys);
   }
   return keys;
+}
+
+std::set<std::string> KeysRenewedBy(std::span<const Mutation> mutations) {
+  RenewalFinder finder;
+  for (const Mutation& mutation : mutations) {
+    const std::uint32_t number = mutation.keyspace.number;
+    const std::string key = (number != 0 ? KeyspacePrefix(number) : "") + std::string(mutation.key);
+    switch (mutation.kind) {
+      case BatchEntry::Kind::kPut: finder.Note(Kind::kPut, key); break;
+      case BatchEntry::Kind::kDelete: finder.Note(Kind::kDelete, key); break;
+      case BatchEntry::Kind::kDeleteRange: finder.Note(Kind::kRangeDelete, key); break;
+      default: finder.Note(Kind::kMerge, key);
+    }
+  }
+  return {finder.keys.begin(), finder.keys.end()};
 }
 
 }  // namespace firn::remote

@@ -5,7 +5,9 @@
 
 #include <chrono>
 #include <optional>
+#include <set>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -23,5 +25,7 @@ Result<void> AppendMutations(std::string_view operations, const KeyspaceId& keys
 Result<void> ApplyWriteOptions(const WriteOptions& options, std::span<Mutation> mutations);
 
 KeySet KeysWrittenBy(std::span<const Mutation> mutations);
+// Returns stored keys (db/read/expiry_margin.h).
+std::set<std::string> KeysRenewedBy(std::span<const Mutation> mutations);
 
 }  // namespace firn::remote

@@ -188,7 +188,9 @@ Result<void> RemoteTransaction::Commit(const WriteOptions& options) {
 }
 
 TransactionKeys RemoteTransaction::UsedKeys() const {
-  TransactionKeys keys{.used = {.reads = {}, .writes = KeysWrittenBy(mutations_)},
+  TransactionKeys keys{.used = {.reads = {},
+                                .writes = KeysWrittenBy(mutations_),
+                                .renewed = KeysRenewedBy(mutations_)},
                        .scan_bounds = scan_bounds_};
   for (const Check& check : Checks()) {
     AddStoredKeys(check.span, keys.used.reads);

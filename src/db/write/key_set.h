@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +40,7 @@ class KeySet {
 struct Footprint {
   KeySet reads;
   KeySet writes;
+  std::set<std::string> renewed{};  // Among the writes: see db/read/expiry_margin.h.
 
   bool ConflictsWith(const Footprint& other) const {
     return reads.Overlaps(other.writes) || writes.Overlaps(other.reads);

@@ -85,8 +85,8 @@ Result<void> WriteGate::Pass(std::string_view operations,
     const std::shared_ptr<HoldState> own = HoldOfThisThread();
     const std::uint64_t rank = own != nullptr ? own->rank : ++last_number_;
     writer = writers_.insert(writers_.end(), {operations, rank});
-    Waiter waiter{.has_expiring_key = [&] { return HasExpiringKey(operations); },
-                  .next_check = scheduler_.clock().Now() + kExpiryCheckInterval};
+    Waiter waiter{.renewed_keys = [operations] { return KeysRenewedBy(operations); },
+                  .began = scheduler_.clock().Now()};
     const bool has_waited = AwaitHolds(waiter, [&](const HoldState& hold) {
       return hold.rank < rank && hold.keys.reads.IsWrittenBy(operations);
     });
@@ -127,8 +127,10 @@ std::shared_ptr<WriteGate::HoldState> WriteGate::HoldOfThisThread() const {
 }
 
 void WriteGate::AwaitTurn(HoldState& hold) {
-  Waiter waiter{.has_expiring_key = [&] { return HasExpiringKey(hold.keys.writes); },
-                .next_check = scheduler_.clock().Now() + kExpiryCheckInterval};
+  const auto renewed_keys = [&keys = hold.keys.renewed] {
+    return std::vector(keys.begin(), keys.end());
+  };
+  Waiter waiter{.renewed_keys = renewed_keys, .began = scheduler_.clock().Now()};
   AwaitHolds(waiter, [&hold](const HoldState& other) {
     return (other.arrival < hold.arrival || other.is_nested) && other.keys.ConflictsWith(hold.keys);
   });
@@ -161,36 +163,26 @@ bool WriteGate::AwaitHolds(Waiter& waiter, const HoldPredicate& blocks) {
 
 bool WriteGate::Await(Waiter& waiter, ConditionVariable& changed, const std::function<bool()>& done,
                       std::chrono::nanoseconds deadline) {
-  while (!waiter.has_stopped) {
-    const std::chrono::nanoseconds until = std::min(deadline, waiter.next_check);
-    if (scheduler_.WaitFor(mutex_, changed, until - scheduler_.clock().Now(), done)) {
-      break;
-    }
-    if (until == deadline) {
+  while (!waiter.has_stopped && !done()) {
+    const std::chrono::nanoseconds now = scheduler_.clock().Now();
+    const std::chrono::nanoseconds until = std::min({deadline, waiter.next_check, waiter.stops_at});
+    if (now >= waiter.stops_at) {
+      waiter.has_stopped = true;
+    } else if (now >= waiter.next_check) {
+      CheckExpiry(waiter);
+    } else if (!scheduler_.WaitFor(mutex_, changed, until - now, done) && until == deadline) {
       return false;
     }
-    mutex_.Unlock();
-    waiter.has_stopped = waiter.has_expiring_key();
-    mutex_.Lock();
-    waiter.next_check = scheduler_.clock().Now() + kExpiryCheckInterval;
   }
   return true;
 }
 
-bool WriteGate::HasExpiringKey(std::string_view operations) const {
-  while (!operations.empty()) {
-    const BatchOperation operation = DecodeOperation(operations).value();
-    if (operation.kind != Kind::kRangeDelete && is_about_to_expire_(operation.key)) {
-      return true;
-    }
-  }
-  return false;
-}
-
-bool WriteGate::HasExpiringKey(const KeySet& keys) const {
-  return std::ranges::any_of(keys.RangesIn({}), [this](const ScanBounds& range) {
-    return range.upper == range.lower + '\0' && is_about_to_expire_(range.lower);
-  });
+void WriteGate::CheckExpiry(Waiter& waiter) {
+  mutex_.Unlock();
+  const std::chrono::nanoseconds now = scheduler_.clock().Now();
+  waiter.stops_at = EndOfWait(waiter.began, now + shortest_life_of_(waiter.renewed_keys()));
+  mutex_.Lock();
+  waiter.next_check = scheduler_.clock().Now() + kExpiryCheckInterval;
 }
 
 void WriteGate::EndHolds(const HoldPredicate& matches) {

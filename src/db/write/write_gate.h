@@ -11,7 +11,7 @@
 // lower ranks, so nothing starves or deadlocks. A holder's writes have the rank of its hold. If
 // they leave its footprint, they therefore wait for older holds, and disturb younger ones.
 //
-// A writer or a hold stops waiting once a key that it writes is about to expire
+// A writer or a hold stops waiting once a key that it renews is about to expire
 // (db/read/expiry_margin.h). The holds that it passes stay.
 //
 // While nothing is held, a write costs the commit leader one load. Thread-safe.
@@ -23,6 +23,8 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -67,9 +69,10 @@ class WriteGate {
     const std::shared_ptr<HoldState> state_;
   };
 
-  // `is_about_to_expire` takes a stored key. The waiting thread calls it, without the mutex.
-  WriteGate(Scheduler& scheduler, std::function<bool(std::string_view)> is_about_to_expire)
-      : scheduler_(scheduler), is_about_to_expire_(std::move(is_about_to_expire)) {}
+  // Like ShortestLifeOf, for stored keys. The waiting thread calls it, without the mutex.
+  using LifeLookup = std::function<std::chrono::milliseconds(std::span<const std::string>)>;
+  WriteGate(Scheduler& scheduler, LifeLookup shortest_life_of)
+      : scheduler_(scheduler), shortest_life_of_(std::move(shortest_life_of)) {}
 
   // For the commit leader. Exact for requests that join the queue after a Hold is constructed.
   bool has_holds() const { return has_holds_.load(std::memory_order_relaxed); }
@@ -89,8 +92,10 @@ class WriteGate {
     std::uint64_t rank;
   };
   struct Waiter {
-    std::function<bool()> has_expiring_key;
-    std::chrono::nanoseconds next_check;
+    std::function<std::vector<std::string>()> renewed_keys;
+    std::chrono::nanoseconds began;
+    std::chrono::nanoseconds next_check = began;
+    std::chrono::nanoseconds stops_at = std::chrono::nanoseconds::max();
     bool has_stopped = false;
   };
 
@@ -104,12 +109,11 @@ class WriteGate {
   bool Await(Waiter& waiter, ConditionVariable& changed, const std::function<bool()>& done,
              std::chrono::nanoseconds deadline = std::chrono::nanoseconds::max())
       FIRN_REQUIRES(mutex_);
-  bool HasExpiringKey(std::string_view operations) const;
-  bool HasExpiringKey(const KeySet& keys) const;
+  void CheckExpiry(Waiter& waiter) FIRN_REQUIRES(mutex_);
   void EndHolds(const HoldPredicate& matches) FIRN_REQUIRES(mutex_);
 
   Scheduler& scheduler_;
-  const std::function<bool(std::string_view)> is_about_to_expire_;
+  const LifeLookup shortest_life_of_;
   std::atomic<bool> has_holds_{false};  // Changes under the mutex.
   mutable Mutex mutex_;
   ConditionVariable changed_;

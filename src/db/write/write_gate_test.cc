@@ -11,10 +11,12 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "db/read/expiry_margin.h"
 #include "env/testing/stepped_scheduler.h"
 #include "wal/operations.h"
 
@@ -106,7 +108,10 @@ class WriteGateOrder : public testing::Test {
   }
 
   BlockingScheduler scheduler_;
-  WriteGate gate_{scheduler_, [](std::string_view) { return false; }};
+  WriteGate gate_{scheduler_, [](std::span<const std::string> keys) {
+                    return keys.empty() || keys.front() != "expiring" ? kLimit
+                                                                      : std::chrono::hours(0);
+                  }};
   std::string order_;
   std::vector<std::future<void>> threads_;
   std::optional<WriteGate::Hold> first_{std::in_place, gate_, Updating("a"), kLimit};
@@ -117,6 +122,30 @@ TEST_F(WriteGateOrder, OverlappingHoldsBeginInOrderOfArrival) {
   StartHold("b");
   StartHold("c");
   EXPECT_EQ(Finish(), "hold c, hold ab, hold b, ");
+}
+
+TEST_F(WriteGateOrder, AHoldOnAllKeysStopsWaitingOnlyForAKeyThatItRenews) {
+  KeySet all;
+  all.AddRange({});
+  for (const std::string key : {"lasting", "expiring"}) {
+    Start([this, all, key] {
+      const WriteGate::Hold hold(gate_, {all, all, {key}}, kLimit);
+      order_ += key + ", ";
+    });
+  }
+  EXPECT_EQ(Finish(), "expiring, lasting, ");
+}
+
+TEST(ExpiryMargin, AColdKeyIsNeitherDownloadedNorCounted) {
+  const auto get = [](std::string_view key) -> Result<TracedRead> {
+    if (key == "cold") {
+      FIRN_TRY(LocalReadScope::MayAskStore());
+      ADD_FAILURE() << "a download";
+    }
+    return TracedRead{.value = "", .sequence = {}, .trace = {.expires = UnixTime(900)}};
+  };
+  const std::string keys[] = {"cold", "warm"};
+  EXPECT_EQ(ShortestLifeOf(keys, UnixTime(100), get).count(), 800);
 }
 
 TEST_F(WriteGateOrder, QueuedHoldsAreWokenOneByOne) {

@@ -354,8 +354,12 @@ void WritePath::Commit(CommitRequest& own) {
 // queue waits for the gate.
 Result<void> WritePath::CommitThroughGate(CommitRequest& own, Stall& stall) {
   stall.turn.reset();
-  std::string single_key;
-  EncodeDelete(single_key, own.key);
+  std::string single_key;  // The gate needs only the key, and whether the write can renew it.
+  if (own.kind == Kind::kPut || own.kind == Kind::kPutWithExpiry) {
+    EncodePut(single_key, own.key, "");
+  } else {
+    EncodeDelete(single_key, own.key);
+  }
   own.result = gate_.Pass(own.operations.empty() ? single_key : own.operations, [&] {
     own.Renew();
     own.bypasses_gate = true;

@@ -50,7 +50,7 @@ class WritePath {
     WriteCounters& counters;
     Flusher& flusher;
     std::function<bool()> is_compacting;  // Whether a compaction is running or due.
-    std::function<bool(std::string_view key)> is_about_to_expire;  // See WriteGate.
+    WriteGate::LifeLookup shortest_life_of;
   };
   WritePath(const EngineSetup& setup, Tree& tree, const Dependencies& uses)
       : setup_(setup), tree_(tree), uses_(uses) {}
@@ -178,7 +178,7 @@ class WritePath {
   CommitQueue queue_;
   Publisher publisher_{uses_.snapshots.latest_sequence()};
   StallQueue stalled_{setup_.scheduler()};
-  WriteGate gate_{setup_.scheduler(), uses_.is_about_to_expire};
+  WriteGate gate_{setup_.scheduler(), uses_.shortest_life_of};
 
   // Accessed only by the commit leader.
   std::shared_ptr<Memtable> active_;
