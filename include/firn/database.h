@@ -374,9 +374,13 @@ class Database {
   // holds all keys. Two transactions with holds take turns, in order of arrival, if one writes what
   // the other reads.
   //
-  // A write stops waiting when one of its keys has half a second left to live, so a hold does not
-  // keep a key from being renewed. If `body` has read that key, it conflicts. After three holds
-  // that covered all reads in vain, Transact holds keys only in ever rarer attempts.
+  // A hold does not keep a key from being renewed. A write that puts a key which expires stops
+  // waiting when a quarter of the life is left that the key had when the wait began, but at least
+  // 50 ms and at most 500 ms. If `body` has read a key of that write, it conflicts. So a hold
+  // cannot protect a body that runs about as long as the lifetime of a key which its writers keep
+  // renewing. Deletes renew no key, nor do Add, Append and Merge unless they follow a delete. A key
+  // that must be downloaded from the archive is not checked. After three holds that covered all
+  // reads in vain, Transact holds keys only in ever rarer attempts.
   //
   // A hold times out, so that a body which waits for another writer cannot deadlock. The timeout is
   // one second, or twice the body's longest run if that is more. After three timeouts, Transact
