@@ -134,7 +134,7 @@ class DistantCluster : public testing::Test, public ElectedCluster {
     world.Turn(node);
   }
   void Write(TestReplica& node) {
-    const auto reply = [this, &node, began = world.now()](const CommandReply& given) {
+    const auto reply = [this, began = world.now()](const CommandReply& given) {
       if (given.status == CommandStatus::kDone) {
         written_ = std::max(written_, LogIndex{given.outcome.revision >> kOrdinalBits});
         slowest_write_ = std::max(slowest_write_, world.now() - began);

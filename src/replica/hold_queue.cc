@@ -47,7 +47,7 @@ std::uint64_t MemoryBytesOf(const KeyIntervals& intervals, const std::vector<std
   constexpr std::uint64_t kBytesPerInterval = 200;  // With its node in the index.
   std::uint64_t key_bytes = 0;
   for (const std::string& key : keys) {
-    key_bytes += sizeof(key) + key.size();
+    key_bytes += sizeof(std::string) + key.size();
   }
   return std::max(key_bytes, KeyBytesOf(intervals) + intervals.size() * kBytesPerInterval);
 }

@@ -439,8 +439,8 @@ TEST_F(HoldQueueTest, AUserWhoFillsTheRoomTakesNothingFromTheOthers) {
 TEST_F(HoldQueueTest, TheReserveForOtherUsersIsLimited) {
   const ExpectedLimit limit(Limit::kHolds);
   for (std::uint32_t id = 1; id <= 2 * HoldQueue::kClaimsMax; ++id) {
-    static const std::string kUsers = "abcdefghijklmnopqrstuvwxyz0123456789";
-    user_ = std::string_view(kUsers).substr(id % kUsers.size(), 1);
+    constexpr std::string_view kUsers = "abcdefghijklmnopqrstuvwxyz0123456789";
+    user_ = kUsers.substr(id % kUsers.size(), 1);
     Hold(id, {kA});
   }
   EXPECT_EQ(queue_.status().waiting + 1, HoldQueue::kClaimsMax * 3 / 2);
