@@ -27,8 +27,9 @@ class WriteHold {
   hasPausedQueue = false
   hasPassedQueue = false
   #isReleased = false
-  #watched = new Set()
-  #endsAt = Infinity // For the sake of those ranges.
+  #waits = new Set()
+  #isChecking = false
+  #endsAt = Infinity // For the sake of those waits.
   #endTimer
   release
   released = new Promise((resolve) => { this.release = resolve })
@@ -44,22 +45,37 @@ class WriteHold {
     })
   }
 
-  // Looks up, once, the keys that are renewed by writes which wait since `began`.
-  watch ({ ranges, began }) {
-    for (const range of ranges) {
-      if (range[2] === undefined || this.#watched.has(range)) continue
-      this.#watched.add(range)
-      range[2]().then((expires) => {
-        const end = endOfWait(began, expires)
-        if (end >= this.#endsAt) return
-        this.#endsAt = end
-        this.endInTime()
-      }, () => {}) // The write reports errors.
-    }
+  // Looks up the keys that are renewed by writes which wait since `wait.began`.
+  watch (wait) {
+    if (this.#waits.has(wait)) return
+    this.#waits.add(wait)
+    for (const range of wait.ranges) this.#lookUp(range, wait.began)
   }
 
-  // Call once per EXPIRY_CHECK_INTERVAL.
-  endInTime () {
+  // Call once per EXPIRY_CHECK_INTERVAL, because a write that is ahead of a waiting one may give its
+  // key a lifetime. Looks up one key at a time, so that the holder's reads do not queue behind all.
+  async checkWaits () {
+    this.#endInTime()
+    if (this.#isChecking) return
+    this.#isChecking = true
+    for (const { ranges, began } of this.#waits) {
+      for (const range of ranges) {
+        if (!this.#isReleased) await this.#lookUp(range, began)
+      }
+    }
+    this.#isChecking = false
+  }
+
+  #lookUp (range, began) {
+    return range[2]?.().then((expires) => {
+      const end = endOfWait(began, expires)
+      if (end >= this.#endsAt) return
+      this.#endsAt = end
+      this.#endInTime()
+    }, () => {}) // The write reports errors.
+  }
+
+  #endInTime () {
     const left = this.#endsAt - Date.now()
     if (this.#isReleased || left > EXPIRY_CHECK_INTERVAL) return
     clearTimeout(this.#endTimer)
@@ -120,6 +136,7 @@ class WriteGate {
     this.#queued.delete(hold)
     this.#granted.add(hold)
     hold.hasPassedQueue = this.isPausedAfter(place) && !this.#pauses.some(({ ranges }) => hold.touches(ranges))
+    if (!hold.hasPassedQueue) this.#watchBehindPauses(wait)
     await (hold.hasPassedQueue ? this.#pauses[0].reached : this.afterWrites())
     const timer = setTimeout(() => {
       hold.hasTimedOut = true
@@ -148,8 +165,11 @@ class WriteGate {
     for (const hold of this.#holdsOn(ranges)) {
       if (!hold.hasPausedQueue) this.#pauseFor(hold)
     }
-    const wait = { ranges, began: Date.now() }
     for (const range of ranges) this.#pauses.at(-1)?.ranges.push(range)
+    this.#watchBehindPauses({ ranges, began: Date.now() })
+  }
+
+  #watchBehindPauses (wait) {
     for (const { hold } of this.#pauses) hold.watch(wait)
   }
 
@@ -168,7 +188,7 @@ class WriteGate {
     for (const [other, wait] of this.#queued) {
       if (other.conflictsWith(hold)) hold.watch(wait)
     }
-    hold.endInTime()
+    hold.checkWaits()
   }
 
   #holdsOn (ranges) {

@@ -149,6 +149,33 @@ test('a renewal is checked at once, and waits for a share of the life that is le
   }
 })
 
+test('a hold notices a key that gets its lifetime later, and a hold that waits behind its pause', async function (t) {
+  const { setInterval } = globalThis
+  t.teardown(() => { globalThis.setInterval = setInterval })
+  const [held, lease] = [rangeOfKey('', 'k'), rangeOfKey('', 'lease')]
+  for (const waitWith of [
+    (gate, renewal) => gate.admit(() => [renewal]),
+    (gate, renewal) => gate.hold(new KeySet([]), new KeySet([lease]), 10_000, gate.arrive(), [renewal])
+  ]) {
+    let check
+    let isPaused = false
+    let expires = Infinity
+    globalThis.setInterval = (callback) => { check = callback; return { unref () {} } }
+    const gate = new WriteGate({ holdWrites: async () => isPaused && new Promise(() => {}), resumeWrites () {} })
+    const hold = await gate.hold(new KeySet([held]), new KeySet([]), 10_000, gate.arrive())
+    const hasEnded = () => Promise.race([hold.released.then(() => true), new Promise(resolve => setImmediate(resolve, false))])
+    gate.admit(() => [held])
+    isPaused = true
+    waitWith(gate, [...lease, async () => expires])
+    check()
+    t.is(await hasEnded(), false)
+    expires = Date.now()
+    check()
+    t.is(await hasEnded(), true)
+    hold.release()
+  }
+})
+
 test('only a write that can renew its key ends a hold', async function (t) {
   const db = await openWithoutTimeouts(t)
   const { now } = Date
