@@ -34,7 +34,10 @@ async function expiryOf (keyspace, key) {
 }
 
 // Its third element lets the WriteGate look up the expiry of the key.
-const rangeOfRenewal = (keyspace, key) => [...rangeOfKey(keyspace[kTag], key), () => expiryOf(keyspace, key)]
+function rangeOfRenewal (keyspace, key) {
+  const kept = typeof key === 'string' ? key : Buffer.from(key) // The caller may reuse its bytes.
+  return [...rangeOfKey(keyspace[kTag], key), () => expiryOf(keyspace, kept)]
+}
 
 // A put can extend the life of its key. A merge keeps the stored expiry, unless it follows a delete.
 // `earlier` has the deletes of a transaction, and gets those of these writes.

@@ -47,7 +47,7 @@ class WriteHold {
 
   // Looks up the keys that are renewed by writes which wait since `wait.began`.
   watch (wait) {
-    if (this.#waits.has(wait)) return
+    if (this.#isReleased || this.#waits.has(wait)) return
     this.#waits.add(wait)
     for (const range of wait.ranges) this.#lookUp(range, wait.began)
   }
@@ -58,7 +58,7 @@ class WriteHold {
     this.#endInTime()
     if (this.#isChecking) return
     this.#isChecking = true
-    for (const { ranges, began } of this.#waits) {
+    for (const { ranges, began } of [...this.#waits]) {
       for (const range of ranges) {
         if (!this.#isReleased) await this.#lookUp(range, began)
       }
@@ -135,6 +135,8 @@ class WriteGate {
     }
     this.#queued.delete(hold)
     this.#granted.add(hold)
+    const checker = setInterval(() => this.#checkExpiry(hold), EXPIRY_CHECK_INTERVAL).unref()
+    hold.released.then(() => clearInterval(checker))
     hold.hasPassedQueue = this.isPausedAfter(place) && !this.#pauses.some(({ ranges }) => hold.touches(ranges))
     if (!hold.hasPassedQueue) this.#watchBehindPauses(wait)
     await (hold.hasPassedQueue ? this.#pauses[0].reached : this.afterWrites())
@@ -142,11 +144,7 @@ class WriteGate {
       hold.hasTimedOut = true
       hold.release()
     }, limit)
-    const checker = setInterval(() => this.#checkExpiry(hold), EXPIRY_CHECK_INTERVAL).unref()
-    hold.released.then(() => {
-      clearTimeout(timer)
-      clearInterval(checker)
-    })
+    hold.released.then(() => clearTimeout(timer))
     return hold
   }
 

@@ -160,7 +160,7 @@ test('a hold notices a key that gets its lifetime later, and a hold that waits b
     let check
     let isPaused = false
     let expires = Infinity
-    globalThis.setInterval = (callback) => { check = callback; return { unref () {} } }
+    globalThis.setInterval = (callback) => { check ??= callback; return { unref () {} } }
     const gate = new WriteGate({ holdWrites: async () => isPaused && new Promise(() => {}), resumeWrites () {} })
     const hold = await gate.hold(new KeySet([held]), new KeySet([]), 10_000, gate.arrive())
     const hasEnded = () => Promise.race([hold.released.then(() => true), new Promise(resolve => setImmediate(resolve, false))])
