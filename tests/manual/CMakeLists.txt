@@ -2,8 +2,10 @@
 # Runs the manual's commands as written, and checks the generated reference.
 firn_python_test(manual.reference quick PYTEST reference_test.py)
 firn_python_test(manual.install_page quick PYTEST install_page_test.py)
-firn_python_test(manual.readme quick PYTEST readme_test.py -k "not on_a_cluster")
-firn_python_test(manual.readme.cluster processes PYTEST readme_test.py -k on_a_cluster)
+firn_python_test(manual.readme quick PYTEST readme_test.py -k "not on_a_cluster"
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
+firn_python_test(manual.readme.cluster processes PYTEST readme_test.py -k on_a_cluster
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(manual.site outside PYTEST site_test.py)  # The lane lint also builds the site.
 firn_python_test(manual.tutorial processes PYTEST tutorial_test.py)
 firn_python_test(manual.options quick PYTEST options_test.py)
