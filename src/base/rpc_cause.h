@@ -62,6 +62,8 @@ enum class Cause : std::uint8_t {
   kSnapshotLost,
   kChangesLost,
   kMembershipRefused,
+  kNotRun,
+  kIdOfOtherCommits,
 };
 
 enum class Effect : std::uint8_t { kUnspecified, kPossiblyApplied, kNotApplied, kNeverApplied };
@@ -119,6 +121,8 @@ inline constexpr CauseRow kCauses[] = {
     {"CAUSE_SNAPSHOT_LOST", ErrorCode::kSnapshotLost},
     {"CAUSE_CHANGES_LOST", ErrorCode::kNotFound},
     {"CAUSE_MEMBERSHIP_REFUSED", ErrorCode::kInvalidArgument},
+    {"CAUSE_NOT_RUN", ErrorCode::kUnavailable},
+    {"CAUSE_ID_OF_OTHER_COMMITS", ErrorCode::kUnknownOutcome},
 };
 
 // In the order of Effect.

@@ -81,6 +81,7 @@ WrittenKeys KeysWrittenBy(const Command& command) {
     case Command::Kind::kOpenSession:
     case Command::Kind::kCloseSession:
     case Command::Kind::kEtcd:
+    case Command::Kind::kCommitList:
     case Command::Kind::kHold: break;
   }
   return {.intervals = IntervalsOf(spans), .hold = hold};

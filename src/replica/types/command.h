@@ -68,7 +68,8 @@ struct Command {
     // These require kLevelOfTransactions.
     kCommit = 7,
     kKeyspace = 8,
-    kHold = 9,  // The leader answers it without an entry.
+    kHold = 9,         // The leader answers it without an entry.
+    kCommitList = 11,  // Requires kLevelOfCommitLists. 10 marks a session's offset.
   };
 
   Kind kind = Kind::kWrite;
@@ -76,7 +77,7 @@ struct Command {
   Condition condition{};
   // kWrite: one or more puts and deletes (docs/internals/format/wal.md). kDeleteRange: one range
   // delete that ends at or before the reserved rows. kEtcd: an etcd command (etcd/command.h). The
-  // last three kinds: see database_commands.h.
+  // later kinds: see database_commands.h.
   std::string_view operations{};
   Author author{};
 
@@ -104,11 +105,13 @@ struct Outcome {
     kValueTooLarge = 8,  // After an append.
     kTooManyKeyspaces = 9,
     kClocksDisagree = 10,  // A lifetime could become much too long.
+    kNotRun = 11,          // For a commit of a list: it was left out.
+    kListed = 12,          // A commit list has run, and `details` has the outcomes of its commits.
   };
 
   Code code = Code::kApplied;
   std::uint64_t revision = 0;  // Its last operation's revision, or the current one if it failed.
-  std::string details{};       // The result of an etcd command (etcd/command.h).
+  std::string details{};       // For an etcd command (etcd/command.h), and with kListed.
 
   friend bool operator==(const Outcome&, const Outcome&) = default;
 };
@@ -137,7 +140,7 @@ struct ClusterTime {
 struct GroupHeader {
   std::uint64_t proposal = 0;    // Never reused, so the leader recognizes its own proposals.
   std::uint64_t elapsed_ms = 0;  // Leader time since its previous group; capped.
-  // Lets etcd commands write more rows than the entry's own revision range allows.
+  // Lets commands write more rows than the entry's own revision range allows.
   bool is_wide = false;
   std::optional<LeaderTime> proposed_at{};  // Requires kLevelOfStamps.
   // Requires `proposed_at` and kLevelOfTransactions. Commits and keyspace commands need it.
@@ -147,7 +150,7 @@ struct GroupHeader {
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
 // features (docs/internals/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 8;  // The highest that this release supports.
+inline constexpr std::uint64_t kClusterLevel = 9;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
@@ -163,6 +166,8 @@ inline constexpr std::uint64_t kLevelOfDenseTables = ClusterLevelOf(FormatLevel:
 inline constexpr std::uint64_t kLevelOfTransactions = 7;
 inline constexpr std::uint64_t kLevelOfSessionOffsets = 8;
 inline constexpr std::uint64_t kLevelOfOrigins = 8;
+inline constexpr std::uint64_t kLevelOfCommitLists = 9;
+inline constexpr std::uint64_t kLevelOfWideCommits = 9;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

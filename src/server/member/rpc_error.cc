@@ -280,6 +280,20 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
                       .text =
                           "cannot create a keyspace: the cluster has 100000, or has used all "
                           "numbers; drop or reuse one"};
+    case Outcome::Code::kNotRun:
+      return RpcError{.code = rpc::RpcCode::kAborted,
+                      .cause = Cause::kNotRun,
+                      .effect = Effect::kNeverApplied,
+                      .text =
+                          "the commit was left out of its call; nothing was written: send it as "
+                          "the only commit of a call, with a new request ID"};
+    case Outcome::Code::kListed:
+      return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
+                      .cause = Cause::kIdOfOtherCommits,
+                      .effect = Effect::kPossiblyApplied,
+                      .text =
+                          "the request ID was used for another list of commits; send it as the "
+                          "fence of an Exchange to get their outcomes"};
   }
   return std::nullopt;
 }
