@@ -2,12 +2,14 @@
 #include "replica/claim_index.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <tuple>
 #include <utility>
 
 #include "base/random.h"
 #include "db/read/expiry_margin.h"
+#include "replica/types/commit_list.h"
 #include "replica/types/database_commands.h"
 #include "wal/operations.h"
 
@@ -72,6 +74,12 @@ WrittenKeys KeysWrittenBy(const Command& command) {
       std::ranges::transform(commit.mutations, spans.begin(), &Mutation::span);
       break;
     }
+    case Command::Kind::kCommitList:
+      ForEachListedCommit(command, [&spans](const Command& listed) {
+        const CommitCommand commit = DecodeCommit(listed.operations).value();
+        std::ranges::transform(commit.mutations, std::back_inserter(spans), &Mutation::span);
+      });
+      break;
     case Command::Kind::kKeyspace:
       if (const KeyspaceCommand change = DecodeKeyspaceCommand(command.operations).value();
           change.kind == KeyspaceCommand::Kind::kDrop) {
@@ -81,7 +89,6 @@ WrittenKeys KeysWrittenBy(const Command& command) {
     case Command::Kind::kOpenSession:
     case Command::Kind::kCloseSession:
     case Command::Kind::kEtcd:
-    case Command::Kind::kCommitList:
     case Command::Kind::kHold: break;
   }
   return {.intervals = IntervalsOf(spans), .hold = hold};

@@ -42,6 +42,14 @@ void ColdRowGate::Add(const Command& command, CommandWaiter& waiter,
   Ask(id, held_.emplace(id, std::move(held)).first->second);
 }
 
+bool ColdRowGate::AsksForRows(const Command& command) const {
+  NeededRows rows;
+  if (!cold_members_.empty()) {
+    rows.Add(command);
+  }
+  return !rows.empty();
+}
+
 void ColdRowGate::AbortPending() {
   held_bytes_ = 0;
   for (const auto& [id, held] : std::exchange(held_, {})) {

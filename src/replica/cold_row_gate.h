@@ -49,6 +49,8 @@ class ColdRowGate {
            const std::function<void()>& on_overdue = {});
   void AbortPending();
   void VisitPending(const std::function<void(const Command&)>& visit) const;
+  // Whether Add would ask members to fetch rows first.
+  bool AsksForRows(const Command& command) const;
   // Whether Add would put the command at the end of the queue of small proposals.
   bool KeepsOrder(const Command& command) const {
     return cold_members_.empty() && command.queued_bytes() <= config_.group_bytes_max;

@@ -12,6 +12,7 @@
 #include "limits/limit_testing.h"
 #include "replica/archived_cluster_testing.h"
 #include "replica/state/session_table.h"
+#include "replica/types/commit_list.h"
 #include "replica/types/database_commands.h"
 
 namespace firn::cold_row_gate_test {
@@ -85,6 +86,18 @@ TEST_F(ColdRowGateTest, AnOutageFailsOnlyTheCommandsThatReadColdRows) {
   for (const etcd::Command& command : commands) {
     EXPECT_EQ(Submit(follower(), command), CommandStatus::kDone);
   }
+}
+
+TEST_F(ColdRowGateTest, ACommitThatReadsRowsDelaysNoOtherOfItsList) {
+  SetOutage(true);
+  const Span key = Span::Key(kDefaultKeyspace, "k");
+  std::string list;
+  AppendListedCommit(list, Encode(CommitCommand{.checks = {{key}}}));
+  AppendListedCommit(list, Encode(CommitCommand{.mutations = {{.span = key, .value = "v"}}}));
+  const Outcome outcome =
+      Execute(world, follower(), {.kind = Command::Kind::kCommitList, .operations = list});
+  EXPECT_EQ(OutcomesOfCommits(outcome).value().at(0).code, Outcome::Code::kNotRun);
+  EXPECT_EQ(ValueAt(leader(), "k"), "v");
 }
 
 TEST_F(ColdRowGateTest, ARowThatOnlyTheLeaderHasDoesNotBlockTheFollowers) {

@@ -2,10 +2,12 @@
 #include "replica/driver.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/check.h"
 #include "env/descriptor_table.h"
+#include "replica/commit_list_filter.h"
 #include "replica/membership_rules.h"
 #include "replica/snapshot/store_repair.h"
 #include "replica/types/lanes.h"
@@ -337,24 +339,44 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
 
 void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& waiter) {
   // The sender has applied the level before this node.
+  const bool is_list = command.kind == Command::Kind::kCommitList;
   const bool is_early =
-      IsDatabaseCommand(command) && applier_.cluster_level() < kLevelOfTransactions;
+      IsDatabaseCommand(command) &&
+      applier_.cluster_level() < (is_list ? kLevelOfCommitLists : kLevelOfTransactions);
   if (is_unfit()) {
     waiter.OnReply({.status = CommandStatus::kUnfit});
   } else if (const std::optional<etcd::AskLease> question = LeaseQuestionOf(command)) {
     leases_.Answer(*question, waiter);
   } else if (command.kind == Command::Kind::kHold) {
     holds_.SubmitHold(command, waiter);
-  } else if (disk_.IsFull() || (disk_.IsLowOnSpace() && ConsumesSpace(command))) {
+  } else if (disk_.IsFull() || (!is_list && LacksSpaceFor(command))) {
     const bool lacks_descriptors = route == Route::kForwarded && posix::LacksDescriptors();
     waiter.OnReply(
         {.status = lacks_descriptors ? CommandStatus::kOverloaded : CommandStatus::kFull});
-  } else if (is_early || !range_deletes_.Admit(command, *engine(), clock_)) {
+  } else if (is_early || (!is_list && !range_deletes_.Admit(command, *engine(), clock_))) {
     waiter.OnReply({.status = CommandStatus::kOverloaded});
   } else {
-    has_database_commands_ = has_database_commands_ || IsDatabaseCommand(command);
-    holds_.empty() ? gate_.Add(command, waiter) : holds_.SubmitWrite(command, waiter);
+    is_list ? QueueCommitList(command, waiter) : QueueWrite(command, waiter);
   }
+}
+
+bool Driver::LacksSpaceFor(const Command& command) const {
+  return disk_.IsLowOnSpace() && ConsumesSpace(command);
+}
+
+void Driver::QueueWrite(const Command& command, CommandWaiter& waiter) {
+  has_database_commands_ = has_database_commands_ || IsDatabaseCommand(command);
+  holds_.empty() ? gate_.Add(command, waiter) : holds_.SubmitWrite(command, waiter);
+}
+
+// Whatever would refuse or delay a single commit leaves it out of a list. The throttle comes last,
+// because it counts what it admits.
+void Driver::QueueCommitList(const Command& list, CommandWaiter& waiter) {
+  const auto may_run = [&](const Command& commit) {
+    return !LacksSpaceFor(commit) && !gate_.AsksForRows(commit) &&
+           !holds_.WouldPark(commit, list) && range_deletes_.Admit(commit, *engine(), clock_);
+  };
+  SubmitFiltered(list, waiter, may_run, std::bind_front(&Driver::QueueWrite, this));
 }
 
 void Driver::GiveUpWaiting() {

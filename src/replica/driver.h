@@ -202,6 +202,9 @@ class Driver final : private RaftHost {
   Result<void> StartRaft();
   void ReceiveRaft(NodeId from, std::string_view bytes);
   void SubmitAsLeader(const Command& command, Route route, CommandWaiter& waiter);
+  bool LacksSpaceFor(const Command& command) const;
+  void QueueWrite(const Command& command, CommandWaiter& waiter);
+  void QueueCommitList(const Command& list, CommandWaiter& waiter);
   void Forward(const Command& command, CommandWaiter& waiter);
   CommandWaiter& OnceAppliedHere(CommandWaiter& waiter);
   void ProposeGroup();

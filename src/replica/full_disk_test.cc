@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
+#include "replica/types/commit_list.h"
+#include "replica/types/database_commands.h"
 
 namespace firn::full_disk_test {
 namespace {
@@ -167,6 +169,27 @@ TEST_F(FullDisk, ALeaderOnItsReserveRetriesAHandOverAndBacksOffWhenItLeadsAgain)
   make_it_lead();
   EXPECT_FALSE(hands_over_within(1'000));
   EXPECT_TRUE(hands_over_within(400));
+}
+
+TEST(LowDisk, AListLosesOnlyTheCommitsThatNeedSpace) {
+  TestCluster cluster(1, 5);
+  TestReplica& node = ElectLeader(cluster);
+  std::string operations = EncodeClusterLevel(kClusterLevel);
+  EncodePut(operations, "old", "v");
+  Execute(cluster, node, {.operations = operations});
+  node.Stop();
+  node.log_reserve_files = 2;
+  node.disk().SetFreeBytes(100 << 10);
+  node.Start();
+  ASSERT_TRUE(cluster.StepUntil([&] { return node.driver().needs_space(); }));
+  cluster.Steps(100);
+  std::string list;
+  AppendListedCommit(list, Encode(CommitCommand{.mutations = {{.span = Span::Key(0, "new")}}}));
+  AppendListedCommit(
+      list, Encode(CommitCommand{.mutations = {{Mutation::Kind::kDelete, Span::Key(0, "old")}}}));
+  Execute(cluster, node, {.kind = Command::Kind::kCommitList, .operations = list});
+  EXPECT_EQ(ValueAt(node, "new"), std::nullopt);
+  EXPECT_EQ(ValueAt(node, "old"), std::nullopt);
 }
 
 }  // namespace

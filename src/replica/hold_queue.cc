@@ -9,6 +9,7 @@
 #include "db/read/expiry_margin.h"
 #include "limits/limit.h"
 #include "replica/state/session_table.h"
+#include "replica/types/commit_list.h"
 #include "replica/types/database_commands.h"
 #include "replica/types/held_reply.h"
 
@@ -116,25 +117,57 @@ void HoldQueue::SubmitHold(const Command& command, CommandWaiter& waiter) {
 }
 
 void HoldQueue::SubmitWrite(const Command& command, CommandWaiter& waiter) {
-  WrittenKeys written = KeysWrittenBy(command);
-  const HoldName name(command.author.user, written.hold);
-  if (const Claim* hold = FindHold(name); hold != nullptr && !hold->is_granted) {
-    EndClaim(hold->id);
+  if (command.kind == Command::Kind::kCommitList) {
+    return SubmitList(command, waiter);
   }
-  AdvanceWoken();  // Writes whose hold has just ended go first.
+  WrittenKeys written = KeysWrittenBy(command);
+  const ClaimId own_hold = OwnHoldOf(command.author, written.hold);
   Claim write = NewClaim(Stage::kParkedWrite, FingerprintOf(command), std::move(written.intervals));
   write.keeps_order = setup_.keeps_order(command);
-  if (const Claim* hold = FindHold(name); hold != nullptr && hold->is_granted) {
+  if (const Claim* hold = FindClaim(own_hold)) {
     write.own_hold = hold->id;
     write.ticket = hold->ticket;
   }
   if (MustStopWaiting(write) || FindBlocker(write) == 0) {
-    PassOn(command, waiter, write.own_hold);
+    PassOn(command, waiter, {write.own_hold});
   } else if (written.hold == kNoWaitHoldId && write.own_hold == 0) {
     waiter.OnReply(HeldReply());
   } else {
     Enqueue(std::move(write), command, waiter);
   }
+}
+
+// Returns the granted hold that a write names, or 0. One that is not granted yet ends, because the
+// write's transaction has gone on without it.
+HoldQueue::ClaimId HoldQueue::OwnHoldOf(const Author& author, std::uint64_t hold_id) {
+  const HoldName name(author.user, hold_id);
+  if (const Claim* hold = FindHold(name); hold != nullptr && !hold->is_granted) {
+    EndClaim(hold->id);
+  }
+  AdvanceWoken();  // Writes whose hold has just ended go first.
+  const Claim* hold = FindHold(name);
+  return hold != nullptr && hold->is_granted ? hold->id : 0;
+}
+
+// The commit takes no ticket, because it joins the queue only when it is sent alone.
+bool HoldQueue::WouldPark(const Command& commit, const Command& list) {
+  if (empty()) {
+    return false;
+  }
+  WrittenKeys written = KeysWrittenBy(commit);
+  const ClaimId own_hold = OwnHoldOf(commit.author, written.hold);
+  return FindBlocker({.ticket = last_id_ + 1,
+                      .intervals = std::move(written.intervals),
+                      .own_hold = own_hold,
+                      .keeps_order = setup_.keeps_order(list)}) != 0;
+}
+
+void HoldQueue::SubmitList(const Command& list, CommandWaiter& waiter) {
+  std::vector<ClaimId> own_holds;
+  ForEachListedCommit(list, [&](const Command& commit) {
+    own_holds.push_back(OwnHoldOf(list.author, DecodeCommit(commit.operations).value().hold));
+  });
+  PassOn(list, waiter, std::move(own_holds));
 }
 
 void HoldQueue::AbortPending() {
@@ -493,31 +526,38 @@ void HoldQueue::Advance(Claim& claim) {
     const Command command = claim.command;
     const ClaimId own_hold = claim.own_hold;
     EndClaim(claim.id);
-    PassOn(command, *waiter, own_hold);
+    PassOn(command, *waiter, {own_hold});
   }
 }
 
 // The hold lasts until its commit is applied, because small writes overtake one that is large or
 // needs cold rows. It also outlasts a reply after which the same commit is sent again.
 // Writes that cannot overtake the commit follow it at once, and share its sync.
-void HoldQueue::PassOn(const Command& command, CommandWaiter& waiter, ClaimId own_hold) {
+void HoldQueue::PassOn(const Command& command, CommandWaiter& waiter,
+                       std::vector<ClaimId> own_holds) {
   EndWritesFarBehind(command.tag);
-  if (own_hold == 0) {
+  std::erase(own_holds, 0);
+  if (own_holds.empty()) {
     return setup_.pass_on(command, waiter);
   }
-  const auto finish = [this, own_hold, &waiter](const CommandReply& reply) {
-    if (reply.status != CommandStatus::kOverloaded &&
-        reply.outcome.code != Outcome::Code::kAuthChanged) {
-      EndClaim(own_hold);
-    } else if (Claim* hold = FindClaim(own_hold)) {
-      hold->keeps_order = false;
+  for (const ClaimId id : own_holds) {
+    if (Claim* hold = FindClaim(id); hold != nullptr && setup_.keeps_order(command)) {
+      hold->keeps_order = true;
+      WakeBlockedBy(id);
+    }
+  }
+  const auto finish = [this, ids = std::move(own_holds), &waiter](const CommandReply& reply) {
+    const bool is_sent_again = reply.status == CommandStatus::kOverloaded ||
+                               reply.outcome.code == Outcome::Code::kAuthChanged;
+    for (const ClaimId id : ids) {
+      if (!is_sent_again) {
+        EndClaim(id);
+      } else if (Claim* hold = FindClaim(id)) {
+        hold->keeps_order = false;
+      }
     }
     waiter.OnReply(reply);
   };
-  if (Claim* hold = FindClaim(own_hold); hold != nullptr && setup_.keeps_order(command)) {
-    hold->keeps_order = true;
-    WakeBlockedBy(own_hold);
-  }
   setup_.pass_on(command, NewWaiter(finish));
 }
 

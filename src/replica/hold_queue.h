@@ -15,6 +15,8 @@
 // A holder's commit skips the queue. If it writes into another active hold, it waits for that one,
 // unless the two would deadlock. Otherwise any hold would entitle a writer to ignore all others.
 //
+// A list of commits never waits. The leader leaves out each commit that would.
+//
 // A claim stops waiting once a key that it renews is about to expire (db/read/expiry_margin.h): a
 // write is passed on, and a hold is skipped. So is a hold for which there is no room. A skipped
 // hold is answered like a granted one, so its transaction goes on without it.
@@ -70,6 +72,9 @@ class HoldQueue {
   void SubmitHold(const Command& command, CommandWaiter& waiter);
   // Takes any other command. While the queue is empty, it would only pass it on.
   void SubmitWrite(const Command& command, CommandWaiter& waiter);
+  // Whether this commit of the list would be parked if it came alone. The list may be submitted
+  // only without such commits.
+  bool WouldPark(const Command& commit, const Command& list);
   bool empty() const { return claims_.empty(); }
   // Ends all holds. Whatever waits gets kNotLeader.
   void AbortPending();
@@ -170,6 +175,8 @@ class HoldQueue {
   static void NoteLimitOf(const Claim& claim);
 
   Claim NewClaim(Stage stage, std::uint64_t fingerprint, KeyIntervals intervals);
+  ClaimId OwnHoldOf(const Author& author, std::uint64_t hold_id);
+  void SubmitList(const Command& list, CommandWaiter& waiter);
   void Reauthorize(Claim& hold, const KeyIntervals& intervals, std::uint64_t auth_revision);
   void KeepTicket(const Claim& claim);
   void Enqueue(Claim claim, const Command& command, CommandWaiter& waiter);
@@ -191,7 +198,7 @@ class HoldQueue {
   bool DependsOn(ClaimId hold, ClaimId other);
   void AdvanceWoken();
   void Advance(Claim& claim);
-  void PassOn(const Command& command, CommandWaiter& waiter, ClaimId own_hold);
+  void PassOn(const Command& command, CommandWaiter& waiter, std::vector<ClaimId> own_holds);
   void EndWritesFarBehind(RequestTag tag);
   void GrantDrained();
 

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <deque>
 #include <map>
@@ -18,6 +19,7 @@
 #include "limits/limit_testing.h"
 #include "replica/elected_cluster_testing.h"
 #include "replica/state/session_table.h"
+#include "replica/types/commit_list.h"
 #include "replica/types/database_commands.h"
 #include "replica/types/held_reply.h"
 
@@ -638,6 +640,39 @@ TEST_F(ClusterHolds, ForwardedWritesNeitherTimeOutNorFillTheForwarder) {
   cluster_.world.Steps(5);
   EXPECT_EQ(Await(Put("b", value)), kDone);
   EXPECT_EQ(Await(parked), kOverloaded);
+}
+
+TEST_F(ClusterHolds, AListLeavesOutOnlyWhatIsHeldAndEndsTheHoldsOfItsCommits) {
+  using Code = Outcome::Code;
+  ASSERT_EQ(Await(Hold(1, {kA})), kDone);
+  ASSERT_EQ(Await(Hold(2, {kB})), kDone);
+  ASSERT_EQ(Await(Hold(3, {Span::Key(kDefaultKeyspace, "d")})), kDone);
+  std::string list;
+  for (const auto& [hold, key] : {std::pair(0U, kA), {2U, kB}, {0U, kC}, {3U, kA}}) {
+    AppendListedCommit(list, Encode(CommitCommand{.hold = hold, .mutations = {{.span = key}}}));
+  }
+  const Request& request = Send(Command::Kind::kCommitList, list);
+  ASSERT_EQ(Await(request), kDone);
+  const std::vector<Outcome> outcomes = OutcomesOfCommits(request.outcome).value();
+  EXPECT_TRUE(std::ranges::equal(
+      outcomes, std::array{Code::kNotRun, Code::kApplied, Code::kApplied, Code::kNotRun}, {},
+      &Outcome::code));
+  EXPECT_EQ(ValueAt(leader_, "a"), std::nullopt);
+  EXPECT_EQ(leader_.driver().hold_status().granted, 2U) << "only hold 2 has ended";
+  EXPECT_EQ(leader_.driver().hold_status().waiting_writes, 0U);
+}
+
+TEST_F(ClusterHolds, AGrantAwaitsTheCommitsOfAList) {
+  entrance_ = &leader_;
+  std::string list;
+  AppendListedCommit(list, {});
+  AppendListedCommit(list, Encode(CommitCommand{.mutations = {{.span = kA, .value = "v"}}}));
+  Send(Command::Kind::kCommitList, list);
+  const Request& hold = Hold(1, {kA});
+  cluster_.world.Turn(leader_);
+  EXPECT_FALSE(hold.status);
+  EXPECT_EQ(Await(hold), kDone);
+  EXPECT_EQ(ValueAt(leader_, "a"), "v");
 }
 
 TEST_F(ClusterHolds, AnElectionEndsAllHolds) {

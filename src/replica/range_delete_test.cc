@@ -10,6 +10,8 @@
 #include "limits/limit_testing.h"
 #include "replica/elected_cluster_testing.h"
 #include "replica/state/state_machine_testing.h"
+#include "replica/types/commit_list.h"
+#include "replica/types/database_commands.h"
 
 namespace firn::range_delete_test {
 namespace {
@@ -224,6 +226,7 @@ TEST(ReplicatedRangeDelete, StateSnapshotCarriesTheTombstone) {
 TEST(ReplicatedRangeDelete, LeaderThrottlesOnlyRangeDeletesWhileTombstonesPileUp) {
   const ExpectedLimit limit(Limit::kRangeDeletes);
   ElectedCluster cluster(1);
+  Execute(cluster.world, cluster.leader(), WriteOf(EncodeClusterLevel(kClusterLevel)));
   cluster.Put("a", "first");
   cluster.Put("z", "last");
   const std::shared_ptr<Engine> engine = cluster.leader().machine().shared_engine();
@@ -243,6 +246,14 @@ TEST(ReplicatedRangeDelete, LeaderThrottlesOnlyRangeDeletesWhileTombstonesPileUp
   EXPECT_EQ(delete_next(), CommandStatus::kOverloaded);
   const std::string put = PutOf("other", "write");
   EXPECT_EQ(Execute(cluster.world, cluster.leader(), WriteOf(put)).code, Code::kApplied);
+  std::string list;
+  for (const Span& span : {Span::Range(0, "a", "b"), Span::Key(0, "z")}) {
+    AppendListedCommit(list, Encode(CommitCommand{.mutations = {{Mutation::Kind::kDelete, span}}}));
+  }
+  Execute(cluster.world, cluster.leader(),
+          {.kind = Command::Kind::kCommitList, .operations = list});
+  EXPECT_EQ(ValueAt(cluster.leader(), "a"), "first");
+  EXPECT_EQ(ValueAt(cluster.leader(), "z"), std::nullopt);
   cluster.world.Steps(20);
   EXPECT_EQ(delete_next(), CommandStatus::kDone);
 }

@@ -9,13 +9,15 @@ namespace firn::simulation {
 
 constexpr std::uint64_t kSessionOffset = 0x9e37'79b9'7f4a'7c15;
 
-void SessionSender::Send(const Command& command, std::function<void(const Outcome&)> on_done) {
+void SessionSender::Send(const Command& command, std::function<void(const Outcome&)> on_done,
+                         std::function<std::string_view()> vary) {
   command_ = command;
   if (has_session() && command.kind != Command::Kind::kHold) {
     ++tag_.sequence;
     command_.tag = tag_;
   }
   on_done_ = std::move(on_done);
+  vary_ = std::move(vary);
   discarded_.reset();
 }
 
@@ -33,6 +35,9 @@ void SessionSender::Step() {
       if (command_.kind == Command::Kind::kOpenSession) {
         const bool has_offset = node->replica().cluster_level() >= kLevelOfSessionOffsets;
         command_.tag.sequence = has_offset ? kSessionOffset : 0;
+      }
+      if (vary_) {
+        command_.operations = vary_();
       }
       command_.author = AuthorAt(*node, "transactions");
       node->replica().Submit(command_, true,

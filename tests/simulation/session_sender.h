@@ -7,7 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <string>
+#include <string_view>
 
 #include "base/random.h"
 #include "simulation/database_context.h"
@@ -21,7 +21,9 @@ class SessionSender {
   SessionSender(DatabaseContext& context, std::uint64_t seed) : context_(context), random_(seed) {}
 
   // The command's bytes must outlive the nodes. A hold is tried once, and its outcome is empty.
-  void Send(const Command& command, std::function<void(const Outcome&)> on_done);
+  // If `vary` is set, it returns the operations of each attempt.
+  void Send(const Command& command, std::function<void(const Outcome&)> on_done,
+            std::function<std::string_view()> vary = {});
   void OpenSession();
   void Step();
 
@@ -36,6 +38,7 @@ class SessionSender {
   RequestTag tag_;
   Command command_;
   std::function<void(const Outcome&)> on_done_;
+  std::function<std::string_view()> vary_;
   std::shared_ptr<std::optional<CommandReply>> reply_;  // Null between attempts.
   std::uint64_t sent_ = 0;
   std::optional<Outcome> discarded_;

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "replica/types/commit_list.h"
 #include "wal/operations.h"
 
 namespace firn::simulation {
@@ -46,6 +47,11 @@ std::vector<Mutation> WithKeyspaceLifetimes(const CommitCommand& commit) {
 void TransactionClient::Step(bool is_ending) {
   if (is_idle() && !is_ending) {
     Begin();
+  }
+  if (sender_.is_idle() && !not_run_.empty()) {
+    sender_.Send({.kind = Command::Kind::kCommit, .operations = not_run_.back().encoded},
+                 not_run_.back().on_done);
+    not_run_.pop_back();
   }
   if (reader_ != nullptr && !reader_->Step(is_ending)) {
     TakeReads();
@@ -167,15 +173,62 @@ void TransactionClient::Commit() {
   if (attempt->commit.mutations.empty() && attempt->members.size() < 2) {
     return;  // Its hold has to time out.
   }
+  ReadyCommit commit = Prepare(attempt);
+  random_.OneIn(4) ? SendInList(std::move(commit))
+                   : sender_.Send(CommandOf(*attempt), commit.on_done);
+}
+
+TransactionClient::ReadyCommit TransactionClient::Prepare(
+    const std::shared_ptr<const Attempt>& attempt) {
   const TransactionRecord record{.start = context_.clocks.TrueNow(),
                                  .keyspaces = attempt->commit.keyspaces,
                                  .reads = attempt->reads,
                                  .mutations = WithKeyspaceLifetimes(attempt->commit)};
-  sender_.Send(CommandOf(*attempt), [this, attempt, record](const Outcome& outcome) {
-    has_conflicted_ = outcome.code == Outcome::Code::kConditionFailed;
-    CountOutcome(*attempt, outcome.code);
-    Record(record, outcome);
-  });
+  return {.encoded = context_.history.Intern(Encode(attempt->commit)),
+          .on_done = [this, attempt, record](const Outcome& outcome) {
+            has_conflicted_ = has_conflicted_ || outcome.code == Outcome::Code::kConditionFailed;
+            CountOutcome(*attempt, outcome.code);
+            Record(record, outcome);
+          }};
+}
+
+// Each attempt leaves out other commits, as members with different roles or limits do.
+void TransactionClient::SendInList(ReadyCommit commit) {
+  std::vector<ReadyCommit> commits;
+  for (std::uint64_t count = 1 + random_.Below(2); count > 0; --count) {
+    attempt_ = std::make_shared<Attempt>();
+    attempt_->commit.value_bytes_max = kLongValueBytes;
+    attempt_->commit.mutations.push_back(DrawMutation());
+    commits.push_back(Prepare(std::exchange(attempt_, nullptr)));
+  }
+  const auto place = static_cast<std::ptrdiff_t>(random_.Below(commits.size() + 1));
+  commits.insert(commits.begin() + place, std::move(commit));
+  const auto encode = [this, commits] {
+    std::string list;
+    for (const ReadyCommit& each : commits) {
+      AppendListedCommit(list, random_.OneIn(8) ? std::string_view() : each.encoded);
+    }
+    return context_.history.Intern(list);
+  };
+  sender_.Send({.kind = Command::Kind::kCommitList},
+               std::bind_front(&TransactionClient::TakeListed, this, commits), encode);
+}
+
+void TransactionClient::TakeListed(const std::vector<ReadyCommit>& commits,
+                                   const Outcome& outcome) {
+  const std::vector<Outcome> outcomes = OutcomesOfCommits(outcome).value();
+  if (outcomes.size() != commits.size()) {
+    return context_.violation("a list of commits has the wrong number of outcomes");
+  }
+  ++context_.counts["lists of commits"];
+  for (std::size_t i = 0; i < commits.size(); ++i) {
+    if (outcomes[i].code == Outcome::Code::kNotRun) {
+      ++context_.counts["commits that have not run"];
+      not_run_.push_back(commits[i]);
+    } else {
+      commits[i].on_done(outcomes[i]);
+    }
+  }
 }
 
 Command TransactionClient::CommandOf(const Attempt& attempt) {

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Runs random transactions on a few keys of three keyspaces, one at a time. It also creates and
-// drops keyspaces, and writes the same keys with the commands of KVService.
+// drops keyspaces, and writes the same keys with the commands of KVService. Some commits share a
+// list with blind writes, and those that have not run are sent again alone.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string_view>
@@ -30,7 +32,7 @@ class TransactionClient {
   void Step(bool is_ending);
   // Call before a node stops.
   void Disconnect(const TestReplica& node);
-  bool is_idle() const { return sender_.is_idle() && attempt_ == nullptr; }
+  bool is_idle() const { return sender_.is_idle() && attempt_ == nullptr && not_run_.empty(); }
 
  private:
   struct Attempt {
@@ -41,12 +43,20 @@ class TransactionClient {
     Term term;                 // At its first read.
   };
 
+  struct ReadyCommit {
+    std::string_view encoded;
+    std::function<void(const Outcome&)> on_done;
+  };
+
   Span DrawSpan(bool is_range);
   Mutation DrawMutation();
   void Begin();
   void Hold();
   void TakeReads();
   void Commit();
+  ReadyCommit Prepare(const std::shared_ptr<const Attempt>& attempt);
+  void SendInList(ReadyCommit commit);
+  void TakeListed(const std::vector<ReadyCommit>& commits, const Outcome& outcome);
   Command CommandOf(const Attempt& attempt);
   void CountOutcome(const Attempt& attempt, Outcome::Code code);
   void ChangeKeyspace();
@@ -58,6 +68,7 @@ class TransactionClient {
   std::unique_ptr<SnapshotReader> reader_;
   std::shared_ptr<Attempt> attempt_;  // Until its commit is sent.
   KeyspaceNames keyspaces_;           // As last seen.
+  std::vector<ReadyCommit> not_run_;
   bool has_conflicted_ = false;
 };
 

@@ -14,6 +14,7 @@
 #include "replica/state/change_rows.h"
 #include "replica/state/needed_rows.h"
 #include "replica/state/read_checks.h"
+#include "replica/types/commit_list.h"
 #include "replica/types/origin.h"
 
 namespace firn {
@@ -126,6 +127,9 @@ Result<Outcome> DatabaseWriter::Run(const Command& command, GroupBatch& batch) {
   if (command.kind == Command::Kind::kCommit) {
     return RunCommit(command.operations, batch);
   }
+  if (command.kind == Command::Kind::kCommitList) {
+    return RunCommitList(command.operations, batch);
+  }
   FIRN_TRY_ASSIGN(const KeyspaceCommand decoded, DecodeKeyspaceCommand(command.operations));
   return RunKeyspaceCommand(decoded, batch);
 }
@@ -196,6 +200,18 @@ Result<Outcome> DatabaseWriter::RunCommit(std::string_view encoded, GroupBatch& 
     }
   }
   return WriteMutations({.commit = std::move(commit)}, batch);
+}
+
+Result<Outcome> DatabaseWriter::RunCommitList(std::string_view encoded, GroupBatch& batch) {
+  FIRN_TRY_ASSIGN(const std::vector<std::string_view> commits, DecodeCommitList(encoded));
+  std::vector<Outcome> outcomes(commits.size());
+  for (std::size_t i = 0; i < commits.size(); ++i) {
+    FIRN_TRY_ASSIGN(outcomes[i], commits[i].empty() ? batch.OutcomeOf(Outcome::Code::kNotRun)
+                                                    : RunCommit(commits[i], batch));
+  }
+  Outcome outcome = batch.OutcomeOf(Outcome::Code::kListed);
+  outcome.details = EncodeListedOutcomes(outcomes);
+  return outcome;
 }
 
 Outcome DatabaseWriter::WriteMutations(ChangeRow changes, GroupBatch& batch) {

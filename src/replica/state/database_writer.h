@@ -44,6 +44,7 @@ class DatabaseWriter {
  private:
   Result<Outcome> RunWrite(const Command& command, GroupBatch& batch);
   Result<Outcome> RunCommit(std::string_view encoded, GroupBatch& batch);
+  Result<Outcome> RunCommitList(std::string_view encoded, GroupBatch& batch);
   // The mutations' expiries are resolved.
   Outcome WriteMutations(ChangeRow changes, GroupBatch& batch);
   void WriteMutation(const Mutation& mutation, GroupBatch& batch);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <deque>
 #include <string>
@@ -12,6 +14,7 @@
 #include "replica/state/needed_rows.h"
 #include "replica/state/state_machine_testing.h"
 #include "replica/state/store_view.h"
+#include "replica/types/commit_list.h"
 
 namespace firn {
 namespace {
@@ -110,6 +113,82 @@ class DatabaseWriterTest : public testing::Test {
   std::vector<LogEntry> log_;
   std::deque<std::string> bytes_;
 };
+
+class CommitListTest : public DatabaseWriterTest {
+ protected:
+  // A commit without checks and mutations is left out.
+  Command ListOf(const std::vector<CommitCommand>& commits, RequestTag tag = {}) {
+    std::string list;
+    for (const CommitCommand& commit : commits) {
+      AppendListedCommit(list, commit == CommitCommand{} ? "" : Encode(commit));
+    }
+    return {.kind = Command::Kind::kCommitList, .tag = tag, .operations = Keep(list)};
+  }
+  static CommitCommand AddTo(std::string_view key) {
+    return {.mutations = {{kAdd, Key(key), "1"}}};
+  }
+  std::uint64_t OpenSession() {
+    return ApplyGroup({{.kind = Command::Kind::kOpenSession}}).at(0).revision;
+  }
+};
+
+TEST_F(CommitListTest, EachCommitHasItsOwnOutcomeAndItsOwnChanges) {
+  KeepChanges(1h);
+  const std::uint64_t before = View().revision();
+  CommitCommand outdated = ReadOf(Key("a"));
+  outdated.mutations = AddTo("x").mutations;
+  const CommitCommand dropped{.keyspaces = {{1, "gone"}}, .mutations = {{kPut, Span::Key(1, "k")}}};
+  const CommitCommand pair{.mutations = {{kPut, Key("b"), "2"}, {kPut, Key("c"), "3"}}};
+  const Outcome list = ApplyGroup({ListOf({AddTo("a"), outdated, {}, dropped, pair})}).at(0);
+  const std::vector<Outcome> outcomes = OutcomesOfCommits(list).value();
+  EXPECT_TRUE(std::ranges::equal(
+      outcomes, std::array{kApplied, kConditionFailed, kNotRun, kNoKeyspace, kApplied}, {},
+      &Outcome::code));
+  EXPECT_EQ(Content(View()), "a=1 b=2 c=3 ");
+  EXPECT_EQ(outcomes.front().revision, View().Scan(Key("a"), {}).revision());
+  EXPECT_EQ(outcomes.back().revision, View().Scan(Key("c"), {}).revision());
+  EXPECT_EQ(Follow({.after = before}), "a.bc.");
+}
+
+TEST_F(CommitListTest, ARepetitionGetsTheFirstOutcomesWhateverItLeavesOut) {
+  const RequestTag tag{OpenSession(), 1};
+  const Command repeated = ListOf({{}, AddTo("b")}, tag);
+  const std::vector<Outcome> first = ApplyGroup({ListOf({AddTo("a"), {}}, tag), repeated});
+  EXPECT_EQ(first.at(1), first.at(0)) << "in the same entry";
+  EXPECT_EQ(ApplyGroup({repeated}).at(0), first.at(0)) << "from the session's row";
+  EXPECT_EQ(ApplyGroup({CommitOf(AddTo("b"), tag)}).at(0), first.at(0));
+  EXPECT_EQ(Content(View()), "a=1 ");
+}
+
+TEST_F(CommitListTest, SimilarCommitsTakeFewBytesOfTheSession) {
+  KeepChanges(1h);
+  const Outcome list = ApplyGroup({ListOf(std::vector(kListedCommitsMax, AddTo("a")))}).at(0);
+  EXPECT_EQ(OutcomesOfCommits(list).value().size(), kListedCommitsMax);
+  EXPECT_LT(list.details.size(), 16U);
+  EXPECT_EQ(Content(View()), "a=1024 ");
+}
+
+// Otherwise a group of lists could take the revisions of the next entry.
+TEST_F(CommitListTest, TheEstimateCoversTheRowsOfEachCommit) {
+  KeepChanges(1h);
+  for (const CommitCommand& commit : {AddTo("a"), ReadOf(Key("absent"))}) {
+    const Command list = ListOf(std::vector(100, commit));
+    const std::uint64_t first = FirstRevisionAfter(replica_.machine().state());
+    EXPECT_LT(ApplyGroup({list}).at(0).revision - first, EstimateWrites(list).operations);
+  }
+}
+
+TEST_F(CommitListTest, MalformedListsAndOutcomesAreRefused) {
+  const std::string valid(ListOf({AddTo("a")}).operations);
+  for (const std::string& list : {std::string(), valid.substr(0, valid.size() - 1), valid + "\1x",
+                                  std::string(kListedCommitsMax + 1, '\0')}) {
+    EXPECT_FALSE(CheckDatabaseCommand({.kind = Command::Kind::kCommitList, .operations = list}));
+  }
+  using namespace std::string_literals;
+  for (const std::string& details : {""s, "\0\0\0"s, "\1\0"s, "\1\x0c\0"s, "\x81\x08\0\0"s}) {
+    EXPECT_FALSE(OutcomesOfCommits({.code = kListed, .details = details}));
+  }
+}
 
 TEST_F(DatabaseWriterTest, ConditionsSeeTheRevisionsOfWritesBetweenOtherRows) {
   KeepChanges(1h);

@@ -17,7 +17,7 @@ Result<TracedRead> GroupReader::Get(std::string_view name, ReadMode mode) {
       return *std::move(cached);
     }
     has_read_disk_ = true;
-    if (commands_.size() > 1) {
+    if (commands_.size() > 1 || commands_.front().kind == Command::Kind::kCommitList) {
       Prefetch();
     }
   }

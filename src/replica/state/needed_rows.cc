@@ -11,6 +11,7 @@
 #include "etcd/command.h"
 #include "replica/state/historical_reader.h"
 #include "replica/state/read_checks.h"
+#include "replica/types/commit_list.h"
 
 namespace firn {
 namespace {
@@ -119,6 +120,8 @@ void NeededRows::Add(const Command& command) {
   }
   if (command.kind == Command::Kind::kCommit) {
     AddRowsOf(DecodeCommit(command.operations).value(), *this);
+  } else if (command.kind == Command::Kind::kCommitList) {
+    ForEachListedCommit(command, [this](const Command& commit) { Add(commit); });
   } else if (command.kind == Command::Kind::kKeyspace) {
     using enum KeyspaceCommand::Kind;
     const KeyspaceCommand::Kind kind = DecodeKeyspaceCommand(command.operations).value().kind;

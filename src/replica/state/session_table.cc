@@ -4,6 +4,7 @@
 //
 //   session row   prefix 's' id:u64be                   -> used_ms:varint [owner:string]
 //   result row    prefix 'r' id:u64be slot:u16be        -> sequence:varint code:u8 revision:varint
+//                                                          details
 #include "replica/state/session_table.h"
 
 #include <algorithm>
@@ -57,7 +58,10 @@ void EncodeResultRow(std::string& operations, const RequestTag& tag, const Outco
   char* end = StoreVarint(row.data(), tag.sequence);
   *end++ = static_cast<char>(outcome.code);
   end = StoreVarint(end, outcome.revision);
-  EncodePut(operations, ResultKey(tag.session, tag.sequence).view(), {row.data(), end});
+  const ResultKey key(tag.session, tag.sequence);
+  const std::string_view head(row.data(), end);
+  outcome.details.empty() ? EncodePut(operations, key.view(), head)
+                          : EncodePut(operations, key.view(), std::string(head) + outcome.details);
 }
 
 Error BadRow(std::string_view what) {
@@ -126,7 +130,7 @@ Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const 
   if (!stored || stored->sequence < tag.sequence) {
     return std::optional<Outcome>();
   }
-  return std::optional(Outcome{.code = stored->code, .revision = stored->revision});
+  return std::optional(stored->outcome);
 }
 
 // Only a retry or a late request gets here. It is among the session's last kResultsMax requests,
@@ -147,8 +151,9 @@ Result<std::optional<SessionTable::Remembered>> SessionTable::ReadSlot(
   }
   Decoder in(*read.value);
   const Remembered stored{.sequence = in.Varint(),
-                          .code = static_cast<Outcome::Code>(in.Little<std::uint8_t>()),
-                          .revision = in.Varint()};
+                          .outcome = {.code = static_cast<Outcome::Code>(in.Little<std::uint8_t>()),
+                                      .revision = in.Varint(),
+                                      .details = std::string(in.rest())}};
   if (!in.ok()) {
     return BadRow("result row");
   }
@@ -202,8 +207,7 @@ std::uint64_t SessionTable::Remember(const RequestTag& tag, const Outcome& outco
   session.overtaken.reset(tag.sequence % kResultsMax);
   session.last_sequence = std::max(session.last_sequence, tag.sequence);
   EncodeResultRow(operations, tag, outcome);
-  unwritten_.push_back({.result = {tag.sequence, outcome.code, outcome.revision},
-                        .previous = session.newest_result});
+  unwritten_.push_back({.result = {tag.sequence, outcome}, .previous = session.newest_result});
   session.newest_result = first_unwritten_ + unwritten_.size() - 1;
   const bool gets_owner = session.owner.empty() && !use.user.empty();
   if (!gets_owner && use.now_ms < session.used_ms + kUseGranuleMs) {

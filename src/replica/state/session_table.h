@@ -78,8 +78,7 @@ class SessionTable {
   };
   struct Remembered {
     std::uint64_t sequence = 0;
-    Outcome::Code code = Outcome::Code::kApplied;
-    std::uint64_t revision = 0;
+    Outcome outcome{};
   };
   struct Unwritten {
     Remembered result;

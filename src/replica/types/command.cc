@@ -22,6 +22,7 @@ constexpr std::uint8_t kAuthorKind = 5;  // Prefixes a command; numbered like Co
 // A kOpenSession with an offset has a kind of its own, at which earlier releases stop. Otherwise
 // they would give the session another id than the other members, and skip all its writes.
 constexpr std::uint8_t kOffsetSessionKind = 10;
+constexpr auto kKindMax = static_cast<std::uint8_t>(Command::Kind::kCommitList);
 
 char StoredKindOf(const Command& command) {
   const bool has_offset = command.kind == Command::Kind::kOpenSession && command.tag.sequence != 0;
@@ -117,7 +118,7 @@ Result<void> DecodeCommand(Decoder& in, Command& command) {
     }
     kind = in.Little<std::uint8_t>();
   }
-  if (kind == 0 || kind == kAuthorKind || kind > kOffsetSessionKind) {
+  if (kind == 0 || kind == kAuthorKind || kind > kKindMax) {
     return in.ok() ? Error{ErrorCode::kUnsupported,
                            "group: command " + std::to_string(kind) + " needs a newer version"}
                    : Corrupt("truncated command");

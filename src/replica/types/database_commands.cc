@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "format/keyspace_row.h"
+#include "replica/types/commit_list.h"
 
 namespace firn {
 namespace {
@@ -234,6 +235,13 @@ Result<void> CheckDatabaseCommand(const Command& command) {
     FIRN_TRY(VisitCommit(command.operations, head, [](const Mutation&, std::uint64_t) {}));
   } else if (command.kind == Command::Kind::kKeyspace) {
     FIRN_TRY(DecodeKeyspaceCommand(command.operations));
+  } else if (command.kind == Command::Kind::kCommitList) {
+    FIRN_TRY_ASSIGN(const std::vector<std::string_view> commits,
+                    DecodeCommitList(command.operations));
+    for (const std::string_view commit : commits) {
+      FIRN_TRY(commit.empty() ? Result<void>()
+                              : CheckDatabaseCommand(ListedCommand(command, commit)));
+    }
   } else {
     FIRN_TRY(DecodeHold(command.operations));
   }
@@ -261,6 +269,13 @@ WriteEstimate EstimateWrites(const Command& command) {
     };
     CommitCommand head;
     VisitCommit(command.operations, head, add).value();
+  } else if (command.kind == Command::Kind::kCommitList) {
+    ForEachListedCommit(command, [&estimate](const Command& commit) {
+      const WriteEstimate part = EstimateWrites(commit);
+      estimate.operations += part.operations + 1;  // Its first row of changes, or its time mark.
+      estimate.range_delete_bytes += part.range_delete_bytes;
+      estimate.consumes_space |= part.consumes_space;
+    });
   }
   return estimate;
 }

@@ -91,7 +91,7 @@ Result<HoldCommand> DecodeHold(std::string_view bytes);
 inline bool IsDatabaseCommand(const Command& command) {
   return command.kind >= Command::Kind::kCommit;
 }
-// Decodes any of the three.
+// Decodes any of them, or a list of commits (commit_list.h).
 Result<void> CheckDatabaseCommand(const Command& command);
 
 // What one of them writes, at most.
