@@ -305,8 +305,8 @@ void ServerCall::Respond(const RpcStatus& status, const google::protobuf::Messag
   });
 }
 
-void ServerCall::SendSerialized(Rope message) {
-  const bool compresses = Compresses(message.size());
+void ServerCall::SendSerialized(Rope message, std::size_t gzip_bytes_max) {
+  const bool compresses = Compresses(message.size()) && message.size() <= gzip_bytes_max;
   if (compresses) [[unlikely]] {
     message = Rope(Gzip(message.ReadAll()));
   }

@@ -94,7 +94,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // These belong to the loop. Sending to a call that has ended does nothing.
 
   void SendFramed(Rope&& framed);
-  void SendSerialized(Rope message);
+  // A message above `gzip_bytes_max` is never compressed.
+  void SendSerialized(Rope message, std::size_t gzip_bytes_max = SIZE_MAX);
   // Ends the call after the messages sent so far.
   void Finish(RpcStatus status);
   // Ends the call now. A client that is in the middle of the response sees kCancelled.

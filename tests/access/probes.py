@@ -251,6 +251,8 @@ OWN = [
     Probe(OWN_DATABASE + "Commit", "own and foreign", commit_of(b"a/new", b"b/named")),
     Probe(OWN_DATABASE + "Commit", "check of own", check_of(SPAN_A), READER),
     Probe(OWN_DATABASE + "Commit", "check of all", check_of(SPAN_ALL)),
+    # tests/database/exchange_test.py has the permissions of its operations.
+    Probe(OWN_DATABASE + "Exchange", "nothing, stale", {}, USERS),
     Probe(OWN_DATABASE + "Changes", "own prefix", changes_of(SPAN_A), READER),
     Probe(OWN_DATABASE + "Changes", "all keyspaces", changes_of({"all_keyspaces": True})),
     Probe(OWN_DATABASE + "Keyspace", "list", {"list": {}}, USERS),

@@ -20,7 +20,7 @@ from firn.v1 import kv_pb2, kv_pb2_grpc
 from ports import free_address
 from program import PROGRAM, run
 from servers import FirnServer, FirnWithStubs
-from session_sample import SessionSample, await_highest_level, levels_of
+from session_sample import ExchangeSample, SessionSample, await_highest_level, levels_of
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until, until_async
 
 SOURCE = pathlib.Path(__file__).parents[2]
@@ -194,6 +194,9 @@ async def test_sessions_and_their_results_outlast_an_upgrade_and_a_new_level(gro
         await install(second)
         await check_with_each_leader()
         assert [levels_of(node).current for node in cluster.nodes] == [old_level] * 3
+        lists = ExchangeSample.open(first)
+        await until_async(lambda: "level 9, but member 3 runs an older release"
+                          in lists.attempt(first, 0).commits_failure.message, "the list's refusal")
         await install(second, old)  # The sessions of upgraded leaders have not ended rollback.
         await check_with_each_leader()
         await install(second)
@@ -201,11 +204,13 @@ async def test_sessions_and_their_results_outlast_an_upgrade_and_a_new_level(gro
         for node in cluster.nodes:
             await_highest_level(node)
         await check_with_each_leader()
+        lists.write(first)
 
         writer = Writer(client)
         await restart(last, PROGRAM, writer)  # It gets the sessions from a snapshot.
         await writer.end()
         await check_with_each_leader()
+        lists.write(last)
         endpoints = "--endpoints", ",".join(cluster.endpoints)
         run("put", "old", "client", "--ttl", "1h", *endpoints, program=old)
         assert run("get", "old", *endpoints, program=old).stdout == "client\n"

@@ -6,6 +6,7 @@ firn_python_test(database.causes processes PYTEST causes_test.py
 firn_python_test(database.changes processes PYTEST changes_test.py)
 firn_python_test(database.connection processes PYTEST connection_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
+firn_python_test(database.exchange processes PYTEST exchange_test.py)
 firn_python_test(database.identity processes PYTEST identity_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.limits processes PYTEST limits_test.py)

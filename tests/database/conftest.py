@@ -5,7 +5,10 @@ import contextlib
 import pytest
 
 from database_client import Client
+from firn.v1 import cluster_pb2, cluster_pb2_grpc
 from servers import Firn
+from users import Users
+from waiting import until
 
 
 @pytest.fixture(name="start")
@@ -21,3 +24,21 @@ def _start():
 @pytest.fixture(name="db")
 def _db(start):
     return start()
+
+
+@pytest.fixture(name="users")
+def _users(db):
+    return Users(db)
+
+
+def status_of(db):
+    return cluster_pb2_grpc.ClusterServiceStub(db.channel).GetStatus(cluster_pb2.GetStatusRequest())
+
+
+@pytest.fixture(name="members")
+def _members(start):
+    """The first one leads."""
+    first = start(tick="100ms")
+    others = [start(tick="100ms", join=first.node.addresses["client"]) for _ in range(2)]
+    until(lambda: sum(not each.is_learner for each in status_of(first).members) == 3, "voters")
+    return first, *others

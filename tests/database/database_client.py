@@ -84,6 +84,13 @@ class Client(contextlib.ExitStack):
     def call(self, method, request=None, **fields):
         return self.start(method, request, **fields).result()
 
+    def exchange(self, metadata=(), **fields):
+        """Returns the call, which yields its responses."""
+        request = fill(database_pb2.ExchangeRequest(), fields)
+        return self.channel.unary_stream(
+            "/firn.v1.DatabaseService/Exchange", None, database_pb2.ExchangeResponse.FromString)(
+                request.SerializeToString(), SECONDS_MAX, [*self._metadata, *metadata])
+
     def read(self, *spans, **fields):
         return self.call("Read", queries=[{"span": span} for span in spans], **fields)
 

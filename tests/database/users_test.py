@@ -2,38 +2,10 @@
 """Permissions on keyspaces, as `firn role` grants them. tests/access has the default keyspace."""
 import pytest
 
-from database_client import ALWAYS, MARK, Client, key, prefix, put, refused
-from program import run
+from database_client import ALWAYS, MARK, key, prefix, put, refused
 from waiting import until
 
 DENIED = "PERMISSION_DENIED"
-
-
-class Users:
-    """The user ann has the role app, which starts without permissions."""
-
-    def __init__(self, db):
-        self._node, self._token = db.node, ""
-        self.firn("role", "add", "app")
-        for user, role in ("root", "root"), ("ann", "app"):
-            self.firn("user", "add", user)
-            self.firn("user", "grant", user, role)
-        self.firn("auth", "enable")
-        self.tokens = [self.firn("etcd", "token", "--user", user) for user in ("root", "ann")]
-        self._token = self.tokens[0]
-        self.root, self.ann = (db.enter_context(Client(db.node, token)) for token in self.tokens)
-
-    def firn(self, *words, **options):
-        return run(*words, given="password\n", FIRN_CLIENT_TOKEN=self._token,
-                   FIRN_ENDPOINTS=self._node.addresses["client"], **options).stdout.strip()
-
-    def grant(self, words, **options):
-        self.firn("role", "grant", "app", *words.split(), **options)
-
-
-@pytest.fixture(name="users")
-def _users(db):
-    return Users(db)
 
 
 def test_grants_are_shown_and_revoked_as_they_were_given(users):

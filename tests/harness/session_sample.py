@@ -7,7 +7,8 @@ from typing import Any, NamedTuple
 import grpc
 
 from database_sample import DatabaseCalls, reason_of
-from firn.v1 import cluster_pb2, cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
+from firn.v1 import (cluster_pb2, cluster_pb2_grpc, database_pb2, database_pb2_grpc, kv_pb2,
+                     kv_pb2_grpc)
 from waiting import SECONDS_MAX, until
 
 
@@ -81,3 +82,43 @@ class SessionSample:
         """Every earlier request gets its first result, and is not applied again."""
         assert [self._send(node, number) for number in range(len(self.revisions))] == self.revisions
         self._check_count(node)
+
+
+@dataclasses.dataclass
+class ExchangeSample:
+    """Like SessionSample, with a list of commits in each round. It needs cluster level 9."""
+    session: int
+    revisions: list[list[int]] = dataclasses.field(default_factory=list)  # 0 for a failed commit.
+
+    @classmethod
+    def open(cls, node: Any) -> "ExchangeSample":
+        return cls(SessionSample.open(node).session)
+
+    def _key(self) -> bytes:
+        return f"session/{self.session}/listed".encode()
+
+    def attempt(self, node: Any, number: int) -> Any:
+        """Returns the call's only response. Its second commit is invalid, and its third conflicts."""
+        add = {"mutations": [{"keyspace": {}, "add": {"key": self._key(), "delta": 1}}]}
+        with grpc.insecure_channel(node.addresses["client"],
+                                   [("grpc.use_local_subchannel_pool", 1)]) as channel:
+            response, = database_pb2_grpc.DatabaseServiceStub(channel).Exchange(
+                database_pb2.ExchangeRequest(
+                    commits=[add, {"mutations": [{}]}, {**add, "read_sets": [{"point": {}}]}, add],
+                    request_id={"session": self.session, "sequence": number + 1}),
+                timeout=SECONDS_MAX)
+        return response
+
+    def _send(self, node: Any, number: int) -> list[int]:
+        commits = until(lambda: self.attempt(node, number).commits, "the commits' outcomes", node)
+        assert [commit.HasField("response") for commit in commits] == [True, False, False, True]
+        return [commit.response.revision for commit in commits]
+
+    def write(self, node: Any) -> None:
+        self.revisions.append(self._send(node, len(self.revisions)))
+        self.check_retries(node)
+
+    def check_retries(self, node: Any) -> None:
+        assert [self._send(node, number) for number in range(len(self.revisions))] == self.revisions
+        read = DatabaseCalls(node).read({"keyspace": {}, "key": self._key()})
+        assert sum(int(entry.value) for entry in read.results[0].entries) == 2 * len(self.revisions)

@@ -105,6 +105,9 @@ void AccessGuard::Admit(Question question, TaskRunner& runner, Then then) const 
                         setup_.replica.etcd().leader == NodeId{};
   const auto pending = std::make_shared<const Pending>(
       Pending{.question = std::move(question), .runner = runner, .then = std::move(then)});
+  if (pending->question.is_fresh) {
+    return Decide(pending, true);
+  }
   if (may_admit_locally) {
     return AdmitLocallyOrRead(pending);
   }

@@ -75,6 +75,8 @@ class AccessGuard {
     bool has_changed = false;
     // Whether this stream has passed an earlier check with auth enabled.
     bool is_admitted = false;
+    // Whether the store is known to have every write acknowledged before the call.
+    bool is_fresh = false;
   };
   // Passes the verdict to `then`. Call it on the runner's thread, where `then` also runs.
   void Admit(Question question, TaskRunner& runner, Then then) const;

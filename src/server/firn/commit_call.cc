@@ -6,44 +6,53 @@
 #include <utility>
 #include <variant>
 
-#include "server/firn/database_validation.h"
 #include "server/firn/hold_request.h"
 
 namespace firn::server {
 
-void CommitCall::Start() {
-  Replica& replica = service_.replica;
-  if (std::cmp_less_equal(request_.release_snapshots_size(),
-                          service_.limits.batch_operations_max)) {
-    for (const std::string& token : request_.release_snapshots()) {
-      service_.snapshots.Release(token, call_.access().user());
+WriteOrError PrepareCommit(DatabaseService& service, CallContext& call,
+                           const v1::CommitRequest& request, CommitPlace place) {
+  Replica& replica = service.replica;
+  if (std::cmp_less_equal(request.release_snapshots_size(), service.limits.batch_operations_max)) {
+    for (const std::string& token : request.release_snapshots()) {
+      service.snapshots.Release(token, call.access().user());
     }
   }
   const std::optional<RpcError> too_early = CheckExpiryTimes(
-      request_, replica.ClusterNow(), [&replica] { return replica.Status().clock.time_ahead; });
+      request, replica.ClusterNow(), [&replica] { return replica.Status().clock.time_ahead; });
   WriteOrError write = too_early ? *too_early
-                                 : Validate(request_, service_.limits, replica.identity().cluster,
-                                            call_.MayHaveUnknownFields());
+                                 : Validate(request, service.limits, replica.identity().cluster,
+                                            call.MayHaveUnknownFields(), place);
   if (std::holds_alternative<RpcError>(write)) {
-    SendHoldUpdate(replica, call_.access(), {.id = request_.hold_id()});
+    SendHoldUpdate(replica, call.access(), {.id = request.hold_id()});
   }
-  Submit(service_, call_, std::move(write));
+  return write;
+}
+
+std::optional<RpcError> CountCommitOutcome(DatabaseService& service, const Outcome& outcome) {
+  if (outcome.code == Outcome::Code::kConditionFailed) {
+    service.conflicts.fetch_add(1, std::memory_order_relaxed);
+    return RpcError{
+        .code = rpc::RpcCode::kAborted,
+        .cause = rpc::Cause::kConflict,
+        .effect = rpc::Effect::kNeverApplied,
+        .reason = v1::ErrorDetail::CONFLICT,
+        .text = "a key that the transaction read has changed; nothing was written, run it again"};
+  }
+  if (outcome.code == Outcome::Code::kApplied) {
+    service.commits.fetch_add(1, std::memory_order_relaxed);
+  }
+  return RpcErrorOf(outcome);
+}
+
+void CommitCall::Start() {
+  Submit(service_, call_, PrepareCommit(service_, call_, request_, CommitPlace::kOwnCall));
 }
 
 void CommitCall::OnOutcome(CallContext& call, const Outcome& outcome) {
-  if (const std::optional<RpcError> error = RpcErrorOf(outcome)) {
+  if (const std::optional<RpcError> error = CountCommitOutcome(service_, outcome)) {
     return Reject(*error);
   }
-  if (outcome.code == Outcome::Code::kConditionFailed) {
-    service_.conflicts.fetch_add(1, std::memory_order_relaxed);
-    return Reject(
-        {.code = rpc::RpcCode::kAborted,
-         .cause = rpc::Cause::kConflict,
-         .effect = rpc::Effect::kNeverApplied,
-         .reason = v1::ErrorDetail::CONFLICT,
-         .text = "a key that the transaction read has changed; nothing was written, run it again"});
-  }
-  service_.commits.fetch_add(1, std::memory_order_relaxed);
   response_.set_revision(outcome.revision);
   call.End({});
 }

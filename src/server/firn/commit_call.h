@@ -3,10 +3,19 @@
 // One call of DatabaseService.Commit.
 #pragma once
 
+#include <optional>
+
 #include "server/firn/database_service.h"
+#include "server/firn/database_validation.h"
 #include "server/firn/pending_write.h"
 
 namespace firn::server {
+
+// Releases the request's snapshots, and validates it. An invalid one also releases its hold.
+WriteOrError PrepareCommit(DatabaseService& service, CallContext& call,
+                           const v1::CommitRequest& request, CommitPlace place);
+// Returns nullopt if the commit was applied.
+std::optional<RpcError> CountCommitOutcome(DatabaseService& service, const Outcome& outcome);
 
 class CommitCall final : public PendingWrite {
  public:

@@ -6,6 +6,7 @@
 
 #include "server/firn/changes_call.h"
 #include "server/firn/commit_call.h"
+#include "server/firn/exchange_call.h"
 #include "server/firn/keyspace_call.h"
 #include "server/firn/read_call.h"
 #include "server/firn/span_access.h"
@@ -58,6 +59,13 @@ Access::Denial AuthorizeKeyspace(const AccessQuery& query, const v1::KeyspaceReq
                               : access.IsKnown();
 }
 
+// The call only needs a known caller, also without a quorum. Each operation then has its own rule.
+Access::Denial AuthorizeExchange(const AccessQuery& query, const v1::ExchangeRequest&) {
+  return query.access().IsKnown();
+}
+
+bool MayAlwaysBeStale(const google::protobuf::Message&) { return true; }
+
 bool ReadsPastState(const google::protobuf::Message& message) {
   const auto& request = static_cast<const v1::ReadRequest&>(message);
   return request.has_snapshot() || request.consistency().has_stale();
@@ -85,14 +93,18 @@ constexpr MethodHandler DatabaseHandler() {
 
 }  // namespace
 
+Access::Denial MayCommit(const Access& access, const v1::CommitRequest& request) {
+  return AuthorizeCommit(AccessQuery(access, nullptr), request);
+}
+
 std::span<const Method> DatabaseService::Methods() {
   static constexpr Method kMethods[] = {
-      {.path = "/firn.v1.DatabaseService/Read",
+      {.path = kReadPath,
        .rule = OrStale(ByRequest<AuthorizeQueries>("read access to each span"), ReadsPastState),
        .handler = DatabaseHandler<ReadCall, v1::ReadRequest, v1::ReadResponse>(),
        .group = RequestGroup::kGet,
        .list_limit = ReadListLimit},
-      {.path = "/firn.v1.DatabaseService/Commit",
+      {.path = kCommitPath,
        .rule = ByRequest<AuthorizeCommit>(
            "read access to each check and write access to each mutation", AuthFreshness::kLog),
        .handler = DatabaseHandler<CommitCall, v1::CommitRequest, v1::CommitResponse>(),
@@ -105,6 +117,14 @@ std::span<const Method> DatabaseService::Methods() {
        .rule = ByRequest<AuthorizeKeyspace>("access to the keyspace (to change it, write access to "
                                             "all of it; to configure the database, the root role)"),
        .handler = DatabaseHandler<KeyspaceCall, v1::KeyspaceRequest, v1::KeyspaceResponse>()},
+      {.path = "/firn.v1.DatabaseService/Exchange",
+       .rule = OrStale(
+           ByRequest<AuthorizeExchange>("a login, and for each operation what Read or Commit needs",
+                                        AuthFreshness::kLog),
+           MayAlwaysBeStale),
+       .handler = WithEarlyResponses<
+           StartCall<ExchangeCall, DatabaseService, v1::ExchangeRequest, v1::ExchangeResponse>>(),
+       .list_limit = CommitListLimit},
   };
   return kMethods;
 }

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <span>
+#include <string_view>
 
 #include "server/firn/change_polls.h"
 #include "server/firn/key_service.h"
@@ -15,6 +16,12 @@
 #include "server/status/node_report.h"
 
 namespace firn::server {
+
+inline constexpr std::string_view kReadPath = "/firn.v1.DatabaseService/Read";
+inline constexpr std::string_view kCommitPath = "/firn.v1.DatabaseService/Commit";
+
+// The access rule of Commit.
+Access::Denial MayCommit(const Access& access, const v1::CommitRequest& request);
 
 struct DatabaseService : KeyService {
   static std::span<const Method> Methods();
@@ -28,6 +35,9 @@ struct DatabaseService : KeyService {
   KeyspaceVerifier keyspaces;
   std::atomic<std::uint64_t> commits{0};
   std::atomic<std::uint64_t> conflicts{0};
+  // The operations of an Exchange count as calls of these.
+  const BoundMethod* read_method = nullptr;
+  const BoundMethod* commit_method = nullptr;
 };
 
 }  // namespace firn::server

@@ -9,6 +9,7 @@
 
 #include "base/no_wait_hold.h"
 #include "limits/limit.h"
+#include "replica/types/commit_list.h"
 
 namespace firn::server {
 namespace {
@@ -57,13 +58,7 @@ std::optional<RpcError> CheckCommitCounts(const v1::CommitRequest& request, cons
                                              std::to_string(limits.batch_operations_max) +
                                              " mutations or released snapshots; split it");
   }
-  std::uint64_t keys = 0;
-  for (const v1::ReadSet& reads : request.read_sets()) {
-    for (const v1::ReadSet::Check& check : reads.checks()) {
-      keys += std::clamp<std::uint64_t>(check.count(), 1, kCheckedKeysMax + 1);
-    }
-  }
-  if (keys > kCheckedKeysMax) {
+  if (CheckedKeysOf(request) > kCheckedKeysMax) {
     return OverLimit(Limit::kCheckedKeys,
                      "the commit checks more than " + std::to_string(kCheckedKeysMax) +
                          " keys; read fewer, or use a snapshot if the transaction writes nothing");
@@ -102,17 +97,32 @@ void PlanHold(const v1::ReadRequest& request, RequestChecker& checker, ReadPlan&
 
 }  // namespace
 
+std::uint64_t CheckedKeysOf(const v1::CommitRequest& request) {
+  std::uint64_t keys = 0;
+  for (const v1::ReadSet& reads : request.read_sets()) {
+    for (const v1::ReadSet::Check& check : reads.checks()) {
+      keys += std::clamp<std::uint64_t>(check.count(), 1, kCheckedKeysMax + 1);
+    }
+  }
+  return keys;
+}
+
 WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
-                      std::uint64_t cluster_id, bool may_have_unknown_fields) {
+                      std::uint64_t cluster_id, bool may_have_unknown_fields, CommitPlace place) {
   if (auto error = CheckCommitCounts(request, limits)) {
     return *std::move(error);
   }
   RequestChecker checker(request, limits, may_have_unknown_fields);
   const bool omits_retries = request.retries_case() == v1::CommitRequest::RETRIES_NOT_SET;
-  checker.Require(
-      request.request_id().session() != 0 || request.may_apply_twice() ||
-          (omits_retries && request.mutations().empty()),
-      "the commit needs a request_id with a session from OpenSession, or may_apply_twice");
+  if (place == CommitPlace::kInExchange) {
+    checker.Require(omits_retries,
+                    "the commit sets request_id or may_apply_twice: set the Exchange's request_id");
+  } else {
+    checker.Require(
+        request.request_id().session() != 0 || request.may_apply_twice() ||
+            (omits_retries && request.mutations().empty()),
+        "the commit needs a request_id with a session from OpenSession, or may_apply_twice");
+  }
   std::forward_list<std::string> owned;
   CommitCommand commit{
       .hold = request.hold_id(),
@@ -199,6 +209,29 @@ WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits) 
   }
   return WithRequestId(request.request_id(), {.kind = Command::Kind::kKeyspace,
                                               .operations = command ? Encode(*command) : ""});
+}
+
+std::optional<RpcError> CheckExchange(const v1::ExchangeRequest& request,
+                                      bool may_have_unknown_fields) {
+  if (std::cmp_greater(std::max(request.reads_size(), request.commits_size()), kListedCommitsMax)) {
+    return OverLimit(Limit::kOperations, "the call exceeds the limit of " +
+                                             std::to_string(kListedCommitsMax) +
+                                             " reads or commits; split it");
+  }
+  const v1::RequestId& id = request.has_fence() ? request.fence() : request.request_id();
+  const Limits no_limits;
+  RequestChecker checker(id, no_limits, may_have_unknown_fields);
+  if (may_have_unknown_fields) {
+    checker.CheckOwnFieldsAreKnown(request);
+  }
+  const auto writes = [](const v1::CommitRequest& commit) { return !commit.mutations().empty(); };
+  checker.Require(
+      id.session() != 0 ||
+          (!request.has_fence() && std::ranges::none_of(request.commits(), writes)),
+      "mutations need a request_id, and it or a fence needs a session from OpenSession");
+  checker.Require(!request.has_fence() || request.commits().empty(),
+                  "a call with a fence has commits: send those with a request_id");
+  return checker.error();
 }
 
 std::optional<RpcError> PlanRead(const v1::ReadRequest& request, const Limits& limits,

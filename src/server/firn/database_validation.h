@@ -21,14 +21,24 @@ namespace firn::server {
 // Every member reads the checked keys again while it applies the commit.
 inline constexpr std::uint64_t kCheckedKeysMax = 100'000;
 
+std::uint64_t CheckedKeysOf(const v1::CommitRequest& request);
+
+// In an Exchange, the request ID is the call's.
+enum class CommitPlace : std::uint8_t { kOwnCall, kInExchange };
+
 WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
-                      std::uint64_t cluster_id, bool may_have_unknown_fields = true);
+                      std::uint64_t cluster_id, bool may_have_unknown_fields = true,
+                      CommitPlace place = CommitPlace::kOwnCall);
 // Refuses a put that would delete its key only because the cluster's time, `now`, is far ahead of
 // the clocks. Calls `time_ahead` only for a time in the past.
 std::optional<RpcError> CheckExpiryTimes(const v1::CommitRequest& request, UnixTime now,
                                          const std::function<UnixTime()>& time_ahead);
 // Returns the write that the request may need. A list has one without operations.
 WriteOrError Validate(const v1::KeyspaceRequest& request, const Limits& limits);
+
+// Checks what concerns the whole call, and leaves each operation to its own validation.
+std::optional<RpcError> CheckExchange(const v1::ExchangeRequest& request,
+                                      bool may_have_unknown_fields);
 
 struct ReadPlan {
   PrefixEnds ends;

@@ -110,6 +110,8 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
                .key_trailers = runtime.key_trailers},
       table_({.guard = guard_, .counts = runtime.measured.counts, .limits = runtime.limits}) {
   table_.Add(Methods(), kv_, storage_, cluster_, database_);
+  database_.read_method = &table_.At(kReadPath);
+  database_.commit_method = &table_.At(kCommitPath);
 }
 
 FirnServices::~FirnServices() = default;

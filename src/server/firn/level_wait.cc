@@ -21,6 +21,9 @@ constexpr LevelFeature kRangeDeleteFeature{
 constexpr LevelFeature kDatabaseFeature{
     kLevelOfTransactions, "DatabaseService",
     "nothing was written: upgrade, start or remove that member"};
+constexpr LevelFeature kCommitListFeature{
+    kLevelOfCommitLists, "an Exchange with commits",
+    "nothing was written: upgrade, start or remove that member, or use Commit"};
 
 // How long a call waits while another call raises the level.
 constexpr std::chrono::seconds kLevelWaitMax{5};
@@ -68,8 +71,9 @@ struct LevelWait {
 }  // namespace
 
 bool RequireLevel(const KeyService& service, CallContext& call, Command::Kind kind) {
-  const LevelFeature& feature =
-      kind == Command::Kind::kDeleteRange ? kRangeDeleteFeature : kDatabaseFeature;
+  const LevelFeature& feature = kind == Command::Kind::kDeleteRange  ? kRangeDeleteFeature
+                                : kind == Command::Kind::kCommitList ? kCommitListFeature
+                                                                     : kDatabaseFeature;
   if (kind < Command::Kind::kDeleteRange || service.replica.cluster_level() >= feature.level) {
     return true;
   }

@@ -44,15 +44,19 @@ void RequestChecker::Refuse(const std::string& text, rpc::Cause cause) {
   }
 }
 
+void RequestChecker::CheckOwnFieldsAreKnown(const google::protobuf::Message& message) {
+  if (const auto& unknown = message.GetReflection()->GetUnknownFields(message); !unknown.empty()) {
+    Refuse(std::string(message.GetDescriptor()->full_name()) + " has field " +
+               std::to_string(unknown.field(0).number()) + kUpgradeAdvice,
+           rpc::Cause::kUnsupported);
+  }
+}
+
 void RequestChecker::CheckFieldsAreKnown(const google::protobuf::Message& message) {
   using Field = google::protobuf::FieldDescriptor;
   const google::protobuf::Descriptor& type = *message.GetDescriptor();
   const google::protobuf::Reflection& fields = *message.GetReflection();
-  if (const auto& unknown = fields.GetUnknownFields(message); !unknown.empty()) {
-    Refuse(std::string(type.full_name()) + " has field " +
-               std::to_string(unknown.field(0).number()) + kUpgradeAdvice,
-           rpc::Cause::kUnsupported);
-  }
+  CheckOwnFieldsAreKnown(message);
   for (int i = 0; i < type.field_count() && !error_; ++i) {
     const Field* field = type.field(i);
     const Field::Type kind = field->type();

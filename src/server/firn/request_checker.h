@@ -49,6 +49,8 @@ class RequestChecker {
     }
   }
 
+  // Unlike the constructor, it does not look into nested messages.
+  void CheckOwnFieldsAreKnown(const google::protobuf::Message& message);
   void CheckName(std::string_view name);
   void CheckKeyspace(const v1::KeyspaceId& id);
   Span CheckSpan(const v1::Span& message, PrefixEnds& ends);

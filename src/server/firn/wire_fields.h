@@ -37,10 +37,10 @@ struct Head {
 // Omitted if it is 0.
 template <int Number>
 struct Varint {
-  using Encoded = Head<Number, WireType::kVarint>;
+  using Field = Head<Number, WireType::kVarint>;
 
-  std::size_t size() const { return value == 0 ? 0 : Encoded{value}.size(); }
-  char* Write(char* out) const { return value == 0 ? out : Encoded{value}.Write(out); }
+  std::size_t size() const { return value == 0 ? 0 : Field{value}.size(); }
+  char* Write(char* out) const { return value == 0 ? out : Field{value}.Write(out); }
 
   std::uint64_t value;
 };
@@ -60,15 +60,31 @@ struct Bytes {
   std::string_view value;
 };
 
+// Fields that are encoded already.
+struct Encoded {
+  std::size_t size() const { return fields.size(); }
+  char* Write(char* out) const { return std::copy(fields.begin(), fields.end(), out); }
+
+  std::string_view fields;
+};
+
+// The fields of an object. No other thread may use the object.
+struct FieldsOf {
+  std::size_t size() const { return bytes; }
+  char* Write(char* out) const {
+    message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(out));
+    return out + bytes;
+  }
+
+  const google::protobuf::MessageLite& message;
+  std::size_t bytes = message.ByteSizeLong();
+};
+
 // A nested message that exists as an object. No other thread may use the object.
 template <int Number>
 struct Object {
   std::size_t size() const { return head.size() + head.value; }
-  char* Write(char* out) const {
-    out = head.Write(out);
-    message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(out));
-    return out + head.value;
-  }
+  char* Write(char* out) const { return FieldsOf{message, head.value}.Write(head.Write(out)); }
 
   const google::protobuf::MessageLite& message;
   Head<Number> head{message.ByteSizeLong()};

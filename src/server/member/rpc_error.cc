@@ -4,9 +4,11 @@
 #include <google/protobuf/any.pb.h>
 #include <google/protobuf/unknown_field_set.h>
 
+#include <algorithm>
 #include <array>
 
 #include "base/descriptor_shortage.h"
+#include "base/printable.h"
 #include "env/descriptor_table.h"
 
 namespace firn::server {
@@ -452,6 +454,28 @@ rpc::RpcStatus StatusOf(const RpcError& error) {
     metadata.emplace_back("firn-retry-after-ms", std::to_string(error.retry_after_ms));
   }
   return {error.code, error.text, std::move(metadata), error.cause, error.effect};
+}
+
+// A client could not parse a response with a message that is not UTF-8, as a path may be.
+v1::Failure FailureOf(const rpc::RpcStatus& status) {
+  constexpr std::size_t kMessageBytesMax = 800;
+  constexpr std::size_t kEscapeBytes = 4;
+  const std::string& text = status.message;
+  const bool is_plain = text.size() <= kMessageBytesMax && std::ranges::all_of(text, [](char byte) {
+                          return static_cast<unsigned char>(byte) < 0x80;
+                        });
+  v1::Failure failure;
+  failure.set_code(static_cast<std::uint32_t>(status.code));
+  failure.set_message(is_plain ? text : Printable(text, kMessageBytesMax / kEscapeBytes));
+  v1::ErrorDetail& detail = *failure.mutable_detail();
+  for (const auto& [name, value] : status.trailers) {
+    if (name == kDetailsTrailer) {
+      detail = DetailIn(value);
+    }
+  }
+  detail.set_cause(static_cast<v1::Cause>(status.cause));
+  detail.set_effect(static_cast<v1::Effect>(status.effect));
+  return failure;
 }
 
 rpc::RpcStatus AsPossiblyApplied(rpc::RpcStatus status) {

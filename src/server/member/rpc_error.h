@@ -72,6 +72,8 @@ std::string_view Name(rpc::RpcCode code);
 
 // The reason goes into the status details, and into plain trailers for clients that skip those.
 rpc::RpcStatus StatusOf(const RpcError& error);
+// Reverses StatusOf, for an operation of a call. The message is UTF-8, and below 900 bytes.
+v1::Failure FailureOf(const rpc::RpcStatus& status);
 // For a call that fails after the log has applied its command.
 rpc::RpcStatus AsPossiblyApplied(rpc::RpcStatus status);
 

@@ -25,7 +25,8 @@ void CallContext::Authorize(bool has_changed) {
   method().guard->Admit({.method = method().guarded,
                          .credentials = GetCredentials(),
                          .request = exchange().request(),
-                         .has_changed = has_changed},
+                         .has_changed = has_changed,
+                         .is_fresh = is_fresh_ && !has_changed},
                         *this, then);
 }
 
@@ -73,15 +74,17 @@ void CallContext::EndRead(const rpc::RpcStatus& status) {
 }
 
 // Locks and manual compactions block by design, so their time is no load.
-void CallContext::NoteLoad(const rpc::RpcStatus& status, std::chrono::nanoseconds latency) {
-  const bool is_timed = method().row.group != RequestGroup::kOther;
+void CallContext::NoteLoad(const BoundMethod& counted, const google::protobuf::Message& request,
+                           bool is_ok, std::chrono::nanoseconds latency) {
+  const bool is_timed = counted.row.group != RequestGroup::kOther;
+  const bool has_response = is_ok && &counted == &method();
   const LoadAmount amount{.requests = 1,
-                          .bytes_in = static_cast<double>(exchange().request().ByteSizeLong()),
-                          .bytes_out = status.ok() ? static_cast<double>(ResponseBytes()) : 0,
+                          .bytes_in = static_cast<double>(request.ByteSizeLong()),
+                          .bytes_out = has_response ? static_cast<double>(ResponseBytes()) : 0,
                           .seconds = is_timed ? std::chrono::duration<double>(latency).count() : 0};
-  method().counts->load().Note(amount, [this] {
-    RequestKey found = KeyOfRequest(exchange().request());
-    return LoadSource{.method = method().row.name(),
+  counted.counts->load().Note(amount, [&] {
+    RequestKey found = KeyOfRequest(request);
+    return LoadSource{.method = counted.row.name(),
                       .client = GetCredentials().address,
                       .user = access_.user(),
                       .key = std::move(found.key),

@@ -13,6 +13,7 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "env/owned_lane.h"
 #include "rpc/response_account.h"
 #include "server/access/access.h"
@@ -52,6 +53,10 @@ class CallContext : public IncomingCall, public TaskRunner {
   // response object. Not for a method that has a JSON route.
   std::string& encoded_fields() { return encoded_fields_; }
 
+  // Sends them as a response of their own, and empties them. Only for a handler that
+  // WithEarlyResponses has made, on the loop.
+  virtual void SendEncodedFields() { FIRN_CHECK(false, method().row.path); }
+
   // Reserves memory for a response of this size in all. A handler whose response may be large calls
   // this as the response grows. If it fails, the handler stops and calls RetryWithMemory.
   bool Reserve(std::size_t response_bytes) {
@@ -63,6 +68,8 @@ class CallContext : public IncomingCall, public TaskRunner {
   void RetryWithMemory(std::function<void()> task = nullptr);
   // Like End, for a handler that has not reserved its response and may run again.
   void EndRead(const rpc::RpcStatus& status);
+  // Counts the memory of the call's responses, and those of its inner calls.
+  virtual const std::shared_ptr<rpc::ResponseAccount>& account() = 0;
 
   // False if the transport has found every field and enum value of the request in the schema.
   virtual bool MayHaveUnknownFields() const { return true; }
@@ -84,6 +91,7 @@ class CallContext : public IncomingCall, public TaskRunner {
  protected:
   using IncomingCall::IncomingCall;
 
+  void set_is_fresh(bool is_fresh) { is_fresh_ = is_fresh; }
   bool has_applied() const { return has_applied_; }
 
   // How a transport's responses use memory.
@@ -97,7 +105,6 @@ class CallContext : public IncomingCall, public TaskRunner {
   }
   // The transport frees this once it has dropped the response and charged the encoded one.
   rpc::ResponseCharge& reservation() { return reservation_; }
-  virtual const std::shared_ptr<rpc::ResponseAccount>& account() = 0;
   // Runs `wait`, and ensures that the account is closed when the client leaves.
   virtual void BeginWait(const std::function<void()>& wait) { wait(); }
 
@@ -106,15 +113,20 @@ class CallContext : public IncomingCall, public TaskRunner {
   void Start() { Authorize(false); }
   // Call from End, for a method that is counted.
   void RecordEnd(const rpc::RpcStatus& status, std::chrono::nanoseconds latency) {
-    CallCounts& counts = *method().counts;
-    counts.RecordLatency(method().row.group, latency);
-    if (counts.load().is_active()) [[unlikely]] {
-      NoteLoad(status, latency);
+    RecordEndOf(method(), exchange().request(), status.ok(), latency);
+  }
+  // The same for an operation that counts as a call of another method.
+  void RecordEndOf(const BoundMethod& counted, const google::protobuf::Message& request, bool is_ok,
+                   std::chrono::nanoseconds latency) {
+    counted.counts->RecordLatency(counted.row.group, latency);
+    if (counted.counts->load().is_active()) [[unlikely]] {
+      NoteLoad(counted, request, is_ok, latency);
     }
   }
 
  private:
-  void NoteLoad(const rpc::RpcStatus& status, std::chrono::nanoseconds latency);
+  void NoteLoad(const BoundMethod& counted, const google::protobuf::Message& request, bool is_ok,
+                std::chrono::nanoseconds latency);
   void Authorize(bool has_changed);
   std::size_t ResponseBytes() {
     return encoded_fields_.size() + exchange().response().ByteSizeLong();

@@ -60,7 +60,13 @@ void GrpcUnaryCall::OnMessage(std::string_view bytes) {
   }
   is_in_on_message_ = true;
   // The client may leave while the call is queued.
-  RunWhenWritable([this] { is_open() ? Start() : End(StatusOf(Cancelled())); });
+  RunWhenWritable([this] {
+    if (has_early_responses()) [[unlikely]] {
+      OpenAccount();  // Before inner calls use it on several threads.
+      has_waited_ = true;
+    }
+    is_open() ? Start() : End(StatusOf(Cancelled()));
+  });
   is_in_on_message_ = false;  // The session keeps the call alive, even if it has ended.
   if (next_task_) {
     RunWhenWritable(std::exchange(next_task_, nullptr));
@@ -104,6 +110,12 @@ void GrpcUnaryCall::PostRead(OwnedLane& workers, std::function<void()> task) {
   });
 }
 
+// A worker that compressed a large one could be overtaken by the end of the call.
+void GrpcUnaryCall::SendEncodedFields() {
+  rpc::Rope fields(std::exchange(encoded_fields(), {}));
+  SendSerialized(std::move(fields), kLoopGzipBytesMax);
+}
+
 void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
   if (has_applied() && status.effect != rpc::Effect::kPossiblyApplied) [[unlikely]] {
     return End(AsPossiblyApplied(status));
@@ -124,7 +136,9 @@ void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
     CallCounts& counts = *method().counts;
     now = counts.Now();
     const std::chrono::nanoseconds latency = *now - begun_;
-    RecordEnd(status, latency);
+    if (!has_early_responses()) {  // Otherwise its inner calls are the load.
+      RecordEnd(status, latency);
+    }
     if (status.ok()) {
       counts.RecordSuccess(method().row.group, latency);
     }

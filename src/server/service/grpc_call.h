@@ -32,9 +32,13 @@ class GrpcUnaryCall : public rpc::ServerCall, public CallContext {
   bool MayHaveUnknownFields() const final { return !are_fields_known(); }
   std::weak_ptr<const void> IdentifyConnection() const final { return weak_connection(); }
   void PostRead(OwnedLane& workers, std::function<void()> task) final;
+  void SendEncodedFields() final;
   void End(const rpc::RpcStatus& status) final;
 
  private:
+  // The transport still takes the call for a unary one. So it bounds the time for which the client
+  // may leave responses unread, and never resets it in a way that invites a repetition.
+  bool has_early_responses() const { return method().row.handler.type != RpcType::kUnary; }
   void OnLargeMessage() final;
   void OnMessage(std::string_view bytes) final;
   void OnClose() final;
@@ -48,7 +52,8 @@ class GrpcUnaryCall : public rpc::ServerCall, public CallContext {
   std::function<void()> next_task_;
   bool is_in_on_message_ = false;  // Only the loop uses these two.
   std::atomic<bool> is_abandoned_{false};
-  bool has_waited_ = false;  // For memory. Only the loop changes it, while it owns the call.
+  // For memory, or its inner calls may have. Only the loop changes it, while it owns the call.
+  bool has_waited_ = false;
 };
 
 // Passes requests to a GuardedStream, and sends what its handler puts into the Outbox.

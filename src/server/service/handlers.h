@@ -103,6 +103,15 @@ constexpr MethodHandler Unary() {
   return erased::Unary<Function>(Function);
 }
 
+// Like Unary, for a method with a stream of responses that soon ends. The handler sends all but the
+// last with CallContext::SendEncodedFields. Not for a method that has a JSON route.
+template <auto Function>
+constexpr MethodHandler WithEarlyResponses() {
+  MethodHandler handler = Unary<Function>();
+  handler.type = RpcType::kServerStream;
+  return handler;
+}
+
 // The transport delivers exactly one request. The handler must not outlive its client by much,
 // because shutdown waits for it.
 template <typename Handler>

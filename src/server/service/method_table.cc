@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/service/method_table.h"
 
+#include <algorithm>
 #include <string>
 
 #include "base/check.h"
@@ -34,6 +35,13 @@ void MethodTable::AddTo(rpc::MethodMap& port) const {
     factory.list_limit = method.list_limit;
     port[std::string(method.row.path)] = std::move(factory);
   }
+}
+
+const BoundMethod& MethodTable::At(std::string_view path) const {
+  const auto found = std::ranges::find_if(
+      methods_, [path](const BoundMethod& method) { return method.row.path == path; });
+  FIRN_CHECK(found != methods_.end(), path);
+  return *found;
 }
 
 const BoundMethod* MethodTable::FindJson(std::string_view path) const {

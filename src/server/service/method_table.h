@@ -50,6 +50,8 @@ class MethodTable {
   const std::deque<BoundMethod>& methods() const { return methods_; }
   // Adds the methods to those of a gRPC port.
   void AddTo(rpc::MethodMap& port) const;
+  // Takes the path of a row, which must exist.
+  const BoundMethod& At(std::string_view path) const;
   // Takes a path such as "/kv/range". Returns null if it is unknown.
   const BoundMethod* FindJson(std::string_view path) const;
 
