@@ -12,6 +12,8 @@ firn_part(replica
 if(FIRN_TESTS)
   firn_test(replicated_database_test SOURCES cluster_clock_test.cc state/database_writer_test.cc
     LINKS firn_replica firn_stores_testing)
+  firn_test(wide_commit_test SOURCES wide_commit_test.cc
+    LINKS firn_replica firn_backup firn_stores_testing)
   firn_test(replica_test SHARDS 3
     SOURCES bad_link_test.cc batch_pacer_test.cc blank_voter_test.cc
       archive_handover_test.cc cold_row_gate_test.cc cold_snapshot_test.cc entry_clock_test.cc

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "replica/types/wide_commits.h"
 
 namespace firn {
 
@@ -53,6 +54,9 @@ Applier::Batch Applier::Run(std::vector<StoredEntry>& entries, std::optional<Ter
 
 Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry, bool is_live) {
   StateMachine& machine = *node_.machine;
+  if (entry.data.size() > context_.config.group_bytes_max && IsWideGroup(entry.data)) {
+    wide_bytes_ = entry.data.size();
+  }
   const etcd::StoreState before = machine.state().etcd;
   const std::uint64_t level_before = machine.cluster_level();
   const std::size_t keyspaces_before = machine.keyspace_count();

@@ -54,6 +54,8 @@ class Applier {
   bool awaits_cold_row() const { return awaits_cold_row_; }
   // While set, such an entry fails with kUnavailable. The state machine can then apply no other.
   void set_gives_up(bool gives_up) { gives_up_ = gives_up; }
+  // Returns the size of a large wide entry, once, if applying it has begun. Otherwise returns 0.
+  std::uint64_t TakeWideBytes() { return wide_bytes_.exchange(0, std::memory_order_relaxed); }
 
   // Call after changing or replacing the idle state machine.
   void Refresh();
@@ -72,6 +74,7 @@ class Applier {
   std::atomic<std::uint64_t> cluster_level_{0};
   std::atomic<bool> gives_up_{false};
   std::atomic<bool> awaits_cold_row_{false};
+  std::atomic<std::uint64_t> wide_bytes_{0};
   LaneTask<Batch> task_{context_, kApplyLane};
 };
 

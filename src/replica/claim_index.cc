@@ -2,6 +2,7 @@
 #include "replica/claim_index.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "base/random.h"
 #include "db/read/expiry_margin.h"
 #include "replica/types/database_commands.h"
+#include "replica/types/wide_commits.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -22,17 +24,57 @@ KeyInterval IntervalOf(const Span& span) {
   return {lower, {.keyspace = lower.keyspace + (span.end ? 0 : 1), .key = span.end.value_or("")}};
 }
 
-std::vector<Span> SpansOfOperations(std::string_view operations) {
-  std::vector<Span> spans;
-  static_cast<void>(VisitOperations(operations, [&spans](const BatchOperation& operation) {
+// Returns the hold that the command ends.
+template <typename Visit>
+std::uint64_t VisitWrittenSpans(const Command& command, const Visit& visit) {
+  const auto visit_operation = [&visit](const BatchOperation& operation) {
     if (operation.key < kReservedPrefix) {
-      spans.push_back(operation.kind == Kind::kRangeDelete
-                          ? Span::Range(kDefaultKeyspace, operation.key, operation.value)
-                          : Span::Key(kDefaultKeyspace, operation.key));
+      visit(operation.kind == Kind::kRangeDelete
+                ? Span::Range(kDefaultKeyspace, operation.key, operation.value)
+                : Span::Key(kDefaultKeyspace, operation.key));
     }
     return Result<void>();
-  }));
-  return spans;
+  };
+  switch (command.kind) {
+    case Command::Kind::kWrite:
+    case Command::Kind::kDeleteRange:
+      static_cast<void>(VisitOperations(command.operations, visit_operation));
+      break;
+    case Command::Kind::kCommit: {
+      const SplitCommit commit = SplitCheckedCommit(command.operations);
+      commit.mutations.ForEach([&visit](const Mutation& mutation) { visit(mutation.span); });
+      return commit.head.hold;
+    }
+    case Command::Kind::kKeyspace:
+      if (const KeyspaceCommand change = DecodeKeyspaceCommand(command.operations).value();
+          change.kind == KeyspaceCommand::Kind::kDrop) {
+        visit(Span::Range(change.number, "", std::nullopt));
+      }
+      break;
+    case Command::Kind::kOpenSession:
+    case Command::Kind::kCloseSession:
+    case Command::Kind::kEtcd:
+    case Command::Kind::kCommitList:
+    case Command::Kind::kHold: break;
+  }
+  return 0;
+}
+
+// Sorting all keys of a wide commit would occupy the driver for longer than an election timeout.
+WrittenKeys OuterBoundsOf(const Command& command) {
+  std::map<std::uint32_t, KeyInterval> by_keyspace;
+  WrittenKeys written;
+  written.hold = VisitWrittenSpans(command, [&](const Span& span) {
+    ++written.visited_spans;
+    if (const KeyInterval next = IntervalOf(span); next.lower < next.upper) {
+      KeyInterval& outer = by_keyspace.try_emplace(span.keyspace, next).first->second;
+      outer = {std::min(outer.lower, next.lower), std::max(outer.upper, next.upper)};
+    }
+  });
+  for (const auto& [keyspace, outer] : by_keyspace) {
+    written.intervals.push_back(outer);
+  }
+  return written;
 }
 
 Kind OperationKindOf(const Mutation& mutation) {
@@ -60,34 +102,19 @@ KeyIntervals IntervalsOf(std::span<const Span> spans) {
 }
 
 WrittenKeys KeysWrittenBy(const Command& command) {
-  std::vector<Span> spans;
-  std::uint64_t hold = 0;
-  switch (command.kind) {
-    case Command::Kind::kWrite:
-    case Command::Kind::kDeleteRange: spans = SpansOfOperations(command.operations); break;
-    case Command::Kind::kCommit: {
-      const CommitCommand commit = DecodeCommit(command.operations).value();
-      hold = commit.hold;
-      spans.resize(commit.mutations.size());
-      std::ranges::transform(commit.mutations, spans.begin(), &Mutation::span);
-      break;
-    }
-    case Command::Kind::kKeyspace:
-      if (const KeyspaceCommand change = DecodeKeyspaceCommand(command.operations).value();
-          change.kind == KeyspaceCommand::Kind::kDrop) {
-        spans.push_back(Span::Range(change.number, "", std::nullopt));
-      }
-      break;
-    case Command::Kind::kOpenSession:
-    case Command::Kind::kCloseSession:
-    case Command::Kind::kEtcd:
-    case Command::Kind::kCommitList:
-    case Command::Kind::kHold: break;
+  if (IsWideCommit(command)) {
+    return OuterBoundsOf(command);
   }
-  return {.intervals = IntervalsOf(spans), .hold = hold};
+  std::vector<Span> spans;
+  const std::uint64_t hold =
+      VisitWrittenSpans(command, [&spans](const Span& span) { spans.push_back(span); });
+  return {.intervals = IntervalsOf(spans), .hold = hold, .visited_spans = spans.size()};
 }
 
 std::vector<std::string> RenewedKeysOf(const Command& command) {
+  if (IsWideCommit(command)) {
+    return {};
+  }
   if (command.kind == Command::Kind::kWrite) {
     return KeysRenewedBy(command.operations);
   }

@@ -39,11 +39,14 @@ KeyIntervals IntervalsOf(std::span<const Span> spans);
 struct WrittenKeys {
   KeyIntervals intervals;  // Without etcd's keys and the other reserved rows.
   std::uint64_t hold = 0;  // See CommitCommand.
+  std::uint64_t visited_spans = 0;
 };
-// Requires CheckDatabaseCommand to have passed, if it applies.
+// Requires CheckDatabaseCommand to have passed, if it applies. A wide commit claims all keys from
+// its lowest to its highest, in each keyspace.
 WrittenKeys KeysWrittenBy(const Command& command);
 // Returns the stored keys whose life a write can extend (db/read/expiry_margin.h). A hold does not
 // say what it will write, so all keys count that it names one by one, also inside its ranges.
+// A wide commit has too many keys to watch, and returns none.
 std::vector<std::string> RenewedKeysOf(const Command& command);
 
 class ClaimIndex {

@@ -9,6 +9,7 @@
 #include "replica/membership_rules.h"
 #include "replica/snapshot/store_repair.h"
 #include "replica/types/lanes.h"
+#include "replica/types/wide_commits.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -35,7 +36,9 @@ constexpr std::uint64_t kSyncTicks = 2;
 // Election timeouts for which a node may apply nothing before it counts as stale: longer than a
 // flush takes on a busy disk.
 constexpr std::uint64_t kApplyStallTimeout = 8;
-// Election timeouts after which it already leaves elections to the others.
+// A large wide entry takes every member long to apply and flush. It gets a tick for each of these.
+constexpr std::uint64_t kWideBytesPerTickMin = 64 << 10;
+// Election timeouts after which a node that applies nothing already leaves elections to the others.
 constexpr std::uint64_t kCandidateStallTimeout = 2;
 // Election timeouts between an unfit leader's attempts to hand over. Each one pauses writes.
 constexpr std::uint64_t kHandOverInterval = 6;
@@ -51,26 +54,17 @@ constexpr std::uint64_t kCommittedBytesPerTickMin = 64 << 10;
 // campaigns in the end, because it may have the only log that can win.
 constexpr std::uint64_t kGiveWayTimeout = 20;
 
-// Half of an entry's revisions are reserved for session rows.
-Result<bool> FitsOneEntry(const Command& command) {
-  if (IsDatabaseCommand(command)) {
-    FIRN_TRY(CheckDatabaseCommand(command));
-    constexpr std::size_t kGrowthMax = std::size_t{8} << 20;  // By prefixes and times.
-    // A small command needs no counting, because it has more bytes than operations.
-    return (command.operations.size() <= kGroupOperationsMax ||
-            EstimateWrites(command).operations <= kGroupOperationsMax) &&
-           command.operations.size() <= kBatchBytesMax - kGrowthMax;
+// Returns the status with which a member refuses the command, or kDone. The forwarder has checked
+// what it receives, and its sender has seen the level rise, even if this node has not applied that.
+CommandStatus JudgeCommand(const Command& command, bool is_forwarded, std::uint64_t level) {
+  if ((!is_forwarded && IsDatabaseCommand(command) && !CheckDatabaseCommand(command)) ||
+      !FitsEngineBatch(command)) {
+    return CommandStatus::kRefused;
   }
-  if (command.kind == Command::Kind::kEtcd ||  // Its size is checked when it is applied.
-      command.operations.size() / 2 <= kGroupOperationsMax / 2) {
-    return true;
+  if (level < kLevelOfWideCommits && IsWideCommit(command)) {
+    return is_forwarded ? CommandStatus::kOverloaded : CommandStatus::kRefused;
   }
-  std::uint64_t count = 0;
-  FIRN_TRY(VisitOperations(command.operations, [&](const BatchOperation&) -> Result<void> {
-    ++count;
-    return {};
-  }));
-  return count <= kGroupOperationsMax / 2;
+  return CommandStatus::kDone;
 }
 
 // Sessions are small, and a client needs one to delete.
@@ -324,8 +318,10 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
   if (route != Route::kForwarded && applier_.cluster_level() < kLevelOfAuthors) {
     command.author = {};
   }
-  if (!FitsOneEntry(command).value_or(false)) {
-    waiter.OnReply({.status = CommandStatus::kRefused});
+  if (const CommandStatus status =
+          JudgeCommand(command, route == Route::kForwarded, applier_.cluster_level());
+      status != CommandStatus::kDone) {
+    waiter.OnReply({.status = status});
   } else if (is_leader()) {
     SubmitAsLeader(command, route, waiter);
   } else if (route == Route::kForwardable && state_.leader != NodeId{} && IsActive(state_.leader)) {
@@ -496,7 +492,7 @@ LeaderStatus Driver::DescribeLeader() const {
   LeaderStatus status{.is_removed = !raft_->membership().HasVoter(config_.id),
                       .is_store_damaged = store_damage().has_value(),
                       .is_log_damaged = log_damage().has_value(),
-                      .is_behind = lags_.is_leader_behind(),
+                      .is_behind = lags_.is_leader_behind() && wide_apply_ticks_left_ == 0,
                       .has_tried_recently = ticks_ < next_hand_over_,
                       .predecessor = predecessor_};
   for (const PeerProgress& peer : raft_->peers()) {
@@ -1002,8 +998,15 @@ void Driver::WatchApplying() {
   const bool has_applied = std::exchange(applied_at_tick_, applied()) != applied();
   apply_stall_ticks_ =
       has_applied || applied() >= raft_->known_commit() ? 0 : apply_stall_ticks_ + 1;
-  apply_lag_.Tick({.commit = raft_->known_commit(), .applied = applied()});
   leases_.SetPaused(apply_stall_ticks_ > 0);
+  wide_apply_ticks_left_ =
+      std::max(wide_apply_ticks_left_, applier_.TakeWideBytes() / kWideBytesPerTickMin);
+  if (wide_apply_ticks_left_ > 0) {
+    --wide_apply_ticks_left_;
+    apply_stall_ticks_ = 0;
+  } else {
+    apply_lag_.Tick({.commit = raft_->known_commit(), .applied = applied()});
+  }
 }
 
 // A leader with a full disk steps down, or is alone and must stay reachable for reads and deletes.

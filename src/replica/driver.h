@@ -295,7 +295,9 @@ class Driver final : private RaftHost {
   bool is_commit_overdue_ = false;
   std::uint64_t gives_way_until_ = 0;  // A tick. See WatchLinks.
   LogIndex applied_at_tick_;
-  std::uint64_t apply_stall_ticks_ = 0;   // Since committed entries were last applied.
+  std::uint64_t apply_stall_ticks_ = 0;  // Since committed entries were last applied.
+  // Until these have passed, slow applying is the fault of a wide entry and not of this node.
+  std::uint64_t wide_apply_ticks_left_ = 0;
   std::uint64_t next_hand_over_ = 0;      // A tick.
   NodeId predecessor_;                    // See LeaderStatus.
   std::uint64_t snapshotless_ticks_ = 0;  // See StepDownWithoutSnapshot.

@@ -47,6 +47,17 @@ Result<Command> OnlyCommand(std::string_view group) {
   return commands.front();
 }
 
+// Leaves the group unchecked.
+Result<ForwardedCommand> DecodeEnvelope(std::string_view bytes) {
+  Decoder in(bytes);
+  ForwardedCommand forwarded{
+      .id = DecodeId(in), .term = {in.Varint()}, .group = std::string(in.rest())};
+  if (!in.ok()) {
+    return MalformedMessage("forwarded command", bytes);
+  }
+  return forwarded;
+}
+
 // The leader counts down a TTL while its control connections work, so renewals must use those.
 bool IsUrgent(const Command& command) {
   return command.kind == Command::Kind::kEtcd && etcd::AskLeaseOf(command.operations).has_value();
@@ -63,12 +74,7 @@ std::string Encode(const ForwardedCommand& forwarded) {
 }
 
 Result<ForwardedCommand> DecodeForwardedCommand(std::string_view bytes) {
-  Decoder in(bytes);
-  ForwardedCommand forwarded{
-      .id = DecodeId(in), .term = {in.Varint()}, .group = std::string(in.rest())};
-  if (!in.ok()) {
-    return MalformedMessage("forwarded command", bytes);
-  }
+  FIRN_TRY_ASSIGN(ForwardedCommand forwarded, DecodeEnvelope(bytes));
   FIRN_TRY(OnlyCommand(forwarded.group));
   return forwarded;
 }
@@ -159,8 +165,11 @@ void Forwarder::Complete(std::uint64_t number, const CommandReply& reply) {
 
 std::optional<Forwarder::Accepted> Forwarder::Receive(NodeId from, std::string_view bytes,
                                                       Term leading) {
-  Result<ForwardedCommand> decoded = DecodeForwardedCommand(bytes);
-  if (!decoded) {
+  // The command is decoded once, where it stays, because that visits each of its operations.
+  Result<ForwardedCommand> decoded = DecodeEnvelope(bytes);
+  const auto group = std::make_shared<const std::string>(decoded ? std::move(decoded->group) : "");
+  const Result<Command> command = OnlyCommand(*group);
+  if (!decoded || !command) {
     Decoder in(bytes);
     if (const ForwardId id = DecodeId(in); in.ok()) {
       SendReply(from, id, {.status = CommandStatus::kUnknown});
@@ -189,10 +198,8 @@ std::optional<Forwarder::Accepted> Forwarder::Receive(NodeId from, std::string_v
     accepted_ = {};
   }
   accepted_.RecordAccepted(id);
-  const auto group = std::make_shared<const std::string>(std::move(decoded->group));
-  const Command command = *OnlyCommand(*group);
   return Accepted{
-      command, [this, from, id, group, is_urgent = IsUrgent(command)](const CommandReply& reply) {
+      *command, [this, from, id, group, is_urgent = IsUrgent(*command)](const CommandReply& reply) {
         SendReply(from, id, reply, is_urgent);
       }};
 }

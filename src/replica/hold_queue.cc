@@ -551,9 +551,9 @@ void HoldQueue::GrantDrained() {
   setup_.visit_pending([&](const Command& command) {
     ++scan_debt_;
     if (!drained.empty()) {
-      const KeyIntervals written = KeysWrittenBy(command).intervals;
-      scan_debt_ += written.size();
-      active_holds_.FindOverlap(written, exclude);
+      const WrittenKeys written = KeysWrittenBy(command);
+      scan_debt_ += written.visited_spans;
+      active_holds_.FindOverlap(written.intervals, exclude);
     }
   });
   for (const ClaimId id : drained) {

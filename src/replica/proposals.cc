@@ -8,6 +8,7 @@
 #include "etcd/command.h"
 #include "limits/limit.h"
 #include "replica/types/database_commands.h"
+#include "replica/types/wide_commits.h"
 
 namespace firn {
 namespace {
@@ -74,14 +75,16 @@ std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now
   std::size_t bytes = group.size();
   while (!queue.empty()) {
     const Waiting& next = queue.front();
-    operations += OperationsOf(next.command, allow_wide);
+    // A wide commit counts as more than a whole entry, so that no other command shares its group.
+    const bool is_wide_commit = IsWideCommit(next.command);
+    operations += is_wide_commit ? kGroupOperationsMax + 1 : OperationsOf(next.command, allow_wide);
     const bool is_full =
         bytes + next.bytes > config_.group_bytes_max || operations > kGroupOperationsMax;
     if (is_full && !group_.empty()) {
       break;
     }
     bytes += GroupBuilder::BytesOf(next.command);
-    if (allow_wide && next.command.kind == Command::Kind::kEtcd) {
+    if (is_wide_commit || (allow_wide && next.command.kind == Command::Kind::kEtcd)) {
       group.MakeWide();
     }
     waiting_bytes_ -= next.bytes;

@@ -45,7 +45,7 @@ void ExpectCasesOfTransactions(std::map<std::string, std::uint64_t>& sums, std::
     EXPECT_GE(sums[event], runs / 3) << event;
   }
   for (const char* event :
-       {"lost snapshots", "refused appends", "refreshed stale reads",
+       {"lost snapshots", "refused appends", "refreshed stale reads", "wide commits",
         "trials with a wrong minority of clocks", "trials with a wrong majority of clocks"}) {
     EXPECT_GE(sums[event], runs / 30) << event;
   }

@@ -28,6 +28,9 @@ Workload::Workload(TestCluster& cluster, const ClockMonitor& clocks, const Workl
   if (setup.has_transactions) {
     database_ = std::make_unique<DatabaseClients>(
         DatabaseContext{cluster, clocks, setup.violation, seen_.on_acknowledged}, random.Next());
+    if (random.OneIn(8)) {  // Each commit takes about as long as the rest of a run.
+      wide_committer_ = std::make_unique<WideCommitter>(database_->context(), random.Next());
+    }
   }
 }
 
@@ -42,6 +45,9 @@ void Workload::Step(bool is_ending) {
   if (database_) {
     database_->Step(is_ending);
   }
+  if (wide_committer_) {
+    wide_committer_->Step(is_ending);
+  }
 }
 
 void Workload::Disconnect(const TestReplica& node) {
@@ -55,7 +61,7 @@ std::string Workload::Unrest(TestReplica& leader) const {
   if (!std::ranges::all_of(clients_, &SimulatedClient::is_idle) || (users_ && !users_->is_idle())) {
     return "a client waits for an answer";
   }
-  if (database_ && !database_->is_idle()) {
+  if ((database_ && !database_->is_idle()) || (wide_committer_ && !wide_committer_->is_idle())) {
     return "a transaction waits for an answer";
   }
   return etcd_clients_.Unrest(leader);

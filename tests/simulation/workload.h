@@ -12,6 +12,7 @@
 #include "simulation/database_clients.h"
 #include "simulation/etcd_clients.h"
 #include "simulation/users.h"
+#include "simulation/wide_committer.h"
 
 namespace firn::simulation {
 
@@ -48,6 +49,7 @@ class Workload {
   EtcdClients etcd_clients_;
   std::unique_ptr<Users> users_;  // May be null.
   std::unique_ptr<DatabaseClients> database_;
+  std::unique_ptr<WideCommitter> wide_committer_;  // May be null.
 };
 
 }  // namespace firn::simulation

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/state/append_limit.h"
 
-#include <algorithm>
 #include <forward_list>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -18,48 +18,56 @@ constexpr std::uint64_t kCounterBytesMax = 20;
 
 // What the mutations of one commit do to the length of a value.
 struct Growth {
+  void Apply(const Mutation& mutation) {
+    if (mutation.kind == Mutation::Kind::kAppend) {
+      bytes += mutation.value.size();
+      ends_with_append = true;
+    } else {
+      const bool adds = mutation.kind == Mutation::Kind::kAdd;
+      *this = {.bytes = adds ? kCounterBytesMax : mutation.value.size(), .keeps_old_value = false};
+    }
+  }
+
   std::uint64_t bytes = 0;
   bool keeps_old_value = true;
   bool ends_with_append = false;
 };
 
-std::map<std::string, Growth> GrowthOf(const CommitCommand& commit) {
+// Returns it for each key to which the commit appends.
+std::map<std::string, Growth> GrowthOf(const EncodedMutations& mutations) {
+  std::set<std::pair<std::uint32_t, std::string_view>> appended;
+  mutations.ForEach([&appended](const Mutation& mutation) {
+    if (mutation.kind == Mutation::Kind::kAppend) {
+      appended.emplace(mutation.span.keyspace, mutation.span.start);
+    }
+  });
   std::map<std::string, Growth> keys;
   std::forward_list<StoredRange> ranges;
   GroupWrites deleted;  // Points into `ranges`.
-  for (const Mutation& mutation : commit.mutations) {
+  mutations.ForEach([&](const Mutation& mutation) {
     if (mutation.span.is_range) {
       for (StoredRange& range : StoredRangesOf(mutation.span, true)) {
         const auto& [lower, upper] = ranges.emplace_front(std::move(range));
         keys.erase(keys.lower_bound(lower), keys.lower_bound(upper));
         deleted.Record({.kind = Kind::kRangeDelete, .key = lower, .value = upper}, 0);
       }
-      continue;
+    } else if (appended.contains({mutation.span.keyspace, mutation.span.start})) {
+      const std::string key = StoredKeyOf(mutation.span.keyspace, mutation.span.start);
+      keys.try_emplace(key, Growth{.keeps_old_value = !deleted.Find(key)})
+          .first->second.Apply(mutation);
     }
-    const std::string key = StoredKeyOf(mutation.span.keyspace, mutation.span.start);
-    Growth& growth =
-        keys.try_emplace(key, Growth{.keeps_old_value = !deleted.Find(key)}).first->second;
-    if (mutation.kind == Mutation::Kind::kAppend) {
-      growth.bytes += mutation.value.size();
-      growth.ends_with_append = true;
-    } else {
-      const bool adds = mutation.kind == Mutation::Kind::kAdd;
-      growth = {.bytes = adds ? kCounterBytesMax : mutation.value.size(), .keeps_old_value = false};
-    }
-  }
+  });
   return keys;
 }
 
 }  // namespace
 
-Result<bool> AppendLimit::Allows(const CommitCommand& commit, GroupBatch& batch) {
-  if (std::ranges::count(commit.mutations, Mutation::Kind::kAppend, &Mutation::kind) == 0) {
-    return true;
-  }
-  for (const auto& [key, growth] : GrowthOf(commit)) {
-    bool fits = !growth.ends_with_append || growth.bytes <= commit.value_bytes_max;
+Result<bool> AppendLimit::Allows(const SplitCommit& commit, GroupBatch& batch) {
+  const std::uint64_t bytes_max = commit.head.value_bytes_max;
+  for (const auto& [key, growth] : GrowthOf(commit.mutations)) {
+    bool fits = !growth.ends_with_append || growth.bytes <= bytes_max;
     if (fits && growth.keeps_old_value) {
-      FIRN_TRY_ASSIGN(fits, IsAtMost(key, commit.value_bytes_max - growth.bytes, batch));
+      FIRN_TRY_ASSIGN(fits, IsAtMost(key, bytes_max - growth.bytes, batch));
     }
     if (!fits) {
       return false;

@@ -20,7 +20,8 @@ namespace firn {
 
 class AppendLimit {
  public:
-  Result<bool> Allows(const CommitCommand& commit, GroupBatch& batch);
+  // Only a commit with an append needs this.
+  Result<bool> Allows(const SplitCommit& commit, GroupBatch& batch);
   // Call for each operation on a client's key.
   void NoteWrite(const BatchOperation& operation) {
     if (!bounds_.empty()) {

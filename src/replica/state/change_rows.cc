@@ -30,20 +30,6 @@ std::string EncodeChangeRow(const ChangeRow& row) {
   return out;
 }
 
-// A row that the engine could not take is left out, and followers learn that they have missed it.
-void WriteChangeRow(const ChangeRow& row, DatabaseRow& database, GroupBatch& batch) {
-  constexpr std::size_t kBytesForOtherRows = std::size_t{8} << 20;
-  const UnixTime start = batch.time + std::min(batch.uncertainty, database.keep_changes_for);
-  const UnixTime expires = EndAfter(start, database.keep_changes_for);
-  const std::string value = WithExpiry(expires, EncodeChangeRow(row));
-  database.last_change = row.revisions.back();
-  if (value.size() <= kValueBytesMax &&
-      batch.operations.size() + value.size() <= kBatchBytesMax - kBytesForOtherRows) {
-    EncodePut(batch.operations, ChangeRowKey(database.last_change), value, Kind::kPutWithExpiry);
-    ++batch.count;
-  }
-}
-
 }  // namespace
 
 std::string ChangeRowKey(std::uint64_t revision) {
@@ -70,25 +56,57 @@ Result<ChangeRow> DecodeChangeRow(std::string_view bytes) {
   return row;
 }
 
-void WriteChanges(const ChangeRow& changes, DatabaseRow& database, GroupBatch& batch) {
-  const std::vector<Mutation>& mutations = changes.commit.mutations;
-  for (std::size_t next = 0; next < mutations.size();) {
-    ChangeRow row{.previous = database.last_change,
-                  .time = batch.time,
-                  .drops_keyspace = changes.drops_keyspace,
-                  .commit = {.value_bytes_max = 0}};
-    for (std::size_t bytes = 0; next < mutations.size() && bytes < kChangeRowBytes; ++next) {
-      const Mutation& mutation = row.commit.mutations.emplace_back(mutations[next]);
-      const Span& span = mutation.span;
-      row.revisions.push_back(changes.revisions[next]);
-      if (span.keyspace != kDefaultKeyspace) {
-        row.commit.keyspaces.emplace(span.keyspace, changes.commit.keyspaces.at(span.keyspace));
-      }
-      bytes += kBytesPerChange + span.start.size() + span.end.value_or("").size() +
-               mutation.value.size();
+ChangeWriter::ChangeWriter(DatabaseRow& database, GroupBatch& batch, const KeyspaceNames& keyspaces,
+                           bool drops_keyspace)
+    : database_(database),
+      batch_(batch),
+      keyspaces_(keyspaces),
+      row_{.previous = database.last_change,
+           .time = batch.time,
+           .drops_keyspace = drops_keyspace,
+           .commit = {.value_bytes_max = 0}} {}
+
+void ChangeWriter::AddToRow(const Mutation& mutation, std::uint64_t revision) {
+  if (row_bytes_ >= kChangeRowBytes) {
+    EndRow(false);
+  }
+  const Span& span = mutation.span;
+  row_.commit.mutations.push_back(mutation);
+  row_.revisions.push_back(revision);
+  if (span.keyspace != kDefaultKeyspace) {
+    row_.commit.keyspaces.try_emplace(span.keyspace, keyspaces_.at(span.keyspace));
+  }
+  row_bytes_ +=
+      kBytesPerChange + span.start.size() + span.end.value_or("").size() + mutation.value.size();
+}
+
+void ChangeWriter::EndRow(bool ends_commit) {
+  const UnixTime start = batch_.time + std::min(batch_.uncertainty, database_.keep_changes_for);
+  const UnixTime expires = EndAfter(start, database_.keep_changes_for);
+  row_.ends_commit = ends_commit;
+  ended_.push_back({row_.revisions.back(), WithExpiry(expires, EncodeChangeRow(row_))});
+  row_.previous = row_.revisions.back();
+  row_.revisions.clear();
+  row_.commit.mutations.clear();
+  row_.commit.keyspaces.clear();
+  row_bytes_ = 0;
+}
+
+// A row that the engine could not take is left out, and followers learn that they have missed it.
+void ChangeWriter::Finish() {
+  constexpr std::size_t kBytesForOtherRows = std::size_t{8} << 20;
+  if (row_.revisions.empty()) {
+    return;
+  }
+  EndRow(true);
+  for (EncodedRow& row : ended_) {
+    const std::string value = std::move(row.value);
+    database_.last_change = row.last_revision;
+    if (value.size() <= kValueBytesMax &&
+        batch_.operations.size() + value.size() <= kBatchBytesMax - kBytesForOtherRows) {
+      EncodePut(batch_.operations, ChangeRowKey(row.last_revision), value, Kind::kPutWithExpiry);
+      ++batch_.count;
     }
-    row.ends_commit = next == mutations.size();
-    WriteChangeRow(row, database, batch);
   }
 }
 

@@ -5,7 +5,9 @@
 // although revisions have gaps (I-R47).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,7 +36,41 @@ struct ChangeRow {
 std::string ChangeRowKey(std::uint64_t revision);
 Result<ChangeRow> DecodeChangeRow(std::string_view bytes);
 
-// Writes the changes of one command as one or more rows, and fills in their links and time.
-void WriteChanges(const ChangeRow& changes, DatabaseRow& database, GroupBatch& batch);
+// Writes the changes of one command as one or more rows, after its operations. It does nothing
+// unless the database keeps changes. Only the current row is decoded, so a wide commit takes little
+// more memory than the bytes of its rows.
+class ChangeWriter {
+ public:
+  using KeyspaceNames = std::map<std::uint32_t, std::string_view>;
+
+  // The names, and the bytes of each mutation, must outlive the writer.
+  ChangeWriter(DatabaseRow& database, GroupBatch& batch, const KeyspaceNames& keyspaces,
+               bool drops_keyspace = false);
+
+  // The mutation's expiry is resolved.
+  void Add(const Mutation& mutation, std::uint64_t revision) {
+    if (database_.keeps_changes()) {
+      AddToRow(mutation, revision);
+    }
+  }
+  // Call once, after the command's last operation.
+  void Finish();
+
+ private:
+  struct EncodedRow {
+    std::uint64_t last_revision;
+    std::string value;
+  };
+
+  void AddToRow(const Mutation& mutation, std::uint64_t revision);
+  void EndRow(bool ends_commit);
+
+  DatabaseRow& database_;
+  GroupBatch& batch_;
+  const KeyspaceNames& keyspaces_;
+  ChangeRow row_;
+  std::size_t row_bytes_ = 0;
+  std::vector<EncodedRow> ended_;
+};
 
 }  // namespace firn

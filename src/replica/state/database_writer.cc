@@ -60,16 +60,18 @@ Mutation MutationOf(const BatchOperation& operation) {
           .expiry = Mutation::Expiry::kNever};
 }
 
+using Lifetimes = std::map<std::uint32_t, std::chrono::milliseconds>;  // Of named keyspaces.
+
 // A put gets its time of expiry, and an operand a lifetime that counts from the group's time.
 // Returns false if the uncertainty, which a lifetime keeps for good, exceeds both it and a minute.
-bool ResolveExpiry(Mutation& mutation, std::chrono::milliseconds of_keyspace,
-                   const GroupBatch& batch) {
+bool ResolveExpiry(Mutation& mutation, const Lifetimes& lifetimes, const GroupBatch& batch) {
   using enum Mutation::Expiry;
   if (mutation.kind == Mutation::Kind::kDelete) {
     mutation.expiry = kNever;
   } else if (mutation.expiry == kOfKeyspace) {
-    mutation.expiry = of_keyspace.count() > 0 ? kAfter : kNever;
-    mutation.time = of_keyspace;
+    const std::uint32_t keyspace = mutation.span.keyspace;
+    mutation.time = keyspace == kDefaultKeyspace ? UnixTime{0} : lifetimes.at(keyspace);
+    mutation.expiry = mutation.time.count() > 0 ? kAfter : kNever;
   }
   if (mutation.expiry == kAfter) {
     if (batch.uncertainty > std::max<UnixTime>(mutation.time, std::chrono::minutes(1))) {
@@ -82,6 +84,23 @@ bool ResolveExpiry(Mutation& mutation, std::chrono::milliseconds of_keyspace,
     }
   }
   return true;
+}
+
+struct MutationSurvey {
+  bool has_key_under_mark = false;
+  bool has_append = false;
+  bool has_uncertain_lifetime = false;
+};
+
+MutationSurvey SurveyOf(const EncodedMutations& mutations, const Lifetimes& lifetimes,
+                        const GroupBatch& batch) {
+  MutationSurvey survey;
+  mutations.ForEach([&](Mutation mutation) {
+    survey.has_key_under_mark |= IsKeyUnderMark(mutation.span);
+    survey.has_append |= mutation.kind == Mutation::Kind::kAppend;
+    survey.has_uncertain_lifetime |= !ResolveExpiry(mutation, lifetimes, batch);
+  });
+  return survey;
 }
 
 std::string OperandOf(const Mutation& mutation, UnixTime now) {
@@ -118,7 +137,7 @@ Result<Outcome> DatabaseWriter::Run(const Command& command, GroupBatch& batch) {
   if (command.kind == Command::Kind::kDeleteRange) {
     std::string_view range = command.operations;
     FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(range));
-    return WriteMutations({.commit = {.mutations = {MutationOf(operation)}}}, batch);
+    return DeleteRange(MutationOf(operation).span, {}, batch);
   }
   if (command.kind == Command::Kind::kHold || batch.time == UnixTime{0}) {
     return Error{ErrorCode::kCorruption, "group: a hold, or a transaction without a time"};
@@ -139,7 +158,8 @@ Result<Outcome> DatabaseWriter::RunWrite(const Command& command, GroupBatch& bat
   if (!holds) {
     return batch.OutcomeOf(Outcome::Code::kConditionFailed);
   }
-  ChangeRow changes;
+  const ChangeWriter::KeyspaceNames no_keyspaces;
+  ChangeWriter changes(row_, batch, no_keyspaces);
   std::uint64_t count = 0;
   ForEachOperation(command, [&](const BatchOperation& operation) {
     if (operation.key == kClusterLevelKey) {
@@ -147,68 +167,73 @@ Result<Outcome> DatabaseWriter::RunWrite(const Command& command, GroupBatch& bat
     } else if (operation.key == kOriginKey) {
       batch.origin_row = operation.value;
     } else if (row_.keeps_changes() && !operation.key.starts_with(kReservedPrefix)) {
-      changes.commit.mutations.push_back(MutationOf(operation));
-      changes.revisions.push_back(batch.NextRevision() + count);
+      changes.Add(MutationOf(operation), batch.NextRevision() + count);
     }
     append_limit_.NoteWrite(operation);
     ++count;
   });
   batch.WriteEncoded(command.operations, count);
   Outcome outcome = batch.OutcomeOf(Outcome::Code::kApplied);
-  WriteChanges(changes, row_, batch);
+  changes.Finish();
   return outcome;
 }
 
+// One pass over the mutations decides the outcome, and a second writes them.
 Result<Outcome> DatabaseWriter::RunCommit(std::string_view encoded, GroupBatch& batch) {
-  FIRN_TRY_ASSIGN(CommitCommand commit, DecodeCommit(encoded));
-  std::map<std::uint32_t, std::chrono::milliseconds> lifetimes;
-  for (const auto& [number, name] : commit.keyspaces) {
+  const SplitCommit commit = SplitCheckedCommit(encoded);
+  Lifetimes lifetimes;
+  for (const auto& [number, name] : commit.head.keyspaces) {
     const std::optional<KeyspaceRow> row = FindKeyspace(name);
     if (!row || row->number != number) {
       return batch.OutcomeOf(Outcome::Code::kNoKeyspace);
     }
     lifetimes.emplace(number, row->expire_after_ms);
   }
+  const MutationSurvey survey = SurveyOf(commit.mutations, lifetimes, batch);
   if (row_.has_keyspaces &&
-      (std::ranges::any_of(commit.checks, IsKeyUnderMark, &ReadCheck::span) ||
-       std::ranges::any_of(commit.mutations, IsKeyUnderMark, &Mutation::span))) {
+      (survey.has_key_under_mark ||
+       std::ranges::any_of(commit.head.checks, IsKeyUnderMark, &ReadCheck::span))) {
     return batch.OutcomeOf(Outcome::Code::kReservedKey);
   }
-  FIRN_TRY_ASSIGN(const bool is_current, AreReadsCurrent(commit, batch, row_.has_keyspaces));
+  FIRN_TRY_ASSIGN(const bool is_current, AreReadsCurrent(commit.head, batch, row_.has_keyspaces));
   if (!is_current) {
     return batch.OutcomeOf(Outcome::Code::kConditionFailed);
   }
-  FIRN_TRY_ASSIGN(const bool fits, append_limit_.Allows(commit, batch));
-  if (!fits) {
-    NoteLimitReached(Limit::kWriteSize);
-    return batch.OutcomeOf(Outcome::Code::kValueTooLarge);
+  if (survey.has_append) {
+    FIRN_TRY_ASSIGN(const bool fits, append_limit_.Allows(commit, batch));
+    if (!fits) {
+      NoteLimitReached(Limit::kWriteSize);
+      return batch.OutcomeOf(Outcome::Code::kValueTooLarge);
+    }
   }
-  if (commit.mutations.empty()) {  // The store must reach the revision that a client gets.
+  if (survey.has_uncertain_lifetime) {
+    return batch.OutcomeOf(Outcome::Code::kClocksDisagree);
+  }
+  if (commit.mutations.count == 0) {  // The store must reach the revision that a client gets.
     batch.operations += EncodeTimeMark();
     ++batch.count;
   }
-  for (Mutation& mutation : commit.mutations) {
-    const std::uint32_t keyspace = mutation.span.keyspace;
-    const auto lifetime =
-        keyspace == kDefaultKeyspace ? std::chrono::milliseconds(0) : lifetimes.at(keyspace);
-    if (!ResolveExpiry(mutation, lifetime, batch)) {
-      return batch.OutcomeOf(Outcome::Code::kClocksDisagree);
-    }
-  }
-  return WriteMutations({.commit = std::move(commit)}, batch);
+  ChangeWriter changes(row_, batch, commit.head.keyspaces);
+  commit.mutations.ForEach([&](Mutation mutation) {
+    ResolveExpiry(mutation, lifetimes, batch);
+    WriteMutation(mutation, batch);
+    changes.Add(mutation, batch.LastRevision());
+  });
+  Outcome outcome = batch.OutcomeOf(Outcome::Code::kApplied);
+  changes.Finish();
+  return outcome;
 }
 
-Outcome DatabaseWriter::WriteMutations(ChangeRow changes, GroupBatch& batch) {
-  for (const Mutation& mutation : changes.commit.mutations) {
-    WriteMutation(mutation, batch);
-    if (row_.keeps_changes()) {
-      changes.revisions.push_back(batch.LastRevision());
-    }
-  }
+Outcome DatabaseWriter::DeleteRange(const Span& range, std::string_view dropped_name,
+                                    GroupBatch& batch) {
+  const Mutation mutation{
+      .kind = Mutation::Kind::kDelete, .span = range, .expiry = Mutation::Expiry::kNever};
+  const ChangeWriter::KeyspaceNames names{{range.keyspace, dropped_name}};
+  ChangeWriter changes(row_, batch, names, !dropped_name.empty());
+  WriteMutation(mutation, batch);
+  changes.Add(mutation, batch.LastRevision());
   Outcome outcome = batch.OutcomeOf(Outcome::Code::kApplied);
-  if (row_.keeps_changes()) {
-    WriteChanges(changes, row_, batch);
-  }
+  changes.Finish();
   return outcome;
 }
 
@@ -271,13 +296,7 @@ Result<Outcome> DatabaseWriter::RunKeyspaceCommand(const KeyspaceCommand& comman
   }
   batch.Write({.kind = Kind::kDelete, .key = KeyspaceRowKey(command.name), .value = {}});
   keyspaces_.erase(keyspaces_.find(command.name));
-  const Mutation all{.kind = Mutation::Kind::kDelete,
-                     .span = Span::Range(row->number, {}, std::nullopt),
-                     .expiry = Mutation::Expiry::kNever};
-  return WriteMutations(
-      {.drops_keyspace = true,
-       .commit = {.keyspaces = {{row->number, command.name}}, .mutations = {all}}},
-      batch);
+  return DeleteRange(Span::Range(row->number, {}, std::nullopt), command.name, batch);
 }
 
 Result<void> DatabaseWriter::StartChanges(GroupBatch& batch) {

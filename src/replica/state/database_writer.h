@@ -21,8 +21,6 @@
 
 namespace firn {
 
-struct ChangeRow;
-
 class DatabaseWriter {
  public:
   // Part of the format.
@@ -44,8 +42,9 @@ class DatabaseWriter {
  private:
   Result<Outcome> RunWrite(const Command& command, GroupBatch& batch);
   Result<Outcome> RunCommit(std::string_view encoded, GroupBatch& batch);
-  // The mutations' expiries are resolved.
-  Outcome WriteMutations(ChangeRow changes, GroupBatch& batch);
+  // Deletes a range of the default keyspace, or all keys of one that is dropped.
+  Outcome DeleteRange(const Span& range, std::string_view dropped_name, GroupBatch& batch);
+  // The mutation's expiry is resolved.
   void WriteMutation(const Mutation& mutation, GroupBatch& batch);
 
   Result<Outcome> RunKeyspaceCommand(const KeyspaceCommand& command, GroupBatch& batch);

@@ -86,12 +86,12 @@ Result<void> LoadKeysOfLease(const Engine& engine, std::uint64_t lease) {
   return attached->status();
 }
 
-void AddRowsOf(CommitCommand commit, NeededRows& rows) {
-  for (const Mutation& mutation : std::exchange(commit.mutations, {})) {
+void AddRowsOf(CommitCommand commit, NeededRows& rows, const EncodedMutations& mutations = {}) {
+  mutations.ForEach([&rows](const Mutation& mutation) {
     if (mutation.kind == Mutation::Kind::kAppend) {
       rows.names.push_back(StoredKeyOf(mutation.span.keyspace, mutation.span.start));
     }
-  }
+  });
   for (const ReadCheck& check : std::exchange(commit.checks, {})) {
     if (check.span.is_range) {
       commit.checks.push_back(check);
@@ -118,7 +118,8 @@ void NeededRows::Add(const Command& command) {
     (is_probed ? probed_names : names).emplace_back(command.condition.key);
   }
   if (command.kind == Command::Kind::kCommit) {
-    AddRowsOf(DecodeCommit(command.operations).value(), *this);
+    SplitCommit commit = SplitCheckedCommit(command.operations);
+    AddRowsOf(std::move(commit.head), *this, commit.mutations);
   } else if (command.kind == Command::Kind::kKeyspace) {
     using enum KeyspaceCommand::Kind;
     const KeyspaceCommand::Kind kind = DecodeKeyspaceCommand(command.operations).value().kind;

@@ -8,6 +8,7 @@
 #include "base/coding.h"
 #include "etcd/command.h"
 #include "replica/types/database_commands.h"
+#include "replica/types/wide_commits.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -243,7 +244,7 @@ Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& co
   if (!in.ok()) {
     return Corrupt("truncated header");
   }
-  header.is_wide = version % 2 == 0;
+  header.is_wide = IsWideGroup(bytes);
   if (version < kGroupVersion || version > kGroupVersionMax) {
     return Error{ErrorCode::kUnsupported, "group: version " + std::to_string(version) +
                                               ", this program reads version " +

@@ -27,18 +27,6 @@ bool IsKeyspaceName(std::string_view name) {
   return !name.empty() && name.size() <= kKeyspaceNameBytesMax;
 }
 
-void PutMutation(std::string& out, const Mutation& mutation) {
-  PutSpan(out, mutation.span);
-  out.push_back(
-      static_cast<char>(static_cast<int>(mutation.kind) | static_cast<int>(mutation.expiry) << 4));
-  if (mutation.kind != Mutation::Kind::kDelete) {
-    PutString(out, mutation.value);
-  }
-  if (mutation.expiry >= Mutation::Expiry::kAfter) {
-    PutDuration(out, mutation.time);
-  }
-}
-
 bool FitsEngine(const Mutation& mutation) {
   const Span& span = mutation.span;
   const std::size_t prefix = span.keyspace == kDefaultKeyspace ? 0 : kKeyspacePrefixBytes;
@@ -134,6 +122,18 @@ std::size_t EstimateEncodedBytes(const CommitCommand& commit) {
 
 }  // namespace
 
+void PutMutation(std::string& out, const Mutation& mutation) {
+  PutSpan(out, mutation.span);
+  out.push_back(
+      static_cast<char>(static_cast<int>(mutation.kind) | static_cast<int>(mutation.expiry) << 4));
+  if (mutation.kind != Mutation::Kind::kDelete) {
+    PutString(out, mutation.value);
+  }
+  if (mutation.expiry >= Mutation::Expiry::kAfter) {
+    PutDuration(out, mutation.time);
+  }
+}
+
 std::string Encode(const CommitCommand& commit) {
   std::string out;
   out.reserve(EstimateEncodedBytes(commit));
@@ -164,6 +164,32 @@ Result<CommitCommand> DecodeCommit(std::string_view bytes) {
     commit.mutations.reserve(std::min(total, kGroupOperationsMax));
     commit.mutations.push_back(mutation);
   }));
+  return commit;
+}
+
+[[gnu::flatten]] Mutation EncodedMutations::TakeCheckedMutation(Decoder& in) {
+  const std::optional<Span> span = TakeSpan(in);
+  FIRN_CHECK(span.has_value());
+  Mutation mutation{.span = *span};
+  const bool is_valid = TakeMutation(in, mutation);
+  FIRN_CHECK(is_valid);
+  return mutation;
+}
+
+std::string Encode(const SplitCommit& commit) {
+  FIRN_CHECK(commit.head.mutations.empty());
+  std::string out = Encode(commit.head);
+  out.pop_back();  // Its count of mutations.
+  PutVarint(out, commit.mutations.count);
+  out += commit.mutations.bytes;
+  return out;
+}
+
+SplitCommit SplitCheckedCommit(std::string_view bytes) {
+  Decoder in(bytes);
+  SplitCommit commit;
+  TakeCommitHead(in, commit.head).value();
+  commit.mutations = {.count = in.Varint(), .bytes = in.rest()};
   return commit;
 }
 

@@ -60,6 +60,28 @@ struct CommitCommand {
 std::string Encode(const CommitCommand& commit);
 Result<CommitCommand> DecodeCommit(std::string_view bytes);
 
+// A list of decoded mutations can take twenty times their bytes, so large commits stay encoded.
+struct EncodedMutations {
+  template <typename Visit>
+  void ForEach(const Visit& visit) const {
+    for (Decoder in(bytes); !in.done();) {
+      visit(TakeCheckedMutation(in));
+    }
+  }
+  static Mutation TakeCheckedMutation(Decoder& in);
+
+  std::uint64_t count = 0;
+  std::string_view bytes{};
+};
+struct SplitCommit {
+  CommitCommand head;  // Has no mutations.
+  EncodedMutations mutations;
+};
+void PutMutation(std::string& out, const Mutation& mutation);
+std::string Encode(const SplitCommit& commit);
+// Decodes no mutation. Requires CheckDatabaseCommand to have passed.
+SplitCommit SplitCheckedCommit(std::string_view bytes);
+
 struct KeyspaceCommand {
   enum class Kind : std::uint8_t {
     kCreate = 0,  // Unless it exists. Then sets the options.
