@@ -47,7 +47,7 @@ Limits SmallLimits() {
   Limits limits;
   limits.key_bytes_max = 64;
   limits.value_bytes_max = 256;
-  limits.batch_operations_max = 8;
+  limits.batch_operations_max = limits.write_operations_max = 8;
   limits.batch_bytes_max = 512;
   limits.page_bytes_max = 96;
   limits.address_bytes_max = 64;

@@ -106,8 +106,8 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
   /**
    * Deletes a range of keys, or all keys.
    *
-   * On a cluster, a `clear` with a `limit` or a `snapshot` is atomic only for up to 10,000 keys that fit into
-   * one write. If such a call fails after several commits, its error has no `writeId`.
+   * On a cluster, a `clear` with a `limit` or a `snapshot` is atomic only if its keys fit into
+   * one batch. If such a call fails after several commits, its error has no `writeId`.
    */
   clear (): Promise<void>
   clear<K = KDefault> (options: AbstractClearOptions<K> & WriteOptions): Promise<void>

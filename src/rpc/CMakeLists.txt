@@ -3,9 +3,9 @@
 find_package(ZLIB REQUIRED)
 pkg_check_modules(nghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
 firn_part(rpc
-  SOURCES connection_mux.cc field_count.cc header_name.cc header_validator.cc http2_session.cc
-    library_log.cc message_layout.cc read_pace.cc response_account.cc response_queue.cc
-    rpc_server.cc server_call.cc wire_format.cc
+  SOURCES connection_mux.cc deferred_list.cc field_count.cc header_name.cc header_validator.cc
+    http2_session.cc library_log.cc message_layout.cc read_pace.cc response_account.cc
+    response_queue.cc rpc_server.cc server_call.cc wire_format.cc
   USES net tls limits env base LINKS firn_messages PkgConfig::nghttp2 ZLIB::ZLIB)
 target_compile_definitions(firn_rpc PRIVATE ZLIB_CONST)
 target_link_libraries(firn_rpc PRIVATE $<TARGET_NAME_IF_EXISTS:absl::log_initialize>)

@@ -22,10 +22,18 @@ inline constexpr std::size_t kParsedFieldBytes = 128;
 // Bounds the time for which one request occupies a thread.
 inline constexpr std::size_t kRequestFieldsMax = 500'000;
 
+// A repeated message field of the request that may be too long to parse at once (deferred_list.h).
+struct DeferredList {
+  int field_number = 0;  // 0: none.
+  std::size_t length_max = 0;
+  RpcStatus refusal{};
+};
+
 // A method's limit on the elements of each repeated field, at any depth.
 struct ListLimit {
   std::size_t length_max = SIZE_MAX;
   RpcStatus refusal{};
+  DeferredList deferred{};
 };
 
 struct FieldLimits {

@@ -7,9 +7,23 @@
 #include <utility>
 
 #include "limits/limit.h"
+#include "rpc/deferred_list.h"
 #include "rpc/http2_session.h"
 
 namespace firn::rpc {
+namespace {
+
+// Only batches have a deferred list.
+RpcStatus MessageTooLarge(std::size_t bytes, std::size_t bytes_max, const ListLimit* list) {
+  return RefusedAtLimit(
+      Limit::kMessageSize,
+      "Received message larger than max (" + std::to_string(bytes) + " vs. " +
+          std::to_string(bytes_max) + ")" +
+          (list != nullptr && list->deferred.field_number != 0 ? ", which grows with --batch-max"
+                                                               : ""));
+}
+
+}  // namespace
 
 RpcStatus AnonymousMessageTooLarge() {
   return RefusedAtLimit(Limit::kAnonymousSize, "the request is larger than " +
@@ -117,9 +131,7 @@ std::size_t ServerCall::DeliverMessages(std::string_view bytes) {
   while (WantsInput() && !IsInputPaused() && rest.size() >= kMessagePrefixBytes) {
     const std::size_t length = DecodeMessageLength(rest);
     if (const std::size_t limit = session_->options().message_bytes_max; length > limit) {
-      Finish(RefusedAtLimit(Limit::kMessageSize, "Received message larger than max (" +
-                                                     std::to_string(length) + " vs. " +
-                                                     std::to_string(limit) + ")"));
+      Finish(MessageTooLarge(length, limit, list_limit_));
       break;
     }
     const std::size_t framed = kMessagePrefixBytes + length;
@@ -235,20 +247,36 @@ std::optional<std::size_t> ServerCall::Parse(std::string_view bytes,
                                              google::protobuf::Message& request) {
   constexpr std::size_t kFewFields = 8;  // Admitted with the call.
   const google::protobuf::Descriptor& type = *request.GetDescriptor();
+  const DeferredList& deferred = list_limit_->deferred;
+  std::optional<SplitRequest> split = SplitOffList(bytes, deferred);
+  if (split && split->is_too_long) {
+    NoteLimitReached(Limit::kOperations);
+    Finish(deferred.refusal);
+    return std::nullopt;
+  }
+  const std::string_view parsed = split ? std::string_view(split->rest) : bytes;
   FieldCount count = CountFields(
-      bytes, type, {.list = *list_limit_, .budget_bytes = connection_->budget.total_limit()});
+      parsed, type, {.list = *list_limit_, .budget_bytes = connection_->budget.total_limit()});
   if (!count.status.ok()) {
     Finish(std::move(count.status));
     return std::nullopt;
   }
   are_fields_known_ = count.are_all_known;
-  const std::size_t objects = count.fields * kParsedFieldBytes;
-  if (count.fields > kFewFields && !ReserveInput(std::max(input_bytes_, bytes.size()) + objects)) {
+  // A deferred list is charged for the command that it becomes. That is never larger than the list,
+  // or than half of the largest message.
+  const std::size_t objects =
+      count.fields * kParsedFieldBytes +
+      (split ? std::min(split->elements.size(), session_->options().message_bytes_max / 2) : 0);
+  if ((split || count.fields > kFewFields) &&
+      !ReserveInput(std::max(input_bytes_, bytes.size()) + objects)) {
     return std::nullopt;
   }
-  if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+  if (!request.ParseFromArray(parsed.data(), static_cast<int>(parsed.size()))) {
     Finish(MalformedRequest(type));
     return std::nullopt;
+  }
+  if (split) {
+    AttachList(std::move(split->elements), deferred, request);
   }
   return bytes.size() + objects;
 }

@@ -20,7 +20,7 @@ from wire import fill
 
 KIB, MIB = 1 << 10, 1 << 20
 if os.environ.get("FIRN_LIMITS") == "default":
-    SETTINGS = {"memory": "128MiB"}
+    SETTINGS = {"memory": "128MiB", "batch_operations_max": 10_000}
     VALUE_MAX = BATCH_MAX = 16 * MIB
     BATCH_OPERATIONS_MAX, ETCD_REQUEST_MAX, FIELDS_MAX = 10_000, 1536 * KIB, 500_000
 else:

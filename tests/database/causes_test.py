@@ -22,7 +22,8 @@ GET, LOGIN = "/firn.v1.KVService/Get", "/etcdserverpb.Auth/Authenticate"
 
 @pytest.fixture(name="db")
 def _db():
-    with Node(value_max=MIB, batch_max=MIB, scan_idle="1h") as node, Client(node) as client:
+    with Node(value_max=MIB, batch_max=MIB, scan_idle="1h",
+              batch_operations_max=10_000) as node, Client(node) as client:
         yield client
 
 

@@ -68,12 +68,17 @@ Error PartialClear(std::size_t deleted, const Error& cause) {
                    : cause.Describe())};
 }
 
+// A cluster with an older member refuses the largest batches as unsupported.
+bool IsTooLarge(const Error& error) {
+  return (error.code == ErrorCode::kInvalidArgument || error.code == ErrorCode::kUnsupported) &&
+         error.context.find("; split ") != std::string::npos;
+}
+
 // Uses one batch, unless a cluster limits its size.
 Result<void> DeleteKeys(Database& database, std::span<const std::string> keys,
                         const WriteOptions& options) {
-  constexpr std::size_t kDefaultOperationsMax = 10'000;
   const std::size_t count = keys.size();
-  for (std::size_t step = database.is_remote() ? kDefaultOperationsMax : keys.size();;) {
+  for (std::size_t step = count;;) {
     step = std::min(step, keys.size());
     WriteBatch batch;
     for (const std::string& key : keys.first(step)) {
@@ -82,8 +87,7 @@ Result<void> DeleteKeys(Database& database, std::span<const std::string> keys,
     Result<void> written = database.Write(batch, options);
     if (written && step < keys.size()) {
       keys = keys.subspan(step);
-    } else if (!written && written.error().code == ErrorCode::kInvalidArgument &&
-               written.error().context.find("; split ") != std::string::npos && step > 1) {
+    } else if (!written && IsTooLarge(written.error()) && step > 1) {
       step /= 2;
     } else if (!written && (keys.size() < count ||
                             (step < count && written.error().code == ErrorCode::kUnknownOutcome))) {

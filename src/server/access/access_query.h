@@ -20,6 +20,12 @@ class AccessQuery {
   // If a read of the store has failed, the check has denied the call without knowing.
   const Result<void>& status() const { return status_; }
   const Access& access() const { return access_; }
+  // For a check that is too long for an event loop. If this returns false, the check must skip that
+  // work. Like one that needs the store, it then runs again on a worker before it admits the call.
+  bool MayTakeLong() const {
+    needs_store_ = needs_store_ || engine_ == nullptr;
+    return engine_ != nullptr;
+  }
   Access::Denial MayRead(const etcd::KeyInterval& keys) const {
     return access_.May(etcd::Permission::Kind::kRead, keys);
   }

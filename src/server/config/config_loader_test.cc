@@ -237,6 +237,26 @@ TEST_F(ConfigTest, SmallMemoryShrinksDefaultsButNotExplicitValues) {
             std::string::npos);
 }
 
+TEST_F(ConfigTest, OnlyAnExplicitOperationsLimitBindsWrites) {
+  const Limits unset = LoadConfig({}).value().config.limits;
+  EXPECT_EQ(unset.write_operations_max, 0U);
+  EXPECT_EQ(unset.batch_operations_max, 10'000U);
+  for (const ConfigSources& sources :
+       {ConfigSources{.flags = {{"batch-operations-max", "10000"}}},
+        ConfigSources{.environment = {{"FIRN_BATCH_OPERATIONS_MAX", "10000"}}},
+        ConfigSources{.file = File("batch-operations-max = 10000\n")}}) {
+    EXPECT_EQ(LoadConfig(sources).value().config.limits.write_operations_max, 10'000U);
+  }
+  const Limits most =
+      LoadConfig({.flags = {{"batch-operations-max", "2097152"}}}).value().config.limits;
+  EXPECT_EQ(most.write_operations_max, 2'097'152U);
+  EXPECT_EQ(most.batch_operations_max, 59'000U);
+  for (const char* invalid : {"0", "2097153"}) {
+    EXPECT_NE(ErrorOf({.flags = {{"batch-operations-max", invalid}}}).find("between 1 and 2097152"),
+              std::string::npos);
+  }
+}
+
 TEST_F(ConfigTest, DefaultsShrinkToAContainersLimit) {
   constexpr std::size_t kMiB = std::size_t{1} << 20;
   const Config small = LoadConfig({.memory_limit = 200 * kMiB}).value().config;

@@ -11,7 +11,7 @@
 #include "db/option_table.h"
 #include "firn/limits.h"
 #include "net/endpoint.h"
-#include "replica/types/command.h"
+#include "replica/types/wide_commits.h"
 #include "server/config/config.h"
 #include "server/config/setting_values.h"
 
@@ -125,10 +125,9 @@ Result<void> CheckLimits(const Config& config) {
   if (limits.value_bytes_max == 0 && limits.batch_bytes_max == 0) {
     return InvalidConfig("{value-max} or {batch-max} must be positive");
   }
-  constexpr std::size_t kOperationsMax = kGroupOperationsMax - 1'000;
-  if (limits.batch_operations_max == 0 || limits.batch_operations_max > kOperationsMax) {
+  if (limits.batch_operations_max == 0 || limits.write_operations_max > kWideOperationsMax) {
     return InvalidConfig("{batch-operations-max} must be between 1 and " +
-                         std::to_string(kOperationsMax));
+                         std::to_string(kWideOperationsMax));
   }
   for (const auto& [setting, is_zero] :
        {std::pair{"{etcd-request-max}", limits.etcd_request_bytes_max == 0},

@@ -17,7 +17,9 @@ namespace firn::server {
 struct Limits {
   std::size_t key_bytes_max = kKeyBytesMax;
   std::size_t value_bytes_max = std::size_t{16} << 20;
+  // For the keys, queries and snapshots in a request. `batch-operations-max` sets both.
   std::size_t batch_operations_max = 10'000;
+  std::size_t write_operations_max = 0;  // For a batch or commit. 0: not set.
   std::size_t batch_bytes_max = std::size_t{16} << 20;
   // Limits of the etcd API, with etcd's defaults.
   std::size_t etcd_request_bytes_max = 3 * (std::size_t{512} << 10);

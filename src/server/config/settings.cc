@@ -184,6 +184,23 @@ Setting Define(std::string_view name, ValueType<Value> type, std::string_view ab
   return {name, type.placeholder, about, set, get, type.is_secret};
 }
 
+// Makes the limit of writes optional. If it is set, it also replaces the default limit of reads.
+Setting WithReadLimit(Setting setting) {
+  setting.set = [set_writes = setting.set](Config& config, std::string_view text) -> Result<void> {
+    constexpr std::size_t kReadOperationsMax = 59'000;
+    FIRN_TRY(set_writes(config, text.empty() ? "0" : text));
+    Limits& limits = config.limits;
+    limits.batch_operations_max = text.empty()
+                                      ? Limits().batch_operations_max
+                                      : std::min(limits.write_operations_max, kReadOperationsMax);
+    return {};
+  };
+  setting.get = [get = setting.get](const Config& config) {
+    return config.limits.write_operations_max == 0 ? std::string() : get(config);
+  };
+  return setting;
+}
+
 // Gives a row of the engine's table its place among the settings.
 Setting EngineOption(std::string_view name) { return SettingOf(*FindOptionRow(name)); }
 
@@ -401,8 +418,11 @@ std::span<const Setting> Settings() {
              "Maximum size of a write batch, and of the values of a MultiGet. It must stay 512KiB "
              "below a quarter of --memory",
              &Config::limits, &Limits::batch_bytes_max),
-      Define("batch-operations-max", kCount, "Maximum operations per batch, and keys per MultiGet",
-             &Config::limits, &Limits::batch_operations_max),
+      WithReadLimit(Define(
+          "batch-operations-max", kCount,
+          "Maximum operations per batch, up to 2097152, and keys per MultiGet or Read, up to "
+          "59000. By default, --batch-max limits a batch, and a read has at most 10000 keys",
+          &Config::limits, &Limits::write_operations_max)),
       Define("etcd-request-max", kBytes,
              "Maximum etcd request size; lowered with a warning to 512KiB below a quarter of "
              "--memory, and to 64MiB",

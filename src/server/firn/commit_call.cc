@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "server/firn/database_validation.h"
+#include "server/firn/deferred_validation.h"
 #include "server/firn/hold_request.h"
 
 namespace firn::server {
@@ -19,15 +20,19 @@ void CommitCall::Start() {
       service_.snapshots.Release(token, call_.access().user());
     }
   }
-  const std::optional<RpcError> too_early = CheckExpiryTimes(
-      request_, replica.ClusterNow(), [&replica] { return replica.Status().clock.time_ahead; });
-  WriteOrError write = too_early ? *too_early
-                                 : Validate(request_, service_.limits, replica.identity().cluster,
-                                            call_.MayHaveUnknownFields());
-  if (std::holds_alternative<RpcError>(write)) {
-    SendHoldUpdate(replica, call_.access(), {.id = request_.hold_id()});
-  }
-  Submit(service_, call_, std::move(write));
+  const auto validate = [this, &replica]() -> WriteOrError {
+    const std::optional<RpcError> too_early = CheckExpiryTimes(
+        request_, replica.ClusterNow(), [&replica] { return replica.Status().clock.time_ahead; });
+    return too_early ? *too_early
+                     : Validate(request_, service_.limits, replica.identity().cluster,
+                                call_.MayHaveUnknownFields());
+  };
+  ValidateThen(service_, call_, request_, validate, [this, &replica](WriteOrError write) {
+    if (std::holds_alternative<RpcError>(write)) {
+      SendHoldUpdate(replica, call_.access(), {.id = request_.hold_id()});
+    }
+    Submit(service_, call_, std::move(write));
+  });
 }
 
 void CommitCall::OnOutcome(CallContext& call, const Outcome& outcome) {

@@ -4,8 +4,11 @@
 #include <cstddef>
 #include <string>
 
+#include "replica/types/wide_commits.h"
+#include "rpc/deferred_list.h"
 #include "server/firn/changes_call.h"
 #include "server/firn/commit_call.h"
+#include "server/firn/database_validation.h"
 #include "server/firn/keyspace_call.h"
 #include "server/firn/read_call.h"
 #include "server/firn/span_access.h"
@@ -38,9 +41,14 @@ Access::Denial AuthorizeCommit(const AccessQuery& query, const v1::CommitRequest
   for (const v1::ReadSet& reads : request.read_sets()) {
     denial = FirstOf(denial, MayReadSpans(query, reads.checks()));
   }
-  for (const v1::Mutation& mutation : request.mutations()) {
+  const auto check = [&](const v1::Mutation& mutation) {
     denial = FirstOf(denial, MayAccess(query.access(), etcd::Permission::Kind::kWrite,
                                        mutation.keyspace().name(), SpanOf(mutation)));
+    return denial == Access::Denial::kNone;
+  };
+  // Validate refuses a list with a malformed mutation, so it does not matter what follows that.
+  if (rpc::DeferredElements(request).empty() || query.MayTakeLong()) {
+    rpc::VisitElements(request, request.mutations(), check);
   }
   return denial;
 }
@@ -75,7 +83,11 @@ rpc::ListLimit ReadListLimit(const Limits& limits) {
 }
 
 rpc::ListLimit CommitListLimit(const Limits&) {
-  return ListLimitOf(kCheckedKeysMax, " items in a list");
+  rpc::ListLimit limit = ListLimitOf(kCheckedKeysMax, " items in a list");
+  limit.deferred = {.field_number = v1::CommitRequest::kMutationsFieldNumber,
+                    .length_max = kWideOperationsMax,
+                    .refusal = ListLimitOf(kWideOperationsMax, " items in a list").refusal};
+  return limit;
 }
 
 template <typename Call, typename Request, typename Response>

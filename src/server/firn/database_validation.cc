@@ -4,11 +4,14 @@
 #include <algorithm>
 #include <cstddef>
 #include <forward_list>
+#include <map>
 #include <string>
 #include <utility>
 
 #include "base/no_wait_hold.h"
 #include "limits/limit.h"
+#include "replica/state/database_writer.h"
+#include "rpc/deferred_list.h"
 
 namespace firn::server {
 namespace {
@@ -50,12 +53,18 @@ Mutation CheckMutation(const v1::Mutation& message, std::size_t value_bytes_max,
   return mutation;
 }
 
-std::optional<RpcError> CheckCommitCounts(const v1::CommitRequest& request, const Limits& limits) {
-  if (std::cmp_greater(std::max(request.mutations_size(), request.release_snapshots_size()),
-                       limits.batch_operations_max)) {
-    return OverLimit(Limit::kOperations, "the commit exceeds the limit of " +
-                                             std::to_string(limits.batch_operations_max) +
-                                             " mutations or released snapshots; split it");
+std::optional<RpcError> CheckCommitCounts(const v1::CommitRequest& request, std::size_t mutations,
+                                          const Limits& limits) {
+  const auto refuse = [&limits](std::size_t count_max) {
+    return OverLimit(Limit::kOperations,
+                     "the commit exceeds the limit of " + std::to_string(count_max) +
+                         " mutations or released snapshots" + AdviceForOperations(limits));
+  };
+  if (mutations > WriteOperationsMax(limits)) {
+    return refuse(WriteOperationsMax(limits));
+  }
+  if (std::cmp_greater(request.release_snapshots_size(), limits.batch_operations_max)) {
+    return refuse(limits.batch_operations_max);
   }
   std::uint64_t keys = 0;
   for (const v1::ReadSet& reads : request.read_sets()) {
@@ -72,11 +81,60 @@ std::optional<RpcError> CheckCommitCounts(const v1::CommitRequest& request, cons
 }
 
 // Like Put, a commit can write the largest value under the longest key.
-std::size_t CommitBytesMax(const CommitCommand& commit, const Limits& limits) {
+std::size_t CommitBytesMax(std::size_t mutations, const Limits& limits) {
   const std::size_t single =
       limits.value_bytes_max + 2 * (limits.key_bytes_max + kKeyspaceNameBytesMax);
-  return std::max(limits.batch_bytes_max, commit.mutations.size() == 1 ? single : 0);
+  return std::max(limits.batch_bytes_max, mutations == 1 ? single : 0);
 }
+
+// Checks and encodes the mutations of a deferred list, one at a time. A list that was parsed with
+// its request is too short to reach the limits that only this class checks.
+class DeferredMutations {
+ public:
+  static_assert(rpc::kParsedElementsMax <= kCommitRangeDeletesMax);
+
+  // Stops at the checker's first error. The checker then points into this object.
+  void AddAll(rpc::DeferredElements& list, std::size_t value_bytes_max, RequestChecker& checker) {
+    for (v1::Mutation message; !checker.error() && list.Next(message); ++count_) {
+      checker.SetPlace("mutation", count_);
+      if (!list.are_fields_known()) {
+        checker.CheckFieldsAreKnown(message);
+      }
+      KeepKeyspace(message.keyspace(), checker);
+      std::forward_list<std::string> owned;
+      PutMutation(bytes_, CheckMutation(message, value_bytes_max, checker, owned));
+      appends_ += message.has_append() ? 1 : 0;
+      range_deletes_ += message.has_delete_range() ? 1 : 0;
+      CheckCount(appends_, kCommitAppendsMax, " appends", checker);
+      CheckCount(range_deletes_, kCommitRangeDeletesMax, " range deletes", checker);
+      CheckCount(keyspaces_.size(), DatabaseWriter::kKeyspacesMax, " keyspaces", checker);
+    }
+  }
+  EncodedMutations encoded() const { return {.count = count_, .bytes = bytes_}; }
+
+ private:
+  // The checker keeps a view of the first name that it sees for a number.
+  void KeepKeyspace(const v1::KeyspaceId& id, RequestChecker& checker) {
+    if (id.number() != kDefaultKeyspace && !keyspaces_.contains(id.number())) {
+      checker.CheckKeyspace(keyspaces_.emplace(id.number(), id).first->second);
+    }
+  }
+  static void CheckCount(std::uint64_t count, std::uint64_t count_max, const char* items,
+                         RequestChecker& checker) {
+    if (count > count_max) {
+      NoteLimitReached(Limit::kOperations);
+      checker.Refuse(
+          "the commit exceeds the limit of " + std::to_string(count_max) + items + "; split it",
+          CauseOf(Limit::kOperations));
+    }
+  }
+
+  std::string bytes_;
+  std::uint64_t count_ = 0;
+  std::uint64_t appends_ = 0;
+  std::uint64_t range_deletes_ = 0;
+  std::map<std::uint32_t, v1::KeyspaceId> keyspaces_;
+};
 
 void PlanHold(const v1::ReadRequest& request, RequestChecker& checker, ReadPlan& plan) {
   constexpr std::uint32_t kDefaultTimeoutMs = 1'000;
@@ -104,14 +162,16 @@ void PlanHold(const v1::ReadRequest& request, RequestChecker& checker, ReadPlan&
 
 WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
                       std::uint64_t cluster_id, bool may_have_unknown_fields) {
-  if (auto error = CheckCommitCounts(request, limits)) {
+  rpc::DeferredElements list(request);
+  const std::size_t count = static_cast<std::size_t>(request.mutations_size()) + list.Count();
+  if (auto error = CheckCommitCounts(request, count, limits)) {
     return *std::move(error);
   }
   RequestChecker checker(request, limits, may_have_unknown_fields);
   const bool omits_retries = request.retries_case() == v1::CommitRequest::RETRIES_NOT_SET;
   checker.Require(
       request.request_id().session() != 0 || request.may_apply_twice() ||
-          (omits_retries && request.mutations().empty()),
+          (omits_retries && count == 0),
       "the commit needs a request_id with a session from OpenSession, or may_apply_twice");
   std::forward_list<std::string> owned;
   CommitCommand commit{
@@ -134,16 +194,26 @@ WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
     checker.SetPlace("mutation", commit.mutations.size());
     commit.mutations.push_back(CheckMutation(mutation, commit.value_bytes_max, checker, owned));
   }
+  DeferredMutations deferred;
+  if (!list.empty()) {
+    deferred.AddAll(list, commit.value_bytes_max, checker);
+  }
+  if (list.is_malformed()) {
+    return MalformedElement(request);
+  }
   if (checker.error()) {
     return *checker.error();
   }
   commit.keyspaces = checker.TakeKeyspaces();
-  ValidatedWrite write{.kind = Command::Kind::kCommit, .operations = Encode(commit)};
-  if (const std::size_t bytes_max = CommitBytesMax(commit, limits);
+  ValidatedWrite write{.kind = Command::Kind::kCommit,
+                       .operations = deferred.encoded().count == 0
+                                         ? Encode(commit)
+                                         : Encode(SplitCommit{commit, deferred.encoded()})};
+  if (const std::size_t bytes_max = CommitBytesMax(count, limits);
       write.operations.size() > bytes_max) {
     return OverLimit(Limit::kWriteSize, "commit of " + std::to_string(write.operations.size()) +
                                             " bytes exceeds the limit of " +
-                                            std::to_string(bytes_max) + "; split it");
+                                            std::to_string(bytes_max) + kAdviceForBytes);
   }
   return WithRequestId(request.request_id(), std::move(write));
 }
@@ -152,12 +222,13 @@ std::optional<RpcError> CheckExpiryTimes(const v1::CommitRequest& request, UnixT
                                          const std::function<UnixTime()>& time_ahead) {
   constexpr std::chrono::seconds kFarAhead{2};
   UnixTime latest_past{0};
-  for (const v1::Mutation& mutation : request.mutations()) {
+  rpc::VisitElements(request, request.mutations(), [&](const v1::Mutation& mutation) {
     if (const UnixTime time = MillisecondsOf(mutation.expires_at_ms());
         mutation.has_put() && time <= now) {
       latest_past = std::max(latest_past, time);
     }
-  }
+    return true;
+  });
   const UnixTime ahead = latest_past == UnixTime{0} ? UnixTime{0} : time_ahead();
   if (ahead < kFarAhead || latest_past <= now - ahead) {
     return std::nullopt;

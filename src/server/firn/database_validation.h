@@ -20,7 +20,12 @@ namespace firn::server {
 
 // Every member reads the checked keys again while it applies the commit.
 inline constexpr std::uint64_t kCheckedKeysMax = 100'000;
+// These mutations cost more than their bytes. Every member reads the key of an append while it
+// applies the commit, and keeps a range delete in memory until compactions retire it.
+inline constexpr std::uint64_t kCommitAppendsMax = 100'000;
+inline constexpr std::uint64_t kCommitRangeDeletesMax = 30'000;
 
+// These two also read a deferred list of mutations, which takes too long for an event loop.
 WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
                       std::uint64_t cluster_id, bool may_have_unknown_fields = true);
 // Refuses a put that would delete its key only because the cluster's time, `now`, is far ahead of

@@ -21,6 +21,8 @@
 
 #include "db/traced_multi_get.h"
 #include "firn/v1/kv.pb.h"
+#include "rpc/deferred_list.h"
+#include "server/firn/deferred_validation.h"
 #include "server/firn/open_session_call.h"
 #include "server/firn/pending_write.h"
 #include "server/firn/request_range.h"
@@ -61,15 +63,18 @@ Denial AuthorizeCompareAndSet(const AccessQuery& query, const v1::CompareAndSetR
   return query.MayReadAndWrite({.key = request.key()});
 }
 
+// Validate refuses a list with a malformed operation, so it does not matter what follows that.
 Denial AuthorizeBatch(const AccessQuery& query, const v1::BatchWriteRequest& request) {
-  for (const v1::Operation& operation : request.operations()) {
-    const std::string& key =
-        operation.has_put() ? operation.put().key() : operation.delete_().key();
-    if (const Denial denial = query.MayWrite({.key = key}); denial != Denial::kNone) {
-      return denial;
-    }
+  Denial denial = Denial::kNone;
+  const auto check = [&](const v1::Operation& operation) {
+    denial = query.MayWrite(
+        {.key = operation.has_put() ? operation.put().key() : operation.delete_().key()});
+    return denial == Denial::kNone;
+  };
+  if (rpc::DeferredElements(request).empty() || query.MayTakeLong()) {
+    rpc::VisitElements(request, request.operations(), check);
   }
-  return query.access().IsKnown();
+  return FirstOf(denial, query.access().IsKnown());
 }
 
 template <etcd::Permission::Kind Needed, typename Request>
@@ -90,12 +95,14 @@ bool IsStale(const google::protobuf::Message& request) {
 }
 
 rpc::ListLimit BatchListLimit(const Limits& limits) {
-  const std::size_t operations_max = limits.batch_operations_max;
+  const std::size_t operations_max = WriteOperationsMax(limits);
+  const rpc::RpcStatus refusal =
+      StatusOf(InvalidRequest("the batch exceeds the limit of " + std::to_string(operations_max) +
+                                  " operations" + AdviceForOperations(limits),
+                              CauseOf(Limit::kOperations)));
   return {.length_max = operations_max,
-          .refusal =
-              StatusOf(InvalidRequest("the batch exceeds the limit of " +
-                                          std::to_string(operations_max) + " operations; split it",
-                                      CauseOf(Limit::kOperations)))};
+          .refusal = refusal,
+          .deferred = {v1::BatchWriteRequest::kOperationsFieldNumber, operations_max, refusal}};
 }
 
 rpc::ListLimit MultiGetListLimit(const Limits& limits) {
@@ -120,6 +127,17 @@ void AnswerWrite(KvService& service, CallContext& call, const Request& request, 
   }
   pending.response = &response;
   pending.Submit(service, call, Validate(request, service.limits));
+}
+
+void AnswerBatch(KvService& service, CallContext& call, const v1::BatchWriteRequest& request,
+                 v1::BatchWriteResponse& response, KvWrite<v1::BatchWriteResponse>& pending) {
+  if (!service.availability.is_open()) {
+    return call.End(StatusOf(service.availability.WhyClosed()));
+  }
+  pending.response = &response;
+  ValidateThen(
+      service, call, request, [&] { return Validate(request, service.limits); },
+      [&](WriteOrError write) { pending.Submit(service, call, std::move(write)); });
 }
 
 // Reads the latest value without a view. Only a key that expires or may be a keyspace's needs one.
@@ -488,7 +506,7 @@ std::span<const Method> KvService::Methods() {
        .group = RequestGroup::kScan},
       {.path = "/firn.v1.KVService/BatchWrite",
        .rule = ByRequest<AuthorizeBatch>("write access to each key", AuthFreshness::kLog),
-       .handler = Unary<AnswerWrite<v1::BatchWriteRequest, v1::BatchWriteResponse>>(),
+       .handler = Unary<AnswerBatch>(),
        .group = RequestGroup::kWrite,
        .list_limit = BatchListLimit},
       {.path = "/firn.v1.KVService/CompareAndSet",

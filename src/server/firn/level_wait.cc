@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "replica/types/wide_commits.h"
 #include "server/member/replica_failure.h"
 
 namespace firn::server {
@@ -21,6 +22,9 @@ constexpr LevelFeature kRangeDeleteFeature{
 constexpr LevelFeature kDatabaseFeature{
     kLevelOfTransactions, "DatabaseService",
     "nothing was written: upgrade, start or remove that member"};
+constexpr LevelFeature kWideCommitFeature{
+    kLevelOfWideCommits, "a batch with this many operations",
+    "nothing was written: upgrade, start or remove that member; split the batch until then"};
 
 // How long a call waits while another call raises the level.
 constexpr std::chrono::seconds kLevelWaitMax{5};
@@ -74,6 +78,14 @@ bool RequireLevel(const KeyService& service, CallContext& call, Command::Kind ki
     return true;
   }
   LevelWait{service, call, feature, service.clock.Now() + kLevelWaitMax}.Start();
+  return false;
+}
+
+bool RequireLevelForSize(const KeyService& service, CallContext& call, const Command& command) {
+  if (service.replica.cluster_level() >= kLevelOfWideCommits || !IsWideCommit(command)) {
+    return true;
+  }
+  LevelWait{service, call, kWideCommitFeature, service.clock.Now() + kLevelWaitMax}.Start();
   return false;
 }
 

@@ -17,7 +17,8 @@ void PendingWrite::Submit(const KeyService& service, CallContext& call, WriteOrE
   replica_ = &service.replica;
   call_ = &call;
   write_ = std::get<ValidatedWrite>(std::move(write));
-  if (RequireLevel(service, call, write_.kind)) {
+  if (RequireLevel(service, call, write_.kind) &&
+      RequireLevelForSize(service, call, write_.AsCommand({}))) {
     const Author author{.user = call.access().user(), .auth_revision = call.access().revision()};
     const bool may_forward = call.Metadata("firn-forward") != "no";
     service.replica.Submit(write_.AsCommand(author), may_forward, *this);

@@ -5,6 +5,7 @@
 #include "format/keyspace_row.h"
 #include "limits/limit.h"
 #include "replica/types/database_commands.h"
+#include "rpc/deferred_list.h"
 #include "server/firn/write_validation.h"
 
 namespace firn::server {
@@ -48,7 +49,8 @@ void RequestChecker::CheckFieldsAreKnown(const google::protobuf::Message& messag
   using Field = google::protobuf::FieldDescriptor;
   const google::protobuf::Descriptor& type = *message.GetDescriptor();
   const google::protobuf::Reflection& fields = *message.GetReflection();
-  if (const auto& unknown = fields.GetUnknownFields(message); !unknown.empty()) {
+  if (const auto& unknown = fields.GetUnknownFields(message);
+      unknown.field_count() > (rpc::DeferredElements(message).empty() ? 0 : 1)) {
     Refuse(std::string(type.full_name()) + " has field " +
                std::to_string(unknown.field(0).number()) + kUpgradeAdvice,
            rpc::Cause::kUnsupported);

@@ -49,6 +49,8 @@ class RequestChecker {
     }
   }
 
+  // The constructor does this for the request, but not for the elements of a deferred list.
+  void CheckFieldsAreKnown(const google::protobuf::Message& message);
   void CheckName(std::string_view name);
   void CheckKeyspace(const v1::KeyspaceId& id);
   Span CheckSpan(const v1::Span& message, PrefixEnds& ends);
@@ -58,7 +60,6 @@ class RequestChecker {
   KeyspaceNames TakeKeyspaces() { return std::exchange(keyspaces_, {}); }
 
  private:
-  void CheckFieldsAreKnown(const google::protobuf::Message& message);
   void CheckRange(const v1::KeyRange& range);
   void CheckKeys(const Span& span);
   std::size_t KeyBytesMaxOf(const Span& span) const;

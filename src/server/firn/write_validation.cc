@@ -5,8 +5,11 @@
 #include <string_view>
 #include <utility>
 
+#include "base/coding.h"
 #include "limits/limit.h"
 #include "replica/types/command.h"
+#include "replica/types/wide_commits.h"
+#include "rpc/deferred_list.h"
 #include "server/firn/request_range.h"
 #include "wal/operations.h"
 
@@ -110,6 +113,22 @@ std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits) {
   return std::nullopt;
 }
 
+std::size_t WriteOperationsMax(const Limits& limits) {
+  return limits.write_operations_max != 0 ? limits.write_operations_max : kWideOperationsMax;
+}
+
+std::string AdviceForOperations(const Limits& limits) {
+  return WriteOperationsMax(limits) < kWideOperationsMax
+             ? "; split it, or raise --batch-operations-max"
+             : "; split it";
+}
+
+RpcError MalformedElement(const google::protobuf::Message& request) {
+  RpcError error = InvalidRequest(rpc::MalformedRequest(*request.GetDescriptor()).message);
+  error.code = rpc::RpcCode::kInternal;
+  return error;
+}
+
 WriteOrError Validate(const v1::PutRequest& request, const Limits& limits) {
   ValidatedWrite validated;
   if (auto error = AddPut(request.key(), request.value(), limits, validated.operations)) {
@@ -147,29 +166,39 @@ WriteOrError Validate(const v1::DeleteRangeRequest& request, const Limits& limit
 }
 
 WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits) {
-  const auto count = static_cast<std::size_t>(request.operations_size());
+  const rpc::DeferredElements deferred(request);
+  const std::size_t count = static_cast<std::size_t>(request.operations_size()) + deferred.Count();
   if (count == 0) {
     return InvalidRequest("the batch is empty: add at least one operation");
   }
-  if (count > limits.batch_operations_max) {
+  if (count > WriteOperationsMax(limits)) {
     return OverLimit(Limit::kOperations,
                      "batch of " + std::to_string(count) + " operations exceeds the limit of " +
-                         std::to_string(limits.batch_operations_max) + "; split it");
+                         std::to_string(WriteOperationsMax(limits)) + AdviceForOperations(limits));
   }
-  const std::size_t bytes = request.ByteSizeLong();
+  // The client did not send the tag and the length with which a deferred list is attached.
+  const std::size_t bytes =
+      request.ByteSizeLong() - (deferred.empty() ? 0 : 1 + VarintBytes(deferred.bytes()));
   if (bytes > limits.batch_bytes_max) {
-    return OverLimit(Limit::kWriteSize, "batch of " + std::to_string(bytes) +
-                                            " bytes exceeds the limit of " +
-                                            std::to_string(limits.batch_bytes_max) + "; split it");
+    return OverLimit(Limit::kWriteSize,
+                     "batch of " + std::to_string(bytes) + " bytes exceeds the limit of " +
+                         std::to_string(limits.batch_bytes_max) + kAdviceForBytes);
   }
   ValidatedWrite validated;
   validated.operations.reserve(bytes);
-  for (std::size_t i = 0; i < count; ++i) {
-    if (auto error =
-            AddOperation(request.operations(static_cast<int>(i)), limits, validated.operations)) {
-      error->text = "operation " + std::to_string(i) + ": " + error->text;
-      return *std::move(error);
-    }
+  std::optional<RpcError> error;
+  std::size_t index = 0;
+  const auto add = [&](const v1::Operation& operation) {
+    error = AddOperation(operation, limits, validated.operations);
+    index += error ? 0 : 1;
+    return !error;
+  };
+  if (!rpc::VisitElements(request, request.operations(), add)) {
+    return MalformedElement(request);
+  }
+  if (error) {
+    error->text = "operation " + std::to_string(index) + ": " + error->text;
+    return *std::move(error);
   }
   return WithRequestId(request.request_id(), std::move(validated));
 }

@@ -40,6 +40,14 @@ std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits);
 std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits);
 WriteOrError WithRequestId(const v1::RequestId& id, ValidatedWrite validated);
 
+// The most operations in a batch, or mutations in a commit.
+std::size_t WriteOperationsMax(const Limits& limits);
+// These end the refusal of a batch or commit, and name the setting that would allow it.
+std::string AdviceForOperations(const Limits& limits);
+inline constexpr const char* kAdviceForBytes = "; split it, or raise --batch-max";
+// Refuses a request whose deferred list (rpc/deferred_list.h) does not parse.
+RpcError MalformedElement(const google::protobuf::Message& request);
+
 WriteOrError Validate(const v1::PutRequest& request, const Limits& limits);
 WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits);
 WriteOrError Validate(const v1::DeleteRangeRequest& request, const Limits& limits);

@@ -13,7 +13,7 @@ Limits SmallLimits() {
   Limits limits;
   limits.key_bytes_max = 8;
   limits.value_bytes_max = 16;
-  limits.batch_operations_max = 3;
+  limits.batch_operations_max = limits.write_operations_max = 3;
   limits.batch_bytes_max = 64;
   return limits;
 }
@@ -102,8 +102,9 @@ TEST(ValidatedWrite, RejectsEmptyOversizedOrIncompleteBatch) {
   request.add_operations()->mutable_delete_()->set_key("c");
   EXPECT_EQ(TextOf(Validate(request, SmallLimits())), "");
   request.add_operations()->mutable_delete_()->set_key("d");
-  EXPECT_EQ(TextOf(Validate(request, SmallLimits())),
-            "batch of 4 operations exceeds the limit of 3; split it");
+  EXPECT_EQ(
+      TextOf(Validate(request, SmallLimits())),
+      "batch of 4 operations exceeds the limit of 3; split it, or raise --batch-operations-max");
 }
 
 TEST(ValidatedWrite, CompareAndSetRequiresConditionAndUpdate) {

@@ -51,6 +51,10 @@ void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
     net::Log(net::LogLevel::kInfo,
              "every member supports session IDs that differ between clusters");
   }
+  if (is_new(kLevelOfWideCommits)) {
+    net::Log(net::LogLevel::kInfo,
+             "every member supports large batches, and several commits in one call");
+  }
 }
 
 // What the cluster lacks first at this level.
@@ -62,13 +66,14 @@ const char* ConsequenceOf(std::uint64_t level) {
       {kLevelOfLeaseAges, "each new leader restarts all leases"},
       {kLevelOfStamps, "archives lack the times at which their member was away"},
       {kLevelOfDenseTables, "tables are not dense, and take more space"},
-      {kLevelOfTransactions, "transactions, keyspaces and expiry are refused"}};
+      {kLevelOfTransactions, "transactions, keyspaces and expiry are refused"},
+      {kLevelOfSessionOffsets, "another cluster may issue the same session IDs"}};
   for (const auto& [needed, consequence] : kLackedBelow) {
     if (level < needed) {
       return consequence;
     }
   }
-  return "another cluster may issue the same session IDs";
+  return "large batches, and several commits in one call, are refused";
 }
 
 void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
