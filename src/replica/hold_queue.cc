@@ -165,7 +165,7 @@ bool HoldQueue::WouldPark(const Command& commit, const Command& list) {
 void HoldQueue::SubmitList(const Command& list, CommandWaiter& waiter) {
   std::vector<ClaimId> own_holds;
   ForEachListedCommit(list, [&](const Command& commit) {
-    own_holds.push_back(OwnHoldOf(list.author, DecodeCommit(commit.operations).value().hold));
+    own_holds.push_back(OwnHoldOf(list.author, SplitCheckedCommit(commit.operations).head.hold));
   });
   PassOn(list, waiter, std::move(own_holds));
 }
@@ -591,9 +591,9 @@ void HoldQueue::GrantDrained() {
   setup_.visit_pending([&](const Command& command) {
     ++scan_debt_;
     if (!drained.empty()) {
-      const KeyIntervals written = KeysWrittenBy(command).intervals;
-      scan_debt_ += written.size();
-      active_holds_.FindOverlap(written, exclude);
+      const WrittenKeys written = KeysWrittenBy(command);
+      scan_debt_ += written.visited_spans;
+      active_holds_.FindOverlap(written.intervals, exclude);
     }
   });
   for (const ClaimId id : drained) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/firn/deferred_validation.h"
 #include "server/firn/hold_request.h"
 
 namespace firn::server {
@@ -46,7 +47,10 @@ std::optional<RpcError> CountCommitOutcome(DatabaseService& service, const Outco
 }
 
 void CommitCall::Start() {
-  Submit(service_, call_, PrepareCommit(service_, call_, request_, CommitPlace::kOwnCall));
+  ValidateThen(
+      service_, call_, request_,
+      [this] { return PrepareCommit(service_, call_, request_, CommitPlace::kOwnCall); },
+      [this](WriteOrError write) { Submit(service_, call_, std::move(write)); });
 }
 
 void CommitCall::OnOutcome(CallContext& call, const Outcome& outcome) {

@@ -20,12 +20,32 @@ namespace firn::server {
 
 // Every member reads the checked keys again while it applies the commit.
 inline constexpr std::uint64_t kCheckedKeysMax = 100'000;
+// These mutations cost more than their bytes. Every member reads the key of an append while it
+// applies the commit, and keeps a range delete in memory until compactions retire it.
+inline constexpr std::uint64_t kCommitAppendsMax = 100'000;
+inline constexpr std::uint64_t kCommitRangeDeletesMax = 30'000;
 
-std::uint64_t CheckedKeysOf(const v1::CommitRequest& request);
+// What those three limits count. It leaves out the mutations of a deferred list.
+struct CommitWork {
+  static CommitWork Of(const v1::CommitRequest& request);
+  CommitWork Plus(const CommitWork& other) const {
+    return {checked_keys + other.checked_keys, appends + other.appends,
+            range_deletes + other.range_deletes};
+  }
+  bool is_within_limits() const {
+    return checked_keys <= kCheckedKeysMax && appends <= kCommitAppendsMax &&
+           range_deletes <= kCommitRangeDeletesMax;
+  }
+
+  std::uint64_t checked_keys = 0;
+  std::uint64_t appends = 0;
+  std::uint64_t range_deletes = 0;
+};
 
 // In an Exchange, the request ID is the call's.
 enum class CommitPlace : std::uint8_t { kOwnCall, kInExchange };
 
+// These two also read a deferred list of mutations, which takes too long for an event loop.
 WriteOrError Validate(const v1::CommitRequest& request, const Limits& limits,
                       std::uint64_t cluster_id, bool may_have_unknown_fields = true,
                       CommitPlace place = CommitPlace::kOwnCall);

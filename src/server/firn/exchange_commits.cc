@@ -2,7 +2,6 @@
 #include "server/firn/exchange_commits.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <utility>
 
 #include "replica/types/commit_list.h"
@@ -54,17 +53,17 @@ std::optional<ValidatedWrite> ExchangeCommits::Prepare(std::size_t index) {
 // A list takes as long to apply as one commit of its size, so it has the same limits.
 ValidatedWrite ExchangeCommits::PrepareAll() {
   ValidatedWrite list{.kind = Command::Kind::kCommitList};
-  std::uint64_t checked_keys = 0;
+  CommitWork work;
   for (std::size_t index = 0; const v1::CommitRequest& commit : request_.commits()) {
     std::optional<ValidatedWrite> write = Prepare(index++);
     if (write && request_.commits_size() == 1) {
       return *std::move(write);
     }
-    const std::uint64_t keys = CheckedKeysOf(commit);
+    const CommitWork with_it = work.Plus(CommitWork::Of(commit));
     const bool is_listed =
-        write && checked_keys + keys <= kCheckedKeysMax &&
+        write && with_it.is_within_limits() &&
         list.operations.size() + write->operations.size() <= service_.limits.batch_bytes_max;
-    checked_keys += is_listed ? keys : 0;
+    work = is_listed ? with_it : work;
     AppendListedCommit(list.operations, is_listed ? write->operations : std::string_view());
   }
   return list;

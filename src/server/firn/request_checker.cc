@@ -5,6 +5,7 @@
 #include "format/keyspace_row.h"
 #include "limits/limit.h"
 #include "replica/types/database_commands.h"
+#include "rpc/deferred_list.h"
 #include "server/firn/write_validation.h"
 
 namespace firn::server {
@@ -45,7 +46,8 @@ void RequestChecker::Refuse(const std::string& text, rpc::Cause cause) {
 }
 
 void RequestChecker::CheckOwnFieldsAreKnown(const google::protobuf::Message& message) {
-  if (const auto& unknown = message.GetReflection()->GetUnknownFields(message); !unknown.empty()) {
+  if (const auto& unknown = message.GetReflection()->GetUnknownFields(message);
+      unknown.field_count() > (rpc::DeferredElements(message).empty() ? 0 : 1)) {
     Refuse(std::string(message.GetDescriptor()->full_name()) + " has field " +
                std::to_string(unknown.field(0).number()) + kUpgradeAdvice,
            rpc::Cause::kUnsupported);

@@ -49,7 +49,9 @@ class RequestChecker {
     }
   }
 
-  // Unlike the constructor, it does not look into nested messages.
+  // The constructor does this for the request, but not for the elements of a deferred list.
+  void CheckFieldsAreKnown(const google::protobuf::Message& message);
+  // The same, without looking into nested messages.
   void CheckOwnFieldsAreKnown(const google::protobuf::Message& message);
   void CheckName(std::string_view name);
   void CheckKeyspace(const v1::KeyspaceId& id);
@@ -60,7 +62,6 @@ class RequestChecker {
   KeyspaceNames TakeKeyspaces() { return std::exchange(keyspaces_, {}); }
 
  private:
-  void CheckFieldsAreKnown(const google::protobuf::Message& message);
   void CheckRange(const v1::KeyRange& range);
   void CheckKeys(const Span& span);
   std::size_t KeyBytesMaxOf(const Span& span) const;
