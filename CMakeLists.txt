@@ -79,6 +79,7 @@ if(FIRN_SERVER)
       replica/backup replica/restore replica peer client
       cluster/member cluster/takeover cluster/membership cluster
       server/config server/member server/access server/usage server/status/page server/status
+      server/relay
       server/service server/firn server/etcd server
       cli/common cli/archive cli/etcd cli/import cli/node cli/store cli/transfer cli/undo
       cli/commands cli)

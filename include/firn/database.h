@@ -84,8 +84,8 @@ class Pin {
 // snapshot is released when its last copy is destroyed.
 //
 // On a cluster, one member keeps the snapshot. Reads return kSnapshotLost if that member fails or
-// restarts, or if the snapshot was not read for an hour. A load balancer can cause the same error,
-// because a new connection may reach another member, so list the members' own addresses in the URL.
+// restarts, or if the snapshot was not read for an hour. A load balancer may send a read to any
+// member, which passes it on to the one that keeps the snapshot.
 // If a user already has the most open snapshots, transactions and long scans that the cluster
 // allows, the next one waits, and then fails with kUnavailable.
 class Snapshot {

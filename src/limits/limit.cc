@@ -133,6 +133,8 @@ LimitRow DescribeLimit(Limit limit) {
       return {"held_writes", "shorten the transactions on contended keys", Cause::kKeysHeld};
     case kKeyspaces:
       return {"keyspaces", "drop keyspaces, or use prefixes in one", Cause::kTooManyKeyspaces};
+    case kRelayedCalls:
+      return {"relayed_calls", "check the other members and the links to them", Cause::kBusy};
     case kCount: break;
   }
   return {};

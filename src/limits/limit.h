@@ -67,6 +67,7 @@ enum class Limit : std::uint8_t {
   kHolds,
   kHeldWrites,
   kKeyspaces,
+  kRelayedCalls,
   kCount,
 };
 

@@ -43,6 +43,14 @@ TEST(FrameDecoder, RoundTripsMessages) {
   EXPECT_TRUE(decoder.is_between_frames());
 }
 
+// Earlier releases would close the connection at a new kind of frame.
+TEST(FrameDecoder, RelayMessagesTravelAsChecksumMessages) {
+  FrameDecoder decoder(1 << 20);
+  const std::string frame = EncodeFrame(PeerMessageKind::kRelay, "part");
+  EXPECT_EQ(frame, EncodeFrame(PeerMessageKind::kChecksum, "\x10part"));
+  EXPECT_EQ(Decode(decoder, frame).value(), (Messages{{PeerMessageKind::kRelay, "part"}}));
+}
+
 TEST(FrameDecoder, HandlesArbitraryReadBoundaries) {
   Random random(7);
   std::string stream;

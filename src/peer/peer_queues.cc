@@ -40,7 +40,7 @@ PeerQueues::PushResult PeerQueues::Add(Push push) {
     return {.pushed = Pushed::kTaken,
             .writer = uses_control ? peer.writers.control : peer.writers.data};
   }
-  const bool is_new_loss = push.send_class != SendClass::kBulk && losses_.insert(push.to).second;
+  const bool is_new_loss = push.send_class < SendClass::kBulk && losses_.insert(push.to).second;
   return {.pushed = Pushed::kFull, .is_first_loss = is_new_loss && losses_.size() == 1};
 }
 

@@ -144,7 +144,7 @@ void PeerTransport::Send(NodeId to, PeerMessageKind kind, SendClass send_class,
     case PeerQueues::Pushed::kUnknownPeer: Drop(DropCause::kUnknownPeer); break;
     case PeerQueues::Pushed::kFull:
       NoteLimitReached(Limit::kPeerSendQueue);
-      Drop(send_class == SendClass::kBulk ? DropCause::kBulkFull : DropCause::kUrgentFull);
+      Drop(send_class >= SendClass::kBulk ? DropCause::kBulkFull : DropCause::kUrgentFull);
       break;
   }
   if (result.writer != nullptr && !DeferralScope::Defer(*result.writer)) {

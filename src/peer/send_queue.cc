@@ -8,7 +8,7 @@ namespace firn {
 bool SendQueue::Push(SendClass send_class, std::string frame) {
   Part& part = parts_.at(static_cast<std::size_t>(send_class));
   const std::size_t limit =
-      send_class == SendClass::kBulk ? limits_.bulk_bytes_max : limits_.urgent_bytes_max;
+      send_class >= SendClass::kBulk ? limits_.bulk_bytes_max : limits_.urgent_bytes_max;
   if (part.bytes + frame.size() <= limit) {
     part.bytes += frame.size();
   } else if (part.exempt_position == 0) {

@@ -18,12 +18,12 @@ namespace firn {
 // The classes from `first` to `last`.
 struct SendClasses {
   SendClass first = SendClass::kControl;
-  SendClass last = SendClass::kBulk;
+  SendClass last = SendClass::kRelayed;
 };
 
 struct SendQueueLimits {
   std::size_t urgent_bytes_max = 0;  // For kControl and for kEntries.
-  std::size_t bulk_bytes_max = 0;
+  std::size_t bulk_bytes_max = 0;    // For each of the others.
 };
 
 class SendQueue {
@@ -49,7 +49,7 @@ class SendQueue {
   };
 
   SendQueueLimits limits_;
-  std::array<Part, 3> parts_;  // By SendClass.
+  std::array<Part, 4> parts_;  // By SendClass.
 };
 
 }  // namespace firn

@@ -29,6 +29,17 @@ TEST(SendQueue, DequeuesTheRequestedClassesByPriority) {
   EXPECT_EQ(frames, (Frames{"e1", "e2", "b1"}));
 }
 
+TEST(SendQueue, RelayedCallsNeitherDelayNorCrowdOutForwardedCommands) {
+  SendQueue queue(kLimits);
+  EXPECT_TRUE(queue.Push(SendClass::kRelayed, "r123"));
+  EXPECT_TRUE(queue.Push(SendClass::kRelayed, "r2"));
+  EXPECT_FALSE(queue.Push(SendClass::kRelayed, "r3"));
+  EXPECT_TRUE(queue.Push(SendClass::kBulk, "b1"));
+  Frames frames;
+  queue.Take({}, 100, frames);
+  EXPECT_EQ(frames, (Frames{"b1", "r123", "r2"}));
+}
+
 TEST(SendQueue, DequeuesInBatches) {
   SendQueue queue(kLimits);
   for (const char* frame : {"aa", "bb", "cc"}) {

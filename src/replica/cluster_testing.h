@@ -116,6 +116,8 @@ class TestCluster {
   // The machine that gets a node's messages for a member, if any. Find by default.
   std::function<TestReplica*(const TestReplica&, NodeId)> route =
       [this](const TestReplica&, NodeId member) { return Find(member); };
+  // Gets the messages that a server takes before its replica. A paused node loses them.
+  std::function<void(const TestReplica&, NodeId from, std::string_view bytes)> on_relay;
   std::set<NodeId> copies;     // Hosts with cloned disks. Their history is not that of the cluster.
   int tasks_per_step = 4;      // On each node.
   bool admits_guests = false;  // Turns also run at the end of tasks and of deliveries.
@@ -133,6 +135,7 @@ class TestCluster {
   }
   // What the host's replica has last told its transport.
   const std::map<NodeId, Member>& PeersOf(NodeId host) const { return senders_.at(host)->peers; }
+  PeerSender& SenderOf(NodeId host) { return *senders_.at(host); }
   bool IsConnected(NodeId from, NodeId to) const {
     return !IsIsolated(from) && !IsIsolated(to) && !cut.contains({from, to});
   }
@@ -409,6 +412,10 @@ class TestCluster {
       TestReplica* to = ReceiverOf(letter);
       if (to == nullptr) {
         NoteUnreachable(letter);
+        continue;
+      }
+      if (letter.message.kind == PeerMessageKind::kRelay && on_relay && to->can_run()) {
+        on_relay(*to, letter.sender, letter.message.bytes);
         continue;
       }
       chunks_ += letter.message.kind == PeerMessageKind::kChunk ? 1 : 0;

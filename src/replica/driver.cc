@@ -242,6 +242,7 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
         raft_->ReportSnapshot(from, report->is_in_place);
       }
       return;
+    case PeerMessageKind::kRelay:
     case PeerMessageKind::kPing: return;
     case PeerMessageKind::kLinkProbe: links_.ReceiveProbe(from, bytes); return;
     case PeerMessageKind::kLinkReport: links_.ReceiveReport(from, bytes); return;

@@ -50,6 +50,7 @@
 #include "server/rpc_options.h"
 #include "server/service/api_runtime.h"
 #include "server/service/client_port.h"
+#include "server/service/relay_port.h"
 #include "server/status/metrics_page.h"
 #include "server/sweeper.h"
 
@@ -89,6 +90,7 @@ class RunningServer final : public Server {
   MemberArchive::BlankStartRule BlankStartOnceLed() const;
   Result<std::unique_ptr<Replica>> StartOnceReadable(const ReplicaSetup& setup);
   Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
+  void StartPeers();
   void CreateRuntime(const std::optional<JwtCodec>& jwt);
   void CreateEtcdServices();
   Result<void> StartFirn(std::unique_ptr<net::ClientListener> listener);
@@ -129,6 +131,7 @@ class RunningServer final : public Server {
   std::unique_ptr<EtcdServices> etcd_services_;
   std::unique_ptr<PeerTransport> transport_;
   std::unique_ptr<Replica> replica_;
+  std::unique_ptr<RelayPort> relay_;
   std::unique_ptr<cluster::NodeMembership> membership_;
   std::unique_ptr<etcd::WatchHub> hub_;
   std::unique_ptr<FirnServices> firn_services_;
@@ -148,6 +151,9 @@ RunningServer::~RunningServer() {
   }
   sweeper_.reset();
   health_.reset();
+  if (relay_) {
+    relay_->Stop();
+  }
   if (etcd_services_) {
     etcd_services_->passwords().Stop();
   }
@@ -159,6 +165,7 @@ RunningServer::~RunningServer() {
   if (runtime_) {
     hub_->Stop();
     replica_->Stop();
+    relay_->AwaitServedCalls();
     etcd_services_->passwords().Drain();
     runtime_->DrainLanes();
   }
@@ -352,10 +359,32 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
     advertised_.peer = self->member.peer_address;
   }
   membership_->Attach(*replica_, *transport_, advertised_.peer);
+  StartPeers();
+  return {};
+}
+
+void RunningServer::StartPeers() {
+  // A member may be connected before this node has applied the entry that adds it.
+  const auto is_peer = [this](NodeId node) {
+    return transport_->ReachOf(node).is_connected() ||
+           cluster::FindMember(replica_->Status(), node) != nullptr;
+  };
+  relay_ = std::make_unique<RelayPort>(
+      RelayPort::Setup{.scheduler = *scheduler_,
+                       .budget = budget_,
+                       .send = [this](const PeerMessage& message) { transport_->Send(message); },
+                       .is_peer = is_peer});
+  const auto receive = [this](NodeId from, PeerMessageKind kind, std::string bytes) {
+    kind == PeerMessageKind::kRelay ? relay_->Receive(from, std::move(bytes))
+                                    : replica_->Receive(from, kind, std::move(bytes));
+  };
+  const auto unreachable = [this](NodeId peer) {
+    replica_->PeerUnreachable(peer);
+    relay_->NoteUnreachable(peer);
+  };
   transport_->Start(
-      {.receive = [this](NodeId from, PeerMessageKind kind,
-                         std::string bytes) { replica_->Receive(from, kind, std::move(bytes)); },
-       .unreachable = [this](NodeId peer) { replica_->PeerUnreachable(peer); },
+      {.receive = receive,
+       .unreachable = unreachable,
        .lost = [this](NodeId peer) { replica_->MessagesLost(peer); },
        .progressed = [this](NodeId peer) { replica_->LinkProgressed(peer); },
        .claimed = [this](const MemberClaim& claim) { membership_->runner().NoteClaim(claim); },
@@ -363,12 +392,12 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
                                        &membership_->runner()),
        .call = std::bind_front(cluster::AnswerPeerCall, std::ref(membership_->runner()),
                                reporter_->observer().SummarySource())});
-  return {};
 }
 
 void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
   const ServedNode node{.replica = *replica_,
                         .peers = *transport_,
+                        .relay = *relay_,
                         .scheduler = *scheduler_,
                         .clock = clock_,
                         .limits = config_.limits,

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # DatabaseService on real processes.
+firn_python_test(database.balancer outside PYTEST balancer_test.py
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.calls quick PYTEST calls_test.py)
 firn_python_test(database.causes processes PYTEST causes_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
@@ -12,6 +14,7 @@ firn_python_test(database.limits processes PYTEST limits_test.py)
 firn_python_test(database.loops processes PYTEST loops_test.py)
 firn_python_test(database.manual processes PYTEST manual_test.py)
 firn_python_test(database.members processes PYTEST members_test.py)
+firn_python_test(database.relay processes PYTEST relay_test.py)
 firn_python_test(database.unknown_outcome processes PYTEST unknown_outcome_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.users processes PYTEST users_test.py)

@@ -4,8 +4,9 @@ import contextlib
 
 import pytest
 
-from database_client import Client
+from database_client import Client, status_of
 from servers import Firn
+from waiting import until
 
 
 @pytest.fixture(name="start")
@@ -21,3 +22,12 @@ def _start():
 @pytest.fixture(name="db")
 def _db(start):
     return start()
+
+
+@pytest.fixture(name="members")
+def _members(start):
+    """The first one leads."""
+    first = start(tick="100ms")
+    others = [start(tick="100ms", join=first.node.addresses["client"]) for _ in range(2)]
+    until(lambda: sum(not each.is_learner for each in status_of(first).members) == 3, "voters")
+    return first, *others

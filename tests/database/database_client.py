@@ -7,7 +7,7 @@ import grpc
 import pytest
 from google.protobuf.message import Message
 
-from firn.v1 import database_pb2, kv_pb2
+from firn.v1 import cluster_pb2, cluster_pb2_grpc, database_pb2, kv_pb2
 from waiting import SECONDS_MAX
 from wire import fill
 
@@ -36,6 +36,10 @@ def delete(name, keyspace=DEFAULT):
 
 def keys_of(result):
     return [entry.key for entry in result.entries]
+
+
+def status_of(db):
+    return cluster_pb2_grpc.ClusterServiceStub(db.channel).GetStatus(cluster_pb2.GetStatusRequest())
 
 
 def reason_of(error):

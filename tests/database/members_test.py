@@ -2,27 +2,12 @@
 """The cluster level, holds, snapshots and polls across members."""
 import socket
 
-import pytest
-
 from database_client import ALWAYS, Client, key, prefix, put, refused
-from firn.v1 import cluster_pb2, cluster_pb2_grpc
+from firn.v1 import cluster_pb2
 from servers import FirnWithStubs
 from waiting import until
 
 RAISED = "every member supports transactions"
-
-
-def status_of(db):
-    return cluster_pb2_grpc.ClusterServiceStub(db.channel).GetStatus(cluster_pb2.GetStatusRequest())
-
-
-@pytest.fixture(name="members")
-def _members(start):
-    """The first one leads."""
-    first = start(tick="100ms")
-    others = [start(tick="100ms", join=first.node.addresses["client"]) for _ in range(2)]
-    until(lambda: sum(not each.is_learner for each in status_of(first).members) == 3, "voters")
-    return first, *others
 
 
 def test_only_writes_raise_the_level_and_none_fails_for_another(tmp_path):
@@ -61,8 +46,7 @@ def test_snapshot_survives_its_leader_and_a_member_without_quorum_ends_its_polls
     poll = third.poll(prefix(b"", space), second.keep_changes())
     assert second.commit(put(b"k", keyspace=space)) == poll.result().changes[0].revision
     read = second.read(key(b"k", space), open_snapshot=ALWAYS)
-    with refused("SNAPSHOT_LOST", "is on node"):
-        third.read(snapshot=read.snapshot)
+    assert third.keys(key(b"k", space), snapshot=read.snapshot) == [b"k"]
     leader.node.kill()
     until(lambda: not third.start("Commit", read_sets=[read.read_set]).exception(), "a commit")
     poll = second.poll(prefix(), read.point.revision)

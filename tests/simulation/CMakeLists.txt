@@ -19,7 +19,8 @@ add_library(firn_simulation STATIC administrator.cc archives.cc call_network.cc 
   identity_trials.cc server_process.cc simulation.cc site.cc users.cc workload.cc world.cc
   change_follower.cc clock_monitor.cc clock_trials.cc database_clients.cc database_context.cc
   session_sender.cc snapshot_reader.cc transaction_client.cc transaction_export.cc
-  transaction_history.cc leader_leases.cc)
+  transaction_history.cc leader_leases.cc balancer.cc)
 target_link_libraries(firn_simulation
   PRIVATE firn_build_flags firn_replica_restore
-  PUBLIC firn_history firn_membership firn_replica firn_env_testing firn_stores_testing GTest::gtest)
+  PUBLIC firn_history firn_membership firn_replica firn_env_testing firn_stores_testing GTest::gtest
+    firn_relay)

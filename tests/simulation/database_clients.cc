@@ -11,8 +11,9 @@
 namespace firn::simulation {
 
 DatabaseClients::DatabaseClients(DatabaseContext context, std::uint64_t seed)
-    : context_(std::move(context)) {
+    : context_(std::move(context)), balancer_(context_.cluster, ~seed) {
   constexpr int kClients = 4;
+  context_.balancer = &balancer_;
   Random random(seed);
   for (int i = 0; i < kClients; ++i) {
     clients_.emplace_back(context_, random.Next());
@@ -31,6 +32,7 @@ void DatabaseClients::Step(bool is_ending) {
   if (leader != nullptr && leader->replica().cluster_level() < kLevelOfTransactions) {
     RaiseClusterLevel(*leader, [] {});
   }
+  balancer_.Step();
   for (TransactionClient& client : clients_) {
     client.Step(is_ending);
   }
@@ -40,6 +42,7 @@ void DatabaseClients::Step(bool is_ending) {
 }
 
 void DatabaseClients::Disconnect(const TestReplica& node) {
+  balancer_.Disconnect(node);
   for (TransactionClient& client : clients_) {
     client.Disconnect(node);
   }

@@ -7,6 +7,7 @@
 #include <deque>
 #include <vector>
 
+#include "simulation/balancer.h"
 #include "simulation/change_follower.h"
 #include "simulation/database_context.h"
 #include "simulation/transaction_client.h"
@@ -31,6 +32,7 @@ class DatabaseClients {
 
  private:
   DatabaseContext context_;
+  Balancer balancer_;
   std::deque<TransactionClient> clients_;
   std::deque<ChangeFollower> followers_;
 };

@@ -17,6 +17,8 @@ namespace firn::simulation {
 
 inline constexpr std::chrono::milliseconds kKeepChangesFor{1'000};
 
+class Balancer;
+
 struct DatabaseContext {
   // Returns null if the drawn node cannot serve.
   TestReplica* DrawNode(Random& random) const;
@@ -33,6 +35,7 @@ struct DatabaseContext {
   const ClockMonitor& clocks;
   std::function<void(const std::string&)> violation;
   std::function<void(const Outcome&)> on_acknowledged{};
+  Balancer* balancer = nullptr;
   bool must_enable_changes = false;
   TransactionHistory history{};
   std::map<std::string, std::uint64_t> counts{};

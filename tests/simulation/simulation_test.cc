@@ -33,8 +33,9 @@ Seeds SeedsOr(const Seeds& usual) {
 }
 
 void ExpectCasesOfTransactions(std::map<std::string, std::uint64_t>& sums, std::uint64_t runs) {
-  for (const char* event : {"commits with reads", "conflicts", "resent commands",
-                            "snapshots checked for late expiry", "compared followers"}) {
+  for (const char* event :
+       {"commits with reads", "conflicts", "resent commands", "snapshots checked for late expiry",
+        "compared followers", "relayed reads"}) {
     EXPECT_GE(sums[event], 5 * runs) << event;
   }
   for (const char* event :
@@ -46,7 +47,8 @@ void ExpectCasesOfTransactions(std::map<std::string, std::uint64_t>& sums, std::
   }
   for (const char* event :
        {"lost snapshots", "refused appends", "refreshed stale reads",
-        "trials with a wrong minority of clocks", "trials with a wrong majority of clocks"}) {
+        "relayed reads that lost their owner", "trials with a wrong minority of clocks",
+        "trials with a wrong majority of clocks"}) {
     EXPECT_GE(sums[event], runs / 30) << event;
   }
 }

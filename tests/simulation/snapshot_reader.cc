@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "base/coding.h"
 #include "simulation/session_sender.h"
 
 namespace firn::simulation {
@@ -41,12 +42,18 @@ bool SnapshotReader::Continue(bool is_ending) {
   if (!node_.is_up() || !node_.can_run() || (answer_ != nullptr && !answer_->status)) {
     return !is_due;
   }
+  if (relayed_ != nullptr) {
+    return relayed_->ending ? TakeRelayedRead() : !is_due;
+  }
   if (const auto answer = std::exchange(answer_, nullptr)) {
     if (answer->status != CommandStatus::kDone) {
       return false;
     }
     TakeView(answer->view);
   } else if (!is_due && !is_ending) {
+    return true;
+  }
+  if (RelayNext()) {
     return true;
   }
   const Result<void> read = ReadNext();
@@ -69,6 +76,15 @@ void SnapshotReader::TakeView(const std::optional<StoreView>& refreshed) {
   }
 }
 
+SpanScan SnapshotReader::DrawScan() {
+  return {.reverse = random_.OneIn(3),
+          .mode = random_.OneIn(5) ? ReadMode::kKeysOnly : ReadMode::kValues};
+}
+
+bool SnapshotReader::IsPresent(const Span& span) const {
+  return span.keyspace == kDefaultKeyspace || record_.keyspaces.contains(span.keyspace);
+}
+
 Result<void> SnapshotReader::ReadNext() {
   const StoreView& view = view_.value();
   const UnixTime time = view.time();
@@ -76,21 +92,87 @@ Result<void> SnapshotReader::ReadNext() {
     FIRN_TRY_ASSIGN(record_.keyspaces, context_.KeyspacesIn(view));
   }
   const Span span = spans_.back();
-  if (span.keyspace == kDefaultKeyspace || record_.keyspaces.contains(span.keyspace)) {
-    const SpanScan scan{.reverse = random_.OneIn(3),
-                        .mode = random_.OneIn(5) ? ReadMode::kKeysOnly : ReadMode::kValues};
-    FIRN_TRY_ASSIGN(SeenSpan seen, ReadSpan(view, span, scan));
+  if (IsPresent(span)) {
+    FIRN_TRY_ASSIGN(SeenSpan seen, ReadSpan(view, span, DrawScan()));
     if (view.MustReadAgain(time)) {
       Refresh();
       return {};
     }
     record_.reads.push_back(std::move(seen));
   }
-  spans_.pop_back();
   record_.revision = view.revision();
   record_.time = time;
-  due_ = context_.cluster.now() + (random_.OneIn(20) ? random_.Below(300) : 0);
+  FinishSpan();
   return {};
+}
+
+void SnapshotReader::FinishSpan() {
+  spans_.pop_back();
+  needs_owner_ = false;
+  due_ = context_.cluster.now() + (random_.OneIn(20) ? random_.Below(300) : 0);
+}
+
+bool SnapshotReader::RelayNext() {
+  const bool may_relay = is_balanced_ && !needs_owner_ && IsPresent(spans_.back());
+  TestReplica* const entry = may_relay ? context_.DrawNode(random_) : nullptr;
+  if (entry == nullptr || entry->id() == node_.id()) {
+    return false;
+  }
+  const SpanScan scan = DrawScan();
+  std::string request;
+  PutVarint(request, spans_.size() - 1);
+  PutVarint(request, scan.reverse ? 1 : 0);
+  PutVarint(request, static_cast<std::uint64_t>(scan.mode));
+  relayed_ = context_.balancer->Read(*entry, node_, handler_, request);
+  due_ = context_.cluster.now() + kAnswerStepsMax;
+  return true;
+}
+
+std::string SnapshotReader::Serve(std::string_view request) const {
+  Decoder in(request);
+  const std::uint64_t index = in.Varint();
+  const SpanScan scan{.reverse = in.Varint() != 0, .mode = static_cast<ReadMode>(in.Varint())};
+  if (index >= spans_.size() || !node_.is_up()) {
+    return {};
+  }
+  const StoreView& view = view_.value();
+  const Result<SeenSpan> seen = ReadSpan(view, spans_[index], scan);
+  if (!seen || view.MustReadAgain(record_.time)) {
+    return {};
+  }
+  std::string response;
+  PutVarint(response, seen->has_values ? 1 : 0);
+  for (const auto& [key, row] : seen->rows) {
+    PutString(response, key.second);
+    PutString(response, row.value);
+    PutLittle(response, row.revision);
+    PutLittle(response, static_cast<std::uint64_t>(row.expires.count()));
+  }
+  return response;
+}
+
+bool SnapshotReader::TakeRelayedRead() {
+  const std::shared_ptr<Balancer::Reply> reply = std::exchange(relayed_, nullptr);
+  if (reply->ending != server::RelayEnding::kAnswered) {
+    ++context_.counts["relayed reads that lost their owner"];
+    return false;
+  }
+  if (reply->response.empty()) {
+    needs_owner_ = true;
+    due_ = 0;
+    return true;
+  }
+  Decoder in(reply->response);
+  SeenSpan seen{.span = spans_.back(), .has_values = in.Varint() != 0};
+  while (!in.done()) {
+    SeenRow& row = seen.rows[{seen.span.keyspace, std::string(in.String())}];
+    row = {std::string(in.String()), in.Little<std::uint64_t>(),
+           UnixTime(static_cast<UnixTime::rep>(in.Little<std::uint64_t>()))};
+  }
+  ++context_.counts["relayed reads"];
+  record_.reads.push_back(std::move(seen));
+  FinishSpan();
+  return !spans_.empty();
 }
 
 void SnapshotReader::Refresh() {

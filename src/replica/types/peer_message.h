@@ -32,6 +32,7 @@ enum class PeerMessageKind : std::uint8_t {
   kLinkReport = 13,   // What has arrived on it.
   kClockProbe = 14,   // Asks for the wall clock (cluster_clock.h).
   kClockReport = 15,  // Its reading.
+  kRelay = 16,        // A call for a snapshot's owner. The server handles it (relay_message.h).
 };
 
 // A transport reports progress each time that this much has arrived on one data connection.
@@ -42,6 +43,7 @@ enum class SendClass : std::uint8_t {
   kControl,  // Always small: heartbeats, votes, acknowledgements and requests.
   kEntries,  // Appends. Those without entries too, or they would overtake and be rejected.
   kBulk,     // Forwarded commands and checkpoint chunks.
+  kRelayed,  // Parts of relayed calls, which must not crowd out forwarded commands.
 };
 
 constexpr SendClass ClassOf(PeerMessageKind kind) {
@@ -61,6 +63,7 @@ constexpr SendClass ClassOf(PeerMessageKind kind) {
     case PeerMessageKind::kLoadRows:
     case PeerMessageKind::kRowsLoaded:
     case PeerMessageKind::kChunk: return SendClass::kBulk;
+    case PeerMessageKind::kRelay: return SendClass::kRelayed;
   }
   return SendClass::kBulk;
 }

@@ -13,8 +13,11 @@
 #include "base/wait_testing.h"
 #include "etcd/rpc.pb.h"
 #include "net/client_listener.h"
+#include "peer/peer_testing.h"
 #include "server/access/user_token.h"
+#include "server/relay/relay_message.h"
 #include "server/server_testing.h"
+#include "server/service/relay_envelope.h"
 
 namespace firn::server::access_control_test {
 namespace {
@@ -115,6 +118,63 @@ class UsersTest : public ServerTest {
 
   grpc::Status status_;
 };
+
+// The test is the other member. A real one checks the call too, but its users may be outdated.
+TEST_F(UsersTest, OwnerChecksARelayedCallItself) {
+  Start();
+  Put("a", "1");
+  Put("b", "secret");
+  v1::ScanRequest request;
+  request.set_limit(1);
+  v1::ScanResponse page;
+  grpc::ClientContext context;
+  ASSERT_TRUE(kv_->Scan(&context, request, &page).ok());
+  request.set_page_token(page.next_page_token());
+  EnableUsers();
+
+  const Identity& owner = server_->identity();
+  PeerTransportConfig config = TestNode::Config(9);
+  config.identity.cluster = owner.cluster;
+  TestNode member(config);
+  member.transport().SetMembers({{owner.node,
+                                  {.directory = FormatId(owner.directory),
+                                   .peer_address = server_->addresses().peer,
+                                   .client_address = {}}}});
+  WaitUntil([&] { return member.transport().ReachOf(owner.node).has_incoming; });
+  std::uint64_t number = 0;
+  std::string response;
+  const auto relay = [&](const Credentials& credentials, const std::string& method = "Scan") {
+    const std::string bytes =
+        EncodeRelayHead(RelayRequestHead{"/firn.v1.KVService/" + method, credentials}) +
+        request.SerializeAsString();
+    member.Send(owner.node, PeerMessageKind::kRelay,
+                Encode(RelayMessage{.type = RelayMessage::Type::kRequest,
+                                    .id = {1, ++number},
+                                    .size = bytes.size(),
+                                    .part = bytes}));
+    Received received;
+    while (received.kind != PeerMessageKind::kRelay) {
+      received = member.Take();
+    }
+    response = DecodeRelayMessage(received.bytes).value().part;
+    return TakeRelayResponseHead(response).value().cause;
+  };
+  using enum rpc::Cause;
+  const std::string token = LogIn("root", "root");
+  for (const Credentials& root : {Credentials{token, "", ""}, Credentials{"", "root", ""}}) {
+    EXPECT_EQ(relay(root), kUnspecified);
+    EXPECT_NE(response.find("secret"), std::string::npos);
+  }
+  for (const Credentials& ann :
+       {Credentials{LogIn("ann", "ann"), "", ""}, Credentials{"", "ann", ""}}) {
+    EXPECT_EQ(relay(ann), kPermissionDenied) << "a relayed call skipped its permission check";
+    EXPECT_EQ(response, "");
+  }
+  EXPECT_EQ(relay({}), kNoIdentity);
+  EXPECT_EQ(relay({token, "", ""}, "Put"), kUnsupported);
+  ASSERT_EQ(ChangePassword("root", "new", token), StatusCode::OK);
+  EXPECT_EQ(relay({token, "", ""}), kInvalidToken);
+}
 
 TEST_F(UsersTest, EveryLoopRejectsATokenOnceThePasswordChanges) {
   StartWithUsers();

@@ -8,6 +8,7 @@
 
 #include "server/firn/database_validation.h"
 #include "server/firn/hold_request.h"
+#include "server/firn/token_owners.h"
 
 namespace firn::server {
 
@@ -15,9 +16,7 @@ void CommitCall::Start() {
   Replica& replica = service_.replica;
   if (std::cmp_less_equal(request_.release_snapshots_size(),
                           service_.limits.batch_operations_max)) {
-    for (const std::string& token : request_.release_snapshots()) {
-      service_.snapshots.Release(token, call_.access().user());
-    }
+    ReleaseSnapshots(service_, call_, request_.release_snapshots());
   }
   const std::optional<RpcError> too_early = CheckExpiryTimes(
       request_, replica.ClusterNow(), [&replica] { return replica.Status().clock.time_ahead; });

@@ -3,10 +3,13 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/printable.h"
+#include "server/firn/token_owners.h"
 #include "server/member/replica_failure.h"
 #include "server/member/rpc_error.h"
+#include "server/service/relay_port.h"
 
 namespace firn::server {
 namespace {
@@ -80,7 +83,8 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
            .availability = runtime.availability,
            .level = runtime.level,
            .workers = runtime.workers,
-           .clock = runtime.clock},
+           .clock = runtime.clock,
+           .relay = runtime.relay},
           runtime.streams,
           pins_},
       database_(kv_),
@@ -110,6 +114,13 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
                .key_trailers = runtime.key_trailers},
       table_({.guard = guard_, .counts = runtime.measured.counts, .limits = runtime.limits}) {
   table_.Add(Methods(), kv_, storage_, cluster_, database_);
+  std::vector<const BoundMethod*> relayed;
+  for (const BoundMethod& method : table_.methods()) {
+    if (IsRelayedMethod(method.row.path)) {
+      relayed.push_back(&method);
+    }
+  }
+  runtime.relay.Serve(std::move(relayed));
 }
 
 FirnServices::~FirnServices() = default;

@@ -15,6 +15,8 @@
 
 namespace firn::server {
 
+class RelayPort;
+
 struct KeyService {
   Replica& replica;
   const Limits& limits;
@@ -22,6 +24,7 @@ struct KeyService {
   ClusterLevel& level;
   OwnedLane& workers;
   const Clock& clock;
+  RelayPort& relay;
 };
 
 // The handler of a method whose state is a class. A restart calls Start on the same object.

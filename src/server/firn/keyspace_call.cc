@@ -3,12 +3,14 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <variant>
 
 #include "base/check.h"
 #include "server/firn/database_validation.h"
 #include "server/firn/span_access.h"
+#include "server/firn/token_owners.h"
 #include "server/member/replica_failure.h"
 
 namespace firn::server {
@@ -28,8 +30,11 @@ void KeyspaceCall::Start() {
     return ReadCurrent({}, call().is_fresh() && !has_changed_);
   }
   const auto state = service_.snapshots.Use(request_.list().snapshot(), call().access().user());
-  const auto* error = std::get_if<RpcError>(&state);
-  error != nullptr ? Fail(StatusOf(*error)) : ReadPinned(std::get<PinnedState>(state));
+  if (const auto* error = std::get_if<RpcError>(&state)) {
+    return AskOwner(service_, call(), {request_.list().snapshot(), *error}, request_,
+                    std::bind_front(&CallContext::End, &call()));
+  }
+  ReadPinned(std::get<PinnedState>(state));
 }
 
 std::optional<RpcError> KeyspaceCall::Read(const StoreView& view) {

@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,6 +28,7 @@
 #include "server/firn/scan_plan.h"
 #include "server/firn/snapshot_reads.h"
 #include "server/firn/span_access.h"
+#include "server/firn/token_owners.h"
 #include "server/firn/view_read.h"
 #include "server/firn/watched_stream.h"
 #include "server/firn/write_validation.h"
@@ -284,7 +286,8 @@ class ScanCall final : public ViewRead {
   void Resume() {
     const auto opened = TokenOf(request_, service_.seal, service_.replica.identity().node);
     if (const auto* error = std::get_if<RpcError>(&opened)) {
-      return call().End(StatusOf(*error));
+      return AskOwner(service_, call(), {request_.page_token(), *error}, request_,
+                      std::bind_front(&CallContext::End, &call()));
     }
     const PageToken& token = std::get<PageToken>(opened);
     pin_ = token.pin;

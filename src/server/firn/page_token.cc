@@ -22,8 +22,22 @@ namespace {
 
 constexpr char kVersion = 1;
 constexpr std::size_t kHeadBytes = 1 + 4 * sizeof(std::uint64_t);
+constexpr std::uint64_t kServesRelaysBit = std::uint64_t{1} << 63;
+
+bool HasTokenLayout(std::string_view bytes) {
+  return bytes.size() >= kHeadBytes + PageTokenSeal::kMacBytes && bytes.front() == kVersion;
+}
 
 }  // namespace
+
+NodeId RelayTargetOf(std::string_view token) {
+  if (!HasTokenLayout(token)) {
+    return {};
+  }
+  Decoder decoder(token.substr(1));
+  const NodeId node{decoder.Little<std::uint64_t>()};
+  return (decoder.Little<std::uint64_t>() & kServesRelaysBit) != 0 ? node : NodeId{};
+}
 
 PageTokenSeal::PageTokenSeal() : keyed_(nullptr, EVP_MAC_CTX_free) {
   const std::unique_ptr<EVP_MAC, void (*)(EVP_MAC*)> hmac(EVP_MAC_fetch(nullptr, "HMAC", nullptr),
@@ -62,7 +76,7 @@ PageTokenSeal::Mac PageTokenSeal::MacOf(std::string_view head, std::string_view 
 std::string PageTokenSeal::Seal(const PageToken& token) const {
   std::string bytes(1, kVersion);
   PutLittle(bytes, token.node.value);
-  PutLittle(bytes, token.pin);
+  PutLittle(bytes, token.pin | kServesRelaysBit);
   PutLittle(bytes, token.revision);
   PutLittle(bytes, token.query);
   const Mac mac = MacOf(bytes, token.last_key);
@@ -71,14 +85,14 @@ std::string PageTokenSeal::Seal(const PageToken& token) const {
 }
 
 PageTokenSeal::Opened PageTokenSeal::Open(std::string_view bytes) const {
-  if (bytes.size() < kHeadBytes + kMacBytes || bytes.front() != kVersion) {
+  if (!HasTokenLayout(bytes)) {
     return {};
   }
   const std::string_view last_key = bytes.substr(kHeadBytes + kMacBytes);
   Decoder decoder(bytes.substr(1, kHeadBytes - 1));
   PageToken token;
   token.node = {decoder.Little<std::uint64_t>()};
-  token.pin = decoder.Little<std::uint64_t>();
+  token.pin = decoder.Little<std::uint64_t>() & ~kServesRelaysBit;
   token.revision = decoder.Little<std::uint64_t>();
   token.query = decoder.Little<std::uint64_t>();
   const Mac mac = MacOf(bytes.substr(0, kHeadBytes), last_key);

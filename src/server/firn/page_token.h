@@ -5,6 +5,9 @@
 // can reach another scan's pin.
 //
 // version:u8=1 node:u64le pin:u64le revision:u64le query:u64le mac:byte[16] last_key:byte[…]
+//
+// The top bit of `pin` says that the node serves relayed calls. Releases that do not would take
+// another version for a malformed token, but they read only the node from another member's.
 #pragma once
 
 #include <openssl/types.h>
@@ -31,6 +34,9 @@ struct PageToken {
   friend bool operator==(const PageToken&, const PageToken&) = default;
 };
 
+// Returns the node that the token claims as its issuer, or 0 unless that serves relayed calls.
+NodeId RelayTargetOf(std::string_view token);
+
 // Thread-safe: constant after construction.
 class PageTokenSeal {
  public:
@@ -46,8 +52,9 @@ class PageTokenSeal {
   };
   Opened Open(std::string_view bytes) const;
 
- private:
   static constexpr std::size_t kMacBytes = 16;
+
+ private:
   using Mac = std::array<unsigned char, kMacBytes>;
   using MacContext = std::unique_ptr<EVP_MAC_CTX, void (*)(EVP_MAC_CTX*)>;
 

@@ -21,6 +21,14 @@ TEST(PageToken, OpensOnlyWithIssuingSeal) {
   EXPECT_FALSE(foreign.token.has_value());
 }
 
+TEST(PageToken, NamesItsIssuerOnlyIfThatServesRelayedCalls) {
+  std::string bytes = PageTokenSeal().Seal({.node = {7}, .pin = 9, .last_key = "key"});
+  EXPECT_EQ(RelayTargetOf(bytes), NodeId{7});
+  EXPECT_EQ(RelayTargetOf(bytes.substr(0, 20)), NodeId{});
+  bytes[16] = 0;  // As in 0.5.0.
+  EXPECT_EQ(RelayTargetOf(bytes), NodeId{});
+}
+
 TEST(PageToken, RejectsTruncatedOrModifiedBytes) {
   const PageTokenSeal seal;
   const std::string bytes = seal.Seal({.node = {1}, .pin = 2, .last_key = "key"});

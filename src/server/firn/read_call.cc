@@ -8,6 +8,7 @@
 
 #include "db/traced_multi_get.h"
 #include "server/firn/query_reader.h"
+#include "server/firn/token_owners.h"
 
 namespace firn::server {
 
@@ -19,9 +20,7 @@ void ReadCall::Start() {
   has_few_keys_ = AreFewKeys(request_, plan_.spans);
   has_rest_ = false;
   const Access& access = call().access();
-  for (const std::string& token : request_.renew_snapshots()) {
-    service_.snapshots.Renew(token, access.user());
-  }
+  RenewSnapshots(service_, call(), request_.renew_snapshots());
   if (!plan_.hold.spans.empty()) {
     if (hold_ == nullptr) {
       hold_ = std::make_unique<HoldRequest>(service_, call(), plan_, response_);
@@ -38,7 +37,18 @@ void ReadCall::Start() {
   }
   const auto state = service_.snapshots.Use(request_.snapshot(), access.user());
   const auto* error = std::get_if<RpcError>(&state);
-  error != nullptr ? Fail(StatusOf(*error)) : ReadPinned(std::get<PinnedState>(state));
+  error != nullptr ? ReadAtOwner(*error) : ReadPinned(std::get<PinnedState>(state));
+}
+
+// The owner gets only the read, which it may have to repeat. This member does the rest.
+void ReadCall::ReadAtOwner(const RpcError& refusal) {
+  v1::ReadRequest read = request_;
+  read.clear_hold();
+  read.clear_renew_snapshots();
+  read.clear_release_snapshots();
+  read.clear_release_hold_id();
+  AskOwner(service_, call(), {request_.snapshot(), refusal}, read,
+           [this](const rpc::RpcStatus& status) { ReleaseAndEnd(status); });
 }
 
 CachedReads::Outcome ReadCall::ReadWithoutView() {
@@ -116,11 +126,8 @@ void ReadCall::Fail(const rpc::RpcStatus& status) { ReleaseAndEnd(status); }
 
 // A read that has failed keeps its own snapshot, so that the client can send it again.
 void ReadCall::ReleaseAndEnd(const rpc::RpcStatus& status) {
-  for (const std::string& token : request_.release_snapshots()) {
-    if (status.ok() || token != request_.snapshot()) {
-      service_.snapshots.Release(token, call().access().user());
-    }
-  }
+  ReleaseSnapshots(service_, call(), request_.release_snapshots(),
+                   status.ok() ? std::string_view() : request_.snapshot());
   SendHoldUpdate(service_.replica, call().access(), {.id = request_.release_hold_id()});
   call().End(status);
 }

@@ -33,6 +33,7 @@ class ReadCall final : public ViewRead {
   void Finish(const PinnedState& state) override;
   void FinishWithoutView() override;
   void Fail(const rpc::RpcStatus& status) override;
+  void ReadAtOwner(const RpcError& refusal);
   CachedReads::Outcome ReadCached(const Engine& engine, const Snapshot* snapshot);
   ReadEncoder NewEncoder() const;
   bool OpensSnapshot() const;

@@ -3,9 +3,10 @@
 firn_part(service
   SOURCES api_runtime.cc call_context.cc call_counts.cc client_port.cc grpc_call.cc
     guarded_stream.cc health_service.cc method_table.cc outbox.cc reflection_service.cc
-    freed_memory.cc request_key.cc stream_meter.cc stream_watch.cc
+    freed_memory.cc relay_envelope.cc relay_port.cc relayed_call.cc request_key.cc stream_meter.cc
+    stream_watch.cc
   USES status access member cluster_member replica server_config usage peer replica_types rpc net
-    db_directory env base
+    relay db_directory env base
   LINKS firn_messages)
 if(FIRN_TESTS)
   firn_test_sources(server_test

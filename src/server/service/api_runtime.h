@@ -28,10 +28,13 @@
 
 namespace firn::server {
 
+class RelayPort;
+
 // The node that the services run on.
 struct ServedNode {
   Replica& replica;
   PeerTransport& peers;
+  RelayPort& relay;
   Scheduler& scheduler;
   const Clock& clock;
   const Limits& limits;
