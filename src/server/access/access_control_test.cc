@@ -133,13 +133,24 @@ TEST_F(UsersTest, OwnerChecksARelayedCallItself) {
   EnableUsers();
 
   const Identity& owner = server_->identity();
-  PeerTransportConfig config = TestNode::Config(9);
+  PeerTransportConfig config = TestNode::Config(2);
   config.identity.cluster = owner.cluster;
   TestNode member(config);
+  const std::string token = LogIn("root", "root");
+  v1::AddMemberRequest learner;
+  learner.set_directory_id(member.member().directory);
+  learner.set_peer_address(member.member().peer_address);
+  learner.set_client_address(member.member().peer_address);
+  v1::AddMemberResponse added;
+  grpc::ClientContext as_root;
+  as_root.AddMetadata("token", token);
+  ASSERT_TRUE(cluster_->AddMember(&as_root, learner, &added).ok());
+  ASSERT_EQ(added.node_id(), member.id().value);
   member.transport().SetMembers({{owner.node,
                                   {.directory = FormatId(owner.directory),
                                    .peer_address = server_->addresses().peer,
                                    .client_address = {}}}});
+  WaitUntil([&] { return !member.transport().ReachOf(owner.node).address.empty(); });
   WaitUntil([&] { return member.transport().ReachOf(owner.node).has_incoming; });
   std::uint64_t number = 0;
   std::string response;
@@ -160,7 +171,6 @@ TEST_F(UsersTest, OwnerChecksARelayedCallItself) {
     return TakeRelayResponseHead(response).value().cause;
   };
   using enum rpc::Cause;
-  const std::string token = LogIn("root", "root");
   for (const Credentials& root : {Credentials{token, "", ""}, Credentials{"", "root", ""}}) {
     EXPECT_EQ(relay(root), kUnspecified);
     EXPECT_NE(response.find("secret"), std::string::npos);
