@@ -69,10 +69,12 @@ def test_renewals_at_another_member_keep_a_snapshot(start):
     other.read(snapshot=renewed)
 
 
-def test_large_calls_pass_within_small_budgets_and_cause_no_election(start):
-    settings = {"tick": "100ms", "request_memory": "16MiB", "value_max": MIB, "batch_max": MIB}
-    owner = start(**settings)
-    other = start(join=owner.node.addresses["client"], **settings)
+@pytest.mark.parametrize("is_owner_short", [True, False])
+def test_large_calls_pass_within_small_budgets_and_cause_no_election(start, is_owner_short):
+    small = {"request_memory": "16MiB", "value_max": MIB, "batch_max": MIB}
+    owner = start(tick="100ms", **(small if is_owner_short else {}))
+    other = start(tick="100ms", join=owner.node.addresses["client"],
+                  **({} if is_owner_short else small))
     until(lambda: not any(each.is_learner for each in status_of(owner).members), "voters")
     long_key, value = b"k" * 60_000, bytes(range(256)) * 3_500
     owner.commit(put(long_key, value))
@@ -86,7 +88,8 @@ def test_large_calls_pass_within_small_budgets_and_cause_no_election(start):
             else:
                 assert call.result().results[0].entries[0].value == value
                 left -= 1
-    assert times_reached(owner.node, "request_memory") > 0
+    assert (times_reached(owner.node, "request_memory") if is_owner_short
+            else times_reached(other.node, "response_memory"))
     assert status_of(owner).term == term
 
 
