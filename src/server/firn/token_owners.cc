@@ -67,9 +67,10 @@ void AskOwner(const KeyService& service, CallContext& call, const RefusedToken& 
   if (owner == NodeId{}) {
     return then(StatusOf(refused.refusal));
   }
-  auto finish = [&service, &call, owner, lost = refused.refusal,
-                 then = std::move(then)](const std::optional<rpc::RpcStatus>& status) mutable {
+  const auto finish = [&service, &call, owner, refusal = refused.refusal,
+                       then = std::move(then)](const std::optional<rpc::RpcStatus>& status) {
     if (!status || HasLeftService(*status)) {
+      RpcError lost = refusal;
       lost.text += " (node " + std::to_string(owner.value) + " is down or unreachable)";
       then(StatusOf(service.availability.is_open() ? lost : service.availability.WhyClosed()));
     } else if (call.encoded_fields().size() > rpc::ResponseAccount::kSmallBytes) {
@@ -79,7 +80,7 @@ void AskOwner(const KeyService& service, CallContext& call, const RefusedToken& 
       then(*status);
     }
   };
-  service.relay.Relay(owner, call, request, std::move(finish));
+  service.relay.Relay(owner, call, request, finish);
 }
 
 void RenewSnapshots(DatabaseService& service, CallContext& call, const SnapshotTokens& tokens) {

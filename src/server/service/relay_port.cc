@@ -93,7 +93,7 @@ void RelayPort::NoteUnreachable(NodeId peer) {
 }
 
 void RelayPort::Relay(NodeId owner, CallContext& call, const google::protobuf::Message& request,
-                      Then then) {
+                      const Then& then) {
   const auto done = [&call, then](RelayEnding ending, std::string response) {
     if (ending == RelayEnding::kNoMemory) {
       return call.RetryWithMemory();

@@ -54,7 +54,8 @@ class RelayPort {
   using Then = std::function<void(const std::optional<rpc::RpcStatus>&)>;
   // Has `owner` run the call's method with this request, and puts the response into the call's
   // encoded fields. If those need more memory, it restarts the call instead of calling `then`.
-  void Relay(NodeId owner, CallContext& call, const google::protobuf::Message& request, Then then);
+  void Relay(NodeId owner, CallContext& call, const google::protobuf::Message& request,
+             const Then& then);
   // Like Relay, for a request whose result nobody awaits. It is dropped at a limit.
   void Notify(NodeId owner, const RelayRequestHead& head, const google::protobuf::Message& request);
 
