@@ -4,8 +4,7 @@ import contextlib
 
 import pytest
 
-from database_client import Client
-from firn.v1 import cluster_pb2, cluster_pb2_grpc
+from database_client import Client, status_of
 from servers import Firn
 from users import Users
 from waiting import until
@@ -29,10 +28,6 @@ def _db(start):
 @pytest.fixture(name="users")
 def _users(db):
     return Users(db)
-
-
-def status_of(db):
-    return cluster_pb2_grpc.ClusterServiceStub(db.channel).GetStatus(cluster_pb2.GetStatusRequest())
 
 
 @pytest.fixture(name="members")

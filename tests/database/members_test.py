@@ -46,8 +46,7 @@ def test_snapshot_survives_its_leader_and_a_member_without_quorum_ends_its_polls
     poll = third.poll(prefix(b"", space), second.keep_changes())
     assert second.commit(put(b"k", keyspace=space)) == poll.result().changes[0].revision
     read = second.read(key(b"k", space), open_snapshot=ALWAYS)
-    with refused("SNAPSHOT_LOST", "is on node"):
-        third.read(snapshot=read.snapshot)
+    assert third.keys(key(b"k", space), snapshot=read.snapshot) == [b"k"]
     leader.node.kill()
     until(lambda: not third.start("Commit", read_sets=[read.read_set]).exception(), "a commit")
     poll = second.poll(prefix(), read.point.revision)

@@ -8,6 +8,7 @@
 
 #include "server/firn/deferred_validation.h"
 #include "server/firn/hold_request.h"
+#include "server/firn/token_owners.h"
 
 namespace firn::server {
 
@@ -15,9 +16,7 @@ WriteOrError PrepareCommit(DatabaseService& service, CallContext& call,
                            const v1::CommitRequest& request, CommitPlace place) {
   Replica& replica = service.replica;
   if (std::cmp_less_equal(request.release_snapshots_size(), service.limits.batch_operations_max)) {
-    for (const std::string& token : request.release_snapshots()) {
-      service.snapshots.Release(token, call.access().user());
-    }
+    ReleaseSnapshots(service, call, request.release_snapshots());
   }
   const std::optional<RpcError> too_early = CheckExpiryTimes(
       request, replica.ClusterNow(), [&replica] { return replica.Status().clock.time_ahead; });
