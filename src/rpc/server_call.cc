@@ -221,6 +221,15 @@ void ServerCall::NoteQueue(std::size_t bytes, bool is_full) {
   }
 }
 
+bool ServerCall::TryAddStateBytes(std::size_t bytes) {
+  if (!connection_->budget.Admits(bytes)) {
+    return false;
+  }
+  connection_->budget.Charge(bytes);
+  state_bytes_ += bytes;
+  return true;
+}
+
 void ServerCall::ResumeInput() {
   if (WantsInput()) {
     // The pause was not the client's fault.

@@ -161,6 +161,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Opens the account on first use, which must precede all output. Without one the output counts
   // against the connection, which suits short responses. For the thread that owns the call.
   const std::shared_ptr<ResponseAccount>& OpenAccount();
+  // Charges the connection until the call is destroyed, unless its budget has no room.
+  bool TryAddStateBytes(std::size_t bytes);
   // Answers OnLargeMessage, for the rest of the call.
   void AcceptLargeMessages();
   // Charges a stream for the requests that wait in its service. Flow control stops the client while

@@ -6,9 +6,9 @@ import socket
 import grpc
 import pytest
 
-from database_client import ALWAYS, Client, key, prefix, put, refused
+from database_client import ALWAYS, COUNT, Client, delete, key, prefix, put, refused
 from firn.v1 import cluster_pb2, database_pb2, kv_pb2
-from scrape import Scrape
+from scrape import Scrape, expected_limit
 from servers import FirnWithStubs
 from waiting import until
 
@@ -47,8 +47,9 @@ def contents_of(db):
     return {entry.key: entry.value for entry in db.read(prefix()).results[0].entries}
 
 
-def counted(db, method):
-    return Scrape(db.node).sum("firn_client_calls_total", method="firn.v1.DatabaseService/" + method)
+def counted(db, method, **labels):
+    return Scrape(db.node).sum("firn_client_calls_total",
+                               method="firn.v1.DatabaseService/" + method, **labels)
 
 
 class Outcomes:
@@ -233,6 +234,55 @@ def test_responses_beyond_the_memory_for_requests_take_turns(start, is_read):
     assert len(outcomes.reads) == 200 and all(read.results[0].entries for read in outcomes.reads)
     assert all(each.ByteSize() <= MIB or len(each.reads) == 1 for each in outcomes.responses)
     assert db.node.stop() == 0
+
+
+def test_reads_that_wait_count_in_the_memory_for_requests(start):
+    db = start(value_max=MIB, batch_max=MIB, request_memory="16MiB")
+    db.read(hold=hold(b"k"))
+    waiting = [{"hold": {**hold(b"k"), "id": 2}}, *[{}] * 1023]
+    calls = [db.exchange(reads=waiting) for _ in range(20)]
+    with expected_limit(db.node, "request_memory"), refused("OVERLOADED", "--request-memory"):
+        for call in calls:
+            list(call)
+
+
+def test_a_cancelled_call_skips_the_reads_that_wait_for_a_worker(db):
+    db.commit(*(put(b"%d" % number) for number in range(20_000)))
+    count = {"queries": [{"span": prefix(), "content": COUNT}] * 10,
+             "snapshot": db.read(open_snapshot=ALWAYS).snapshot}
+    call = db.exchange(reads=[count] * 1000)
+    next(call)
+    call.cancel()
+    until(lambda: counted(db, "Read") == 1001, "the end of every read")
+    assert counted(db, "Read", status="CANCELLED") > 500
+
+
+def test_commits_with_more_operations_than_an_entry_has_revisions(db):
+    ids = ids_of(db)
+    commits = [write(*(delete(b"%d/%d" % (number, each)) for each in range(70)), put(b"%d" % number))
+               for number in range(1000)]
+    request = {"request_id": next(ids), "commits": commits}
+    revisions = exchange(db, **request).commits
+    assert revisions == list(range(revisions[0], revisions[0] + 71_000, 71))
+    assert exchange(db, **request).commits == revisions and len(contents_of(db)) == 1000
+    ranges = [{"keyspace": {}, "delete_range": {"start": b"x", "end": b"y"}}] * 15_001
+    first, *others = exchange(db, request_id=next(ids),
+                              commits=[write(*ranges), write(*ranges), write(*ranges * 2)]).commits
+    assert first > revisions[-1] and others == [NOT_RUN, ("TOO_MANY_OPERATIONS", "NEVER_APPLIED")]
+
+
+def test_reads_reach_the_snapshots_of_other_members(members):
+    db, ids = members[0], ids_of(members[0])
+    snapshots = []
+    for number, member in enumerate(members):
+        db.commit(put(b"k", bytes([number]) * 100_000))
+        snapshots.append(member.read(open_snapshot=ALWAYS).snapshot)
+    outcomes = exchange(db, reads=[get(b"k", snapshot=each) for each in snapshots] * 50)
+    assert [read.results[0].entries[0].value[0] for read in outcomes.reads] == [0, 1, 2] * 50
+    exchange(db, request_id=next(ids),
+             commits=[add(b"a", release_snapshots=[each]) for each in snapshots])
+    for member in members:
+        until(lambda: Scrape(member.node).sum("firn_open_snapshots") == 0, "the release")
 
 
 def test_a_failure_of_the_commits_leaves_the_reads_their_outcomes(members):

@@ -114,6 +114,12 @@ void ExchangeCall::Start() {
   if (const std::optional<RpcError> error = CheckExchange(request_, call.MayHaveUnknownFields())) {
     return call.End(StatusOf(*error));
   }
+  // Half as much again covers a read's plan, and the tasks that wait for it.
+  constexpr std::size_t kBytesPerRead =
+      sizeof(ReadOperation) * 3 / 2 + InnerCall::kFreeResponseBytes;
+  if (!call.TryChargeState(static_cast<std::size_t>(request_.reads_size()) * kBytesPerRead)) {
+    return call.End(StatusOf(NoRequestMemory()));
+  }
   began_ = call.method().counts->Now();
   const bool has_commits = !request_.commits().empty() || request_.has_fence();
   unfinished_ = static_cast<std::size_t>(request_.reads_size()) + (has_commits ? 1 : 0);

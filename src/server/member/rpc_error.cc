@@ -352,6 +352,12 @@ RpcError Overloaded(Cause cause, std::string text, std::uint64_t retry_after_ms)
           .retry_after_ms = retry_after_ms};
 }
 
+RpcError NoRequestMemory() {
+  constexpr std::uint64_t kMemoryRetryMs = 50;
+  return Overloaded(CauseOf(Limit::kRequestMemory), "in-flight calls have used up --request-memory",
+                    kMemoryRetryMs);
+}
+
 RpcError ScanExpired(std::string text) {
   return {.code = rpc::RpcCode::kAborted,
           .cause = Cause::kSnapshotLost,

@@ -59,6 +59,8 @@ RpcError RefusedInThisState(rpc::Cause cause, std::string text);
 // A write, or the hold of a read, has got HeldReply.
 RpcError KeysHeld(RequestKind kind);
 RpcError Overloaded(rpc::Cause cause, std::string text, std::uint64_t retry_after_ms);
+// The request budget has no room for the call.
+RpcError NoRequestMemory();
 RpcError ScanExpired(std::string text);
 RpcError Draining();
 // `by` names the foreign member that claims this node.

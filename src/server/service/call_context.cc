@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "server/access/access_guard.h"
+#include "server/member/rpc_error.h"
 #include "server/service/freed_memory.h"
 #include "server/service/request_key.h"
 
@@ -28,6 +29,11 @@ void CallContext::Authorize(bool has_changed) {
                          .has_changed = has_changed,
                          .is_fresh = is_fresh_ && !has_changed},
                         *this, then);
+}
+
+void CallContext::PostRead(OwnedLane& workers, std::function<void()> task) {
+  workers.Submit(
+      [this, task = std::move(task)] { IsAbandoned() ? End(StatusOf(Cancelled())) : task(); });
 }
 
 // Reserves a little more, so that a growing response seldom comes here.

@@ -44,10 +44,8 @@ class CallContext : public IncomingCall, public TaskRunner {
   // Whether the client is known to be gone, so building a response would be wasted work.
   virtual bool IsAbandoned() const { return false; }
   // Runs a task that builds the response on a worker. The call may delay the task while the client
-  // has a backlog of responses, or skip it if the client is gone. Any thread.
-  virtual void PostRead(OwnedLane& workers, std::function<void()> task) {
-    workers.Submit(std::move(task));
-  }
+  // has a backlog of responses, and ends instead if the client is gone. Any thread.
+  virtual void PostRead(OwnedLane& workers, std::function<void()> task);
 
   // Fields of the response that the handler has encoded itself. They are sent before those of the
   // response object. Not for a method that has a JSON route.
@@ -56,6 +54,10 @@ class CallContext : public IncomingCall, public TaskRunner {
   // Sends them as a response of their own, and empties them. Only for a handler that
   // WithEarlyResponses has made, on the loop.
   virtual void SendEncodedFields() { FIRN_CHECK(false, method().row.path); }
+
+  // Charges the request budget for state that lasts as long as the call, on the loop. Returns false
+  // if the budget has no room. Only a call with early responses has such a budget.
+  virtual bool TryChargeState(std::size_t) { return true; }
 
   // Reserves memory for a response of this size in all. A handler whose response may be large calls
   // this as the response grows. If it fails, the handler stops and calls RetryWithMemory.

@@ -33,6 +33,7 @@ class GrpcUnaryCall : public rpc::ServerCall, public CallContext {
   std::weak_ptr<const void> IdentifyConnection() const final { return weak_connection(); }
   void PostRead(OwnedLane& workers, std::function<void()> task) final;
   void SendEncodedFields() final;
+  bool TryChargeState(std::size_t bytes) final { return TryAddStateBytes(bytes); }
   void End(const rpc::RpcStatus& status) final;
 
  private:

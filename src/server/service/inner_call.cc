@@ -7,10 +7,9 @@
 
 namespace firn::server {
 
-// The fields of the operation's request were charged about as much as its free bytes.
 InnerCall::InnerCall(const BoundMethod& method, OuterCall& outer)
     : CallContext(method), outer_(outer) {
-  SetResponseCost({.free_bytes = 512, .copies = 2});
+  SetResponseCost({.free_bytes = kFreeResponseBytes, .copies = 2});
 }
 
 void InnerCall::Begin(bool is_fresh) {

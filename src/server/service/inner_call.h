@@ -26,6 +26,9 @@ struct OuterCall {
 
 class InnerCall : public CallContext {
  public:
+  // The outer call charges this much for each, besides the memory of its state.
+  static constexpr std::size_t kFreeResponseBytes = 512;
+
   InnerCall(const BoundMethod& method, OuterCall& outer);
 
   // Call on the loop. `is_fresh`: the store has every write acknowledged before the outer call.

@@ -24,7 +24,7 @@ std::optional<rpc::RpcStatus> StatusOfRelay(RelayEnding ending, std::string& res
                                  "too many calls wait for the member that has the snapshot",
                                  kCallsRetryMs));
     case RelayEnding::kAbandoned: return StatusOf(Cancelled());
-    case RelayEnding::kNoMemory: return NoMemoryForRelay();
+    case RelayEnding::kNoMemory: return StatusOf(NoRequestMemory());
     case RelayEnding::kOwnerLost: break;
   }
   return std::nullopt;
@@ -40,7 +40,7 @@ RelayPort::RelayPort(const Setup& setup)
              // The request exists twice while it is parsed.
              {.admit = [this](std::size_t bytes) { return Charge(2 * bytes); },
               .serve = std::bind_front(&RelayPort::RunCall, this),
-              .refusal = EncodeRelayHead(NoMemoryForRelay())}),
+              .refusal = EncodeRelayHead(StatusOf(NoRequestMemory()))}),
       lane_(setup.scheduler, {.name = "firn-relay"}),
       timer_(setup.scheduler.Every(kRelayTick, [this] {
         if (needs_tick_.exchange(false)) {
@@ -106,7 +106,7 @@ void RelayPort::Relay(NodeId owner, CallContext& call, const google::protobuf::M
                {.is_abandoned = [&call] { return call.IsAbandoned(); },
                 .reserve = [&call](std::size_t bytes) { return call.Reserve(bytes); },
                 .done = done})) {
-    then(NoMemoryForRelay());
+    then(StatusOf(NoRequestMemory()));
   }
 }
 

@@ -9,12 +9,6 @@
 
 namespace firn::server {
 
-rpc::RpcStatus NoMemoryForRelay() {
-  constexpr std::uint64_t kRelayRetryMs = 50;
-  return StatusOf(Overloaded(CauseOf(Limit::kRequestMemory),
-                             "in-flight calls have used up --request-memory", kRelayRetryMs));
-}
-
 RelayedCall::RelayedCall(Setup setup)
     : CallContext(setup.method),
       setup_(std::move(setup)),
@@ -69,7 +63,7 @@ const std::shared_ptr<rpc::ResponseAccount>& RelayedCall::account() {
 // members could wait for each other.
 void RelayedCall::BeginWait(const std::function<void()>&) {
   NoteLimitReached(Limit::kRequestMemory);
-  End(NoMemoryForRelay());
+  End(StatusOf(NoRequestMemory()));
 }
 
 }  // namespace firn::server

@@ -17,9 +17,6 @@
 
 namespace firn::server {
 
-// The answer of a member whose budget has no room for a relayed call.
-rpc::RpcStatus NoMemoryForRelay();
-
 class RelayedCall final : public CallContext {
  public:
   struct Setup {
