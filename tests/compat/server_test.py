@@ -21,7 +21,7 @@ from firn.v1 import cluster_pb2, kv_pb2
 from namespaces import private_network
 from program import PROGRAM, clean_environment
 from servers import FirnAsEtcd, FirnWithStubs
-from session_sample import SessionSample, await_highest_level
+from session_sample import ExchangeSample, SessionSample, await_highest_level
 from wire import Wire
 
 FOLDER = pathlib.Path(__file__).parent
@@ -307,6 +307,20 @@ class TestStored:
         with FirnWithStubs(tmp_path, "--etcd-listen", "127.0.0.1:0") as server:
             expect_sample_of_0_5_0(server)
             SessionSample.open(server).write(server)
+
+    def test_lists_of_commits_and_wide_commits_are_read(self, tmp_path):
+        """The first session and the first wide commit are in a table, and the rest only in the log."""
+        unpack("server-level-9", tmp_path)
+        with FirnWithStubs(tmp_path) as server:
+            for session in (
+                    ExchangeSample(5166426251907215, [[327680, 0, 0, 327681], [458752, 0, 0, 458753]]),
+                    ExchangeSample(5166426252370431, [[786432, 0, 0, 786433], [1057504, 0, 0, 1057505]])):
+                session.check_retries(server)
+                session.write(server)
+            assert [server.get(start + b"0069999").revision for start in (b"a", b"b", b"c")] == [
+                725359, 987503, 1057503]
+            assert [key for key in everything(server) if not key.startswith(b"session/")] == [
+                b"%c%07d" % (start, number) for start in b"abc" for number in range(70_000)]
 
     def test_an_origin_and_sessions_with_offsets_are_read(self, tmp_path):
         """The first session is in a table, and the second only in the log."""

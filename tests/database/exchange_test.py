@@ -239,10 +239,9 @@ def test_responses_beyond_the_memory_for_requests_take_turns(start, is_read):
 def test_reads_that_wait_count_in_the_memory_for_requests(start):
     db = start(value_max=MIB, batch_max=MIB, request_memory="16MiB")
     db.read(hold=hold(b"k"))
-    waiting = [{"hold": {**hold(b"k"), "id": 2}}, *[{}] * 1023]
-    calls = [db.exchange(reads=waiting) for _ in range(20)]
     with expected_limit(db.node, "request_memory"), refused("OVERLOADED", "--request-memory"):
-        for call in calls:
+        for call in [db.exchange(reads=[{"hold": {**hold(b"k"), "id": number}}, *[{}] * 1023])
+                     for number in range(2, 22)]:
             list(call)
 
 

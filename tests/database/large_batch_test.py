@@ -9,11 +9,11 @@ import grpc
 import pytest
 
 import firn
-from database_client import COUNT, Client, key, prefix, put, refused
-from firn.v1 import cluster_pb2, cluster_pb2_grpc, database_pb2, kv_pb2
+from database_client import COUNT, Client, key, prefix, put, refused, status_of
+from firn.v1 import cluster_pb2, database_pb2, kv_pb2
 from scrape import expected_limit
 from servers import FirnWithStubs
-from users_test import DENIED, Users
+from users import DENIED, Users
 from waiting import SECONDS_MAX, until
 from wire import fill
 
@@ -50,10 +50,6 @@ def send(db, method, encoded, token="", **fields):
 
 def count_of(db, start=b"k"):
     return db.call("Read", queries=[{"span": prefix(start), "content": COUNT}]).results[0].count
-
-
-def status_of(db):
-    return cluster_pb2_grpc.ClusterServiceStub(db.channel).GetStatus(cluster_pb2.GetStatusRequest())
 
 
 def peak_bytes_of(node):

@@ -10,7 +10,7 @@ import pytest
 
 from database_client import ALWAYS, Client, key, put
 from program import run
-from users_test import Users
+from users import Users
 from waiting import until
 
 LOOPS = 3

@@ -6,7 +6,7 @@ import pytest
 from database_client import ALWAYS, Client, key, prefix, put, reason_of, refused, status_of
 from program import run
 from scrape import Scrape, times_reached
-from users_test import DENIED, Users
+from users import DENIED, Users
 from waiting import until
 
 MIB = 1 << 20

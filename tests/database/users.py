@@ -3,6 +3,8 @@
 from database_client import Client
 from program import run
 
+DENIED = "PERMISSION_DENIED"
+
 
 class Users:
     """The user ann has the role app, which starts without permissions."""

@@ -3,9 +3,8 @@
 import pytest
 
 from database_client import ALWAYS, MARK, key, prefix, put, refused
+from users import DENIED
 from waiting import until
-
-DENIED = "PERMISSION_DENIED"
 
 
 def test_grants_are_shown_and_revoked_as_they_were_given(users):

@@ -15,10 +15,9 @@ namespace {
 bool IsApplied(const Outcome& outcome) { return outcome.code == Outcome::Code::kApplied; }
 
 RpcError NoCommitApplied() {
-  return {.code = rpc::RpcCode::kAborted,
-          .cause = rpc::Cause::kNotRun,
-          .effect = rpc::Effect::kNeverApplied,
-          .text = "no commit with this request ID was applied or will be; use a new one"};
+  RpcError error = *RpcErrorOf(Outcome{.code = Outcome::Code::kNotRun});
+  error.text = "no commit with this request ID was applied or will be; use a new one";
+  return error;
 }
 
 }  // namespace

@@ -283,9 +283,10 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
                           "cannot create a keyspace: the cluster has 100000, or has used all "
                           "numbers; drop or reuse one"};
     case Outcome::Code::kNotRun:
-      return RpcError{.code = rpc::RpcCode::kAborted,
+      return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
                       .cause = Cause::kNotRun,
                       .effect = Effect::kNeverApplied,
+                      .reason = Reason::REFUSED,
                       .text =
                           "the commit was left out of its call; nothing was written: send it as "
                           "the only commit of a call, with a new request ID"};

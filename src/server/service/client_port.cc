@@ -11,15 +11,12 @@
 namespace firn::server {
 
 rpc::SessionOptions SessionOptionsFor(const Limits& limits, rpc::MethodMap methods) {
-  constexpr std::uint64_t kBudgetRetryMs = 50;
   return {.methods = std::move(methods),
           .message_bytes_max = limits.MessageBytesMax(),
           .metadata_bytes_max = limits.metadata_bytes_max,
           .streams_max = static_cast<std::uint32_t>(limits.streams_max),
           .handshake_timeout = limits.handshake_max,
-          .overloaded = StatusOf(Overloaded(CauseOf(Limit::kRequestMemory),
-                                            "in-flight calls have used up --request-memory",
-                                            kBudgetRetryMs))};
+          .overloaded = StatusOf(NoRequestMemory())};
 }
 
 void RefuseOtherClusters(std::uint64_t cluster_id, std::function<std::uint64_t()> origin,
