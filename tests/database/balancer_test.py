@@ -23,7 +23,7 @@ http {{
   upstream members {{ {" ".join(f"server {address};" for address in addresses)} }}
   server {{
     listen 127.0.0.1:{port} http2;
-    client_max_body_size 0;
+    client_max_body_size 0; grpc_read_timeout 10m; send_timeout 10m;
     location / {{ grpc_pass grpc://members; grpc_set_header firn-forward ""; }}
   }}
   server {{ listen 127.0.0.1:{probe}; return 200; }}
@@ -33,15 +33,16 @@ http {{
 
 def start_haproxy(proxy, port, addresses):
     probe = free_port()
-    servers = "".join(f" server member{number} {address} proto h2\n"
+    servers = "".join(f" server member{number} {address} proto h2 check\n"
                       for number, address in enumerate(addresses))
     (proxy.directory / "config").write_text(f"""global
  maxconn 100
 defaults
  mode http
  timeout connect 30s
- timeout client 60s
- timeout server 60s
+ timeout client 10m
+ timeout server 10m
+ option redispatch
 frontend probe
  bind 127.0.0.1:{probe}
  stats uri /

@@ -25,12 +25,13 @@ RpcError DenialOf(const GuardedMethod& method, const std::string& user, Access::
                 "root token (--join-token-file)"};
   }
   if (denial == Access::Denial::kNobody && !user.empty()) {
-    return {.code = rpc::RpcCode::kUnauthenticated,
-            .cause = rpc::Cause::kNoIdentity,
-            .effect = rpc::Effect::kNotApplied,
-            .text = "users are enabled, and the client certificate's common name \"" +
-                    Printable(user) +
-                    "\" is not a user: add it with `firn user add`, or pass a token as `--token`"};
+    return {
+        .code = rpc::RpcCode::kUnauthenticated,
+        .cause = rpc::Cause::kNoIdentity,
+        .effect = rpc::Effect::kNotApplied,
+        .text = "users are enabled, and the client certificate's common name \"" + Printable(user) +
+                "\" is not a user: add it with `firn user add`, or pass a token as `--token`"
+                "; never add the name of a load balancer, whose clients would all get its rights"};
   }
   if (denial == Access::Denial::kNobody) {
     return {.code = rpc::RpcCode::kUnauthenticated,
