@@ -152,11 +152,12 @@ def test_an_explicit_limit_binds_even_at_the_earlier_default(start, method):
     send(db, method, puts(method, 10_000))
 
 
-def test_limits_that_remain_without_the_setting(db):
+def test_limits_that_remain_without_the_setting(start):
+    db = start(memory="256MiB")
     append = {"keyspace": {}, "append": {"key": b"a"}}
     range_delete = {"keyspace": {}, "delete_range": {"start": b"a", "end": b"b"}}
     for limit, call in (
-            ("2097152 items", lambda: send(db, "Commit", b"\x12\0" * 2_097_153)),
+            ("2097152 mutations", lambda: send(db, "Commit", b"\x12\0" * 2_097_153)),
             ("2097152 operations", lambda: send(db, "BatchWrite", b"\n\0" * 2_097_153)),
             ("100000 appends",
              lambda: send(db, "Commit", encode("Commit", mutations=[append]) * 100_001)),

@@ -18,6 +18,7 @@
 #include "env/url.h"
 #include "firn/limits.h"
 #include "net/endpoint.h"
+#include "replica/types/wide_commits.h"
 #include "server/config/config.h"
 #include "server/config/config_validation.h"
 #include "server/config/exposed_ports.h"
@@ -224,6 +225,14 @@ void FitToMemory(LoadedConfig& loaded) {
   ShrinkDefault(loaded, "memtable", config.engine.memtable_bytes, quarter);
   ShrinkDefault(loaded, "value-max", config.limits.value_bytes_max, batch_max);
   ShrinkDefault(loaded, "batch-max", config.limits.batch_bytes_max, batch_max);
+  // Applying an operation takes this much beside its bytes, and even a tiny one can grow to that.
+  constexpr std::size_t kMemoryPerOperation = 128;
+  std::size_t operations = kWideOperationsMax;
+  ShrinkDefault(loaded, "batch-operations-max", operations,
+                config.engine.memory_budget_bytes / kMemoryPerOperation);
+  if (operations < kWideOperationsMax) {
+    config.limits.write_operations_max = operations;
+  }
   std::size_t& request = config.limits.etcd_request_bytes_max;
   ShrinkDefault(loaded, "etcd-request-max", request, batch_max);
   if (const std::size_t fitting = std::min(batch_max, kValueBytesMax); request > fitting) {

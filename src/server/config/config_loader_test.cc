@@ -237,6 +237,14 @@ TEST_F(ConfigTest, SmallMemoryShrinksDefaultsButNotExplicitValues) {
             std::string::npos);
 }
 
+TEST_F(ConfigTest, ASmallMemoryLimitsTheOperationsOfAWriteUnlessTheyAreSet) {
+  const Limits small = LoadConfig({.flags = {{"memory", "64MiB"}}}).value().config.limits;
+  EXPECT_EQ(small.write_operations_max, 524'288U);
+  EXPECT_EQ(small.batch_operations_max, 10'000U);
+  const ConfigSources raised{.flags = {{"memory", "64MiB"}, {"batch-operations-max", "1000000"}}};
+  EXPECT_EQ(LoadConfig(raised).value().config.limits.write_operations_max, 1'000'000U);
+}
+
 TEST_F(ConfigTest, OnlyAnExplicitOperationsLimitBindsWrites) {
   const Limits unset = LoadConfig({}).value().config.limits;
   EXPECT_EQ(unset.write_operations_max, 0U);

@@ -98,7 +98,7 @@ rpc::ListLimit CommitListLimit(const Limits& limits) {
   rpc::ListLimit limit = ParsedListLimit(limits);
   limit.deferred = {.field_number = v1::CommitRequest::kMutationsFieldNumber,
                     .length_max = kWideOperationsMax,
-                    .refusal = ListLimitOf(kWideOperationsMax, " items in a list").refusal};
+                    .refusal = ListLimitOf(kWideOperationsMax, " mutations").refusal};
   return limit;
 }
 

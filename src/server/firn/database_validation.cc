@@ -80,16 +80,16 @@ std::optional<RpcError> CheckWork(const CommitWork& work) {
 
 std::optional<RpcError> CheckCommitCounts(const v1::CommitRequest& request, std::size_t mutations,
                                           const Limits& limits) {
-  const auto refuse = [&limits](std::size_t count_max) {
-    return OverLimit(Limit::kOperations,
-                     "the commit exceeds the limit of " + std::to_string(count_max) +
-                         " mutations or released snapshots" + AdviceForOperations(limits));
+  const auto refuse = [](std::size_t count_max, const std::string& advice) {
+    return OverLimit(Limit::kOperations, "the commit exceeds the limit of " +
+                                             std::to_string(count_max) +
+                                             " mutations or released snapshots" + advice);
   };
   if (mutations > WriteOperationsMax(limits)) {
-    return refuse(WriteOperationsMax(limits));
+    return refuse(WriteOperationsMax(limits), AdviceForOperations(limits));
   }
   if (std::cmp_greater(request.release_snapshots_size(), limits.batch_operations_max)) {
-    return refuse(limits.batch_operations_max);
+    return refuse(limits.batch_operations_max, "; split it");
   }
   return CheckWork(CommitWork::Of(request));
 }
