@@ -12,11 +12,14 @@ firn_part(server
 target_compile_definitions(firn_server PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 if(FIRN_TESTS)
   firn_test(server_test
-    SOURCES connection_flood_test.cc page_addresses_test.cc rpc_options_test.cc server_test.cc
+    SOURCES page_addresses_test.cc rpc_options_test.cc server_test.cc
       service_manager_test.cc
       config/config_loader_test.cc config/setting_options_test.cc config/setting_values_test.cc
       config/settings_test.cc
     LINKS firn_server firn_proto
     FULL MetricsPage.PassesPromtoolCheck  # ./dev test does not install Prometheus.
+    CONCURRENT *)
+  # A process reports a shortage of descriptors for ten seconds, which other tests would see.
+  firn_test(connection_flood_test SOURCES connection_flood_test.cc LINKS firn_server firn_proto
     CONCURRENT *)
 endif()
