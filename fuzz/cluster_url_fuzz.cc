@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each input is tried as a cluster's URL, and as the password in one.
+// Each input is tried as a cluster's URL, and as the password and the keyspace in one.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -23,5 +23,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   // Only a password that spells out a token's parameter can pass for a host.
   const auto raw = ParseClusterUrl("firn://ann:" + password + "@db");
   FIRN_CHECK(!raw || !raw->token.empty() || raw->endpoints == encoded->endpoints);
+
+  if (!password.empty()) {
+    const std::string name = firn::text::PercentEncodeUrl(password);
+    FIRN_CHECK(ParseClusterUrl("firn://db/" + name)->keyspace == password);
+  }
   return 0;
 }

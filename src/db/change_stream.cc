@@ -177,7 +177,8 @@ class LocalChanges final : public internal::ChangeReader {
 Result<ChangeStream> Database::ChangesSince(std::uint64_t sequence) const {
   if (is_remote()) {
     FIRN_TRY(handle().remote()->CheckOpen());
-    return ChangeStream(remote::RemoteChangesSince(handle().remote(), sequence));
+    return ChangeStream(
+        remote::RemoteChangesSince(handle().remote(), handle().keyspace(), sequence));
   }
   FIRN_TRY(handle().engine().CheckOpen());
   const SequenceNumber seen{sequence};

@@ -181,7 +181,8 @@ Result<std::vector<std::string>> Database::Keyspaces() const {
 }
 
 Result<void> Database::Close() {
-  return handle().keyspace() == nullptr ? handle().CloseDatabase() : Sync();
+  const bool is_root = handle().keyspace() == (is_remote() ? handle().remote()->root() : nullptr);
+  return is_root ? handle().CloseDatabase() : Sync();
 }
 
 Result<void> Database::Put(std::string_view key, std::string_view value,
@@ -392,7 +393,7 @@ Result<RangeEstimate> Database::Estimate(std::string_view lower,
     const remote::Query query{
         .span = remote::SpanOf(remote::IdOf(handle().keyspace()), lower, upper),
         .content = remote::Query::Content::kEstimate};
-    FIRN_TRY_ASSIGN(const auto read, handle().remote()->connection().Read({.queries = {query}}));
+    FIRN_TRY_ASSIGN(const auto read, handle().remote()->Read({.queries = {query}}));
     return RangeEstimate{.bytes = read.results.front().bytes,
                          .entries = read.results.front().count};
   }

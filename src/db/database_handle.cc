@@ -252,10 +252,13 @@ ScanOptions DatabaseHandle::Stored(const ScanOptions& options) const {
   }
   if (!options.prefix.empty()) {
     stored.prefix = keyspace_->prefix + options.prefix;
-    return stored;
   }
-  stored.lower = keyspace_->prefix + options.lower;
-  stored.upper = options.upper ? keyspace_->prefix + *options.upper : keyspace_->end;
+  stored.lower = keyspace_->prefix + (options.lower.empty() ? options.prefix : options.lower);
+  if (options.upper) {
+    stored.upper = keyspace_->prefix + *options.upper;
+  } else if (options.prefix.empty()) {
+    stored.upper = keyspace_->end;
+  }
   return stored;
 }
 

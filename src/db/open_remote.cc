@@ -42,15 +42,22 @@ Result<Database> OpenRemote(const std::string& url, const OptionValues& values) 
     connect.keep_changes_for = options.keep_changes_for;
   }
   FIRN_TRY_ASSIGN(std::shared_ptr<remote::Connection> connection, remote::Connect(url, connect));
+  Keyspaces::Reference root;
+  if (const std::string name = connection->url_settings().keyspace; !name.empty()) {
+    const bool may_create = options.create_if_missing && !options.read_only;
+    FIRN_TRY_ASSIGN(root, remote::OpenKeyspaceOn(*connection, name, may_create, {}));
+  }
   return DatabaseOf(std::make_shared<remote::RemoteDatabase>(
       remote::RemoteDatabase::Setup{.connection = std::move(connection),
+                                    .root = std::move(root),
                                     .is_read_only = options.read_only,
                                     .on_event = options.callbacks.event}));
 }
 
 Database DatabaseOf(std::shared_ptr<remote::RemoteDatabase> remote) {
+  Keyspaces::Reference root = remote->root();
   return Database(std::make_unique<internal::DatabaseHandle>(
-      std::move(remote), nullptr, internal::DatabaseHandle::OnDestruction::kCloses));
+      std::move(remote), std::move(root), internal::DatabaseHandle::OnDestruction::kCloses));
 }
 
 }  // namespace firn

@@ -234,6 +234,16 @@ TEST_F(OnACluster, OnlyLateHoldsOutlastAWriteOutsideTheTransaction) {
   EXPECT_EQ(cluster_->delayed_writes, 1);
 }
 
+TEST_F(OnACluster, OnlyTheHandleOfTheUrlsKeyspaceClosesTheConnection) {
+  Database root = DatabaseOf(std::make_shared<remote::RemoteDatabase>(remote::RemoteDatabase::Setup{
+      .connection = cluster_, .root = remote::OpenKeyspaceOn(*cluster_, "k", true, {}).value()}));
+  Database same = root.Keyspace("k").value();
+  same.Close().value();
+  EXPECT_TRUE(root.is_open());
+  root.Close().value();
+  EXPECT_EQ(same.Get("a").error().code, ErrorCode::kClosed);
+}
+
 TEST_F(OnACluster, HandlesOfADirectoryAndAClusterRefuseEachOther) {
   Database local = Database::Open("local", {.in_memory = true}).value();
   for (const auto& [own, other] : {std::pair(&local, &database_), std::pair(&database_, &local)}) {

@@ -297,7 +297,10 @@ def test_an_undo_keeps_keyspaces_apart_and_restores_expiry_and_counters(node):
     node.firn(*undo, "--keyspace", "typo", exit_code=2)
     for outcome in ("recreated", "unchanged"):
         for keyspace, keys in (("sessions", 2), ("users", 3)):
-            assert f"{keys} {outcome}" in node.firn(*undo, "--keyspace", keyspace).stdout
+            done = node.firn(*undo, "--keyspace", keyspace)
+            assert f"{keys} {outcome}" in done.stdout
+            assert ("must open it again" in done.stderr) == (
+                (keyspace, outcome) == ("sessions", "recreated"))
     assert node.firn("dump").stdout == wanted
 
 

@@ -11,6 +11,8 @@ firn_python_test(database.connection processes PYTEST connection_test.py
 firn_python_test(database.exchange processes PYTEST exchange_test.py)
 firn_python_test(database.identity processes PYTEST identity_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
+firn_python_test(database.keyspace_url processes PYTEST keyspace_url_test.py
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.large_batch processes PYTEST large_batch_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT} FIRN_SANITIZE=${FIRN_SANITIZE})
 firn_python_test(database.limits processes PYTEST limits_test.py)

@@ -18,13 +18,19 @@
 namespace firn {
 
 struct ModelBounds {
-  // Draws a prefix or bounds, and stores them in `options`.
+  // Draws a prefix, bounds or both, and stores them in `options`.
   static ModelBounds Draw(ModelContext& model, std::size_t keyspace, ScanOptions& options) {
     Random& random = model.random;
     if (random.OneIn(4)) {
-      options.prefix = model.keys.DrawNear(random);
-      options.prefix.resize(1 + random.Below(options.prefix.size()));
-      const SlotRange rest = model.SlotsIn(keyspace, options.prefix, std::nullopt);
+      const std::string near(model.keys.DrawNear(random));
+      options.prefix = near.substr(0, 1 + random.Below(near.size()));
+      if (options.prefix.size() % 3 == 1) {
+        options.lower = near;
+      } else if (options.prefix.size() % 3 == 2) {
+        options.upper = near;
+      }
+      const SlotRange rest =
+          model.SlotsIn(keyspace, std::max(options.prefix, options.lower), options.upper);
       std::size_t end = rest.begin;
       while (end < rest.end && model.KeyOf(end).starts_with(options.prefix)) {
         ++end;

@@ -9,6 +9,7 @@ import pytest
 
 import firn
 from agent import Agent, Change, Code, Target, fails
+from cluster import Cluster
 from program import run
 from waiting import until
 
@@ -192,3 +193,27 @@ def test_readers_cannot_write(db: Agent, location: str, variant: str) -> None:
 def test_tuple_keys_have_the_same_bytes(agent: Agent) -> None:
     for number, encoded in (-256, "\x12\xfe\xff"), (0, "\x14"), (2**62, "\x1c\x40" + "\0" * 7):
         assert agent.call("tuple_key", "a\0b", number) == ["\x02a\0\xffb\0" + encoded]
+
+
+def test_urls_with_keyspaces_are_separate_databases(cluster: Cluster, agent: Agent) -> None:
+    def url_of(name: str) -> str:
+        return cluster.url.replace("?", f"/{name}?")
+
+    with firn.open(cluster.url) as whole:
+        whole["k"] = "default"
+        agent.open(url_of("documents"))
+        agent.put("k", "document")
+        agent.open(url_of("se%2Farch"))
+        agent.put("old", "1")
+        snapshot = agent.snapshot()
+        agent.delete_range("", None)
+        batch = agent.batch()
+        batch.put("k", "batch")
+        batch.keyspace("documents").put("l", "other")
+        batch.commit()
+        agent.transact(lambda transaction, _: transaction.put("l", transaction.get("k")))
+        assert snapshot.scan() == [("old", "1")]
+        assert agent.scan() == [("k", "batch"), ("l", "batch")]
+        assert dict(whole) == {b"k": b"default"}
+        assert dict(whole.keyspace("documents")) == {b"k": b"document", b"l": b"other"}
+        assert dict(whole.keyspace("se/arch")) == {b"k": b"batch", b"l": b"batch"}

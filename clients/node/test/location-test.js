@@ -72,6 +72,7 @@ test('nothing shows the secret of a mistyped URL', async function (t) {
   enterEmptyFolder(t)
   for (const url of ['firn://127.0.0.1&token=secret', 'firn://127.0.0.1/token=secret', 'firn://127.0.0.1;tokn=secret',
     'firn://ann:secret', 'firn://ann:secret/127.0.0.1', 'firn+unix:///socket&token=secret', 'firn+unix://ann:secret/socket',
+    'firn://127.0.0.1/ann:secret', 'firn://127.0.0.1?keyspace=a;token=secret', 'firn://ann:a?keyspace=secret&@127.0.0.1?unknown=1',
     'frin://ann:secret@127.0.0.1', 'firn:/ann:secret@127.0.0.1', 'firn//127.0.0.1?token=secret', '"firn://ann:secret@127.0.0.1"']) {
     const db = new FirnLevel(url)
     const error = await failure(db.open())
@@ -79,6 +80,8 @@ test('nothing shows the secret of a mistyped URL', async function (t) {
     t.doesNotMatch(inspect([db, db.location, error], { depth: 8, showHidden: true, getters: true }), /secret/, url)
   }
   for (const [given, shown] of [['firn://ann:secret@a,[::1]:1/?unknown=1', 'firn://a,[::1]:1/'], ['firn+unix:///socket?unknown=1', 'firn+unix:///socket'],
+    ['firn://ann:se/cret@a/search?unknown=1', 'firn://a/search'],
+    ['firn+unix:///socket?unknown=secret&keyspace=search', 'firn+unix:///socket?keyspace=search'],
     ['a:b@c', 'a:b@c'], [URL, URL]]) {
     const db = new FirnLevel(given)
     t.is(db.location, shown)

@@ -86,8 +86,9 @@ class Reader(Mapping[bytes, bytes]):
         """Yields the `(key, value)` pairs of a range, in bytewise key order and from one state of
         the database.
 
-        The range includes `lower` and excludes `upper`, as in `scan("a", "b")`. Instead of bounds,
-        you can pass a `prefix`, as in `scan(prefix="user:", reverse=True)`.
+        The range includes `lower` and excludes `upper`, as in `scan("a", "b")`. You can also pass a
+        `prefix`, as in `scan(prefix="user:", reverse=True)`. Bounds must then start with it:
+        `scan(last_key + b"\\0", prefix="user:")` continues after the last key of a page.
         """
     def items(self, lower: _Text | None = None, upper: _Text | None = None, *,
               prefix: _Text | None = None, reverse: bool = False) -> Items:
@@ -482,7 +483,8 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          archive_backlog_bytes_max: int = ..., archive_close_timeout: _Time = 30,
          archive_take_over: bool = False, resources: Resources | None = None) -> Database:
     """Opens the database in a directory, or the cluster at a URL such as `"firn://db1,db2,db3"`. By
-    default, a missing database is created.
+    default, a missing database is created. `"firn://db1,db2,db3/search"` opens the keyspace
+    `search`, as a database of its own.
 
     Only one handle can have a directory open for writing, and a second `open` raises `firn.Busy`.
     Other processes can follow the writer with `firn.open_reader`.

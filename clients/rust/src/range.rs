@@ -5,7 +5,8 @@ use std::ptr;
 
 /// A range of keys: a [`Prefix`], or one of the standard [`RangeBounds`] over anything that is
 /// `AsRef<[u8]>`. Unlike a parameter of type `impl RangeBounds<K>`, it needs no type annotation for
-/// `..` or for a range of references.
+/// `..` or for a range of references. A pair of a prefix and a range has the keys that are in both,
+/// which suits paging.
 ///
 /// A range that ends before it starts is empty for reads, and an invalid argument for deletes.
 ///
@@ -21,6 +22,9 @@ use std::ptr;
 /// assert_eq!(db.range(b"a"..=b"b").count(), 3);
 /// assert_eq!(db.range((Excluded("a"), Unbounded)).count(), 2);
 /// assert_eq!(db.range(firn::Prefix("a")).count(), 2);
+/// assert_eq!(db.range((firn::Prefix("a"), "ab"..)).count(), 1);
+/// assert_eq!(db.range((firn::Prefix("a"), .."ab")).count(), 1);
+/// assert_eq!(db.range((firn::Prefix("a"), "".."c")).count(), 2);
 /// # Ok::<(), firn::Error>(())
 /// ```
 pub trait KeyRange {
@@ -37,6 +41,13 @@ impl<K: AsRef<[u8]>> KeyRange for Prefix<K> {
         let prefix = self.0.as_ref();
         let last = prefix.iter().rposition(|&byte| byte != u8::MAX);
         (prefix.into(), last.map(|last| [&prefix[..last], &[prefix[last] + 1]].concat().into()))
+    }
+}
+
+impl<K: AsRef<[u8]>, R: KeyRange> KeyRange for (Prefix<K>, R) {
+    fn half_open(&self) -> (Cow<'_, [u8]>, Option<Cow<'_, [u8]>>) {
+        let ((first, end), (lower, upper)) = (self.0.half_open(), self.1.half_open());
+        (first.max(lower), end.into_iter().chain(upper).min())
     }
 }
 

@@ -241,7 +241,7 @@ class DumpJob {
   // Only a dump of the whole cluster claims to hold every key, so a range gets just a hint.
   // With --etcd, the user has chosen an API, and there is no doubt.
   Outcome CheckOtherApi(Store& store, const KeySpan& keys) const {
-    if (store.kind() == StoreKind::kDirectory || flags_.omits_etcd || command_.Has("--keyspace")) {
+    if (store.kind() == StoreKind::kDirectory || flags_.omits_etcd || has_keyspace()) {
       return kOk;
     }
     // If the cluster is down, only this request waits for it.
@@ -335,12 +335,14 @@ class DumpJob {
     return kOk;
   }
 
+  bool has_keyspace() const { return !command_.store_flags().keyspace.empty(); }
+
   transfer::DumpScope ScopeOf(const KeySpan& keys) const {
     transfer::DumpScope scope{.lower = keys.start};
     if (!keys.end.empty()) {
       scope.upper = std::max(keys.start, keys.end);
     }
-    if (flags_.omits_keyspaces || command_.Has("--keyspace")) {
+    if (flags_.omits_keyspaces || has_keyspace()) {
       scope.keyspace = command_.store_flags().keyspace;
     }
     return scope;
@@ -365,6 +367,7 @@ void AddDumpCommand(const ClientRoot& root) {
   auto& flags = command.New<DumpFlags>();
   flags.Declare(command);
   command.ExcludeDataFor("--no-etcd");
+  command.OverrideUrlKeyspaceWith("--no-keyspaces");
   const StrictFlag strict(command);
   command.Run([command, &flags, strict](const ClientContext& context) -> Outcome {
     return DumpJob(command, flags, strict, context).Run();

@@ -165,7 +165,6 @@ class LoadJob {
     }
     // A new keyspace is created only once the file is known to be good.
     staging.keyspace = std::exchange(command_.store_flags().keyspace, "");
-    command_.argument("--keyspace").Forget();
     return command_.kind() == StoreKind::kDirectory
                ? LoadDirectory(staging, transfer::DatabaseOptionsWithin(memory_bytes))
                : LoadCluster(staging);

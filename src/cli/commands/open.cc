@@ -176,8 +176,8 @@ Result<std::unique_ptr<Store>> OpenForShell(const DirectoryOpener& opener,
 }
 
 // `firn open` has no flags for a connection, because the URL holds all settings.
-Result<int> RunShellOnCluster(const Command& command, const std::string& url, bool is_read_only,
-                              bool is_json) {
+Result<int> RunShellOnCluster(const Command& command, const std::string& url, bool creates,
+                              bool is_read_only, bool is_json) {
   for (const std::string flag : {"--archive", KeyFlag::kName, "--keep-changes"}) {
     if (command.Has(flag)) {
       return Error{ErrorCode::kInvalidArgument, flag + " requires a directory"};
@@ -188,8 +188,16 @@ Result<int> RunShellOnCluster(const Command& command, const std::string& url, bo
   ClientContext context{.command = command.name(), .streams = {}};
   FIRN_TRY(connection.Connect({}, context));
   const std::unique_ptr<Store> store = NewFirnStore(*context.client, context.options);
+  if (const std::string& name = context.url_keyspace; !name.empty()) {
+    const Reply<Done> selected =
+        creates && !is_read_only ? store->CreateKeyspace(name, {}) : store->SelectKeyspace(name);
+    if (!selected) {
+      return context.Report(selected.error());
+    }
+  }
   return RunShell({.context = {.command = command.name(), .streams = {}, .is_json = is_json},
                    .store = *store,
+                   .keyspace = context.url_keyspace,
                    .is_read_only = is_read_only});
 }
 
@@ -209,7 +217,7 @@ process may be writing to the database.)");
   const DirectoryOpener& opener = DirectoryOpener::AddToWriter(command);
   command.Run([&, command]() -> Result<int> {
     if (NamesCluster(directory)) {
-      return RunShellOnCluster(command, directory, read_only, is_json);
+      return RunShellOnCluster(command, directory, create, read_only, is_json);
     }
     FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store,
                     OpenForShell(opener, directory, create, read_only));

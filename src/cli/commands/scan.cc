@@ -15,6 +15,7 @@ constexpr const char* kScanHelp =
   firn scan --etcd --prefix /registry/ --keys-only
 
 Without END, the scan reads from START to the last key. To list only a prefix, use --prefix.
+With --prefix, START and END must start with the prefix, and select a part of it.
 )";
 
 void AddScanCommand(const ClientRoot& root) {

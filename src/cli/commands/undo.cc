@@ -406,7 +406,7 @@ void AddUndoCommand(const ClientRoot& root) {
     FIRN_TRY_ASSIGN(request.options.prefix, context.Decode(prefix));
     // The undo selects the keyspace itself, because it may have been dropped.
     request.options.keyspace.name = std::exchange(command.store_flags().keyspace, "");
-    if (api == "etcd" && command.Has("--keyspace")) {
+    if (api == "etcd" && !request.options.keyspace.name.empty()) {
       return Error{ErrorCode::kInvalidArgument,
                    "etcd's API has no keyspaces: omit --api or --keyspace"};
     }

@@ -243,6 +243,7 @@ Result<void> ConnectionFlags::Connect(const ClientEnvironment& environment,
   FIRN_TRY_ASSIGN(const client::ClusterUrl url, ReadAddress(tls_of({}).is_on));
   FIRN_TRY(SetTimeouts(url, context));
   client::ClientOptions& options = context.client_options;
+  context.url_keyspace = url.keyspace;
   options.endpoints = url.endpoints;
   options.tls = tls_of(url);
   FIRN_TRY(LoadTlsFiles(options.tls, environment.streams.in));

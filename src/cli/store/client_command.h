@@ -76,6 +76,7 @@ struct ClientContext {
   client::CallOptions options{};
   Notation notation = Notation::kLiteral;
   bool is_json = false;
+  std::string url_keyspace{};  // Commands about the whole cluster ignore it.
 };
 
 // The program that client commands are added to. `environment` must outlive parsing.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/directory_command.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -125,6 +126,11 @@ void DirectoryCommand::AddKeyspaceFlag() const {
     return name.empty() ? "must not be empty" : "";
   };
   Bind("--keyspace", store_flags_.keyspace, "Use this keyspace").Check({.error_of = check});
+  OverrideUrlKeyspaceWith("--keyspace");
+}
+
+void DirectoryCommand::OverrideUrlKeyspaceWith(const std::string& flag) const {
+  scopes_.keyspace_overrides.push_back(flag);
 }
 
 void DirectoryCommand::RequireDataFor(const std::string& flag) const {
@@ -141,6 +147,11 @@ void DirectoryCommand::ExcludeDataFor(const std::string& flag) const {
 
 void DirectoryCommand::Run(std::function<Outcome(const ClientContext&)> action) const {
   ClientCommand::Run([*this, action = std::move(action)](const ClientContext& context) -> Outcome {
+    const std::vector<std::string>& overrides = scopes_.keyspace_overrides;
+    if (!overrides.empty() &&
+        std::ranges::none_of(overrides, [this](const std::string& flag) { return Has(flag); })) {
+      store_flags_.keyspace = context.url_keyspace;
+    }
     FIRN_TRY(CheckFlags());
     return action(context);
   });

@@ -40,7 +40,10 @@ class DirectoryCommand : public ClientCommand {
   DirectoryCommand(const ClientRoot& root, const std::string& name, const std::string& summary,
                    const std::string& examples, StoreAccess access);
 
+  // Without the flag, the command uses the keyspace in the cluster's URL.
   void AddKeyspaceFlag() const;
+  // Says that a declared flag selects other keys than those of the URL's keyspace.
+  void OverrideUrlKeyspaceWith(const std::string& flag) const;
   // These say where a declared flag applies. Those for the archive require --data at first.
   void RequireDataFor(const std::string& flag) const;
   void AllowWithoutData(const std::string& flag) const;
@@ -69,6 +72,7 @@ class DirectoryCommand : public ClientCommand {
   struct FlagScopes {
     std::vector<std::string> directory;
     std::vector<std::string> cluster;
+    std::vector<std::string> keyspace_overrides{};  // Empty if the command takes no keyspace.
   };
 
   StoreAccess access() const { return store_flags_.is_read_only ? StoreAccess::kRead : access_; }

@@ -15,6 +15,7 @@
 #include "cli/common/prefix_end.h"
 #include "cli/common/progress_ticker.h"
 #include "cli/store/batch_lines.h"
+#include "db/read/scan_bounds.h"
 
 namespace firn::cli {
 
@@ -205,22 +206,21 @@ SpanFlags::SpanFlags(const DirectoryCommand& command, const std::string& verb)
       prefix_(command.Option("--prefix", verb + " the keys with this prefix")) {}
 
 Result<KeySpan> SpanFlags::Read(const ClientContext& context, bool is_unlimited) const {
-  if (prefix_.empty()) {
-    if (!command_.WarnIfDatabase(context, start_) && is_unlimited && !start_.empty() &&
-        !command_.Has("END") && !context.is_json) {
-      context.Warn("'" + start_ + "' is the start of a range that goes on to the last key; " +
-                   "for a prefix, pass --prefix");
-    }
-    KeySpan keys;
-    FIRN_TRY_ASSIGN(keys.start, context.Decode(start_));
-    FIRN_TRY_ASSIGN(keys.end, context.Decode(end_));
-    return keys;
+  if (prefix_.empty() && !command_.WarnIfDatabase(context, start_) && is_unlimited &&
+      !start_.empty() && !command_.Has("END") && !context.is_json) {
+    context.Warn("'" + start_ + "' is the start of a range that goes on to the last key; " +
+                 "for a prefix, pass --prefix");
   }
-  if (!start_.empty() || !end_.empty()) {
-    return Error{ErrorCode::kInvalidArgument, "specify either a range or --prefix"};
-  }
+  FIRN_TRY_ASSIGN(const std::string start, context.Decode(start_));
+  FIRN_TRY_ASSIGN(const std::string end, context.Decode(end_));
   FIRN_TRY_ASSIGN(const std::string prefix, context.Decode(prefix_));
-  return SpanOfPrefix(prefix);
+  const Result<ScanBounds> bounds = BoundsOf(
+      {.lower = start, .upper = end.empty() ? std::nullopt : std::optional(end), .prefix = prefix});
+  if (!bounds) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "specify either a range or --prefix, or bounds that start with the prefix"};
+  }
+  return KeySpan{bounds->lower, bounds->upper.value_or("")};
 }
 
 }  // namespace firn::cli

@@ -25,8 +25,10 @@ StoreCommand::StoreCommand(const ClientRoot& root, const std::string& name,
   Bind("--etcd", store_flags().is_etcd, "Use the keys of etcd's API, not of firn.v1");
   Bind("--etcd-endpoint", store_flags().etcd_endpoint,
        std::string("Implies --etcd. ") + kEtcdEndpointHelp);
-  ExcludeDataFor("--etcd");
-  ExcludeDataFor("--etcd-endpoint");
+  for (const char* flag : {"--etcd", "--etcd-endpoint"}) {
+    ExcludeDataFor(flag);
+    OverrideUrlKeyspaceWith(flag);
+  }
   argument("--keyspace").Excludes({"--etcd", "--etcd-endpoint"});
   ListOptionsLast();
 }
@@ -72,8 +74,8 @@ Outcome StoreCommand::WithStore(const ClientContext& context, Staleness stalenes
 // The requests carry the caller's credentials, so they reveal nothing that it may not read.
 void StoreCommand::PointToOtherApi(const ClientContext& context, const KeySpan& keys,
                                    const std::string& purpose) const {
-  if (kind() == StoreKind::kDirectory || Has("--etcd-endpoint") || Has("--keyspace") ||
-      context.is_json) {
+  if (kind() == StoreKind::kDirectory || Has("--etcd-endpoint") ||
+      !store_flags().keyspace.empty() || context.is_json) {
     return;
   }
   client::ClientOptions options = context.client_options;

@@ -137,7 +137,7 @@ client::Reply<PrefixUndo::KeyspaceFate> PrefixUndo::DecideKeyspace() {
   if (!exists) {
     context_.Warn(label + " has been dropped, so the undo " +
                   (options_.is_dry_run ? "would create" : "creates") +
-                  " it with its former options");
+                  " it with its former options; running programs must open it again");
     return KeyspaceFate::kRecreate;
   }
   FIRN_TRY_ASSIGN(const KeyspaceOptions live, live_->SelectedKeyspaceOptions());

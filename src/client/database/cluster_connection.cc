@@ -63,11 +63,11 @@ class ClusterConnection final : public remote::Connection {
     return (*link)->Settle(id);
   }
 
-  Result<remote::ChangePage> Changes(std::uint64_t after_revision,
-                                     std::uint64_t cluster_id) override {
+  Result<remote::ChangePage> Changes(std::uint64_t after_revision, std::uint64_t cluster_id,
+                                     const std::optional<remote::Span>& scope) override {
     FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
     const auto encode = [&](const RequestTag&) {
-      return EncodeChanges(after_revision, cluster_id);
+      return EncodeChanges(after_revision, cluster_id, scope);
     };
     FIRN_TRY_ASSIGN(ClusterLink::Answer answer, (*link)->Call(kChangesMethod, encode));
     auto buffer = std::make_shared<const std::string>(std::move(answer.response));
@@ -76,6 +76,8 @@ class ClusterConnection final : public remote::Connection {
     page.buffer = std::move(buffer);
     return page;
   }
+
+  remote::UrlSettings url_settings() const override { return {.keyspace = setup_.url.keyspace}; }
 
   // The lookup comes first, because even opening a session is a write.
   Result<remote::KeyspaceInfo> OpenKeyspace(std::string_view name, bool may_create,

@@ -3,6 +3,9 @@
 // People paste passwords and paths without encoding them, so any "@" may or may not end the
 // credentials. The parser tries each, and accepts the URL if exactly one reading is well-formed.
 // A guess could take part of a password for a host, which name servers and error messages then see.
+//
+// Readings with a keyspace after the hosts count only if there is no other. They would make some
+// URLs ambiguous whose password or file has a "/", and those must keep their meaning.
 #include "client/database/cluster_url.h"
 
 #include <algorithm>
@@ -29,7 +32,10 @@ constexpr std::chrono::hours kUrlTimeoutMax{24 * 365};
 struct UrlParameter {
   std::string name;
   std::string value;
+  std::string_view encoded;
 };
+
+enum class KeyspacePath : std::uint8_t { kRefused, kAllowed };
 
 struct UrlReading {
   ClusterUrl url;
@@ -83,6 +89,27 @@ bool IsQuotablePath(std::string_view path) {
          path.find('\0') == kNowhere;
 }
 
+// Output shows a keyspace's name, and an open creates it. So punctuation must be encoded: it is
+// more likely to belong to a misplaced secret or address.
+std::optional<std::string> ParseKeyspaceName(std::string_view encoded) {
+  const auto is_plain = [](char c) {
+    return static_cast<unsigned char>(c) >= 0x80 || IsWordWith({&c, 1}, "-._~%");
+  };
+  return !encoded.empty() && std::ranges::all_of(encoded, is_plain) ? text::PercentDecode(encoded)
+                                                                    : std::nullopt;
+}
+
+// Returns the hosts. They keep a path that is no keyspace's name.
+std::string_view TakeKeyspacePath(std::string_view place, ClusterUrl& url) {
+  place = text::TrimRight(place, "/ ");
+  const std::size_t slash = place.find('/');
+  if (slash == kNowhere || slash == 0) {
+    return place;
+  }
+  url.keyspace = ParseKeyspaceName(place.substr(slash + 1)).value_or("");
+  return url.keyspace.empty() ? place : place.substr(0, slash);
+}
+
 // A host has fewer characters than an endpoint may, so that part of a password rarely passes as
 // one.
 std::optional<std::string> ParseHostAndPort(std::string_view item) {
@@ -105,7 +132,8 @@ Result<void> ParseHosts(std::string_view hosts, ClusterUrl& url) {
     if (item.find('/') != kNowhere) {
       return InvalidUrl(place +
                         " has a path or a scheme: write firn://host1,host2, or firn+unix:///path "
-                        "for a socket");
+                        "for a socket; a keyspace follows the last host, as in "
+                        "firn://host1,host2/name, with its punctuation percent-encoded");
     }
     const std::optional<std::string> endpoint = ParseHostAndPort(item);
     if (!endpoint) {
@@ -148,7 +176,7 @@ Result<void> ParseCredentials(std::string_view credentials, ClusterUrl& url) {
 }
 
 // `at` is the end of the credentials, or kNowhere.
-Result<UrlReading> ReadUrlAt(const UrlParts& parts, std::size_t at) {
+Result<UrlReading> ReadUrlAt(const UrlParts& parts, std::size_t at, KeyspacePath path) {
   UrlReading reading{
       .url = {.has_tls = parts.scheme == "firns", .is_unix = parts.scheme == "firn+unix"}};
   std::string_view rest = parts.rest;
@@ -157,8 +185,13 @@ Result<UrlReading> ReadUrlAt(const UrlParts& parts, std::size_t at) {
     rest.remove_prefix(at + 1);
   }
   const std::string_view place = rest.substr(0, rest.find('?'));
-  FIRN_TRY(reading.url.is_unix ? ParseSocketPath(place, reading.url)
-                               : ParseHosts(place, reading.url));
+  if (reading.url.is_unix) {
+    FIRN_TRY(ParseSocketPath(place, reading.url));
+  } else {
+    FIRN_TRY(
+        ParseHosts(path == KeyspacePath::kAllowed ? TakeKeyspacePath(place, reading.url) : place,
+                   reading.url));
+  }
   rest.remove_prefix(std::min(place.size() + 1, rest.size()));
   for (const std::string_view item : SplitUrlList(rest, '&')) {
     const std::size_t equals = item.find('=');
@@ -166,16 +199,16 @@ Result<UrlReading> ReadUrlAt(const UrlParts& parts, std::size_t at) {
     if (equals == kNowhere || !IsWordWith(name, ".-_")) {
       return InvalidUrl("a parameter is malformed: write ?name=value&name=value");
     }
-    reading.parameters.push_back(
-        {text::LowerCase(name), DecodeUrlPart(text::Trim(item.substr(equals + 1)))});
+    const std::string_view encoded = text::Trim(item.substr(equals + 1));
+    reading.parameters.push_back({text::LowerCase(name), DecodeUrlPart(encoded), encoded});
   }
   return reading;
 }
 
-Result<UrlReading> FindOnlyReading(const UrlParts& parts) {
-  Result<UrlReading> found = ReadUrlAt(parts, kNowhere);
+Result<UrlReading> FindOnlyReading(const UrlParts& parts, KeyspacePath path) {
+  Result<UrlReading> found = ReadUrlAt(parts, kNowhere, path);
   for (std::size_t at = parts.rest.find('@'); at != kNowhere; at = parts.rest.find('@', at + 1)) {
-    Result<UrlReading> reading = ReadUrlAt(parts, at);
+    Result<UrlReading> reading = ReadUrlAt(parts, at, path);
     if (found && reading) {
       return InvalidUrl(
           "it is ambiguous: inside a password, path or parameter, write \"@\" as %40 and \"?\" as "
@@ -188,8 +221,29 @@ Result<UrlReading> FindOnlyReading(const UrlParts& parts) {
   return found;
 }
 
+Result<UrlReading> ChooseReading(const UrlParts& parts) {
+  Result<UrlReading> reading = FindOnlyReading(parts, KeyspacePath::kRefused);
+  return reading ? std::move(reading) : FindOnlyReading(parts, KeyspacePath::kAllowed);
+}
+
+Result<void> SetUrlKeyspace(std::string_view encoded, ClusterUrl& url) {
+  if (!url.keyspace.empty()) {
+    return InvalidUrl("it names a keyspace twice: remove one");
+  }
+  url.keyspace = ParseKeyspaceName(encoded).value_or("");
+  if (url.keyspace.empty()) {
+    return InvalidUrl(
+        "the keyspace's name is empty or malformed: percent-encode its punctuation, and separate "
+        "parameters with \"&\"");
+  }
+  return {};
+}
+
 Result<void> SetUrlParameter(const UrlParameter& parameter, std::size_t number, ClusterUrl& url) {
-  const auto& [name, value] = parameter;
+  const auto& [name, value, encoded] = parameter;
+  if (name == "keyspace") {
+    return SetUrlKeyspace(encoded, url);
+  }
   if (name == "timeout") {
     const auto timeout = ParseDuration(value, DurationSyntax::kSeconds, kUrlTimeoutMax);
     if (!timeout || timeout->count() == 0) {
@@ -209,7 +263,7 @@ Result<void> SetUrlParameter(const UrlParameter& parameter, std::size_t number, 
   }
   if (name != "ca" && name != "cert" && name != "key") {
     return InvalidUrl("parameter " + std::to_string(number) +
-                      " is unknown: use timeout, token, ca, cert or key");
+                      " is unknown: use timeout, token, ca, cert or key, or keyspace");
   }
   if (!url.has_tls) {
     return InvalidUrl("ca, cert and key need TLS: write firns://");
@@ -232,7 +286,7 @@ Result<ClusterUrl> ParseClusterUrl(std::string_view location) {
   if (location.size() > kUrlBytesMax) {
     return InvalidUrl("it exceeds the limit of " + std::to_string(kUrlBytesMax) + " bytes");
   }
-  FIRN_TRY_ASSIGN(UrlReading reading, FindOnlyReading(*parts));
+  FIRN_TRY_ASSIGN(UrlReading reading, ChooseReading(*parts));
   ClusterUrl& url = reading.url;
   std::set<std::string_view> names;
   for (const UrlParameter& parameter : reading.parameters) {

@@ -2,9 +2,9 @@
 //
 // Parses the URL of a cluster:
 //
-//   firn://[user:password@]host[:port],host[:port]...[?timeout=10s&token=...]
+//   firn://[user:password@]host[:port],host[:port]...[/keyspace][?timeout=10s&token=...]
 //   firns://...[?ca=FILE&cert=FILE&key=FILE]
-//   firn+unix://[user:password@]/path/to/socket[?...]
+//   firn+unix://[user:password@]/path/to/socket[?keyspace=NAME&...]
 #pragma once
 
 #include <chrono>
@@ -28,6 +28,7 @@ struct ClusterUrl {
   std::string ca_file{};
   std::string certificate_file{};
   std::string key_file{};
+  std::string keyspace{};  // Empty for the default keyspace.
 };
 
 // Fails with kInvalidArgument. The error quotes nothing, because any part of a malformed URL may

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/text/percent.h"
+
 namespace firn::client::cluster_url_test {
 namespace {
 
@@ -37,9 +39,35 @@ TEST(ClusterUrl, TakesPasswordsWithOrWithoutEncoding) {
       EXPECT_EQ((Addresses{url.user, url.password, url.endpoints[0]}),
                 (Addresses{"ann@example.org", password, "a:7101"}));
     }
+    const ClusterUrl named = Parsed("firn://ann:" + text::PercentEncodeUrl(password) + "@a/b");
+    EXPECT_EQ((Addresses{named.password, named.keyspace}), (Addresses{password, "b"}));
     EXPECT_EQ(Parsed("firn+unix://ann:" + password + "@/s").password, password);
   }
   EXPECT_EQ(Parsed("firn://ann:%40%25+@a").password, "@%+");
+}
+
+TEST(ClusterUrl, TakesAKeyspaceAsAPathOrAParameter) {
+  for (const char* url :
+       {"firn://a,b:2/search", "firn://a,b:2/search/?timeout=1s", "firn://a,b:2/?keyspace=search",
+        "firn://ann:1/2@a,b:2/search", "firn://a,b:2/%73earch?token=ann@example.org:x"}) {
+    EXPECT_EQ(Parsed(url).keyspace, "search") << url;
+    EXPECT_EQ(Parsed(url).endpoints, (Addresses{"a:7101", "b:2"})) << url;
+  }
+  EXPECT_EQ(Parsed("firn://[::1]/B%C3%BCcher%2F%00-\xC3\xBC").keyspace,
+            std::string("B\xC3\xBC"
+                        "cher/\0-\xC3\xBC",
+                        12));
+  EXPECT_EQ(Parsed("firn+unix:///run/s?keyspace=a%26b").keyspace, "a&b");
+  EXPECT_EQ(Parsed("firn+unix:///run/s").keyspace, "");
+}
+
+TEST(ClusterUrl, FindsNoKeyspaceInAUrlThatIsValidWithoutOne) {
+  const ClusterUrl password = Parsed("firn://ann:1/x?a=b@c");
+  EXPECT_EQ((Addresses{password.password, password.endpoints[0], password.keyspace}),
+            (Addresses{"1/x?a=b", "c:7101", ""}));
+  const ClusterUrl file = Parsed("firns://a:1?ca=ann@b/ca");
+  EXPECT_EQ((Addresses{file.ca_file, file.endpoints[0], file.keyspace}),
+            (Addresses{"ann@b/ca", "a:1", ""}));
 }
 
 TEST(ClusterUrl, RefusesMistakesWithoutQuotingThem) {
@@ -56,7 +84,19 @@ TEST(ClusterUrl, RefusesMistakesWithoutQuotingThem) {
                           "firn://[::1",
                           "firn://[]",
                           "firn://a zq",
-                          "firn://a/zq",
+                          "firn://a/zq/zq",
+                          "firn://a//zq",
+                          "firn:///zq",
+                          "firn://a/zq,b",
+                          "firn://a/zq%",
+                          "firn://a/token=zq",
+                          "firn://a/ann:zq",
+                          "firn://ann:zq/a",
+                          "firn://a/zq?keyspace=zq",
+                          "firn://a?keyspace=zq&keyspace=zq",
+                          "firn://a?keyspace=",
+                          "firn://a?keyspace=x;token=zq",
+                          "firns://a:1/x?ca=zq@zq/zq",
                           "firn://a#zq",
                           "firn://a,firn://ann:zq@b",
                           "firn://ann:zq@a,firn://ann:zq@b",
@@ -64,7 +104,7 @@ TEST(ClusterUrl, RefusesMistakesWithoutQuotingThem) {
                           "firn://a?token=x&zq=",
                           "firn://a?password=zq",
                           "firn://a:1?tokn=x@zq",
-                          "firn://a:1/db?token=x@zq",
+                          "firn://a:1/db/2?token=x@zq",
                           "firn://a?token=",
                           "firn://a?token=zq%0Azq",
                           "firn://a?token=zq&token=zq",

@@ -64,7 +64,7 @@ namespace commit_response {
 inline constexpr unsigned kRevision = 1;
 }
 namespace changes_request {
-inline constexpr unsigned kAfterRevision = 1, kClusterId = 2, kAllKeyspaces = 4;
+inline constexpr unsigned kAfterRevision = 1, kClusterId = 2, kSpan = 3, kAllKeyspaces = 4;
 }
 namespace change {
 inline constexpr unsigned kRevision = 1, kMutation = 2, kTime = 3, kEndsCommit = 4;

@@ -184,11 +184,13 @@ void AppendMutation(std::string& request, const remote::Mutation& mutation) {
   AddMutation(message, mutation);
 }
 
-std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id) {
+std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id,
+                          const std::optional<remote::Span>& scope) {
   return BuildRequest([&](Writer& message) {
     message.add_uint64(fields::changes_request::kAfterRevision, after_revision);
     message.add_uint64(fields::changes_request::kClusterId, cluster_id);
-    message.add_bool(fields::changes_request::kAllKeyspaces, true);
+    scope ? AddSpan(message, fields::changes_request::kSpan, *scope)
+          : message.add_bool(fields::changes_request::kAllKeyspaces, true);
   });
 }
 

@@ -31,7 +31,8 @@ std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields
 // These add one field to a ReadRequest and to a CommitRequest.
 void AppendQuery(std::string& request, const remote::Query& query);
 void AppendMutation(std::string& request, const remote::Mutation& mutation);
-std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id);
+std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id,
+                          const std::optional<remote::Span>& scope);
 
 std::string EncodeOpenKeyspace(std::string_view name, bool may_create,
                                const KeyspaceOptions& options);

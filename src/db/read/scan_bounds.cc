@@ -27,11 +27,15 @@ Result<ScanBounds> BoundsOf(const ScanOptions& options) {
   if (options.prefix.empty()) {
     return ScanBounds{.lower = options.lower, .upper = options.upper};
   }
-  if (!options.lower.empty() || options.upper) {
+  // Such a bound was probably meant to follow the prefix. A pager would get one page for ever.
+  if ((!options.lower.empty() && !options.lower.starts_with(options.prefix)) ||
+      (options.upper && !options.upper->starts_with(options.prefix))) {
     return Error{ErrorCode::kInvalidArgument,
-                 "scan option prefix cannot be combined with lower or upper"};
+                 "scan option prefix cannot be combined with lower or upper unless they start with "
+                 "the prefix: pass whole keys as bounds"};
   }
-  return ScanBounds{.lower = options.prefix, .upper = EndOfPrefix(options.prefix)};
+  return ScanBounds{.lower = std::max(options.lower, options.prefix),
+                    .upper = options.upper ? options.upper : EndOfPrefix(options.prefix)};
 }
 
 std::vector<ScanBounds> RangesInScope(const ScanBounds& bounds, ScanScope scope) {

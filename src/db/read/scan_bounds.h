@@ -26,7 +26,7 @@ enum class ScanScope : std::uint8_t {
   kOneKeyspace,      // Bounded to one keyspace, with its prefix stripped (format/keyspace.h).
 };
 
-// Fails with kInvalidArgument if a prefix is combined with a bound.
+// Fails with kInvalidArgument if a bound does not start with the prefix.
 Result<ScanBounds> BoundsOf(const ScanOptions& options);
 
 // Returns the ranges of stored keys that a scan covers. Some may be empty.

@@ -139,6 +139,11 @@ struct KeyspaceInfo {
   std::uint64_t expire_after_ms = 0;
 };
 
+// What a URL asks of libfirn. The Connection itself handles all its other parts.
+struct UrlSettings {
+  std::string keyspace{};  // Empty for the default keyspace.
+};
+
 // Thread-safe. Calls block, and retry on other members until their deadline. Errors:
 //   kUnavailable     nothing was written
 //   kUnknownOutcome  the write may or may not be applied; later calls settle it first
@@ -150,6 +155,8 @@ class Connection {
  public:
   virtual ~Connection() = default;
 
+  virtual UrlSettings url_settings() const = 0;
+
   virtual Result<ReadResponse> Read(const ReadRequest& request) = 0;
   // Applies the request at most once. Returns the revision of the commit's last mutation, which may
   // be that of another caller in its group, or the current revision if there is no mutation. The
@@ -157,8 +164,9 @@ class Connection {
   virtual Result<std::uint64_t> Commit(const CommitRequest& request) = 0;
   // See Database::Settle.
   virtual Result<WriteOutcome> Settle(std::string_view write_id) = 0;
-  // Covers all keyspaces, and does not wait for a change.
-  virtual Result<ChangePage> Changes(std::uint64_t after_revision, std::uint64_t cluster_id) = 0;
+  // Covers all keyspaces unless it has a scope. Does not wait for a change.
+  virtual Result<ChangePage> Changes(std::uint64_t after_revision, std::uint64_t cluster_id,
+                                     const std::optional<Span>& scope) = 0;
 
   // Writes only if the keyspace is missing or has other options.
   virtual Result<KeyspaceInfo> OpenKeyspace(std::string_view name, bool may_create,

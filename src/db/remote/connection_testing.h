@@ -20,6 +20,8 @@ namespace firn::remote {
 
 class ScriptedConnection final : public Connection {
  public:
+  UrlSettings url_settings() const override { return {}; }
+
   Result<ReadResponse> Read(const ReadRequest& request) override {
     ++reads;
     queries += request.queries.size();
@@ -60,7 +62,9 @@ class ScriptedConnection final : public Connection {
   }
 
   Result<WriteOutcome> Settle(std::string_view) override { return WriteOutcome::kForgotten; }
-  Result<ChangePage> Changes(std::uint64_t, std::uint64_t) override { return ChangePage{}; }
+  Result<ChangePage> Changes(std::uint64_t, std::uint64_t, const std::optional<Span>&) override {
+    return ChangePage{};
+  }
   Result<KeyspaceInfo> OpenKeyspace(std::string_view, bool, const KeyspaceOptions&) override {
     return KeyspaceInfo{.number = 1};
   }

@@ -56,7 +56,7 @@ Result<ReadResponse> ReadView::Read(ReadRequest request) {
     request.hold.clear();
   }
   request.snapshot = snapshot_.get();
-  Result<ReadResponse> response = database_->connection().Read(request);
+  Result<ReadResponse> response = database_->Read(request);
   if (!response && response.error().code == ErrorCode::kSnapshotLost) {
     is_lost_ = true;
   } else if (!response && response.error().code == ErrorCode::kNotFound &&
@@ -78,7 +78,7 @@ Result<ReadResponse> ReadView::ReadCurrent(ReadRequest& request) {
   if (hold_ != nullptr) {
     hold_->AddTo(request);
   }
-  return database_->connection().Read(request);
+  return database_->Read(request);
 }
 
 bool ReadView::AdoptState(const ReadResponse& response) {

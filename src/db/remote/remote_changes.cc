@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/remote/spans.h"
 #include "format/expiry.h"
 
 namespace firn::remote {
@@ -19,14 +20,16 @@ std::chrono::milliseconds SaturatedTime(std::uint64_t milliseconds) {
 
 class PagedChanges final : public internal::ChangeReader {
  public:
-  PagedChanges(std::shared_ptr<RemoteDatabase> database, std::uint64_t revision)
-      : database_(std::move(database)), page_{.revision = revision} {}
+  PagedChanges(std::shared_ptr<RemoteDatabase> database, std::optional<Span> scope,
+               std::uint64_t revision)
+      : database_(std::move(database)), scope_(scope), page_{.revision = revision} {}
 
  private:
   Result<std::optional<Change>> ReadNext() override {
     FIRN_TRY(database_->CheckOpen());
     while (next_ == page_.changes.size()) {
-      FIRN_TRY_ASSIGN(page_, database_->connection().Changes(page_.revision, page_.cluster_id));
+      FIRN_TRY_ASSIGN(page_,
+                      database_->connection().Changes(page_.revision, page_.cluster_id, scope_));
       next_ = 0;
       if (page_.changes.empty() && !page_.has_more) {
         return std::optional<Change>();
@@ -43,7 +46,7 @@ class PagedChanges final : public internal::ChangeReader {
                      .key = mutation.key,
                      .value = mutation.value,
                      .upper = mutation.upper,
-                     .keyspace = mutation.keyspace.name};
+                     .keyspace = scope_ ? "" : mutation.keyspace.name};
     if (mutation.kind == BatchEntry::Kind::kAdd) {
       entry.value = delta_ = std::to_string(mutation.delta);
     }
@@ -58,6 +61,7 @@ class PagedChanges final : public internal::ChangeReader {
   }
 
   const std::shared_ptr<RemoteDatabase> database_;
+  const std::optional<Span> scope_;  // Refers to the database's root.
   ChangePage page_;
   std::size_t next_ = 0;
   std::string delta_;  // Backs the last entry.
@@ -66,8 +70,13 @@ class PagedChanges final : public internal::ChangeReader {
 }  // namespace
 
 std::unique_ptr<internal::ChangeReader> RemoteChangesSince(std::shared_ptr<RemoteDatabase> database,
+                                                           const Keyspaces::Reference& keyspace,
                                                            std::uint64_t revision) {
-  return std::make_unique<PagedChanges>(std::move(database), revision);
+  std::optional<Span> scope;
+  if (keyspace != nullptr && keyspace == database->root()) {
+    scope = Span{.keyspace = IdOf(keyspace)};
+  }
+  return std::make_unique<PagedChanges>(std::move(database), scope, revision);
 }
 
 }  // namespace firn::remote

@@ -12,7 +12,10 @@
 
 namespace firn::remote {
 
+// The handle of a URL's keyspace stands for a database of its own. So its stream has only that
+// keyspace, and does not name it. Every other handle follows all keyspaces.
 std::unique_ptr<internal::ChangeReader> RemoteChangesSince(std::shared_ptr<RemoteDatabase> database,
+                                                           const Keyspaces::Reference& keyspace,
                                                            std::uint64_t revision);
 
 }  // namespace firn::remote

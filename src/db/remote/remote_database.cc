@@ -10,6 +10,31 @@
 #include "db/remote/mutations.h"
 
 namespace firn::remote {
+namespace {
+
+// A handle does not follow its keyspace's name. The client cannot tell an undo from a new keyspace,
+// which another program may own, and a transaction must not check its reads against other keys.
+template <typename T>
+Result<T> WithAdviceAfterDrop(Result<T> result) {
+  if (result || result.error().code != ErrorCode::kNotFound) {
+    return result;
+  }
+  return Error{ErrorCode::kNotFound,
+               result.error().context +
+                   "; a handle does not follow a keyspace that was created again, as by 'firn "
+                   "undo': open the keyspace or its URL again"};
+}
+
+}  // namespace
+
+Result<Keyspaces::Reference> OpenKeyspaceOn(Connection& connection, std::string_view name,
+                                            bool may_create, const KeyspaceOptions& options) {
+  FIRN_TRY_ASSIGN(const KeyspaceInfo info, connection.OpenKeyspace(name, may_create, options));
+  auto keyspace = std::make_shared<internal::Keyspace>(std::string(name), info.number);
+  keyspace->expire_after_ms =
+      static_cast<std::int64_t>(std::min<std::uint64_t>(info.expire_after_ms, INT64_MAX));
+  return keyspace;
+}
 
 Result<void> RemoteDatabase::CheckOpen() const {
   return is_closed_ ? Error{ErrorCode::kClosed, "the database is closed"} : Result<void>();
@@ -38,13 +63,7 @@ Result<Keyspaces::Reference> RemoteDatabase::OpenKeyspace(std::string_view name,
                                                           const KeyspaceOptions& options) const {
   FIRN_TRY(CheckOpen());
   const bool may_write = !setup_.is_read_only;
-  FIRN_TRY_ASSIGN(
-      const KeyspaceInfo info,
-      connection().OpenKeyspace(name, may_write, may_write ? options : KeyspaceOptions{}));
-  auto keyspace = std::make_shared<internal::Keyspace>(std::string(name), info.number);
-  keyspace->expire_after_ms =
-      static_cast<std::int64_t>(std::min<std::uint64_t>(info.expire_after_ms, INT64_MAX));
-  return keyspace;
+  return OpenKeyspaceOn(connection(), name, may_write, may_write ? options : KeyspaceOptions{});
 }
 
 Result<bool> RemoteDatabase::HasKeyspace(const KeyspaceId& keyspace) const {
@@ -66,6 +85,10 @@ Result<void> RemoteDatabase::DropKeyspace(std::string_view name) const {
   return connection().DropKeyspace({name, info.number});
 }
 
+Result<ReadResponse> RemoteDatabase::Read(const ReadRequest& request) const {
+  return WithAdviceAfterDrop(connection().Read(request));
+}
+
 Result<void> RemoteDatabase::Write(std::vector<Mutation> mutations,
                                    const WriteOptions& options) const {
   FIRN_TRY(ApplyWriteOptions(options, mutations));
@@ -75,7 +98,7 @@ Result<void> RemoteDatabase::Write(std::vector<Mutation> mutations,
 Result<void> RemoteDatabase::Commit(const CommitRequest& request) const {
   FIRN_TRY(CheckWritable());
   Hold::MakeWayFor(request);
-  FIRN_TRY_ASSIGN(const std::uint64_t revision, connection().Commit(request));
+  FIRN_TRY_ASSIGN(const std::uint64_t revision, WithAdviceAfterDrop(connection().Commit(request)));
   if (!request.mutations.empty()) {
     // Concurrent commits return in any order.
     std::uint64_t known = written_revision_;

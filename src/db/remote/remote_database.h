@@ -21,11 +21,16 @@
 
 namespace firn::remote {
 
+// Writes only if the keyspace is missing or has other options.
+Result<Keyspaces::Reference> OpenKeyspaceOn(Connection& connection, std::string_view name,
+                                            bool may_create, const KeyspaceOptions& options);
+
 class RemoteDatabase {
  public:
   struct Setup {
     std::shared_ptr<Connection> connection;
     std::shared_ptr<const Clock> clock = std::make_shared<MonotonicClock>();
+    Keyspaces::Reference root{};
     bool is_read_only = false;
     std::function<void(const Event&)> on_event{};
   };
@@ -33,6 +38,9 @@ class RemoteDatabase {
 
   Connection& connection() const { return *setup_.connection; }
   const Clock& clock() const { return *setup_.clock; }
+  // The keyspace that the URL names, or null. Only the handle that the open returned has this
+  // object, even if another handle has the same keyspace.
+  const Keyspaces::Reference& root() const { return setup_.root; }
   const void* identity() const { return identity_; }
 
   Result<void> CheckOpen() const;
@@ -45,6 +53,7 @@ class RemoteDatabase {
   Result<bool> HasKeyspace(const KeyspaceId& keyspace) const;
   Result<void> DropKeyspace(std::string_view name) const;
 
+  Result<ReadResponse> Read(const ReadRequest& request) const;
   Result<void> Write(std::vector<Mutation> mutations, const WriteOptions& options) const;
   Result<void> Commit(const CommitRequest& request) const;
   // The highest revision of a successful Write or Commit, or 0. A copy of the store at this

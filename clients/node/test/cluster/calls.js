@@ -35,6 +35,27 @@ async function countCalls () {
 
 testFeatures(open)
 
+test('a URL with a keyspace is a database of its own', async function (t) {
+  const whole = await open(t)
+  await whole.put('k', 'default')
+  const url = FIRN_URL.replace('?', '/search?')
+  t.match((await failure(new FirnLevel(url, { createIfMissing: false }).open())).cause.message, /does not exist/)
+  const db = new FirnLevel(url)
+  const sublevel = db.sublevel('s')
+  await db.put('old', '1')
+  await db.clear()
+  await db.batch([{ type: 'put', key: 'a', value: '1', sublevel }, { type: 'put', key: 'k', value: 'own' }])
+  await sublevel.put('b', '2')
+  t.same(await sublevel.keys({ gt: 'a' }).all(), ['b'])
+  await db.close()
+  await db.open()
+  await db.sublevel('s').clear({ lt: 'b' })
+  t.same(await (await whole.keyspace('search')).keys().all(), ['!s!b', 'k'])
+  t.same(await whole.iterator().all(), [['k', 'default']])
+  t.is(db.location, url.split('?')[0])
+  await db.close()
+})
+
 test('no call blocks the event loop, and reads see no later write', async function (t) {
   const db = await open(t)
   await db.put('k', 'old')
