@@ -324,7 +324,7 @@ Result<std::uint64_t> Database::Count(const ScanOptions& range) const {
 Snapshot Database::TakeSnapshot() const {
   if (is_remote()) {
     const auto view =
-        std::make_shared<remote::ReadView>(handle().remote(), remote::ReadView::Use::kLasting);
+        std::make_shared<remote::ReadView>(handle().remote(), remote::ReadView::Use::kSnapshot);
     view->Open();
     return Snapshot(
         std::make_shared<internal::SnapshotHandle>(view, SequenceNumber{view->point().revision}));

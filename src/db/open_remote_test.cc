@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "db/remote/connection_testing.h"
+#include "db/remote/kept_rows.h"
 
 namespace firn {
 namespace {
@@ -63,10 +64,85 @@ TEST_F(OnACluster, ALongScanReadsAheadInBothDirections) {
     cluster_->reads = 0;
     ScanRange rows = database_.Scan({.reverse = reverse});
     EXPECT_EQ(std::ranges::distance(rows.begin(), rows.end()), 10'000);
-    EXPECT_EQ(cluster_->reads, 5);
+    EXPECT_EQ(cluster_->reads, 4);
     EXPECT_EQ(cluster_->open_snapshots, 1);
   }
   EXPECT_EQ(cluster_->open_snapshots, 0);
+}
+
+TEST_F(OnACluster, AScanThatStopsEarlyFetchesFewRows) {
+  Fill(10'000);
+  database_.NewIterator().SeekToFirst();
+  EXPECT_EQ(cluster_->rows_sent, 32U);
+}
+
+TEST_F(OnACluster, ATransactionGetsEachKeyOnce) {
+  cluster_->rows = {{"a", "1"}, {"b", "2"}, {"c", "3"}};
+  Transaction transaction = database_.Begin();
+  cluster_->queries = 0;
+  transaction.MultiGet(std::vector<std::string_view>{"a", "x"}).value();
+  EXPECT_EQ(transaction.MultiGet(std::vector<std::string_view>{"x", "b", "a"}).value(),
+            (std::vector<std::optional<std::string>>{std::nullopt, "2", "1"}));
+  transaction.Append("a", "+");
+  EXPECT_EQ(transaction.Get("a").value(), "1+");
+  EXPECT_TRUE(transaction.Contains("b").value());
+  EXPECT_FALSE(transaction.Contains("y").value());
+  EXPECT_EQ(transaction.Get("y").value(), std::nullopt);
+  EXPECT_EQ(cluster_->queries, 4U);
+  EXPECT_TRUE(transaction.Contains("c").value());
+  EXPECT_EQ(transaction.Get("c").value(), "3");
+  transaction.For(database_.Keyspace("other").value()).Get("b").value();
+  EXPECT_EQ(cluster_->queries, 7U);
+}
+
+TEST_F(OnACluster, ATransactionReadsItsPagesAgainAndChecksOnlyWhatItVisits) {
+  cluster_->rows = {{"a", "1"}, {"c", "2"}, {"e", "3"}, {"g", "4"}};
+  Transaction transaction = database_.Begin();
+  transaction.NewIterator().SeekToFirst();
+  cluster_->reads = 0;
+  EXPECT_EQ(transaction.Get("g").value(), "4");
+  EXPECT_EQ(transaction.Get("x").value(), std::nullopt);
+  for (const bool reverse : {false, true}) {
+    ScanRange rows = transaction.Scan({.lower = "b", .upper = "d", .reverse = reverse});
+    EXPECT_EQ(std::ranges::distance(rows.begin(), rows.end()), 1);
+  }
+  EXPECT_EQ(cluster_->reads, 0);
+  transaction.Get("").value();  // A real cluster refuses this key.
+  EXPECT_EQ(cluster_->reads, 1);
+  transaction.Put("z", "");
+  transaction.Commit().value();
+  EXPECT_EQ(cluster_->checked, "[,a+)=1 [b,d)=1 g=1 x=0 ");
+}
+
+TEST_F(OnACluster, ATransactionFetchesValuesThatItHasOnlyCounted) {
+  Fill(2'000);
+  Transaction transaction = database_.Begin();
+  for (int round = 0; round < 2; ++round) {
+    cluster_->reads = 0;
+    EXPECT_EQ(transaction.Count().value(), 2'000U);
+    ScanRange rows = transaction.Scan({.reverse = round == 1});
+    int values = 0;
+    for (const auto [key, value] : rows) {
+      values += value == "v" ? 1 : 0;
+    }
+    EXPECT_EQ(values, 2'000);
+    EXPECT_EQ(cluster_->reads, round == 0 ? 6 : 0);
+  }
+}
+
+TEST_F(OnACluster, ATransactionKeepsItsLatestRowsWithinALimit) {
+  for (const char* key : {"a", "b", "c"}) {
+    cluster_->rows[key] = std::string(remote::kKeptRowsBytesMax * 2 / 5, 'v');
+  }
+  cluster_->rows["huge"] = std::string(remote::kKeptRowsBytesMax, 'v');
+  Transaction transaction = database_.Begin();
+  std::string fetched;
+  for (const char* key : {"a", "b", "a", "c", "huge", "huge", "c", "a"}) {
+    cluster_->reads = 0;
+    EXPECT_TRUE(transaction.Get(key).value() == cluster_->rows[key]);
+    fetched += cluster_->reads > 0 ? std::string(key) + " " : "";
+  }
+  EXPECT_EQ(fetched, "a b c huge huge a ");
 }
 
 TEST_F(OnACluster, AMultiGetOfLargeValuesSendsEachKeyOnlyAFewTimes) {

@@ -2,6 +2,7 @@
 """libfirn_client against real servers, through the Python package: credentials, sockets and
 failures. The tests in src/client/database check its timing."""
 import contextlib
+import itertools
 import pathlib
 import select
 import socket
@@ -156,6 +157,22 @@ def test_a_request_with_too_many_fields_is_invalid() -> None:
         with pytest.raises(firn.InvalidArgument, match="fields"), db.keyspace("k").transaction() as transaction:
             transaction.multi_get([str(i) for i in range(90_000)])
             transaction.put("k", "v")
+
+
+def test_a_scan_of_a_thousand_rows_takes_two_calls() -> None:
+    def reads() -> int:
+        with urllib.request.urlopen(f"http://{node.addresses['http']}/metrics") as response:
+            return sum(int(line.split()[-1]) for line in response.read().decode().splitlines()
+                       if line.startswith("firn_client_calls_total") and "DatabaseService/Read" in line)
+
+    with Node() as node, firn.open(node.url()) as db:
+        db.update({f"row/{number:012}": bytes(100) for number in range(2_000)})
+        scans = []  # An open scan has not released its snapshot, which is a call too.
+        for reverse in False, True:
+            before = reads()
+            scans.append(db.scan(reverse=reverse))
+            assert len(list(itertools.islice(scans[-1], 1_000))) == 1_000
+            assert reads() - before == 2
 
 
 def test_a_unix_socket(tmp_path: pathlib.Path) -> None:

@@ -81,6 +81,7 @@ class ScriptedConnection final : public Connection {
 
   int reads = 0;
   std::size_t queries = 0;
+  std::size_t rows_sent = 0;
   int open_snapshots = 0;
   int delayed_writes = 0;  // Writes outside a transaction during a hold.
   // Such as "a [b,c+) ", where + is a zero byte.
@@ -116,7 +117,9 @@ class ScriptedConnection final : public Connection {
     QueryResult result;
     for (; begin != end && room > 0 && (query.limit == 0 || result.count < query.limit); --room) {
       const auto& [key, value] = query.is_reverse ? *--end : *begin++;
-      result.entries.push_back({.key = key, .value = value});
+      const bool has_value = query.content == Query::Content::kValues;
+      result.entries.push_back({.key = key, .value = has_value ? std::string_view(value) : ""});
+      ++rows_sent;
       ++result.count;
       rest = query.is_reverse ? ScanBounds{rest.lower, key} : ScanBounds{KeyAfter(key), rest.upper};
     }

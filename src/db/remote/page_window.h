@@ -8,18 +8,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
-#include <string_view>
 #include <utility>
-#include <vector>
 
 #include "db/read/scan_bounds.h"
+#include "db/remote/page.h"
 #include "db/remote/read_view.h"
 
 namespace firn::remote {
-
-// A place between two keys, named by the key after it. Nullopt is the place after all keys.
-using Cut = std::optional<std::string_view>;
 
 class PageWindow {
  public:
@@ -35,22 +30,18 @@ class PageWindow {
   const ReadView& view() const { return *view_; }
 
  private:
-  static constexpr std::uint32_t kFirstPageKeys = 32;
-
   const Entry* FindInPage(Cut from, bool is_forward);
-  // Reads the page after `start`. No row lies between `from` and `start`.
-  Result<void> Fetch(Cut from, Cut start, bool is_forward);
+  // Moves to the page after `start`. No row lies between `from` and `start`.
+  Result<void> TurnPage(Cut from, Cut start, bool is_forward);
 
   const std::shared_ptr<ReadView> view_;
   const Keyspaces::Reference keyspace_;
   const ScanBounds bounds_;
   Query::Content content_ = Query::Content::kValues;
-  std::uint32_t page_keys_ = kFirstPageKeys;
+  std::uint32_t pages_before_ = 0;
 
-  ResponseBuffer buffer_;
-  std::vector<Entry> entries_;  // In ascending order.
-  ScanBounds covered_;
-  bool has_page_ = false;
+  std::shared_ptr<const Page> page_;  // One that a transaction has kept may exceed the bounds.
+  ScanBounds covered_;  // The page's range, and the empty range that the last search has crossed.
   std::size_t next_cut_ = 0;  // The index at which a scan continues.
 };
 

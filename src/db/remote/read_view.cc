@@ -72,7 +72,7 @@ Result<ReadResponse> ReadView::Read(ReadRequest request) {
 
 Result<ReadResponse> ReadView::ReadCurrent(ReadRequest& request) {
   FIRN_TRY(database_->CheckOpen());
-  if (use_ == Use::kLasting) {
+  if (use_ != Use::kSingleJob) {
     request.opens = ReadRequest::Opens::kAlways;
   }
   if (hold_ != nullptr) {
@@ -96,10 +96,50 @@ bool ReadView::AdoptState(const ReadResponse& response) {
   return true;
 }
 
-// A request has at most twice the keys that the last one returned, so that large values do not
-// cause the same keys to be sent over and over.
+Result<std::shared_ptr<const Page>> ReadView::ReadPage(ReadRequest request) {
+  FIRN_TRY(status());
+  const Query query = request.queries.front();
+  const std::uint32_t keyspace = query.span.keyspace.number;
+  const Cut start = query.is_reverse ? query.span.upper : query.span.lower;
+  std::shared_ptr<const Page> page =
+      kept_.FindPage(keyspace, start, !query.is_reverse, query.content == Query::Content::kValues);
+  if (page == nullptr) {
+    FIRN_TRY_ASSIGN(ReadResponse response, Read(std::move(request)));
+    page = std::make_shared<const Page>(PageOf(query, std::move(response)));
+    if (use_ == Use::kTransaction) {
+      kept_.AddPage(keyspace, page);
+    }
+  }
+  return page;
+}
+
 Result<Values> ReadView::MultiGet(const KeyspaceId& keyspace,
                                   std::span<const std::string_view> keys, ReadMode mode) {
+  if (use_ != Use::kTransaction) {
+    return FetchKeys(keyspace, keys, mode);
+  }
+  FIRN_TRY(status());
+  Values values(keys.size());
+  std::vector<std::string_view> unknown;
+  std::vector<std::size_t> places;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (!kept_.FindKey(keyspace.number, keys[i], mode, values[i])) {
+      unknown.push_back(keys[i]);
+      places.push_back(i);
+    }
+  }
+  FIRN_TRY_ASSIGN(Values fetched, FetchKeys(keyspace, unknown, mode));
+  kept_.AddKeys(keyspace.number, unknown, fetched, mode);
+  for (std::size_t i = 0; i < places.size(); ++i) {
+    values[places[i]] = std::move(fetched[i]);
+  }
+  return values;
+}
+
+// A request has at most twice the keys that the last one returned, so that large values do not
+// cause the same keys to be sent over and over.
+Result<Values> ReadView::FetchKeys(const KeyspaceId& keyspace,
+                                   std::span<const std::string_view> keys, ReadMode mode) {
   using enum ReadRequest::Opens;
   Values values;
   values.reserve(keys.size());

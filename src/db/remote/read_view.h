@@ -20,6 +20,8 @@
 #include "db/read/read_mode.h"
 #include "db/read/scan_bounds.h"
 #include "db/remote/hold.h"
+#include "db/remote/kept_rows.h"
+#include "db/remote/page.h"
 #include "db/remote/remote_database.h"
 
 namespace firn::remote {
@@ -29,15 +31,18 @@ using Values = std::vector<std::optional<std::string>>;
 class ReadView {
  public:
   // A view for a single job opens a snapshot only if the job needs a second request.
-  enum class Use : std::uint8_t { kSingleJob, kLasting };
+  // Only that of a transaction keeps its rows: a program may hold many snapshots for a long time,
+  // and a member keeps one only as long as it is read.
+  enum class Use : std::uint8_t { kSingleJob, kSnapshot, kTransaction };
 
   ReadView(std::shared_ptr<RemoteDatabase> database, Use use, std::shared_ptr<Hold> hold = nullptr)
       : database_(std::move(database)), use_(use), hold_(std::move(hold)) {}
 
   // Fixes the state now. If that fails, so does every read.
   void Open();
-  // All queries must be in one keyspace.
-  Result<ReadResponse> Read(ReadRequest request);
+  // Takes a result of PageRequestFor. A kept page may have another size, and exceed the span. A new
+  // one may overlap kept rows, because to read around them would cost round trips.
+  Result<std::shared_ptr<const Page>> ReadPage(ReadRequest request);
   Result<Values> MultiGet(const KeyspaceId& keyspace, std::span<const std::string_view> keys,
                           ReadMode mode);
   Result<std::uint64_t> Count(const KeyspaceId& keyspace, ScanBounds bounds);
@@ -55,6 +60,10 @@ class ReadView {
   }
 
  private:
+  // All queries must be in one keyspace.
+  Result<ReadResponse> Read(ReadRequest request);
+  Result<Values> FetchKeys(const KeyspaceId& keyspace, std::span<const std::string_view> keys,
+                           ReadMode mode);
   Result<ReadResponse> ReadCurrent(ReadRequest& request);
   // Returns false if another thread or a signal handler has fixed the state meanwhile.
   bool AdoptState(const ReadResponse& response);
@@ -70,6 +79,7 @@ class ReadView {
   std::shared_ptr<ServerSnapshot> snapshot_;
   std::chrono::nanoseconds opened_at_{0};
   std::atomic<bool> is_lost_{false};
+  KeptRows kept_;
 };
 
 // Returns the snapshot's view, or a new one for a single job if it is null.

@@ -2,6 +2,7 @@
 #include "db/remote/remote_transaction.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "db/remote/mutations.h"
@@ -13,7 +14,7 @@ RemoteTransaction::RemoteTransaction(const std::shared_ptr<RemoteDatabase>& remo
                                      std::shared_ptr<Hold> hold, FirstKeys likely_keys)
     : OpenTransaction(remote->identity()),
       hold_(std::move(hold)),
-      view_(std::make_shared<ReadView>(remote, ReadView::Use::kLasting, hold_)),
+      view_(std::make_shared<ReadView>(remote, ReadView::Use::kTransaction, hold_)),
       likely_keys_(std::move(likely_keys)) {}
 
 void RemoteTransaction::EndHold() {
@@ -84,20 +85,15 @@ Result<Values> RemoteTransaction::ReadStored(std::span<const std::string_view> k
     return view_->MultiGet(keyspace, keys, mode);
   }
   FIRN_TRY(Prefetch(keys.front()));
-  Values values;
-  if (auto found = prefetched_.extract({keyspace.number, std::string(keys.front())})) {
-    values.push_back(std::move(found.mapped()));
-  } else {
-    FIRN_TRY_ASSIGN(values, view_->MultiGet(keyspace, keys, mode));
-  }
+  FIRN_TRY_ASSIGN(Values values, view_->MultiGet(keyspace, keys, mode));
   if (std::vector<std::string>& first = first_keys_[keyspace.number];
-      first.size() < kFirstKeysMax) {
+      first.size() < kFirstKeysMax && std::ranges::count(first, keys.front()) == 0) {
     first.emplace_back(keys.front());
   }
   return values;
 }
 
-// A prefetched key gets its check only when the body reads it.
+// The view keeps the values. A key gets its check only when the body reads it.
 Result<void> RemoteTransaction::Prefetch(std::string_view key) {
   const KeyspaceId keyspace = IdOf(selected_);
   const auto likely = likely_keys_.extract(keyspace.number);
@@ -105,10 +101,7 @@ Result<void> RemoteTransaction::Prefetch(std::string_view key) {
     return {};
   }
   const std::vector<std::string_view> keys(likely.mapped().begin(), likely.mapped().end());
-  FIRN_TRY_ASSIGN(Values values, view_->MultiGet(keyspace, keys, ReadMode::kValues));
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    prefetched_[{keyspace.number, std::string(keys[i])}] = std::move(values[i]);
-  }
+  FIRN_TRY(view_->MultiGet(keyspace, keys, ReadMode::kValues));
   return {};
 }
 

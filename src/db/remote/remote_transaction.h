@@ -14,7 +14,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "db/remote/remote_iterator.h"
@@ -74,7 +73,6 @@ class RemoteTransaction final : public internal::OpenTransaction {
   KeySet scan_bounds_;
   FirstKeys first_keys_;
   FirstKeys likely_keys_;
-  std::map<std::pair<std::uint32_t, std::string>, std::optional<std::string>> prefetched_;
   bool has_sent_commit_ = false;
   bool has_conflicted_ = false;
   std::chrono::nanoseconds run_time_{0};
