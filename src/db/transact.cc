@@ -124,20 +124,6 @@ class HoldPlan {
   bool has_other_cause_ = false;
 };
 
-// Returns nullopt after a conflict. An error of the body is final, whatever its code.
-std::optional<Result<void>> AttemptTransaction(
-    Transaction& transaction, const std::function<Result<void>(Transaction&)>& body,
-    const WriteOptions& options) {
-  if (Result<void> ran = body(transaction); !ran) {
-    return ran;
-  }
-  Result<void> committed = transaction.Commit(options);
-  if (!committed && committed.error().code == ErrorCode::kConflict) {
-    return std::nullopt;
-  }
-  return committed;
-}
-
 Error EndlessConflict() {
   return {ErrorCode::kConflict,
           "the transaction conflicted " + std::to_string(kUsualAttemptsMax) +
@@ -153,23 +139,123 @@ Event StarvationEvent(int timeouts) {
                                 : "reads values that expire, or yields to a fiber that writes")};
 }
 
-class RemoteAttempts final : public TransactionAttempts {
+// What a directory and a cluster have in common: when to hold which keys, and when to give up.
+class PlannedAttempts : public TransactionAttempts {
+ protected:
+  explicit PlannedAttempts(std::uint64_t optimistic_attempts) : plan_(optimistic_attempts) {}
+
+  std::uint64_t attempt() const { return attempt_; }
+  // Null if this attempt holds nothing.
+  const Footprint* keys_to_hold() const { return plan_.Holds(attempt_) ? &plan_.keys() : nullptr; }
+  std::chrono::nanoseconds hold_limit() const { return hold_limit_; }
+  bool needs_keys() const { return plan_.NeedsKeys(attempt_); }
+
+  // Call once the hold has ended. Returns false, and sets `outcome`, if no attempt can succeed.
+  bool PlanNextAttempt(const internal::OpenTransaction& conflicted,
+                       const std::optional<HoldOutcome>& hold, std::chrono::nanoseconds run_time,
+                       Result<void>& outcome) {
+    plan_.NoteConflict(needs_keys() ? std::optional(conflicted.UsedKeys()) : std::nullopt, hold);
+    hold_limit_ = std::max(hold_limit_, 2 * run_time);
+    if (attempt_++ == kUsualAttemptsMax) {
+      if (plan_.ConflictsWithItself() && fiber_switches == switches_) {
+        outcome = EndlessConflict();
+        return false;
+      }
+      Report(StarvationEvent(plan_.timeouts()));
+    }
+    return true;
+  }
+
+ private:
+  virtual void Report(const Event& event) const = 0;
+
+  const std::uint64_t switches_ = fiber_switches;
+  HoldPlan plan_;
+  std::uint64_t attempt_ = 1;
+  std::chrono::nanoseconds hold_limit_ = kHoldLimitMin;
+};
+
+// The hold belongs to the thread that calls AwaitTurn, so the attempt must stay on it.
+class LocalAttempts final : public PlannedAttempts {
  public:
-  explicit RemoteAttempts(const internal::DatabaseHandle& database)
-      : database_(database.remote()), keyspace_(database.keyspace()) {}
+  explicit LocalAttempts(const Database& database)
+      : PlannedAttempts(kOptimisticAttempts),
+        database_(database),
+        engine_(internal::DatabaseHandle::Of(database).engine_reference()) {}
+
+  Result<void> AwaitTurn() override {
+    // A reader has no write path or events, but also no conflicts.
+    if (const Footprint* const keys = keys_to_hold()) {
+      FIRN_TRY(engine_->CheckOpen());
+      FIRN_TRY_ASSIGN(hold_, engine_->core().writes->BeginHold(*keys, hold_limit()));
+    }
+    return {};
+  }
 
   Transaction Begin() override {
-    hold_ = plan_.Holds(attempt_) ? std::make_shared<remote::Hold>(
-                                        plan_.keys(), used_keyspaces_,
-                                        std::chrono::ceil<std::chrono::milliseconds>(hold_limit_))
-                                  : nullptr;
-    if (hold_ != nullptr && attempt_ <= kYieldingAttempts) {
-      hold_->YieldToAnyWrite();
+    began_at_ = engine_->clock().Now();
+    Transaction transaction = database_.Begin();
+    transaction.handle().records_scan_bounds = needs_keys();
+    return transaction;
+  }
+
+  const KeySet* AwaitedKeys() const override { return nullptr; }
+
+  Result<void> Commit(Transaction& transaction, const WriteOptions& options) override {
+    Result<void> committed = transaction.Commit(options);
+    has_conflicted_ = !committed && committed.error().code == ErrorCode::kConflict;
+    return committed;
+  }
+
+  bool EndAttempt(Transaction& transaction, Result<void>& outcome) override {
+    std::optional<HoldOutcome> hold;
+    if (hold_ != nullptr) {
+      hold = hold_->outcome();
+      hold_.reset();
+    }
+    return std::exchange(has_conflicted_, false) &&
+           PlanNextAttempt(transaction.handle(), hold, engine_->clock().Now() - began_at_, outcome);
+  }
+
+ private:
+  void Report(const Event& event) const override { engine_->core().events->Report(event); }
+
+  const Database& database_;
+  const std::shared_ptr<Engine> engine_;  // The body may close the database.
+  std::unique_ptr<WriteGate::Hold> hold_;
+  std::chrono::nanoseconds began_at_{0};
+  bool has_conflicted_ = false;
+};
+
+class RemoteAttempts final : public PlannedAttempts {
+ public:
+  // If the body runs on the caller's thread, that thread's other writes can make way for the hold.
+  enum class Body : std::uint8_t { kOnThisThread, kAsynchronous };
+
+  RemoteAttempts(const internal::DatabaseHandle& database, Body body)
+      : PlannedAttempts(kRemoteOptimisticAttempts),
+        database_(database.remote()),
+        keyspace_(database.keyspace()),
+        body_(body) {}
+
+  Result<void> AwaitTurn() override { return {}; }
+
+  Transaction Begin() override {
+    hold_ = nullptr;
+    if (const Footprint* const keys = keys_to_hold()) {
+      hold_ = std::make_shared<remote::Hold>(
+          *keys, used_keyspaces_, std::chrono::ceil<std::chrono::milliseconds>(hold_limit()));
+      if (attempt() <= kYieldingAttempts) {
+        hold_->YieldToAnyWrite();
+      }
+      if (body_ == Body::kOnThisThread) {
+        thread_scope_.emplace(hold_);
+      }
     }
     Transaction transaction(
         std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_));
     transaction.handle().Select(keyspace_);
-    transaction.handle().records_scan_bounds = plan_.NeedsKeys(attempt_);
+    transaction.handle().records_scan_bounds = needs_keys();
     return transaction;
   }
 
@@ -177,109 +263,55 @@ class RemoteAttempts final : public TransactionAttempts {
     return hold_ != nullptr && !hold_->is_granted() ? &hold_->keys() : nullptr;
   }
 
+  Result<void> Commit(Transaction& transaction, const WriteOptions& options) override {
+    return transaction.Commit(options);
+  }
+
   bool EndAttempt(Transaction& transaction, Result<void>& outcome) override {
     auto& ended = static_cast<remote::RemoteTransaction&>(transaction.handle());
     ended.EndHold();
+    thread_scope_.reset();
     if (outcome) {
       return false;
     }
     if (!ended.has_conflicted()) {
       return ended.is_lost() && ++lost_snapshots_ < kLostSnapshotsMax;
     }
-    NoteConflict(ended);
-    if (attempt_++ == kUsualAttemptsMax) {
-      if (plan_.ConflictsWithItself() && fiber_switches == switches_) {
-        outcome = EndlessConflict();
-        return false;
-      }
-      database_->Report(StarvationEvent(plan_.timeouts()));
-    }
-    return true;
-  }
-
-  const std::shared_ptr<remote::Hold>& hold() const { return hold_; }
-
- private:
-  void NoteConflict(const remote::RemoteTransaction& ended) {
     std::optional<HoldOutcome> hold;
     if (hold_ != nullptr) {
       hold = hold_->outcome();
-      hold->has_timed_out = ended.run_time() >= hold_limit_ * 9 / 10;  // The grant came earlier.
+      hold->has_timed_out = ended.run_time() >= hold_limit() * 9 / 10;  // The grant came earlier.
     }
-    plan_.NoteConflict(ended.records_scan_bounds ? std::optional(ended.UsedKeys()) : std::nullopt,
-                       hold);
-    hold_limit_ = std::max(hold_limit_, 2 * ended.run_time());
     ended.AddUsedKeyspaces(used_keyspaces_);
     likely_keys_ = ended.first_keys();
+    return PlanNextAttempt(ended, hold, ended.run_time(), outcome);
   }
+
+ private:
+  void Report(const Event& event) const override { database_->Report(event); }
 
   const std::shared_ptr<remote::RemoteDatabase> database_;
   const Keyspaces::Reference keyspace_;
-  const std::uint64_t switches_ = fiber_switches;
-  HoldPlan plan_{kRemoteOptimisticAttempts};
-  std::uint64_t attempt_ = 1;
+  const Body body_;
   int lost_snapshots_ = 0;
   std::shared_ptr<remote::Hold> hold_;
-  std::chrono::nanoseconds hold_limit_ = kHoldLimitMin;
+  std::optional<remote::Hold::ThreadScope> thread_scope_;
   remote::KeyspacesByNumber used_keyspaces_;  // A hold on all keys covers only these.
   remote::RemoteTransaction::FirstKeys likely_keys_;
 };
 
-Result<void> TransactRemotely(const Database& database,
-                              const std::function<Result<void>(Transaction&)>& body,
-                              const WriteOptions& options) {
-  RemoteAttempts attempts(internal::DatabaseHandle::Of(database));
+Result<void> RunAttempts(TransactionAttempts& attempts,
+                         const std::function<Result<void>(Transaction&)>& body,
+                         const WriteOptions& options) {
   for (;;) {
+    FIRN_TRY(attempts.AwaitTurn());
     Transaction transaction = attempts.Begin();
-    const remote::Hold::ThreadScope scope(attempts.hold());
     Result<void> outcome = body(transaction);
     if (outcome) {
-      outcome = transaction.Commit(options);
+      outcome = attempts.Commit(transaction, options);
     }
     if (!attempts.EndAttempt(transaction, outcome)) {
       return outcome;
-    }
-  }
-}
-
-Result<void> TransactLocally(const Database& database,
-                             const std::function<Result<void>(Transaction&)>& body,
-                             const WriteOptions& options) {
-  // The body may close the database.
-  const std::shared_ptr<Engine> engine = internal::DatabaseHandle::Of(database).engine_reference();
-  std::optional<Result<void>> outcome;
-  std::chrono::nanoseconds hold_limit = kHoldLimitMin;
-  const std::uint64_t switches = fiber_switches;
-  HoldPlan plan(kOptimisticAttempts);
-  for (std::uint64_t attempt = 1;; ++attempt) {
-    std::optional<TransactionKeys> keys;
-    const auto run = [&] {
-      const bool needs_keys = plan.NeedsKeys(attempt);
-      const auto start = engine->clock().Now();
-      Transaction transaction = database.Begin();
-      transaction.handle().records_scan_bounds = needs_keys;
-      outcome = AttemptTransaction(transaction, body, options);
-      if (!outcome) {
-        hold_limit = std::max(hold_limit, 2 * (engine->clock().Now() - start));
-        keys = needs_keys ? std::optional(transaction.handle().UsedKeys()) : std::nullopt;
-      }
-    };
-    std::optional<HoldOutcome> hold;
-    if (plan.Holds(attempt)) {  // A reader has no write path or events, but also no conflicts.
-      FIRN_TRY(engine->CheckOpen());
-      FIRN_TRY_ASSIGN(hold, engine->core().writes->RunHolding(plan.keys(), hold_limit, run));
-    } else {
-      run();
-    }
-    if (outcome) {
-      return *std::move(outcome);
-    }
-    plan.NoteConflict(keys, hold);
-    if (attempt == kUsualAttemptsMax) {
-      if (plan.ConflictsWithItself() && fiber_switches == switches) {
-        return EndlessConflict();
-      }
-      engine->core().events->Report(StarvationEvent(plan.timeouts()));
     }
   }
 }
@@ -294,12 +326,17 @@ void NoteRunningFiber(const void* fiber) {
 
 Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>& body,
                                 const WriteOptions& options) const {
-  return is_remote() ? TransactRemotely(*this, body, options)
-                     : TransactLocally(*this, body, options);
+  if (is_remote()) {
+    RemoteAttempts attempts(handle(), RemoteAttempts::Body::kOnThisThread);
+    return RunAttempts(attempts, body, options);
+  }
+  LocalAttempts attempts(*this);
+  return RunAttempts(attempts, body, options);
 }
 
 std::unique_ptr<TransactionAttempts> RemoteAttemptsOf(const Database& database) {
-  return std::make_unique<RemoteAttempts>(internal::DatabaseHandle::Of(database));
+  return std::make_unique<RemoteAttempts>(internal::DatabaseHandle::Of(database),
+                                          RemoteAttempts::Body::kAsynchronous);
 }
 
 Result<std::vector<std::optional<std::string>>> FindRemoteKeys(

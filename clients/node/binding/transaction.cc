@@ -183,7 +183,10 @@ Task HeldTransaction::NewCommit(bool sync) {
   }
   return {.run = [step = CurrentStep(), attempts = attempts_, sync] {
     Transaction transaction = std::move(step->Enter());  // Frees it on this thread.
-    return EndAttempt(attempts.get(), transaction, transaction.Commit(WriteOptionsOf(sync)));
+    const WriteOptions options = WriteOptionsOf(sync);
+    return EndAttempt(
+        attempts.get(), transaction,
+        attempts ? attempts->policy->Commit(transaction, options) : transaction.Commit(options));
   }};
 }
 

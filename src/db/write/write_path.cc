@@ -371,13 +371,12 @@ Result<void> WritePath::CommitThroughGate(CommitRequest& own, Stall& stall) {
   return own.result;
 }
 
-Result<HoldOutcome> WritePath::RunHolding(const Footprint& keys, std::chrono::nanoseconds limit,
-                                          const std::function<void()>& action) {
-  const WriteGate::Hold hold(gate_, keys, limit);
+Result<std::unique_ptr<WriteGate::Hold>> WritePath::BeginHold(const Footprint& keys,
+                                                              std::chrono::nanoseconds limit) {
+  auto hold = std::make_unique<WriteGate::Hold>(gate_, keys, limit);
   FIRN_TRY_ASSIGN(const SequenceNumber last, LastSequence());  // Every later leader sees the hold.
   FIRN_TRY(publisher_.Await(last.value));
-  action();
-  return hold.outcome();
+  return hold;
 }
 
 // The steps of every write. After an error none of the requests has had any effect.

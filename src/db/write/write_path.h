@@ -64,9 +64,9 @@ class WritePath {
   Result<void> Close();
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
-  // Runs `action` under a WriteGate::Hold, once all earlier writes are visible.
-  Result<HoldOutcome> RunHolding(const Footprint& keys, std::chrono::nanoseconds limit,
-                                 const std::function<void()>& action);
+  // Returns once the hold has begun, and all earlier writes are visible.
+  Result<std::unique_ptr<WriteGate::Hold>> BeginHold(const Footprint& keys,
+                                                     std::chrono::nanoseconds limit);
   // For writes that take several steps or a mutex, and so must wait before they start.
   WriteGate& gate() { return gate_; }
   // Makes all acknowledged writes durable.

@@ -348,7 +348,8 @@ TEST(BackpressureOnThreads, AStalledWriterThatATransactionHoldsBackKeepsItsPlace
   Footprint keys;
   keys.reads.AddRange({.lower = "a", .upper = "b"});
   const auto hold = [&](const std::function<void()>& action) {
-    writes.RunHolding(keys, std::chrono::hours(1), action).value();
+    const auto held = writes.BeginHold(keys, std::chrono::hours(1)).value();
+    action();
   };
   hold([&] {
     first_flush.count_down();
