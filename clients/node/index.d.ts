@@ -185,6 +185,9 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
    * `location` is a local directory, which is created with its missing parents, or the URL of a cluster. Any
    * other URL, and a server's data directory, are refused. If such a path already holds an embedded database,
    * that database opens with a FIRN_AMBIGUOUS_LOCATION warning, or fails to open with `strict: true`.
+   *
+   * `firn://db1,db2/search` opens the keyspace `search` as a database of its own: `clear`, sublevels and
+   * `changesSince` cover only that keyspace. `keyspace()` and `keyspaces()` still reach the whole cluster.
    */
   constructor (location: string, options?: DatabaseOptions<KDefault, VDefault> | undefined)
 

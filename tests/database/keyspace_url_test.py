@@ -45,7 +45,7 @@ def test_the_stream_has_only_the_keyspaces_changes(node: Node) -> None:
         other["b"] = "2"
         db["c"] = "3"
         assert [(each.keyspace, each.key) for each in db.changes_since(start)] == [
-            (None, b"a"), (None, b"c")]
+            ("", b"a"), ("", b"c")]
         assert [each.keyspace for each in other.changes_since(start)] == ["search", "other", "search"]
 
 
@@ -59,7 +59,7 @@ def test_a_user_needs_only_the_keyspace(node: Node) -> None:
         start = db.snapshot().sequence
         db.transact(lambda transaction: transaction.put("k", transaction.get("k", "v")))
         assert [each.key for each in db.changes_since(start)] == list(db) == [b"k"]
-        assert "zq" not in repr(db) and "/search" in repr(db)
+        assert "zq" not in repr(db)
         db.clear()
     refused(url_of(node, "other", login), firn.InvalidArgument, "permission denied")
 

@@ -243,7 +243,8 @@ class Database(Reader, MutableMapping[bytes, bytes]):
         the last `Change` that you handled.
 
         The database needs the option `change_retention`. Reading the stream raises `firn.NotFound`
-        if some of the changes are no longer retained.
+        if some of the changes are no longer retained. If the database's URL names a keyspace, the
+        stream has only the changes of that keyspace.
         """
     def keyspace(self, name: str, *, compression: _Compression | None = ...,
                  expire_after: _Time | None = ...) -> Database:

@@ -24,7 +24,8 @@
 //! # Clusters
 //!
 //! With the feature `client`, [`Database::open`] and [`Reader::open`] also take a URL such as
-//! `firn://db1,db2,db3`. Calls then block on the network, including those that create a snapshot,
+//! `firn://db1,db2,db3`, or `firn://db1,db2,db3/search` for the keyspace `search`.
+//! Calls then block on the network, including those that create a snapshot,
 //! an iterator or a transaction. These three report a failure at their first read. A write can fail
 //! with [`UnknownOutcome`](ErrorKind::UnknownOutcome), and a read with
 //! [`SnapshotLost`](ErrorKind::SnapshotLost). `docs/library/cluster.md` explains these
