@@ -190,6 +190,13 @@ class Database {
   // Error messages never show the URL's password or token. Every member must support cluster
   // level 7 (CHANGELOG.md lists the level of each release).
   //
+  // "firn://db1,db2/search", or "?keyspace=search" after a socket's path, opens that keyspace.
+  // Percent-encode any punctuation in the name other than "-._~". A missing keyspace is created, or
+  // is kNotFound with `read_only` or without `create_if_missing`. The user needs access only to
+  // that keyspace. The handle acts as a database: Close ends the connection, and ChangesSince has
+  // only its keys. Keyspaces do not nest, so Keyspace, Keyspaces and DropKeyspace still use the
+  // names of the whole cluster.
+  //
   // A handle stays with the cluster that it opened. A restore creates a new cluster, and the handle
   // moves there only if the new cluster answers at a host in the URL and no member of the old one
   // answers. The handle never moves to an unrelated cluster, such as a node that has started on an
@@ -242,8 +249,9 @@ class Database {
   Result<Database> Keyspace(std::string_view name) const;
   // Opens or creates a keyspace, and stores `options` with it.
   Result<Database> Keyspace(std::string_view name, const KeyspaceOptions& options) const;
-  // Deletes a keyspace and its contents. Handles that still refer to it return kNotFound. On a
-  // cluster, a snapshot that was taken before the drop still reads the keyspace.
+  // Deletes a keyspace and its contents. Handles that still refer to it return kNotFound, even
+  // after `firn undo` has created it again: open new ones. On a cluster, a snapshot that was taken
+  // before the drop still reads the keyspace.
   Result<void> DropKeyspace(std::string_view name);
   // Returns the names of all keyspaces besides the default one.
   Result<std::vector<std::string>> Keyspaces() const;
@@ -390,11 +398,12 @@ class Database {
   // Transact then returns kConflict after 32 attempts. If the conflicts have another cause,
   // Transact logs a "held up" event and keeps retrying.
   //
-  // On a cluster, Transact takes its snapshot at the first read. Each read costs a round trip, and
-  // so does the commit. Holds start after the first conflict, and cover only the keyspaces that
-  // `body` uses. If the URL's timeout is at least two seconds, it excludes the time that a write
-  // waits for a hold. After kSnapshotLost, Transact starts again, up to 16 times. It never repeats
-  // a commit that ended with kUnknownOutcome.
+  // On a cluster, Transact takes its snapshot at the first read. The commit costs a round trip,
+  // and so does each read of rows that the transaction has not fetched yet (the limit is in
+  // docs/reference/limits.md). Holds start after the first conflict, and cover only the keyspaces
+  // that `body` uses. If the URL's timeout is at least two seconds, it excludes the time that a
+  // write waits for a hold. After kSnapshotLost, Transact starts again, up to 16 times. It never
+  // repeats a commit that ended with kUnknownOutcome.
   //
   // On a cluster, a transaction can conflict forever in two cases. The first is a busy key that the
   // user may only read, because holds cover only keys that the user may write. The second is a
@@ -407,17 +416,20 @@ class Database {
   // Streams the writes after `sequence`, taken from a snapshot or from the last change seen.
   //
   // A cluster numbers its writes by itself, and with gaps. After data has moved from a directory to
-  // a cluster, a consumer must therefore copy the keys again. Each poll costs a round trip.
+  // a cluster, a consumer must therefore copy the keys again. Each poll costs a round trip. If
+  // this handle was opened by a URL with a keyspace, the stream has only the changes of that
+  // keyspace, and reports them without a keyspace's name.
   Result<ChangeStream> ChangesSince(std::uint64_t sequence) const;
 
   // Takes a snapshot of the whole database, with all its keyspaces. On a cluster, this costs a
   // round trip and can fail: check Snapshot::status.
   Snapshot TakeSnapshot() const;
   // Creates an iterator over the range in `options`. Seek before you read from it. Invalid options,
-  // such as a prefix combined with bounds, are reported through the iterator's status.
+  // such as a bound outside the prefix, are reported through the iterator's status.
   //
-  // On a cluster, the first round trip fetches up to 32 keys. Each further page is four times as
-  // large, up to the members' page size. An iterator whose creation failed keeps that error.
+  // On a cluster, the first round trip fetches up to 32 keys, and the second up to 1,024. Each
+  // further page is four times as large, up to the members' page size. An iterator whose creation
+  // failed keeps that error.
   Iterator NewIterator(const ScanOptions& options = {}) const;
   // Returns the keys and values in the range of `options`, for a range-based for loop. Check
   // ScanRange::status after the loop. The costs on a cluster are those of NewIterator.

@@ -300,7 +300,7 @@ struct ScanOptions {
   // Exclusive upper bound. If unset, the scan runs through the last key.
   std::optional<std::string> upper{};
 
-  // Restricts the scan to keys with this prefix. Cannot be combined with `lower` or `upper`.
+  // Restricts the scan to keys with this prefix. Any bound must then start with it.
   std::string prefix{};
 
   // Makes a ScanRange iterate from the last key to the first.
