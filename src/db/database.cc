@@ -181,7 +181,8 @@ Result<std::vector<std::string>> Database::Keyspaces() const {
 }
 
 Result<void> Database::Close() {
-  return handle().keyspace() == nullptr ? handle().CloseDatabase() : Sync();
+  const bool is_root = handle().keyspace() == (is_remote() ? handle().remote()->root() : nullptr);
+  return is_root ? handle().CloseDatabase() : Sync();
 }
 
 Result<void> Database::Put(std::string_view key, std::string_view value,
@@ -323,7 +324,7 @@ Result<std::uint64_t> Database::Count(const ScanOptions& range) const {
 Snapshot Database::TakeSnapshot() const {
   if (is_remote()) {
     const auto view =
-        std::make_shared<remote::ReadView>(handle().remote(), remote::ReadView::Use::kLasting);
+        std::make_shared<remote::ReadView>(handle().remote(), remote::ReadView::Use::kSnapshot);
     view->Open();
     return Snapshot(
         std::make_shared<internal::SnapshotHandle>(view, SequenceNumber{view->point().revision}));
@@ -392,7 +393,7 @@ Result<RangeEstimate> Database::Estimate(std::string_view lower,
     const remote::Query query{
         .span = remote::SpanOf(remote::IdOf(handle().keyspace()), lower, upper),
         .content = remote::Query::Content::kEstimate};
-    FIRN_TRY_ASSIGN(const auto read, handle().remote()->connection().Read({.queries = {query}}));
+    FIRN_TRY_ASSIGN(const auto read, handle().remote()->Read({.queries = {query}}));
     return RangeEstimate{.bytes = read.results.front().bytes,
                          .entries = read.results.front().count};
   }
