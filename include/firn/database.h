@@ -144,10 +144,9 @@ class PinnedValue {
 // of the members, whatever its durability. A call above one of the cluster's limits
 // (docs/reference/limits.md) returns kInvalidArgument and writes nothing.
 //
-// All threads share one connection to a cluster. When more than eight threads get or write small
-// single keys at once, the client combines their calls into fewer requests, unless the URL's
-// timeout is below one second. Each call then waits up to half a millisecond for the others, but
-// succeeds or fails on its own. MultiGet and Write are still cheaper.
+// All threads share one connection to a cluster. Reads and writes that are ready at the same moment
+// travel in one request. None waits for a timer or for another's response, and each succeeds or
+// fails on its own. MultiGet and Write are still cheaper.
 //
 // A forked child cannot use a directory that its parent has opened: calls return kClosed and
 // iterators stop moving. Nothing that the child does with the inherited handles affects the parent,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "base/write_id.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cstddef>
 
@@ -24,13 +25,17 @@ std::uint64_t TakeLastField(std::string_view& text, int base) {
 }  // namespace
 
 std::string FormatWriteId(const WriteId& id) {
-  return (id.cluster == 0 ? "" : text::HexNumber(id.cluster, 16) + "-") +
-         std::to_string(id.session) + "-" + std::to_string(id.sequence);
+  return (id.cluster == 0 && !id.index ? "" : text::HexNumber(id.cluster, 16) + "-") +
+         std::to_string(id.session) + "-" + std::to_string(id.sequence) +
+         (id.index ? "-" + std::to_string(*id.index) : "");
 }
 
 Result<WriteId> ParseWriteId(std::string_view text) {
   std::string_view rest = text;
   WriteId id;
+  if (std::ranges::count(text, '-') == 3) {
+    id.index = static_cast<std::uint32_t>(TakeLastField(rest, 10));
+  }
   id.sequence = TakeLastField(rest, 10);
   id.session = TakeLastField(rest, 10);
   id.cluster = TakeLastField(rest, 16);
@@ -44,6 +49,10 @@ Result<WriteId> ParseWriteId(std::string_view text) {
 
 std::string WithWriteId(std::string context, const WriteId& id) {
   return context.append(kWriteIdLabel).append(FormatWriteId(id));
+}
+
+std::string WithWriteIndex(std::string_view context, std::uint32_t index) {
+  return std::string(context.substr(0, context.rfind('-') + 1)) + std::to_string(index);
 }
 
 std::string_view FindWriteId(std::string_view context) {

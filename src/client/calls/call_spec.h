@@ -39,6 +39,10 @@ struct CallSpec {
   std::chrono::milliseconds transfer_timeout{0};
   std::optional<std::uint64_t> only_cluster{};  // The call fails once this cluster is replaced.
   std::chrono::nanoseconds time_spent{0};       // The call began this much earlier.
+  // Its request id stands for the commits of an Exchange, so its write ID names the first of them.
+  bool has_commit_list = false;
+  // For a `send` that uses a CancelFlag of its own. It runs after the call's flag is set.
+  std::function<void()> on_cancel{};
 };
 
 // The context of a failure after an interrupt or a drain.

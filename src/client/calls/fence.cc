@@ -5,29 +5,42 @@
 #include <protozero/pbf_writer.hpp>
 #include <utility>
 
+#include "client/calls/exchange_response.h"
+
 namespace firn::client {
 namespace {
 
-// A fence needs no permission, so only a proxy that passes some methods denies it.
-bool LacksCommits(const Attempt& attempt) {
+std::string EncodeRequestId(const RequestTag& tag) {
+  constexpr unsigned kSession = 1, kSequence = 2;
+  std::string id;
+  protozero::pbf_writer(id).add_uint64(kSession, tag.session);
+  protozero::pbf_writer(id).add_uint64(kSequence, tag.sequence);
+  return id;
+}
+
+std::string EncodeExchangeFence(const RequestTag& tag) {
+  constexpr unsigned kFence = 4;
+  std::string request;
+  protozero::pbf_writer(request).add_message(kFence, EncodeRequestId(tag));
+  return request;
+}
+
+}  // namespace
+
+bool LacksMethod(const Attempt& attempt) {
   return attempt.code == rpc::RpcCode::kUnimplemented ||
          attempt.code == rpc::RpcCode::kPermissionDenied ||
          CauseOf(attempt) == rpc::Cause::kClusterLevelTooLow;
 }
 
-}  // namespace
-
 // No cluster has the id 0, and a read point of another cluster is a conflict.
 std::string EncodeFence(const RequestTag& tag) {
-  constexpr unsigned kReadSets = 1, kRequestId = 3, kPoint = 1, kSession = 1, kSequence = 2;
+  constexpr unsigned kReadSets = 1, kRequestId = 3, kPoint = 1;
   std::string reads;
   protozero::pbf_writer(reads).add_message(kPoint, "", 0);
-  std::string id;
-  protozero::pbf_writer(id).add_uint64(kSession, tag.session);
-  protozero::pbf_writer(id).add_uint64(kSequence, tag.sequence);
   std::string request;
   protozero::pbf_writer(request).add_message(kReadSets, reads);
-  protozero::pbf_writer(request).add_message(kRequestId, id);
+  protozero::pbf_writer(request).add_message(kRequestId, EncodeRequestId(tag));
   return request;
 }
 
@@ -53,7 +66,13 @@ Failure StillUnknown(const WriteId& id, const std::string& cause) {
 CallSpec FenceCall::Spec(Transport& transport) {
   const auto send = [this, &transport](OutgoingRequest outgoing,
                                        std::function<void(Attempt)> done) {
-    if (closes_session_) {
+    if (means_ == Means::kExchange) {
+      outgoing.path = kExchangeMethod.path;
+      outgoing.request = EncodeExchangeFence(tag_);
+      done = [this, done = std::move(done)](Attempt attempt) {
+        done(ReadOutcomes(std::move(attempt)));
+      };
+    } else if (means_ == Means::kCloseSession) {
       outgoing.path = kCloseSessionMethod.path;
       outgoing.request = EncodeCloseSession(tag_.session);
     }
@@ -66,14 +85,31 @@ CallSpec FenceCall::Spec(Transport& transport) {
           .review = std::bind_front(&FenceCall::Review, this)};
 }
 
+// One response has the outcomes of all commits, and a fence gets no other.
+Attempt FenceCall::ReadOutcomes(Attempt attempt) {
+  if (attempt.code != rpc::RpcCode::kOk) {
+    return attempt;
+  }
+  const ExchangeResponse response = DecodeExchangeResponse(attempt.response);
+  if (response.commits.empty()) {
+    return response.commits_failure.value_or(MalformedOutcomes());
+  }
+  applied_.clear();
+  for (const ExchangeOutcome& commit : response.commits) {
+    applied_.push_back(commit.response.has_value());
+  }
+  return attempt;
+}
+
 void FenceCall::Review(const Attempt& attempt, Diagnosis& diagnosis) {
   const Reason reason = attempt.detail.reason;
   if (IsRejectionByLog(attempt)) {
     outcome_ = WriteOutcome::kNeverApplied;
-  } else if (reason == Reason::kSessionExpired || reason == Reason::kResultForgotten) {
+  } else if (reason == Reason::kSessionExpired || reason == Reason::kResultForgotten ||
+             (has_index_ && CauseOf(attempt) == rpc::Cause::kIdOfOtherCommits)) {
     outcome_ = WriteOutcome::kForgotten;
-  } else if (!closes_session_ && LacksCommits(attempt)) {
-    closes_session_ = true;
+  } else if (means_ != Means::kCloseSession && LacksMethod(attempt)) {
+    means_ = means_ == Means::kExchange ? Means::kCommit : Means::kCloseSession;
     diagnosis.remedy = Remedy::kRetrySameNode;
   }
   if (outcome_) {
@@ -81,12 +117,13 @@ void FenceCall::Review(const Attempt& attempt, Diagnosis& diagnosis) {
   }
 }
 
-Reply<WriteOutcome> FenceCall::OutcomeOf(const Failure* failure) const {
+Reply<Verdict> FenceCall::OutcomeOf(const Failure* failure) const {
   if (failure == nullptr) {
-    return closes_session_ ? WriteOutcome::kForgotten : WriteOutcome::kApplied;
+    return means_ == Means::kCloseSession ? Verdict{WriteOutcome::kForgotten}
+                                          : Verdict{WriteOutcome::kApplied, applied_};
   }
   if (outcome_) {
-    return *outcome_;
+    return Verdict{*outcome_};
   }
   return *failure;
 }

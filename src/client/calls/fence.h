@@ -7,23 +7,33 @@
 //
 // A cluster below level 7 has no commits. There the fence closes the session instead, which stops
 // the write as surely, but discards its result.
+//
+// The commits of an Exchange are fenced by another Exchange, which returns all their outcomes. If a
+// member or a proxy lacks that method, a plain fence still stops them.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/write_id.h"
 #include "client/calls/call_spec.h"
 #include "client/calls/failure.h"
-#include "firn/write_outcome.h"
+#include "client/calls/verdict.h"
 
 namespace firn::client {
 
 inline constexpr MethodInfo kCommitMethod{.path = "/firn.v1.DatabaseService/Commit"};
+inline constexpr MethodInfo kExchangeMethod{.path = "/firn.v1.DatabaseService/Exchange"};
 inline constexpr MethodInfo kCloseSessionMethod{.path = "/firn.v1.KVService/CloseSession"};
 
 std::string EncodeFence(const RequestTag& tag);
 std::string EncodeCloseSession(std::uint64_t session);
+
+// Whether the member, its cluster's level or a proxy rules out the method. This is for methods that
+// need no permission, so only a proxy that passes some methods denies them.
+bool LacksMethod(const Attempt& attempt);
 
 // Whether this is the remembered result of the request's id, rather than a refusal of one attempt.
 // No attempt with that id can then ever write.
@@ -36,18 +46,27 @@ Failure StillUnknown(const WriteId& id, const std::string& cause);
 // The call that sends one fence.
 class FenceCall {
  public:
-  explicit FenceCall(const WriteId& id) : tag_{id.session, id.sequence} {}
+  explicit FenceCall(const WriteId& id)
+      : tag_{id.session, id.sequence},
+        has_index_(id.index.has_value()),
+        means_(has_index_ ? Means::kExchange : Means::kCommit) {}
 
   // This object must outlive the call.
   CallSpec Spec(Transport& transport);
   // Takes the call's failure, or null if it has succeeded.
-  Reply<WriteOutcome> OutcomeOf(const Failure* failure) const;
+  Reply<Verdict> OutcomeOf(const Failure* failure) const;
 
  private:
+  // Each is tried if the cluster lacks the one before it.
+  enum class Means : std::uint8_t { kExchange, kCommit, kCloseSession };
+
+  Attempt ReadOutcomes(Attempt attempt);
   void Review(const Attempt& attempt, Diagnosis& diagnosis);
 
   const RequestTag tag_;
-  bool closes_session_ = false;
+  const bool has_index_;
+  Means means_;
+  std::vector<bool> applied_{true};
   std::optional<WriteOutcome> outcome_;  // If a failed attempt has decided it.
 };
 

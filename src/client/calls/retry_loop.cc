@@ -115,6 +115,9 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   // Ends the call promptly. Thread-safe.
   void Cancel() {
     retry_loop_.transport().Cancel(is_cancelled_);
+    if (spec_.on_cancel) {
+      spec_.on_cancel();
+    }
     DeliverIfCancelled();
   }
 
@@ -592,7 +595,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   // An unknown write keeps its id until it is settled, so that the session cannot forget it.
   void Deliver(Reply<Answer>&& reply) {
     if (tag_.session != 0 && !reply && maybe_applied_) {
-      const WriteId id{cluster_id_, tag_.session, tag_.sequence};
+      const WriteId id{cluster_id_, tag_.session, tag_.sequence,
+                       spec_.has_commit_list ? std::optional(0U) : std::nullopt};
       reply =
           Failure{reply.error().kind, WithWriteId(reply.error().context, id), reply.error().cause};
       retry_loop_.unknown_writes_.Add(id, spec_.options.endpoint);
@@ -725,15 +729,15 @@ void RetryLoop::StartFence(const WriteId& id, const std::string& endpoint) {
 }
 
 void RetryLoop::OnFenceEnded(const WriteId& id, const std::string& endpoint,
-                             Reply<WriteOutcome> outcome) {
+                             Reply<Verdict> outcome) {
   // The write names its cluster, so the one that has replaced that cluster will never accept it.
   if (!outcome && id.cluster != cluster_id_) {
-    outcome = WriteOutcome::kForgotten;
+    outcome = Verdict{WriteOutcome::kForgotten};
   }
   if (outcome) {
     Sessions& sessions = SessionsAt(id.cluster, endpoint);
-    *outcome == WriteOutcome::kForgotten ? sessions.Expired(id.session)
-                                         : sessions.Return({id.session, id.sequence});
+    outcome->outcome == WriteOutcome::kForgotten ? sessions.Expired(id.session)
+                                                 : sessions.Return({id.session, id.sequence});
   }
   unknown_writes_.OnFenceEnded(id, outcome);
 }
@@ -758,14 +762,14 @@ Reply<WriteOutcome> RetryLoop::Settle(const WriteId& id, CallOptions options,
   spec.ends_at_drain = true;
   spec.only_cluster = cluster;
   const Reply<Answer> reply = Await(std::move(spec));
-  const Reply<WriteOutcome> outcome = fence.OutcomeOf(reply ? nullptr : &reply.error());
+  const Reply<Verdict> outcome = fence.OutcomeOf(reply ? nullptr : &reply.error());
   if (own_endpoint && (outcome || id.cluster != cluster_id_)) {
     OnFenceEnded(id, *own_endpoint, outcome);
   }
   // The fence in the background may have seen a result that the session has forgotten since.
   const std::optional<WriteOutcome> known = unknown_writes_.FindOutcome(id);
   if (known || outcome) {
-    return known ? *known : *outcome;
+    return known ? *known : outcome->Of(id);
   }
   return StillUnknown(id, outcome.error().context);
 }
@@ -823,8 +827,16 @@ void RetryLoop::Avoid(const std::string& endpoint) {
   endpoints_.OnFailure(endpoint);
 }
 
-void RetryLoop::Start(CallSpec spec, Done done) {
-  NewCall(std::move(spec), std::move(done))->Prepare();
+RetryLoop::Handle RetryLoop::Start(CallSpec spec, Done done) {
+  const std::shared_ptr<Call> call = NewCall(std::move(spec), std::move(done));
+  call->Prepare();
+  return call;
+}
+
+void RetryLoop::Cancel(const Handle& handle) {
+  if (const std::shared_ptr<Call> call = handle.lock()) {
+    call->Cancel();
+  }
 }
 
 Reply<RetryLoop::Answer> RetryLoop::Await(CallSpec spec) {

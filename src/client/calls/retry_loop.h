@@ -46,6 +46,8 @@ struct Routes {
 };
 
 class RetryLoop {
+  class Call;
+
  public:
   // A response, and the node that it came from.
   struct Answer {
@@ -53,6 +55,7 @@ class RetryLoop {
     std::string endpoint;
   };
   using Done = std::function<void(Reply<Answer>)>;
+  using Handle = std::weak_ptr<Call>;
 
   RetryLoop(ClientOptions options, Dependencies dependencies);
   // Calls Close.
@@ -61,7 +64,9 @@ class RetryLoop {
   RetryLoop& operator=(const RetryLoop&) = delete;
 
   // `done` is called exactly once and must be quick, because it runs on a transport thread.
-  void Start(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
+  Handle Start(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
+  // Ends the call promptly, like an interrupt, unless it has ended. Its loop must still exist.
+  static void Cancel(const Handle& handle);
   // Blocking version of Start.
   Reply<Answer> Await(CallSpec spec) FIRN_EXCLUDES(mutex_);
   // Fails all current and future calls with kClosed, and waits for their callbacks. Must not be
@@ -88,15 +93,13 @@ class RetryLoop {
   Tokens::Token token() const { return tokens_.current(); }  // Null before a login.
 
  private:
-  class Call;
-
   // Returns the id allocator for a node, or for the leader if `endpoint` is empty. A call pinned to
   // one node must not depend on another for its id.
   Sessions& SessionsAt(std::uint64_t cluster_id, const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   void OpenSession(std::uint64_t cluster_id, const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   void StartFence(const WriteId& id, const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   // Passes on the end of a fence for one of this client's writes.
-  void OnFenceEnded(const WriteId& id, const std::string& endpoint, Reply<WriteOutcome> outcome)
+  void OnFenceEnded(const WriteId& id, const std::string& endpoint, Reply<Verdict> outcome)
       FIRN_EXCLUDES(mutex_);
   // Fails the calls that wait for an id, a token or a fence beyond their deadline. They share one
   // alarm.

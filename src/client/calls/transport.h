@@ -49,6 +49,9 @@ struct OutgoingRequest {
   rpc::MetadataList metadata{};
   // Optional. Must be valid until the callback runs. Streams ignore it.
   const CancelFlag* is_cancelled = nullptr;
+  // If set, Send accepts any number of responses. Each is passed here when it arrives, and before
+  // the attempt ends. Streams ignore it.
+  std::function<void(std::string)> on_response{};
 };
 
 // Returns true to end a wait. See OptionValues::is_interrupted.
@@ -58,6 +61,7 @@ inline constexpr std::chrono::milliseconds kInterruptCheckInterval{100};
 // The state of one blocking call. Only the transport uses it, under its own lock.
 struct Waiter {
   bool is_done = false;
+  bool is_write = false;  // Writes that leave together end together, and later than reads.
 };
 
 // The responses to one request, read in order. Destruction cancels the rest.
@@ -75,6 +79,9 @@ class Transport {
   virtual void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) = 0;
   // Starts a streaming call. Ignores `outgoing.timeout`; each read has its own.
   virtual std::unique_ptr<ResponseStream> Open(OutgoingRequest outgoing) = 0;
+  // Runs `task` as a callback once the transport has nothing to do but wait for the network. The
+  // task can thus send in one request what has gathered until then.
+  virtual void WhenIdle(std::function<void()> task) = 0;
   // Makes all current and future calls fail promptly with kCancelled.
   virtual void CancelAll() = 0;
   // Sets the flag, and does the same for the requests that carry it. `was_sent` stays exact.

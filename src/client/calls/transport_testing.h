@@ -47,6 +47,7 @@ inline Attempt EndOfStream() {
 // The base of test transports, which need no waiting thread to do their I/O.
 class PassiveTransport : public Transport {
  public:
+  void WhenIdle(std::function<void()> task) override { task(); }
   void Cancel(CancelFlag& flag) override { flag = true; }
   bool Await(Waiter& waiter, const std::function<void()>& start,
              InterruptCheck is_interrupted) override {

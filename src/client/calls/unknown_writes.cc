@@ -4,6 +4,16 @@
 #include <algorithm>
 
 namespace firn::client {
+namespace {
+
+WriteId EntryOf(WriteId id) {
+  if (id.index) {
+    id.index = 0;
+  }
+  return id;
+}
+
+}  // namespace
 
 void UnknownWrites::Add(const WriteId& id, const std::string& endpoint) {
   if (FindOutcome(id)) {
@@ -11,7 +21,7 @@ void UnknownWrites::Add(const WriteId& id, const std::string& endpoint) {
   }
   {
     const MutexLock lock(mutex_);
-    if (!unsettled_.emplace(id, Unsettled{endpoint}).second) {
+    if (!unsettled_.emplace(EntryOf(id), Unsettled{endpoint}).second) {
       return;
     }
     has_unsettled_ = true;
@@ -19,18 +29,18 @@ void UnknownWrites::Add(const WriteId& id, const std::string& endpoint) {
   start_fence_(id, endpoint);
 }
 
-void UnknownWrites::OnFenceEnded(const WriteId& id, const Reply<WriteOutcome>& outcome) {
+void UnknownWrites::OnFenceEnded(const WriteId& id, const Reply<Verdict>& outcome) {
   std::vector<Callback> callbacks;
   {
     const MutexLock lock(mutex_);
-    const auto write = unsettled_.find(id);
+    const auto write = unsettled_.find(EntryOf(id));
     if (write == unsettled_.end()) {
       return;  // Another fence was faster.
     }
     if (outcome) {
       unsettled_.erase(write);
       has_unsettled_ = !unsettled_.empty();
-      outcomes_.emplace_back(id, *outcome);
+      outcomes_.emplace_back(EntryOf(id), *outcome);
       if (outcomes_.size() > kOutcomesMax) {
         outcomes_.pop_front();
       }
@@ -76,14 +86,14 @@ std::vector<WriteId> UnknownWrites::ListUnsettled() const {
 
 std::optional<std::string> UnknownWrites::FindUnsettled(const WriteId& id) const {
   const MutexLock lock(mutex_);
-  const auto write = unsettled_.find(id);
+  const auto write = unsettled_.find(EntryOf(id));
   return write == unsettled_.end() ? std::nullopt : std::optional(write->second.endpoint);
 }
 
 std::optional<WriteOutcome> UnknownWrites::FindOutcome(const WriteId& id) const {
   const MutexLock lock(mutex_);
-  const auto write = std::ranges::find(outcomes_, id, &std::pair<WriteId, WriteOutcome>::first);
-  return write == outcomes_.end() ? std::nullopt : std::optional(write->second);
+  const auto write = std::ranges::find(outcomes_, EntryOf(id), &std::pair<WriteId, Verdict>::first);
+  return write == outcomes_.end() ? std::nullopt : std::optional(write->second.Of(id));
 }
 
 bool UnknownWrites::UsesSession(std::uint64_t session) const {

@@ -6,7 +6,8 @@
 //
 // A fence starts as soon as the write is given up. If the fence fails too, the next call that waits
 // starts another, so an idle client stays idle. No new write passes meanwhile, which bounds the
-// unsettled ones by the calls that were in flight.
+// unsettled ones by the calls that were in flight. The commits of one Exchange share an entry and a
+// fence, under the ID of the first.
 //
 // Thread-safe. Callbacks run outside the lock.
 #pragma once
@@ -25,7 +26,7 @@
 #include "base/mutex.h"
 #include "base/write_id.h"
 #include "client/calls/failure.h"
-#include "firn/write_outcome.h"
+#include "client/calls/verdict.h"
 
 namespace firn::client {
 
@@ -43,7 +44,7 @@ class UnknownWrites {
 
   // Does nothing if the write was added before.
   void Add(const WriteId& id, const std::string& endpoint) FIRN_EXCLUDES(mutex_);
-  void OnFenceEnded(const WriteId& id, const Reply<WriteOutcome>& outcome) FIRN_EXCLUDES(mutex_);
+  void OnFenceEnded(const WriteId& id, const Reply<Verdict>& outcome) FIRN_EXCLUDES(mutex_);
 
   bool has_unsettled() const { return has_unsettled_.load(std::memory_order_acquire); }
   void SettleAll(Callback callback) FIRN_EXCLUDES(mutex_);
@@ -65,7 +66,7 @@ class UnknownWrites {
   std::atomic<bool> has_unsettled_{false};  // Changes under the mutex.
   mutable Mutex mutex_;
   std::map<WriteId, Unsettled> unsettled_ FIRN_GUARDED_BY(mutex_);
-  std::deque<std::pair<WriteId, WriteOutcome>> outcomes_ FIRN_GUARDED_BY(mutex_);
+  std::deque<std::pair<WriteId, Verdict>> outcomes_ FIRN_GUARDED_BY(mutex_);
   std::vector<Callback> waiting_ FIRN_GUARDED_BY(mutex_);
 };
 

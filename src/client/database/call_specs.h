@@ -31,6 +31,15 @@ inline CallSpec SpecOf(const MethodInfo& method, std::string request, CallOption
           .options = std::move(options)};
 }
 
+// Describes a call that reads or writes current data at any member, except for its request.
+inline CallSpec CurrentDataSpec(const MethodInfo& method) {
+  return {.method = method,
+          .encode = nullptr,
+          .waits_for_holds = true,
+          .ends_at_drain = true,
+          .uses_current_data = true};
+}
+
 // A CallSpec::review that ends a call once enough attempts have found no working node. Elections
 // and overload do not count. A timeout restarts the count, because that node may only be slow.
 struct GiveUpAfter {

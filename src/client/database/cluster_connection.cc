@@ -45,16 +45,25 @@ class ClusterConnection final : public remote::Connection {
   }
 
   Result<remote::ReadResponse> Read(const remote::ReadRequest& request) override {
-    if (request.snapshot != nullptr) {
-      return ReadSnapshot(request);
-    }
-    FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
-    return ReadCurrent(link, request);
+    FIRN_TRY_ASSIGN(SharedLink link, LinkFor(request));
+    return AwaitRead(std::move(link), request);
   }
 
   Result<std::uint64_t> Commit(const remote::CommitRequest& request) override {
-    FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
-    return SendCommit(**link, request);
+    FIRN_TRY_ASSIGN(SharedLink link, GetLink());
+    return AwaitCommit(std::move(link), request);
+  }
+
+  Result<std::unique_ptr<remote::PendingRead>> StartRead(
+      const remote::ReadRequest& request, remote::PendingRead::Callback callback) override {
+    FIRN_TRY_ASSIGN(SharedLink link, LinkFor(request));
+    return SubmitRead(std::move(link), request, std::move(callback));
+  }
+
+  Result<std::unique_ptr<remote::PendingCommit>> StartCommit(
+      const remote::CommitRequest& request, remote::PendingCommit::Callback callback) override {
+    FIRN_TRY_ASSIGN(SharedLink link, GetLink());
+    return SubmitCommit(std::move(link), request, std::move(callback));
   }
 
   Result<WriteOutcome> Settle(std::string_view write_id) override {
@@ -155,6 +164,10 @@ class ClusterConnection final : public remote::Connection {
       slot.link = std::make_shared<ForkSafe<ClusterLink>>(setup_, routes_);
     }
     return slot.link;
+  }
+
+  Result<SharedLink> LinkFor(const remote::ReadRequest& request) {
+    return request.snapshot != nullptr ? LinkOfSnapshot(*request.snapshot) : GetLink();
   }
 
   Result<ClusterLink::Answer> CallKeyspace(const MethodInfo& method, const std::string& request) {

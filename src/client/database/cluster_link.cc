@@ -9,10 +9,10 @@
 #include "client/database/call_specs.h"
 #include "client/database/discovery.h"
 #include "client/database/errors.h"
-#include "client/database/group_call.h"
 #include "client/database/login.h"
 #include "client/database/requests.h"
 #include "client/database/responses.h"
+#include "client/database/snapshot_read.h"
 
 namespace firn::client {
 namespace {
@@ -23,8 +23,6 @@ constexpr std::chrono::seconds kRoutesLifetime{30};
 constexpr milliseconds kCloseLinger{500};
 // Enough to write the release of a snapshot that outlived Close to its socket.
 constexpr milliseconds kFinalLinger{10};
-// A snapshot's member that has not answered by then must show that it is alive.
-constexpr milliseconds kSuspicionTime{2'000};
 
 ClientOptions ClientOptionsOf(const LinkSetup& setup) {
   return {.endpoints = setup.url.endpoints,
@@ -33,16 +31,6 @@ ClientOptions ClientOptionsOf(const LinkSetup& setup) {
           .reload_tls = setup.reload_tls,
           .token = setup.url.token,
           .log_in = LoginOf(setup.url)};
-}
-
-bool HasTimedOut(const Result<ClusterLink::Answer>& answer) {
-  return !answer && answer.error().code == ErrorCode::kUnavailable &&
-         answer.error().context != kInterrupted;
-}
-
-Error MemberLost(const std::string& cause) {
-  return {ErrorCode::kSnapshotLost,
-          "the snapshot's member has failed: " + cause + "; start again with a new snapshot"};
 }
 
 }  // namespace
@@ -95,23 +83,34 @@ void ClusterLink::RefreshRoutesIfDue(std::chrono::nanoseconds now) {
   });
 }
 
-Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder encode,
-                                              std::chrono::nanoseconds time_spent) {
+Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder encode) {
   const std::chrono::nanoseconds start = dependencies_.clock->Now();
   FIRN_TRY(outage_.Admit(start));
   CallErrors errors(method.retry != RetryPolicy::kAlways);
-  const auto review = [&errors](const Attempt& attempt, Diagnosis& diagnosis) {
+  CallSpec spec = CurrentDataSpec(method);
+  spec.encode = std::move(encode);
+  spec.is_interrupted = setup_.is_interrupted;
+  spec.review = [&errors](const Attempt& attempt, Diagnosis& diagnosis) {
     errors.Review(attempt, diagnosis);
   };
-  Reply<Answer> answer = loop_.Await({.method = method,
-                                      .encode = std::move(encode),
-                                      .is_interrupted = setup_.is_interrupted,
-                                      .review = review,
-                                      .waits_for_holds = true,
-                                      .ends_at_drain = true,
-                                      .uses_current_data = true,
-                                      .time_spent = time_spent});
-  return FinishCall(std::move(answer), errors, start - time_spent);
+  return FinishCall(loop_.Await(std::move(spec)), errors, start);
+}
+
+OperationPtr ClusterLink::NewOperation(Operation::Request request,
+                                       std::function<void(Result<Answer>)> done) {
+  return std::make_shared<Operation>(loop_, std::move(request), dependencies_.clock->Now(),
+                                     std::move(done));
+}
+
+void ClusterLink::Submit(const OperationPtr& operation) {
+  if (const Result<void> admitted = outage_.Admit(operation->began_at()); !admitted) {
+    return operation->End(admitted.error());
+  }
+  if (operation->request().snapshot_member.empty()) {
+    return queue_.Submit(operation);
+  }
+  const SnapshotRead::Setup setup{loop_, *dependencies_.clock, outage_, setup_.url.timeout};
+  std::make_shared<SnapshotRead>(setup, operation)->Start();
 }
 
 Result<WriteOutcome> ClusterLink::Settle(const WriteId& id) {
@@ -122,27 +121,6 @@ Result<WriteOutcome> ClusterLink::Settle(const WriteId& id) {
     return CallErrors(false).ErrorOf(outcome.error());
   }
   return *outcome;
-}
-
-CallGrouper::Setup ClusterLink::GrouperSetup(bool is_write) {
-  return {.dependencies = dependencies_,
-          .is_interrupted = setup_.is_interrupted,
-          .is_write = is_write,
-          .unknown_writes = loop_.unknown_writes(),
-          .start = std::bind_front(&ClusterLink::StartGroup, this, is_write)};
-}
-
-void ClusterLink::StartGroup(bool is_write, std::string parts, std::shared_ptr<GroupTicket> ticket,
-                             CallGrouper::Done done) {
-  const auto call = std::make_shared<GroupCall>(is_write, std::move(parts), std::move(ticket));
-  const std::chrono::nanoseconds start = dependencies_.clock->Now();
-  auto finish = [this, call, start, done = std::move(done)](Reply<Answer> answer) {
-    if (!answer && call->ShouldSplit(answer.error())) {
-      return done({});
-    }
-    done(call->ReplyOf(FinishCall(std::move(answer), call->errors(), start)));
-  };
-  loop_.Start(call->Spec(loop_), std::move(finish));
 }
 
 Result<ClusterLink::Answer> ClusterLink::FinishCall(Reply<Answer> answer, const CallErrors& errors,
@@ -159,59 +137,11 @@ Result<ClusterLink::Answer> ClusterLink::FinishCall(Reply<Answer> answer, const 
   return std::move(*answer);
 }
 
-// A member that is dead gives kSnapshotLost, and one that is silent kUnavailable.
-Result<ClusterLink::Answer> ClusterLink::TryMember(CallSpec spec, milliseconds transfer_timeout) {
-  struct {
-    CallErrors errors{false};
-    GiveUpAfter patience{};
-  } state;
-  spec.method.is_slow = true;
-  spec.transfer_timeout = transfer_timeout;
-  spec.options.timeout = std::max(spec.options.timeout, milliseconds(1));
-  spec.is_interrupted = setup_.is_interrupted;
-  spec.review = [&state](const Attempt& attempt, Diagnosis& diagnosis) {
-    state.errors.Review(attempt, diagnosis);
-    state.patience(attempt, diagnosis);
-  };
-  Reply<Answer> answer = loop_.Await(std::move(spec));
-  if (!answer) {
-    return state.patience.failures == state.patience.limit ? MemberLost(answer.error().context)
-                                                           : state.errors.ErrorOf(answer.error());
-  }
-  outage_.NoteAnswer(dependencies_.clock->Now());
-  return std::move(*answer);
-}
-
-// Only a second, cheap request can tell a slow read from a hung member.
-Result<ClusterLink::Answer> ClusterLink::ReadAt(const std::string& endpoint,
-                                                const Encoder& encode) {
-  const std::chrono::nanoseconds start = dependencies_.clock->Now();
-  FIRN_TRY(outage_.Admit(start));
-  const auto read_within = [&](milliseconds timeout) {
-    return CallSpec{.method = kReadMethod, .encode = encode, .options = {timeout, endpoint}};
-  };
-  const auto left = [this, deadline = start + setup_.url.timeout] {
-    return std::chrono::floor<milliseconds>(deadline - dependencies_.clock->Now());
-  };
-  const milliseconds first = std::min(kSuspicionTime, setup_.url.timeout / 2);
-  Result<Answer> answer = TryMember(read_within(first), setup_.url.timeout);
-  if (!HasTimedOut(answer) || left() < first / 2) {
-    return answer;
-  }
-  const bool is_alone = loop_.has_one_member();  // A new snapshot would wait for the same member.
-  answer = is_alone ? TryMember(read_within(left()), {})
-                    : TryMember(SpecOf(kStatusMethod, "", {first / 2, endpoint}), left());
-  if (HasTimedOut(answer)) {
-    outage_.NoteNoAnswer(start);
-    return is_alone ? answer.error() : MemberLost(answer.error().context);
-  }
-  return answer && !is_alone ? TryMember(read_within(left()), {}) : answer;
-}
-
 void ClusterLink::Close() {
   is_closed_ = true;
   const milliseconds limit = std::min(kCloseLinger, setup_.url.timeout);
   const std::chrono::nanoseconds deadline = dependencies_.clock->Now() + limit;
+  queue_.Flush();
   leases_.Flush();  // A write may be waiting for one of these holds.
   for (const std::uint64_t session : loop_.Drain(limit)) {
     background_.Start(SpecOf(kCloseSessionMethod, EncodeCloseSession(session)));

@@ -14,10 +14,10 @@
 #include "base/fork.h"
 #include "client/calls/retry_loop.h"
 #include "client/database/background_calls.h"
-#include "client/database/call_grouper.h"
 #include "client/database/cluster_url.h"
 #include "client/database/errors.h"
 #include "client/database/leases.h"
+#include "client/database/operation_queue.h"
 #include "client/database/outage.h"
 
 namespace firn::client {
@@ -41,22 +41,18 @@ class ClusterLink {
 
   // Finds the members. Unlike other calls, it fails soon if every address refuses connections.
   Result<Routes> Connect();
-  // Calls any member. `time_spent` counts against the deadline.
-  Result<Answer> Call(const MethodInfo& method, Encoder encode,
-                      std::chrono::nanoseconds time_spent = {});
-  // Reads from a snapshot's member. Fails with kSnapshotLost if that member is dead, or if it hangs
-  // and the cluster has others.
-  Result<Answer> ReadAt(const std::string& endpoint, const Encoder& encode);
+  // Calls any member, and blocks. Reads and commits are operations instead.
+  Result<Answer> Call(const MethodInfo& method, Encoder encode);
+  // The link must outlive the operation's end, and any call of its Cancel.
+  OperationPtr NewOperation(Operation::Request request, std::function<void(Result<Answer>)> done);
+  // Does not block.
+  void Submit(const OperationPtr& operation);
   Result<WriteOutcome> Settle(const WriteId& id);
-  // Afterwards only ReadAt works.
+  // Afterwards only reads from snapshots work.
   void Close();
 
-  // During an outage, each call must pass Outage::Admit on its own.
-  bool may_group() const {
-    return setup_.url.timeout >= CallGrouper::kTimeoutMin && !outage_.is_ongoing();
-  }
-  CallGrouper& gets() { return gets_; }
-  CallGrouper& writes() { return writes_; }
+  Transport& transport() const { return loop_.transport(); }
+  InterruptCheck interrupt_check() const { return setup_.is_interrupted; }
   Leases& leases() { return leases_; }
   std::string next_endpoint() const { return loop_.leader(); }  // Empty if unknown.
 
@@ -64,10 +60,6 @@ class ClusterLink {
   void RefreshRoutesIfDue(std::chrono::nanoseconds now);
   Result<Answer> FinishCall(Reply<Answer> answer, const CallErrors& errors,
                             std::chrono::nanoseconds start);
-  CallGrouper::Setup GrouperSetup(bool is_write);
-  void StartGroup(bool is_write, std::string parts, std::shared_ptr<GroupTicket> ticket,
-                  CallGrouper::Done done);
-  Result<Answer> TryMember(CallSpec spec, std::chrono::milliseconds transfer_timeout);
 
   const LinkSetup setup_;
   const Dependencies dependencies_;
@@ -75,10 +67,10 @@ class ClusterLink {
   BackgroundCalls background_{loop_};
   Leases leases_{background_, dependencies_};
   Outage outage_{setup_.url.timeout, setup_.call_age};
-  CallGrouper gets_{GrouperSetup(false)};
-  CallGrouper writes_{GrouperSetup(true)};
   std::atomic<bool> is_closed_{false};
   std::atomic<std::chrono::nanoseconds> routes_expire_at_{std::chrono::nanoseconds::min()};
+  OperationQueue queue_{loop_, *dependencies_.clock,
+                        std::bind_front(&ClusterLink::FinishCall, this)};
 };
 
 using SharedLink = std::shared_ptr<ForkSafe<ClusterLink>>;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/database/data_calls.h"
 
-#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -19,34 +18,6 @@
 namespace firn::client {
 namespace {
 
-// A snapshot's release that travels with a request. It goes back to the queue unless the snapshot's
-// member answers that request.
-class CarriedRelease {
- public:
-  CarriedRelease(ClusterLink& link, std::optional<SnapshotName> name)
-      : leases_(link.leases()), name_(std::move(name)) {}
-  ~CarriedRelease() {
-    if (name_) {
-      leases_.ReleaseSnapshot(*std::move(name_));
-    }
-  }
-  CarriedRelease(const CarriedRelease&) = delete;
-  CarriedRelease& operator=(const CarriedRelease&) = delete;
-
-  std::span<const std::string> tokens() const {
-    return name_ ? std::span(&name_->token, 1) : std::span<const std::string>();
-  }
-  void OnAnswer(const ClusterLink::Answer& answer) {
-    if (name_ && name_->endpoint == answer.endpoint) {
-      name_.reset();
-    }
-  }
-
- private:
-  Leases& leases_;
-  std::optional<SnapshotName> name_;
-};
-
 std::optional<SnapshotName> NextRelease(ClusterLink& link) {
   Leases& leases = link.leases();
   return leases.has_releases() ? leases.TakeRelease(link.next_endpoint()) : std::nullopt;
@@ -57,171 +28,251 @@ Error InheritedSnapshot() {
           "the snapshot belongs to the parent of this forked process: start again with a new one"};
 }
 
-// Fills in all but the snapshot.
-Result<DecodedRead> DecodeInto(remote::ReadResponse& response, ClusterLink::Answer& answer,
-                               const remote::ReadRequest& request) {
-  response.buffer = std::make_shared<const std::string>(std::move(answer.response));
-  Result<DecodedRead> read = FromMember(answer, DecodeRead(*response.buffer, request));
-  if (read) {
-    response.results.swap(read->results);
-    response.point = read->point;
-  }
-  return read;
-}
+// The caller's side of an operation. It owns the link, so the link never ends on the transport's
+// thread. In a forked child, it leaves everything to the parent.
+template <typename T>
+class PendingOperation : public remote::Pending<T> {
+ public:
+  using Callback = typename remote::Pending<T>::Callback;
 
-Result<remote::ReadResponse> ReadAnyMember(const SharedLink& shared,
-                                           const remote::ReadRequest& request,
-                                           std::uint64_t hold_id,
-                                           std::chrono::nanoseconds time_spent = {}) {
-  ClusterLink& link = **shared;
-  // A release would have to wait for the hold.
-  CarriedRelease release(link, hold_id == 0 ? NextRelease(link) : std::nullopt);
-  const LeaseFields leases{.hold_id = hold_id,
-                           .hold_timeout = Leases::HoldTimeout(request.hold_limit),
-                           .releases = release.tokens()};
-  const auto encode = [&](const RequestTag&) { return EncodeRead(request, leases); };
-  const MethodInfo method{.path = kReadMethod.path, .is_local = hold_id == 0};
-  FIRN_TRY_ASSIGN(ClusterLink::Answer answer, link.Call(method, encode, time_spent));
-  release.OnAnswer(answer);
-  remote::ReadResponse response;
-  FIRN_TRY_ASSIGN(const DecodedRead read, DecodeInto(response, answer, request));
-  if (!read.snapshot.empty()) {
-    response.snapshot = std::make_shared<MemberSnapshot>(
-        shared, SnapshotName{std::move(answer.endpoint), std::string(read.snapshot)},
-        read.snapshot_timeout, hold_id);
-  }
-  return response;
-}
+  explicit PendingOperation(SharedLink shared) : shared_(std::move(shared)) {}
 
-// Members have lower limits, but the lengths in a larger message could overflow.
-Result<void> CheckCommitSize(const remote::CommitRequest& request) {
-  constexpr std::size_t kMessageBytesMax = std::size_t{1} << 31;
+  void Start(Callback callback) {
+    callback_ = std::move(callback);
+    link().Submit(operation_);
+  }
+
+  // Requests and cancellations that begin inside Await need no other thread.
+  Result<T> SubmitAndWait() {
+    is_over_ = link().transport().Await(
+        waiter_, [this] { link().Submit(operation_); }, link().interrupt_check());
+    if (!is_over_ && shared_->is_inherited()) {
+      const bool is_write = operation_->is_write();
+      return CallErrors(is_write).ErrorOf(
+          {is_write ? FailureKind::kUnknownOutcome : FailureKind::kUnavailable, kInterrupted});
+    }
+    CancelAndWait();
+    return this->Take();
+  }
+
+  void Cancel() final {
+    if (!shared_->is_inherited()) {
+      operation_->Cancel();
+    }
+  }
+
+ protected:
+  ClusterLink& link() const { return **shared_; }
+  const SharedLink& shared_link() const { return shared_; }
+  Result<ClusterLink::Answer>& answer() { return answer_; }
+
+  // A snapshot's release travels with the request. It goes back to the leases unless the snapshot's
+  // member answers that request.
+  std::span<const std::string> Carry(std::optional<SnapshotName> release) {
+    release_ = std::move(release);
+    return release_ ? std::span(&release_->token, 1) : std::span<const std::string>();
+  }
+
+  void Prepare(Operation::Request request) {
+    operation_ = link().NewOperation(
+        std::move(request),
+        [this](Result<ClusterLink::Answer> answer) { OnEnd(std::move(answer)); });
+    waiter_.is_write = operation_->is_write();
+  }
+
+  // The most derived destructor must call this, because the operation uses its members.
+  void CancelAndWait() {
+    if (!std::exchange(is_over_, true) && !shared_->is_inherited()) {
+      link().transport().Await(waiter_, [this] { operation_->Cancel(); }, nullptr);
+    }
+  }
+
+ private:
+  // It runs at the end, so that no hold depends on when the caller takes the outcome.
+  virtual void UpdateHold() = 0;
+
+  void OnEnd(Result<ClusterLink::Answer> answer) {
+    answer_ = std::move(answer);
+    UpdateHold();
+    if (release_ && (!answer_ || answer_->endpoint != release_->endpoint)) {
+      link().leases().ReleaseSnapshot(*std::move(release_));
+    }
+    if (callback_) {
+      callback_(*this);
+    }
+    link().transport().Notify(waiter_);
+  }
+
+  const SharedLink shared_;
+  OperationPtr operation_;
+  Callback callback_;
+  std::optional<SnapshotName> release_;
+  Result<ClusterLink::Answer> answer_{ClusterLink::Answer()};
+  Waiter waiter_;
+  bool is_over_ = false;
+};
+
+class ReadInFlight final : public PendingOperation<remote::ReadResponse> {
+ public:
+  ReadInFlight(SharedLink shared, const remote::ReadRequest& request)
+      : PendingOperation(std::move(shared)), request_(request) {
+    Operation::Request own{.method = kReadMethod, .encode = [this](const RequestTag&) {
+                             return EncodeRead(request_, leases_);
+                           }};
+    if (request.snapshot != nullptr) {
+      const SnapshotName& name = static_cast<const MemberSnapshot&>(*request.snapshot).name();
+      leases_ = {.snapshot = name.token,
+                 .releases = Carry(link().leases().TakeRelease(name.endpoint))};
+      own.snapshot_member = name.endpoint;
+    } else if (request.hold.empty()) {
+      own.method.is_local = true;
+      own.shareable = EncodeRead(request, {.releases = Carry(NextRelease(link()))});
+    } else {  // It may wait for long, so it shares no call and carries no release.
+      FIRN_CHECK(request.opens == remote::ReadRequest::Opens::kAlways);
+      leases_ = {.hold_id = link().leases().NewHoldId(),
+                 .hold_timeout = Leases::HoldTimeout(request.hold_limit)};
+    }
+    Prepare(std::move(own));
+  }
+  // If nobody has taken the outcome, taking it here releases its snapshot and its hold.
+  ~ReadInFlight() override {
+    CancelAndWait();
+    if (!is_taken_ && !shared_link()->is_inherited()) {
+      static_cast<void>(Take());
+    }
+  }
+
+  Result<remote::ReadResponse> Take() override {
+    is_taken_ = true;
+    FIRN_TRY_ASSIGN(ClusterLink::Answer own, std::move(answer()));
+    auto buffer = std::make_shared<const std::string>(std::move(own.response));
+    Result<DecodedRead> read = FromMember(own, DecodeRead(*buffer, request_));
+    if (!read) {
+      if (leases_.hold_id != 0) {
+        link().leases().ReleaseHold(leases_.hold_id);
+      }
+      return read.error();
+    }
+    remote::ReadResponse response{
+        .results = std::move(read->results), .point = read->point, .buffer = std::move(buffer)};
+    if (request_.snapshot == nullptr && !read->snapshot.empty()) {
+      response.snapshot = std::make_shared<MemberSnapshot>(
+          shared_link(), SnapshotName{std::move(own.endpoint), std::string(read->snapshot)},
+          read->snapshot_timeout, leases_.hold_id);
+    }
+    return response;
+  }
+
+ private:
+  void UpdateHold() override {
+    if (const std::uint64_t id = leases_.hold_id; id != 0) {
+      answer() ? link().leases().RenewHold(id, request_.hold_limit)
+               : link().leases().ReleaseHold(id);
+    }
+  }
+
+  const remote::ReadRequest& request_;
+  LeaseFields leases_;
+  bool is_taken_ = false;
+};
+
+std::size_t BytesOfMutations(const remote::CommitRequest& request) {
   std::size_t bytes = 0;
   for (const remote::Mutation& mutation : request.mutations) {
     bytes += mutation.key.size() + mutation.value.size();
   }
-  if (bytes >= kMessageBytesMax) {
+  return bytes;
+}
+
+// Members have lower limits, but the lengths in a larger message could overflow.
+Result<void> CheckCommitRequest(const remote::CommitRequest& request) {
+  constexpr std::size_t kMessageBytesMax = std::size_t{1} << 31;
+  if (request.snapshot != nullptr &&
+      static_cast<MemberSnapshot*>(request.snapshot)->is_inherited()) {
+    return InheritedSnapshot();
+  }
+  if (const std::size_t bytes = BytesOfMutations(request); bytes >= kMessageBytesMax) {
     return Error{ErrorCode::kInvalidArgument, "commit of " + std::to_string(bytes) +
                                                   " bytes is too large for a cluster; split it"};
   }
   return {};
 }
 
-Result<ClusterLink::Answer> CommitAtLeader(ClusterLink& link, const remote::CommitRequest& request,
-                                           const LeaseFields& leases,
-                                           std::chrono::nanoseconds time_spent) {
-  FIRN_TRY(CheckCommitSize(request));
-  const auto encode = [&](const RequestTag& tag) {
-    return WithRequestId(EncodeCommit(request, leases), RequestIdField::kCommit, tag);
-  };
-  const MethodInfo method = request.mutations.empty() ? kCommitMethod : AsWrite(kCommitMethod);
-  return link.Call(method, encode, time_spent);
-}
-
-Result<std::uint64_t> CommitAlone(ClusterLink& link, const remote::CommitRequest& request,
-                                  std::chrono::nanoseconds time_spent) {
-  auto* const snapshot = static_cast<MemberSnapshot*>(request.snapshot);
-  if (snapshot != nullptr && snapshot->is_inherited()) {
-    return InheritedSnapshot();
-  }
-  const bool releases =
-      snapshot != nullptr && request.releases_snapshot && snapshot->ClaimRelease();
-  CarriedRelease release(link, releases ? snapshot->name() : NextRelease(link));
-  const std::uint64_t hold_id = snapshot == nullptr ? 0 : snapshot->ClaimHold();
-  const Result<ClusterLink::Answer> committed =
-      CommitAtLeader(link, request, {.hold_id = hold_id, .releases = release.tokens()}, time_spent);
-  if (hold_id != 0) {
-    const bool has_ended = committed || committed.error().code == ErrorCode::kConflict;
-    has_ended ? link.leases().ForgetHold(hold_id) : link.leases().ReleaseHold(hold_id);
-  }
-  if (!committed) {
-    return committed.error();
-  }
-  release.OnAnswer(*committed);
-  return DecodeCommitRevision(committed->response);
-}
-
-// Larger operations gain little from a group, and would delay it.
-constexpr std::size_t kGroupedBytesMax = 4 << 10;
-
-bool IsPlainGet(const remote::ReadRequest& request) {
-  return request.opens == remote::ReadRequest::Opens::kNever && request.queries.size() == 1 &&
-         request.queries.front().span.is_key &&
-         request.queries.front().span.lower.size() <= kGroupedBytesMax;
-}
-
-// A batch keeps its own commit, whose bounds a stream of changes shows. An append may have to wait
-// for the disk, because the members check the size of its value.
-bool IsPlainWrite(const remote::CommitRequest& request) {
-  using enum BatchEntry::Kind;
-  if (request.snapshot != nullptr || !request.checks.empty() || request.mutations.size() != 1) {
-    return false;
-  }
-  const remote::Mutation& mutation = request.mutations.front();
-  return (mutation.kind == kPut || mutation.kind == kDelete || mutation.kind == kAdd) &&
-         mutation.key.size() + mutation.value.size() <= kGroupedBytesMax;
-}
-
-Result<remote::ReadResponse> GetInGroup(const SharedLink& shared,
-                                        const remote::ReadRequest& request) {
-  CallGrouper& gets = (*shared)->gets();
-  CallGrouper::Caller caller(
-      gets, [&](std::string& parts) { AppendQuery(parts, request.queries.front()); });
-  FIRN_TRY_ASSIGN(const GroupReply* const reply, caller.Await());
-  if (reply != nullptr && reply->read.results.size() == caller.group_size()) {
-    if (Result<DecodedRead> read = DecodeRead(reply->read.results[caller.index()], request)) {
-      return remote::ReadResponse{
-          .results = std::move(read->results), .point = reply->read.point, .buffer = reply->buffer};
+class CommitInFlight final : public PendingOperation<std::uint64_t> {
+ public:
+  // A commit without mutations needs no session, so it stays out of calls that have one.
+  CommitInFlight(SharedLink shared, const remote::CommitRequest& request)
+      : PendingOperation(std::move(shared)), request_(request) {
+    auto* const snapshot = static_cast<MemberSnapshot*>(request.snapshot);
+    const bool releases =
+        snapshot != nullptr && request.releases_snapshot && snapshot->ClaimRelease();
+    leases_ = {.hold_id = snapshot == nullptr ? 0 : snapshot->ClaimHold(),
+               .releases = Carry(releases ? snapshot->name() : NextRelease(link()))};
+    const bool is_write = !request.mutations.empty();
+    Operation::Request own{.method = is_write ? AsWrite(kCommitMethod) : kCommitMethod};
+    if (is_write && BytesOfMutations(request) <= OperationQueue::kShareableBytesMax) {
+      own.shareable = EncodeCommit(request, leases_);
+    } else {
+      own.encode = [this](const RequestTag& tag) {
+        return WithRequestId(EncodeCommit(request_, leases_), RequestIdField::kCommit, tag);
+      };
     }
-    gets.Pause();  // Large values have filled the page before this key.
+    Prepare(std::move(own));
   }
-  return ReadAnyMember(shared, request, 0, caller.time_spent());
-}
+  ~CommitInFlight() override { CancelAndWait(); }
 
-Result<std::uint64_t> WriteInGroup(ClusterLink& link, const remote::CommitRequest& request) {
-  CallGrouper::Caller caller(
-      link.writes(), [&](std::string& parts) { AppendMutation(parts, request.mutations.front()); });
-  FIRN_TRY_ASSIGN(const GroupReply* const reply, caller.Await());
-  return reply != nullptr ? Result<std::uint64_t>(reply->revision)
-                          : CommitAlone(link, request, caller.time_spent());
-}
+  Result<std::uint64_t> Take() override {
+    if (!answer()) {
+      return answer().error();
+    }
+    return DecodeCommitRevision(answer()->response);
+  }
+
+ private:
+  void UpdateHold() override {
+    if (const std::uint64_t id = leases_.hold_id; id != 0) {
+      const bool has_ended = answer() || answer().error().code == ErrorCode::kConflict;
+      has_ended ? link().leases().ForgetHold(id) : link().leases().ReleaseHold(id);
+    }
+  }
+
+  const remote::CommitRequest& request_;
+  LeaseFields leases_;
+};
 
 }  // namespace
 
-Result<remote::ReadResponse> ReadCurrent(const SharedLink& shared,
-                                         const remote::ReadRequest& request) {
-  if (request.hold.empty()) {
-    return IsPlainGet(request) && (*shared)->may_group() ? GetInGroup(shared, request)
-                                                         : ReadAnyMember(shared, request, 0);
-  }
-  FIRN_CHECK(request.opens == remote::ReadRequest::Opens::kAlways);
-  Leases& leases = (*shared)->leases();
-  const std::uint64_t hold_id = leases.NewHoldId();
-  Result<remote::ReadResponse> response = ReadAnyMember(shared, request, hold_id);
-  response ? leases.RenewHold(hold_id, request.hold_limit) : leases.ReleaseHold(hold_id);
-  return response;
-}
-
-Result<remote::ReadResponse> ReadSnapshot(const remote::ReadRequest& request) {
-  const auto& snapshot = static_cast<const MemberSnapshot&>(*request.snapshot);
-  if (snapshot.is_inherited()) {
+Result<SharedLink> LinkOfSnapshot(const remote::ServerSnapshot& snapshot) {
+  const auto& own = static_cast<const MemberSnapshot&>(snapshot);
+  if (own.is_inherited()) {
     return InheritedSnapshot();
   }
-  ClusterLink& link = snapshot.link();
-  const SnapshotName& name = snapshot.name();
-  CarriedRelease release(link, link.leases().TakeRelease(name.endpoint));
-  const LeaseFields leases{.snapshot = name.token, .releases = release.tokens()};
-  const auto encode = [&](const RequestTag&) { return EncodeRead(request, leases); };
-  FIRN_TRY_ASSIGN(ClusterLink::Answer answer, link.ReadAt(name.endpoint, encode));
-  release.OnAnswer(answer);
-  remote::ReadResponse response;
-  FIRN_TRY(DecodeInto(response, answer, request));
-  return response;
+  return own.shared_link();
 }
 
-Result<std::uint64_t> SendCommit(ClusterLink& link, const remote::CommitRequest& request) {
-  return IsPlainWrite(request) && link.may_group() ? WriteInGroup(link, request)
-                                                   : CommitAlone(link, request, {});
+Result<remote::ReadResponse> AwaitRead(SharedLink link, const remote::ReadRequest& request) {
+  return ReadInFlight(std::move(link), request).SubmitAndWait();
+}
+
+Result<std::uint64_t> AwaitCommit(SharedLink link, const remote::CommitRequest& request) {
+  FIRN_TRY(CheckCommitRequest(request));
+  return CommitInFlight(std::move(link), request).SubmitAndWait();
+}
+
+std::unique_ptr<remote::PendingRead> SubmitRead(SharedLink link, const remote::ReadRequest& request,
+                                                remote::PendingRead::Callback callback) {
+  auto read = std::make_unique<ReadInFlight>(std::move(link), request);
+  read->Start(std::move(callback));
+  return read;
+}
+
+Result<std::unique_ptr<remote::PendingCommit>> SubmitCommit(
+    SharedLink link, const remote::CommitRequest& request,
+    remote::PendingCommit::Callback callback) {
+  FIRN_TRY(CheckCommitRequest(request));
+  auto commit = std::make_unique<CommitInFlight>(std::move(link), request);
+  commit->Start(std::move(callback));
+  return std::unique_ptr<remote::PendingCommit>(std::move(commit));
 }
 
 }  // namespace firn::client

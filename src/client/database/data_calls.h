@@ -1,19 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Connection::Read and Connection::Commit, with the snapshots and holds that they open and end.
+// A Connection's reads and commits, with the snapshots and holds that they open and end. Each is an
+// operation of a link. The blocking forms submit it and wait.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "client/database/cluster_link.h"
 #include "db/remote/connection.h"
 
 namespace firn::client {
 
-Result<remote::ReadResponse> ReadCurrent(const SharedLink& shared,
-                                         const remote::ReadRequest& request);
-// Uses the link of the request's snapshot.
-Result<remote::ReadResponse> ReadSnapshot(const remote::ReadRequest& request);
-Result<std::uint64_t> SendCommit(ClusterLink& link, const remote::CommitRequest& request);
+// Returns the link that must serve reads from this snapshot.
+Result<SharedLink> LinkOfSnapshot(const remote::ServerSnapshot& snapshot);
+
+Result<remote::ReadResponse> AwaitRead(SharedLink link, const remote::ReadRequest& request);
+Result<std::uint64_t> AwaitCommit(SharedLink link, const remote::CommitRequest& request);
+std::unique_ptr<remote::PendingRead> SubmitRead(SharedLink link, const remote::ReadRequest& request,
+                                                remote::PendingRead::Callback callback);
+Result<std::unique_ptr<remote::PendingCommit>> SubmitCommit(
+    SharedLink link, const remote::CommitRequest& request,
+    remote::PendingCommit::Callback callback);
 
 }  // namespace firn::client

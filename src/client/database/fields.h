@@ -63,6 +63,9 @@ inline constexpr unsigned kReadSets = 1, kMutations = 2, kHoldId = 5, kReleaseSn
 namespace commit_response {
 inline constexpr unsigned kRevision = 1;
 }
+namespace exchange_request {
+inline constexpr unsigned kReads = 1, kCommits = 2;
+}
 namespace changes_request {
 inline constexpr unsigned kAfterRevision = 1, kClusterId = 2, kAllKeyspaces = 4;
 }

@@ -41,6 +41,7 @@ class MemberSnapshot final : public remote::ServerSnapshot {
 
   bool is_inherited() const { return link_->is_inherited(); }
   ClusterLink& link() const { return **link_; }
+  const SharedLink& shared_link() const { return link_; }
   const SnapshotName& name() const { return name_; }
   // The first caller must end the hold or the snapshot. Later ones get 0 or false.
   std::uint64_t ClaimHold() { return hold_id_.exchange(0); }

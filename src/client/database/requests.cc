@@ -174,14 +174,10 @@ std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields
   });
 }
 
-void AppendQuery(std::string& request, const remote::Query& query) {
+void AppendToExchange(std::string& request, bool is_commit, std::string_view operation) {
+  namespace field = fields::exchange_request;
   Writer message(request);
-  AddQuery(message, query);
-}
-
-void AppendMutation(std::string& request, const remote::Mutation& mutation) {
-  Writer message(request);
-  AddMutation(message, mutation);
+  AddBytes(message, is_commit ? field::kCommits : field::kReads, operation);
 }
 
 std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id) {

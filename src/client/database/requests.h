@@ -28,9 +28,8 @@ struct LeaseFields {
 std::string EncodeRead(const remote::ReadRequest& request, const LeaseFields& leases);
 // Uses only `hold_id` and `releases`.
 std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields& leases);
-// These add one field to a ReadRequest and to a CommitRequest.
-void AppendQuery(std::string& request, const remote::Query& query);
-void AppendMutation(std::string& request, const remote::Mutation& mutation);
+// Adds an encoded CommitRequest or ReadRequest to an ExchangeRequest.
+void AppendToExchange(std::string& request, bool is_commit, std::string_view operation);
 std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id);
 
 std::string EncodeOpenKeyspace(std::string_view name, bool may_create,
@@ -39,7 +38,7 @@ std::string EncodeListKeyspaces(std::string_view after_name);
 std::string EncodeDropKeyspace(const remote::KeyspaceId& keyspace);
 std::string EncodeKeepChanges(std::chrono::milliseconds at_least);
 
-enum class RequestIdField : std::uint8_t { kCommit = 3, kKeyspace = 5 };
+enum class RequestIdField : std::uint8_t { kCommit = 3, kExchange = 3, kKeyspace = 5 };
 std::string WithRequestId(std::string request, RequestIdField field, const RequestTag& tag);
 
 std::string EncodeAuthenticate(std::string_view user, std::string_view password);

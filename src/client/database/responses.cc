@@ -154,22 +154,6 @@ DecodedRead ParseRead(pbf_reader message) {
   return read;
 }
 
-ReadParts ParseReadParts(pbf_reader message) {
-  namespace field = fields::read_response;
-  ReadParts read;
-  for (const char* start = message.data().data(); message.next(); start = message.data().data()) {
-    switch (message.tag_and_type()) {
-      case Delimited(field::kResults):
-        message.skip();
-        read.results.emplace_back(start, message.data().data());
-        break;
-      case Delimited(field::kPoint): read.point = ParseReadPoint(message.get_message()); break;
-      default: message.skip();
-    }
-  }
-  return read;
-}
-
 void ParseOperation(pbf_reader message, BatchEntry::Kind kind, remote::Mutation& mutation) {
   mutation.kind = kind;
   while (message.next()) {
@@ -345,8 +329,6 @@ Result<DecodedRead> DecodeRead(std::string_view bytes, const remote::ReadRequest
   }
   return read;
 }
-
-Result<ReadParts> SplitRead(std::string_view bytes) { return ParseResponse(bytes, ParseReadParts); }
 
 std::uint64_t DecodeCommitRevision(std::string_view bytes) {
   return ParseResponse(bytes, ParseCommitRevision).value_or(0);

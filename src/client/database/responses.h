@@ -23,12 +23,6 @@ struct DecodedRead {
 };
 Result<DecodedRead> DecodeRead(std::string_view bytes, const remote::ReadRequest& request);
 
-struct ReadParts {
-  std::vector<std::string_view> results{};  // Each is a response with one result, for DecodeRead.
-  remote::ReadPoint point{};
-};
-Result<ReadParts> SplitRead(std::string_view bytes);
-
 // Returns 0 for a malformed response. An error would tell the caller that nothing was written.
 std::uint64_t DecodeCommitRevision(std::string_view bytes);
 

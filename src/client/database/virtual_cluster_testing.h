@@ -37,6 +37,8 @@ class VirtualCluster final : public Transport, public Alarms {
   struct Step {
     Attempt attempt{};
     std::chrono::milliseconds delay{0};
+    // For a call with several responses: each with its own delay, which is at most the step's.
+    std::multimap<std::chrono::milliseconds, std::string> responses{};
   };
 
   void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) override {
@@ -50,6 +52,18 @@ class VirtualCluster final : public Transport, public Alarms {
       step = steps.front();
       steps.pop_front();
     }
+    for (const auto& [delay, bytes] : step.responses) {
+      const auto respond = [outgoing, response = bytes] {
+        if (!*outgoing.is_cancelled) {
+          outgoing.on_response(response);
+        }
+      };
+      if (delay.count() == 0) {
+        respond();
+      } else if (delay <= outgoing.timeout) {
+        events_.emplace(clock->Now() + delay, Event{respond});
+      }
+    }
     if (step.delay.count() == 0) {
       return done(step.attempt);
     }
@@ -62,7 +76,9 @@ class VirtualCluster final : public Transport, public Alarms {
     events_.emplace(clock->Now() + step.delay, Event{finish, outgoing.is_cancelled});
   }
   std::unique_ptr<ResponseStream> Open(OutgoingRequest) override { return nullptr; }
+  void WhenIdle(std::function<void()> task) override { idle_tasks_.push_back(std::move(task)); }
   void CancelAll() override {
+    RunIdleTasks();
     while (!events_.empty()) {
       events_.extract(events_.begin()).mapped().run();
     }
@@ -77,7 +93,11 @@ class VirtualCluster final : public Transport, public Alarms {
   }
   bool Await(Waiter& waiter, const std::function<void()>& start,
              InterruptCheck is_interrupted) override {
-    for (start(); !waiter.is_done; RunNextEvent()) {
+    start();
+    if (!waiter.is_done) {
+      RunIdleTasks();
+    }
+    for (; !waiter.is_done; RunNextEvent()) {
       if (is_interrupted != nullptr && is_interrupted()) {
         return false;
       }
@@ -92,6 +112,7 @@ class VirtualCluster final : public Transport, public Alarms {
 
   void PassTime(std::chrono::milliseconds time) {
     const std::chrono::nanoseconds end = clock->Now() + time;
+    RunIdleTasks();
     while (!events_.empty() && events_.begin()->first <= end) {
       RunNextEvent();
     }
@@ -116,9 +137,19 @@ class VirtualCluster final : public Transport, public Alarms {
     const auto event = events_.extract(events_.begin());
     clock->Advance(event.key() - clock->Now());
     event.mapped().run();
+    RunIdleTasks();
+  }
+
+  void RunIdleTasks() {
+    while (!idle_tasks_.empty()) {
+      for (const std::function<void()>& task : std::exchange(idle_tasks_, {})) {
+        task();
+      }
+    }
   }
 
   std::multimap<std::chrono::nanoseconds, Event> events_;
+  std::vector<std::function<void()>> idle_tasks_;
 };
 
 }  // namespace firn::client

@@ -184,6 +184,7 @@ bool ChannelPool::CallReaders() {
   bool has_called = false;
   delivering_.swap(context_.ready);
   for (const ExchangePtr& exchange : delivering_) {
+    has_called = PassOnResponses(*exchange) || has_called;
     if (exchange->reader && exchange->has_result()) {
       deadlines_.erase(exchange->timer);
       std::exchange(exchange->reader, nullptr)(TakeResult(*exchange));
@@ -192,6 +193,19 @@ bool ChannelPool::CallReaders() {
   }
   delivering_.clear();
   return has_called;
+}
+
+bool ChannelPool::PassOnResponses(Exchange& exchange) {
+  if (exchange.is_streaming || !exchange.outgoing.on_response || !exchange.response.has_message()) {
+    return false;
+  }
+  while (exchange.response.has_message()) {
+    exchange.outgoing.on_response(exchange.response.TakeMessage());
+  }
+  if (!exchange.end) {
+    exchange.channel->session().Resume(exchange);
+  }
+  return true;
 }
 
 Attempt ChannelPool::TakeResult(Exchange& exchange) const {

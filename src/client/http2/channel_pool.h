@@ -61,6 +61,7 @@ class ChannelPool {
   void AdvanceChannels();
   // Returns whether it called any.
   bool CallReaders();
+  static bool PassOnResponses(Exchange& exchange);
   Attempt TakeResult(Exchange& exchange) const;
 
   const Clock& clock_;

@@ -242,7 +242,7 @@ void ClientSession::OnStreamFrame(const nghttp2_frame_hd& header) {
   }
   Exchange& exchange = *found->second;
   if ((header.flags & NGHTTP2_FLAG_END_STREAM) == 0) {
-    if (exchange.is_streaming && exchange.response.has_message()) {
+    if (exchange.has_many_responses() && exchange.response.has_message()) {
       ready_.push_back(found->second);
     }
     Resume(exchange);

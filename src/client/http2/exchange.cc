@@ -12,7 +12,7 @@ Attempt Exchange::TakeResult() {
   }
   Attempt result{.is_end = is_streaming, .has_begun = true};
   result.trailers = std::move(end->trailers);
-  const bool is_complete = is_streaming || response.has_message();
+  const bool is_complete = has_many_responses() || response.has_message();
   if (response.has_message()) {
     result.response = response.TakeMessage();
   }

@@ -31,6 +31,7 @@ struct Exchange {
   Exchange(OutgoingRequest request, bool streams)
       : outgoing(std::move(request)), is_streaming(streams) {}
 
+  bool has_many_responses() const { return is_streaming || outgoing.on_response; }
   bool has_result() const { return end || (is_streaming && response.has_message()); }
   // Requires has_result(). A stream yields its messages, and then its end any number of times.
   Attempt TakeResult();

@@ -48,6 +48,7 @@ class Http2Transport final : public Transport,
         std::shared_ptr<http2::PollLoop>(shared_from_this(), loop_.get()),
         std::make_shared<http2::Exchange>(std::move(outgoing), true));
   }
+  void WhenIdle(std::function<void()> task) override { loop_->WhenIdle(std::move(task)); }
   void CancelAll() override { loop_->CancelAll(); }
   void Cancel(CancelFlag& flag) override {
     flag = true;

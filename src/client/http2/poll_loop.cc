@@ -6,6 +6,9 @@
 
 namespace firn::client::http2 {
 
+// So few callers would lose more by waiting for each other than they gain by sharing a request.
+constexpr std::size_t kFewCallers = 8;
+
 // Counts a thread as a caller, or as one that is away in an InterruptCheck. Either may end by
 // unwinding: Python ends a daemon thread that asks for its lock during shutdown.
 class PollLoop::Presence {
@@ -50,15 +53,30 @@ PollLoop::PollLoop(const ClientOptions& options, std::shared_ptr<const Clock> cl
                    Resolver resolver)
     : clock_(std::move(clock)), pool_(options, *clock_, std::move(resolver)) {}
 
+// Without a background thread, an asynchronous call blocks.
+bool PollLoop::Dispatch() {
+  while (callers_ == checking_ && !HandOver() && (HasQueuedWork() || pool_.has_readers())) {
+    Poll(HasQueuedWork() ? Instant(0) : kNever, false);
+  }
+  return is_polling_;
+}
+
 void PollLoop::Post(PoolCommand command) {
   {
     const MutexLock lock(mutex_);
     commands_.push_back(std::move(command));
-    // Without a background thread, an asynchronous call blocks.
-    while (callers_ == checking_ && !HandOver() && (!commands_.empty() || pool_.has_readers())) {
-      Poll(commands_.empty() ? kNever : Instant(0), false);
+    if (!Dispatch()) {
+      return;
     }
-    if (!is_polling_) {
+  }
+  pool_.poller().Wake();
+}
+
+void PollLoop::WhenIdle(std::function<void()> task) {
+  {
+    const MutexLock lock(mutex_);
+    idle_tasks_.push_back(std::move(task));
+    if (!Dispatch() || !HasDueIdleTasks()) {
       return;
     }
   }
@@ -79,24 +97,36 @@ bool PollLoop::Await(Waiter& waiter, const std::function<void()>& start,
                      InterruptCheck is_interrupted) {
   const Presence calling(*this, Presence::kCalling);
   start();
-  while (!WaitUntil(waiter,
-                    is_interrupted != nullptr ? clock_->Now() + kInterruptCheckInterval : kNever)) {
+  for (bool is_new = true;; is_new = false) {
+    const Instant until =
+        is_interrupted != nullptr ? clock_->Now() + kInterruptCheckInterval : kNever;
+    if (WaitUntil(waiter, until, is_new)) {
+      return true;
+    }
     if (is_interrupted != nullptr) {
       const Presence checking(*this, Presence::kChecking);
-      if (is_interrupted()) {
+      if (is_interrupted() || HasLostThreads()) {
         return false;
       }
     }
   }
-  return true;
 }
 
-bool PollLoop::WaitUntil(Waiter& waiter, Instant until) {
+// If an InterruptCheck forks, the child would wait for threads that only the parent has.
+bool PollLoop::HasLostThreads() {
+  if (!mark_.is_inherited()) {
+    return false;
+  }
   const MutexLock lock(mutex_);
-  while (!waiter.is_done) {
+  return callers_ > 1 || is_polling_;
+}
+
+bool PollLoop::WaitUntil(Waiter& waiter, Instant until, bool is_new) {
+  const MutexLock lock(mutex_);
+  for (; !waiter.is_done; is_new = false) {
     bool is_signalled = false;
     if (is_polling_) {
-      SleepUntil(waiter, until);
+      SleepUntil(waiter, until, is_new);
     } else {
       is_signalled = Poll(until, true);
     }
@@ -107,9 +137,21 @@ bool PollLoop::WaitUntil(Waiter& waiter, Instant until) {
   return true;
 }
 
-void PollLoop::SleepUntil(const Waiter& waiter, Instant until) {
-  const auto wakeup = std::make_shared<OneShotEvent>();
-  sleepers_.push_back({&waiter, wakeup});
+// The first of those that could share a wake-up gets its own, so that it can be the successor. One
+// that is woken in vain does not share again.
+PollLoop::Sleeper PollLoop::NewSleeper(const Waiter& waiter, bool is_new) {
+  if (is_new && !idle_tasks_.empty()) {
+    Wakeup& shared = shared_wakeups_[waiter.is_write ? 1 : 0];
+    if (shared != nullptr && !shared->is_set()) {
+      return {&waiter, shared, true};
+    }
+    shared = std::make_shared<OneShotEvent>();
+  }
+  return {&waiter, std::make_shared<OneShotEvent>(), false};
+}
+
+void PollLoop::SleepUntil(const Waiter& waiter, Instant until, bool is_new) {
+  const Wakeup wakeup = sleepers_.emplace_back(NewSleeper(waiter, is_new)).wakeup;
   mutex_.Unlock();
   if (until == kNever) {
     wakeup->Wait(std::nullopt);
@@ -117,7 +159,10 @@ void PollLoop::SleepUntil(const Waiter& waiter, Instant until) {
     wakeup->Wait(until - now);
   }
   mutex_.Lock();
-  TakeSleeper(waiter);
+  TakeSleeper(waiter);  // Unless another thread has done that.
+  if (--waking_ == 0 && is_polling_ && !idle_tasks_.empty()) {
+    pool_.poller().Wake();
+  }
 }
 
 PollLoop::Wakeup PollLoop::TakeSleeper(const Waiter& waiter) {
@@ -127,6 +172,7 @@ PollLoop::Wakeup PollLoop::TakeSleeper(const Waiter& waiter) {
   }
   Wakeup wakeup = std::move(sleeper->wakeup);
   sleepers_.erase(sleeper);
+  ++waking_;
   return wakeup;
 }
 
@@ -134,7 +180,10 @@ PollLoop::Wakeup PollLoop::TakeSuccessor() {
   if (sleepers_.empty() || HasActiveThread()) {
     return nullptr;
   }
-  return TakeSleeper(*sleepers_.back().waiter);  // The newest call probably ends last.
+  // The newest call probably ends last.
+  const auto own =
+      std::ranges::find(sleepers_.rbegin(), sleepers_.rend(), false, &Sleeper::shares_wakeup);
+  return TakeSleeper(*(own == sleepers_.rend() ? sleepers_.back() : *own).waiter);
 }
 
 void PollLoop::Notify(Waiter& waiter) {
@@ -142,7 +191,12 @@ void PollLoop::Notify(Waiter& waiter) {
   {
     const MutexLock lock(mutex_);
     waiter.is_done = true;
+    has_notified_ = true;
     wakeup = TakeSleeper(waiter);
+    if (wakeup != nullptr && is_polling_) {
+      notified_.push_back(std::move(wakeup));
+      wakeup = nullptr;
+    }
     if (wakeup == nullptr) {
       return pool_.poller().Wake();
     }
@@ -152,9 +206,12 @@ void PollLoop::Notify(Waiter& waiter) {
 
 bool PollLoop::Poll(Instant until, bool waits_if_idle) noexcept {
   is_polling_ = true;
+  has_notified_ = false;
+  RunIdleTasks();
   running_.swap(commands_);
-  pool_.poller().Reset();
-  pool_.poller().WakeAt(std::min(until, NextAlarm()));
+  pool_.poller().Reset();  // This forgets the wake-ups that came during the idle tasks.
+  pool_.poller().WakeAt(has_notified_ || HasDueIdleTasks() ? Instant(0)
+                                                           : std::min(until, NextAlarm()));
   std::vector<std::function<void()>> due;
   while (!alarms_.empty() && NextAlarm() <= clock_->Now()) {
     due.push_back(std::move(alarms_.extract(alarms_.begin()).mapped()));
@@ -166,7 +223,38 @@ bool PollLoop::Poll(Instant until, bool waits_if_idle) noexcept {
   const bool is_signalled = pool_.RunRound(running_, waits_if_idle);
   mutex_.Lock();
   is_polling_ = false;
+  WakeNotified();
   return is_signalled;
+}
+
+bool PollLoop::HasDueIdleTasks() const {
+  return !idle_tasks_.empty() && (waking_ == 0 || callers_ <= kFewCallers || is_cancelled_);
+}
+
+void PollLoop::RunIdleTasks() {
+  if (!HasDueIdleTasks()) {
+    return;
+  }
+  running_tasks_.swap(idle_tasks_);
+  shared_wakeups_ = {};
+  mutex_.Unlock();
+  for (const std::function<void()>& task : running_tasks_) {
+    task();
+  }
+  running_tasks_.clear();
+  mutex_.Lock();
+}
+
+void PollLoop::WakeNotified() {
+  if (notified_.empty()) {
+    return;
+  }
+  const std::vector<Wakeup> wakeups = std::exchange(notified_, {});
+  mutex_.Unlock();
+  for (const Wakeup& wakeup : wakeups) {
+    wakeup->Set();
+  }
+  mutex_.Lock();
 }
 
 Instant PollLoop::NextAlarm() const {
@@ -182,7 +270,7 @@ bool PollLoop::HasBackgroundWork() const {
     return false;
   }
   if (callers_ == checking_ &&
-      (!commands_.empty() || (!alarms_.empty() && NextAlarm() <= clock_->Now()))) {
+      (HasQueuedWork() || (!alarms_.empty() && NextAlarm() <= clock_->Now()))) {
     return true;
   }
   return pool_.exchange_count() + commands_.size() > callers_;
@@ -237,7 +325,7 @@ void PollLoop::CancelAll() {
     if (!std::exchange(is_cancelled_, true)) {
       commands_.push_back({.kind = PoolCommand::Kind::kCancelAll});
     }
-    while (!is_polling_ && (!commands_.empty() || !alarms_.empty())) {
+    while (!is_polling_ && (HasQueuedWork() || !alarms_.empty())) {
       Poll(Instant(0), false);
     }
     HandOver();

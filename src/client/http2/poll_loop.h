@@ -9,8 +9,13 @@
 // sleeps until its call is done, or until the polling thread leaves and picks it as the one
 // successor. The background thread polls only for work that no caller waits for. It waits for
 // alarms without polling, so a distant alarm does not take the sockets from callers.
+//
+// Idle tasks run just before a round. Among many callers, the loop is not idle until those that it
+// has woken are running, because most of them bring another request. The callers that wait for the
+// same idle tasks sleep on one event, so one system call wakes them all.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <functional>
@@ -18,6 +23,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/fork.h"
 #include "base/mutex.h"
 #include "client/http2/channel_pool.h"
 #include "env/one_shot_event.h"
@@ -35,6 +41,7 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   void After(std::chrono::milliseconds delay, std::function<void()> wake) FIRN_EXCLUDES(mutex_);
   bool Await(Waiter& waiter, const std::function<void()>& start, InterruptCheck is_interrupted)
       FIRN_EXCLUDES(mutex_);
+  void WhenIdle(std::function<void()> task) FIRN_EXCLUDES(mutex_);
   void Notify(Waiter& waiter) FIRN_EXCLUDES(mutex_);
   void CancelAll() FIRN_EXCLUDES(mutex_);
 
@@ -48,16 +55,27 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   struct Sleeper {
     const Waiter* waiter;
     Wakeup wakeup;
+    bool shares_wakeup;
   };
 
+  // Finds a thread for new work. Returns whether that is one that is polling already.
+  bool Dispatch() FIRN_REQUIRES(mutex_);
   // Returns false at `until` or after a signal.
-  bool WaitUntil(Waiter& waiter, Instant until) FIRN_EXCLUDES(mutex_);
-  void SleepUntil(const Waiter& waiter, Instant until) FIRN_REQUIRES(mutex_);
+  bool WaitUntil(Waiter& waiter, Instant until, bool is_new) FIRN_EXCLUDES(mutex_);
+  void SleepUntil(const Waiter& waiter, Instant until, bool is_new) FIRN_REQUIRES(mutex_);
+  Sleeper NewSleeper(const Waiter& waiter, bool is_new) FIRN_REQUIRES(mutex_);
   // These two return null if no thread is to be woken.
   Wakeup TakeSleeper(const Waiter& waiter) FIRN_REQUIRES(mutex_);
   Wakeup TakeSuccessor() FIRN_REQUIRES(mutex_);
   // Unlocks for one round as the polling thread. Returns true if a signal ended it.
   bool Poll(Instant until, bool waits_if_idle) noexcept FIRN_REQUIRES(mutex_);
+  void RunIdleTasks() FIRN_REQUIRES(mutex_);
+  void WakeNotified() FIRN_REQUIRES(mutex_);
+  bool HasDueIdleTasks() const FIRN_REQUIRES(mutex_);
+  bool HasQueuedWork() const FIRN_REQUIRES(mutex_) {
+    return !commands_.empty() || !idle_tasks_.empty();
+  }
+  bool HasLostThreads() FIRN_EXCLUDES(mutex_);
   // Finds a thread for the remaining work. Returns false if the system refuses to start one.
   bool HandOver() FIRN_REQUIRES(mutex_);
   void ServeInBackground() FIRN_EXCLUDES(mutex_);
@@ -66,18 +84,26 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   Instant NextAlarm() const FIRN_REQUIRES(mutex_);
 
   const std::shared_ptr<const Clock> clock_;
-  // Only the polling thread uses these two.
+  const ProcessMark mark_;
+  // Only the polling thread uses these three.
   ChannelPool pool_;
   std::vector<PoolCommand> running_;
+  std::vector<std::function<void()>> running_tasks_;
 
   Mutex mutex_;
   std::vector<PoolCommand> commands_ FIRN_GUARDED_BY(mutex_);
+  std::vector<std::function<void()>> idle_tasks_ FIRN_GUARDED_BY(mutex_);
   std::multimap<Instant, std::function<void()>> alarms_ FIRN_GUARDED_BY(mutex_);
   bool is_polling_ FIRN_GUARDED_BY(mutex_) = false;
   // The threads in Await. Each one polls or calls HandOver soon, unless it is a sleeper.
   std::size_t callers_ FIRN_GUARDED_BY(mutex_) = 0;
   std::size_t checking_ FIRN_GUARDED_BY(mutex_) = 0;  // The callers that run an InterruptCheck.
   std::vector<Sleeper> sleepers_ FIRN_GUARDED_BY(mutex_);
+  // For the readers and for the writers whose requests the next idle tasks will send.
+  std::array<Wakeup, 2> shared_wakeups_ FIRN_GUARDED_BY(mutex_);
+  std::vector<Wakeup> notified_ FIRN_GUARDED_BY(mutex_);  // They are set when the round ends.
+  bool has_notified_ FIRN_GUARDED_BY(mutex_) = false;     // Since the round began.
+  std::size_t waking_ FIRN_GUARDED_BY(mutex_) = 0;        // Former sleepers that have not run yet.
   bool is_cancelled_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_stopping_ FIRN_GUARDED_BY(mutex_) = false;
 

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -139,6 +140,26 @@ struct KeyspaceInfo {
   std::uint64_t expire_after_ms = 0;
 };
 
+// A read or a commit in flight. Its request must stay valid and unchanged until it is destroyed.
+// Destroying it cancels it, and waits until its callback has returned. So no callback may destroy
+// its own, or one that has not ended.
+template <typename T>
+class Pending {
+ public:
+  // Runs once, when the outcome is known: on any thread, and perhaps before the start has returned.
+  // It must not block. It may start operations and take the outcome, or leave both to an event
+  // loop.
+  using Callback = std::function<void(Pending&)>;
+
+  virtual ~Pending() = default;
+  // Ends it at once, like an interrupt, unless it has ended. Thread-safe.
+  virtual void Cancel() = 0;
+  // Decodes the outcome. Call it at most once, and not before the callback.
+  virtual Result<T> Take() = 0;
+};
+using PendingRead = Pending<ReadResponse>;
+using PendingCommit = Pending<std::uint64_t>;
+
 // Thread-safe. Calls block, and retry on other members until their deadline. Errors:
 //   kUnavailable     nothing was written
 //   kUnknownOutcome  the write may or may not be applied; later calls settle it first
@@ -151,10 +172,16 @@ class Connection {
   virtual ~Connection() = default;
 
   virtual Result<ReadResponse> Read(const ReadRequest& request) = 0;
-  // Applies the request at most once. Returns the revision of the commit's last mutation, which may
-  // be that of another caller in its group, or the current revision if there is no mutation. The
-  // revision is 0 if the response is malformed, because the commit has succeeded nevertheless.
+  // Applies the request at most once. Returns the revision of the commit's last mutation, or the
+  // current revision if there is no mutation. The revision is 0 if the response is malformed,
+  // because the commit has succeeded nevertheless.
   virtual Result<std::uint64_t> Commit(const CommitRequest& request) = 0;
+  // These two do not block. Operations that are in flight together may run in any order. If the
+  // start fails, nothing was sent, and the callback does not run.
+  virtual Result<std::unique_ptr<PendingRead>> StartRead(const ReadRequest& request,
+                                                         PendingRead::Callback callback) = 0;
+  virtual Result<std::unique_ptr<PendingCommit>> StartCommit(const CommitRequest& request,
+                                                             PendingCommit::Callback callback) = 0;
   // See Database::Settle.
   virtual Result<WriteOutcome> Settle(std::string_view write_id) = 0;
   // Covers all keyspaces, and does not wait for a change.

@@ -59,6 +59,15 @@ class ScriptedConnection final : public Connection {
     return revision += request.mutations.size();
   }
 
+  Result<std::unique_ptr<PendingRead>> StartRead(const ReadRequest& request,
+                                                 PendingRead::Callback callback) override {
+    return Ended<ReadResponse>::Report(Read(request), callback);
+  }
+  Result<std::unique_ptr<PendingCommit>> StartCommit(const CommitRequest& request,
+                                                     PendingCommit::Callback callback) override {
+    return Ended<std::uint64_t>::Report(Commit(request), callback);
+  }
+
   Result<WriteOutcome> Settle(std::string_view) override { return WriteOutcome::kForgotten; }
   Result<ChangePage> Changes(std::uint64_t, std::uint64_t) override { return ChangePage{}; }
   Result<KeyspaceInfo> OpenKeyspace(std::string_view, bool, const KeyspaceOptions&) override {
@@ -84,6 +93,23 @@ class ScriptedConnection final : public Connection {
   std::string checked;  // By the last commit.
 
  private:
+  template <typename T>
+  class Ended final : public Pending<T> {
+   public:
+    static std::unique_ptr<Pending<T>> Report(Result<T> outcome,
+                                              const typename Pending<T>::Callback& callback) {
+      auto ended = std::make_unique<Ended>(std::move(outcome));
+      callback(*ended);
+      return ended;
+    }
+    explicit Ended(Result<T> outcome) : outcome_(std::move(outcome)) {}
+    void Cancel() override {}
+    Result<T> Take() override { return std::move(outcome_); }
+
+   private:
+    Result<T> outcome_;
+  };
+
   class CountedSnapshot final : public ServerSnapshot {
    public:
     explicit CountedSnapshot(ScriptedConnection& connection) : connection_(connection) {
