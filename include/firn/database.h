@@ -145,8 +145,9 @@ class PinnedValue {
 // (docs/reference/limits.md) returns kInvalidArgument and writes nothing.
 //
 // All threads share one connection to a cluster. Reads and writes that are ready at the same moment
-// travel in one request. None waits for a timer or for another's response, and each succeeds or
-// fails on its own. MultiGet and Write are still cheaper.
+// travel in one request, unless the cluster still has members of release 0.5.0. None waits for a
+// timer or for another's response, and each succeeds or fails on its own. MultiGet and Write are
+// still cheaper.
 //
 // A forked child cannot use a directory that its parent has opened: calls return kClosed and
 // iterators stop moving. Nothing that the child does with the inherited handles affects the parent,

@@ -323,24 +323,23 @@ class Caller:
         return self._verdicts.get(write, verdict)
 
     async def _fence(self, write: WriteId, endpoint: str, timeout: float | None) -> Verdict:
-        call = self._start(*fence.commit_for(write), endpoint, timeout)
+        fences = fence.requests_for(write)
+        call = self._start(*fences.pop(0), endpoint, timeout)
         call.always_forwards = bool(endpoint)  # A follower that serves reads must get it answered.
-        closes_session = False
         while True:
             try:
-                await self._attempt(call)
-                return "forgotten" if closes_session else "applied"
+                response = await self._attempt(call)
+                return fence.verdict_in(call.method, response, write)
             except AttemptFailed as failed:
                 if verdict := fence.verdict_of(failed):
                     return verdict
                 if not fence.is_unsupported(failed):
                     await self._handle_failure(call, failed)
-                elif closes_session:
+                elif not fences:
                     raise _NoFence(f"{call.target} offers neither Commit nor CloseSession; let "
                                    "any proxy in front of the node pass them") from failed
                 else:
-                    closes_session = True
-                    call.method, call.request = fence.close_for(write)
+                    call.method, call.request = fences.pop(0)
 
     def _time_until(self, deadline: float) -> float:
         """For a nested call, where 0 would mean the default timeout."""

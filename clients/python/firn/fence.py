@@ -4,7 +4,10 @@
 A request that the client has given up may still be in a socket, a proxy or a paused node. A fence
 is a commit with the same request ID that always conflicts. The session remembers the result of
 whichever reaches the log first, and gives it to the other. So once the fence is answered, the write
-has been applied or never will be."""
+has been applied or never will be.
+
+A write that the native client sent together with others has an index. Its fence is an Exchange,
+which returns the outcomes of all of them."""
 import dataclasses
 import re
 import typing
@@ -15,32 +18,54 @@ from google.protobuf.message import Message
 from firn.diagnosis import AttemptFailed, Reason
 from firn.methods import METHODS, Method
 from firn.v1 import database_pb2, kv_pb2
+from firn.wire_cause import Codes
 
 Verdict = typing.Literal["applied", "never applied", "forgotten"]
 
-_WRITE_ID = re.compile(r"(?:([0-9a-f]{16})-)?([0-9]{1,20})-([0-9]{1,20})")
+_WRITE_ID = re.compile(r"(?:([0-9a-f]{16})-)?([0-9]{1,20})-([0-9]{1,20})(?:-([0-9]{1,9}))?")
+_NO_CLUSTER = "0" * 16
+# A fence gets only one response, so it needs no stream.
+_EXCHANGE = Method("/firn.v1.DatabaseService/Exchange", database_pb2.ExchangeRequest,
+                   database_pb2.ExchangeResponse)
 
 
 class WriteId(typing.NamedTuple):
     session: int
     sequence: int
     cluster: str = ""  # In hex. Only the native client knows its cluster.
+    position: int | None = None  # Its index among the commits of an Exchange.
 
     def __str__(self) -> str:
+        if self.position is not None:
+            return f"{self.cluster or _NO_CLUSTER}-{self.session}-{self.sequence}-{self.position}"
         return f"{self.cluster}-{self.session}-{self.sequence}".removeprefix("-")
 
 
 def read_write_id(text: object) -> WriteId:
     match = _WRITE_ID.fullmatch(text.strip()) if isinstance(text, str) else None
-    if match is None or not all(0 < int(number) < 1 << 64 for number in match.group(2, 3)):
+    if (match is None or (match[4] and not match[1])
+            or not all(0 < int(number) < 1 << 64 for number in match.group(2, 3))):
         raise ValueError(f"{text!r} is not a write ID: pass the write_id of an UnknownOutcome, "
                          "which is SESSION-SEQUENCE or CLUSTER-SESSION-SEQUENCE")
+    if match[4]:
+        return WriteId(int(match[2]), int(match[3]), match[1].replace(_NO_CLUSTER, ""),
+                       int(match[4]))
     return WriteId(int(match[2]), int(match[3]), match[1] or "")
 
 
 def advice_for(write: WriteId) -> str:
     return (f"the outcome of write ID {write} is unknown: repeat the write only if "
             f"settle(\"{write}\") or 'firn settle {write}' answers \"never applied\"")
+
+
+def requests_for(write: WriteId) -> list[tuple[Method, Message]]:
+    """The fences to try in turn, for as long as the cluster lacks their methods."""
+    plain = [commit_for(write), close_for(write)]
+    if write.position is None:
+        return plain
+    request = database_pb2.ExchangeRequest(
+        fence={"session": write.session, "sequence": write.sequence})
+    return [(dataclasses.replace(_EXCHANGE, cluster=write.cluster), request), *plain]
 
 
 def commit_for(write: WriteId) -> tuple[Method, Message]:
@@ -61,6 +86,25 @@ def is_unsupported(failed: AttemptFailed) -> bool:
     """A fence needs no permission, so only a proxy that passes some methods denies it."""
     return (failed.code in (grpc.StatusCode.UNIMPLEMENTED, grpc.StatusCode.PERMISSION_DENIED)
             or failed.codes.cause == kv_pb2.CAUSE_CLUSTER_LEVEL_TOO_LOW)
+
+
+def verdict_in(method: Method, response: Message, write: WriteId) -> Verdict:
+    """Raises AttemptFailed if the response reports a failure instead."""
+    if method.path == METHODS["CloseSession"].path:
+        return "forgotten"
+    if not isinstance(response, database_pb2.ExchangeResponse):
+        return "never applied" if write.position else "applied"
+    if response.HasField("commits_failure"):
+        failure, detail = response.commits_failure, response.commits_failure.detail
+        code = next((each for each in grpc.StatusCode if each.value[0] == failure.code),
+                    grpc.StatusCode.UNKNOWN)
+        raise AttemptFailed(code, failure.message, detail.reason, detail.leader_address,
+                            detail.retry_after_ms / 1000,
+                            sent_codes=Codes(detail.cause, detail.effect))
+    if not response.commits or not all(each.WhichOneof("result") for each in response.commits):
+        raise AttemptFailed(grpc.StatusCode.INTERNAL, "malformed response: it lacks an outcome")
+    applied = {each.index for each in response.commits if each.HasField("response")}
+    return "applied" if write.position in applied else "never applied"
 
 
 def verdict_of(failed: AttemptFailed) -> Verdict | None:

@@ -141,6 +141,57 @@ TEST_F(Http2Client, BlockingAndAsynchronousCallersShareOneConnection) {
   callers.clear();
 }
 
+TEST_F(Http2Client, ALoneCallerRunsItsOwnIdleTask) {
+  Waiter waiter;
+  const auto task = [&, caller = std::this_thread::get_id()] {
+    EXPECT_EQ(std::this_thread::get_id(), caller);
+    deps.transport->Notify(waiter);
+  };
+  EXPECT_TRUE(deps.transport->Await(waiter, [&] { deps.transport->WhenIdle(task); }, nullptr));
+}
+
+TEST_F(Http2Client, IdleTasksLeaveNoCallerAsleep) {
+  std::atomic<int> tasks = 0;
+  std::vector<std::jthread> callers(24);
+  for (std::jthread& caller : callers) {
+    caller = std::jthread([&] {
+      for (int i = 0; i < 200; ++i) {
+        Waiter waiter{.is_write = i % 3 == 0};
+        const std::function<void()> end = [&] {
+          ++tasks;
+          deps.transport->Notify(waiter);
+        };
+        const std::function<void()> end_later = [&] { deps.alarms->After(0ms, end); };
+        deps.transport->Await(
+            waiter, [&] { deps.transport->WhenIdle(i % 2 == 0 ? end : end_later); }, nullptr);
+      }
+    });
+  }
+  callers.clear();
+  EXPECT_EQ(tasks, 24 * 200);
+}
+
+TEST_F(Http2Client, PassesOnEachResponseWhenItArrives) {
+  std::vector<std::string> responses;
+  std::promise<void> has_two;
+  OutgoingRequest request = Request("a");
+  request.on_response = [&](const std::string& response) {
+    responses.push_back(response);
+    if (responses.size() == 2) {
+      has_two.set_value();
+    }
+  };
+  auto call = std::async(std::launch::async, SendAndWait, std::ref(*deps.transport), request);
+  const Peer peer = Accept();
+  const std::size_t stream = peer.Await(NGHTTP2_DATA).first;
+  peer.Write(frames::Head(stream) +
+             frames::Data(stream, frames::Message("x") + frames::Message("y")));
+  has_two.get_future().wait();
+  peer.Write(frames::Data(stream, frames::Message("z")) + frames::Ok(stream));
+  EXPECT_EQ(call.get().code, rpc::RpcCode::kOk);
+  EXPECT_EQ(responses, (std::vector<std::string>{"x", "y", "z"}));
+}
+
 TEST_F(Http2Client, ReplacesAConnectionThatClosedWhileIdle) {
   for (int i = 0; i < 2; ++i) {
     auto call = Call("a");
