@@ -8,6 +8,7 @@ import os
 import pathlib
 import subprocess
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 import pytest
@@ -214,6 +215,28 @@ async def test_sessions_and_their_results_outlast_an_upgrade_and_a_new_level(gro
         endpoints = "--endpoints", ",".join(cluster.endpoints)
         run("put", "old", "client", "--ttl", "1h", *endpoints, program=old)
         assert run("get", "old", *endpoints, program=old).stdout == "client\n"
+
+
+@pytest.mark.parametrize("release", ["0.5.0"])
+async def test_the_writes_of_many_threads_apply_once_through_an_upgrade(grown, release):
+    """The library tries Exchange, which an old member lacks and a mixed cluster refuses."""
+    def add_from_threads():
+        with firn.open(f"firn://{','.join(cluster.endpoints)}?timeout={SECONDS_MAX}") as db:
+            def count(key):
+                before = int(db.get(key) or 0)
+                for step in range(1, 11):
+                    db.add(key, 1)
+                    assert int(db[key]) == before + step
+
+            with ThreadPoolExecutor(32) as pool:
+                list(pool.map(count, map(str, range(32))))
+
+    old = await asyncio.to_thread(build, release)
+    async with grown(Cluster(program=old, **SETTINGS), 3) as cluster:
+        await asyncio.to_thread(add_from_threads)
+        for node in cluster.nodes:
+            await asyncio.gather(asyncio.to_thread(add_from_threads), install(node))
+            await asyncio.to_thread(add_from_threads)
 
 
 @pytest.mark.parametrize("release", ["0.5.0"])

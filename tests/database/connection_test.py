@@ -20,6 +20,7 @@ import firn
 from firn.v1 import cluster_pb2, database_pb2, database_pb2_grpc
 from ports import free_address, free_port
 from program import run
+from scrape import Scrape
 from servers import ANY_PORT, Firn, FirnServer
 from waiting import SECONDS_MAX, until
 
@@ -218,7 +219,7 @@ def test_writes_apply_once_when_the_only_named_member_fails(fail: Callable[[Node
                 snapshot.get("n")
 
 
-def test_grouped_calls_apply_once_and_read_their_writes_across_a_failover() -> None:
+def test_shared_calls_apply_once_and_read_their_writes_across_a_failover() -> None:
     with (Node(tick="30ms") as leader, Node(tick="30ms", join=leader.client),
           Node(tick="30ms", join=leader.client)):
         until(lambda: sum(not each.is_learner for each in leader.status().members) == 3, "voters")
@@ -233,9 +234,23 @@ def test_grouped_calls_apply_once_and_read_their_writes_across_a_failover() -> N
             list(pool.map(count, range(48)))
 
 
-def test_a_held_key_delays_no_other_write_of_its_group() -> None:
-    # That the group does not wait first is shown by WritesShareOneCommitThatWaitsForNoHold and
-    # ACommitThatMustNotWaitIsAnsweredAtOnceAndKeepsNoPlace.
+def test_threads_share_calls_and_a_lone_caller_does_not() -> None:
+    with Node() as node, firn.open(node.url()) as db, ThreadPoolExecutor(48) as pool:
+        def exchanges() -> float:
+            return Scrape(node).sum("firn_client_calls_total",
+                                    method="firn.v1.DatabaseService/Exchange")
+
+        def count(thread: int) -> None:
+            db[str(thread)] = str(thread)
+            assert int(db[str(thread)]) == thread
+
+        count(0)
+        assert exchanges() == 0
+        until(lambda: list(pool.map(count, range(48))) and exchanges() > 0, "a shared call", node)
+
+
+def test_a_held_key_delays_no_other_write_of_its_call() -> None:
+    # AColdOrHeldKeyDelaysNoOther shows that the others do not wait at all.
     with (Node(tick="200ms") as node, grpc.insecure_channel(node.client) as channel,
           firn.open(node.url()) as db, ThreadPoolExecutor(48) as pool):
         db["held"] = "0"
@@ -253,7 +268,7 @@ def test_a_held_key_delays_no_other_write_of_its_group() -> None:
         assert db["held"] == b"20"
 
 
-def test_grouped_calls_keep_their_own_outcomes() -> None:
+def test_shared_calls_keep_their_own_outcomes() -> None:
     with Node() as node, firn.open(node.url()) as db, ThreadPoolExecutor(48) as pool:
         dropped = db.keyspace("dropped")
         db.drop_keyspace("dropped")
@@ -310,7 +325,7 @@ def test_a_commit_whose_response_is_lost_applies_once() -> None:
 
 
 @pytest.mark.parametrize("other", [b"valid", b"held", b"", bytes.fromhex("fff1524ea73c9be4") + b"k"])
-def test_grouped_writes_keep_their_own_outcomes_after_a_lost_response(other: bytes) -> None:
+def test_shared_writes_keep_their_own_outcomes_after_a_lost_response(other: bytes) -> None:
     armed, started = threading.Event(), threading.Semaphore(0)
 
     def loses_once() -> bool:
@@ -342,7 +357,7 @@ def test_grouped_writes_keep_their_own_outcomes_after_a_lost_response(other: byt
         if other.isalpha():
             assert db[other] == b"24"
         else:
-            for write in writes[1::2]:  # The first few calls join no group, and get no fence.
+            for write in writes[1::2]:  # After a lost response, a refusal proves nothing.
                 pytest.raises((firn.InvalidArgument, firn.UnknownOutcome), write.result)
 
 

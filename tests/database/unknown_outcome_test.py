@@ -9,6 +9,7 @@ import pytest
 
 import firn
 from connection_test import Node
+from firn.v1 import database_pb2, database_pb2_grpc, kv_pb2, kv_pb2_grpc
 from late_proxy import LateProxy
 from program import try_run
 from waiting import SECONDS_MAX
@@ -86,6 +87,31 @@ def test_the_advice_of_a_command_settles_its_write(node: Node, proxy: LateProxy,
     assert command(node.client, *advice.split())[0] == (0 if lands else 1)
     assert OK not in proxy.deliver()
     assert node.command("get balance") == ("70" if lands else "100")
+
+
+@pytest.mark.parametrize("client", ["command", "library", "python"])
+def test_each_write_of_a_shared_call_is_settled_by_its_own_id(node: Node, client: str) -> None:
+    def settle(write_id: str) -> str:
+        if client == "command":
+            return json.loads(command(node.client, "settle", write_id, "--json")[1])["outcome"]
+        with firn.open(node.url()) if client == "library" else firn.SyncClient([node.client]) as db:
+            return db.settle(write_id)
+
+    with grpc.insecure_channel(node.client) as channel:
+        session = kv_pb2_grpc.KVServiceStub(channel).OpenSession(kv_pb2.OpenSessionRequest()).session
+
+        def send(sequence: int) -> None:
+            add = {"mutations": [{"keyspace": {}, "add": {"key": b"balance", "delta": -30}}]}
+            list(database_pb2_grpc.DatabaseServiceStub(channel).Exchange(database_pb2.ExchangeRequest(
+                commits=[{**add, "read_sets": [{"point": {}}]}, add],
+                request_id={"session": session, "sequence": sequence})))
+
+        send(1)
+        for cluster in (node.status().cluster_id, 0):
+            verdicts = [settle(f"{cluster:016x}-{session}-{rest}") for rest in ("1-0", "1-1", "2-1")]
+            assert verdicts == ["never applied", "applied", "never applied"]
+        send(2)
+    assert node.command("get balance") == "70"
 
 
 def test_a_settlement_that_fails_does_not_say_that_nothing_was_applied(proxy: LateProxy) -> None:
