@@ -141,6 +141,7 @@ bool PollLoop::WaitUntil(Waiter& waiter, Instant until, bool is_new) {
 // that is woken in vain does not share again.
 PollLoop::Sleeper PollLoop::NewSleeper(const Waiter& waiter, bool is_new) {
   if (is_new && !idle_tasks_.empty()) {
+    ++gathered_;
     Wakeup& shared = shared_wakeups_[waiter.is_write ? 1 : 0];
     if (shared != nullptr && !shared->is_set()) {
       return {&waiter, shared, true};
@@ -152,7 +153,11 @@ PollLoop::Sleeper PollLoop::NewSleeper(const Waiter& waiter, bool is_new) {
 
 void PollLoop::SleepUntil(const Waiter& waiter, Instant until, bool is_new) {
   const Wakeup wakeup = sleepers_.emplace_back(NewSleeper(waiter, is_new)).wakeup;
+  const bool wakes_poller = waking_ > 0 && HasDueIdleTasks();
   mutex_.Unlock();
+  if (wakes_poller) {
+    pool_.poller().Wake();
+  }
   if (until == kNever) {
     wakeup->Wait(std::nullopt);
   } else if (const Instant now = clock_->Now(); now < until) {
@@ -227,8 +232,10 @@ bool PollLoop::Poll(Instant until, bool waits_if_idle) noexcept {
   return is_signalled;
 }
 
+// Half of the callers do not wait for the rest, so that the client and the member work in parallel.
 bool PollLoop::HasDueIdleTasks() const {
-  return !idle_tasks_.empty() && (waking_ == 0 || callers_ <= kFewCallers || is_cancelled_);
+  return !idle_tasks_.empty() &&
+         (waking_ == 0 || callers_ <= kFewCallers || gathered_ >= callers_ / 2 || is_cancelled_);
 }
 
 void PollLoop::RunIdleTasks() {
@@ -237,6 +244,7 @@ void PollLoop::RunIdleTasks() {
   }
   running_tasks_.swap(idle_tasks_);
   shared_wakeups_ = {};
+  gathered_ = 0;
   mutex_.Unlock();
   for (const std::function<void()>& task : running_tasks_) {
     task();

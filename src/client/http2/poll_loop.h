@@ -101,6 +101,7 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   std::vector<Sleeper> sleepers_ FIRN_GUARDED_BY(mutex_);
   // For the readers and for the writers whose requests the next idle tasks will send.
   std::array<Wakeup, 2> shared_wakeups_ FIRN_GUARDED_BY(mutex_);
+  std::size_t gathered_ FIRN_GUARDED_BY(mutex_) = 0;      // The number of those.
   std::vector<Wakeup> notified_ FIRN_GUARDED_BY(mutex_);  // They are set when the round ends.
   bool has_notified_ FIRN_GUARDED_BY(mutex_) = false;     // Since the round began.
   std::size_t waking_ FIRN_GUARDED_BY(mutex_) = 0;        // Former sleepers that have not run yet.
