@@ -236,17 +236,17 @@ def test_shared_calls_apply_once_and_read_their_writes_across_a_failover() -> No
 
 def test_threads_share_calls_and_a_lone_caller_does_not() -> None:
     with Node() as node, firn.open(node.url()) as db, ThreadPoolExecutor(48) as pool:
-        def exchanges() -> float:
-            return Scrape(node).sum("firn_client_calls_total",
-                                    method="firn.v1.DatabaseService/Exchange")
+        def has_exchanges() -> bool:
+            return any(name == "firn_client_calls_total" and "/Exchange" in labels and count > 0
+                       for (name, labels), count in Scrape(node).series.items())
 
         def count(thread: int) -> None:
             db[str(thread)] = str(thread)
             assert int(db[str(thread)]) == thread
 
         count(0)
-        assert exchanges() == 0
-        until(lambda: list(pool.map(count, range(48))) and exchanges() > 0, "a shared call", node)
+        assert not has_exchanges()
+        until(lambda: list(pool.map(count, range(48))) and has_exchanges(), "a shared call", node)
 
 
 def test_a_held_key_delays_no_other_write_of_its_call() -> None:

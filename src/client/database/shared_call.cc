@@ -115,17 +115,18 @@ CallSpec SharedCall::Spec() {
   return spec;
 }
 
-// Commits are encoded again only for a new ID, so all attempts with one ID have the same commits.
-// A write whose caller has left is never sent under a new ID, which its fence would not stop.
+// All attempts with one ID have the same commits. A write whose caller has left is never sent under
+// a new ID, which its fence would not stop.
 std::string SharedCall::Encode(const RequestTag& tag) {
-  tag_ = tag;
+  const bool is_repetition = is_write_ && tag == std::exchange(tag_, tag);
   std::string request;
   WriteId id{host_.loop.cluster_id(), tag.session, tag.sequence};
   std::vector<OperationPtr> listed;
   listed.reserve(operations_.size());
   for (OperationPtr& operation : operations_) {
     id.index = static_cast<std::uint32_t>(listed.size());
-    if (operation != nullptr && (is_write_ ? operation->Enlist(id) : !operation->has_ended())) {
+    if (operation != nullptr &&
+        (is_repetition || (is_write_ ? operation->Enlist(id) : !operation->has_ended()))) {
       AppendToExchange(request, is_write_, operation->request().shareable);
       listed.push_back(std::move(operation));
     }

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -148,6 +149,13 @@ TEST_F(Http2Client, ALoneCallerRunsItsOwnIdleTask) {
     deps.transport->Notify(waiter);
   };
   EXPECT_TRUE(deps.transport->Await(waiter, [&] { deps.transport->WhenIdle(task); }, nullptr));
+}
+
+TEST_F(Http2Client, AnIdleTaskRunsWithoutACaller) {
+  std::promise<void> has_run;
+  deps.transport->WhenIdle([&] { has_run.set_value(); });
+  has_run.get_future().wait();
+  deps = {};  // It waits for the task to return.
 }
 
 TEST_F(Http2Client, IdleTasksLeaveNoCallerAsleep) {
@@ -382,6 +390,30 @@ TEST_F(Http2Client, AnInterruptCheckMayCallAndThenCancelsOnlyItsOwnCall) {
   peer.Echo();
   EXPECT_EQ(write.get().error().kind, FailureKind::kUnknownOutcome);
   EXPECT_EQ(peer.Await(NGHTTP2_RST_STREAM).first, 1U);
+  peer.Write(frames::Response(3, "b"));
+  EXPECT_EQ(other.get().response, "b");
+}
+
+TEST_F(Http2Client, AChildThatAnInterruptCheckForksWaitsForNoThreadOfItsParent) {
+  static pid_t child = -1;
+  child = -1;
+  auto forking = std::async(std::launch::async, [this] {
+    Waiter waiter;
+    const auto send = [this] { deps.transport->Send(Request("a"), [](const Attempt&) {}); };
+    deps.transport->Await(waiter, send, [] { return (child = ::fork()) != 0; });
+    if (child == 0) {
+      ::_exit(0);
+    }
+  });
+  const Peer peer = Accept();
+  peer.Await(NGHTTP2_DATA);
+  auto other = Call("b");
+  peer.Await(NGHTTP2_DATA);
+  Advance(1s);
+  forking.get();
+  int status = -1;
+  EXPECT_EQ(::waitpid(child, &status, 0), child);
+  EXPECT_EQ(status, 0);
   peer.Write(frames::Response(3, "b"));
   EXPECT_EQ(other.get().response, "b");
 }

@@ -25,6 +25,9 @@ class PollLoop::Presence {
     }
   }
   ~Presence() {
+    if (loop_.is_orphaned_) {
+      return;
+    }
     Wakeup successor;
     {
       const MutexLock lock(loop_.mutex_);
@@ -105,20 +108,21 @@ bool PollLoop::Await(Waiter& waiter, const std::function<void()>& start,
     }
     if (is_interrupted != nullptr) {
       const Presence checking(*this, Presence::kChecking);
-      if (is_interrupted() || HasLostThreads()) {
+      const bool must_end = is_interrupted();
+      if (NoteOrphaning() || must_end) {
         return false;
       }
     }
   }
 }
 
-// If an InterruptCheck forks, the child would wait for threads that only the parent has.
-bool PollLoop::HasLostThreads() {
-  if (!mark_.is_inherited()) {
-    return false;
+// If an InterruptCheck forks, the child must neither wait for threads that only the parent has, nor
+// for a lock that one of them holds. It has one thread, so it can read without the lock.
+bool PollLoop::NoteOrphaning() {
+  if (mark_.is_inherited()) {
+    is_orphaned_ = callers_ > 1 || is_polling_;
   }
-  const MutexLock lock(mutex_);
-  return callers_ > 1 || is_polling_;
+  return is_orphaned_;
 }
 
 bool PollLoop::WaitUntil(Waiter& waiter, Instant until, bool is_new) {

@@ -75,7 +75,7 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   bool HasQueuedWork() const FIRN_REQUIRES(mutex_) {
     return !commands_.empty() || !idle_tasks_.empty();
   }
-  bool HasLostThreads() FIRN_EXCLUDES(mutex_);
+  bool NoteOrphaning() FIRN_NO_THREAD_SAFETY_ANALYSIS;
   // Finds a thread for the remaining work. Returns false if the system refuses to start one.
   bool HandOver() FIRN_REQUIRES(mutex_);
   void ServeInBackground() FIRN_EXCLUDES(mutex_);
@@ -85,6 +85,7 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
 
   const std::shared_ptr<const Clock> clock_;
   const ProcessMark mark_;
+  bool is_orphaned_ = false;  // Only a forked child sets it.
   // Only the polling thread uses these three.
   ChannelPool pool_;
   std::vector<PoolCommand> running_;
