@@ -31,6 +31,8 @@ std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields
 // These add one field to a ReadRequest and to a CommitRequest.
 void AppendQuery(std::string& request, const remote::Query& query);
 void AppendMutation(std::string& request, const remote::Mutation& mutation);
+// Adds an encoded CommitRequest or ReadRequest to an ExchangeRequest.
+void AppendToExchange(std::string& request, bool is_commit, std::string_view operation);
 std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id,
                           const std::optional<remote::Span>& scope);
 
@@ -40,7 +42,7 @@ std::string EncodeListKeyspaces(std::string_view after_name);
 std::string EncodeDropKeyspace(const remote::KeyspaceId& keyspace);
 std::string EncodeKeepChanges(std::chrono::milliseconds at_least);
 
-enum class RequestIdField : std::uint8_t { kCommit = 3, kKeyspace = 5 };
+enum class RequestIdField : std::uint8_t { kCommit = 3, kExchange = 3, kKeyspace = 5 };
 std::string WithRequestId(std::string request, RequestIdField field, const RequestTag& tag);
 
 std::string EncodeAuthenticate(std::string_view user, std::string_view password);
