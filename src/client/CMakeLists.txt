@@ -7,6 +7,7 @@ if(FIRN_TESTS)
     SOURCES backup_stream_test.cc retry_loop_test.cc client_test.cc concurrent_test.cc
       retry_policy_test.cc scan_stream_test.cc
       calls/endpoint_text_test.cc calls/endpoints_test.cc calls/metadata_test.cc calls/sessions_test.cc
+      calls/next_step_test.cc
       http2/client_session_test.cc http2/host_check_test.cc http2/http2_transport_test.cc
     LINKS firn_client firn_proto
     CONCURRENT *)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The client's retry loop. It sends a request, classifies the result (retry_policy.h) and retries
-// until the call succeeds, fails permanently or times out. It works on method paths and bytes;
-// client.h adds the message types.
+// The client's retry loop. It sends a request, classifies the result (retry_policy.h), decides what
+// follows (next_step.h), and retries until the call succeeds, fails permanently or times out. It
+// works on method paths and bytes; client.h adds the message types.
 //
 // Thread-safe. It holds no lock while sending or running callbacks.
 #pragma once
@@ -106,6 +106,7 @@ class RetryLoop {
   void BeginTask() FIRN_EXCLUDES(mutex_);
   void EndTask(std::chrono::nanoseconds expiry) FIRN_EXCLUDES(mutex_);
   std::vector<std::shared_ptr<Call>> CallsInFlight() const FIRN_EXCLUDES(mutex_);
+  void OnRedirect(const std::string& endpoint, const std::string& leader) FIRN_EXCLUDES(mutex_);
   void Avoid(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   bool AllUnreachable(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
   std::shared_ptr<Call> NewCall(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
