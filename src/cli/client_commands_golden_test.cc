@@ -186,6 +186,7 @@ struct Scenario {
 
   ClientEnvironment MakeEnvironment(Streams streams) const {
     return {.streams = streams, .connect = [nodes = nodes](client::ClientOptions options) {
+              options.read_routes = nullptr;  // Probes would take the script's responses.
               const auto clock = std::make_shared<ManualClock>();
               return client::Client::Make(std::move(options),
                                           {.transport = nodes,

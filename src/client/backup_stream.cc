@@ -41,7 +41,9 @@ Reply<std::string> BackupStream::Take() {
     options.timeout = kPartTimeout;
   }
   const Reply<RetryLoop::Answer> answer = retry_loop_->Await(
-      {.method = {.path = "/firn.v1.StorageService/Backup", .is_slow = has_begun_},
+      {.method = {.path = "/firn.v1.StorageService/Backup",
+                  .is_slow = has_begun_,
+                  .is_long_poll = true},
        .encode = [](const RequestTag&) { return v1::BackupRequest().SerializeAsString(); },
        .options = options,
        .send = [this](const OutgoingRequest& outgoing,

@@ -71,7 +71,15 @@ using ResponseTo = typename MethodOf<Request>::Response;
 
 template <typename Request>
 MethodInfo MethodFor(const Request& /*request*/) {
-  return MethodOf<Request>::kInfo;
+  MethodInfo method = MethodOf<Request>::kInfo;
+  method.needs_leader = std::string_view(method.path).starts_with("/firn.v1.ClusterService/");
+  return method;
+}
+
+inline MethodInfo MethodFor(const v1::ChangesRequest& request) {
+  MethodInfo method = MethodOf<v1::ChangesRequest>::kInfo;
+  method.is_long_poll = request.wait_ms() > 0;
+  return method;
 }
 
 // A login needs a leader, and the status must tell why there is none.

@@ -26,7 +26,8 @@ Attempt Broken(const std::string& why) {
 Reply<v1::ScanResponse> ScanStream::FetchPage() {
   CallSpec spec{
       .method = {.path = "/firn.v1.KVService/ScanStream",
-                 .is_slow = has_begun_ && !options_.may_change_state},
+                 .is_slow = has_begun_ && !options_.may_change_state,
+                 .is_long_poll = true},
       .encode = [](const RequestTag&) { return std::string(); },
       .options = {.timeout = options_.timeout, .endpoint = options_.endpoint},
       .send = [this](const OutgoingRequest& outgoing,

@@ -91,6 +91,21 @@ TEST_F(OnACluster, ACountStartsAgainAfterALossUnlessTheCallerChoseItsSnapshot) {
   EXPECT_EQ(database_.Count({.snapshot = &snapshot}).error().code, ErrorCode::kSnapshotLost);
 }
 
+TEST_F(OnACluster, OnlyAReadThatStartsAgainByItselfMayLeaveASilentMemberEarly) {
+  Fill(100);
+  cluster_->page_rows = 30;
+  EXPECT_TRUE(database_.Count() && cluster_->could_restart);
+  Iterator rows = database_.NewIterator();
+  for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
+    EXPECT_FALSE(cluster_->could_restart);
+  }
+  EXPECT_TRUE(Transact(ReadTwoAndWrite) && cluster_->could_restart);
+  Transaction transaction = database_.Begin();
+  EXPECT_TRUE(ReadTwoAndWrite(transaction) && !cluster_->could_restart);
+  const Snapshot snapshot = database_.TakeSnapshot();
+  EXPECT_TRUE(database_.Count({.snapshot = &snapshot}) && !cluster_->could_restart);
+}
+
 TEST_F(OnACluster, ACommitChecksEachVisitedRowOnce) {
   cluster_->rows = {{"a", ""}, {"b", ""}, {"d", ""}, {"f", ""}, {"x", ""}};
   Transaction transaction = database_.Begin();

@@ -166,8 +166,9 @@ class RemoteAttempts final : public TransactionAttempts {
     if (hold_ != nullptr && attempt_ <= kYieldingAttempts) {
       hold_->YieldToAnyWrite();
     }
-    Transaction transaction(
-        std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_));
+    auto attempt = std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_);
+    attempt->view().AllowRestart();
+    Transaction transaction(std::move(attempt));
     transaction.handle().Select(keyspace_);
     transaction.handle().records_scan_bounds = plan_.NeedsKeys(attempt_);
     return transaction;

@@ -89,6 +89,43 @@ def test_users_log_in_whenever_they_need_a_token() -> None:
         refused(node.url("firn://root:zq@"), firn.InvalidArgument, "password")
 
 
+def test_an_open_and_a_command_can_wait_for_their_server() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as early, ThreadPoolExecutor(2) as pool:
+        address = f"127.0.0.1:{early.getsockname()[1]}"
+        url = f"firn://{address}?open_timeout={SECONDS_MAX}"
+        opened = pool.submit(firn.open, url)
+        put = pool.submit(run, "put", "k", "v", "--endpoints", url, LD_PRELOAD="")
+        for _ in range(20):  # Both would otherwise give up.
+            early.accept()[0].close()
+        early.close()
+        with Node(listen=address), opened.result() as db:
+            put.result()
+            assert db["k"] == b"v"
+
+
+def test_members_are_usable_although_their_advertised_addresses_are_not() -> None:
+    with (Node(advertise=free_address()) as leader,
+          Node(advertise=free_address(), join=leader.client) as follower):
+        until(lambda: follower.status().leader_id, "the follower knows its leader")
+        with firn.open(follower.url()) as db:
+            db["k"] = "v"
+        follower.command("put k w")
+        status = follower.command(f"status --endpoints {follower.client},{leader.client}")
+        assert "leader" in status and "unreachable" not in status
+
+
+@pytest.mark.parametrize("user", ["", f"root:{PASSWORD}@"], ids=["anyone", "root"])
+def test_close_ends_the_session_without_awaiting_the_answer(user: str) -> None:
+    with Node() as node:
+        if user:
+            node.enable_users()
+        for _ in range(10):
+            with firn.open(node.url("firn://" + user)) as db:
+                db["k"] = "v"
+                written = node.status().commit_index
+            until(lambda index=written: node.status().commit_index > index, "the session is closed")
+
+
 def test_a_password_needs_no_etcd_port() -> None:
     with Node() as node:
         node.enable_users()
@@ -214,7 +251,10 @@ def test_writes_apply_once_when_the_only_named_member_fails(fail: Callable[[Node
             is_on_leader = leader.has_metric("firn_open_snapshots 1")
             writes = pool.map(lambda i: fail(leader) if i == 50 else db.add("n", 1), range(201))
             assert len(list(writes)) == 201 and db["n"] == b"200"
-            with pytest.raises(firn.SnapshotLost) if is_on_leader else contextlib.nullcontext():
+            if fail is Node.pause:  # A snapshot's read would wait for its silent member.
+                leader.resume()
+            is_lost = is_on_leader and fail is Node.kill
+            with pytest.raises(firn.SnapshotLost) if is_lost else contextlib.nullcontext():
                 snapshot.get("n")
 
 

@@ -55,6 +55,14 @@ def test_follows_the_variables_of_grpc(node: str, pki: pathlib.Path) -> None:
         GRPC_SSL_CIPHER_SUITES="ECDHE-ECDSA-AES256-GCM-SHA384")
 
 
+def test_the_variables_of_openssl_add_to_the_system_authorities(node: str, pki: pathlib.Path) -> None:
+    put = ["put", "k", "v", "--endpoints", node, *identity(pki / "own")]
+    own, other = str(pki / "own/ca.pem"), str(pki / "other/ca.pem")
+    run(*put, SSL_CERT_FILE=own)
+    run(*put, SSL_CERT_FILE=other, SSL_CERT_DIR=f"{pki / 'missing'}:{pki / 'roots'}")
+    assert "certificate" in refusal(node, "--tls-ca", other, *identity(pki / "own"), SSL_CERT_FILE=own)
+
+
 def test_trusts_a_certificate_that_is_no_root(node: str, pki: pathlib.Path) -> None:
     run("put", "k", "v", "--endpoints", node, "--tls-ca", pki / "own/node-1.pem", *identity(pki / "own"))
 

@@ -45,9 +45,49 @@ struct NodeStatus {
   client::Reply<v1::GetStatusResponse> status;
 };
 
+using StatusByEndpoint = std::map<std::string, client::Reply<v1::GetStatusResponse>>;
+
+bool ComparesEndpoints(const ClientContext& context) {
+  return context.client_options.endpoints.size() > 1 && context.options.endpoint.empty();
+}
+
+// Asks the endpoints that no member advertises, such as mapped ports.
+StatusByEndpoint QueryAliases(const ClientContext& context, const v1::GetStatusResponse& first) {
+  StatusByEndpoint aliases;
+  for (const std::string& endpoint : context.client_options.endpoints) {
+    const auto advertises = [&](const v1::Member& each) {
+      return each.client_address() == endpoint;
+    };
+    if (ComparesEndpoints(context) && std::ranges::none_of(first.members(), advertises)) {
+      aliases.emplace(endpoint,
+                      context.client->Call(v1::GetStatusRequest(),
+                                           {.timeout = kStatusTimeout, .endpoint = endpoint}));
+    }
+  }
+  return aliases;
+}
+
+// A member's own address may be unreachable from here, so it is asked only if the user has named
+// it, or if the member has answered at no other.
+client::Reply<v1::GetStatusResponse> QueryMember(const ClientContext& context,
+                                                 std::uint64_t cluster, const v1::Member& member,
+                                                 const StatusByEndpoint& aliases) {
+  const bool is_named =
+      std::ranges::count(context.client_options.endpoints, member.client_address()) > 0;
+  for (const auto& [endpoint, status] : aliases) {
+    if (!is_named && status && status->cluster_id() == cluster &&
+        status->node_id() == member.node_id()) {
+      return status;
+    }
+  }
+  return context.client->Call(v1::GetStatusRequest(),
+                              {.timeout = kStatusTimeout, .endpoint = member.client_address()});
+}
+
 // Returns the status of every member listed in `first`, sorted by id.
 std::vector<NodeStatus> QueryMembers(const ClientContext& context,
-                                     const v1::GetStatusResponse& first) {
+                                     const v1::GetStatusResponse& first,
+                                     const StatusByEndpoint& aliases) {
   std::vector<NodeStatus> nodes;
   for (const v1::Member& member : first.members()) {
     if (member.directory_id().empty() && member.client_address().empty()) {  // Not started yet.
@@ -57,10 +97,8 @@ std::vector<NodeStatus> QueryMembers(const ClientContext& context,
       nodes.push_back({member.node_id(), member.client_address(), first});
       continue;
     }
-    nodes.push_back(
-        {member.node_id(), member.client_address(),
-         context.client->Call(v1::GetStatusRequest(),
-                              {.timeout = kStatusTimeout, .endpoint = member.client_address()})});
+    nodes.push_back({member.node_id(), member.client_address(),
+                     QueryMember(context, first.cluster_id(), member, aliases)});
   }
   std::sort(nodes.begin(), nodes.end(),
             [](const NodeStatus& a, const NodeStatus& b) { return a.node < b.node; });
@@ -83,8 +121,9 @@ Error DifferentClusters(const ClusterEndpoints& clusters) {
 }
 
 // The copy of a cluster's only member keeps the cluster's id, so the nodes' ids are compared too.
-Result<void> CheckEndpoints(const ClientContext& context, const std::vector<NodeStatus>& nodes) {
-  if (context.client_options.endpoints.size() == 1 || !context.options.endpoint.empty()) {
+Result<void> CheckEndpoints(const ClientContext& context, const std::vector<NodeStatus>& nodes,
+                            const StatusByEndpoint& aliases) {
+  if (!ComparesEndpoints(context)) {
     return {};
   }
   ClusterEndpoints clusters;
@@ -92,11 +131,8 @@ Result<void> CheckEndpoints(const ClientContext& context, const std::vector<Node
   Result<void> copies;
   for (const std::string& endpoint : context.client_options.endpoints) {
     const auto known = std::ranges::find(nodes, endpoint, &NodeStatus::address);
-    const client::Reply<v1::GetStatusResponse> status =
-        known != nodes.end()
-            ? known->status
-            : context.client->Call(v1::GetStatusRequest(),
-                                   {.timeout = kStatusTimeout, .endpoint = endpoint});
+    const client::Reply<v1::GetStatusResponse>& status =
+        known != nodes.end() ? known->status : aliases.at(endpoint);
     if (!status || status->cluster_id() == 0) {
       continue;
     }
@@ -331,8 +367,9 @@ void AddStatusCommand(const ClientRoot& root) {
     FIRN_TRY_ASSIGN(const auto first, context.options.endpoint.empty()
                                           ? AskMemberStatus(context, context.options)
                                           : context.Call(v1::GetStatusRequest()));
-    std::vector<NodeStatus> nodes = QueryMembers(context, first);
-    const Result<void> checked = CheckEndpoints(context, nodes);
+    const StatusByEndpoint aliases = QueryAliases(context, first);
+    std::vector<NodeStatus> nodes = QueryMembers(context, first, aliases);
+    const Result<void> checked = CheckEndpoints(context, nodes, aliases);
     DiscardStrangers(first.cluster_id(), nodes);
     JsonArray list;
     for (const NodeStatus& node : nodes) {

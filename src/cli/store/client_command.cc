@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/client_command.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <cstdlib>
 #include <optional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -16,6 +18,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/store/cluster_address.h"
+#include "client/database/discovery.h"
 #include "client/database/login.h"
 #include "net/tls/pem_pair.h"
 
@@ -212,7 +215,7 @@ Result<void> ConnectionFlags::SetTimeouts(const client::ClusterUrl& url,
                                           ClientContext& context) const {
   client::ClientOptions& options = context.client_options;
   if (!timeout_seconds_ && !url.has_timeout) {
-    options.absence_timeout = kAbsenceTimeout;
+    options.absence_timeout = std::max(kAbsenceTimeout, url.open_timeout);
     return {};
   }
   options.timeout = url.timeout;
@@ -254,7 +257,13 @@ Result<void> ConnectionFlags::Connect(const ClientEnvironment& environment,
   if (!node_.empty()) {
     context.options.endpoint = url.endpoints.front();
   }
+  options.read_routes = client::RoutesReaderOf(
+      {.endpoints = url.endpoints, .has_tls = options.tls.is_on, .is_unix = url.is_unix});
   FIRN_TRY_ASSIGN(context.client, environment.connect(options));
+  if (url.open_timeout.count() > 0) {  // If no node answers, the command's own call reports that.
+    std::ignore =
+        context.client->Call(v1::GetStatusRequest(), {url.open_timeout, context.options.endpoint});
+  }
   return {};
 }
 

@@ -106,6 +106,12 @@ bool IsLoopbackHost(const std::string& host) {
   return host == "localhost" || host == "[::1]" || host.starts_with("127.");
 }
 
+// etcd's port has no GetStatus.
+client::ClientOptions WithoutProbes(client::ClientOptions options) {
+  options.read_routes = nullptr;
+  return options;
+}
+
 }  // namespace
 
 // A socket, a wildcard or a loopback address means the node's machine. That is known to be ours
@@ -179,7 +185,7 @@ Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Discover(
 EtcdConnection::EtcdConnection(const client::ClientOptions& options, std::string token)
     : options_(options),
       token_(std::move(token)),
-      retry_loop_(options, client::MakeHttp2Dependencies(options)) {}
+      retry_loop_(WithoutProbes(options), client::MakeHttp2Dependencies(options)) {}
 
 std::vector<std::pair<std::string, std::string>> EtcdConnection::MetadataOf(
     const std::string& token) {

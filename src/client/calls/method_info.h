@@ -17,9 +17,11 @@ enum class RetryPolicy : std::uint8_t {
 struct MethodInfo {
   const char* path;
   RetryPolicy retry = RetryPolicy::kAlways;
-  bool is_slow = false;    // One attempt may use the whole call's timeout.
-  bool is_public = false;  // It needs no login.
-  bool is_local = false;   // No node forwards it, so it needs no header that forbids that.
+  bool is_slow = false;       // One attempt may use the whole call's timeout.
+  bool is_public = false;     // It needs no login.
+  bool is_local = false;      // No node forwards it, so it needs no header that forbids that.
+  bool needs_leader = false;  // Followers redirect it even if they may forward.
+  bool is_long_poll = false;  // A healthy node holds it back, so silence is no warning.
 };
 
 }  // namespace firn::client

@@ -40,6 +40,18 @@ NextStep Renewal(StepReason reason, const FailureFacts& facts) {
   return {reason, facts.renewals == 0 ? StepAction::kPrepare : StepAction::kBackOff};
 }
 
+// Proxies and nodes retire healthy connections with a GOAWAY, and a request that crosses it has not
+// failed (RFC 9113, section 8.7). Only a node that refuses on new connections too is passed over.
+NextStep AfterNodeFailure(const FailureFacts& facts) {
+  if (facts.is_cluster_replaced) {
+    return Renewal(StepReason::kClusterReplaced, facts);
+  }
+  if (facts.was_refused && facts.resends < kResendsMax) {
+    return {StepReason::kStreamRefused, StepAction::kResend};
+  }
+  return {StepReason::kNodeCannotServe, StepAction::kAwaitLeader};
+}
+
 // Only the old session could recognize a second copy of the write. A new session would apply it
 // again, so a write moves there only if no attempt can have been applied.
 NextStep AfterSessionExpiry(const FailureFacts& facts) {
@@ -87,10 +99,7 @@ NextStep DecideNextStep(const FailureFacts& facts) {
   }
   switch (remedy) {
     case Remedy::kFollowRedirect: return AfterRedirect(facts);
-    case Remedy::kTryNextNode:
-      return facts.is_cluster_replaced
-                 ? Renewal(StepReason::kClusterReplaced, facts)
-                 : NextStep{StepReason::kNodeCannotServe, StepAction::kAwaitLeader};
+    case Remedy::kTryNextNode: return AfterNodeFailure(facts);
     case Remedy::kRenewSession: return AfterSessionExpiry(facts);
     case Remedy::kRenewToken: return Renewal(StepReason::kTokenExpired, facts);
     case Remedy::kKeepPlace: return {StepReason::kBehindHold, StepAction::kKeepPlace};

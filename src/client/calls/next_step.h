@@ -19,6 +19,7 @@ struct FailureFacts {
   Diagnosis diagnosis{};
   std::uint64_t retry_after_ms = 0;
   bool names_itself = false;  // The node has redirected to the address that was called.
+  bool was_refused = false;   // See Attempt.
 
   // The call.
   bool maybe_applied = false;  // By this attempt or an earlier one.
@@ -43,6 +44,7 @@ enum class StepReason : std::uint8_t {
   kRedirected,
   kRedirectLoop,
   kClusterReplaced,
+  kStreamRefused,
   kNodeCannotServe,
   kSessionExpired,
   kSessionExpiredInDoubt,

@@ -22,20 +22,11 @@ using Names = std::vector<std::string>;
 const Names kRemedies{"give-up",       "redirect",    "same-node", "next-node",
                       "renew-session", "renew-token", "keep-place"};
 const Names kActions{"fail", "resend", "prepare", "back off", "await a leader", "keep its place"};
-const Names kReasons{"permanent failure",
-                     "cancelled",
-                     "unsafe to repeat",
-                     "cluster absent",
-                     "pinned to follower",
-                     "redirected",
-                     "redirect loop",
-                     "cluster replaced",
-                     "node cannot serve",
-                     "session expired",
-                     "session expired in doubt",
-                     "token expired",
-                     "behind hold",
-                     "overloaded"};
+const Names kReasons{"permanent failure", "cancelled",          "unsafe to repeat",
+                     "cluster absent",    "pinned to follower", "redirected",
+                     "redirect loop",     "cluster replaced",   "stream refused",
+                     "node cannot serve", "session expired",    "session expired in doubt",
+                     "token expired",     "behind hold",        "overloaded"};
 const Names kVerdicts{"wait", "client closed", "past deadline", "past retry timeout"};
 const Names kTimeReasons{"usual",    "forwarding turn",        "slow method",       "slow answer",
                          "deadline", "leaves time for others", "awaits hold report"};
@@ -83,6 +74,7 @@ class NextStepTest : public testing::Test {
                                       .kind = FailureKind::kInvalid},
                         .retry_after_ms = static_cast<std::uint64_t>(facts.Number("retry-after")),
                         .names_itself = facts.Has("names-itself"),
+                        .was_refused = facts.Has("refused"),
                         .maybe_applied = facts.Has("maybe-applied"),
                         .is_repeatable = !facts.Has("unrepeatable"),
                         .has_request_id = facts.Has("id"),

@@ -5,11 +5,13 @@
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/backoff.h"
+#include "client/calls/routes.h"
 #include "client/calls/tokens.h"
 #include "firn/result.h"
 
@@ -55,6 +57,9 @@ struct ClientOptions {
   // Optional; see Tokens::LogIn. Calls then carry its token, and get a new one whenever a node
   // refuses it.
   std::function<void(RetryLoop&, std::chrono::milliseconds, Tokens::Callback)> log_in{};
+  // Optional. Reads a GetStatusResponse, so that the client can probe addresses; see Endpoints.
+  std::function<std::optional<Routes>(const std::string& endpoint, const std::string& response)>
+      read_routes{};
   // What callers use instead of `timeout` for work that grows with the data.
   std::chrono::milliseconds long_timeout = std::chrono::days(365);
 };

@@ -60,14 +60,33 @@ void RetryLoop::Call::Send() {
 
 bool RetryLoop::Call::Route(OutgoingRequest& outgoing) {
   const MutexLock lock(retry_loop_.mutex_);
-  const std::vector<std::string>& addresses = retry_loop_.endpoints_.addresses();
-  const std::string* searched = search_.cluster_id() == 0 ? nullptr : search_.NextOf(addresses);
-  outgoing.endpoint = searched != nullptr ? *searched : retry_loop_.endpoints_.Next();
-  outgoing.may_forward =
-      outgoing.may_forward || spec_.method.is_local || retry_loop_.forwarding_.IsOn(sent_at_);
-  return std::ranges::any_of(addresses, [&](const std::string& each) {
-    return each != outgoing.endpoint && !tried_.contains(each);
-  });
+  const Endpoints& endpoints = retry_loop_.endpoints_;
+  const bool is_read = spec_.method.is_local;
+  if (const std::string* searched =
+          search_.cluster_id() == 0 ? nullptr : search_.NextOf(endpoints.addresses())) {
+    outgoing.endpoint = *searched;
+  } else {
+    outgoing.endpoint = is_read ? endpoints.NextForRead() : endpoints.Next();
+  }
+  outgoing.may_forward = outgoing.may_forward || is_read || endpoints.ShouldForward(sent_at_);
+  if (const KnownAddress* known = endpoints.Find(outgoing.endpoint)) {
+    outgoing.failed_at = known->failed_at;
+    if (IsWatched()) {
+      outgoing.patience = PatienceWith(*known);
+      outgoing.on_overdue = [&loop = retry_loop_](const std::string& address,
+                                                  std::chrono::nanoseconds waited) {
+        return loop.OnOverdue(address, waited);
+      };
+    }
+  }
+  return endpoints.HasUntried(outgoing.endpoint, tried_);
+}
+
+// Whether an attempt may end early: the call must be able to try again, and must expect a prompt
+// answer.
+bool RetryLoop::Call::IsWatched() const {
+  return retry_loop_.options_.read_routes && is_repeatable() && !spec_.method.is_slow &&
+         !spec_.method.is_long_poll;
 }
 
 void RetryLoop::Call::OnAttemptDone(Attempt&& attempt) {
@@ -78,7 +97,7 @@ void RetryLoop::Call::OnAttemptDone(Attempt&& attempt) {
   if (attempt.code == rpc::RpcCode::kOk) {
     return Finish(Answer{.response = std::move(attempt.response), .endpoint = endpoint_});
   }
-  if (!is_pinned() && !is_cancelled_) {
+  if (!is_pinned() && !is_cancelled_ && !attempt.was_refused) {
     tried_.insert(endpoint_);
     SearchCluster(attempt);
   }
@@ -100,13 +119,7 @@ void RetryLoop::Call::RecordAttempt(const Attempt& attempt) {
   timeouts_ += timed_out && !IsForwardingTurn(attempts_) ? 1 : 0;
   was_answer_cut_off_ = timed_out && attempt.has_begun;
   const MutexLock lock(retry_loop_.mutex_);
-  retry_loop_.forwarding_.OnAttempt(
-      endpoint_, attempt.was_sent && attempt.detail.foreign_cluster == 0, sent_at_);
-  if (attempt.was_sent) {
-    retry_loop_.endpoints_.MarkReachable();
-  } else {
-    retry_loop_.endpoints_.MarkUnreachable(endpoint_, Now());
-  }
+  retry_loop_.endpoints_.OnAttempt(endpoint_, attempt, Now());
   if (attempt.code == rpc::RpcCode::kOk && !is_pinned()) {
     retry_loop_.endpoints_.OnSuccess(endpoint_);
   }
@@ -138,7 +151,7 @@ void RetryLoop::Call::SearchCluster(const Attempt& attempt) {
       retry_loop_.cluster_id_ == cluster_id_ && !retry_loop_.is_drained_) {
     retry_loop_.origin_id_ = search_.origin_id();
     retry_loop_.cluster_id_ = search_.cluster_id();
-    retry_loop_.endpoints_.SetLeader(search_.address());
+    retry_loop_.endpoints_.MoveToCluster(search_.cluster_id(), search_.address());
   }
 }
 
@@ -161,6 +174,7 @@ FailureFacts RetryLoop::Call::FactsOf(const Attempt& attempt, const Diagnosis& d
       .diagnosis = diagnosis,
       .retry_after_ms = attempt.detail.retry_after_ms,
       .names_itself = attempt.detail.leader_address == endpoint_,
+      .was_refused = attempt.was_refused,
       .maybe_applied = maybe_applied_,
       .is_repeatable = is_repeatable(),
       .has_request_id = tag_.session != 0,
@@ -176,8 +190,14 @@ void RetryLoop::Call::Learn(StepReason reason, const Attempt& attempt) {
   switch (reason) {
     case StepReason::kRedirected:
     case StepReason::kRedirectLoop:
-      return retry_loop_.OnRedirect(endpoint_, attempt.detail.leader_address);
-    case StepReason::kNodeCannotServe: return retry_loop_.Avoid(endpoint_);
+      return retry_loop_.UpdateEndpoints([&](Endpoints& endpoints, Endpoints::Time now) {
+        return endpoints.OnRedirect(endpoint_, attempt.detail.leader_address,
+                                    spec_.method.needs_leader, now);
+      });
+    case StepReason::kNodeCannotServe:
+      return retry_loop_.UpdateEndpoints([&](Endpoints& endpoints, Endpoints::Time now) {
+        return endpoints.OnFailure(endpoint_, spec_.method.is_local, now);
+      });
     case StepReason::kSessionExpiredInDoubt: return sessions().Expired(tag_.session);
     case StepReason::kSessionExpired:
       sessions().Expired(std::exchange(tag_, {}).session);

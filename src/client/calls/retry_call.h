@@ -83,6 +83,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   void Send();
   // Chooses the node. Returns whether there is another that the call has not tried.
   bool Route(OutgoingRequest& outgoing);
+  bool IsWatched() const;
   void OnAttemptDone(Attempt&& attempt);
   void RecordAttempt(const Attempt& attempt);
   bool IsUnrelated(const Attempt& attempt) const;

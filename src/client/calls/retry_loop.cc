@@ -20,7 +20,7 @@ RetryLoop::RetryLoop(ClientOptions options, Dependencies dependencies)
       deps_(std::move(dependencies)),
       tokens_(options_.log_in ? std::bind_front(options_.log_in, std::ref(*this))
                               : Tokens::LogIn()),
-      endpoints_(options_.endpoints),
+      endpoints_(options_.endpoints, options_.read_routes != nullptr),
       random_(deps_.seed) {}
 
 RetryLoop::~RetryLoop() { Close(); }
@@ -120,47 +120,12 @@ void RetryLoop::ExpireQueuedCalls() {
   EndTask(next);
 }
 
-void RetryLoop::SetRoutes(const Routes& routes) {
-  const MutexLock lock(mutex_);
-  if (cluster_id_ != 0 && cluster_id_ != routes.cluster_id) {
-    return;
-  }
-  cluster_id_ = routes.cluster_id;
-  origin_id_ = std::max(origin_id_.load(), routes.origin_id);  // A joining member reports none.
-  has_one_member_ = routes.has_one_member;
-  if (!routes.endpoints.empty()) {
-    endpoints_.SetAddresses(routes.endpoints);
-  }
-  if (!routes.leader.empty()) {
-    endpoints_.SetLeader(routes.leader);
-  }
-  forwarding_.Force(!routes.follows_redirects);
-}
-
-void RetryLoop::OnRedirect(const std::string& endpoint, const std::string& leader) {
-  const std::chrono::nanoseconds now = deps_.clock->Now();
-  const MutexLock lock(mutex_);
-  forwarding_.OnRedirect(leader, now);
-  endpoints_.SetLeader(forwarding_.IsOn(now) ? endpoint : leader);
-}
-
-void RetryLoop::Avoid(const std::string& endpoint) {
-  const MutexLock lock(mutex_);
-  endpoints_.OnFailure(endpoint);
-}
-
 void RetryLoop::Start(CallSpec spec, Done done) {
   NewCall(std::move(spec), std::move(done))->Prepare();
 }
 
 Reply<RetryLoop::Answer> RetryLoop::Await(CallSpec spec) {
   return NewCall(std::move(spec), nullptr)->Await();
-}
-
-bool RetryLoop::AllUnreachable(const std::string& endpoint) const {
-  const MutexLock lock(mutex_);
-  return options_.absence_timeout.count() > 0 &&
-         endpoints_.UnreachableFor(endpoint, deps_.clock->Now()) >= options_.absence_timeout;
 }
 
 void RetryLoop::OnCallFinished(const Call& call) {
@@ -174,19 +139,9 @@ void RetryLoop::OnCallFinished(const Call& call) {
   call_ended_.NotifyAll();
 }
 
-bool RetryLoop::has_one_member() const {
-  const MutexLock lock(mutex_);
-  return has_one_member_;
-}
-
 bool RetryLoop::is_closing() const {
   const MutexLock lock(mutex_);
   return is_closing_;
-}
-
-std::string RetryLoop::leader() const {
-  const MutexLock lock(mutex_);
-  return endpoints_.leader();
 }
 
 }  // namespace firn::client

@@ -25,8 +25,8 @@
 #include "client/calls/call_spec.h"
 #include "client/calls/endpoints.h"
 #include "client/calls/failure.h"
-#include "client/calls/forwarding.h"
 #include "client/calls/options.h"
+#include "client/calls/routes.h"
 #include "client/calls/sessions.h"
 #include "client/calls/tokens.h"
 #include "client/calls/transport.h"
@@ -34,16 +34,6 @@
 #include "firn/write_outcome.h"
 
 namespace firn::client {
-
-// What a client has learned about the way to its cluster.
-struct Routes {
-  std::vector<std::string> endpoints{};  // Empty keeps the known ones.
-  std::string leader{};                  // Empty keeps the presumed leader.
-  bool follows_redirects = true;         // Otherwise followers forward each request.
-  std::uint64_t cluster_id = 0;  // 0 if unknown. Otherwise nodes of other clusters refuse calls.
-  bool has_one_member = false;
-  std::uint64_t origin_id = 0;  // 0 if unknown. See GetStatusResponse::origin_id.
-};
 
 class RetryLoop {
  public:
@@ -80,6 +70,11 @@ class RetryLoop {
 
   // Ignores the routes of another cluster than the known one.
   void SetRoutes(const Routes& routes) FIRN_EXCLUDES(mutex_);
+  // Starts to probe the addresses, to find the leader and the nearest member.
+  void Survey() FIRN_EXCLUDES(mutex_);
+  std::string reader() const FIRN_EXCLUDES(mutex_);  // Where the next read goes.
+  bool is_at_leader() const
+      FIRN_EXCLUDES(mutex_);  // No proxy or follower would see the next write.
   std::string leader() const FIRN_EXCLUDES(mutex_);         // Empty if unknown.
   std::uint64_t cluster_id() const { return cluster_id_; }  // 0 if unknown.
   bool has_one_member() const FIRN_EXCLUDES(mutex_);
@@ -89,6 +84,7 @@ class RetryLoop {
 
  private:
   class Call;
+  using EndpointsUpdate = std::function<Endpoints::Probes(Endpoints&, Endpoints::Time now)>;
 
   // Returns the id allocator for a node, or for the leader if `endpoint` is empty. A call pinned to
   // one node must not depend on another for its id.
@@ -106,8 +102,11 @@ class RetryLoop {
   void BeginTask() FIRN_EXCLUDES(mutex_);
   void EndTask(std::chrono::nanoseconds expiry) FIRN_EXCLUDES(mutex_);
   std::vector<std::shared_ptr<Call>> CallsInFlight() const FIRN_EXCLUDES(mutex_);
-  void OnRedirect(const std::string& endpoint, const std::string& leader) FIRN_EXCLUDES(mutex_);
-  void Avoid(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
+  // Runs `update` under the mutex, and then sends the probes that it returns. Each is a task.
+  void UpdateEndpoints(const EndpointsUpdate& update) FIRN_EXCLUDES(mutex_);
+  void OnProbeEnded(const std::string& address, const Attempt& attempt) FIRN_EXCLUDES(mutex_);
+  // See OutgoingRequest::on_overdue.
+  bool OnOverdue(const std::string& address, std::chrono::nanoseconds waited) FIRN_EXCLUDES(mutex_);
   bool AllUnreachable(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
   std::shared_ptr<Call> NewCall(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
   void OnCallFinished(const Call& call) FIRN_EXCLUDES(mutex_);
@@ -132,7 +131,6 @@ class RetryLoop {
   std::map<std::pair<std::uint64_t, std::string>, std::unique_ptr<Sessions>> sessions_
       FIRN_GUARDED_BY(mutex_);
   Endpoints endpoints_ FIRN_GUARDED_BY(mutex_);
-  Forwarding forwarding_ FIRN_GUARDED_BY(mutex_);
   Random random_ FIRN_GUARDED_BY(mutex_);
 };
 

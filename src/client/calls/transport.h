@@ -31,6 +31,7 @@ struct Attempt {
   bool has_begun = false;        // The node had started to respond.
   std::string endpoint{};        // The responding node, if different from the target.
   rpc::MetadataList trailers{};  // Set once the call has ended.
+  bool was_refused = false;      // Not sent, because a working connection took no more requests.
 };
 
 // Identifies a call to Transport::Cancel, which sets it.
@@ -49,7 +50,20 @@ struct OutgoingRequest {
   rpc::MetadataList metadata{};
   // Optional. Must be valid until the callback runs. Streams ignore it.
   const CancelFlag* is_cancelled = nullptr;
+  // Optional. Runs once the attempt has had no result and no progress for `patience`, and then at
+  // kOverdueCheckInterval. If it returns true, the attempt times out now.
+  std::function<bool(const std::string& endpoint, std::chrono::nanoseconds waited)> on_overdue{};
+  std::chrono::milliseconds patience{0};
+  // When the endpoint last failed to serve. If its name has several addresses, an older connection
+  // is replaced by one to the next address.
+  std::chrono::nanoseconds failed_at = std::chrono::nanoseconds::min();
+  // Saves a round trip on a new connection. Only for a request without effects: it counts as unsent
+  // if the handshake fails.
+  bool may_precede_settings = false;
+  // The attempt succeeds, without a response, as soon as the socket has taken the request.
+  bool ends_when_sent = false;
 };
+inline constexpr std::chrono::milliseconds kOverdueCheckInterval{50};
 
 // Returns true to end a wait. See OptionValues::is_interrupted.
 using InterruptCheck = bool (*)();

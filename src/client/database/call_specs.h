@@ -14,8 +14,7 @@ namespace firn::client {
 inline constexpr MethodInfo kReadMethod{.path = "/firn.v1.DatabaseService/Read"};
 inline constexpr MethodInfo kChangesMethod{.path = "/firn.v1.DatabaseService/Changes"};
 inline constexpr MethodInfo kKeyspaceMethod{.path = "/firn.v1.DatabaseService/Keyspace"};
-inline constexpr MethodInfo kStatusMethod{.path = "/firn.v1.ClusterService/GetStatus",
-                                          .is_public = true};
+inline constexpr MethodInfo kStatusMethod{.path = kStatusPath, .is_public = true};
 inline constexpr MethodInfo kLoginMethod{.path = "/etcdserverpb.Auth/Authenticate",
                                          .is_public = true};
 

@@ -38,8 +38,6 @@ class ClusterConnection final : public remote::Connection {
     FIRN_TRY_ASSIGN(routes_, (*link)->Connect());
     if (keep_changes_for.count() > 0) {  // Repeating this is harmless, so it needs no session.
       FIRN_TRY(CallKeyspace(kKeyspaceMethod, EncodeKeepChanges(keep_changes_for)));
-    } else {
-      FIRN_TRY(Read({}));
     }
     return {};
   }

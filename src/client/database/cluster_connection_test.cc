@@ -447,10 +447,20 @@ TEST_F(ClusterConnectionTest, KeepsTheCauseOfASessionThatCannotBeOpened) {
   faults_.clear();
 }
 
+TEST_F(ClusterConnectionTest, AReadThatCannotRestartAwaitsASilentMemberUntilItsDeadline) {
+  const Snapshot snapshot = TakeSnapshot();
+  faults_["a:1"] = SlowHandshake();
+  cluster_->After(18s, [this] { faults_.clear(); });
+  EXPECT_EQ(Read(snapshot).error().code, ErrorCode::kSnapshotLost);
+  EXPECT_GT(Now(), 9s);
+  EXPECT_TRUE(Read(snapshot));
+}
+
 TEST_F(ClusterConnectionTest, LosesASnapshotSoonIfItsMemberIsHungOrDead) {
   const Snapshot snapshot = TakeSnapshot();
   faults_["a:1"] = {.delay = 1h};
-  EXPECT_EQ(Read(snapshot).error().code, ErrorCode::kSnapshotLost);
+  EXPECT_EQ(connection_->Read({.snapshot = snapshot.get(), .can_restart = true}).error().code,
+            ErrorCode::kSnapshotLost);
   EXPECT_TRUE(Read());
   EXPECT_EQ(Now(), 3s);
   faults_["a:1"] = {Unreachable()};

@@ -11,6 +11,7 @@
 #include "client/database/errors.h"
 #include "client/database/group_call.h"
 #include "client/database/login.h"
+#include "client/database/opening.h"
 #include "client/database/requests.h"
 #include "client/database/responses.h"
 
@@ -32,7 +33,8 @@ ClientOptions ClientOptionsOf(const LinkSetup& setup) {
           .tls = setup.tls,
           .reload_tls = setup.reload_tls,
           .token = setup.url.token,
-          .log_in = LoginOf(setup.url)};
+          .log_in = LoginOf(setup.url),
+          .read_routes = RoutesReaderOf(setup.url)};
 }
 
 bool HasTimedOut(const Result<ClusterLink::Answer>& answer) {
@@ -43,6 +45,17 @@ bool HasTimedOut(const Result<ClusterLink::Answer>& answer) {
 Error MemberLost(const std::string& cause) {
   return {ErrorCode::kSnapshotLost,
           "the snapshot's member has failed: " + cause + "; start again with a new snapshot"};
+}
+
+// Nothing depends on the answer, so Close need not wait for it. But a proxy or a follower may drop
+// the request of a client that has left.
+CallSpec CloseSessionCall(RetryLoop& loop, std::uint64_t session) {
+  CallSpec spec = SpecOf(kCloseSessionMethod, EncodeCloseSession(session));
+  spec.send = [&loop](OutgoingRequest outgoing, std::function<void(Attempt)> done) {
+    outgoing.ends_when_sent = loop.is_at_leader();
+    loop.transport().Send(std::move(outgoing), std::move(done));
+  };
+  return spec;
 }
 
 }  // namespace
@@ -62,17 +75,9 @@ ClusterLink::~ClusterLink() {
 }
 
 Result<Routes> ClusterLink::Connect() {
-  CallSpec spec = SpecOf(kStatusMethod, "");
-  spec.is_interrupted = setup_.is_interrupted;
-  spec.review = GiveUpAfter{2 * static_cast<int>(setup_.url.endpoints.size())};
-  const Reply<Answer> answer = loop_.Await(std::move(spec));
-  if (!answer) {
-    return ConnectErrorOf(answer.error(), setup_.url.has_tls);
-  }
-  FIRN_TRY_ASSIGN(const DecodedStatus status, FromMember(*answer, DecodeStatus(answer->response)));
-  Routes routes = RoutesOf(setup_.url, answer->endpoint, status);
-  loop_.SetRoutes(routes);
-  if (!status.members.empty()) {
+  FIRN_TRY_ASSIGN(Routes routes,
+                  OpenCluster(loop_, setup_.url, dependencies_, setup_.is_interrupted));
+  if (routes.cluster_id != 0) {  // Otherwise the node has not joined yet.
     routes_expire_at_ = dependencies_.clock->Now() + kRoutesLifetime;
   }
   return routes;
@@ -88,9 +93,8 @@ void ClusterLink::RefreshRoutesIfDue(std::chrono::nanoseconds now) {
       return;
     }
     if (const auto status = DecodeStatus(answer->response); status && !status->members.empty()) {
-      Routes routes = RoutesOf(setup_.url, answer->endpoint, *status);
-      routes.leader.clear();  // Calls may have left the leader because they cannot reach it.
-      loop_.SetRoutes(routes);
+      loop_.SetRoutes(RoutesOf(setup_.url, answer->endpoint, *status));
+      loop_.Survey();
     }
   });
 }
@@ -182,9 +186,10 @@ Result<ClusterLink::Answer> ClusterLink::TryMember(CallSpec spec, milliseconds t
   return std::move(*answer);
 }
 
-// Only a second, cheap request can tell a slow read from a hung member.
-Result<ClusterLink::Answer> ClusterLink::ReadAt(const std::string& endpoint,
-                                                const Encoder& encode) {
+// A call gives up before its deadline only if it has something better to try, which is a new
+// snapshot on another member. Only a second, cheap request can tell a slow read from a hung member.
+Result<ClusterLink::Answer> ClusterLink::ReadAt(const std::string& endpoint, const Encoder& encode,
+                                                bool can_restart) {
   const std::chrono::nanoseconds start = dependencies_.clock->Now();
   FIRN_TRY(outage_.Admit(start));
   const auto read_within = [&](milliseconds timeout) {
@@ -199,13 +204,19 @@ Result<ClusterLink::Answer> ClusterLink::ReadAt(const std::string& endpoint,
     return answer;
   }
   const bool is_alone = loop_.has_one_member();  // A new snapshot would wait for the same member.
-  answer = is_alone ? TryMember(read_within(left()), {})
-                    : TryMember(SpecOf(kStatusMethod, "", {first / 2, endpoint}), left());
+  if (can_restart && !is_alone) {
+    answer = TryMember(SpecOf(kStatusMethod, "", {first / 2, endpoint}), left());
+    if (answer) {
+      return TryMember(read_within(left()), {});
+    }
+  } else {
+    answer = TryMember(read_within(left()), {});
+  }
   if (HasTimedOut(answer)) {
     outage_.NoteNoAnswer(start);
     return is_alone ? answer.error() : MemberLost(answer.error().context);
   }
-  return answer && !is_alone ? TryMember(read_within(left()), {}) : answer;
+  return answer;
 }
 
 void ClusterLink::Close() {
@@ -214,7 +225,7 @@ void ClusterLink::Close() {
   const std::chrono::nanoseconds deadline = dependencies_.clock->Now() + limit;
   leases_.Flush();  // A write may be waiting for one of these holds.
   for (const std::uint64_t session : loop_.Drain(limit)) {
-    background_.Start(SpecOf(kCloseSessionMethod, EncodeCloseSession(session)));
+    background_.Start(CloseSessionCall(loop_, session));
   }
   if (loop_.unknown_writes().has_unsettled()) {  // The linger then covers their fences.
     CallSpec after_fences = SpecOf(kStatusMethod, "");

@@ -39,14 +39,14 @@ class ClusterLink {
   ClusterLink(LinkSetup setup, const Routes& routes);
   ~ClusterLink();
 
-  // Finds the members. Unlike other calls, it fails soon if every address refuses connections.
+  // See OpenCluster.
   Result<Routes> Connect();
   // Calls any member. `time_spent` counts against the deadline.
   Result<Answer> Call(const MethodInfo& method, Encoder encode,
                       std::chrono::nanoseconds time_spent = {});
   // Reads from a snapshot's member. Fails with kSnapshotLost if that member is dead, or if it hangs
-  // and the cluster has others.
-  Result<Answer> ReadAt(const std::string& endpoint, const Encoder& encode);
+  // and the cluster has others: soon with `can_restart`, and otherwise at the deadline.
+  Result<Answer> ReadAt(const std::string& endpoint, const Encoder& encode, bool can_restart);
   Result<WriteOutcome> Settle(const WriteId& id);
   // Afterwards only ReadAt works.
   void Close();
@@ -58,7 +58,7 @@ class ClusterLink {
   CallGrouper& gets() { return gets_; }
   CallGrouper& writes() { return writes_; }
   Leases& leases() { return leases_; }
-  std::string next_endpoint() const { return loop_.leader(); }  // Empty if unknown.
+  std::string next_endpoint() const { return loop_.reader(); }
 
  private:
   void RefreshRoutesIfDue(std::chrono::nanoseconds now);

@@ -199,6 +199,14 @@ Result<void> SetUrlParameter(const UrlParameter& parameter, std::size_t number, 
     url.has_timeout = true;
     return {};
   }
+  if (name == "open_timeout") {
+    const auto timeout = ParseDuration(value, DurationSyntax::kSeconds, kUrlTimeoutMax);
+    if (!timeout) {
+      return InvalidUrl("open_timeout is not between 0 and 365d: use a value like 30s");
+    }
+    url.open_timeout = *timeout;
+    return {};
+  }
   if (name == "token") {
     url.token = text::Trim(value);
     const auto is_printable = [](char c) { return c >= ' ' && c <= '~'; };
@@ -209,7 +217,7 @@ Result<void> SetUrlParameter(const UrlParameter& parameter, std::size_t number, 
   }
   if (name != "ca" && name != "cert" && name != "key") {
     return InvalidUrl("parameter " + std::to_string(number) +
-                      " is unknown: use timeout, token, ca, cert or key");
+                      " is unknown: use timeout, token, ca, cert or key, or open_timeout");
   }
   if (!url.has_tls) {
     return InvalidUrl("ca, cert and key need TLS: write firns://");

@@ -21,7 +21,8 @@ struct ClusterUrl {
   bool has_tls = false;
   bool is_unix = false;
   std::chrono::milliseconds timeout{10'000};
-  bool has_timeout = false;  // Otherwise `timeout` is the default.
+  bool has_timeout = false;                   // Otherwise `timeout` is the default.
+  std::chrono::milliseconds open_timeout{0};  // 0 if the open does not wait for a server.
   std::string user{};
   std::string password{};
   std::string token{};

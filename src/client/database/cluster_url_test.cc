@@ -71,6 +71,7 @@ TEST(ClusterUrl, RefusesMistakesWithoutQuotingThem) {
                           "firn://ann:zq@a?token=zq",
                           "firn://a?timeout=1s?token=zq",
                           "firn://a?timeout=0",
+                          "firn://a?open_timeout=zq",
                           "firn://a?ca=zq",
                           "firns://a?ca=x;token=zq",
                           "firns://a?cert=zq",

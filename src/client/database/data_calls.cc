@@ -212,7 +212,8 @@ Result<remote::ReadResponse> ReadSnapshot(const remote::ReadRequest& request) {
   CarriedRelease release(link, link.leases().TakeRelease(name.endpoint));
   const LeaseFields leases{.snapshot = name.token, .releases = release.tokens()};
   const auto encode = [&](const RequestTag&) { return EncodeRead(request, leases); };
-  FIRN_TRY_ASSIGN(ClusterLink::Answer answer, link.ReadAt(name.endpoint, encode));
+  FIRN_TRY_ASSIGN(ClusterLink::Answer answer,
+                  link.ReadAt(name.endpoint, encode, request.can_restart));
   release.OnAnswer(answer);
   remote::ReadResponse response;
   FIRN_TRY(DecodeInto(response, answer, request));

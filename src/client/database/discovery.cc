@@ -2,6 +2,7 @@
 #include "client/database/discovery.h"
 
 #include <algorithm>
+#include <optional>
 #include <string_view>
 
 #include "client/calls/endpoint_text.h"
@@ -41,17 +42,17 @@ Routes RoutesOf(const ClusterUrl& url, const std::string& endpoint, const Decode
   const auto self =
       std::ranges::find(status.members, status.node_id, &DecodedStatus::Member::node_id);
   const std::string_view own = self == status.members.end() ? "" : self->address;
-  const bool is_direct = IsSameAddress(endpoint, own);
-  // A list of remote hosts probably has other names for the members. A single one may be a proxy.
-  const bool is_alias =
-      url.endpoints.size() > 1 && !IsMachineLocal(endpoint) && !IsMachineLocal(own);
   Routes routes{.endpoints = url.endpoints,
-                .follows_redirects = !url.is_unix && (is_direct || is_alias),
                 .cluster_id = status.cluster_id,
+                .origin_id = status.origin_id,
                 .has_one_member = status.members.size() == 1,
-                .origin_id = status.origin_id};
+                .source = endpoint,
+                .is_direct = IsSameAddress(endpoint, own),
+                .node_id = status.node_id,
+                .leader_id = status.leader_id,
+                .term = status.term};
   // A socket or a tunnel may be what keeps the traffic private.
-  if (url.is_unix || (!is_direct && IsMachineLocal(endpoint))) {
+  if (url.is_unix || (!routes.is_direct && IsMachineLocal(endpoint))) {
     return routes;
   }
   for (const DecodedStatus::Member& member : status.members) {
@@ -63,11 +64,15 @@ Routes RoutesOf(const ClusterUrl& url, const std::string& endpoint, const Decode
     if (std::ranges::find(routes.endpoints, *address) == routes.endpoints.end()) {
       routes.endpoints.push_back(*address);
     }
-    if (is_direct && member.node_id == status.leader_id) {
-      routes.leader = *address;
-    }
   }
   return routes;
+}
+
+decltype(ClientOptions::read_routes) RoutesReaderOf(const ClusterUrl& url) {
+  return [url](const std::string& endpoint, const std::string& response) {
+    const Result<DecodedStatus> status = DecodeStatus(response);
+    return status ? std::optional(RoutesOf(url, endpoint, *status)) : std::nullopt;
+  };
 }
 
 }  // namespace firn::client

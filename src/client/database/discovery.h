@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides which of the addresses that a member advertises this client can use. Behind a tunnel or a
-// container's port, a loopback address leads to another machine, and perhaps to another cluster.
+// Decides which of the addresses that a member advertises this client may try. Behind a tunnel or
+// a container's port, a loopback address leads to another machine, and perhaps to another cluster.
+// Whether an address works is never guessed here: probes find that out (calls/endpoints.h).
 #pragma once
 
 #include <string>
@@ -14,5 +15,8 @@ namespace firn::client {
 
 // `endpoint` has returned the status.
 Routes RoutesOf(const ClusterUrl& url, const std::string& endpoint, const DecodedStatus& status);
+
+// Returns ClientOptions::read_routes for the URL.
+decltype(ClientOptions::read_routes) RoutesReaderOf(const ClusterUrl& url);
 
 }  // namespace firn::client

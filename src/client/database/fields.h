@@ -94,7 +94,8 @@ namespace keyspace_response {
 inline constexpr unsigned kKeyspaces = 1, kHasMore = 2;
 }
 namespace status_response {
-inline constexpr unsigned kClusterId = 1, kNodeId = 2, kLeaderId = 5, kMembers = 10, kOriginId = 25;
+inline constexpr unsigned kClusterId = 1, kNodeId = 2, kTerm = 4, kLeaderId = 5, kMembers = 10,
+                          kOriginId = 25;
 }
 namespace member {
 inline constexpr unsigned kNodeId = 1, kClientAddress = 4;

@@ -307,6 +307,7 @@ DecodedStatus ParseStatus(pbf_reader message) {
       case Varint(field::kClusterId): status.cluster_id = message.get_uint64(); break;
       case Varint(field::kOriginId): status.origin_id = message.get_uint64(); break;
       case Varint(field::kNodeId): status.node_id = message.get_uint64(); break;
+      case Varint(field::kTerm): status.term = message.get_uint64(); break;
       case Varint(field::kLeaderId): status.leader_id = message.get_uint64(); break;
       case Delimited(field::kMembers):
         status.members.push_back(ParseMember(message.get_message()));

@@ -57,6 +57,7 @@ struct DecodedStatus {
   std::vector<Member> members{};
   std::uint64_t cluster_id = 0;
   std::uint64_t origin_id = 0;
+  std::uint64_t term = 0;
 };
 Result<DecodedStatus> DecodeStatus(std::string_view bytes);
 

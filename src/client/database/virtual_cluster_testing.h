@@ -56,10 +56,7 @@ class VirtualCluster final : public Transport, public Alarms {
     if (step.delay > outgoing.timeout) {
       step = {FailsWith(rpc::RpcCode::kDeadlineExceeded), outgoing.timeout};
     }
-    const auto finish = [step, done, flag = outgoing.is_cancelled] {
-      done(*flag ? FailsWith(rpc::RpcCode::kCancelled) : step.attempt);
-    };
-    events_.emplace(clock->Now() + step.delay, Event{finish, outgoing.is_cancelled});
+    Schedule({outgoing, step, done, clock->Now()}, outgoing.patience);
   }
   std::unique_ptr<ResponseStream> Open(OutgoingRequest) override { return nullptr; }
   void CancelAll() override {
@@ -110,6 +107,32 @@ class VirtualCluster final : public Transport, public Alarms {
     std::function<void()> run;
     const CancelFlag* flag = nullptr;
   };
+
+  struct Pending {
+    OutgoingRequest outgoing;
+    Step step;
+    std::function<void(Attempt)> done;
+    std::chrono::nanoseconds sent_at;
+  };
+
+  // Adds the request's next event: the check for which it has waited `check_at`, or its end.
+  void Schedule(const Pending& pending, std::chrono::milliseconds check_at) {
+    const bool is_check = pending.outgoing.on_overdue && check_at < pending.step.delay;
+    const auto due = pending.sent_at + (is_check ? check_at : pending.step.delay);
+    const auto run = [this, pending, check_at, is_check, due] {
+      const OutgoingRequest& outgoing = pending.outgoing;
+      if (outgoing.is_cancelled != nullptr && *outgoing.is_cancelled) {
+        pending.done(FailsWith(rpc::RpcCode::kCancelled));
+      } else if (!is_check || clock->Now() < due) {
+        pending.done(pending.step.attempt);
+      } else if (outgoing.on_overdue(outgoing.endpoint, check_at)) {
+        pending.done(FailsWith(rpc::RpcCode::kDeadlineExceeded));
+      } else {
+        Schedule(pending, check_at + kOverdueCheckInterval);
+      }
+    };
+    events_.emplace(due, Event{run, pending.outgoing.is_cancelled});
+  }
 
   void RunNextEvent() {
     FIRN_CHECK(!events_.empty(), "a call waits for nothing");

@@ -52,7 +52,10 @@ Channel::Channel(ChannelContext& context, const Target& target,
       session_({target.authority, *context.tls != nullptr, context.token}, context.ready),
       heard_at_(context.now) {}
 
-bool Channel::CheckUsable() {
+bool Channel::CheckUsable(Instant failed_at) {
+  if (failed_at > created_at_ && dialer_.has_several_addresses() && session_.is_established()) {
+    is_retired_ = true;
+  }
   const std::chrono::nanoseconds silence = context_.now - heard_at_;
   if (!accepts_requests() || session_.exchange_count() > 0 || silence < kUncheckedIdleTime) {
     return accepts_requests();
@@ -103,6 +106,9 @@ Result<void> Channel::Transfer() {
   }
   FIRN_TRY(CheckSilence());
   FIRN_TRY(Write());
+  if (output_.empty()) {
+    session_.OnOutputWritten();
+  }
   const bool has_sent =
       context_.now >= backlog_.next_sample() && backlog_.Sample(socket_.get(), context_.now);
   if (session_.TakeProgress() || has_sent) {

@@ -36,8 +36,9 @@ class Channel {
   Channel(ChannelContext& context, const Target& target, std::chrono::milliseconds connect_timeout);
 
   // Returns whether the channel accepts another request. An idle client does not poll, so this
-  // first checks whether the server has closed the connection meanwhile.
-  bool CheckUsable();
+  // first checks whether the server has closed the connection meanwhile. For `failed_at`, see
+  // OutgoingRequest.
+  bool CheckUsable(Instant failed_at);
   // Does the I/O that is possible without blocking.
   void Advance();
   void Watch() const;
@@ -70,6 +71,7 @@ class Channel {
   ChannelContext& context_;
   const std::string host_;
   const std::chrono::milliseconds connect_timeout_;
+  const Instant created_at_ = context_.now;
   Dialer dialer_;
   posix::Descriptor socket_;
   std::optional<TlsSession> tls_;

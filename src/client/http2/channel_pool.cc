@@ -25,6 +25,12 @@ bool IsFlagged(const Exchange& exchange) {
   return !exchange.is_streaming && flag != nullptr && *flag;
 }
 
+bool IsGivenUp(const Exchange& exchange, Instant now) {
+  const OutgoingRequest& outgoing = exchange.outgoing;
+  return outgoing.on_overdue && exchange.channel->progress_at() + outgoing.patience <= now &&
+         outgoing.on_overdue(outgoing.endpoint, now - exchange.read_at);
+}
+
 void CancelExchange(Exchange& exchange) {
   if (!exchange.end) {
     exchange.channel->GiveUp(exchange, Cancelled());
@@ -76,7 +82,8 @@ void ChannelPool::Run(PoolCommand& command) {
         exchange->is_streaming
             ? due
             : std::max(due, InstantAfter(context_.now, exchange->outgoing.timeout_max));
-    exchange->timer = deadlines_.emplace(due, exchange);
+    exchange->timer =
+        deadlines_.emplace(NextCheckOf(*exchange, due, exchange->outgoing.patience), exchange);
   }
   switch (command.kind) {
     case PoolCommand::Kind::kStart: return Start(exchange);
@@ -101,7 +108,7 @@ void ChannelPool::Run(PoolCommand& command) {
 void ChannelPool::Start(const ExchangePtr& exchange) {
   if (is_cancelled_ || IsFlagged(*exchange)) {
     exchange->end = Cancelled();
-  } else if (const Result<Channel*> channel = ChannelTo(exchange->outgoing.endpoint)) {
+  } else if (const Result<Channel*> channel = ChannelTo(exchange->outgoing)) {
     exchange->channel = *channel;
     return exchange->channel->session().Add(exchange);
   } else {
@@ -111,18 +118,24 @@ void ChannelPool::Start(const ExchangePtr& exchange) {
   context_.ready.push_back(exchange);
 }
 
-Result<Channel*> ChannelPool::ChannelTo(const std::string& endpoint) {
+Result<Channel*> ChannelPool::ChannelTo(const OutgoingRequest& outgoing) {
   if (!context_.tls) {
     return Error{ErrorCode::kInvalidArgument,
                  "TLS handshake failed: " + context_.tls.error().context};
   }
-  Node& node = nodes_[endpoint];
+  Node& node = nodes_[outgoing.endpoint];
   node.channels.resize(channels_per_node_);
   std::weak_ptr<Channel>& slot = node.channels[node.turn++ % channels_per_node_];
-  if (const std::shared_ptr<Channel> channel = slot.lock(); channel && channel->CheckUsable()) {
+  if (const std::shared_ptr<Channel> channel = slot.lock();
+      channel && channel->CheckUsable(outgoing.failed_at)) {
     return channel.get();
   }
-  FIRN_TRY_ASSIGN(const Target target, ParseTarget(endpoint));
+  FIRN_TRY_ASSIGN(Target target, ParseTarget(outgoing.endpoint));
+  if (outgoing.failed_at > node.failed_at) {
+    node.failed_at = outgoing.failed_at;
+    ++node.first_address;
+  }
+  target.first_address = node.first_address;
   ReloadTls();
   const auto channel =
       std::make_shared<Channel>(context_, target, kConnectTimeout * (1 << node.failed_dials));
@@ -159,6 +172,11 @@ void ChannelPool::AdvanceChannels() {
   std::erase_if(channels_, [](const OpenChannel& open) { return open.channel->is_finished(); });
 }
 
+Instant ChannelPool::NextCheckOf(const Exchange& exchange, Instant due,
+                                 std::chrono::milliseconds interval) const {
+  return exchange.outgoing.on_overdue ? std::min(due, context_.now + interval) : due;
+}
+
 void ChannelPool::ExpireDeadlines() {
   bool has_expired = false;
   for (auto each = deadlines_.begin(); each != deadlines_.end() && each->first <= context_.now;) {
@@ -166,10 +184,14 @@ void ChannelPool::ExpireDeadlines() {
     if (exchange->has_result()) {
       continue;
     }
-    const Instant due = std::min(exchange->deadline, InstantAfter(exchange->channel->progress_at(),
-                                                                  exchange->outgoing.timeout));
-    if (due > context_.now) {
-      deadlines_.erase(std::exchange(exchange->timer, deadlines_.emplace(due, exchange)));
+    const Instant active_at = std::max(exchange->read_at, exchange->channel->progress_at());
+    const Instant due =
+        exchange->is_streaming
+            ? exchange->deadline
+            : std::min(exchange->deadline, InstantAfter(active_at, exchange->outgoing.timeout));
+    if (due > context_.now && !IsGivenUp(*exchange, context_.now)) {
+      const Instant next = NextCheckOf(*exchange, due, kOverdueCheckInterval);
+      deadlines_.erase(std::exchange(exchange->timer, deadlines_.emplace(next, exchange)));
     } else {
       exchange->channel->TimeOut(*exchange);
       has_expired = true;

@@ -46,7 +46,9 @@ class ChannelPool {
   struct Node {
     std::vector<std::weak_ptr<Channel>> channels;  // Used round robin.
     std::size_t turn = 0;
-    int failed_dials = 0;  // Since the last success.
+    int failed_dials = 0;                // Since the last success.
+    std::size_t first_address = 0;       // See Target.
+    Instant failed_at = Instant::min();  // The failure that has last advanced it.
   };
   struct OpenChannel {
     std::shared_ptr<Channel> channel;
@@ -55,8 +57,10 @@ class ChannelPool {
 
   void Run(PoolCommand& command);
   void Start(const ExchangePtr& exchange);
-  Result<Channel*> ChannelTo(const std::string& endpoint);
+  Result<Channel*> ChannelTo(const OutgoingRequest& outgoing);
   void ReloadTls();
+  Instant NextCheckOf(const Exchange& exchange, Instant due,
+                      std::chrono::milliseconds interval) const;
   void ExpireDeadlines();
   void AdvanceChannels();
   // Returns whether it called any.

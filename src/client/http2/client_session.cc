@@ -150,6 +150,12 @@ ClientSession::ClientSession(SessionOptions options, ReadyList& ready)
 ClientSession::~ClientSession() { nghttp2_session_del(session_); }
 
 void ClientSession::Restart() {
+  for (auto& [stream, exchange] : std::exchange(streams_, {})) {  // These preceded the SETTINGS.
+    exchange->stream = 0;
+    exchange->sent_bytes = 0;
+    exchange->was_sent = false;
+    exchange->queued = queue_.insert(queue_.begin(), exchange);
+  }
   nghttp2_session_del(session_);
   protocol_error_ = NGHTTP2_NO_ERROR;
   nghttp2_session_callbacks* callbacks = nullptr;
@@ -190,14 +196,20 @@ void ClientSession::Add(const ExchangePtr& exchange) {
 void ClientSession::SubmitQueued(Instant now) {
   const std::size_t limit =
       nghttp2_session_get_remote_settings(session_, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
-  while (is_established_ && !queue_.empty() && (streams_.size() < limit || has_goaway_)) {
+  while (!queue_.empty() && (streams_.size() < limit || has_goaway_)) {
     Exchange& exchange = *queue_.front();
+    if (!is_established_ && !exchange.outgoing.may_precede_settings) {
+      return;
+    }
     const std::int32_t stream = accepts_requests() ? Submit(exchange, now) : 0;
     if (stream <= 0) {
       End(exchange, {.code = rpc::RpcCode::kUnavailable, .text = "the connection is closing"});
       continue;
     }
     exchange.stream = stream;
+    if (exchange.outgoing.ends_when_sent) {
+      ending_when_sent_.push_back(stream);
+    }
     streams_.emplace(stream, std::move(queue_.front()));
     queue_.pop_front();
   }
@@ -270,6 +282,16 @@ void ClientSession::Abort(Exchange& exchange, Attempt end) {
   End(exchange, std::move(end));
 }
 
+void ClientSession::OnOutputWritten() {
+  std::erase_if(ending_when_sent_, [this](std::int32_t stream) {
+    Exchange* exchange = Find(stream);
+    if (exchange != nullptr && nghttp2_session_get_stream_local_close(session_, stream) == 1) {
+      End(*exchange, {});
+    }
+    return Find(stream) == nullptr;
+  });
+}
+
 void ClientSession::AbortAll(const Attempt& end) {
   while (exchange_count() > 0) {
     Abort(streams_.empty() ? *queue_.front() : *streams_.begin()->second, end);
@@ -278,7 +300,8 @@ void ClientSession::AbortAll(const Attempt& end) {
 
 void ClientSession::End(Exchange& exchange, Attempt end) {
   end.has_begun = exchange.response.has_begun();
-  end.was_sent = exchange.was_sent || end.has_begun;
+  end.was_sent = (exchange.was_sent && is_established_) || end.has_begun;
+  end.was_refused = !end.was_sent && is_established_ && end.code == rpc::RpcCode::kUnavailable;
   exchange.end = std::move(end);
   if (exchange.stream == 0) {
     ready_.push_back(std::move(*exchange.queued));

@@ -54,6 +54,9 @@ class ClientSession {
   // Appends a bounded amount of output, or nothing if there is none.
   Result<void> Produce(Instant now, std::string& out);
 
+  // Reports that the socket has taken all output.
+  void OnOutputWritten();
+
   // Returns whether a part of an incomplete message has arrived since the last call.
   bool TakeProgress() { return std::exchange(has_progress_, false); }
 
@@ -75,6 +78,7 @@ class ClientSession {
   nghttp2_session* session_ = nullptr;
   std::list<ExchangePtr> queue_;  // These wait for SETTINGS or for the stream limit.
   std::unordered_map<std::int32_t, ExchangePtr> streams_;
+  std::vector<std::int32_t> ending_when_sent_;
   std::vector<nghttp2_nv> headers_;  // Reused by each request.
   bool is_established_ = false;
   bool has_progress_ = false;

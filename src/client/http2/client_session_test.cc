@@ -44,6 +44,33 @@ TEST_F(Http2ClientSession, WaitsForSettingsAndTheStreamLimit) {
   EXPECT_EQ(first->TakeResult().response, "one");
 }
 
+TEST_F(Http2ClientSession, AnEarlyRequestSurvivesAFailedHandshakeAndCountsAsUnsent) {
+  const auto early = std::make_shared<Exchange>(
+      OutgoingRequest{.path = "/a/b", .request = "early", .may_precede_settings = true}, false);
+  session.Add(early);
+  Add("late");
+  EXPECT_TRUE(Feed("").ends_with("early"));
+  session.Restart();
+  EXPECT_TRUE(Feed("").ends_with("early"));
+  session.AbortAll({.code = rpc::RpcCode::kUnavailable});
+  const Attempt attempt = early->TakeResult();
+  EXPECT_FALSE(attempt.was_sent || attempt.was_refused);
+}
+
+TEST_F(Http2ClientSession, ARequestThatNeedsNoAnswerEndsOnceItIsWrittenAndIsNotReset) {
+  const auto exchange = std::make_shared<Exchange>(
+      OutgoingRequest{.path = "/a/b", .request = "bye", .ends_when_sent = true}, false);
+  session.Add(exchange);
+  Feed("");
+  session.OnOutputWritten();
+  EXPECT_FALSE(exchange->has_result());
+  EXPECT_TRUE(Feed(Settings()).ends_with("bye"));
+  session.OnOutputWritten();
+  ASSERT_TRUE(exchange->has_result());
+  EXPECT_EQ(exchange->TakeResult().code, rpc::RpcCode::kOk);
+  EXPECT_EQ(Feed(Response(1, "late")), "");
+}
+
 TEST_F(Http2ClientSession, GoAwayMarksOnlyLaterRequestsAsUnsent) {
   const std::vector exchanges{Add(), Add(), Add(), Add()};
   Feed(Settings(3));
@@ -55,6 +82,8 @@ TEST_F(Http2ClientSession, GoAwayMarksOnlyLaterRequestsAsUnsent) {
   EXPECT_TRUE(exchanges[1]->TakeResult().was_sent);
   EXPECT_FALSE(exchanges[2]->TakeResult().was_sent);
   EXPECT_FALSE(exchanges[3]->TakeResult().was_sent);
+  EXPECT_FALSE(exchanges[1]->TakeResult().was_refused);
+  EXPECT_TRUE(exchanges[2]->TakeResult().was_refused && exchanges[3]->TakeResult().was_refused);
 }
 
 TEST_F(Http2ClientSession, ARefusedStreamIsUnsentUnlessItsResponseBegan) {

@@ -5,6 +5,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <system_error>
@@ -78,6 +79,7 @@ Dialer::Dialer(const Target& target, const Resolver& resolver,
                const std::shared_ptr<Poller>& poller, std::chrono::milliseconds timeout)
     : host_(target.host),
       timeout_(timeout),
+      first_address_(target.first_address),
       untried_(target.addresses.begin(), target.addresses.end()) {
   if (!untried_.empty()) {
     return;
@@ -101,6 +103,11 @@ Result<void> Dialer::FinishLookup() {
                  "DNS resolution failed for " + host_ + ": " + lookup->addresses.error().context};
   }
   untried_.assign(lookup->addresses->begin(), lookup->addresses->end());
+  has_several_addresses_ = untried_.size() > 1;
+  if (has_several_addresses_) {
+    const auto first = static_cast<std::ptrdiff_t>(first_address_ % untried_.size());
+    std::rotate(untried_.begin(), untried_.begin() + first, untried_.end());
+  }
   return {};
 }
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <deque>
 #include <memory>
 #include <string>
@@ -33,6 +34,7 @@ class Dialer {
   void Watch(Poller& poller) const;
 
   bool is_resolving() const { return lookup_ != nullptr; }
+  bool has_several_addresses() const { return has_several_addresses_; }
 
  private:
   struct Lookup;
@@ -48,6 +50,8 @@ class Dialer {
 
   const std::string host_;
   const std::chrono::milliseconds timeout_;
+  const std::size_t first_address_;
+  bool has_several_addresses_ = false;
   std::shared_ptr<Lookup> lookup_;
   OwnedThread lookup_thread_;
   std::deque<Address> untried_;

@@ -7,7 +7,7 @@ Attempt Exchange::TakeResult() {
   if (is_streaming && response.has_message()) {
     return {.response = response.TakeMessage()};
   }
-  if (end->code != rpc::RpcCode::kOk) {
+  if (end->code != rpc::RpcCode::kOk || outgoing.ends_when_sent) {
     return *end;
   }
   Attempt result{.is_end = is_streaming, .has_begun = true};

@@ -288,6 +288,54 @@ TEST_F(Http2Client, TriesEveryAddressOfAName) {
   EXPECT_EQ(call.get().response, "a");
 }
 
+TEST_F(Http2Client, LeavesTheAddressOfANameThatHasFailedToServe) {
+  const std::string other_path = path + "-other";
+  const Address other = ParseTarget("unix:" + other_path)->addresses.front();
+  const posix::Descriptor other_listener{::socket(AF_UNIX, SOCK_STREAM, 0)};
+  ASSERT_EQ(
+      ::bind(other_listener.get(), reinterpret_cast<const sockaddr*>(&other.storage), other.size),
+      0);
+  ASSERT_EQ(::listen(other_listener.get(), 8), 0);
+  deps =
+      MakeHttp2Dependencies({}, clock, [&](const Target&) { return std::vector{address, other}; });
+  auto call = Call("a", "db.test:1");
+  const Peer first = Accept();
+  first.Echo();
+  call.get();
+  clock->Advance(1ms);
+  OutgoingRequest request = Request("b", "db.test:1");
+  request.failed_at = clock->Now();
+  call = std::async(std::launch::async, SendAndWait, std::ref(*deps.transport), request);
+  const Peer second{posix::Descriptor(::accept(other_listener.get(), nullptr, nullptr))};
+  ::unlink(other_path.c_str());
+  second.Read(NGHTTP2_CLIENT_MAGIC_LEN);
+  second.Write(frames::Settings());
+  second.Echo();
+  EXPECT_EQ(call.get().response, "b");
+  call = std::async(std::launch::async, SendAndWait, std::ref(*deps.transport), request);
+  second.Echo();
+  EXPECT_EQ(call.get().response, "b");
+}
+
+TEST_F(Http2Client, AnOverdueAttemptEndsWhenItsCallerSaysSo) {
+  std::promise<void> was_asked;
+  OutgoingRequest request = Request("a");
+  request.patience = 1s;
+  request.on_overdue = [&](const std::string&, std::chrono::nanoseconds waited) {
+    if (waited == 1s) {
+      was_asked.set_value();
+    }
+    return waited > 1s;
+  };
+  auto call = std::async(std::launch::async, SendAndWait, std::ref(*deps.transport), request);
+  const Peer peer = Accept();
+  peer.Await(NGHTTP2_DATA);
+  Advance(1s);
+  was_asked.get_future().get();
+  Advance(1s);
+  EXPECT_EQ(call.get().code, rpc::RpcCode::kDeadlineExceeded);
+}
+
 TEST_F(Http2Client, AStuckResolverDelaysNeitherCallsNorDestruction) {
   std::promise<void> release;
   const auto entered = std::make_shared<std::promise<void>>();

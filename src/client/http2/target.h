@@ -5,6 +5,7 @@
 
 #include <sys/socket.h>
 
+#include <cstddef>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -24,6 +25,7 @@ struct Target {
   std::string host{};       // Without brackets. "localhost" for a Unix socket.
   std::string port{};
   std::vector<Address> addresses{};  // Empty if the host is a name.
+  std::size_t first_address = 0;  // Which of a name's addresses to try first, modulo their number.
 };
 
 // Accepts what ReadEndpoint does. Never blocks.

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstdlib>
 #include <filesystem>
+#include <sstream>
 #include <string_view>
 #include <vector>
 
@@ -75,15 +76,29 @@ bool TrustDirectory(SSL_CTX* context, const std::string& path) {
   return has_found;
 }
 
+// These are OpenSSL's variables. A path that cannot be read is ignored, as it is there.
+bool TrustEnvironment(SSL_CTX* context) {
+  bool has_found = TrustFile(context, VariableOr("SSL_CERT_FILE", ""));
+  std::istringstream directories(VariableOr("SSL_CERT_DIR", ""));
+  for (std::string directory; std::getline(directories, directory, ':');) {
+    has_found = TrustDirectory(context, directory) || has_found;
+  }
+  return has_found;
+}
+
 bool TrustSystem(SSL_CTX* context) {
   const std::string is_off = text::LowerCase(VariableOr("GRPC_NOT_USE_SYSTEM_SSL_ROOTS", ""));
   if (is_off == "1" || is_off.starts_with('t') || is_off.starts_with('y')) {
     return false;
   }
-  return TrustDirectory(context, VariableOr("GRPC_SYSTEM_SSL_ROOTS_DIR", "")) ||
-         std::ranges::any_of(kSystemAuthorityFiles,
+  if (TrustDirectory(context, VariableOr("GRPC_SYSTEM_SSL_ROOTS_DIR", ""))) {
+    return true;
+  }
+  const bool has_added = TrustEnvironment(context);
+  return std::ranges::any_of(kSystemAuthorityFiles,
                              [&](const char* path) { return TrustFile(context, path); }) ||
-         TrustDirectory(context, "/etc/ssl/certs") || TrustDirectory(context, "/etc/pki/tls/certs");
+         TrustDirectory(context, "/etc/ssl/certs") ||
+         TrustDirectory(context, "/etc/pki/tls/certs") || has_added;
 }
 
 Result<void> LoadAuthorities(SSL_CTX* context, const std::string& pem) {

@@ -69,6 +69,8 @@ struct ReadRequest {
   std::uint32_t page_bytes = 0;
   std::vector<Span> hold{};                 // Requires kAlways.
   std::chrono::milliseconds hold_limit{0};  // Counts from the grant.
+  // The caller starts again by itself after kSnapshotLost, so it need not wait for a silent member.
+  bool can_restart = false;
 };
 
 struct Entry {
@@ -184,7 +186,7 @@ using Connector = Result<std::shared_ptr<Connection>> (*)(std::string_view url,
 
 // Changes with every edit of this file after a release, so that two libraries from different
 // releases refuse each other.
-inline constexpr int kConnectionVersion = 2;
+inline constexpr int kConnectionVersion = 3;
 
 // libfirn_client calls this when it is loaded.
 [[gnu::visibility("default")]] void RegisterConnector(int version, Connector connector);

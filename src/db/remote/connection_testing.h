@@ -21,6 +21,7 @@ namespace firn::remote {
 class ScriptedConnection final : public Connection {
  public:
   Result<ReadResponse> Read(const ReadRequest& request) override {
+    could_restart = request.can_restart;
     ++reads;
     queries += request.queries.size();
     if (request.snapshot != nullptr && losses > 0) {
@@ -76,6 +77,7 @@ class ScriptedConnection final : public Connection {
   ErrorCode commit_error = ErrorCode::kConflict;
 
   int reads = 0;
+  bool could_restart = false;  // Of the last read.
   std::size_t queries = 0;
   int open_snapshots = 0;
   int delayed_writes = 0;  // Writes outside a transaction during a hold.

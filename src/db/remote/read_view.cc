@@ -56,6 +56,7 @@ Result<ReadResponse> ReadView::Read(ReadRequest request) {
     request.hold.clear();
   }
   request.snapshot = snapshot_.get();
+  request.can_restart = can_restart_;
   Result<ReadResponse> response = database_->connection().Read(request);
   if (!response && response.error().code == ErrorCode::kSnapshotLost) {
     is_lost_ = true;

@@ -36,6 +36,8 @@ class ReadView {
 
   // Fixes the state now. If that fails, so does every read.
   void Open();
+  // See ReadRequest::can_restart. Call it before the first read.
+  void AllowRestart() { can_restart_ = true; }
   // All queries must be in one keyspace.
   Result<ReadResponse> Read(ReadRequest request);
   Result<Values> MultiGet(const KeyspaceId& keyspace, std::span<const std::string_view> keys,
@@ -63,6 +65,7 @@ class ReadView {
   const Use use_;
   const std::shared_ptr<Hold> hold_;
   const ProcessMark mark_;
+  bool can_restart_ = false;
   Result<void> status_;
   Mutex adoption_mutex_;
   std::atomic<bool> has_snapshot_{false};  // The next three are constant once it is set.
@@ -85,6 +88,9 @@ auto RunOnView(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* 
     const Result<std::shared_ptr<ReadView>> view = ViewFor(database, snapshot);
     if (!view) {
       return view.error();
+    }
+    if (snapshot == nullptr && run < kRunsMax) {
+      (*view)->AllowRestart();
     }
     auto result = job(**view);
     if (!(*view)->is_lost() || snapshot != nullptr || run == kRunsMax) {

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/calls/known_address.h"
+
+#include <algorithm>
+
+namespace firn::client {
+
+// The statuses that lack a reason here are those of a proxy or the transport when the node is gone.
+bool IsMembersAnswer(const Attempt& attempt) {
+  using enum rpc::RpcCode;
+  const Reason reason = attempt.detail.reason;
+  if (!attempt.was_sent || attempt.detail.foreign_cluster != 0 || reason == Reason::kDraining ||
+      reason == Reason::kNodeStopped) {
+    return false;
+  }
+  const rpc::RpcCode code = attempt.code;
+  return reason != Reason::kUnspecified ||
+         (code != kUnavailable && code != kDeadlineExceeded && code != kCancelled &&
+          code != kInternal && code != kUnknown);
+}
+
+// An advertised address may lie in a private network that drops the client's packets, and each
+// attempt there would cost a second. So it gets no call until a probe has had an answer. The user's
+// own addresses need no such proof, but they too wait while another address works.
+AddressRank RankOf(const KnownAddress& known) {
+  if (known.works()) {
+    return AddressRank::kWorks;
+  }
+  return known.is_named || known.has_answered ? AddressRank::kMayWork : AddressRank::kUnproven;
+}
+
+// A follower must ask the leader before it answers, which the leader would spare. That pays only if
+// the leader is in another zone. Both margins keep the jitter of one machine or rack from deciding.
+bool IsClearlyNearer(const KnownAddress& other, const KnownAddress& current) {
+  constexpr int kFactor = 3;
+  constexpr std::chrono::microseconds kGainMin{500};
+  return other.samples > 0 && current.samples > 0 &&
+         other.round_trip <= current.round_trip / kFactor &&
+         current.round_trip - other.round_trip >= kGainMin;
+}
+
+// A busy moment can spoil a sample, so it takes more evidence to move the reads than to leave them.
+int SamplesNeeded(const KnownAddress& other, const KnownAddress& current) {
+  return IsClearlyNearer(other, current) ? 3 * kSamplesMin : kSamplesMin;
+}
+
+// The least is half the default election timeout. A healthy call takes up to three round trips.
+std::chrono::milliseconds PatienceWith(const KnownAddress& known) {
+  constexpr std::chrono::milliseconds kPatienceMin{250};
+  if (known.samples == 0) {
+    return kPatienceMin;
+  }
+  return std::max(kPatienceMin, std::chrono::ceil<std::chrono::milliseconds>(4 * known.round_trip));
+}
+
+// Time alone cannot tell a slow member from a dead one, so an attempt ends early only if the call
+// has something better to try:
+//
+// - Another member has been elected since the attempt began. The attempt is stuck at the old
+//   leader, or at a follower that waits for it.
+// - The target does not even answer a probe, while a much later probe elsewhere has found a cluster
+//   that is led by another member. As long as the others name the target, nobody else can serve.
+OverdueVerdict JudgeOverdue(const KnownAddress& target, std::chrono::nanoseconds sent_at,
+                            std::span<const KnownAddress> all, const Leadership& leadership) {
+  if (leadership.changed_at > sent_at && leadership.leader_id != target.node_id) {
+    return OverdueVerdict::kLeaderChanged;
+  }
+  const auto has_overtaken = [&target](const KnownAddress& other) {
+    return other.works() && other.leader_id != 0 && other.leader_id != target.node_id &&
+           other.answered_probe_at >= *target.silent_since + kProbeInterval;
+  };
+  return target.silent_since && std::ranges::any_of(all, has_overtaken)
+             ? OverdueVerdict::kOvertaken
+             : OverdueVerdict::kKeepWaiting;
+}
+
+}  // namespace firn::client
