@@ -252,8 +252,9 @@ class RemoteAttempts final : public PlannedAttempts {
         thread_scope_.emplace(hold_);
       }
     }
-    Transaction transaction(
-        std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_));
+    auto attempt = std::make_unique<remote::RemoteTransaction>(database_, hold_, likely_keys_);
+    attempt->view().AllowRestart();
+    Transaction transaction(std::move(attempt));
     transaction.handle().Select(keyspace_);
     transaction.handle().records_scan_bounds = needs_keys();
     return transaction;

@@ -522,7 +522,7 @@ TEST_F(HoldQueueTest, OnlyAWriteThatCanRenewItsKeyPassesAHold) {
   EXPECT_TRUE(passes({kDelete, kAdd}));
 }
 
-// A client's group of writes is such a commit (CallGrouperTest.WritesShareOneCommitThatWaits...).
+// A client of 0.5.0 sends a group of writes as such a commit.
 TEST_F(HoldQueueTest, ACommitThatMustNotWaitIsAnsweredAtOnceAndKeepsNoPlace) {
   Hold(1, {kA});
   const Request& group = Commit(kNoWaitHoldId, kA);

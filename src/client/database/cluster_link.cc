@@ -10,6 +10,7 @@
 #include "client/database/discovery.h"
 #include "client/database/errors.h"
 #include "client/database/login.h"
+#include "client/database/opening.h"
 #include "client/database/requests.h"
 #include "client/database/responses.h"
 #include "client/database/snapshot_read.h"
@@ -30,7 +31,19 @@ ClientOptions ClientOptionsOf(const LinkSetup& setup) {
           .tls = setup.tls,
           .reload_tls = setup.reload_tls,
           .token = setup.url.token,
-          .log_in = LoginOf(setup.url)};
+          .log_in = LoginOf(setup.url),
+          .read_routes = RoutesReaderOf(setup.url)};
+}
+
+// Nothing depends on the answer, so Close need not wait for it. But a proxy or a follower may drop
+// the request of a client that has left.
+CallSpec CloseSessionCall(RetryLoop& loop, std::uint64_t session) {
+  CallSpec spec = SpecOf(kCloseSessionMethod, EncodeCloseSession(session));
+  spec.send = [&loop](OutgoingRequest outgoing, std::function<void(Attempt)> done) {
+    outgoing.ends_when_sent = loop.is_at_leader();
+    loop.transport().Send(std::move(outgoing), std::move(done));
+  };
+  return spec;
 }
 
 }  // namespace
@@ -50,17 +63,9 @@ ClusterLink::~ClusterLink() {
 }
 
 Result<Routes> ClusterLink::Connect() {
-  CallSpec spec = SpecOf(kStatusMethod, "");
-  spec.is_interrupted = setup_.is_interrupted;
-  spec.review = GiveUpAfter{2 * static_cast<int>(setup_.url.endpoints.size())};
-  const Reply<Answer> answer = loop_.Await(std::move(spec));
-  if (!answer) {
-    return ConnectErrorOf(answer.error(), setup_.url.has_tls);
-  }
-  FIRN_TRY_ASSIGN(const DecodedStatus status, FromMember(*answer, DecodeStatus(answer->response)));
-  Routes routes = RoutesOf(setup_.url, answer->endpoint, status);
-  loop_.SetRoutes(routes);
-  if (!status.members.empty()) {
+  FIRN_TRY_ASSIGN(Routes routes,
+                  OpenCluster(loop_, setup_.url, dependencies_, setup_.is_interrupted));
+  if (routes.cluster_id != 0) {  // Otherwise the node has not joined yet.
     routes_expire_at_ = dependencies_.clock->Now() + kRoutesLifetime;
   }
   return routes;
@@ -76,9 +81,8 @@ void ClusterLink::RefreshRoutesIfDue(std::chrono::nanoseconds now) {
       return;
     }
     if (const auto status = DecodeStatus(answer->response); status && !status->members.empty()) {
-      Routes routes = RoutesOf(setup_.url, answer->endpoint, *status);
-      routes.leader.clear();  // Calls may have left the leader because they cannot reach it.
-      loop_.SetRoutes(routes);
+      loop_.SetRoutes(RoutesOf(setup_.url, answer->endpoint, *status));
+      loop_.Survey();
     }
   });
 }
@@ -144,7 +148,7 @@ void ClusterLink::Close() {
   queue_.Flush();
   leases_.Flush();  // A write may be waiting for one of these holds.
   for (const std::uint64_t session : loop_.Drain(limit)) {
-    background_.Start(SpecOf(kCloseSessionMethod, EncodeCloseSession(session)));
+    background_.Start(CloseSessionCall(loop_, session));
   }
   if (loop_.unknown_writes().has_unsettled()) {  // The linger then covers their fences.
     CallSpec after_fences = SpecOf(kStatusMethod, "");

@@ -39,7 +39,7 @@ class ClusterLink {
   ClusterLink(LinkSetup setup, const Routes& routes);
   ~ClusterLink();
 
-  // Finds the members. Unlike other calls, it fails soon if every address refuses connections.
+  // See OpenCluster.
   Result<Routes> Connect();
   // Calls any member, and blocks. Reads and commits are operations instead.
   Result<Answer> Call(const MethodInfo& method, Encoder encode);
@@ -54,7 +54,7 @@ class ClusterLink {
   Transport& transport() const { return loop_.transport(); }
   InterruptCheck interrupt_check() const { return setup_.is_interrupted; }
   Leases& leases() { return leases_; }
-  std::string next_endpoint() const { return loop_.leader(); }  // Empty if unknown.
+  std::string next_endpoint() const { return loop_.reader(); }
 
  private:
   void RefreshRoutesIfDue(std::chrono::nanoseconds now);

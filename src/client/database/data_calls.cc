@@ -124,6 +124,7 @@ class ReadInFlight final : public PendingOperation<remote::ReadResponse> {
       leases_ = {.snapshot = name.token,
                  .releases = Carry(link().leases().TakeRelease(name.endpoint))};
       own.snapshot_member = name.endpoint;
+      own.can_restart = request.can_restart;
     } else if (request.hold.empty()) {
       own.method.is_local = true;
       own.shareable = EncodeRead(request, {.releases = Carry(NextRelease(link()))});

@@ -29,6 +29,7 @@ class Operation {
     // If it may share a call, this replaces `encode`. It has no request id.
     std::string shareable{};
     std::string snapshot_member{};  // Set for a read from a snapshot.
+    bool can_restart = false;       // See remote::ReadRequest.
   };
 
   // `done` must not block.

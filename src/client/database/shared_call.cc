@@ -30,6 +30,12 @@ class SharedCall::Flight {
     }
     outgoing.is_cancelled = flight->is_cancelled_.get();
     outgoing.on_response = [flight](const std::string& bytes) { flight->OnResponse(bytes); };
+    if (outgoing.on_overdue) {  // It refers to the loop, which only a waiting call keeps alive.
+      outgoing.on_overdue = [flight, on_overdue = std::move(outgoing.on_overdue)](
+                                const std::string& endpoint, std::chrono::nanoseconds waited) {
+        return flight->is_awaited() && on_overdue(endpoint, waited);
+      };
+    }
     flight->endpoint_ = outgoing.endpoint;
     flight->departures_ = std::move(departures);
     transport.Send(std::move(outgoing),
@@ -37,6 +43,10 @@ class SharedCall::Flight {
   }
 
  private:
+  bool is_awaited() const {
+    return std::ranges::any_of(departures_, [](const auto& each) { return each.done != nullptr; });
+  }
+
   void OnResponse(const std::string& bytes) {
     const ExchangeResponse response = DecodeExchangeResponse(bytes);
     for (Departure& departure : departures_) {

@@ -34,7 +34,7 @@ void SnapshotRead::AfterFirstRead(Result<RetryLoop::Answer> answer) {
     return End(std::move(answer));
   }
   is_alone_ = setup_.loop.has_one_member();
-  if (is_alone_) {
+  if (!checks_member()) {
     return TryMember(ReadWithin(time_left()), {}, &SnapshotRead::AfterSecondCall);
   }
   TryMember(SpecOf(kStatusMethod, "", {first_timeout() / 2, operation_->request().snapshot_member}),
@@ -46,7 +46,7 @@ void SnapshotRead::AfterSecondCall(Result<RetryLoop::Answer> answer) {
     setup_.outage.NoteNoAnswer(operation_->began_at());
     return End(is_alone_ ? answer.error() : MemberLost(answer.error().context));
   }
-  if (answer && !is_alone_) {
+  if (answer && checks_member()) {
     return TryMember(ReadWithin(time_left()), {}, &SnapshotRead::End);
   }
   End(std::move(answer));

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads from a snapshot's member. Fails with kSnapshotLost if that member is dead, or if it hangs
-// and the cluster has others. Only a second, cheap request can tell a slow read from a hung member.
+// and the cluster has others: soon if the caller can restart, and otherwise at the deadline. Only a
+// second, cheap request can tell a slow read from a hung member.
 #pragma once
 
 #include <chrono>
@@ -37,6 +38,8 @@ class SnapshotRead : public std::enable_shared_from_this<SnapshotRead> {
   void AfterSecondCall(Result<RetryLoop::Answer> answer);
   void End(Result<RetryLoop::Answer> answer) { operation_->End(std::move(answer)); }
 
+  // A read gives up before its deadline only if a new snapshot on another member can follow.
+  bool checks_member() const { return operation_->request().can_restart && !is_alone_; }
   CallSpec ReadWithin(std::chrono::milliseconds timeout) const;
   std::chrono::milliseconds first_timeout() const;
   std::chrono::milliseconds time_left() const;

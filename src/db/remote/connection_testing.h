@@ -23,6 +23,7 @@ class ScriptedConnection final : public Connection {
   UrlSettings url_settings() const override { return {}; }
 
   Result<ReadResponse> Read(const ReadRequest& request) override {
+    could_restart = request.can_restart;
     ++reads;
     queries += request.queries.size();
     if (request.snapshot != nullptr && losses > 0) {
@@ -89,6 +90,7 @@ class ScriptedConnection final : public Connection {
   ErrorCode commit_error = ErrorCode::kConflict;
 
   int reads = 0;
+  bool could_restart = false;  // Of the last read.
   std::size_t queries = 0;
   std::size_t rows_sent = 0;
   int open_snapshots = 0;

@@ -40,6 +40,8 @@ class ReadView {
 
   // Fixes the state now. If that fails, so does every read.
   void Open();
+  // See ReadRequest::can_restart. Call it before the first read.
+  void AllowRestart() { can_restart_ = true; }
   // Takes a result of PageRequestFor. A kept page may have another size, and exceed the span. A new
   // one may overlap kept rows, because to read around them would cost round trips.
   Result<std::shared_ptr<const Page>> ReadPage(ReadRequest request);
@@ -72,6 +74,7 @@ class ReadView {
   const Use use_;
   const std::shared_ptr<Hold> hold_;
   const ProcessMark mark_;
+  bool can_restart_ = false;
   Result<void> status_;
   Mutex adoption_mutex_;
   std::atomic<bool> has_snapshot_{false};  // The next three are constant once it is set.
@@ -95,6 +98,9 @@ auto RunOnView(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* 
     const Result<std::shared_ptr<ReadView>> view = ViewFor(database, snapshot);
     if (!view) {
       return view.error();
+    }
+    if (snapshot == nullptr && run < kRunsMax) {
+      (*view)->AllowRestart();
     }
     auto result = job(**view);
     if (!(*view)->is_lost() || snapshot != nullptr || run == kRunsMax) {
