@@ -184,11 +184,12 @@ class Database {
   // programs that run briefly, an occasional Open is as slow as a compaction: see Close.
   //
   // Opening a cluster takes a few round trips, and fails at once if every address refuses
-  // connections. A wrong password or a missing permission is kInvalidArgument. Options that tune
-  // files and memory have no effect, `error_if_exists` always fails, and merge operators and
-  // compaction filters return kUnsupported. Each new connection reads the certificate files again.
-  // Error messages never show the URL's password or token. Every member must support cluster
-  // level 7 (CHANGELOG.md lists the level of each release).
+  // connections, unless the URL has `open_timeout`. It needs a member that knows a leader. A wrong
+  // password or a missing permission is kInvalidArgument. Options that tune files and memory have
+  // no effect, `error_if_exists` always fails, and merge operators and compaction filters return
+  // kUnsupported. Each new connection reads the certificate files again. Error messages never show
+  // the URL's password or token. Every member must support cluster level 7 (CHANGELOG.md lists the
+  // level of each release).
   //
   // "firn://db1,db2/search", or "?keyspace=search" after a socket's path, opens that keyspace.
   // Percent-encode any punctuation in the name other than "-._~". A missing keyspace is created, or
