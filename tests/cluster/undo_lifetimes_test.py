@@ -103,3 +103,19 @@ def test_another_lease_is_a_change_unless_the_former_one_has_ended(tmp_path: pat
         assert "2 reverted" in node.firn(*undo, "--overwrite", "--expired").stdout
         rows = [node.etcd("KV/Range", key=key.encode())["kvs"][0] for key in keys]
         assert [int(row.get("lease", 0)) for row in rows] == [0, 1, 3]
+
+
+def test_a_handle_says_how_to_go_on_after_the_undo_of_its_keyspace(tmp_path: pathlib.Path) -> None:
+    with Member(tmp_path / "node", tmp_path / "archive") as node:
+        address = node.start().addresses["client"]
+        target = Target("--endpoints", address)
+        with firn.open(f"firn://{address}/s") as db:
+            db["k"] = "v"
+            target.mark()
+            db.drop_keyspace("s")
+            assert "1 recreated" in target.undo()
+            with pytest.raises(firn.NotFound, match="'firn undo': open the keyspace or its URL again"):
+                db.get("k")
+            assert db.keyspace("s")["k"] == b"v"
+        with firn.open(f"firn://{address}/s") as db:
+            assert db["k"] == b"v"
