@@ -262,7 +262,8 @@ TEST_F(OperationQueueTest, AColdOrHeldKeyDelaysNoOther) {
   Put("b");
   EXPECT_EQ(OutcomesAfter(0ms), (Words{"pending", "a", "pending", "1"}));
   EXPECT_EQ(OutcomesAfter(900ms), (Words{"cold", "a", "4", "1"}));
-  EXPECT_EQ(Calls(), (Counts{{"Exchange", 1}, {"Commit", 1}}));
+  // The two late answers share one probe of their member.
+  EXPECT_EQ(Calls(), (Counts{{"Exchange", 1}, {"Commit", 1}, {"GetStatus", 1}}));
   EXPECT_EQ(applied_, (Counts{{"b", 1}, {"held", 1}}));
 }
 
