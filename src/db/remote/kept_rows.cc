@@ -105,7 +105,7 @@ std::shared_ptr<const Page> KeptRows::FindPage(std::uint32_t keyspace, Cut from,
   return rows != keyspaces_.end() ? rows->second.FindPage(from, is_forward, needs_values) : nullptr;
 }
 
-void KeptRows::AddPage(std::uint32_t keyspace, std::shared_ptr<const Page> page) {
+void KeptRows::AddPage(std::uint32_t keyspace, const std::shared_ptr<const Page>& page) {
   const ScanBounds& covered = page->covered;
   const std::size_t bytes = KeptBytesOf(*page);
   if (bytes > kKeptRowsBytesMax || !Precedes(covered.lower, covered.upper)) {
@@ -123,7 +123,7 @@ void KeptRows::AddPage(std::uint32_t keyspace, std::shared_ptr<const Page> page)
     return;  // Another thread has fetched a page that contains this one.
   }
   next = pages.erase(next, std::find_if(next, pages.end(), ends_later));
-  pages.try_emplace(next, covered.lower, std::move(page));
+  pages.try_emplace(next, covered.lower, page);
 }
 
 void KeptRows::MakeRoomFor(std::size_t bytes) {

@@ -40,7 +40,7 @@ class KeptRows {
   // Returns a page that covers the keys next to `from` in that direction, or null.
   std::shared_ptr<const Page> FindPage(std::uint32_t keyspace, Cut from, bool is_forward,
                                        bool needs_values) const;
-  void AddPage(std::uint32_t keyspace, std::shared_ptr<const Page> page);
+  void AddPage(std::uint32_t keyspace, const std::shared_ptr<const Page>& page);
 
  private:
   struct Row {
