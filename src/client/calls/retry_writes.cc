@@ -90,14 +90,14 @@ Reply<WriteOutcome> RetryLoop::Settle(const WriteId& id, CallOptions options,
                        ", but this is cluster " + text::HexNumber(cluster, 16) +
                        ": check the address; after a restore, read to find out whether it is here"};
   }
-  FenceCall fence(id);
-  CallSpec spec = fence.Spec(transport());
+  const auto fence = std::make_shared<FenceCall>(id);
+  CallSpec spec = fence->Spec(transport());
   spec.options = std::move(options);
   spec.is_interrupted = is_interrupted;
   spec.ends_at_drain = true;
   spec.only_cluster = cluster;
   const Reply<Answer> reply = Await(std::move(spec));
-  const Reply<Verdict> outcome = fence.OutcomeOf(reply ? nullptr : &reply.error());
+  const Reply<Verdict> outcome = fence->OutcomeOf(reply ? nullptr : &reply.error());
   if (own_endpoint && (outcome || id.cluster != cluster_id_)) {
     OnFenceEnded(id, *own_endpoint, outcome);
   }

@@ -68,7 +68,8 @@ struct OutgoingRequest {
 };
 inline constexpr std::chrono::milliseconds kOverdueCheckInterval{50};
 
-// Returns true to end a wait. See OptionValues::is_interrupted.
+// Returns true to end a wait. See OptionValues::is_interrupted. It may yield to a greenlet, which
+// then occupies the caller's stack while the call goes on. So no callback may refer to that stack.
 using InterruptCheck = bool (*)();
 inline constexpr std::chrono::milliseconds kInterruptCheckInterval{100};
 

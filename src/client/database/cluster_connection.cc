@@ -73,9 +73,8 @@ class ClusterConnection final : public remote::Connection {
   Result<remote::ChangePage> Changes(std::uint64_t after_revision, std::uint64_t cluster_id,
                                      const std::optional<remote::Span>& scope) override {
     FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
-    const auto encode = [&](const RequestTag&) {
-      return EncodeChanges(after_revision, cluster_id, scope);
-    };
+    const auto encode = [request = EncodeChanges(after_revision, cluster_id, scope)](
+                            const RequestTag&) { return request; };
     FIRN_TRY_ASSIGN(ClusterLink::Answer answer, (*link)->Call(kChangesMethod, encode));
     auto buffer = std::make_shared<const std::string>(std::move(answer.response));
     FIRN_TRY_ASSIGN(remote::ChangePage page,
@@ -172,7 +171,7 @@ class ClusterConnection final : public remote::Connection {
 
   Result<ClusterLink::Answer> CallKeyspace(const MethodInfo& method, const std::string& request) {
     FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
-    return (*link)->Call(method, [&request](const RequestTag& tag) {
+    return (*link)->Call(method, [request](const RequestTag& tag) {
       return WithRequestId(request, RequestIdField::kKeyspace, tag);
     });
   }

@@ -90,14 +90,12 @@ void ClusterLink::RefreshRoutesIfDue(std::chrono::nanoseconds now) {
 Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder encode) {
   const std::chrono::nanoseconds start = dependencies_.clock->Now();
   FIRN_TRY(outage_.Admit(start));
-  CallErrors errors(method.retry != RetryPolicy::kAlways);
+  const auto errors = std::make_shared<CallErrors>(method.retry != RetryPolicy::kAlways);
   CallSpec spec = CurrentDataSpec(method);
   spec.encode = std::move(encode);
   spec.is_interrupted = setup_.is_interrupted;
-  spec.review = [&errors](const Attempt& attempt, Diagnosis& diagnosis) {
-    errors.Review(attempt, diagnosis);
-  };
-  return FinishCall(loop_.Await(std::move(spec)), errors, start);
+  spec.review = std::bind_front(&CallErrors::Review, errors);
+  return FinishCall(loop_.Await(std::move(spec)), *errors, start);
 }
 
 OperationPtr ClusterLink::NewOperation(Operation::Request request,

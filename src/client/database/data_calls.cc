@@ -29,7 +29,8 @@ Error InheritedSnapshot() {
 }
 
 // The caller's side of an operation. It owns the link, so the link never ends on the transport's
-// thread. In a forked child, it leaves everything to the parent.
+// thread. In a forked child, it leaves everything to the parent. It lives on the heap, and other
+// threads never follow its reference to the caller's request: see InterruptCheck.
 template <typename T>
 class PendingOperation : public remote::Pending<T> {
  public:
@@ -115,27 +116,28 @@ class PendingOperation : public remote::Pending<T> {
 class ReadInFlight final : public PendingOperation<remote::ReadResponse> {
  public:
   ReadInFlight(SharedLink shared, const remote::ReadRequest& request)
-      : PendingOperation(std::move(shared)), request_(request) {
-    Operation::Request own{.method = kReadMethod, .encode = [this](const RequestTag&) {
-                             return EncodeRead(request_, leases_);
-                           }};
+      : PendingOperation(std::move(shared)), request_(request), hold_limit_(request.hold_limit) {
+    Operation::Request own{.method = kReadMethod};
+    LeaseFields leases;
     if (request.snapshot != nullptr) {
       const SnapshotName& name = static_cast<const MemberSnapshot&>(*request.snapshot).name();
-      leases_ = {.snapshot = name.token,
-                 .releases = Carry(link().leases().TakeRelease(name.endpoint))};
+      leases = {.snapshot = name.token,
+                .releases = Carry(link().leases().TakeRelease(name.endpoint))};
       own.snapshot_member = name.endpoint;
       own.can_restart = request.can_restart;
     } else if (request.hold.empty()) {
       own.method.is_local = true;
-      own.shareable = EncodeRead(request, {.releases = Carry(NextRelease(link()))});
+      own.may_share = true;
+      leases = {.releases = Carry(NextRelease(link()))};
     } else {  // It may wait for long, so it shares no call and carries no release.
       FIRN_CHECK(request.opens == remote::ReadRequest::Opens::kAlways);
-      leases_ = {.hold_id = link().leases().NewHoldId(),
-                 .hold_timeout = Leases::HoldTimeout(request.hold_limit)};
+      hold_id_ = link().leases().NewHoldId();
+      leases = {.hold_id = hold_id_, .hold_timeout = Leases::HoldTimeout(hold_limit_)};
     }
+    own.bytes = EncodeRead(request, leases);
     Prepare(std::move(own));
   }
-  // If nobody has taken the outcome, taking it here releases its snapshot and its hold.
+  // If the outcome was not taken, taking it here releases its snapshot and its hold.
   ~ReadInFlight() override {
     CancelAndWait();
     if (!is_taken_ && !shared_link()->is_inherited()) {
@@ -149,8 +151,8 @@ class ReadInFlight final : public PendingOperation<remote::ReadResponse> {
     auto buffer = std::make_shared<const std::string>(std::move(own.response));
     Result<DecodedRead> read = FromMember(own, DecodeRead(*buffer, request_));
     if (!read) {
-      if (leases_.hold_id != 0) {
-        link().leases().ReleaseHold(leases_.hold_id);
+      if (hold_id_ != 0) {
+        link().leases().ReleaseHold(hold_id_);
       }
       return read.error();
     }
@@ -159,21 +161,21 @@ class ReadInFlight final : public PendingOperation<remote::ReadResponse> {
     if (request_.snapshot == nullptr && !read->snapshot.empty()) {
       response.snapshot = std::make_shared<MemberSnapshot>(
           shared_link(), SnapshotName{std::move(own.endpoint), std::string(read->snapshot)},
-          read->snapshot_timeout, leases_.hold_id);
+          read->snapshot_timeout, hold_id_);
     }
     return response;
   }
 
  private:
   void UpdateHold() override {
-    if (const std::uint64_t id = leases_.hold_id; id != 0) {
-      answer() ? link().leases().RenewHold(id, request_.hold_limit)
-               : link().leases().ReleaseHold(id);
+    if (const std::uint64_t id = hold_id_; id != 0) {
+      answer() ? link().leases().RenewHold(id, hold_limit_) : link().leases().ReleaseHold(id);
     }
   }
 
   const remote::ReadRequest& request_;
-  LeaseFields leases_;
+  const std::chrono::milliseconds hold_limit_;
+  std::uint64_t hold_id_ = 0;
   bool is_taken_ = false;
 };
 
@@ -203,22 +205,17 @@ class CommitInFlight final : public PendingOperation<std::uint64_t> {
  public:
   // A commit without mutations needs no session, so it stays out of calls that have one.
   CommitInFlight(SharedLink shared, const remote::CommitRequest& request)
-      : PendingOperation(std::move(shared)), request_(request) {
+      : PendingOperation(std::move(shared)) {
     auto* const snapshot = static_cast<MemberSnapshot*>(request.snapshot);
     const bool releases =
         snapshot != nullptr && request.releases_snapshot && snapshot->ClaimRelease();
-    leases_ = {.hold_id = snapshot == nullptr ? 0 : snapshot->ClaimHold(),
-               .releases = Carry(releases ? snapshot->name() : NextRelease(link()))};
+    hold_id_ = snapshot == nullptr ? 0 : snapshot->ClaimHold();
+    const LeaseFields leases{.hold_id = hold_id_,
+                             .releases = Carry(releases ? snapshot->name() : NextRelease(link()))};
     const bool is_write = !request.mutations.empty();
-    Operation::Request own{.method = is_write ? AsWrite(kCommitMethod) : kCommitMethod};
-    if (is_write && BytesOfMutations(request) <= OperationQueue::kShareableBytesMax) {
-      own.shareable = EncodeCommit(request, leases_);
-    } else {
-      own.encode = [this](const RequestTag& tag) {
-        return WithRequestId(EncodeCommit(request_, leases_), RequestIdField::kCommit, tag);
-      };
-    }
-    Prepare(std::move(own));
+    Prepare({.method = is_write ? AsWrite(kCommitMethod) : kCommitMethod,
+             .bytes = EncodeCommit(request, leases),
+             .may_share = is_write});
   }
   ~CommitInFlight() override { CancelAndWait(); }
 
@@ -231,14 +228,13 @@ class CommitInFlight final : public PendingOperation<std::uint64_t> {
 
  private:
   void UpdateHold() override {
-    if (const std::uint64_t id = leases_.hold_id; id != 0) {
+    if (const std::uint64_t id = hold_id_; id != 0) {
       const bool has_ended = answer() || answer().error().code == ErrorCode::kConflict;
       has_ended ? link().leases().ForgetHold(id) : link().leases().ReleaseHold(id);
     }
   }
 
-  const remote::CommitRequest& request_;
-  LeaseFields leases_;
+  std::uint64_t hold_id_ = 0;
 };
 
 }  // namespace
@@ -252,12 +248,12 @@ Result<SharedLink> LinkOfSnapshot(const remote::ServerSnapshot& snapshot) {
 }
 
 Result<remote::ReadResponse> AwaitRead(SharedLink link, const remote::ReadRequest& request) {
-  return ReadInFlight(std::move(link), request).SubmitAndWait();
+  return std::make_unique<ReadInFlight>(std::move(link), request)->SubmitAndWait();
 }
 
 Result<std::uint64_t> AwaitCommit(SharedLink link, const remote::CommitRequest& request) {
   FIRN_TRY(CheckCommitRequest(request));
-  return CommitInFlight(std::move(link), request).SubmitAndWait();
+  return std::make_unique<CommitInFlight>(std::move(link), request)->SubmitAndWait();
 }
 
 std::unique_ptr<remote::PendingRead> SubmitRead(SharedLink link, const remote::ReadRequest& request,

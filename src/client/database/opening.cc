@@ -97,13 +97,13 @@ void StartFirstCalls(RetryLoop& loop, const ClusterUrl& url,
 
 Result<void> ReadWithQuorum(RetryLoop& loop, std::chrono::milliseconds timeout,
                             InterruptCheck is_interrupted) {
-  CallErrors errors(false);
+  const auto errors = std::make_shared<CallErrors>(false);
   CallSpec spec = SpecOf({.path = kReadMethod.path, .is_local = true}, EncodeRead({}, {}),
                          {.timeout = timeout});
   spec.is_interrupted = is_interrupted;
-  spec.review = std::bind_front(&CallErrors::Review, &errors);
+  spec.review = std::bind_front(&CallErrors::Review, errors);
   const Reply<RetryLoop::Answer> answer = loop.Await(std::move(spec));
-  return answer ? Result<void>() : errors.ErrorOf(answer.error());
+  return answer ? Result<void>() : errors->ErrorOf(answer.error());
 }
 
 // If the leader is about as far as the member that has answered, its probe returns in a moment.

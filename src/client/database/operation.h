@@ -24,10 +24,8 @@ class Operation {
 
   struct Request {
     MethodInfo method;
-    // Serializes it for a call of its own. It is not used after the end.
-    std::function<std::string(const RequestTag&)> encode{};
-    // If it may share a call, this replaces `encode`. It has no request id.
-    std::string shareable{};
+    std::string bytes{};  // Without a request id.
+    bool may_share = false;
     std::string snapshot_member{};  // Set for a read from a snapshot.
     bool can_restart = false;       // See remote::ReadRequest.
   };

@@ -32,8 +32,8 @@ OperationQueue::~OperationQueue() {
 }
 
 void OperationQueue::Submit(const OperationPtr& operation) {
-  const std::size_t bytes = operation->request().shareable.size();
-  if (bytes == 0 || bytes > kShareableBytesMax ||
+  const Operation::Request& request = operation->request();
+  if (!request.may_share || request.bytes.empty() || request.bytes.size() > kShareableBytesMax ||
       operation->began_at() < single_calls_until_.load()) {
     return SendAlone(operation);
   }
@@ -72,7 +72,7 @@ void OperationQueue::Flush() {
       continue;
     }
     std::vector<OperationPtr>& list = operation->is_write() ? commits : reads;
-    const std::size_t own_bytes = operation->request().shareable.size();
+    const std::size_t own_bytes = operation->request().bytes.size();
     if (list.size() == kReadsOrCommitsMax || bytes + own_bytes > kCallBytesMax) {
       SendTogether(std::exchange(reads, {}), std::exchange(commits, {}));
       bytes = 0;
@@ -96,9 +96,7 @@ void OperationQueue::SendAlone(const OperationPtr& operation) {
   const Operation::Request& request = operation->request();
   CallSpec spec = CurrentDataSpec(request.method);
   spec.encode = [&request](const RequestTag& tag) {
-    return request.shareable.empty()
-               ? request.encode(tag)
-               : WithRequestId(request.shareable, RequestIdField::kCommit, tag);
+    return WithRequestId(request.bytes, RequestIdField::kCommit, tag);
   };
   spec.review = [&errors = *errors](const Attempt& attempt, Diagnosis& diagnosis) {
     errors.Review(attempt, diagnosis);

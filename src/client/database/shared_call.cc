@@ -137,7 +137,7 @@ std::string SharedCall::Encode(const RequestTag& tag) {
     id.index = static_cast<std::uint32_t>(listed.size());
     if (operation != nullptr &&
         (is_repetition || (is_write_ ? operation->Enlist(id) : !operation->has_ended()))) {
-      AppendToExchange(request, is_write_, operation->request().shareable);
+      AppendToExchange(request, is_write_, operation->request().bytes);
       listed.push_back(std::move(operation));
     }
   }

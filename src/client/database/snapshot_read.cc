@@ -79,9 +79,7 @@ void SnapshotRead::TryMember(CallSpec spec, std::chrono::milliseconds transfer_t
 
 CallSpec SnapshotRead::ReadWithin(std::chrono::milliseconds timeout) const {
   const Operation::Request& request = operation_->request();
-  return {.method = request.method,
-          .encode = request.encode,
-          .options = {timeout, request.snapshot_member}};
+  return SpecOf(request.method, request.bytes, {timeout, request.snapshot_member});
 }
 
 std::chrono::milliseconds SnapshotRead::first_timeout() const {
