@@ -159,6 +159,9 @@ void Endpoints::OnStatus(const Routes& routes, bool lists_members, Time now) {
   }
   if (routes.term > leadership_.term) {
     leadership_ = {routes.leader_id, routes.term, leadership_.term == 0 ? Time::min() : now};
+    for (KnownAddress& each : known_) {
+      each.failing_since.reset();
+    }
     ForgetFailures();
   }
   if (const KnownAddress* leader = FindLeader()) {
@@ -264,6 +267,9 @@ void Endpoints::OnAttempt(const std::string& address, const Attempt& attempt, Ti
 }
 
 void Endpoints::OnSuccess(const std::string& address) {
+  if (KnownAddress* known = Edit(address)) {
+    known->failing_since.reset();
+  }
   if (leader_.empty()) {
     leader_ = address;
   }
@@ -286,7 +292,11 @@ Endpoints::Probes Endpoints::OnFailure(const std::string& address, bool is_read,
     if (known.address == address) {
       known.is_avoided = true;
       known.has_failed_read = known.has_failed_read || is_read;
-      known.failed_at = now;
+      known.failing_since = known.failing_since.value_or(now);
+      if (now - *known.failing_since >= kFailingTimeMax) {
+        known.failed_at = now;
+        known.failing_since.reset();
+      }
     }
     if (known_.size() > 1) {
       AddProbe(known, kProbeInterval, now, probes);

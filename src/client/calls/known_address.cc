@@ -45,12 +45,18 @@ int SamplesNeeded(const KnownAddress& other, const KnownAddress& current) {
 }
 
 // The least is half the default election timeout. A healthy call takes up to three round trips.
-std::chrono::milliseconds PatienceWith(const KnownAddress& known) {
-  constexpr std::chrono::milliseconds kPatienceMin{250};
-  if (known.samples == 0) {
-    return kPatienceMin;
-  }
-  return std::max(kPatienceMin, std::chrono::ceil<std::chrono::milliseconds>(4 * known.round_trip));
+// A tunnel accepts an upload at once and passes it on slowly, with the probe behind it, so that the
+// member seems silent. Hence the time for the bytes, and twice as much after each timeout.
+std::chrono::milliseconds PatienceWith(const KnownAddress& known, std::size_t request_bytes,
+                                       int timeouts) {
+  using std::chrono::milliseconds;
+  constexpr milliseconds kPatienceMin{250};
+  constexpr std::size_t kSlowBytesPerMillisecond = 100;
+  constexpr int kGrowthStepsMax = 10;
+  const milliseconds trips =
+      known.samples == 0 ? milliseconds(0) : std::chrono::ceil<milliseconds>(4 * known.round_trip);
+  const milliseconds upload(request_bytes / kSlowBytesPerMillisecond);
+  return (std::max(kPatienceMin, trips) + upload) * (1 << std::min(timeouts, kGrowthStepsMax));
 }
 
 // Time alone cannot tell a slow member from a dead one, so an attempt ends early only if the call
@@ -59,7 +65,7 @@ std::chrono::milliseconds PatienceWith(const KnownAddress& known) {
 // - Another member has been elected since the attempt began. The attempt is stuck at the old
 //   leader, or at a follower that waits for it.
 // - The target does not even answer a probe, while a much later probe elsewhere has found a cluster
-//   that is led by another member. As long as the others name the target, nobody else can serve.
+//   that is led by another member. As long as the others name the target, no other can serve.
 OverdueVerdict JudgeOverdue(const KnownAddress& target, std::chrono::nanoseconds sent_at,
                             std::span<const KnownAddress> all, const Leadership& leadership) {
   if (leadership.changed_at > sent_at && leadership.leader_id != target.node_id) {

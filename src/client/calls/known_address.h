@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -16,6 +17,9 @@ namespace firn::client {
 
 // Probes of one address are at least this far apart, unless they measure its distance.
 inline constexpr std::chrono::milliseconds kProbeInterval{100};
+// A name moves to its next address only after failing for longer than an election, which a healthy
+// member fails too. With servers of 0.5.0, the move loses that member's snapshots.
+inline constexpr std::chrono::seconds kFailingTimeMax{2};
 
 struct KnownAddress {
   using Time = std::chrono::nanoseconds;
@@ -30,7 +34,8 @@ struct KnownAddress {
   bool is_avoided = false;       // It has failed a call, although its status may look well.
   bool has_failed_read = false;  // A write may have failed only because of the leader.
   bool is_shared = false;        // Different members have answered here, as behind a load balancer.
-  Time failed_at = Time::min();
+  std::optional<Time> failing_since{};  // Its first failure since it last served or moved.
+  Time failed_at = Time::min();         // When it had last failed for kFailingTimeMax.
 
   // From its last status; see Routes.
   bool is_direct = false;
@@ -61,7 +66,9 @@ int SamplesNeeded(const KnownAddress& other, const KnownAddress& current);
 bool IsClearlyNearer(const KnownAddress& other, const KnownAddress& current);
 
 // Returns how long an attempt may go unanswered before the client starts to probe.
-std::chrono::milliseconds PatienceWith(const KnownAddress& known);
+// `timeouts` counts the call's earlier attempts that have timed out.
+std::chrono::milliseconds PatienceWith(const KnownAddress& known, std::size_t request_bytes,
+                                       int timeouts);
 
 struct Leadership {
   std::uint64_t leader_id = 0;

@@ -72,7 +72,7 @@ bool RetryLoop::Call::Route(OutgoingRequest& outgoing) {
   if (const KnownAddress* known = endpoints.Find(outgoing.endpoint)) {
     outgoing.failed_at = known->failed_at;
     if (IsWatched()) {
-      outgoing.patience = PatienceWith(*known);
+      outgoing.patience = PatienceWith(*known, request_.size(), timeouts_);
       outgoing.on_overdue = [&loop = retry_loop_](const std::string& address,
                                                   std::chrono::nanoseconds waited) {
         return loop.OnOverdue(address, waited);

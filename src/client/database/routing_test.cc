@@ -285,6 +285,36 @@ TEST_F(RoutingTest, AForwardedWriteStopsWaitingForASilentLeader) {
   EXPECT_LE(TripsOfPut(), 60 + 25);
 }
 
+// The tunnel takes a second for the upload, and probes wait behind it.
+TEST_F(RoutingTest, AnUploadThroughASlowTunnelIsSentOnce) {
+  paths_ = {{"p:1", {{2}}}, {"q:1", {{3}}}};
+  ASSERT_TRUE(Open("firn://p:1,q:1") && Put());
+  std::map<std::string, std::chrono::nanoseconds> busy_until;
+  cluster_->serve = [&](const std::string& method, const OutgoingRequest& outgoing) {
+    std::chrono::nanoseconds& until = busy_until[outgoing.endpoint];
+    until = std::max(until, Now()) + std::chrono::microseconds(outgoing.request.size());
+    Step step = Serve(method, outgoing);
+    step.delay += std::chrono::floor<milliseconds>(until - Now());
+    return step;
+  };
+  cluster_->sent.clear();
+  const std::string value(1'000'000, 'v');
+  EXPECT_TRUE(connection_->Commit({.mutations = {{.key = "k", .value = value}}}));
+  EXPECT_EQ(cluster_->sent["Commit"].size(), 1);
+  connection_.reset();
+}
+
+TEST_F(RoutingTest, ANameKeepsItsAddressThroughAnElectionButNotThroughAnOutage) {
+  paths_ = {{"p:1", {{2}}}};
+  for (const auto& [outage, moves] : {std::pair(600ms, false), std::pair(5'000ms, true)}) {
+    ASSERT_TRUE(Open("firn://p:1") && Put());
+    leader_ = 0;
+    cluster_->After(outage, [this] { Elect(1); });
+    ASSERT_TRUE(Put());
+    EXPECT_EQ(cluster_->sent["Commit"].back().failed_at > 0s, moves);
+  }
+}
+
 TEST_F(RoutingTest, ASlowCallIsSentOnceAndAnIdleHandleSendsNothing) {
   ASSERT_TRUE(Open("firn://m1:1") && Put());
   cluster_->PassTime(1s);
