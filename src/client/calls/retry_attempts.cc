@@ -60,16 +60,18 @@ void RetryLoop::Call::Send() {
 
 bool RetryLoop::Call::Route(OutgoingRequest& outgoing) {
   const MutexLock lock(retry_loop_.mutex_);
-  const Endpoints& endpoints = retry_loop_.endpoints_;
   const bool is_read = spec_.method.is_local;
-  if (const std::string* searched =
-          search_.cluster_id() == 0 ? nullptr : search_.NextOf(endpoints.addresses())) {
+  if (const std::string* searched = search_.cluster_id() == 0
+                                        ? nullptr
+                                        : search_.NextOf(retry_loop_.endpoints_.addresses())) {
     outgoing.endpoint = *searched;
   } else {
-    outgoing.endpoint = is_read ? endpoints.NextForRead() : endpoints.Next();
+    outgoing.endpoint =
+        is_read ? retry_loop_.endpoints_.NextForRead() : retry_loop_.endpoints_.Next();
   }
-  outgoing.may_forward = outgoing.may_forward || is_read || endpoints.ShouldForward(sent_at_);
-  if (const KnownAddress* known = endpoints.Find(outgoing.endpoint)) {
+  outgoing.may_forward =
+      outgoing.may_forward || is_read || retry_loop_.endpoints_.ShouldForward(sent_at_);
+  if (const KnownAddress* known = retry_loop_.endpoints_.Find(outgoing.endpoint)) {
     outgoing.failed_at = known->failed_at;
     if (IsWatched()) {
       outgoing.patience = PatienceWith(*known, request_.size(), timeouts_);
@@ -79,7 +81,7 @@ bool RetryLoop::Call::Route(OutgoingRequest& outgoing) {
       };
     }
   }
-  return endpoints.HasUntried(outgoing.endpoint, tried_);
+  return retry_loop_.endpoints_.HasUntried(outgoing.endpoint, tried_);
 }
 
 // Whether an attempt may end early: the call must be able to try again, and must expect a prompt
