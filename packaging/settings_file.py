@@ -20,7 +20,7 @@ NO_SETTINGS = ("help", "config")
 
 
 def assignment(name: str, value: str, kind: str) -> str:
-    bare = kind in ("[true|false]", "N")
+    bare = value != "" and kind in ("[true|false]", "N")
     return f"{name} = {value}" if bare else f'{name} = "{value}"'
 
 
