@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Sends a few commits with more mutations than an entry has revisions. They only delete a key that
-// nobody writes, so the other clients' checks run beside wide groups and a floor of revisions.
+// is never written, so the other clients' checks run beside wide groups and a floor of revisions.
 #pragma once
 
 #include <cstdint>

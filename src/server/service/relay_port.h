@@ -56,7 +56,7 @@ class RelayPort {
   // encoded fields. If those need more memory, it restarts the call instead of calling `then`.
   void Relay(NodeId owner, CallContext& call, const google::protobuf::Message& request,
              const Then& then);
-  // Like Relay, for a request whose result nobody awaits. It is dropped at a limit.
+  // Like Relay, for a request whose result is not awaited. It is dropped at a limit.
   void Notify(NodeId owner, const RelayRequestHead& head, const google::protobuf::Message& request);
 
  private:
