@@ -2,7 +2,7 @@
 # How much each part is optimised, in the builds that trade some speed for a shorter wait.
 
 set(FIRN_DB_PARTS version db_directory db_tree db_read compaction db_write db_repair db_follow
-  db_remote db)
+  db_remote db db_async)
 set(FIRN_ARCHIVE_PARTS archive_format archive_setup archive_cold archive_identity archive_restore
   archive_writer archive)
 

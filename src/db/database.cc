@@ -234,8 +234,7 @@ Result<void> Database::DeleteRange(std::string_view lower, std::optional<std::st
 
 Result<void> Database::Write(const WriteBatch& batch, const WriteOptions& options) {
   if (options.expire_after) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "write option expire_after does not apply to batches: set the expiry on each put"};
+    return internal::ExpiryOfBatch();
   }
   // A moved-from batch has a count, but no operations.
   return batch.bytes() == 0 ? Result<void>() : handle().Write(batch, options);
@@ -313,10 +312,7 @@ Result<std::vector<bool>> Database::MultiContains(std::span<const std::string_vi
 
 Result<std::uint64_t> Database::Count(const ScanOptions& range) const {
   if (is_remote()) {
-    FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(range));
-    return remote::RunOnView(handle().remote(), range.snapshot, [&](remote::ReadView& view) {
-      return view.Count(remote::IdOf(handle().keyspace()), bounds);
-    });
+    return remote::CountOn(handle().remote(), remote::IdOf(handle().keyspace()), range).Wait();
   }
   return CountKeys(NewIterator(range));
 }
@@ -325,7 +321,7 @@ Snapshot Database::TakeSnapshot() const {
   if (is_remote()) {
     const auto view =
         std::make_shared<remote::ReadView>(handle().remote(), remote::ReadView::Use::kSnapshot);
-    view->Open();
+    static_cast<void>(view->Open().Wait());  // The snapshot's status reports a failure.
     return Snapshot(
         std::make_shared<internal::SnapshotHandle>(view, SequenceNumber{view->point().revision}));
   }
@@ -334,8 +330,7 @@ Snapshot Database::TakeSnapshot() const {
 
 Iterator Database::NewIterator(const ScanOptions& options) const {
   if (handle().remote() != nullptr) [[unlikely]] {
-    return remote::NewRemoteIterator(remote::ViewFor(handle().remote(), options.snapshot),
-                                     handle().keyspace(), options);
+    return remote::NewRemoteIterator(handle().remote(), handle().keyspace(), options);
   }
   return Iterator(handle().engine().core().reads.NewIterator(
       handle().Stored(options), handle().scope(), handle().CheckKeyspace()));
@@ -393,7 +388,7 @@ Result<RangeEstimate> Database::Estimate(std::string_view lower,
     const remote::Query query{
         .span = remote::SpanOf(remote::IdOf(handle().keyspace()), lower, upper),
         .content = remote::Query::Content::kEstimate};
-    FIRN_TRY_ASSIGN(const auto read, handle().remote()->Read({.queries = {query}}));
+    FIRN_TRY_ASSIGN(const auto read, handle().remote()->Read({.queries = {query}}).Wait());
     return RangeEstimate{.bytes = read.results.front().bytes,
                          .entries = read.results.front().count};
   }

@@ -26,6 +26,11 @@ Error OtherDatabase() {
   return {ErrorCode::kInvalidArgument, "the keyspace belongs to a different database"};
 }
 
+Error ExpiryOfBatch() {
+  return {ErrorCode::kInvalidArgument,
+          "write option expire_after does not apply to batches: set the expiry on each put"};
+}
+
 namespace {
 
 // Rewrites operations to use stored keys.
@@ -118,11 +123,13 @@ class Placement {
                                              const CommitRequest& request,
                                              const WriteOptions& options) {
   const auto kind = request.kind == Kind::kPut ? BatchEntry::Kind::kPut : BatchEntry::Kind::kDelete;
-  return database.remote()->Write({{.keyspace = remote::IdOf(database.keyspace()),
-                                    .kind = kind,
-                                    .key = request.key,
-                                    .value = request.value}},
-                                  options);
+  return database.remote()
+      ->Write({{.keyspace = remote::IdOf(database.keyspace()),
+                .kind = kind,
+                .key = request.key,
+                .value = request.value}},
+              options)
+      .Wait();
 }
 
 }  // namespace
@@ -185,13 +192,18 @@ Result<void> DatabaseHandle::Write(CommitRequest& request, const WriteOptions& o
   return engine_->Write(request, options);
 }
 
+Result<std::vector<remote::Mutation>> DatabaseHandle::MutationsOf(const WriteBatch& batch) const {
+  std::vector<remote::Mutation> mutations;
+  FIRN_TRY(VisitSections(batch, [&](std::string_view operations, const auto& keyspace) {
+    return remote::AppendMutations(operations, remote::IdOf(keyspace), mutations);
+  }));
+  return mutations;
+}
+
 Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& options) const {
   if (remote_ != nullptr) [[unlikely]] {
-    std::vector<remote::Mutation> mutations;
-    FIRN_TRY(VisitSections(batch, [&](std::string_view operations, const auto& keyspace) {
-      return remote::AppendMutations(operations, remote::IdOf(keyspace), mutations);
-    }));
-    return remote_->Write(std::move(mutations), options);
+    FIRN_TRY_ASSIGN(std::vector<remote::Mutation> mutations, MutationsOf(batch));
+    return remote_->Write(std::move(mutations), options).Wait();
   }
   CommitRequest request;
   request.operations = batch.encoded();
@@ -225,9 +237,8 @@ Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch,
 Result<std::vector<std::optional<std::string>>> DatabaseHandle::MultiGet(
     std::span<const std::string_view> keys, const ReadOptions& options, ReadMode mode) const {
   if (remote_ != nullptr) [[unlikely]] {
-    return remote::RunOnView(remote_, options.snapshot, [&](remote::ReadView& view) {
-      return view.MultiGet(remote::IdOf(keyspace_), keys, mode);
-    });
+    return remote::MultiGetOn(remote_, options.snapshot, remote::IdOf(keyspace_), keys, mode)
+        .Wait();
   }
   FIRN_TRY(CheckKeyspace());
   if (keyspace_ == nullptr) {

@@ -20,6 +20,7 @@
 
 namespace firn::remote {
 class RemoteDatabase;
+struct Mutation;
 }  // namespace firn::remote
 
 namespace firn::internal {
@@ -28,6 +29,8 @@ namespace firn::internal {
 Error ReservedKey();
 // The error for a handle that belongs to a different database.
 Error OtherDatabase();
+// The error for WriteOptions::expire_after with a batch.
+Error ExpiryOfBatch();
 
 // Operations with stored keys, and the keyspaces that they write to.
 struct PlacedBatch {
@@ -91,6 +94,9 @@ class DatabaseHandle {
   // Writes the single operation in request.key and request.value.
   Result<void> Write(CommitRequest& request, const WriteOptions& options) const;
   Result<void> Write(const WriteBatch& batch, const WriteOptions& options) const;
+  // For a cluster. They refer to the batch.
+  [[gnu::visibility("hidden")]] Result<std::vector<remote::Mutation>> MutationsOf(
+      const WriteBatch& batch) const;
   [[gnu::visibility("hidden")]] Result<PlacedBatch> Place(
       const WriteBatch& batch,
       std::optional<std::chrono::milliseconds> lifetime = std::nullopt) const;

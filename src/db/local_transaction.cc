@@ -109,6 +109,7 @@ class LocalTransaction final : public internal::OpenTransaction {
   std::shared_ptr<Memtable> own_writes;            // Null before the first write.
   std::vector<Section> sections;  // Operations before the first have the commit's options.
   std::optional<WriteOptions> next_options;  // The next write starts a section with these.
+  bool has_applied_expiry = false;
   SequenceNumber last_own = kFirstOwnSequence;
   const std::shared_ptr<ReadSet> reads = std::make_shared<ReadSet>();
   KeySet scan_bounds;
@@ -217,7 +218,9 @@ Result<void> LocalTransaction::Commit(const WriteOptions& options) {
   if (operations.empty()) {
     return {};  // Read-only: all reads came from one snapshot.
   }
-  ApplyExpiry(*this, options);
+  if (!std::exchange(has_applied_expiry, true)) {  // The gate may send a commit back.
+    ApplyExpiry(*this, options);
+  }
   return ValidateAndWrite(*this, CommitOptions(*this, options));
 }
 

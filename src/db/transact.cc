@@ -175,7 +175,7 @@ class PlannedAttempts : public TransactionAttempts {
   std::chrono::nanoseconds hold_limit_ = kHoldLimitMin;
 };
 
-// The hold belongs to the thread that calls AwaitTurn, so the attempt must stay on it.
+// The hold belongs to the thread that calls AwaitTurn, or to the holder of its GateProxy.
 class LocalAttempts final : public PlannedAttempts {
  public:
   explicit LocalAttempts(const Database& database)
@@ -199,7 +199,9 @@ class LocalAttempts final : public PlannedAttempts {
     return transaction;
   }
 
+  bool needs_turn() const override { return keys_to_hold() != nullptr; }
   const KeySet* AwaitedKeys() const override { return nullptr; }
+  std::shared_ptr<remote::Hold> remote_hold() const override { return nullptr; }
 
   Result<void> Commit(Transaction& transaction, const WriteOptions& options) override {
     Result<void> committed = transaction.Commit(options);
@@ -239,6 +241,8 @@ class RemoteAttempts final : public PlannedAttempts {
         body_(body) {}
 
   Result<void> AwaitTurn() override { return {}; }
+  bool needs_turn() const override { return false; }
+  std::shared_ptr<remote::Hold> remote_hold() const override { return hold_; }
 
   Transaction Begin() override {
     hold_ = nullptr;
@@ -269,7 +273,7 @@ class RemoteAttempts final : public PlannedAttempts {
   }
 
   bool EndAttempt(Transaction& transaction, Result<void>& outcome) override {
-    auto& ended = static_cast<remote::RemoteTransaction&>(transaction.handle());
+    remote::RemoteTransaction& ended = remote::RemoteTransaction::Of(transaction);
     ended.EndHold();
     thread_scope_.reset();
     if (outcome) {
@@ -335,15 +339,17 @@ Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>&
   return RunAttempts(attempts, body, options);
 }
 
-std::unique_ptr<TransactionAttempts> RemoteAttemptsOf(const Database& database) {
+std::unique_ptr<TransactionAttempts> AsynchronousAttemptsOf(const Database& database) {
+  if (!database.is_remote()) {
+    return std::make_unique<LocalAttempts>(database);
+  }
   return std::make_unique<RemoteAttempts>(internal::DatabaseHandle::Of(database),
                                           RemoteAttempts::Body::kAsynchronous);
 }
 
 Result<std::vector<std::optional<std::string>>> FindRemoteKeys(
     Transaction& transaction, std::span<const std::string_view> keys) {
-  return static_cast<remote::RemoteTransaction&>(transaction.handle())
-      .ReadKeys(keys, ReadMode::kKeysOnly);
+  return remote::RemoteTransaction::Of(transaction).ReadKeys(keys, ReadMode::kKeysOnly).Wait();
 }
 
 }  // namespace firn

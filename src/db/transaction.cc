@@ -25,7 +25,7 @@ void WriteOne(internal::OpenTransaction& transaction, Fill&& fill) {
 std::unique_ptr<internal::OpenTransaction> BeginRemoteTransaction(
     const internal::DatabaseHandle& database) {
   auto transaction = std::make_unique<remote::RemoteTransaction>(database.remote());
-  transaction->view().Open();
+  static_cast<void>(transaction->view().Open().Wait());  // Its reads report a failure.
   return transaction;
 }
 

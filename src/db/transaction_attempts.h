@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Decides when a transaction runs again, and which keys it then holds. Database::Transact has this
-// loop, and a binding whose bodies are asynchronous can run it for a cluster:
+// loop, and db/async/attempts.h runs it for bodies that are asynchronous:
 //
 //   for (;;) {
 //     FIRN_TRY(attempts->AwaitTurn());
@@ -12,7 +12,7 @@
 //     }
 //   }
 //
-// Not thread-safe. On a cluster only Commit waits, and the object may move between threads.
+// Not thread-safe.
 #pragma once
 
 #include <memory>
@@ -26,25 +26,32 @@
 #include "firn/database.h"
 
 namespace firn {
+namespace remote {
+class Hold;
+}  // namespace remote
 
 class TransactionAttempts {
  public:
   virtual ~TransactionAttempts() = default;
   // In a directory, waits for the hold if this attempt has one. Does nothing on a cluster.
   virtual Result<void> AwaitTurn() = 0;
+  virtual bool needs_turn() const = 0;
   // On a cluster, the first read takes the snapshot, and waits for the hold.
   virtual Transaction Begin() = 0;
   // The keys for which the next read may wait, or null. Valid until Begin. A binding with few
   // threads must keep some for the holders, and for other keys.
   virtual const KeySet* AwaitedKeys() const = 0;
+  // The hold of the attempt that has begun, if it is on a cluster and has one.
+  virtual std::shared_ptr<remote::Hold> remote_hold() const = 0;
   virtual Result<void> Commit(Transaction& transaction, const WriteOptions& options) = 0;
   // Ends the hold. Returns whether to run the body again: after a commit that conflicted, or after
   // any error if the snapshot was lost. May replace the outcome with the reason to give up.
   virtual bool EndAttempt(Transaction& transaction, Result<void>& outcome) = 0;
 };
 
-// Requires database.is_remote().
-std::unique_ptr<TransactionAttempts> RemoteAttemptsOf(const Database& database);
+// Its holds belong to no thread: in a directory, call AwaitTurn and Commit through a GateProxy.
+// The database must outlive it.
+std::unique_ptr<TransactionAttempts> AsynchronousAttemptsOf(const Database& database);
 
 // Like MultiGet, but downloads no values: a result only tells whether its key exists. Requires a
 // transaction on a cluster.

@@ -45,7 +45,7 @@ void AddToBatch(const Operation& operation, std::chrono::system_clock::time_poin
 // An attempt that reads nothing also takes one round trip.
 Result<void> WriteWithLifetimes(const Database& cluster,
                                 std::span<const Operation* const> operations) {
-  const std::unique_ptr<TransactionAttempts> attempts = RemoteAttemptsOf(cluster);
+  const std::unique_ptr<TransactionAttempts> attempts = AsynchronousAttemptsOf(cluster);
   Transaction transaction = attempts->Begin();
   for (const Operation* operation : operations) {
     ApplyOperation(*operation, transaction);

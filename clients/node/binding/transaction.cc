@@ -68,7 +68,7 @@ Napi::Object HeldTransaction::New(const Napi::CallbackInfo& info,
     held.attempts_ =
         previous.IsObject()
             ? Unwrap(previous.As<Napi::Object>())->attempts_
-            : std::make_shared<RemoteAttempts>(RemoteAttempts{RemoteAttemptsOf(*database)});
+            : std::make_shared<RemoteAttempts>(RemoteAttempts{AsynchronousAttemptsOf(*database)});
     held.attempts_->should_rerun = false;
     held.step_->transaction = std::make_shared<Lazy<Transaction>>(
         [attempts = held.attempts_] { return attempts->policy->Begin(); });

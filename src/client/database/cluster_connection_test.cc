@@ -551,7 +551,7 @@ TEST_F(ClusterConnectionTest, ADatabaseKnowsTheHighestRevisionThatItHasWritten) 
   const remote::RemoteDatabase database({.connection = connection_});
   const auto commit = [&](const remote::CommitRequest& request, const Attempt& answer) {
     cluster_->script["Commit"] = {{answer}};
-    EXPECT_EQ(database.Commit(request).has_value(), answer.code == RpcCode::kOk);
+    EXPECT_EQ(database.Commit(request).Wait().has_value(), answer.code == RpcCode::kOk);
     return database.written_revision();
   };
   const auto at = [](const char* text) { return Answer(FromText<v1::CommitResponse>(text)); };

@@ -45,8 +45,9 @@ class ClusterLink {
   Result<Answer> Call(const MethodInfo& method, Encoder encode);
   // The link must outlive the operation's end, and any call of its Cancel.
   OperationPtr NewOperation(Operation::Request request, std::function<void(Result<Answer>)> done);
-  // Does not block.
+  // These two do not block. An operation may wait for the second.
   void Submit(const OperationPtr& operation);
+  void SendSubmitted() { queue_.SendWhenIdle(); }
   Result<WriteOutcome> Settle(const WriteId& id);
   // Afterwards only reads from snapshots work.
   void Close();

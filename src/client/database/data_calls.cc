@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/database/data_calls.h"
 
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -45,15 +48,20 @@ class PendingOperation : public remote::Pending<T> {
 
   // Requests and cancellations that begin inside Await need no other thread.
   Result<T> SubmitAndWait() {
-    is_over_ = link().transport().Await(
-        waiter_, [this] { link().Submit(operation_); }, link().interrupt_check());
-    if (!is_over_ && shared_->is_inherited()) {
-      const bool is_write = operation_->is_write();
-      return CallErrors(is_write).ErrorOf(
-          {is_write ? FailureKind::kUnknownOutcome : FailureKind::kUnavailable, kInterrupted});
+    return AwaitAfter([this] {
+      link().Submit(operation_);
+      link().SendSubmitted();
+    });
+  }
+
+  void Send() final {
+    if (!shared_->is_inherited()) {
+      link().SendSubmitted();
     }
-    CancelAndWait();
-    return this->Take();
+  }
+
+  Result<T> Await() final {
+    return AwaitAfter([] {});
   }
 
   void Cancel() final {
@@ -83,12 +91,35 @@ class PendingOperation : public remote::Pending<T> {
 
   // The most derived destructor must call this, because the operation uses its members.
   void CancelAndWait() {
-    if (!std::exchange(is_over_, true) && !shared_->is_inherited()) {
-      link().transport().Await(waiter_, [this] { operation_->Cancel(); }, nullptr);
+    if (!shared_->is_inherited() && MustWait()) {
+      is_over_ = link().transport().Await(waiter_, [this] { operation_->Cancel(); }, nullptr);
     }
   }
 
  private:
+  // An operation that ends before its owner waits costs the transport no notification.
+  enum class State : std::uint8_t { kRunning, kAwaited, kEnded };
+
+  bool MustWait() {
+    if (!std::exchange(is_awaited_, true)) {
+      is_over_ = state_.exchange(State::kAwaited) == State::kEnded;
+    }
+    return !is_over_;
+  }
+
+  Result<T> AwaitAfter(const std::function<void()>& start) {
+    if (!shared_->is_inherited() && MustWait()) {
+      is_over_ = link().transport().Await(waiter_, start, link().interrupt_check());
+    }
+    if (!is_over_ && shared_->is_inherited()) {
+      const bool is_write = operation_->is_write();
+      return CallErrors(is_write).ErrorOf(
+          {is_write ? FailureKind::kUnknownOutcome : FailureKind::kUnavailable, kInterrupted});
+    }
+    CancelAndWait();
+    return this->Take();
+  }
+
   // It runs at the end, so that no hold depends on when the caller takes the outcome.
   virtual void UpdateHold() = 0;
 
@@ -101,7 +132,9 @@ class PendingOperation : public remote::Pending<T> {
     if (callback_) {
       callback_(*this);
     }
-    link().transport().Notify(waiter_);
+    if (state_.exchange(State::kEnded) == State::kAwaited) {
+      link().transport().Notify(waiter_);
+    }
   }
 
   const SharedLink shared_;
@@ -110,6 +143,8 @@ class PendingOperation : public remote::Pending<T> {
   std::optional<SnapshotName> release_;
   Result<ClusterLink::Answer> answer_{ClusterLink::Answer()};
   Waiter waiter_;
+  std::atomic<State> state_{State::kRunning};
+  bool is_awaited_ = false;
   bool is_over_ = false;
 };
 

@@ -37,10 +37,14 @@ void OperationQueue::Submit(const OperationPtr& operation) {
       operation->began_at() < single_calls_until_.load()) {
     return SendAlone(operation);
   }
+  const MutexLock lock(mutex_);
+  queued_.push_back(operation);
+}
+
+void OperationQueue::SendWhenIdle() {
   {
     const MutexLock lock(mutex_);
-    queued_.push_back(operation);
-    if (queued_.size() > 1) {
+    if (queued_.empty() || std::exchange(is_scheduled_, true)) {
       return;
     }
     ++idle_tasks_;
@@ -60,6 +64,7 @@ void OperationQueue::Flush() {
   {
     const MutexLock lock(mutex_);
     operations.swap(queued_);
+    is_scheduled_ = false;
   }
   if (operations.size() == 1) {
     return SendAlone(operations.front());

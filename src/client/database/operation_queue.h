@@ -30,7 +30,9 @@ class OperationQueue {
   // Closes the loop.
   ~OperationQueue();
 
+  // An operation that may share a call waits for SendWhenIdle or Flush.
   void Submit(const OperationPtr& operation) FIRN_EXCLUDES(mutex_);
+  void SendWhenIdle() FIRN_EXCLUDES(mutex_);
   // Sends what is queued now.
   void Flush() FIRN_EXCLUDES(mutex_);
 
@@ -44,7 +46,8 @@ class OperationQueue {
 
   Mutex mutex_;
   std::vector<OperationPtr> queued_ FIRN_GUARDED_BY(mutex_);
-  int idle_tasks_ FIRN_GUARDED_BY(mutex_) = 0;  // Those that have not returned.
+  bool is_scheduled_ FIRN_GUARDED_BY(mutex_) = false;  // An idle task will take those.
+  int idle_tasks_ FIRN_GUARDED_BY(mutex_) = 0;         // Those that have not returned.
   ConditionVariable idle_task_ended_;
 };
 

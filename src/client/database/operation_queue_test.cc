@@ -75,6 +75,7 @@ class OperationQueueTest : public ::testing::Test {
           read ? std::string(read->results.at(0).entries.at(0).value) : Describe(read.error());
     };
     own.pending_read = connection_->StartRead(own.read, done).value();
+    own.pending_read->Send();
     return own;
   }
   Submitted& Put(const std::string& key) {
@@ -86,6 +87,7 @@ class OperationQueueTest : public ::testing::Test {
       own.write_id = revision ? "" : WriteIdOf(revision.error());
     };
     own.pending_commit = connection_->StartCommit(own.commit, done).value();
+    own.pending_commit->Send();
     return own;
   }
   Words OutcomesAfter(std::chrono::milliseconds time) {

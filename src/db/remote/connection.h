@@ -159,10 +159,14 @@ class Pending {
   using Callback = std::function<void(Pending&)>;
 
   virtual ~Pending() = default;
+  // Sends it, with all that have started so far. Until then it may wait for others.
+  virtual void Send() = 0;
   // Ends it at once, like an interrupt, unless it has ended. Thread-safe.
   virtual void Cancel() = 0;
   // Decodes the outcome. Call it at most once, and not before the callback.
   virtual Result<T> Take() = 0;
+  // Blocks like Connection::Read until it has ended, and takes the outcome. Call Send first.
+  virtual Result<T> Await() = 0;
 };
 using PendingRead = Pending<ReadResponse>;
 using PendingCommit = Pending<std::uint64_t>;

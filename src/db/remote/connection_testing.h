@@ -110,7 +110,9 @@ class ScriptedConnection final : public Connection {
       return ended;
     }
     explicit Ended(Result<T> outcome) : outcome_(std::move(outcome)) {}
+    void Send() override {}
     void Cancel() override {}
+    Result<T> Await() override { return Take(); }
     Result<T> Take() override { return std::move(outcome_); }
 
    private:

@@ -36,6 +36,7 @@ class Hold {
     snapshot_ = snapshot;
     is_granted_ = true;
   }
+  bool is_requested() const { return is_requested_; }
   bool is_granted() const { return is_granted_; }
   void End();
   // Makes any write of this thread end the hold. That write may wait for another thread's hold,

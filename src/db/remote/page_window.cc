@@ -10,27 +10,38 @@
 
 namespace firn::remote {
 
-Result<const Entry*> PageWindow::Find(Cut from, bool is_forward) {
+std::optional<const Entry*> PageWindow::Find(Cut from, bool is_forward) {
   constexpr const Entry* kNoRow = nullptr;
   if (is_forward && !from) {
     return kNoRow;
   }
   if (page_ == nullptr || Precedes(from, covered_.lower) || Precedes(covered_.upper, from)) {
     pages_before_ = 0;
-    FIRN_TRY(TurnPage(from, from, is_forward));
+    early_ = nullptr;
+    return Want(from, from, is_forward);
   }
-  for (;;) {
-    if (const Entry* const found = FindInPage(from, is_forward)) {
-      const bool is_within =
-          is_forward ? Precedes(found->key, bounds_.upper) : found->key >= bounds_.lower;
-      return is_within ? found : kNoRow;
-    }
-    if (is_forward ? !Precedes(covered_.upper, bounds_.upper) : covered_.lower <= bounds_.lower) {
-      return kNoRow;
-    }
-    ++pages_before_;
-    FIRN_TRY(TurnPage(from, is_forward ? Cut(covered_.upper) : Cut(covered_.lower), is_forward));
+  if (const Entry* const found = FindInPage(from, is_forward)) {
+    const bool is_within =
+        is_forward ? Precedes(found->key, bounds_.upper) : found->key >= bounds_.lower;
+    return is_within ? found : kNoRow;
   }
+  if (has_reached_bound(is_forward)) {
+    return kNoRow;
+  }
+  ++pages_before_;
+  if (is_forward != wanted_.is_forward) {
+    early_ = nullptr;
+  }
+  return Want(from, is_forward ? Cut(covered_.upper) : Cut(covered_.lower), is_forward);
+}
+
+std::nullopt_t PageWindow::Want(Cut from, Cut start, bool is_forward) {
+  wanted_ = {std::optional<std::string>(from), std::optional<std::string>(start), is_forward};
+  return std::nullopt;
+}
+
+bool PageWindow::has_reached_bound(bool is_forward) const {
+  return is_forward ? !Precedes(covered_.upper, bounds_.upper) : covered_.lower <= bounds_.lower;
 }
 
 const Entry* PageWindow::FindInPage(Cut from, bool is_forward) {
@@ -48,18 +59,45 @@ const Entry* PageWindow::FindInPage(Cut from, bool is_forward) {
   return &entries[std::min(at, next_cut_)];
 }
 
-Result<void> PageWindow::TurnPage(Cut from, Cut start, bool is_forward) {
-  const Span span = is_forward ? SpanOf(IdOf(keyspace_), start.value_or(""), bounds_.upper)
-                               : SpanOf(IdOf(keyspace_), bounds_.lower, start);
-  FIRN_TRY_ASSIGN(page_, view_->ReadPage(PageRequestFor(span, is_forward, content_,
-                                                        PageSizeAfter(pages_before_))));
+ScanBounds PageWindow::BoundsAfter(Cut start, bool is_forward) const {
+  return is_forward ? ScanBounds{std::string(start.value_or("")), bounds_.upper}
+                    : ScanBounds{bounds_.lower, std::optional<std::string>(start)};
+}
+
+ReadRequest PageWindow::RequestFor(const ScanBounds& rest, bool is_forward,
+                                   std::uint32_t pages_before) const {
+  return PageRequestFor(SpanOf(IdOf(keyspace_), rest.lower, rest.upper), is_forward, content_,
+                        PageSizeAfter(pages_before));
+}
+
+Task<void> PageWindow::FetchPage() {
+  const std::unique_ptr<EarlyPage> early = std::move(early_);
+  const ScanBounds rest = BoundsAfter(wanted_.start, wanted_.is_forward);
+  ReadRequest request = RequestFor(rest, wanted_.is_forward, pages_before_);
+  FIRN_CO_TRY_ASSIGN(page_, co_await view_->ReadPage(std::move(request), early.get()));
   covered_ = page_->covered;
-  if (Precedes(from, covered_.lower)) {
-    covered_.lower = from.value_or("");
-  } else if (Precedes(covered_.upper, from)) {
-    covered_.upper = from;
+  if (Precedes(wanted_.from, covered_.lower)) {
+    covered_.lower = wanted_.from.value_or("");
+  } else if (Precedes(covered_.upper, wanted_.from)) {
+    covered_.upper = wanted_.from;
   }
-  return {};
+  RequestNextPage(wanted_.is_forward);
+  co_return {};
+}
+
+// A scan that has passed two pages is probably an export, or another one that reads to its end. An
+// earlier request would make each scan of a few hundred rows download thousands.
+void PageWindow::RequestNextPage(bool is_forward) {
+  constexpr std::uint32_t kPagesOfLongScan = 2;
+  if (pages_before_ < kPagesOfLongScan || has_reached_bound(is_forward)) {
+    return;
+  }
+  auto early = std::make_unique<EarlyPage>();
+  early->bounds = BoundsAfter(is_forward ? Cut(covered_.upper) : Cut(covered_.lower), is_forward);
+  early->request = RequestFor(early->bounds, is_forward, pages_before_ + 1);
+  if (view_->StartEarly(*early)) {
+    early_ = std::move(early);
+  }
 }
 
 }  // namespace firn::remote

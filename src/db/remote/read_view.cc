@@ -29,6 +29,22 @@ ReadRequest RequestFor(const KeyspaceId& keyspace, std::span<const std::string_v
   return request;
 }
 
+template <typename T, typename Job>
+Task<T> RunOnView(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* snapshot,
+                  Job job) {
+  constexpr int kRunsMax = 4;
+  for (int run = 1;; ++run) {
+    FIRN_CO_TRY_ASSIGN(const std::shared_ptr<ReadView> view, ViewFor(database, snapshot));
+    if (snapshot == nullptr && run < kRunsMax) {
+      view->AllowRestart();
+    }
+    Result<T> result = co_await job(*view);
+    if (!view->is_lost() || snapshot != nullptr || run == kRunsMax) {
+      co_return result;
+    }
+  }
+}
+
 }  // namespace
 
 Result<void> ReadView::status() const {
@@ -40,46 +56,52 @@ Result<void> ReadView::status() const {
   return status_;
 }
 
-void ReadView::Open() {
-  if (Result<ReadResponse> opened = Read({}); !opened) {
-    status_ = std::move(opened).error();
+Task<void> ReadView::Open() {
+  if (!has_snapshot_) {
+    ReadRequest request;
+    Result<ReadResponse> opened = co_await Read(request);
+    if (!opened && opened.error() == CancelledCall()) {  // Another call may still want the view.
+      co_return opened.error();
+    }
+    if (!opened) {
+      status_ = std::move(opened).error();
+    }
   }
+  co_return status();
 }
 
-Result<ReadResponse> ReadView::Read(ReadRequest request) {
-  FIRN_TRY(status());
+Task<ReadResponse> ReadView::Read(ReadRequest& request, EarlyPage* early) {
+  FIRN_CO_TRY(status());
   if (!has_snapshot_) {
-    Result<ReadResponse> first = ReadCurrent(request);
+    FIRN_CO_TRY(database_->CheckOpen());
+    if (use_ != Use::kSingleJob) {
+      request.opens = ReadRequest::Opens::kAlways;
+    }
+    if (hold_ != nullptr) {
+      hold_->AddTo(request);
+    }
+    Result<ReadResponse> first = co_await database_->Read(request);
     if (!first || first->snapshot == nullptr || AdoptState(*first)) {
-      return first;
+      co_return first;
     }
     request.hold.clear();
   }
   request.snapshot = snapshot_.get();
   request.can_restart = can_restart_;
-  Result<ReadResponse> response = database_->Read(request);
+  InFlight<ReadResponse>* const started = early != nullptr ? &early->read : nullptr;
+  Result<ReadResponse> response = co_await database_->Read(request, started);
   if (!response && response.error().code == ErrorCode::kSnapshotLost) {
     is_lost_ = true;
   } else if (!response && response.error().code == ErrorCode::kNotFound &&
              !request.queries.empty()) {
-    FIRN_TRY_ASSIGN(const bool is_newer_than_snapshot,
-                    database_->HasKeyspace(request.queries.front().span.keyspace));
+    FIRN_CO_TRY_ASSIGN(const bool is_newer_than_snapshot,
+                       co_await database_->HasKeyspace(request.queries.front().span.keyspace));
     if (is_newer_than_snapshot) {
-      return ReadResponse{.results = std::vector<QueryResult>(request.queries.size())};
+      response = ReadResponse();
+      response->results.resize(request.queries.size());
     }
   }
-  return response;
-}
-
-Result<ReadResponse> ReadView::ReadCurrent(ReadRequest& request) {
-  FIRN_TRY(database_->CheckOpen());
-  if (use_ != Use::kSingleJob) {
-    request.opens = ReadRequest::Opens::kAlways;
-  }
-  if (hold_ != nullptr) {
-    hold_->AddTo(request);
-  }
-  return database_->Read(request);
+  co_return response;
 }
 
 bool ReadView::AdoptState(const ReadResponse& response) {
@@ -97,29 +119,46 @@ bool ReadView::AdoptState(const ReadResponse& response) {
   return true;
 }
 
-Result<std::shared_ptr<const Page>> ReadView::ReadPage(ReadRequest request) {
-  FIRN_TRY(status());
-  const Query query = request.queries.front();
-  const std::uint32_t keyspace = query.span.keyspace.number;
+std::shared_ptr<const Page> ReadView::FindKeptPage(const Query& query) {
   const Cut start = query.is_reverse ? query.span.upper : query.span.lower;
-  std::shared_ptr<const Page> page =
-      kept_.FindPage(keyspace, start, !query.is_reverse, query.content == Query::Content::kValues);
-  if (page == nullptr) {
-    FIRN_TRY_ASSIGN(ReadResponse response, Read(std::move(request)));
-    page = std::make_shared<const Page>(PageOf(query, std::move(response)));
-    if (use_ == Use::kTransaction) {
-      kept_.AddPage(keyspace, page);
-    }
-  }
-  return page;
+  return kept_.FindPage(query.span.keyspace.number, start, !query.is_reverse,
+                        query.content == Query::Content::kValues);
 }
 
-Result<Values> ReadView::MultiGet(const KeyspaceId& keyspace,
-                                  std::span<const std::string_view> keys, ReadMode mode) {
-  if (use_ != Use::kTransaction) {
-    return FetchKeys(keyspace, keys, mode);
+Task<std::shared_ptr<const Page>> ReadView::ReadPage(ReadRequest request, EarlyPage* early) {
+  FIRN_CO_TRY(status());
+  const Query query = request.queries.front();
+  std::shared_ptr<const Page> page = FindKeptPage(query);
+  if (page == nullptr) {
+    FIRN_CO_TRY_ASSIGN(ReadResponse response, co_await Read(request, early));
+    page = std::make_shared<const Page>(PageOf(query, std::move(response)));
+    if (use_ == Use::kTransaction) {
+      kept_.AddPage(query.span.keyspace.number, page);
+    }
   }
-  FIRN_TRY(status());
+  co_return page;
+}
+
+bool ReadView::StartEarly(EarlyPage& page) {
+  page.request.snapshot = snapshot();
+  page.request.can_restart = can_restart_;
+  if (page.request.snapshot == nullptr || FindKeptPage(page.request.queries.front()) != nullptr ||
+      !page.read.Start(database_->connection(), page.request)) {
+    return false;
+  }
+  page.read.SendNow();
+  return true;
+}
+
+Task<Values> ReadView::MultiGet(KeyspaceId keyspace, std::span<const std::string_view> keys,
+                                ReadMode mode) {
+  return use_ == Use::kTransaction ? FetchUnknownKeys(keyspace, keys, mode)
+                                   : FetchKeys(keyspace, keys, mode);
+}
+
+Task<Values> ReadView::FetchUnknownKeys(KeyspaceId keyspace, std::span<const std::string_view> keys,
+                                        ReadMode mode) {
+  FIRN_CO_TRY(status());
   Values values(keys.size());
   std::vector<std::string_view> unknown;
   std::vector<std::size_t> places;
@@ -129,18 +168,18 @@ Result<Values> ReadView::MultiGet(const KeyspaceId& keyspace,
       places.push_back(i);
     }
   }
-  FIRN_TRY_ASSIGN(Values fetched, FetchKeys(keyspace, unknown, mode));
+  FIRN_CO_TRY_ASSIGN(Values fetched, co_await FetchKeys(keyspace, unknown, mode));
   kept_.AddKeys(keyspace.number, unknown, fetched, mode);
   for (std::size_t i = 0; i < places.size(); ++i) {
     values[places[i]] = std::move(fetched[i]);
   }
-  return values;
+  co_return values;
 }
 
 // A request has at most twice the keys that the last one returned, so that large values do not
 // cause the same keys to be sent over and over.
-Result<Values> ReadView::FetchKeys(const KeyspaceId& keyspace,
-                                   std::span<const std::string_view> keys, ReadMode mode) {
+Task<Values> ReadView::FetchKeys(KeyspaceId keyspace, std::span<const std::string_view> keys,
+                                 ReadMode mode) {
   using enum ReadRequest::Opens;
   Values values;
   values.reserve(keys.size());
@@ -151,7 +190,7 @@ Result<Values> ReadView::FetchKeys(const KeyspaceId& keyspace,
     if (keys.size() > 1) {
       request.opens = request.queries.size() < keys.size() ? kAlways : kIfRest;
     }
-    FIRN_TRY_ASSIGN(const ReadResponse response, Read(std::move(request)));
+    FIRN_CO_TRY_ASSIGN(const ReadResponse response, co_await Read(request));
     for (const QueryResult& result : response.results) {
       if (result.rest) {
         break;
@@ -162,19 +201,20 @@ Result<Values> ReadView::FetchKeys(const KeyspaceId& keyspace,
     }
     step = std::clamp<std::size_t>(2 * (values.size() - done), 1, kKeysPerRequestMax);
   }
-  return values;
+  co_return values;
 }
 
-Result<std::uint64_t> ReadView::Count(const KeyspaceId& keyspace, ScanBounds bounds) {
+Task<std::uint64_t> ReadView::Count(KeyspaceId keyspace, ScanBounds bounds) {
   for (std::uint64_t count = 0;;) {
     const Query query{.span = SpanOf(keyspace, bounds.lower, bounds.upper),
                       .content = Query::Content::kCount};
-    FIRN_TRY_ASSIGN(const ReadResponse response,
-                    Read({.queries = {query}, .opens = ReadRequest::Opens::kIfRest}));
+    ReadRequest request{.opens = ReadRequest::Opens::kIfRest};
+    request.queries.push_back(query);
+    FIRN_CO_TRY_ASSIGN(const ReadResponse response, co_await Read(request));
     const QueryResult& result = response.results.front();
     count += result.count;
     if (!result.rest) {
-      return count;
+      co_return count;
     }
     bounds = BoundsOfSpan(*result.rest);
   }
@@ -192,6 +232,20 @@ Result<std::shared_ptr<ReadView>> ViewFor(const std::shared_ptr<RemoteDatabase>&
   }
   FIRN_TRY(view->status());
   return view;
+}
+
+Task<Values> MultiGetOn(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* snapshot,
+                        KeyspaceId keyspace, std::span<const std::string_view> keys,
+                        ReadMode mode) {
+  return RunOnView<Values>(database, snapshot,
+                           [=](ReadView& view) { return view.MultiGet(keyspace, keys, mode); });
+}
+
+Task<std::uint64_t> CountOn(const std::shared_ptr<RemoteDatabase>& database, KeyspaceId keyspace,
+                            const ScanOptions& range) {
+  FIRN_CO_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(range));
+  const auto job = [&](ReadView& view) { return view.Count(keyspace, bounds); };
+  co_return co_await RunOnView<std::uint64_t>(database, range.snapshot, job);
 }
 
 }  // namespace firn::remote

@@ -28,6 +28,13 @@ namespace firn::remote {
 
 using Values = std::vector<std::optional<std::string>>;
 
+// A page that was requested before a scan needs it.
+struct EarlyPage {
+  ScanBounds bounds;
+  ReadRequest request{};  // It refers to `bounds`.
+  InFlight<ReadResponse> read{};
+};
+
 class ReadView {
  public:
   // A view for a single job opens a snapshot only if the job needs a second request.
@@ -38,16 +45,18 @@ class ReadView {
   ReadView(std::shared_ptr<RemoteDatabase> database, Use use, std::shared_ptr<Hold> hold = nullptr)
       : database_(std::move(database)), use_(use), hold_(std::move(hold)) {}
 
-  // Fixes the state now. If that fails, so does every read.
-  void Open();
+  // Fixes the state, unless a read has. If that fails, so does every read.
+  Task<void> Open();
   // See ReadRequest::can_restart. Call it before the first read.
   void AllowRestart() { can_restart_ = true; }
   // Takes a result of PageRequestFor. A kept page may have another size, and exceed the span. A new
   // one may overlap kept rows, because to read around them would cost round trips.
-  Result<std::shared_ptr<const Page>> ReadPage(ReadRequest request);
-  Result<Values> MultiGet(const KeyspaceId& keyspace, std::span<const std::string_view> keys,
-                          ReadMode mode);
-  Result<std::uint64_t> Count(const KeyspaceId& keyspace, ScanBounds bounds);
+  // `early`, unless it is null, has asked for the same page.
+  Task<std::shared_ptr<const Page>> ReadPage(ReadRequest request, EarlyPage* early);
+  // Sends the request of `page`. Returns false if that is needless or impossible.
+  bool StartEarly(EarlyPage& page);
+  Task<Values> MultiGet(KeyspaceId keyspace, std::span<const std::string_view> keys, ReadMode mode);
+  Task<std::uint64_t> Count(KeyspaceId keyspace, ScanBounds bounds);
 
   // Fails if Open did, and in a forked child.
   Result<void> status() const;
@@ -63,10 +72,12 @@ class ReadView {
 
  private:
   // All queries must be in one keyspace.
-  Result<ReadResponse> Read(ReadRequest request);
-  Result<Values> FetchKeys(const KeyspaceId& keyspace, std::span<const std::string_view> keys,
-                           ReadMode mode);
-  Result<ReadResponse> ReadCurrent(ReadRequest& request);
+  Task<ReadResponse> Read(ReadRequest& request, EarlyPage* early = nullptr);
+  Task<Values> FetchKeys(KeyspaceId keyspace, std::span<const std::string_view> keys,
+                         ReadMode mode);
+  Task<Values> FetchUnknownKeys(KeyspaceId keyspace, std::span<const std::string_view> keys,
+                                ReadMode mode);
+  std::shared_ptr<const Page> FindKeptPage(const Query& query);
   // Returns false if another thread or a signal handler has fixed the state meanwhile.
   bool AdoptState(const ReadResponse& response);
 
@@ -89,24 +100,10 @@ class ReadView {
 Result<std::shared_ptr<ReadView>> ViewFor(const std::shared_ptr<RemoteDatabase>& database,
                                           const Snapshot* snapshot);
 
-// Runs `job` on that view. Unless the caller chose the snapshot, a loss starts the job again.
-template <typename Job>
-auto RunOnView(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* snapshot,
-               const Job& job) -> decltype(job(std::declval<ReadView&>())) {
-  constexpr int kRunsMax = 4;
-  for (int run = 1;; ++run) {
-    const Result<std::shared_ptr<ReadView>> view = ViewFor(database, snapshot);
-    if (!view) {
-      return view.error();
-    }
-    if (snapshot == nullptr && run < kRunsMax) {
-      (*view)->AllowRestart();
-    }
-    auto result = job(**view);
-    if (!(*view)->is_lost() || snapshot != nullptr || run == kRunsMax) {
-      return result;
-    }
-  }
-}
+// These two run on that view. Unless the caller chose the snapshot, a loss starts them again.
+Task<Values> MultiGetOn(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* snapshot,
+                        KeyspaceId keyspace, std::span<const std::string_view> keys, ReadMode mode);
+Task<std::uint64_t> CountOn(const std::shared_ptr<RemoteDatabase>& database, KeyspaceId keyspace,
+                            const ScanOptions& range);
 
 }  // namespace firn::remote

@@ -25,6 +25,22 @@ Result<T> WithAdviceAfterDrop(Result<T> result) {
                    "undo': open the keyspace or its URL again"};
 }
 
+// A blocking caller waits in the connection, which then needs no other thread.
+template <typename T, typename Request>
+Task<T> CallOn(Connection& connection, Result<T> (Connection::*blocking)(const Request&),
+               const Request& request) {
+  TaskRunner* const runner = co_await CurrentRunner();
+  if (runner == nullptr) {
+    co_return (connection.*blocking)(request);
+  }
+  if (runner->is_cancelled()) {
+    co_return CancelledCall();
+  }
+  InFlight<T> call;
+  FIRN_CO_TRY(call.Start(connection, request));
+  co_return co_await call.Outcome();
+}
+
 }  // namespace
 
 Result<Keyspaces::Reference> OpenKeyspaceOn(Connection& connection, std::string_view name,
@@ -66,16 +82,16 @@ Result<Keyspaces::Reference> RemoteDatabase::OpenKeyspace(std::string_view name,
   return OpenKeyspaceOn(connection(), name, may_write, may_write ? options : KeyspaceOptions{});
 }
 
-Result<bool> RemoteDatabase::HasKeyspace(const KeyspaceId& keyspace) const {
+Task<bool> RemoteDatabase::HasKeyspace(KeyspaceId keyspace) const {
   if (keyspace.number == 0) {
-    return true;
+    co_return true;
   }
-  const Result<KeyspaceInfo> info =
-      connection().OpenKeyspace(keyspace.name, /*may_create=*/false, {});
+  const auto job = [&] { return connection().OpenKeyspace(keyspace.name, false, {}); };
+  const Result<KeyspaceInfo> info = co_await Offload(JobKind::kOther, job);
   if (!info && info.error().code != ErrorCode::kNotFound) {
-    return info.error();
+    co_return info.error();
   }
-  return info && info->number == keyspace.number;
+  co_return info && info->number == keyspace.number;
 }
 
 Result<void> RemoteDatabase::DropKeyspace(std::string_view name) const {
@@ -85,27 +101,38 @@ Result<void> RemoteDatabase::DropKeyspace(std::string_view name) const {
   return connection().DropKeyspace({name, info.number});
 }
 
-Result<ReadResponse> RemoteDatabase::Read(const ReadRequest& request) const {
-  return WithAdviceAfterDrop(connection().Read(request));
+// An early read that failed before it was needed says nothing about the present.
+Task<ReadResponse> RemoteDatabase::Read(const ReadRequest& request,
+                                        InFlight<ReadResponse>* early) const {
+  if (early != nullptr) {
+    const bool is_old = early->has_ended();
+    Result<ReadResponse> response = co_await early->Outcome();
+    if (response || !is_old) {
+      co_return WithAdviceAfterDrop(std::move(response));
+    }
+  }
+  Result<ReadResponse> response = co_await CallOn(connection(), &Connection::Read, request);
+  co_return WithAdviceAfterDrop(std::move(response));
 }
 
-Result<void> RemoteDatabase::Write(std::vector<Mutation> mutations,
-                                   const WriteOptions& options) const {
-  FIRN_TRY(ApplyWriteOptions(options, mutations));
-  return Commit({.mutations = std::move(mutations)});
+Task<void> RemoteDatabase::Write(std::vector<Mutation> mutations, WriteOptions options) const {
+  FIRN_CO_TRY(ApplyWriteOptions(options, mutations));
+  const CommitRequest request{.mutations = std::move(mutations)};
+  co_return co_await Commit(request);
 }
 
-Result<void> RemoteDatabase::Commit(const CommitRequest& request) const {
-  FIRN_TRY(CheckWritable());
+Task<void> RemoteDatabase::Commit(const CommitRequest& request) const {
+  FIRN_CO_TRY(CheckWritable());
   Hold::MakeWayFor(request);
-  FIRN_TRY_ASSIGN(const std::uint64_t revision, WithAdviceAfterDrop(connection().Commit(request)));
+  Result<std::uint64_t> committed = co_await CallOn(connection(), &Connection::Commit, request);
+  FIRN_CO_TRY_ASSIGN(const std::uint64_t revision, WithAdviceAfterDrop(std::move(committed)));
   if (!request.mutations.empty()) {
     // Concurrent commits return in any order.
     std::uint64_t known = written_revision_;
     while (known < revision && !written_revision_.compare_exchange_weak(known, revision)) {
     }
   }
-  return {};
+  co_return {};
 }
 
 }  // namespace firn::remote

@@ -14,7 +14,9 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/task.h"
 #include "db/remote/connection.h"
+#include "db/remote/in_flight.h"
 #include "db/write/database_identity.h"
 #include "db/write/keyspaces.h"
 #include "firn/event.h"
@@ -50,12 +52,14 @@ class RemoteDatabase {
   // Always asks the cluster, because another client may have dropped the keyspace.
   Result<Keyspaces::Reference> OpenKeyspace(std::string_view name,
                                             const KeyspaceOptions& options) const;
-  Result<bool> HasKeyspace(const KeyspaceId& keyspace) const;
+  Task<bool> HasKeyspace(KeyspaceId keyspace) const;
   Result<void> DropKeyspace(std::string_view name) const;
 
-  Result<ReadResponse> Read(const ReadRequest& request) const;
-  Result<void> Write(std::vector<Mutation> mutations, const WriteOptions& options) const;
-  Result<void> Commit(const CommitRequest& request) const;
+  // `early`, unless it is null, has started the same request.
+  Task<ReadResponse> Read(const ReadRequest& request,
+                          InFlight<ReadResponse>* early = nullptr) const;
+  Task<void> Write(std::vector<Mutation> mutations, WriteOptions options) const;
+  Task<void> Commit(const CommitRequest& request) const;
   // The highest revision of a successful Write or Commit, or 0. A copy of the store at this
   // revision has all those writes. A write with an unknown outcome does not count, even if it is
   // settled later.

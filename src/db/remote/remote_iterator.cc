@@ -10,26 +10,41 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/read/iterator_handle.h"
 #include "db/remote/page_window.h"
 #include "db/remote/spans.h"
 
 namespace firn::remote {
 namespace {
 
-class PagedIterator final : public internal::RemoteIterator {
+class MergedRows final : public PagedIterator {
  public:
-  explicit PagedIterator(const Error& error) : stored_(nullptr, nullptr, {}), usable_(error) {}
-  PagedIterator(std::shared_ptr<ReadView> view, Keyspaces::Reference keyspace, ScanBounds bounds,
-                std::shared_ptr<KeyspaceInTransaction> transaction)
+  explicit MergedRows(const Error& error) : stored_(nullptr, nullptr, {}), usable_(error) {}
+  MergedRows(std::shared_ptr<ReadView> view, Keyspaces::Reference keyspace, ScanBounds bounds,
+             std::shared_ptr<KeyspaceInTransaction> transaction)
       : stored_(std::move(view), std::move(keyspace), std::move(bounds)),
         transaction_(std::move(transaction)),
         visible_writes_(transaction_ != nullptr ? transaction_->writes.count() : 0) {}
 
-  void ReadFirstPage(bool is_forward) {
-    if (const auto read = stored_.Find(EdgeOf(!is_forward), is_forward); !read) {
-      usable_ = read.error();
+  Task<void> ReadFirstPage(bool is_forward) override {
+    while (usable_ && !stored_.Find(EdgeOf(!is_forward), is_forward)) {
+      const Result<void> fetched = co_await stored_.FetchPage();
+      if (!fetched && fetched.error() == CancelledCall()) {
+        co_return fetched;
+      }
+      usable_ = fetched;
     }
+    co_return usable_;
+  }
+
+  void LeavePagesToCaller() override { may_block_ = false; }
+  bool lacks_page() const override { return lacks_page_; }
+
+  Task<void> FinishMove() override {
+    while (lacks_page_) {
+      FIRN_CO_TRY(co_await stored_.FetchPage());
+      Search();
+    }
+    co_return {};
   }
 
   void SkipValues() override {
@@ -77,26 +92,48 @@ class PagedIterator final : public internal::RemoteIterator {
   }
 
   void Move(Cut from, bool is_forward) {
-    is_valid_ = false;
-    if (usable_) {
-      status_ = stored_.view().is_inherited() ? stored_.view().status()
-                : transaction_ != nullptr     ? FindWithOwnWrites(from, is_forward)
-                                              : FindStored(from, is_forward);
+    from_ = from;
+    is_forward_ = is_forward;
+    Search();
+    if (lacks_page_ && may_block_) {
+      if (Result<void> finished = FinishMove().Wait(); !finished) {
+        status_ = std::move(finished);
+      }
     }
   }
 
-  Result<void> FindStored(Cut from, bool is_forward) {
-    FIRN_TRY_ASSIGN(const Entry* const row, stored_.Find(from, is_forward));
+  // Goes on with the move, as far as the current page allows.
+  void Search() {
+    is_valid_ = lacks_page_ = false;
+    if (usable_) {
+      status_ = stored_.view().is_inherited() ? stored_.view().status()
+                : transaction_ != nullptr     ? FindWithOwnWrites(from_, is_forward_)
+                                              : FindStored();
+    }
+  }
+
+  const Entry* FindRow(Cut from) {
+    const std::optional<const Entry*> row = stored_.Find(from, is_forward_);
+    lacks_page_ = !row;
+    return row.value_or(nullptr);
+  }
+
+  Result<void> FindStored() {
+    const Entry* const row = FindRow(from_);
     is_valid_ = row != nullptr;
     current_ = is_valid_ ? *row : Entry{};
     return {};
   }
 
-  Result<void> FindWithOwnWrites(Cut from, bool is_forward) {
+  // It advances `from`, so that it can continue there.
+  Result<void> FindWithOwnWrites(Cut& from, bool is_forward) {
     for (;; from = PassKey(is_forward)) {
       const Cut start =
           WithinBounds(transaction_->writes.SkipDeleted(from, is_forward, visible_writes_));
-      FIRN_TRY_ASSIGN(const Entry* row, stored_.Find(start, is_forward));
+      const Entry* row = FindRow(start);
+      if (lacks_page_) {
+        return {};
+      }
       if (const Cut own = FindNearerOwnKey(from, row, is_forward)) {
         current_ = {.key = *own};
         row = nullptr;
@@ -167,26 +204,34 @@ class PagedIterator final : public internal::RemoteIterator {
   bool skips_values_ = false;
   Entry current_;
   std::string cut_;
+  Cut from_;  // Where the last move searches. It refers to cut_.
+  bool is_forward_ = true;
+  bool lacks_page_ = false;
+  bool may_block_ = true;
   std::optional<std::string> own_value_;
 };
 
 }  // namespace
 
-Iterator NewRemoteIterator(const Result<std::shared_ptr<ReadView>>& view,
-                           const Keyspaces::Reference& keyspace, const ScanOptions& options,
-                           std::shared_ptr<KeyspaceInTransaction> transaction) {
+std::unique_ptr<PagedIterator> NewPagedIterator(
+    const Result<std::shared_ptr<ReadView>>& view, const Keyspaces::Reference& keyspace,
+    const ScanOptions& options, std::shared_ptr<KeyspaceInTransaction> transaction) {
   Result<ScanBounds> bounds = view ? BoundsOf(options) : view.error();
   if (!bounds) {
-    return Iterator(std::make_unique<PagedIterator>(bounds.error()));
+    return std::make_unique<MergedRows>(bounds.error());
   }
   if (Precedes(bounds->upper, bounds->lower)) {
     bounds->upper = bounds->lower;
   }
-  const bool needs_state = transaction == nullptr && options.snapshot == nullptr;
-  auto iterator =
-      std::make_unique<PagedIterator>(*view, keyspace, *std::move(bounds), std::move(transaction));
-  if (needs_state) {
-    iterator->ReadFirstPage(!options.reverse);
+  return std::make_unique<MergedRows>(*view, keyspace, *std::move(bounds), std::move(transaction));
+}
+
+Iterator NewRemoteIterator(const std::shared_ptr<RemoteDatabase>& database,
+                           const Keyspaces::Reference& keyspace, const ScanOptions& options) {
+  std::unique_ptr<PagedIterator> iterator =
+      NewPagedIterator(ViewFor(database, options.snapshot), keyspace, options);
+  if (options.snapshot == nullptr) {
+    static_cast<void>(iterator->ReadFirstPage(!options.reverse).Wait());  // Its status tells.
   }
   return Iterator(std::move(iterator));
 }

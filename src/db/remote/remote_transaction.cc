@@ -47,16 +47,16 @@ const std::shared_ptr<KeyspaceInTransaction>& RemoteTransaction::Current() {
 }
 
 Result<std::optional<std::string>> RemoteTransaction::Get(std::string_view key, ReadMode mode) {
-  FIRN_TRY_ASSIGN(Values values, ReadKeys({&key, 1}, mode));
+  FIRN_TRY_ASSIGN(Values values, ReadKeys({&key, 1}, mode).Wait());
   return std::move(values.front());
 }
 
 Result<Values> RemoteTransaction::MultiGet(std::span<const std::string_view> keys) {
-  return ReadKeys(keys, ReadMode::kValues);
+  return ReadKeys(keys, ReadMode::kValues).Wait();
 }
 
-Result<Values> RemoteTransaction::ReadKeys(std::span<const std::string_view> keys, ReadMode mode) {
-  FIRN_TRY(CheckUsable());
+Task<Values> RemoteTransaction::ReadKeys(std::span<const std::string_view> keys, ReadMode mode) {
+  FIRN_CO_TRY(CheckUsable());
   KeyspaceInTransaction& current = *Current();
   std::vector<OwnWrites::Effect> effects;
   std::vector<std::string_view> needed;
@@ -65,54 +65,57 @@ Result<Values> RemoteTransaction::ReadKeys(std::span<const std::string_view> key
       needed.push_back(key);
     }
   }
-  FIRN_TRY_ASSIGN(Values stored, ReadStored(needed, mode));
+  FIRN_CO_TRY_ASSIGN(Values stored, co_await ReadStored(needed, mode));
   Values values(keys.size());
   for (std::size_t i = 0, next = 0; i < keys.size(); ++i) {
     if (!effects[i].replaces) {
       values[i] = std::move(stored[next++]);
       current.checks.AddKey(keys[i], values[i].has_value());
     }
-    FIRN_TRY(effects[i].ApplyTo(values[i]));
+    FIRN_CO_TRY(effects[i].ApplyTo(values[i]));
   }
-  return values;
+  co_return values;
 }
 
-Result<Values> RemoteTransaction::ReadStored(std::span<const std::string_view> keys,
-                                             ReadMode mode) {
+Task<Values> RemoteTransaction::ReadStored(std::span<const std::string_view> keys, ReadMode mode) {
   constexpr std::size_t kFirstKeysMax = 16;
   const KeyspaceId keyspace = IdOf(selected_);
   if (keys.size() != 1 || mode != ReadMode::kValues) {
-    return view_->MultiGet(keyspace, keys, mode);
+    co_return co_await view_->MultiGet(keyspace, keys, mode);
   }
-  FIRN_TRY(Prefetch(keys.front()));
-  FIRN_TRY_ASSIGN(Values values, view_->MultiGet(keyspace, keys, mode));
+  FIRN_CO_TRY(co_await Prefetch(keys.front()));
+  FIRN_CO_TRY_ASSIGN(Values values, co_await view_->MultiGet(keyspace, keys, mode));
   if (std::vector<std::string>& first = first_keys_[keyspace.number];
       first.size() < kFirstKeysMax && std::ranges::count(first, keys.front()) == 0) {
     first.emplace_back(keys.front());
   }
-  return values;
+  co_return values;
 }
 
 // The view keeps the values. A key gets its check only when the body reads it.
-Result<void> RemoteTransaction::Prefetch(std::string_view key) {
+Task<void> RemoteTransaction::Prefetch(std::string_view key) {
   const KeyspaceId keyspace = IdOf(selected_);
   const auto likely = likely_keys_.extract(keyspace.number);
   if (!likely || std::ranges::count(likely.mapped(), key) == 0) {
-    return {};
+    co_return {};
   }
   const std::vector<std::string_view> keys(likely.mapped().begin(), likely.mapped().end());
-  FIRN_TRY(view_->MultiGet(keyspace, keys, ReadMode::kValues));
-  return {};
+  FIRN_CO_TRY(co_await view_->MultiGet(keyspace, keys, ReadMode::kValues));
+  co_return {};
 }
 
 Iterator RemoteTransaction::NewIterator(const ScanOptions& options) {
+  return Iterator(NewPagedIterator(options));
+}
+
+std::unique_ptr<PagedIterator> RemoteTransaction::NewPagedIterator(const ScanOptions& options) {
   if (const Result<void> usable = CheckUsable(); !usable) {
-    return NewRemoteIterator(usable.error(), selected_, options);
+    return remote::NewPagedIterator(usable.error(), selected_, options);
   }
   if (const Result<ScanBounds> bounds = BoundsOf(options); bounds && records_scan_bounds) {
     AddStoredKeys(SpanOf(IdOf(selected_), bounds->lower, bounds->upper), scan_bounds_);
   }
-  return NewRemoteIterator(view_, selected_, options, Current());
+  return remote::NewPagedIterator(view_, selected_, options, Current());
 }
 
 void RemoteTransaction::Write(const WriteBatch& batch) {
@@ -143,41 +146,47 @@ std::vector<Check> RemoteTransaction::Checks() const {
   return checks;
 }
 
-Result<void> RemoteTransaction::ExplainDrop(const Error& not_found) const {
+Task<void> RemoteTransaction::ExplainDrop(const Error& not_found) const {
   for (const auto& [number, used] : keyspaces_) {
     if (used->writes.count() > 0) {
-      FIRN_TRY_ASSIGN(const bool exists, view_->database().HasKeyspace(IdOf(used->keyspace)));
+      FIRN_CO_TRY_ASSIGN(const bool exists,
+                         co_await view_->database().HasKeyspace(IdOf(used->keyspace)));
       if (!exists) {
-        return not_found;
+        co_return not_found;
       }
     }
   }
-  return Error{
+  co_return Error{
       ErrorCode::kConflict,
       "a keyspace that the transaction read was dropped; nothing was written, run it again"};
 }
 
 Result<void> RemoteTransaction::Commit(const WriteOptions& options) {
+  return SendCommit(options).Wait();
+}
+
+Task<void> RemoteTransaction::SendCommit(WriteOptions options) {
+  FIRN_CO_TRY(failure);
   if (mutations_.empty() && !view_->is_lost()) {
-    return {};  // Read-only: all reads came from one snapshot.
+    co_return {};  // Read-only: all reads came from one snapshot.
   }
-  FIRN_TRY(CheckUsable());
-  FIRN_TRY(ApplyWriteOptions(options, std::span(mutations_).first(mutations_without_options_)));
+  FIRN_CO_TRY(CheckUsable());
+  FIRN_CO_TRY(ApplyWriteOptions(options, std::span(mutations_).first(mutations_without_options_)));
   if (const auto opened_at = view_->opened_at()) {
     run_time_ = view_->database().clock().Now() - *opened_at;
   }
-  std::vector<Check> checks = Checks();  // If there is one, the point is known.
+  const CommitRequest request{.point = view_->point(),  // It is known if there is a check.
+                              .checks = Checks(),
+                              .mutations = mutations_,
+                              .snapshot = view_->snapshot(),
+                              .releases_snapshot = view_.use_count() == 1};
   has_sent_commit_ = true;
-  Result<void> committed = view_->database().Commit({.point = view_->point(),
-                                                     .checks = std::move(checks),
-                                                     .mutations = mutations_,
-                                                     .snapshot = view_->snapshot(),
-                                                     .releases_snapshot = view_.use_count() == 1});
+  Result<void> committed = co_await view_->database().Commit(request);
   if (!committed && committed.error().code == ErrorCode::kNotFound) {
-    committed = ExplainDrop(committed.error());
+    committed = co_await ExplainDrop(committed.error());
   }
   has_conflicted_ = !committed && committed.error().code == ErrorCode::kConflict;
-  return committed;
+  co_return committed;
 }
 
 TransactionKeys RemoteTransaction::UsedKeys() const {

@@ -31,6 +31,10 @@ class RemoteTransaction final : public internal::OpenTransaction {
   explicit RemoteTransaction(const std::shared_ptr<RemoteDatabase>& remote,
                              std::shared_ptr<Hold> hold = nullptr, FirstKeys likely_keys = {});
   ~RemoteTransaction() override { EndHold(); }
+  // Requires a transaction on a cluster.
+  static RemoteTransaction& Of(Transaction& transaction) {
+    return static_cast<RemoteTransaction&>(transaction.handle());
+  }
 
   void Select(const Keyspaces::Reference& keyspace) override;
   void SetWriteOptions(const WriteOptions& options) override;
@@ -41,7 +45,11 @@ class RemoteTransaction final : public internal::OpenTransaction {
   Result<void> Commit(const WriteOptions& options) override;
   TransactionKeys UsedKeys() const override;
 
-  Result<Values> ReadKeys(std::span<const std::string_view> keys, ReadMode mode);
+  // The calls above wait for these.
+  Task<Values> ReadKeys(std::span<const std::string_view> keys, ReadMode mode);
+  std::unique_ptr<PagedIterator> NewPagedIterator(const ScanOptions& options);
+  Task<void> SendCommit(WriteOptions options);
+
   void EndHold();
   ReadView& view() const { return *view_; }
   // Whether the snapshot was lost before a commit was sent, so that nothing is written.
@@ -56,11 +64,11 @@ class RemoteTransaction final : public internal::OpenTransaction {
   Result<void> CheckUsable() const;
   // Marks the selected keyspace as used.
   const std::shared_ptr<KeyspaceInTransaction>& Current();
-  Result<Values> ReadStored(std::span<const std::string_view> keys, ReadMode mode);
-  Result<void> Prefetch(std::string_view key);
+  Task<Values> ReadStored(std::span<const std::string_view> keys, ReadMode mode);
+  Task<void> Prefetch(std::string_view key);
   Result<void> AddWrites(std::string_view operations);
   // Returns a conflict unless the transaction has written to the dropped keyspace.
-  Result<void> ExplainDrop(const Error& not_found) const;
+  Task<void> ExplainDrop(const Error& not_found) const;
   std::vector<Check> Checks() const;
 
   const std::shared_ptr<Hold> hold_;

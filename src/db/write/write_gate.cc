@@ -3,19 +3,34 @@
 
 #include <algorithm>
 #include <limits>
-#include <thread>
 
 #include "db/read/expiry_margin.h"
+#include "db/write/gate_proxy.h"
 #include "wal/operations.h"
 
 namespace firn {
+namespace {
+
+// Identifies this thread, or the asynchronous caller for which it acts.
+const void* CurrentHolder() {
+  static constinit thread_local const char this_thread = 0;
+  const GateProxy* const proxy = GateProxy::OfThisThread();
+  return proxy != nullptr ? proxy->holder : &this_thread;
+}
+
+bool MayWaitForHolds() {
+  const GateProxy* const proxy = GateProxy::OfThisThread();
+  return proxy == nullptr || (proxy->may_wait && !proxy->is_cancelled);
+}
+
+}  // namespace
 
 // Guarded by the gate's mutex.
 struct WriteGate::HoldState {
   static constexpr std::uint64_t kUnranked = std::numeric_limits<std::uint64_t>::max();
 
   Footprint keys;
-  std::thread::id thread = std::this_thread::get_id();
+  const void* holder = CurrentHolder();
   std::uint64_t arrival = 0;
   std::uint64_t rank = kUnranked;  // Nested holds share the rank and the deadline.
   std::chrono::nanoseconds deadline{0};
@@ -90,6 +105,12 @@ Result<void> WriteGate::Pass(std::string_view operations,
     const bool has_waited = AwaitHolds(waiter, [&](const HoldState& hold) {
       return hold.rank < rank && hold.keys.reads.IsWrittenBy(operations);
     });
+    if (has_waited && !MayWaitForHolds()) {
+      GateProxy::OfThisThread()->was_stopped = true;
+      writers_.erase(writer);
+      changed_.NotifyAll();
+      return Error{ErrorCode::kUnavailable, "a transaction holds a key of this write"};
+    }
     for (const auto& hold : holds_) {
       hold->outcome.is_disturbed |=
           hold->rank > rank && hold->has_begun && hold->keys.reads.IsWrittenBy(operations);
@@ -121,9 +142,8 @@ std::shared_ptr<WriteGate::HoldState> WriteGate::FindHold(const HoldPredicate& m
 }
 
 std::shared_ptr<WriteGate::HoldState> WriteGate::HoldOfThisThread() const {
-  return FindHold([](const HoldState& hold) {
-    return hold.has_begun && hold.thread == std::this_thread::get_id();
-  });
+  return FindHold(
+      [](const HoldState& hold) { return hold.has_begun && hold.holder == CurrentHolder(); });
 }
 
 void WriteGate::AwaitTurn(HoldState& hold) {
@@ -166,7 +186,7 @@ bool WriteGate::Await(Waiter& waiter, ConditionVariable& changed, const std::fun
   while (!waiter.has_stopped && !done()) {
     const std::chrono::nanoseconds now = scheduler_.clock().Now();
     const std::chrono::nanoseconds until = std::min({deadline, waiter.next_check, waiter.stops_at});
-    if (now >= waiter.stops_at) {
+    if (now >= waiter.stops_at || !MayWaitForHolds()) {
       waiter.has_stopped = true;
     } else if (now >= waiter.next_check) {
       CheckExpiry(waiter);

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/async/attempts.h"
+
+#include <utility>
+
+#include "db/database_handle.h"
+#include "db/remote/remote_transaction.h"
+
+namespace firn::async {
+
+Attempts::Attempts(const Loop& loop, Handle database)
+    : database_(std::move(database)),
+      hold_requests_(loop.hold_requests()),
+      body_(std::make_shared<Body>(Body{.outer = loop.body()})),
+      policy_(AsynchronousAttemptsOf(*database_)) {}
+
+Task<void> Attempts::AwaitTurn() { return AwaitTurnIn(shared_from_this()); }
+
+Task<void> Attempts::AwaitTurnIn(std::shared_ptr<Attempts> self) {
+  TaskRunner* const runner = co_await CurrentRunner();
+  const std::shared_ptr<TransactionAttempts> policy = self->policy_;
+  if (policy == nullptr) {
+    co_return CancelledCall();
+  }
+  const auto job = [&policy] { return policy->AwaitTurn(); };
+  FIRN_CO_TRY(co_await Offload(JobKind::kHeld, job, self->body_->holder()));
+  if (runner->is_cancelled() || self->policy_ == nullptr) {
+    self->Abandon();
+    co_return CancelledCall();
+  }
+  co_return {};
+}
+
+// A nested request goes to the cluster at once, because only that ends the outer hold, for which
+// the requests before it may be waiting.
+std::shared_ptr<TransactionSource> Attempts::Begin() {
+  Transaction transaction = policy_->Begin();
+  body_->hold = policy_->remote_hold();
+  std::function<std::unique_ptr<HoldRequests::Place>()> queue_hold_request;
+  if (body_->hold != nullptr && body_->outer == nullptr) {
+    queue_hold_request = [hold = body_->hold, queue = hold_requests_,
+                          database = internal::DatabaseHandle::Of(*database_).identity()] {
+      return hold->is_requested()
+                 ? nullptr
+                 : std::make_unique<HoldRequests::Place>(queue, database, hold->keys());
+    };
+  }
+  current_ = std::make_shared<TransactionSource>(std::move(transaction), database_->is_remote(),
+                                                 std::move(queue_hold_request));
+  return current_;
+}
+
+Task<Attempts::Verdict> Attempts::End(Result<void> body, WriteOptions options) {
+  if (current_ == nullptr) {
+    return ReadyTask<Verdict>(CancelledCall());
+  }
+  return current_->End<Verdict>([self = shared_from_this(), source = current_.get(),
+                                 body = std::move(body), options](Transaction& transaction) {
+    return self->Decide(*source, transaction, body, options);
+  });
+}
+
+Task<Attempts::Verdict> Attempts::Decide(const TransactionSource& source, Transaction& transaction,
+                                         Result<void> outcome, WriteOptions options) {
+  const std::shared_ptr<TransactionAttempts> policy = policy_;
+  if (outcome && database_->is_remote()) {
+    outcome = co_await remote::RemoteTransaction::Of(transaction).SendCommit(options);
+  } else if (outcome) {
+    std::function<Result<void>()> commit = [&] { return policy->Commit(transaction, options); };
+    outcome = co_await source.CommitLocally(transaction, std::move(commit), body_->holder());
+  }
+  TaskRunner* const runner = co_await CurrentRunner();
+  const bool runs_again = policy->EndAttempt(transaction, outcome);
+  body_->hold = nullptr;
+  current_ = nullptr;
+  co_return Verdict{std::move(outcome),
+                    runs_again && policy_ != nullptr && !runner->is_cancelled()};
+}
+
+void Attempts::Abandon() {
+  if (const std::shared_ptr<TransactionSource> current = std::exchange(current_, nullptr)) {
+    current->Discard();
+  }
+  body_->hold = nullptr;
+  policy_ = nullptr;
+}
+
+}  // namespace firn::async

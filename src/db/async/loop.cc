@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/async/loop.h"
+
+#include <optional>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "db/remote/hold.h"
+
+namespace firn::async {
+namespace {
+
+constinit thread_local std::optional<std::chrono::nanoseconds> running_call_time;
+
+}  // namespace
+
+// A forked child leaves the loop alone, because its threads and their locks are the parent's.
+Result<std::shared_ptr<Loop>> Loop::New() {
+  std::shared_ptr<Loop> loop(new Loop, [](Loop* own) {
+    if (!own->mark_.is_inherited()) {
+      own->Stop();
+      delete own;
+    }
+  });
+  FIRN_TRY(loop->wakeups_.Open());
+  return loop;
+}
+
+Error Loop::Unusable() const {
+  return {
+      ErrorCode::kClosed,
+      mark_.is_inherited()
+          ? "the asynchronous handle belongs to the parent of this forked process: open a new one"
+          : "the asynchronous handle is closed"};
+}
+
+CallId Loop::Add(std::unique_ptr<Call> call) {
+  const CallId id = call->id_ = ++last_id_;
+  call->body_ = body_;
+  call->next_ = call->Begin();
+  calls_.emplace(id, std::move(call));
+  Enqueue(id);
+  return id;
+}
+
+void Loop::Enqueue(CallId id) {
+  started_.push_back(id);
+  SignalUnlessRunning();
+}
+
+Loop::Call* Loop::Find(CallId id) const {
+  const auto found = calls_.find(id);
+  return found != calls_.end() ? found->second.get() : nullptr;
+}
+
+void Loop::MakeReady(CallId id) {
+  ready_.push_back(id);
+  SignalUnlessRunning();
+}
+
+void Loop::SignalUnlessRunning() {
+  if (running_turns_ == 0 && !mark_.is_inherited() && !std::exchange(is_signalled_, true)) {
+    wakeups_.Signal();
+  }
+}
+
+// A call that has not begun still runs, so that it can release what it owns in its own way. Its
+// first wait fails.
+void Loop::Cancel(CallId id) {
+  Call* const call = mark_.is_inherited() ? nullptr : Find(id);
+  if (call != nullptr && !std::exchange(call->is_cancelled_, true) && call->wait_ != nullptr) {
+    call->wait_->Cancel();
+  }
+}
+
+void Loop::Backdate(CallId id, std::chrono::nanoseconds called_at) {
+  if (Call* const call = Find(id)) {
+    call->called_at_ = called_at;
+  }
+}
+
+std::chrono::nanoseconds Loop::CallAge() {
+  return running_call_time ? MonotonicClock().Now() - *running_call_time
+                           : std::chrono::nanoseconds(0);
+}
+
+void Loop::RunDue() {
+  if (is_usable()) {
+    shared_from_this()->RunTurn();
+  }
+}
+
+void Loop::Run() {
+  for (const std::shared_ptr<Loop> self = shared_from_this(); is_usable() && !calls_.empty();) {
+    RunTurn();
+    if (is_usable() && !calls_.empty()) {
+      wakeups_.Await();
+    }
+  }
+}
+
+void Loop::Stop() {
+  if (!is_usable()) {
+    return;
+  }
+  is_stopped_ = true;
+  for (const auto& [id, call] : calls_) {
+    Cancel(id);
+  }
+  for (RunTurn(); !calls_.empty(); RunTurn()) {
+    wakeups_.Await();
+  }
+  workers_.Stop();
+}
+
+// The calls that the callbacks of this turn start begin in it too, so that their requests leave
+// together. A few passes take a transaction from its start to its first read. They are limited, so
+// that calls which end at once cannot keep the event loop to themselves.
+void Loop::RunTurn() {
+  constexpr int kPassesMax = 4;
+  struct Turn {
+    ~Turn() { loop.EndTurn(); }
+    Loop& loop;
+  };
+  ++running_turns_;
+  const Turn turn{*this};
+  wakeups_.TakeAll(ready_);
+  for (int pass = 0; pass < kPassesMax && !mark_.is_inherited(); ++pass) {
+    ready_.insert(ready_.end(), started_.begin(), started_.end());
+    started_.clear();
+    RunReady();
+  }
+}
+
+void Loop::RunReady() {
+  while (!ready_.empty() && !mark_.is_inherited()) {
+    const auto found = calls_.find(ready_.front());
+    ready_.pop_front();
+    FIRN_CHECK(found != calls_.end());
+    Call& call = *found->second;
+    Resume(call, call.body_.get());
+    if (call.has_ended()) {
+      const std::unique_ptr<Call> ended = std::move(calls_.extract(call.id_).mapped());
+      if (!is_stopped_) {
+        const BodyScope scope(*this, ended->body_);
+        ended->Finish();
+      }
+    }
+  }
+}
+
+// NOLINTNEXTLINE(bugprone-exception-escape): a task that has thrown cannot go on.
+void Loop::Resume(Call& call, const Body* body) noexcept {
+  if (body != nullptr) {
+    const remote::Hold::ThreadScope scope(body->hold);
+    return Resume(call, body->outer.get());
+  }
+  call.wait_ = nullptr;
+  running_call_time = call.called_at_;
+  call.next_.resume();
+  running_call_time.reset();
+}
+
+void Loop::EndTurn() {
+  --running_turns_;
+  if (mark_.is_inherited()) {
+    return;
+  }
+  for (const CallId id : slept_) {
+    if (const Call* const call = Find(id); call != nullptr && call->wait_ != nullptr) {
+      call->wait_->OnEndOfTurn();
+    }
+  }
+  slept_.clear();
+  is_signalled_ = !started_.empty() || !ready_.empty();
+  wakeups_.Rearm(is_signalled_);
+}
+
+void Loop::Call::Suspend(std::coroutine_handle<> task, Wait& wait) {
+  next_ = task;
+  wait_ = &wait;
+  loop_.slept_.push_back(id_);
+  if (is_cancelled_) {
+    wait.Cancel();
+  }
+}
+
+Task<void> Loop::Call::RunOnWorker(JobKind kind, const std::function<void()>& job,
+                                   const void* holder) {
+  return loop_.workers_.Run(kind, job,
+                            holder == nullptr && body_ != nullptr ? body_->holder() : holder);
+}
+
+}  // namespace firn::async

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The calls that other threads have woken, and the pipe that tells an event loop about them. A
+// burst of wake-ups costs one write. Add is thread-safe, and only the loop's thread calls the rest.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "base/mutex.h"
+#include "env/posix_descriptor.h"
+#include "firn/result.h"
+
+namespace firn::async {
+
+class Wakeups {
+ public:
+  Result<void> Open();
+  int descriptor() const { return read_end_.get(); }
+
+  void Add(std::uint64_t call) FIRN_EXCLUDES(mutex_);
+  // Makes the descriptor readable.
+  void Signal() FIRN_EXCLUDES(mutex_);
+  // Begins a turn. Until Rearm, wake-ups make no system call.
+  void TakeAll(std::deque<std::uint64_t>& ready) FIRN_EXCLUDES(mutex_);
+  // Ends a turn. If anything is left, the descriptor becomes readable anew, which an edge-triggered
+  // poll needs.
+  void Rearm(bool has_own_work) FIRN_EXCLUDES(mutex_);
+  // Blocks until the descriptor is readable, or a signal arrives.
+  void Await() const;
+
+ private:
+  void WriteByte() const;
+
+  posix::Descriptor read_end_;
+  posix::Descriptor write_end_;
+  Mutex mutex_;
+  std::vector<std::uint64_t> woken_ FIRN_GUARDED_BY(mutex_);
+  bool needs_no_signal_ FIRN_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace firn::async

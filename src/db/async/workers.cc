@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/async/workers.h"
+
+#include <atomic>
+#include <cstdint>
+#include <utility>
+
+#include "db/write/gate_proxy.h"
+#include "env/thread_group.h"
+
+namespace firn::async {
+namespace {
+
+// Reads overlap their disk accesses, and writes share their syncs. A thread that waits for a hold
+// costs only its stack. Further jobs of a kind wait in order.
+ThreadGroup::Policy PolicyOf(JobKind kind) {
+  switch (kind) {
+    case JobKind::kRead: return {.name = "firn-reads", .threads_max = 16};
+    case JobKind::kWrite: return {.name = "firn-writes", .threads_max = 32};
+    case JobKind::kHeld: return {.name = "firn-held", .threads_max = 256};
+    case JobKind::kOther: break;
+  }
+  return {.name = "firn-calls", .threads_max = 64};
+}
+
+}  // namespace
+
+struct Workers::Group {
+  explicit Group(JobKind kind) : threads(PolicyOf(kind), nullptr) {}
+
+  ThreadGroup::Strand jobs;
+  ThreadGroup threads;
+};
+
+// Either a thread runs it or Cancel drops it, and that one wakes the task. A dropped job stays in
+// its queue, where nothing follows its references.
+class Workers::Job final : public TaskRunner::Wait {
+ public:
+  Job(Workers& workers, TaskRunner& runner, const std::function<void()>& work)
+      : workers_(workers), runner_(runner), work_(work) {}
+
+  void Run() {
+    if (!is_claimed_.exchange(true)) {
+      proxy.Run(work_);
+      runner_.Wake();
+    }
+  }
+
+  void Cancel() override {
+    proxy.is_cancelled = true;
+    if (!is_claimed_.exchange(true)) {
+      was_dropped = true;
+      runner_.WakeHere();
+    } else if (kind == JobKind::kWrite || kind == JobKind::kHeld) {
+      is_unsettled = true;
+      ++workers_.unsettled_writes_;
+    }
+  }
+
+  JobKind kind = JobKind::kOther;
+  GateProxy proxy;
+  bool was_dropped = false;
+  bool is_unsettled = false;
+
+ private:
+  Workers& workers_;
+  TaskRunner& runner_;
+  const std::function<void()>& work_;
+  std::atomic<bool> is_claimed_{false};
+};
+
+Workers::Workers() = default;
+Workers::~Workers() = default;
+
+Task<void> Workers::Run(JobKind kind, const std::function<void()>& work, const void* holder) {
+  TaskRunner* const runner = co_await CurrentRunner();
+  for (; !runner->is_cancelled(); kind = JobKind::kHeld) {
+    FIRN_CO_TRY(Prepare(kind));
+    const auto job = std::make_shared<Job>(*this, *runner, work);
+    job->kind = kind;
+    job->proxy.holder = holder;
+    job->proxy.may_wait = kind != JobKind::kWrite;
+    Submit(job);
+    co_await runner->Sleep(*job);
+    if (job->is_unsettled && --unsettled_writes_ == 0) {
+      for (std::shared_ptr<Job>& deferred : std::exchange(deferred_, {})) {
+        Submit(std::move(deferred));
+      }
+    }
+    if (!job->was_dropped && !job->proxy.was_stopped) {
+      co_return {};
+    }
+  }
+  co_return CancelledCall();
+}
+
+// A group keeps its first thread, so only this step can fail for lack of threads.
+Result<void> Workers::Prepare(JobKind kind) {
+  if (std::unique_ptr<Group>& group = groups_[static_cast<std::size_t>(kind)]; group == nullptr) {
+    auto started = std::make_unique<Group>(kind);
+    FIRN_TRY(started->threads.Start(1));
+    group = std::move(started);
+  }
+  return {};
+}
+
+void Workers::Submit(std::shared_ptr<Job> job) {
+  if (unsettled_writes_ > 0) {
+    return deferred_.push_back(std::move(job));
+  }
+  Group& group = *groups_[static_cast<std::size_t>(job->kind)];
+  group.threads.Submit(group.jobs, SIZE_MAX, [job = std::move(job)] { job->Run(); });
+}
+
+void Workers::Stop() { groups_ = {}; }
+
+bool Workers::IsJobCancelled() {
+  const GateProxy* const proxy = GateProxy::OfThisThread();
+  return proxy != nullptr && proxy->is_cancelled;
+}
+
+}  // namespace firn::async

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The threads on which a loop's calls block. They start on demand, so a loop that only reads from
+// and writes to a cluster has none. Only the loop's thread calls this.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "base/task.h"
+#include "db/remote/task_runner.h"
+
+namespace firn::async {
+
+class Workers {
+ public:
+  Workers();
+  ~Workers();
+
+  // See TaskRunner::RunOnWorker.
+  Task<void> Run(JobKind kind, const std::function<void()>& work, const void* holder);
+  // Ends the threads. No job may be left.
+  void Stop();
+
+  // Any thread may call this.
+  static bool IsJobCancelled();
+
+ private:
+  class Job;
+  struct Group;
+
+  Result<void> Prepare(JobKind kind);
+  void Submit(std::shared_ptr<Job> job);
+
+  std::array<std::unique_ptr<Group>, 4> groups_;
+  // A cancelled write that has begun may still be applied. Its caller has moved on, and may read
+  // to learn the outcome. So later jobs wait until it has ended, as they do for a cluster's fence.
+  std::size_t unsettled_writes_ = 0;
+  std::vector<std::shared_ptr<Job>> deferred_;
+};
+
+}  // namespace firn::async

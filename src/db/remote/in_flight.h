@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A read or a commit that has started, and for which a task may wait later. Not thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <type_traits>
+#include <utility>
+
+#include "base/task.h"
+#include "db/remote/connection.h"
+#include "db/remote/task_runner.h"
+
+namespace firn::remote {
+
+// Other threads use this object, so it must not live on a stack that a greenlet may leave.
+template <typename T>
+class InFlight final : TaskRunner::Wait {
+ public:
+  // The request must outlive this object.
+  template <typename Request>
+  Result<void> Start(Connection& connection, const Request& request) {
+    const auto on_end = [this](Pending<T>&) {
+      if (state_.exchange(State::kEnded) == State::kAwaited) {
+        runner_->Wake();
+      }
+    };
+    if constexpr (std::is_same_v<Request, ReadRequest>) {
+      FIRN_TRY_ASSIGN(pending_, connection.StartRead(request, on_end));
+    } else {
+      FIRN_TRY_ASSIGN(pending_, connection.StartCommit(request, on_end));
+    }
+    return {};
+  }
+  // Otherwise it leaves at the end of the turn in which a task awaits it.
+  void SendNow() { pending_->Send(); }
+  bool has_ended() const { return state_ == State::kEnded; }
+
+  // Await it at most once.
+  Task<T> Outcome() {
+    runner_ = co_await CurrentRunner();
+    if (runner_ == nullptr) {
+      co_return pending_->Await();
+    }
+    if (state_.exchange(State::kAwaited) != State::kEnded) {
+      co_await runner_->Sleep(*this);
+    }
+    Result<T> outcome = pending_->Take();
+    if (!outcome && outcome.error().code == ErrorCode::kUnavailable && runner_->is_cancelled()) {
+      co_return CancelledCall();
+    }
+    co_return outcome;
+  }
+
+ private:
+  enum class State : std::uint8_t { kStarted, kAwaited, kEnded };
+
+  void Cancel() override { pending_->Cancel(); }
+  void OnEndOfTurn() override { pending_->Send(); }
+
+  TaskRunner* runner_ = nullptr;
+  std::atomic<State> state_{State::kStarted};
+  std::unique_ptr<Pending<T>> pending_;  // Its destructor waits for the callback.
+};
+
+}  // namespace firn::remote

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a task (base/task.h) waits without blocking its thread. db/async implements it.
+#pragma once
+
+#include <coroutine>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+#include "base/task.h"
+#include "firn/result.h"
+
+namespace firn {
+
+// What a blocking job does. Each kind has its own threads, so that one cannot starve another.
+enum class JobKind : std::uint8_t {
+  kRead,   // Reads a directory.
+  kWrite,  // Writes to a directory. If a hold stops the job, it is run again as kHeld.
+  kHeld,   // Waits for holds.
+  kOther,  // Is rare, and may be slow: an open, a close, or a call about keyspaces or changes.
+};
+
+inline Error CancelledCall() {
+  return {ErrorCode::kUnavailable, "the call was cancelled, and has written nothing"};
+}
+
+// Runs one call. Only Wake is thread-safe.
+class TaskRunner {
+ public:
+  // What a sleeping task waits for.
+  class Wait {
+   public:
+    virtual ~Wait() = default;
+    // Makes the wake-up come soon, unless it has come.
+    virtual void Cancel() = 0;
+    // The event loop has run all that was due, so nothing more will join this turn's requests.
+    virtual void OnEndOfTurn() {}
+  };
+
+  virtual ~TaskRunner() = default;
+
+  // A task must start nothing new once this is true.
+  virtual bool is_cancelled() const = 0;
+  // Suspends the task until the one wake-up that belongs to this sleep, which may have come before.
+  auto Sleep(Wait& wait) { return Sleeping{{}, *this, wait}; }
+  virtual void Wake() = 0;
+  // Like Wake, on the runner's own thread. The task continues in the same turn.
+  virtual void WakeHere() = 0;
+  // Like WakeHere, but the calls that have been made so far begin first.
+  virtual void WakeAfterNewCalls() = 0;
+  // Fails if the job has not run, or if a hold has stopped it for good. In a directory, the job
+  // uses the holds of `holder`, or else those of the body that has made the call.
+  virtual Task<void> RunOnWorker(JobKind kind, const std::function<void()>& job,
+                                 const void* holder) = 0;
+
+ private:
+  struct Sleeping : std::suspend_always {
+    void await_suspend(std::coroutine_handle<> task) const { runner.Suspend(task, wait); }
+
+    TaskRunner& runner;
+    Wait& wait;
+  };
+
+  virtual void Suspend(std::coroutine_handle<> task, Wait& wait) = 0;
+};
+
+// Runs `job`, which blocks and returns a Result, on a thread that may block. The job is destroyed
+// on the task's thread.
+template <typename Job>
+Task<typename std::invoke_result_t<Job&>::value_type> Offload(JobKind kind, Job job,
+                                                              const void* holder = nullptr) {
+  TaskRunner* const runner = co_await CurrentRunner();
+  if (runner == nullptr) {
+    co_return job();
+  }
+  std::optional<std::invoke_result_t<Job&>> result;
+  const std::function<void()> run = [&] { result.emplace(job()); };
+  FIRN_CO_TRY(co_await runner->RunOnWorker(kind, run, holder));
+  co_return *std::move(result);
+}
+
+}  // namespace firn
