@@ -25,8 +25,12 @@ class TransactCall final : public TaskRunner::Wait,
   // Does nothing unless `source` is the transaction of the running body.
   void EndBody(const async::TransactionSource* source, Result<void> outcome);
 
+  // The read is cancelled with this call.
+  void NoteRead(CallId read) { reads_.push_back(read); }
+
  private:
-  Task<void> RunBody();
+  Task<void> RunAttempts();
+  void StartBody();
   void Cancel() override { EndBody(source_.get(), CancelledCall()); }
 
   const std::shared_ptr<const internal::AsyncKeyspace> keyspace_;
@@ -36,6 +40,7 @@ class TransactCall final : public TaskRunner::Wait,
   TaskRunner* runner_ = nullptr;
   std::shared_ptr<async::TransactionSource> source_;  // Null unless a body is running.
   std::optional<Task<async::Attempts::Verdict>> ending_;
+  std::vector<CallId> reads_;  // Of the current attempt.
 };
 
 struct internal::QueueHandle {
@@ -72,6 +77,9 @@ struct internal::AsyncAttempt {
     }
   }
 
+  template <typename T>
+  void StartRead(const AsyncKeyspace& keyspace, Task<T> task, Callback<T> done) const;
+
   const std::weak_ptr<TransactCall> call;
   const std::shared_ptr<async::TransactionSource> source;
 };
@@ -106,16 +114,12 @@ std::vector<std::string> OneKey(std::string_view key) {
 }
 
 Task<ScannedRows> FirstRowsOf(std::shared_ptr<async::Cursor> cursor, std::size_t limit) {
+  const async::Cursor::Step step{.rows = limit, .bytes = SIZE_MAX};
+  FIRN_CO_TRY_ASSIGN(async::Rows rows, co_await cursor->Read(step));
   ScannedRows all;
-  while (all.size() < limit) {
-    const async::Cursor::Step step{.rows = limit - all.size()};
-    FIRN_CO_TRY_ASSIGN(async::Rows rows, co_await cursor->Read(step));
-    if (rows.empty()) {
-      break;
-    }
-    for (async::Row& row : rows) {
-      all.emplace_back(std::move(row.key), std::move(row.value));
-    }
+  all.reserve(rows.size());
+  for (async::Row& row : rows) {
+    all.emplace_back(std::move(row.key), std::move(row.value));
   }
   co_return all;
 }
@@ -138,6 +142,15 @@ void WriteIn(const internal::AsyncAttempt& attempt, const internal::AsyncKeyspac
 
 }  // namespace
 
+template <typename T>
+void internal::AsyncAttempt::StartRead(const AsyncKeyspace& keyspace, Task<T> task,
+                                       Callback<T> done) const {
+  const CallId read = StartCall(keyspace, std::move(task), std::move(done));
+  if (const std::shared_ptr<TransactCall> alive = call.lock()) {
+    alive->NoteRead(read);
+  }
+}
+
 TransactCall::TransactCall(std::shared_ptr<const internal::AsyncKeyspace> keyspace,
                            std::function<void(AsyncTransaction)> body, const WriteOptions& options)
     : keyspace_(std::move(keyspace)),
@@ -147,13 +160,23 @@ TransactCall::TransactCall(std::shared_ptr<const internal::AsyncKeyspace> keyspa
 
 Task<void> TransactCall::Run(std::shared_ptr<TransactCall> self) {
   self->runner_ = co_await CurrentRunner();
-  while (!self->runner_->is_cancelled()) {
-    if (self->attempts_->needs_turn()) {
-      FIRN_CO_TRY(co_await self->attempts_->AwaitTurn());
+  const Result<void> outcome = co_await self->RunAttempts();
+  self->attempts_->Abandon();
+  for (const CallId read : self->reads_) {
+    self->keyspace_->loop->Cancel(static_cast<async::CallId>(read));
+  }
+  co_return outcome;
+}
+
+Task<void> TransactCall::RunAttempts() {
+  while (!runner_->is_cancelled()) {
+    if (attempts_->needs_turn()) {
+      FIRN_CO_TRY(co_await attempts_->AwaitTurn());
     }
-    FIRN_CO_TRY(co_await self->RunBody());
-    FIRN_CO_TRY_ASSIGN(const async::Attempts::Verdict verdict, co_await *self->ending_);
-    self->ending_.reset();
+    StartBody();
+    co_await runner_->Sleep(*this);
+    FIRN_CO_TRY_ASSIGN(const async::Attempts::Verdict verdict, co_await *ending_);
+    reads_.clear();
     if (!verdict.runs_again) {
       co_return verdict.outcome;
     }
@@ -162,25 +185,16 @@ Task<void> TransactCall::Run(std::shared_ptr<TransactCall> self) {
 }
 
 // The body is the callback of a call of its own, because a task must not run the program's code.
-Task<void> TransactCall::RunBody() {
+void TransactCall::StartBody() {
   source_ = attempts_->Begin();
-  {
-    const async::Loop::BodyScope scope(*keyspace_->loop, attempts_->body());
-    const auto attempt = std::make_shared<internal::AsyncAttempt>(weak_from_this(), source_);
-    keyspace_->loop->Start(ReadyTask<void>({}),
-                           [self = shared_from_this(), attempt](const Result<void>&) {
-                             if (attempt->source->is_open()) {
-                               self->body_(AsyncTransaction(attempt, self->keyspace_));
-                             }
-                           });
-  }
-  co_await runner_->Sleep(*this);
-  if (runner_->is_cancelled()) {
-    ending_.reset();
-    attempts_->Abandon();
-    co_return CancelledCall();
-  }
-  co_return {};
+  const async::Loop::BodyScope scope(*keyspace_->loop, attempts_->body());
+  const auto attempt = std::make_shared<internal::AsyncAttempt>(weak_from_this(), source_);
+  const auto run = [self = shared_from_this(), attempt](const Result<void>&) {
+    if (attempt->source->is_open()) {
+      self->body_(AsyncTransaction(attempt, self->keyspace_));
+    }
+  };
+  keyspace_->loop->Start(ReadyTask<void>({}), run);
 }
 
 void TransactCall::EndBody(const async::TransactionSource* source, Result<void> outcome) {
@@ -283,20 +297,21 @@ AsyncTransaction AsyncTransaction::For(const AsyncDatabase& keyspace) const {
 }
 
 void AsyncTransaction::Get(std::string_view key, Callback<Value> done) const {
-  StartCall(*keyspace_, OnlyValueOf(ReadOf(*attempt_->source, keyspace_->database, OneKey(key))),
-            std::move(done));
+  attempt_->StartRead(*keyspace_,
+                      OnlyValueOf(ReadOf(*attempt_->source, keyspace_->database, OneKey(key))),
+                      std::move(done));
 }
 
 void AsyncTransaction::MultiGet(std::vector<std::string> keys, Callback<async::Values> done) const {
-  StartCall(*keyspace_, ReadOf(*attempt_->source, keyspace_->database, std::move(keys)),
-            std::move(done));
+  attempt_->StartRead(*keyspace_, ReadOf(*attempt_->source, keyspace_->database, std::move(keys)),
+                      std::move(done));
 }
 
 void AsyncTransaction::Scan(const ScanOptions& range, std::size_t limit,
                             Callback<ScannedRows> done) const {
   std::shared_ptr<async::Cursor> cursor =
       attempt_->source->Scan(keyspace_->database, range, ReadMode::kValues);
-  StartCall(*keyspace_, FirstRowsOf(std::move(cursor), limit), std::move(done));
+  attempt_->StartRead(*keyspace_, FirstRowsOf(std::move(cursor), limit), std::move(done));
 }
 
 void AsyncTransaction::Put(std::string_view key, std::string_view value) const {

@@ -40,14 +40,7 @@ Task<Rows> Cursor::Read(Step step) { return ReadIn(shared_from_this(), std::move
 Task<Rows> Cursor::ReadIn(std::shared_ptr<Cursor> self, Step step) {
   FIRN_CO_TRY_ASSIGN(const Source::Access access, co_await self->source_->Enter(self->steps_));
   FIRN_CO_TRY_ASSIGN(const Turns::Turn turn, co_await self->turns_->Take());
-  if (self->paged_ != nullptr) {
-    const Result<void> collected = co_await self->Collect(step);
-    access.NoteOutcome(collected ? nullptr : &collected.error());
-    FIRN_CO_TRY(collected);
-  } else {
-    const auto job = [&] { return self->Collect(step).Wait(); };
-    FIRN_CO_TRY(co_await Offload(JobKind::kRead, job));
-  }
+  FIRN_CO_TRY(co_await self->RunStep(step, access));
   Rows& rows = self->rows_;
   if (rows.size() <= step.rows) {
     co_return std::exchange(rows, {});
@@ -56,6 +49,31 @@ Task<Rows> Cursor::ReadIn(std::shared_ptr<Cursor> self, Step step) {
   Rows first(std::make_move_iterator(rows.begin()), std::make_move_iterator(end));
   rows.erase(rows.begin(), end);
   co_return first;
+}
+
+Task<std::uint64_t> Cursor::Count() { return CountIn(shared_from_this()); }
+
+Task<std::uint64_t> Cursor::CountIn(std::shared_ptr<Cursor> self) {
+  FIRN_CO_TRY_ASSIGN(const Source::Access access, co_await self->source_->Enter(self->steps_));
+  FIRN_CO_TRY_ASSIGN(const Turns::Turn turn, co_await self->turns_->Take());
+  const Step step{.rows = 4'096};
+  for (std::uint64_t count = 0;; self->rows_.clear()) {
+    FIRN_CO_TRY(co_await self->RunStep(step, access));
+    if (self->rows_.empty()) {
+      co_return count;
+    }
+    count += self->rows_.size();
+  }
+}
+
+Task<void> Cursor::RunStep(const Step& step, const Source::Access& access) {
+  if (paged_ == nullptr) {
+    const auto job = [&] { return Collect(step).Wait(); };
+    co_return co_await Offload(JobKind::kRead, job);
+  }
+  const Result<void> collected = co_await Collect(step);
+  access.NoteOutcome(collected ? nullptr : &collected.error());
+  co_return collected;
 }
 
 Task<void> Cursor::Collect(const Step& step) {
@@ -67,7 +85,7 @@ Task<void> Cursor::Collect(const Step& step) {
     rows_.clear();
     Move(step.target);
   }
-  for (std::size_t bytes = 0; rows_.size() < step.rows && bytes < kStepBytesMax;) {
+  for (std::size_t bytes = 0; rows_.size() < step.rows && bytes < step.bytes;) {
     if (!is_row_new_) {
       Move(std::nullopt);
     }
@@ -97,17 +115,6 @@ void Cursor::Move(const std::optional<std::string>& target) {
     is_reverse_ ? iterator_->Prev() : iterator_->Next();
   }
   has_moved_ = is_row_new_ = true;
-}
-
-Task<std::uint64_t> CountRows(std::shared_ptr<Cursor> cursor) {
-  const Cursor::Step step{.rows = 4'096};
-  for (std::uint64_t count = 0;;) {
-    FIRN_CO_TRY_ASSIGN(const Rows rows, co_await cursor->Read(step));
-    if (rows.empty()) {
-      co_return count;
-    }
-    count += rows.size();
-  }
 }
 
 }  // namespace firn::async

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,22 +28,24 @@ using Rows = std::vector<Row>;
 
 class Cursor : public std::enable_shared_from_this<Cursor> {
  public:
-  static constexpr std::size_t kStepBytesMax = std::size_t{1} << 20;
-
   struct Step {
     std::size_t rows = 1;
     // First moves to the nearest key from here in the scan's direction.
     std::optional<std::string> target{};
     // On a cluster, returns the rows that it has instead of waiting for another page.
     bool may_end_with_page = false;
+    // It stops after the row that reaches this size.
+    std::size_t bytes = std::size_t{1} << 20;
   };
 
   // On a cluster, a scan of the latest state fixes that state here, or else in its first step.
   Task<void> Open();
-  // Returns the next rows, and none at the end. It stops early after kStepBytesMax. It never moves
+  // Returns the next rows, and none at the end. It never moves
   // beyond the last row that it returns, because a transaction conflicts with writes to every key
   // that it has reached. A step that fails or is cancelled loses no row.
   Task<Rows> Read(Step step);
+  // Counts the remaining rows, in one step.
+  Task<std::uint64_t> Count();
 
   // These are for a Source. It calls Attach before it lets the cursor in.
   Cursor(std::shared_ptr<Source> source, std::size_t steps, bool is_reverse, ReadMode mode)
@@ -52,7 +55,9 @@ class Cursor : public std::enable_shared_from_this<Cursor> {
 
  private:
   static Task<Rows> ReadIn(std::shared_ptr<Cursor> self, Step step);
+  static Task<std::uint64_t> CountIn(std::shared_ptr<Cursor> self);
   static Task<void> OpenIn(std::shared_ptr<Cursor> self);
+  Task<void> RunStep(const Step& step, const Source::Access& access);
   Task<void> Collect(const Step& step);
   void Move(const std::optional<std::string>& target);
 
@@ -68,8 +73,5 @@ class Cursor : public std::enable_shared_from_this<Cursor> {
   bool is_row_new_ = false;  // The last move has not been collected, and may lack its page.
   Rows rows_;                // Collected, but not returned.
 };
-
-// Counts the rest of its rows.
-Task<std::uint64_t> CountRows(std::shared_ptr<Cursor> cursor);
 
 }  // namespace firn::async

@@ -99,7 +99,7 @@ Task<Values> TransactionSource::Fetch(const KeyRead& read, const Access& access)
 }
 
 Task<std::uint64_t> TransactionSource::Count(Handle keyspace, ScanOptions range) {
-  return CountRows(Scan(std::move(keyspace), std::move(range), ReadMode::kKeysOnly));
+  return Scan(std::move(keyspace), std::move(range), ReadMode::kKeysOnly)->Count();
 }
 
 std::shared_ptr<Cursor> TransactionSource::Scan(Handle keyspace, ScanOptions range, ReadMode mode) {

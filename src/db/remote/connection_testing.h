@@ -18,7 +18,7 @@
 
 namespace firn::remote {
 
-class ScriptedConnection final : public Connection {
+class ScriptedConnection : public Connection {
  public:
   UrlSettings url_settings() const override { return {}; }
 

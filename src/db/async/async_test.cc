@@ -1,0 +1,548 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The asynchronous calls on a directory, and on a scripted cluster. tests/database has real
+// members.
+#include "firn/async.h"
+
+#include <gtest/gtest.h>
+#include <poll.h>
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "base/child_process_testing.h"
+#include "db/database_handle.h"
+#include "db/engine_core.h"
+#include "db/open_remote.h"
+#include "db/remote/connection_testing.h"
+#include "db/write/write_path.h"
+
+namespace firn::async_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Value = std::optional<std::string>;
+using Words = std::vector<std::string>;
+
+template <typename T>
+std::string Show(const Result<T>& result) {
+  if (!result) {
+    return std::string(Name(result.error().code));
+  }
+  if constexpr (std::is_same_v<T, Value>) {
+    return result->value_or("none");
+  } else if constexpr (std::is_same_v<T, ScannedRows>) {
+    return std::to_string(result->size()) + " rows" +
+           (result->empty() ? "" : " to " + result->back().first);
+  } else {
+    return "ok";
+  }
+}
+
+std::string Show(ErrorCode code) { return std::string(Name(code)); }
+
+// Adds 1 to the number at `key`.
+void Increment(const AsyncTransaction& transaction, const std::string& key) {
+  transaction.Get(key, [transaction, key](const Result<Value>& value) {
+    if (!value) {
+      return transaction.Fail(value.error());
+    }
+    transaction.Put(key, std::to_string(std::stoi(value->value_or("0")) + 1));
+    transaction.Commit();
+  });
+}
+
+class AsyncTest : public ::testing::Test {
+ protected:
+  explicit AsyncTest(Database database) : database_(std::move(database)) {}
+
+  // Returns a callback that adds its outcome to `outcomes_`.
+  auto Note() {
+    return [this](const auto& result) { outcomes_.push_back(Show(result)); };
+  }
+  Words RunAll() {
+    queue_->Run();
+    return std::exchange(outcomes_, {});
+  }
+  bool IsDue(int timeout_ms = 0) {
+    pollfd watched{.fd = queue_->descriptor(), .events = POLLIN, .revents = 0};
+    return ::poll(&watched, 1, timeout_ms) == 1;
+  }
+  void RunUntil(const std::function<bool()>& is_done) {
+    while (!is_done()) {
+      IsDue(-1);
+      queue_->RunDue();
+    }
+  }
+  void RunAllDue() {
+    while (IsDue()) {
+      queue_->RunDue();
+    }
+  }
+
+  Words outcomes_;
+  Database database_;
+  std::optional<CallbackQueue> queue_ = CallbackQueue::New().value();
+  AsyncDatabase async_{*queue_, database_};
+};
+
+class AsyncDirectory : public AsyncTest {
+ protected:
+  AsyncDirectory() : AsyncTest(Database::Open("async", {.in_memory = true}).value()) {}
+
+  // Unlike the hold of a transaction, it does not time out.
+  std::unique_ptr<WriteGate::Hold> Hold(const std::string& key) {
+    Footprint keys;
+    keys.reads.AddRange({key, remote::KeyAfter(key)});
+    return internal::DatabaseHandle::Of(database_)
+        .engine()
+        .core()
+        .writes->BeginHold(keys, 1h)
+        .value();
+  }
+};
+
+TEST_F(AsyncDirectory, CallbacksRunOnlyInTheQueue) {
+  EXPECT_FALSE(IsDue());
+  async_.Put("a", "1", Note());
+  EXPECT_TRUE(IsDue());
+  EXPECT_EQ(outcomes_, Words{});
+  EXPECT_EQ(RunAll(), Words{"ok"});
+  async_.Get("a", Note());
+  EXPECT_EQ(RunAll(), Words{"1"});
+  async_.Delete("a", [&](const Result<void>&) { async_.Get("a", Note()); });
+  async_.Put("b", "2", nullptr);
+  EXPECT_EQ(RunAll(), Words{"none"});
+  EXPECT_EQ(database_.Get("b").value(), "2");
+}
+
+TEST_F(AsyncDirectory, ReadsUseTheirKeyspaceAndSnapshot) {
+  Database users = database_.Keyspace("users").value();
+  users.Put("a", "old").value();
+  const Snapshot before = database_.TakeSnapshot();
+  users.Put("a", "new").value();
+  users.Put("b", "new").value();
+  const AsyncDatabase async_users(*queue_, users);
+  async_users.Get("a", Note(), {.snapshot = &before});
+  EXPECT_EQ(RunAll(), Words{"old"});
+  async_users.Scan({.snapshot = &before}, 10, Note());
+  EXPECT_EQ(RunAll(), Words{"1 rows to a"});
+  async_users.Scan({.reverse = true}, 1, Note());
+  EXPECT_EQ(RunAll(), Words{"1 rows to b"});
+  async_.Scan({}, 10, Note());
+  EXPECT_EQ(RunAll(), Words{"0 rows"});
+}
+
+TEST_F(AsyncDirectory, ReportsTheErrorsOfTheBlockingCalls) {
+  async_.Put(std::string(kKeyspaceMark), "", Note());
+  async_.Write(WriteBatch(), Note(), {.expire_after = 1s});
+  async_.Scan({.lower = "b", .prefix = "a"}, 1, Note());
+  EXPECT_EQ(RunAll(), Words(3, Show(ErrorCode::kInvalidArgument)));
+  database_.Close().value();
+  async_.Get("a", Note());
+  async_.Put("a", "", Note());
+  async_.Transact([](const AsyncTransaction& own) { Increment(own, "n"); }, Note());
+  EXPECT_EQ(RunAll(), Words(3, Show(ErrorCode::kClosed)));
+}
+
+TEST_F(AsyncDirectory, HeldWritesStopNoOtherCall) {
+  auto hold = Hold("held");
+  for (int i = 0; i < 300; ++i) {
+    async_.Put("held", "1", Note());
+  }
+  async_.Put("free", "1", [&](const Result<void>&) { async_.Get("free", Note()); });
+  RunUntil([&] { return !outcomes_.empty(); });
+  EXPECT_EQ(std::exchange(outcomes_, {}), Words{"1"});
+  hold.reset();
+  EXPECT_EQ(RunAll(), Words(300, "ok"));
+}
+
+TEST_F(AsyncDirectory, AHeldCommitKeepsTheLifetimesOfItsWrites) {
+  auto hold = Hold("n");
+  async_.Transact([](const AsyncTransaction& own) { Increment(own, "n"); }, Note(),
+                  {.expire_after = 1h});
+  for (int i = 0; i < 20; ++i) {
+    async_.Put("free", "", Note());
+    RunUntil([&] { return !outcomes_.empty(); });
+    outcomes_.clear();
+  }
+  hold.reset();
+  EXPECT_EQ(RunAll(), Words{"ok"});
+  Iterator row = database_.NewIterator();
+  row.Seek("n");
+  EXPECT_EQ(row.value(), "1");
+  EXPECT_TRUE(row.expires());
+}
+
+TEST_F(AsyncDirectory, ACancelledWriteThatWaitsForAHoldWritesNothing) {
+  auto hold = Hold("held");
+  for (int turns = 0; turns < 5; ++turns) {
+    const CallId put = async_.Put("held", "1", Note());
+    for (int i = 0; i < turns; ++i) {
+      async_.Get("free", Note());
+      RunUntil([&] { return !std::exchange(outcomes_, {}).empty(); });
+    }
+    queue_->Cancel(put);
+    EXPECT_EQ(RunAll(), Words{Show(ErrorCode::kUnavailable)});
+  }
+  hold.reset();
+  EXPECT_EQ(database_.Get("held").value(), std::nullopt);
+}
+
+TEST_F(AsyncDirectory, AReadAfterACancelledWriteSeesItsOutcome) {
+  for (int i = 0; i < 300; ++i) {
+    const std::string key = std::to_string(i);
+    bool is_written = false;
+    const CallId put = async_.Put(key, "1", [&](const Result<void>& done) { is_written = !!done; });
+    queue_->RunDue();
+    queue_->Cancel(put);
+    async_.Get(key, Note());
+    const Words read = RunAll();
+    EXPECT_EQ(read, Words{is_written ? "1" : "none"});
+  }
+}
+
+TEST_F(AsyncDirectory, ContendingTransactionsAllCommit) {
+  for (int i = 0; i < 300; ++i) {
+    async_.Transact([](const AsyncTransaction& own) { Increment(own, "n"); }, Note());
+  }
+  EXPECT_EQ(RunAll(), Words(300, "ok"));
+  EXPECT_EQ(database_.Get("n").value(), "300");
+}
+
+TEST_F(AsyncDirectory, ABodysOwnWritePassesItsHold) {
+  int runs = 0;
+  const auto body = [&](const AsyncTransaction& own) {
+    own.Get("n", [&, own](const Result<Value>&) {
+      own.Put("n", "inside");
+      async_.Put("n", std::to_string(++runs), [own](const Result<void>&) { own.Commit(); });
+    });
+  };
+  async_.Transact(body, Note());
+  EXPECT_EQ(RunAll(), Words{Show(ErrorCode::kConflict)});
+  EXPECT_EQ(runs, 32);
+}
+
+TEST_F(AsyncDirectory, ATransactionsCallsTakeEffectInOrder) {
+  const auto body = [&](const AsyncTransaction& own) {
+    own.Get("a", Note());
+    own.Put("a", "1");
+    own.Scan({}, 9, Note());
+    own.Add("a", 1);
+    own.Put("b", "");
+    own.Get("a", Note());
+    own.Commit();
+    own.Put("late", "");
+  };
+  async_.Transact(body, Note());
+  Words outcomes = RunAll();
+  std::ranges::sort(outcomes);
+  EXPECT_EQ(outcomes, (Words{"1 rows to a", "2", "none", "ok"}));
+  EXPECT_EQ(database_.Count().value(), 2);
+}
+
+TEST_F(AsyncDirectory, ATransactionThatIsDroppedFailedOrCancelledWritesNothing) {
+  async_.Transact([](const AsyncTransaction& own) { own.Put("a", ""); }, Note());
+  EXPECT_EQ(RunAll(), Words{Show(ErrorCode::kInvalidArgument)});
+  std::optional<AsyncTransaction> kept;
+  const auto keep = [&](const AsyncTransaction& own) { kept.emplace(own).Put("a", ""); };
+  async_.Transact(keep, Note());
+  RunAllDue();
+  kept->Fail({ErrorCode::kConflict});
+  EXPECT_EQ(RunAll(), Words{Show(ErrorCode::kConflict)});
+  const CallId call = async_.Transact(keep, Note());
+  RunAllDue();
+  queue_->Cancel(call);
+  kept->Commit();
+  EXPECT_EQ(RunAll(), Words{Show(ErrorCode::kUnavailable)});
+  kept->Get("a", Note());
+  EXPECT_EQ(RunAll(), Words{Show(ErrorCode::kClosed)});
+  EXPECT_EQ(database_.Count().value(), 0);
+}
+
+TEST_F(AsyncDirectory, AnExceptionLeavesTheOtherCallbacksDue) {
+  async_.Write({}, [](const Result<void>&) { throw std::runtime_error("callback"); });
+  async_.Write({}, Note());
+  EXPECT_THROW(queue_->RunDue(), std::runtime_error);
+  EXPECT_TRUE(IsDue());
+  EXPECT_EQ(RunAll(), Words{"ok"});
+}
+
+TEST_F(AsyncDirectory, CallsThatEndAtOnceLeaveTheEventLoopItsTurns) {
+  int left = 1'000;
+  const Callback<void> again = [&](const Result<void>&) {
+    if (--left > 0) {
+      async_.Write({}, again);
+    }
+  };
+  again({});
+  queue_->RunDue();
+  EXPECT_GT(left, 900);
+  RunAllDue();
+  EXPECT_EQ(left, 0);
+}
+
+TEST_F(AsyncDirectory, ACallbackMayDestroyTheQueue) {
+  const auto hold = Hold("held");
+  const auto captured = std::make_shared<int>();
+  async_.Put("held", "", [captured, handle = async_](const Result<void>&) { ADD_FAILURE(); });
+  async_.Transact([](const AsyncTransaction& own) { Increment(own, "held"); }, Note());
+  async_.Get("a", [&](const Result<Value>&) { queue_.reset(); });
+  queue_->Run();
+  EXPECT_EQ(captured.use_count(), 1);
+  async_.Get("a", Note());
+  EXPECT_EQ(outcomes_, Words{Show(ErrorCode::kClosed)});
+}
+
+// Answers only when the test says so.
+class SlowConnection final : public remote::ScriptedConnection {
+ public:
+  Result<std::unique_ptr<remote::PendingRead>> StartRead(
+      const remote::ReadRequest& request, remote::PendingRead::Callback callback) override {
+    hold_requests += request.hold.empty() ? 0 : 1;
+    return Start<remote::ReadResponse>([this, &request] { return Read(request); }, callback);
+  }
+  Result<std::unique_ptr<remote::PendingCommit>> StartCommit(
+      const remote::CommitRequest& request, remote::PendingCommit::Callback callback) override {
+    return Start<std::uint64_t>([this, &request] { return Commit(request); }, callback);
+  }
+
+  // Answers all that were sent, and returns their number.
+  std::size_t RoundTrip(const std::optional<Error>& error = std::nullopt) {
+    std::size_t count = 0;
+    for (const std::weak_ptr<End>& each : std::exchange(sent_, {})) {
+      if (const std::shared_ptr<End> end = each.lock()) {
+        ++count;
+        (*end)(error);
+      }
+    }
+    return count;
+  }
+
+  int sends = 0;  // Those that had something to send.
+  int hold_requests = 0;
+
+ private:
+  using End = std::function<void(const std::optional<Error>&)>;
+
+  template <typename T>
+  struct Slow final : remote::Pending<T> {
+    void Send() override {
+      connection->sends += connection->queued_.empty() ? 0 : 1;
+      std::ranges::move(std::exchange(connection->queued_, {}),
+                        std::back_inserter(connection->sent_));
+    }
+    void Cancel() override { (*end)(Error{ErrorCode::kUnavailable}); }
+    Result<T> Take() override { return *std::move(outcome); }
+    Result<T> Await() override {
+      (*end)(std::nullopt);
+      return Take();
+    }
+
+    SlowConnection* connection = nullptr;
+    std::shared_ptr<End> end;
+    std::optional<Result<T>> outcome;
+  };
+
+  template <typename T>
+  std::unique_ptr<remote::Pending<T>> Start(const std::function<Result<T>()>& run,
+                                            const typename remote::Pending<T>::Callback& callback) {
+    auto slow = std::make_unique<Slow<T>>();
+    slow->connection = this;
+    slow->end =
+        std::make_shared<End>([&own = *slow, run, callback](const std::optional<Error>& error) {
+          if (!own.outcome) {
+            own.outcome.emplace(error ? Result<T>(*error) : run());
+            callback(own);
+          }
+        });
+    queued_.push_back(slow->end);
+    return slow;
+  }
+
+  std::vector<std::weak_ptr<End>> queued_;
+  std::vector<std::weak_ptr<End>> sent_;
+};
+
+class AsyncCluster : public AsyncTest {
+ protected:
+  explicit AsyncCluster(
+      const std::shared_ptr<SlowConnection>& cluster = std::make_shared<SlowConnection>())
+      : AsyncTest(DatabaseOf(std::make_shared<remote::RemoteDatabase>(remote::RemoteDatabase::Setup{
+            .connection = cluster, .clock = std::make_shared<ManualClock>()}))),
+        cluster_(*cluster) {}
+
+  // Runs all calls to their end, and returns the number of requests in each round trip.
+  std::vector<std::size_t> RoundTrips() {
+    std::vector<std::size_t> sizes;
+    for (RunAllDue(); const std::size_t size = cluster_.RoundTrip(); RunAllDue()) {
+      sizes.push_back(size);
+    }
+    return sizes;
+  }
+  void Fill(int count) {
+    for (int i = 0; i < count; ++i) {
+      cluster_.rows[std::to_string(100'000 + i)] = "v";
+    }
+  }
+
+  SlowConnection& cluster_;
+};
+using Sizes = std::vector<std::size_t>;
+
+TEST_F(AsyncCluster, TheCallsOfOneTurnLeaveTogether) {
+  for (int i = 0; i < 64; ++i) {
+    async_.Get("a", [&](const Result<Value>&) { async_.Put("a", "1", Note()); });
+  }
+  EXPECT_EQ(RoundTrips(), (Sizes{64, 64}));
+  EXPECT_EQ(cluster_.sends, 2);
+  EXPECT_EQ(outcomes_, Words(64, "ok"));
+}
+
+TEST_F(AsyncCluster, TransactionsStayTogetherFromTheirStartToTheirSuccessors) {
+  for (int i = 0; i < 32; ++i) {
+    const auto body = [i](const AsyncTransaction& own) { Increment(own, std::to_string(i)); };
+    async_.Transact(body, [&, body](const Result<void>&) { async_.Transact(body, Note()); });
+  }
+  EXPECT_EQ(RoundTrips(), (Sizes{32, 32, 32, 32}));
+  EXPECT_EQ(cluster_.sends, 4);
+  EXPECT_EQ(cluster_.open_snapshots, 0);
+}
+
+TEST_F(AsyncCluster, TheGetsOfATransactionShareARequest) {
+  cluster_.rows = {{"a", "1"}, {"b", "2"}};
+  const auto body = [&](const AsyncTransaction& own) {
+    own.Get("a", Note());
+    own.Get("b", Note());
+    own.Put("b", "3");
+    own.Get("b", Note());
+    own.Get("a", Note());
+    own.Commit();
+  };
+  async_.Transact(body, Note());
+  EXPECT_EQ(RoundTrips(), (Sizes{1, 1}));
+  EXPECT_EQ(outcomes_, (Words{"1", "2", "3", "1", "ok"}));
+  EXPECT_EQ(cluster_.checked, "a=1 b=1 ");
+}
+
+TEST_F(AsyncCluster, AnInvalidKeyFailsOnlyItsOwnGet) {
+  const auto body = [&](const AsyncTransaction& own) {
+    own.Get("", Note());
+    own.Get("b", Note());
+    own.Commit();
+  };
+  async_.Transact(body, Note());
+  for (int i = 0; i < 2; ++i) {
+    RunAllDue();
+    cluster_.RoundTrip(Error{ErrorCode::kInvalidArgument});
+  }
+  EXPECT_EQ(RoundTrips(), Sizes{1});
+  EXPECT_EQ(outcomes_, (Words{Show(ErrorCode::kInvalidArgument), "none", "ok"}));
+}
+
+TEST_F(AsyncCluster, ScansTakeTheRoundTripsOfBlockingOnes) {
+  Fill(10'000);
+  async_.Scan({}, 20, Note());
+  EXPECT_EQ(RoundTrips().size(), 1);
+  async_.Scan({.reverse = true}, 1'000, Note());
+  EXPECT_EQ(RoundTrips().size(), 2);
+  async_.Scan({}, SIZE_MAX, Note());
+  EXPECT_EQ(RoundTrips().size(), 4);
+  EXPECT_EQ(outcomes_, (Words{"20 rows to 100019", "1000 rows to 109000", "10000 rows to 109999"}));
+  EXPECT_EQ(cluster_.open_snapshots, 0);
+}
+
+TEST_F(AsyncCluster, ALongScanRequestsItsNextPageEarly) {
+  Fill(10'000);
+  for (const std::optional<Error>& early : {std::optional<Error>(), {Error{ErrorCode::kIo}}}) {
+    Iterator rows = database_.NewIterator();
+    int count = 1;
+    for (rows.SeekToFirst(); count < 1'056; rows.Next()) {
+      ++count;
+    }
+    EXPECT_EQ(cluster_.RoundTrip(), 0);
+    rows.Next();
+    EXPECT_EQ(cluster_.RoundTrip(early), 1);
+    const int reads = cluster_.reads;
+    for (; rows.valid(); rows.Next()) {
+      ++count;
+    }
+    EXPECT_EQ(count, 10'000);
+    EXPECT_EQ(cluster_.reads - reads, early ? 1 : 0);
+  }
+}
+
+TEST_F(AsyncCluster, OnlyOneRequestForAHoldWaitsAtTheCluster) {
+  cluster_.commit_failures = 100;
+  for (int i = 0; i < 100; ++i) {
+    async_.Transact([](const AsyncTransaction& own) { Increment(own, "n"); }, Note());
+  }
+  for (int i = 0; i < 2; ++i) {
+    RunAllDue();
+    cluster_.RoundTrip();
+  }
+  RunAllDue();
+  EXPECT_EQ(cluster_.hold_requests, 1);
+  cluster_.RoundTrip(Error{ErrorCode::kUnavailable});
+  RunAllDue();
+  EXPECT_EQ(cluster_.hold_requests, 100);  // They do not time out one after the other.
+  RoundTrips();
+  EXPECT_EQ(std::ranges::count(outcomes_, "ok"), 99);
+}
+
+TEST_F(AsyncCluster, ABodysOwnWriteEndsItsHold) {
+  cluster_.commit_failures = 1;
+  const auto body = [&](const AsyncTransaction& own) {
+    own.Get("n", [&, own](const Result<Value>&) {
+      own.Put("n", "1");
+      async_.Put("n", "2", [own](const Result<void>&) { own.Commit(); });
+    });
+  };
+  async_.Transact(body, Note());
+  RoundTrips();
+  EXPECT_EQ(cluster_.hold_requests, 1);
+  EXPECT_EQ(cluster_.delayed_writes, 0);
+}
+
+TEST_F(AsyncCluster, ALostSnapshotRunsTheBodyAgain) {
+  cluster_.losses = 1;
+  const auto body = [](const AsyncTransaction& own) {
+    own.Get("a", [own](const Result<Value>&) { Increment(own, "b"); });
+  };
+  async_.Transact(body, Note());
+  EXPECT_EQ(RoundTrips().size(), 5);
+  EXPECT_EQ(outcomes_, Words{"ok"});
+}
+
+TEST_F(AsyncCluster, CancellingEndsTheWaitWithoutAnAnswer) {
+  const CallId get = async_.Get("a", Note());
+  const CallId transact =
+      async_.Transact([](const AsyncTransaction& own) { Increment(own, "n"); }, Note());
+  RunAllDue();
+  const CallId unsent = async_.Put("a", "", Note());
+  for (const CallId call : {get, transact, unsent}) {
+    queue_->Cancel(call);
+  }
+  EXPECT_EQ(RunAll(), Words(3, Show(ErrorCode::kUnavailable)));
+  EXPECT_EQ(RoundTrips(), Sizes{});
+}
+
+TEST_F(AsyncCluster, AForkedChildLeavesTheQueueToItsParent) {
+  async_.Get("a", Note());
+  const auto in_child = [&] {
+    async_.Get("a", Note());
+    queue_->Run();
+    queue_.reset();
+    return outcomes_ == Words{Show(ErrorCode::kClosed)} ? kRight : kWrong;
+  };
+  EXPECT_EQ(RunInChild(in_child), kRight);
+  EXPECT_EQ(RoundTrips(), Sizes{1});
+  EXPECT_EQ(outcomes_, Words{"none"});
+}
+
+}  // namespace
+}  // namespace firn::async_test
