@@ -26,8 +26,12 @@ firn_python_test(database.users processes PYTEST users_test.py)
 
 # The engine's model, through the library's client.
 add_executable(model_client model/main.cc)
-target_include_directories(model_client PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(model_client PRIVATE firn_build_flags firn::client)
-firn_cold_code(model_client)
+add_executable(async_model_client model/async_main.cc)
+foreach(client IN ITEMS model_client async_model_client)
+  target_include_directories(${client} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
+  target_link_libraries(${client} PRIVATE firn_build_flags firn::client)
+  firn_cold_code(${client})
+endforeach()
 firn_python_test(database.model processes PYTEST model_test.py
-  ENVIRONMENT FIRN_MODEL_CLIENT=$<TARGET_FILE:model_client>)
+  ENVIRONMENT FIRN_MODEL_CLIENT=$<TARGET_FILE:model_client>
+    FIRN_ASYNC_MODEL_CLIENT=$<TARGET_FILE:async_model_client>)

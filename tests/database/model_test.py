@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the engine's model (model/main.cc) on three nodes. The same run on a directory shows that
-the model expects what the engine does. FIRN_SEED chooses another seed."""
+the model expects what the engine does. model/async_main.cc is the model of the asynchronous calls.
+FIRN_SEED chooses another seed."""
+import asyncio
 import json
 import os
-from collections.abc import Iterator
+import subprocess
+from collections.abc import Callable, Iterator
 
 import pytest
 
@@ -29,3 +32,28 @@ def test_random_operations_match_the_model(location: str, seed: int) -> None:
     done = run(location, seed, OPERATIONS, program=os.environ["FIRN_MODEL_CLIENT"])
     totals = json.loads(done.stdout)
     assert totals["commits"] > 20 and totals["conflicts"] > 20
+
+
+def run_async_model(location: str, seed: int, halfway: Callable[[], None] = lambda: None) -> None:
+    command = [os.environ["FIRN_ASYNC_MODEL_CLIENT"], location, str(seed), "1000"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          text=True) as client:
+        try:
+            assert client.stdout.readline() == "halfway\n"
+            halfway()
+            output, _ = client.communicate(timeout=300)
+        finally:
+            client.kill()
+    assert client.returncode == 0
+    totals = json.loads(output)
+    assert totals["commits"] > 20 and totals["unwritten"] > 0
+
+
+@pytest.mark.parametrize("seed", SEEDS[:2])
+def test_asynchronous_calls_match_their_model(location: str, seed: int) -> None:
+    run_async_model(location, seed)
+
+
+def test_asynchronous_calls_match_their_model_when_the_leader_dies() -> None:
+    with running_cluster() as cluster:
+        run_async_model(cluster.url, SEEDS[0], lambda: asyncio.run(cluster.leader()).kill())

@@ -9,6 +9,7 @@
 #include "client/database/cluster_connection.h"
 #include "client/database/discovery.h"
 #include "client/database/virtual_cluster_testing.h"
+#include "db/open_remote.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/database.pb.h"
 
@@ -81,6 +82,9 @@ class RoutingTest : public ::testing::Test {
     if (is_read && FromBytes<v1::ReadRequest>(outgoing.request).consistency().has_stale()) {
       return {};
     }
+    if (is_read && FromBytes<v1::ReadRequest>(outgoing.request).has_snapshot()) {
+      return ServeRead(FromBytes<v1::ReadRequest>(outgoing.request));
+    }
     if (leader_ == 0) {
       return {FailsBecause(Reason::kNoLeader)};
     }
@@ -91,15 +95,23 @@ class RoutingTest : public ::testing::Test {
       return {.delay = 1h};
     }
     if (is_read) {
-      v1::ReadResponse response;
-      if (FromBytes<v1::ReadRequest>(outgoing.request).has_open_snapshot()) {
-        response.set_snapshot("s");
-        response.set_snapshot_timeout_ms(60'000);
-      }
-      return {Answer(response), kTrip};
+      return ServeRead(FromBytes<v1::ReadRequest>(outgoing.request));
     }
     return {Answer(FromText<v1::OpenSessionResponse>(method == "OpenSession" ? "session: 7" : "")),
             member == leader_ ? kTrip : 2 * kTrip};
+  }
+
+  // Every key is missing. A snapshot is read without a quorum.
+  static Step ServeRead(const v1::ReadRequest& request) {
+    auto response = FromText<v1::ReadResponse>("point { cluster_id: 1 revision: 1 }");
+    for (int i = 0; i < request.queries_size(); ++i) {
+      response.add_results();
+    }
+    if (request.open_snapshot() == v1::ReadRequest::OPEN_SNAPSHOT_ALWAYS) {
+      response.set_snapshot("s");
+      response.set_snapshot_timeout_ms(60'000);
+    }
+    return {Answer(response), request.has_snapshot() ? 0ms : kTrip};
   }
 
   void Elect(std::uint64_t member) {
@@ -348,6 +360,24 @@ TEST_F(RoutingTest, ReadsAndSnapshotsGoToAClearlyNearerMember) {
     ASSERT_TRUE(Get());
   }
   EXPECT_EQ(LastAt("Read"), "m2:1");
+}
+
+TEST_F(RoutingTest, ATransactionBesideAFollowerTakesThreeRoundTrips) {
+  paths_["m3:1"].round_trip = 1ms;
+  ASSERT_TRUE(Open("firn://m2:1") && Put());
+  cluster_->PassTime(1s);
+  const Database database = DatabaseOf(std::make_shared<remote::RemoteDatabase>(
+      remote::RemoteDatabase::Setup{.connection = connection_, .clock = cluster_->clock}));
+  for (const int reads : {2, 5}) {
+    const auto body = [reads](Transaction& transaction) -> Result<void> {
+      for (int i = 0; i < reads; ++i) {
+        FIRN_TRY(transaction.Get(std::to_string(i)));
+      }
+      transaction.Put("k", "");
+      return {};
+    };
+    EXPECT_EQ(Trips([&] { return database.Transact(body).has_value(); }), 3) << reads;
+  }
 }
 
 TEST_F(RoutingTest, AWriteThatTimesOutAtTheNearMemberDoesNotMoveTheReads) {

@@ -73,8 +73,10 @@ Task<Attempts::Verdict> Attempts::Decide(const TransactionSource& source, Transa
   const bool runs_again = policy->EndAttempt(transaction, outcome);
   body_->hold = nullptr;
   current_ = nullptr;
-  co_return Verdict{std::move(outcome),
-                    runs_again && policy_ != nullptr && !runner->is_cancelled()};
+  if (runs_again && (policy_ == nullptr || runner->is_cancelled())) {
+    co_return Verdict{CancelledCall()};
+  }
+  co_return Verdict{std::move(outcome), runs_again};
 }
 
 void Attempts::Abandon() {

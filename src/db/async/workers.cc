@@ -13,14 +13,19 @@ namespace {
 
 // Reads overlap their disk accesses, and writes share their syncs. A thread that waits for a hold
 // costs only its stack. Further jobs of a kind wait in order.
+constexpr std::size_t kReadThreadsMax = 16;
+constexpr std::size_t kWriteThreadsMax = 32;
+constexpr std::size_t kHeldThreadsMax = 256;
+constexpr std::size_t kOtherThreadsMax = 64;
+
 ThreadGroup::Policy PolicyOf(JobKind kind) {
   switch (kind) {
-    case JobKind::kRead: return {.name = "firn-reads", .threads_max = 16};
-    case JobKind::kWrite: return {.name = "firn-writes", .threads_max = 32};
-    case JobKind::kHeld: return {.name = "firn-held", .threads_max = 256};
+    case JobKind::kRead: return {.name = "firn-reads", .threads_max = kReadThreadsMax};
+    case JobKind::kWrite: return {.name = "firn-writes", .threads_max = kWriteThreadsMax};
+    case JobKind::kHeld: return {.name = "firn-held", .threads_max = kHeldThreadsMax};
     case JobKind::kOther: break;
   }
-  return {.name = "firn-calls", .threads_max = 64};
+  return {.name = "firn-calls", .threads_max = kOtherThreadsMax};
 }
 
 }  // namespace
@@ -51,7 +56,7 @@ class Workers::Job final : public TaskRunner::Wait {
     if (!is_claimed_.exchange(true)) {
       was_dropped = true;
       runner_.WakeHere();
-    } else if (kind == JobKind::kWrite || kind == JobKind::kHeld) {
+    } else if ((kind == JobKind::kWrite || kind == JobKind::kHeld) && !proxy.is_waiting) {
       is_unsettled = true;
       ++workers_.unsettled_writes_;
     }

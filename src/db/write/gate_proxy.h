@@ -20,6 +20,8 @@ struct GateProxy {
   bool may_wait = true;
   // Ends a wait for a hold within kExpiryCheckInterval. Any thread may set it.
   std::atomic<bool> is_cancelled{false};
+  // A thread that sets is_cancelled, and then finds this set, knows that nothing will be written.
+  std::atomic<bool> is_waiting{false};
   // Set if the gate has stopped a write for one of those two reasons. Nothing was written.
   bool was_stopped = false;
 };

@@ -23,6 +23,12 @@ bool MayWaitForHolds() {
   return proxy == nullptr || (proxy->may_wait && !proxy->is_cancelled);
 }
 
+void NoteWaiting(bool is_waiting) {
+  if (GateProxy* const proxy = GateProxy::OfThisThread()) {
+    proxy->is_waiting = is_waiting;
+  }
+}
+
 }  // namespace
 
 // Guarded by the gate's mutex.
@@ -173,11 +179,13 @@ bool WriteGate::AwaitHolds(Waiter& waiter, const HoldPredicate& blocks) {
   bool has_waited = false;
   while (const std::shared_ptr<HoldState> hold = find_last()) {
     has_waited = true;
+    NoteWaiting(true);
     Await(waiter, hold->changed, [&hold] { return hold->has_begun; });
     if (!Await(waiter, hold->changed, [&hold] { return hold->has_ended; }, hold->deadline)) {
       EndHolds([&hold](const HoldState& other) { return other.rank == hold->rank; });
     }
   }
+  NoteWaiting(false);
   return has_waited;
 }
 
