@@ -17,19 +17,23 @@ namespace {
 
 using internal::DatabaseHandle;
 
-Task<Values> ReadKeys(const KeyRead& read, const Snapshot* snapshot) {
-  const DatabaseHandle& database = DatabaseHandle::Of(*read.keyspace);
-  const std::vector<std::string_view> keys(read.keys.begin(), read.keys.end());
-  if (database.remote() != nullptr) {
-    co_return co_await remote::MultiGetOn(database.remote(), snapshot,
-                                          remote::IdOf(database.keyspace()), keys, read.mode);
-  }
-  const ReadOptions options{.snapshot = snapshot, .fill_cache = read.fill_cache};
-  const auto job = [&] { return database.MultiGet(keys, options, read.mode); };
-  co_return co_await Offload(JobKind::kRead, job);
+Task<Values> ReadLocalKeys(const KeyRead& read, const Snapshot* snapshot) {
+  return Offload(JobKind::kRead, [&read, snapshot] {
+    const std::vector<std::string_view> keys(read.keys.begin(), read.keys.end());
+    return DatabaseHandle::Of(*read.keyspace)
+        .MultiGet(keys, {.snapshot = snapshot, .fill_cache = read.fill_cache}, read.mode);
+  });
 }
 
-Task<Values> ReadLatestKeys(KeyRead read) { co_return co_await ReadKeys(read, nullptr); }
+Task<Values> ReadLatestKeys(KeyRead read) {
+  const DatabaseHandle& database = DatabaseHandle::Of(*read.keyspace);
+  if (database.remote() == nullptr) {
+    co_return co_await ReadLocalKeys(read, nullptr);
+  }
+  const std::vector<std::string_view> keys(read.keys.begin(), read.keys.end());
+  const remote::KeyspaceId keyspace = remote::IdOf(database.keyspace());
+  co_return co_await remote::MultiGetOn(database.remote(), nullptr, keyspace, keys, read.mode);
+}
 
 Task<std::uint64_t> CountKeysIn(Handle keyspace, ScanOptions range) {
   const DatabaseHandle& database = DatabaseHandle::Of(*keyspace);
@@ -208,8 +212,11 @@ Result<std::shared_ptr<remote::ReadView>> SnapshotSource::ViewOf(const Database&
 }
 
 Task<Values> SnapshotSource::Fetch(const KeyRead& read, const Access& /*access*/) {
+  if (local_ && read.keyspace->is_remote()) {
+    co_return internal::OtherDatabase();
+  }
   if (local_) {
-    co_return co_await ReadKeys(read, &*local_);
+    co_return co_await ReadLocalKeys(read, &*local_);
   }
   FIRN_CO_TRY(ViewOf(*read.keyspace));
   const std::vector<std::string_view> keys(read.keys.begin(), read.keys.end());

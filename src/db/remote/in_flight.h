@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <coroutine>
 #include <cstdint>
 #include <memory>
 #include <type_traits>
@@ -38,25 +39,36 @@ class InFlight final : TaskRunner::Wait {
   void SendNow() { pending_->Send(); }
   bool has_ended() const { return state_ == State::kEnded; }
 
-  // Await it at most once.
-  Task<T> Outcome() {
-    runner_ = co_await CurrentRunner();
-    if (runner_ == nullptr) {
-      co_return pending_->Await();
-    }
-    if (state_.exchange(State::kAwaited) != State::kEnded) {
-      co_await runner_->Sleep(*this);
-    }
-    Result<T> outcome = pending_->Take();
-    if (!outcome && outcome.error().code == ErrorCode::kUnavailable && runner_->is_cancelled()) {
-      co_return CancelledCall();
-    }
-    co_return outcome;
-  }
+  // Await it at most once, in a task.
+  auto Outcome() { return Awaiter{{}, *this}; }
 
  private:
   enum class State : std::uint8_t { kStarted, kAwaited, kEnded };
 
+  struct Awaiter : std::suspend_always {
+    template <typename Promise>
+    bool await_suspend(std::coroutine_handle<Promise> task) const {
+      own.runner_ = task.promise().runner;
+      if (own.runner_ == nullptr || own.state_.exchange(State::kAwaited) == State::kEnded) {
+        return false;
+      }
+      own.runner_->Sleep(own).await_suspend(task);
+      return true;
+    }
+    Result<T> await_resume() const {
+      return own.runner_ == nullptr ? own.pending_->Await() : own.Take();
+    }
+
+    InFlight& own;
+  };
+
+  Result<T> Take() {
+    Result<T> outcome = pending_->Take();
+    if (!outcome && outcome.error().code == ErrorCode::kUnavailable && runner_->is_cancelled()) {
+      outcome = CancelledCall();
+    }
+    return outcome;
+  }
   void Cancel() override { pending_->Cancel(); }
   void OnEndOfTurn() override { pending_->Send(); }
 

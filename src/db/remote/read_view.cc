@@ -29,6 +29,20 @@ ReadRequest RequestFor(const KeyspaceId& keyspace, std::span<const std::string_v
   return request;
 }
 
+std::optional<std::string> ValueOf(const QueryResult& result) {
+  return result.entries.empty() ? std::nullopt
+                                : std::optional<std::string>(result.entries.front().value);
+}
+
+// The first query of a read always makes progress, so one key needs neither a view nor a snapshot.
+Task<Values> ReadLatestKey(const RemoteDatabase& database, ReadRequest request) {
+  FIRN_CO_TRY(database.CheckOpen());
+  FIRN_CO_TRY_ASSIGN(const ReadResponse response, co_await database.Read(request));
+  Values values;
+  values.push_back(ValueOf(response.results.front()));
+  co_return values;
+}
+
 template <typename T, typename Job>
 Task<T> RunOnView(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* snapshot,
                   Job job) {
@@ -195,9 +209,7 @@ Task<Values> ReadView::FetchKeys(KeyspaceId keyspace, std::span<const std::strin
       if (result.rest) {
         break;
       }
-      values.push_back(result.entries.empty()
-                           ? std::nullopt
-                           : std::optional<std::string>(result.entries.front().value));
+      values.push_back(ValueOf(result));
     }
     step = std::clamp<std::size_t>(2 * (values.size() - done), 1, kKeysPerRequestMax);
   }
@@ -237,6 +249,9 @@ Result<std::shared_ptr<ReadView>> ViewFor(const std::shared_ptr<RemoteDatabase>&
 Task<Values> MultiGetOn(const std::shared_ptr<RemoteDatabase>& database, const Snapshot* snapshot,
                         KeyspaceId keyspace, std::span<const std::string_view> keys,
                         ReadMode mode) {
+  if (snapshot == nullptr && keys.size() == 1) {
+    return ReadLatestKey(*database, RequestFor(keyspace, keys, mode));
+  }
   return RunOnView<Values>(database, snapshot,
                            [=](ReadView& view) { return view.MultiGet(keyspace, keys, mode); });
 }

@@ -31,14 +31,25 @@ Task<T> CallOn(Connection& connection, Result<T> (Connection::*blocking)(const R
                const Request& request) {
   TaskRunner* const runner = co_await CurrentRunner();
   if (runner == nullptr) {
-    co_return (connection.*blocking)(request);
+    co_return WithAdviceAfterDrop((connection.*blocking)(request));
   }
   if (runner->is_cancelled()) {
     co_return CancelledCall();
   }
   InFlight<T> call;
   FIRN_CO_TRY(call.Start(connection, request));
-  co_return co_await call.Outcome();
+  co_return WithAdviceAfterDrop(co_await call.Outcome());
+}
+
+// An early read that failed before it was needed says nothing about the present.
+Task<ReadResponse> FinishEarlyRead(Connection& connection, const ReadRequest& request,
+                                   InFlight<ReadResponse>& early) {
+  const bool is_old = early.has_ended();
+  Result<ReadResponse> response = co_await early.Outcome();
+  if (response || !is_old) {
+    co_return WithAdviceAfterDrop(std::move(response));
+  }
+  co_return co_await CallOn(connection, &Connection::Read, request);
 }
 
 }  // namespace
@@ -101,18 +112,10 @@ Result<void> RemoteDatabase::DropKeyspace(std::string_view name) const {
   return connection().DropKeyspace({name, info.number});
 }
 
-// An early read that failed before it was needed says nothing about the present.
 Task<ReadResponse> RemoteDatabase::Read(const ReadRequest& request,
                                         InFlight<ReadResponse>* early) const {
-  if (early != nullptr) {
-    const bool is_old = early->has_ended();
-    Result<ReadResponse> response = co_await early->Outcome();
-    if (response || !is_old) {
-      co_return WithAdviceAfterDrop(std::move(response));
-    }
-  }
-  Result<ReadResponse> response = co_await CallOn(connection(), &Connection::Read, request);
-  co_return WithAdviceAfterDrop(std::move(response));
+  return early != nullptr ? FinishEarlyRead(connection(), request, *early)
+                          : CallOn(connection(), &Connection::Read, request);
 }
 
 Task<void> RemoteDatabase::Write(std::vector<Mutation> mutations, WriteOptions options) const {
@@ -124,8 +127,8 @@ Task<void> RemoteDatabase::Write(std::vector<Mutation> mutations, WriteOptions o
 Task<void> RemoteDatabase::Commit(const CommitRequest& request) const {
   FIRN_CO_TRY(CheckWritable());
   Hold::MakeWayFor(request);
-  Result<std::uint64_t> committed = co_await CallOn(connection(), &Connection::Commit, request);
-  FIRN_CO_TRY_ASSIGN(const std::uint64_t revision, WithAdviceAfterDrop(std::move(committed)));
+  FIRN_CO_TRY_ASSIGN(const std::uint64_t revision,
+                     co_await CallOn(connection(), &Connection::Commit, request));
   if (!request.mutations.empty()) {
     // Concurrent commits return in any order.
     std::uint64_t known = written_revision_;
