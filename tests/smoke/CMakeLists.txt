@@ -31,3 +31,4 @@ firn_python_test(smoke.foreign_paths.all slow PYTEST foreign_paths_test.py -k re
 firn_python_test(smoke.locations quick PYTEST locations_test.py -k "not every")
 firn_python_test(smoke.locations.all extended PYTEST locations_test.py -k every)
 firn_python_test(smoke.long_work extended PYTEST long_work_test.py)
+firn_python_test(smoke.lasting_commands extended PYTEST lasting_commands_test.py)

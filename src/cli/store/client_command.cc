@@ -2,10 +2,13 @@
 #include "cli/store/client_command.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cmath>
 #include <cstdlib>
+#include <filesystem>
 #include <optional>
+#include <system_error>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -100,23 +103,52 @@ std::string ChooseSetting(const std::optional<std::string>& flag, const std::str
   return flag.value_or(of_url.empty() ? EnvironmentValue(variable) : of_url);
 }
 
-// Replaces the paths in `tls` with the files' contents.
-Result<void> LoadTlsFiles(client::TlsOptions& tls, std::FILE* in) {
-  const std::string mismatch = "key " + tls.key + " does not match certificate " + tls.certificate;
-  for (std::string* pem : {&tls.authorities, &tls.certificate, &tls.key}) {
-    if (const std::string path = *pem; !path.empty()) {
-      FIRN_TRY_ASSIGN(const std::string saved, ReadInput(path, in));
-      *pem = DecodeSavedText(saved);
-      if (pem->find("-----BEGIN ") == std::string::npos) {
-        return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
-      }
+constexpr std::array kPemFields = {&client::TlsOptions::authorities,
+                                   &client::TlsOptions::certificate, &client::TlsOptions::key};
+
+Result<std::string> ReadPem(const std::string& path, std::FILE* in) {
+  FIRN_TRY_ASSIGN(const std::string saved, ReadInput(path, in));
+  std::string pem = DecodeSavedText(saved);
+  if (pem.find("-----BEGIN ") == std::string::npos) {
+    return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
+  }
+  return pem;
+}
+
+// Replaces each path with the file's contents.
+Result<client::TlsOptions> LoadTlsFiles(const client::TlsOptions& paths, std::FILE* in) {
+  client::TlsOptions tls = paths;
+  for (const auto field : kPemFields) {
+    if (!(paths.*field).empty()) {
+      FIRN_TRY_ASSIGN(tls.*field, ReadPem(paths.*field, in));
     }
   }
   if (!tls.certificate.empty() && !tls.key.empty() &&
       !net::KeyMatchesCertificate({.certificate = tls.certificate, .key = tls.key})) {
-    return Error{ErrorCode::kInvalidArgument, mismatch};
+    return Error{ErrorCode::kInvalidArgument,
+                 "key " + paths.key + " does not match certificate " + paths.certificate};
   }
-  return {};
+  return tls;
+}
+
+// Standard input and pipes can be read only once, so they keep their first contents.
+std::function<Result<client::TlsOptions>()> TlsReloaderOf(client::TlsOptions paths,
+                                                          const client::TlsOptions& first) {
+  for (const auto field : kPemFields) {
+    if (std::error_code error;
+        paths.*field == "-" || !std::filesystem::is_regular_file(paths.*field, error)) {
+      (paths.*field).clear();
+    }
+  }
+  return [paths, first]() -> Result<client::TlsOptions> {
+    client::TlsOptions tls = first;
+    for (const auto field : kPemFields) {
+      if (!(paths.*field).empty()) {
+        FIRN_TRY_ASSIGN(tls.*field, ReadPem(paths.*field, nullptr));
+      }
+    }
+    return tls;
+  };
 }
 
 }  // namespace
@@ -214,6 +246,7 @@ Result<client::ClusterUrl> ConnectionFlags::ReadAddress(bool has_tls) const {
 Result<void> ConnectionFlags::SetTimeouts(const client::ClusterUrl& url,
                                           ClientContext& context) const {
   client::ClientOptions& options = context.client_options;
+  options.finishes_transfers = !timeout_seconds_;
   if (!timeout_seconds_ && !url.has_timeout) {
     options.absence_timeout = std::max(kAbsenceTimeout, url.open_timeout);
     return {};
@@ -248,8 +281,9 @@ Result<void> ConnectionFlags::Connect(const ClientEnvironment& environment,
   client::ClientOptions& options = context.client_options;
   context.url_keyspace = url.keyspace;
   options.endpoints = url.endpoints;
-  options.tls = tls_of(url);
-  FIRN_TRY(LoadTlsFiles(options.tls, environment.streams.in));
+  const client::TlsOptions tls_paths = tls_of(url);
+  FIRN_TRY_ASSIGN(options.tls, LoadTlsFiles(tls_paths, environment.streams.in));
+  options.reload_tls = TlsReloaderOf(tls_paths, options.tls);
   if (!token_ && !url.user.empty()) {
     options.log_in = client::LoginOf(url);
   } else {

@@ -20,7 +20,7 @@ namespace {
 
 // A CR or byte order mark is usually an editor's addition, but the account may have been created
 // with it, so the exact text gets a second attempt.
-Result<void> LogInAs(EtcdConnection& etcd, const std::string& user) {
+Result<std::unique_ptr<EtcdConnection>> LogInAs(EtcdConnection& etcd, const std::string& user) {
   const std::size_t colon = user.find(':');
   const std::string name = user.substr(0, colon);
   FIRN_TRY_ASSIGN(const std::string password, colon == std::string::npos
@@ -28,14 +28,17 @@ Result<void> LogInAs(EtcdConnection& etcd, const std::string& user) {
                                                   : user.substr(colon + 1));
   const std::string plain_name = DecodeSavedLine(name);
   const std::string plain_password = DecodeSavedLine(password);
-  const Reply<Done> first = etcd.LogIn(plain_name, plain_password);
+  Reply<std::unique_ptr<EtcdConnection>> first = etcd.LogIn(plain_name, plain_password);
   if (first) {
-    return {};
+    return std::move(*first);
   }
-  const bool is_worth_retrying = first.error().kind == client::FailureKind::kInvalid &&
-                                 (name != plain_name || password != plain_password) &&
-                                 !HasUtf16Mark(password);
-  return is_worth_retrying && etcd.LogIn(name, password) ? Result<void>() : AsError(first.error());
+  if (first.error().kind == client::FailureKind::kInvalid &&
+      (name != plain_name || password != plain_password) && !HasUtf16Mark(password)) {
+    if (Reply<std::unique_ptr<EtcdConnection>> second = etcd.LogIn(name, password)) {
+      return std::move(*second);
+    }
+  }
+  return AsError(first.error());
 }
 
 }  // namespace
@@ -80,14 +83,14 @@ void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
       return kUsage;
     }
     const bool is_named = command.Has("--endpoint") || command.Has("--etcd-endpoint");
-    const auto etcd = ConnectionFlags::HasEndpoints(command) && !is_named
-                          ? EtcdConnection::Discover(context, options)
-                          : EtcdConnection::Open(options, endpoint);
+    auto etcd = ConnectionFlags::HasEndpoints(command) && !is_named
+                    ? EtcdConnection::Discover(context, options)
+                    : EtcdConnection::Open(options, endpoint);
     if (!etcd) {
       return AsError(etcd.error());
     }
     if (!user.empty()) {
-      FIRN_TRY(LogInAs(**etcd, user));
+      FIRN_TRY_ASSIGN(*etcd, LogInAs(**etcd, user));
     }
     return action(**etcd);
   });

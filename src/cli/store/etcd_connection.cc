@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/etcd_connection.h"
 
+#include <algorithm>
 #include <future>
 #include <string_view>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "client/calls/metadata.h"
 #include "client/calls/retry_policy.h"
 #include "client/calls/wire_cause.h"
+#include "client/database/login.h"
 #include "client/http2/http2_transport.h"
 #include "etcd/rpc.pb.h"
 
@@ -235,6 +237,7 @@ void EtcdConnection::Probe(const std::string& endpoint, bool needs_leader,
                            std::function<void(Reply<Done>)> done) {
   client::CallSpec spec = SpecFor({.path = kEtcdStatus}, etcdserverpb::StatusRequest());
   spec.options.endpoint = endpoint;
+  spec.transfer_timeout = client::kTransferTimeMax;  // The answer may wait behind the work's data.
   if (needs_leader) {
     spec.send = [send = spec.send](client::OutgoingRequest outgoing,
                                    std::function<void(client::Attempt)> answered) {
@@ -336,6 +339,7 @@ std::future<bool> EtcdConnection::Ping(const std::string& endpoint) {
       {.path = kEtcdStatus,
        .endpoint = endpoint,
        .timeout = options_.timeout,
+       .timeout_max = client::kTransferTimeMax,  // The answer may wait behind a stream's data.
        .may_forward = true,
        .metadata = MetadataOf(token_)},
       [answered](const client::Attempt& attempt) {
@@ -375,18 +379,32 @@ Reply<std::uint64_t> EtcdConnection::AskClusterId() {
 }
 
 // A repeated attempt would count as another failed login.
-Reply<Done> EtcdConnection::LogIn(const std::string& name, const std::string& password) {
+Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::LogIn(const std::string& name,
+                                                             const std::string& password) {
   etcdserverpb::AuthenticateRequest request;
   request.set_name(name);
   request.set_password(password);
-  token_.clear();
-  FIRN_TRY_ASSIGN(const auto response, Write<etcdserverpb::AuthenticateResponse>(
-                                           "/etcdserverpb.Auth/Authenticate", request));
+  client::CallSpec spec = SpecFor({.path = "/etcdserverpb.Auth/Authenticate",
+                                   .retry = client::RetryPolicy::kIfNotApplied,
+                                   .is_slow = true},
+                                  request);
+  spec.options.metadata.clear();  // An earlier token may be invalid.
+  etcdserverpb::AuthenticateResponse response;
+  FIRN_TRY(ParseEtcdAnswer(retry_loop_.Await(std::move(spec)), response));
   if (const Result<void> valid = client::CheckMetadata("token", response.token()); !valid) {
     return client::Failure{client::FailureKind::kServer, valid.error().context};
   }
-  token_ = response.token();
-  return Done{};
+  client::ClientOptions options = options_;
+  options.log_in = [first = std::make_shared<const std::string>(response.token()),
+                    renew = client::LoginOf({.user = name, .password = password})](
+                       client::RetryLoop& loop, std::chrono::milliseconds timeout,
+                       client::Tokens::Callback done) mutable {
+    first != nullptr ? done(std::exchange(first, nullptr)) : renew(loop, timeout, std::move(done));
+  };
+  // The member that has issued the token knows it already.
+  std::ranges::rotate(options.endpoints,
+                      std::ranges::find(options.endpoints, retry_loop_.leader()));
+  return std::make_unique<EtcdConnection>(options, "");
 }
 
 }  // namespace firn::cli

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A blocking client for the etcd API, of Firn or of etcd. It has the TLS settings, token, timeouts
-// and retries of a command's firn.v1 client. Thread-safe, except for LogIn.
+// and retries of a command's firn.v1 client. Thread-safe.
 #pragma once
 
 #include <google/protobuf/message_lite.h>
@@ -101,8 +101,9 @@ class EtcdConnection {
   // Fails if so many more bytes would exceed the quota. Succeeds if the server hides that.
   Reply<Done> CheckQuota(std::uint64_t bytes);
 
-  // Replaces the token. The options must have no `log_in`.
-  Reply<Done> LogIn(const std::string& name, const std::string& password);
+  // Returns a connection as that user, which renews its token. The options must have no `log_in`.
+  Reply<std::unique_ptr<EtcdConnection>> LogIn(const std::string& name,
+                                               const std::string& password);
   // Returns the token for the next call, after a login if the options have `log_in`.
   Reply<std::string> FreshToken();
 
@@ -121,7 +122,7 @@ class EtcdConnection {
   static std::vector<std::pair<std::string, std::string>> MetadataOf(const std::string& token);
 
   const client::ClientOptions options_;
-  std::string token_;
+  const std::string token_;
   client::RetryLoop retry_loop_;
 };
 

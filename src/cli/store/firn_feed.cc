@@ -18,7 +18,7 @@ namespace {
 
 // Shorter than any attempt of the client, so that only a member that hangs times out.
 constexpr std::uint32_t kChangesWaitMs = 400;
-// After this long without an answer, the feed reports an outage.
+// After this long without an answer or a part of one, the feed reports an outage.
 constexpr std::chrono::milliseconds kChangesTimeout{5'000};
 
 // Older range deletes name the end of the default keyspace instead of leaving it open.
@@ -148,6 +148,7 @@ Reply<std::unique_ptr<ChangeFeed>> OpenFirnFeed(const ClientContext& context,
   // The command's own client stops trying other members once all have been unreachable.
   client::ClientOptions options = context.client_options;
   options.timeout = kChangesTimeout;
+  options.finishes_transfers = true;
   options.absence_timeout = {};
   FIRN_TRY_ASSIGN(auto patient, AsReply(client::Client::Make(options)));
   return std::unique_ptr<ChangeFeed>(

@@ -22,6 +22,7 @@ struct MethodInfo {
   bool is_local = false;      // No node forwards it, so it needs no header that forbids that.
   bool needs_leader = false;  // Followers redirect it even if they may forward.
   bool is_long_poll = false;  // A healthy node holds it back, so silence is no warning.
+  bool is_paged = false;      // Its caller has not chosen its size, so it gets overtime.
 };
 
 }  // namespace firn::client

@@ -35,6 +35,8 @@ struct ClientOptions {
   std::vector<std::string> endpoints{"127.0.0.1:7101"};
   // Covers a whole call, including retries.
   std::chrono::milliseconds timeout{10'000};
+  // Whether every call gets OutgoingRequest::overtime, and not only a page.
+  bool finishes_transfers = false;
   // Silence before an attempt is abandoned and another node is tried. Extended for large requests
   // and after each timeout.
   std::chrono::milliseconds attempt_timeout{2'000};

@@ -49,6 +49,9 @@ void RetryLoop::Call::Send() {
                            .has_untried_node = has_untried_node};
   outgoing.timeout = DecideAttemptTime(facts).timeout;
   outgoing.timeout_max = remaining + std::max(spec_.transfer_timeout - timeout(), Milliseconds(0));
+  if (spec_.method.is_paged || retry_loop_.options_.finishes_transfers) {
+    outgoing.overtime = std::max(spec_.transfer_timeout, timeout());
+  }
   auto done = [self = shared_from_this()](Attempt&& attempt) {
     self->OnAttemptDone(std::move(attempt));
   };

@@ -46,6 +46,9 @@ struct OutgoingRequest {
   // If this is longer, `timeout` starts anew whenever a transfer on the connection makes progress,
   // up to this total. Streams ignore it.
   std::chrono::milliseconds timeout_max{0};
+  // If set, an attempt whose own large request or response is still moving at the end of its time
+  // goes on, until it has stood still for this long. Streams ignore it.
+  std::chrono::milliseconds overtime{0};
   bool may_forward = false;  // A follower may forward the request to the leader.
   rpc::MetadataList metadata{};
   // Optional. Must be valid until the callback runs. Streams ignore it.
@@ -67,6 +70,8 @@ struct OutgoingRequest {
   bool ends_when_sent = false;
 };
 inline constexpr std::chrono::milliseconds kOverdueCheckInterval{50};
+// In effect no limit, for an attempt that only silence should end.
+inline constexpr std::chrono::milliseconds kTransferTimeMax = std::chrono::hours(24);
 
 // Returns true to end a wait. See OptionValues::is_interrupted. It may yield to a greenlet, which
 // then occupies the caller's stack while the call goes on. So no callback may refer to that stack.

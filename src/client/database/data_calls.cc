@@ -118,6 +118,7 @@ class ReadInFlight final : public PendingOperation<remote::ReadResponse> {
   ReadInFlight(SharedLink shared, const remote::ReadRequest& request)
       : PendingOperation(std::move(shared)), request_(request), hold_limit_(request.hold_limit) {
     Operation::Request own{.method = kReadMethod};
+    own.method.is_paged = request.page_bytes != 0;
     LeaseFields leases;
     if (request.snapshot != nullptr) {
       const SnapshotName& name = static_cast<const MemberSnapshot&>(*request.snapshot).name();

@@ -304,6 +304,20 @@ TEST_F(RoutingTest, AnUploadThroughASlowTunnelIsSentOnce) {
   connection_.reset();
 }
 
+TEST_F(RoutingTest, OnlyThePagesOfScansAndFeedsMayOutlastTheTimeout) {
+  ASSERT_TRUE(Open("firn://m1:1?timeout=7s") && Put() && Get());
+  EXPECT_EQ(cluster_->sent["Commit"].back().overtime, 0s);
+  EXPECT_EQ(cluster_->sent["Read"].back().overtime, 0s);
+  const auto snapshot = connection_->Read({.opens = remote::ReadRequest::Opens::kAlways})->snapshot;
+  for (remote::ServerSnapshot* source :
+       {snapshot.get(), static_cast<remote::ServerSnapshot*>(nullptr)}) {
+    ASSERT_TRUE(connection_->Read({.snapshot = source, .page_bytes = 1 << 20}));
+    EXPECT_EQ(cluster_->sent["Read"].back().overtime, 7s);
+  }
+  ASSERT_TRUE(connection_->Changes(0, 0, std::nullopt));
+  EXPECT_EQ(cluster_->sent["Changes"].back().overtime, 7s);
+}
+
 TEST_F(RoutingTest, ANameKeepsItsAddressThroughAnElectionButNotThroughAnOutage) {
   paths_ = {{"p:1", {{2}}}};
   for (const auto& [outage, moves] : {std::pair(600ms, false), std::pair(5'000ms, true)}) {

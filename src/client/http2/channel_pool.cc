@@ -31,6 +31,32 @@ bool IsGivenUp(const Exchange& exchange, Instant now) {
          outgoing.on_overdue(outgoing.endpoint, now - exchange.read_at);
 }
 
+// The progress of other calls must not keep one alive that a node has forgotten. But the kernel
+// reports uploads only by connection, so a large request takes that progress for its own.
+bool TakeOwnProgress(Exchange& exchange) {
+  constexpr std::size_t kLargeRequestBytes = 64 << 10;
+  return std::exchange(exchange.has_new_data, false) ||
+         (exchange.outgoing.request.size() > kLargeRequestBytes &&
+          exchange.channel->progress_at() > exchange.read_at);
+}
+
+// Returns when the exchange times out, unless its connection makes progress until then.
+Instant UpdateDeadline(Exchange& exchange, Instant now) {
+  const OutgoingRequest& outgoing = exchange.outgoing;
+  if (exchange.is_streaming) {
+    return exchange.deadline;
+  }
+  if (now >= exchange.deadline && outgoing.overtime.count() > 0 && TakeOwnProgress(exchange)) {
+    exchange.is_in_overtime = true;
+    exchange.deadline = InstantAfter(now, outgoing.overtime);
+  }
+  // No retry can follow in overtime, so nothing is gained by giving up early.
+  const Instant active_at = std::max(exchange.read_at, exchange.channel->progress_at());
+  return std::min(
+      exchange.deadline,
+      InstantAfter(active_at, exchange.is_in_overtime ? outgoing.overtime : outgoing.timeout));
+}
+
 void CancelExchange(Exchange& exchange) {
   if (!exchange.end) {
     exchange.channel->GiveUp(exchange, Cancelled());
@@ -184,11 +210,7 @@ void ChannelPool::ExpireDeadlines() {
     if (exchange->has_result()) {
       continue;
     }
-    const Instant active_at = std::max(exchange->read_at, exchange->channel->progress_at());
-    const Instant due =
-        exchange->is_streaming
-            ? exchange->deadline
-            : std::min(exchange->deadline, InstantAfter(active_at, exchange->outgoing.timeout));
+    const Instant due = UpdateDeadline(*exchange, context_.now);
     if (due > context_.now && !IsGivenUp(*exchange, context_.now)) {
       const Instant next = NextCheckOf(*exchange, due, kOverdueCheckInterval);
       deadlines_.erase(std::exchange(exchange->timer, deadlines_.emplace(next, exchange)));

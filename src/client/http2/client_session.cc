@@ -71,6 +71,7 @@ struct ClientSession::Callbacks {
     if (Exchange* exchange = Self(self).Find(stream)) {
       exchange->response.AddData(TextOf(bytes, size));
       exchange->unacknowledged_bytes += size;
+      exchange->has_new_data = true;
       Self(self).has_progress_ |= !exchange->response.has_message();
     }
     return 0;
@@ -226,8 +227,10 @@ std::int32_t ClientSession::Submit(const Exchange& exchange, Instant now) {
     header.flags = NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
   }
   std::string timeout;
-  if (!exchange.is_streaming) {
-    timeout = EncodeTimeout(exchange.deadline - now);
+  if (!exchange.is_streaming) {  // At this time the server resets the call, even amid a transfer.
+    const bool has_overtime = exchange.outgoing.overtime.count() > 0;
+    timeout = EncodeTimeout(std::max<std::chrono::nanoseconds>(
+        exchange.deadline - now, has_overtime ? kTransferTimeMax : std::chrono::milliseconds(0)));
     headers_.push_back(HeaderOf("grpc-timeout", timeout));
   }
   if (!options_.token.empty()) {

@@ -46,6 +46,7 @@ struct Exchange {
   std::function<void(Attempt)> reader;
   Instant read_at{0};
   Instant deadline = kNever;
+  bool is_in_overtime = false;
   Deadlines::iterator timer;  // Valid while there is a reader. May precede the deadline.
 
   // Set by the ClientSession.
@@ -54,6 +55,7 @@ struct Exchange {
   bool was_sent = false;
   std::size_t sent_bytes = 0;  // Including the prefix.
   std::size_t unacknowledged_bytes = 0;
+  bool has_new_data = false;  // The ChannelPool clears it.
 };
 
 }  // namespace firn::client::http2

@@ -302,6 +302,36 @@ TEST_F(Http2Client, TheTimeoutMeasuresSilenceUpToItsMaximum) {
   EXPECT_EQ(call.get().code, rpc::RpcCode::kDeadlineExceeded);
 }
 
+TEST_F(Http2Client, OvertimeLastsWhileTheCallsOwnResponseMoves) {
+  OutgoingRequest request = Request("a");
+  request.overtime = 30s;
+  const auto start = [&] {
+    return std::async(std::launch::async, SendAndWait, std::ref(*deps.transport), request);
+  };
+  auto moving = start();
+  const Peer peer = Accept();
+  peer.Await(NGHTTP2_DATA);
+  auto stalled = start();
+  peer.Await(NGHTTP2_DATA);
+  auto forgotten = start();
+  peer.Await(NGHTTP2_DATA);
+  for (const unsigned stream : {1U, 3U}) {
+    peer.Write(frames::Head(stream) + frames::Data(stream, '\0' + frames::Word(100)));
+  }
+  for (int i = 0; i < 10; ++i) {
+    peer.Write(frames::Data(1, "x"));
+    auto other = Call("b");
+    peer.Echo();
+    other.get();
+    Advance(10s);
+  }
+  EXPECT_EQ(forgotten.get().code, rpc::RpcCode::kDeadlineExceeded);
+  EXPECT_EQ(stalled.get().code, rpc::RpcCode::kDeadlineExceeded);
+  ASSERT_EQ(moving.wait_for(0s), std::future_status::timeout);
+  Advance(30s);
+  EXPECT_EQ(moving.get().code, rpc::RpcCode::kDeadlineExceeded);
+}
+
 TEST(SendBacklog, MovesOnlyWhileThePeerReads) {
   int ends[2];
   ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
