@@ -99,6 +99,15 @@ void Endpoints::SetAddresses(const std::vector<std::string>& addresses) {
   }
 }
 
+void Endpoints::AddAddresses(const std::vector<std::string>& addresses) {
+  for (const std::string& address : addresses) {
+    if (Find(address) == nullptr) {
+      addresses_.push_back(address);
+      known_.push_back({.address = address});
+    }
+  }
+}
+
 void Endpoints::SetCluster(std::uint64_t cluster_id) {
   if (std::exchange(cluster_id_, cluster_id) == cluster_id) {
     return;
@@ -198,7 +207,8 @@ Endpoints::Probes Endpoints::Survey(Time now) {
 }
 
 // Only the address in use says which cluster is the client's and who its members are. Any other
-// may lead to a stranger, and spells the addresses in its own way.
+// may lead to a stranger, and spells the addresses in its own way. But a member that has just
+// failed a call may be the last known one, as when it is removed, so it may add addresses.
 Endpoints::Probes Endpoints::OnProbeEnded(const std::string& address, const Attempt& attempt,
                                           const std::optional<Routes>& routes, Time now) {
   const bool is_in_use = address == Next();
@@ -216,7 +226,11 @@ Endpoints::Probes Endpoints::OnProbeEnded(const std::string& address, const Atte
   if (is_in_use && cluster_id_ == 0) {
     SetCluster(routes->cluster_id);
   }
-  OnStatus(*routes, is_in_use && routes->cluster_id == cluster_id_, now);
+  const bool is_own = routes->cluster_id == cluster_id_;
+  if (is_own && !is_in_use && known->is_avoided) {
+    AddAddresses(routes->endpoints);
+  }
+  OnStatus(*routes, is_in_use && is_own, now);
   Probes probes = is_in_use ? Survey(now) : Probes();  // The status may have added addresses.
   ChooseNearest(now, probes);
   return probes;
@@ -334,18 +348,18 @@ Endpoints::Probes Endpoints::OnRedirect(const std::string& address, const std::s
   return probes;
 }
 
-bool Endpoints::ShouldGiveUp(const std::string& address, Time sent_at) const {
-  const KnownAddress* target = Find(address);
-  return target != nullptr &&
-         JudgeOverdue(*target, sent_at, known_, leadership_) != OverdueVerdict::kKeepWaiting;
-}
-
 // The others are asked only once the target has missed a probe too. A long wait needs no quick
 // news, so the interval grows with it.
-Endpoints::Probes Endpoints::OnOverdue(const std::string& address, Time sent_at, Time now) {
+std::optional<Endpoints::Probes> Endpoints::OnOverdue(const std::string& address, bool is_shortcut,
+                                                      Time sent_at, Time now) {
   KnownAddress* target = Edit(address);
   if (target == nullptr) {
-    return {};
+    return Probes();
+  }
+  const KnownAddress* bypassed = is_shortcut && address != Next() ? Find(Next()) : nullptr;
+  if (JudgeOverdue(*target, bypassed, sent_at, known_, leadership_) !=
+      OverdueVerdict::kKeepWaiting) {
+    return std::nullopt;
   }
   const Time interval = std::max<Time>(kProbeInterval, (now - sent_at) / 8);
   const bool is_silent = target->silent_since && now - *target->silent_since >= kProbeInterval;
@@ -353,7 +367,7 @@ Endpoints::Probes Endpoints::OnOverdue(const std::string& address, Time sent_at,
   Probes probes;
   AddProbe(*target, is_slow_leader ? interval + kSlowLeaderProbeInterval : interval, now, probes);
   for (KnownAddress& known : known_) {
-    if (is_silent) {
+    if (is_silent || &known == bypassed) {
       AddProbe(known, interval, now, probes);
     }
   }

@@ -61,9 +61,10 @@ class Endpoints {
   // With `needs_leader`, no follower would forward the call.
   Probes OnRedirect(const std::string& address, const std::string& leader, bool needs_leader,
                     Time now);
-  // Call these two repeatedly while an attempt is overdue.
-  bool ShouldGiveUp(const std::string& address, Time sent_at) const;
-  Probes OnOverdue(const std::string& address, Time sent_at, Time now);
+  // Call this repeatedly while an attempt is overdue. Returns nullopt if it should end now.
+  // `is_shortcut` says that it went to NextForRead() instead of Next().
+  std::optional<Probes> OnOverdue(const std::string& address, bool is_shortcut, Time sent_at,
+                                  Time now);
 
   // Returns how long `address` has been unreachable, or all that may work if it is empty.
   Time UnreachableFor(const std::string& address, Time now) const;
@@ -75,6 +76,7 @@ class Endpoints {
   bool HasChoice() const;
   const KnownAddress* FindLeader() const;
   void SetAddresses(const std::vector<std::string>& addresses);
+  void AddAddresses(const std::vector<std::string>& addresses);
   void SetCluster(std::uint64_t cluster_id);
   void OnStatus(const Routes& routes, bool lists_members, Time now);
   void ForgetFailures();

@@ -66,10 +66,17 @@ std::chrono::milliseconds PatienceWith(const KnownAddress& known, std::size_t re
 //   leader, or at a follower that waits for it.
 // - The target does not even answer a probe, while a much later probe elsewhere has found a cluster
 //   that is led by another member. As long as the others name the target, no other can serve.
-OverdueVerdict JudgeOverdue(const KnownAddress& target, std::chrono::nanoseconds sent_at,
-                            std::span<const KnownAddress> all, const Leadership& leadership) {
+// - A read has gone to a nearer member only to save time, and the usual address has answered a
+//   later probe. A member that is cut off from its peers answers probes too, but holds each read.
+OverdueVerdict JudgeOverdue(const KnownAddress& target, const KnownAddress* bypassed,
+                            std::chrono::nanoseconds sent_at, std::span<const KnownAddress> all,
+                            const Leadership& leadership) {
   if (leadership.changed_at > sent_at && leadership.leader_id != target.node_id) {
     return OverdueVerdict::kLeaderChanged;
+  }
+  if (bypassed != nullptr && bypassed->works() && bypassed->leader_id != 0 &&
+      bypassed->answered_probe_at > sent_at) {
+    return OverdueVerdict::kShortcutFailed;
   }
   const auto has_overtaken = [&target](const KnownAddress& other) {
     return other.works() && other.leader_id != 0 && other.leader_id != target.node_id &&

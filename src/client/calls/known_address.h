@@ -77,10 +77,17 @@ struct Leadership {
   std::chrono::nanoseconds changed_at = std::chrono::nanoseconds::min();
 };
 
-enum class OverdueVerdict : std::uint8_t { kKeepWaiting, kLeaderChanged, kOvertaken };
+enum class OverdueVerdict : std::uint8_t {
+  kKeepWaiting,
+  kLeaderChanged,
+  kOvertaken,
+  kShortcutFailed
+};
 
 // Decides whether to give up an unanswered attempt that was sent to `target`, which is among `all`.
-OverdueVerdict JudgeOverdue(const KnownAddress& target, std::chrono::nanoseconds sent_at,
-                            std::span<const KnownAddress> all, const Leadership& leadership);
+// `bypassed` is null unless the attempt is a read that has avoided that address for a nearer one.
+OverdueVerdict JudgeOverdue(const KnownAddress& target, const KnownAddress* bypassed,
+                            std::chrono::nanoseconds sent_at, std::span<const KnownAddress> all,
+                            const Leadership& leadership);
 
 }  // namespace firn::client

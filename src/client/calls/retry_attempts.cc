@@ -64,6 +64,7 @@ void RetryLoop::Call::Send() {
 bool RetryLoop::Call::Route(OutgoingRequest& outgoing) {
   const MutexLock lock(retry_loop_.mutex_);
   const bool is_read = spec_.method.is_local;
+  bool is_shortcut = false;
   if (const std::string* searched = search_.cluster_id() == 0
                                         ? nullptr
                                         : search_.NextOf(retry_loop_.endpoints_.addresses())) {
@@ -71,6 +72,7 @@ bool RetryLoop::Call::Route(OutgoingRequest& outgoing) {
   } else {
     outgoing.endpoint =
         is_read ? retry_loop_.endpoints_.NextForRead() : retry_loop_.endpoints_.Next();
+    is_shortcut = outgoing.endpoint != retry_loop_.endpoints_.Next();
   }
   outgoing.may_forward =
       outgoing.may_forward || is_read || retry_loop_.endpoints_.ShouldForward(sent_at_);
@@ -78,9 +80,9 @@ bool RetryLoop::Call::Route(OutgoingRequest& outgoing) {
     outgoing.failed_at = known->failed_at;
     if (IsWatched()) {
       outgoing.patience = PatienceWith(*known, request_.size(), timeouts_);
-      outgoing.on_overdue = [&loop = retry_loop_](const std::string& address,
-                                                  std::chrono::nanoseconds waited) {
-        return loop.OnOverdue(address, waited);
+      outgoing.on_overdue = [&loop = retry_loop_, is_shortcut](const std::string& address,
+                                                               std::chrono::nanoseconds waited) {
+        return loop.OnOverdue(is_shortcut, address, waited);
       };
     }
   }

@@ -110,7 +110,8 @@ class RetryLoop {
   void UpdateEndpoints(const EndpointsUpdate& update) FIRN_EXCLUDES(mutex_);
   void OnProbeEnded(const std::string& address, const Attempt& attempt) FIRN_EXCLUDES(mutex_);
   // See OutgoingRequest::on_overdue.
-  bool OnOverdue(const std::string& address, std::chrono::nanoseconds waited) FIRN_EXCLUDES(mutex_);
+  bool OnOverdue(bool is_shortcut, const std::string& address, std::chrono::nanoseconds waited)
+      FIRN_EXCLUDES(mutex_);
   bool AllUnreachable(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
   std::shared_ptr<Call> NewCall(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
   void OnCallFinished(const Call& call) FIRN_EXCLUDES(mutex_);

@@ -57,11 +57,13 @@ void RetryLoop::OnProbeEnded(const std::string& address, const Attempt& attempt)
 
 void RetryLoop::Survey() { UpdateEndpoints(&Endpoints::Survey); }
 
-bool RetryLoop::OnOverdue(const std::string& address, std::chrono::nanoseconds waited) {
+bool RetryLoop::OnOverdue(bool is_shortcut, const std::string& address,
+                          std::chrono::nanoseconds waited) {
   bool gives_up = false;
   UpdateEndpoints([&](Endpoints& endpoints, Endpoints::Time now) {
-    gives_up = endpoints.ShouldGiveUp(address, now - waited);
-    return gives_up ? Endpoints::Probes() : endpoints.OnOverdue(address, now - waited, now);
+    auto probes = endpoints.OnOverdue(address, is_shortcut, now - waited, now);
+    gives_up = !probes;
+    return std::move(probes).value_or(Endpoints::Probes());
   });
   return gives_up;
 }

@@ -69,9 +69,11 @@ class RoutingTest : public ::testing::Test {
 
   Step ServeAt(std::uint64_t member, const std::string& method, const OutgoingRequest& outgoing) {
     if (method == "GetStatus") {
-      auto status = FromText<v1::GetStatusResponse>(R"(cluster_id: 1
-          members { node_id: 1 client_address: 'm1:1' } members { node_id: 2 client_address: 'm2:1' }
-          members { node_id: 3 client_address: 'm3:1' })");
+      auto status = FromText<v1::GetStatusResponse>("cluster_id: 1");
+      for (const std::uint64_t id : members_) {
+        status.add_members()->set_node_id(id);
+        status.mutable_members()->rbegin()->set_client_address(AddressOf(id));
+      }
       status.set_node_id(member);
       status.set_leader_id(leader_);
       status.set_term(term_);
@@ -81,13 +83,13 @@ class RoutingTest : public ::testing::Test {
     if (is_read && FromBytes<v1::ReadRequest>(outgoing.request).consistency().has_stale()) {
       return {};
     }
-    if (leader_ == 0) {
+    if (leader_ == 0 || !members_.contains(member)) {
       return {FailsBecause(Reason::kNoLeader)};
     }
     if (member != leader_ && !outgoing.may_forward) {
-      return {FailsBecause(Reason::kNotLeader, "m" + std::to_string(leader_) + ":1")};
+      return {FailsBecause(Reason::kNotLeader, AddressOf(leader_))};
     }
-    if (leader_ == silent_) {
+    if (leader_ == silent_ || member == cut_off_) {
       return {.delay = 1h};
     }
     if (is_read) {
@@ -102,6 +104,17 @@ class RoutingTest : public ::testing::Test {
             member == leader_ ? kTrip : 2 * kTrip};
   }
 
+  static std::string AddressOf(std::uint64_t member) { return "m" + std::to_string(member) + ":1"; }
+  // The old member still answers for a moment.
+  void Replace(std::uint64_t old, std::uint64_t fresh) {
+    members_.erase(old);
+    members_.insert(fresh);
+    paths_[AddressOf(fresh)] = {{fresh}};
+    cluster_->After(100ms, [this, old] { paths_.erase(AddressOf(old)); });
+    if (leader_ == old) {
+      Elect(fresh);
+    }
+  }
   void Elect(std::uint64_t member) {
     leader_ = member;
     ++term_;
@@ -124,9 +137,11 @@ class RoutingTest : public ::testing::Test {
   std::chrono::nanoseconds Now() const { return cluster_->clock->Now(); }
 
   std::map<std::string, Path> paths_{{"m1:1", {{1}}}, {"m2:1", {{2}}}, {"m3:1", {{3}}}};
+  std::set<std::uint64_t> members_{1, 2, 3};
   std::uint64_t leader_ = 1;
   std::uint64_t term_ = 1;
   std::uint64_t silent_ = 0;
+  std::uint64_t cut_off_ = 0;  // From its peers.
   bool is_down_ = false;
   int calls_in_vain_ = 0;
   const std::shared_ptr<VirtualCluster> cluster_ = std::make_shared<VirtualCluster>();
@@ -385,6 +400,61 @@ TEST_F(RoutingTest, ReadsLeaveANearMemberThatFails) {
     EXPECT_EQ(LastAt("Read"), "m1:1");
   }
 }
+
+TEST_F(RoutingTest, ReadsLeaveANearMemberThatIsCutOffFromItsPeers) {
+  paths_["m3:1"].round_trip = 1ms;
+  ASSERT_TRUE(Open("firn://m1:1"));
+  cluster_->PassTime(1s);
+  ASSERT_EQ(TripsOfGet(), 1);
+  cut_off_ = 3;
+  EXPECT_LE(TripsOfGet(), 25 + 10);
+  EXPECT_EQ(TripsOfGet(), 2);
+  EXPECT_EQ(LastAt("Read"), "m1:1");
+}
+
+TEST_F(RoutingTest, ASlowReadStaysAtTheNearMemberWhileTheLeaderIsOutOfReach) {
+  paths_["m3:1"].round_trip = 1ms;
+  ASSERT_TRUE(Open("firn://m1:1"));
+  cluster_->PassTime(1s);
+  paths_.erase("m1:1");
+  cluster_->sent.clear();
+  cluster_->script["Read"] = {{.delay = 1500ms}};
+  ASSERT_TRUE(Get());
+  EXPECT_EQ(cluster_->sent["Read"].size(), 1);
+}
+
+class ReplacedMembersTest : public RoutingTest,
+                            public ::testing::WithParamInterface<std::vector<std::uint64_t>> {
+ protected:
+  void WriteFor(std::chrono::seconds time) {
+    for (const auto end = Now() + time; Now() < end;) {
+      ASSERT_TRUE(Put());
+    }
+  }
+};
+
+TEST_P(ReplacedMembersTest, ABusyHandleSurvivesARestartAndLaterTheLossOfTheNewLeader) {
+  ASSERT_TRUE(Open("firn://m1:1,m2:1,m3:1"));
+  for (const std::uint64_t old : GetParam()) {
+    WriteFor(1s);
+    Replace(old, old + 3);
+  }
+  WriteFor(1s);
+  paths_.erase("m4:1");
+  Elect(5);
+  cluster_->After(3s, [this] { paths_["m4:1"] = {{4}}; });
+  WriteFor(35s);
+  paths_.erase("m4:1");
+  paths_.erase("m5:1");
+  Elect(6);
+  WriteFor(1s);
+  connection_.reset();
+}
+
+INSTANTIATE_TEST_SUITE_P(Orders, ReplacedMembersTest,
+                         ::testing::Values(std::vector<std::uint64_t>{1, 2, 3},
+                                           std::vector<std::uint64_t>{2, 1, 3},
+                                           std::vector<std::uint64_t>{2, 3, 1}));
 
 }  // namespace
 }  // namespace firn::client::routing_test
