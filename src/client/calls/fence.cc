@@ -82,7 +82,7 @@ CallSpec FenceCall::Spec(Transport& transport) {
   return {.method = kCommitMethod,
           .encode = [this](const RequestTag&) { return EncodeFence(tag_); },
           .send = send,
-          .review = std::bind_front(&FenceCall::Review, this)};
+          .review = std::bind_front(&FenceCall::Review, shared_from_this())};
 }
 
 // One response has the outcomes of all commits, and a fence gets no other.

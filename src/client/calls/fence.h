@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -44,14 +45,14 @@ bool IsRejectionByLog(const Attempt& attempt);
 Failure StillUnknown(const WriteId& id, const std::string& cause);
 
 // The call that sends one fence.
-class FenceCall {
+class FenceCall : public std::enable_shared_from_this<FenceCall> {
  public:
   explicit FenceCall(const WriteId& id)
       : tag_{id.session, id.sequence},
         has_index_(id.index.has_value()),
         means_(has_index_ ? Means::kExchange : Means::kCommit) {}
 
-  // This object must outlive the call.
+  // The result shares this object, because a caller may unwind while its call goes on.
   CallSpec Spec(Transport& transport);
   // Takes the call's failure, or null if it has succeeded.
   Reply<Verdict> OutcomeOf(const Failure* failure) const;

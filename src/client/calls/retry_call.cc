@@ -53,8 +53,11 @@ void RetryLoop::Call::Prepare() {
 
 Reply<RetryLoop::Answer> RetryLoop::Call::Await() {
   Transport& transport = retry_loop_.transport();
-  if (!transport.Await(waiter_, [this] { Prepare(); }, spec_.is_interrupted)) {
-    transport.Await(waiter_, [this] { Cancel(); }, nullptr);
+  if (!transport.Await(
+          waiter_, [this] { Prepare(); }, spec_.is_interrupted) &&
+      !transport.Await(waiter_, [this] { Cancel(); }, nullptr)) {
+    return Failure{is_write() ? FailureKind::kUnknownOutcome : FailureKind::kUnavailable,
+                   kInterrupted};
   }
   return std::move(reply_);
 }

@@ -112,6 +112,7 @@ class Transport {
   //
   // Unless `is_interrupted` is null, it is called after a signal and at kInterruptCheckInterval,
   // and may use the transport. If it returns true, Await returns false, and may be called again.
+  // If it forks, the child's Await may return false at once, and the waiter is never notified.
   virtual bool Await(Waiter& waiter, const std::function<void()>& start,
                      InterruptCheck is_interrupted) = 0;
   // The waiter may be destroyed as soon as its Await has returned true.

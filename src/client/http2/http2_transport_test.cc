@@ -475,12 +475,13 @@ TEST_F(Http2Client, AnInterruptCheckMayCallAndThenCancelsOnlyItsOwnCall) {
 TEST_F(Http2Client, AChildThatAnInterruptCheckForksWaitsForNoThreadOfItsParent) {
   static pid_t child = -1;
   child = -1;
-  auto forking = std::async(std::launch::async, [this] {
-    Waiter waiter;
-    const auto send = [this] { deps.transport->Send(Request("a"), [](const Attempt&) {}); };
-    deps.transport->Await(waiter, send, [] { return (child = ::fork()) != 0; });
+  RetryLoop loop({.endpoints = {endpoint}}, deps);
+  auto forking = std::async(std::launch::async, [&loop] {
+    const auto reply = loop.Await({.method = {.path = "/a/b", .retry = RetryPolicy::kIfNotApplied},
+                                   .encode = [](const RequestTag&) { return std::string("a"); },
+                                   .is_interrupted = [] { return (child = ::fork()) != 0; }});
     if (child == 0) {
-      ::_exit(0);
+      ::_exit(!reply && reply.error().kind == FailureKind::kUnknownOutcome ? 0 : 1);
     }
   });
   const Peer peer = Accept();

@@ -98,6 +98,9 @@ void PollLoop::After(std::chrono::milliseconds delay, std::function<void()> wake
 
 bool PollLoop::Await(Waiter& waiter, const std::function<void()>& start,
                      InterruptCheck is_interrupted) {
+  if (is_orphaned_) {
+    return false;
+  }
   const Presence calling(*this, Presence::kCalling);
   start();
   for (bool is_new = true;; is_new = false) {
