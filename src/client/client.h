@@ -1,25 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cluster client and its endpoint parser. Given any node's address, the client finds the
-// leader, survives failover and applies each write once. Requests and responses are the messages of
-// proto/firn/v1; Get, Put and the like are shorthands for the common ones.
-//
-//   auto client = firn::client::Client::Make({.endpoints = {"127.0.0.1:7101"}}).value();
-//   client->Put("user:1", "Alice").value();
-//   std::optional<std::string> name = client->Get("user:1").value();
+// The program's client of a cluster. Given any node's address, it finds the leader, survives
+// failover and applies each write once. Requests and responses are the messages of proto/firn/v1.
 //
 // Thread-safe. Except for Start, calls block until they succeed, fail permanently or time out.
 // Connections are opened on first use.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
-#include <span>
 #include <string>
 #include <string_view>
-#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "client/backup_stream.h"
@@ -27,7 +19,6 @@
 #include "client/calls/options.h"
 #include "client/calls/retry_loop.h"
 #include "client/methods.h"
-#include "client/scan_stream.h"
 #include "firn/result.h"
 
 namespace firn::client {
@@ -56,22 +47,8 @@ class Client {
   void Start(Request request, const CallOptions& options,
              std::function<void(Reply<ResponseTo<Request>>)> done);
 
-  // Streams a scan from one snapshot. The request's limit is the page size on the wire. Nothing is
-  // sent before the first Next.
-  class ScanStream ScanStream(v1::ScanRequest request, const StreamOptions& options = {});
   // The backup contains every write acknowledged before the first Next.
   BackupStream Backup(const CallOptions& options = {}) { return {retry_loop_, options}; }
-
-  // Returns nullopt if the key does not exist.
-  Reply<std::optional<std::string>> Get(std::string_view key);
-  // Reads one snapshot. The values are in the order of `keys`.
-  Reply<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys);
-  // In both ranges, `end` is exclusive, and nullopt reaches through the last key.
-  Reply<v1::EstimateResponse> Estimate(std::string_view start, std::optional<std::string_view> end);
-  // These return the write's revision.
-  Reply<std::uint64_t> Put(std::string_view key, std::string_view value);
-  Reply<std::uint64_t> Delete(std::string_view key);
-  Reply<std::uint64_t> DeleteRange(std::string_view start, std::optional<std::string_view> end);
 
   // Decides a write that failed with kUnknownOutcome, here or in another client of this user. This
   // client settles its own before any later call for data.
@@ -93,30 +70,26 @@ class Client {
   template <typename Response>
   static Reply<Response> Parse(const Reply<RetryLoop::Answer>& answer);
 
-  const std::shared_ptr<RetryLoop> retry_loop_;  // Shared with the streams.
+  const std::shared_ptr<RetryLoop> retry_loop_;  // Shared with backups.
 };
 
 template <typename Request>
 CallSpec Client::MakeSpec(Request request, const CallOptions& options) {
   const MethodInfo method = MethodFor(request);
   const bool uses_current_data = UsesCurrentData(request);
-  return {
-      .method = method,
-      .encode =
-          [request = std::move(request)](const RequestTag& tag) mutable {
-            if constexpr (MethodOf<Request>::kInfo.retry == RetryPolicy::kWithRequestId) {
-              request.clear_request_id();
-              if (tag.session != 0) {
-                request.mutable_request_id()->set_session(tag.session);
-                request.mutable_request_id()->set_sequence(tag.sequence);
-              } else if constexpr (std::is_same_v<Request, v1::CommitRequest>) {
-                request.set_may_apply_twice(true);  // It is not sent again if it may have applied.
-              }
-            }
-            return request.SerializeAsString();
-          },
-      .options = options,
-      .uses_current_data = uses_current_data};
+  return {.method = method,
+          .encode =
+              [request = std::move(request)](const RequestTag& tag) mutable {
+                if constexpr (MethodOf<Request>::kInfo.retry == RetryPolicy::kWithRequestId) {
+                  if (tag.session != 0) {  // A lookup of a keyspace has none.
+                    request.mutable_request_id()->set_session(tag.session);
+                    request.mutable_request_id()->set_sequence(tag.sequence);
+                  }
+                }
+                return request.SerializeAsString();
+              },
+          .options = options,
+          .uses_current_data = uses_current_data};
 }
 
 template <typename Response>

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "client/client_testing.h"
 #include "client/http2/advice.h"
 #include "client/http2/http2_transport.h"
 #include "firn/v1/kv.grpc.pb.h"
@@ -154,10 +155,10 @@ class FakeNode final : public v1::KVService::Service {
 TEST(ClientOverGrpc, PutsAndGets) {
   FakeNode node;
   const auto client = Client::Make({.endpoints = {node.address()}}).value();
-  EXPECT_EQ(client->Get("k").value(), std::nullopt);
+  EXPECT_EQ(GetValue(*client, "k").value(), std::nullopt);
   const std::string value("\0\xff v", 4);
-  EXPECT_EQ(client->Put("k", value).value(), 1U);
-  EXPECT_EQ(client->Get("k").value(), value);
+  EXPECT_EQ(PutValue(*client, "k", value).value(), 1U);
+  EXPECT_EQ(GetValue(*client, "k").value(), value);
 }
 
 TEST(ClientOverGrpc, ReadsTheReasonFromTheTrailers) {
@@ -166,7 +167,7 @@ TEST(ClientOverGrpc, ReadsTheReasonFromTheTrailers) {
   follower.Fail({.code = grpc::StatusCode::FAILED_PRECONDITION,
                  .trailers = {{"firn-reason", "NOT_LEADER"}, {"firn-leader", leader.address()}}});
   const auto client = Client::Make({.endpoints = {follower.address()}}).value();
-  EXPECT_EQ(client->Put("k", "v").value(), 1U);
+  EXPECT_EQ(PutValue(*client, "k", "v").value(), 1U);
   EXPECT_EQ(leader.applied(), 1U);
   EXPECT_EQ(follower.applied(), 0U);
   EXPECT_EQ(client->leader(), leader.address());
@@ -179,17 +180,17 @@ TEST(ClientOverGrpc, IgnoresMalformedTrailers) {
                           {"firn-leader-id", "-1"},
                           {"firn-retry-after-ms", "soon"}}});
   const auto client = Client::Make({.endpoints = {node.address()}}).value();
-  EXPECT_EQ(client->Put("k", "v").error().kind, FailureKind::kRefused);
+  EXPECT_EQ(PutValue(*client, "k", "v").error().kind, FailureKind::kRefused);
 }
 
 TEST(ClientOverGrpc, AppliesAWriteOnceWhenItsResponseIsLost) {
   FakeNode node;
   const auto client = Client::Make({.endpoints = {node.address()}}).value();
-  EXPECT_EQ(client->Put("k", "v").value(), 1U);
+  EXPECT_EQ(PutValue(*client, "k", "v").value(), 1U);
   for (int i = 0; i < 3; ++i) {
     node.Fail({.code = grpc::StatusCode::UNAVAILABLE, .trailers = {}});
   }
-  EXPECT_EQ(client->Put("k", "w").value(), 2U);
+  EXPECT_EQ(PutValue(*client, "k", "w").value(), 2U);
   EXPECT_EQ(node.applied(), 2U);
 }
 
@@ -199,7 +200,7 @@ TEST(ClientOverGrpc, SkipsADeadNode) {
   dead.reset();
   FakeNode node;
   const auto client = Client::Make({.endpoints = {address, node.address()}}).value();
-  EXPECT_EQ(client->Put("k", "v").value(), 1U);
+  EXPECT_EQ(PutValue(*client, "k", "v").value(), 1U);
 }
 
 TEST(ClientOverGrpc, ReportsAnUnsentRequestAsNotApplied) {
@@ -208,7 +209,7 @@ TEST(ClientOverGrpc, ReportsAnUnsentRequestAsNotApplied) {
   dead.reset();
   const auto client =
       Client::Make({.endpoints = {address}, .absence_timeout = milliseconds(1)}).value();
-  const Reply<std::uint64_t> put = client->Put("k", "v");
+  const Reply<std::uint64_t> put = PutValue(*client, "k", "v");
   EXPECT_EQ(put.error().kind, FailureKind::kUnavailable);
   EXPECT_NE(put.error().context.find("Connection refused"), std::string::npos);
   v1::RemoveMemberRequest request;
@@ -252,7 +253,7 @@ TEST(ClientOverGrpc, SendAndWaitReturnsTheTrailersAndDoesNotRetry) {
 TEST(ClientOverGrpc, RejectsAnOversizedRequestImmediately) {
   FakeNode node;  // Uses gRPC's default limit of 4 MiB.
   const auto client = Client::Make({.endpoints = {node.address()}}).value();
-  const Reply<std::uint64_t> put = client->Put("k", std::string(std::size_t{5} << 20, 'v'));
+  const Reply<std::uint64_t> put = PutValue(*client, "k", std::string(std::size_t{5} << 20, 'v'));
   EXPECT_EQ(put.error().kind, FailureKind::kRefused);
   EXPECT_NE(put.error().context.find("the request exceeds the node's size limit"),
             std::string::npos);
@@ -264,7 +265,7 @@ TEST(ClientOverGrpc, ASilentNodeCostsOneAttempt) {
                                     .timeout = milliseconds(60),
                                     .attempt_timeout = milliseconds(20)})
                           .value();
-  EXPECT_EQ(client->Get("silence").error().kind, FailureKind::kUnavailable);
+  EXPECT_EQ(GetValue(*client, "silence").error().kind, FailureKind::kUnavailable);
 }
 
 // A unary call to a stalled stream simulates a partial response.
@@ -315,17 +316,18 @@ TEST(ClientOverGrpc, CanBeDestroyedRightAfterACall) {
   FakeNode node;
   for (int i = 0; i < 100; ++i) {
     const auto client = Client::Make({.endpoints = {node.address()}}).value();
-    EXPECT_TRUE(client->Get("k"));
+    EXPECT_TRUE(GetValue(*client, "k"));
   }
 }
 
 TEST(ClientOverGrpc, CanBeDestroyedDuringBackoff) {
   FakeNode node;
   for (int i = 0; i < 20; ++i) {
+    std::optional<FailureKind> end;
+    auto client = Client::Make({.endpoints = {node.address()}}).value();
+    ASSERT_TRUE(PutValue(*client, "k", "opens the session"));
     node.Fail({.code = grpc::StatusCode::RESOURCE_EXHAUSTED,
                .trailers = {{"firn-reason", "OVERLOADED"}, {"firn-retry-after-ms", "60000"}}});
-    std::optional<FailureKind> end;
-    auto client = Client::Make({.endpoints = {node.address()}, .has_request_ids = false}).value();
     v1::PutRequest request;
     client->Start(request, {.timeout = milliseconds(600'000)},
                   [&](const Reply<v1::PutResponse>& reply) { end = reply.error().kind; });
@@ -336,66 +338,68 @@ TEST(ClientOverGrpc, CanBeDestroyedDuringBackoff) {
   }
 }
 
-Reply<std::uint64_t> Count(ScanStream& stream) {
-  std::uint64_t count = 0;
-  while (true) {
-    FIRN_TRY_ASSIGN(const std::optional<v1::KeyValue> entry, stream.Next());
-    if (!entry) {
-      return count;
-    }
-    EXPECT_EQ(entry->key(), "k" + std::to_string(count++));
+class StreamOverGrpc : public ::testing::Test {
+ protected:
+  std::unique_ptr<ResponseStream> Open(const std::string& start = "") {
+    v1::ScanRequest request;
+    request.set_start(start);
+    return transport_->Open({.path = "/firn.v1.KVService/ScanStream",
+                             .endpoint = node_.address(),
+                             .request = request.SerializeAsString()});
   }
+  static Attempt Next(ResponseStream& stream, milliseconds timeout = milliseconds(600'000)) {
+    const auto read = std::make_shared<std::promise<Attempt>>();
+    std::future<Attempt> attempt = read->get_future();
+    stream.Read(timeout, [read](const Attempt& result) { read->set_value(result); });
+    return attempt.get();
+  }
+  static void ReadPages(ResponseStream& stream, int pages = FakeNode::kPages) {
+    for (int page = 0; page < pages; ++page) {
+      v1::ScanResponse response;
+      ASSERT_TRUE(response.ParseFromString(Next(stream).response));
+      ASSERT_EQ(response.entries_size(), 10);
+      EXPECT_EQ(response.entries(0).key(), "k" + std::to_string(page * 10));
+    }
+  }
+
+  FakeNode node_;
+  std::shared_ptr<Transport> transport_ = MakeHttp2Dependencies({}).transport;
+};
+
+TEST_F(StreamOverGrpc, YieldsItsMessagesAndThenItsStatus) {
+  const auto stream = Open();
+  ReadPages(*stream);
+  EXPECT_TRUE(Next(*stream).is_end);
+  EXPECT_TRUE(Next(*stream).is_end);
+  node_.Fail({.code = grpc::StatusCode::UNAVAILABLE, .trailers = {{"firn-reason", "DRAINING"}}});
+  const auto breaks = Open();
+  ReadPages(*breaks);
+  EXPECT_EQ(Next(*breaks).detail.reason, Reason::kDraining);
 }
 
-TEST(ClientOverGrpc, StreamsAScan) {
-  FakeNode node;
-  const auto client = Client::Make({.endpoints = {node.address()}}).value();
-  ScanStream stream = client->ScanStream({});
-  EXPECT_EQ(Count(stream).value(), FakeNode::kPages * 10U);
-  EXPECT_EQ(Count(stream).value(), 0U);
-  node.Fail({.code = grpc::StatusCode::UNAVAILABLE, .trailers = {{"firn-reason", "DRAINING"}}});
-  ScanStream breaks = client->ScanStream({});
-  EXPECT_EQ(Count(breaks).error().kind, FailureKind::kScanExpired);
+TEST_F(StreamOverGrpc, TimesOutWhenItStalls) {
+  const auto stream = Open("silence");
+  ReadPages(*stream);
+  EXPECT_EQ(Next(*stream, milliseconds(50)).text, "timed out reading from the stream");
 }
 
-TEST(ClientOverGrpc, StalledStreamCostsOneTimeout) {
-  FakeNode node;
-  const auto client = Client::Make({.endpoints = {node.address()}}).value();
-  v1::ScanRequest request;
-  request.set_start("silence");
-  ScanStream stream = client->ScanStream(request, {.timeout = milliseconds(50)});
-  const Reply<std::uint64_t> count = Count(stream);
-  EXPECT_EQ(count.error().kind, FailureKind::kScanExpired);
-  EXPECT_NE(count.error().context.find("timed out reading from the stream"), std::string::npos);
-}
-
-TEST(ClientOverGrpc, StreamCanBeAbandonedMidway) {
-  FakeNode node;
+TEST_F(StreamOverGrpc, CanBeAbandonedMidwayAndOutliveItsTransport) {
   for (int i = 0; i < 20; ++i) {
-    auto client = Client::Make({.endpoints = {node.address()}}).value();
-    ScanStream taken = client->ScanStream({});
-    for (int entry = 0; entry < i; ++entry) {
-      EXPECT_TRUE(taken.Next().value());
-    }
-    ScanStream never_taken = client->ScanStream({});
+    transport_ = MakeHttp2Dependencies({}).transport;
+    const auto taken = Open();
+    ReadPages(*taken, i);
+    const auto never_taken = Open();
     if (i % 2 == 0) {
-      client.reset();
+      transport_.reset();
     }
   }
 }
 
-TEST(ClientOverGrpc, CloseInterruptsABlockedStream) {
-  FakeNode node;
-  const auto client = Client::Make({.endpoints = {node.address()}}).value();
-  v1::ScanRequest request;
-  request.set_start("silence");
-  ScanStream stream = client->ScanStream(request, {.timeout = milliseconds(600'000)});
-  for (int entry = 0; entry < FakeNode::kPages * 10; ++entry) {
-    EXPECT_TRUE(stream.Next().value());
-  }
-  std::thread closer([&] { client->Close(); });
-  EXPECT_EQ(stream.Next().error().kind, FailureKind::kClosed);
-  closer.join();
+TEST_F(StreamOverGrpc, CancelAllInterruptsABlockedRead) {
+  const auto stream = Open("silence");
+  ReadPages(*stream);
+  const std::jthread closer([this] { transport_->CancelAll(); });
+  EXPECT_EQ(Next(*stream).code, rpc::RpcCode::kCancelled);
 }
 
 TEST(ClientOverGrpc, ConcurrentWritesGetDistinctIds) {
@@ -407,7 +411,7 @@ TEST(ClientOverGrpc, ConcurrentWritesGetDistinctIds) {
     int done FIRN_GUARDED_BY(mutex) = 0;
   } tally;
   {
-    const auto client = Client::Make({.endpoints = {node.address()}, .connections = 2}).value();
+    const auto client = Client::Make({.endpoints = {node.address()}}).value();
     for (int i = 0; i < kWrites; ++i) {
       v1::PutRequest request;
       request.set_key("k");

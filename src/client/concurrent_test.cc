@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/calls/transport_testing.h"
-#include "client/client.h"
+#include "client/client_testing.h"
 
 namespace firn::client::concurrent_test {
 namespace {
@@ -128,7 +128,7 @@ TEST(ConcurrentClient, EachWriteOfEachThreadIsAppliedOnce) {
     for (int i = 0; i < kThreads; ++i) {
       threads.emplace_back([&] {
         for (int write = 0; write < kWrites; ++write) {
-          EXPECT_TRUE(client->Put("k", "v").has_value());
+          EXPECT_TRUE(PutValue(*client, "k", "v").has_value());
           EXPECT_FALSE(client->leader().size() > 3);
         }
       });
@@ -152,7 +152,7 @@ TEST(ConcurrentClient, ClosesWhileOtherThreadsAreCalling) {
   threads.reserve(3);
   for (int i = 0; i < 3; ++i) {
     threads.emplace_back([&] {
-      while (client->Put("k", "v")) {
+      while (PutValue(*client, "k", "v")) {
       }
     });
   }
@@ -160,7 +160,7 @@ TEST(ConcurrentClient, ClosesWhileOtherThreadsAreCalling) {
   for (std::thread& thread : threads) {
     thread.join();
   }
-  EXPECT_EQ(client->Put("k", "v").error().kind, FailureKind::kClosed);
+  EXPECT_EQ(PutValue(*client, "k", "v").error().kind, FailureKind::kClosed);
 }
 
 }  // namespace

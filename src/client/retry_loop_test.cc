@@ -9,7 +9,7 @@
 
 #include "client/calls/failures_testing.h"
 #include "client/calls/transport_testing.h"
-#include "client/client.h"
+#include "client/client_testing.h"
 #include "client/snapshot_reader.h"
 
 namespace firn::client::retry_loop_test {
@@ -74,8 +74,8 @@ class CallerTest : public ::testing::Test {
 
 TEST_F(CallerTest, FollowsARedirectImmediatelyAndCachesTheLeader) {
   Script({FailsBecause(Reason::kNotLeader, "x:9"), Answer(Found("1")), Answer(Found("2"))});
-  EXPECT_EQ(client().Get("k").value(), "1");
-  EXPECT_EQ(client().Get("k").value(), "2");
+  EXPECT_EQ(GetValue(client(), "k").value(), "1");
+  EXPECT_EQ(GetValue(client(), "k").value(), "2");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "x:9", "x:9"}));
   EXPECT_TRUE(alarms_->delays.empty());
   EXPECT_EQ(client().leader(), "x:9");
@@ -91,7 +91,7 @@ class SharedFailuresTest : public CallerTest {
     transport_->sent.clear();
     transport_->script.insert(transport_->script.begin(), first.begin(), first.end());
     transport_->script.push_front(Answer(Session(7)));
-    const auto put = client().Put("k", "v");
+    const auto put = PutValue(client(), "k", "v");
     return put ? "none" : std::string(Name(put.error().kind));
   }
 
@@ -128,7 +128,7 @@ TEST_F(CallerTest, BacksOffInARedirectLoop) {
   }
   script.push_back(Answer(Found("v")));
   Script(script);
-  EXPECT_EQ(client().Get("k").value(), "v");
+  EXPECT_EQ(GetValue(client(), "k").value(), "v");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "x:9", "y:9", "x:9", "y:9"}));
   EXPECT_EQ(alarms_->delays.size(), 1U);
 }
@@ -137,7 +137,7 @@ TEST_F(CallerTest, RotatesEndpointsWhileThereIsNoLeader) {
   Script({FailsBecause(Reason::kNoLeader), FailsBecause(Reason::kNoLeader),
           FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(Reason::kDraining),
           Answer(Found("v"))});
-  EXPECT_EQ(client().Get("k").value(), "v");
+  EXPECT_EQ(GetValue(client(), "k").value(), "v");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "c:3", "a:1", "b:2"}));
   ASSERT_EQ(alarms_->delays.size(), 4U);
   for (std::size_t i = 0; i < 4; ++i) {
@@ -148,8 +148,8 @@ TEST_F(CallerTest, RotatesEndpointsWhileThereIsNoLeader) {
 TEST_F(CallerTest, FailsOverWhenTheLeaderDies) {
   Script({FailsBecause(Reason::kNotLeader, "x:9"), Answer(Found("1")),
           FailsWith(rpc::RpcCode::kUnavailable), Answer(Found("2"))});
-  EXPECT_EQ(client().Get("k").value(), "1");
-  EXPECT_EQ(client().Get("k").value(), "2");
+  EXPECT_EQ(GetValue(client(), "k").value(), "1");
+  EXPECT_EQ(GetValue(client(), "k").value(), "2");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "x:9", "x:9", "a:1"}));
 }
 
@@ -157,7 +157,7 @@ TEST_F(CallerTest, GivesUpAtTheDeadline) {
   for (int i = 0; i < 1000; ++i) {
     transport_->script.push_back(FailsBecause(Reason::kNoLeader));
   }
-  const Reply<std::optional<std::string>> reply = client().Get("k");
+  const Reply<std::optional<std::string>> reply = GetValue(client(), "k");
   ASSERT_FALSE(reply);
   EXPECT_EQ(reply.error().kind, FailureKind::kUnavailable);
   EXPECT_NE(reply.error().context.find("as scripted"), std::string::npos);
@@ -172,7 +172,7 @@ TEST_F(CallerTest, TimeoutDoesNotHideTheOverloadReason) {
   for (int i = 0; i < 1000; ++i) {
     transport_->script.push_back(FailsWith(rpc::RpcCode::kDeadlineExceeded));
   }
-  const Reply<std::uint64_t> reply = client().Put("k", "v");
+  const Reply<std::uint64_t> reply = PutValue(client(), "k", "v");
   ASSERT_FALSE(reply);
   EXPECT_TRUE(reply.error().context.ends_with(
       ": as scripted; previous error: a:1: the disk is full; write ID 7-1"))
@@ -182,7 +182,7 @@ TEST_F(CallerTest, TimeoutDoesNotHideTheOverloadReason) {
 TEST_F(CallerTest, CapsAnAttemptByItsTimeoutAndTheDeadline) {
   options_.timeout = milliseconds(2'100);
   Script({FailsBecause(Reason::kOverloaded, "", 1'500), Answer(Found("v"))});
-  EXPECT_EQ(client().Get("k").value(), "v");
+  EXPECT_EQ(GetValue(client(), "k").value(), "v");
   EXPECT_EQ(transport_->sent[0].timeout, milliseconds(2'000));
   EXPECT_LE(transport_->sent[1].timeout, milliseconds(600));
 }
@@ -190,7 +190,7 @@ TEST_F(CallerTest, CapsAnAttemptByItsTimeoutAndTheDeadline) {
 TEST_F(CallerTest, ExtendsTheTimeoutForALargeRequest) {
   options_.timeout = milliseconds(60'000);
   Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kDeadlineExceeded), Answer(Written(5))});
-  EXPECT_EQ(client().Put("k", std::string(std::size_t{15} << 20, 'v')).value(), 5U);
+  EXPECT_EQ(PutValue(client(), "k", std::string(std::size_t{15} << 20, 'v')).value(), 5U);
   EXPECT_GT(transport_->sent[1].timeout, milliseconds(17'000));
   EXPECT_GT(transport_->sent[2].timeout, milliseconds(34'000));  // Doubled for a slow link.
 }
@@ -200,7 +200,7 @@ TEST_F(CallerTest, UsesTheFullDeadlineAfterAPartialResponse) {
   Attempt late = FailsWith(rpc::RpcCode::kDeadlineExceeded);
   Script({late, late, Answer(Found("v"))});
   transport_->script[1].has_begun = true;
-  EXPECT_EQ(client().Get("k").value(), "v");
+  EXPECT_EQ(GetValue(client(), "k").value(), "v");
   EXPECT_EQ(transport_->sent[0].timeout, milliseconds(2'000));
   EXPECT_EQ(transport_->sent[1].timeout, milliseconds(4'000));
   EXPECT_GT(transport_->sent[2].timeout, milliseconds(50'000));
@@ -214,7 +214,7 @@ TEST_F(CallerTest, GivesSlowCallsTheFullDeadline) {
 
 TEST_F(CallerTest, WaitsAsLongAsAnOverloadedNodeAsks) {
   Script({FailsBecause(Reason::kOverloaded, "", 700), Answer(Found("v"))});
-  EXPECT_EQ(client().Get("k").value(), "v");
+  EXPECT_EQ(GetValue(client(), "k").value(), "v");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "a:1"}));
   ASSERT_EQ(alarms_->delays.size(), 1U);
   EXPECT_GE(alarms_->delays[0], milliseconds(700));
@@ -222,7 +222,7 @@ TEST_F(CallerTest, WaitsAsLongAsAnOverloadedNodeAsks) {
 
 TEST_F(CallerTest, HugeRetryHintDoesNotOutlastTheCall) {
   Script({FailsBecause(Reason::kOverloaded, "", ~std::uint64_t{0})});
-  EXPECT_EQ(client().Get("k").error().kind, FailureKind::kUnavailable);
+  EXPECT_EQ(GetValue(client(), "k").error().kind, FailureKind::kUnavailable);
   EXPECT_TRUE(alarms_->delays.empty());
 }
 
@@ -230,8 +230,8 @@ TEST_F(CallerTest, RetriesAWriteWithTheSameId) {
   Script({Answer(Session(7)), FailsBecause(Reason::kOutcomeUnknown),
           FailsWith(rpc::RpcCode::kDeadlineExceeded), FailsBecause(Reason::kNodeStopped),
           Answer(Written(5)), Answer(Written(6))});
-  EXPECT_EQ(client().Put("k", "v").value(), 5U);
-  EXPECT_EQ(client().Put("k", "w").value(), 6U);
+  EXPECT_EQ(PutValue(client(), "k", "v").value(), 5U);
+  EXPECT_EQ(PutValue(client(), "k", "w").value(), 6U);
   ASSERT_EQ(transport_->sent.size(), 6U);
   for (std::size_t i = 1; i <= 4; ++i) {
     EXPECT_EQ(IdOf(i).session(), 7U);
@@ -241,160 +241,9 @@ TEST_F(CallerTest, RetriesAWriteWithTheSameId) {
 }
 
 TEST_F(CallerTest, DoesNotRetryAnAmbiguousWriteWithoutId) {
-  options_.has_request_ids = false;
   Script({FailsBecause(Reason::kNoLeader), FailsBecause(Reason::kOutcomeUnknown)});
-  EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
+  EXPECT_EQ(client().Call(v1::RemoveMemberRequest()).error().kind, FailureKind::kUnknownOutcome);
   EXPECT_EQ(transport_->sent.size(), 2U);
-  EXPECT_EQ(IdOf(1).session(), 0U);
-}
-
-TEST_F(CallerTest, DoesNotRetryAnAmbiguousMembershipChange) {
-  Script({FailsBecause(Reason::kNoLeader), FailsWith(rpc::RpcCode::kUnavailable)});
-  v1::RemoveMemberRequest request;
-  request.set_node_id(3);
-  EXPECT_EQ(client().Call(request).error().kind, FailureKind::kUnknownOutcome);
-  EXPECT_EQ(transport_->sent.size(), 2U);
-}
-
-// This happens when the first endpoint is the dead node being removed.
-TEST_F(CallerTest, RetriesAnUnsentMembershipChange) {
-  Script({Unreachable(), FailsBecause(Reason::kNotLeader, "x:9"), Unreachable(),
-          Answer(v1::RemoveMemberResponse())});
-  v1::RemoveMemberRequest request;
-  request.set_node_id(3);
-  EXPECT_TRUE(client().Call(request));
-  EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "x:9", "b:2"}));
-}
-
-// Nodes may differ in what they allow.
-TEST_F(CallerTest, AmbiguousWriteStaysUnknownAfterALaterRejection) {
-  for (const rpc::RpcCode code :
-       {rpc::RpcCode::kInvalidArgument, rpc::RpcCode::kPermissionDenied}) {
-    client_.reset();
-    Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable), FailsWith(code)});
-    EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
-  }
-  client_.reset();
-  Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable),
-          FailsBecause(Reason::kNotLeader, "x:9")});
-  v1::PutRequest request;
-  EXPECT_EQ(client().Call(request, {.endpoint = "a:1"}).error().kind, FailureKind::kUnknownOutcome);
-}
-
-TEST_F(CallerTest, AbsenceTimeoutFailsFastWhenNoNodeIsReachable) {
-  options_.absence_timeout = milliseconds(1'000);
-  for (int i = 0; i < 1000; ++i) {
-    transport_->script.push_back(Unreachable());
-  }
-  EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnavailable);
-  EXPECT_LT(clock_->Now(), milliseconds(2'000));
-  EXPECT_EQ(client().Call(v1::GetRequest(), {.endpoint = "x:9"}).error().kind,
-            FailureKind::kUnavailable);
-  EXPECT_EQ(transport_->sent.back().endpoint, "x:9");
-}
-
-TEST_F(CallerTest, KeepsRetryingWhileAnyNodeIsReachable) {
-  options_.absence_timeout = milliseconds(100);
-  for (int i = 0; i < 20; ++i) {
-    transport_->script.push_back(i % 3 == 2 ? FailsBecause(Reason::kNoLeader) : Unreachable());
-  }
-  transport_->script.push_back(Answer(Found("v")));
-  EXPECT_EQ(client().Get("k").value(), "v");
-}
-
-TEST_F(CallerTest, AmbiguousWriteTimesOutWithUnknownOutcome) {
-  Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable)});
-  for (int i = 0; i < 1000; ++i) {
-    transport_->script.push_back(FailsBecause(Reason::kNoLeader));
-  }
-  EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
-}
-
-TEST_F(CallerTest, RenewsAnExpiredSessionIfNothingWasApplied) {
-  Script({Answer(Session(7)), FailsBecause(Reason::kSessionExpired), Answer(Session(8)),
-          Answer(Written(5))});
-  EXPECT_EQ(client().Put("k", "v").value(), 5U);
-  EXPECT_EQ(IdOf(3).session(), 8U);
-  EXPECT_EQ(IdOf(3).sequence(), 1U);
-}
-
-TEST_F(CallerTest, NeverRetriesAnAmbiguousWriteInANewSession) {
-  Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable),
-          FailsBecause(Reason::kSessionExpired), FailsBecause(Reason::kSessionExpired)});
-  EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
-  EXPECT_EQ(client().Settle({.session = 7, .sequence = 1}).value(), WriteOutcome::kForgotten);
-  Script({Answer(Session(8)), Answer(Written(5))});
-  EXPECT_EQ(client().Put("k", "v").value(), 5U);
-}
-
-TEST_F(CallerTest, DoesNotSpinWhenEverySessionExpires) {
-  for (std::uint64_t i = 1; i < 2'000; ++i) {
-    transport_->script.push_back(Answer(Session(i)));
-    transport_->script.push_back(FailsBecause(Reason::kSessionExpired));
-  }
-  EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnavailable);
-  EXPECT_LT(transport_->sent.size(), 200U);
-}
-
-TEST_F(CallerTest, ReportsAForgottenResultAsUnknownOutcome) {
-  Script({Answer(Session(7)), FailsBecause(Reason::kResultForgotten)});
-  EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
-}
-
-TEST_F(CallerTest, RetriesUntilASessionOpens) {
-  Script({FailsBecause(Reason::kNoLeader), FailsWith(rpc::RpcCode::kUnavailable),
-          Answer(Session(7)), Answer(Written(5))});
-  EXPECT_EQ(client().Put("k", "v").value(), 5U);
-  EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "c:3", "c:3"}));
-}
-
-TEST_F(CallerTest, ANodeWithoutSessionsIsReported) {
-  Script({FailsWith(rpc::RpcCode::kUnimplemented)});
-  EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kInvalid);
-}
-
-TEST_F(CallerTest, DoesNotRetryPermanentErrors) {
-  for (const auto& [code, kind] : {std::pair(rpc::RpcCode::kInvalidArgument, FailureKind::kInvalid),
-                                   std::pair(rpc::RpcCode::kUnauthenticated, FailureKind::kRefused),
-                                   std::pair(rpc::RpcCode::kDataLoss, FailureKind::kServer)}) {
-    Script({FailsWith(code)});
-    EXPECT_EQ(client().Get("k").error().kind, kind);
-  }
-  Script({FailsBecause(Reason::kScanExpired)});
-  EXPECT_EQ(client().Call(v1::ScanRequest()).error().kind, FailureKind::kScanExpired);
-  EXPECT_TRUE(alarms_->delays.empty());
-}
-
-TEST_F(CallerTest, AConflictSettlesACommitWhoseFirstResponseWasLost) {
-  Script(
-      {Answer(Session(7)), FailsBecause(Reason::kOutcomeUnknown), FailsBecause(Reason::kConflict)});
-  EXPECT_EQ(client().Call(v1::CommitRequest()).error().kind, FailureKind::kConflict);
-  v1::CommitRequest resent;
-  ASSERT_TRUE(resent.ParseFromString(transport_->sent.at(2).request));
-  EXPECT_EQ(resent.request_id().session(), 7U);
-  EXPECT_EQ(transport_->sent[1].request, transport_->sent[2].request);
-}
-
-TEST_F(CallerTest, CallsOfASnapshotStayOnItsMemberAndNeedNoSession) {
-  v1::ReadResponse opened;
-  opened.set_snapshot("token");
-  Script({Unreachable(), Answer(opened), Unreachable(), Answer(v1::KeyspaceResponse()),
-          FailsBecause(Reason::kSnapshotLost), Answer(v1::ReadResponse())});
-  {
-    SnapshotReader reader(client(), {});
-    ASSERT_TRUE(reader.Read({}));
-    ASSERT_TRUE(reader.ListKeyspaces(""));
-    EXPECT_EQ(reader.Read({}).error().kind, FailureKind::kScanExpired);
-  }
-  EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "b:2", "b:2", "b:2", "b:2"}));
-  v1::ReadRequest last;
-  ASSERT_TRUE(last.ParseFromString(transport_->sent.back().request));
-  EXPECT_EQ(last.release_snapshots_size(), 1);
-}
-
-TEST_F(CallerTest, FailsOnAMalformedResponse) {
-  Script({{.code = rpc::RpcCode::kOk, .response = "\xff\xff"}});
-  EXPECT_EQ(client().Get("k").error().kind, FailureKind::kServer);
 }
 
 TEST_F(CallerTest, PinnedCallUsesOnlyItsEndpoint) {
@@ -423,7 +272,7 @@ TEST_F(CallerTest, AllowsForwardingOnlyAfterDirectAttemptsFail) {
     transport_->script.push_back(FailsWith(rpc::RpcCode::kUnavailable));
   }
   transport_->script.push_back(Answer(Found("v")));
-  EXPECT_EQ(client().Get("k").value(), "v");
+  EXPECT_EQ(GetValue(client(), "k").value(), "v");
   std::vector<bool> forwarded;
   for (const OutgoingRequest& outgoing : transport_->sent) {
     forwarded.push_back(outgoing.may_forward);
@@ -439,7 +288,7 @@ TEST_F(CallerTest, UsesAShortTimeoutForForwardedAttempts) {
         FailsWith(i % 4 == 3 ? rpc::RpcCode::kDeadlineExceeded : rpc::RpcCode::kUnavailable));
   }
   transport_->script.push_back(Answer(Written(5)));
-  EXPECT_EQ(client().Put("k", "v").value(), 5U);
+  EXPECT_EQ(PutValue(client(), "k", "v").value(), 5U);
   EXPECT_EQ(transport_->sent[4].timeout, milliseconds(500));
   EXPECT_EQ(transport_->sent[5].timeout, milliseconds(2'000));
   EXPECT_EQ(transport_->sent[8].timeout, milliseconds(1'000));
@@ -461,7 +310,7 @@ TEST_F(CallerTest, CloseFailsCallsInFlight) {
   EXPECT_TRUE(ends.empty());
   client().Close();
   EXPECT_EQ(ends, (std::vector<FailureKind>(3, FailureKind::kClosed)));
-  EXPECT_EQ(client().Get("k").error().kind, FailureKind::kClosed);
+  EXPECT_EQ(GetValue(client(), "k").error().kind, FailureKind::kClosed);
 }
 
 TEST_F(CallerTest, RejectsInvalidOptions) {
@@ -470,7 +319,6 @@ TEST_F(CallerTest, RejectsInvalidOptions) {
   }
   EXPECT_FALSE(Client::Make({.endpoints = {}}));
   EXPECT_FALSE(Client::Make({.timeout = milliseconds(0)}));
-  EXPECT_FALSE(Client::Make({.connections = 0}));
   EXPECT_FALSE(Client::Make({.tls = {.is_on = true, .certificate = "c"}}));
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Options for a client, a call and a stream.
+// Options for a client and for a call.
 #pragma once
 
 #include <chrono>
@@ -30,7 +30,7 @@ struct TlsOptions {
 };
 
 struct ClientOptions {
-  // "host:port" of any nodes; the client discovers the others. See ReadEndpoint (client.h) for
+  // "host:port" of any nodes; the client discovers the others. See ReadEndpoint for
   // other accepted forms.
   std::vector<std::string> endpoints{"127.0.0.1:7101"};
   // Covers a whole call, including retries.
@@ -46,11 +46,6 @@ struct ClientOptions {
   // Bounds the random wait before each retry, unless the node asks for a longer one.
   ExponentialBackoff back_off{.first = std::chrono::milliseconds(20),
                               .last = std::chrono::milliseconds(500)};
-  // Connections per node, used round robin. More than one helps load generators.
-  int connections = 1;
-  // Gives each write an id, so that a retried write is applied once. Without ids, a write whose
-  // response is lost fails immediately with kUnknownOutcome.
-  bool has_request_ids = true;
   TlsOptions tls{};
   // Optional. Runs before each new connection. Its result replaces `tls` if it is usable.
   std::function<Result<TlsOptions>()> reload_tls{};
@@ -74,16 +69,6 @@ struct CallOptions {
   std::vector<std::pair<std::string, std::string>> metadata{};
   // For a call with a long timeout: no retry begins later than this. 0 retries until the timeout.
   std::chrono::milliseconds retry_timeout{0};
-};
-
-struct StreamOptions {
-  // Per page, including retries; 0 uses the client's timeout. The whole scan has no deadline.
-  std::chrono::milliseconds timeout{0};
-  std::string endpoint{};  // See CallOptions.
-  // A stream that breaks midway loses its snapshot, and by default fails with kScanExpired. If set,
-  // the scan resumes after the last entry in a new snapshot, so its result is no longer a
-  // point-in-time view.
-  bool may_change_state = false;
 };
 
 }  // namespace firn::client

@@ -43,9 +43,7 @@ void RetryLoop::Call::Prepare() {
       return LogIn();
     }
   }
-  const bool needs_id =
-      retry_loop_.options_.has_request_ids && spec_.method.retry == RetryPolicy::kWithRequestId;
-  if (!needs_id || tag_.session != 0) {
+  if (spec_.method.retry != RetryPolicy::kWithRequestId || tag_.session != 0) {
     return Send();
   }
   TakeRequestId();

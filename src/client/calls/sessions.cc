@@ -121,9 +121,4 @@ std::vector<std::uint64_t> Sessions::Detach() {
   return idle;
 }
 
-std::uint64_t Sessions::current() const {
-  const MutexLock lock(mutex_);
-  return sessions_.empty() ? 0 : sessions_.front().id;
-}
-
 }  // namespace firn::client

@@ -50,8 +50,6 @@ class Sessions {
   void Opened(const Reply<std::uint64_t>& session) FIRN_EXCLUDES(mutex_);
   // Records that the cluster has dropped this session.
   void Expired(std::uint64_t session) FIRN_EXCLUDES(mutex_);
-  // Returns the oldest open session, or 0.
-  std::uint64_t current() const FIRN_EXCLUDES(mutex_);
   // Forgets the sessions that have no id in use, and returns them for closing.
   std::vector<std::uint64_t> Detach() FIRN_EXCLUDES(mutex_);
 

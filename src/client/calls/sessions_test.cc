@@ -77,7 +77,7 @@ TEST_F(SessionsTest, IgnoresExpiryOfAStaleSession) {
   Take();
   sessions_.Opened(9);
   sessions_.Expired(8);
-  EXPECT_EQ(sessions_.current(), 9U);
+  EXPECT_EQ(sessions_.TryTake(), (RequestTag{9, 2}));
   sessions_.Expired(9);
   sessions_.Expired(9);
   EXPECT_EQ(opened_, 1);  // There are no waiters.

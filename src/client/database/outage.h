@@ -28,8 +28,6 @@ class Outage {
     since_.compare_exchange_strong(none, std::max(sent_at, answered_at_.load()));
   }
 
-  bool is_ongoing() const { return since_.load() != Time::max(); }
-
   // The margin covers the calls that were made just after the one that has timed out.
   Result<void> Admit(Time now) const {
     if (call_age_ == nullptr || std::min(call_age_(), now - since_.load()) < timeout_ / 10 * 9) {

@@ -28,9 +28,6 @@ struct LeaseFields {
 std::string EncodeRead(const remote::ReadRequest& request, const LeaseFields& leases);
 // Uses only `hold_id` and `releases`.
 std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields& leases);
-// These add one field to a ReadRequest and to a CommitRequest.
-void AppendQuery(std::string& request, const remote::Query& query);
-void AppendMutation(std::string& request, const remote::Mutation& mutation);
 // Adds an encoded CommitRequest or ReadRequest to an ExchangeRequest.
 void AppendToExchange(std::string& request, bool is_commit, std::string_view operation);
 std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id,

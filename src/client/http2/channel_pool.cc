@@ -67,7 +67,6 @@ void CancelExchange(Exchange& exchange) {
 
 ChannelPool::ChannelPool(const ClientOptions& options, const Clock& clock, Resolver resolver)
     : clock_(clock),
-      channels_per_node_(static_cast<std::size_t>(std::max(options.connections, 1))),
       reload_tls_(options.reload_tls),
       tls_options_(options.tls),
       context_{.tls = MakeTlsConfig(options.tls),
@@ -150,9 +149,7 @@ Result<Channel*> ChannelPool::ChannelTo(const OutgoingRequest& outgoing) {
                  "TLS handshake failed: " + context_.tls.error().context};
   }
   Node& node = nodes_[outgoing.endpoint];
-  node.channels.resize(channels_per_node_);
-  std::weak_ptr<Channel>& slot = node.channels[node.turn++ % channels_per_node_];
-  if (const std::shared_ptr<Channel> channel = slot.lock();
+  if (const std::shared_ptr<Channel> channel = node.channel.lock();
       channel && channel->CheckUsable(outgoing.failed_at)) {
     return channel.get();
   }
@@ -165,7 +162,7 @@ Result<Channel*> ChannelPool::ChannelTo(const OutgoingRequest& outgoing) {
   ReloadTls();
   const auto channel =
       std::make_shared<Channel>(context_, target, kConnectTimeout * (1 << node.failed_dials));
-  slot = channel;
+  node.channel = channel;
   channels_.push_back({channel, &node});
   return channel.get();
 }

@@ -44,8 +44,7 @@ class ChannelPool {
 
  private:
   struct Node {
-    std::vector<std::weak_ptr<Channel>> channels;  // Used round robin.
-    std::size_t turn = 0;
+    std::weak_ptr<Channel> channel;
     int failed_dials = 0;                // Since the last success.
     std::size_t first_address = 0;       // See Target.
     Instant failed_at = Instant::min();  // The failure that has last advanced it.
@@ -69,7 +68,6 @@ class ChannelPool {
   Attempt TakeResult(Exchange& exchange) const;
 
   const Clock& clock_;
-  const std::size_t channels_per_node_;
   const std::function<Result<TlsOptions>()> reload_tls_;
   TlsOptions tls_options_;
   ChannelContext context_;

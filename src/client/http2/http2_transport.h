@@ -11,7 +11,7 @@
 
 namespace firn::client {
 
-// Uses `tls`, `token` and `connections` of the options. Connections and the background thread start
+// Uses `tls`, `reload_tls` and `token` of the options. Connections and the background thread start
 // on first use. Unusable TLS options fail each attempt, with WireCause::kTlsFailed.
 //
 // A forked child must neither use nor destroy what it inherited, and calls this again.

@@ -79,8 +79,31 @@ TEST_F(KvServiceTest, ADeletedKeyIsGone) {
 
 using Values = std::vector<std::optional<std::string>>;
 
+client::Reply<v1::MultiGetResponse> MultiGet(client::Client& client,
+                                             const std::vector<std::string_view>& keys) {
+  v1::MultiGetRequest request;
+  for (const std::string_view key : keys) {
+    request.add_keys(std::string(key));
+  }
+  return client.Call(request);
+}
+
 Values ValuesOf(client::Client& client, const std::vector<std::string_view>& keys) {
-  return client.MultiGet(keys).value();
+  const v1::MultiGetResponse response = MultiGet(client, keys).value();
+  Values values;
+  for (const v1::MultiGetResponse::Result& result : response.results()) {
+    values.push_back(result.found() ? std::optional(result.value()) : std::nullopt);
+  }
+  return values;
+}
+
+template <typename Request>
+auto CallOnRange(client::Client& client, const std::string& start,
+                 std::string_view end = client::kEndOfKeys) {
+  Request request;
+  request.set_start(start);
+  request.set_end(std::string(end));
+  return client.Call(request).value();
 }
 
 TEST_F(KvServiceTest, DeleteRangeIncludesItsStartAndExcludesItsEnd) {
@@ -91,10 +114,10 @@ TEST_F(KvServiceTest, DeleteRangeIncludesItsStartAndExcludesItsEnd) {
     revision = Put(std::string(key), "v").revision();
   }
   const auto client = NewClient();
-  EXPECT_GT(client->DeleteRange("b", "c").value(), revision);
+  EXPECT_GT(CallOnRange<v1::DeleteRangeRequest>(*client, "b", "c").revision(), revision);
   EXPECT_EQ(ValuesOf(*client, keys), (Values{"v", {}, {}, "v", "v"}));
-  client->DeleteRange("a", "a").value();
-  client->DeleteRange("c", std::nullopt).value();
+  CallOnRange<v1::DeleteRangeRequest>(*client, "a", "a");
+  CallOnRange<v1::DeleteRangeRequest>(*client, "c");
   EXPECT_EQ(ValuesOf(*client, keys), (Values{"v", {}, {}, {}, {}}));
 }
 
@@ -165,7 +188,7 @@ TEST_F(KvServiceTest, OpenScanKeepsItsKeysThroughADeleteRangeAndACompaction) {
   v1::ScanRequest scan;
   scan.set_limit(1);
   scan.set_page_token(client->Call(scan).value().next_page_token());
-  client->DeleteRange("", std::nullopt).value();
+  CallOnRange<v1::DeleteRangeRequest>(*client, "");
   client->Call(v1::FlushMemTableRequest()).value();
   v1::TriggerCompactionRequest compaction;
   compaction.set_all(true);
@@ -186,7 +209,7 @@ TEST_F(KvServiceTest, MultiGetAnswersEachKeyInOrder) {
             (Values{"1", {}, "", "1"}));
   EXPECT_EQ(ValuesOf(*client, {}), Values{});
   const std::vector<std::string_view> reserved{"flushed", kClusterLevelKey};
-  EXPECT_NE(client->MultiGet(reserved).error().context.find("key 1: the key prefix ff ff ff ff"),
+  EXPECT_NE(MultiGet(*client, reserved).error().context.find("key 1: the key prefix ff ff ff ff"),
             std::string::npos);
 }
 
@@ -218,7 +241,7 @@ TEST_F(KvServiceTest, MultiGetHasTheLimitsOfABatch) {
   Put("large", std::string(2000, 'v'));
   const auto client = NewClient();
   const auto refusal_of = [&client](const std::vector<std::string_view>& keys) {
-    const auto values = client->MultiGet(keys);
+    const auto values = MultiGet(*client, keys);
     return values ? "" : values.error().Describe();
   };
   EXPECT_EQ(refusal_of({"half", "half", "absent", "absent"}), "");
@@ -232,10 +255,10 @@ TEST_F(KvServiceTest, EstimateCountsItsRangeAndNoReservedRow) {
   Start();
   const auto client = NewClient();
   for (int i = 0; i < 200; ++i) {  // Each leaves a result row in the client's session.
-    client->DeleteRange("a", "a").value();
+    CallOnRange<v1::DeleteRangeRequest>(*client, "a", "a");
   }
   client->Call(v1::FlushMemTableRequest()).value();
-  EXPECT_EQ(client->Estimate("", std::string(9, '\xff')).value().keys(), 0U);
+  EXPECT_EQ(CallOnRange<v1::EstimateRequest>(*client, "", std::string(9, '\xff')).keys(), 0U);
 
   Random random(1);
   v1::BatchWriteRequest batch;
@@ -248,11 +271,11 @@ TEST_F(KvServiceTest, EstimateCountsItsRangeAndNoReservedRow) {
   }
   client->Call(batch).value();
   client->Call(v1::FlushMemTableRequest()).value();
-  const v1::EstimateResponse quarter = client->Estimate("a/", "a0").value();
+  const v1::EstimateResponse quarter = CallOnRange<v1::EstimateRequest>(*client, "a/", "a0");
   EXPECT_NEAR(static_cast<double>(quarter.keys()), 1000, 200);
   EXPECT_NEAR(static_cast<double>(quarter.bytes()), 120'000, 30'000);
-  EXPECT_NEAR(static_cast<double>(client->Estimate("", std::nullopt).value().keys()), 4000, 200);
-  EXPECT_EQ(client->Estimate("b", "a").value().keys(), 0U);
+  EXPECT_NEAR(static_cast<double>(CallOnRange<v1::EstimateRequest>(*client, "").keys()), 4000, 200);
+  EXPECT_EQ(CallOnRange<v1::EstimateRequest>(*client, "b", "a").keys(), 0U);
 }
 
 TEST_F(KvServiceTest, BatchAppliesAllOperations) {

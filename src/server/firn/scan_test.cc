@@ -263,6 +263,25 @@ TEST_F(ScanServiceTest, StreamReturnsAllPages) {
   EXPECT_GT(pages, 3);
 }
 
+TEST_F(ScanServiceTest, StreamReadsOneSnapshotInReverse) {
+  config_.limits.page_bytes_max = 1'024;
+  Start();
+  Fill(200);
+  v1::ScanRequest request;
+  request.set_reverse(true);
+  grpc::ClientContext context;
+  const auto stream = kv_->ScanStream(&context, request);
+  std::vector<std::string> keys;
+  for (v1::ScanResponse page; stream->Read(&page);) {
+    Put("!", "is at the far end");
+    for (const v1::KeyValue& entry : page.entries()) {
+      keys.insert(keys.begin(), entry.key());
+    }
+  }
+  EXPECT_TRUE(stream->Finish().ok());
+  EXPECT_EQ(keys, expected_);
+}
+
 TEST_F(ScanServiceTest, StreamReturnsCompressedPages) {
   Start();
   const std::string value(100'000, 'v');
