@@ -104,6 +104,10 @@ class RoutingTest : public ::testing::Test {
             member == leader_ ? kTrip : 2 * kTrip};
   }
 
+  void Elect(std::uint64_t member) {
+    leader_ = member;
+    ++term_;
+  }
   static std::string AddressOf(std::uint64_t member) { return "m" + std::to_string(member) + ":1"; }
   // The old member still answers for a moment.
   void Replace(std::uint64_t old, std::uint64_t fresh) {
@@ -114,10 +118,6 @@ class RoutingTest : public ::testing::Test {
     if (leader_ == old) {
       Elect(fresh);
     }
-  }
-  void Elect(std::uint64_t member) {
-    leader_ = member;
-    ++term_;
   }
   bool Get() { return connection_->Read({}).has_value(); }
   bool Put() { return connection_->Commit({.mutations = {{.key = "k"}}}).has_value(); }
