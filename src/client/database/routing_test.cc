@@ -79,11 +79,14 @@ class RoutingTest : public ::testing::Test {
       status.set_term(term_);
       return {Answer(status)};
     }
+    if (!members_.contains(member)) {
+      return {FailsBecause(Reason::kNoLeader)};
+    }
     const bool is_read = method == "Read";
     if (is_read && FromBytes<v1::ReadRequest>(outgoing.request).consistency().has_stale()) {
       return {};
     }
-    if (leader_ == 0 || !members_.contains(member)) {
+    if (leader_ == 0) {
       return {FailsBecause(Reason::kNoLeader)};
     }
     if (member != leader_ && !outgoing.may_forward) {
