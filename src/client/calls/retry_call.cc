@@ -43,9 +43,7 @@ void RetryLoop::Call::Prepare() {
       return LogIn();
     }
   }
-  const bool needs_id =
-      retry_loop_.options_.has_request_ids && spec_.method.retry == RetryPolicy::kWithRequestId;
-  if (!needs_id || tag_.session != 0) {
+  if (spec_.method.retry != RetryPolicy::kWithRequestId || tag_.session != 0) {
     return Send();
   }
   TakeRequestId();
@@ -53,8 +51,11 @@ void RetryLoop::Call::Prepare() {
 
 Reply<RetryLoop::Answer> RetryLoop::Call::Await() {
   Transport& transport = retry_loop_.transport();
-  if (!transport.Await(waiter_, [this] { Prepare(); }, spec_.is_interrupted)) {
-    transport.Await(waiter_, [this] { Cancel(); }, nullptr);
+  if (!transport.Await(
+          waiter_, [this] { Prepare(); }, spec_.is_interrupted) &&
+      !transport.Await(waiter_, [this] { Cancel(); }, nullptr)) {
+    return Failure{is_write() ? FailureKind::kUnknownOutcome : FailureKind::kUnavailable,
+                   kInterrupted};
   }
   return std::move(reply_);
 }

@@ -31,6 +31,32 @@ bool IsGivenUp(const Exchange& exchange, Instant now) {
          outgoing.on_overdue(outgoing.endpoint, now - exchange.read_at);
 }
 
+// The progress of other calls must not keep one alive that a node has forgotten. But the kernel
+// reports uploads only by connection, so a large request takes that progress for its own.
+bool TakeOwnProgress(Exchange& exchange) {
+  constexpr std::size_t kLargeRequestBytes = 64 << 10;
+  return std::exchange(exchange.has_new_data, false) ||
+         (exchange.outgoing.request.size() > kLargeRequestBytes &&
+          exchange.channel->progress_at() > exchange.read_at);
+}
+
+// Returns when the exchange times out, unless its connection makes progress until then.
+Instant UpdateDeadline(Exchange& exchange, Instant now) {
+  const OutgoingRequest& outgoing = exchange.outgoing;
+  if (exchange.is_streaming) {
+    return exchange.deadline;
+  }
+  if (now >= exchange.deadline && outgoing.overtime.count() > 0 && TakeOwnProgress(exchange)) {
+    exchange.is_in_overtime = true;
+    exchange.deadline = InstantAfter(now, outgoing.overtime);
+  }
+  // No retry can follow in overtime, so nothing is gained by giving up early.
+  const Instant active_at = std::max(exchange.read_at, exchange.channel->progress_at());
+  return std::min(
+      exchange.deadline,
+      InstantAfter(active_at, exchange.is_in_overtime ? outgoing.overtime : outgoing.timeout));
+}
+
 void CancelExchange(Exchange& exchange) {
   if (!exchange.end) {
     exchange.channel->GiveUp(exchange, Cancelled());
@@ -41,7 +67,6 @@ void CancelExchange(Exchange& exchange) {
 
 ChannelPool::ChannelPool(const ClientOptions& options, const Clock& clock, Resolver resolver)
     : clock_(clock),
-      channels_per_node_(static_cast<std::size_t>(std::max(options.connections, 1))),
       reload_tls_(options.reload_tls),
       tls_options_(options.tls),
       context_{.tls = MakeTlsConfig(options.tls),
@@ -124,9 +149,7 @@ Result<Channel*> ChannelPool::ChannelTo(const OutgoingRequest& outgoing) {
                  "TLS handshake failed: " + context_.tls.error().context};
   }
   Node& node = nodes_[outgoing.endpoint];
-  node.channels.resize(channels_per_node_);
-  std::weak_ptr<Channel>& slot = node.channels[node.turn++ % channels_per_node_];
-  if (const std::shared_ptr<Channel> channel = slot.lock();
+  if (const std::shared_ptr<Channel> channel = node.channel.lock();
       channel && channel->CheckUsable(outgoing.failed_at)) {
     return channel.get();
   }
@@ -139,7 +162,7 @@ Result<Channel*> ChannelPool::ChannelTo(const OutgoingRequest& outgoing) {
   ReloadTls();
   const auto channel =
       std::make_shared<Channel>(context_, target, kConnectTimeout * (1 << node.failed_dials));
-  slot = channel;
+  node.channel = channel;
   channels_.push_back({channel, &node});
   return channel.get();
 }
@@ -184,11 +207,7 @@ void ChannelPool::ExpireDeadlines() {
     if (exchange->has_result()) {
       continue;
     }
-    const Instant active_at = std::max(exchange->read_at, exchange->channel->progress_at());
-    const Instant due =
-        exchange->is_streaming
-            ? exchange->deadline
-            : std::min(exchange->deadline, InstantAfter(active_at, exchange->outgoing.timeout));
+    const Instant due = UpdateDeadline(*exchange, context_.now);
     if (due > context_.now && !IsGivenUp(*exchange, context_.now)) {
       const Instant next = NextCheckOf(*exchange, due, kOverdueCheckInterval);
       deadlines_.erase(std::exchange(exchange->timer, deadlines_.emplace(next, exchange)));
