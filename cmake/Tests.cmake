@@ -17,6 +17,8 @@
 #   packages           further checks of the libraries and packages
 #   systems            other systems and newer libraries
 #
+# In a build with a sanitizer, the tests that the release check runs have the label `checked` too.
+#
 # Register a test even if it needs a program that may be missing. It then skips with a reason, which
 # ./dev lists (tests/skips).
 enable_testing()
@@ -32,6 +34,13 @@ add_custom_target(quick_tests)  # All that ./dev test runs.
 add_custom_target(concurrent_tests)
 add_custom_target(concurrent_engine_tests)
 set(FIRN_ENGINE_FOLDERS "^(src/(base|env|format|wal|memtable|sstable|db|archive)|tests/(engine|readers))")
+# The release check builds only the test programs of these folders with sanitizers, and no server.
+add_custom_target(checked_tests)
+set(FIRN_CHECKED_FOLDERS_thread "^src/(client|db)(/|$)")
+set(FIRN_CHECKED_FOLDERS_address
+  "${FIRN_CHECKED_FOLDERS_thread}|^(src/(base|env|format|wal|memtable|sstable)|tests/(engine|readers|simulation))$")
+# ThreadSanitizer runs every case of the client's test programs.
+set(FIRN_CLIENT_TESTS "^(client|async|remote)_")
 # These Python tests also run against a server that is built with ThreadSanitizer.
 set(FIRN_CONCURRENT_PROCESS_TESTS
   "^(interop.grpcio|etcd.(gateway|endings|twin)|access.session|usage.commands|database.(calls|changes)|cluster.specification.5)$")
@@ -79,6 +88,18 @@ function(firn_add_shards test program filter label count)
   endforeach()
 endfunction()
 
+# firn_check_with(SANITIZER PROGRAM): adds the tests that PROGRAM has so far to the release check, if
+# this build and the current folder are for that sanitizer.
+function(firn_check_with sanitizer program)
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  if(FIRN_SANITIZE MATCHES ${sanitizer} AND folder MATCHES "${FIRN_CHECKED_FOLDERS_${sanitizer}}")
+    get_directory_property(tests TESTS)
+    list(FILTER tests INCLUDE REGEX "^${program}([.]|$)")
+    set_property(TEST ${tests} APPEND PROPERTY LABELS checked)
+    add_dependencies(checked_tests ${program})
+  endif()
+endfunction()
+
 # firn_test(NAME SOURCES … LINKS … [SHARDS N] [LABEL LABEL]
 #           [SAMPLED | FULL | SLOW | EXTENDED | TIMED | CONCURRENT PATTERN…]…):
 # the GoogleTest program of a folder. Its cases have LABEL, by default quick, and run in N processes.
@@ -108,6 +129,9 @@ function(firn_test name)
   string(JOIN ":" not_quick ${TEST_EXTENDED} ${TEST_TIMED})
 
   if(FIRN_SANITIZE STREQUAL thread)
+    if(name MATCHES "${FIRN_CLIENT_TESTS}")
+      set(TEST_CONCURRENT *)
+    endif()
     if(TEST_CONCURRENT)
       string(JOIN ":" filter ${TEST_CONCURRENT})
       file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
@@ -119,6 +143,7 @@ function(firn_test name)
       add_test(NAME ${name} COMMAND ${name} "--gtest_filter=${filter}-${not_quick}")
       set_tests_properties(${name} PROPERTIES LABELS ${label}
         ENVIRONMENT ${FIRN_TSAN_ENVIRONMENT})
+      firn_check_with(thread ${name})
     endif()
     return()
   endif()
@@ -140,6 +165,9 @@ function(firn_test name)
     if(NOT FIRN_SANITIZE)  # There every run is a sample.
       firn_add_shards(${name}.full ${name} "${filter}-${not_quick}" full ${TEST_SHARDS})
     endif()
+  endif()
+  if(TEST_LABEL STREQUAL quick)
+    firn_check_with(address ${name})
   endif()
   foreach(lane FULL SLOW EXTENDED TIMED)
     if(TEST_${lane})

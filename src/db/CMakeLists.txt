@@ -20,5 +20,5 @@ if(FIRN_TESTS)
     LINKS firn_db
     SLOW EndlessLoad.* OpeningAhead.KeepsWholeOnly*
     CONCURRENT BackpressureOnThreads.* BusyWritersOnThreads.* CommitQueue.* CurrentView.* Publisher.*
-      CachedReadsTest.*Writer OnACluster.Iterators* WriteGateOrder.*)
+      CachedReadsTest.*Writer OnACluster.* WriteGateOrder.*)
 endif()

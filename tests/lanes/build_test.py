@@ -10,6 +10,7 @@ import sys
 
 import pytest
 
+import inputs
 from clone import ROOT
 
 BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
@@ -65,6 +66,14 @@ def test_each_test_has_a_label_that_a_lane_runs(tests):
     labels = set(re.findall(r"\w+", " ".join(re.findall(r"run_ctest dev -L (\S+)", scripts))))
     assert len(tests) > 200
     assert [test["name"] for test in tests if not labels & set(test.get("LABELS", ()))] == []
+
+
+@pytest.mark.parametrize("lane", ["bench", "install"])
+def test_a_lane_does_not_ignore_the_files_that_its_tests_start_from(tests, lane):
+    paths = {pathlib.Path(os.path.normpath(os.path.join(test["WORKING_DIRECTORY"], word)))
+             for test in tests if lane in test.get("LABELS", ()) for word in ("CMakeLists.txt", *test["command"])}
+    names = [name for name in inputs.all_files() if ROOT / name in paths]
+    assert names and [name for name in names if not inputs.is_input(lane, name)] == []
 
 
 def collect(parts):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """./dev and .ci/run report success only if everything ran and passed."""
+import fnmatch
 import os
 import re
 import shutil
@@ -7,6 +8,7 @@ import subprocess
 
 import pytest
 
+import inputs
 from clone import ROOT
 
 # Replaces all that installs, lints or builds. $CTEST is what the one test prints.
@@ -25,14 +27,16 @@ def _dev(tmp_path):
     """Runs shell commands with the functions of a copy of ./dev."""
     for name in ("dev", ".ci/run", "cmake/compile.sh", "tests/skips/skips.py", "tests/lanes/lanes.sh",
                  "tests/lanes/lint.sh", "tests/lanes/macos.sh", "tests/lanes/platforms.sh",
-                 "tests/lanes/programs.sh", "tests/lanes/runner.sh"):
+                 "tests/lanes/programs.sh", "tests/lanes/runner.sh", "tests/lanes/inputs.py",
+                 "tests/lanes/inputs.toml", ".gitignore"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "tests/skips/expected.txt").write_text("# A comment.\n* one: runs elsewhere\n")
 
     def dev(commands, ctest="true", ci="", stand_ins=STAND_INS):
+        usual = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
         done = subprocess.run(["bash", "-c", f"source ./dev\n{stand_ins}\n{commands}"],
-                              cwd=tmp_path, env={**os.environ, "CTEST": ctest, "CI": ci}, text=True,
+                              cwd=tmp_path, env={**usual, "CTEST": ctest, "CI": ci}, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         return done.returncode, done.stdout
     return dev
@@ -99,6 +103,73 @@ def test_the_release_check_prints_its_times_and_warns_over_its_budget(dev, secon
     assert re.findall(r"(?m)^(\w+) +(\d+) s$", output) == [
         ("test", str(seconds)), ("lint", "7"), ("full", "7"), ("total", str(seconds + 14))]
     assert code == 0 and ("over its budget" in output) == warns
+
+
+def lanes_run(dev, commands):
+    """The lanes of a release check that installs and compiles nothing."""
+    _, output = dev(commands, stand_ins=STAND_INS + """
+        for name in lint seeds install; do eval "lane_$name() { echo ran $name; }"; done
+        list_skips() { ! grep -q SKIP "$@"; }""")
+    return " ".join(re.findall(r"(?m)^ran (\w+)$", output))
+
+
+@pytest.fixture(name="clone")
+def _clone(dev, tmp_path):
+    for name in ("src/db/engine.cc", "src/server/server.cc", "docs/library/cpp.md", "CHANGELOG.md"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(name)
+    assert dev("git init -q; git add --all")[0] == 0
+
+
+@pytest.mark.usefixtures("clone")
+def test_a_clean_clone_leaves_out_the_lanes_that_have_passed_and_says_so(dev):
+    assert lanes_run(dev, "cmd_check") == "lint seeds install"
+    code, output = dev("""git add --all; git -c user.name=test -c user.email=test@localhost commit -qm all
+        umask 077; git clone -q . build/clone; cd build/clone; cmd_check""")
+    assert re.findall(r"(?m)^NOT RUN: .* [.]ci/run (\w+)$", output) == ["seeds", "bench", "install"]
+    assert code == 0 and "inputs are unchanged: seeds bench install" in output
+    assert "all lanes passed" not in output
+    assert re.findall(r"(?m)^(\w+) +\d+ s$", output) == [
+        "lint", "full", "go", "processes", "quick_asan", "quick_tsan", "total"]
+    assert lanes_run(dev, "cmd_check install") == "install"
+
+
+@pytest.mark.usefixtures("clone")
+@pytest.mark.parametrize("change, lanes", [
+    ("echo >>CHANGELOG.md; touch src/db/engine.cc build/object", "lint"),
+    ("echo >>src/server/server.cc", "lint seeds"),
+    ("echo >>docs/library/cpp.md", "lint install"),
+    ("chmod +x src/db/engine.cc", "lint seeds install"),
+    ("mv src/db/engine.cc src/db/other.cc", "lint seeds install"),
+    ("mkdir new; touch 'new/schlüssel 1'", "lint seeds install"),
+    ("echo >>tests/lanes/inputs.toml", "lint seeds install"),
+    ("echo '<<<<<<< ours' >>tests/lanes/passed/install", "lint install"),
+    ("rm -rf .git; : >tests/lanes/passed/install", "lint seeds install"),
+])
+def test_a_lane_runs_if_its_inputs_have_changed_or_are_in_doubt(dev, change, lanes):
+    assert lanes_run(dev, f"(cmd_check seeds install) >/dev/null; {change}; cmd_check") == lanes
+
+
+@pytest.mark.usefixtures("clone")
+@pytest.mark.parametrize("spoiler", [
+    "lane_install() { false; }", "lane_install() { skip 'needs root'; }",
+    "lane_install() { echo >>src/db/engine.cc; }", "export PYTEST_ADDOPTS=-kpip"])
+def test_only_a_whole_pass_of_unchanged_inputs_is_recorded(dev, tmp_path, spoiler):
+    dev(f"{spoiler}; cmd_check install")
+    assert not (tmp_path / "tests/lanes/passed/install").exists()
+
+
+def test_each_ignored_pattern_matches_a_file():
+    files = inputs.all_files()
+    assert [pattern for group in inputs.RULES["groups"].values() for pattern in group
+            if not fnmatch.filter(files, pattern)] == []
+
+
+@pytest.mark.parametrize("sanitizer", ["asan", "tsan"])
+def test_the_release_check_builds_and_runs_only_the_checked_tests_with_a_sanitizer(dev, sanitizer):
+    _, output = dev(f"lane_quick_{sanitizer}",
+                    stand_ins='build_targets() { echo "$@"; }; run_ctest() { echo "${@:1:3}"; }')
+    assert output == f"{sanitizer} checked_tests\n{sanitizer} -L ^checked$\n"
 
 
 def test_the_quick_tests_install_no_linter_and_no_go(dev):

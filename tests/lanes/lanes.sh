@@ -4,9 +4,16 @@
 
 lane_lint() { cmd_lint; }
 
+readonly ALL_SEEDS='[.]full[.][0-9]+$' # The names that cmake/Tests.cmake gives these tests.
+
 lane_full() {
   build_targets dev all
-  run_ctest dev -L '^full$' --timeout 900
+  run_ctest dev -L '^full$' -E "$ALL_SEEDS" --timeout 900
+}
+
+lane_seeds() {
+  build_targets dev all
+  run_ctest dev -L '^full$' -R "$ALL_SEEDS" --timeout 900
 }
 
 lane_bench() {
@@ -24,11 +31,20 @@ lane_install() {
   run_ctest dev -L '^install$' --timeout 3600
 }
 
-lane_asan() {
-  build_targets asan quick_tests
+test_with_asan() { # LABEL
+  build_targets asan "$1_tests"
   # Short allocation stacks make the tests faster. Run a test program by hand to see long ones.
-  ASAN_OPTIONS=malloc_context_size=4 run_ctest asan -L '^quick$' --timeout 900
+  ASAN_OPTIONS=malloc_context_size=4 run_ctest asan -L "^$1\$" --timeout 900
 }
+
+lane_quick_asan() { test_with_asan checked; }
+
+lane_quick_tsan() {
+  build_targets tsan checked_tests
+  run_ctest tsan -L '^checked$' --timeout 900
+}
+
+lane_asan() { test_with_asan quick; }
 
 lane_tsan() {
   build_targets tsan concurrent_engine_tests

@@ -47,7 +47,7 @@ lint_python() {
   python3 -m mypy --strict # The package and packaging/, as pyproject.toml configures it.
   mapfile -t programs < <(
     files '*.py' ':!tests' ':!clients/python' ':!packaging'
-    files tests/{coverage,defects,skips,tidy}/'*.py' | grep -vE '(_|/conf)test\.py$'
+    files tests/{coverage,defects,lanes,skips,tidy}/'*.py' | grep -vE '(_|/conf)test\.py$'
   )
   MYPYPATH=tests/tidy python3 -m mypy --config-file= --cache-dir build/mypy/programs \
     --ignore-missing-imports --explicit-package-bases --namespace-packages "${programs[@]}"

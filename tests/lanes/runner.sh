@@ -4,7 +4,7 @@
 
 # lanes.sh has a function for each.
 declare -rA LANES=(
-  [check]='lint full bench go install processes'
+  [check]='lint full seeds bench go install processes quick_asan quick_tsan'
   [soak]='asan gcc sanitizers tsan threads defects fuzz timed endurance outside packages release systems portability portable arm64 musl macos coverage'
 )
 
@@ -53,9 +53,30 @@ print_times() { # check|soak [LANE SECONDS]...
     "move slow tests that rarely find bugs to the soak" >&2
 }
 
-run_lanes() { # check|soak [LANE...]
-  local kind=$1 all lanes=("${@:2}") lane status start
-  local times=() logs=() failed=() incomplete=() left_out=()
+# For each lane of inputs.toml, the digest of its inputs when it last passed. These are committed,
+# because CI has nothing but a clean clone.
+readonly PASSED=tests/lanes/passed
+
+digest_of() { # LANE: prints nothing if the lane always runs, or if its inputs cannot be read
+  python3 -B tests/lanes/inputs.py "$1" 2>/dev/null || true
+}
+
+has_passed_with() { # LANE DIGEST
+  [ -n "$2" ] && [ -f "$PASSED/$1" ] && [ "$(<"$PASSED/$1")" = "$2" ]
+}
+
+record_pass() { # LANE DIGEST: unless the inputs have changed since, or a variable has left tests out
+  if [ -z "$2" ] || has_passed_with "$@" || [ "$(digest_of "$1")" != "$2" ]; then return 0; fi
+  ! compgen -e | grep -E '^(PYTEST_|GTEST_|GOLDEN_|FIRN_(SAMPLE|SEED|SIMULATION))' >/dev/null || return 0
+  mkdir -p "$PASSED"
+  echo "$2" >"$PASSED/$1"
+  echo "dev: commit $PASSED/$1, and CI will not repeat the lane $1 until its inputs change"
+}
+
+run_lanes() { # check|soak [LANE...]: a lane that is named always runs
+  local kind=$1 all lanes=("${@:2}") lane status start digest
+  local times=() logs=() failed=() incomplete=() left_out=() unchanged=()
+  local -A passed=()
   read -ra all <<<"${LANES[$kind]}"
   [ "${#lanes[@]}" -gt 0 ] || lanes=("${all[@]}")
   for lane in "${lanes[@]}"; do
@@ -63,6 +84,12 @@ run_lanes() { # check|soak [LANE...]
   done
   for lane in "${lanes[@]}"; do
     say "$kind: $lane"
+    digest=$(digest_of "$lane")
+    if [ $# -eq 1 ] && has_passed_with "$lane" "$digest"; then
+      echo "NOT RUN: $PASSED/$lane says that it has passed with these inputs. To run it: .ci/run $lane"
+      unchanged+=("$lane")
+      continue
+    fi
     start=$SECONDS
     start_lane "$lane"
     logs+=("$LANE_LOG")
@@ -71,9 +98,12 @@ run_lanes() { # check|soak [LANE...]
     status=$?
     set -e
     [ "$status" -eq 0 ] || failed+=("$lane")
-    list_skips "$LANE_LOG" >/dev/null || incomplete+=("$lane")
+    if ! list_skips "$LANE_LOG" >/dev/null; then incomplete+=("$lane")
+    elif [ "$status" -eq 0 ]; then passed[$lane]=$digest; fi
     times+=("$lane" $((SECONDS - start)))
   done
+  # Only now, because a modified checkout changes the program's version, which the next lane would build.
+  for lane in "${!passed[@]}"; do record_pass "$lane" "${passed[$lane]}"; done
   print_times "$kind" "${times[@]}"
   say "skipped"
   list_skips "${logs[@]}" || printf 'dev: lanes that did not run in full: %s\n' "${incomplete[*]}" >&2
@@ -82,6 +112,8 @@ run_lanes() { # check|soak [LANE...]
   for lane in "${all[@]}"; do
     [[ " ${lanes[*]} " == *" $lane "* ]] || left_out+=("$lane")
   done
-  if [ "${#left_out[@]}" -eq 0 ]; then say "all lanes passed"
+  if [ "${#unchanged[@]}" -gt 0 ]; then
+    say "the lanes that ran passed; not run, because their inputs are unchanged: ${unchanged[*]}"
+  elif [ "${#left_out[@]}" -eq 0 ]; then say "all lanes passed"
   else say "passed: ${lanes[*]}; not run: ${left_out[*]}"; fi
 }
