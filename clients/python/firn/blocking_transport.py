@@ -6,6 +6,7 @@ An exception from a signal handler, such as Ctrl-C, can leave a channel locked f
 the main one. The main thread therefore makes its unary calls on channels of its own, and helper
 threads operate streams and close channels."""
 import contextlib
+import functools
 import math
 import os
 import queue
@@ -13,15 +14,17 @@ import sys
 import threading
 import time
 import typing
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Iterator
 
 import grpc
 from google.protobuf.message import DecodeError, Message
 
+from firn.connections import Connection, Connections
 from firn.diagnosis import AttemptFailed
 from firn.methods import Method
 from firn.options import Tls
-from firn.transport import CLOSED, STREAM_TIMED_OUT, Connector, failure_of, warn_of_plaintext
+from firn.transport import (CLOSED, STREAM_TIMED_OUT, TIMED_OUT, Connector, failure_of,
+                            only_response, warn_of_plaintext)
 
 _CLOSE_WAIT_MAX = 1.0  # A channel that Ctrl-C left locked never closes.
 _FORK_DELAY = 0.02
@@ -84,21 +87,23 @@ class BlockingTransport:
     def __init__(self, tls: Tls | None = None, token: str = "") -> None:
         self._connector = Connector(tls, token)
         self._fork_depth = Forks.depth
-        self._lock = threading.RLock()  # A signal handler may close the client.
-        # The flag in the keys is set for the main thread.
-        self._channels: dict[tuple[str, bool], grpc.Channel] = {}
-        self._stubs: dict[tuple[str, bool, str], grpc.UnaryUnaryMultiCallable] = {}
+        # The keys are an endpoint, and a flag that is set for the main thread.
+        self._connections = Connections(functools.partial(self._connector.open, grpc))
         # Keeps a forked child from finalizing, and so cancelling, its parent's streams.
         self._streams: set[grpc.Call] = set()
         self._is_closed = False
 
-    def _channel(self, endpoint: str, is_main: bool) -> grpc.Channel:
-        with self._lock:
+    def _acquire(self, endpoint: str, is_main: bool, deadline: float) -> Connection:
+        if lookup := self._connections.pending_lookup((endpoint, is_main)):
+            lookup.wait(deadline)
+        with self._connections.lock:
             if self._is_closed:
                 raise AttemptFailed(grpc.StatusCode.CANCELLED, CLOSED, was_sent=False)
-            if (channel := self._channels.get((endpoint, is_main))) is None:
-                channel = self._channels[endpoint, is_main] = self._connector.open(grpc, endpoint)
-            return channel
+            return self._connections.acquire((endpoint, is_main), endpoint)
+
+    def _release(self, connection: Connection) -> None:
+        if channel := self._connections.release(connection):
+            _shut_down(channel.close, 0)
 
     def _invoke(self, operation: Callable[..., typing.Any], *arguments: object) -> typing.Any:
         try:
@@ -115,44 +120,96 @@ class BlockingTransport:
     async def send(self, endpoint: str, method: Method, request: Message, *, timeout: float,
                    may_forward: bool) -> Message:
         """Returns the response or raises AttemptFailed."""
+        metadata = self._connector.metadata(method, may_forward)
+        if method.transfer_timeout:
+            with contextlib.suppress(RuntimeError):  # Python may start no thread during its exit.
+                return self._transfer(endpoint, method, request, metadata, timeout)
+        started = time.monotonic()
         is_main = threading.get_ident() == threading.main_thread().ident
-        key = endpoint, is_main, method.path
-        if (stub := self._stubs.get(key)) is None:
-            # Given a serializer, grpcio would swallow what a signal handler raises during it.
-            stub = self._stubs[key] = self._channel(endpoint, is_main).unary_unary(method.path)
-        response = self._invoke(stub, request.SerializeToString(), timeout,
-                                self._connector.metadata(method, may_forward))
+        connection = self._acquire(endpoint, is_main, started + timeout)
+        try:
+            if (stub := connection.stubs.get(method.path)) is None:
+                # Given a serializer, grpcio would swallow what a signal handler raises during it.
+                stub = connection.stubs[method.path] = connection.channel.unary_unary(method.path)
+            response = self._invoke(stub, request.SerializeToString(),
+                                    started + timeout - time.monotonic(), metadata)
+            self._connections.record(connection, method.path, None, started)
+        except AttemptFailed as failed:
+            self._connections.record(connection, method.path, failed, started)
+            raise
+        finally:
+            self._release(connection)
         try:
             return method.response.FromString(response)
         except DecodeError as error:
             raise AttemptFailed(grpc.StatusCode.INTERNAL, f"invalid response: {error}") from error
 
-    async def stream(self, endpoint: str, method: Method, request: Message, *,
-                     timeout: float) -> AsyncIterator[Message]:
-        """Yields responses as they arrive, each within the timeout. Raises AttemptFailed if the
-        stream breaks."""
-        stub = self._channel(endpoint, False).unary_stream(
-            method.path, method.request.SerializeToString, method.response.FromString)
-        metadata = self._connector.metadata(method, False)
-        call = _on_helper_thread(lambda: self._invoke(stub, request, None, metadata), math.inf)
+    def _transfer(self, endpoint: str, method: Method, request: Message, metadata: object,
+                  timeout: float) -> Message:
+        """Only a streaming call reports the start of its response."""
+        with self._open_stream(endpoint, method, request, metadata, timeout,
+                               method.transfer_timeout) as (call, wait):
+            wait(call.initial_metadata, timeout, TIMED_OUT, is_answer=False)
+            return only_response(wait(lambda: list(call), math.inf, TIMED_OUT))
+
+    @contextlib.contextmanager
+    def _open_stream(self, endpoint: str, method: Method, request: Message, metadata: object,
+                     timeout: float, whole_timeout: float | None
+                     ) -> Iterator[tuple[typing.Any, Callable[..., typing.Any]]]:
+        """Yields the call, and `_wait` for its connection."""
+        connection = self._acquire(endpoint, False, time.monotonic() + timeout)
+        call = None
         try:
+            stub = connection.channel.unary_stream(method.path, method.request.SerializeToString,
+                                                   method.response.FromString)
+            call = _on_helper_thread(lambda: self._invoke(stub, request, whole_timeout, metadata),
+                                     math.inf)
             self._streams.add(call)
-            while (response := _on_helper_thread(lambda: self._invoke(next, call, None),
-                                                 timeout)) is not None:
-                yield response
-            warn_of_plaintext(_on_helper_thread(call.trailing_metadata, timeout))
-        except queue.Empty:
-            raise AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED, STREAM_TIMED_OUT) from None
+            yield call, functools.partial(self._wait, connection, method)
         finally:
             if self._fork_depth == Forks.depth:
                 Forks.last_used = time.monotonic()
                 self._streams.discard(call)
-                _shut_down(call.cancel, 0)  # The garbage collector must not wait for a lock.
+                # The garbage collector must not wait for a lock.
+                _shut_down(functools.partial(self._end_stream, call, connection), 0)
+
+    def _end_stream(self, call: grpc.Call | None, connection: Connection) -> None:
+        if call is not None:
+            call.cancel()
+        self._release(connection)
+
+    def _wait(self, connection: Connection, method: Method, read: Callable[[], object],
+              timeout: float, timed_out: str, is_answer: bool = True) -> typing.Any:
+        """Reads from a stream, and records the outcome. gRPC also returns headers for a call that
+        has failed to connect, so those are no answer."""
+        started = time.monotonic()
+        try:
+            try:
+                result = _on_helper_thread(lambda: self._invoke(read), timeout)
+            except queue.Empty:
+                raise AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED, timed_out) from None
+        except AttemptFailed as failed:
+            self._connections.record(connection, method.path, failed, started)
+            raise
+        if is_answer:
+            self._connections.record(connection, method.path, None, started)
+        return result
+
+    async def stream(self, endpoint: str, method: Method, request: Message, *,
+                     timeout: float) -> AsyncIterator[Message]:
+        """Yields responses as they arrive, each within the timeout. Raises AttemptFailed if the
+        stream breaks."""
+        metadata = self._connector.metadata(method, False)
+        with self._open_stream(endpoint, method, request, metadata, timeout, None) as (call, wait):
+            while (response := wait(lambda: next(call, None), timeout,
+                                    STREAM_TIMED_OUT)) is not None:
+                yield response
+            warn_of_plaintext(wait(call.trailing_metadata, timeout, STREAM_TIMED_OUT))
 
     async def close(self) -> None:
         """Closing a channel cancels its calls."""
-        with self._lock:
+        with self._connections.lock:
             self._is_closed = True
-            channels, self._channels = self._channels, {}
-        for channel in channels.values():
+            channels = self._connections.clear()
+        for channel in channels:
             _shut_down(channel.close, _CLOSE_WAIT_MAX)

@@ -23,18 +23,18 @@ from random import random as fraction
 import grpc
 from google.protobuf.message import Message
 
-from firn import failures, fence, waits
+from firn import failures, fence, login, waits
 from firn.diagnosis import AttemptFailed, Diagnosis, Remedy, diagnose
+from firn.endpoints import ELECTION_TIME, Endpoints
 from firn.fence import Verdict, WriteId
 from firn.methods import METHODS, Method, Repeat
 from firn.options import Options
-from firn.v1 import kv_pb2
+from firn.v1 import cluster_pb2, kv_pb2
 from firn.waits import LoopWaits, Waits
 
 # Maximum leader redirects without backoff, since two nodes may redirect to each other.
 HOPS_AT_ONCE_MAX = 3
 # For about the length of an election, backoff is capped so that the new leader is found quickly.
-ELECTION_TIME = 1.5
 ELECTION_WAIT_MAX = 0.1
 # Every Nth attempt allows forwarding, in case this client cannot reach the leader. Direct attempts
 # find a new leader sooner than a node that is still waiting for the old one.
@@ -75,30 +75,7 @@ class World:
     sleep: Callable[[float], Awaitable[None]] = asyncio.sleep
     random: Callable[[], float] = fraction
     waits: Waits | None = None  # None suspends tasks, and backs off with `sleep`.
-
-
-class Endpoints:
-    """Picks the next node to try: the presumed leader, or round robin if there is none. A race
-    between threads costs at most an attempt at the wrong node."""
-
-    def __init__(self, addresses: Iterable[str]) -> None:
-        self.addresses = list(addresses)
-        self.turn = 0
-        self.leader = ""
-
-    def next(self) -> str:
-        return self.leader or self.addresses[self.turn]
-
-    def on_success(self, address: str) -> None:
-        self.leader = self.leader or address
-
-    def on_failure(self, address: str) -> None:
-        """Advances only if the failed node is the current one, so that many calls failing together
-        advance by a single node."""
-        if address == self.leader:
-            self.leader = ""
-        if address == self.addresses[self.turn]:
-            self.turn = (self.turn + 1) % len(self.addresses)
+    lists_members: bool = False  # Allows calls of GetStatus that the program has not asked for.
 
 
 class Session:
@@ -171,6 +148,10 @@ class Progress:
     hops: int = 0
     waits: int = 0
     target: str = ""  # Target of the last attempt.
+    unreachable: str = ""  # The last address that only a node has named, and that took no request.
+    must_forward: bool = False  # For the next attempt.
+    token: login.Token | None = None
+    logins: int = 0
 
     @property
     def request_id(self) -> kv_pb2.RequestId:
@@ -183,6 +164,14 @@ class Progress:
         if self.session is None or not (self.perhaps_done or self.is_sending):
             return None
         return WriteId(self.request_id.session, self.request_id.sequence)
+
+    @property
+    def may_use_any_member(self) -> bool:
+        """Whether the program has named neither a node nor a cluster."""
+        return not (self.endpoint or self.method.cluster)
+
+    def has_stale_token(self, failed: AttemptFailed) -> bool:
+        return self.token is not None and failed.code is grpc.StatusCode.UNAUTHENTICATED
 
 
 class _NoFence(failures.FirnError):
@@ -197,7 +186,7 @@ def _naming(write: WriteId, kind: _Unknown, problem: str) -> failures.FirnError:
 
 class Caller:
     def __init__(self, endpoints: Iterable[str], options: Options, world: World) -> None:
-        self.endpoints = Endpoints(endpoints)
+        self.endpoints = Endpoints(endpoints, world.clock())
         self.options = options
         self.world = world
         # Keyed by endpoint, or "" for the leader. A call pinned to one node must not depend on
@@ -207,6 +196,7 @@ class Caller:
         # These two change only within waits.notify.
         self._unsettled: set[WriteId] = set()
         self._verdicts = collections.OrderedDict[WriteId, Verdict]()  # Oldest first.
+        self._token: login.Token | None = None
 
     async def call(self, name: str, request: Message, *, timeout: float | None = None,
                    endpoint: str = "") -> tuple[Message, str]:
@@ -215,6 +205,9 @@ class Caller:
         call = self._start(METHODS[name], request, endpoint, timeout)
         if self._unsettled and fence.needs_settled_writes(call.method, request):
             await self._settle_before(call)
+        if self.world.lists_members and not endpoint:
+            if node := self.endpoints.start_listing(call.started):
+                await self._list_members(node, call)
         has_id = call.method.repeat is Repeat.WITH_REQUEST_ID and self.options.request_ids
         try:
             while True:
@@ -241,21 +234,22 @@ class Caller:
         call = self._start(METHODS[name], request, endpoint, timeout)
         if self._unsettled and fence.needs_settled_writes(call.method, request):
             await self._settle_before(call)
-        may_retry = not endpoint
+        has_begun = False
         while True:
             # A first response may take long, so a quick call finds a node that is alive.
             call.target = endpoint
             if not endpoint:
                 _, call.target = await self.call("GetStatus", METHODS["GetStatus"].request(),
                                                  timeout=self._time_until(call.deadline))
+            await self._log_in(call)
             try:
-                async for response in self.world.transport.stream(call.target, call.method, request,
-                                                                  timeout=timeout):
-                    may_retry = False
+                async for response in self.world.transport.stream(
+                        call.target, self._method_for(call), request, timeout=timeout):
+                    has_begun = True
                     yield response
                 return
             except AttemptFailed as failed:
-                if not may_retry:
+                if has_begun or (endpoint and not call.has_stale_token(failed)):
                     raise diagnose(failed).failure(failed.text) from failed
                 await self._handle_failure(call, failed)
 
@@ -341,6 +335,58 @@ class Caller:
                 else:
                     call.method, call.request = fences.pop(0)
 
+    async def _list_members(self, node: str, call: Progress) -> None:
+        """Makes one short attempt, whose failure is left for `call` to find."""
+        method = METHODS["GetStatus"]
+        timeout = min(self.options.attempt_timeout, call.deadline - call.started) / 4
+        try:
+            status = await self.world.transport.send(node, method, method.request(),
+                                                     timeout=timeout, may_forward=False)
+            self.endpoints.on_status(typing.cast(cluster_pb2.GetStatusResponse, status))
+        except AttemptFailed as failed:
+            if diagnose(failed).remedy is Remedy.ASK_OTHER:
+                self.endpoints.retry_listing()
+
+    async def _log_in(self, call: Progress) -> None:
+        """Gives the call the current token. Calls that need a new one share a login."""
+        if not self.options.user or not login.needs_token(call.method):
+            return
+        try:
+            call.token = self._token or await self.waits.exclusively(
+                f"login {call.endpoint}", lambda: self._renew_token(call),
+                call.deadline - self.world.clock())
+            if call.token is None:
+                raise failures.Unavailable("timed out waiting for another call's login")
+        except failures.FirnError as failure:
+            call.problem = f"cannot log in: {failure}"
+            may_pass = isinstance(failure, failures.Unavailable)
+            raise self._failure(call, failures.Unavailable if may_pass else failures.Refused)
+
+    async def _renew_token(self, waiting: Progress) -> login.Token:
+        request = login.request_for(self.options.user, self.options.password)
+        call = self._start(login.METHOD, request, waiting.endpoint,
+                           self._time_until(waiting.deadline))
+        token = self._token
+        while token is None:
+            try:
+                token = self._token = login.token_in(await self._attempt(call))
+            except AttemptFailed as failed:
+                if login.is_unnecessary(failed):
+                    token = self._token = login.Token("")
+                elif login.is_refusal(failed):
+                    raise failures.Refused(f"{call.target}: {failed.text}") from failed
+                else:
+                    await self._handle_failure(call, failed)
+        return token
+
+    async def _drop_token(self, call: Progress) -> None:
+        """Tokens expire in normal operation, so a call's first new login costs no wait."""
+        if self._token is call.token:
+            self._token = None
+        call.logins += 1
+        if call.logins > 1:
+            await self._wait(call, 0, self.options.back_off.last)
+
     def _time_until(self, deadline: float) -> float:
         """For a nested call, where 0 would mean the default timeout."""
         return max(deadline - self.world.clock(), 0.001)
@@ -372,6 +418,7 @@ class Caller:
 
     async def _await_session(self, call: Progress, pool: SessionPool) -> None:
         while True:
+            await self._log_in(call)  # A node may delay a login for longer than one attempt.
             try:
                 if await self.waits.exclusively(
                         call.endpoint, lambda: self._open_session(call, pool),
@@ -405,10 +452,25 @@ class Caller:
         is_short = call.may_forward and may_retry
         share: float = (self.options.attempt_timeout / (4 if is_short else 1)
                         + call.request.ByteSize() / BYTES_PER_SECOND)
-        doublings = call.attempts // ATTEMPTS_A_ROUND - 1 if is_short else call.timeouts
+        doublings = max(call.attempts // ATTEMPTS_A_ROUND - 1, 0) if is_short else call.timeouts
         return min(remaining, share * 2.0 ** min(doublings, DOUBLINGS_MAX))
 
+    def _method_for(self, call: Progress) -> Method:
+        """Adds what this attempt needs to the method. A timeout cannot tell a dead node from a slow
+        link, but the start of a response can. Watching for it costs more than a plain call, so a
+        read does that only after a timeout."""
+        method = call.method
+        if call.token:
+            method = dataclasses.replace(method, token=call.token.text)
+        if call.may_use_any_member and (cluster := self.endpoints.cluster_at(call.target)):
+            method = dataclasses.replace(method, cluster=cluster)
+        if call.timeouts and method.reads_keys:
+            method = dataclasses.replace(method, transfer_timeout=self._time_until(call.deadline))
+        return method
+
     async def _attempt(self, call: Progress) -> Message:
+        if self.options.user:
+            await self._log_in(call)
         if not await self.waits.acquire_slot(call.deadline - self.world.clock()):
             raise self._failure(call, failures.Unavailable)
         try:
@@ -423,10 +485,11 @@ class Caller:
             raise self._failure(call, failures.Unavailable)
         call.target = call.endpoint or self.endpoints.next()
         call.attempts += 1
-        call.may_forward = call.attempts % ATTEMPTS_A_ROUND == 0
+        call.may_forward = call.must_forward or call.attempts % ATTEMPTS_A_ROUND == 0
+        call.must_forward = False
         call.is_sending = True
         response = await self.world.transport.send(
-            call.target, call.method, call.request, timeout=self._attempt_timeout(call),
+            call.target, self._method_for(call), call.request, timeout=self._attempt_timeout(call),
             may_forward=call.may_forward or call.always_forwards)
         call.is_sending = call.perhaps_done = False
         if not call.endpoint:
@@ -435,6 +498,9 @@ class Caller:
 
     async def _handle_failure(self, call: Progress, failed: AttemptFailed) -> None:
         """Returns when the next attempt is due, or raises the call's final error."""
+        if call.may_use_any_member and failed.codes.cause == kv_pb2.CAUSE_OTHER_CLUSTER:
+            self.endpoints.forget(call.target)
+            failed = dataclasses.replace(failed, was_sent=False)
         diagnosis = diagnose(failed)
         self._describe(call, failed, diagnosis)
         call.perhaps_done = ((call.perhaps_done or diagnosis.perhaps_done)
@@ -442,26 +508,38 @@ class Caller:
         call.is_sending = False
         call.timeouts += (failed.code is grpc.StatusCode.DEADLINE_EXCEEDED
                           and not call.may_forward)
+        if call.has_stale_token(failed) and not diagnosis.perhaps_done:
+            await self._drop_token(call)
+            return
         repeat = call.method.repeat
         if diagnosis.remedy is Remedy.GIVE_UP:
             raise self._failure(call, diagnosis.failure)
         if call.perhaps_done and repeat is not Repeat.FREELY and call.session is None:
             raise self._failure(call, failures.UnknownOutcome)
         if diagnosis.remedy is Remedy.ASK_LEADER:
-            if call.endpoint:
-                raise self._failure(call, failures.Refused)
-            self.endpoints.leader = failed.leader
-            call.hops += 1
-            if failed.leader != call.target and call.hops <= HOPS_AT_ONCE_MAX:
-                return
-            await self._await_leader(call)
+            await self._follow_redirect(call, failed.leader)
         elif diagnosis.remedy is Remedy.ASK_OTHER:
-            self.endpoints.on_failure(call.target)
+            if not failed.was_sent and call.target not in self.endpoints.addresses:
+                call.unreachable = call.target
+            self.endpoints.on_failure(call.target, self.world.clock())
             await self._await_leader(call)
         else:
             if diagnosis.remedy is Remedy.RENEW_SESSION:
                 self._expire(call)
             await self._wait(call, failed.retry_after, self.options.back_off.last)
+
+    async def _follow_redirect(self, call: Progress, leader: str) -> None:
+        """Through mapped ports, the leader's own address is unreachable. The node then forwards the
+        next attempt, and its next redirect is followed again."""
+        if call.endpoint:
+            raise self._failure(call, failures.Refused)
+        if leader == call.unreachable:
+            call.unreachable, call.must_forward = "", True
+        else:
+            self.endpoints.leader = leader
+        call.hops += 1
+        if leader == call.target or call.hops > HOPS_AT_ONCE_MAX:
+            await self._await_leader(call)
 
     @staticmethod
     def _describe(call: Progress, failed: AttemptFailed, diagnosis: Diagnosis) -> None:

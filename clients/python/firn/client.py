@@ -121,6 +121,11 @@ class Client:
     `ScanExpired` or `ServerFailure`, which are all subclasses of `FirnError`. After
     `UnknownOutcome` or `ServerFailure`, call `settle` before you repeat a write.
 
+    **Running for long.** The client replaces a connection that has failed for 1.5 seconds, and then
+    tries the next address of its name. It learns of new members, and so outlives those that you
+    have named. To outlive tokens and certificates too, pass `user` and `password`, and paths in
+    `Tls`.
+
     **Event loops.** Any number of calls can be in flight on one event loop. Each thread needs its
     own client. Once its loop is closed, the client can move to another loop, as in a second
     `asyncio.run`. Using the client from another loop before that raises `RuntimeError`.
@@ -146,7 +151,11 @@ class Client:
         endpoints = [read_endpoint(endpoint, bool(self.options.tls)) for endpoint in endpoints]
         self.endpoints = endpoints
         token = read_token(self.options.token or "")
-        self._world = world or World(transport=GrpcTransport(self.options.tls, token))
+        if self.options.user and token:
+            raise ValueError("pass either token, or user and password")
+        if self.options.password and not self.options.user:
+            raise ValueError("a password needs a user")
+        self._world = world or World(GrpcTransport(self.options.tls, token), lists_members=True)
         self._caller = Caller(endpoints, self.options, self._world)
 
     async def __aenter__(self: _Self) -> _Self:

@@ -24,6 +24,10 @@ class Method:
     is_slow: bool = False  # One attempt may use the whole call's timeout.
     reads_keys: bool = False
     cluster: str = ""  # If set, the nodes of every other cluster refuse the request.
+    token: str = dataclasses.field(default="", repr=False)  # From a login.
+    # If set, an attempt's timeout limits only the wait for the start of the response, and this
+    # limits the whole attempt.
+    transfer_timeout: float = 0.0
 
 
 def _methods(service: str, module: types.ModuleType, names: list[str],

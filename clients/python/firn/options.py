@@ -1,19 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
 """Client options. Durations are in seconds."""
 import dataclasses
+import os
+import pathlib
 import typing
 
 
 @dataclasses.dataclass(frozen=True)
 class Tls:
     """The certificates with which a `Client` or `SyncClient` connects over TLS. Each field holds
-    PEM bytes, and not a path."""
-    authorities: bytes | None = None
+    PEM bytes, or the `pathlib.Path` of a PEM file. Pass paths if the files are renewed: the client
+    reads them again when it cannot connect."""
+    authorities: bytes | os.PathLike[str] | None = None
     """The authorities to trust. Without them, the client uses the system's trust store."""
-    certificate: bytes | None = None
+    certificate: bytes | os.PathLike[str] | None = None
     """The client's certificate, if the cluster requires one."""
-    key: bytes | None = None
+    key: bytes | os.PathLike[str] | None = None
     """The private key of `certificate`."""
+
+    def __post_init__(self) -> None:
+        for field in dataclasses.fields(Tls):  # The program may change its directory.
+            if isinstance(value := getattr(self, field.name), os.PathLike):
+                object.__setattr__(self, field.name, pathlib.Path(value).absolute())
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,7 +39,8 @@ class Options:
     timeout: float = 10.0
     """The seconds that a whole call may take, including its retries."""
     attempt_timeout: float = 2.0
-    """The seconds after which the client abandons one attempt of a call."""
+    """The seconds after which the client abandons one attempt of a call. The next attempt gets
+    twice as long, and if it is a read whose response has begun, the rest of `timeout`."""
     back_off: BackOff = BackOff()
     """How long the client waits between attempts."""
     request_ids: bool = True
@@ -40,7 +49,12 @@ class Options:
     tls: Tls | None = None
     """The certificates for TLS. Without them, the client connects in plaintext."""
     token: str | bytes = ""
-    """The output of `firn etcd token`, which a cluster with users needs."""
+    """The output of `firn etcd token`, for a cluster with users. Calls raise `Refused` once the
+    token has expired, so a program that runs for long passes `user` and `password` instead."""
+    user: str = ""
+    """The user as whom the client logs in, whenever it needs a new token."""
+    password: str = dataclasses.field(default="", repr=False)
+    """The password of `user`."""
 
 
 class Overrides(typing.TypedDict, total=False):
@@ -51,6 +65,8 @@ class Overrides(typing.TypedDict, total=False):
     request_ids: bool
     tls: Tls | None
     token: str | bytes
+    user: str
+    password: str
 
 
 class CallOptions(typing.TypedDict, total=False):

@@ -118,7 +118,8 @@ class SyncClient:
 
     def _new_client(self, endpoints: str | Iterable[str]) -> Client:
         transport = BlockingTransport(self.options.tls, read_token(self.options.token or ""))
-        return Client(endpoints, self.options, world=World(transport, waits=ThreadWaits()))
+        world = World(transport, waits=ThreadWaits(), lists_members=True)
+        return Client(endpoints, self.options, world=world)
 
     def _client(self) -> Client:
         if Forks.depth not in self._clients:

@@ -2,17 +2,23 @@
 """Makes single attempts over gRPC. Channels are opened on first use."""
 import asyncio
 import contextlib
+import functools
+import os
+import pathlib
+import time
 import types
 import typing
 import warnings
-from collections.abc import AsyncIterator, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 
 import grpc
 import grpc.aio
 from google.protobuf.message import Message
 
+from firn.connections import Connection, Connections
 from firn.diagnosis import AttemptFailed, Reason
 from firn.methods import Method
+from firn.name_lookup import target_of
 from firn.options import Tls
 from firn.wire_cause import read_codes
 
@@ -30,6 +36,7 @@ _CHANNEL_OPTIONS = (
 
 CLOSED = "the client was closed"
 STREAM_TIMED_OUT = "the stream timed out"
+TIMED_OUT = "timed out waiting for a response"
 
 # gRPC's error messages for a call that never got a connection.
 _NOT_SENT = ("failed to connect to all addresses", "DNS resolution failed")
@@ -45,7 +52,7 @@ def _add_hint(failed: AttemptFailed) -> AttemptFailed:
     if code is grpc.StatusCode.RESOURCE_EXHAUSTED and "message larger than max" in text:
         failed.text = f"the request exceeds the node's size limit: {text}"
     elif code is grpc.StatusCode.DEADLINE_EXCEEDED and "Deadline Exceeded" in text:
-        failed.text = "timed out waiting for a response"
+        failed.text = TIMED_OUT
     elif not failed.was_sent and ("Socket closed" in text or "Connection reset" in text):
         failed.text += "; the node may require TLS or a client certificate"
     elif not failed.was_sent and "wrong version number" in text:
@@ -75,25 +82,50 @@ def failure_of(error: grpc.RpcError) -> AttemptFailed:
         was_sent=not text.startswith(_NOT_SENT), sent_codes=read_codes(trailers)))
 
 
+def only_response(responses: list[Message]) -> Message:
+    if len(responses) != 1:
+        raise AttemptFailed(grpc.StatusCode.INTERNAL, f"got {len(responses)} responses, not one")
+    return responses[0]
+
+
+def _stub_of(kind: Callable[..., typing.Any], method: Method) -> typing.Any:
+    return kind(method.path, method.request.SerializeToString, method.response.FromString)
+
+
+def _read_credentials(tls: Tls) -> grpc.ChannelCredentials:
+    return grpc.ssl_channel_credentials(*(
+        pathlib.Path(pem).read_bytes() if isinstance(pem, os.PathLike) else pem
+        for pem in (tls.authorities, tls.key, tls.certificate)))
+
+
 class Connector:
     """The credentials of a client's channels and calls."""
 
     def __init__(self, tls: Tls | None, token: str) -> None:
-        self._credentials = tls and grpc.ssl_channel_credentials(tls.authorities, tls.key,
-                                                                 tls.certificate)
+        self._tls = tls
+        self._credentials = tls and _read_credentials(tls)
         identity = (("token", token),) if token else ()
         # By whether the node may forward the request.
         self._metadata = {True: identity, False: (*identity, ("firn-forward", "no"))}
 
     def metadata(self, method: Method, may_forward: bool) -> tuple[tuple[str, str], ...]:
-        usual = self._metadata[may_forward]
-        return (*usual, ("firn-cluster", method.cluster)) if method.cluster else usual
+        metadata = self._metadata[may_forward]
+        if method.token:
+            metadata += (("token", method.token),)
+        return (*metadata, ("firn-cluster", method.cluster)) if method.cluster else metadata
 
-    def open(self, api: types.ModuleType, endpoint: str) -> typing.Any:
-        """Returns a channel of `api`, which is grpc or grpc.aio."""
-        if self._credentials:
-            return api.secure_channel(endpoint, self._credentials, options=_CHANNEL_OPTIONS)
-        return api.insecure_channel(endpoint, options=_CHANNEL_OPTIONS)
+    def open(self, api: types.ModuleType, endpoint: str, addresses: list[str]) -> typing.Any:
+        """Returns a channel of `api`, which is grpc or grpc.aio. It tries `addresses` in order, if
+        there are any, and still verifies the endpoint's name."""
+        target, options = endpoint, list[tuple[str, object]](_CHANNEL_OPTIONS)
+        if addresses:
+            target = target_of(endpoint, addresses)
+            options.append(("grpc.default_authority", endpoint))
+        if not self._tls:
+            return api.insecure_channel(target, options=options)
+        with contextlib.suppress(OSError):  # A file may be missing while it is renewed.
+            self._credentials = _read_credentials(self._tls)
+        return api.secure_channel(target, self._credentials, options=options)
 
 
 class GrpcTransport:
@@ -101,31 +133,47 @@ class GrpcTransport:
 
     def __init__(self, tls: Tls | None = None, token: str = "") -> None:
         self._connector = Connector(tls, token)
-        self._channels: dict[str, grpc.aio.Channel] = {}
+        self._connections = Connections(functools.partial(self._connector.open, grpc.aio))
         self._loop: asyncio.AbstractEventLoop | None = None  # Of the channels.
         # Calls in flight. Closing a channel does not cancel them all.
         self._calls: set[grpc.aio.Call] = set()
         self._is_closed = False
 
-    async def _channel(self, endpoint: str) -> grpc.aio.Channel:
+    async def _acquire(self, endpoint: str, deadline: float) -> Connection:
         if self._loop is not asyncio.get_running_loop():
             self._loop = asyncio.get_running_loop()
             await self._close_channels()
-        if endpoint not in self._channels:
-            self._channels[endpoint] = self._connector.open(grpc.aio, endpoint)
-        return self._channels[endpoint]
+        if lookup := self._connections.pending_lookup(endpoint):
+            await asyncio.to_thread(lookup.wait, deadline)
+        if self._is_closed:
+            raise AttemptFailed(grpc.StatusCode.CANCELLED, CLOSED, was_sent=False)
+        return self._connections.acquire(endpoint, endpoint)
+
+    async def _release(self, connection: Connection) -> None:
+        if channel := self._connections.release(connection):
+            await channel.close()  # Without a grace period, this does not suspend.
 
     async def send(self, endpoint: str, method: Method, request: Message, *, timeout: float,
                    may_forward: bool) -> Message:
         """Returns the response or raises AttemptFailed."""
-        stub = (await self._channel(endpoint)).unary_unary(
-            method.path, request_serializer=type(request).SerializeToString,
-            response_deserializer=method.response.FromString)
-        call = stub(request, timeout=timeout,
-                    metadata=self._connector.metadata(method, may_forward))
-        with self._track(call), self._translate_errors():
-            response: Message = await call
-        return response
+        deadline = time.monotonic() + timeout
+        connection = await self._acquire(endpoint, deadline)
+        try:
+            timeout = deadline - time.monotonic()
+            if method.transfer_timeout:  # Only a streaming call reports the start of its response.
+                stub = _stub_of(connection.channel.unary_stream, method)
+            elif (stub := connection.stubs.get(method.path)) is None:
+                stub = _stub_of(connection.channel.unary_unary, method)
+                connection.stubs[method.path] = stub
+            call = stub(request, timeout=method.transfer_timeout or timeout,
+                        metadata=self._connector.metadata(method, may_forward))
+            with self._track(call), self._watch(connection, method, TIMED_OUT):
+                if not method.transfer_timeout:
+                    return typing.cast(Message, await call)
+                await asyncio.wait_for(call.initial_metadata(), timeout)
+                return only_response([response async for response in call])
+        finally:
+            await self._release(connection)
 
     @contextlib.contextmanager
     def _track(self, call: grpc.aio.Call) -> Iterator[None]:
@@ -137,37 +185,46 @@ class GrpcTransport:
             call.cancel()  # A no-op if the call has finished.
 
     @contextlib.contextmanager
-    def _translate_errors(self) -> Iterator[None]:
-        """Converts every call failure to AttemptFailed. This includes a closed channel, which gRPC
-        reports as if the caller's task had been cancelled."""
+    def _watch(self, connection: Connection, method: Method, timed_out: str) -> Iterator[None]:
+        """Records the outcome of a wait for a response, and converts every call failure to
+        AttemptFailed. This includes a closed channel, which gRPC reports as if the caller's task
+        had been cancelled."""
+        started = time.monotonic()
         try:
             yield
-        except grpc.RpcError as error:
-            raise failure_of(error) from error
+        except (grpc.RpcError, asyncio.TimeoutError, TimeoutError) as error:
+            failed = (failure_of(error) if isinstance(error, grpc.RpcError)
+                      else AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED, timed_out))
+            self._connections.record(connection, method.path, failed, started)
+            raise failed from error
         except asyncio.CancelledError as error:
             task = asyncio.current_task()
             if not self._is_closed or (task is not None and task.cancelling()):
+                # A program's own timeouts may end every call before its attempt times out.
+                self._connections.record(connection, method.path, AttemptFailed(
+                    grpc.StatusCode.DEADLINE_EXCEEDED), started)
                 raise
             raise AttemptFailed(grpc.StatusCode.CANCELLED, CLOSED) from error
-        except (asyncio.TimeoutError, TimeoutError) as error:
-            raise AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED, STREAM_TIMED_OUT) from error
+        self._connections.record(connection, method.path, None, started)
 
     async def stream(self, endpoint: str, method: Method, request: Message, *,
                      timeout: float) -> AsyncIterator[Message]:
         """Yields responses as they arrive, each within the timeout. Raises AttemptFailed if the
         stream breaks."""
-        stub = (await self._channel(endpoint)).unary_stream(
-            method.path, request_serializer=type(request).SerializeToString,
-            response_deserializer=method.response.FromString)
-        call = stub(request, metadata=self._connector.metadata(method, False))
-        with self._track(call):
-            while True:
-                with self._translate_errors():
-                    response = await asyncio.wait_for(call.read(), timeout)
-                if response is grpc.aio.EOF:
-                    warn_of_plaintext(await call.trailing_metadata())
-                    return
-                yield response
+        connection = await self._acquire(endpoint, time.monotonic() + timeout)
+        try:
+            stub = _stub_of(connection.channel.unary_stream, method)
+            call = stub(request, metadata=self._connector.metadata(method, False))
+            with self._track(call):
+                while True:
+                    with self._watch(connection, method, STREAM_TIMED_OUT):
+                        response = await asyncio.wait_for(call.read(), timeout)
+                    if response is grpc.aio.EOF:
+                        warn_of_plaintext(await call.trailing_metadata())
+                        return
+                    yield response
+        finally:
+            await self._release(connection)
 
     async def close(self) -> None:
         self._is_closed = True
@@ -176,6 +233,5 @@ class GrpcTransport:
         await self._close_channels()
 
     async def _close_channels(self) -> None:
-        channels, self._channels = self._channels, {}
-        for channel in channels.values():
+        for channel in self._connections.clear():
             await channel.close()

@@ -13,6 +13,7 @@ Reason = kv_pb2.ErrorDetail
 # Only the causes that change what this client does.
 _TEXTS_OF_CAUSES = {
     "DatabaseService needs cluster level": kv_pb2.CAUSE_CLUSTER_LEVEL_TOO_LOW,
+    "authentication is not enabled": kv_pb2.CAUSE_USERS_DISABLED,
     "the request has more than ": kv_pb2.CAUSE_TOO_MANY_OPERATIONS,
     "the request is larger than ": kv_pb2.CAUSE_MESSAGE_TOO_LARGE,
     "message larger than max": kv_pb2.CAUSE_MESSAGE_TOO_LARGE,
@@ -32,9 +33,10 @@ class Codes:
 
 
 def read_codes(trailers: Mapping[str, str]) -> Codes | None:
-    """Returns None if the node sent no cause. An effect from a newer version promises nothing."""
+    """Returns None if they name no cause. An effect from a newer version promises nothing."""
     if not (cause := trailers.get("firn-cause")):
-        return None
+        is_foreign = "firn-cluster" in trailers
+        return Codes(kv_pb2.CAUSE_OTHER_CLUSTER, kv_pb2.EFFECT_NOT_APPLIED) if is_foreign else None
     effect = dict(kv_pb2.Effect.items()).get(trailers.get("firn-effect", ""))
     return Codes(dict(kv_pb2.Cause.items()).get(cause, kv_pb2.CAUSE_UNSPECIFIED),
                  effect or kv_pb2.EFFECT_POSSIBLY_APPLIED)
