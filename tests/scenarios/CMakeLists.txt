@@ -13,6 +13,7 @@ foreach(agent c_agent cpp_agent)
 endforeach()
 
 get_property(rust_environment GLOBAL PROPERTY FIRN_RUST_ENVIRONMENT)
-firn_python_test(scenarios processes PYTEST .
-  ENVIRONMENT ${rust_environment} FIRN_NODE_PACKAGE=$<$<BOOL:${FIRN_NODE}>:${FIRN_NODE_PACKAGE}>
-    FIRN_C_AGENT=$<TARGET_FILE:c_agent> FIRN_CPP_AGENT=$<TARGET_FILE:cpp_agent>)
+set(agents ${rust_environment} FIRN_NODE_PACKAGE=$<$<BOOL:${FIRN_NODE}>:${FIRN_NODE_PACKAGE}>
+  FIRN_C_AGENT=$<TARGET_FILE:c_agent> FIRN_CPP_AGENT=$<TARGET_FILE:cpp_agent>)
+firn_python_test(scenarios processes PYTEST . --ignore=lasting_test.py ENVIRONMENT ${agents})
+firn_python_test(scenarios.lasting processes PYTEST lasting_test.py ENVIRONMENT ${agents})

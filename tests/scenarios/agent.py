@@ -148,6 +148,10 @@ class Agent(Target):
             finally:
                 self._process.kill()
 
+    def kill(self) -> None:
+        self.is_idle = False
+        self.end()
+
     def send(self, *words: object) -> None:
         self.is_idle = False
         print(*("-" if word is None else "x" + str(word).encode("latin-1").hex() for word in words),
@@ -212,6 +216,10 @@ class Agent(Target):
             except AssertionError:
                 self.is_idle = False
                 raise
+
+    def start_get(self, key: str) -> None:
+        """Does not await the get, and ignores its outcome. Only Python and Node.js have this."""
+        self.call("start_get", key)
 
     def settle(self, write_id: str | None) -> str:
         return str(self.call("settle", write_id)[0])

@@ -110,6 +110,7 @@ const commands = {
   commit: (target) => String(target) === 'batch' ? targets.batch.write() : targets.transaction.commit(),
   transact: () => db.transact(serveBody, { sync: true }),
   count: (workers) => Promise.all(Array.from({ length: Number(workers) }, count)),
+  start_get (key) { db.get(String(key)).catch(() => {}) },
   changes,
   settle: async (writeId) => [await db.settle(String(writeId))],
   keyspaces: () => db.keyspaces(),

@@ -109,6 +109,8 @@ def execute(command: str, words: list[Any]) -> Iterable[object]:
         case "count":
             with concurrent.futures.ThreadPoolExecutor(int(first)) as pool:
                 list(pool.map(count, [db] * int(first)))
+        case "start_get":
+            concurrent.futures.ThreadPoolExecutor().submit(db.get, first)
         case "changes":
             return changes(db, int(first))
         case "settle":
