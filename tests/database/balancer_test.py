@@ -4,54 +4,12 @@ docs/reference/protocol.md."""
 import pytest
 
 import firn
+from balancers import start_haproxy, start_nginx
 from ports import free_port
 from program import run
-from proxies_test import start_proxy
 from scrape import Scrape
 from servers import Server
 from waiting import SECONDS_MAX, until
-
-
-def start_nginx(proxy, port, addresses):
-    probe = free_port()
-    folders = " ".join(f"{kind}_temp_path {kind};"
-                       for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    (proxy.directory / "config").write_text(f"""
-daemon off; master_process off; pid pid; events {{}}
-http {{
-  access_log off; {folders}
-  upstream members {{ {" ".join(f"server {address};" for address in addresses)} }}
-  server {{
-    listen 127.0.0.1:{port} http2;
-    client_max_body_size 0; grpc_read_timeout 10m; send_timeout 10m;
-    location / {{ grpc_pass grpc://members; grpc_set_header firn-forward ""; }}
-  }}
-  server {{ listen 127.0.0.1:{probe}; return 200; }}
-}}""")
-    start_proxy(proxy, probe, "nginx", "-e", "stderr", "-p", proxy.directory, "-c", "config")
-
-
-def start_haproxy(proxy, port, addresses):
-    probe = free_port()
-    servers = "".join(f" server member{number} {address} proto h2 check\n"
-                      for number, address in enumerate(addresses))
-    (proxy.directory / "config").write_text(f"""global
- maxconn 100
-defaults
- mode http
- timeout connect 30s
- timeout client 10m
- timeout server 10m
- option redispatch
-frontend probe
- bind 127.0.0.1:{probe}
- stats uri /
-listen members
- bind 127.0.0.1:{port} proto h2
- balance roundrobin
- http-request del-header firn-forward
-{servers}""")
-    start_proxy(proxy, probe, "haproxy", "-db", "-f", proxy.directory / "config")
 
 
 def transfer(transaction):

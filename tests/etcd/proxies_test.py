@@ -4,10 +4,10 @@ import csv
 import http.client
 import json
 import pathlib
-import shutil
 
 import pytest
 
+from balancers import start_proxy
 from flags_test import client, fetch
 from pki import issue
 from ports import free_port
@@ -34,21 +34,6 @@ def _member():
     with FirnAsEtcd("--auto-tls",
                     "--listen-client-urls=https://127.0.0.1:0,http://127.0.0.2:0") as member:
         yield member
-
-
-def start_proxy(proxy: Server, port: int, name: str, *arguments: object) -> None:
-    program = shutil.which(name)
-    if not program:
-        pytest.skip(f"{name} is not installed: apt-get install {name}")
-
-    def is_listening() -> bool:
-        try:
-            return bool(fetch(f"127.0.0.1:{port}"))
-        except ConnectionRefusedError:
-            return False
-
-    proxy.launch([program, *arguments])
-    proxy.await_condition(is_listening, "the proxy listens")
 
 
 def check_watches(grpc_address: str, json_address: str) -> None:

@@ -58,6 +58,7 @@ class Cluster:
                  program=PROGRAM, **settings):
         self.settings = {name.replace("_", "-"): value for name, value in settings.items()}
         self.nodes = []
+        self.balancer = ""  # If set, the URL has this address instead of the nodes'.
         self._place = place
         self._settings_of = settings_of
         self._tls = tls
@@ -71,7 +72,10 @@ class Cluster:
     @property
     def url(self) -> str:
         """What the library opens. The timeout allows for a busy machine."""
-        return f"firn://{','.join(self.endpoints)}?timeout={SECONDS_MAX}s"
+        return self.url_with(timeout=f"{SECONDS_MAX}s")
+
+    def url_with(self, timeout: str) -> str:
+        return f"firn://{self.balancer or ','.join(self.endpoints)}?timeout={timeout}"
 
     def client(self, **options):
         return firn.Client(self.endpoints, tls=self._tls, **options)

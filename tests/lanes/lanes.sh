@@ -54,6 +54,7 @@ lane_tsan() {
 lane_processes() {
   cmd_setup age python3-yaml systemd zstd
   provide_object_store minio minio-server
+  unpack_proxies
   build_targets dev all
   run_ctest dev -L '^processes$' --timeout 3600
 }

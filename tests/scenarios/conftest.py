@@ -1,38 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A scenario with the fixture `db` runs in each language, on a directory and on three nodes.
-Scenarios share the agents and the cluster, which is emptied for each."""
-import functools
-import os
-import pathlib
-import shutil
-import sys
+"""A scenario with the fixture `db` runs in each language, on a directory and by each route to three
+nodes. Scenarios share the agents and the clusters, which are emptied for each.
+
+    cluster    The URL has the members' own addresses.
+    mapped     The URL has a port of each member, but the addresses that they advertise are unreachable.
+    balancer   The URL has only HAProxy, which sends each request to the next of those members."""
+import contextlib
+import copy
 from collections.abc import Iterator
 
 import pytest
 
 import firn
 from agent import LANGUAGES, Agent
+from agent_commands import command_of
+from balancers import start_haproxy
 from cluster import Cluster, running_cluster
-from rust_project import cargo
+from ports import free_address, free_port
+from servers import Server
+from tcp_proxy import TcpProxy
+from waiting import SECONDS_MAX
 
-AGENTS = pathlib.Path(__file__).parent / "agents"
-
-
-@functools.cache
-def command_of(language: str) -> list[str]:
-    if language == "python":
-        return [sys.executable, str(AGENTS / "python_agent.py")]
-    if language == "node":
-        if not os.environ.get("FIRN_NODE_PACKAGE"):
-            pytest.skip("the build has no module for Node.js: configure it with FIRN_NODE")
-        return ["node", str(AGENTS / "node-agent.js"), os.environ["FIRN_NODE_PACKAGE"]]
-    if language == "rust":
-        if not shutil.which("cargo"):
-            pytest.skip("cargo is not installed")
-        built = cargo("build", "--locked", cwd=AGENTS / "rust")
-        assert built.returncode == 0, built.stderr
-        return [os.path.join(os.environ["CARGO_TARGET_DIR"], "debug/rust_agent")]
-    return [os.environ[f"FIRN_{language.upper()}_AGENT"]]
+ROUTES = ("cluster", "mapped", "balancer")
 
 
 @pytest.fixture(name="idle_agents", scope="session")
@@ -60,32 +49,62 @@ def _agent(language: str, idle_agents: dict[str, Agent]) -> Iterator[Agent]:
         agent.end()
 
 
-@pytest.fixture(name="shared_cluster", scope="session")
-def _shared_cluster() -> Iterator[Cluster]:
+@pytest.fixture(name="by_cluster", scope="session")
+def _by_cluster() -> Iterator[Cluster]:
     with running_cluster() as cluster:
         yield cluster
 
 
-@pytest.fixture(name="cluster")
-def _cluster(shared_cluster: Cluster) -> Cluster:
+@pytest.fixture(name="by_mapped", scope="session")
+def _by_mapped() -> Iterator[Cluster]:
+    """Members call each other's advertised addresses to raise the cluster's level. So those lead to
+    proxies, which stop listening before any scenario begins."""
+    def behind_a_proxy(_: int) -> dict[str, str]:
+        proxy = proxies.enter_context(TcpProxy(free_address(), listen=free_address()))
+        return {"listen": proxy.target, "advertise": proxy.address}
+
+    with contextlib.ExitStack() as proxies, running_cluster(settings_of=behind_a_proxy) as cluster:
+        with firn.open(cluster.url) as db:
+            db.keyspace("raises the level")
+        proxies.close()
+        yield cluster
+
+
+@pytest.fixture(name="by_balancer", scope="session")
+def _by_balancer(by_mapped: Cluster) -> Iterator[Cluster]:
+    with Server() as proxy:
+        start_haproxy(proxy, port := free_port(), by_mapped.endpoints)
+        balanced = copy.copy(by_mapped)
+        balanced.balancer = f"127.0.0.1:{port}"
+        yield balanced
+
+
+def empty_cluster(request: pytest.FixtureRequest) -> Cluster:
     """Restarts the nodes that an earlier scenario has killed."""
-    stopped = [node for node in shared_cluster.nodes if not node.is_running]
+    cluster: Cluster = request.getfixturevalue(f"by_{request.param}")
+    stopped = [node for node in cluster.nodes if not node.is_running]
     for node in stopped:
         node.start()
     for node in stopped:
         node.await_ready()
-    with firn.open(shared_cluster.url) as db:
+    # The balancer answers 503 until its checks have found a member.
+    with firn.open(f"{cluster.url}&open_timeout={SECONDS_MAX}") as db:
         db.clear()
         for name in db.keyspaces():
             db.drop_keyspace(name)
-    return shared_cluster
+    return cluster
 
 
-@pytest.fixture(name="location", params=["directory", "cluster"])
+@pytest.fixture(name="cluster", params=ROUTES)
+def _cluster(request: pytest.FixtureRequest) -> Cluster:
+    return empty_cluster(request)
+
+
+@pytest.fixture(name="location", params=["directory", *ROUTES])
 def _location(request: pytest.FixtureRequest) -> str:
     if request.param == "directory":
         return str(request.getfixturevalue("tmp_path") / "db")
-    return str(request.getfixturevalue("cluster").url)
+    return empty_cluster(request).url
 
 
 @pytest.fixture(name="db")

@@ -80,7 +80,7 @@ def test_transact_never_reruns_after_an_unknown_outcome(cluster: Cluster, agent:
     def failure_of_commit() -> Failure | None:
         """On a busy machine, an earlier call may miss the short timeout."""
         with pytest.raises(Failure) as caught:
-            agent.open(f"firn://{','.join(cluster.endpoints)}?timeout=200ms")
+            agent.open(cluster.url_with(timeout="200ms"))
             agent.put("key", "1")
             agent.transact(body)
         return caught.value if has_paused else None
