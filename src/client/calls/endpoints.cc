@@ -289,6 +289,14 @@ void Endpoints::OnSuccess(const std::string& address) {
   }
 }
 
+Endpoints::Probes Endpoints::OnLongPoll(const std::string& address, Time now) {
+  Probes probes;
+  if (KnownAddress* known = Edit(address)) {
+    AddProbe(*known, kProbeInterval, now, probes);
+  }
+  return probes;
+}
+
 Endpoints::Probes Endpoints::OnFailure(const std::string& address, bool is_read, Time now) {
   if (const std::size_t turn = addresses_[turn_] == address ? turn_ : Turn();
       addresses_[turn] == address) {
@@ -312,7 +320,7 @@ Endpoints::Probes Endpoints::OnFailure(const std::string& address, bool is_read,
         known.failing_since.reset();
       }
     }
-    if (known_.size() > 1) {
+    if (known_.size() > 1 || is_direct_) {  // An only member may have been given successors.
       AddProbe(known, kProbeInterval, now, probes);
     }
   }

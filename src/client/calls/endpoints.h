@@ -55,6 +55,9 @@ class Endpoints {
   void OnAttempt(const std::string& address, const Attempt& attempt, Time now);
   // Sticks with a node that responded successfully, unless a leader is known.
   void OnSuccess(const std::string& address);
+  // A client that only waits for changes gets no redirect, and its member may stop without a word
+  // when it is removed. So it keeps asking for the members.
+  Probes OnLongPoll(const std::string& address, Time now);
   // Advances only if the failed node is the current one, so that many calls failing together
   // advance by a single node.
   Probes OnFailure(const std::string& address, bool is_read, Time now);

@@ -102,6 +102,11 @@ void RetryLoop::Call::OnAttemptDone(Attempt&& attempt) {
   }
   RecordAttempt(attempt);
   if (attempt.code == rpc::RpcCode::kOk) {
+    if (spec_.method.is_long_poll && !is_pinned()) {
+      retry_loop_.UpdateEndpoints([this](Endpoints& endpoints, Endpoints::Time now) {
+        return endpoints.OnLongPoll(endpoint_, now);
+      });
+    }
     return Finish(Answer{.response = std::move(attempt.response), .endpoint = endpoint_});
   }
   if (!is_pinned() && !is_cancelled_ && !attempt.was_refused) {

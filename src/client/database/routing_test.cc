@@ -484,6 +484,18 @@ TEST_P(ReplacedMembersTest, ABusyHandleSurvivesARestartAndLaterTheLossOfTheNewLe
   connection_.reset();
 }
 
+using ReplacedMemberTest = ReplacedMembersTest;
+
+TEST_F(ReplacedMemberTest, ABusyHandleFollowsTheSuccessorOfItsOnlyMember) {
+  members_ = {1};
+  ASSERT_TRUE(Open("firn://m1:1"));
+  WriteFor(1s);
+  Replace(1, 4);
+  WriteFor(1s);
+  EXPECT_EQ(LastAt("Commit"), "m4:1");
+  connection_.reset();
+}
+
 INSTANTIATE_TEST_SUITE_P(Orders, ReplacedMembersTest,
                          ::testing::Values(std::vector<std::uint64_t>{1, 2, 3},
                                            std::vector<std::uint64_t>{2, 1, 3},
