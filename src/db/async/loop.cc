@@ -69,6 +69,8 @@ void Loop::SignalUnlessRunning() {
 void Loop::Cancel(CallId id) {
   Call* const call = mark_.is_inherited() ? nullptr : Find(id);
   if (call != nullptr && !std::exchange(call->is_cancelled_, true) && call->wait_ != nullptr) {
+    call->is_cancelled_commit_ = call->wait_->is_commit();
+    cancelled_commits_ += call->is_cancelled_commit_ ? 1U : 0U;
     call->wait_->Cancel();
   }
 }
@@ -126,8 +128,10 @@ void Loop::RunTurn() {
   const Turn turn{*this};
   wakeups_.TakeAll(ready_);
   for (int pass = 0; pass < kPassesMax && !mark_.is_inherited(); ++pass) {
-    ready_.insert(ready_.end(), started_.begin(), started_.end());
-    started_.clear();
+    if (cancelled_commits_ == 0) {
+      ready_.insert(ready_.end(), started_.begin(), started_.end());
+      started_.clear();
+    }
     RunReady();
   }
 }
@@ -138,6 +142,7 @@ void Loop::RunReady() {
     ready_.pop_front();
     FIRN_CHECK(found != calls_.end());
     Call& call = *found->second;
+    cancelled_commits_ -= std::exchange(call.is_cancelled_commit_, false) ? 1U : 0U;
     Resume(call, call.body_.get());
     if (call.has_ended()) {
       const std::unique_ptr<Call> ended = std::move(calls_.extract(call.id_).mapped());
@@ -172,7 +177,7 @@ void Loop::EndTurn() {
     }
   }
   slept_.clear();
-  is_signalled_ = !started_.empty() || !ready_.empty();
+  is_signalled_ = (!started_.empty() && cancelled_commits_ == 0) || !ready_.empty();
   wakeups_.Rearm(is_signalled_);
 }
 

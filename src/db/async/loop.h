@@ -126,6 +126,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     std::coroutine_handle<> next_;
     Wait* wait_ = nullptr;
     bool is_cancelled_ = false;
+    bool is_cancelled_commit_ = false;  // Until it is woken.
   };
 
   template <typename T, typename Done>
@@ -170,7 +171,8 @@ class Loop : public std::enable_shared_from_this<Loop> {
   std::unordered_map<CallId, std::unique_ptr<Call>> calls_;
   std::vector<CallId> started_;  // They have not begun.
   std::deque<CallId> ready_;
-  std::vector<CallId> slept_;  // In this turn.
+  std::vector<CallId> slept_;          // In this turn.
+  std::size_t cancelled_commits_ = 0;  // No call begins until they are woken.
   CallId last_id_ = 0;
   int running_turns_ = 0;
   bool is_signalled_ = false;  // By this thread, since the last turn.

@@ -58,6 +58,7 @@ class InFlight final : TaskRunner::Wait {
   enum class State : std::uint8_t { kStarted, kAwaited, kEnded };
 
   void Cancel() override { pending_->Cancel(); }
+  bool is_commit() const override { return !std::is_same_v<T, ReadResponse>; }
   void OnEndOfTurn() override { pending_->Send(); }
 
   TaskRunner* runner_ = nullptr;

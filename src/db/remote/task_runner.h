@@ -36,6 +36,9 @@ class TaskRunner {
     virtual ~Wait() = default;
     // Makes the wake-up come soon, unless it has come.
     virtual void Cancel() = 0;
+    // Whether it is for a commit to a cluster. If Cancel leaves its outcome unknown, the connection
+    // may learn that only just before the wake-up. An earlier request would not await the fence.
+    virtual bool is_commit() const { return false; }
     // The event loop has run all that was due, so nothing more will join this turn's requests.
     virtual void OnEndOfTurn() {}
   };
