@@ -60,6 +60,10 @@ def test_first_python_example_prints_its_key(web: Shell) -> None:
     assert web.follow(PYTHON, "Store and read data") == "b'user:1' b'Alice'\n"
 
 
+def test_asyncio_example_counts_every_visit(web: Shell) -> None:
+    assert web.follow(PYTHON, "Use Firn with asyncio") == "b'visits' b'100'\n"
+
+
 def test_second_worker_gets_busy(web: Shell) -> None:
     (web.directory / "naive.py").write_text(NAIVE_APPLICATION)
     assert re.search(r"Busy: .*naive.db", web.run("! gunicorn --workers 2 naive:app"))

@@ -3,7 +3,6 @@
 // Atomic writes (firn.Batch, firn.Transaction, firn.BulkLoad), and firn.ChangeStream, which
 // iterates over past writes.
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -15,6 +14,7 @@
 
 #include "base/clock.h"
 #include "block_nesting.h"
+#include "copied_change.h"
 #include "database.h"
 #include "failure.h"
 #include "firn/bulk_load.h"
@@ -24,14 +24,11 @@
 #include "greenlet_tracker.h"
 #include "options.h"
 #include "synchronized.h"
+#include "transaction_warnings.h"
 #include "values.h"
 
 namespace firn::python {
 namespace {
-
-constexpr const char* kDiscardedByInnerBlock =
-    "an exception in the block of a keyspace's view has also discarded any writes before it: "
-    "catch it inside the view's block to keep them, or outside the outer block to write nothing";
 
 // Leaves `from` empty.
 void MoveOperations(WriteBatch& from, WriteBatch& to) {
@@ -100,25 +97,31 @@ class Batch {
   }
   void Commit(const WriteOptions& options = {}) {
     const std::shared_ptr<OpenDatabase> writer = state_->writer->Use();
+    WriteBatch batch = TakeForCommit();
+    writer->BeforeWrite();
+    Interruption interruption;
+    const Result<void> written =
+        WithoutGil(interruption, [&] { return (*writer)->Write(batch, options); });
+    if (!written) {
+      KeepFailed(batch);
+    }
+    ThrowIfInterrupted(interruption);
+    Value(written);
+  }
+  // Other threads and tasks may use the state during the write.
+  WriteBatch TakeForCommit() {
     if (std::exchange(state_->has_lost_writes, false)) {
       Warn(kDiscardedByInnerBlock);
     }
-    writer->BeforeWrite();
-    WriteBatch batch;  // Other threads may use the state during the write.
+    WriteBatch batch;
     MoveOperations(state_->failed, batch);
     for (WriteBatch& completed : state_->completed) {
       MoveOperations(completed, batch);
     }
     MoveOperations(state_->batch, batch);
-    Interruption interruption;
-    const Result<void> written =
-        WithoutGil(interruption, [&] { return (*writer)->Write(batch, options); });
-    if (!written) {
-      MoveOperations(batch, state_->failed);
-    }
-    ThrowIfInterrupted(interruption);
-    Value(written);
+    return batch;
   }
+  void KeepFailed(WriteBatch& batch) { MoveOperations(batch, state_->failed); }
   void Discard() {
     std::exchange(state_->failed, {});
     DiscardPending(nesting_.is_inner());
@@ -128,8 +131,14 @@ class Batch {
     nesting_.Enter();
     follows_writes_ = !state_->batch.empty();
   }
-  // An exception keeps the writes of a failed commit, which its handler may retry.
   void Exit(bool has_raised) {
+    if (Leave(has_raised)) {
+      Commit();
+    }
+  }
+  // Ends a block, and returns whether to commit. An exception keeps the writes of a failed commit,
+  // which its handler may retry.
+  bool Leave(bool has_raised) {
     const bool is_inner = nesting_.Exit();
     if (has_raised) {
       state_->has_lost_writes = state_->has_lost_writes || follows_writes_;
@@ -141,10 +150,11 @@ class Batch {
       MoveOperations(completed.back(), completed[completed.size() - 2]);
       completed.pop_back();
     }
-    if (!has_raised && !is_inner) {
-      DropFailed();
-      Commit();
+    if (has_raised || is_inner) {
+      return false;
     }
+    DropFailed();
+    return true;
   }
   std::size_t size() const {
     std::size_t count = state_->failed.count() + state_->batch.count();
@@ -365,7 +375,8 @@ void CheckBodyHasRun(const py::object& result, const py::object& transaction) {
                "the function of transact has returned a '%s' object instead of doing its work, so "
                "nothing was written: %s",
                Py_TYPE(result.ptr())->tp_name,
-               is_deferred ? "define it with a plain def, without async or yield"
+               is_deferred ? "define it with a plain def, without async or yield. For an async "
+                             "def, open the database with firn.aio.open"
                            : "the transaction has ended, so return a list");
   throw py::error_already_set();
 }
@@ -406,17 +417,6 @@ BodyOutcome RunBody(const Database& database, const py::function& body, Transact
         !slot.is_spent && outcome.exception && outcome.exception->matches(PyExc_Exception);
   }
   return outcome;
-}
-
-// The engine reports an event at the same point, which few Python programs would see.
-void WarnIfStarving(std::uint64_t conflicts) {
-  constexpr std::uint64_t kUsualConflictsMax = 32;
-  if (conflicts == kUsualConflictsMax) {
-    const std::string text = "the transaction has conflicted " + std::to_string(conflicts) +
-                             " times and keeps retrying: check whether its function waits for a "
-                             "thread or greenlet that writes, or reads values that expire";
-    Warn(text.c_str());
-  }
 }
 
 // The engine's loop runs without the GIL, because it may wait for the body of another thread.
@@ -485,44 +485,6 @@ class HeldBulkLoad {
  private:
   std::shared_ptr<Held<Synchronized<BulkLoad>>> load_;
 };
-
-// A Change's views are invalidated by the next read, which another thread may issue.
-struct CopiedChange {
-  CopiedChange(const Change& change, const ChangeStream& stream)
-      : sequence(change.sequence),
-        kind(change.entry.kind),
-        key(change.entry.key),
-        value(change.entry.value),
-        upper(change.entry.upper),
-        expires(change.entry.expires),
-        keyspace(change.entry.keyspace.value_or(std::string_view())),
-        ends_batch(change.ends_batch),
-        write_time(stream.write_time()) {}
-
-  std::uint64_t sequence;
-  BatchEntry::Kind kind;
-  std::string key;
-  std::string value;
-  std::optional<std::string> upper;
-  Expiry expires;
-  std::string keyspace;
-  bool ends_batch;
-  std::optional<std::chrono::system_clock::time_point> write_time;
-};
-
-py::object ObjectOf(const CopiedChange& change) {
-  // In the order of BatchEntry::Kind.
-  constexpr std::array kKinds = {"put", "delete", "delete_range", "merge", "add", "append"};
-  py::object object =
-      Call(py::module_::import("firn.change").attr("Change"), change.sequence,
-           kKinds.at(static_cast<std::size_t>(change.kind)), BytesOf(change.key),
-           BytesOf(change.value), BytesOrNone(change.upper), UnixSecondsOf(change.expires),
-           NameOf(change.keyspace), change.ends_batch);
-  if (change.write_time) {
-    object.attr("write_time") = UnixSecondsOf(change.write_time);
-  }
-  return object;
-}
 
 // An iterator that can be resumed after exhaustion to get newer changes.
 class HeldChangeStream {
@@ -626,7 +588,11 @@ void DefineAtomicWrites(Class type) {
 }  // namespace
 
 void DefineChanges(py::module_& module, DatabaseClass& database) {
-  DefineAtomicWrites(DefineContextManager<Batch>(module, "Batch").def("__len__", &Batch::size));
+  DefineAtomicWrites(DefineContextManager<Batch>(module, "Batch")
+                         .def("__len__", &Batch::size)
+                         .def("_leave", &Batch::Leave)  // These three are for firn.aio.
+                         .def("_take_for_commit", &Batch::TakeForCommit)
+                         .def("_keep_failed", &Batch::KeepFailed));
   DefineAtomicWrites(DefineContextManager<HeldTransaction, Reader>(module, "Transaction"));
   DefineContextManager<HeldBulkLoad>(module, "BulkLoad")
       .def("__setitem__", [](const HeldBulkLoad& self, const Text& key,

@@ -11,13 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "db/directory/location.h"
 #include "env/url.h"
 #include "firn/statistics.h"
 #include "gil.h"
 #include "lifetime.h"
 #include "local_copy.h"
-#include "open_store.h"
+#include "open_request.h"
 #include "options.h"
 #include "values.h"
 
@@ -106,46 +105,7 @@ py::bytes SetDefault(const Database& self, const Text& key, const Text& fallback
 
 // Like MutableMapping.update, but atomic.
 void Update(const Database& self, const py::args& arguments, const py::kwargs& named) {
-  if (arguments.size() > 1) {
-    throw py::type_error("update takes one mapping, or one iterable of pairs");
-  }
-  WriteBatch batch;
-  batch.For(**self.held()->Use());
-  const auto put = [&batch](const py::handle& key, const py::handle& value) {
-    const Text key_text = TextOf(key);
-    batch.Put(key_text, TextOf(value));
-  };
-  const auto put_all = [&put](const py::handle& entries) {
-    if (py::hasattr(entries, "keys") && !py::isinstance<Reader>(entries)) {
-      ForEach(Call(entries.attr("keys")), [&](const py::object& key) {
-        put(key, CallPython(PyObject_GetItem, entries.ptr(), key.ptr()));
-      });
-      return;
-    }
-    const py::object pairs = py::isinstance<Reader>(entries)
-                                 ? entries.attr("scan")()
-                                 : py::reinterpret_borrow<py::object>(entries);
-    ForEach(pairs, [&](const py::object& entry) {
-      const py::object pair = CallPython(PySequence_Tuple, entry.ptr());
-      if (py::len(pair) != 2) {
-        throw py::value_error("update takes (key, value) pairs, not " +
-                              py::repr(entry).cast<std::string>());
-      }
-      put(pair[py::int_(0)], pair[py::int_(1)]);
-    });
-  };
-  if (!arguments.empty()) {
-    put_all(arguments[0]);
-  }
-  for (const auto& [name, value] : named) {
-    // Accept the former keyword `entries`. This is unambiguous: values are never mappings or lists.
-    if (name.cast<std::string>() == "entries" && !py::isinstance<py::str>(value) &&
-        PyObject_CheckBuffer(value.ptr()) == 0) {
-      put_all(value);
-    } else {
-      put(name, value);
-    }
-  }
+  const WriteBatch batch = BatchOfUpdate(self, arguments, named);
   self.Do([&](firn::Database& database) { return database.Write(batch); });
 }
 
@@ -343,9 +303,8 @@ void DefineMaintenance(DatabaseClass& type) {
       .def(
           "estimate",
           [](const Database& self, const Text& lower, const std::optional<Text>& upper) {
-            const RangeEstimate estimate = self.Do(
-                [&](firn::Database& database) { return database.Estimate(lower, ViewOf(upper)); });
-            return py::dict("bytes"_a = estimate.bytes, "entries"_a = estimate.entries);
+            return ReportOfEstimate(self.Do(
+                [&](firn::Database& database) { return database.Estimate(lower, ViewOf(upper)); }));
           },
           py::arg("lower") = "", py::arg("upper") = py::none())
       .def("set_scrub",
@@ -369,12 +328,7 @@ void DefineKeyspaces(DatabaseClass& type) {
           py::arg("name"))
       .def("keyspaces",
            [](const Database& self) {
-             py::list names;
-             for (const std::string& name :
-                  self.Do([](firn::Database& database) { return database.Keyspaces(); })) {
-               names.append(NameOf(name));
-             }
-             return names;
+             return NamesOf(self.Do([](firn::Database& database) { return database.Keyspaces(); }));
            })
       .def(
           "drop_keyspace",
@@ -387,42 +341,74 @@ void DefineKeyspaces(DatabaseClass& type) {
 
 }  // namespace
 
+WriteBatch BatchOfUpdate(const Database& self, const py::args& arguments, const py::kwargs& named) {
+  if (arguments.size() > 1) {
+    throw py::type_error("update takes one mapping, or one iterable of pairs");
+  }
+  WriteBatch batch;
+  batch.For(**self.held()->Use());
+  const auto put = [&batch](const py::handle& key, const py::handle& value) {
+    const Text key_text = TextOf(key);
+    batch.Put(key_text, TextOf(value));
+  };
+  const auto put_all = [&put](const py::handle& entries) {
+    if (py::hasattr(entries, "keys") && !py::isinstance<Reader>(entries)) {
+      ForEach(Call(entries.attr("keys")), [&](const py::object& key) {
+        put(key, CallPython(PyObject_GetItem, entries.ptr(), key.ptr()));
+      });
+      return;
+    }
+    const py::object pairs = py::isinstance<Reader>(entries)
+                                 ? entries.attr("scan")()
+                                 : py::reinterpret_borrow<py::object>(entries);
+    ForEach(pairs, [&](const py::object& entry) {
+      const py::object pair = CallPython(PySequence_Tuple, entry.ptr());
+      if (py::len(pair) != 2) {
+        throw py::value_error("update takes (key, value) pairs, not " +
+                              py::repr(entry).cast<std::string>());
+      }
+      put(pair[py::int_(0)], pair[py::int_(1)]);
+    });
+  };
+  if (!arguments.empty()) {
+    put_all(arguments[0]);
+  }
+  for (const auto& [name, value] : named) {
+    // Accept the former keyword `entries`. This is unambiguous: values are never mappings or lists.
+    if (name.cast<std::string>() == "entries" && !py::isinstance<py::str>(value) &&
+        PyObject_CheckBuffer(value.ptr()) == 0) {
+      put_all(value);
+    } else {
+      put(name, value);
+    }
+  }
+  return batch;
+}
+
+py::dict ReportOfEstimate(const RangeEstimate& estimate) {
+  return py::dict("bytes"_a = estimate.bytes, "entries"_a = estimate.entries);
+}
+
+py::list NamesOf(const std::vector<std::string>& keyspaces) {
+  py::list names;
+  for (const std::string& name : keyspaces) {
+    names.append(NameOf(name));
+  }
+  return names;
+}
+
 std::unique_ptr<Database> Database::Open(const py::object& directory, const py::object& archive,
                                          const py::kwargs& arguments) {
-  const std::string path = PathOf(directory);
-  const bool is_archived = !archive.is_none();
-  const StoreAddress address =
-      TakeStoreAddress(is_archived ? archive : py::object(py::str()), arguments);
-  const OpenOptions options = OpenOptionsOf(arguments, {OptionScope::kArchive});
-  if (!is_archived && (address.has_key() || HasOptionFor(arguments, OptionScope::kArchive))) {
-    throw py::type_error("local_bytes_max and the archive_ options need the option archive");
+  const OpenRequest request(directory, archive, arguments);
+  if (request.is_cluster()) {
+    return Adopt(OpenDatabase(Value(WithoutGil([&] { return request.Open(); }))), request.path);
   }
-  if (!is_archived && IsClusterUrl(path)) {
-    return Adopt(OpenDatabase(Value(WithoutGil([&] { return options.Open(path); }))), path);
-  }
-  if (!options.options().in_memory) {
-    // The open itself reports a location that is refused.
-    const auto warning = Interruptible([path]() -> Result<std::optional<std::string>> {
-      return CheckDatabaseLocation(path, /*may_create=*/false).value_or(std::nullopt);
-    });
-    if (warning) {
+  if (!request.options.options().in_memory) {
+    if (const auto warning = Interruptible([request] { return request.CheckLocation(); })) {
       Warn(warning->c_str());
     }
   }
-  firn::Database opened = Interruptible([=]() -> Result<firn::Database> {
-    Result<firn::Database> database =
-        is_archived ? OpenArchived(path, options, address) : options.Open(path);
-    if (!database && database.error().code == ErrorCode::kBusy) {
-      Error error = std::move(database).error();
-      error.context +=
-          ". Only one process can open a database for writing: run a single worker process with "
-          "threads, let the others read it with firn.open_reader, or start 'firn serve' and use "
-          "firn.Client or firn.open(\"firn://HOST\")";
-      return error;
-    }
-    return database;
-  });
-  return Adopt(OpenDatabase(std::move(opened)), path);
+  return Adopt(OpenDatabase(Interruptible([request] { return request.Open(); })), request.path);
 }
 
 Database::~Database() {
@@ -456,9 +442,14 @@ std::unique_ptr<Database> Database::Keyspace(const std::string& name,
   firn::Database keyspace = parent->Do([&](firn::Database& database) {
     return options == nullptr ? database.Keyspace(name) : database.Keyspace(name, *options);
   });
-  return std::unique_ptr<Database>(new Database(dependents(),
-                                                OpenDatabase(std::move(keyspace), parent->reader()),
-                                                name_ + "/" + name, false));
+  return AdoptKeyspace(dependents(), OpenDatabase(std::move(keyspace), parent->reader()),
+                       name_ + "/" + name);
+}
+
+std::unique_ptr<Database> Database::AdoptKeyspace(std::shared_ptr<Dependents> dependents,
+                                                  OpenDatabase keyspace, std::string name) {
+  return std::unique_ptr<Database>(
+      new Database(std::move(dependents), std::move(keyspace), std::move(name), false));
 }
 
 // Idempotent.

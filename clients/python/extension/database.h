@@ -262,6 +262,8 @@ class Database final : public Reader {
   static std::unique_ptr<Database> Open(const py::object& directory, const py::object& archive,
                                         const py::kwargs& arguments);
   static std::unique_ptr<Database> Adopt(OpenDatabase database, const std::string& location);
+  static std::unique_ptr<Database> AdoptKeyspace(std::shared_ptr<Dependents> dependents,
+                                                 OpenDatabase keyspace, std::string name);
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
   ~Database() override;
@@ -311,6 +313,15 @@ class Database final : public Reader {
   std::string name_;
   bool is_root_;
 };
+
+// The blocking calls share these conversions with firn.aio.
+using Bound = std::optional<Text>;
+ScanOptions ScanOptionsOf(const Bound& lower, const Bound& upper, const Bound& prefix,
+                          bool reverse);
+std::vector<Text> KeysOf(const py::object& keys);
+WriteBatch BatchOfUpdate(const Database& self, const py::args& arguments, const py::kwargs& named);
+py::dict ReportOfEstimate(const RangeEstimate& estimate);
+py::list NamesOf(const std::vector<std::string>& keyspaces);
 
 using DatabaseClass = py::class_<Database, Reader>;
 

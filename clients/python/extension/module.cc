@@ -4,6 +4,7 @@
 #include <exception>
 #include <string>
 
+#include "async_source.h"
 #include "database.h"
 #include "failure.h"
 #include "options.h"
@@ -55,6 +56,10 @@ PYBIND11_MODULE(_engine, module) {
   firn::python::DefineChanges(module, database);
   firn::python::DefineArchive(module, database);
   firn::python::DefineFollowing(module, database);
+  firn::python::DefineAsyncLoop(module);
+  auto source = firn::python::DefineAsyncSource(module);
+  firn::python::DefineAsyncTransactions(module, source);
+  firn::python::DefineAsyncDatabase(module, source);
   firn::python::DisablePickling(module);
   for (const char* const name : {"open", "open_reader", "destroy", "restore", "list_archive",
                                  "verify_archive", "rotate_archive_key", "open_archive_reader"}) {

@@ -205,24 +205,8 @@ class HeldSnapshot final : public Reader {
   BlockNesting nesting_;
 };
 
-using Bound = std::optional<Text>;
-
-ScanOptions ScanOptionsOf(const Bound& lower, const Bound& upper, const Bound& prefix,
-                          bool reverse) {
-  ScanOptions options;
-  options.lower = ViewOf(lower).value_or("");
-  options.upper = ViewOf(upper);
-  options.prefix = ViewOf(prefix).value_or("");
-  options.reverse = reverse;
-  return options;
-}
-
 py::list MultiGet(const Reader& reader, const py::object& keys) {
-  if (py::isinstance<py::str>(keys) || py::isinstance<py::bytes>(keys)) {
-    throw py::type_error("multi_get takes an iterable of keys, not a single key");
-  }
-  std::vector<Text> held;
-  ForEach(keys, [&held](const py::object& key) { held.push_back(TextOf(key)); });
+  const std::vector<Text> held = KeysOf(keys);
   return reader.MultiGet(std::vector<std::string_view>(held.begin(), held.end()));
 }
 
@@ -263,6 +247,25 @@ std::size_t Count(const Reader& reader, const ScanOptions& options) {
 }
 
 }  // namespace
+
+ScanOptions ScanOptionsOf(const Bound& lower, const Bound& upper, const Bound& prefix,
+                          bool reverse) {
+  ScanOptions options;
+  options.lower = ViewOf(lower).value_or("");
+  options.upper = ViewOf(upper);
+  options.prefix = ViewOf(prefix).value_or("");
+  options.reverse = reverse;
+  return options;
+}
+
+std::vector<Text> KeysOf(const py::object& keys) {
+  if (py::isinstance<py::str>(keys) || py::isinstance<py::bytes>(keys)) {
+    throw py::type_error("multi_get takes an iterable of keys, not a single key");
+  }
+  std::vector<Text> held;
+  ForEach(keys, [&held](const py::object& key) { held.push_back(TextOf(key)); });
+  return held;
+}
 
 Iterator Reader::NewKeyIterator(const ScanOptions& options) const {
   Iterator iterator = NewIterator(options);

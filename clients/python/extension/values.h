@@ -141,4 +141,8 @@ inline Text TextOf(const py::handle& bytes) {
   }
 }
 
+inline std::optional<Text> BoundOf(const py::handle& bytes_or_none) {
+  return bytes_or_none.is_none() ? std::nullopt : std::optional(TextOf(bytes_or_none));
+}
+
 }  // namespace firn::python

@@ -5,7 +5,10 @@
         database["user:1"] = "Alice"
         assert database["user:1"] == b"Alice"
 
-    with firn.SyncClient(["127.0.0.1:7101"]) as client:  # firn.Client is the same for asyncio.
+    async with firn.aio.open("my.db") as database:  # The same for asyncio.
+        assert await database.get("user:1") == b"Alice"
+
+    with firn.SyncClient(["127.0.0.1:7101"]) as client:  # A cluster's gRPC methods, as firn.Client.
         client.Put(key="user:1", value="Alice")
         response = client.Get(key="user:1")
         assert response.found and response.value == b"Alice"
@@ -37,6 +40,7 @@ from firn.failures import (FirnError, InvalidRequest, Refused, ScanExpired,  # n
 from firn.tuple_key import parse_tuple_key, tuple_key, tuple_range  # noqa: E402
 
 if typing.TYPE_CHECKING:
+    from firn import aio
     from firn._engine import (Batch, BulkLoad, ChangeStream, Database, Reader, Resources, Scan,
                               Snapshot, Transaction, destroy, list_archive, open, open_archive_at,
                               open_archive_reader, open_reader, restore, restore_archive,
@@ -53,13 +57,15 @@ __all__ = ["AlreadyExists", "BackOff", "Batch", "BulkLoad", "Busy", "Change", "C
            "InvalidArgument", "InvalidRequest", "IoError", "NoSpace", "NotFound", "Options",
            "ReadOnly", "Reader", "Refused", "Resources", "Scan", "ScanExpired", "ServerFailure",
            "Snapshot", "SnapshotLost", "StoreUnavailable", "SyncClient", "Tls", "Transaction",
-           "Unavailable", "UnknownOutcome", "Unsupported", "destroy", "find_leader",
+           "Unavailable", "UnknownOutcome", "Unsupported", "aio", "destroy", "find_leader",
            "list_archive", "open", "open_archive_at", "open_archive_reader", "open_reader",
            "parse_tuple_key", "restore", "restore_archive", "rotate_archive_key", "tuple_key",
            "tuple_range", "verify_archive"]
 
 
 def _import_lazily(name: str) -> object:
+    if name == "aio":
+        return importlib.import_module("firn.aio")
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     try:

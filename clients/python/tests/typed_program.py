@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A user's program, which types_test.py type-checks and never runs. In strict mode an ignore
 comment is an error unless the line has the named mistake, so each one asserts a refusal."""
+import asyncio
 from collections.abc import Mapping, MutableMapping
 from typing import Literal, assert_type
 
@@ -37,6 +38,28 @@ def mappings(database: firn.Database) -> tuple[MutableMapping[bytes, bytes], Map
     assert_type(database.scan().expires, float | None)
     assert_type(database.snapshot().sequence, int)
     return database, database.snapshot()
+
+
+async def asynchronous(names: dict[str, str]) -> None:
+    async def visit(transaction: firn.aio.Transaction) -> int:
+        transaction["visits"] = await transaction.get("visits", b"") + b"|"
+        return await transaction.count()
+
+    async with firn.aio.open("my.db", compression="zstd") as database:
+        await database.update(names)
+        assert_type(await asyncio.create_task(database.get("key")), bytes | None)
+        assert_type(await database.transact(visit), int)
+        assert_type([entry async for entry in database.scan(prefix="user:")], list[tuple[bytes, bytes]])
+        assert_type((await database.snapshot()).sequence, int)
+        assert_type(await database.backup(folder="backups"), str)
+        async with database.transaction() as transaction:
+            assert_type(transaction, firn.aio.Transaction)
+
+        database.put("key", "value")  # type: ignore[unused-coroutine]
+        database["key"]  # type: ignore[index]
+        await database.set_options(wal=False)  # type: ignore[call-arg]
+        await database.transact(lambda transaction: 7)  # type: ignore[arg-type,return-value]
+    await firn.aio.open("my.db", compression="snappy")  # type: ignore[arg-type]
 
 
 async def cluster() -> None:

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The writes of firn.aio, and its rare calls, which block on a worker.
+#include <cstdint>
+#include <optional>
+
+#include "async_source.h"
+#include "copied_change.h"
+#include "db/async/turns.h"
+#include "options.h"
+
+namespace firn::python {
+namespace {
+
+// Calls `work` with the database, on a worker.
+template <typename Work, typename... Convert>
+CallId StartJob(const AsyncSource& self, Work work, Convert... convert) {
+  return self.loop().Start(
+      Offload(JobKind::kOther,
+              [database = self.keyspace(), work = std::move(work)] { return work(*database); }),
+      std::move(convert)...);
+}
+
+CallId StartKeyspace(const AsyncSource& self, const Database& parent, const py::object& name,
+                     const py::dict& arguments) {
+  std::optional<KeyspaceOptions> options;
+  if (!arguments.empty()) {
+    options = KeyspaceOptionsOf(py::reinterpret_borrow<py::kwargs>(arguments));
+  }
+  const std::string bytes = BytesOfName(name);
+  return StartJob(
+      self,
+      [bytes, options](firn::Database& database) {
+        return options ? database.Keyspace(bytes, *options) : database.Keyspace(bytes);
+      },
+      // The call must not own the dependents, whose release needs the GIL.
+      [weak = std::weak_ptr(parent.dependents()),
+       full_name = parent.name() + "/" + bytes](firn::Database keyspace) -> py::object {
+        std::shared_ptr<Dependents> dependents = weak.lock();
+        if (dependents == nullptr) {
+          return py::none();  // No task waits for the call.
+        }
+        return py::cast(Database::AdoptKeyspace(std::move(dependents),
+                                                OpenDatabase(std::move(keyspace)), full_name));
+      });
+}
+
+CallId StartClosingKeyspace(const AsyncSource& self) {
+  const CallId id = StartJob(self, [](firn::Database& database) { return database.Close(); });
+  self.ReleaseKeyspace();
+  return id;
+}
+
+using Changes = std::vector<CopiedChange>;
+
+class ChangeCursor {
+ public:
+  ChangeCursor(async::Handle database, std::uint64_t sequence)
+      : database_(std::move(database)), sequence_(sequence) {}
+
+  static Task<Changes> Read(std::shared_ptr<ChangeCursor> self) {
+    FIRN_CO_TRY_ASSIGN(const async::Turns::Turn turn, co_await self->turns_->Take());
+    const auto job = [&self] { return self->ReadBlocking(); };
+    co_return co_await Offload(JobKind::kOther, job);
+  }
+
+ private:
+  static constexpr std::size_t kChangesMax = 256;
+  static constexpr std::size_t kBytesMax = std::size_t{256} << 10;
+
+  // The changes before an error are valid. If the error lasts, the next read reports it.
+  Result<Changes> ReadBlocking() {
+    if (!stream_) {
+      FIRN_TRY_ASSIGN(stream_, database_->ChangesSince(sequence_));
+    }
+    Changes changes;
+    for (std::size_t bytes = 0; changes.size() < kChangesMax && bytes < kBytesMax;) {
+      const Result<std::optional<Change>> next = stream_->Next();
+      if (!next && changes.empty()) {
+        return next.error();
+      }
+      if (!next || !*next) {
+        break;
+      }
+      const CopiedChange& change = changes.emplace_back(**next, *stream_);
+      bytes += change.key.size() + change.value.size();
+    }
+    return changes;
+  }
+
+  const async::Handle database_;
+  const std::uint64_t sequence_;
+  const std::shared_ptr<async::Turns> turns_ = std::make_shared<async::Turns>();
+  std::optional<ChangeStream> stream_;
+};
+
+Feed ChangesSince(const AsyncSource& self, std::uint64_t sequence) {
+  auto cursor = self.dependents().Add(std::make_shared<ChangeCursor>(self.keyspace(), sequence),
+                                      "change stream");
+  return {[loop = self.shared_loop(), cursor = std::move(cursor)] {
+    return loop->Start(ChangeCursor::Read(*cursor->Use()), [](const Changes& changes) {
+      py::list list;
+      for (const CopiedChange& change : changes) {
+        list.append(ObjectOf(change));
+      }
+      return list;
+    });
+  }};
+}
+
+template <typename Write>
+WriteBatch BatchWith(const Write& write) {
+  WriteBatch batch;
+  write(batch);
+  return batch;
+}
+
+// A call that takes operations may leave them empty.
+void DefineOperations(py::module_& module) {
+  py::class_<WriteBatch>(module, "_Operations", py::module_local())
+      .def_static("put",
+                  [](py::handle key, py::handle value) {
+                    return BatchWith([&](WriteBatch& to) { to.Put(TextOf(key), TextOf(value)); });
+                  })
+      .def_static("add",
+                  [](py::handle key, std::int64_t number) {
+                    return BatchWith([&](WriteBatch& to) { to.Add(TextOf(key), number); });
+                  })
+      .def_static(
+          "append",
+          [](py::handle key, py::handle bytes) {
+            return BatchWith([&](WriteBatch& to) { to.Append(TextOf(key), TextOf(bytes)); });
+          })
+      .def_static(
+          "delete",
+          [](py::handle key) { return BatchWith([&](WriteBatch& to) { to.Delete(TextOf(key)); }); })
+      .def_static("delete_range",
+                  [](py::handle lower, py::handle upper) {
+                    return BatchWith([&](WriteBatch& to) {
+                      to.DeleteRange(TextOf(lower), ViewOf(BoundOf(upper)));
+                    });
+                  })
+      .def_static("update", &BatchOfUpdate)
+      .def("copy", [](const WriteBatch& self) { return self; });
+}
+
+}  // namespace
+
+void DefineAsyncDatabase(py::module_& module, AsyncSourceClass& source) {
+  DefineOperations(module);
+  source
+      .def(
+          "write",
+          [](const AsyncSource& self, WriteBatch& operations, py::handle durability,
+             py::handle expire_after) {
+            const WriteOptions options = WriteOptionsOf(durability, expire_after);
+            self.BeforeWrite();
+            return self.loop().Start(async::Write(self.keyspace(), std::move(operations), options));
+          })
+      .def("keyspace", &StartKeyspace)
+      .def("is_open", &AsyncSource::has_keyspace)
+      .def("close_keyspace", &StartClosingKeyspace)
+      .def("keyspaces",
+           [](const AsyncSource& self) {
+             return StartJob(
+                 self, [](firn::Database& database) { return database.Keyspaces(); }, NamesOf);
+           })
+      .def("drop_keyspace",
+           [](const AsyncSource& self, const py::object& name) {
+             self.BeforeWrite();
+             return StartJob(self, [bytes = BytesOfName(name)](firn::Database& database) {
+               return database.DropKeyspace(bytes);
+             });
+           })
+      .def("settle",
+           [](const AsyncSource& self, const std::string& write_id) {
+             return StartJob(
+                 self, [write_id](firn::Database& database) { return database.Settle(write_id); },
+                 [](WriteOutcome outcome) { return py::cast(Name(outcome)); });
+           })
+      .def("estimate",
+           [](const AsyncSource& self, py::handle lower, py::handle upper) {
+             return StartJob(
+                 self,
+                 [from = std::string(TextOf(lower).view),
+                  to = std::optional<std::string>(ViewOf(BoundOf(upper)))](
+                     firn::Database& database) { return database.Estimate(from, to); },
+                 ReportOfEstimate);
+           })
+      .def("sync",
+           [](const AsyncSource& self) {
+             return StartJob(self, [](firn::Database& database) { return database.Sync(); });
+           })
+      .def("changes_since", &ChangesSince);
+}
+
+}  // namespace firn::python

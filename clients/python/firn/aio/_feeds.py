@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Scans and change streams, which fetch many items with one native call."""
+import collections
+import copy
+from collections.abc import AsyncIterator, Callable
+from typing import Any, Generic, TypeVar
+
+from firn import _engine, errors
+from firn.aio._driver import Driver
+from firn.aio._refusals import FOR, PICKLE, refuses
+from firn.change import Change
+
+_Yielded = TypeVar("_Yielded")
+_Row = tuple[bytes, bytes, float | None]
+
+
+@refuses(iter=FOR, reduce=PICKLE)
+class _Fetching(Generic[_Yielded]):
+    def __init__(self, owner: object, driver: Driver, feed: "_engine._Feed") -> None:
+        self._owner = owner  # It keeps the database open.
+        self._driver = driver
+        self._feed: "_engine._Feed | None" = feed
+        self._fetched: collections.deque[Any] = collections.deque()
+
+    async def _fetch(self) -> bool:
+        """Returns false at the end. Other tasks may take the items of this one's call."""
+        while not self._fetched and self._feed is not None:
+            if not await self._driver.fetch(self._feed, self._fetched):
+                break
+        return bool(self._fetched)
+
+
+class Scan(_Fetching[_Yielded], AsyncIterator[_Yielded]):
+    """An asynchronous iterator over one state of the data.
+
+    In a directory, it is the state at the creation of the scan. On a cluster, it is the state at
+    the first step. A cancelled step loses no entry. After an error, each further step raises that
+    error again.
+    """
+
+    def __init__(self, owner: object, driver: Driver, feed: "_engine._Feed",
+                 pick: Callable[[_Row], _Yielded]) -> None:
+        super().__init__(owner, driver, feed)
+        self._pick = pick
+        self._expires: float | None = None
+        self._error: errors.DatabaseError | None = None
+
+    @property
+    def expires(self) -> float | None:
+        """When the entry that the scan yielded last expires, in Unix seconds. It is `None` if that
+        entry never expires."""
+        return self._expires
+
+    def __aiter__(self) -> "Scan[_Yielded]":
+        return self
+
+    async def __anext__(self) -> _Yielded:
+        if not self._fetched:
+            await self._refill()
+        row = self._fetched.popleft()
+        self._expires = row[2]
+        return self._pick(row)
+
+    async def _refill(self) -> None:
+        if self._error is not None:  # A retry must not take a failed scan for a complete one.
+            raise copy.copy(self._error)
+        try:
+            if await self._fetch():
+                return
+        except errors.DatabaseError as error:
+            self._error, self._feed = copy.copy(error), None  # The copy refers to no frame.
+            raise
+        self._feed = None  # It pins old data.
+        raise StopAsyncIteration
+
+
+class ChangeStream(_Fetching[Change], AsyncIterator[Change]):
+    """An asynchronous iterator over past writes, which `Database.changes_since` returns.
+
+    The iteration stops once it has caught up. Iterate over the same stream again later to get newer
+    changes. A cancelled step loses no change.
+    """
+
+    def __aiter__(self) -> "ChangeStream":
+        return self
+
+    async def __anext__(self) -> Change:
+        if not self._fetched and not await self._fetch():
+            raise StopAsyncIteration
+        change: Change = self._fetched.popleft()
+        return change
