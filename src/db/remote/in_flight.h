@@ -70,6 +70,7 @@ class InFlight final : TaskRunner::Wait {
     return outcome;
   }
   void Cancel() override { pending_->Cancel(); }
+  bool is_commit() const override { return !std::is_same_v<T, ReadResponse>; }
   void OnEndOfTurn() override { pending_->Send(); }
 
   TaskRunner* runner_ = nullptr;
