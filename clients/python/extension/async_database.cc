@@ -13,12 +13,11 @@ namespace firn::python {
 namespace {
 
 // Calls `work` with the database, on a worker.
-template <typename Work, typename... Convert>
+template <JobKind Kind = JobKind::kOther, typename Work, typename... Convert>
 CallId StartJob(const AsyncSource& self, Work work, Convert... convert) {
-  return self.loop().Start(
-      Offload(JobKind::kOther,
-              [database = self.keyspace(), work = std::move(work)] { return work(*database); }),
-      std::move(convert)...);
+  return self.loop().Start(Offload(Kind, [database = self.keyspace(),
+                                          work = std::move(work)] { return work(*database); }),
+                           std::move(convert)...);
 }
 
 CallId StartKeyspace(const AsyncSource& self, const Database& parent, const py::object& name,
@@ -168,9 +167,10 @@ void DefineAsyncDatabase(py::module_& module, AsyncSourceClass& source) {
       .def("drop_keyspace",
            [](const AsyncSource& self, const py::object& name) {
              self.BeforeWrite();
-             return StartJob(self, [bytes = BytesOfName(name)](firn::Database& database) {
-               return database.DropKeyspace(bytes);
-             });
+             return StartJob<JobKind::kWrite>(
+                 self, [bytes = BytesOfName(name)](firn::Database& database) {
+                   return database.DropKeyspace(bytes);
+                 });
            })
       .def("settle",
            [](const AsyncSource& self, const std::string& write_id) {

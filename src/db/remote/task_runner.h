@@ -18,7 +18,7 @@ namespace firn {
 // What a blocking job does. Each kind has its own threads, so that one cannot starve another.
 enum class JobKind : std::uint8_t {
   kRead,   // Reads a directory.
-  kWrite,  // Writes to a directory. If a hold stops the job, it is run again as kHeld.
+  kWrite,  // Changes data. If a hold stops the job, it is run again as kHeld.
   kHeld,   // Waits for holds.
   kOther,  // Is rare, and may be slow: an open, a close, or a call about keyspaces or changes.
 };
