@@ -87,7 +87,7 @@ if(FIRN_SERVER)
   endforeach()
   add_subdirectory(clients/python)
   if(TARGET firn_proto)  # It makes its calls with gRPC's library.
-    add_subdirectory(bench/cluster)
+    add_subdirectory(bench/rivals/beside_etcd)
   endif()
 endif()
 if(FIRN_TESTS AND FIRN_SERVER)

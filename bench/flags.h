@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Command-line parsing, for both benchmarks.
+// Command-line parsing, for the compiled benchmarks.
 #pragma once
 
 #include <CLI/CLI.hpp>

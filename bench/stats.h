@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Latency histograms, medians across repeats and table formatting, for both benchmarks.
+// Latency histograms, medians across repeats and table formatting.
 #pragma once
 
 #include <algorithm>
@@ -106,15 +106,6 @@ class Samples {
     const std::vector<double> values = Sorted(system, figure);
     const std::size_t n = values.size();
     return n == 0 ? std::nullopt : std::optional((values[(n - 1) / 2] + values[n / 2]) / 2);
-  }
-  Figures Medians(const std::string& system) const {
-    Figures medians;
-    for (const auto& [key, values] : values_) {
-      if (key.first == system) {
-        medians[key.second] = *Median(system, key.second);
-      }
-    }
-    return medians;
   }
   std::size_t runs() const { return runs_; }  // The maximum over all systems.
 

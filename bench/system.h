@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Errors, signals, files and operating system counters, for both benchmarks.
+// Errors, signals, files and operating system counters, for the compiled benchmarks.
 #pragma once
 
 #include <fcntl.h>

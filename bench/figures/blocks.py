@@ -11,6 +11,16 @@ from .record_sets import SETS, SMALL_SETS
 from .results import RESULTS, Result, Results
 from .runner import ROOT
 
+EARLIER_METHOD = """
+
+These figures were measured by an earlier method. Except in the rows for libraries and Python, Firn's client was a minimal one
+for `KVService`. Where Firn's library runs on 64 threads, the client of each other system was one thread with 64 requests in flight.
+Each run was one stretch of 0.5 s, or of 3 s for the client libraries."""
+ZONES = """### Round trips
+
+Each of three nodes has its own zone, and the client shares one with a follower. A count is the time of the fastest call, divided by
+the round trip between zones."""
+
 
 def runs_of(count: float) -> str:
     return "one run" if count == 1 else f"medians of {count} interleaved runs"
@@ -134,11 +144,14 @@ def captions(results: Results) -> dict[str, str]:
 def cluster_blocks(results: Results) -> dict[str, str]:
     result = results["rivals"]
     valkey, postgres, etcd = (rival(results, name) for name in rivals.RIVALS)
+    round_trips = rivals.round_trips_table(results)
     return {
         "rivals": f"Firn runs beside {valkey}, {postgres} and {etcd}. Figures are "
                   f"{runs_of(result.sizes['rounds'])}.\n"
                   "All nodes and the client share the cores and one disk: "
-                  f"{result.machine['file_system']}, {result.machine['journal']}.",
+                  f"{result.machine['file_system']}, {result.machine['journal']}."
+                  + (EARLIER_METHOD if rivals.has_earlier_method(results) else ""),
+        "round-trips": f"{ZONES}\n\n{round_trips}" if round_trips else "",
         **{name: rivals.rates_table(results, section) for name, section in rivals.SECTIONS.items()},
         "costs": rivals.costs_table(results)}
 

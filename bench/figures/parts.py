@@ -2,6 +2,7 @@
 """The parts of the measurement: which benchmark each runs, and at which sizes."""
 import collections
 import dataclasses
+import os
 import pathlib
 import re
 import subprocess
@@ -161,8 +162,9 @@ def run_rivals(runner: Runner, sizes: Sizes, *words: object) -> Measured:
 
 
 def rivals(runner: Runner, sizes: Sizes) -> Measured:
+    needs_root = ["zones"] if os.geteuid() == 0 else []
     return run_rivals(runner, sizes, "--rivals", runner.install_rivals(), "--rows", "three-nodes",
-                      "one-node", "five-nodes", "tls", "libraries")
+                      "one-node", "five-nodes", "tls", "libraries", *needs_root)
 
 
 def sustained(runner: Runner, sizes: Sizes) -> Measured:
@@ -183,7 +185,7 @@ class Part:
 
 FULL_SETS: Sizes = {"set-megabytes-max": 200, "set-pods": 450}
 TRIAL_SETS: Sizes = {"set-megabytes-max": 1, "set-pods": 9, "repeats": 1, "effort": 0}
-TRIAL_RIVALS: Sizes = {"rounds": 1, "seconds": 0.05, "keys-max": 5000}
+TRIAL_RIVALS: Sizes = {"rounds": 1, "slices": 1, "seconds": 0.05, "keys-max": 5000}
 PARTS = {
     "records": Part(records, 11, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
     "dictionaries": Part(dictionaries, 4, 3, FULL_SETS | {"repeats": 3, "effort": 4}, TRIAL_SETS),
@@ -214,7 +216,7 @@ PARTS = {
                   "duration": 0.5, "compact-every": 0.2, "quiet": 0.3}),
     "kubernetes": Part(kubernetes, 4, 2, {"runs": 3, "nodes": 1000, "pods": 3000},
                        {"runs": 1, "nodes": 5, "pods": 10}),
-    "rivals": Part(rivals, 14, 8, {"rounds": 5}, TRIAL_RIVALS),
+    "rivals": Part(rivals, 20, 8, {"rounds": 5}, TRIAL_RIVALS),
 }
 # These run only if they are named, and no page is rendered from them.
 EXTRA_PARTS = {"sustained": Part(sustained, 8, 14, {"memory": DEFAULT_MEMORY_MIB}, TRIAL_RIVALS)}

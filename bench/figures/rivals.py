@@ -33,7 +33,8 @@ def operation_labels(kind: str) -> dict[str, str]:
 BASIC_LABELS = basic_labels("put") | basic_labels("get")
 SECTIONS = {
     "three-nodes": Section("Three nodes", "records", {
-        **operation_labels("put"), "python-puts": "puts from Python, one at a time",
+        **operation_labels("put"), "put-512": "puts, 512 in flight on one connection",
+        "python-puts": "puts from Python, one at a time",
         **operation_labels("get"), "get-lease": "gets with a leader lease, one at a time",
         "scan": "a scan of all keys"}),
     "setups": Section("Other cluster sizes and TLS", "records", {
@@ -43,13 +44,27 @@ SECTIONS = {
     "libraries": Section("Client libraries", "operations", {
         "python-gets": "gets from Python",
         "python-gets-tuned": "gets from Python, with redis-py tuned",
+        "get-asyncio": "gets from 64 asyncio tasks",
         "transfers": "transfers among 10,000 accounts",
+        "transfers-in-flight": "transfers, with Firn's library on one thread",
         "hot-transfers": "transfers among ten accounts"}),
 }
+ZONE_LABELS = {
+    "get-zones": "a get", "scan-zones": "a scan of 1,000 rows", "put-zones": "a put",
+    "transfer-zones": "a transfer", "five-reads-zones": "five reads in turn and a write",
+    "open-get-zones": "open, get and close, from a fourth zone",
+    "open-put-zones": "open, put and close, from a fourth zone"}
+
+
+def has_earlier_method(results: Results) -> bool:
+    """Whether the results are from before the benchmark used Firn's library in every row."""
+    return "put-512" not in results["rivals"].runs
 
 
 def rates_of(results: Results, section: Section) -> RunsByRow:
-    return {name: results["rivals"].runs[name][RATE] for name in section.labels}
+    runs = results["rivals"].runs
+    return {name: runs[name][RATE] for name in section.labels
+            if name in runs or not has_earlier_method(results)}
 
 
 def rival_tables(results: Results) -> dict[str, Table]:
@@ -84,6 +99,15 @@ def rates_table(results: Results, section: Section) -> str:
                       markdown.lowest_ratio(*pairs), markdown.percent(row.spread)])
     return markdown.table([f"{section.unit} a second", "row", *systems_in(rates).values(),
                            "ratio", "spread"], lines, 2)
+
+
+def round_trips_table(results: Results) -> str:
+    """Is empty if the benchmark could not create zones."""
+    runs = results["rivals"].runs
+    counts = {label: runs[name]["round_trips"] for name, label in ZONE_LABELS.items() if name in runs}
+    return markdown.table(["round trips between zones", *systems_in(counts).values()], (
+        [label, *(f"{min(counts[label][system]):.1f}" for system in systems_in(counts))]
+        for label in counts)) if counts else ""
 
 
 def costs_table(results: Results) -> str:

@@ -11,6 +11,10 @@ from .results import Results
 
 Tables = dict[str, Table]
 GENERATED_SET = "kubernetes"  # It compresses far better than the public sets.
+EARLIER_METHOD = """
+
+Where Firn uses 64 threads, Valkey and PostgreSQL get 64 concurrent requests on one connection. PostgreSQL commits those requests
+sequentially. The other rows use a minimal client instead of Firn's library."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -134,9 +138,10 @@ def machine(results: Results, path_to_root: str = "") -> str:
 
 
 def performance_blocks(results: Results, tables: Tables) -> dict[str, str]:
+    method = EARLIER_METHOD if rivals.has_earlier_method(results) else ""
     return {"conditions": f"The figures are for {machine(results, '../')}",
             "embedded": embedded(tables), "etcd": beside_etcd(results, tables),
-            "rivals": beside_valkey_and_postgres(tables), "archive": archive(results, tables),
+            "rivals": beside_valkey_and_postgres(tables) + method, "archive": archive(results, tables),
             "losses": losses(tables)}
 
 

@@ -18,6 +18,12 @@ void ThrowIfFailed(const Result<T>& result) {
   }
 }
 
+template <typename T>
+T ValueOrThrow(Result<T> result) {
+  ThrowIfFailed(result);
+  return *std::move(result);
+}
+
 // A line of input for the programs that get and put records.
 struct RunRequest {
   // Returns false at the end of the input.
@@ -39,9 +45,6 @@ struct RunReport {
     std::cout << R"({"seconds":)" << seconds << R"(,"attempts":)"
               << std::reduce(operations.begin(), operations.end(), retries) << R"(,"operations":[)"
               << Join(counts) << "]";
-    for (const auto& [name, value] : latencies.count() > 0 ? latencies.Quantiles() : Figures()) {
-      std::cout << ",\"" << name << "\":" << value;
-    }
     Strings buckets;
     latencies.ForEachBucket([&](std::chrono::nanoseconds end, std::uint64_t count) {
       buckets.push_back('[' + std::to_string(end.count()) + ',' + std::to_string(count) + ']');

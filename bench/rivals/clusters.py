@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Starts each system on loopback with the launcher of tests/harness. All of them acknowledge a write
-once a majority of the nodes has synced it."""
+"""Starts each system with the launcher of tests/harness. All of them acknowledge a write once
+a majority of the nodes has synced it."""
 import abc
 import collections
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -15,17 +16,20 @@ import signal
 import subprocess
 import tempfile
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, TypeVar
 
 import pki
 from comparisons import Setup
 from deferred_work import seconds_until_work
 from ports import free_address, free_port
 from program import run
-from servers import ANY_PORT, FirnServer, Server
+from servers import FirnServer, Server
 from waiting import SECONDS_MAX, until
+from zones import NETWORK, Loopback
 
 LEADER_LEASE = "100ms"
+
+SomeServer = TypeVar("SomeServer", bound=Server)
 
 
 def read_page(address: str, path: str) -> str:
@@ -37,19 +41,21 @@ def read_page(address: str, path: str) -> str:
 class Cluster(contextlib.ExitStack, abc.ABC):
     """Closing it ends its servers."""
 
-    protocol = "resp"  # For the wire client.
+    protocol = "resp"  # For the connections of wire/.
     replicas_awaited = 0  # By the client, after each write.
 
-    def __init__(self, program: pathlib.Path, setup: Setup) -> None:
+    def __init__(self, program: pathlib.Path, setup: Setup, network: Loopback = Loopback(),
+                 folder: pathlib.Path | None = None) -> None:
+        """The nodes' data and logs stay in `folder`. Without it, they are temporary."""
         super().__init__()
-        self.program, self.setup = program, setup
+        self.program, self.setup, self.network, self._folder = program, setup, network, folder
         self.servers: list[Server] = []
         self.address = ""  # For the system's own client library.
         self.port = 0  # The leader's.
         if setup.has_tls:
-            folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
-            stem = pki.issue(folder, "node", "IP:127.0.0.1")
-            self.certificate, self.key, self.ca = f"{stem}.pem", f"{stem}.key", f"{folder}/ca.pem"
+            issued = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
+            stem = pki.issue(issued, "node", "IP:127.0.0.1")
+            self.certificate, self.key, self.ca = f"{stem}.pem", f"{stem}.key", f"{issued}/ca.pem"
 
     @abc.abstractmethod
     def start(self) -> None:
@@ -58,15 +64,26 @@ class Cluster(contextlib.ExitStack, abc.ABC):
     def compact(self) -> None:
         """Does the background work that a fill leaves behind."""
 
-    def seconds_until_work(self) -> float:
+    def seconds_until_work(self, has_next_slice: bool) -> float:
         """Returns how soon the idle cluster may start work that it has deferred, or 0 for none."""
         return 0
+
+    def verify(self) -> None:
+        """Exits if the cluster has changed in a way that falsifies the results."""
 
     def wire_address(self) -> str:
         return f"{self.protocol} {self.port} {self.replicas_awaited} {self.setup.has_tls:d}"
 
-    def add_server(self, server: Server) -> Server:
-        self.servers.append(self.enter_context(server))
+    def add_server(self, kind: type[SomeServer]) -> SomeServer:
+        """Each node has the zone of its index."""
+        folder = None
+        if self._folder:
+            (folder := self._folder / f"node{len(self.servers) + 1}").mkdir(parents=True)
+            log = folder / "log"
+            self.callback(lambda: log.write_text(server.log(), "utf-8"))  # After the server's end.
+        server = self.enter_context(kind(folder))
+        server.wrapper = self.network.wrapper(len(self.servers))
+        self.servers.append(server)
         return server
 
     def pids(self) -> list[int]:
@@ -79,34 +96,82 @@ class Cluster(contextlib.ExitStack, abc.ABC):
         return [*parents, *map(int, children.split())]
 
 
-class FirnCluster(Cluster):
-    protocol = "h2"
+class RaftCluster(Cluster):
+    """It elects its leader, so a node may be killed. `address` of a server has etcd's API."""
+
     flags: Sequence[str] = ()
+
+    @abc.abstractmethod
+    def relaunch(self, server: Server) -> None:
+        """Starts a killed node on its old addresses, without waiting for it."""
+
+    @abc.abstractmethod
+    def await_ready(self) -> None:
+        """Waits until each node votes and knows the leader."""
+
+    @abc.abstractmethod
+    def is_leader(self, server: Server) -> bool:
+        pass
+
+    def leader(self) -> Server:
+        return until(lambda: next(filter(self.is_leader, self.servers), None), "a leader",
+                     *self.servers)
+
+
+class FirnCluster(RaftCluster):
+    has_etcd_api = False
 
     def start(self) -> None:
         self._last_metrics: list[dict[str, float]] = [{}] * self.setup.nodes
         for _ in range(self.setup.nodes):
-            server = self.launch_node()
-            server.await_ready()
-            server.await_condition(self._all_vote, "the new node's promotion")
-        hosts = ",".join(server.addresses["client"] for server in self.servers)
+            self.launch_node()
+            self.await_ready()
+        self._leader = self.leader()
+        # Between zones, a follower comes first, as it does for two of three applications.
+        order = self.servers[::-1] if self.setup.has_zones else self.servers
+        hosts = ",".join(server.addresses["client"] for server in order)
         self.address = f"firns://{hosts}?ca={self.ca}" if self.setup.has_tls else f"firn://{hosts}"
-        self._leader = until(self._find_leader, "a leader", *self.servers)
-        self.port = int(self._leader.addresses["client"].rpartition(":")[2])
 
-    def launch_node(self) -> Server:
-        settings = {"http_listen": ANY_PORT}
-        if self.servers:
-            settings["join"] = self.servers[0].addresses["client"]
+    def launch_node(self) -> None:
+        join = {"join": self.servers[0].addresses["client"]} if self.servers else {}
+        server = self.add_server(FirnServer)
+        server.program = self.program
+        server.serve(self._settings(server) | join, *self.flags)
+
+    def relaunch(self, server: Server) -> None:
+        assert isinstance(server, FirnServer)
+        server.serve(self._settings(server), *self.flags)
+
+    def await_ready(self) -> None:
+        for server in self.servers:
+            assert isinstance(server, FirnServer)
+            server.await_ready()
+            server.await_condition(functools.partial(self._knows_all_voters, server), "all voters")
+
+    def is_leader(self, server: Server) -> bool:
+        return self._status(server)["role"] == "leader"
+
+    def verify(self) -> None:
+        if self.setup.has_zones and not self.is_leader(self.servers[0]):
+            raise SystemExit("the leader has moved to another zone: measure again")
+
+    def wire_address(self) -> str:
+        return self.address
+
+    def _settings(self, server: Server) -> dict[str, object]:
+        any_port = f"{self.network.host(self.servers.index(server))}:0"
+        settings: dict[str, object] = {"listen": server.addresses.get("client", any_port),
+                                       "peer_listen": any_port, "http_listen": any_port}
+        if self.has_etcd_api:
+            settings["etcd_listen"] = server.address or any_port
+        if self.setup.has_zones:
+            settings["insecure"] = True
         if self.setup.has_lease:
             settings["leader_lease"] = LEADER_LEASE
         for prefix in ("tls", "peer_tls") if self.setup.has_tls else ():
             settings |= {f"{prefix}_certificate": self.certificate, f"{prefix}_key": self.key,
                          f"{prefix}_ca": self.ca}
-        server = self.add_server(FirnServer())
-        server.program = self.program
-        server.serve(settings, *self.flags)
-        return server
+        return settings
 
     def compact(self) -> None:
         tls = ["--tls-ca", self.ca] if self.setup.has_tls else []
@@ -115,9 +180,9 @@ class FirnCluster(Cluster):
                 run(*command, "--endpoints", address, "--node", address, "--timeout", SECONDS_MAX,
                     *tls, program=self.program)
 
-    def seconds_until_work(self) -> float:
+    def seconds_until_work(self, has_next_slice: bool) -> float:
         before, self._last_metrics = self._last_metrics, self.metrics()
-        return max(map(seconds_until_work, before, self._last_metrics))
+        return max(seconds_until_work(*node, has_next_slice) for node in zip(before, self._last_metrics))
 
     def metrics(self) -> list[dict[str, float]]:
         """Covers the initial nodes. A name without labels has the sum of all its series."""
@@ -151,11 +216,8 @@ class FirnCluster(Cluster):
     def _status(self, server: Server) -> Any:
         return json.loads(self._read_page(server, "/api/v1/status"))
 
-    def _find_leader(self) -> Server | None:
-        return next((node for node in self.servers if self._status(node)["role"] == "leader"), None)
-
-    def _all_vote(self) -> bool:
-        status = self._status(self.servers[-1])
+    def _knows_all_voters(self, server: Server) -> bool:
+        status = self._status(server)
         voters = sum(not member["is_learner"] for member in status["members"])
         return status["is_ready"] and voters == len(self.servers)
 
@@ -166,7 +228,7 @@ class FloorCluster(Cluster):
         self.port = self._start_node("leaseholder" if self.setup.has_lease else "leader", *followers)
 
     def _start_node(self, role: str, *followers: int) -> int:
-        server = self.add_server(Server())
+        server = self.add_server(Server)
         server.launch([self.program, role, server.directory / "log", *followers])
         server.await_log("listening on port")
         return int(server.log().split()[-1])
@@ -184,7 +246,7 @@ class ValkeyCluster(Cluster):
         until(lambda: all(map(self._syncs_writes, ports)), "the replicas", *self.servers)
 
     def _start_node(self, *flags: object) -> int:
-        server, port = self.add_server(Server()), free_port()
+        server, port = self.add_server(Server), free_port()
         listener = ["--port", port] if not self.setup.has_tls else [
             "--port", 0, "--tls-port", port, "--tls-replication", "yes", "--tls-auth-clients", "no",
             "--tls-cert-file", self.certificate, "--tls-key-file", self.key,
@@ -206,7 +268,7 @@ class ValkeyCluster(Cluster):
 class PostgresCluster(Cluster):
     protocol = "postgresql"
     SETTINGS = (
-        "listen_addresses=127.0.0.1", "unix_socket_directories=", "synchronous_commit=on",
+        "unix_socket_directories=", "synchronous_commit=on",
         "shared_buffers=256MB", "max_wal_size=4GB", "wal_keep_size=1GB", "jit=off",
         "plan_cache_mode=force_generic_plan", "random_page_cost=1.1",
         "max_parallel_workers_per_gather=0",
@@ -216,7 +278,7 @@ class PostgresCluster(Cluster):
 
     def start(self) -> None:
         nodes, self.port = self.setup.nodes, free_port()
-        self.address = (f"hostaddr=127.0.0.1 port={self.port} user=bench dbname=postgres "
+        self.address = (f"hostaddr={self.network.host(0)} port={self.port} user=bench dbname=postgres "
                         f"sslmode={'require' if self.setup.has_tls else 'disable'} gssencmode=disable")
         quorum = f"ANY {nodes // 2} (*)" if nodes > 1 else ""
         self._start_node(["initdb", "-U", "bench", "-A", "trust", "--no-locale"],
@@ -236,13 +298,17 @@ class PostgresCluster(Cluster):
         return self._run_tool("psql", "-XAtc", statement, self.address)
 
     def _start_node(self, create_data: list[str], *settings: str) -> None:
-        server = self.add_server(Server())
+        server = self.add_server(Server)
         if os.geteuid() == 0:  # PostgreSQL needs an unprivileged user.
             user = pwd.getpwnam("nobody")
             os.chown(server.directory, user.pw_uid, user.pw_gid)
-            server.wrapper = ("setpriv", f"--reuid={user.pw_uid}", f"--regid={user.pw_gid}",
-                              "--clear-groups", "--pdeathsig=keep", "--reset-env", "--")
+            server.wrapper += ("setpriv", f"--reuid={user.pw_uid}", f"--regid={user.pw_gid}",
+                               "--clear-groups", "--pdeathsig=keep", "--reset-env", "--")
         self._run_tool(*create_data, "--no-sync", "-D", server.directory)
+        settings += (f"listen_addresses={self.network.host(len(self.servers) - 1)}",)
+        if self.setup.has_zones:
+            (server.directory / "pg_hba.conf").write_text(
+                "".join(f"host {kind} all {NETWORK}.0/24 trust\n" for kind in ("all", "replication")))
         if self.setup.has_tls:
             settings += ("ssl=on",)
             for source, name in ((self.certificate, "server.crt"), (self.key, "server.key")):
@@ -257,26 +323,35 @@ class PostgresCluster(Cluster):
         return subprocess.check_output([*self.servers[0].wrapper, tool, *words[1:]], cwd="/")
 
 
-class EtcdCluster(Cluster):
+class EtcdCluster(RaftCluster):
     def start(self) -> None:
-        peers = {f"n{index}": f"http://127.0.0.1:{free_port()}" for index in range(self.setup.nodes)}
-        for name, peer in peers.items():
-            server = self.add_server(Server())
+        self._peers = {self.add_server(Server): f"http://{free_address()}"
+                       for _ in range(self.setup.nodes)}
+        for server in self.servers:
             server.address = free_address()
-            server.launch([
-                self.program, f"--name={name}", f"--data-dir={server.directory}",
-                *(f"--{flag}-client-urls=http://{server.address}"
-                  for flag in ("listen", "advertise")),
-                *(f"--{flag}-peer-urls={peer}" for flag in ("listen", "initial-advertise")),
-                "--initial-cluster=" + ",".join(map("=".join, peers.items())),
-                "--logger=zap", "--log-level=error"])
+            self._launch(server, "new")
+        self.await_ready()
+        self.address = self.leader().address
+
+    def relaunch(self, server: Server) -> None:
+        self._launch(server, "existing")
+
+    def await_ready(self) -> None:
         for server in self.servers:
             server.await_answer()
-        self.address = until(self._leader_address, "a leader", *self.servers)
 
-    def _leader_address(self) -> str | None:
-        return next((server.address for server in self.servers
-                     if "etcd_server_is_leader 1" in read_page(server.address, "/metrics")), None)
+    def is_leader(self, server: Server) -> bool:
+        return "etcd_server_is_leader 1" in read_page(server.address, "/metrics")
+
+    def _launch(self, server: Server, state: str) -> None:
+        members = (f"n{index}={peer}" for index, peer in enumerate(self._peers.values()))
+        server.launch([
+            self.program, f"--name=n{self.servers.index(server)}",
+            f"--data-dir={server.directory}/data",
+            *(f"--{flag}-client-urls=http://{server.address}" for flag in ("listen", "advertise")),
+            *(f"--{flag}-peer-urls={self._peers[server]}" for flag in ("listen", "initial-advertise")),
+            f"--initial-cluster={','.join(members)}", f"--initial-cluster-state={state}",
+            "--logger=zap", "--log-level=error", *self.flags])
 
 
 CLUSTERS = {"firn": FirnCluster, "before": FirnCluster, "valkey": ValkeyCluster,

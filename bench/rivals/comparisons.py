@@ -6,6 +6,8 @@ import sys
 
 HERE = pathlib.Path(__file__).parent
 CONCURRENCY = 64
+FOLLOWER_ZONE, EMPTY_ZONE = 1, 3  # Of zones.py. The node in zone 0 leads.
+ROUND_TRIP_SECONDS = 0.05  # Between zones. It is so long that processing adds little to a count.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -14,7 +16,9 @@ class Setup:
     nodes: int = 3
     has_tls: bool = False
     has_lease: bool = False
-    only_for: str = ""  # Names a row whose client needs an empty store.
+    has_zones: bool = False
+    label: str = ""  # Separates rows whose clients would disturb each other's keys.
+    is_prepared: bool = True  # Whether to compact after the fill, and to warm the caches.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -24,6 +28,8 @@ class Client:
     keys: int = 200_000
     clients: int = CONCURRENCY
     last_arguments: tuple[str, ...] = ()
+    zone: int = EMPTY_ZONE
+    takes_wire_address: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,30 +37,40 @@ class Row:
     workload: dict[str, Client]  # By system.
     request: str = ""
     setup: Setup = Setup()
-    seconds: float = 0.5
-    reference: str = ""  # A request that precedes each run, to compare their median latencies.
+    seconds: float = 0.5  # Of a run, which is the sum of its slices.
+    slices: int = 10
+    reference: str = ""  # A request that precedes each slice, to compare their median latencies.
     counts_system_calls: bool = False
 
     @property
     def writes(self) -> bool:
-        return self.request.startswith("put")
+        return not self.request.startswith(("get", "burst", "scan", "open-get"))
 
 
 def request(operation: str, connections: int = 1, depth: int = 1, batch: int = 1) -> str:
     return f"{operation} {connections} {depth} {batch}"
 
 
-WIRE = Client(("firn-bench-wire",))
-THREADS = Client(("firn-bench-threads",))
+def python_script(name: str) -> tuple[str, ...]:
+    return sys.executable, "-B", str(HERE / name)
+
+
+ASYNC = Client(("firn-bench-async",), takes_wire_address=True)
+THREADS = Client(("firn-bench-threads",), takes_wire_address=True)
+ONE_THREAD = dataclasses.replace(THREADS, clients=1)
+TRANSFERS = Client(("firn-bench-transfers",), clients=32)
 PROMISES = Client(("node", str(HERE / "promises.js")), keys=10_000)
-PYTHON = Client((sys.executable, "-B", str(HERE / "python_calls.py")), keys=10_000, clients=1)
+PYTHON = Client(python_script("python_calls.py"), keys=10_000, clients=1)
+TASKS = Client(python_script("python_tasks.py"), keys=10_000)
+STEPS = Client(python_script("python_steps.py"), keys=1000, clients=1)
 PRODUCTS = ("firn", "valkey", "postgres")
-ALL_ON_WIRE = dict.fromkeys((*PRODUCTS, "floor"), WIRE)
+ALL_ASYNC = dict.fromkeys((*PRODUCTS, "floor"), ASYNC)
 
 
 def basic_rows(operation: str, setup: Setup = Setup(), suffix: str = "") -> dict[str, Row]:
-    workload = dict.fromkeys(PRODUCTS, WIRE) if setup.has_tls else ALL_ON_WIRE
-    return {operation + suffix: Row(workload, request(operation), setup, counts_system_calls=True),
+    workload = dict.fromkeys(PRODUCTS, ASYNC) if setup.has_tls else ALL_ASYNC
+    return {operation + suffix: Row(workload | {"firn": ONE_THREAD}, request(operation), setup,
+                                    counts_system_calls=True),
             f"{operation}-connections{suffix}": Row(workload, request(operation, CONCURRENCY), setup)}
 
 
@@ -62,45 +78,60 @@ def setup_rows(setup: Setup, suffix: str) -> dict[str, Row]:
     return basic_rows("get", setup, suffix) | basic_rows("put", setup, suffix)
 
 
-def from_one_client(operation: str, firn_client: Client) -> Row:
-    return Row(ALL_ON_WIRE | {"firn": firn_client}, request(operation, depth=CONCURRENCY))
-
-
 def operation_rows(operation: str) -> dict[str, Row]:
     return {**basic_rows(operation),
-            f"{operation}-pipelined": from_one_client(operation, WIRE),
-            f"{operation}-threads": from_one_client(operation, THREADS),
-            f"{operation}-batches": Row(ALL_ON_WIRE, request(operation, 8, batch=100))}
+            f"{operation}-pipelined": Row(ALL_ASYNC, request(operation, depth=CONCURRENCY)),
+            f"{operation}-threads": Row(dict.fromkeys(ALL_ASYNC, THREADS), request(operation),
+                                        Setup(label="threads"), seconds=1),
+            f"{operation}-batches": Row(ALL_ASYNC, request(operation, 8, batch=100))}
+
+
+def own_setup(label: str, nodes: int = 3) -> Setup:
+    return Setup(nodes, label=label, is_prepared=False)
 
 
 def python_gets(name: str, *flags: str) -> dict[str, Row]:
     workload = {"firn": PYTHON, "valkey": dataclasses.replace(PYTHON, last_arguments=flags)}
-    return {name: Row(workload, request("get"), Setup(nodes=1, only_for=name), seconds=3)}
+    return {name: Row(workload, request("get"), own_setup(name, nodes=1))}
 
 
-def transfers(name: str, accounts: int, *rivals: str) -> dict[str, Row]:
-    suffixes = {"firn": "", **{rival: f"-{rival}" for rival in rivals}}
-    workload = {system: Client((f"firn-bench-transfers{suffix}",), accounts, clients=32)
-                for system, suffix in suffixes.items()}
-    return {name: Row(workload, setup=Setup(only_for=name), seconds=3)}
+def transfers(name: str, accounts: int, *rivals: str, flags: tuple[str, ...] = ()) -> dict[str, Row]:
+    client = dataclasses.replace(TRANSFERS, keys=accounts)
+    workload = {"firn": dataclasses.replace(client, last_arguments=flags), **{
+        rival: dataclasses.replace(client, command=(f"firn-bench-transfers-{rival}",))
+        for rival in rivals}}
+    return {name: Row(workload, setup=own_setup(name), seconds=2)}
+
+
+def zone_rows(zone: int, *operations: str) -> dict[str, Row]:
+    workload = dict.fromkeys(("firn", "postgres"), dataclasses.replace(STEPS, zone=zone))
+    return {f"{operation}-zones": Row(workload, request(operation),
+                                      Setup(has_zones=True, is_prepared=False), 0.01, slices=2)
+            for operation in operations}
 
 
 GROUPS = {
     "three-nodes": {
         **operation_rows("get"),
-        "get-after-burst": Row(ALL_ON_WIRE, request("burst", depth=16), reference=request("get")),
-        "scan": Row({"firn": WIRE, "postgres": WIRE}, request("scan")),
+        "get-after-burst": Row(ALL_ASYNC, request("burst", depth=16), reference=request("get")),
+        "scan": Row({"firn": ASYNC, "postgres": ASYNC}, request("scan"), slices=2),
         **operation_rows("put"),
+        # PostgreSQL would commit them one after another, for many times the length of a slice.
+        "put-512": Row(dict.fromkeys(("firn", "valkey", "floor"), ASYNC), request("put", depth=512)),
         "python-puts": Row(dict.fromkeys(PRODUCTS, PYTHON), request("put")),
         "get-lease": basic_rows("get", Setup(has_lease=True))["get"]},
     "one-node": setup_rows(Setup(nodes=1), "-1-node"),
     "five-nodes": setup_rows(Setup(nodes=5), "-5-nodes"),
     "tls": setup_rows(Setup(has_tls=True), "-tls"),
-    "nodejs": {f"{operation}-promises": from_one_client(operation, PROMISES)
-               for operation in ("get", "put")},
+    "nodejs": {f"{operation}-promises": Row(dict.fromkeys(("firn", "valkey"), PROMISES),
+                                            request(operation)) for operation in ("get", "put")},
     "libraries": {**python_gets("python-gets"), **python_gets("python-gets-tuned", "--tuned"),
+                  "get-asyncio": Row(dict.fromkeys(("firn", "valkey"), TASKS), request("get")),
                   **transfers("transfers", 10_000, "postgres", "etcd"),
+                  **transfers("transfers-in-flight", 10_000, "postgres", flags=("--in-flight",)),
                   **transfers("hot-transfers", 10, "postgres")},
+    "zones": {**zone_rows(FOLLOWER_ZONE, "get", "scan", "put", "transfer", "five-reads"),
+              **zone_rows(EMPTY_ZONE, "open-get", "open-put")},
 }
 ROWS = {name: row for group in GROUPS.values() for name, row in group.items()}
 LOADS = ("compacting", "sustained", "joining")  # Only Firn runs these: see loads.py.

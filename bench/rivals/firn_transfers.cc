@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Transfers through Database::Transact. The address is the URL of a cluster.
-#include "firn/database.h"
+// Transfers through Database::Transact or AsyncDatabase::Transact. The address is a cluster's URL.
+#include "firn/async.h"
 #include "keys.h"
 #include "rivals/client_program.h"
 #include "rivals/transfers.h"
@@ -16,6 +16,40 @@ std::string AccountKey(std::size_t account) {
   std::string key(8, '0');
   WriteDigits(account, key.data(), key.data() + key.size());
   return key;
+}
+
+using Values = std::vector<std::optional<std::string>>;
+
+void WriteBalances(auto& transaction, const Transfer& transfer, const Values& values) {
+  const Transfer::Balances balances =
+      transfer.Apply({std::stoll(values.at(0).value()), std::stoll(values.at(1).value())});
+  for (std::size_t i = 0; i < balances.size(); ++i) {
+    transaction.Put(AccountKey(transfer.accounts[i]), std::to_string(balances[i]));
+  }
+}
+
+// The callback of each transfer starts the next.
+void StartTransfers(const AsyncDatabase& bank, Teller& teller, SteadyClock::time_point end) {
+  if (SteadyClock::now() >= end) {
+    return;
+  }
+  const Transfer transfer = teller.DrawTransfer();
+  const auto body = [&teller, transfer](const AsyncTransaction& transaction) {
+    ++teller.attempts;
+    transaction.MultiGet({AccountKey(transfer.accounts[0]), AccountKey(transfer.accounts[1])},
+                         [transaction, transfer](const Result<Values>& values) {
+                           if (!values) {
+                             return transaction.Fail(values.error());
+                           }
+                           WriteBalances(transaction, transfer, *values);
+                           transaction.Commit();
+                         });
+  };
+  bank.Transact(body, [&bank, &teller, transfer, end](const Result<void>& committed) {
+    ThrowIfFailed(committed);
+    teller.RecordCommit(transfer);
+    StartTransfers(bank, teller, end);
+  });
 }
 
 class FirnBankClient final : public BankClient {
@@ -42,13 +76,19 @@ class FirnBankClient final : public BankClient {
       if (!values) {
         return values.error();
       }
-      const Transfer::Balances balances =
-          transfer.Apply({std::stoll(values->at(0).value()), std::stoll(values->at(1).value())});
-      transaction.Put(first, std::to_string(balances[0]));
-      transaction.Put(second, std::to_string(balances[1]));
+      WriteBalances(transaction, transfer, *values);
       return {};
     }));
     return attempts;
+  }
+
+  void RunInFlight(std::span<Teller> tellers, SteadyClock::time_point end) override {
+    CallbackQueue queue = ValueOrThrow(CallbackQueue::New());
+    const AsyncDatabase bank(queue, database_);
+    for (Teller& teller : tellers) {
+      StartTransfers(bank, teller, end);
+    }
+    queue.Run();
   }
 
   std::vector<std::int64_t> ReadBalances() override {
@@ -67,9 +107,7 @@ class FirnBankClient final : public BankClient {
 
 int RunFirnTransfers(const Strings& arguments) {
   return RunTransfers(arguments, [](const std::string& url) {
-    Result<Database> database = Database::Open(url);
-    ThrowIfFailed(database);
-    return std::make_unique<FirnBankClient>(*std::move(database));
+    return std::make_unique<FirnBankClient>(ValueOrThrow(Database::Open(url)));
   });
 }
 

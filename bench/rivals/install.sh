@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# install.sh [FOLDER] installs the rivals of measure.py and their clients. Needs micromamba and Go 1.26.
+# install.sh [FOLDER] installs the rivals of measure.py and their clients. Needs micromamba, npm and Go 1.26.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 folder=$(realpath -m "${1:-$here/../../build/rivals}")
@@ -9,6 +9,7 @@ folder=$(realpath -m "${1:-$here/../../build/rivals}")
   micromamba create -y -p "$folder" -c conda-forge postgresql=18.6 valkey-server=9.1.0 >/dev/null
 /usr/bin/python3 -m pip install --quiet --upgrade --target "$folder/python" redis==8.2.1 hiredis==3.5.0 \
   'psycopg[binary]==3.3.11'
+npm install --silent --prefix "$folder/node" --ignore-scripts --no-audit --no-fund ioredis@6.2.0
 # Debian and conda-forge have only etcd 3.4. Without loads, this script just builds the current one.
 /usr/bin/python3 "$here/../requests/measure.py" firn --folder "$folder/requests" --loads >/dev/null
 ln -sf ../requests/etcd "$folder/bin/etcd"

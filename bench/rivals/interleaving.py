@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Measures the rows of comparisons.py. The systems take turns, while the others are idle."""
+"""Measures the rows of comparisons.py. The systems take turns in short slices, while the others are
+idle. So the runs of one round cover the same stretch of time, and share the machine's slow spells."""
 import argparse
 import dataclasses
 import subprocess
 import sys
 from collections.abc import Iterator
 
-from comparisons import ROWS, Client, Row, Setup, request
+from comparisons import ROUND_TRIP_SECONDS, ROWS, THREADS, TRANSFERS, Client, Row, Setup, request
 from launcher import Launcher, find_program, rotations
-from runs import ClientProgram, Runs
+from runs import ClientProgram, Figures, Report, Runs
 
 WARM_UP_SHARE = 1 / 3  # Of a run.
 WARM_UP_READS_PER_KEY = 2
@@ -19,32 +20,61 @@ def supports_leases(program: str) -> bool:
     return b"--leader-lease" in subprocess.check_output([find_program(program), "serve", "--help"])
 
 
+def client_before(client: Client, options: argparse.Namespace) -> Client | None:
+    """With --before-clients, the second build runs its own blocking programs, and nothing else."""
+    if not options.before_clients:
+        return client
+    if client.command not in (THREADS.command, TRANSFERS.command):
+        return None
+    program = find_program(options.before).with_name(client.command[0])
+    return dataclasses.replace(client, command=(str(program),), last_arguments=())
+
+
 def select_rows(options: argparse.Namespace) -> dict[str, Row]:
     """Keeps only the chosen rows and systems. Fails before any run if a client is missing."""
     rows = {}
     for name, row in ((name, row) for name, row in ROWS.items() if name in options.rows):
-        clients = row.workload | {"before": row.workload["firn"]}
-        workload = {system: clients[system] for system in options.systems if system in clients}
-        if row.setup.has_lease and options.before and not supports_leases(options.before):
+        clients = row.workload | {"before": client_before(row.workload["firn"], options)}
+        workload = {system: client for system in options.systems if (client := clients.get(system))}
+        if row.setup.has_lease and "before" in workload and not supports_leases(options.before):
             print(f"{name} skips {options.before}, which has no --leader-lease", file=sys.stderr)
             del workload["before"]
         for client in workload.values():
             find_program(client.command[0])
         if workload:
             rows[name] = dataclasses.replace(row, workload=workload,
-                                             seconds=options.seconds or row.seconds)
+                                             seconds=options.seconds or row.seconds,
+                                             slices=options.slices or row.slices)
     return rows
 
 
-def measure_row(row: Row, clients: dict[str, ClientProgram], rounds: int) -> Runs:
-    runs: Runs = {system: [] for system in clients}
-    for client in clients.values():
-        client.run(row.seconds * WARM_UP_SHARE, row.request)
-    for system in rotations(clients, rounds):
-        reference = clients[system].run(row.seconds, row.reference) if row.reference else {}
-        runs[system].append(run := clients[system].run(row.seconds, row.request))
-        if reference:
+def measure_round(row: Row, clients: dict[str, ClientProgram]) -> dict[str, Figures]:
+    """Returns one run of each system."""
+    seconds = row.seconds / row.slices
+    slices: dict[str, list[Report]] = {system: [] for system in clients}
+    references: dict[str, list[Report]] = {system: [] for system in clients}
+    for system in rotations(clients, row.slices):
+        if row.reference:
+            references[system].append(
+                clients[system].run_slice(seconds, row.reference, writes=False, is_last=False))
+        is_last = len(slices[system]) == row.slices - 1
+        slices[system].append(clients[system].run_slice(seconds, row.request, row.writes, is_last))
+    runs = {system: Report.sum_of(slices[system]).figures() for system in clients}
+    for system, run in runs.items():
+        if row.reference:
+            reference = Report.sum_of(references[system]).figures()
             run["p50_over_reference"] = run["p50_us"] / reference["p50_us"]
+        if row.setup.has_zones:  # A busy machine only adds time, so the fastest call is the truest.
+            nanoseconds, _ = min(Report.sum_of(slices[system]).histogram)
+            run["round_trips"] = nanoseconds / 1e9 / ROUND_TRIP_SECONDS
+    return runs
+
+
+def measure_row(row: Row, clients: dict[str, ClientProgram], rounds: int) -> Runs:
+    for client in clients.values():
+        client.run_slice(row.seconds * WARM_UP_SHARE, row.request, row.writes, is_last=True)
+    measured = [measure_round(row, clients) for _ in range(rounds)]
+    runs = {system: [each[system] for each in measured] for system in clients}
     if row.counts_system_calls:  # In a separate run, because counting slows the servers down.
         for system, client in clients.items():
             runs[system][0] |= client.count_system_calls(row.seconds, row.request)
@@ -69,11 +99,11 @@ def fill_clusters(launcher: Launcher, setup: Setup,
                 programs[system, client] = program = launcher.start_client(client, cluster)
                 program.start_run(0, row.request)
                 program.await_report()  # It follows the fill.
-        if not setup.only_for:
+        if setup.is_prepared:
             cluster.compact()
     launcher.sync_disk()
     readers = {pair for row in rows if not row.writes for pair in row.workload.items()}
-    for system, client in () if setup.only_for else readers:
+    for system, client in readers if setup.is_prepared else ():
         warm_cache(programs[system, client], launcher.keys_of(client))
     for program in programs.values():
         program.await_idle()

@@ -10,8 +10,9 @@ import sys
 from collections.abc import Iterable, Iterator
 
 from clusters import CLUSTERS, Cluster, FirnCluster
-from comparisons import WIRE, Client, Setup
+from comparisons import ROUND_TRIP_SECONDS, Client, Setup
 from runs import ClientProgram
+from zones import Loopback, Zones
 
 
 def find_program(name: str) -> pathlib.Path:
@@ -34,20 +35,26 @@ class Launcher(contextlib.ExitStack):
     def __init__(self, options: argparse.Namespace) -> None:
         super().__init__()
         self._options = options
+        self._zones: Zones | None = None
 
     def start_cluster(self, system: str, setup: Setup) -> Cluster:
         program = find_program(getattr(self._options, system))
-        cluster = self.enter_context(CLUSTERS[system](program, setup))
+        if setup.has_zones and not self._zones:
+            self._zones = self.enter_context(Zones())
+        cluster = self.enter_context(CLUSTERS[system](program, setup, self._zones or Loopback()))
         if isinstance(cluster, FirnCluster):
             cluster.flags = [f"--memory={self._options.memory}MiB",
                              *shlex.split(self._options.firn_flags)]
+        self._set_round_trip(0)  # PostgreSQL copies its whole directory to each standby.
         cluster.start()
+        self._set_round_trip(ROUND_TRIP_SECONDS)
         return cluster
 
     def start_client(self, client: Client, cluster: Cluster) -> ClientProgram:
-        address = cluster.wire_address() if client.command == WIRE.command else cluster.address
-        program = ClientProgram([*client.command, address, str(self.keys_of(client)),
-                                 str(client.clients), *client.last_arguments], cluster)
+        address = cluster.wire_address() if client.takes_wire_address else cluster.address
+        program = ClientProgram(
+            [*cluster.network.wrapper(client.zone), *client.command, address,
+             str(self.keys_of(client)), str(client.clients), *client.last_arguments], cluster)
         self.callback(program.close)
         return program
 
@@ -56,3 +63,7 @@ class Launcher(contextlib.ExitStack):
 
     def sync_disk(self) -> None:
         subprocess.run(["sync", "--file-system", self._options.data], check=True)
+
+    def _set_round_trip(self, seconds: float) -> None:
+        if self._zones:
+            self._zones.round_trip_seconds = seconds

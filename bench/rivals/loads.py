@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from bench.figures.rivals import RATE
 from clusters import FirnCluster
-from comparisons import CONCURRENCY, WIRE, Setup, request
+from comparisons import ASYNC, CONCURRENCY, Setup, request
 from latencies import Histogram, pooled_latencies
 from launcher import Launcher, rotations
 from runs import Figures, Runs
@@ -35,12 +35,12 @@ THREADS_SHOWN = 9
 
 
 class DocumentLoad:
-    """Runs the wire client in steps, and adds the nodes' figures to those of each step."""
+    """Runs firn-bench-async in steps, and adds the nodes' figures to those of each step."""
 
     def __init__(self, launcher: Launcher, system: str, records: int, document_bytes: int) -> None:
         cluster = launcher.start_cluster(system, Setup())
         assert isinstance(cluster, FirnCluster)
-        client = dataclasses.replace(WIRE, keys=records, last_arguments=(str(document_bytes),))
+        client = dataclasses.replace(ASYNC, keys=records, last_arguments=(str(document_bytes),))
         self.cluster, self.client = cluster, launcher.start_client(client, cluster)
         self.records, self.loaded = launcher.keys_of(client), 0
         self._threads, self._counters = ThreadMeter(), dict.fromkeys(COUNTERS, 0.0)

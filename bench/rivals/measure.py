@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares a Firn cluster with Valkey, PostgreSQL, etcd and a minimal server, with equal durability.
-Prints the medians of interleaved runs as Markdown. bench/README.md has the method."""
+Prints the medians of paired runs as Markdown. bench/README.md has the method."""
 import argparse
 import contextlib
 import io
@@ -11,8 +11,8 @@ import sys
 import tempfile
 
 from comparisons import GROUPS, LOADS, ROWS
+from paths import ROOT, extend_import_path, firn_packages
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 SERVERS = {"firn": "firn", "valkey": "valkey-server", "postgres": "postgres", "etcd": "etcd",
            "floor": "firn-bench-floor"}
 
@@ -33,11 +33,14 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--systems", nargs="+", choices=SERVERS, default=list(SERVERS))
     parser.add_argument("--seconds", type=float,
                         help="the length of each run, or of each step of a load; depends on the row")
+    parser.add_argument("--slices", type=int, help="the slices of each run; depends on the row")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--keys-max", type=int, default=sys.maxsize, metavar="N",
                         help="shrink the data of all rows, for a trial")
     parser.add_argument("--before", metavar="PROGRAM",
                         help="a second build of firn, which takes turns with the other systems")
+    parser.add_argument("--before-clients", action="store_true",
+                        help="give --before its own blocking clients, and skip it in other rows")
     parser.add_argument("--memory", type=int, default=256, metavar="MIB",
                         help="the memory budget of each Firn node")
     parser.add_argument("--firn-flags", default="", metavar="FLAGS", help="more flags for firn serve")
@@ -46,16 +49,18 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/release",
                         help="the build that has Firn, its Python module and the C++ clients")
     parser.add_argument("--rivals", type=pathlib.Path, default=ROOT / "build/rivals",
-                        help="has the other programs in bin/, and the Python clients in python/")
+                        help="has the other programs in bin/, and their libraries in python/ and node/")
     for system, program in SERVERS.items():
         parser.add_argument(f"--{system}", default=program, metavar="PROGRAM",
                             help=f"another build of {program}")
     parser.add_argument("--data", default="/var/tmp", help="a folder on the disk to measure")
     parser.add_argument("--json", type=pathlib.Path, help="also write every run to this file")
     options = parser.parse_args()
-    for name in ("seconds", "rounds", "keys_max", "memory"):
+    for name in ("seconds", "slices", "rounds", "keys_max", "memory"):
         if (value := getattr(options, name)) is not None and value <= 0:
             parser.error(f"--{name.replace('_', '-')} must be positive")
+    if options.before_clients and not options.before:
+        parser.error("--before-clients needs --before")
     options.rows = [row for name in options.rows for row in GROUPS.get(name, [name])]
     if options.before:
         options.systems.insert(1, "before")
@@ -63,11 +68,12 @@ def parse_options() -> argparse.Namespace:
 
 
 def configure_paths(options: argparse.Namespace) -> None:
-    packages = [str(ROOT / "clients/python"), f"{options.build}/proto/python"]
-    sys.path[:0] = [str(ROOT / "tests/harness"), *packages]
-    sys.path += [str(ROOT), str(ROOT / "tests/etcd")]
+    options.build, options.rivals = options.build.absolute(), options.rivals.absolute()
+    extend_import_path(options.build)
     os.environ["FIRN_LEVEL"] = str(options.nodejs.absolute())
-    os.environ["PYTHONPATH"] = os.pathsep.join([*packages, f"{options.rivals}/python"])
+    os.environ["NODE_PATH"] = f"{options.rivals}/node/node_modules"
+    os.environ["PYTHONPATH"] = os.pathsep.join(
+        [*firn_packages(options.build), f"{options.rivals}/python"])
     os.environ["PATH"] = os.pathsep.join(
         [f"{options.build}/bin", f"{options.rivals}/bin", *os.get_exec_path()])
     tempfile.tempdir = os.path.abspath(options.data)
@@ -92,7 +98,7 @@ def measure(options: argparse.Namespace) -> dict[str, object]:
     tables.print_conditions(pathlib.Path(options.data), versions)
     results = {}
     if rows:
-        print(f"Figures are medians of interleaved runs, {options.rounds} for each system.\n\n"
+        print(f"Figures are medians of paired runs, {options.rounds} for each system.\n\n"
               + tables.DETAILS_HEAD)
     for name, runs in measure_rows(rows, options):
         tables.print_details(name, runs)

@@ -26,6 +26,7 @@ class RecordModel {
     }
   }
 
+  char prefix() const { return prefix_; }
   std::size_t size() const { return versions_.size(); }
   void Update(std::size_t record) { ++versions_[record]; }
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Drives a client program, and measures its runs.
+"""Drives a client program, and measures its slices.
 
 A client program takes the arguments ADDRESS KEYS CLIENTS, fills the store and connects. Each line
 of its input is a number of seconds, followed by the row's request, if any: OPERATION CONNECTIONS
@@ -13,9 +13,10 @@ import select
 import statistics
 import subprocess
 import typing
+from collections.abc import Sequence
 
 from clusters import Cluster
-from latencies import Histogram
+from latencies import Histogram, pooled_latencies
 from usage import await_idle, cpu_nanoseconds, system_calls_per_operation
 
 TIMEOUT_SECONDS = 120
@@ -31,7 +32,15 @@ class Report:
     attempts: int
     operations: list[int]  # By client.
     histogram: Histogram  # Optional.
-    latencies: Figures  # All other fields, such as p99_us.
+    cpu_seconds: tuple[float, float] | None = None  # Of the client and of the servers, if measured.
+
+    @staticmethod
+    def sum_of(slices: Sequence["Report"]) -> "Report":
+        cpu = [each.cpu_seconds for each in slices if each.cpu_seconds]
+        return Report(sum(each.seconds for each in slices), sum(each.attempts for each in slices),
+                      list(map(sum, zip(*(each.operations for each in slices)))),
+                      [bucket for each in slices for bucket in each.histogram],
+                      (sum(client for client, _ in cpu), sum(servers for _, servers in cpu)))
 
     @property
     def total(self) -> int:
@@ -43,7 +52,9 @@ class Report:
         return {"operations_per_second": self.total / self.seconds,
                 "attempts_per_operation": self.attempts / self.total,
                 "slowest_share": min(self.operations) / statistics.mean(self.operations),
-                **self.latencies}
+                **{name: seconds * 1e6 / self.total for name, seconds
+                   in zip(("client_cpu_us", "server_cpu_us"), self.cpu_seconds or ())},
+                **(pooled_latencies([self.histogram]) if self.histogram else {})}
 
 
 class ClientProgram:
@@ -54,17 +65,16 @@ class ClientProgram:
         self._reports = io.BufferedReader(typing.cast(io.RawIOBase, self._process.stdout))
         self._seconds = 0.0
 
-    def run(self, seconds: float, request: str) -> Figures:
-        """Adds the CPU time for each operation to the report's figures."""
+    def run_slice(self, seconds: float, request: str, writes: bool, is_last: bool) -> Report:
+        """Awaits the background work of writes and of a whole run, and reports the CPU times."""
         pid = self._process.pid
         before = cpu_nanoseconds(self._pids())
         self.start_run(seconds, request)
         report = self.await_report()
-        idling_seconds = self.await_idle()
+        idling_seconds = self.await_idle(has_next_slice=not is_last) if writes or is_last else 0
         cpu = cpu_nanoseconds(self._pids()) - before
-        server_cpu = cpu.total() - cpu[pid] - idling_seconds * 1e9
-        return report.figures() | {"client_cpu_us": cpu[pid] / 1000 / report.total,
-                                   "server_cpu_us": server_cpu / 1000 / report.total}
+        return dataclasses.replace(report, cpu_seconds=(
+            cpu[pid] / 1e9, max((cpu.total() - cpu[pid]) / 1e9 - idling_seconds, 0)))
 
     def count_system_calls(self, seconds: float, request: str) -> Figures:
         def run() -> int:
@@ -75,8 +85,8 @@ class ClientProgram:
         self.await_idle()
         return {"system_calls": calls} if calls else {}
 
-    def await_idle(self) -> float:
-        return await_idle(self._pids(), self._cluster.seconds_until_work)
+    def await_idle(self, has_next_slice: bool = False) -> float:
+        return await_idle(self._pids(), lambda: self._cluster.seconds_until_work(has_next_slice))
 
     def start_run(self, seconds: float, request: str) -> None:
         assert self._process.stdin
@@ -90,13 +100,14 @@ class ClientProgram:
         if not (line := self._reports.readline()):
             raise SystemExit(f"{self._name} exited with {self._process.wait()}")
         fields = json.loads(line)
-        return Report(fields.pop("seconds"), fields.pop("attempts"), fields.pop("operations"),
-                      fields.pop("histogram", []), fields)
+        return Report(fields["seconds"], fields["attempts"], fields["operations"],
+                      fields.get("histogram", []))
 
     def verify(self) -> None:
         self._process.communicate(timeout=VERIFY_TIMEOUT_SECONDS)
         if self._process.returncode:
             raise SystemExit(f"{self._name} failed its verification")
+        self._cluster.verify()
 
     def close(self) -> None:
         with self._process:

@@ -12,9 +12,9 @@ from comparisons import ROWS
 from runs import Figures, Runs
 
 NAMES = {"firn": "Firn", "before": "Firn before"} | SYSTEM_NAMES
-DETAILS_HEAD = table(["row", "system", "operations/s (range)", "Firn / rival", "attempts",
-                      "slowest client", "client CPU, µs", "server CPU, µs", "p50, µs", "p99, µs"],
-                     [], text_columns=2)
+DETAILS_HEAD = table(["row", "system", "operations/s (range)", "Firn / rival (range)",
+                      "attempts", "slowest client", "client CPU, µs", "server CPU, µs", "p50, µs",
+                      "p99, µs"], [], text_columns=2)
 
 
 def print_conditions(folder: pathlib.Path, versions: dict[str, str]) -> None:
@@ -34,8 +34,9 @@ def cell(value: float | None) -> str:
     return "" if value is None else number(value)
 
 
-def quotient(dividend: float | None, divisor: float | None) -> str:
-    return f"{dividend / divisor:.2f}" if dividend and divisor else ""
+def paired_ratios(runs: Runs, system: str, other: str) -> list[float]:
+    """Divides the rates within each round. Is empty unless both systems ran."""
+    return [own[RATE] / others[RATE] for own, others in zip(runs.get(system, []), runs.get(other, []))]
 
 
 def print_table(head: Sequence[str], lines: Sequence[Sequence[str]]) -> None:
@@ -45,11 +46,12 @@ def print_table(head: Sequence[str], lines: Sequence[Sequence[str]]) -> None:
 
 def print_details(name: str, runs: Runs) -> None:
     """Prints the lines of one row below DETAILS_HEAD."""
-    firn_rate = medians(runs.get("firn", [])).get(RATE)
     for system, own in runs.items():
         median, rates = medians(own), [run[RATE] for run in own]
+        ratios = [] if system == "firn" else paired_ratios(runs, "firn", system)
         print(f"| {name} | {system} | {median[RATE]:,.0f} ({min(rates):,.0f} to {max(rates):,.0f})",
-              "" if system == "firn" else quotient(firn_rate, median[RATE]),
+              f"{statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+              if ratios else "",
               f"{median['attempts_per_operation']:.2f}",
               f"{min(run['slowest_share'] for run in own):.0%}",
               *(cell(median.get(figure))
@@ -68,13 +70,22 @@ def print_summary(results: dict[str, Runs]) -> None:
     def line(name: str, figure: str) -> list[str]:
         return [f"`{name}`", *map(cell, values(name, figure).values())]
 
-    def ratios(name: str) -> list[str]:
-        rates = values(name, RATE)
-        best = max(rates.get(system) or 0 for system in RIVALS)
-        return [quotient(rates[system], best) for system in compared]
+    def over_best_rival(name: str, system: str) -> str:
+        ratios = [statistics.median(each) for rival in RIVALS
+                  if (each := paired_ratios(results[name], system, rival))]
+        return f"{min(ratios):.2f}" if ratios else ""
 
+    def fewest_round_trips(name: str, system: str) -> str:
+        counts = [run["round_trips"] for run in results[name].get(system, [])]
+        return f"{min(counts):.1f}" if counts else ""
+
+    in_zones = [name for name in results if ROWS[name].setup.has_zones]
     print_table(["records a second", *names, *(f"{NAMES[s]} / best rival" for s in compared)],
-                [line(name, RATE) + ratios(name) for name in results if not ROWS[name].reference])
+                [line(name, RATE) + [over_best_rival(name, system) for system in compared]
+                 for name in results if not ROWS[name].reference and name not in in_zones])
+    print_table(["round trips between zones", *names],
+                [[f"`{name}`", *(fewest_round_trips(name, system) for system in systems)]
+                 for name in in_zones])
     print_table(["median latency, in lone gets", *names],
                 [line(name, "p50_over_reference") for name in results if ROWS[name].reference])
     counted = [name for name in results if ROWS[name].counts_system_calls]

@@ -6,9 +6,7 @@
 #include <iostream>
 #include <numeric>
 
-#include "base/random.h"
 #include "rivals/client_program.h"
-#include "stats.h"
 #include "system.h"
 
 namespace firn::bench {
@@ -16,69 +14,40 @@ namespace {
 
 constexpr std::uint64_t kAmountMax = 100;
 
-struct TransferCounts {
-  std::uint64_t commits = 0;
-  std::uint64_t attempts = 0;
-};
+using BankClients = std::vector<std::unique_ptr<BankClient>>;
 
-// Makes random transfers on one connection, and remembers their effect on each account.
-class TransferLoop {
- public:
-  TransferLoop(std::unique_ptr<BankClient> client, std::size_t accounts, std::uint64_t seed)
-      : client_(std::move(client)), random_(seed), changes_(accounts) {}
-
-  TransferCounts Run(SteadyClock::time_point start, double seconds) {
-    TransferCounts counts;
-    for (; SecondsSince(start) < seconds; ++counts.commits) {
-      const Transfer transfer = DrawTransfer();
-      counts.attempts += client_->Commit(transfer);
-      changes_[transfer.accounts[0]] -= transfer.amount;
-      changes_[transfer.accounts[1]] += transfer.amount;
-    }
-    return counts;
+void RunOnThreads(const BankClients& clients, std::span<Teller> tellers,
+                  SteadyClock::time_point end) {
+  std::vector<std::future<void>> threads(clients.size());
+  for (std::size_t i = 0; i < threads.size(); ++i) {
+    threads[i] = std::async(std::launch::async, [&client = *clients[i], &teller = tellers[i], end] {
+      while (SteadyClock::now() < end) {
+        const Transfer transfer = teller.DrawTransfer();
+        teller.attempts += client.Commit(transfer);
+        teller.RecordCommit(transfer);
+      }
+    });
   }
+  std::ranges::for_each(threads, [](auto& thread) { thread.get(); });
+}
 
-  const std::vector<std::int64_t>& changes() const { return changes_; }
-
- private:
-  Transfer DrawTransfer() {
-    const std::size_t accounts = changes_.size();
-    const std::size_t payer = random_.Below(accounts);
-    const std::size_t payee = (payer + 1 + random_.Below(accounts - 1)) % accounts;
-    const auto amount = static_cast<std::int64_t>(1 + random_.Below(kAmountMax));
-    return payer < payee ? Transfer{{payer, payee}, amount} : Transfer{{payee, payer}, -amount};
-  }
-
-  std::unique_ptr<BankClient> client_;
-  Random random_;
-  std::vector<std::int64_t> changes_;
-};
-
-void RunAndReport(std::vector<TransferLoop>& loops, double seconds) {
-  const auto start = SteadyClock::now();
-  std::vector<std::future<TransferCounts>> threads;
-  threads.reserve(loops.size());
-  for (TransferLoop& loop : loops) {
-    threads.push_back(std::async(std::launch::async, &TransferLoop::Run, &loop, start, seconds));
-  }
+void PrintReport(std::span<Teller> tellers, SteadyClock::time_point start) {
   RunReport report;
-  for (auto& thread : threads) {
-    const TransferCounts counts = thread.get();
-    report.operations.push_back(counts.commits);
-    report.retries += counts.attempts - counts.commits;
-  }
   report.seconds = SecondsSince(start);
+  for (Teller& teller : tellers) {
+    report.retries += std::exchange(teller.attempts, 0) - teller.commits;
+    report.operations.push_back(std::exchange(teller.commits, 0));
+  }
   report.Print();
 }
 
-void VerifyBalances(const std::vector<std::int64_t>& balances,
-                    const std::vector<TransferLoop>& loops) {
-  std::vector<std::int64_t> expected(loops.front().changes().size(), kInitialBalance);
+void VerifyBalances(const std::vector<std::int64_t>& balances, std::span<const Teller> tellers) {
+  std::vector<std::int64_t> expected(tellers.front().changes.size(), kInitialBalance);
   const std::int64_t surplus =
       std::reduce(balances.begin(), balances.end()) - std::reduce(expected.begin(), expected.end());
   Require(surplus == 0, "the total of all balances is off by " + std::to_string(surplus));
-  for (const TransferLoop& loop : loops) {
-    std::ranges::transform(expected, loop.changes(), expected.begin(), std::plus());
+  for (const Teller& teller : tellers) {
+    std::ranges::transform(expected, teller.changes, expected.begin(), std::plus());
   }
   Require(balances == expected, "the balances do not match the acknowledged transfers");
 }
@@ -94,23 +63,49 @@ Transfer::Balances Transfer::Apply(Balances balances) const {
   return balances;
 }
 
+Transfer Teller::DrawTransfer() {
+  const std::size_t accounts = changes.size();
+  const std::size_t payer = random_.Below(accounts);
+  const std::size_t payee = (payer + 1 + random_.Below(accounts - 1)) % accounts;
+  const auto amount = static_cast<std::int64_t>(1 + random_.Below(kAmountMax));
+  return payer < payee ? Transfer{{payer, payee}, amount} : Transfer{{payee, payer}, -amount};
+}
+
+void Teller::RecordCommit(const Transfer& transfer) {
+  ++commits;
+  changes[transfer.accounts[0]] -= transfer.amount;
+  changes[transfer.accounts[1]] += transfer.amount;
+}
+
+void BankClient::RunInFlight(std::span<Teller>, SteadyClock::time_point) {
+  throw UsageError("a connection to this system carries one transaction at a time");
+}
+
 int RunTransfers(const std::vector<std::string>& arguments, const ConnectToBank& connect) {
-  Require<UsageError>(arguments.size() == 3, "expected the arguments ADDRESS ACCOUNTS CLIENTS");
+  const bool is_in_flight = arguments.size() == 4 && arguments[3] == "--in-flight";
+  Require<UsageError>(arguments.size() == 3 || is_in_flight,
+                      "expected the arguments ADDRESS ACCOUNTS CLIENTS [--in-flight]");
   const std::string& address = arguments[0];
   const std::size_t accounts = std::stoul(arguments[1]);
   const std::size_t clients = std::stoul(arguments[2]);
   Require<UsageError>(accounts >= 2 && clients >= 1, "transfers need two accounts and a client");
 
   connect(address)->CreateAccounts(accounts);
-  std::vector<TransferLoop> loops;
-  loops.reserve(clients);
+  std::vector<Teller> tellers;
+  tellers.reserve(clients);
   for (std::size_t i = 0; i < clients; ++i) {
-    loops.emplace_back(connect(address), accounts, i);
+    tellers.emplace_back(accounts, i);
   }
+  BankClients connections(is_in_flight ? 1 : clients);
+  std::ranges::generate(connections, [&] { return connect(address); });
   for (double seconds = 0; std::cin >> seconds;) {
-    RunAndReport(loops, seconds);
+    const auto start = SteadyClock::now();
+    const auto end = start + std::chrono::ceil<SteadyClock::duration>(Seconds(seconds));
+    is_in_flight ? connections.front()->RunInFlight(tellers, end)
+                 : RunOnThreads(connections, tellers, end);
+    PrintReport(tellers, start);
   }
-  VerifyBalances(connect(address)->ReadBalances(), loops);
+  VerifyBalances(connect(address)->ReadBalances(), tellers);
   return 0;
 }
 

@@ -8,8 +8,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
+
+#include "base/random.h"
+#include "stats.h"
 
 namespace firn::bench {
 
@@ -26,6 +30,23 @@ struct Transfer {
   std::int64_t amount;                  // Negative if the second account pays the first.
 };
 
+// Draws the random transfers of one client, and remembers their effect on each account.
+class Teller {
+ public:
+  Teller(std::size_t accounts, std::uint64_t seed) : changes(accounts), random_(seed) {}
+
+  Transfer DrawTransfer();
+  void RecordCommit(const Transfer& transfer);
+
+  // These two count in the current run.
+  std::uint64_t commits = 0;
+  std::uint64_t attempts = 0;
+  std::vector<std::int64_t> changes;  // By account.
+
+ private:
+  Random random_;
+};
+
 // One connection to a store of accounts. Its methods throw on any error but a conflict.
 class BankClient {
  public:
@@ -34,13 +55,16 @@ class BankClient {
   virtual void CreateAccounts(std::size_t count) = 0;
   // Retries until the transfer commits, and returns the number of attempts.
   virtual std::uint64_t Commit(const Transfer& transfer) = 0;
+  // Keeps a transfer of each teller in flight, from one thread, and starts none after `end`.
+  virtual void RunInFlight(std::span<Teller> tellers, SteadyClock::time_point end);
   // Returns all balances in key order.
   virtual std::vector<std::int64_t> ReadBalances() = 0;
 };
 
 using ConnectToBank = std::function<std::unique_ptr<BankClient>(const std::string& address)>;
 
-// Returns the program's exit code.
+// Each client has a thread and a connection. With the last argument --in-flight, all of them share
+// one thread and one connection. Returns the program's exit code.
 int RunTransfers(const std::vector<std::string>& arguments, const ConnectToBank& connect);
 
 }  // namespace firn::bench

@@ -34,15 +34,19 @@ def poll_cpu_seconds(pids: list[int]) -> float:
 
 def await_idle(pids: list[int], seconds_until_work: Callable[[], float]) -> float:
     """Lets background work end, so that it counts for this system and does not slow the next.
-    Returns the CPU seconds that mere idling, such as heartbeats, took in the waits for such work."""
+    Returns the CPU seconds that this took without such work, as for heartbeats and metrics."""
     deadline = time.monotonic() + SETTLE_SECONDS_MAX
     idle_max = IDLE_CORES_MAX * SETTLE_POLL_SECONDS
     polls: list[float] = []
+    asking_seconds = 0.0
     while time.monotonic() < deadline:
-        if poll_cpu_seconds(pids) < idle_max:
-            if not (seconds := seconds_until_work()):
+        polls.append(poll_cpu_seconds(pids))
+        if polls[-1] < idle_max:
+            before, seconds = cpu_nanoseconds(pids), seconds_until_work()
+            asking_seconds += (cpu_nanoseconds(pids) - before).total() / 1e9
+            if not seconds:
                 idle_polls = [cpu for cpu in polls if cpu < idle_max]
-                return len(idle_polls) * statistics.median_low(idle_polls or [0])
+                return asking_seconds + len(idle_polls) * statistics.median_low(idle_polls or [0])
             polls += [poll_cpu_seconds(pids) for _ in range(math.ceil(seconds / SETTLE_POLL_SECONDS))]
     sys.exit(f"the processes {pids} are still busy after {SETTLE_SECONDS_MAX} s, and would disturb "
              "the next run: lower --seconds")

@@ -7,7 +7,7 @@ foreach(name bench_cluster demo hostile_input joining kill monitoring stream use
   firn_python_test(smoke.${name} extended PYTEST ${name}_test.py)
 endforeach()
 firn_python_test(smoke.sample_conversation quick SCRIPT sample_conversation.py $<TARGET_FILE:firn_cli>)
-firn_python_test(smoke.bench_cluster.rows bench PYTEST bench_cluster_test.py -k every_row)
+firn_python_test(smoke.bench_cluster.rows bench PYTEST bench_cluster_test.py -k "every_row or options")
 firn_python_test(smoke.output quick PYTEST output_test.py)
 firn_python_test(smoke.terminal extended PYTEST terminal_test.py)
 firn_python_test(smoke.client_transport processes PYTEST client_transport_test.py)

@@ -1,15 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """firn bench cluster: its rows and its JSON are complete, and it leaves nothing behind."""
 import json
+import pathlib
+import runpy
 import signal
 import subprocess
 
+import pytest
+
 from program import COMMAND_SECONDS_MAX, PROGRAM, try_run
+from servers import ETCD
 
 FIGURES = {"operations_per_second", "keys_per_second", "p50_us", "p99_us", "p999_us", "max_us",
            "server_cpu_us_per_op", "client_cpu_us_per_op", "client_cpu_share", "resident_peak_mib",
            "written_bytes_per_op", "sync_p50_us", "sync_p99_us", "seconds", "missing"}
 SMALL = ["--peer", "none", "--nodes", "1", "--keys", "1000", "--warm-up", "0"]
+parse_options = runpy.run_path(
+    pathlib.Path(__file__).resolve().parents[2] / "bench/rivals/beside_etcd/options.py")["parse_options"]
 
 
 def test_every_row_has_all_its_figures(scratch, tmp_path):
@@ -77,6 +84,55 @@ def test_invalid_arguments_are_rejected():
         done = try_run("bench", "cluster", *arguments)
         assert done.returncode == 2, arguments
         assert done.stdout == "", arguments
+
+
+def test_etcd_gets_a_ratio_and_the_data_and_logs_can_be_kept(tmp_path):
+    if not ETCD:
+        pytest.skip("needs etcd")
+    done = try_run("bench", "cluster", "--nodes", "3", "--etcd", ETCD, "--keys", "200", "--workload",
+                   "get,failover,restart", "--in-flight", "1", "--rounds", "1", "--warm-up", "0",
+                   "--seconds", "0.2", "--data", tmp_path, "--keep")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert [line.split()[1] for line in done.stdout.splitlines() if line.startswith("failover")] == [
+        "firn", "etcd", "ratio"]
+    for name in ("data", "log"):
+        assert len(list(tmp_path.glob(f"firn-bench-*/*1/node[123]/{name}"))) == 6
+
+
+def test_options_default_to_puts_and_gets_on_five_nodes():
+    options = parse_options([])
+    assert (options.nodes, options.measures_firn, options.baseline, options.target) == (
+        5, True, "etcd", "leader")
+    assert (options.workloads, options.in_flight) == (["get", "put"], [1, 64, 256, 1000])
+
+
+def test_options_accept_the_released_spellings():
+    options = parse_options(
+        "--workload batch,failover --workload=get --in-flight 2,3 4 --firn off --distribution zipfian "
+        "--target any --rate 5e3 --server-argument=--workers=2 --server-argument --log-segment=1MiB "
+        "--data=".split())
+    assert (options.workloads, options.in_flight) == (["batch", "failover", "get"], [2, 3, 4])
+    assert (options.measures_firn, options.distribution, options.target, options.rate) == (
+        False, "zipfian", "any", 5000)
+    assert options.server_arguments == ["--workers=2", "--log-segment=1MiB"]
+    assert options.directory == "/var/tmp"
+
+
+@pytest.mark.parametrize("arguments", [
+    "--nodes 0", "--nodes ten", "--workload put,sing", "--in-flight 0", "--in-flight 1,,x",
+    "--connections -1", "--seconds 0", "--rate -5", "--peer zookeeper", "--keys 0", "--keys 50",
+    "--batch 129", "--key-bytes 3", "--peer none --firn false", "--nodes 1 --target follower",
+    "--nodes 2 --workload failover", "--workload watch", "--colour red", "extra"])
+def test_options_that_are_invalid_exit_with_2(arguments):
+    with pytest.raises(SystemExit, match="2"):
+        parse_options(arguments.split())
+
+
+def test_options_have_a_help_text():
+    done = try_run("bench", "cluster", "--help")
+    assert done.returncode == 0
+    for word in ("--in-flight", "--rate", "--peer", "Examples:", "etcd-server"):
+        assert word in done.stdout
 
 
 def test_missing_etcd_error_says_how_to_install_it(scratch):

@@ -52,7 +52,7 @@ def results():
             made["archive"].runs[name][figure]["firn"] = [2 if name == "no archive" else 1]
     for name, row in RIVAL_ROWS.items():
         for figure in ("operations_per_second", "server_cpu_us", "client_cpu_us",
-                       "p50_over_reference"):
+                       "p50_over_reference", "round_trips"):
             made["rivals"].runs[name][figure] = {
                 system: Systems(figure)[system] for system in row.workload}
     return made
@@ -155,6 +155,27 @@ def test_a_loss_of_the_cluster_shows_on_every_page(tmp_path, results):
     assert losses(files) == [
         "| gets on three nodes, one at a time | PostgreSQL 18.1 | 0.50× as fast |",
         "| Three nodes, gets, one at a time | Valkey 9.0.1 | 0.25× as fast |"]
+
+
+def test_the_pages_say_when_figures_come_from_the_earlier_method(tmp_path, results):
+    def pages_with_note():
+        return {name for name, text in rendered(tmp_path, results).items() if "minimal" in text}
+
+    assert pages_with_note() == set()
+    for name in ("put-512", "get-asyncio", "transfers-in-flight"):
+        assert f"`{name}`" in rendered(tmp_path, results)["results.md"]
+    for name in ("put-512", "get-asyncio", "transfers-in-flight"):
+        del results["rivals"].runs[name]
+    assert pages_with_note() == {"results.md", "performance.md"}
+    assert "`get-asyncio`" not in rendered(tmp_path, results)["results.md"]
+
+
+def test_round_trips_are_those_of_the_fastest_call_if_zones_were_measured(tmp_path, results):
+    results["rivals"].runs["get-zones"]["round_trips"] = {"firn": [1.4, 1.02], "postgres": [2, 3]}
+    assert "| a get | 1.0 | 2.0 |" in rendered(tmp_path, results)["results.md"]
+    for name in [name for name, row in RIVAL_ROWS.items() if row.setup.has_zones]:
+        del results["rivals"].runs[name]
+    assert "round trip" not in rendered(tmp_path, results)["results.md"]
 
 
 def test_system_calls_are_shown_only_if_they_were_counted(tmp_path, results):

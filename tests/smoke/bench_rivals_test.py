@@ -24,7 +24,8 @@ def measure(*flags):
     """Returns the cells of each table's rows, by the table's first heading."""
     output = subprocess.check_output(
         [sys.executable, SOURCE / "measure.py", f"--build={BUILD}", "--seconds=0.01", "--rounds=1",
-         "--keys-max=2000", "--firn-flags=--election-ticks 100", *flags], text=True)
+         "--slices=2", "--keys-max=2000", "--firn-flags=--election-ticks 100",
+         f"--nodejs={BUILD}/clients/node/package", *flags], text=True)
     assert "cores" in output and "journal" in output
     tables = [[[cell.strip() for cell in line.split("|")[1:-1]] for line in block.splitlines()]
               for block in output.split("\n\n") if block.startswith("|")]
@@ -34,7 +35,8 @@ def measure(*flags):
 def test_firn_runs_every_row_of_its_libraries():
     rows = measure("--systems=firn", "--rows=libraries", "--seconds=0.3")["row"]
     assert [row[0] for row in rows] == [
-        "python-gets", "python-gets-tuned", "transfers", "hot-transfers"]
+        "python-gets", "python-gets-tuned", "get-asyncio", "transfers", "transfers-in-flight",
+        "hot-transfers"]
     for *_, attempts, _, client_cpu, server_cpu, _, _ in rows:
         assert float(attempts) >= 1 and "0" not in (client_cpu, server_cpu)
 
@@ -50,6 +52,42 @@ def test_firn_and_the_floor_run_the_rows_of_shared_clusters():
 def test_a_second_build_gets_a_ratio():
     rows = measure("--systems=firn", f"--before={PROGRAM}", "--rows=put-connections-1-node")["row"]
     assert [(row[1], bool(row[3])) for row in rows] == [("firn", False), ("before", True)]
+
+
+def test_a_second_build_runs_only_its_blocking_clients(tmp_path):
+    for name in ("firn", "firn-bench-threads", "firn-bench-transfers"):
+        (tmp_path / name).write_text(
+            f'#!/bin/sh\necho {name} $# >>{tmp_path}/started\nexec {BUILD}/bin/{name} "$@"\n')
+        (tmp_path / name).chmod(0o755)
+    rows = measure("--systems=firn", f"--before={tmp_path}/firn", "--before-clients", "--seconds=0.3",
+                   "--rows", "get-1-node", "get-connections-1-node", "transfers-in-flight")["row"]
+    assert [row[0] for row in rows if row[1] == "before"] == ["get-1-node", "transfers-in-flight"]
+    assert [line for line in (tmp_path / "started").read_text().splitlines() if "bench" in line] == [
+        "firn-bench-threads 3", "firn-bench-transfers 3"]
+
+
+def test_promises_get_and_put():
+    if not (BUILD / "clients/node/package/prebuilds").exists():
+        pytest.skip("this build has no Node.js module")
+    rows = measure("--systems=firn", "--rows=nodejs")["row"]
+    assert [row[0] for row in rows] == ["get-promises", "put-promises"]
+
+
+def test_every_call_between_zones_is_delayed():
+    if os.geteuid() != 0 or not os.path.exists("/dev/net/tun"):
+        pytest.skip("needs root to create network namespaces")
+    rows = measure("--systems=firn", "--rows=zones", "--slices=1")["round trips between zones"]
+    assert len(rows) == 7 and all(float(count) >= 1 for _, count in rows)
+
+
+def test_rivals_have_the_concurrency_of_firn():
+    for name, row in runpy.run_path(SOURCE / "comparisons.py")["ROWS"].items():
+        firn, *rivals = row.workload.values()
+        if firn.command == ("firn-bench-threads",) and firn.clients == 1:
+            assert row.request.split()[1:] == ["1", "1", "1"], name
+        else:
+            assert all(rival.clients == firn.clients for rival in rivals), name
+            assert not row.request or all(rival.command == firn.command for rival in rivals), name
 
 
 def test_a_load_reports_its_new_member_and_no_ratio_without_compactions():
@@ -75,8 +113,10 @@ def test_a_turn_waits_only_if_firn_may_have_deferred_work(changes, seconds):
     seconds_until_work = runpy.run_path(SOURCE / "deferred_work.py")["seconds_until_work"]
     before = {"user_bytes_total": 8e6, "memtable_bytes": 5e6, "flushes_total": 1,
               "compactions_pending": 0}
-    assert seconds_until_work(*({f"firn_engine_{name}": value for name, value in metrics.items()}
-                                for metrics in (before, before | changes))) == seconds
+    samples = [{f"firn_engine_{name}": value for name, value in metrics.items()}
+               for metrics in (before, before | changes)]
+    assert seconds_until_work(*samples, has_next_slice=False) == seconds
+    assert seconds_until_work(*samples, has_next_slice=True) == (seconds if seconds < 2 else 0)
 
 
 @contextlib.contextmanager
@@ -91,23 +131,22 @@ def client_that_must_fail(command, request, message):
         assert client.returncode == 1
 
 
-@pytest.mark.parametrize("program, address", [("wire", "h2 {} 0 0"),
-                                              ("threads", "firn://127.0.0.1:{}")])
-def test_a_wrong_value_fails_the_verification(tmp_path, program, address):
-    key = f"{program[0]}{999:015}"
+@pytest.mark.parametrize("program, prefix", [("async", "w"), ("threads", "t")])
+def test_a_wrong_value_fails_the_verification(tmp_path, program, prefix):
+    key = f"{prefix}{999:015}"
     with FirnWithStubs(tmp_path) as node:
         node.put(b"has", b"a leader")
-        command = [BUILD / f"bin/firn-bench-{program}",
-                   address.format(node.addresses["client"].split(":")[1]), "1000", "8"]
+        command = [BUILD / f"bin/firn-bench-{program}", f"firn://{node.addresses['client']}", "1000", "8"]
         with client_that_must_fail(command, "0 put 1 1 1", f"wrong value for {key}"):
             node.put(key.encode(), node.get(key.encode()).value[::-1])
 
 
 @pytest.mark.parametrize("changes, message", [((1, 0), "off by 1"), ((1, -1), "do not match")])
-def test_wrong_balances_fail_the_verification(tmp_path, changes, message):
+@pytest.mark.parametrize("flags", [[], ["--in-flight"]])
+def test_wrong_balances_fail_the_verification(tmp_path, changes, message, flags):
     with FirnWithStubs(tmp_path) as node, client_that_must_fail(
-            [BUILD / "bin/firn-bench-transfers", f"firn://{node.addresses['client']}", "2", "1"],
-            0.01, message):
+            [BUILD / "bin/firn-bench-transfers", f"firn://{node.addresses['client']}", "2", "1",
+             *flags], 0.01, message):
         for key, change in zip((b"00000000", b"00000001"), changes):
             node.put(key, b"%d" % (int(node.get(key).value) + change))
 
@@ -121,6 +160,9 @@ def test_installed_rivals_get_a_ratio(monkeypatch):
         subprocess.run([SOURCE / "install.sh", f"{folder}/rivals"], check=True)
         rows = measure(f"--rivals={folder}/rivals", "--rows=libraries", "--seconds=0.3")["row"]
         shared = measure(f"--rivals={folder}/rivals", "--rows", "three-nodes", "one-node",
-                         "five-nodes", "tls")["records a second"]
+                         "five-nodes", "tls", "nodejs")["records a second"]
+        zones = measure(f"--rivals={folder}/rivals", "--rows=zones", "--slices=1")
     assert all(ratio for *_, ratio, _ in shared)
-    assert [row[1] for row in rows if row[3]] == ["valkey", "valkey", "postgres", "etcd", "postgres"]
+    assert all(all(row) for row in zones["round trips between zones"])
+    assert [row[1] for row in rows if row[3]] == [
+        "valkey", "valkey", "valkey", "postgres", "etcd", "postgres", "postgres"]

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The floor is a server that does only the round trips and syncs that Firn's guarantees require. It
-// has one thread, an array as its store, and no checksums, recovery or failover. Only the wire
-// client can use it.
+// has one thread, an array as its store, and no checksums, recovery or failover. Only one program
+// of this benchmark can use it at a time.
 //
 // The requests that arrive together form a group. The leader sends its writes to the followers,
 // syncs them, and answers once a majority has synced. A group of reads waits for a majority too,
@@ -79,13 +79,13 @@ class FloorLeader {
 
   [[noreturn]] void Serve(const Socket& listener) {
     SocketPoller poller;
-    poller.Watch(listener, 0);
+    poller.Watch(listener.descriptor(), 0);
     std::vector<std::unique_ptr<Socket>> clients(1);  // By tag.
     for (std::vector<Socket*> group;; group.clear()) {
       for (const epoll_event& event : poller.Wait(-1)) {
         if (const std::size_t tag = event.data.u64; tag == 0) {
           clients.push_back(std::make_unique<Socket>(listener.Accept()));
-          poller.Watch(*clients.back(), clients.size() - 1);
+          poller.Watch(clients.back()->descriptor(), clients.size() - 1);
         } else if (clients[tag]->Receive()) {
           ExecuteInput(*group.emplace_back(clients[tag].get()));
         } else {

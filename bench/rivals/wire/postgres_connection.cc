@@ -3,14 +3,26 @@
 // PostgreSQL's extended query protocol, with prepared statements and binary values. Each call is a
 // transaction. clusters.py creates the table.
 #include <deque>
+#include <numeric>
 
 #include "base/coding.h"
-#include "rivals/wire/connection.h"
+#include "rivals/wire/wire_connection.h"
 
 namespace firn::bench {
 namespace {
 
 using namespace std::string_view_literals;
+
+void AppendBigEndian(std::string& out, std::uint64_t number, int bytes) {
+  for (int shift = 8 * (bytes - 1); shift >= 0; shift -= 8) {
+    out += static_cast<char>(number >> shift);
+  }
+}
+
+std::size_t ParseBigEndian(std::string_view bytes) {
+  return std::accumulate(bytes.begin(), bytes.end(), std::size_t{0},
+                         [](std::size_t number, unsigned char byte) { return number << 8 | byte; });
+}
 
 class PostgresConnection final : public WireConnection {
  public:
@@ -24,14 +36,14 @@ class PostgresConnection final : public WireConnection {
     Prepare("puts", "INSERT INTO kv SELECT * FROM unnest($1::bytea[], $2::bytea[])" + upsert);
     Prepare("scan", "SELECT k, v FROM kv WHERE k >= $1 AND k < $2 ORDER BY k");
     AppendMessage(kSync, "");
-    this->socket().Flush();
+    Flush();
     pending_ = {nullptr, nullptr};  // The startup and the sync each end like a call.
     for (Calls ignored; !pending_.empty();) {
-      Receive(ignored);
+      ReadOnce(ignored);
     }
   }
 
-  void Send(WireCall& call) override {
+  void Send(RecordCall& call) override {
     const bool is_batch = call.records.size() > 1;
     if (call.method == kScan) {
       StartBind("scan", 2);
@@ -52,7 +64,7 @@ class PostgresConnection final : public WireConnection {
   }
 
  private:
-  using enum WireCall::Method;
+  using enum RecordCall::Method;
   enum Request : char { kParse = 'P', kBind = 'B', kExecute = 'E', kSync = 'S' };
   enum Response : char { kDataRow = 'D', kReadyForQuery = 'Z', kError = 'E', kNotice = 'N' };
   static constexpr std::string_view kAllBinary = "\0\1\0\1"sv;
@@ -78,7 +90,7 @@ class PostgresConnection final : public WireConnection {
     AppendBigEndian(bind_, bytes.size(), 4);
     bind_ += bytes;
   }
-  void BindColumn(const WireCall& call, decltype(&RecordModel::Key) column) {
+  void BindColumn(const RecordCall& call, decltype(&RecordModel::Key) column) {
     if (const std::size_t count = call.records.size(); count > 1) {
       // An array starts with its dimensions, flags, element type, length and first index.
       const std::array<std::size_t, 5> header = {1, 0, kByteaType, count, 1};
@@ -112,13 +124,13 @@ class PostgresConnection final : public WireConnection {
     }
   }
 
-  void CheckRow(WireCall& call, Decoder columns) const {
+  void CheckRow(RecordCall& call, Decoder columns) const {
     const auto next = [&] { return columns.Bytes(ParseBigEndian(columns.Bytes(4))); };
     const std::string_view first = next();
     call.method == kScan ? CheckNextEntry(call, first, next()) : CheckNextValue(call, first);
   }
 
-  std::deque<WireCall*> pending_;
+  std::deque<RecordCall*> pending_;
   std::string bind_;
 };
 

@@ -3,8 +3,8 @@
 // Valkey and the floor. The writes that are sent together share one WAIT for the replicas.
 #include <deque>
 
-#include "rivals/wire/connection.h"
 #include "rivals/wire/resp.h"
+#include "rivals/wire/wire_connection.h"
 
 namespace firn::bench {
 namespace {
@@ -19,7 +19,7 @@ class RespConnection final : public WireConnection {
     }
   }
 
-  void Send(WireCall& call) override {
+  void Send(RecordCall& call) override {
     if (NeedsWait(call) && output().ends_with(wait_command_)) {
       output().resize(output().size() - wait_command_.size());
       pending_.pop_back();
@@ -33,11 +33,11 @@ class RespConnection final : public WireConnection {
   }
 
  private:
-  using enum WireCall::Method;
+  using enum RecordCall::Method;
 
-  bool NeedsWait(const WireCall& call) const { return call.method == kPut && replicas_ > 0; }
+  bool NeedsWait(const RecordCall& call) const { return call.method == kPut && replicas_ > 0; }
 
-  void AppendWrite(const WireCall& call) {
+  void AppendWrite(const RecordCall& call) {
     resp::AppendHeader(output(), resp::kArray, 1 + 2 * call.records.size());
     resp::AppendString(output(), call.records.size() > 1 ? "MSET" : "SET");
     for (const std::size_t record : call.records) {
@@ -47,7 +47,7 @@ class RespConnection final : public WireConnection {
   }
 
   // These stores have no order, so a scan names every key. It serves only the verification.
-  void AppendRead(const WireCall& call) {
+  void AppendRead(const RecordCall& call) {
     const std::size_t count = call.method == kScan ? model().size() : call.records.size();
     resp::AppendHeader(output(), resp::kArray, 1 + count);
     resp::AppendString(output(), count > 1 ? "MGET" : "GET");
@@ -61,7 +61,7 @@ class RespConnection final : public WireConnection {
       if (item->type == resp::kError) {
         throw std::runtime_error("a command failed: " + std::string(item->text));
       }
-      WireCall* const call = pending_.at(0);
+      RecordCall* const call = pending_.at(0);
       if (call == nullptr) {
         Expect(item->type == resp::kInteger && resp::ParseNumber(item->text) >= replicas_,
                "too few replicas acknowledged a write");
@@ -76,7 +76,7 @@ class RespConnection final : public WireConnection {
   }
 
   // Returns whether the item ends the reply.
-  bool AcceptItem(WireCall& call, const resp::Item& item) {
+  bool AcceptItem(RecordCall& call, const resp::Item& item) {
     if (item.type == resp::kArray) {
       elements_left_ = resp::ParseNumber(item.text);
     } else if (call.method == kPut) {
@@ -90,7 +90,7 @@ class RespConnection final : public WireConnection {
 
   const std::size_t replicas_;
   std::string wait_command_;
-  std::deque<WireCall*> pending_;  // Null stands for a WAIT.
+  std::deque<RecordCall*> pending_;  // Null stands for a WAIT.
   Calls unreplicated_;
   std::size_t elements_left_ = 0;
 };

@@ -84,9 +84,9 @@ void Socket::Flush() {
   output.clear();
 }
 
-void SocketPoller::Watch(const Socket& socket, std::uint64_t tag) {
+void SocketPoller::Watch(int descriptor, std::uint64_t tag) {
   epoll_event event{EPOLLIN, {.u64 = tag}};
-  Expect(::epoll_ctl(descriptor_.get(), EPOLL_CTL_ADD, socket.descriptor(), &event) == 0,
+  Expect(::epoll_ctl(descriptor_.get(), EPOLL_CTL_ADD, descriptor, &event) == 0,
          "cannot watch a socket");
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Blocking TCP sockets on loopback, for the wire client and the floor. Failures throw.
+// Blocking TCP sockets on loopback, for the rivals' connections and the floor. Failures throw.
 #pragma once
 
 #include <openssl/ssl.h>
@@ -53,7 +53,7 @@ class Socket {
 
 class SocketPoller {
  public:
-  void Watch(const Socket& socket, std::uint64_t tag);
+  void Watch(int descriptor, std::uint64_t tag);
   // Returns the readable sockets, with their tags in `data.u64`. A timeout of -1 waits for ever.
   std::span<const epoll_event> Wait(int timeout_ms);
 

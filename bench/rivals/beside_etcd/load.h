@@ -1,21 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Load generators. Requests are generic gRPC calls, so the same code drives both APIs.
+// The load generators of `firn bench cluster`. Requests are generic gRPC calls, so the same code
+// drives etcd's API and firn.v1.
 #pragma once
 
 #include <firn/v1/kv.pb.h>
 #include <grpcpp/generic/generic_stub.h>
+#include <grpcpp/grpcpp.h>
+#include <grpcpp/impl/codegen/proto_utils.h>
 
 #include <atomic>
 #include <cstring>
 #include <deque>
+#include <thread>
 
+#include "etcd/rpc.pb.h"
 #include "keys.h"
-#include "nodes.h"
+#include "system.h"
 
 namespace firn::bench {
 
+using namespace std::chrono_literals;
+
 inline constexpr std::uint64_t kPageKeys = 500;  // Page size of the list workload.
+
+inline std::shared_ptr<grpc::Channel> Connection(const std::string& address) {
+  grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // Do not share the connection.
+  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 20);
+  // Despite its name, this is the minimum connect timeout.
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1'000);
+  arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 100);
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
+  return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
+}
 
 inline grpc::ByteBuffer Encode(const google::protobuf::MessageLite& message) {
   grpc::Slice slice(message.ByteSizeLong());
@@ -53,12 +71,19 @@ inline std::string StatusName(int code) {
   return *std::next(std::istream_iterator<std::string>(names), std::clamp(code, 0, 16));
 }
 
-// The command-line options, adjusted for one load.
-struct LoadPlan : ClusterOptions {
+// One load. options.py describes the fields that are flags of the command.
+struct LoadPlan {
   std::string workload;  // Can also be "fill", which writes each key once in batches and stops.
-  std::size_t concurrency = 1;
-  std::chrono::milliseconds timeout = 10s;
+  std::string api, distribution, directory;
+  Strings addresses;
+  std::vector<pid_t> nodes;
+  std::size_t concurrency = 0, connections = 0, threads = 0;
+  std::size_t key_bytes = 0, value_bytes = 0, batch = 0;
+  std::uint64_t keys = 0, operations = 0, seed = 0;
+  double seconds = 0, warm_up_seconds = 0, rate = 0;
+  int timeout_seconds = 0;
   bool wait_for_ready = false;  // Requests wait for a connection instead of failing.
+  bool times_outage = false;
 };
 
 struct LoadResult {
@@ -208,7 +233,7 @@ class RequestMaker {
 // time to avoid coordinated omission. A Load runs once.
 class Load {
  public:
-  Load(LoadPlan plan, const Strings& addresses) : plan_(std::move(plan)) {
+  explicit Load(LoadPlan plan) : plan_(std::move(plan)) {
     const std::size_t threads = std::min({plan_.threads, plan_.concurrency, plan_.connections});
     for (std::uint64_t seed = plan_.seed; workers_.size() < threads;) {
       workers_.emplace_back(plan_, SplitMix64(seed));
@@ -218,7 +243,7 @@ class Load {
       worker.idle.push_back(&worker.calls.emplace_back());
     }
     for (std::size_t i = 0; i < plan_.connections; ++i) {
-      const std::string& address = addresses[i % addresses.size()];
+      const std::string& address = plan_.addresses[i % plan_.addresses.size()];
       const auto channel = Connection(address);
       Require(plan_.wait_for_ready || channel->WaitForConnected(After(10s)),
               "cannot connect to " + address);
@@ -235,12 +260,9 @@ class Load {
   std::uint64_t succeeded() const { return succeeded_; }
   std::uint64_t completed() const { return succeeded_ + failed_; }
 
-  void Mark() { mark_ = SteadyClock::now(); }
-  // Returns the milliseconds from Mark to the first success of a request that was sent after it.
-  double AwaitRecovery() const {
-    Await("a successful request after the kill", [&] { return recovery_ms_ > 0; });
-    return recovery_ms_;
-  }
+  void Mark(SteadyClock::time_point time) { mark_ = time; }
+  // Returns the time from the mark to the first success of a request that was sent after it, or 0.
+  double recovery_ms() const { return recovery_ms_; }
 
   // Cancels the requests in flight.
   LoadResult Stop() {
@@ -315,7 +337,7 @@ class Load {
     const Request request =
         fills ? worker.requests.Batch(key, std::min(plan_.batch, plan_.keys - key), 1)
               : worker.requests.Next(call);
-    call.context.emplace().set_deadline(After(plan_.timeout));
+    call.context.emplace().set_deadline(After(1s * plan_.timeout_seconds));
     call.context->set_wait_for_ready(plan_.wait_for_ready);
     call.Start(worker.stubs[worker.started++ % worker.stubs.size()], request, worker.queue);
     return true;
@@ -381,7 +403,6 @@ class WatchLoad {
     AwaitPending();  // The first call waits for the watches to be created.
     LoadResult result;
     for (const auto start = SteadyClock::now(); SecondsSince(start) < seconds;) {
-      Require(!interrupted, "interrupted");
       etcdserverpb::PutRequest put;
       put.set_key(kKey);
       put.set_value(std::to_string(++puts_) + std::string(value_bytes, '.'));

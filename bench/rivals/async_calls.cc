@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The wire client speaks each system's protocol itself, from one thread, so that it costs all
-// systems about the same. runs.py describes its arguments, input and output.
+// firn-bench-async keeps calls in flight from one thread. runs.py describes its arguments, input
+// and output. A fourth argument makes the values JSON documents of that size, and leaves the fill
+// to `load` runs.
 //
-// The address is "PROTOCOL PORT REPLICAS TLS", where the protocol is h2, resp or postgresql. A
-// fourth argument makes the values JSON documents of that size, and leaves the fill to `load` runs.
-//
-//   get, put, scan  Each call is followed by the next, in a closed loop.
+//   get, put        Each call is followed by the next, in a closed loop.
+//   scan            Reads all records, again and again, on one connection.
 //   burst           All gets are sent at once, and then a lone one. Only that one is timed.
 //   load            Writes the next records, until all exist. The first connection instead gets an
 //                   acknowledged record 10 ms after each answer. Only the writes count, and the
@@ -14,30 +13,13 @@
 #include <numbers>
 
 #include "rivals/client_program.h"
-#include "rivals/wire/connection.h"
+#include "rivals/connection.h"
+#include "rivals/wire/socket.h"
 
 namespace firn::bench {
 namespace {
 
 constexpr std::chrono::milliseconds kProbeInterval(10);
-
-std::unique_ptr<WireConnection> ConnectTo(const std::string& address, const RecordModel& model) {
-  std::string protocol;
-  std::uint16_t port = 0;
-  std::size_t replicas = 0;
-  bool has_tls = false;
-  Require<UsageError>(
-      !(std::istringstream(address) >> protocol >> port >> replicas >> has_tls).fail(),
-      "the address must be \"PROTOCOL PORT REPLICAS TLS\"");
-  Socket socket = Socket::Connect(port);
-  if (has_tls) {
-    socket.StartTls(protocol);
-  }
-  if (protocol == "resp") {
-    return MakeRespConnection(std::move(socket), model, replicas);
-  }
-  return (protocol == "h2" ? MakeFirnConnection : MakePostgresConnection)(std::move(socket), model);
-}
 
 // Multiples of the result visit all numbers below `count`, and are evenly spread at any time.
 std::size_t ScatteringStride(std::size_t count) {
@@ -49,12 +31,16 @@ std::size_t ScatteringStride(std::size_t count) {
 }
 
 // Each call in flight has a slot, which determines its connection.
-class WireClient {
+class AsyncClient {
  public:
-  WireClient(const std::string& address, RecordModel& model, std::size_t connections)
-      : model_(model), load_stride_(ScatteringStride(model.size())) {
+  AsyncClient(const std::string& address, RecordModel& model, std::size_t connections)
+      : model_(model),
+        connections_(Connect(address, model, connections, FirnHandles::kOneEach)),
+        load_stride_(ScatteringStride(model.size())) {
     for (std::size_t i = 0; i < connections; ++i) {
-      poller_.Watch(connections_.emplace_back(ConnectTo(address, model))->socket(), i);
+      if (i == 0 || connections_[i]->descriptor() != connections_[0]->descriptor()) {
+        poller_.Watch(connections_[i]->descriptor(), i);
+      }
     }
   }
 
@@ -73,24 +59,24 @@ class WireClient {
       RunLoad();
     } else if (request.operation == "burst") {
       RunBursts();
+    } else if (request.operation == "scan") {
+      RunScans();
     } else {
-      const std::map<std::string, WireCall::Method> methods = {
-          {"get", kGet}, {"put", kPut}, {"scan", kScan}};
-      Require<UsageError>(methods.contains(request.operation),
+      Require<UsageError>(request.operation == "get" || request.operation == "put",
                           "unknown operation " + request.operation);
-      RunClosedLoop(methods.at(request.operation));
+      RunClosedLoop(request.operation == "get" ? kGet : kPut);
     }
     report_.seconds = SecondsSince(start_);
     return report_;
   }
 
  private:
-  using enum WireCall::Method;
+  using enum RecordCall::Method;
 
   bool HasTimeLeft() const { return now_ - start_ < Seconds(request_.seconds); }
   void RecordLatency(std::size_t slot) { report_.latencies.Add(now_ - calls_[slot].start); }
 
-  void RunClosedLoop(WireCall::Method method) {
+  void RunClosedLoop(RecordCall::Method method) {
     SendOnAllSlots(method);
     Drain([&](std::size_t slot) {
       RecordLatency(slot);
@@ -98,6 +84,15 @@ class WireClient {
         SendRandom(slot, method);
       }
     });
+  }
+
+  void RunScans() {
+    do {
+      connections_.front()->ScanAll();
+      const auto sent = std::exchange(now_, SteadyClock::now());
+      report_.latencies.Add(now_ - sent);
+      report_.operations[0] += model_.size();
+    } while (HasTimeLeft());
   }
 
   void RunBursts() {
@@ -147,17 +142,17 @@ class WireClient {
     report_.operations.erase(report_.operations.begin());
   }
 
-  void SendOnAllSlots(WireCall::Method method) {
+  void SendOnAllSlots(RecordCall::Method method) {
     for (std::size_t slot = 0; slot < calls_.size(); ++slot) {
       SendRandom(slot, method);
     }
   }
 
   // No two slots write the same record, so its last value is known. No batch writes one twice.
-  void SendRandom(std::size_t slot, WireCall::Method method) {
+  void SendRandom(std::size_t slot, RecordCall::Method method) {
     const std::size_t share = model_.size() / calls_.size();
     std::size_t index = random_.Below(share);
-    calls_[slot].records.resize(method == kScan ? 0 : request_.batch);
+    calls_[slot].records.resize(request_.batch);
     for (std::size_t& record : calls_[slot].records) {
       index += put_stride_;
       record = method == kPut ? index % share * calls_.size() + slot : random_.Below(model_.size());
@@ -165,10 +160,9 @@ class WireClient {
     Send(slot, method);
   }
 
-  void Send(std::size_t slot, WireCall::Method method) {
-    WireCall& call = calls_[slot];
+  void Send(std::size_t slot, RecordCall::Method method) {
+    RecordCall& call = calls_[slot];
     call.method = method;
-    call.values_received = 0;
     call.start = now_;
     if (method == kPut) {
       std::ranges::for_each(call.records, [&](std::size_t record) { model_.Update(record); });
@@ -179,7 +173,7 @@ class WireClient {
 
   void FlushAll() {
     for (std::size_t i = 0; i < request_.connections; ++i) {
-      connections_[i]->socket().Flush();
+      connections_[i]->Flush();
     }
   }
 
@@ -192,25 +186,21 @@ class WireClient {
 
   // `on_finished` gets a slot, and may send its next call.
   void Poll(int timeout_ms, const std::function<void(std::size_t)>& on_finished) {
-    for (const epoll_event& event : poller_.Wait(timeout_ms)) {
-      WireConnection& connection = *connections_[event.data.u64];
-      finished_.clear();
-      connection.Receive(finished_);
+    const Connection::OnFinished count = [&](const RecordCall& call) {
+      const auto slot = static_cast<std::size_t>(&call - calls_.data());
       now_ = SteadyClock::now();
-      for (const WireCall* call : finished_) {
-        const auto slot = static_cast<std::size_t>(call - calls_.data());
-        const std::size_t count = call->method == kScan ? model_.size() : call->records.size();
-        Expect(call->method == kPut || call->values_received == count, "an answer lacks records");
-        report_.operations[slot] += count;
-        --in_flight_;
-        on_finished(slot);
-      }
-      connection.socket().Flush();
+      report_.operations[slot] += call.records.size();
+      --in_flight_;
+      on_finished(slot);
+    };
+    for (const epoll_event& event : poller_.Wait(timeout_ms)) {
+      connections_[event.data.u64]->Receive(count);
+      connections_[event.data.u64]->Flush();
     }
   }
 
   RecordModel& model_;
-  std::vector<std::unique_ptr<WireConnection>> connections_;
+  const Connections connections_;
   SocketPoller poller_;
   Random random_{1};
   const std::size_t load_stride_;
@@ -219,20 +209,19 @@ class WireClient {
   // The current run.
   RunRequest request_;
   RunReport report_;
-  std::vector<WireCall> calls_;  // By slot.
-  WireConnection::Calls finished_;
+  std::vector<RecordCall> calls_;  // By slot.
   std::size_t in_flight_ = 0;
   std::size_t put_stride_ = 0;
   SteadyClock::time_point start_;
   SteadyClock::time_point now_;
 };
 
-int RunWireClient(const Strings& arguments) {
+int RunAsyncClient(const Strings& arguments) {
   const bool has_documents = arguments.size() == 4;
   Require<UsageError>(arguments.size() == 3 || has_documents,
                       "expected the arguments ADDRESS KEYS CLIENTS [DOCUMENT_BYTES]");
   RecordModel model('w', std::stoul(arguments[1]), has_documents ? std::stoul(arguments[3]) : 0);
-  WireClient client(arguments[0], model, std::stoul(arguments[2]));
+  AsyncClient client(arguments[0], model, std::stoul(arguments[2]));
   if (!has_documents) {
     client.Run({.seconds = HUGE_VAL, .operation = "load", .connections = 8, .batch = 100});
   }
@@ -247,5 +236,5 @@ int RunWireClient(const Strings& arguments) {
 }  // namespace firn::bench
 
 int main(int argc, char** argv) {
-  return firn::bench::RunMain("firn-bench-wire", firn::bench::RunWireClient, argc, argv);
+  return firn::bench::RunMain("firn-bench-async", firn::bench::RunAsyncClient, argc, argv);
 }
