@@ -12,12 +12,14 @@
 // On a cluster, the calls that start between two turns of the queue leave in one request, and need
 // no thread while they wait. On a directory, they run on the queue's own threads.
 //
-// Calls that are in flight together run in any order, and none waits for another. To order two
-// calls, start the second in the callback of the first. The queue does not limit the number of
-// calls in flight, and each keeps its arguments in memory.
+// Calls that are in flight together run in any order, and a write that waits for a hold delays no
+// unrelated call (docs/reference/limits.md has the limits). To order two calls, start the second in
+// the callback of the first. The queue does not limit the number of calls in flight, and each keeps
+// its arguments in memory.
 //
 // Nothing here is thread-safe: use a queue and its handles on one thread at a time. Several queues,
-// and blocking calls, may share a Database.
+// and blocking calls, may share a Database. But a blocking call stops the queue of its thread. If
+// it writes a key that one of that queue's transactions holds, it waits until the hold times out.
 #pragma once
 
 #include <cstddef>
@@ -140,7 +142,7 @@ class AsyncTransaction {
 // be destroyed while its calls are in flight.
 class AsyncDatabase {
  public:
-  // This does not keep the database open. Calls fail with kClosed once it is closed.
+  // This does not keep the database open. Once it is closed, new calls fail with kClosed.
   AsyncDatabase(CallbackQueue& queue, const Database& database);
 
   // Reads the value of `key`, or nullopt if the key is missing.

@@ -141,6 +141,9 @@ Event StarvationEvent(int timeouts) {
 
 // What a directory and a cluster have in common: when to hold which keys, and when to give up.
 class PlannedAttempts : public TransactionAttempts {
+ public:
+  void NoteSharedHolder() final { has_shared_holder_ = true; }
+
  protected:
   explicit PlannedAttempts(std::uint64_t optimistic_attempts) : plan_(optimistic_attempts) {}
 
@@ -157,7 +160,7 @@ class PlannedAttempts : public TransactionAttempts {
     plan_.NoteConflict(needs_keys() ? std::optional(conflicted.UsedKeys()) : std::nullopt, hold);
     hold_limit_ = std::max(hold_limit_, 2 * run_time);
     if (attempt_++ == kUsualAttemptsMax) {
-      if (plan_.ConflictsWithItself() && fiber_switches == switches_) {
+      if (plan_.ConflictsWithItself() && fiber_switches == switches_ && !has_shared_holder_) {
         outcome = EndlessConflict();
         return false;
       }
@@ -170,6 +173,7 @@ class PlannedAttempts : public TransactionAttempts {
   virtual void Report(const Event& event) const = 0;
 
   const std::uint64_t switches_ = fiber_switches;
+  bool has_shared_holder_ = false;
   HoldPlan plan_;
   std::uint64_t attempt_ = 1;
   std::chrono::nanoseconds hold_limit_ = kHoldLimitMin;
@@ -200,7 +204,9 @@ class LocalAttempts final : public PlannedAttempts {
   }
 
   bool needs_turn() const override { return keys_to_hold() != nullptr; }
-  const KeySet* AwaitedKeys() const override { return nullptr; }
+  const KeySet* AwaitedKeys() const override {
+    return needs_turn() ? &keys_to_hold()->reads : nullptr;
+  }
   std::shared_ptr<remote::Hold> remote_hold() const override { return nullptr; }
 
   Result<void> Commit(Transaction& transaction, const WriteOptions& options) override {

@@ -38,9 +38,11 @@ class TransactionAttempts {
   virtual bool needs_turn() const = 0;
   // On a cluster, the first read takes the snapshot, and waits for the hold.
   virtual Transaction Begin() = 0;
-  // The keys for which the next read may wait, or null. Valid until Begin. A binding with few
-  // threads must keep some for the holders, and for other keys.
+  // The keys for which AwaitTurn waits in a directory, or the next read on a cluster. Null if
+  // there are none. Valid until the next call.
   virtual const KeySet* AwaitedKeys() const = 0;
+  // Other transactions write as this one's holder, so a conflict may not be its own body's fault.
+  virtual void NoteSharedHolder() = 0;
   // The hold of the attempt that has begun, if it is on a cluster and has one.
   virtual std::shared_ptr<remote::Hold> remote_hold() const = 0;
   virtual Result<void> Commit(Transaction& transaction, const WriteOptions& options) = 0;

@@ -31,6 +31,10 @@ struct CallSpec {
   std::function<void(const Attempt&, Diagnosis&)> review{};
   // The deadline starts anew whenever the leader says that the request waits behind a hold.
   bool waits_for_holds = false;
+  // For such a write. It needs a place among the HeldWrites from its start, or only once it is
+  // told to wait, or never, because its commit ends a hold for which those may be waiting.
+  enum class Place : std::uint8_t { kAtOnce, kWhenHeld, kNever };
+  Place needs_place = Place::kWhenHeld;
   bool ends_at_drain = false;
   // It reads or writes current data, so it is sent only after the unknown writes are settled.
   bool uses_current_data = false;

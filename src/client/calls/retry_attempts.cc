@@ -237,8 +237,13 @@ void RetryLoop::Call::TakeStep(const NextStep& step) {
   }
 }
 
-// The call's deadline counts from its next attempt.
+// The call's deadline counts from its next attempt. A write gives up its id, which would block the
+// session's window. The leader knows it again by its session and its content.
 void RetryLoop::Call::KeepPlace() {
+  if (tag_.session != 0 && !maybe_applied_) {
+    sessions().Return(std::exchange(tag_, {}));
+    needs_place_ = spec_.needs_place != CallSpec::Place::kNever;
+  }
   const std::chrono::nanoseconds now = Now();
   const std::chrono::nanoseconds due = sent_at_ + HeldInterval(request_.size());
   began_ = std::max(now, due);

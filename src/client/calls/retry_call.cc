@@ -37,6 +37,12 @@ void RetryLoop::Call::Prepare() {
     return AwaitUnknownWrites();
   }
   awaits_unknown_writes_ = false;
+  if (needs_place_ && !has_place_) {
+    has_place_ = retry_loop_.held_writes_.TryTake();
+    if (!has_place_) {
+      return TakePlace();
+    }
+  }
   if (retry_loop_.tokens_.can_log_in()) {
     token_ = retry_loop_.tokens_.current();
     if (token_ == nullptr && !spec_.method.is_public) {
@@ -80,8 +86,8 @@ std::chrono::nanoseconds RetryLoop::Call::ExpireIfQueued() {
   return kNotQueued;
 }
 
-// A call is parked while it waits for an id, a token, a fence or an alarm. The thread that
-// unparks it continues it. After a cancellation or an expiry, the late callback only tells the
+// A call is parked while it waits for an id, a token, a place, a fence or an alarm. The thread
+// that unparks it continues it. After a cancellation or an expiry, the late callback only tells the
 // loop that the call has finished.
 void RetryLoop::Call::Park() {
   is_parked_ = true;
@@ -160,6 +166,27 @@ void RetryLoop::Call::LogIn() {
           }
           token ? self->Prepare() : self->OnPreparationFailed("cannot log in: ", token.error());
         });
+  });
+}
+
+// The deadline limits this wait, and then starts anew.
+void RetryLoop::Call::TakePlace() {
+  last_error_.Set("timed out behind other writes that wait for a transaction's hold",
+                  rpc::Cause::kKeysHeld);
+  Queue([this] {
+    retry_loop_.held_writes_.Take([self = shared_from_this()] {
+      if (!self->Unpark()) {
+        self->retry_loop_.OnCallFinished(*self);
+        return false;
+      }
+      self->has_place_ = true;
+      self->last_error_.Set("");
+      self->began_ = self->Now();
+      self->deadline_ = self->began_ + self->timeout();
+      self->Prepare();
+      return true;
+    });
+    return false;
   });
 }
 
@@ -260,6 +287,9 @@ void RetryLoop::Call::Deliver(Reply<Answer>&& reply) {
     retry_loop_.unknown_writes_.Add(id, spec_.options.endpoint);
   } else if (tag_.session != 0) {
     sessions().Return(tag_);
+  }
+  if (std::exchange(has_place_, false)) {
+    retry_loop_.held_writes_.Return();
   }
   if (done_) {
     return done_(std::move(reply));

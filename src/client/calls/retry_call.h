@@ -3,8 +3,8 @@
 // One call of a RetryLoop. retry_call.cc starts, parks and ends it, and gets what it needs before
 // it can be sent. retry_attempts.cc sends it, and carries out the decisions of next_step.h.
 //
-// A call is kept alive by its pending callback in Sessions, Tokens, UnknownWrites, Transport or
-// Alarms. Only one is outstanding at a time, so its members need no lock.
+// A call is kept alive by its pending callback in Sessions, Tokens, HeldWrites, UnknownWrites,
+// Transport or Alarms. Only one is outstanding at a time, so its members need no lock.
 #pragma once
 
 #include <atomic>
@@ -69,6 +69,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   bool FollowCluster();
   void AwaitUnknownWrites();
   void LogIn();
+  void TakePlace();
   void TakeRequestId();
   void OnRequestId(const Reply<RequestTag>& tag);
   void OnPreparationFailed(const char* step, const Failure& failure);
@@ -116,6 +117,8 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   std::string endpoint_;  // Target of the last attempt.
   LastError last_error_;
   bool awaits_unknown_writes_ = spec_.uses_current_data;  // Only those that precede the call.
+  bool needs_place_ = spec_.needs_place == CallSpec::Place::kAtOnce;  // Among the HeldWrites.
+  bool has_place_ = false;
   // next_step.h explains these.
   bool maybe_applied_ = false;
   bool was_answer_cut_off_ = false;

@@ -25,6 +25,7 @@
 #include "client/calls/call_spec.h"
 #include "client/calls/endpoints.h"
 #include "client/calls/failure.h"
+#include "client/calls/held_writes.h"
 #include "client/calls/options.h"
 #include "client/calls/routes.h"
 #include "client/calls/sessions.h"
@@ -119,6 +120,7 @@ class RetryLoop {
   const ClientOptions options_;
   const Dependencies deps_;
   Tokens tokens_;
+  HeldWrites held_writes_;
   UnknownWrites unknown_writes_{std::bind_front(&RetryLoop::StartFence, this)};
   mutable Mutex mutex_;
   ConditionVariable call_ended_;

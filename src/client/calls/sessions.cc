@@ -16,7 +16,7 @@ std::size_t Sessions::CountInFlight() const {
 
 std::optional<RequestTag> Sessions::Allocate() {
   const auto session = std::ranges::find_if(sessions_, &Session::has_room);
-  if (session == sessions_.end() || CountInFlight() >= kWindow) {
+  if (session == sessions_.end() || CountInFlight() >= kInFlightMax) {
     return std::nullopt;
   }
   session->in_use.insert(session->in_use.end(), ++session->last_sequence);
@@ -27,7 +27,7 @@ bool Sessions::Serve(std::vector<Grant>& grants) {
   for (; !waiting_.empty(); waiting_.pop_front()) {
     const std::optional<RequestTag> tag = Allocate();
     if (!tag) {
-      return CountInFlight() <= kWindow / 2 && sessions_.size() < kSessionsMax &&
+      return CountInFlight() <= kInFlightMax / 2 && sessions_.size() < kSessionsMax &&
              !std::exchange(is_opening_, true);
     }
     grants.push_back({std::move(waiting_.front()), *tag});

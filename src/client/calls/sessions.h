@@ -2,8 +2,8 @@
 //
 // Allocates request ids. A session is opened on the first write and reopened after it expires. The
 // cluster keeps the results of a session's last 1,024 sequences, so no id is far ahead of its
-// session's oldest one in flight. If a few slow requests block that window, such as writes to held
-// keys, the others move on to another session. If many are in flight, the others wait.
+// session's oldest one in flight. If a few slow requests block that window, such as large
+// uploads, the others move on to another session. If many are in flight, the others wait.
 //
 // Thread-safe. Callbacks run outside the lock, in the call that made the id available.
 #pragma once
@@ -30,7 +30,10 @@ struct RequestTag {
 
 class Sessions {
  public:
-  static constexpr std::uint64_t kWindow = 768;  // Safely below the 1,024 results a session keeps.
+  static constexpr std::size_t kInFlightMax = 768;
+  // It is safely below the 1,024 results that a session keeps. But it exceeds the 896 sequences
+  // after which the leader sends a held write back, so that one gets a new id before it blocks.
+  static constexpr std::uint64_t kWindow = 960;
   static constexpr std::size_t kSessionsMax = 8;
 
   // Receives an id, or the reason why no session could be opened.

@@ -48,11 +48,15 @@ TEST_F(SessionsTest, KeepsIdsWithinTheWindow) {
   for (std::uint64_t i = 0; i < 2 * Sessions::kWindow; ++i) {
     Take();
   }
+  EXPECT_EQ(taken_.size(), Sessions::kInFlightMax);
+  for (std::uint64_t sequence = 3; sequence < 300; ++sequence) {
+    sessions_.Return({9, sequence});
+  }
   EXPECT_EQ(taken_.size(), Sessions::kWindow);
   sessions_.Return({9, 2});
   EXPECT_EQ(taken_.size(), Sessions::kWindow);  // Only the oldest id moves the window.
   sessions_.Return({9, 1});
-  EXPECT_EQ(taken_.size(), Sessions::kWindow + 2);
+  EXPECT_EQ(taken_.size(), 299 + Sessions::kInFlightMax);
   EXPECT_EQ(opened_, 1);
 }
 

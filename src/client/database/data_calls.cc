@@ -251,7 +251,8 @@ class CommitInFlight final : public PendingOperation<std::uint64_t> {
     const bool is_write = !request.mutations.empty();
     Prepare({.method = is_write ? AsWrite(kCommitMethod) : kCommitMethod,
              .bytes = EncodeCommit(request, leases),
-             .may_share = is_write});
+             .may_share = is_write,
+             .ends_hold = hold_id_ != 0});
   }
   ~CommitInFlight() override { CancelAndWait(); }
 

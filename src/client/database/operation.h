@@ -26,6 +26,7 @@ class Operation {
     MethodInfo method;
     std::string bytes{};  // Without a request id.
     bool may_share = false;
+    bool ends_hold = false;
     std::string snapshot_member{};  // Set for a read from a snapshot.
     bool can_restart = false;       // See remote::ReadRequest.
   };

@@ -96,7 +96,7 @@ void OperationQueue::SendTogether(std::vector<OperationPtr> reads,
   SharedCall::Start(host_, std::move(reads), std::move(commits));
 }
 
-void OperationQueue::SendAlone(const OperationPtr& operation) {
+void OperationQueue::SendAlone(const OperationPtr& operation, CallSpec::Place needs_place) {
   const auto errors = std::make_shared<CallErrors>(operation->is_write());
   const Operation::Request& request = operation->request();
   CallSpec spec = CurrentDataSpec(request.method);
@@ -106,6 +106,7 @@ void OperationQueue::SendAlone(const OperationPtr& operation) {
   spec.review = [&errors = *errors](const Attempt& attempt, Diagnosis& diagnosis) {
     errors.Review(attempt, diagnosis);
   };
+  spec.needs_place = request.ends_hold ? CallSpec::Place::kNever : needs_place;
   spec.time_spent = host_.clock.Now() - operation->began_at();
   operation->StartOwnCall(
       std::move(spec), [this, operation, errors](Reply<RetryLoop::Answer> reply) {

@@ -39,7 +39,8 @@ class OperationQueue {
  private:
   void OnIdle() FIRN_EXCLUDES(mutex_);
   void SendTogether(std::vector<OperationPtr> reads, std::vector<OperationPtr> commits);
-  void SendAlone(const OperationPtr& operation);
+  void SendAlone(const OperationPtr& operation,
+                 CallSpec::Place needs_place = CallSpec::Place::kWhenHeld);
 
   const SharedCall::Host host_;
   std::atomic<std::chrono::nanoseconds> single_calls_until_{std::chrono::nanoseconds::min()};

@@ -257,6 +257,45 @@ TEST_F(OperationQueueTest, CallsStayWithinTheProtocolsLimits) {
   EXPECT_LT(SentExchange(3).ByteSizeLong(), 1U << 20);
 }
 
+TEST_F(OperationQueueTest, ThousandsOfHeldWritesLeaveIdsForOthers) {
+  for (int i = 0; i < 2'000; ++i) {
+    Put("held");
+  }
+  cluster_->PassTime(10ms);
+  EXPECT_EQ(cluster_->sent["Commit"].size(), HeldWrites::kPlacesMax);
+  submitted_.at(1'000).pending_commit->Cancel();
+  const Submitted& other = Put("b");
+  cluster_->PassTime(10ms);
+  EXPECT_EQ(other.outcome, "1");
+  cluster_->PassTime(8s);
+  EXPECT_EQ(applied_["held"], 1'999);
+}
+
+TEST_F(OperationQueueTest, LoneHeldWritesGiveUpTheirIds) {
+  bool is_held = true;
+  cluster_->serve = [&](const std::string& method, const OutgoingRequest& outgoing) {
+    if (is_held && outgoing.request.find("busy") != std::string::npos) {
+      Attempt held = FailsBecause(Reason::kOverloaded);
+      held.detail.cause = rpc::Cause::kKeysHeld;
+      held.detail.effect = rpc::Effect::kNotApplied;
+      return Step{held, 1'500ms};
+    }
+    return Serve(method, outgoing);
+  };
+  for (int i = 0; i < 1'000; ++i) {
+    Put("busy");
+    cluster_->PassTime(5ms);
+    for (int others = 0; others < 10; ++others) {
+      const Submitted& other = Put("b");
+      cluster_->PassTime(0ms);
+      ASSERT_EQ(other.outcome, "1") << i;
+    }
+  }
+  is_held = false;
+  cluster_->PassTime(2s);
+  EXPECT_EQ(applied_["busy"], 1'000);
+}
+
 TEST_F(OperationQueueTest, AColdOrHeldKeyDelaysNoOther) {
   Get("cold");
   Get("a");

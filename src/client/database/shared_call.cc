@@ -220,7 +220,9 @@ void SharedCall::Deliver(std::span<const ExchangeOutcome> outcomes, const std::s
       const Failure conflict{FailureKind::kConflict, endpoint + ": " + failed.text};
       operation->End(host_.finish(conflict, CallErrors(is_write_), began_at_));
     } else {
-      host_.send_alone(operation);
+      const bool may_be_held = is_write_ && CauseOf(failed) == rpc::Cause::kNotRun;
+      host_.send_alone(operation,
+                       may_be_held ? CallSpec::Place::kAtOnce : CallSpec::Place::kWhenHeld);
     }
   }
 }
@@ -258,7 +260,7 @@ void SharedCall::OnEnd(const Reply<RetryLoop::Answer>& reply) {
       failure.context = has_id ? WithWriteIndex(failure.context, index) : failure.context;
       operation->End(host_.finish(std::move(failure), errors_, began_at_));
     } else if (operation != nullptr) {
-      host_.send_alone(operation);
+      host_.send_alone(operation, CallSpec::Place::kWhenHeld);
     }
   }
 }

@@ -34,7 +34,7 @@ class SharedCall : public std::enable_shared_from_this<SharedCall> {
     std::function<Result<RetryLoop::Answer>(Reply<RetryLoop::Answer>, const CallErrors&,
                                             std::chrono::nanoseconds)>
         finish;
-    std::function<void(const OperationPtr&)> send_alone;
+    std::function<void(const OperationPtr&, CallSpec::Place)> send_alone;
     std::function<void()> on_unsupported;  // The cluster or a proxy lacks Exchange.
   };
 

@@ -54,6 +54,8 @@ struct internal::AsyncKeyspace {
   std::shared_ptr<async::Loop> loop;
   async::Handle database;
   std::shared_ptr<async::Source> latest = async::LatestState();
+  // The gets of one snapshot share requests only if they share their source.
+  mutable std::weak_ptr<async::SnapshotSource> last_snapshot{};
 };
 
 struct internal::AsyncAttempt {
@@ -129,7 +131,12 @@ std::shared_ptr<async::Source> SourceFor(const internal::AsyncKeyspace& keyspace
   if (snapshot == nullptr) {
     return keyspace.latest;
   }
-  return std::make_shared<async::SnapshotSource>(*snapshot);
+  std::shared_ptr<async::SnapshotSource> source = keyspace.last_snapshot.lock();
+  if (source == nullptr || !source->HasViewOf(*snapshot)) {
+    source = std::make_shared<async::SnapshotSource>(*snapshot);
+    keyspace.last_snapshot = source;
+  }
+  return source;
 }
 
 template <typename Write>

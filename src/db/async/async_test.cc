@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/child_process_testing.h"
+#include "db/async/hold_requests.h"
 #include "db/database_handle.h"
 #include "db/engine_core.h"
 #include "db/open_remote.h"
@@ -140,7 +141,7 @@ TEST_F(AsyncDirectory, ReadsUseTheirKeyspaceAndSnapshot) {
 TEST_F(AsyncDirectory, ReportsTheErrorsOfTheBlockingCalls) {
   async_.Put(std::string(kKeyspaceMark), "", Note());
   async_.Write(WriteBatch(), Note(), {.expire_after = 1s});
-  async_.Scan({.lower = "b", .prefix = "a"}, 1, Note());
+  async_.Scan({.lower = "b", .prefix = "a"}, 0, Note());
   EXPECT_EQ(RunAll(), Words(3, Show(ErrorCode::kInvalidArgument)));
   database_.Close().value();
   async_.Get("a", Note());
@@ -212,6 +213,94 @@ TEST_F(AsyncDirectory, ContendingTransactionsAllCommit) {
   }
   EXPECT_EQ(RunAll(), Words(300, "ok"));
   EXPECT_EQ(database_.Get("n").value(), "300");
+}
+
+TEST_F(AsyncDirectory, TransactionsThatABodyStartsAllCommit) {
+  for (const int conflicts : {0, 4}) {
+    int runs = 0;
+    const auto body = [&](const AsyncTransaction& own) {
+      own.Get("outer", [&, own](const Result<Value>&) {
+        own.Put("outer", "");
+        if (runs++ < conflicts) {
+          database_.Put("outer", "").value();
+          return own.Commit();
+        }
+        for (int i = 0; i < 100; ++i) {
+          async_.Transact([](const AsyncTransaction& inner) { Increment(inner, "n"); },
+                          [&, own](const Result<void>& outcome) {
+                            Note()(outcome);
+                            own.Commit();
+                          });
+        }
+      });
+    };
+    async_.Transact(body, Note());
+    EXPECT_EQ(RunAll(), Words(101, "ok"));
+  }
+  EXPECT_EQ(database_.Get("n").value(), "200");
+}
+
+// With recursion over the bodies that have ended, it would overflow the stack.
+TEST_F(AsyncDirectory, EachBodyMayStartTheNextTransaction) {
+  int left = 100'000;
+  const std::function<void(AsyncTransaction)> body = [&](const AsyncTransaction& own) {
+    own.Commit();
+    if (--left > 0) {
+      async_.Transact(body, nullptr);
+    }
+  };
+  async_.Transact(body, nullptr);
+  RunAll();
+  EXPECT_EQ(left, 0);
+}
+
+TEST_F(AsyncDirectory, HeldWritesStopNeitherANewHoldNorAHoldersCommit) {
+  auto hold = Hold("held");
+  auto older = Hold("other");
+  for (int i = 0; i < 300; ++i) {
+    async_.Put("held", "1", nullptr);
+  }
+  int runs = 0;
+  const auto body = [&](const AsyncTransaction& own) {
+    own.Get("n", [&, own](const Result<Value>&) {
+      own.Put(++runs <= 4 ? "n" : "other", "");
+      if (runs <= 4) {
+        database_.Put("n", "").value();
+      }
+      own.Commit();
+    });
+  };
+  async_.Transact(body, Note());
+  RunUntil([&] { return runs == 5; });
+  for (int i = 0; i < 20; ++i) {  // Meanwhile the older hold stops the commit.
+    async_.Put("free", "", Note());
+    RunUntil([&] { return !std::exchange(outcomes_, {}).empty(); });
+  }
+  older.reset();
+  RunUntil([&] { return !outcomes_.empty(); });
+  EXPECT_EQ(outcomes_, Words{"ok"});
+}
+
+TEST_F(AsyncDirectory, BodiesWithHoldsMayWaitForEachOther) {
+  constexpr std::size_t kBodies = 100;
+  std::vector<AsyncTransaction> holders;
+  for (std::size_t i = 0; i < kBodies; ++i) {
+    const auto body = [&, key = std::to_string(i),
+                       runs = std::make_shared<int>()](const AsyncTransaction& own) {
+      own.Get(key, [&, own, key, runs](const Result<Value>&) {
+        own.Put(key, "");
+        if (++*runs <= 4) {
+          database_.Put(key, "").value();
+          return own.Commit();
+        }
+        if (holders.push_back(own); holders.size() == kBodies) {
+          std::ranges::for_each(holders, &AsyncTransaction::Commit);
+        }
+      });
+    };
+    async_.Transact(body, Note());
+  }
+  EXPECT_EQ(RunAll(), Words(kBodies, "ok"));
 }
 
 TEST_F(AsyncDirectory, ABodysOwnWritePassesItsHold) {
@@ -427,6 +516,30 @@ TEST_F(AsyncCluster, TheGetsOfATransactionShareARequest) {
   EXPECT_EQ(RoundTrips(), (Sizes{1, 1}));
   EXPECT_EQ(outcomes_, (Words{"1", "2", "3", "1", "ok"}));
   EXPECT_EQ(cluster_.checked, "a=1 b=1 ");
+}
+
+TEST_F(AsyncCluster, TheGetsOfASnapshotShareARequest) {
+  const Snapshot snapshot = database_.TakeSnapshot();
+  for (int i = 0; i < 200; ++i) {
+    async_.Get("a", Note(), {.snapshot = &snapshot});
+  }
+  EXPECT_EQ(RoundTrips(), Sizes{1});
+  EXPECT_EQ(outcomes_, Words(200, "none"));
+}
+
+TEST_F(AsyncCluster, FewRequestsForHoldsWaitAtOnce) {
+  cluster_.commit_failures = 1'000;
+  const auto fan_out = [&](const AsyncTransaction& outer) {
+    outer.Commit();
+    for (int i = 0; i < 1'000; ++i) {
+      async_.Transact([i](const AsyncTransaction& own) { Increment(own, std::to_string(i)); },
+                      Note());
+    }
+  };
+  async_.Transact(fan_out, nullptr);
+  const Sizes sizes = RoundTrips();
+  EXPECT_EQ(sizes.at(2), async::HoldRequests::kRequestsMax);
+  EXPECT_EQ(outcomes_, Words(1'000, "ok"));
 }
 
 TEST_F(AsyncCluster, AnInvalidKeyFailsOnlyItsOwnGet) {

@@ -11,19 +11,39 @@ namespace firn::async {
 Attempts::Attempts(const Loop& loop, Handle database)
     : database_(std::move(database)),
       hold_requests_(loop.hold_requests()),
+      hold_quota_(loop.hold_quota()),
       body_(std::make_shared<Body>(Body{.outer = loop.body()})),
       policy_(AsynchronousAttemptsOf(*database_)) {}
 
 Task<void> Attempts::AwaitTurn() { return AwaitTurnIn(shared_from_this()); }
 
+// A request within another hold must not queue, because those before it may wait for that hold.
 Task<void> Attempts::AwaitTurnIn(std::shared_ptr<Attempts> self) {
   TaskRunner* const runner = co_await CurrentRunner();
   const std::shared_ptr<TransactionAttempts> policy = self->policy_;
   if (policy == nullptr) {
     co_return CancelledCall();
   }
-  const auto job = [&policy] { return policy->AwaitTurn(); };
-  FIRN_CO_TRY(co_await Offload(JobKind::kHeld, job, self->body_->holder()));
+  const void* holder = self->body_->holder();
+  const bool is_nested = holder != nullptr;
+  std::unique_ptr<HoldRequests::Place> place;
+  if (is_nested) {
+    policy->NoteSharedHolder();
+  } else {
+    holder = self->body_.get();
+    place = std::make_unique<HoldRequests::Place>(
+        self->hold_requests_, internal::DatabaseHandle::Of(*self->database_).identity(),
+        *policy->AwaitedKeys());
+    FIRN_CO_TRY(co_await place->AwaitTurn());
+  }
+  std::unique_ptr<HoldQuota::Share> share;
+  const auto job = [&] {
+    share = is_nested ? nullptr : std::make_unique<HoldQuota::Share>(self->hold_quota_);
+    return policy->AwaitTurn();
+  };
+  FIRN_CO_TRY(co_await Offload(JobKind::kHold, job, holder));
+  self->body_->local_holder = holder;
+  self->hold_share_ = std::move(share);
   if (runner->is_cancelled() || self->policy_ == nullptr) {
     self->Abandon();
     co_return CancelledCall();
@@ -31,16 +51,14 @@ Task<void> Attempts::AwaitTurnIn(std::shared_ptr<Attempts> self) {
   co_return {};
 }
 
-// A nested request goes to the cluster at once, because only that ends the outer hold, for which
-// the requests before it may be waiting.
 std::shared_ptr<TransactionSource> Attempts::Begin() {
   Transaction transaction = policy_->Begin();
-  body_->hold = policy_->remote_hold();
+  body_->remote_hold = policy_->remote_hold();
   std::function<std::unique_ptr<HoldRequests::Place>()> queue_hold_request;
-  if (body_->hold != nullptr && body_->outer == nullptr) {
-    queue_hold_request = [hold = body_->hold, queue = hold_requests_,
+  if (body_->remote_hold != nullptr) {
+    queue_hold_request = [hold = body_->remote_hold, outer = body_->outer, queue = hold_requests_,
                           database = internal::DatabaseHandle::Of(*database_).identity()] {
-      return hold->is_requested()
+      return hold->is_requested() || (outer != nullptr && outer->is_in_hold())
                  ? nullptr
                  : std::make_unique<HoldRequests::Place>(queue, database, hold->keys());
     };
@@ -71,7 +89,7 @@ Task<Attempts::Verdict> Attempts::Decide(const TransactionSource& source, Transa
   }
   TaskRunner* const runner = co_await CurrentRunner();
   const bool runs_again = policy->EndAttempt(transaction, outcome);
-  body_->hold = nullptr;
+  ForgetHold();
   current_ = nullptr;
   if (runs_again && (policy_ == nullptr || runner->is_cancelled())) {
     co_return Verdict{CancelledCall()};
@@ -83,8 +101,15 @@ void Attempts::Abandon() {
   if (const std::shared_ptr<TransactionSource> current = std::exchange(current_, nullptr)) {
     current->Discard();
   }
-  body_->hold = nullptr;
+  ForgetHold();
+  body_->outer = nullptr;
   policy_ = nullptr;
+}
+
+void Attempts::ForgetHold() {
+  body_->remote_hold = nullptr;
+  body_->local_holder = nullptr;
+  hold_share_ = nullptr;
 }
 
 }  // namespace firn::async

@@ -48,10 +48,13 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
   static Task<void> AwaitTurnIn(std::shared_ptr<Attempts> self);
   Task<Verdict> Decide(const TransactionSource& source, Transaction& transaction,
                        Result<void> outcome, WriteOptions options);
+  void ForgetHold();
 
   const Handle database_;
   const std::shared_ptr<HoldRequests> hold_requests_;
+  const std::shared_ptr<HoldQuota> hold_quota_;
   const std::shared_ptr<Body> body_;
+  std::unique_ptr<HoldQuota::Share> hold_share_;
   std::shared_ptr<TransactionAttempts> policy_;  // Null once abandoned.
   std::shared_ptr<TransactionSource> current_;
 };

@@ -103,7 +103,7 @@ Task<void> Cursor::Collect(const Step& step) {
     rows_.push_back(
         {std::string(iterator_->key()), std::string(iterator_->value()), iterator_->expires()});
   }
-  co_return {};
+  co_return iterator_->status();
 }
 
 void Cursor::Move(const std::optional<std::string>& target) {

@@ -1,38 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/async/hold_requests.h"
 
-#include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace firn::async {
 
-HoldRequests::Place::Place(std::shared_ptr<HoldRequests> queue, const void* database, KeySet keys)
-    : queue_(std::move(queue)),
-      database_(database),
-      keys_(std::move(keys)),
-      position_(queue_->places_.insert(queue_->places_.end(), this)) {}
+HoldRequests::Place::Place(std::shared_ptr<HoldRequests> queue, const void* database,
+                           const KeySet& keys)
+    : queue_(std::move(queue)), key_(database, keys.FirstKey()) {
+  ++queue_->lines_[key_].places;
+}
 
-// It waits for the last one first, so that each request in a queue wakes only its successor.
-const HoldRequests::Place* HoldRequests::Place::FindEarlier() const {
-  const auto earlier = std::find_if(
-      std::make_reverse_iterator(position_), queue_->places_.rend(), [this](const Place* other) {
-        return other->database_ == database_ && !other->end_->is_outage &&
-               keys_.Overlaps(other->keys_);
-      });
-  return earlier != queue_->places_.rend() ? *earlier : nullptr;
+HoldRequests::Place::~Place() {
+  if (const auto line = queue_->lines_.find(key_); --line->second.places == 0) {
+    queue_->lines_.erase(line);
+  }
 }
 
 Task<void> HoldRequests::Place::AwaitTurn() {
-  FIRN_CO_TRY_ASSIGN(own_turn_, co_await end_->turns->Take());
-  while (const Place* const earlier = FindEarlier()) {
-    const std::shared_ptr<End> end = earlier->end_;
-    FIRN_CO_TRY(co_await end->turns->Take());
-    if (end->is_outage) {
-      NoteOutage();
-      own_turn_ = {};
-      break;
-    }
+  const std::uint64_t outages = queue_->outages_;
+  FIRN_CO_TRY_ASSIGN(key_turn_, co_await queue_->lines_[key_].turns->Take());
+  if (queue_->outages_ == outages) {
+    FIRN_CO_TRY_ASSIGN(any_turn_, co_await queue_->all_->Take());
+  }
+  if (queue_->outages_ != outages) {
+    key_turn_ = {};
+    any_turn_ = {};
   }
   co_return {};
 }

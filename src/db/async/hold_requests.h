@@ -1,12 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lets only one of a loop's requests for overlapping keys wait at a cluster, behind their holder.
-// A loop may have thousands. At the cluster they would time out, and use up the streams of the
-// connection, which the holder needs for its commit.
+// Limits the requests for holds that a loop has waiting, in a directory or at a cluster. A loop may
+// have thousands. At a cluster they would time out, and use up the streams of the connection, which
+// the holder needs for its commit. In a directory, each would need a thread.
+//
+// Requests that start with the same key certainly overlap, so they take turns here. Comparing whole
+// key sets would find more overlaps, but would take quadratic time.
 #pragma once
 
-#include <list>
+#include <cstddef>
+#include <cstdint>
+#include <map>
 #include <memory>
+#include <string>
+#include <utility>
 
 #include "base/task.h"
 #include "db/async/turns.h"
@@ -14,40 +21,41 @@
 
 namespace firn::async {
 
-class HoldRequests : public std::enable_shared_from_this<HoldRequests> {
+class HoldRequests {
  public:
-  // One request. Destroy it once its read has ended.
+  static constexpr std::size_t kRequestsMax = 128;
+
+  // One request. Destroy it once it is granted or has failed.
   class Place {
    public:
-    Place(std::shared_ptr<HoldRequests> queue, const void* database, KeySet keys);
-    ~Place() { queue_->places_.erase(position_); }
+    Place(std::shared_ptr<HoldRequests> queue, const void* database, const KeySet& keys);
+    ~Place();
     Place(const Place&) = delete;
     Place& operator=(const Place&) = delete;
 
-    // Waits for the earlier requests that share a key.
     Task<void> AwaitTurn();
-    // The cluster has not answered. The requests behind this one then leave at once, because each
-    // would otherwise wait for the timeouts of all before it.
-    void NoteOutage() { end_->is_outage = true; }
+    // The cluster has not answered. The requests that wait then leave at once, because each would
+    // otherwise wait for the timeouts of all before it.
+    void NoteOutage() { ++queue_->outages_; }
 
    private:
-    struct End {
-      std::shared_ptr<Turns> turns = std::make_shared<Turns>();
-      bool is_outage = false;
-    };
-
-    const Place* FindEarlier() const;
+    using Key = std::pair<const void*, std::string>;
 
     const std::shared_ptr<HoldRequests> queue_;
-    const void* const database_;
-    const KeySet keys_;
-    const std::list<Place*>::iterator position_;
-    const std::shared_ptr<End> end_ = std::make_shared<End>();
-    Turns::Turn own_turn_;  // Later requests wait for it.
+    const Key key_;
+    Turns::Turn key_turn_;
+    Turns::Turn any_turn_;
   };
 
  private:
-  std::list<Place*> places_;  // In order of arrival.
+  struct Line {
+    std::shared_ptr<Turns> turns = std::make_shared<Turns>();
+    std::size_t places = 0;
+  };
+
+  std::map<std::pair<const void*, std::string>, Line> lines_;
+  const std::shared_ptr<Turns> all_ = std::make_shared<Turns>(kRequestsMax);
+  std::uint64_t outages_ = 0;
 };
 
 }  // namespace firn::async

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/async/loop.h"
 
+#include <forward_list>
 #include <optional>
 
 #include "base/check.h"
@@ -13,6 +14,22 @@ namespace {
 constinit thread_local std::optional<std::chrono::nanoseconds> running_call_time;
 
 }  // namespace
+
+bool Body::is_in_hold() const {
+  const Body* body = this;
+  while (body != nullptr && body->remote_hold == nullptr && body->local_holder == nullptr) {
+    body = body->outer.get();
+  }
+  return body != nullptr;
+}
+
+const void* Body::holder() const {
+  const Body* body = this;
+  while (body != nullptr && body->local_holder == nullptr) {
+    body = body->outer.get();
+  }
+  return body != nullptr ? body->local_holder : nullptr;
+}
 
 // A forked child leaves the loop alone, because its threads and their locks are the parent's.
 Result<std::shared_ptr<Loop>> Loop::New() {
@@ -143,7 +160,7 @@ void Loop::RunReady() {
     FIRN_CHECK(found != calls_.end());
     Call& call = *found->second;
     cancelled_commits_ -= std::exchange(call.is_cancelled_commit_, false) ? 1U : 0U;
-    Resume(call, call.body_.get());
+    Resume(call);
     if (call.has_ended()) {
       const std::unique_ptr<Call> ended = std::move(calls_.extract(call.id_).mapped());
       if (!is_stopped_) {
@@ -155,10 +172,12 @@ void Loop::RunReady() {
 }
 
 // NOLINTNEXTLINE(bugprone-exception-escape): a task that has thrown cannot go on.
-void Loop::Resume(Call& call, const Body* body) noexcept {
-  if (body != nullptr) {
-    const remote::Hold::ThreadScope scope(body->hold);
-    return Resume(call, body->outer.get());
+void Loop::Resume(Call& call) noexcept {
+  std::forward_list<remote::Hold::ThreadScope> scopes;
+  for (const Body* body = call.body_.get(); body != nullptr; body = body->outer.get()) {
+    if (body->remote_hold != nullptr) {
+      scopes.emplace_front(body->remote_hold);
+    }
   }
   call.wait_ = nullptr;
   running_call_time = call.called_at_;

@@ -17,6 +17,7 @@
 
 #include "base/fork.h"
 #include "base/task.h"
+#include "db/async/hold_quota.h"
 #include "db/async/hold_requests.h"
 #include "db/async/wakeups.h"
 #include "db/async/workers.h"
@@ -34,11 +35,15 @@ using CallId = std::uint64_t;
 // The body of a transaction. A call that it makes outside its transaction must not wait for the
 // transaction's hold. A blocking body is known by its thread, and an asynchronous one by this.
 struct Body {
-  // In a directory, nested bodies share their holds.
-  const void* holder() const { return outer != nullptr ? outer->holder() : this; }
+  // Whether it or an outer body has a hold. Until then, nested transactions are like any others.
+  bool is_in_hold() const;
+  // In a directory, the owner of the hold that its writes pass, or null. A nested hold shares it.
+  const void* holder() const;
 
+  // All three are cleared when the transaction ends, since its calls may start others for ever.
   std::shared_ptr<const Body> outer{};
-  std::shared_ptr<remote::Hold> hold{};  // That of the current attempt, on a cluster.
+  std::shared_ptr<remote::Hold> remote_hold{};  // That of the current attempt.
+  const void* local_holder = nullptr;           // Likewise.
 };
 
 class Loop : public std::enable_shared_from_this<Loop> {
@@ -91,6 +96,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   bool is_usable() const { return !mark_.is_inherited() && !is_stopped_; }
   const std::shared_ptr<const Body>& body() const { return body_; }
   const std::shared_ptr<HoldRequests>& hold_requests() const { return hold_requests_; }
+  const std::shared_ptr<HoldQuota>& hold_quota() const { return hold_quota_; }
 
   // For a call that has waited in a binding's own queue since `called_at`, by the MonotonicClock.
   void Backdate(CallId id, std::chrono::nanoseconds called_at);
@@ -159,7 +165,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   void MakeReady(CallId id);
   void RunTurn();
   void RunReady();
-  static void Resume(Call& call, const Body* body) noexcept;
+  static void Resume(Call& call) noexcept;
   void EndTurn();
   void SignalUnlessRunning();
 
@@ -167,6 +173,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   Wakeups wakeups_;
   Workers workers_;
   const std::shared_ptr<HoldRequests> hold_requests_ = std::make_shared<HoldRequests>();
+  const std::shared_ptr<HoldQuota> hold_quota_ = std::make_shared<HoldQuota>();
   std::shared_ptr<const Body> body_;
   std::unordered_map<CallId, std::unique_ptr<Call>> calls_;
   std::vector<CallId> started_;  // They have not begun.

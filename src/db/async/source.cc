@@ -190,6 +190,10 @@ SnapshotSource::SnapshotSource(const Snapshot& snapshot)
 
 Task<void> SnapshotSource::Open() { return EnterAndLeave(shared_from_this()); }
 
+bool SnapshotSource::HasViewOf(const Snapshot& snapshot) const {
+  return view_ != nullptr && view_ == snapshot.handle().remote();
+}
+
 std::uint64_t SnapshotSource::sequence() const {
   return local_ ? local_->sequence() : view_->point().revision;
 }

@@ -105,6 +105,8 @@ class SnapshotSource final : public FixedSource {
   explicit SnapshotSource(const Snapshot& snapshot);
 
   Task<void> Open() override;
+  // Whether both are the same snapshot of a cluster.
+  bool HasViewOf(const Snapshot& snapshot) const;
   // Requires that Open has succeeded.
   std::uint64_t sequence() const;
   Task<std::uint64_t> Count(Handle keyspace, ScanOptions range) override;

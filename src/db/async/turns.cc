@@ -36,7 +36,9 @@ class Turns::Waiter final : public TaskRunner::Wait {
 Task<Turns::Turn> Turns::Take() {
   std::shared_ptr<Turns> self = shared_from_this();
   TaskRunner* const runner = co_await CurrentRunner();
-  if (std::exchange(is_taken_, true)) {
+  if (free_ > 0) {
+    --free_;
+  } else {
     Waiter waiter(waiters_, *runner);
     co_await runner->Sleep(waiter);
     if (!waiter.is_granted()) {
@@ -52,7 +54,7 @@ Task<Turns::Turn> Turns::Take() {
 
 void Turns::Pass() {
   if (waiters_.empty()) {
-    is_taken_ = false;
+    ++free_;
   } else {
     waiters_.front()->Grant();
   }

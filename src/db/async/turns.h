@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A mutex for the tasks of one loop. They get their turns in order of arrival.
+// A mutex or a semaphore for the tasks of one loop. They get their turns in order of arrival.
 #pragma once
 
+#include <cstddef>
 #include <list>
 #include <memory>
 #include <utility>
@@ -33,6 +34,8 @@ class Turns : public std::enable_shared_from_this<Turns> {
     std::shared_ptr<Turns> turns_;
   };
 
+  explicit Turns(std::size_t at_once = 1) : free_(at_once) {}
+
   // Fails only if the call is cancelled.
   Task<Turn> Take();
 
@@ -41,7 +44,7 @@ class Turns : public std::enable_shared_from_this<Turns> {
 
   void Pass();
 
-  bool is_taken_ = false;
+  std::size_t free_;
   std::list<Waiter*> waiters_;
 };
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "db/async/hold_requests.h"
 #include "db/write/gate_proxy.h"
 #include "env/thread_group.h"
 
@@ -22,10 +23,16 @@ ThreadGroup::Policy PolicyOf(JobKind kind) {
   switch (kind) {
     case JobKind::kRead: return {.name = "firn-reads", .threads_max = kReadThreadsMax};
     case JobKind::kWrite: return {.name = "firn-writes", .threads_max = kWriteThreadsMax};
-    case JobKind::kHeld: return {.name = "firn-held", .threads_max = kHeldThreadsMax};
+    case JobKind::kHeld:
+    case JobKind::kHeldHolder: return {.name = "firn-held", .threads_max = kHeldThreadsMax};
+    case JobKind::kHold: return {.name = "firn-holds", .threads_max = HoldRequests::kRequestsMax};
     case JobKind::kOther: break;
   }
   return {.name = "firn-calls", .threads_max = kOtherThreadsMax};
+}
+
+bool IsWrite(JobKind kind) {
+  return kind == JobKind::kWrite || kind == JobKind::kHeld || kind == JobKind::kHeldHolder;
 }
 
 }  // namespace
@@ -56,7 +63,7 @@ class Workers::Job final : public TaskRunner::Wait {
     if (!is_claimed_.exchange(true)) {
       was_dropped = true;
       runner_.WakeHere();
-    } else if ((kind == JobKind::kWrite || kind == JobKind::kHeld) && !proxy.is_waiting) {
+    } else if (IsWrite(kind) && !proxy.is_waiting) {
       is_unsettled = true;
       ++workers_.unsettled_writes_;
     }
@@ -79,7 +86,8 @@ Workers::~Workers() = default;
 
 Task<void> Workers::Run(JobKind kind, const std::function<void()>& work, const void* holder) {
   TaskRunner* const runner = co_await CurrentRunner();
-  for (; !runner->is_cancelled(); kind = JobKind::kHeld) {
+  for (; !runner->is_cancelled();
+       kind = holder != nullptr ? JobKind::kHeldHolder : JobKind::kHeld) {
     FIRN_CO_TRY(Prepare(kind));
     const auto job = std::make_shared<Job>(*this, *runner, work);
     job->kind = kind;

@@ -35,7 +35,7 @@ class Workers {
   Result<void> Prepare(JobKind kind);
   void Submit(std::shared_ptr<Job> job);
 
-  std::array<std::unique_ptr<Group>, 4> groups_;
+  std::array<std::unique_ptr<Group>, 6> groups_;
   // A cancelled write that has begun may still be applied. Its caller has moved on, and may read
   // to learn the outcome. So later jobs wait until it has ended, as they do for a cluster's fence.
   std::size_t unsettled_writes_ = 0;

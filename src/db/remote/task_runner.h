@@ -17,10 +17,12 @@ namespace firn {
 
 // What a blocking job does. Each kind has its own threads, so that one cannot starve another.
 enum class JobKind : std::uint8_t {
-  kRead,   // Reads a directory.
-  kWrite,  // Changes data. If a hold stops the job, it is run again as kHeld.
-  kHeld,   // Waits for holds.
-  kOther,  // Is rare, and may be slow: an open, a close, or a call about keyspaces or changes.
+  kRead,        // Reads a directory.
+  kWrite,       // Changes data. If a hold stops the job, it is run again as one of the next two.
+  kHeld,        // Changes data, after waiting for holds.
+  kHeldHolder,  // Likewise, within a hold. The jobs of kHeld may be waiting for that one.
+  kHold,        // Takes a hold.
+  kOther,       // Is rare, and may be slow: an open, a close, or a call about keyspaces or changes.
 };
 
 inline Error CancelledCall() {

@@ -23,6 +23,10 @@ class KeySet {
   // Adds the keys that a valid batch writes (wal/operations.h).
   void AddWrites(std::string_view operations);
 
+  // Returns its lowest key, or "" if it has none.
+  std::string_view FirstKey() const {
+    return ranges_.empty() ? std::string_view() : ranges_.begin()->first;
+  }
   bool Contains(std::string_view key) const;
   bool Overlaps(const KeySet& other) const;
   bool IsWrittenBy(std::string_view operations) const;
