@@ -15,14 +15,14 @@ constinit thread_local std::optional<std::chrono::nanoseconds> running_call_time
 }  // namespace
 
 // A forked child leaves the loop alone, because its threads and their locks are the parent's.
-Result<std::shared_ptr<Loop>> Loop::New() {
+Result<std::shared_ptr<Loop>> Loop::New(std::function<void()> signal) {
   std::shared_ptr<Loop> loop(new Loop, [](Loop* own) {
     if (!own->mark_.is_inherited()) {
       own->Stop();
       delete own;
     }
   });
-  FIRN_TRY(loop->wakeups_.Open());
+  FIRN_TRY(loop->wakeups_.Open(std::move(signal)));
   return loop;
 }
 
@@ -104,6 +104,7 @@ void Loop::Stop() {
     return;
   }
   is_stopped_ = true;
+  wakeups_.UsePipe();
   for (const auto& [id, call] : calls_) {
     Cancel(id);
   }

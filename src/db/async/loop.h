@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <unordered_map>
@@ -59,7 +60,9 @@ class Loop : public std::enable_shared_from_this<Loop> {
   };
 
   // Fails if the process has no descriptors left. The last owner calls Stop.
-  static Result<std::shared_ptr<Loop>> New();
+  // `signal` replaces the descriptor, for an event loop that has its own way to be woken. Any
+  // thread may call it until Stop returns. Such a loop must not use Run.
+  static Result<std::shared_ptr<Loop>> New(std::function<void()> signal = nullptr);
 
   // Readable while RunDue has something to do.
   int descriptor() const { return wakeups_.descriptor(); }
@@ -85,6 +88,8 @@ class Loop : public std::enable_shared_from_this<Loop> {
   void Run();
   // Cancels all calls, and waits for the jobs that have begun. Destroys the callbacks unused.
   void Stop();
+  // For the exit of the process, where no task may continue. Waits until the threads are idle.
+  void AwaitJobs(std::chrono::nanoseconds limit) const { workers_.AwaitIdle(limit); }
 
   // The calls whose callbacks have not run.
   std::size_t size() const { return calls_.size(); }

@@ -14,7 +14,9 @@
 
 namespace firn::async {
 
-Result<void> Wakeups::Open() {
+Result<void> Wakeups::Open(std::function<void()> signal) {
+  uses_pipe_ = signal == nullptr;
+  signal_ = std::move(signal);
   std::array<int, 2> ends{};
   if (posix::OpenPipe(ends) == 0) {
     read_end_ = posix::Descriptor(posix::OpenInTable([&] { return ends[0]; }));
@@ -36,7 +38,7 @@ void Wakeups::Add(std::uint64_t call) {
       return;
     }
   }
-  WriteByte();
+  Send();
 }
 
 void Wakeups::Signal() {
@@ -46,7 +48,7 @@ void Wakeups::Signal() {
       return;
     }
   }
-  WriteByte();
+  Send();
 }
 
 void Wakeups::TakeAll(std::deque<std::uint64_t>& ready) {
@@ -58,8 +60,10 @@ void Wakeups::TakeAll(std::deque<std::uint64_t>& ready) {
 
 // Each turn empties the pipe, so it never fills.
 void Wakeups::Rearm(bool has_own_work) {
-  std::array<char, 64> bytes{};
-  posix::RetryOnEintr([&] { return ::read(read_end_.get(), bytes.data(), bytes.size()); });
+  if (uses_pipe_) {
+    std::array<char, 64> bytes{};
+    posix::RetryOnEintr([&] { return ::read(read_end_.get(), bytes.data(), bytes.size()); });
+  }
   {
     const MutexLock lock(mutex_);
     needs_no_signal_ = has_own_work || !woken_.empty();
@@ -67,7 +71,7 @@ void Wakeups::Rearm(bool has_own_work) {
       return;
     }
   }
-  WriteByte();
+  Send();
 }
 
 void Wakeups::Await() const {
@@ -75,7 +79,10 @@ void Wakeups::Await() const {
   ::poll(&watched, 1, -1);
 }
 
-void Wakeups::WriteByte() const {
+void Wakeups::Send() const {
+  if (!uses_pipe_) {
+    return signal_();
+  }
   posix::RetryOnEintr([this] { return ::write(write_end_.get(), "", 1); });
 }
 

@@ -4,8 +4,10 @@
 // burst of wake-ups costs one write. Add is thread-safe, and only the loop's thread calls the rest.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <vector>
 
 #include "base/mutex.h"
@@ -16,7 +18,9 @@ namespace firn::async {
 
 class Wakeups {
  public:
-  Result<void> Open();
+  // `signal`, unless it is null, replaces the pipe until UsePipe.
+  Result<void> Open(std::function<void()> signal);
+  void UsePipe() { uses_pipe_ = true; }
   int descriptor() const { return read_end_.get(); }
 
   void Add(std::uint64_t call) FIRN_EXCLUDES(mutex_);
@@ -31,10 +35,12 @@ class Wakeups {
   void Await() const;
 
  private:
-  void WriteByte() const;
+  void Send() const;
 
   posix::Descriptor read_end_;
   posix::Descriptor write_end_;
+  std::function<void()> signal_;
+  std::atomic<bool> uses_pipe_{true};
   Mutex mutex_;
   std::vector<std::uint64_t> woken_ FIRN_GUARDED_BY(mutex_);
   bool needs_no_signal_ FIRN_GUARDED_BY(mutex_) = false;

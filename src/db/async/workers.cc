@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/async/workers.h"
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <utility>
 
+#include "base/clock.h"
+#include "base/mutex.h"
 #include "db/write/gate_proxy.h"
 #include "env/thread_group.h"
 
@@ -113,6 +116,20 @@ void Workers::Submit(std::shared_ptr<Job> job) {
 }
 
 void Workers::Stop() { groups_ = {}; }
+
+// It polls, so that no job pays for a notification that only an exit needs.
+void Workers::AwaitIdle(std::chrono::nanoseconds limit) const {
+  const auto is_busy = [](const std::unique_ptr<Group>& group) {
+    return group != nullptr && group->threads.load() > 0;
+  };
+  const MonotonicClock clock;
+  const std::chrono::nanoseconds deadline = clock.Now() + limit;
+  Mutex mutex;
+  const MutexLock lock(mutex);
+  for (ConditionVariable pause; std::ranges::any_of(groups_, is_busy) && clock.Now() < deadline;) {
+    pause.WaitFor(mutex, std::chrono::milliseconds(1));
+  }
+}
 
 bool Workers::IsJobCancelled() {
   const GateProxy* const proxy = GateProxy::OfThisThread();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -24,6 +25,7 @@ class Workers {
   Task<void> Run(JobKind kind, const std::function<void()>& work, const void* holder);
   // Ends the threads. No job may be left.
   void Stop();
+  void AwaitIdle(std::chrono::nanoseconds limit) const;
 
   // Any thread may call this.
   static bool IsJobCancelled();
