@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 #include <poll.h>
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -442,6 +443,22 @@ TEST_F(AsyncCluster, AnInvalidKeyFailsOnlyItsOwnGet) {
   }
   EXPECT_EQ(RoundTrips(), Sizes{1});
   EXPECT_EQ(outcomes_, (Words{Show(ErrorCode::kInvalidArgument), "none", "ok"}));
+}
+
+TEST_F(AsyncCluster, AnInvalidKeyAmongManyCostsFewRequests) {
+  const auto body = [&](const AsyncTransaction& own) {
+    for (int i = 0; i < 256; ++i) {
+      own.Get(std::to_string(i), Note());
+    }
+    own.Commit();
+  };
+  async_.Transact(body, nullptr);
+  for (int keys = 256; keys > 0; keys /= 2) {  // All of these have the first key.
+    RunAllDue();
+    cluster_.RoundTrip(Error{ErrorCode::kInvalidArgument});
+  }
+  EXPECT_EQ(RoundTrips().size(), 8U);
+  EXPECT_EQ(std::ranges::count(outcomes_, "none"), 255);
 }
 
 TEST_F(AsyncCluster, ScansTakeTheRoundTripsOfBlockingOnes) {

@@ -26,7 +26,8 @@ void Cursor::Attach(std::unique_ptr<remote::PagedIterator> iterator, bool needs_
 Task<void> Cursor::Open() { return OpenIn(shared_from_this()); }
 
 Task<void> Cursor::OpenIn(std::shared_ptr<Cursor> self) {
-  FIRN_CO_TRY_ASSIGN(const Source::Access access, co_await self->source_->Enter(self->steps_));
+  FIRN_CO_TRY_ASSIGN(const Source::Access access,
+                     co_await self->source_->EnterWithCursor(self->steps_));
   FIRN_CO_TRY_ASSIGN(const Turns::Turn turn, co_await self->turns_->Take());
   if (self->needs_state_) {
     FIRN_CO_TRY(co_await self->paged_->ReadFirstPage(!self->is_reverse_));
@@ -38,23 +39,33 @@ Task<void> Cursor::OpenIn(std::shared_ptr<Cursor> self) {
 Task<Rows> Cursor::Read(Step step) { return ReadIn(shared_from_this(), std::move(step)); }
 
 Task<Rows> Cursor::ReadIn(std::shared_ptr<Cursor> self, Step step) {
-  FIRN_CO_TRY_ASSIGN(const Source::Access access, co_await self->source_->Enter(self->steps_));
+  FIRN_CO_TRY_ASSIGN(const Source::Access access,
+                     co_await self->source_->EnterWithCursor(self->steps_));
   FIRN_CO_TRY_ASSIGN(const Turns::Turn turn, co_await self->turns_->Take());
   FIRN_CO_TRY(co_await self->RunStep(step, access));
-  Rows& rows = self->rows_;
-  if (rows.size() <= step.rows) {
-    co_return std::exchange(rows, {});
+  co_return self->TakeRows(step.rows);
+}
+
+Result<Rows> Cursor::ReadOnThisThread(const Step& step) {
+  FIRN_TRY(Collect(step).Wait());
+  return TakeRows(step.rows);
+}
+
+Rows Cursor::TakeRows(std::size_t count) {
+  if (rows_.size() <= count) {
+    return std::exchange(rows_, {});
   }
-  const auto end = rows.begin() + static_cast<std::ptrdiff_t>(step.rows);
-  Rows first(std::make_move_iterator(rows.begin()), std::make_move_iterator(end));
-  rows.erase(rows.begin(), end);
-  co_return first;
+  const auto end = rows_.begin() + static_cast<std::ptrdiff_t>(count);
+  Rows first(std::make_move_iterator(rows_.begin()), std::make_move_iterator(end));
+  rows_.erase(rows_.begin(), end);
+  return first;
 }
 
 Task<std::uint64_t> Cursor::Count() { return CountIn(shared_from_this()); }
 
 Task<std::uint64_t> Cursor::CountIn(std::shared_ptr<Cursor> self) {
-  FIRN_CO_TRY_ASSIGN(const Source::Access access, co_await self->source_->Enter(self->steps_));
+  FIRN_CO_TRY_ASSIGN(const Source::Access access,
+                     co_await self->source_->EnterWithCursor(self->steps_));
   FIRN_CO_TRY_ASSIGN(const Turns::Turn turn, co_await self->turns_->Take());
   const Step step{.rows = 4'096};
   for (std::uint64_t count = 0;; self->rows_.clear()) {

@@ -44,6 +44,9 @@ class Cursor : public std::enable_shared_from_this<Cursor> {
   // beyond the last row that it returns, because a transaction conflicts with writes to every key
   // that it has reached. A step that fails or is cancelled loses no row.
   Task<Rows> Read(Step step);
+  // Read, for a caller that runs many steps in one job. Only in a directory, outside a transaction,
+  // and while no other step runs.
+  Result<Rows> ReadOnThisThread(const Step& step);
   // Counts the remaining rows, in one step.
   Task<std::uint64_t> Count();
 
@@ -59,6 +62,7 @@ class Cursor : public std::enable_shared_from_this<Cursor> {
   static Task<void> OpenIn(std::shared_ptr<Cursor> self);
   Task<void> RunStep(const Step& step, const Source::Access& access);
   Task<void> Collect(const Step& step);
+  Rows TakeRows(std::size_t count);
   void Move(const std::optional<std::string>& target);
 
   const std::shared_ptr<Source> source_;

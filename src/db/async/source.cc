@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/async/source.h"
 
+#include <algorithm>
 #include <iterator>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -40,9 +42,14 @@ Task<std::uint64_t> CountKeysIn(Handle keyspace, ScanOptions range) {
   co_return co_await Offload(JobKind::kRead, job);
 }
 
-class LatestSource final : public Source {
+class LatestSource final : public MergingSource {
  public:
-  Task<Values> MultiGet(KeyRead read) override { return ReadLatestKeys(std::move(read)); }
+  explicit LatestSource(Gets gets) : MergingSource(gets) {}
+
+  Task<Values> MultiGet(KeyRead read) override {
+    return gets() == Gets::kMerged ? MergingSource::MultiGet(std::move(read))
+                                   : ReadLatestKeys(std::move(read));
+  }
 
   Task<std::uint64_t> Count(Handle keyspace, ScanOptions range) override {
     range.snapshot = nullptr;
@@ -64,13 +71,26 @@ class LatestSource final : public Source {
   }
 
   Task<Access> Enter(std::size_t /*steps*/) override { return ReadyTask<Access>(Access()); }
+
+ private:
+  Task<Values> Fetch(const KeyRead& read, const Access& /*access*/) override {
+    return ReadKeys(read, nullptr);
+  }
 };
+
+Snapshot SnapshotWithoutBlocking(const Database& database) {
+  if (!database.is_remote()) {
+    return database.TakeSnapshot();
+  }
+  auto view = std::make_shared<remote::ReadView>(DatabaseHandle::Of(database).remote(),
+                                                 remote::ReadView::Use::kSnapshot);
+  return Snapshot(std::make_shared<internal::SnapshotHandle>(std::move(view), SequenceNumber{}));
+}
 
 // Such an error may concern one call alone.
 bool MayBeOwnError(const Error& error) {
   return error.code == ErrorCode::kInvalidArgument || error.code == ErrorCode::kUnsupported ||
-         error.code == ErrorCode::kCorruption || error.code == ErrorCode::kIo ||
-         error == CancelledCall();
+         error.code == ErrorCode::kCorruption || error.code == ErrorCode::kIo;
 }
 
 }  // namespace
@@ -105,89 +125,127 @@ void Source::Access::NoteOutcome(const Error* error) const {
   }
 }
 
-std::shared_ptr<Source> LatestState() { return std::make_shared<LatestSource>(); }
+std::shared_ptr<Source> LatestState(Gets gets) { return std::make_shared<LatestSource>(gets); }
 
 Task<void> EnterAndLeave(std::shared_ptr<Source> source) {
   FIRN_CO_TRY(co_await source->Enter(0));
   co_return {};
 }
 
-// The keys of neighbouring calls. The first call that gets its turn reads them all.
-struct FixedSource::SharedRead {
+// The keys of several calls. The first call that gets its turn reads them all.
+struct MergingSource::MergedRead {
+  struct Part {
+    std::ptrdiff_t begin;
+    std::ptrdiff_t end;
+    std::optional<Result<Values>> outcome{};
+  };
+
   KeyRead read;
   std::size_t steps = 0;
+  std::vector<Part> parts{};
+  std::size_t parts_per_fetch = SIZE_MAX;
   std::shared_ptr<Turns> turns = std::make_shared<Turns>();
   bool has_begun = false;
-  std::optional<Result<Values>> outcome{};  // Unset after that: each call reads its own keys.
 };
 
-Task<Values> FixedSource::MultiGet(KeyRead read) {
-  constexpr std::size_t kSharedKeysMax = 1'000;
-  const std::size_t count = read.keys.size();
-  std::shared_ptr<SharedRead> shared = last_read_.lock();
-  if (shared != nullptr && !shared->has_begun && shared->steps == steps() &&
-      shared->read.keyspace == read.keyspace && shared->read.mode == read.mode &&
-      shared->read.keys.size() + count <= kSharedKeysMax) {
-    std::ranges::move(read.keys, std::back_inserter(shared->read.keys));
-  } else {
-    shared = std::make_shared<SharedRead>(SharedRead{.read = std::move(read), .steps = steps()});
-    last_read_ = is_remote_ ? shared : nullptr;
+// A read that cannot take these keys takes no later ones either, so the list stays short.
+std::shared_ptr<MergingSource::MergedRead> MergingSource::FindReadToJoin(const KeyRead& read) {
+  constexpr std::size_t kMergedKeysMax = 1'000;
+  constexpr std::size_t kWaitingReadsMax = 64;
+  std::shared_ptr<MergedRead> found;
+  std::erase_if(waiting_reads_, [&](const std::weak_ptr<MergedRead>& each) {
+    const std::shared_ptr<MergedRead> other = each.lock();
+    if (other == nullptr || other->has_begun || other->steps != steps()) {
+      return true;
+    }
+    if (other->read.keyspace != read.keyspace || other->read.mode != read.mode) {
+      return false;
+    }
+    found = other->read.keys.size() + read.keys.size() <= kMergedKeysMax ? other : nullptr;
+    return found == nullptr;
+  });
+  if (waiting_reads_.size() > kWaitingReadsMax) {
+    waiting_reads_.erase(waiting_reads_.begin());
   }
-  const std::size_t first = shared->read.keys.size() - count;
-  return ReadPart(std::static_pointer_cast<FixedSource>(shared_from_this()), std::move(shared),
-                  first, count);
+  return found;
 }
 
-Task<Values> FixedSource::ReadPart(std::shared_ptr<FixedSource> self,
-                                   std::shared_ptr<SharedRead> shared, std::size_t first,
-                                   std::size_t count) {
-  FIRN_CO_TRY_ASSIGN(const Access access, co_await self->Enter(shared->steps));
-  FIRN_CO_TRY_ASSIGN(Turns::Turn turn, co_await shared->turns->Take());
-  if (!std::exchange(shared->has_begun, true)) {
-    Result<Values> all = co_await self->Fetch(shared->read, access);
-    access.NoteOutcome(all ? nullptr : &all.error());
-    if (count == shared->read.keys.size()) {
-      co_return all;
-    }
-    if (all || !MayBeOwnError(all.error())) {
-      shared->outcome.emplace(std::move(all));
+Task<Values> MergingSource::MultiGet(KeyRead read) {
+  const std::ptrdiff_t count = std::ssize(read.keys);
+  std::shared_ptr<MergedRead> merged = FindReadToJoin(read);
+  if (merged != nullptr) {
+    std::ranges::move(read.keys, std::back_inserter(merged->read.keys));
+  } else {
+    merged = std::make_shared<MergedRead>(MergedRead{.read = std::move(read), .steps = steps()});
+    if (gets_ == Gets::kMerged) {
+      waiting_reads_.push_back(merged);
     }
   }
-  const auto part_of = [first, count](auto& whole) {
-    const auto begin = std::make_move_iterator(whole.begin() + static_cast<std::ptrdiff_t>(first));
-    return std::decay_t<decltype(whole)>(begin, begin + static_cast<std::ptrdiff_t>(count));
-  };
-  if (shared->outcome) {
-    if (!*shared->outcome) {
-      co_return shared->outcome->error();
-    }
-    co_return part_of(**shared->outcome);
-  }
-  turn = {};
-  const KeyRead own{shared->read.keyspace, part_of(shared->read.keys), shared->read.mode};
-  co_return co_await self->Fetch(own, access);
+  const std::ptrdiff_t end = std::ssize(merged->read.keys);
+  const std::size_t part = merged->parts.size();
+  merged->parts.push_back({end - count, end});
+  return ReadPart(std::static_pointer_cast<MergingSource>(shared_from_this()), std::move(merged),
+                  part);
 }
 
-SnapshotSource::SnapshotSource(const Database& database) : FixedSource(database.is_remote()) {
-  if (is_remote()) {
-    view_ = std::make_shared<remote::ReadView>(DatabaseHandle::Of(database).remote(),
-                                               remote::ReadView::Use::kSnapshot);
-  } else {
-    local_.emplace(database.TakeSnapshot());
+Task<Values> MergingSource::ReadPart(std::shared_ptr<MergingSource> self,
+                                     std::shared_ptr<MergedRead> merged, std::size_t part) {
+  FIRN_CO_TRY_ASSIGN(const Access access, co_await self->Enter(merged->steps));
+  FIRN_CO_TRY_ASSIGN(const Turns::Turn turn, co_await merged->turns->Take());
+  merged->has_begun = true;
+  std::optional<Result<Values>>& outcome = merged->parts[part].outcome;
+  while (!outcome) {
+    FIRN_CO_TRY(co_await self->FetchParts(*merged, part, access));
   }
+  co_return *std::move(outcome);
 }
+
+// After an error that one call may have caused, the next fetch has half as many. So one bad key
+// among n costs O(log n) fetches. Fails only if this call was cancelled.
+Task<void> MergingSource::FetchParts(MergedRead& merged, std::size_t first, const Access& access) {
+  std::span<MergedRead::Part> parts = std::span(merged.parts).subspan(first);
+  parts = parts.first(std::min(parts.size(), merged.parts_per_fetch));
+  const std::ptrdiff_t offset = parts.front().begin;
+  std::optional<KeyRead> some;
+  if (parts.size() < merged.parts.size()) {
+    const auto keys = merged.read.keys.begin();
+    some = {merged.read.keyspace, {keys + offset, keys + parts.back().end}, merged.read.mode};
+  }
+  const KeyRead& read = some ? *some : merged.read;
+  Result<Values> values = co_await Fetch(read, access);
+  access.NoteOutcome(values ? nullptr : &values.error());
+  if (!values && values.error() == CancelledCall()) {
+    co_return values.error();
+  }
+  if (!values && parts.size() > 1 && MayBeOwnError(values.error())) {
+    merged.parts_per_fetch = parts.size() / 2;
+    co_return {};
+  }
+  merged.parts_per_fetch = values ? 2 * parts.size() : parts.size();
+  for (MergedRead::Part& part : parts) {
+    if (values) {
+      const auto own = std::make_move_iterator(values->begin() + (part.begin - offset));
+      part.outcome.emplace(Values(own, own + (part.end - part.begin)));
+    } else {
+      part.outcome.emplace(values.error());
+    }
+  }
+  co_return {};
+}
+
+SnapshotSource::SnapshotSource(const Database& database)
+    : SnapshotSource(SnapshotWithoutBlocking(database)) {}
 
 SnapshotSource::SnapshotSource(const Snapshot& snapshot)
-    : FixedSource(snapshot.handle().remote() != nullptr), view_(snapshot.handle().remote()) {
-  if (!is_remote()) {
-    local_.emplace(snapshot);
-  }
-}
+    : FixedSource(snapshot.handle().remote() != nullptr,
+                  snapshot.handle().remote() != nullptr ? Gets::kMerged : Gets::kSeparate),
+      snapshot_(snapshot),
+      view_(snapshot.handle().remote()) {}
 
 Task<void> SnapshotSource::Open() { return EnterAndLeave(shared_from_this()); }
 
 std::uint64_t SnapshotSource::sequence() const {
-  return local_ ? local_->sequence() : view_->point().revision;
+  return is_remote() ? view_->point().revision : snapshot_.sequence();
 }
 
 Task<Source::Access> SnapshotSource::Enter(std::size_t /*steps*/) {
@@ -208,8 +266,8 @@ Result<std::shared_ptr<remote::ReadView>> SnapshotSource::ViewOf(const Database&
 }
 
 Task<Values> SnapshotSource::Fetch(const KeyRead& read, const Access& /*access*/) {
-  if (local_) {
-    co_return co_await ReadKeys(read, &*local_);
+  if (!is_remote()) {
+    co_return co_await ReadKeys(read, &snapshot_);
   }
   FIRN_CO_TRY(ViewOf(*read.keyspace));
   const std::vector<std::string_view> keys(read.keys.begin(), read.keys.end());
@@ -224,8 +282,8 @@ Task<std::uint64_t> SnapshotSource::Count(Handle keyspace, ScanOptions range) {
 
 Task<std::uint64_t> SnapshotSource::CountIn(std::shared_ptr<SnapshotSource> self, Handle keyspace,
                                             ScanOptions range) {
-  if (self->local_) {
-    range.snapshot = &*self->local_;
+  if (!self->is_remote()) {
+    range.snapshot = &self->snapshot_;
     co_return co_await CountKeysIn(keyspace, range);
   }
   FIRN_CO_TRY(self->ViewOf(*keyspace));
@@ -237,8 +295,8 @@ Task<std::uint64_t> SnapshotSource::CountIn(std::shared_ptr<SnapshotSource> self
 
 std::shared_ptr<Cursor> SnapshotSource::Scan(Handle keyspace, ScanOptions range, ReadMode mode) {
   auto cursor = std::make_shared<Cursor>(shared_from_this(), 0, range.reverse, mode);
-  if (local_) {
-    range.snapshot = &*local_;
+  if (!is_remote()) {
+    range.snapshot = &snapshot_;
     cursor->Attach(keyspace->NewIterator(range));
   } else {
     cursor->Attach(remote::NewPagedIterator(ViewOf(*keyspace),

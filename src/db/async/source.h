@@ -67,35 +67,54 @@ class Source : public std::enable_shared_from_this<Source> {
   // For reads and cursors: waits until the source is open, and until a read may use it that was
   // called after its first `steps` steps.
   virtual Task<Access> Enter(std::size_t steps) = 0;
+  virtual Task<Access> EnterWithCursor(std::size_t steps) { return Enter(steps); }
 };
 
-// Each read sees all writes that had ended when it was called.
-std::shared_ptr<Source> LatestState();
+// Merged gets cost less, and a member of 0.5.0 gets them in one call. But a cold key delays all.
+enum class Gets : std::uint8_t { kSeparate, kMerged };
 
-// A snapshot or a transaction. On a cluster, its gets that are called in one turn share a request.
-class FixedSource : public Source {
+// Each read sees all writes that had ended when it was called.
+std::shared_ptr<Source> LatestState(Gets gets = Gets::kSeparate);
+
+// Can merge the gets that wait together into one read for each keyspace.
+class MergingSource : public Source {
  public:
-  // On a cluster, fixes the state unless a read has done so. A directory has fixed it already.
-  virtual Task<void> Open() = 0;
-  Task<Values> MultiGet(KeyRead read) final;
+  Task<Values> MultiGet(KeyRead read) override;
 
  protected:
-  explicit FixedSource(bool is_remote) : is_remote_(is_remote) {}
+  explicit MergingSource(Gets gets) : gets_(gets) {}
 
-  bool is_remote() const { return is_remote_; }
+  Gets gets() const { return gets_; }
   // The number of calls so far that a later read must see, and an earlier one must not.
   virtual std::size_t steps() const { return 0; }
   virtual Task<Values> Fetch(const KeyRead& read, const Access& access) = 0;
 
  private:
-  struct SharedRead;
+  struct MergedRead;
 
-  static Task<Values> ReadPart(std::shared_ptr<FixedSource> self,
-                               std::shared_ptr<SharedRead> shared, std::size_t first,
-                               std::size_t count);
+  std::shared_ptr<MergedRead> FindReadToJoin(const KeyRead& read);
+  static Task<Values> ReadPart(std::shared_ptr<MergingSource> self,
+                               std::shared_ptr<MergedRead> merged, std::size_t part);
+  Task<void> FetchParts(MergedRead& merged, std::size_t first, const Access& access);
 
+  const Gets gets_;
+  std::vector<std::weak_ptr<MergedRead>> waiting_reads_;
+};
+
+// A snapshot or a transaction. Its gets are merged, except those of a directory's snapshot, which
+// can run side by side.
+class FixedSource : public MergingSource {
+ public:
+  // On a cluster, fixes the state unless a read has done so. A directory has fixed it already.
+  virtual Task<void> Open() = 0;
+
+ protected:
+  FixedSource(bool is_remote, Gets gets) : MergingSource(gets), is_remote_(is_remote) {}
+
+  bool is_remote() const { return is_remote_; }
+
+ private:
   const bool is_remote_;
-  std::weak_ptr<SharedRead> last_read_;
 };
 
 class SnapshotSource final : public FixedSource {
@@ -107,6 +126,8 @@ class SnapshotSource final : public FixedSource {
   Task<void> Open() override;
   // Requires that Open has succeeded.
   std::uint64_t sequence() const;
+  // For blocking reads of the same state.
+  const Snapshot& snapshot() const { return snapshot_; }
   Task<std::uint64_t> Count(Handle keyspace, ScanOptions range) override;
   std::shared_ptr<Cursor> Scan(Handle keyspace, ScanOptions range, ReadMode mode) override;
   Task<Access> Enter(std::size_t steps) override;
@@ -118,9 +139,8 @@ class SnapshotSource final : public FixedSource {
   // Fails if the keyspace is closed, or is not in this snapshot's cluster.
   Result<std::shared_ptr<remote::ReadView>> ViewOf(const Database& keyspace) const;
 
-  // One of these two is set.
-  std::optional<Snapshot> local_;
-  std::shared_ptr<remote::ReadView> view_;
+  const Snapshot snapshot_;
+  const std::shared_ptr<remote::ReadView> view_;  // Null in a directory.
   const std::shared_ptr<Turns> opening_ = std::make_shared<Turns>();
 };
 

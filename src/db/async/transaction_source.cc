@@ -44,7 +44,7 @@ TransactionSource::TransactionSource(const Database& database)
 TransactionSource::TransactionSource(
     Transaction transaction, bool is_remote,
     std::function<std::unique_ptr<HoldRequests::Place>()> queue_hold_request)
-    : FixedSource(is_remote),
+    : FixedSource(is_remote, Gets::kMerged),
       transaction_(std::make_shared<Transaction>(std::move(transaction))),
       queue_hold_request_(std::move(queue_hold_request)) {}
 
@@ -74,6 +74,17 @@ Task<Source::Access> TransactionSource::Enter(std::size_t steps) {
     FIRN_CO_TRY(co_await access.hold_request->AwaitTurn());
   }
   co_return access;
+}
+
+// A cursor records what it reads even after the end, so it still needs the turn.
+Task<Source::Access> TransactionSource::EnterWithCursor(std::size_t steps) {
+  Result<Access> access = co_await Enter(steps);
+  if (access || !keeps_cursors_ || transaction_ != nullptr || steps > applied_) {
+    co_return access;
+  }
+  Access own;
+  FIRN_CO_TRY_ASSIGN(own.turn, co_await turns_->Take());
+  co_return own;
 }
 
 Task<void> TransactionSource::Open() {

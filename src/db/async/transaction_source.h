@@ -29,6 +29,9 @@ class TransactionSource final : public FixedSource {
   Task<std::uint64_t> Count(Handle keyspace, ScanOptions range) override;
   std::shared_ptr<Cursor> Scan(Handle keyspace, ScanOptions range, ReadMode mode) override;
   Task<Access> Enter(std::size_t steps) override;
+  Task<Access> EnterWithCursor(std::size_t steps) override;
+  // Lets its cursors go on after Commit or End, like the iterators of a firn::Transaction.
+  void KeepCursorsAfterEnd() { keeps_cursors_ = true; }
 
   // `write` runs on the loop's thread, after the reads that were called before. It must select its
   // keyspace with Transaction::For, and call nothing that reads. Fails after Commit or Discard.
@@ -74,6 +77,7 @@ class TransactionSource final : public FixedSource {
   std::size_t applied_ = 0;
   bool has_writes_ = false;
   bool is_open_ = true;
+  bool keeps_cursors_ = false;
 };
 
 }  // namespace firn::async
