@@ -165,7 +165,8 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
  * A database in a directory, or on a cluster at a URL. KDefault and VDefault are the default key and value
  * types.
  *
- * Calls run on the package's own threads, so a slow disk, bucket or cluster does not occupy libuv's pool.
+ * Calls never occupy libuv's pool. Those that wait for a disk or a bucket use the package's own threads, and
+ * reads, writes and transactions that wait for a cluster use none.
  * Worker threads may use the package, and may be terminated at any time. Only one handle can have a directory
  * open for writing. A second handle fails to open with the cause LEVEL_LOCKED, even in the same thread.
  *
@@ -174,11 +175,15 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
  * - Concurrent gets share round trips, and so do concurrent writes.
  * - A write waits until the cluster has answered the earlier reads of its handle, so that those reads do not
  *   see the write. They may see what other clients write meanwhile.
- * - Writes keep the order of their calls, even after FIRN_UNKNOWN_OUTCOME.
+ * - Writes keep the order of their calls, even after FIRN_UNKNOWN_OUTCOME. So a write that waits for the hold
+ *   of another transaction delays the later writes of its handle, unless it is the commit of a `transact`
+ *   that has read something.
  * - While the cluster does not answer, calls queue up. A call that times out in the queue is never sent, and
  *   fails with FIRN_UNAVAILABLE.
  * - The commits of `transact` run side by side. Explicit commits keep the order of their calls, and take one
  *   round trip each.
+ * - Once the cluster has answered no read for a second, `close` ends the pending reads with
+ *   LEVEL_DATABASE_NOT_OPEN. Pending writes keep their timeout.
  */
 declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {
   /**

@@ -141,13 +141,16 @@ Event StarvationEvent(int timeouts) {
 
 // What a directory and a cluster have in common: when to hold which keys, and when to give up.
 class PlannedAttempts : public TransactionAttempts {
+ public:
+  const Footprint* keys_to_hold() const final {
+    return plan_.Holds(attempt_) ? &plan_.keys() : nullptr;
+  }
+  std::chrono::nanoseconds hold_limit() const final { return hold_limit_; }
+
  protected:
   explicit PlannedAttempts(std::uint64_t optimistic_attempts) : plan_(optimistic_attempts) {}
 
   std::uint64_t attempt() const { return attempt_; }
-  // Null if this attempt holds nothing.
-  const Footprint* keys_to_hold() const { return plan_.Holds(attempt_) ? &plan_.keys() : nullptr; }
-  std::chrono::nanoseconds hold_limit() const { return hold_limit_; }
   bool needs_keys() const { return plan_.NeedsKeys(attempt_); }
 
   // Call once the hold has ended. Returns false, and sets `outcome`, if no attempt can succeed.
@@ -200,7 +203,6 @@ class LocalAttempts final : public PlannedAttempts {
   }
 
   bool needs_turn() const override { return keys_to_hold() != nullptr; }
-  const KeySet* AwaitedKeys() const override { return nullptr; }
   std::shared_ptr<remote::Hold> remote_hold() const override { return nullptr; }
 
   Result<void> Commit(Transaction& transaction, const WriteOptions& options) override {
@@ -214,6 +216,8 @@ class LocalAttempts final : public PlannedAttempts {
     if (hold_ != nullptr) {
       hold = hold_->outcome();
       hold_.reset();
+    } else if (needs_turn()) {  // The caller has taken the hold at its own gate.
+      hold.emplace();
     }
     return std::exchange(has_conflicted_, false) &&
            PlanNextAttempt(transaction.handle(), hold, engine_->clock().Now() - began_at_, outcome);
@@ -262,10 +266,6 @@ class RemoteAttempts final : public PlannedAttempts {
     transaction.handle().Select(keyspace_);
     transaction.handle().records_scan_bounds = needs_keys();
     return transaction;
-  }
-
-  const KeySet* AwaitedKeys() const override {
-    return hold_ != nullptr && !hold_->is_granted() ? &hold_->keys() : nullptr;
   }
 
   Result<void> Commit(Transaction& transaction, const WriteOptions& options) override {
@@ -345,11 +345,6 @@ std::unique_ptr<TransactionAttempts> AsynchronousAttemptsOf(const Database& data
   }
   return std::make_unique<RemoteAttempts>(internal::DatabaseHandle::Of(database),
                                           RemoteAttempts::Body::kAsynchronous);
-}
-
-Result<std::vector<std::optional<std::string>>> FindRemoteKeys(
-    Transaction& transaction, std::span<const std::string_view> keys) {
-  return remote::RemoteTransaction::Of(transaction).ReadKeys(keys, ReadMode::kKeysOnly).Wait();
 }
 
 }  // namespace firn

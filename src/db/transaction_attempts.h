@@ -15,12 +15,8 @@
 // Not thread-safe.
 #pragma once
 
+#include <chrono>
 #include <memory>
-#include <optional>
-#include <span>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include "db/write/key_set.h"
 #include "firn/database.h"
@@ -36,11 +32,12 @@ class TransactionAttempts {
   // In a directory, waits for the hold if this attempt has one. Does nothing on a cluster.
   virtual Result<void> AwaitTurn() = 0;
   virtual bool needs_turn() const = 0;
+  // The hold that the next attempt needs, or null, and its limit. In a directory, a caller with a
+  // gate of its own may take it there, instead of calling AwaitTurn.
+  virtual const Footprint* keys_to_hold() const = 0;
+  virtual std::chrono::nanoseconds hold_limit() const = 0;
   // On a cluster, the first read takes the snapshot, and waits for the hold.
   virtual Transaction Begin() = 0;
-  // The keys for which the next read may wait, or null. Valid until Begin. A binding with few
-  // threads must keep some for the holders, and for other keys.
-  virtual const KeySet* AwaitedKeys() const = 0;
   // The hold of the attempt that has begun, if it is on a cluster and has one.
   virtual std::shared_ptr<remote::Hold> remote_hold() const = 0;
   virtual Result<void> Commit(Transaction& transaction, const WriteOptions& options) = 0;
@@ -52,10 +49,5 @@ class TransactionAttempts {
 // Its holds belong to no thread: in a directory, call AwaitTurn and Commit through a GateProxy.
 // The database must outlive it.
 std::unique_ptr<TransactionAttempts> AsynchronousAttemptsOf(const Database& database);
-
-// Like MultiGet, but downloads no values: a result only tells whether its key exists. Requires a
-// transaction on a cluster.
-Result<std::vector<std::optional<std::string>>> FindRemoteKeys(
-    Transaction& transaction, std::span<const std::string_view> keys);
 
 }  // namespace firn

@@ -7,9 +7,9 @@ if(NOT EXISTS ${packages})  # For a git URL, npm installs them at the root.
   set(packages ${PROJECT_SOURCE_DIR}/node_modules)
 endif()
 add_library(firn_node_module MODULE archive.cc bulk_load.cc changes.cc database.cc directory.cc
-  dispatcher.cc keyspace.cc module.cc open.cc operation.cc options.cc scan.cc task.cc thread_pool.cc
-  transaction.cc work_queue.cc)
-target_include_directories(firn_node_module PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For the options and the clock.
+  dispatcher.cc keyspace.cc module.cc open.cc operation.cc options.cc scan.cc transaction.cc
+  work.cc work_queue.cc)
+target_include_directories(firn_node_module PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For db/async.
 target_include_directories(firn_node_module SYSTEM PRIVATE
   ${packages}/node-addon-api ${packages}/node-api-headers/include)
 target_compile_definitions(firn_node_module PRIVATE NAPI_VERSION=8 NODE_ADDON_API_CPP_EXCEPTIONS

@@ -20,7 +20,7 @@ using Store = std::shared_ptr<ObjectStore>;
 // Runs `work` on the store that the first argument names. The last has the options.
 template <typename Work, typename Convert>
 Napi::Value WithStore(const Napi::CallbackInfo& info, Work work, Convert convert) {
-  return std::make_shared<WorkQueue>(1)->AddWithValue(
+  return WorkQueue::New({})->AddWithValue(
       info.Env(),
       [address = StoreAddressOf(info[0], info[info.Length() - 1].As<Napi::Object>()),
        work = std::move(work)] {
@@ -88,7 +88,7 @@ Napi::Value RestoreMoment(const Napi::CallbackInfo& info) {  // URL, directory, 
 }
 
 Napi::Value RotateKey(const Napi::CallbackInfo& info) {  // URL, old key, new key, keeps the old one
-  return std::make_shared<WorkQueue>(1)->Add(
+  return WorkQueue::New({})->AddBlocking(
       info.Env(), [from = StoreAddressOf(info[0], info[1].As<Napi::Object>()),
                    to = StoreAddressOf(info[0], info[2].As<Napi::Object>()),
                    old = info[3].ToBoolean() ? OldKey::kKeep : OldKey::kRevoke] {

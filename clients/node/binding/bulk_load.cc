@@ -20,8 +20,8 @@ Napi::Object HeldBulkLoad::New(Napi::Env env, const std::shared_ptr<Database>& k
                                std::shared_ptr<const Queues> queues) {
   const Napi::Object object = Classes::Of(env).bulk_load.New({});
   HeldBulkLoad& held = *Unwrap(object);
-  held.load_ =
-      std::make_shared<Load::element_type>([keyspace] { return keyspace->BeginBulkLoad(); });
+  held.keyspace_ = keyspace;
+  held.load_ = std::make_shared<Load::element_type>();
   held.queues_ = std::move(queues);
   return object;
 }
@@ -36,8 +36,9 @@ void HeldBulkLoad::Put(const Napi::CallbackInfo& info) {  // key, value, time of
 
 Napi::Value HeldBulkLoad::Flush(const Napi::CallbackInfo& /*info*/) {
   using Time = std::chrono::system_clock::time_point;
-  auto flush = [lazy = load(), rows = std::exchange(rows_, {})] {
-    Result<BulkLoad>& begun = lazy->Get();
+  auto flush = [load = load(), keyspace = std::exchange(keyspace_, {}),
+                rows = std::exchange(rows_, {})] {
+    Result<BulkLoad>& begun = keyspace ? load->emplace(keyspace->BeginBulkLoad()) : **load;
     Result<void> status = begun ? Result<void>() : begun.error();
     for (auto row = rows.begin(); status && row != rows.end(); ++row) {
       const auto expires = row->expires;
@@ -47,23 +48,23 @@ Napi::Value HeldBulkLoad::Flush(const Napi::CallbackInfo& /*info*/) {
     return status;
   };
   // A write that ran after the load had begun could win against it.
-  return queue_->AddTask(Env(), {.run = std::move(flush)}, {queues_->writes.get()});
+  return queue_->Add(Env(), {.run = std::move(flush)}, {queues_->writes.get()});
 }
 
 // Call it once the last flush has resolved.
 Napi::Value HeldBulkLoad::Finish(const Napi::CallbackInfo& /*info*/) {
-  auto finish = [lazy = load()] {
-    Result<BulkLoad> begun = std::move(lazy->Get());
+  auto finish = [load = load()] {
+    Result<BulkLoad> begun = std::move(**load);
     return begun ? begun->Finish() : begun.error();
   };
   load_ = nullptr;
-  return queues_->AddWrite(Env(), {.run = std::move(finish)}, queue_.get());
+  return queues_->AddWrite(Env(), {.run = std::move(finish), .is_slow = true}, queue_.get());
 }
 
 // Deletes the tables of an unfinished load.
 Napi::Value HeldBulkLoad::Close(const Napi::CallbackInfo& /*info*/) {
-  return queue_->Add(Env(), [lazy = std::exchange(load_, {})]() mutable {
-    lazy = nullptr;
+  return queue_->AddBlocking(Env(), [load = std::exchange(load_, {})]() mutable {
+    load = nullptr;
     return Result<void>();
   });
 }

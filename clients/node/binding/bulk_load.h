@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "firn/database.h"
-#include "lazy.h"
 #include "queues.h"
 
 namespace firn::node {
@@ -25,7 +24,7 @@ class HeldBulkLoad final : public Napi::ObjectWrap<HeldBulkLoad> {
   explicit HeldBulkLoad(const Napi::CallbackInfo& info) : Napi::ObjectWrap<HeldBulkLoad>(info) {}
 
  private:
-  using Load = std::shared_ptr<Lazy<Result<BulkLoad>>>;
+  using Load = std::shared_ptr<std::optional<Result<BulkLoad>>>;  // The first flush begins it.
   struct Row {
     std::string key;
     std::string value;
@@ -39,10 +38,11 @@ class HeldBulkLoad final : public Napi::ObjectWrap<HeldBulkLoad> {
   Napi::Value Finish(const Napi::CallbackInfo& info);
   Napi::Value Close(const Napi::CallbackInfo& info);
 
-  Load load_;  // Null once ended.
+  std::shared_ptr<Database> keyspace_;  // Null after the first flush.
+  Load load_;                           // Null once ended.
   std::vector<Row> rows_;
   std::shared_ptr<const Queues> queues_;
-  const std::shared_ptr<WorkQueue> queue_ = std::make_shared<WorkQueue>(1);
+  const std::shared_ptr<WorkQueue> queue_ = WorkQueue::New({.is_fast = true});
 };
 
 }  // namespace firn::node

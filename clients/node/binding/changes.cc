@@ -105,8 +105,7 @@ Napi::Object HeldChanges::New(Napi::Env env, const std::shared_ptr<Database>& da
                               std::uint64_t sequence, std::shared_ptr<WorkQueue> queue) {
   const Napi::Object object = Classes::Of(env).changes.New({});
   HeldChanges& held = *Unwrap(object);
-  held.stream_ = std::make_shared<Lazy<Result<ChangeStream>>>(
-      [database, sequence] { return database->ChangesSince(sequence); });
+  held.stream_ = std::make_shared<Stream>(Stream{database, sequence});
   held.queue_ = std::move(queue);
   return object;
 }
@@ -115,7 +114,11 @@ Napi::Value HeldChanges::Next(const Napi::CallbackInfo& /*info*/) {
   return queue_->AddWithValue(
       Env(),
       [stream = CheckOpen(Env(), &stream_, "LEVEL_DATABASE_NOT_OPEN")] {
-        return ReadPage(stream->Get());
+        if (!stream->opened) {
+          stream->opened.emplace(
+              std::exchange(stream->database, {})->ChangesSince(stream->sequence));
+        }
+        return ReadPage(*stream->opened);
       },
       [](Napi::Env env, const ChangePage& page) {
         const Napi::Object object = Napi::Object::New(env);

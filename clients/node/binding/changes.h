@@ -7,9 +7,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "firn/database.h"
-#include "lazy.h"
 #include "work_queue.h"
 
 namespace firn::node {
@@ -25,7 +25,12 @@ class HeldChanges final : public Napi::ObjectWrap<HeldChanges> {
   Napi::Value Next(const Napi::CallbackInfo& info);
   void Close(const Napi::CallbackInfo& /*info*/) { stream_ = nullptr; }
 
-  std::shared_ptr<Lazy<Result<ChangeStream>>> stream_;  // Null once closed.
+  struct Stream {
+    std::shared_ptr<Database> database;
+    std::uint64_t sequence;
+    std::optional<Result<ChangeStream>> opened{};  // By the first page, because that may block.
+  };
+  std::shared_ptr<Stream> stream_;  // Null once closed.
   std::shared_ptr<WorkQueue> queue_;
 };
 

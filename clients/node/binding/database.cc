@@ -14,6 +14,8 @@
 #include "base/clock.h"
 #include "changes.h"
 #include "classes.h"
+#include "db/database_handle.h"
+#include "db/remote/remote_database.h"
 #include "firn/database.h"
 #include "keyspace.h"
 #include "local_copy.h"
@@ -35,13 +37,20 @@ Napi::Value DescribeCopy(Napi::Env env, const LocalCopy& copy) {
 
 using Info = Napi::CallbackInfo;
 
-// Closing a connection takes a round trip, for which the garbage collector must not wait.
-std::shared_ptr<Database> Share(Database database, const std::shared_ptr<ThreadPool>& pool) {
+// Closing a connection takes a round trip, for which the garbage collector must not wait. Only a
+// closed database can lose its last owner on another thread.
+std::shared_ptr<Database> Share(Database database, const std::shared_ptr<async::Loop>& loop) {
   if (!database.is_remote()) {
     return std::make_shared<Database>(std::move(database));
   }
-  return {std::make_unique<Database>(std::move(database)).release(),
-          [pool](Database* unused) { pool->Submit([unused] { delete unused; }); }};
+  const auto destroy = [loop](Database* unused) {
+    std::shared_ptr<Database> owned(unused);
+    if (internal::DatabaseHandle::Of(*owned).remote()->CheckOpen()) {
+      std::function<Result<void>()> close = [owned = std::move(owned)] { return owned->Close(); };
+      loop->Start(Offload(JobKind::kOther, std::move(close)), [](const Result<void>&) {});
+    }
+  };
+  return {std::make_unique<Database>(std::move(database)).release(), destroy};
 }
 
 // Returns a function that tells what remains of a timeout, so that the time in a queue counts.
@@ -61,6 +70,9 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return DefineClass(env, "Database",
                        {InstanceMethod<&Self::Open>("open"),
                         InstanceMethod<&Self::Close>("close"),
+                        InstanceMethod<&Self::CountAnswers>("answers"),
+                        InstanceMethod<&Self::CancelReads>("cancelReads"),
+                        InstanceMethod<&Self::CancelOpen>("cancelOpen"),
                         InstanceMethod<&Self::OpenKeyspace>("openKeyspace"),
                         InstanceMethod<&Self::ListKeyspaces>("keyspaces"),
                         InstanceMethod<&Self::DropKeyspace>("dropKeyspace"),
@@ -108,7 +120,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   Napi::Value Open(const Info& info) {  // location, options
     const auto self = std::make_shared<Napi::Reference<Napi::Value>>(Napi::Persistent(info.This()));
     const bool syncs = BytesOf(info[1].As<Napi::Object>().Get("durability")) == "disk";
-    return queues_->writes->AddWithValue(
+    return opening_->AddWithValue(
         Env(),
         [open = OpenerOf(BytesOf(info[0]), info[1].As<Napi::Object>())]() -> Result<Opened> {
           Result<Opened> opened = open();
@@ -119,7 +131,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
           return opened;
         },
         [this, self, syncs](Napi::Env env, Opened& opened) {
-          database_ = Share(std::move(opened.database), Classes::Of(env).dispatcher->pool());
+          database_ = Share(std::move(opened.database), Classes::Of(env).dispatcher->loop());
           queues_ = std::make_shared<Queues>(
               Queues{.is_remote = database_->is_remote(), .syncs_each_write = syncs});
           reader_ = std::move(opened.reader);
@@ -135,10 +147,27 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
       return database ? std::exchange(database, {})->Close() : Result<void>();
     };
     const Queues& all = *queues_;
-    return all.writes->AddTask(Env(), {.run = std::move(close)},
-                               {all.reads.get(), all.remote_gets.get(), all.remote_opens.get(),
-                                all.backups.get(), all.compactions.get(), all.waits.get()});
+    return all.writes->Add(Env(), {.run = std::move(close), .is_slow = true},
+                           {all.reads.get(), all.gets.get(), all.opens.get(), all.steps.get(),
+                            all.backups.get(), all.compactions.get(), all.waits.get()});
   }
+
+  // Returns a number that grows whenever a cluster has served a read.
+  Napi::Value CountAnswers(const Info& /*info*/) {
+    std::uint64_t count = 0;
+    for (const WorkQueue* const queue : queues_->all_reads()) {
+      count += queue->successes();
+    }
+    return NumberOf(Env(), count);
+  }
+
+  void CancelReads(const Info& /*info*/) {
+    for (WorkQueue* const queue : queues_->all_reads()) {
+      queue->CancelForClose();
+    }
+  }
+
+  void CancelOpen(const Info& /*info*/) { opening_->CancelForClose(); }
 
   // Runs on the read queue, so that a transaction that holds writes back can open a keyspace.
   Napi::Value OpenKeyspace(const Info& info) {  // name, options
@@ -187,7 +216,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
 
   // Resolves after the pending writes. Later ones wait for ResumeWrites.
   Napi::Value HoldWrites(const Info& /*info*/) { return queues_->writes->Pause(Env()); }
-  void ResumeWrites(const Info& /*info*/) { queues_->writes->Resume(Env()); }
+  void ResumeWrites(const Info& /*info*/) { queues_->writes->Resume(); }
 
   Napi::Value Checkpoint(const Info& info) {  // directory
     return queues_->backups->AddWithValue(
@@ -247,15 +276,15 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
 
   // A teardown would close the directory anyway. Doing so first ends the wait.
   Napi::Value AddWait(std::function<Result<void>()> wait) {
-    Task task{.run = std::move(wait)};
+    Work work{.run = std::move(wait)};
     if (!queues_->is_remote) {
-      task.interrupt = [database = database()] {
+      work.interrupt = [database = database()] {
         // Otherwise Close may finish the compactions of earlier runs.
         static_cast<void>(database->SetOptions({.auto_compaction = false}));
         static_cast<void>(database->Close());
       };
     }
-    return queues_->waits->AddTask(Env(), std::move(task));
+    return queues_->waits->Add(Env(), std::move(work));
   }
 
   Napi::Value CatchUp(const Info& info) {  // timeout in milliseconds
@@ -291,6 +320,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
 
   std::shared_ptr<Database> database_;  // Null unless open.
   std::shared_ptr<Reader> reader_;      // Null unless open as a reader.
+  const std::shared_ptr<WorkQueue> opening_ = WorkQueue::New({});
   std::shared_ptr<const Queues> queues_ = std::make_shared<Queues>();  // Each open has its own.
 };
 

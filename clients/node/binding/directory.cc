@@ -17,7 +17,7 @@ namespace {
 
 // Resolves to a warning, or to undefined.
 Napi::Value CheckLocation(const Napi::CallbackInfo& info) {  // location, whether it may be created
-  return std::make_shared<WorkQueue>(1)->AddWithValue(
+  return WorkQueue::New({})->AddWithValue(
       info.Env(),
       [location = BytesOf(info[0]), may_create = info[1].ToBoolean().Value()] {
         return CheckDatabaseLocation(location, may_create);
@@ -30,13 +30,13 @@ Napi::Value NamesCluster(const Napi::CallbackInfo& info) {  // location
 }
 
 Napi::Value CheckLocalPath(const Napi::CallbackInfo& info) {  // path
-  return std::make_shared<WorkQueue>(1)->Add(
+  return WorkQueue::New({})->AddBlocking(
       info.Env(), [path = BytesOf(info[0])] { return RequireLocalPath(*PosixFileSystem(), path); });
 }
 
 // Also creates its parents. Resolves to whether that has succeeded.
 Napi::Value TryCreateFolder(const Napi::CallbackInfo& info) {  // path
-  return std::make_shared<WorkQueue>(1)->AddWithValue(
+  return WorkQueue::New({})->AddWithValue(
       info.Env(),
       [path = BytesOf(info[0])] {
         std::error_code error;
@@ -48,17 +48,17 @@ Napi::Value TryCreateFolder(const Napi::CallbackInfo& info) {  // path
 
 // As in classic-level, destroying a missing database succeeds.
 Napi::Value Destroy(const Napi::CallbackInfo& info) {  // directory
-  return std::make_shared<WorkQueue>(1)->Add(info.Env(), [directory = BytesOf(info[0])] {
+  return WorkQueue::New({})->AddBlocking(info.Env(), [directory = BytesOf(info[0])] {
     const Result<void> destroyed = Database::Destroy(directory);
     return destroyed || destroyed.error().code == ErrorCode::kNotFound ? Result<void>() : destroyed;
   });
 }
 
 Napi::Value RestoreBackup(const Napi::CallbackInfo& info) {  // backup, directory
-  return std::make_shared<WorkQueue>(1)->Add(
-      info.Env(), [backup = BytesOf(info[0]), directory = BytesOf(info[1])] {
-        return Database::Restore(backup, directory);
-      });
+  return WorkQueue::New({})->AddBlocking(info.Env(),
+                                         [backup = BytesOf(info[0]), directory = BytesOf(info[1])] {
+                                           return Database::Restore(backup, directory);
+                                         });
 }
 
 }  // namespace

@@ -1,103 +1,125 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dispatcher.h"
 
+#include <atomic>
+#include <chrono>
 #include <utility>
-#include <vector>
 
 #include "values.h"
 
 namespace firn::node {
 namespace {
 
+constinit std::atomic<bool> is_exiting = false;
+// This thread is about to run its loop, and so needs no signal.
+constinit thread_local bool is_starting = false;
+
+// Sets a flag during its life.
+struct Raised {
+  explicit Raised(bool& own_flag) : flag(own_flag) { flag = true; }
+  ~Raised() { flag = false; }
+  bool& flag;
+};
+
 // process.exit() skips the main thread's teardown, but destroys its thread-local objects before the
-// static ones that a job may use.
-class ExitGuard {
- public:
+// static ones that a job may use. Jobs that take over a second are left to the end of the process.
+struct ExitGuard {
   ~ExitGuard() {
-    for (const std::weak_ptr<ThreadPool>& each : pools_) {
-      if (const std::shared_ptr<ThreadPool> pool = each.lock()) {
-        pool->StopForExit();
+    for (const std::weak_ptr<async::Loop>& each : loops) {
+      if (const std::shared_ptr<async::Loop> loop = each.lock(); loop && loop->is_usable()) {
+        is_exiting = true;
+        loop->AwaitJobs(std::chrono::seconds(1));
       }
     }
   }
-  void Add(const std::shared_ptr<ThreadPool>& pool) { pools_.push_back(pool); }
 
- private:
-  std::vector<std::weak_ptr<ThreadPool>> pools_;
+  std::vector<std::weak_ptr<async::Loop>> loops;
 };
+
+void Signal(napi_threadsafe_function on_due) {
+  if (!is_starting && !is_exiting) {
+    napi_call_threadsafe_function(on_due, nullptr, napi_tsfn_nonblocking);
+  }
+}
 
 }  // namespace
 
 std::shared_ptr<Dispatcher> Dispatcher::New(Napi::Env env) {
   auto self = std::make_shared<Dispatcher>();
   self->env_ = env;
-  if (const Result<void> started = self->pool_->Start(); !started) {
-    throw ErrorOf(env, started.error());
+  auto loop = async::Loop::New([&on_due = self->on_due_] { Signal(on_due); });
+  if (!loop) {
+    throw ErrorOf(env, loop.error());
   }
+  self->loop_ = *std::move(loop);
   if (napi_create_threadsafe_function(env, nullptr, nullptr, Napi::String::New(env, "firn-level"),
-                                      0, 1, nullptr, nullptr, self.get(), OnFinished,
-                                      &self->finished_) != napi_ok) {
+                                      0, 1, nullptr, nullptr, self.get(), OnDue,
+                                      &self->on_due_) != napi_ok) {
     throw Napi::Error::New(env);
   }
-  napi_unref_threadsafe_function(env, self->finished_);
-  // Hooks run in reverse order, so the threads end before Node.js closes `finished_`.
+  napi_unref_threadsafe_function(env, self->on_due_);
+  // Hooks run in reverse order, so the loop stops before Node.js closes `on_due_`.
   env.AddCleanupHook([self] { self->Stop(); });
   thread_local ExitGuard guard;
-  guard.Add(self->pool_);
+  guard.loops.push_back(self->loop_);
   return self;
 }
 
-void Dispatcher::Run(std::function<void()> work, std::function<void()> finish,
-                     std::function<void()> interrupt) {
-  if (jobs_.empty()) {
-    napi_ref_threadsafe_function(env_, finished_);
+bool Dispatcher::IsJobInterrupted() { return is_exiting || async::Loop::IsJobCancelled(); }
+
+template <typename Start>
+void Dispatcher::RunAfter(const Start& start) {
+  const Raised running(is_running_);
+  {
+    const Raised starting(is_starting);
+    start();
   }
-  auto owned = std::make_unique<Job>(Job{std::move(work), std::move(finish), std::move(interrupt)});
-  Job* const job = owned.get();
-  jobs_.emplace(job, std::move(owned));
-  pool_->Submit([job, finished = finished_] {
-    job->work();
-    if (!ThreadPool::IsInterrupted()) {
-      napi_call_threadsafe_function(finished, job, napi_tsfn_nonblocking);
-    }
-  });
+  loop_->RunDue();
+  KeepAlive(loop_->size() > 0 || !soon_.empty());
 }
 
-void Dispatcher::Retain(const void* owner, std::function<void()> abandon) {
-  retained_.emplace(owner, std::move(abandon));
+void Dispatcher::StartNow(Queue& queue) {
+  is_running_ ? queue.StartReady() : RunAfter([&queue] { queue.StartReady(); });
 }
 
-void Dispatcher::Release(const void* owner) { retained_.erase(owner); }
+void Dispatcher::StartSoon(std::shared_ptr<Queue> queue) {
+  if (soon_.empty()) {
+    Signal(on_due_);
+    KeepAlive(true);
+  }
+  soon_.push_back(std::move(queue));
+}
 
-void Dispatcher::OnFinished(napi_env env, napi_value /*callback*/, void* dispatcher, void* job) {
+void Dispatcher::OnDue(napi_env env, napi_value /*callback*/, void* dispatcher, void* /*data*/) {
   if (env == nullptr) {  // Node.js is emptying the queue after a teardown.
     return;
   }
   Dispatcher& self = *static_cast<Dispatcher*>(dispatcher);
-  const auto entry = self.jobs_.extract(job);
-  if (entry.empty()) {
-    return;
-  }
-  if (self.jobs_.empty()) {
-    napi_unref_threadsafe_function(env, self.finished_);
-  }
   try {
-    entry.mapped()->finish();
+    self.RunAfter([&self] {
+      for (const std::shared_ptr<Queue>& queue : std::exchange(self.soon_, {})) {
+        queue->StartReady();
+      }
+    });
   } catch (const Napi::Error& error) {  // In a terminating worker thread, every call throws.
     error.ThrowAsJavaScriptException();
   }
 }
 
-void Dispatcher::Stop() {
-  for (const auto& [address, job] : jobs_) {
-    if (job->interrupt) {
-      job->interrupt();
-    }
+void Dispatcher::KeepAlive(bool is_busy) {
+  if (std::exchange(keeps_alive_, is_busy) != is_busy && loop_->is_usable()) {
+    (is_busy ? napi_ref_threadsafe_function : napi_unref_threadsafe_function)(env_, on_due_);
   }
-  pool_->Stop();
-  jobs_.clear();
-  for (const auto& [owner, abandon] : std::exchange(retained_, {})) {
-    abandon();
+}
+
+void Dispatcher::Stop() {
+  for (const auto& [address, queue] : retained_) {
+    queue->Interrupt();
+  }
+  loop_->Stop();
+  soon_.clear();
+  for (const auto& [address, queue] : std::exchange(retained_, {})) {
+    queue->Abandon();
   }
 }
 

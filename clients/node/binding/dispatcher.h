@@ -1,51 +1,67 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs jobs on the pool and finishes them on the JavaScript thread. The main thread and each worker
-// thread of Node.js have their own dispatcher.
+// Runs the library's async::Loop in the event loop. The main thread and each worker thread of
+// Node.js have their own dispatcher. Calls that block use the loop's threads, because they may take
+// minutes, which on libuv's four threads would stall all other I/O of the process.
+//
+// The loop signals through a thread-safe function. Polling its descriptor would need libuv, whose
+// ABI is not stable across versions of Node.js.
 #pragma once
 
 #include <napi.h>
 
-#include <functional>
 #include <memory>
 #include <unordered_map>
+#include <vector>
 
-#include "thread_pool.h"
+#include "db/async/loop.h"
 
 namespace firn::node {
 
-// Use only from the JavaScript thread.
+// Use only from the JavaScript thread. Only calls in flight keep the event loop alive.
 class Dispatcher {
  public:
-  // The dispatcher stops when the environment is torn down.
-  static std::shared_ptr<Dispatcher> New(Napi::Env env);
-
-  const std::shared_ptr<ThreadPool>& pool() const { return pool_; }
-
-  // Keeps the event loop alive until `finish` is called. A teardown calls `interrupt` instead,
-  // unless that is null, and waits for `work`. All functions are destroyed on this thread.
-  void Run(std::function<void()> work, std::function<void()> finish,
-           std::function<void()> interrupt);
-
-  // Keeps `abandon` until Release, and calls it if the environment is torn down before.
-  void Retain(const void* owner, std::function<void()> abandon);
-  void Release(const void* owner);
-
- private:
-  struct Job {
-    std::function<void()> work;
-    std::function<void()> finish;
-    std::function<void()> interrupt;
+  // Has calls that wait for their start.
+  class Queue {
+   public:
+    virtual ~Queue() = default;
+    virtual void StartReady() = 0;
+    // A teardown calls these two before and after it stops the loop.
+    virtual void Interrupt() = 0;
+    virtual void Abandon() = 0;
   };
 
-  static void OnFinished(napi_env env, napi_value callback, void* dispatcher, void* job);
+  // The dispatcher stops when the environment is torn down.
+  static std::shared_ptr<Dispatcher> New(Napi::Env env);
+  // For OptionValues::is_interrupted.
+  static bool IsJobInterrupted();
+
+  const std::shared_ptr<async::Loop>& loop() const { return loop_; }
+
+  // May settle the promises of other calls.
+  void StartNow(Queue& queue);
+  // Waits until the running JavaScript and its microtasks have made all their calls. Queues start
+  // in the order of these requests.
+  void StartSoon(std::shared_ptr<Queue> queue);
+
+  // Keeps a queue until Release, so that a teardown finds it.
+  void Retain(const std::shared_ptr<Queue>& queue) { retained_.emplace(queue.get(), queue); }
+  void Release(const Queue* queue) { retained_.erase(queue); }
+
+ private:
+  static void OnDue(napi_env env, napi_value callback, void* dispatcher, void* data);
+  template <typename Start>
+  void RunAfter(const Start& start);
+  void KeepAlive(bool is_busy);
   void Stop();
 
-  const std::shared_ptr<ThreadPool> pool_ = std::make_shared<ThreadPool>();
+  std::shared_ptr<async::Loop> loop_;
   napi_env env_ = nullptr;
-  napi_threadsafe_function finished_ = nullptr;
-  std::unordered_map<const void*, std::unique_ptr<Job>> jobs_;
-  std::unordered_map<const void*, std::function<void()>> retained_;
+  napi_threadsafe_function on_due_ = nullptr;
+  std::vector<std::shared_ptr<Queue>> soon_;
+  std::unordered_map<const Queue*, std::shared_ptr<Queue>> retained_;
+  bool is_running_ = false;
+  bool keeps_alive_ = false;
 };
 
 }  // namespace firn::node

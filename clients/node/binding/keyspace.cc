@@ -13,6 +13,7 @@
 
 #include "bulk_load.h"
 #include "classes.h"
+#include "db/database_handle.h"
 #include "operation.h"
 #include "scan.h"
 #include "snapshot.h"
@@ -25,22 +26,6 @@ namespace {
 SharedSnapshot SnapshotOf(const Napi::Value& value) {
   const HeldSnapshot* const held = HeldSnapshot::Of(value);
   return held != nullptr ? held->snapshot() : nullptr;
-}
-
-// Returns an empty value for each key that exists.
-Result<ReadRequest::Values> FindKeys(const Database& keyspace, ReadRequest::Keys keys,
-                                     const ReadOptions& options) {
-  const Result<std::vector<bool>> found = keyspace.MultiContains(keys, options);
-  if (!found) {
-    return found.error();
-  }
-  ReadRequest::Values values(keys.size());
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    if ((*found)[i]) {
-      values[i].emplace();
-    }
-  }
-  return values;
 }
 
 Operation OperationOf(const Napi::Object& given) {
@@ -167,47 +152,44 @@ const std::shared_ptr<Database>& HeldKeyspace::keyspace() const {
 
 // Resolves after the pending writes.
 Napi::Value HeldKeyspace::Close(const Napi::CallbackInfo& /*info*/) {
-  return queues_->writes->Add(Env(), [keyspace = std::exchange(keyspace_, {})]() mutable {
+  return queues_->writes->AddBlocking(Env(), [keyspace = std::exchange(keyspace_, {})]() mutable {
     keyspace = nullptr;
     return Result<void>();
   });
 }
 
-Task HeldKeyspace::NewRead(const Napi::CallbackInfo& info, std::vector<std::string> keys,
-                           bool skips_values) const {
-  SharedSnapshot snapshot = SnapshotOf(info[1]);
-  if (snapshot == nullptr && !queues_->is_remote) {
-    snapshot = OpenSnapshot(Env(), keyspace(), *queues_);
+template <typename Convert>
+Napi::Value HeldKeyspace::ReadKeys(const Napi::CallbackInfo& info, std::vector<std::string> keys,
+                                   ReadMode mode, Convert convert) const {
+  const SharedSnapshot given = SnapshotOf(info[1]);
+  async::KeyRead read{keyspace(), std::move(keys), mode, info[2].ToBoolean()};
+  if (queues_->is_remote) {
+    return given ? queues_->steps->AddWithValue(Env(), given->MultiGet(std::move(read)), convert)
+                 : queues_->gets->AddWithValue(Env(), queues_->latest->MultiGet(std::move(read)),
+                                               convert);
   }
-  auto fetch = [keyspace = keyspace(), snapshot, skips_values,
-                fill = info[2].ToBoolean().Value()](ReadRequest::Keys all) {
-    const ReadOptions options{.snapshot = PointerTo(snapshot), .fill_cache = fill};
-    return skips_values ? FindKeys(*keyspace, all, options) : keyspace->MultiGet(all, options);
+  auto get = [read = std::move(read),
+              snapshot = given ? given->snapshot() : keyspace()->TakeSnapshot()] {
+    const std::vector<std::string_view> views(read.keys.begin(), read.keys.end());
+    return internal::DatabaseHandle::Of(*read.keyspace)
+        .MultiGet(views, {.snapshot = &snapshot, .fill_cache = read.fill_cache}, read.mode);
   };
-  return ReadTask({keyspace().get(), snapshot, skips_values, std::move(keys), std::move(fetch)},
-                  info[3].ToBoolean());
-}
-
-Napi::Value HeldKeyspace::AddRead(Task task) const {
-  return (queues_->is_remote ? queues_->remote_gets : queues_->reads)
-      ->AddTask(Env(), std::move(task));
+  return queues_->reads->AddWithValue(Env(), std::move(get), convert);
 }
 
 Napi::Value HeldKeyspace::Get(const Napi::CallbackInfo& info) {  // key, snapshot, fill, as text
   const auto convert = ValueConverter(info[3].ToBoolean());
   if (queues_->is_remote) {
-    Task task = NewRead(info, {BytesOf(info[0])}, false);
-    task.make_value = [read = task.read, convert](Napi::Env env) {
-      return convert(env, read->values.front());
-    };
-    return AddRead(std::move(task));
+    return ReadKeys(
+        info, {BytesOf(info[0])}, ReadMode::kValues,
+        [convert](Napi::Env env, const async::Values& values) { return convert(env, values[0]); });
   }
   const SharedSnapshot given = SnapshotOf(info[1]);
   auto get = [keyspace = keyspace(), key = BytesOf(info[0]), fill = info[2].ToBoolean().Value(),
-              snapshot = given ? given->Get() : keyspace()->TakeSnapshot()] {
+              snapshot = given ? given->snapshot() : keyspace()->TakeSnapshot()] {
     return keyspace->Get(key, {.snapshot = &snapshot, .fill_cache = fill});
   };
-  return AddRead(TaskWithValue(std::move(get), convert));
+  return queues_->reads->AddWithValue(Env(), std::move(get), convert);
 }
 
 Napi::Value HeldKeyspace::GetSync(const Napi::CallbackInfo& info) {  // As for Get.
@@ -221,17 +203,19 @@ Napi::Value HeldKeyspace::GetSync(const Napi::CallbackInfo& info) {  // As for G
 }
 
 Napi::Value HeldKeyspace::GetMany(const Napi::CallbackInfo& info) {  // As for Get.
-  return AddRead(NewRead(info, KeysOf(info[0]), false));
+  return ReadKeys(info, KeysOf(info[0]), ReadMode::kValues,
+                  ValuesConverter(ReadMode::kValues, info[3].ToBoolean()));
 }
 
 Napi::Value HeldKeyspace::HasMany(const Napi::CallbackInfo& info) {  // keys, snapshot, fill
-  return AddRead(NewRead(info, KeysOf(info[0]), true));
+  return ReadKeys(info, KeysOf(info[0]), ReadMode::kKeysOnly,
+                  ValuesConverter(ReadMode::kKeysOnly, false));
 }
 
 Napi::Value HeldKeyspace::AddWrite(Operation operation, bool sync) const {
   std::vector<Operation> operations;
   operations.emplace_back(std::move(operation)).keyspace = keyspace();
-  return queues_->AddWrite(Env(), WriteTask(std::move(operations), sync));
+  return queues_->AddWrite(Env(), WriteWork(std::move(operations), sync));
 }
 
 Napi::Value HeldKeyspace::Put(const Napi::CallbackInfo& info) {  // key, value, sync, time to live
@@ -245,7 +229,7 @@ Napi::Value HeldKeyspace::Delete(const Napi::CallbackInfo& info) {  // key, sync
 }
 
 Napi::Value HeldKeyspace::Write(const Napi::CallbackInfo& info) {  // See OperationsOf; sync
-  return queues_->AddWrite(Env(), WriteTask(OperationsOf(info, keyspace()), info[3].ToBoolean()));
+  return queues_->AddWrite(Env(), WriteWork(OperationsOf(info, keyspace()), info[3].ToBoolean()));
 }
 
 Napi::Value HeldKeyspace::Clear(const Napi::CallbackInfo& info) {  // options, snapshot
@@ -254,7 +238,7 @@ Napi::Value HeldKeyspace::Clear(const Napi::CallbackInfo& info) {  // options, s
   const bool sync = given.Get("sync").ToBoolean();
   const std::int64_t limit = given.Get("limit").ToNumber().Int64Value();
   if (IsEmptyRange(range)) {
-    return queues_->AddWrite(Env(), WriteTask({}, false));
+    return queues_->AddWrite(Env(), WriteWork({}, false));
   }
   // A snapshot taken here would lack the earlier writes that are still queued.
   const SharedSnapshot snapshot = SnapshotOf(info[1]);
@@ -279,7 +263,7 @@ Napi::Value HeldKeyspace::Estimate(const Napi::CallbackInfo& info) {  // lower, 
 }
 
 Napi::Value HeldKeyspace::Compact(const Napi::CallbackInfo& info) {  // lower, upper
-  return queues_->compactions->Add(
+  return queues_->compactions->AddBlocking(
       Env(), [keyspace = keyspace(), lower = BytesOf(info[0]), upper = BytesOf(info[1])] {
         const auto compacted = keyspace->CompactRange(lower, upper);
         return compacted ? Result<void>() : compacted.error();
@@ -289,20 +273,19 @@ Napi::Value HeldKeyspace::Compact(const Napi::CallbackInfo& info) {  // lower, u
 Napi::Value HeldKeyspace::NewScan(const Napi::CallbackInfo& info) {  // options, snapshot
   // Creating an iterator on a closed snapshot is allowed. abstract-level rejects its first read.
   if (const HeldSnapshot* const held = HeldSnapshot::Of(info[1]); held && !held->is_open()) {
-    return Scan::New(Env());
+    return Scan::NewClosed(Env());
   }
-  auto state = std::make_shared<ScanState>(info[0].As<Napi::Object>());
-  auto open = [keyspace = keyspace(), options = state->options,
-               snapshot = SnapshotOf(info[1])]() mutable {
-    options.snapshot = PointerTo(snapshot);
-    return CheckOpened(keyspace->NewIterator(options));
-  };
-  state->iterator = OpenBeforeWrites(Env(), *queues_, std::move(open));
-  return Scan::New(Env(), std::move(state), queues_->reads);
+  const SharedSnapshot snapshot = SnapshotOf(info[1]);
+  return Scan::New(info[0].As<Napi::Object>(),
+                   {.source = snapshot ? *snapshot : *queues_->latest,
+                    .keyspace = keyspace(),
+                    .steps = queues_->steps,
+                    .blocks = !queues_->is_remote,
+                    .opens = queues_->is_remote && !snapshot ? queues_->opens.get() : nullptr});
 }
 
 Napi::Value HeldKeyspace::NewSnapshot(const Napi::CallbackInfo& /*info*/) {
-  return HeldSnapshot::New(Env(), keyspace(), *queues_);
+  return HeldSnapshot::New(Env(), *keyspace(), *queues_);
 }
 
 Napi::Value HeldKeyspace::NewBulkLoad(const Napi::CallbackInfo& /*info*/) {

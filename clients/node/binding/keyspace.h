@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads and writes one keyspace, or the database's own keys, on worker threads. The writes of all
-// keyspaces are applied in call order, and a read sees every write that had resolved when it was
-// called.
+// Reads and writes one keyspace, or the database's own keys. The writes of all keyspaces are
+// applied in call order, and a read sees every write that had resolved when it was called.
 #pragma once
 
 #include <napi.h>
@@ -27,9 +26,9 @@ class HeldKeyspace final : public Napi::ObjectWrap<HeldKeyspace> {
 
  private:
   const std::shared_ptr<Database>& keyspace() const;
-  Task NewRead(const Napi::CallbackInfo& info, std::vector<std::string> keys,
-               bool skips_values) const;
-  Napi::Value AddRead(Task task) const;
+  template <typename Convert>
+  Napi::Value ReadKeys(const Napi::CallbackInfo& info, std::vector<std::string> keys, ReadMode mode,
+                       Convert convert) const;
   Napi::Value AddWrite(Operation operation, bool sync) const;
 
   Napi::Value Close(const Napi::CallbackInfo& info);

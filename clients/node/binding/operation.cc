@@ -6,7 +6,10 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "db/transaction_attempts.h"
+#include "db/async/transaction_source.h"
+#include "db/database_handle.h"
+#include "db/remote/remote_database.h"
+#include "db/remote/spans.h"
 
 namespace firn::node {
 namespace {
@@ -42,15 +45,26 @@ void AddToBatch(const Operation& operation, std::chrono::system_clock::time_poin
 }
 
 // A batch's put takes a time, which would come from this machine's clock instead of the leader's.
-// An attempt that reads nothing also takes one round trip.
-Result<void> WriteWithLifetimes(const Database& cluster,
-                                std::span<const Operation* const> operations) {
-  const std::unique_ptr<TransactionAttempts> attempts = AsynchronousAttemptsOf(cluster);
-  Transaction transaction = attempts->Begin();
-  for (const Operation* operation : operations) {
-    ApplyOperation(*operation, transaction);
-  }
-  return transaction.Commit();
+// A transaction that reads nothing also takes one round trip.
+Task<void> WriteWithLifetimes(const Database& cluster,
+                              std::span<const Operation* const> operations) {
+  const auto transaction = std::make_shared<async::TransactionSource>(cluster);
+  static_cast<void>(transaction->Write([operations](Transaction& own) {
+    for (const Operation* operation : operations) {
+      ApplyOperation(*operation, own);
+    }
+  }));
+  return transaction->Commit({});
+}
+
+// Unlike a batch, it leaves the key's size to the cluster, whose error names the limit.
+Task<void> WriteOneKey(const Operation& operation, WriteOptions options) {
+  const internal::DatabaseHandle& cluster = internal::DatabaseHandle::Of(*operation.keyspace);
+  return cluster.remote()->Write({{.keyspace = remote::IdOf(cluster.keyspace()),
+                                   .kind = operation.kind,
+                                   .key = operation.key,
+                                   .value = ValueIn(operation)}},
+                                 options);
 }
 
 }  // namespace
@@ -60,14 +74,19 @@ void ApplyOperation(const Operation& operation, Transaction& transaction) {
   ApplyTo(transaction, operation);
 }
 
-Result<void> WriteOperations(std::span<const Operation* const> operations, WriteOptions options) {
+Task<void> WriteOperations(std::span<const Operation* const> operations, WriteOptions options) {
   if (operations.empty()) {
-    return {};
+    return ReadyTask<void>({});
   }
   Database& writer = *operations.front()->keyspace;
-  if (operations.size() == 1) {
+  if (operations.size() == 1 && !writer.is_remote()) {
     options.expire_after = operations.front()->expire_after;
-    return ApplyTo(writer, *operations.front(), options);
+    return ReadyTask(ApplyTo(writer, *operations.front(), options));
+  }
+  if (const Operation& first = *operations.front();
+      operations.size() == 1 && !first.expire_after &&
+      (first.kind == Operation::Kind::kPut || first.kind == Operation::Kind::kDelete)) {
+    return WriteOneKey(first, options);
   }
   const auto expires = [](const Operation* operation) {
     return operation->expire_after.has_value();
@@ -84,7 +103,8 @@ Result<void> WriteOperations(std::span<const Operation* const> operations, Write
     }
     AddToBatch(*operation, now, batch);
   }
-  return writer.Write(batch, options);
+  return writer.is_remote() ? async::Write(operations.front()->keyspace, std::move(batch), options)
+                            : ReadyTask(writer.Write(batch, options));
 }
 
 }  // namespace firn::node

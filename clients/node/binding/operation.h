@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 
+#include "base/task.h"
 #include "firn/database.h"
 
 namespace firn::node {
@@ -27,7 +28,8 @@ struct Operation {
 
 void ApplyOperation(const Operation& operation, Transaction& transaction);
 
-// Writes all operations or none.
-Result<void> WriteOperations(std::span<const Operation* const> operations, WriteOptions options);
+// Writes all operations or none. In a directory, this call blocks, and the task only has the
+// result.
+Task<void> WriteOperations(std::span<const Operation* const> operations, WriteOptions options);
 
 }  // namespace firn::node

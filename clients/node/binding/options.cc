@@ -12,10 +12,10 @@
 #include "db/option_field.h"
 #include "db/option_table.h"
 #include "db/option_values.h"
+#include "dispatcher.h"
 #include "firn/resources.h"
-#include "task.h"
-#include "thread_pool.h"
 #include "values.h"
+#include "work.h"
 
 namespace firn::node {
 namespace {
@@ -89,7 +89,7 @@ OpenOptions OpenOptionsOf(const Napi::Object& given) {
     options.options().resources =
         *resources.As<Napi::External<std::shared_ptr<Resources>>>().Data();
   }
-  options.values().is_interrupted = ThreadPool::IsInterrupted;
+  options.values().is_interrupted = Dispatcher::IsJobInterrupted;
   options.values().call_age = CallAge;
   return options;
 }

@@ -6,49 +6,60 @@
 // it. In a directory, each takes a snapshot during its call. On a cluster that would block the
 // event loop, so each write waits instead until the earlier reads have fixed the state that they
 // see.
+//
+// A cluster's timeout starts when a call leaves its queue. So the limits on calls in flight let a
+// burst of any size succeed.
 #pragma once
 
 #include <napi.h>
 
+#include <array>
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <utility>
 
-#include "hold_request.h"
-#include "task.h"
-#include "thread_limit.h"
+#include "db/async/source.h"
 #include "work_queue.h"
 
 namespace firn::node {
 
 struct Queues {
-  // Every task that changes data goes through one of these two.
-  Napi::Value AddWrite(Napi::Env env, Task task, WorkQueue* after = nullptr) const {
-    return AddWriteTo(*writes, env, std::move(task), after);
+  // All work that changes data goes through one of these two.
+  Napi::Value AddWrite(Napi::Env env, Work work, WorkQueue* after = nullptr) const {
+    return AddWriteTo(*writes, env, std::move(work), after);
   }
-  Napi::Value AddWriteTo(WorkQueue& queue, Napi::Env env, Task task, WorkQueue* after) const {
-    return queue.AddTask(env, std::move(task), {remote_gets.get(), remote_opens.get(), after});
+  Napi::Value AddWriteTo(WorkQueue& queue, Napi::Env env, Work work, WorkQueue* after,
+                         WorkQueue* also_after = nullptr) const {
+    return queue.Add(env, std::move(work), {gets.get(), opens.get(), after, also_after});
+  }
+  // The queue is fast in a directory.
+  std::shared_ptr<WorkQueue> NewQueue(std::size_t calls_max, JobKind local_threads) const {
+    return WorkQueue::New({calls_max, !is_remote, is_remote ? JobKind::kOther : local_threads});
+  }
+  std::array<WorkQueue*, 5> all_reads() const {
+    return {reads.get(), gets.get(), opens.get(), steps.get(), holders_reads.get()};
   }
 
   bool is_remote = false;
   bool syncs_each_write = false;
+  // The package has promised that concurrent gets share a call, whatever the server's release.
+  std::shared_ptr<async::Source> latest = async::LatestState(async::Gets::kMerged);
 
-  std::shared_ptr<WorkQueue> writes = std::make_shared<WorkQueue>(1, is_remote);
-  std::shared_ptr<WorkQueue> reads = std::make_shared<WorkQueue>(is_remote ? 32 : 4, is_remote);
-  std::shared_ptr<WorkQueue> remote_gets = std::make_shared<WorkQueue>(4, true);
-  // Opens snapshots, iterators and explicit transactions.
-  std::shared_ptr<WorkQueue> remote_opens = std::make_shared<WorkQueue>(32, true);
-  // These may take minutes, and must delay no read or write.
-  std::shared_ptr<WorkQueue> backups = std::make_shared<WorkQueue>(1, true);
-  std::shared_ptr<WorkQueue> compactions = std::make_shared<WorkQueue>(4, true);
-  std::shared_ptr<WorkQueue> waits = std::make_shared<WorkQueue>(128, true);
-
-  // Each transaction has its own queue. Calls that may wait for a cluster's holds have separate
-  // limits, so that they never use up the threads that the holder needs to finish.
-  std::shared_ptr<ThreadLimit> transaction_calls =
-      std::make_shared<ThreadLimit>(is_remote ? 64 : 4);
-  std::shared_ptr<HoldRequest::Queue> hold_requests = std::make_shared<HoldRequest::Queue>();
-  std::shared_ptr<ThreadLimit> optimistic_commits = std::make_shared<ThreadLimit>(64);
-  std::shared_ptr<ThreadLimit> holder_commits = std::make_shared<ThreadLimit>(32);
+  std::shared_ptr<WorkQueue> writes = NewQueue(1, JobKind::kWrite);
+  // The reads that block: those of a directory's keys, and the rare ones of a cluster.
+  std::shared_ptr<WorkQueue> reads = NewQueue(is_remote ? 16 : 4, JobKind::kRead);
+  // These two fix a state of a cluster. The second opens snapshots, iterators and transactions.
+  std::shared_ptr<WorkQueue> gets = WorkQueue::New({.calls_max = 4096});
+  std::shared_ptr<WorkQueue> opens = WorkQueue::New({.calls_max = 256});
+  // The steps of iterators, and on a cluster the reads of snapshots and transactions.
+  std::shared_ptr<WorkQueue> steps = is_remote ? WorkQueue::New({.calls_max = 256}) : reads;
+  // With a limit, the reads that wait for a cluster's hold could keep its holder from reading.
+  std::shared_ptr<WorkQueue> holders_reads = WorkQueue::New({.calls_max = SIZE_MAX});
+  // These may take minutes, and must delay no read or write. Waits must not even delay an open.
+  std::shared_ptr<WorkQueue> backups = WorkQueue::New({});
+  std::shared_ptr<WorkQueue> compactions = WorkQueue::New({.calls_max = 4});
+  std::shared_ptr<WorkQueue> waits = WorkQueue::New({.calls_max = 128, .threads = JobKind::kHeld});
 };
 
 }  // namespace firn::node

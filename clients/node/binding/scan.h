@@ -1,56 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The native side of an iterator. It steps on a worker thread.
+// The native side of an iterator.
 #pragma once
 
 #include <napi.h>
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
 
-#include "firn/iterator.h"
+#include "db/async/cursor.h"
 #include "firn/options.h"
-#include "lazy.h"
 #include "work_queue.h"
 
 namespace firn::node {
 
-// Fails if the iterator did not open. A seek would retry that, and so see later writes.
-Result<Iterator> CheckOpened(Iterator iterator);
-
-struct ScanState {
-  // Converts the options of an abstract-level iterator.
-  explicit ScanState(const Napi::Object& given);
-
-  ScanOptions options;
-  bool keys;
-  bool values;
-  bool expiry;
-  bool key_as_text;
-  bool value_as_text;
-  std::shared_ptr<Lazy<Result<Iterator>>> iterator{};  // The scan's creator sets it.
-  bool started = false;
-  std::optional<std::string> target{};  // Pending seek, applied before the next step.
-};
-
 class Scan final : public Napi::ObjectWrap<Scan> {
  public:
+  struct Setup {
+    async::Source& source;
+    async::Handle keyspace;
+    std::shared_ptr<WorkQueue> steps;
+    bool blocks = false;                // Then its steps can share a thread with other reads.
+    WorkQueue* opens = nullptr;         // If it is set, the scan fixes its state there.
+    std::weak_ptr<const void> token{};  // See Work::token.
+  };
+
   static Napi::Function Define(Napi::Env env);
-  // Without a state, the scan is closed.
-  static Napi::Object New(Napi::Env env, std::shared_ptr<ScanState> state = nullptr,
-                          std::shared_ptr<WorkQueue> queue = nullptr);
+  // `given` has the options of an abstract-level iterator.
+  static Napi::Object New(const Napi::Object& given, Setup setup);
+  static Napi::Object NewClosed(Napi::Env env);
   explicit Scan(const Napi::CallbackInfo& info) : Napi::ObjectWrap<Scan>(info) {}
 
  private:
-  const std::shared_ptr<ScanState>& state() const;
+  // What an entry has.
+  struct Format {
+    Napi::Value operator()(Napi::Env env, const async::Row& row) const;
+
+    bool keys = false;
+    bool values = false;
+    bool expiry = false;
+    bool key_as_text = false;
+    bool value_as_text = false;
+  };
+
+  const std::shared_ptr<async::Cursor>& cursor() const;
+  Work NewStep(std::size_t rows);
 
   Napi::Value Next(const Napi::CallbackInfo& info);
   void Seek(const Napi::CallbackInfo& info);
-  void Close(const Napi::CallbackInfo& info);
+  void Close(const Napi::CallbackInfo& /*info*/) { cursor_ = nullptr; }
 
-  std::shared_ptr<ScanState> state_;
+  std::shared_ptr<async::Cursor> cursor_;  // Null once closed.
   std::shared_ptr<WorkQueue> queue_;
+  std::weak_ptr<const void> token_;
+  bool blocks_ = false;
+  ScanOptions range_;
+  Format format_;
+  std::optional<std::string> target_;  // Of a seek that the next step applies.
 };
 
 }  // namespace firn::node

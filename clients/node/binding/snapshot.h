@@ -5,26 +5,22 @@
 
 #include <napi.h>
 
-#include <cstdint>
 #include <memory>
+#include <utility>
 
 #include "classes.h"
+#include "db/async/source.h"
 #include "firn/database.h"
-#include "lazy.h"
 #include "queues.h"
 #include "values.h"
 
 namespace firn::node {
 
-using SharedSnapshot = std::shared_ptr<Lazy<Snapshot>>;
+using SharedSnapshot = std::shared_ptr<async::SnapshotSource>;
 
-inline SharedSnapshot OpenSnapshot(Napi::Env env, const std::shared_ptr<Database>& database,
-                                   const Queues& queues) {
-  return OpenBeforeWrites(env, queues, [database] { return database->TakeSnapshot(); });
-}
-
-inline const Snapshot* PointerTo(const SharedSnapshot& snapshot) {
-  return snapshot ? &snapshot->Get() : nullptr;
+// For the blocking API.
+inline const Snapshot* PointerTo(const SharedSnapshot& source) {
+  return source ? &source->snapshot() : nullptr;
 }
 
 class HeldSnapshot final : public Napi::ObjectWrap<HeldSnapshot> {
@@ -34,11 +30,14 @@ class HeldSnapshot final : public Napi::ObjectWrap<HeldSnapshot> {
                        {InstanceMethod<&HeldSnapshot::Close>("close"),
                         InstanceMethod<&HeldSnapshot::GetSequence>("sequence")});
   }
-  static Napi::Object New(Napi::Env env, const std::shared_ptr<Database>& database,
-                          const Queues& queues) {
+  static Napi::Object New(Napi::Env env, const Database& database, const Queues& queues) {
     const Napi::Object object = Classes::Of(env).snapshot.New({});
-    Unwrap(object)->snapshot_ = OpenSnapshot(env, database, queues);
-    Unwrap(object)->queue_ = queues.reads;
+    HeldSnapshot& held = *Unwrap(object);
+    held.snapshot_ = std::make_shared<async::SnapshotSource>(database);
+    held.queue_ = queues.steps;
+    if (queues.is_remote) {
+      queues.opens->Post(env, {.task = held.snapshot_->Open()});
+    }
     return object;
   }
   // Returns null for undefined.
@@ -56,11 +55,8 @@ class HeldSnapshot final : public Napi::ObjectWrap<HeldSnapshot> {
   void Close(const Napi::CallbackInfo& /*info*/) { snapshot_.reset(); }
 
   Napi::Value GetSequence(const Napi::CallbackInfo& /*info*/) {
-    const auto get = [lazy = snapshot()] {
-      const Result<void> status = lazy->Get().status();
-      return status ? Result<std::uint64_t>(lazy->Get().sequence()) : status.error();
-    };
-    return queue_->AddWithValue(Env(), get, NumberOf);
+    auto get = [source = snapshot()](Napi::Env env) { return NumberOf(env, source->sequence()); };
+    return queue_->Add(Env(), {.task = snapshot_->Open(), .make_value = std::move(get)});
   }
 
   SharedSnapshot snapshot_;

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "transaction.h"
 
+#include <chrono>
+#include <cstdint>
 #include <optional>
-#include <string>
-#include <string_view>
 #include <utility>
 
 #include "classes.h"
+#include "db/database_handle.h"
+#include "db/remote/spans.h"
 #include "keyspace.h"
 #include "scan.h"
 #include "values.h"
@@ -14,35 +16,54 @@
 namespace firn::node {
 namespace {
 
-// Returns an empty value for each key that exists, and reads no large value.
-Result<ReadRequest::Values> FindEach(Transaction& transaction, ReadRequest::Keys keys) {
-  ReadRequest::Values values;
-  for (const std::string_view key : keys) {
-    const Result<bool> found = transaction.Contains(key);
-    if (!found) {
-      return found.error();
-    }
-    values.push_back(*found ? std::optional(std::string()) : std::nullopt);
+SharedAttempts NewAttempts(const async::Loop& loop, const async::Handle& database) {
+  auto attempts = std::make_shared<Attempts>(Attempts{database});
+  if (database->is_remote()) {
+    attempts->remote = std::make_shared<async::Attempts>(loop, database);
+  } else {
+    attempts->local = AsynchronousAttemptsOf(*database);
   }
-  return values;
+  return attempts;
 }
 
-Result<void> EndAttempt(RemoteAttempts* attempts, Transaction& transaction, Result<void> outcome) {
-  if (attempts != nullptr) {
-    attempts->should_rerun = attempts->policy->EndAttempt(transaction, outcome);
+Task<void> AwaitVerdict(Task<async::Attempts::Verdict> end, SharedAttempts attempts,
+                        std::shared_ptr<SharedAttempts> rerun) {
+  FIRN_CO_TRY_ASSIGN(const async::Attempts::Verdict verdict, co_await end);
+  if (verdict.runs_again) {
+    *rerun = std::move(attempts);
+  }
+  co_return verdict.outcome;
+}
+
+Result<void> CommitLocally(Transaction transaction, const WriteOptions& options,
+                           const SharedAttempts& attempts, SharedAttempts& rerun) {
+  if (attempts == nullptr) {
+    return transaction.Commit(options);
+  }
+  Result<void> outcome = attempts->local->Commit(transaction, options);
+  if (attempts->local->EndAttempt(transaction, outcome)) {
+    rerun = attempts;
   }
   return outcome;
 }
 
-}  // namespace
-
-Transaction& HeldTransaction::Step::Enter() {
-  Transaction& entered = transaction->Get();
-  for (const Operation& write : std::exchange(writes, {})) {
-    ApplyOperation(write, entered);
+// Each element has the name of a keyspace, and the bounds of a range.
+Napi::Array RangesOf(Napi::Env env, const KeySet& keys,
+                     const remote::KeyspacesByNumber& keyspaces) {
+  const Napi::Array ranges = Napi::Array::New(env);
+  for (const auto& [number, keyspace] : keyspaces) {
+    for (const ScanBounds& bounds : remote::RangesOf(keyspace, keys)) {
+      const Napi::Object range = Napi::Object::New(env);
+      range.Set("keyspace", ValueOf(env, remote::IdOf(keyspace).name, false));
+      range.Set("gte", ValueOf(env, bounds.lower, false));
+      range.Set("lt", ValueConverter(false)(env, bounds.upper));
+      ranges.Set(ranges.Length(), range);
+    }
   }
-  return entered;
+  return ranges;
 }
+
+}  // namespace
 
 Napi::Function HeldTransaction::Define(Napi::Env env) {
   using Self = HeldTransaction;
@@ -52,110 +73,94 @@ Napi::Function HeldTransaction::Define(Napi::Env env) {
        InstanceMethod<&Self::NewScan>("scan"), InstanceMethod<&Self::Write>("write"),
        InstanceMethod<&Self::Clear>("clear"), InstanceMethod<&Self::Commit>("commit"),
        InstanceMethod<&Self::Discard>("discard"), InstanceMethod<&Self::AwaitStart>("started"),
-       InstanceMethod<&Self::ShouldRerun>("shouldRerun")});
+       InstanceMethod<&Self::DescribeRerun>("rerun")});
 }
 
-Napi::Object HeldTransaction::New(const Napi::CallbackInfo& info,
-                                  const std::shared_ptr<Database>& database,
+Napi::Object HeldTransaction::New(const Napi::CallbackInfo& info, const async::Handle& database,
                                   std::shared_ptr<const Queues> queues) {
-  const Napi::Env env = info.Env();
-  const bool is_attempt = info[0].ToBoolean();
-  const Napi::Value previous = info[1];
-  const Napi::Object object = Classes::Of(env).transaction.New({});
+  const Classes& classes = Classes::Of(info.Env());
+  const Napi::Object object = classes.transaction.New({});
   HeldTransaction& held = *Unwrap(object);
-  held.step_ = std::make_shared<Step>();
-  if (is_attempt && queues->is_remote) {
-    held.attempts_ =
-        previous.IsObject()
-            ? Unwrap(previous.As<Napi::Object>())->attempts_
-            : std::make_shared<RemoteAttempts>(RemoteAttempts{AsynchronousAttemptsOf(*database)});
-    held.attempts_->should_rerun = false;
-    held.step_->transaction = std::make_shared<Lazy<Transaction>>(
-        [attempts = held.attempts_] { return attempts->policy->Begin(); });
-    held.step_->transaction->Get();
-    held.holds_keys_ = held.attempts_->policy->AwaitedKeys() != nullptr;
-  } else {
-    held.step_->transaction =
-        OpenBeforeWrites(env, *queues, [database] { return database->Begin(); });
+  if (info[1].IsObject()) {
+    held.attempts_ = std::exchange(*Unwrap(info[1].As<Napi::Object>())->rerun_, {});
   }
-  held.queue_->SetDefaultLimit([queues, attempts = held.holds_keys_
-                                                       ? held.attempts_
-                                                       : nullptr]() -> std::shared_ptr<TaskLimit> {
-    if (const KeySet* const keys = attempts ? attempts->policy->AwaitedKeys() : nullptr) {
-      return std::make_shared<HoldRequest>(queues->hold_requests, *keys);
-    }
-    return queues->transaction_calls;
-  });
-  held.is_attempt_ = is_attempt;
+  // The database may have been opened again since the previous attempt.
+  if (info[0].ToBoolean() && (!held.attempts_ || held.attempts_->database != database)) {
+    held.attempts_ = NewAttempts(*classes.dispatcher->loop(), database);
+  }
+  if (held.attempts_ == nullptr) {
+    held.source_ = std::make_shared<async::TransactionSource>(*database);
+  } else if (queues->is_remote) {
+    held.source_ = held.attempts_->remote->Begin();
+    held.holds_keys_ = held.attempts_->remote->body()->hold != nullptr;
+  } else {
+    held.source_ = std::make_shared<async::TransactionSource>(held.attempts_->local->Begin(),
+                                                              /*is_remote=*/false, nullptr);
+  }
+  held.source_->KeepCursorsAfterEnd();
+  held.queue_ = queues->NewQueue(SIZE_MAX, JobKind::kWrite);
+  held.reads_ = held.holds_keys_ ? queues->holders_reads : queues->steps;
+  held.reads_ = queues->is_remote ? held.reads_ : held.queue_;
   held.queues_ = std::move(queues);
   return object;
 }
 
-void HeldTransaction::CheckActive() const { CheckOpen(Env(), &step_, "FIRN_TRANSACTION_NOT_OPEN"); }
+void HeldTransaction::CheckActive() const {
+  CheckOpen(Env(), &source_, "FIRN_TRANSACTION_NOT_OPEN");
+}
 
-std::shared_ptr<HeldTransaction::Step> HeldTransaction::CurrentStep() {
+async::TransactionSource& HeldTransaction::Flush() {
   CheckActive();
   if (!unapplied_.empty()) {
-    step_ = std::make_shared<Step>(Step{step_->transaction, std::exchange(unapplied_, {})});
+    static_cast<void>(source_->Write([writes = std::exchange(unapplied_, {})](Transaction& own) {
+      for (const Operation& write : writes) {
+        ApplyOperation(write, own);
+      }
+    }));
   }
-  return step_;
+  return *source_;
 }
 
-Napi::Value HeldTransaction::AddRead(Task task) {
-  has_reads_ = true;
-  return queue_->AddTask(Env(), std::move(task));
-}
-
-// Resolves once the transaction has its snapshot. If that has failed, so do its reads.
+// Fixes the state of an explicit transaction on a cluster. If that fails, so do its reads.
 Napi::Value HeldTransaction::AwaitStart(const Napi::CallbackInfo& /*info*/) {
-  CheckActive();
-  const auto start = [transaction = step_->transaction] {
-    transaction->Get();
-    return Result<void>();
-  };
-  return queue_->Add(Env(), start);
+  return queues_->opens->Add(Env(), {.task = Flush().Open()});
 }
 
-Napi::Value HeldTransaction::ReadMany(const Napi::CallbackInfo& info, bool skips_values) {
-  const std::shared_ptr<Database>& keyspace = HeldKeyspace::Of(info[0]);
-  std::vector<std::string> keys = KeysOf(info[1]);
-  const std::shared_ptr<Step> step = CurrentStep();
-  auto fetch = [keyspace, step, skips_values](ReadRequest::Keys all) {
-    Transaction& transaction = step->Enter().For(*keyspace);
-    if (!skips_values) {
-      return transaction.MultiGet(all);
-    }
-    return keyspace->is_remote() ? FindRemoteKeys(transaction, all) : FindEach(transaction, all);
-  };
-  return AddRead(ReadTask({keyspace.get(), step, skips_values, std::move(keys), std::move(fetch)},
-                          info[2].ToBoolean()));
+async::Handle HeldTransaction::ToRead(const Napi::Value& keyspace) {
+  async::Handle handle = HeldKeyspace::Of(keyspace);
+  has_reads_ = true;
+  if (attempts_ != nullptr && attempts_->local != nullptr) {
+    const Keyspaces::Reference& own = internal::DatabaseHandle::Of(*handle).keyspace();
+    attempts_->read_keyspaces.try_emplace(remote::IdOf(own).number, own);
+  }
+  return handle;
+}
+
+Napi::Value HeldTransaction::ReadMany(const Napi::CallbackInfo& info, ReadMode mode) {
+  async::KeyRead read{ToRead(info[0]), KeysOf(info[1]), mode};
+  Work work =
+      WorkWithValue(Flush().MultiGet(std::move(read)), ValuesConverter(mode, info[2].ToBoolean()));
+  work.token = read_token_;
+  return reads_->Add(Env(), std::move(work));
 }
 
 Napi::Value HeldTransaction::GetMany(const Napi::CallbackInfo& info) {  // keyspace, keys, as text
-  return ReadMany(info, false);
+  return ReadMany(info, ReadMode::kValues);
 }
 
 Napi::Value HeldTransaction::HasMany(const Napi::CallbackInfo& info) {  // keyspace, keys
-  return ReadMany(info, true);
+  return ReadMany(info, ReadMode::kKeysOnly);
 }
 
 Napi::Value HeldTransaction::NewScan(const Napi::CallbackInfo& info) {  // keyspace, options
   // abstract-level creates an iterator late if its sublevel is opening, and expects no exception.
-  if (step_ == nullptr) {
-    return Scan::New(Env());
+  if (source_ == nullptr) {
+    return Scan::NewClosed(Env());
   }
-  const std::shared_ptr<Database>& keyspace = HeldKeyspace::Of(info[0]);
-  const auto state = std::make_shared<ScanState>(info[1].As<Napi::Object>());
   has_scans_ = true;
-  state->iterator = std::make_shared<Lazy<Result<Iterator>>>(
-      [keyspace, step = CurrentStep(), options = state->options] {
-        return CheckOpened(step->Enter().For(*keyspace).NewIterator(options));
-      });
-  AddRead({.run = [iterator = state->iterator] {
-    static_cast<void>(iterator->Get());  // The first step reports a failure.
-    return Result<void>();
-  }});
-  return Scan::New(Env(), state, queue_);
+  return Scan::New(
+      info[1].As<Napi::Object>(),
+      {.source = Flush(), .keyspace = ToRead(info[0]), .steps = reads_, .token = read_token_});
 }
 
 void HeldTransaction::Write(const Napi::CallbackInfo& info) {  // See OperationsOf; keyspace
@@ -175,18 +180,42 @@ void HeldTransaction::Clear(const Napi::CallbackInfo& info) {  // keyspace, opti
   }
 }
 
-// A transaction that has read nothing cannot conflict, so it is combined with other writes.
-Task HeldTransaction::NewCommit(bool sync) {
+// The source's tasks must start in the order of their calls, and only this queue delays a read.
+WorkQueue* HeldTransaction::PendingReads() const {
+  return reads_ == queues_->steps && read_token_.use_count() > 1 ? reads_.get() : nullptr;
+}
+
+// Commits unless the body has failed. In a directory, it must have nothing to write.
+Task<void> HeldTransaction::End(Result<void> body, const WriteOptions& options) {
+  const std::shared_ptr<async::TransactionSource> source = std::exchange(source_, {});
+  if (const SharedAttempts attempts = std::exchange(attempts_, {}); attempts && attempts->remote) {
+    return AwaitVerdict(attempts->remote->End(std::move(body), options), attempts, rerun_);
+  }
+  return body ? source->Commit(options)
+              : source->End<void>([](Transaction&) { return ReadyTask<void>({}); });
+}
+
+// A transaction that has read nothing cannot conflict, so it is combined with other writes. Other
+// commits of a directory block, so that neighbours in the write queue can share a thread.
+Work HeldTransaction::NewCommit(bool sync) {
   CheckActive();
   if (has_writes_ && !has_reads_) {
-    return WriteTask(std::exchange(unapplied_, {}), sync);
+    source_ = nullptr;
+    attempts_ = nullptr;
+    return WriteWork(std::exchange(unapplied_, {}), sync);
   }
-  return {.run = [step = CurrentStep(), attempts = attempts_, sync] {
-    Transaction transaction = std::move(step->Enter());  // Frees it on this thread.
-    const WriteOptions options = WriteOptionsOf(sync);
-    return EndAttempt(
-        attempts.get(), transaction,
-        attempts ? attempts->policy->Commit(transaction, options) : transaction.Commit(options));
+  Flush();
+  const WriteOptions options = WriteOptionsOf(sync);
+  if (queues_->is_remote || !has_writes_) {
+    return {.task = End({}, options)};
+  }
+  const auto ended = std::make_shared<std::optional<Transaction>>();
+  queue_->Post(Env(), {.task = std::exchange(source_, {})->End<void>([ended](Transaction& own) {
+                 ended->emplace(std::move(own));
+                 return ReadyTask<void>({});
+               })});
+  return {.run = [ended, options, attempts = std::exchange(attempts_, {}), rerun = rerun_] {
+    return CommitLocally(*std::exchange(*ended, {}), options, attempts, *rerun);
   }};
 }
 
@@ -194,45 +223,56 @@ Task HeldTransaction::NewCommit(bool sync) {
 // any order. They run side by side where that shares syncs or round trips.
 Napi::Value HeldTransaction::Commit(const Napi::CallbackInfo& info) {  // sync, passes the queue
   const bool sync = info[0].ToBoolean();
-  Task commit = NewCommit(sync);
-  step_ = nullptr;
+  const bool is_unordered = has_reads_ && attempts_ != nullptr;
+  Work commit = NewCommit(sync);
+  WorkQueue* const reads = queues_->is_remote ? PendingReads() : queue_.get();
   if (!has_writes_) {
-    commit.limit = queues_->transaction_calls;
-    return queue_->AddTask(Env(), std::move(commit));
+    return queue_->Add(Env(), std::move(commit), {PendingReads()});
   }
+  Napi::Value committed;
   if (info[1].ToBoolean() || (has_reads_ && holds_keys_)) {
-    commit.limit = queues_->holder_commits;
-    return queues_->AddWriteTo(*queue_, Env(), std::move(commit), nullptr);
+    committed = queues_->AddWriteTo(*queue_, Env(), std::move(commit), reads);
+  } else if (is_unordered && queues_->is_remote) {
+    // In the write queue, it would make all writes wait for a hold.
+    committed =
+        queues_->AddWriteTo(*queue_, Env(), std::move(commit), reads, queues_->writes.get());
+  } else {
+    commit.is_concurrent = is_unordered && (sync || queues_->syncs_each_write);
+    committed = queues_->AddWrite(Env(), std::move(commit), reads);
   }
-  if (has_reads_ && attempts_) {  // In the write queue, it would make all writes wait for a hold.
-    commit.limit = queues_->optimistic_commits;
-    return queues_->AddWriteTo(*queue_, Env(), std::move(commit), queues_->writes.get());
-  }
-  commit.is_concurrent = has_reads_ && is_attempt_ && (sync || queues_->syncs_each_write);
-  const Napi::Value committed = queues_->AddWrite(Env(), std::move(commit), queue_.get());
-  if (has_scans_) {  // An iterator must not record its reads while the commit checks them.
-    queue_->AddTask(Env(), {.run = [] { return Result<void>(); }}, {queues_->writes.get()});
+  if (has_scans_ && !queues_->is_remote) {
+    // An iterator must not record its reads while the commit checks them.
+    WorkQueue* const other = info[1].ToBoolean() ? queue_.get() : queues_->writes.get();
+    queue_->Add(Env(), {.task = ReadyTask<void>({})}, {other});
   }
   return committed;
 }
 
-// Resolves once the pending reads have finished and the snapshot is released.
+// Settles once the pending reads have finished and the snapshot is released.
 Napi::Value HeldTransaction::Discard(const Napi::CallbackInfo& /*info*/) {
+  if (source_ == nullptr) {
+    return queue_->Add(Env(), {.task = ReadyTask<void>({})});
+  }
   unapplied_.clear();
-  const auto discard = [step = std::exchange(step_, {}), attempts = attempts_] {
-    if (step != nullptr) {
-      Transaction transaction = std::move(step->transaction->Get());
-      static_cast<void>(EndAttempt(attempts.get(), transaction,
-                                   Error{ErrorCode::kInvalidArgument, "the body has failed"}));
-    }
-    return Result<void>();
-  };
-  return queue_->AddTask(Env(), {.run = discard, .limit = queues_->transaction_calls});
+  const Error failure{ErrorCode::kInvalidArgument, "the body has failed"};
+  return queue_->Add(Env(), {.task = End(failure, {})}, {PendingReads()});
 }
 
-// Call it once the commit or the discard has settled.
-Napi::Value HeldTransaction::ShouldRerun(const Napi::CallbackInfo& /*info*/) {
-  return Napi::Boolean::New(Env(), attempts_ && attempts_->should_rerun);
+// Call it once the commit or the discard has settled. Returns undefined unless the body must run
+// again. In a directory, the result has the limit of a hold, and its reads if the library plans
+// one.
+Napi::Value HeldTransaction::DescribeRerun(const Napi::CallbackInfo& /*info*/) {
+  if (*rerun_ == nullptr) {
+    return Env().Undefined();
+  }
+  const Napi::Object plan = Napi::Object::New(Env());
+  if (const TransactionAttempts* const local = (*rerun_)->local.get()) {
+    plan.Set("limit", std::chrono::duration<double, std::milli>(local->hold_limit()).count());
+    if (const Footprint* const keys = local->keys_to_hold()) {
+      plan.Set("reads", RangesOf(Env(), keys->reads, (*rerun_)->read_keyspaces));
+    }
+  }
+  return plan;
 }
 
 }  // namespace firn::node

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The native side of a transaction. A firn::Transaction is not thread-safe, so each has a queue
-// with one worker. Writes need no task of their own: the next read or the commit applies them.
+// The native side of a transaction. Writes need no call of their own: the next read or the commit
+// applies them.
 #pragma once
 
 #include <napi.h>
@@ -9,44 +9,43 @@
 #include <memory>
 #include <vector>
 
-#include "db/transaction_attempts.h"
+#include "db/async/attempts.h"
+#include "db/remote/hold.h"
 #include "firn/database.h"
-#include "lazy.h"
 #include "operation.h"
 #include "queues.h"
 
 namespace firn::node {
 
-// What the attempts of one `transact` on a cluster share.
-struct RemoteAttempts {
-  std::unique_ptr<TransactionAttempts> policy;
-  bool should_rerun = false;
+// What the attempts of one `transact` share. One of `remote` and `local` is set.
+struct Attempts {
+  async::Handle database;
+  std::shared_ptr<async::Attempts> remote{};
+  std::unique_ptr<TransactionAttempts> local{};  // lib/write-gate.js takes its holds.
+  remote::KeyspacesByNumber read_keyspaces{};
 };
+using SharedAttempts = std::shared_ptr<Attempts>;
 
 class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
  public:
   static Napi::Function Define(Napi::Env env);
   // The arguments are whether it is an attempt of `transact`, and the previous attempt, if any.
-  static Napi::Object New(const Napi::CallbackInfo& info, const std::shared_ptr<Database>& database,
+  static Napi::Object New(const Napi::CallbackInfo& info, const async::Handle& database,
                           std::shared_ptr<const Queues> queues);
   explicit HeldTransaction(const Napi::CallbackInfo& info)
       : Napi::ObjectWrap<HeldTransaction>(info) {}
 
  private:
-  // The transaction as a call sees it.
-  struct Step {
-    // Applies the writes that were called since the previous step.
-    Transaction& Enter();
-
-    std::shared_ptr<Lazy<Transaction>> transaction;
-    std::vector<Operation> writes;
-  };
-
   void CheckActive() const;
-  std::shared_ptr<Step> CurrentStep();
-  Napi::Value AddRead(Task task);
-  Napi::Value ReadMany(const Napi::CallbackInfo& info, bool skips_values);
-  Task NewCommit(bool sync);
+  // Passes the writes so far on to the source, and returns it.
+  async::TransactionSource& Flush();
+  // Notes a read, and returns its keyspace.
+  async::Handle ToRead(const Napi::Value& keyspace);
+  Napi::Value ReadMany(const Napi::CallbackInfo& info, ReadMode mode);
+  // The queue that an end must follow, or null.
+  WorkQueue* PendingReads() const;
+  Task<void> End(Result<void> body, const WriteOptions& options);
+  Work NewCommit(bool sync);
 
   Napi::Value AwaitStart(const Napi::CallbackInfo& info);
   Napi::Value GetMany(const Napi::CallbackInfo& info);
@@ -56,18 +55,21 @@ class HeldTransaction final : public Napi::ObjectWrap<HeldTransaction> {
   void Clear(const Napi::CallbackInfo& info);
   Napi::Value Commit(const Napi::CallbackInfo& info);
   Napi::Value Discard(const Napi::CallbackInfo& info);
-  Napi::Value ShouldRerun(const Napi::CallbackInfo& info);
+  Napi::Value DescribeRerun(const Napi::CallbackInfo& info);
 
-  std::shared_ptr<RemoteAttempts> attempts_;  // Null except for `transact` on a cluster.
-  std::shared_ptr<Step> step_;                // Null once ended.
+  SharedAttempts attempts_;  // Null once ended, and for an explicit transaction.
+  std::shared_ptr<async::TransactionSource> source_;  // Null once ended.
   std::vector<Operation> unapplied_;
-  bool is_attempt_ = false;
   bool holds_keys_ = false;  // On a cluster.
   bool has_reads_ = false;
   bool has_scans_ = false;
   bool has_writes_ = false;
+  // The end returns the attempts here if the body must run again.
+  const std::shared_ptr<SharedAttempts> rerun_ = std::make_shared<SharedAttempts>();
+  const std::shared_ptr<const void> read_token_ = std::make_shared<bool>();  // See Work::token.
   std::shared_ptr<const Queues> queues_;
-  const std::shared_ptr<WorkQueue> queue_ = std::make_shared<WorkQueue>(1);
+  std::shared_ptr<WorkQueue> queue_;  // Its own.
+  std::shared_ptr<WorkQueue> reads_;
 };
 
 }  // namespace firn::node

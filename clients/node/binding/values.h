@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "db/read/read_mode.h"
 #include "firn/options.h"
 #include "firn/result.h"
 
@@ -58,6 +59,15 @@ Napi::Array ArrayOf(Napi::Env env, const Items& items, const Convert& convert) {
     array.Set(i, convert(env, items[i]));
   }
   return array;
+}
+
+// Converts the result of a read of several keys: to their values, or to whether they exist.
+inline auto ValuesConverter(ReadMode mode, bool as_text) {
+  return [mode, as_text](Napi::Env env, const std::vector<std::optional<std::string>>& values) {
+    const auto exists = [](Napi::Env, const auto& value) { return value.has_value(); };
+    return mode == ReadMode::kKeysOnly ? ArrayOf(env, values, exists)
+                                       : ArrayOf(env, values, ValueConverter(as_text));
+  };
 }
 
 // Leaves `count` as it is unless the value is a number.

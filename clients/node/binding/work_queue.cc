@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "work_queue.h"
 
-#include <cstddef>
+#include <iterator>
 
 #include "base/clock.h"
 #include "classes.h"
@@ -10,138 +10,174 @@
 namespace firn::node {
 namespace {
 
-bool IsCombinable(const Task& task) { return task.write || task.read; }
+bool IsPause(const Work& work) { return !work.task && !work.run && !work.write; }
 
-// A result that JavaScript cannot represent rejects only its own promise.
-void Settle(Napi::Env env, const Task& task, const Napi::Promise::Deferred& promise) {
-  const Napi::HandleScope scope(env);
-  if (!task.status) {
-    promise.Reject(ErrorOf(env, task.status.error()).Value());
-    return;
-  }
-  try {
-    promise.Resolve(task.make_value ? task.make_value(env) : env.Undefined());
-  } catch (const Napi::Error& error) {
-    promise.Reject(error.Value());
-  }
+bool CanShareCall(const Work& work, bool is_queue_fast) {
+  return work.write || (is_queue_fast && !work.task && !work.is_slow && !work.is_concurrent);
 }
 
 }  // namespace
 
-Napi::Value WorkQueue::AddTask(Napi::Env env, Task task, std::initializer_list<WorkQueue*> after) {
+Napi::Value WorkQueue::Add(Napi::Env env, Work work, std::initializer_list<WorkQueue*> after) {
   const auto promise = Napi::Promise::Deferred::New(env);
-  if (is_idle()) {
-    Classes::Of(env).dispatcher->Retain(this, [self = shared_from_this()] { self->Abandon(); });
-  }
-  task.called_at = MonotonicClock().Now();
-  waiting_.push_back({std::move(task), promise});
-  for (WorkQueue* const other : after) {
-    if (other != nullptr && !other->is_idle()) {
-      ++waiting_.back().awaited_queues;
-      other->dependents_.push_back(
-          {other->started_ + other->waiting_.size(), shared_from_this(), &waiting_.back()});
-    }
-  }
-  StartReadyTasks(env);
+  Push(env, std::move(work), promise, after);
   return promise.Promise();
 }
 
-Napi::Value WorkQueue::Pause(Napi::Env env) { return AddTask(env, {}); }
+void WorkQueue::Push(Napi::Env env, Work work, std::optional<Napi::Promise::Deferred> promise,
+                     std::initializer_list<WorkQueue*> after) {
+  if (is_idle()) {
+    env_ = env;
+    dispatcher_ = Classes::Of(env).dispatcher.get();
+    dispatcher_->Retain(shared_from_this());
+  }
+  List added;
+  added.push_back({std::move(work), promise, next_number_, MonotonicClock().Now()});
+  for (WorkQueue* const other : after) {
+    if (other != nullptr && !other->is_idle()) {
+      ++added.front().awaited_queues;
+      other->dependents_.push_back({other->next_number_, shared_from_this(), &added.front()});
+    }
+  }
+  ++next_number_;
+  waiting_.splice(waiting_.end(), added);
+  Schedule();
+}
 
-void WorkQueue::Resume(Napi::Env env) {
+void WorkQueue::Resume() {
   is_paused_ = false;
-  StartReadyTasks(env);
+  Schedule();
 }
 
-bool WorkQueue::IsNextReady() const {
-  return !waiting_.empty() && !is_paused_ && waiting_.front().awaited_queues == 0;
+void WorkQueue::CancelForClose() {
+  cancelled_end_ = next_number_;
+  for (const Pending& pending : running_) {
+    dispatcher_->loop()->Cancel(pending.call);
+  }
 }
 
-bool WorkQueue::HasWorkerFor(const Task& task) const {
+bool WorkQueue::CanStart() const {
   constexpr std::size_t kConcurrentMax = 32;
-  return running_.size() < workers_max_ ||
-         (task.is_concurrent && running_.size() < kConcurrentMax &&
-          running_.begin()->second.tasks.front().is_concurrent);
+  if (waiting_.empty() || is_paused_ || waiting_.front().awaited_queues > 0) {
+    return false;
+  }
+  return calls_ < policy_.calls_max ||
+         (calls_ < kConcurrentMax && waiting_.front().work.is_concurrent &&
+          running_.front().work.is_concurrent);
 }
 
-bool WorkQueue::CanBatch(const Task& first, const Task& next) const {
-  return !first.is_concurrent && !next.is_concurrent && first.limit == next.limit &&
-         (!has_slow_tasks_ || (IsCombinable(first) && IsCombinable(next)));
-}
-
-void WorkQueue::StartReadyTasks(Napi::Env env) {
-  while (IsNextReady() && HasWorkerFor(waiting_.front().task)) {
-    StartBatch(env);
+void WorkQueue::Schedule() {
+  if (!is_scheduled_ && CanStart()) {
+    is_scheduled_ = true;
+    policy_.is_fast&& calls_ == 0 ? dispatcher_->StartNow(*this)
+                                  : dispatcher_->StartSoon(shared_from_this());
   }
 }
 
-void WorkQueue::StartBatch(Napi::Env env) {
-  constexpr std::size_t kTasksMax = 256;  // Bounds the latency of the batch's first task.
-  const Number first = started_;
-  Batch& batch = running_[first];
-  while (IsNextReady() && batch.tasks.size() < kTasksMax &&
-         (batch.tasks.empty() || CanBatch(batch.tasks.front(), waiting_.front().task))) {
-    Pending& next = waiting_.front();
-    is_paused_ = !next.task.run && !IsCombinable(next.task);
-    batch.tasks.push_back(std::move(next.task));
-    batch.promises.push_back(next.promise);
-    waiting_.pop_front();
-    ++started_;
+void WorkQueue::StartReady() {
+  is_scheduled_ = false;
+  async::Loop& loop = *dispatcher_->loop();
+  while (loop.is_usable() && CanStart()) {
+    std::vector<Work*> batch = NextBatch();
+    const std::size_t count = batch.size();
+    const auto first = waiting_.begin();
+    running_.splice(running_.end(), waiting_, first, std::next(first, std::ssize(batch)));
+    const Pending& last = running_.back();
+    is_paused_ = IsPause(last.work);
+    ++calls_;
+    first->call = loop.Start(TaskFor(std::move(batch), last.called_at),
+                             [self = shared_from_this(), first, count](const Result<void>& end) {
+                               self->Finish(first, count, end);
+                             });
+    loop.Backdate(first->call, last.called_at);
+    if (last.number < cancelled_end_) {
+      loop.Cancel(first->call);
+    }
   }
-  batch.unsettled.reserve(batch.tasks.size());
-  for (Task& task : batch.tasks) {
-    batch.unsettled.push_back(&task);
-  }
-  // The dispatcher retains this queue until it is idle.
-  const auto start = [this, env, first] { RunBatch(env, first); };
-  std::shared_ptr<TaskLimit>& limit = batch.tasks.front().limit;
-  if (limit == nullptr && default_limit_) {
-    limit = default_limit_();
-  }
-  limit ? limit->Acquire(start) : start();
 }
 
-void WorkQueue::RunBatch(Napi::Env env, Number first) {
-  Batch& batch = running_.at(first);
-  Classes::Of(env).dispatcher->Run(
-      [&batch] { batch.ended = RunFirstTasks(batch.unsettled); },
-      [self = shared_from_this(), env, first] { self->SettleEndedTasks(env, first); },
-      batch.tasks.front().interrupt);
+std::vector<Work*> WorkQueue::NextBatch() {
+  const std::size_t size_max = policy_.is_fast ? 256 : 1000;  // Bounds the first one's latency.
+  std::vector<Work*> batch{&waiting_.front().work};
+  if (!CanShareCall(*batch.front(), policy_.is_fast)) {
+    return batch;
+  }
+  for (auto next = std::next(waiting_.begin());
+       next != waiting_.end() && next->awaited_queues == 0 && batch.size() < size_max &&
+       !IsPause(*batch.back()) && CanShareCall(next->work, policy_.is_fast);
+       ++next) {
+    batch.push_back(&next->work);
+  }
+  batch.resize(policy_.is_fast ? batch.size() : CountCombined(batch));
+  return batch;
 }
 
-// During a teardown Settle throws, which leaves this batch and all later tasks to Abandon.
-void WorkQueue::SettleEndedTasks(Napi::Env env, Number first) {
-  Batch& batch = running_.at(first);
-  const std::span<Task*> ended = std::span(batch.unsettled).first(batch.ended);
-  for (const Task* task : ended) {
-    Settle(env, *task, batch.promises[static_cast<std::size_t>(task - batch.tasks.data())]);
+Task<void> WorkQueue::TaskFor(std::vector<Work*> batch, std::chrono::nanoseconds called_at) const {
+  Work& first = *batch.front();
+  if (first.task) {
+    return *std::move(first.task);
   }
-  batch.unsettled.erase(batch.unsettled.begin(), batch.unsettled.begin() + std::ssize(ended));
-  batch.unsettled.empty() ? FinishBatch(env, first) : RunBatch(env, first);
+  if (first.write && !policy_.is_fast) {
+    return WriteCombined(std::move(batch));
+  }
+  return RunOnThread(first.is_slow ? JobKind::kOther : policy_.threads, std::move(batch),
+                     called_at);
 }
 
-void WorkQueue::FinishBatch(Napi::Env env, Number first) {
-  if (const std::shared_ptr<TaskLimit>& limit = running_.at(first).tasks.front().limit) {
-    limit->Release();
+// During a teardown Settle throws, which leaves the rest to Abandon.
+void WorkQueue::Finish(List::iterator first, std::size_t count, const Result<void>& outcome) {
+  for (; count > 0; --count) {
+    Settle(*first, outcome ? first->work.status : outcome);
+    first = running_.erase(first);
   }
-  running_.erase(first);
+  --calls_;
+  const List& rest = running_.empty() ? waiting_ : running_;
+  const Number ended = rest.empty() ? next_number_ : rest.front().number;
   // All dependents become ready before one starts, so that they can be combined.
   std::vector<std::shared_ptr<WorkQueue>> unblocked;
-  const Number finished = running_.empty() ? started_ : running_.begin()->first;
-  for (; !dependents_.empty() && dependents_.front().end <= finished; dependents_.pop_front()) {
+  for (; !dependents_.empty() && dependents_.front().end <= ended; dependents_.pop_front()) {
     --dependents_.front().pending->awaited_queues;
     unblocked.push_back(std::move(dependents_.front().queue));
   }
   for (const std::shared_ptr<WorkQueue>& queue : unblocked) {
-    queue->StartReadyTasks(env);
+    queue->Schedule();
   }
-  StartReadyTasks(env);
-  if (is_idle()) {
-    Classes::Of(env).dispatcher->Release(this);
+  is_idle() ? dispatcher_->Release(this) : Schedule();
+}
+
+// A result that JavaScript cannot represent rejects only its own promise.
+void WorkQueue::Settle(const Pending& pending, const Result<void>& status) {
+  successes_ += status ? 1 : 0;
+  if (!pending.promise) {
+    return;
+  }
+  const Napi::Env env(env_);
+  const Napi::HandleScope scope(env);
+  if (!status && pending.number < cancelled_end_) {
+    const Error closed{ErrorCode::kClosed,
+                       "the database was closed while the cluster did not answer"};
+    return pending.promise->Reject(ErrorOf(env, closed).Value());
+  }
+  if (!status) {
+    return pending.promise->Reject(ErrorOf(env, status.error()).Value());
+  }
+  try {
+    const Work& work = pending.work;
+    pending.promise->Resolve(work.make_value ? work.make_value(env) : env.Undefined());
+  } catch (const Napi::Error& error) {
+    pending.promise->Reject(error.Value());
   }
 }
 
-// Tasks may refer to their queue, and would then keep the database locked.
+void WorkQueue::Interrupt() {
+  for (const Pending& pending : running_) {
+    if (pending.work.interrupt) {
+      pending.work.interrupt();
+    }
+  }
+}
+
+// Work may refer to its queue, and would then keep the database locked.
 void WorkQueue::Abandon() {
   dependents_.clear();
   waiting_.clear();

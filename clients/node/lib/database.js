@@ -25,6 +25,9 @@ const {
 const { withoutSecrets } = require('./secrets')
 const { WriteGate } = require('./write-gate')
 
+// The milliseconds for which close() waits for reads while a cluster answers none.
+const CLOSE_PATIENCE = 1000
+
 function checkArchiveCall (archive, options) {
   checkArchive(archive)
   return checkStaticCall(options, PLACES.archive)
@@ -92,6 +95,30 @@ class FirnLevel extends BaseKeyspace {
     if (this.#isClusterUrl || inMemory || (archive && reader)) return // No directory holds the database.
     const warning = await native.checkLocation(this.#location, mayCreate)
     if (warning !== undefined) this[kOptionChecker].warnOrThrow(warning, 'FIRN_AMBIGUOUS_LOCATION')
+  }
+
+  // abstract-level waits for iterators and snapshots before it calls _close. Its own promise is
+  // returned, because a later one would let a pending open() change the status first.
+  close () {
+    const closed = super.close()
+    if (this.#isClusterUrl) {
+      const watch = this.#cancelReadsAfterSilence()
+      const stop = () => clearInterval(watch)
+      closed.then(stop, stop)
+    }
+    return closed
+  }
+
+  // Writes keep their timeout, because close() promises to wait for them. So does an open that they may
+  // be waiting for, unless the URL has asked it to wait for an absent server.
+  #cancelReadsAfterSilence () {
+    const database = this[kNativeDatabase]
+    let answers = database.answers()
+    return setInterval(() => {
+      if (this.status === 'opening' && /[?&]open_timeout=/.test(this.#location)) database.cancelOpen()
+      if (this.status === 'closing' && answers === database.answers()) database.cancelReads()
+      answers = database.answers()
+    }, CLOSE_PATIENCE).unref()
   }
 
   async _close () {

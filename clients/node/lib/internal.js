@@ -11,7 +11,6 @@ const kNative = Symbol('native') // The native keyspace or snapshot.
 const kNativeDatabase = Symbol('nativeDatabase')
 const kOptionChecker = Symbol('optionChecker')
 const kWriteGate = Symbol('writeGate')
-const kLastKey = Symbol('lastKey')
 const kTag = Symbol('tag') // Names a keyspace in a KeySet.
 const kAfterWrites = Symbol('afterWrites')
 const kWaiting = Symbol('waiting') // Resolves once the work of kAfterWrites has started.
@@ -51,7 +50,6 @@ module.exports = {
   kNativeDatabase,
   kOptionChecker,
   kWriteGate,
-  kLastKey,
   kTag,
   kAfterWrites,
   kWaiting,

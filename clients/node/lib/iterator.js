@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 const { AbstractIterator } = require('abstract-level')
-const { TRANSACTION, kLastKey } = require('./internal')
+const { TRANSACTION } = require('./internal')
 
 const BATCH_SIZE_MAX = 1024
 const FETCH_SIZE_MAX = 2 ** 32 - 1 // The native scan counts in 32 bits.
@@ -14,19 +14,12 @@ class FirnIterator extends AbstractIterator {
   #next = 0
   #batchSize
   #failure
-  #lastKey
-  #isPartial = true // Whether it has read only from its start to #lastKey.
 
   constructor (db, options, scan) {
     super(db, options)
     this.#scan = scan
     // A transaction conflicts with writes to all that it has fetched.
     this.#batchSize = options[TRANSACTION] ? 1 : 16
-  }
-
-  // Undefined if the scan may have read anything within its bounds.
-  get [kLastKey] () {
-    return this.#isPartial ? this.#lastKey : undefined
   }
 
   async _next () {
@@ -59,7 +52,6 @@ class FirnIterator extends AbstractIterator {
     this.#fetched = []
     this.#next = 0
     this.#failure = undefined
-    this.#isPartial = false
     this.#scan.seek(target)
   }
 
@@ -83,8 +75,6 @@ class FirnIterator extends AbstractIterator {
       throw error
     }
     this.#next = 0
-    this.#lastKey = this.#fetched.at(-1)?.[0] ?? this.#lastKey
-    if (this.#fetched.length < size) this.#isPartial = false
   }
 }
 

@@ -28,16 +28,6 @@ function rangeOfBounds (tag, { gt, gte, lt, lte }) {
   return [before(gte) ?? after(gt) ?? `${tag}.`, after(lte) ?? before(lt) ?? `${tag}/`]
 }
 
-// Returns the part of a scan's bounds up to `lastKey`, and a margin beyond it. The margin is a prefix
-// of that key, as in the library (src/db/hold_margin.h).
-function rangeOfScanned ([lower, upper], tag, { lastKey, reverse }, extraBytes) {
-  const stem = toByteString(lastKey).slice(0, -1)
-  const dropped = extraBytes + (/[0-z]$/.test(stem) ? 1 : 0)
-  const prefix = `${tag}.${stem.slice(0, Math.max(0, stem.length - dropped))}`
-  const end = prefix + '\u0100' // It follows every byte.
-  return reverse ? [prefix > lower ? prefix : lower, upper] : [lower, end < upper ? end : upper]
-}
-
 // Immutable.
 class KeySet {
   ranges = [] // Disjoint and sorted.
@@ -70,4 +60,4 @@ class KeySet {
   }
 }
 
-module.exports = { ALL_KEYS, KeySet, keyspaceTag, rangeOfKey, rangeOfBounds, rangeOfScanned }
+module.exports = { ALL_KEYS, KeySet, keyspaceTag, rangeOfKey, rangeOfBounds }

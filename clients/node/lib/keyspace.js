@@ -7,11 +7,11 @@ const { AbstractLevel } = require('abstract-level')
 const { prepareOperations } = require('./batch')
 const { bulkLoad } = require('./bulk-load')
 const {
-  kAfterWrites, kDatabase, kLastKey, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
+  kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
   TRANSACTION, keyspaceOf, checkOpen, whenOpen, invalidArgument
 } = require('./internal')
 const { FirnIterator } = require('./iterator')
-const { keyspaceTag, rangeOfKey, rangeOfBounds, rangeOfScanned } = require('./key-set')
+const { keyspaceTag, rangeOfKey, rangeOfBounds } = require('./key-set')
 const { firnLevel } = require('./level')
 const { PLACES } = require('./option-names')
 const { toExpireAfter, toKeyspaceOptions } = require('./option-values')
@@ -79,7 +79,6 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   async _get (key, options) {
     const transaction = this.#check(options, PLACES.read)
     if (!transaction) return this.#read('get', key, options)
-    transaction.noteReads(() => [rangeOfKey(this[kTag], key)])
     return (await transaction.native.getMany(this[kNative], [key], isText(options)))[0]
   }
 
@@ -91,7 +90,6 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   async _getMany (keys, options) {
     const transaction = this.#check(options, PLACES.read)
     if (!transaction) return this.#read('getMany', keys, options)
-    transaction.noteReads(() => keys.map(key => rangeOfKey(this[kTag], key)))
     return transaction.native.getMany(this[kNative], keys, isText(options))
   }
 
@@ -102,7 +100,6 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   async _hasMany (keys, options) {
     const transaction = this.#check(options, PLACES.read)
     if (!transaction) return this.#read('hasMany', keys, options)
-    transaction.noteReads(() => keys.map(key => rangeOfKey(this[kTag], key)))
     return transaction.native.hasMany(this[kNative], keys)
   }
 
@@ -152,13 +149,7 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
   _iterator (options) {
     const scan = options[TRANSACTION]?.native.scan(this[kNative], options) ??
       this[kNative].scan(options, snapshotOf(options, this[kDatabase]))
-    const iterator = new FirnIterator(this, options, scan)
-    options[TRANSACTION]?.noteScan((extraBytes) => {
-      const bounds = rangeOfBounds(this[kTag], options)
-      const lastKey = iterator[kLastKey]
-      return lastKey === undefined ? bounds : rangeOfScanned(bounds, this[kTag], { lastKey, reverse: options.reverse }, extraBytes)
-    })
-    return iterator
+    return new FirnIterator(this, options, scan)
   }
 
   _snapshot (options) {
@@ -178,7 +169,8 @@ class BaseKeyspace extends firnLevel(AbstractLevel) {
     return whenOpen(this, () => {
       const transaction = new Transaction(this)
       const isRemote = this[kDatabase][kNativeDatabase].isRemote()
-      return isRemote ? transaction[kState].native.started().then(() => transaction) : transaction
+      const started = () => transaction // Its reads report a failure.
+      return isRemote ? transaction[kState].native.started().then(started, started) : transaction
     })
   }
 

@@ -16,8 +16,6 @@ function notOpen () {
 }
 
 class TransactionState {
-  readRanges // Undefined unless reads are recorded.
-  scans = [] // Each takes the extra bytes of a margin, and returns the range to hold.
   writtenRanges = []
   deletedKeys = new Set()
   hasCleared = false
@@ -37,7 +35,6 @@ class TransactionState {
   // `attempt` is set for `transact`. It may have the WriteHold under which the transaction runs, and
   // the state of the previous attempt.
   constructor (keyspace, attempt) {
-    if (attempt?.recordsReads) this.readRanges = []
     this.#database = keyspace[kDatabase]
     this.#hold = attempt?.hold
     checkOpen(this.#database)
@@ -63,15 +60,6 @@ class TransactionState {
     if (!this.#isApplied) this.#writes.add(settled)
     this.#isApplied = outer
     return write
-  }
-
-  noteReads (getRanges) {
-    if (this.readRanges === undefined) return
-    for (const range of getRanges()) this.readRanges.push(range)
-  }
-
-  noteScan (getRange) {
-    if (this.readRanges !== undefined) this.scans.push(getRange)
   }
 
   // Called once the native transaction has a write, which then cannot fail.

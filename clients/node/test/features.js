@@ -28,6 +28,18 @@ function testFeatures (open) {
     }
   })
 
+  test('reads that are in progress when their transaction ends still succeed, and see no later write', async function (t) {
+    const db = await open(t)
+    const keys = Array.from({ length: 3000 }, (_, i) => String(10_000 + i))
+    await Promise.all(keys.map(key => db.put(key, 'old')))
+    for (const end of ['discard', 'commit']) {
+      const transaction = await db.transaction()
+      const reads = [transaction.keys().all(), ...keys.slice(0, 300).map(key => transaction.get(key))]
+      const [[scanned, ...values]] = await Promise.all([Promise.all(reads), transaction.clear(), transaction[end]()])
+      t.same([scanned.length, [...new Set(values)], await db.has(keys[0])], [keys.length, ['old'], end === 'discard'])
+    }
+  })
+
   test('add and append work on every level, in batches and in transactions', async function (t) {
     const db = await open(t)
     for (const level of [await db.keyspace('a', { valueEncoding: 'json' }), db.sublevel('a'), db]) {

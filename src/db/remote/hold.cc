@@ -14,7 +14,8 @@ namespace {
 
 constinit thread_local Hold* first_hold_of_thread = nullptr;
 
-// Returns the ranges in terms of the user's keys.
+}  // namespace
+
 std::vector<ScanBounds> RangesOf(const Keyspaces::Reference& keyspace, const KeySet& stored) {
   if (keyspace == nullptr) {
     std::vector<ScanBounds> ranges = stored.RangesIn({"", std::string(kKeyspaceMark)});
@@ -32,8 +33,6 @@ std::vector<ScanBounds> RangesOf(const Keyspaces::Reference& keyspace, const Key
   }
   return ranges;
 }
-
-}  // namespace
 
 Hold::Hold(const Footprint& footprint, KeyspacesByNumber keyspaces, std::chrono::milliseconds limit)
     : keyspaces_(std::move(keyspaces)), limit_(limit) {

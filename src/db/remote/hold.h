@@ -24,6 +24,10 @@ namespace firn::remote {
 
 using KeyspacesByNumber = std::map<std::uint32_t, Keyspaces::Reference>;
 
+// Returns the stored keys that lie in the keyspace, which may be null, as ranges of the user's
+// keys.
+std::vector<ScanBounds> RangesOf(const Keyspaces::Reference& keyspace, const KeySet& stored);
+
 class Hold {
  public:
   // Covers the stored keys of `footprint` that lie in `keyspaces`.

@@ -17,6 +17,8 @@ const { testFeatures } = require('../features')
 const { FIRN_URL, FIRN_PID, FIRN_METRICS } = process.env
 const OPEN = `const db = new (require(${JSON.stringify(require.resolve('../..'))}).FirnLevel)(process.env.FIRN_URL);`
 
+const DATA_METHODS = 'Read|Commit|Exchange'
+
 const times = (length, call) => Promise.all(Array.from({ length }, (_, i) => call(i)))
 const signal = name => process.kill(Number(FIRN_PID), name)
 
@@ -28,9 +30,9 @@ async function open (t, options) {
   return db
 }
 
-async function countCalls () {
+async function countCalls (methods = '') {
   const metrics = await (await fetch(FIRN_METRICS)).text()
-  return [...metrics.matchAll(/^firn_client_calls_total\S* (\d+)/gm)].reduce((sum, [, count]) => sum + Number(count), 0)
+  return [...metrics.matchAll(new RegExp(`^firn_client_calls_total\\S*(?:${methods})\\S* (\\d+)`, 'gm'))].reduce((sum, [, count]) => sum + Number(count), 0)
 }
 
 testFeatures(open)
@@ -85,6 +87,110 @@ test('concurrent calls share round trips, and one bad call fails alone', async f
     t.same([codes.splice(123, 1), codes.filter(Boolean)], [[expected], []])
   }
   t.same(await times(100, i => db.get(String(i))), await times(100, String))
+})
+
+test('the gets of one turn leave in one call, and so do its puts', async function (t) {
+  const db = await open(t)
+  const snapshot = db.snapshot()
+  await snapshot.sequence()
+  for (const call of [key => db.put(key, ''), key => db.get(key), key => db.get(key, { snapshot })]) {
+    const before = await countCalls(DATA_METHODS)
+    await times(64, async (i) => {
+      for (let round = 0; round < 10; round++) await call(String(i))
+    })
+    t.is(await countCalls(DATA_METHODS) - before, 10, String(call))
+  }
+})
+
+test('calls that wait for the server take no thread', async function (t) {
+  const db = await open(t)
+  const countThreads = () => fs.readdirSync('/proc/self/task').length
+  const callAll = count => times(count, i => Promise.all([
+    db.get('k'), db.hasMany(['a', 'b']), db.keys({ lt: 'a' }).all(), db.put(`put ${i}`, '', { expireAfter: 3_600_000 }),
+    db.transact(async view => view.put(`transact ${i}`, await view.get('k') ?? ''))
+  ]))
+  await callAll(1)
+  const before = countThreads()
+  signal('SIGSTOP')
+  const calls = callAll(500)
+  await setImmediate()
+  await setImmediate()
+  const waiting = countThreads()
+  signal('SIGCONT')
+  await calls
+  t.ok(Math.max(waiting, countThreads()) <= before, `${before} threads became ${waiting}, and then ${countThreads()}`)
+})
+
+test('a transact whose commit waits for a hold stops no other write', async function (t) {
+  const [db, other] = [await open(t), await open(t)]
+  let waiting
+  let runs = 0
+  await other.transact(async (view) => {
+    await view.put('held', await view.get('held') ?? '')
+    if (++runs === 1) await other.put('held', '')
+    if (runs !== 2) return
+    await new Promise((resolve) => {
+      waiting = db.transact(own => own.get('none').then(() => own.put('held', 'last')).then(resolve))
+    })
+    await db.get('none')
+    await Promise.all([db.put('free', ''), db.transact(async own => own.put('also free', await own.get('none') ?? ''))])
+  })
+  await waiting
+  t.same([runs, await db.get('held')], [2, 'last'])
+})
+
+// Returns a function that lets the patience of close() run out.
+function takeInterval (t) {
+  const { setInterval } = globalThis
+  t.teardown(() => { globalThis.setInterval = setInterval })
+  let tick
+  globalThis.setInterval = (callback) => { tick = callback; return { unref () {} } }
+  return () => tick()
+}
+
+test('close ends the reads that wait for a silent server, and waits for the writes', async function (t) {
+  t.teardown(() => signal('SIGCONT'))
+  const tick = takeInterval(t)
+  for (const writes of [false, true]) {
+    const db = await open(t)
+    const [snapshot, transaction, other] = [db.snapshot(), await db.transaction(), await db.keyspace('other')]
+    await snapshot.sequence()
+    signal('SIGSTOP')
+    while (!/\) T /.test(fs.readFileSync(`/proc/${FIRN_PID}/stat`, 'utf8')));
+    const reads = [db.get('k', { snapshot }), transaction.get('k'), db.transact(view => view.get('k')), other.get('k'),
+      db.approximateSize('a', 'b'), db.snapshot().sequence(), ...Array.from({ length: 300 }, () => db.keys().all())]
+    const written = writes && db.put('k', 'written')
+    const closed = db.close()
+    tick()
+    t.same([...new Set(await Promise.all(reads.map(codeOf)))], ['LEVEL_DATABASE_NOT_OPEN'])
+    await (writes || closed)
+    tick()
+    signal('SIGCONT')
+    await Promise.all([written, closed])
+    await db.open()
+    t.is(await db.has('k'), writes)
+    await db.close()
+  }
+})
+
+test('close waits for reads as long as the server answers', async function (t) {
+  const db = await open(t)
+  await times(3000, i => db.put(String(i), ''))
+  const tick = takeInterval(t)
+  const [first, keys] = [db.get('0'), db.keys().all()]
+  const closed = db.close()
+  await first
+  tick()
+  t.is((await keys).length, 3000)
+  await closed
+})
+
+test('close ends an open that waits for an absent server', async function (t) {
+  const tick = takeInterval(t)
+  const db = new FirnLevel(`firn+unix://${newPath()}?open_timeout=1h`)
+  const opened = codeOf(db.open())
+  for (db.close(); db.status !== 'closed'; await setImmediate()) tick()
+  t.is(await opened, 'LEVEL_DATABASE_NOT_OPEN')
 })
 
 test('reads of different kinds share round trips, and pass no write of their transaction', async function (t) {
@@ -204,7 +310,7 @@ test('combined writes with an unknown outcome have one ID, and settle before lat
   t.teardown(() => { signal('SIGCONT'); return db.close() })
   await db.put('log', '')
   signal('SIGSTOP')
-  // Both appends wait for the clear, which is empty and needs no server, and then leave together.
+  // The clear is empty, and so cannot fail.
   const [, error, other] = await Promise.all([db.clear({ gt: 'b', lt: 'a' }), failure(db.append('log', 'a')), failure(db.append('log', 'b'))])
   signal('SIGCONT')
   t.same([error.code, other.writeId], ['FIRN_UNKNOWN_OUTCOME', error.writeId])
