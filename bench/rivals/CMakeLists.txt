@@ -18,8 +18,9 @@ function(firn_rival_program target library)  # The sources follow.
 endfunction()
 
 add_library(firn_bench_socket STATIC wire/socket.cc)
-target_link_libraries(firn_bench_socket PUBLIC firn_bench_rival_parts firn_env PkgConfig::ssl)
-firn_rival_program(firn_bench_floor firn_bench_socket wire/floor.cc)
+target_link_libraries(firn_bench_socket PUBLIC firn_bench_rival_parts PkgConfig::ssl)
+# The sockets need src/env, which the other programs get with libfirn.
+firn_rival_program(firn_bench_floor "firn_bench_socket;firn_env" wire/floor.cc)
 
 add_library(firn_bench_connections STATIC
   connection.cc wire/postgres_connection.cc wire/resp_connection.cc)

@@ -15,12 +15,8 @@
 // Not thread-safe.
 #pragma once
 
+#include <chrono>
 #include <memory>
-#include <optional>
-#include <span>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include "db/write/key_set.h"
 #include "firn/database.h"
@@ -36,11 +32,12 @@ class TransactionAttempts {
   // In a directory, waits for the hold if this attempt has one. Does nothing on a cluster.
   virtual Result<void> AwaitTurn() = 0;
   virtual bool needs_turn() const = 0;
+  // The hold that the next attempt needs, or null, and its limit. In a directory, a caller with a
+  // gate of its own may take it there, instead of calling AwaitTurn.
+  virtual const Footprint* keys_to_hold() const = 0;
+  virtual std::chrono::nanoseconds hold_limit() const = 0;
   // On a cluster, the first read takes the snapshot, and waits for the hold.
   virtual Transaction Begin() = 0;
-  // The keys for which AwaitTurn waits in a directory, or the next read on a cluster. Null if
-  // there are none. Valid until the next call.
-  virtual const KeySet* AwaitedKeys() const = 0;
   // Other transactions write as this one's holder, so a conflict may not be its own body's fault.
   virtual void NoteSharedHolder() = 0;
   // The hold of the attempt that has begun, if it is on a cluster and has one.
@@ -54,10 +51,5 @@ class TransactionAttempts {
 // Its holds belong to no thread: in a directory, call AwaitTurn and Commit through a GateProxy.
 // The database must outlive it.
 std::unique_ptr<TransactionAttempts> AsynchronousAttemptsOf(const Database& database);
-
-// Like MultiGet, but downloads no values: a result only tells whether its key exists. Requires a
-// transaction on a cluster.
-Result<std::vector<std::optional<std::string>>> FindRemoteKeys(
-    Transaction& transaction, std::span<const std::string_view> keys);
 
 }  // namespace firn

@@ -33,7 +33,7 @@ Task<void> Attempts::AwaitTurnIn(std::shared_ptr<Attempts> self) {
     holder = self->body_.get();
     place = std::make_unique<HoldRequests::Place>(
         self->hold_requests_, internal::DatabaseHandle::Of(*self->database_).identity(),
-        *policy->AwaitedKeys());
+        policy->keys_to_hold()->reads);
     FIRN_CO_TRY(co_await place->AwaitTurn());
   }
   std::unique_ptr<HoldQuota::Share> share;

@@ -32,14 +32,14 @@ const void* Body::holder() const {
 }
 
 // A forked child leaves the loop alone, because its threads and their locks are the parent's.
-Result<std::shared_ptr<Loop>> Loop::New() {
+Result<std::shared_ptr<Loop>> Loop::New(std::function<void()> signal) {
   std::shared_ptr<Loop> loop(new Loop, [](Loop* own) {
     if (!own->mark_.is_inherited()) {
       own->Stop();
       delete own;
     }
   });
-  FIRN_TRY(loop->wakeups_.Open());
+  FIRN_TRY(loop->wakeups_.Open(std::move(signal)));
   return loop;
 }
 
@@ -123,6 +123,7 @@ void Loop::Stop() {
     return;
   }
   is_stopped_ = true;
+  wakeups_.UsePipe();
   for (const auto& [id, call] : calls_) {
     Cancel(id);
   }
