@@ -92,7 +92,7 @@ Napi::Object HeldTransaction::New(const Napi::CallbackInfo& info, const async::H
     held.source_ = std::make_shared<async::TransactionSource>(*database);
   } else if (queues->is_remote) {
     held.source_ = held.attempts_->remote->Begin();
-    held.holds_keys_ = held.attempts_->remote->body()->hold != nullptr;
+    held.holds_keys_ = held.attempts_->remote->body()->remote_hold != nullptr;
   } else {
     held.source_ = std::make_shared<async::TransactionSource>(held.attempts_->local->Begin(),
                                                               /*is_remote=*/false, nullptr);

@@ -69,8 +69,8 @@ bool WorkQueue::CanStart() const {
 void WorkQueue::Schedule() {
   if (!is_scheduled_ && CanStart()) {
     is_scheduled_ = true;
-    policy_.is_fast&& calls_ == 0 ? dispatcher_->StartNow(*this)
-                                  : dispatcher_->StartSoon(shared_from_this());
+    const bool starts_now = policy_.is_fast && calls_ == 0;
+    starts_now ? dispatcher_->StartNow(*this) : dispatcher_->StartSoon(shared_from_this());
   }
 }
 
