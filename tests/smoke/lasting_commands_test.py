@@ -112,11 +112,12 @@ async def run_on_slow_links(node, first_revision):
         reads = [["get", "large", *own], ["scan", "--prefix=large", *own], ["dump", "--prefix=large", *own],
                  [*watch, first_revision, *own, "--timeout=1"], ["scan", *etcd], [*watch, 2, *etcd]]
         asyncio.get_running_loop().set_default_executor(concurrent.futures.ThreadPoolExecutor(16))
-        *outputs, _, _, _ = await asyncio.gather(
+        *outputs, _, _, _, _ = await asyncio.gather(
             *[asyncio.to_thread(run, *words) for words in reads],
             asyncio.to_thread(run, "etcd", "export", "-", *etcd, "--timeout=5", text=False),
             asyncio.to_thread(run, "load", "-", *own, given=f'{{"key": "loaded", "value": "{LARGE_VALUE}"}}\n'),
-            asyncio.to_thread(run, "get", "large", *own, "--timeout=3", exit_code=3))
+            asyncio.to_thread(run, "get", "large", *own, "--timeout=3", exit_code=3),
+            asyncio.to_thread(run, "get", "large", "--endpoints", f"firn://{own[1]}?timeout=3s", exit_code=3))
     for words, done in zip(reads, outputs):
         assert LARGE_VALUE in done.stdout and "reconnecting" not in done.stderr, (words, done.stderr)
 

@@ -246,7 +246,7 @@ Result<client::ClusterUrl> ConnectionFlags::ReadAddress(bool has_tls) const {
 Result<void> ConnectionFlags::SetTimeouts(const client::ClusterUrl& url,
                                           ClientContext& context) const {
   client::ClientOptions& options = context.client_options;
-  options.finishes_transfers = !timeout_seconds_;
+  options.finishes_transfers = !timeout_seconds_ && !url.has_timeout;
   if (!timeout_seconds_ && !url.has_timeout) {
     options.absence_timeout = std::max(kAbsenceTimeout, url.open_timeout);
     return {};
