@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "async_source.h"
+#include "base/clock.h"
 #include "copied_change.h"
 #include "db/async/turns.h"
 #include "options.h"
@@ -15,9 +16,11 @@ namespace {
 // Calls `work` with the database, on a worker.
 template <JobKind Kind = JobKind::kOther, typename Work, typename... Convert>
 CallId StartJob(const AsyncSource& self, Work work, Convert... convert) {
-  return self.loop().Start(Offload(Kind, [database = self.keyspace(),
-                                          work = std::move(work)] { return work(*database); }),
-                           std::move(convert)...);
+  auto job = [database = self.keyspace(), work = std::move(work), now = MonotonicClock().Now()] {
+    const JobAge age(now);
+    return work(*database);
+  };
+  return self.loop().Start(Offload(Kind, std::move(job)), std::move(convert)...);
 }
 
 CallId StartKeyspace(const AsyncSource& self, const Database& parent, const py::object& name,
@@ -58,8 +61,12 @@ class ChangeCursor {
       : database_(std::move(database)), sequence_(sequence) {}
 
   static Task<Changes> Read(std::shared_ptr<ChangeCursor> self) {
+    const std::chrono::nanoseconds called_at = MonotonicClock().Now();
     FIRN_CO_TRY_ASSIGN(const async::Turns::Turn turn, co_await self->turns_->Take());
-    const auto job = [&self] { return self->ReadBlocking(); };
+    const auto job = [&self, called_at] {
+      const JobAge age(called_at);
+      return self->ReadBlocking();
+    };
     co_return co_await Offload(JobKind::kOther, job);
   }
 

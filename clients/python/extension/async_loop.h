@@ -7,6 +7,7 @@
 // objects of db/async. No worker needs it.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -29,6 +30,20 @@ using async::CallId;
 struct RunningBody {
   std::shared_ptr<const async::Body> body;  // Null once transact has ended.
   std::thread::id thread = std::this_thread::get_id();
+};
+
+// Counts a job's wait for a worker towards its timeout. Otherwise, while a cluster is absent, each
+// job would wait for the timeouts of all before it.
+class JobAge {
+ public:
+  // During its life, this thread runs a job that was created at `called_at`, by the MonotonicClock.
+  explicit JobAge(std::chrono::nanoseconds called_at);
+  ~JobAge();
+  JobAge(const JobAge&) = delete;
+  JobAge& operator=(const JobAge&) = delete;
+
+  // For OptionValues::call_age.
+  static std::chrono::nanoseconds OfThisThread();
 };
 
 class AsyncLoop {
@@ -71,6 +86,7 @@ class AsyncLoop {
   int descriptor() const { return descriptor_; }
   bool is_idle() const { return loop_ == nullptr || loop_->size() == 0; }
   const std::string& location() const { return request_->path; }
+  bool is_cluster() const { return request_->is_cluster(); }
   // Throws in a forked child.
   void CheckProcess() const;
   bool is_inherited() const { return process_.is_inherited(); }

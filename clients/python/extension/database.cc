@@ -339,6 +339,15 @@ void DefineKeyspaces(DatabaseClass& type) {
           py::arg("name"));
 }
 
+// firn.aio closes a dropped handle on its event loop, which may have stopped before it was done.
+void FinishDroppedHandles(const std::string& path) {
+  const py::object driver =
+      py::handle(PyImport_GetModuleDict()).attr("get")("firn.aio._driver", py::none());
+  if (py::hasattr(driver, "finish_dropped")) {  // Another thread may still be importing it.
+    driver.attr("finish_dropped")(BytesOf(path));
+  }
+}
+
 }  // namespace
 
 WriteBatch BatchOfUpdate(const Database& self, const py::args& arguments, const py::kwargs& named) {
@@ -404,6 +413,7 @@ std::unique_ptr<Database> Database::Open(const py::object& directory, const py::
     return Adopt(OpenDatabase(Value(WithoutGil([&] { return request.Open(); }))), request.path);
   }
   if (!request.options.options().in_memory) {
+    FinishDroppedHandles(request.path);
     if (const auto warning = Interruptible([request] { return request.CheckLocation(); })) {
       Warn(warning->c_str());
     }

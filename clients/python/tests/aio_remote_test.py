@@ -12,6 +12,7 @@ import pytest_asyncio
 import firn
 from aio_test import cancel, increment, listed
 from remote_test import Node, paused, restart, url_of
+from waiting import SECONDS_MAX
 
 HTTP2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
@@ -128,6 +129,36 @@ async def test_close_ends_the_reads_that_wait(node):
         assert [type(outcome) for outcome in await reads] == [firn.Closed] * 2
         await cancel(closing)
     await database.close()
+
+
+async def test_close_gives_up_on_the_writes_that_an_absent_node_does_not_answer(node):
+    database = await firn.aio.open(url_of(node, "1h"))
+    await database.put("closing", "1")
+    with paused(node):
+        calls = asyncio.gather(database.put("closing", "2"), database.pop("closing"), database.keyspace("closing"),
+                               return_exceptions=True)
+        await asyncio.wait_for(database.close(), SECONDS_MAX)
+        put, pop, keyspace = await calls
+    assert isinstance(put, firn.UnknownOutcome) and put.write_id
+    assert isinstance(pop, firn.Closed) and isinstance(keyspace, firn.Closed)
+
+
+async def test_close_ends_the_reads_before_the_writes(node, monkeypatch):
+    monkeypatch.setattr("firn.aio._driver.CLOSE_PATIENCE", 3600)
+    database = await firn.aio.open(url_of(node, "1h"))
+    with paused(node):
+        put, get, closing = map(asyncio.create_task, (database.put("closing", ""), database.get("a"), database.close()))
+        with pytest.raises(firn.Closed):
+            await asyncio.wait_for(get, SECONDS_MAX)
+    await asyncio.gather(put, closing)
+
+
+async def test_a_wait_for_a_worker_counts_towards_the_timeout(node):
+    async with firn.aio.open(url_of(node, "2s")) as database:
+        with paused(node):
+            outcomes = await asyncio.gather(*(database.keyspace("queued") for _ in range(300)), return_exceptions=True)
+    assert {type(outcome) for outcome in outcomes} == {firn.StoreUnavailable}
+    assert sum("has not answered earlier calls" in str(outcome) for outcome in outcomes) > 150
 
 
 async def test_transact_repeats_a_body_whose_snapshot_was_lost(node, database):

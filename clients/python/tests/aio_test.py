@@ -15,7 +15,7 @@ import pytest_asyncio
 
 import firn
 from remote_test import Node, url_of
-from waiting import until_async
+from waiting import until, until_async
 
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 
@@ -329,7 +329,8 @@ async def test_a_read_after_a_cancelled_write_sees_its_final_outcome(database):
     assert await database.multi_get(seen) == list(seen.values())
 
 
-async def test_close_waits_for_earlier_writes_and_releases_everything(location):
+async def test_close_waits_for_earlier_writes_and_releases_everything(location, monkeypatch):
+    monkeypatch.setattr("firn.aio._driver.CLOSE_PATIENCE", 3600)
     database = await asyncio.create_task(firn.aio.open(location))
     await database.put("taken", "1")
     kept = [await database.snapshot(), await database.transaction(), database]
@@ -360,6 +361,33 @@ async def test_an_open_follows_a_dropped_handle_or_a_cancelled_open(location):
         del task
     async with firn.aio.open(location) as database:
         assert await database.get("n") == b"12"
+
+
+def test_a_handle_that_is_dropped_as_its_event_loop_stops_releases_the_directory(tmp_path):
+    async def use():
+        await (await firn.aio.open(tmp_path)).add("n", 1)
+
+    def is_released():
+        with contextlib.suppress(firn.Busy):
+            return firn.open(f"{tmp_path}/.").close() is None  # As for another process, nothing waits.
+
+    with contextlib.closing(asyncio.new_event_loop()) as loop:
+        for count in range(1, 10):
+            loop.run_until_complete(use())
+            with firn.open(tmp_path) as blocking:
+                assert int(blocking["n"]) == count
+        loop.run_until_complete(use())
+        until(is_released, "the close ends without the event loop")
+
+
+async def test_a_transactions_scan_sees_earlier_writes_and_ends_with_it(database):
+    async with database.transaction() as transaction:
+        transaction["a"] = ""
+        keys, late = transaction.keys(), transaction.scan()
+        transaction["b"] = ""
+        assert await listed(keys) == [b"a"]
+    with pytest.raises(firn.Closed, match="has ended"):
+        await anext(late)
 
 
 def test_successive_event_loops_share_a_handle(location):

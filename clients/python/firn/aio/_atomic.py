@@ -105,6 +105,10 @@ class Transaction(Reader):
     It behaves like `firn.Transaction`. Its reads and `commit` need `await`. Its writes do not,
     because it only collects them. All calls take effect in the order in which they start. On a
     cluster, the gets of one `asyncio.gather` share a round trip.
+
+    A scan sees the writes from before its creation. So do `keys`, `values` and `items`, which are
+    scans here, and not live views. Finish a scan before the transaction ends, because it then
+    raises `firn.Closed` instead of fetching more entries.
     """
     _source: "_engine._Transaction"
 

@@ -97,6 +97,9 @@ class Database(Reader):
         `firn.Closed`. If you cancel `close`, the database still closes. If you close the handle of
         a keyspace, the database stays open.
 
+        A close does not wait for an absent cluster. Once no write has succeeded for half a second,
+        the remaining ones raise `firn.UnknownOutcome`, or `firn.Closed` if they were not sent.
+
         Without `close`, a database closes in the background once it is dropped, together with all
         its keyspaces, scans, snapshots, batches and transactions.
         """

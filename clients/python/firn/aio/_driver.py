@@ -3,19 +3,23 @@
 
 The event loop owns the driver, through the callback that watches its descriptor. The driver refers
 to no handle, so a handle can be dropped. A close needs no task, so nothing can cancel it. If the
-event loop ends first, the native loop finishes the close when it is destroyed.
+event loop ends first, the native loop finishes the close when it is destroyed, or when the directory
+is opened again.
 """
 import asyncio
 import collections
 import contextlib
 import threading
 import weakref
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, ParamSpec
 
 from firn import _engine, errors
 
 _Arguments = ParamSpec("_Arguments")
+
+# A close gives up on a cluster's writes once none has succeeded for this many seconds.
+CLOSE_PATIENCE = 0.5
 
 # The drivers whose handles were dropped. A finalizer may add one at any time.
 _dropped: "set[weakref.ref[Driver]]" = set()
@@ -23,6 +27,17 @@ _dropped: "set[weakref.ref[Driver]]" = set()
 
 def _closed() -> errors.Closed:
     return errors.Closed("the database was closed")
+
+
+def _dropped_at(location: bytes) -> "list[Driver]":
+    drivers = (reference() for reference in _dropped.copy())
+    return [each for each in drivers if each is not None and each.native.location() == location]
+
+
+def finish_dropped(location: bytes) -> None:
+    """firn.open calls this. It blocks for the closes whose event loops have stopped."""
+    for driver in _dropped_at(location):
+        driver.drop()
 
 
 class Driver:
@@ -34,6 +49,8 @@ class Driver:
         self._buffers: dict[int, collections.deque[Any]] = {}
         self._writes: set[int] = set()  # Even those that no task waits for.
         self._is_closing = False
+        self._patience: asyncio.TimerHandle | None = None
+        self._has_given_up = False
         self._close_call: int | None = None
         self._close_error: BaseException | None = None
         self._closers: list[asyncio.Future[BaseException | None]] = []
@@ -103,12 +120,10 @@ class Driver:
 
     async def await_dropped(self) -> None:
         """Waits until the handles that were dropped have released this driver's directory."""
-        for reference in _dropped.copy():
-            driver = reference()
-            if driver is not None and driver.native.location() == self.native.location():
-                # The RuntimeError is for a driver whose event loop runs in another thread.
-                with contextlib.suppress(errors.DatabaseError, RuntimeError):
-                    await driver.close()
+        for driver in _dropped_at(self.native.location()):
+            # The RuntimeError is for a driver whose event loop runs in another thread.
+            with contextlib.suppress(errors.DatabaseError, RuntimeError):
+                await driver.close()
 
     def _admit(self) -> None:
         self.native.check_process()
@@ -141,10 +156,14 @@ class Driver:
 
     def _run_due(self) -> None:
         waiting, writes, buffers = self._waiting, self._writes, self._buffers
+        has_written = False
         for call, outcome in self.native.run_due():
             has_failed = isinstance(outcome, BaseException)
-            if writes:
-                writes.discard(call)
+            if call in writes:
+                writes.remove(call)
+                has_written = has_written or not has_failed
+                if self._has_given_up and isinstance(outcome, errors.StoreUnavailable):
+                    outcome = _closed()
             if buffers and (buffer := buffers.pop(call, None)) is not None and not has_failed:
                 buffer.extend(outcome)
             future = waiting.pop(call, None)
@@ -156,29 +175,53 @@ class Driver:
             else:
                 future.set_result(outcome)
         if self._is_closing:
+            if has_written:
+                self._renew_patience()
             self._continue_close()
 
     def _begin_close(self) -> None:
         self._is_closing = True
         if not self._is_closed:
+            self._end_calls(self._waiting.keys() - self._writes)
+            self._renew_patience()
             self._continue_close()
+
+    def _end_calls(self, calls: Iterable[int]) -> None:
+        for call in calls:
+            future = self._waiting.pop(call)
+            self.native.cancel(call)
+            if not future.done():
+                future.set_exception(_closed())
+
+    def _renew_patience(self) -> None:
+        if self._patience is not None:
+            self._patience.cancel()
+        if self._writes and self.native.is_cluster():
+            self._patience = self._event_loop.call_later(CLOSE_PATIENCE, self._give_up)
+
+    def _give_up(self) -> None:
+        """Each write still ends with its true outcome, which is unknown if it was sent."""
+        self._has_given_up = True
+        for call in self._writes:
+            self.native.cancel(call)
 
     def _continue_close(self) -> None:
         if self._writes and not self.native.is_idle():  # Ctrl-C may have made _run_due miss one.
             return
-        while self._waiting:
-            call, future = self._waiting.popitem()
-            self.native.cancel(call)
-            if not future.done():
-                future.set_exception(_closed())
+        self._end_calls(list(self._waiting))
         if self._close_call is None:  # An open that was cancelled may succeed later.
             self._close_call = self.native.close()
+            if self._close_call is not None:
+                self._run_due()  # The event loop may stop before its next turn.
+                return
         if self.native.is_idle():
             self._stop()
 
     def _stop(self) -> None:
         self._is_closing = self._is_closed = True
         self._unwatch()
+        if self._patience is not None:
+            self._patience.cancel()
         self.native.stop()
         error, self._close_error = self._close_error, None
         for closer in self._closers:
