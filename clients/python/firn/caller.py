@@ -48,8 +48,11 @@ DOUBLINGS_MAX = 10
 # This covers the most writes that can be in flight together.
 VERDICTS_MAX = SESSIONS_MAX * WINDOW
 SETTLING_TIME_AT_CLOSE = 1.0
+# A node checks passwords slowly on purpose, so a login may need longer than the calls that want it.
+LOGIN_TIME_MIN = 10.0
 ATTEMPTS_AT_ONCE_MAX = waits.ATTEMPTS_AT_ONCE_MAX  # Released programs import it from here.
 
+_LOGIN_TIMED_OUT = "timed out waiting for a response"
 _Write = typing.Union[kv_pb2.PutRequest, kv_pb2.DeleteRequest, kv_pb2.DeleteRangeRequest,
                       kv_pb2.BatchWriteRequest, kv_pb2.CompareAndSetRequest]
 _Unknown = type[failures.UnknownOutcome] | type[failures.ServerFailure]
@@ -197,6 +200,7 @@ class Caller:
         self._unsettled: set[WriteId] = set()
         self._verdicts = collections.OrderedDict[WriteId, Verdict]()  # Oldest first.
         self._token: login.Token | None = None
+        self._logins: dict[str, Progress] = {}  # The latest by endpoint, unless it has succeeded.
 
     async def call(self, name: str, request: Message, *, timeout: float | None = None,
                    endpoint: str = "") -> tuple[Message, str]:
@@ -337,35 +341,55 @@ class Caller:
 
     async def _list_members(self, node: str, call: Progress) -> None:
         """Makes one short attempt, whose failure is left for `call` to find."""
-        method = METHODS["GetStatus"]
+        method = dataclasses.replace(METHODS["GetStatus"], cluster=self.endpoints.cluster_at(node))
         timeout = min(self.options.attempt_timeout, call.deadline - call.started) / 4
         try:
             status = await self.world.transport.send(node, method, method.request(),
                                                      timeout=timeout, may_forward=False)
-            self.endpoints.on_status(typing.cast(cluster_pb2.GetStatusResponse, status))
+            self.endpoints.on_status(node, typing.cast(cluster_pb2.GetStatusResponse, status))
         except AttemptFailed as failed:
             if diagnose(failed).remedy is Remedy.ASK_OTHER:
                 self.endpoints.retry_listing()
 
     async def _log_in(self, call: Progress) -> None:
-        """Gives the call the current token. Calls that need a new one share a login."""
+        """Gives the call the current token."""
         if not self.options.user or not login.needs_token(call.method):
             return
         try:
-            call.token = self._token or await self.waits.exclusively(
-                f"login {call.endpoint}", lambda: self._renew_token(call),
-                call.deadline - self.world.clock())
-            if call.token is None:
-                raise failures.Unavailable("timed out waiting for another call's login")
+            call.token = self._token or await self._await_token(call)
         except failures.FirnError as failure:
             call.problem = f"cannot log in: {failure}"
             may_pass = isinstance(failure, failures.Unavailable)
             raise self._failure(call, failures.Unavailable if may_pass else failures.Refused)
 
-    async def _renew_token(self, waiting: Progress) -> login.Token:
+    async def _await_token(self, call: Progress) -> login.Token:
+        """Calls share a login and its refusal, because a node delays logins after failed ones. The
+        login outlives them, or else calls with short timeouts would never get a token."""
+        is_own = False
+
+        async def renew() -> login.Token:
+            nonlocal is_own
+            is_own = True
+            return await self._renew_token(call.endpoint, call.deadline)
+
+        while (remaining := call.deadline - self.world.clock()) > 0:
+            try:
+                if token := await self.waits.share(call.endpoint, renew, remaining):
+                    return token
+                break
+            except failures.Unavailable:  # An earlier call's login may have less time than this call.
+                if is_own or self.waits.is_closed:
+                    raise
+        latest = self._logins.get(call.endpoint)
+        raise failures.Unavailable(latest.problem if latest else _LOGIN_TIMED_OUT)
+
+    async def _renew_token(self, endpoint: str, deadline: float) -> login.Token:
         request = login.request_for(self.options.user, self.options.password)
-        call = self._start(login.METHOD, request, waiting.endpoint,
-                           self._time_until(waiting.deadline))
+        call = self._start(login.METHOD, request, endpoint,
+                           max(deadline - self.world.clock(), LOGIN_TIME_MIN))
+        # The call that wanted the last login may have ended before it could learn of a refusal.
+        last, self._logins[endpoint] = self._logins.get(endpoint), call
+        call.problem = last.problem if last else _LOGIN_TIMED_OUT
         token = self._token
         while token is None:
             try:
@@ -374,9 +398,11 @@ class Caller:
                 if login.is_unnecessary(failed):
                     token = self._token = login.Token("")
                 elif login.is_refusal(failed):
-                    raise failures.Refused(f"{call.target}: {failed.text}") from failed
+                    call.problem = f"{call.target}: {failed.text}"
+                    raise failures.Refused(call.problem) from failed
                 else:
                     await self._handle_failure(call, failed)
+        self._logins.pop(endpoint, None)
         return token
 
     async def _drop_token(self, call: Progress) -> None:
@@ -499,7 +525,7 @@ class Caller:
     async def _handle_failure(self, call: Progress, failed: AttemptFailed) -> None:
         """Returns when the next attempt is due, or raises the call's final error."""
         if call.may_use_any_member and failed.codes.cause == kv_pb2.CAUSE_OTHER_CLUSTER:
-            self.endpoints.forget(call.target)
+            self.endpoints.on_other_cluster(call.target)
             failed = dataclasses.replace(failed, was_sent=False)
         diagnosis = diagnose(failed)
         self._describe(call, failed, diagnosis)

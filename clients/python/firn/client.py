@@ -155,6 +155,9 @@ class Client:
             raise ValueError("pass either token, or user and password")
         if self.options.password and not self.options.user:
             raise ValueError("a password needs a user")
+        for name in ("user", "password") if self.options.user else ():
+            if not isinstance(value := getattr(self.options, name), str):
+                raise TypeError(f"{name} must be a str, not {type(value).__name__}")
         self._world = world or World(GrpcTransport(self.options.tls, token), lists_members=True)
         self._caller = Caller(endpoints, self.options, self._world)
 
@@ -177,6 +180,7 @@ class Client:
         finally:
             self._caller.waits.close()
             await self._world.transport.close()
+            await self._caller.waits.join_shared()
 
     @property
     def leader(self) -> str:

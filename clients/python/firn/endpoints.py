@@ -5,6 +5,9 @@ The client also remembers the members' own addresses, so that it outlives all no
 has named. Those addresses may be unreachable from here. They get attempts only once the user's have
 failed for longer than an election, and then only one in each round.
 
+Another cluster may have any address that the user has not named. So once the client knows its
+cluster's ID, every request to such an address names it, and only a named node can change it.
+
 A race between threads costs at most an attempt at the wrong node."""
 import math
 from collections.abc import Iterable
@@ -25,7 +28,8 @@ class Endpoints:
         self.leader = ""
         self._failing_since = math.inf
         self._members: list[str] = []  # Only those that the user has not named.
-        self._cluster = ""  # Of the members, in hex.
+        self._cluster = ""  # In hex.
+        self._doubts_cluster = False
         self._listed_by, self._listed_at, self._calls_since_listing = "", now, 0
         self._last_server = ""
 
@@ -52,29 +56,32 @@ class Endpoints:
 
     def start_listing(self, now: float) -> str:
         """Returns the node to ask for the members, if that is due. A leader that the user has not
-        named suggests that the members have changed."""
+        named suggests that the members have changed. A refusal of the cluster's ID may mean that
+        the cluster was restored, and has a new one."""
         node = self.leader
-        is_new = node != self._listed_by and node not in self.addresses
+        is_new = self._doubts_cluster if node in self.addresses else node != self._listed_by
         is_old = (self._calls_since_listing >= CALLS_PER_LISTING_MIN
                   and now - self._listed_at >= MEMBERS_AGE_MAX)
         if not node or node != self._last_server or not (is_new or is_old):
             return ""
         self._listed_by, self._listed_at, self._calls_since_listing = node, now, 0
+        self._doubts_cluster = self._doubts_cluster and node not in self.addresses
         return node
 
     def retry_listing(self) -> None:
         self._listed_by = ""
 
-    def on_status(self, status: cluster_pb2.GetStatusResponse) -> None:
-        if status.cluster_id and status.members:
-            self._cluster = f"{status.cluster_id:016x}"
+    def on_status(self, node: str, status: cluster_pb2.GetStatusResponse) -> None:
+        cluster = f"{status.cluster_id:016x}"
+        if status.cluster_id and status.members and self.cluster_at(node) in ("", cluster):
+            self._cluster = cluster
             self._members = [member.client_address for member in status.members
                              if member.client_address not in ("", *self.addresses)]
 
     def cluster_at(self, address: str) -> str:
-        """The cluster that a request to a remembered address must name, because another cluster may
-        have that address by now."""
-        return self._cluster if address in self._members else ""
+        """The cluster that a request to this address must name, if any."""
+        return "" if address in self.addresses else self._cluster
 
-    def forget(self, address: str) -> None:
+    def on_other_cluster(self, address: str) -> None:
+        self._doubts_cluster = True
         self._members = [member for member in self._members if member != address]

@@ -9,18 +9,21 @@ import typing
 @dataclasses.dataclass(frozen=True)
 class Tls:
     """The certificates with which a `Client` or `SyncClient` connects over TLS. Each field holds
-    PEM bytes, or the `pathlib.Path` of a PEM file. Pass paths if the files are renewed: the client
-    reads them again when it cannot connect."""
-    authorities: bytes | os.PathLike[str] | None = None
+    PEM text, or the path of a PEM file. Pass paths if the files are renewed: the client reads them
+    again for each new connection, and ignores them while they are incomplete or do not match."""
+    authorities: bytes | str | os.PathLike[str] | None = None
     """The authorities to trust. Without them, the client uses the system's trust store."""
-    certificate: bytes | os.PathLike[str] | None = None
+    certificate: bytes | str | os.PathLike[str] | None = None
     """The client's certificate, if the cluster requires one."""
-    key: bytes | os.PathLike[str] | None = None
+    key: bytes | str | os.PathLike[str] | None = None
     """The private key of `certificate`."""
 
     def __post_init__(self) -> None:
-        for field in dataclasses.fields(Tls):  # The program may change its directory.
-            if isinstance(value := getattr(self, field.name), os.PathLike):
+        for field in dataclasses.fields(Tls):
+            value = getattr(self, field.name)
+            if isinstance(value, str) and "-----BEGIN " in value:
+                object.__setattr__(self, field.name, value.encode())
+            elif isinstance(value, str | os.PathLike):  # The program may change its directory.
                 object.__setattr__(self, field.name, pathlib.Path(value).absolute())
 
 

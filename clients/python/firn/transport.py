@@ -3,8 +3,6 @@
 import asyncio
 import contextlib
 import functools
-import os
-import pathlib
 import time
 import types
 import typing
@@ -20,6 +18,7 @@ from firn.diagnosis import AttemptFailed, Reason
 from firn.methods import Method
 from firn.name_lookup import target_of
 from firn.options import Tls
+from firn.tls_files import TlsFiles
 from firn.wire_cause import read_codes
 
 # Reconnect to a restarted node within a second, and ignore proxies set in the environment. The node
@@ -47,7 +46,7 @@ def _number(text: str) -> int:
 
 
 def _add_hint(failed: AttemptFailed) -> AttemptFailed:
-    """Translates gRPC's error messages into actionable ones."""
+    """Translates error messages into ones that a Python program can act on."""
     code, text = failed.code, failed.text
     if code is grpc.StatusCode.RESOURCE_EXHAUSTED and "message larger than max" in text:
         failed.text = f"the request exceeds the node's size limit: {text}"
@@ -57,6 +56,8 @@ def _add_hint(failed: AttemptFailed) -> AttemptFailed:
         failed.text += "; the node may require TLS or a client certificate"
     elif not failed.was_sent and "wrong version number" in text:
         failed.text += "; the node does not use TLS"
+    elif code is grpc.StatusCode.UNAUTHENTICATED and text.startswith("users are enabled"):
+        failed.text += "; in Python, pass user= and password= to the client"
     return failed
 
 
@@ -92,18 +93,11 @@ def _stub_of(kind: Callable[..., typing.Any], method: Method) -> typing.Any:
     return kind(method.path, method.request.SerializeToString, method.response.FromString)
 
 
-def _read_credentials(tls: Tls) -> grpc.ChannelCredentials:
-    return grpc.ssl_channel_credentials(*(
-        pathlib.Path(pem).read_bytes() if isinstance(pem, os.PathLike) else pem
-        for pem in (tls.authorities, tls.key, tls.certificate)))
-
-
 class Connector:
     """The credentials of a client's channels and calls."""
 
     def __init__(self, tls: Tls | None, token: str) -> None:
-        self._tls = tls
-        self._credentials = tls and _read_credentials(tls)
+        self._tls = TlsFiles(tls) if tls else None
         identity = (("token", token),) if token else ()
         # By whether the node may forward the request.
         self._metadata = {True: identity, False: (*identity, ("firn-forward", "no"))}
@@ -123,9 +117,7 @@ class Connector:
             options.append(("grpc.default_authority", endpoint))
         if not self._tls:
             return api.insecure_channel(target, options=options)
-        with contextlib.suppress(OSError):  # A file may be missing while it is renewed.
-            self._credentials = _read_credentials(self._tls)
-        return api.secure_channel(target, self._credentials, options=options)
+        return api.secure_channel(target, self._tls.credentials(), options=options)
 
 
 class GrpcTransport:

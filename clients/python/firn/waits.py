@@ -6,16 +6,20 @@ never suspend, so firn.SyncClient runs them without an event loop. They must the
 but a Waits, a transport and each other."""
 import asyncio
 import collections
+import contextlib
+import functools
 import os
+import sys
 import threading
 import typing
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
 
 # Further attempts queue here. Queuing in the transport would use up their timeouts and cause
 # retries, although the nodes are not the bottleneck.
 ATTEMPTS_AT_ONCE_MAX = 1_000
 
 _Result = typing.TypeVar("_Result")
+_Work = Callable[[], Coroutine[typing.Any, typing.Any, _Result]]
 
 
 class Waits(typing.Protocol):
@@ -39,6 +43,13 @@ class Waits(typing.Protocol):
     async def exclusively(self, key: str, work: Callable[[], Awaitable[_Result]],
                           timeout: float) -> _Result | None:
         """Runs one `work` at a time for each key. Returns None if the wait times out."""
+
+    async def share(self, key: str, work: _Work[_Result], timeout: float) -> _Result | None:
+        """Starts `work` unless one is running for this key, and waits for the result or exception of
+        the one that runs. That continues if its waiters leave. Returns None on timeout."""
+
+    async def join_shared(self) -> None:
+        """Waits for the shared work of a closed client, if an event loop could end beneath it."""
 
     async def run_all(self, works: Iterable[Callable[[], Awaitable[object]]]) -> None:
         """Runs them, concurrently where that needs no thread. Raises the first exception, once none
@@ -66,6 +77,7 @@ class LoopWaits:
     def _reset(self) -> None:
         """These bind to the first loop that waits for them."""
         self._locks = collections.defaultdict[str, asyncio.Lock](asyncio.Lock)
+        self._shared: dict[str, asyncio.Task[typing.Any]] = {}
         self._closed = asyncio.Event()
         self._changed = asyncio.Event()
         self._slots = asyncio.Semaphore(ATTEMPTS_AT_ONCE_MAX)
@@ -127,6 +139,19 @@ class LoopWaits:
         finally:
             lock.release()
 
+    async def share(self, key: str, work: _Work[_Result], timeout: float) -> _Result | None:
+        task: asyncio.Task[_Result] | None = self._shared.get(key)
+        if task is None or task.done():
+            task = self._shared[key] = asyncio.create_task(work())
+            # asyncio would log an exception that has no waiter left.
+            task.add_done_callback(lambda done: done.cancelled() or done.exception())
+        await asyncio.wait([task], timeout=timeout)
+        return task.result() if task.done() and not task.cancelled() else None
+
+    async def join_shared(self) -> None:
+        if self._shared and self._loop is asyncio.get_running_loop():
+            await asyncio.wait(self._shared.values())
+
     async def run_all(self, works: Iterable[Callable[[], Awaitable[object]]]) -> None:
         for outcome in await asyncio.gather(*(work() for work in works), return_exceptions=True):
             if isinstance(outcome, BaseException):
@@ -146,6 +171,27 @@ class LoopWaits:
         await asyncio.to_thread(work)
 
 
+class _SharedWork(threading.Thread):
+    def __init__(self, work: _Work[object], waits: Waits) -> None:
+        super().__init__(name="firn", daemon=True)
+        self._work, self._waits = work, waits
+        self.end: Exception | None = None  # StopIteration holds a result.
+
+    def run(self) -> None:
+        try:
+            self._work().send(None)
+        except Exception as end:  # pylint: disable=broad-except
+            self._waits.notify(functools.partial(setattr, self, "end", end))
+
+    def try_start(self) -> bool:
+        """Python may start no thread during its exit."""
+        with contextlib.suppress(RuntimeError):
+            if not sys.is_finalizing():
+                self.start()
+                return True
+        return False
+
+
 class ThreadWaits:
     """For any number of threads. The locks are reentrant, because a signal handler may use the
     client in the middle of a call."""
@@ -153,6 +199,7 @@ class ThreadWaits:
     def __init__(self) -> None:
         self.is_closed = False
         self._locks: dict[str, threading.RLock] = {}
+        self._shared: dict[str, _SharedWork] = {}
         # Entered directly: Ctrl-C inside Condition.__enter__ would leave it locked.
         self._lock = threading.RLock()
         self._changed = threading.Condition(self._lock)
@@ -188,6 +235,24 @@ class ThreadWaits:
                 lock.release()
             except RuntimeError:  # Another thread holds it.
                 pass
+
+    async def share(self, key: str, work: _Work[_Result], timeout: float) -> _Result | None:
+        with self._lock:
+            last = self._shared.get(key)
+            is_running = last is not None and last.end is None and last.is_alive()
+            shared = self._shared[key] = last if last and is_running else _SharedWork(work, self)
+            is_running = is_running or shared.try_start()
+        if not is_running:
+            return await work()
+        await self.until(lambda: shared.end is not None, timeout)
+        if isinstance(shared.end, StopIteration):
+            return typing.cast(_Result, shared.end.value)
+        if shared.end is not None:
+            raise shared.end
+        return None
+
+    async def join_shared(self) -> None:
+        pass
 
     async def run_all(self, works: Iterable[Callable[[], Awaitable[object]]]) -> None:
         for work in works:

@@ -134,3 +134,56 @@ async def test_the_next_address_of_a_name_must_have_a_certificate_for_the_name(k
     with running_node(listen=f"127.0.0.3:{port}", tls_certificate="node-1.pem", tls_key="node-1.key"):
         monkeypatch.chdir("/")
         assert not (await get_from(kind, f"localhost:{port}", tls=tls)).found
+
+
+@pytest.fixture(name="secured")
+def _secured(tmp_path):
+    """Yields a node's address and the files for its client. The folder `other` has unrelated ones."""
+    for folder in tmp_path, tmp_path / "other":
+        run("cert", "dev", "--nodes", 1, "--directory", folder)
+    with running_node(tls_certificate=tmp_path / "node-1.pem", tls_key=tmp_path / "node-1.key",
+                      tls_client_ca=tmp_path / "ca.pem", tls_client_certificates="required") as node:
+        yield node.addresses["client"], [tmp_path / name for name in ("ca.pem", "client.pem", "client.key")]
+
+
+def test_files_in_the_middle_of_a_renewal_are_ignored_or_refused_at_the_start(secured):
+    address, files = secured
+    for file in files:
+        good = file.read_bytes()
+        damaged = [b"", good[:100], good + good[:100], good[:40] + good[-40:]]
+        if file.name != "ca.pem":
+            damaged.append((file.parent / "other" / file.name).read_bytes())
+        for contents in damaged:
+            with firn.SyncClient(address, tls=firn.Tls(*files), timeout=SECONDS_MAX) as client:
+                file.write_bytes(contents)
+                assert client.Put(key="k", value="v").revision  # It opens the first channel.
+            with pytest.raises(ValueError, match=file.name):
+                firn.SyncClient(address, tls=firn.Tls(*files))
+            file.write_bytes(good)
+
+
+def test_a_complete_renewal_is_used(secured):
+    address, files = secured
+    others = [file.parent / "other" / file.name for file in files]
+    with firn.SyncClient(address, tls=firn.Tls(*others), timeout=SECONDS_MAX) as client:
+        for file, other in zip(files, others):
+            file.replace(other)
+        assert client.Put(key="k", value="v").revision
+
+
+async def test_a_str_is_a_path_or_pem_text_and_a_certificate_needs_its_key(secured):
+    address, files = secured
+    for fields in map(str, files), (file.read_text() for file in files), (files[0], files[1].read_bytes(), files[2]):
+        assert not (await get_from(firn.Client, address, tls=firn.Tls(*fields))).found
+    for key in None, b"":
+        with pytest.raises(ValueError, match="both a certificate and its key"):
+            firn.Client(address, tls=firn.Tls(certificate=files[1], key=key))
+
+
+def test_a_client_without_credentials_is_told_how_to_log_in():
+    with running_node(etcd_listen="127.0.0.1:0") as node:
+        for line in "user add root", "user grant root root", "auth enable":
+            run(*line.split(), "--endpoints", node.addresses["client"], "--timeout", 60, given="pw\n")
+        with firn.SyncClient(node.addresses["client"], timeout=SECONDS_MAX) as client:
+            with pytest.raises(firn.Refused, match="users are enabled.*pass user= and password="):
+                client.Get(key="k")
