@@ -182,7 +182,7 @@ declare class BaseKeyspace<KDefault, VDefault> extends AbstractLevel<Format, KDe
  *   fails with FIRN_UNAVAILABLE.
  * - The commits of `transact` run side by side. Explicit commits keep the order of their calls, and take one
  *   round trip each.
- * - Once the cluster has answered no read for a second, `close` ends the pending reads with
+ * - Once no answer to a read has arrived for a second, `close` ends the pending reads with
  *   LEVEL_DATABASE_NOT_OPEN. Pending writes keep their timeout.
  */
 declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {

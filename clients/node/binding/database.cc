@@ -132,6 +132,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
         },
         [this, self, syncs](Napi::Env env, Opened& opened) {
           database_ = Share(std::move(opened.database), Classes::Of(env).dispatcher->loop());
+          cluster_ = internal::DatabaseHandle::Of(*database_).remote();
           queues_ = std::make_shared<Queues>(
               Queues{.is_remote = database_->is_remote(), .syncs_each_write = syncs});
           reader_ = std::move(opened.reader);
@@ -152,9 +153,12 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
                             all.backups.get(), all.compactions.get(), all.waits.get()});
   }
 
-  // Returns a number that grows whenever a cluster has served a read.
+  // Returns a number that grows whenever a cluster has served a read, or a part of a large one.
   Napi::Value CountAnswers(const Info& /*info*/) {
     std::uint64_t count = 0;
+    if (const std::shared_ptr<remote::RemoteDatabase> cluster = cluster_.lock()) {
+      count = cluster->connection().CountTransferSteps();
+    }
     for (const WorkQueue* const queue : queues_->all_reads()) {
       count += queue->successes();
     }
@@ -318,8 +322,9 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return ReportOf(info.Env(), *status);
   }
 
-  std::shared_ptr<Database> database_;  // Null unless open.
-  std::shared_ptr<Reader> reader_;      // Null unless open as a reader.
+  std::shared_ptr<Database> database_;             // Null unless open.
+  std::shared_ptr<Reader> reader_;                 // Null unless open as a reader.
+  std::weak_ptr<remote::RemoteDatabase> cluster_;  // Also while it closes.
   const std::shared_ptr<WorkQueue> opening_ = WorkQueue::New({});
   std::shared_ptr<const Queues> queues_ = std::make_shared<Queues>();  // Each open has its own.
 };

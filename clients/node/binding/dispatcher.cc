@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <utility>
 
 #include "values.h"
@@ -47,7 +48,9 @@ void Signal(napi_threadsafe_function on_due) {
 std::shared_ptr<Dispatcher> Dispatcher::New(Napi::Env env) {
   auto self = std::make_shared<Dispatcher>();
   self->env_ = env;
-  auto loop = async::Loop::New([&on_due = self->on_due_] { Signal(on_due); });
+  // The queues of each database limit its threads.
+  auto loop = async::Loop::New(
+      {.signal = [&on_due = self->on_due_] { Signal(on_due); }, .other_threads_max = SIZE_MAX});
   if (!loop) {
     throw ErrorOf(env, loop.error());
   }

@@ -207,7 +207,7 @@ Work HeldTransaction::NewCommit(bool sync) {
   Flush();
   const WriteOptions options = WriteOptionsOf(sync);
   if (queues_->is_remote || !has_writes_) {
-    return {.task = End({}, options)};
+    return {.task = End({}, options), .may_end_at_once = true};
   }
   const auto ended = std::make_shared<std::optional<Transaction>>();
   queue_->Post(Env(), {.task = std::exchange(source_, {})->End<void>([ended](Transaction& own) {
@@ -255,7 +255,7 @@ Napi::Value HeldTransaction::Discard(const Napi::CallbackInfo& /*info*/) {
   }
   unapplied_.clear();
   const Error failure{ErrorCode::kInvalidArgument, "the body has failed"};
-  return queue_->Add(Env(), {.task = End(failure, {})}, {PendingReads()});
+  return queue_->Add(Env(), {.task = End(failure, {}), .may_end_at_once = true}, {PendingReads()});
 }
 
 // Call it once the commit or the discard has settled. Returns undefined unless the body must run

@@ -42,6 +42,9 @@ struct Work {
   bool is_slow = false;
   // Whether it may run beside its neighbours that say so too, even in a serial queue.
   bool is_concurrent = false;
+  // Whether `task` may end without waiting. It then starts in the next turn of the event loop, or a
+  // program that repeats it would never let a timer run.
+  bool may_end_at_once = false;
   Result<void> status{};
 };
 

@@ -27,6 +27,7 @@ const { WriteGate } = require('./write-gate')
 
 // The milliseconds for which close() waits for reads while a cluster answers none.
 const CLOSE_PATIENCE = 1000
+const CLOSE_CHECKS = 10
 
 function checkArchiveCall (archive, options) {
   checkArchive(archive)
@@ -111,14 +112,19 @@ class FirnLevel extends BaseKeyspace {
 
   // Writes keep their timeout, because close() promises to wait for them. So does an open that they may
   // be waiting for, unless the URL has asked it to wait for an absent server.
+  // The silence is counted in checks, so that the time in which the program blocks its thread does not count.
   #cancelReadsAfterSilence () {
     const database = this[kNativeDatabase]
     let answers = database.answers()
+    let silentChecks = 0
     return setInterval(() => {
-      if (this.status === 'opening' && /[?&]open_timeout=/.test(this.#location)) database.cancelOpen()
-      if (this.status === 'closing' && answers === database.answers()) database.cancelReads()
+      const previous = answers
       answers = database.answers()
-    }, CLOSE_PATIENCE).unref()
+      silentChecks = answers === previous ? silentChecks + 1 : 0
+      if (silentChecks < CLOSE_CHECKS) return
+      if (this.status === 'opening' && /[?&]open_timeout=/.test(this.#location)) database.cancelOpen()
+      if (this.status === 'closing') database.cancelReads()
+    }, CLOSE_PATIENCE / CLOSE_CHECKS).unref()
   }
 
   async _close () {

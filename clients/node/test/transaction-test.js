@@ -61,6 +61,17 @@ test('a commit waits for unawaited writes, fails with them, and keeps the call o
   t.same(await contents(db), { '!opening!k': '1', order: 'second' })
 })
 
+test('a loop of transactions that use no key lets the event loop run', async function (t) {
+  const db = newDatabase(t)
+  await db.open()
+  for (const step of [() => db.transact(() => {}), async () => (await db.transaction()).discard()]) {
+    const turn = { hasRun: false }
+    setImmediate(() => { turn.hasRun = true })
+    for (let steps = 0; !turn.hasRun && steps < 10000; steps++) await step()
+    t.ok(turn.hasRun)
+  }
+})
+
 test('each put of a transaction has its own expiry', async function (t) {
   const db = newDatabase(t)
   const lifetimes = { a: undefined, brief: 1, c: undefined, long: 3_600_000 }

@@ -5,6 +5,8 @@
 // rest wait here, in order. Thread-safe.
 #pragma once
 
+#include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -40,6 +42,10 @@ class HeldWrites {
     Return();
   }
 
+  // A write with a place has been told to go on waiting, or has succeeded. So the cluster works.
+  void NoteProgress(std::chrono::nanoseconds now) { progress_at_ = now; }
+  std::chrono::nanoseconds progress_at() const { return progress_at_; }
+
   void Return() FIRN_EXCLUDES(mutex_) {
     for (Callback next = NextWaiter(); next && !next(); next = NextWaiter()) {
     }
@@ -58,6 +64,7 @@ class HeldWrites {
     return next;
   }
 
+  std::atomic<std::chrono::nanoseconds> progress_at_{std::chrono::nanoseconds::min()};
   Mutex mutex_;
   std::size_t taken_ FIRN_GUARDED_BY(mutex_) = 0;
   std::deque<Callback> waiting_ FIRN_GUARDED_BY(mutex_);

@@ -246,6 +246,9 @@ void RetryLoop::Call::KeepPlace() {
   }
   const std::chrono::nanoseconds now = Now();
   const std::chrono::nanoseconds due = sent_at_ + HeldInterval(request_.size());
+  if (needs_place_) {
+    retry_loop_.held_writes_.NoteProgress(now);
+  }
   began_ = std::max(now, due);
   deadline_ = began_ + timeout();
   attempts_ = 0;  // A forwarding turn would end before the leader answers.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/calls/retry_call.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -75,7 +76,11 @@ void RetryLoop::Call::Cancel() {
 }
 
 std::chrono::nanoseconds RetryLoop::Call::ExpireIfQueued() {
-  if (const std::chrono::nanoseconds until = queued_until_; Now() < until) {
+  std::chrono::nanoseconds until = queued_until_;
+  if (awaits_place_) {
+    until = std::max(until, retry_loop_.held_writes_.progress_at() + timeout());
+  }
+  if (Now() < until) {
     return until;
   }
   if (Unpark()) {
@@ -169,19 +174,21 @@ void RetryLoop::Call::LogIn() {
   });
 }
 
-// The deadline limits this wait, and then starts anew.
+// The deadline starts anew with those of the writes ahead, so only an outage ends this wait.
 void RetryLoop::Call::TakePlace() {
   last_error_.Set("timed out behind other writes that wait for a transaction's hold",
                   rpc::Cause::kKeysHeld);
+  awaits_place_ = true;
   Queue([this] {
     retry_loop_.held_writes_.Take([self = shared_from_this()] {
       if (!self->Unpark()) {
         self->retry_loop_.OnCallFinished(*self);
         return false;
       }
+      self->awaits_place_ = false;
       self->has_place_ = true;
       self->last_error_.Set("");
-      self->began_ = self->Now();
+      self->began_ = std::max(self->began_, self->retry_loop_.held_writes_.progress_at());
       self->deadline_ = self->began_ + self->timeout();
       self->Prepare();
       return true;
@@ -289,6 +296,9 @@ void RetryLoop::Call::Deliver(Reply<Answer>&& reply) {
     sessions().Return(tag_);
   }
   if (std::exchange(has_place_, false)) {
+    if (reply || reply.error().kind == FailureKind::kConflict) {
+      retry_loop_.held_writes_.NoteProgress(Now());
+    }
     retry_loop_.held_writes_.Return();
   }
   if (done_) {

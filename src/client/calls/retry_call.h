@@ -103,6 +103,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   Reply<Answer> reply_{Answer()};
   CancelFlag is_cancelled_{false};
   std::atomic<bool> is_parked_{false};
+  std::atomic<bool> awaits_place_{false};
   std::atomic<std::chrono::nanoseconds> queued_until_{kNotQueued};
   std::uint64_t cluster_id_ = spec_.only_cluster.value_or(retry_loop_.cluster_id_.load());
   ClusterSearch search_;

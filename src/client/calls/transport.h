@@ -106,6 +106,8 @@ class Transport {
   virtual void CancelAll() = 0;
   // Sets the flag, and does the same for the requests that carry it. `was_sent` stays exact.
   virtual void Cancel(CancelFlag& flag) = 0;
+  // Grows while a long request or response is moving.
+  virtual std::uint64_t transfer_steps() const { return 0; }
 
   // Runs `start`, and then blocks until Notify(waiter). Meanwhile this thread may do the
   // transport's I/O, so requests and alarms that `start` creates involve no other thread.

@@ -64,6 +64,11 @@ class ClusterConnection final : public remote::Connection {
     return SubmitCommit(std::move(link), request, std::move(callback));
   }
 
+  std::uint64_t CountTransferSteps() override {
+    const Result<SharedLink> link = GetLink();
+    return link ? (**link)->transport().transfer_steps() : 0;
+  }
+
   Result<WriteOutcome> Settle(std::string_view write_id) override {
     FIRN_TRY_ASSIGN(const WriteId id, ParseWriteId(write_id));
     FIRN_TRY_ASSIGN(const SharedLink link, GetLink());

@@ -291,9 +291,20 @@ TEST_F(OperationQueueTest, LoneHeldWritesGiveUpTheirIds) {
       ASSERT_EQ(other.outcome, "1") << i;
     }
   }
+  cluster_->PassTime(30s);  // The timeout excludes the wait for a place, too.
   is_held = false;
   cluster_->PassTime(2s);
   EXPECT_EQ(applied_["busy"], 1'000);
+}
+
+TEST_F(OperationQueueTest, AnOutageEndsAllHeldWritesWithinOneTimeout) {
+  for (int i = 0; i < 2'000; ++i) {
+    Put("held");
+  }
+  cluster_->PassTime(10ms);
+  cluster_->serve = [](auto&&...) { return Step{.delay = 1h}; };
+  const Words outcomes = OutcomesAfter(12s);
+  EXPECT_EQ(std::ranges::count(outcomes, "pending"), 0);
 }
 
 TEST_F(OperationQueueTest, AColdOrHeldKeyDelaysNoOther) {

@@ -113,6 +113,7 @@ Result<void> Channel::Transfer() {
       context_.now >= backlog_.next_sample() && backlog_.Sample(socket_.get(), context_.now);
   if (session_.TakeProgress() || has_sent) {
     progress_at_ = context_.now;
+    ++context_.transfer_steps;
   }
   return {};
 }

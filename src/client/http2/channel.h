@@ -4,6 +4,7 @@
 // ClientSession. A failed channel ends its exchanges and is never reused. Not thread-safe.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <memory>
@@ -28,6 +29,7 @@ struct ChannelContext {
   ReadyList ready{};
   std::vector<char> read_buffer = std::vector<char>(std::size_t{64} << 10);
   Instant now{0};
+  std::atomic<std::uint64_t> transfer_steps{0};  // See Transport. Any thread may read it.
 };
 
 class Channel {

@@ -41,6 +41,8 @@ class ChannelPool {
   std::size_t exchange_count() const;
   bool has_readers() const { return !deadlines_.empty(); }
   Poller& poller() const { return *context_.poller; }  // Thread-safe.
+  // Thread-safe.
+  std::uint64_t transfer_steps() const { return context_.transfer_steps; }
 
  private:
   struct Node {

@@ -58,6 +58,7 @@ class Http2Transport final : public Transport,
              InterruptCheck is_interrupted) override {
     return loop_->Await(waiter, start, is_interrupted);
   }
+  std::uint64_t transfer_steps() const override { return loop_->transfer_steps(); }
   void Notify(Waiter& waiter) override { loop_->Notify(waiter); }
   void After(std::chrono::milliseconds delay, std::function<void()> wake) override {
     loop_->After(delay, std::move(wake));

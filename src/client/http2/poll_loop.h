@@ -44,6 +44,7 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   void WhenIdle(std::function<void()> task) FIRN_EXCLUDES(mutex_);
   void Notify(Waiter& waiter) FIRN_EXCLUDES(mutex_);
   void CancelAll() FIRN_EXCLUDES(mutex_);
+  std::uint64_t transfer_steps() const { return pool_.transfer_steps(); }
 
   // Cancels everything, and ends the background thread. A callback may call it.
   void Stop() FIRN_EXCLUDES(mutex_);

@@ -7,23 +7,29 @@ namespace firn::async {
 
 HoldRequests::Place::Place(std::shared_ptr<HoldRequests> queue, const void* database,
                            const KeySet& keys)
-    : queue_(std::move(queue)), key_(database, keys.FirstKey()) {
-  ++queue_->lines_[key_].places;
+    : queue_(std::move(queue)),
+      database_(database),
+      own_(queue_->databases_[database]),
+      key_(keys.FirstKey()) {
+  ++own_.lines[key_].places;
 }
 
 HoldRequests::Place::~Place() {
-  if (const auto line = queue_->lines_.find(key_); --line->second.places == 0) {
-    queue_->lines_.erase(line);
+  if (const auto line = own_.lines.find(key_); --line->second.places == 0) {
+    own_.lines.erase(line);
+  }
+  if (own_.lines.empty()) {
+    queue_->databases_.erase(database_);
   }
 }
 
 Task<void> HoldRequests::Place::AwaitTurn() {
-  const std::uint64_t outages = queue_->outages_;
-  FIRN_CO_TRY_ASSIGN(key_turn_, co_await queue_->lines_[key_].turns->Take());
-  if (queue_->outages_ == outages) {
-    FIRN_CO_TRY_ASSIGN(any_turn_, co_await queue_->all_->Take());
+  const std::uint64_t outages = own_.outages;
+  FIRN_CO_TRY_ASSIGN(key_turn_, co_await own_.lines[key_].turns->Take());
+  if (own_.outages == outages) {
+    FIRN_CO_TRY_ASSIGN(any_turn_, co_await own_.all->Take());
   }
-  if (queue_->outages_ != outages) {
+  if (own_.outages != outages) {
     key_turn_ = {};
     any_turn_ = {};
   }

@@ -13,7 +13,6 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include "base/task.h"
 #include "db/async/turns.h"
@@ -22,8 +21,10 @@
 namespace firn::async {
 
 class HoldRequests {
+  struct OfDatabase;
+
  public:
-  static constexpr std::size_t kRequestsMax = 128;
+  static constexpr std::size_t kRequestsMax = 128;  // For each database.
 
   // One request. Destroy it once it is granted or has failed.
   class Place {
@@ -36,13 +37,13 @@ class HoldRequests {
     Task<void> AwaitTurn();
     // The cluster has not answered. The requests that wait then leave at once, because each would
     // otherwise wait for the timeouts of all before it.
-    void NoteOutage() { ++queue_->outages_; }
+    void NoteOutage() { ++own_.outages; }
 
    private:
-    using Key = std::pair<const void*, std::string>;
-
     const std::shared_ptr<HoldRequests> queue_;
-    const Key key_;
+    const void* const database_;
+    OfDatabase& own_;
+    const std::string key_;
     Turns::Turn key_turn_;
     Turns::Turn any_turn_;
   };
@@ -53,9 +54,13 @@ class HoldRequests {
     std::size_t places = 0;
   };
 
-  std::map<std::pair<const void*, std::string>, Line> lines_;
-  const std::shared_ptr<Turns> all_ = std::make_shared<Turns>(kRequestsMax);
-  std::uint64_t outages_ = 0;
+  struct OfDatabase {
+    std::map<std::string, Line> lines;
+    std::shared_ptr<Turns> all = std::make_shared<Turns>(kRequestsMax);
+    std::uint64_t outages = 0;
+  };
+
+  std::map<const void*, OfDatabase> databases_;
 };
 
 }  // namespace firn::async

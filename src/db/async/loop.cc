@@ -32,14 +32,14 @@ const void* Body::holder() const {
 }
 
 // A forked child leaves the loop alone, because its threads and their locks are the parent's.
-Result<std::shared_ptr<Loop>> Loop::New(std::function<void()> signal) {
-  std::shared_ptr<Loop> loop(new Loop, [](Loop* own) {
+Result<std::shared_ptr<Loop>> Loop::New(LoopSetup setup) {
+  std::shared_ptr<Loop> loop(new Loop(setup.other_threads_max), [](Loop* own) {
     if (!own->mark_.is_inherited()) {
       own->Stop();
       delete own;
     }
   });
-  FIRN_TRY(loop->wakeups_.Open(std::move(signal)));
+  FIRN_TRY(loop->wakeups_.Open(std::move(setup.signal)));
   return loop;
 }
 

@@ -47,6 +47,15 @@ struct Body {
   const void* local_holder = nullptr;           // Likewise.
 };
 
+struct LoopSetup {
+  // Replaces the descriptor, for an event loop that has its own way to be woken. Any thread may
+  // call it until Stop returns. Such a loop must not use Run.
+  std::function<void()> signal{};
+  // For JobKind::kOther. A loop that serves many databases needs more, so that a cluster which is
+  // absent leaves some to the others.
+  std::size_t other_threads_max = 64;
+};
+
 class Loop : public std::enable_shared_from_this<Loop> {
  public:
   // The calls that start during its life belong to `body`, which may be null. So do those that
@@ -65,9 +74,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   };
 
   // Fails if the process has no descriptors left. The last owner calls Stop.
-  // `signal` replaces the descriptor, for an event loop that has its own way to be woken. Any
-  // thread may call it until Stop returns. Such a loop must not use Run.
-  static Result<std::shared_ptr<Loop>> New(std::function<void()> signal = nullptr);
+  static Result<std::shared_ptr<Loop>> New(LoopSetup setup = {});
 
   // Readable while RunDue has something to do.
   int descriptor() const { return wakeups_.descriptor(); }
@@ -160,7 +167,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     Done done_;
   };
 
-  Loop() = default;
+  explicit Loop(std::size_t other_threads_max) : workers_(other_threads_max) {}
   ~Loop() = default;
 
   Error Unusable() const;

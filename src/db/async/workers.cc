@@ -20,9 +20,8 @@ namespace {
 constexpr std::size_t kReadThreadsMax = 16;
 constexpr std::size_t kWriteThreadsMax = 32;
 constexpr std::size_t kHeldThreadsMax = 256;
-constexpr std::size_t kOtherThreadsMax = 64;
 
-ThreadGroup::Policy PolicyOf(JobKind kind) {
+ThreadGroup::Policy PolicyOf(JobKind kind, std::size_t other_threads_max) {
   switch (kind) {
     case JobKind::kRead: return {.name = "firn-reads", .threads_max = kReadThreadsMax};
     case JobKind::kWrite: return {.name = "firn-writes", .threads_max = kWriteThreadsMax};
@@ -31,7 +30,7 @@ ThreadGroup::Policy PolicyOf(JobKind kind) {
     case JobKind::kHold: return {.name = "firn-holds", .threads_max = HoldRequests::kRequestsMax};
     case JobKind::kOther: break;
   }
-  return {.name = "firn-calls", .threads_max = kOtherThreadsMax};
+  return {.name = "firn-calls", .threads_max = other_threads_max};
 }
 
 bool IsWrite(JobKind kind) {
@@ -41,7 +40,7 @@ bool IsWrite(JobKind kind) {
 }  // namespace
 
 struct Workers::Group {
-  explicit Group(JobKind kind) : threads(PolicyOf(kind), nullptr) {}
+  explicit Group(const ThreadGroup::Policy& policy) : threads(policy, nullptr) {}
 
   ThreadGroup::Strand jobs;
   ThreadGroup threads;
@@ -84,7 +83,7 @@ class Workers::Job final : public TaskRunner::Wait {
   std::atomic<bool> is_claimed_{false};
 };
 
-Workers::Workers() = default;
+Workers::Workers(std::size_t other_threads_max) : other_threads_max_(other_threads_max) {}
 Workers::~Workers() = default;
 
 Task<void> Workers::Run(JobKind kind, const std::function<void()>& work, const void* holder) {
@@ -113,7 +112,7 @@ Task<void> Workers::Run(JobKind kind, const std::function<void()>& work, const v
 // A group keeps its first thread, so only this step can fail for lack of threads.
 Result<void> Workers::Prepare(JobKind kind) {
   if (std::unique_ptr<Group>& group = groups_[static_cast<std::size_t>(kind)]; group == nullptr) {
-    auto started = std::make_unique<Group>(kind);
+    auto started = std::make_unique<Group>(PolicyOf(kind, other_threads_max_));
     FIRN_TRY(started->threads.Start(1));
     group = std::move(started);
   }

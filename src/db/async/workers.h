@@ -18,7 +18,7 @@ namespace firn::async {
 
 class Workers {
  public:
-  Workers();
+  explicit Workers(std::size_t other_threads_max);
   ~Workers();
 
   // See TaskRunner::RunOnWorker.
@@ -37,6 +37,7 @@ class Workers {
   Result<void> Prepare(JobKind kind);
   void Submit(std::shared_ptr<Job> job);
 
+  const std::size_t other_threads_max_;
   std::array<std::unique_ptr<Group>, 6> groups_;
   // A cancelled write that has begun may still be applied. Its caller has moved on, and may read
   // to learn the outcome. So later jobs wait until it has ended, as they do for a cluster's fence.

@@ -195,6 +195,8 @@ class Connection {
                                                          PendingRead::Callback callback) = 0;
   virtual Result<std::unique_ptr<PendingCommit>> StartCommit(const CommitRequest& request,
                                                              PendingCommit::Callback callback) = 0;
+  // Grows while a long request or response is moving, which tells a slow link from an outage.
+  virtual std::uint64_t CountTransferSteps() = 0;
   // See Database::Settle.
   virtual Result<WriteOutcome> Settle(std::string_view write_id) = 0;
   // Covers all keyspaces unless it has a scope. Does not wait for a change.

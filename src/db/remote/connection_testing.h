@@ -71,6 +71,7 @@ class ScriptedConnection : public Connection {
     return Ended<std::uint64_t>::Report(Commit(request), callback);
   }
 
+  std::uint64_t CountTransferSteps() override { return 0; }
   Result<WriteOutcome> Settle(std::string_view) override { return WriteOutcome::kForgotten; }
   Result<ChangePage> Changes(std::uint64_t, std::uint64_t, const std::optional<Span>&) override {
     return ChangePage{};

@@ -2,15 +2,17 @@
 // tests/cluster/nodejs_test.py starts the server, which takes at most 100 operations in a call.
 
 const { execFile } = require('child_process')
+const { randomBytes } = require('crypto')
 const { once } = require('events')
 const fs = require('fs')
 const net = require('net')
-const { pipeline } = require('stream')
+const { PassThrough, pipeline } = require('stream')
 const { setImmediate } = require('timers/promises')
 const { inspect, promisify } = require('util')
 const { Worker } = require('worker_threads')
 const test = require('tape')
 const { FirnLevel } = require('../..')
+const { kNativeDatabase } = require('../../lib/internal')
 const { failure, codeOf, contents, newPath } = require('../helpers')
 const { testFeatures } = require('../features')
 
@@ -144,7 +146,10 @@ function takeInterval (t) {
   const { setInterval } = globalThis
   t.teardown(() => { globalThis.setInterval = setInterval })
   let tick
-  globalThis.setInterval = (callback) => { tick = callback; return { unref () {} } }
+  globalThis.setInterval = (callback, interval) => {
+    tick = () => { for (let waited = 0; waited < 1000; waited += interval) callback() }
+    return { unref () {} }
+  }
   return () => tick()
 }
 
@@ -182,6 +187,44 @@ test('close waits for reads as long as the server answers', async function (t) {
   await first
   tick()
   t.is((await keys).length, 3000)
+  await closed
+})
+
+test('close awaits the reads of a healthy server, even if the program blocks its thread', async function (t) {
+  const db = await open(t)
+  await db.put('k', 'v')
+  const read = db.get('k')
+  const closed = db.close()
+  for (const end = performance.now() + 1100; performance.now() < end;);
+  t.is(await read, 'v')
+  await closed
+})
+
+test('close waits for a value that keeps arriving', async function (t) {
+  const value = randomBytes(1 << 20)
+  await (await open(t)).put('large', value, { valueEncoding: 'buffer' })
+  const { hostname, port } = new URL(FIRN_URL)
+  const answers = new PassThrough()
+  const proxy = net.createServer((client) => {
+    const server = net.connect(port, hostname)
+    pipeline(client, server, answers, () => {})
+    answers.on('data', chunk => client.write(chunk))
+    t.teardown(() => client.destroy())
+  }).listen(0, '127.0.0.1')
+  t.teardown(() => proxy.close())
+  await once(proxy, 'listening')
+  const db = new FirnLevel(FIRN_URL.replace(`${hostname}:${port}`, `127.0.0.1:${proxy.address().port}`))
+  await db.open()
+  const tick = takeInterval(t)
+  answers.pause()
+  const read = db.get('large', { valueEncoding: 'buffer' })
+  const closed = db.close()
+  const before = db[kNativeDatabase].answers()
+  while (answers.read(4096) === null) await setImmediate()
+  while (db[kNativeDatabase].answers() === before) await setImmediate()
+  tick()
+  answers.resume()
+  t.ok(value.equals(await read))
   await closed
 })
 
