@@ -23,10 +23,10 @@ class TaskRunner;
 template <typename T>
 class [[nodiscard]] Task {
  public:
+  // NOLINTNEXTLINE(readability-identifier-naming): the language chooses this name.
   class promise_type;
   using Handle = std::coroutine_handle<promise_type>;
 
-  // NOLINTNEXTLINE(readability-identifier-naming): the language chooses this name.
   class promise_type {
    public:
     Task get_return_object() { return Task(Handle::from_promise(*this)); }

@@ -469,9 +469,10 @@ class AsyncCluster : public AsyncTest {
   // Runs all calls to their end, and returns the number of requests in each round trip.
   std::vector<std::size_t> RoundTrips() {
     std::vector<std::size_t> sizes;
-    for (RunAllDue(); const std::size_t size = cluster_.RoundTrip(); RunAllDue()) {
-      sizes.push_back(size);
-    }
+    do {
+      RunAllDue();
+    } while (sizes.emplace_back(cluster_.RoundTrip()) > 0);
+    sizes.pop_back();
     return sizes;
   }
   void Fill(int count) {

@@ -150,7 +150,7 @@ class Actor {
   }
 
   void StartRead() {
-    Read(run_.calls, rows_, [this](auto check) {
+    Read(run_.calls, rows_, [this](const auto& check) {
       return [this, check](const auto& result) {
         check(result);
         End();
