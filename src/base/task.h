@@ -24,9 +24,6 @@ template <typename T>
 class [[nodiscard]] Task {
  public:
   // NOLINTNEXTLINE(readability-identifier-naming): the language chooses this name.
-  class promise_type;
-  using Handle = std::coroutine_handle<promise_type>;
-
   class promise_type {
    public:
     Task get_return_object() { return Task(Handle::from_promise(*this)); }
@@ -40,6 +37,7 @@ class [[nodiscard]] Task {
     std::coroutine_handle<> parent = std::noop_coroutine();  // Set once this task has suspended.
     std::optional<Result<T>> result;
   };
+  using Handle = std::coroutine_handle<promise_type>;
 
   Task(Task&& other) noexcept : handle_(std::exchange(other.handle_, {})) {}
   Task& operator=(Task&&) = delete;
