@@ -34,7 +34,8 @@ def _dev(tmp_path):
     (tmp_path / "tests/skips/expected.txt").write_text("# A comment.\n* one: runs elsewhere\n")
 
     def dev(commands, ctest="true", ci="", stand_ins=STAND_INS):
-        usual = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+        usual = {name: value for name, value in os.environ.items()
+                 if not name.startswith(("PYTEST_", "TEST_SECONDS"))}
         done = subprocess.run(["bash", "-c", f"source ./dev\n{stand_ins}\n{commands}"],
                               cwd=tmp_path, env={**usual, "CTEST": ctest, "CI": ci}, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
