@@ -16,6 +16,7 @@
 #include "client/database/errors.h"
 #include "client/database/member_snapshot.h"
 #include "client/database/requests.h"
+#include "client/database/response_scope.h"
 #include "client/database/responses.h"
 
 namespace firn::client {
@@ -69,6 +70,8 @@ class PendingOperation : public remote::Pending<T> {
       operation_->Cancel();
     }
   }
+
+  void Postpone(std::function<void()> rest) final { rest_of_callback_ = std::move(rest); }
 
  protected:
   ClusterLink& link() const { return **shared_; }
@@ -132,6 +135,16 @@ class PendingOperation : public remote::Pending<T> {
     if (callback_) {
       callback_(*this);
     }
+    if (!rest_of_callback_) {
+      return NoteEnd();
+    }
+    ResponseScope::AtEnd([this] {
+      rest_of_callback_();
+      NoteEnd();
+    });
+  }
+
+  void NoteEnd() {
     if (state_.exchange(State::kEnded) == State::kAwaited) {
       link().transport().Notify(waiter_);
     }
@@ -140,6 +153,7 @@ class PendingOperation : public remote::Pending<T> {
   const SharedLink shared_;
   OperationPtr operation_;
   Callback callback_;
+  std::function<void()> rest_of_callback_;
   std::optional<SnapshotName> release_;
   Result<ClusterLink::Answer> answer_{ClusterLink::Answer()};
   Waiter waiter_;

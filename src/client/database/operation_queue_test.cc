@@ -272,9 +272,8 @@ TEST_F(OperationQueueTest, ThousandsOfHeldWritesLeaveIdsForOthers) {
 }
 
 TEST_F(OperationQueueTest, LoneHeldWritesGiveUpTheirIds) {
-  bool is_held = true;
-  cluster_->serve = [&](const std::string& method, const OutgoingRequest& outgoing) {
-    if (is_held && outgoing.request.find("busy") != std::string::npos) {
+  cluster_->serve = [this](const std::string& method, const OutgoingRequest& outgoing) {
+    if (outgoing.request.find("busy") != std::string::npos) {
       Attempt held = FailsBecause(Reason::kOverloaded);
       held.detail.cause = rpc::Cause::kKeysHeld;
       held.detail.effect = rpc::Effect::kNotApplied;
@@ -292,9 +291,25 @@ TEST_F(OperationQueueTest, LoneHeldWritesGiveUpTheirIds) {
     }
   }
   cluster_->PassTime(30s);  // The timeout excludes the wait for a place, too.
-  is_held = false;
+  cluster_->serve = [this](const auto&... call) { return Serve(call...); };
   cluster_->PassTime(2s);
   EXPECT_EQ(applied_["busy"], 1'000);
+}
+
+TEST_F(OperationQueueTest, APostponedSignalFollowsAllOutcomesOfItsResponse) {
+  Words outcomes_at_signal;
+  const remote::CommitRequest commit{.mutations = {{.key = "k"}}};
+  const auto on_end = [&](remote::PendingCommit& pending) {
+    pending.Postpone([&] { outcomes_at_signal.push_back(submitted_.back().outcome); });
+  };
+  const auto first = connection_->StartCommit(commit, on_end).value();
+  Put("bb");
+  Put("last");
+  cluster_->PassTime(0ms);
+  const auto lone = connection_->StartCommit(commit, on_end).value();
+  lone->Send();
+  cluster_->PassTime(0ms);
+  EXPECT_EQ(outcomes_at_signal, (Words{"4", "4"}));
 }
 
 TEST_F(OperationQueueTest, AnOutageEndsAllHeldWritesWithinOneTimeout) {

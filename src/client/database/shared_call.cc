@@ -6,6 +6,7 @@
 
 #include "client/database/call_specs.h"
 #include "client/database/requests.h"
+#include "client/database/response_scope.h"
 
 namespace firn::client {
 
@@ -49,6 +50,7 @@ class SharedCall::Flight {
 
   void OnResponse(const std::string& bytes) {
     const ExchangeResponse response = DecodeExchangeResponse(bytes);
+    const ResponseScope scope;
     for (Departure& departure : departures_) {
       if (!departure.done) {
         continue;

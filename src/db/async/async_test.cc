@@ -426,6 +426,7 @@ class SlowConnection final : public remote::ScriptedConnection {
       std::ranges::move(std::exchange(connection->queued_, {}),
                         std::back_inserter(connection->sent_));
     }
+    void Postpone(std::function<void()> rest) override { rest(); }
     void Cancel() override { (*end)(Error{ErrorCode::kUnavailable}); }
     Result<T> Take() override { return *std::move(outcome); }
     Result<T> Await() override {

@@ -123,7 +123,12 @@ class Loop : public std::enable_shared_from_this<Loop> {
     explicit Call(Loop& loop) : loop_(loop) {}
 
     bool is_cancelled() const final { return is_cancelled_; }
-    void Wake() final { loop_.wakeups_.Add(id_); }
+    void Wake() final {
+      if (const std::function<void()> signal = WakeWithoutSignal()) {
+        signal();
+      }
+    }
+    std::function<void()> WakeWithoutSignal() final { return loop_.wakeups_.Add(id_); }
     void WakeHere() final { loop_.MakeReady(id_); }
     void WakeAfterNewCalls() final { loop_.Enqueue(id_); }
     Task<void> RunOnWorker(JobKind kind, const std::function<void()>& job,

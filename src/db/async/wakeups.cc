@@ -30,15 +30,13 @@ Result<void> Wakeups::Open(std::function<void()> signal) {
 }
 
 // A byte that arrives after the turn which it was meant for causes one empty turn.
-void Wakeups::Add(std::uint64_t call) {
-  {
-    const MutexLock lock(mutex_);
-    woken_.push_back(call);
-    if (std::exchange(needs_no_signal_, true)) {
-      return;
-    }
+std::function<void()> Wakeups::Add(std::uint64_t call) {
+  const MutexLock lock(mutex_);
+  woken_.push_back(call);
+  if (std::exchange(needs_no_signal_, true)) {
+    return nullptr;
   }
-  Send();
+  return [this] { Send(); };
 }
 
 void Wakeups::Signal() {

@@ -23,7 +23,8 @@ class Wakeups {
   void UsePipe() { uses_pipe_ = true; }
   int descriptor() const { return read_end_.get(); }
 
-  void Add(std::uint64_t call) FIRN_EXCLUDES(mutex_);
+  // The caller must call the result soon, unless it is null. That makes the descriptor readable.
+  [[nodiscard]] std::function<void()> Add(std::uint64_t call) FIRN_EXCLUDES(mutex_);
   // Makes the descriptor readable.
   void Signal() FIRN_EXCLUDES(mutex_);
   // Begins a turn. Until Rearm, wake-ups make no system call.

@@ -163,6 +163,9 @@ class Pending {
   virtual void Send() = 0;
   // Ends it at once, like an interrupt, unless it has ended. Thread-safe.
   virtual void Cancel() = 0;
+  // For the callback, at most once. Its `rest` runs after the callbacks of all outcomes that have
+  // arrived with this one, and the destructor waits for that too.
+  virtual void Postpone(std::function<void()> rest) = 0;
   // Decodes the outcome. Call it at most once, and not before the callback.
   virtual Result<T> Take() = 0;
   // Blocks like Connection::Read until it has ended, and takes the outcome. Call Send first.

@@ -112,6 +112,7 @@ class ScriptedConnection : public Connection {
     }
     explicit Ended(Result<T> outcome) : outcome_(std::move(outcome)) {}
     void Send() override {}
+    void Postpone(std::function<void()> rest) override { rest(); }
     void Cancel() override {}
     Result<T> Await() override { return Take(); }
     Result<T> Take() override { return std::move(outcome_); }

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <coroutine>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <type_traits>
 #include <utility>
@@ -23,9 +24,13 @@ class InFlight final : TaskRunner::Wait {
   // The request must outlive this object.
   template <typename Request>
   Result<void> Start(Connection& connection, const Request& request) {
-    const auto on_end = [this](Pending<T>&) {
-      if (state_.exchange(State::kEnded) == State::kAwaited) {
-        runner_->Wake();
+    // An event loop that woke at the first outcome of a response would split the next requests.
+    const auto on_end = [this](Pending<T>& pending) {
+      if (state_.exchange(State::kEnded) != State::kAwaited) {
+        return;
+      }
+      if (std::function<void()> signal = runner_->WakeWithoutSignal()) {
+        pending.Postpone(std::move(signal));
       }
     };
     if constexpr (std::is_same_v<Request, ReadRequest>) {

@@ -29,7 +29,7 @@ inline Error CancelledCall() {
   return {ErrorCode::kUnavailable, "the call was cancelled, and has written nothing"};
 }
 
-// Runs one call. Only Wake is thread-safe.
+// Runs one call. Only Wake and WakeWithoutSignal are thread-safe.
 class TaskRunner {
  public:
   // What a sleeping task waits for.
@@ -52,6 +52,8 @@ class TaskRunner {
   // Suspends the task until the one wake-up that belongs to this sleep, which may have come before.
   auto Sleep(Wait& wait) { return Sleeping{{}, *this, wait}; }
   virtual void Wake() = 0;
+  // Like Wake, but the runner may sleep on until the result is called, unless that is null.
+  virtual std::function<void()> WakeWithoutSignal() = 0;
   // Like Wake, on the runner's own thread. The task continues in the same turn.
   virtual void WakeHere() = 0;
   // Like WakeHere, but the calls that have been made so far begin first.
