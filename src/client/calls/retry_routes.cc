@@ -40,7 +40,8 @@ void RetryLoop::UpdateEndpoints(const EndpointsUpdate& update) {
                            .endpoint = address,
                            .timeout = kProbeTimeout,
                            .may_forward = true,
-                           .may_precede_settings = options_.tls.is_on || options_.token.empty()},
+                           .may_precede_settings = options_.tls.is_on || options_.token.empty(),
+                           .is_timed = true},
                           std::bind_front(&RetryLoop::OnProbeEnded, this, address));
   }
 }

@@ -3,7 +3,7 @@
 // The client's I/O interfaces: Transport makes a single attempt, and Alarms provides timers.
 // Production uses client/http2; tests use scripts and virtual time. Both are thread-safe and run
 // each callback exactly once, without a lock: inline, on their own thread, or on any thread that is
-// inside Await or cancels something. A callback must not block.
+// inside Await or PollOnce, or cancels something. A callback must not block.
 #pragma once
 
 #include <atomic>
@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/rpc_code.h"
+#include "base/socket_watcher.h"
 #include "client/calls/error_detail.h"
 
 namespace firn::client {
@@ -68,6 +69,8 @@ struct OutgoingRequest {
   bool may_precede_settings = false;
   // The attempt succeeds, without a response, as soon as the socket has taken the request.
   bool ends_when_sent = false;
+  // Its duration measures the network, so its response must not wait for a busy event loop.
+  bool is_timed = false;
 };
 inline constexpr std::chrono::milliseconds kOverdueCheckInterval{50};
 // In effect no limit, for an attempt that only silence should end.
@@ -119,6 +122,12 @@ class Transport {
                      InterruptCheck is_interrupted) = 0;
   // The waiter may be destroyed as soon as its Await has returned true.
   virtual void Notify(Waiter& waiter) = 0;
+  // For an event loop. Runs `start`, and then may do the I/O that is possible without blocking.
+  // Unless `watcher` is null, the transport may ask it to wait for the responses.
+  virtual void PollOnce(const std::function<void()>& start,
+                        const std::shared_ptr<SocketWatcher>& /*watcher*/) {
+    start();
+  }
 };
 
 class Alarms {

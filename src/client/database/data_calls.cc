@@ -61,6 +61,12 @@ class PendingOperation : public remote::Pending<T> {
     }
   }
 
+  void SendFromLoop(const std::shared_ptr<SocketWatcher>& watcher) final {
+    if (!shared_->is_inherited()) {
+      link().transport().PollOnce([this] { link().SendSubmitted(); }, watcher);
+    }
+  }
+
   Result<T> Await() final {
     return AwaitAfter([] {});
   }

@@ -69,6 +69,10 @@ bool Channel::CheckUsable(Instant failed_at) {
 }
 
 void Channel::Advance() {
+  if (is_idle()) {
+    is_retired_ = is_retired_ || context_.now - heard_at_ >= kIdleTimeMax;
+    return;
+  }
   if (!socket_.valid() && !is_retired_) {
     Dial();
   }
@@ -228,11 +232,21 @@ void Channel::Watch() const {
   if (!socket_.valid()) {
     return dialer_.Watch(poller);
   }
+  if (is_idle()) {
+    return;
+  }
   poller.Watch(socket_.get(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
   poller.WakeAt(std::min(backlog_.next_sample(), SilenceCheckAt()));
   if (!session_.is_established()) {
     poller.WakeAt(heard_at_ + connect_timeout_);
   }
+}
+
+bool Channel::LeaveTo(SocketWatcher& watcher,
+                      const std::weak_ptr<SocketWatcher::Owner>& owner) const {
+  return is_idle() ||
+         (socket_.valid() && session_.is_established() &&
+          watcher.Watch(socket_.get(), has_output() ? POLLIN | POLLOUT : POLLIN, owner));
 }
 
 void Channel::TimeOut(Exchange& exchange) {

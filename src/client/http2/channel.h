@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "base/socket_watcher.h"
 #include "client/http2/client_session.h"
 #include "client/http2/dialer.h"
 #include "client/http2/send_backlog.h"
@@ -44,6 +45,8 @@ class Channel {
   // Does the I/O that is possible without blocking.
   void Advance();
   void Watch() const;
+  // Like Watch, for an event loop. Returns false while dialing, which has timers of its own.
+  bool LeaveTo(SocketWatcher& watcher, const std::weak_ptr<SocketWatcher::Owner>& owner) const;
   // Ends an exchange whose deadline has passed.
   void TimeOut(Exchange& exchange);
   // Ends an exchange whose caller no longer waits for it.
@@ -57,6 +60,11 @@ class Channel {
 
  private:
   bool accepts_requests() const { return !is_retired_ && session_.accepts_requests(); }
+  bool has_output() const { return !output_.empty() || session_.has_output(); }
+  // An idle channel costs the rounds of the others nothing. CheckUsable reads what it has missed.
+  bool is_idle() const {
+    return session_.is_established() && session_.exchange_count() == 0 && !has_output();
+  }
   void Dial();
   Result<void> Transfer();
   // When CheckSilence must next run.

@@ -96,12 +96,21 @@ bool ChannelPool::RunRound(std::vector<PoolCommand>& commands, bool waits_if_idl
   return is_signalled;
 }
 
+bool ChannelPool::LeaveTo(SocketWatcher& watcher,
+                          const std::weak_ptr<SocketWatcher::Owner>& owner) const {
+  return context_.ready.empty() && timed_readers_ == 0 &&
+         std::ranges::all_of(channels_, [&](const OpenChannel& open) {
+           return open.channel->LeaveTo(watcher, owner);
+         });
+}
+
 void ChannelPool::Run(PoolCommand& command) {
   const ExchangePtr& exchange = command.exchange;
   if (command.reader) {
     FIRN_CHECK(!exchange->reader);
     exchange->reader = std::move(command.reader);
     exchange->read_at = context_.now;
+    timed_readers_ += exchange->outgoing.is_timed ? 1 : 0;
     const Instant due = InstantAfter(context_.now, command.timeout);
     exchange->deadline =
         exchange->is_streaming
@@ -228,6 +237,7 @@ bool ChannelPool::CallReaders() {
     has_called = PassOnResponses(*exchange) || has_called;
     if (exchange->reader && exchange->has_result()) {
       deadlines_.erase(exchange->timer);
+      timed_readers_ -= exchange->outgoing.is_timed ? 1 : 0;
       std::exchange(exchange->reader, nullptr)(TakeResult(*exchange));
       has_called = true;
     }

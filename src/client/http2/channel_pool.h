@@ -38,6 +38,9 @@ class ChannelPool {
   // It does not wait if it has called a reader. Returns true if a signal ended the wait.
   bool RunRound(std::vector<PoolCommand>& commands, bool waits_if_idle);
 
+  // Between rounds, lets the watcher wait for the sockets. Returns false if that would not do.
+  bool LeaveTo(SocketWatcher& watcher, const std::weak_ptr<SocketWatcher::Owner>& owner) const;
+
   std::size_t exchange_count() const;
   bool has_readers() const { return !deadlines_.empty(); }
   Poller& poller() const { return *context_.poller; }  // Thread-safe.
@@ -76,6 +79,7 @@ class ChannelPool {
   std::map<std::string, Node> nodes_;
   std::vector<OpenChannel> channels_;
   Deadlines deadlines_;  // Lists each exchange that has a reader.
+  int timed_readers_ = 0;
   ReadyList delivering_;
   bool is_cancelled_ = false;
 };

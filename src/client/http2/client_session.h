@@ -61,6 +61,8 @@ class ClientSession {
   bool TakeProgress() { return std::exchange(has_progress_, false); }
 
   bool is_established() const { return is_established_; }
+  // Whether Produce has frames other than those of new requests.
+  bool has_output() const { return nghttp2_session_want_write(session_) != 0; }
   bool accepts_requests() const;
   std::size_t exchange_count() const { return queue_.size() + streams_.size(); }
 

@@ -31,6 +31,7 @@ class Http2Stream final : public ResponseStream {
 
 class Http2Transport final : public Transport,
                              public Alarms,
+                             public SocketWatcher::Owner,
                              public std::enable_shared_from_this<Http2Transport> {
  public:
   explicit Http2Transport(std::shared_ptr<http2::PollLoop> loop) : loop_(std::move(loop)) {}
@@ -57,6 +58,13 @@ class Http2Transport final : public Transport,
   bool Await(Waiter& waiter, const std::function<void()>& start,
              InterruptCheck is_interrupted) override {
     return loop_->Await(waiter, start, is_interrupted);
+  }
+  void PollOnce(const std::function<void()>& start,
+                const std::shared_ptr<SocketWatcher>& watcher) override {
+    loop_->PollOnce(start, watcher, weak_from_this());
+  }
+  void OnSocketReady(const std::shared_ptr<SocketWatcher>& watcher) override {
+    PollOnce([] {}, watcher);
   }
   std::uint64_t transfer_steps() const override { return loop_->transfer_steps(); }
   void Notify(Waiter& waiter) override { loop_->Notify(waiter); }

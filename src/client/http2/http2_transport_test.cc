@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -16,11 +17,14 @@
 #include <thread>
 
 #include "base/check.h"
+#include "base/platform.h"
 #include "base/random.h"
 #include "client/calls/retry_loop.h"
 #include "client/http2/frames_testing.h"
+#include "client/http2/loop_visits.h"
 #include "client/http2/send_backlog.h"
 #include "env/posix_descriptor.h"
+#include "env/socket_set.h"
 
 namespace firn::client::http2::http2_transport_test {
 namespace {
@@ -208,6 +212,17 @@ TEST_F(Http2Client, ReplacesAConnectionThatClosedWhileIdle) {
     EXPECT_EQ(call.get().response, "a");
     peer.Write(frames::Frame(NGHTTP2_PING, 0, 0, "12345678"));
     clock->Advance(1s);
+  }
+}
+
+// No round reads it, and its address may never be used again.
+TEST_F(Http2Client, ClosesAConnectionThatStaysIdle) {
+  auto call = Call("a");
+  const Peer peer = Accept();
+  peer.Echo();
+  call.get();
+  Advance(55s);
+  for (char byte = 0; ::recv(peer.socket.get(), &byte, 1, 0) != 0;) {
   }
 }
 
@@ -515,6 +530,158 @@ TEST_F(Http2Client, ACallbackMayDestroyTheTransport) {
   deps = {};
   Accept().Echo();
   has_fired.wait();
+}
+
+// The clock stands still unless a test moves it, so a missed event is a hang.
+class Http2EventLoop : public Http2Client {
+ public:
+  struct Outcome {
+    std::string response;
+    std::thread::id thread;
+  };
+
+  void SetUp() override {
+    if (IsPortableForm()) {
+      GTEST_SKIP() << "only Linux has epoll";
+    }
+    auto call = Call("connect");
+    peer = Accept();
+    peer.Echo();
+    call.get();
+  }
+
+  std::shared_ptr<posix::SocketSet> NewLoop() const {
+    return posix::SocketSet::Around(listener.get());  // No further client connects.
+  }
+  std::future<Outcome> Send(OutgoingRequest request,
+                            const std::shared_ptr<SocketWatcher>& watcher) const {
+    const auto outcome = std::make_shared<std::promise<Outcome>>();
+    const auto done = [outcome](const Attempt& attempt) {
+      outcome->set_value({attempt.response, std::this_thread::get_id()});
+    };
+    deps.transport->PollOnce([&] { deps.transport->Send(std::move(request), done); }, watcher);
+    return outcome->get_future();
+  }
+  bool IsReadable(int timeout_ms) const {
+    pollfd watched{.fd = loop->descriptor(), .events = POLLIN, .revents = 0};
+    return ::poll(&watched, 1, timeout_ms) == 1;
+  }
+  Outcome RunUntil(std::future<Outcome> outcome) const {
+    while (outcome.wait_for(0s) != std::future_status::ready) {
+      IsReadable(10);  // The background thread may have had the last round.
+      loop->ServeReady();
+    }
+    return outcome.get();
+  }
+
+  Peer peer;
+  std::shared_ptr<posix::SocketSet> loop = NewLoop();
+};
+
+TEST_F(Http2EventLoop, DoesItsOwnIo) {
+  for (const std::string text : {"a", "b"}) {
+    auto call = Send(Request(text), loop);
+    EXPECT_FALSE(IsReadable(0));
+    peer.Echo();
+    EXPECT_TRUE(IsReadable(0));
+    const Outcome outcome = RunUntil(std::move(call));
+    EXPECT_EQ(outcome.response, text);
+    EXPECT_EQ(outcome.thread, std::this_thread::get_id());
+    EXPECT_FALSE(IsReadable(0));
+  }
+}
+
+TEST_F(Http2EventLoop, FinishesTransfersThatExceedAllBuffersAndWindows) {
+  const std::string large(2 * ClientSession::kStreamWindowBytes, 'x');
+  const std::jthread server([&] {
+    peer.Write(frames::Frame(NGHTTP2_WINDOW_UPDATE, 0, 0, frames::Word(large.size())));
+    const std::size_t stream = peer.Await(NGHTTP2_HEADERS).first;
+    peer.Write(frames::Frame(NGHTTP2_WINDOW_UPDATE, 0, stream, frames::Word(large.size())));
+    for (std::size_t bytes = 0; bytes < large.size() + rpc::kMessagePrefixBytes;) {
+      bytes += peer.Await(NGHTTP2_DATA).second.size();
+    }
+    peer.Write(frames::Head(stream));
+    const std::string message = frames::Message(large);
+    constexpr std::size_t kFrameBytes = 16 << 10;
+    std::size_t window = ClientSession::kStreamWindowBytes;
+    for (std::size_t at = 0; at < message.size(); at += kFrameBytes) {
+      if (at + kFrameBytes > window) {
+        window += rpc::DecodeMessageLength('\0' + peer.Await(NGHTTP2_WINDOW_UPDATE).second);
+      }
+      peer.Write(frames::Data(stream, message.substr(at, kFrameBytes)));
+    }
+    peer.Write(frames::Ok(stream));
+  });
+  EXPECT_EQ(RunUntil(Send(Request(large), loop)).response.size(), large.size());
+}
+
+TEST_F(Http2EventLoop, TheBackgroundThreadTakesOverFromOneThatIsBusyOrGone) {
+  for (const bool is_gone : {false, true}) {
+    auto call = Send(Request("a"), loop);
+    if (is_gone) {
+      loop = nullptr;
+    }
+    peer.Echo();
+    clock->Advance(LoopVisits::kAbsenceMax);
+    EXPECT_EQ(call.get().response, "a");
+  }
+}
+
+TEST_F(Http2EventLoop, GetsTheSocketsBackFromTheBackgroundThread) {
+  auto slow = Send(Request("slow"), loop);
+  peer.Await(NGHTTP2_DATA);
+  clock->Advance(LoopVisits::kAbsenceMax);
+  peer.Write(frames::Frame(NGHTTP2_PING, 0, 0, "12345678"));
+  peer.Await(NGHTTP2_PING);
+  // An answer may come before the background thread has left its round.
+  for (std::thread::id thread; thread != std::this_thread::get_id();) {
+    auto call = Send(Request("a"), loop);
+    peer.Echo();
+    thread = RunUntil(std::move(call)).thread;
+  }
+}
+
+TEST_F(Http2EventLoop, ABlockingCallerDoesNotWaitForIt) {
+  auto call = Send(Request("a"), loop);
+  const std::size_t stream = peer.Await(NGHTTP2_DATA).first;
+  auto blocking = Call("b");
+  peer.Echo();
+  EXPECT_EQ(blocking.get().response, "b");
+  peer.Write(frames::Response(stream, "a"));
+  EXPECT_EQ(RunUntil(std::move(call)).response, "a");
+}
+
+TEST_F(Http2EventLoop, OneOfSeveralDelaysNoOther) {
+  const std::shared_ptr<SocketWatcher> other = NewLoop();
+  auto first = Send(Request("a"), other);
+  auto second = Send(Request("b"), loop);
+  peer.Echo();
+  peer.Echo();
+  EXPECT_EQ(first.get().response, "a");
+  EXPECT_EQ(second.get().response, "b");
+  clock->Advance(LoopVisits::kSharingTime);
+  for (std::thread::id thread; thread != std::this_thread::get_id();) {
+    auto call = Send(Request("c"), loop);
+    peer.Echo();
+    thread = RunUntil(std::move(call)).thread;
+  }
+}
+
+TEST_F(Http2EventLoop, ATimedRequestDoesNotWaitForIt) {
+  OutgoingRequest probe = Request("a");
+  probe.is_timed = true;
+  auto call = Send(probe, loop);
+  peer.Echo();
+  EXPECT_EQ(call.get().response, "a");
+}
+
+TEST_F(Http2EventLoop, ItsEventMayComeAfterTheTransportHasEnded) {
+  auto call = Send(Request("a"), loop);
+  peer.Echo();
+  deps = {};
+  call.get();
+  loop->ServeReady();
+  EXPECT_FALSE(IsReadable(0));
 }
 
 }  // namespace

@@ -119,6 +119,23 @@ bool PollLoop::Await(Waiter& waiter, const std::function<void()>& start,
   }
 }
 
+void PollLoop::PollOnce(const std::function<void()>& start,
+                        const std::shared_ptr<SocketWatcher>& watcher,
+                        std::weak_ptr<SocketWatcher::Owner> owner) {
+  {
+    const Presence calling(*this, Presence::kCalling);
+    start();
+    const MutexLock lock(mutex_);
+    visits_.Note(watcher, clock_->Now());
+    owner_ = std::move(owner);
+    if (!is_polling_) {
+      Poll(Instant(0), false);
+    }
+  }
+  const MutexLock lock(mutex_);
+  Dispatch();
+}
+
 // If an InterruptCheck forks, the child must neither wait for threads that only the parent has, nor
 // for a lock that one of them holds. It has one thread, so it can read without the lock.
 bool PollLoop::NoteOrphaning() {
@@ -218,6 +235,7 @@ void PollLoop::Notify(Waiter& waiter) {
 
 bool PollLoop::Poll(Instant until, bool waits_if_idle) noexcept {
   is_polling_ = true;
+  is_watched_ = false;
   has_notified_ = false;
   RunIdleTasks();
   running_.swap(commands_);
@@ -288,7 +306,8 @@ bool PollLoop::HasBackgroundWork() const {
       (HasQueuedWork() || (!alarms_.empty() && NextAlarm() <= clock_->Now()))) {
     return true;
   }
-  return pool_.exchange_count() + commands_.size() > callers_;
+  return pool_.exchange_count() + commands_.size() > callers_ &&
+         (!is_watched_ || clock_->Now() >= NextTakeover());
 }
 
 // A caller that is awake will poll or hand over in turn.
@@ -304,7 +323,9 @@ bool PollLoop::HandOver() {
     successor->Set();
     return true;
   }
-  if (is_stopping_ || (!HasBackgroundWork() && NextAlarm() >= background_wakes_at_)) {
+  OfferSocketsToWatcher();
+  if (is_stopping_ ||
+      (!HasBackgroundWork() && std::min(NextAlarm(), NextTakeover()) >= background_wakes_at_)) {
     return true;
   }
   background_wakeup_.NotifyOne();
@@ -314,12 +335,24 @@ bool PollLoop::HandOver() {
              .has_value();
 }
 
+void PollLoop::OfferSocketsToWatcher() {
+  if (!visits_.has_watcher() || is_watched_ || is_polling_ || callers_ > 0 || HasQueuedWork() ||
+      pool_.exchange_count() == 0) {
+    return;
+  }
+  if (const std::shared_ptr<SocketWatcher> watcher = visits_.WatcherAt(clock_->Now())) {
+    is_watched_ = pool_.LeaveTo(*watcher, owner_);
+  }
+}
+
 void PollLoop::ServeInBackground() {
   const MutexLock lock(mutex_);
   for (;;) {
     const Instant now = clock_->Now();
+    OfferSocketsToWatcher();
     if (HasBackgroundWork()) {
-      Poll(kNever, false);
+      const bool only_sends = HasQueuedWork() && visits_.WatcherAt(now) != nullptr;
+      Poll(only_sends ? Instant(0) : kNever, false);
       continue;
     }
     if (is_stopping_) {
@@ -327,6 +360,9 @@ void PollLoop::ServeInBackground() {
     }
     // An alarm that is already due belongs to a caller.
     background_wakes_at_ = NextAlarm() > now ? NextAlarm() : kNever;
+    if (NextTakeover() > now) {
+      background_wakes_at_ = std::min(background_wakes_at_, NextTakeover());
+    }
     HandOver();
     background_wakes_at_ == kNever ? background_wakeup_.Wait(mutex_)
                                    : background_wakeup_.WaitFor(mutex_, background_wakes_at_ - now);

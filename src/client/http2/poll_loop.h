@@ -10,6 +10,9 @@
 // successor. The background thread polls only for work that no caller waits for. It waits for
 // alarms without polling, so a distant alarm does not take the sockets from callers.
 //
+// An event loop polls for one round in PollOnce. While it returns regularly (LoopVisits), it
+// watches the sockets between rounds, and the background thread only stands by.
+//
 // Idle tasks run just before a round. Among many callers, the loop is not idle until those that it
 // has woken are running, because most of them bring another request. The callers that wait for the
 // same idle tasks sleep on one event, so one system call wakes them all.
@@ -26,6 +29,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "client/http2/channel_pool.h"
+#include "client/http2/loop_visits.h"
 #include "env/one_shot_event.h"
 #include "env/owned_thread.h"
 
@@ -41,6 +45,8 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   void After(std::chrono::milliseconds delay, std::function<void()> wake) FIRN_EXCLUDES(mutex_);
   bool Await(Waiter& waiter, const std::function<void()>& start, InterruptCheck is_interrupted)
       FIRN_EXCLUDES(mutex_);
+  void PollOnce(const std::function<void()>& start, const std::shared_ptr<SocketWatcher>& watcher,
+                std::weak_ptr<SocketWatcher::Owner> owner) FIRN_EXCLUDES(mutex_);
   void WhenIdle(std::function<void()> task) FIRN_EXCLUDES(mutex_);
   void Notify(Waiter& waiter) FIRN_EXCLUDES(mutex_);
   void CancelAll() FIRN_EXCLUDES(mutex_);
@@ -79,10 +85,14 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   bool NoteOrphaning() FIRN_NO_THREAD_SAFETY_ANALYSIS;
   // Finds a thread for the remaining work. Returns false if the system refuses to start one.
   bool HandOver() FIRN_REQUIRES(mutex_);
+  void OfferSocketsToWatcher() FIRN_REQUIRES(mutex_);
   void ServeInBackground() FIRN_EXCLUDES(mutex_);
   bool HasActiveThread() const FIRN_REQUIRES(mutex_);
   bool HasBackgroundWork() const FIRN_REQUIRES(mutex_);
   Instant NextAlarm() const FIRN_REQUIRES(mutex_);
+  Instant NextTakeover() const FIRN_REQUIRES(mutex_) {
+    return is_watched_ ? visits_.takeover_at() : kNever;
+  }
 
   const std::shared_ptr<const Clock> clock_;
   const ProcessMark mark_;
@@ -109,6 +119,10 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   std::size_t waking_ FIRN_GUARDED_BY(mutex_) = 0;        // Former sleepers that have not run yet.
   bool is_cancelled_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_stopping_ FIRN_GUARDED_BY(mutex_) = false;
+
+  LoopVisits visits_ FIRN_GUARDED_BY(mutex_);
+  std::weak_ptr<SocketWatcher::Owner> owner_ FIRN_GUARDED_BY(mutex_);
+  bool is_watched_ FIRN_GUARDED_BY(mutex_) = false;  // By an event loop, since the last round.
 
   OwnedThread background_;  // Started under the mutex.
   ConditionVariable background_wakeup_;

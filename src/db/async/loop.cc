@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/async/loop.h"
 
+#include <algorithm>
 #include <forward_list>
 #include <optional>
 
@@ -191,14 +192,23 @@ void Loop::EndTurn() {
   if (mark_.is_inherited()) {
     return;
   }
+  SendRequests();
+  is_signalled_ = (!started_.empty() && cancelled_commits_ == 0) || !ready_.empty();
+  wakeups_.Rearm(is_signalled_);
+}
+
+void Loop::SendRequests() {
+  std::vector<const void*> connections{nullptr};
   for (const CallId id : slept_) {
-    if (const Call* const call = Find(id); call != nullptr && call->wait_ != nullptr) {
-      call->wait_->OnEndOfTurn();
+    const Call* const call = Find(id);
+    const void* const connection =
+        call != nullptr && call->wait_ != nullptr ? call->wait_->connection() : nullptr;
+    if (std::ranges::find(connections, connection) == connections.end()) {
+      connections.push_back(connection);
+      call->wait_->OnEndOfTurn(wakeups_.watcher());
     }
   }
   slept_.clear();
-  is_signalled_ = (!started_.empty() && cancelled_commits_ == 0) || !ready_.empty();
-  wakeups_.Rearm(is_signalled_);
 }
 
 void Loop::Call::Suspend(std::coroutine_handle<> task, Wait& wait) {

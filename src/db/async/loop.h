@@ -184,6 +184,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   void RunReady();
   static void Resume(Call& call) noexcept;
   void EndTurn();
+  void SendRequests();
   void SignalUnlessRunning();
 
   const ProcessMark mark_;

@@ -26,6 +26,9 @@ Result<void> Wakeups::Open(std::function<void()> signal) {
       ::fcntl(read_end_.get(), F_SETFL, O_NONBLOCK) != 0) {
     return posix::SystemError("open", "a pipe for asynchronous calls", errno);
   }
+  if (uses_pipe_) {
+    sockets_ = posix::SocketSet::Around(read_end_.get());
+  }
   return {};
 }
 
@@ -50,8 +53,14 @@ void Wakeups::Signal() {
 }
 
 void Wakeups::TakeAll(std::deque<std::uint64_t>& ready) {
+  {
+    const MutexLock lock(mutex_);
+    needs_no_signal_ = true;
+  }
+  if (sockets_ != nullptr) {
+    sockets_->ServeReady();
+  }
   const MutexLock lock(mutex_);
-  needs_no_signal_ = true;
   ready.insert(ready.end(), woken_.begin(), woken_.end());
   woken_.clear();
 }
@@ -73,7 +82,7 @@ void Wakeups::Rearm(bool has_own_work) {
 }
 
 void Wakeups::Await() const {
-  pollfd watched{.fd = read_end_.get(), .events = POLLIN, .revents = 0};
+  pollfd watched{.fd = descriptor(), .events = POLLIN, .revents = 0};
   ::poll(&watched, 1, -1);
 }
 

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The calls that other threads have woken, and the pipe that tells an event loop about them. A
-// burst of wake-ups costs one write. Add is thread-safe, and only the loop's thread calls the rest.
+// The calls that have been woken, and the descriptor that tells an event loop about them and about
+// its clients' sockets. A burst of wake-ups from other threads costs one write to a pipe. Add is
+// thread-safe, and only the loop's thread calls the rest.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <vector>
 
 #include "base/mutex.h"
 #include "env/posix_descriptor.h"
+#include "env/socket_set.h"
 #include "firn/result.h"
 
 namespace firn::async {
@@ -21,13 +24,14 @@ class Wakeups {
   // `signal`, unless it is null, replaces the pipe until UsePipe.
   Result<void> Open(std::function<void()> signal);
   void UsePipe() { uses_pipe_ = true; }
-  int descriptor() const { return read_end_.get(); }
+  int descriptor() const { return sockets_ != nullptr ? sockets_->descriptor() : read_end_.get(); }
+  std::shared_ptr<SocketWatcher> watcher() const { return sockets_; }  // May be null.
 
   // The caller must call the result soon, unless it is null. That makes the descriptor readable.
   [[nodiscard]] std::function<void()> Add(std::uint64_t call) FIRN_EXCLUDES(mutex_);
   // Makes the descriptor readable.
   void Signal() FIRN_EXCLUDES(mutex_);
-  // Begins a turn. Until Rearm, wake-ups make no system call.
+  // Begins a turn, and serves the sockets. Until Rearm, wake-ups make no system call.
   void TakeAll(std::deque<std::uint64_t>& ready) FIRN_EXCLUDES(mutex_);
   // Ends a turn. If anything is left, the descriptor becomes readable anew, which an edge-triggered
   // poll needs.
@@ -40,6 +44,7 @@ class Wakeups {
 
   posix::Descriptor read_end_;
   posix::Descriptor write_end_;
+  std::shared_ptr<posix::SocketSet> sockets_;
   std::function<void()> signal_;
   std::atomic<bool> uses_pipe_{true};
   Mutex mutex_;

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/socket_watcher.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "firn/write_batch.h"
@@ -161,6 +162,9 @@ class Pending {
   virtual ~Pending() = default;
   // Sends it, with all that have started so far. Until then it may wait for others.
   virtual void Send() = 0;
+  // Like Send, at the end of an event loop's turn. This thread may do the connection's I/O and run
+  // its callbacks, now and when `watcher` finds a response. That may be null.
+  virtual void SendFromLoop(const std::shared_ptr<SocketWatcher>& /*watcher*/) { Send(); }
   // Ends it at once, like an interrupt, unless it has ended. Thread-safe.
   virtual void Cancel() = 0;
   // For the callback, at most once. Its `rest` runs after the callbacks of all outcomes that have

@@ -24,6 +24,7 @@ class InFlight final : TaskRunner::Wait {
   // The request must outlive this object.
   template <typename Request>
   Result<void> Start(Connection& connection, const Request& request) {
+    connection_ = &connection;
     // An event loop that woke at the first outcome of a response would split the next requests.
     const auto on_end = [this](Pending<T>& pending) {
       if (state_.exchange(State::kEnded) != State::kAwaited) {
@@ -76,8 +77,12 @@ class InFlight final : TaskRunner::Wait {
   }
   void Cancel() override { pending_->Cancel(); }
   bool is_commit() const override { return !std::is_same_v<T, ReadResponse>; }
-  void OnEndOfTurn() override { pending_->Send(); }
+  const void* connection() const override { return connection_; }
+  void OnEndOfTurn(const std::shared_ptr<SocketWatcher>& watcher) override {
+    pending_->SendFromLoop(watcher);
+  }
 
+  const Connection* connection_ = nullptr;
   TaskRunner* runner_ = nullptr;
   std::atomic<State> state_{State::kStarted};
   std::unique_ptr<Pending<T>> pending_;  // Its destructor waits for the callback.

@@ -6,10 +6,12 @@
 #include <coroutine>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <type_traits>
 #include <utility>
 
+#include "base/socket_watcher.h"
 #include "base/task.h"
 #include "firn/result.h"
 
@@ -41,8 +43,11 @@ class TaskRunner {
     // Whether it is for a commit to a cluster. If Cancel leaves its outcome unknown, the connection
     // may learn that only just before the wake-up. An earlier request would not await the fence.
     virtual bool is_commit() const { return false; }
-    // The event loop has run all that was due, so nothing more will join this turn's requests.
-    virtual void OnEndOfTurn() {}
+    // Identifies the connection that has its request, if there is one.
+    virtual const void* connection() const { return nullptr; }
+    // Runs for one wait of each connection. The event loop has run all that was due, so nothing
+    // more will join this turn's requests.
+    virtual void OnEndOfTurn(const std::shared_ptr<SocketWatcher>& /*watcher*/) {}
   };
 
   virtual ~TaskRunner() = default;
