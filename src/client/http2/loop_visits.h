@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <memory>
+#include <utility>
 
 #include "base/socket_watcher.h"
 #include "client/http2/instant.h"
@@ -19,14 +20,14 @@ class LoopVisits {
   // thread takes over this long after its last visit. Slower responses gain little anyway.
   static constexpr std::chrono::milliseconds kAbsenceMax{5};
   // One event loop's callbacks must not delay the responses of another. So none watches for this
-  // long after two have visited within this time.
+  // long after the calls of two have overlapped.
   static constexpr std::chrono::milliseconds kSharingTime{100};
 
   // `watcher` is null if the event loop cannot watch sockets.
-  void Note(const std::shared_ptr<SocketWatcher>& watcher, Instant now) {
-    if (watcher.get() != last_visitor_) {
-      shared_until_ = now < visited_at_ + kSharingTime ? now + kSharingTime : shared_until_;
-      last_visitor_ = watcher.get();
+  void Note(const std::shared_ptr<SocketWatcher>& watcher, bool has_calls_in_flight, Instant now) {
+    if (std::exchange(last_visitor_, watcher.get()) != watcher.get() && has_calls_in_flight &&
+        visited_at_ != Instant::min()) {
+      shared_until_ = now + kSharingTime;
     }
     watcher_ = watcher;
     visited_at_ = now;

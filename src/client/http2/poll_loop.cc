@@ -126,7 +126,7 @@ void PollLoop::PollOnce(const std::function<void()>& start,
     const Presence calling(*this, Presence::kCalling);
     start();
     const MutexLock lock(mutex_);
-    visits_.Note(watcher, clock_->Now());
+    visits_.Note(watcher, is_polling_ || pool_.exchange_count() > 0, clock_->Now());
     owner_ = std::move(owner);
     if (!is_polling_) {
       Poll(Instant(0), false);
