@@ -495,6 +495,44 @@ TEST_F(AsyncCluster, TheCallsOfOneTurnLeaveTogether) {
   EXPECT_EQ(outcomes_, Words(64, "ok"));
 }
 
+TEST_F(AsyncCluster, AProgramThatOnlyReadsWorksOnOneHalfWhileTheOtherIsSent) {
+  int gets = 0;
+  const std::function<void()> get = [&] {
+    ++gets;
+    async_.Get("a", [&](const Result<Value>&) { gets < 20 * 64 ? get() : void(); });
+  };
+  for (int i = 0; i < 64; ++i) {
+    get();
+  }
+  for (int round = 0; round < 10; ++round) {
+    RunAllDue();
+    cluster_.RoundTrip();
+  }
+  const int before = gets;
+  cluster_.sends = 0;
+  queue_->RunDue();
+  EXPECT_EQ(gets, before + 32);
+  EXPECT_EQ(cluster_.sends, 1);
+  EXPECT_TRUE(IsDue());
+  EXPECT_EQ(RoundTrips(), Sizes(10, 64));
+  EXPECT_EQ(cluster_.sends, 20);
+}
+
+TEST_F(AsyncCluster, TheCallsOfAProgramThatWritesStayTogether) {
+  int puts = 0;
+  const std::function<void()> update = [&] {
+    ++puts;
+    async_.Get("a", [&](const Result<Value>&) {
+      async_.Put("a", "1", [&](const Result<void>&) { puts < 20 * 64 ? update() : void(); });
+    });
+  };
+  for (int i = 0; i < 64; ++i) {
+    update();
+  }
+  EXPECT_EQ(RoundTrips(), Sizes(40, 64));
+  EXPECT_EQ(cluster_.sends, 40);
+}
+
 TEST_F(AsyncCluster, TransactionsStayTogetherFromTheirStartToTheirSuccessors) {
   for (int i = 0; i < 32; ++i) {
     const auto body = [i](const AsyncTransaction& own) { Increment(own, std::to_string(i)); };

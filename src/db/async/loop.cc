@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "db/async/turn_size.h"
 #include "db/remote/hold.h"
 
 namespace firn::async {
@@ -145,25 +146,42 @@ void Loop::RunTurn() {
   };
   ++running_turns_;
   const Turn turn{*this};
-  wakeups_.TakeAll(ready_);
+  RunWoken();
   for (int pass = 0; pass < kPassesMax && !mark_.is_inherited(); ++pass) {
     if (cancelled_commits_ == 0) {
       ready_.insert(ready_.end(), started_.begin(), started_.end());
       started_.clear();
     }
-    RunReady();
+    RunReady(SIZE_MAX);
   }
 }
 
-void Loop::RunReady() {
-  while (!ready_.empty() && !mark_.is_inherited()) {
+void Loop::RunWoken() {
+  ready_.insert(ready_.begin(), deferred_.begin(), deferred_.end());
+  deferred_.clear();
+  wakeups_.TakeAll(ready_);
+  const auto is_answer = [this](CallId id) { return requests_ > 0 && Find(id)->has_request_; };
+  const auto answers = static_cast<std::size_t>(std::ranges::count_if(ready_, is_answer));
+  RunReady(EndsPerTurnMax({.calls = calls_.size(),
+                           .requests = requests_,
+                           .answers = answers,
+                           .ended_since_commit = ended_since_commit_}));
+  deferred_.insert(deferred_.end(), ready_.begin(), ready_.end());
+  ready_.clear();
+}
+
+void Loop::RunReady(std::size_t ends_max) {
+  for (std::size_t ends = 0; ends < ends_max && !ready_.empty() && !mark_.is_inherited();) {
     const auto found = calls_.find(ready_.front());
     ready_.pop_front();
     FIRN_CHECK(found != calls_.end());
     Call& call = *found->second;
     cancelled_commits_ -= std::exchange(call.is_cancelled_commit_, false) ? 1U : 0U;
+    requests_ -= std::exchange(call.has_request_, false) ? 1U : 0U;
     Resume(call);
     if (call.has_ended()) {
+      ++ended_since_commit_;
+      ++ends;
       const std::unique_ptr<Call> ended = std::move(calls_.extract(call.id_).mapped());
       if (!is_stopped_) {
         const BodyScope scope(*this, ended->body_);
@@ -193,18 +211,18 @@ void Loop::EndTurn() {
     return;
   }
   SendRequests();
-  is_signalled_ = (!started_.empty() && cancelled_commits_ == 0) || !ready_.empty();
+  is_signalled_ =
+      (!started_.empty() && cancelled_commits_ == 0) || !ready_.empty() || !deferred_.empty();
   wakeups_.Rearm(is_signalled_);
 }
 
 void Loop::SendRequests() {
-  std::vector<const void*> connections{nullptr};
+  std::vector<const void*> connections;
   for (const CallId id : slept_) {
     const Call* const call = Find(id);
-    const void* const connection =
-        call != nullptr && call->wait_ != nullptr ? call->wait_->connection() : nullptr;
-    if (std::ranges::find(connections, connection) == connections.end()) {
-      connections.push_back(connection);
+    if (call != nullptr && call->has_request_ &&
+        std::ranges::find(connections, call->wait_->connection()) == connections.end()) {
+      connections.push_back(call->wait_->connection());
       call->wait_->OnEndOfTurn(wakeups_.watcher());
     }
   }
@@ -214,7 +232,14 @@ void Loop::SendRequests() {
 void Loop::Call::Suspend(std::coroutine_handle<> task, Wait& wait) {
   next_ = task;
   wait_ = &wait;
-  loop_.slept_.push_back(id_);
+  has_request_ = wait.connection() != nullptr;
+  if (has_request_) {
+    ++loop_.requests_;
+    loop_.slept_.push_back(id_);
+  }
+  if (wait.is_commit()) {
+    loop_.ended_since_commit_ = 0;
+  }
   if (is_cancelled_) {
     wait.Cancel();
   }

@@ -148,6 +148,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     std::optional<std::chrono::nanoseconds> called_at_;
     std::coroutine_handle<> next_;
     Wait* wait_ = nullptr;
+    bool has_request_ = false;  // It waits for a cluster.
     bool is_cancelled_ = false;
     bool is_cancelled_commit_ = false;  // Until it is woken.
   };
@@ -181,7 +182,8 @@ class Loop : public std::enable_shared_from_this<Loop> {
   void Enqueue(CallId id);
   void MakeReady(CallId id);
   void RunTurn();
-  void RunReady();
+  void RunWoken();
+  void RunReady(std::size_t ends_max);
   static void Resume(Call& call) noexcept;
   void EndTurn();
   void SendRequests();
@@ -196,7 +198,10 @@ class Loop : public std::enable_shared_from_this<Loop> {
   std::unordered_map<CallId, std::unique_ptr<Call>> calls_;
   std::vector<CallId> started_;  // They have not begun.
   std::deque<CallId> ready_;
-  std::vector<CallId> slept_;          // In this turn.
+  std::vector<CallId> deferred_;  // They are ready, but left to the next turn.
+  std::vector<CallId> slept_;     // With a request, in this turn.
+  std::size_t requests_ = 0;      // See TurnFacts for these two.
+  std::size_t ended_since_commit_ = 0;
   std::size_t cancelled_commits_ = 0;  // No call begins until they are woken.
   CallId last_id_ = 0;
   int running_turns_ = 0;
