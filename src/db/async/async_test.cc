@@ -16,12 +16,15 @@
 #include <vector>
 
 #include "base/child_process_testing.h"
+#include "base/platform.h"
 #include "db/async/hold_requests.h"
 #include "db/database_handle.h"
 #include "db/engine_core.h"
 #include "db/open_remote.h"
 #include "db/remote/connection_testing.h"
 #include "db/write/write_path.h"
+#include "env/file_calls.h"
+#include "env/posix_descriptor.h"
 
 namespace firn::async_test {
 namespace {
@@ -414,7 +417,9 @@ class SlowConnection final : public remote::ScriptedConnection {
   }
 
   int sends = 0;  // Those that had something to send.
+  int visits = 0;
   int hold_requests = 0;
+  std::shared_ptr<SocketWatcher> watcher;
 
  private:
   using End = std::function<void(const std::optional<Error>&)>;
@@ -425,6 +430,11 @@ class SlowConnection final : public remote::ScriptedConnection {
       connection->sends += connection->queued_.empty() ? 0 : 1;
       std::ranges::move(std::exchange(connection->queued_, {}),
                         std::back_inserter(connection->sent_));
+    }
+    void SendFromLoop(const std::shared_ptr<SocketWatcher>& watcher) override {
+      connection->watcher = watcher;
+      ++connection->visits;
+      Send();
     }
     void Postpone(std::function<void()> rest) override { rest(); }
     void Cancel() override { (*end)(Error{ErrorCode::kUnavailable}); }
@@ -495,6 +505,34 @@ TEST_F(AsyncCluster, TheCallsOfOneTurnLeaveTogether) {
   EXPECT_EQ(outcomes_, Words(64, "ok"));
 }
 
+TEST_F(AsyncCluster, TheTurnThatReadsAResponseRunsItsCallbacks) {
+  struct Reader final : SocketWatcher::Owner {
+    void OnSocketReady(const std::shared_ptr<SocketWatcher>&) override { cluster->RoundTrip(); }
+    SlowConnection* cluster = nullptr;
+  };
+  async_.Get("a", Note());
+  async_.Get("b", Note());
+  RunAllDue();
+  EXPECT_EQ(cluster_.visits, 1);
+  ASSERT_EQ(cluster_.watcher == nullptr, IsPortableForm());
+  if (cluster_.watcher == nullptr) {
+    return;
+  }
+  std::array<int, 2> ends{};
+  ASSERT_EQ(posix::OpenPipe(ends), 0);
+  const posix::Descriptor socket(ends[0]);
+  const posix::Descriptor member(ends[1]);
+  const auto reader = std::make_shared<Reader>();
+  reader->cluster = &cluster_;
+  ASSERT_TRUE(cluster_.watcher->Watch(socket.get(), POLLIN, reader));
+  EXPECT_FALSE(IsDue());
+  ASSERT_EQ(::write(member.get(), "", 1), 1);
+  EXPECT_TRUE(IsDue());
+  queue_->RunDue();
+  EXPECT_EQ(outcomes_, Words(2, "none"));
+  EXPECT_FALSE(IsDue());  // Although the byte is unread.
+}
+
 TEST_F(AsyncCluster, AProgramThatOnlyReadsWorksOnOneHalfWhileTheOtherIsSent) {
   int gets = 0;
   const std::function<void()> get = [&] {
@@ -531,6 +569,28 @@ TEST_F(AsyncCluster, TheCallsOfAProgramThatWritesStayTogether) {
   }
   EXPECT_EQ(RoundTrips(), Sizes(40, 64));
   EXPECT_EQ(cluster_.sends, 40);
+}
+
+// Each callback of the first half ends in another way, and none may strand the second half.
+TEST_F(AsyncCluster, TheSecondHalfOfManyWritesStaysDue) {
+  const std::vector<std::function<void()>> first_callbacks{
+      [] {}, [] { throw std::runtime_error("callback"); }, [this] { queue_->Run(); }};
+  for (const std::function<void()>& first : first_callbacks) {
+    async_.Put("a", "1", [&](const Result<void>&) { first(); });
+    for (int i = 1; i < 512; ++i) {
+      async_.Put("a", "1", Note());
+    }
+    RunAllDue();
+    cluster_.RoundTrip();
+    try {
+      queue_->RunDue();
+    } catch (const std::runtime_error&) {
+      EXPECT_EQ(outcomes_.size(), 0U);
+    }
+    EXPECT_EQ(outcomes_.size() == 255, &first == first_callbacks.data());
+    RunAllDue();
+    EXPECT_EQ(std::exchange(outcomes_, {}), Words(511, "ok"));
+  }
 }
 
 TEST_F(AsyncCluster, TransactionsStayTogetherFromTheirStartToTheirSuccessors) {

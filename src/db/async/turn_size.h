@@ -19,14 +19,15 @@ struct TurnFacts {
 // program runs, and then the program while the member does. So the turn leaves half of them to the
 // next one, and both sides work at once. Further parts would only cost more requests.
 constexpr std::size_t EndsPerTurnMax(const TurnFacts& facts) {
-  // Fewer calls take less time than a second request costs.
-  constexpr std::size_t kCallsMin = 16;
-  // Each request with commits costs a sync on every member, which uses up the gain. So the halves
-  // stay together in a program that writes.
+  // With fewer calls, a second request costs more time than it saves. One with commits costs a sync
+  // on every member, so a program that writes needs far more.
+  constexpr std::size_t kReadsMin = 16;
+  constexpr std::size_t kWritesMin = 400;
   constexpr std::size_t kRoundsWithoutCommitMin = 8;
-  const bool is_member_idle = 4 * facts.answers > 3 * facts.requests;
   const bool only_reads = facts.ended_since_commit >= kRoundsWithoutCommitMin * facts.calls;
-  return facts.calls >= kCallsMin && is_member_idle && only_reads ? facts.calls / 2 : SIZE_MAX;
+  const bool is_member_idle = 4 * facts.answers > 3 * facts.requests;
+  const bool has_enough = facts.calls >= (only_reads ? kReadsMin : kWritesMin);
+  return is_member_idle && has_enough ? facts.calls / 2 : SIZE_MAX;
 }
 
 }  // namespace firn::async
