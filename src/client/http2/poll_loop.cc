@@ -6,7 +6,7 @@
 
 namespace firn::client::http2 {
 
-// So few callers would lose more by waiting for each other than they gain by sharing a request.
+// So few readers would lose more by waiting for each other than they gain by sharing a request.
 constexpr std::size_t kFewCallers = 8;
 
 // Counts a thread as a caller, or as one that is away in an InterruptCheck. Either may end by
@@ -147,6 +147,7 @@ bool PollLoop::NoteOrphaning() {
 
 bool PollLoop::WaitUntil(Waiter& waiter, Instant until, bool is_new) {
   const MutexLock lock(mutex_);
+  has_gathered_write_ = has_gathered_write_ || (is_new && waiter.is_write && !idle_tasks_.empty());
   for (; !waiter.is_done; is_new = false) {
     bool is_signalled = false;
     if (is_polling_) {
@@ -257,10 +258,12 @@ bool PollLoop::Poll(Instant until, bool waits_if_idle) noexcept {
   return is_signalled;
 }
 
-// Half of the callers do not wait for the rest, so that the client and the member work in parallel.
+// Half of the readers do not wait for the rest, so that the client and the member work in parallel.
+// Writers do wait, because each of their requests costs a sync on every member.
 bool PollLoop::HasDueIdleTasks() const {
-  return !idle_tasks_.empty() &&
-         (waking_ == 0 || callers_ <= kFewCallers || gathered_ >= callers_ / 2 || is_cancelled_);
+  const bool has_enough =
+      !has_gathered_write_ && (callers_ <= kFewCallers || gathered_ >= callers_ / 2);
+  return !idle_tasks_.empty() && (waking_ == 0 || has_enough || is_cancelled_);
 }
 
 void PollLoop::RunIdleTasks() {
@@ -270,6 +273,7 @@ void PollLoop::RunIdleTasks() {
   running_tasks_.swap(idle_tasks_);
   shared_wakeups_ = {};
   gathered_ = 0;
+  has_gathered_write_ = false;
   mutex_.Unlock();
   for (const std::function<void()>& task : running_tasks_) {
     task();

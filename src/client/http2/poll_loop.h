@@ -13,9 +13,9 @@
 // An event loop polls for one round in PollOnce. While it returns regularly (LoopVisits), it
 // watches the sockets between rounds, and the background thread only stands by.
 //
-// Idle tasks run just before a round. Among many callers, the loop is not idle until those that it
-// has woken are running, because most of them bring another request. The callers that wait for the
-// same idle tasks sleep on one event, so one system call wakes them all.
+// Idle tasks run just before a round. Among writers or many readers, the loop is not idle until
+// those that it has woken are running, because most of them bring another request. The callers that
+// wait for the same idle tasks sleep on one event, so one system call wakes them all.
 #pragma once
 
 #include <array>
@@ -113,7 +113,8 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   std::vector<Sleeper> sleepers_ FIRN_GUARDED_BY(mutex_);
   // For the readers and for the writers whose requests the next idle tasks will send.
   std::array<Wakeup, 2> shared_wakeups_ FIRN_GUARDED_BY(mutex_);
-  std::size_t gathered_ FIRN_GUARDED_BY(mutex_) = 0;      // The number of those.
+  std::size_t gathered_ FIRN_GUARDED_BY(mutex_) = 0;  // The number of those.
+  bool has_gathered_write_ FIRN_GUARDED_BY(mutex_) = false;
   std::vector<Wakeup> notified_ FIRN_GUARDED_BY(mutex_);  // They are set when the round ends.
   bool has_notified_ FIRN_GUARDED_BY(mutex_) = false;     // Since the round began.
   std::size_t waking_ FIRN_GUARDED_BY(mutex_) = 0;        // Former sleepers that have not run yet.
