@@ -72,7 +72,8 @@ class CallbackQueue {
   // Returns a descriptor that is readable while RunDue has something to do. Do not read from it.
   int descriptor() const;
   // Sends the new calls, and runs callbacks that are due. It does not wait for any call. It may
-  // leave some callbacks to the next turn, and does so after an exception from one of them.
+  // leave some callbacks to the next turn, and does so after an exception from one of them. The
+  // descriptor then stays readable.
   void RunDue();
   // Runs calls and callbacks until none is left.
   void Run();

@@ -593,6 +593,27 @@ TEST_F(AsyncCluster, TheSecondHalfOfManyWritesStaysDue) {
   }
 }
 
+TEST_F(AsyncCluster, AHalvedTurnKeepsTheOrderOfATransactionsCalls) {
+  std::optional<AsyncTransaction> transaction;
+  async_.Transact([&](const AsyncTransaction& own) { transaction = own; }, Note());
+  for (int i = 0; i < 512; ++i) {
+    async_.Put("a", "1", nullptr);
+  }
+  RunAllDue();
+  // This callback runs in the turn's passes, and its exception strands the calls behind it.
+  async_.Write({}, [](const Result<void>&) { throw std::runtime_error("callback"); });
+  for (int i = 0; i < 1'024; ++i) {
+    async_.Write({}, nullptr);
+  }
+  transaction->Get("k", Note());
+  EXPECT_THROW(queue_->RunDue(), std::runtime_error);
+  transaction->Put("k", "1");
+  transaction->Commit();
+  cluster_.RoundTrip();
+  RoundTrips();
+  EXPECT_EQ(outcomes_, (Words{"none", "ok"}));
+}
+
 TEST_F(AsyncCluster, TransactionsStayTogetherFromTheirStartToTheirSuccessors) {
   for (int i = 0; i < 32; ++i) {
     const auto body = [i](const AsyncTransaction& own) { Increment(own, std::to_string(i)); };

@@ -57,13 +57,13 @@ CallId Loop::Add(std::unique_ptr<Call> call) {
   const CallId id = call->id_ = ++last_id_;
   call->body_ = body_;
   call->next_ = call->Begin();
-  calls_.emplace(id, std::move(call));
-  Enqueue(id);
+  Enqueue(*calls_.emplace(id, std::move(call)).first->second);
   return id;
 }
 
-void Loop::Enqueue(CallId id) {
-  started_.push_back(id);
+void Loop::Enqueue(Call& call) {
+  call.is_new_ = true;
+  started_.push_back(call.id_);
   SignalUnlessRunning();
 }
 
@@ -166,8 +166,11 @@ void Loop::RunWoken() {
                            .requests = requests_,
                            .answers = answers,
                            .ended_since_commit = ended_since_commit_}));
-  deferred_.insert(deferred_.end(), ready_.begin(), ready_.end());
-  ready_.clear();
+  // An exception or a nested turn may have left new calls here, which no later one may overtake.
+  const auto woken =
+      std::ranges::stable_partition(ready_, [this](CallId id) { return Find(id)->is_new_; });
+  deferred_.insert(deferred_.end(), woken.begin(), woken.end());
+  ready_.erase(woken.begin(), woken.end());
 }
 
 void Loop::RunReady(std::size_t ends_max) {
@@ -200,6 +203,7 @@ void Loop::Resume(Call& call) noexcept {
     }
   }
   call.wait_ = nullptr;
+  call.is_new_ = false;
   running_call_time = call.called_at_;
   call.next_.resume();
   running_call_time.reset();

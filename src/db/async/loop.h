@@ -130,7 +130,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     }
     std::function<void()> WakeWithoutSignal() final { return loop_.wakeups_.Add(id_); }
     void WakeHere() final { loop_.MakeReady(id_); }
-    void WakeAfterNewCalls() final { loop_.Enqueue(id_); }
+    void WakeAfterNewCalls() final { loop_.Enqueue(*this); }
     Task<void> RunOnWorker(JobKind kind, const std::function<void()>& job,
                            const void* holder) final;
 
@@ -148,6 +148,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     std::optional<std::chrono::nanoseconds> called_at_;
     std::coroutine_handle<> next_;
     Wait* wait_ = nullptr;
+    bool is_new_ = false;       // It has its place among the calls that have not begun.
     bool has_request_ = false;  // It waits for a cluster.
     bool is_cancelled_ = false;
     bool is_cancelled_commit_ = false;  // Until it is woken.
@@ -179,7 +180,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   Error Unusable() const;
   CallId Add(std::unique_ptr<Call> call);
   Call* Find(CallId id) const;
-  void Enqueue(CallId id);
+  void Enqueue(Call& call);
   void MakeReady(CallId id);
   void RunTurn();
   void RunWoken();
