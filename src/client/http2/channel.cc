@@ -69,8 +69,7 @@ bool Channel::CheckUsable(Instant failed_at) {
 }
 
 void Channel::Advance() {
-  if (is_idle()) {
-    is_retired_ = is_retired_ || context_.now - heard_at_ >= kIdleTimeMax;
+  if (is_idle() && context_.poller->EventsOf(socket_.get()) == 0) {
     return;
   }
   if (!socket_.valid() && !is_retired_) {
@@ -232,11 +231,8 @@ void Channel::Watch() const {
   if (!socket_.valid()) {
     return dialer_.Watch(poller);
   }
-  if (is_idle()) {
-    return;
-  }
   poller.Watch(socket_.get(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
-  poller.WakeAt(std::min(backlog_.next_sample(), SilenceCheckAt()));
+  poller.WakeAt(is_idle() ? kNever : std::min(backlog_.next_sample(), SilenceCheckAt()));
   if (!session_.is_established()) {
     poller.WakeAt(heard_at_ + connect_timeout_);
   }

@@ -61,7 +61,6 @@ class Channel {
  private:
   bool accepts_requests() const { return !is_retired_ && session_.accepts_requests(); }
   bool has_output() const { return !output_.empty() || session_.has_output(); }
-  // An idle channel costs the rounds of the others nothing. CheckUsable reads what it has missed.
   bool is_idle() const {
     return session_.is_established() && session_.exchange_count() == 0 && !has_output();
   }

@@ -73,14 +73,20 @@ ChannelPool::ChannelPool(const ClientOptions& options, const Clock& clock, Resol
                .token = options.token,
                .resolver = std::move(resolver)} {}
 
-bool ChannelPool::RunRound(std::vector<PoolCommand>& commands, bool waits_if_idle) {
+bool ChannelPool::RunRound(std::vector<PoolCommand>& commands, Round round) {
   context_.now = clock_.Now();
-  for (PoolCommand& command : commands) {
-    Run(command);
+  auto next = commands.begin();
+  for (; next != commands.end(); ++next) {
+    const bool starts = next->kind == PoolCommand::Kind::kStart;
+    Channel* const usable = starts ? FindUsable(next->exchange->outgoing) : nullptr;
+    if (starts && usable == nullptr && round == Round::kEventLoop) {
+      break;
+    }
+    Run(*next, usable);
   }
-  commands.clear();
+  commands.erase(commands.begin(), next);
   AdvanceChannels();
-  if (CallReaders() || (!waits_if_idle && exchange_count() == 0)) {
+  if (CallReaders() || (round != Round::kCaller && exchange_count() == 0)) {
     poller().WakeAt(context_.now);
   } else if (has_readers()) {
     poller().WakeAt(deadlines_.begin()->first);
@@ -96,6 +102,11 @@ bool ChannelPool::RunRound(std::vector<PoolCommand>& commands, bool waits_if_idl
   return is_signalled;
 }
 
+bool ChannelPool::is_connecting() const {
+  return std::ranges::any_of(
+      channels_, [](const OpenChannel& open) { return !open.channel->session().is_established(); });
+}
+
 bool ChannelPool::LeaveTo(SocketWatcher& watcher,
                           const std::weak_ptr<SocketWatcher::Owner>& owner) const {
   return context_.ready.empty() && timed_readers_ == 0 &&
@@ -104,7 +115,7 @@ bool ChannelPool::LeaveTo(SocketWatcher& watcher,
          });
 }
 
-void ChannelPool::Run(PoolCommand& command) {
+void ChannelPool::Run(PoolCommand& command, Channel* usable) {
   const ExchangePtr& exchange = command.exchange;
   if (command.reader) {
     FIRN_CHECK(!exchange->reader);
@@ -120,7 +131,7 @@ void ChannelPool::Run(PoolCommand& command) {
         deadlines_.emplace(NextCheckOf(*exchange, due, exchange->outgoing.patience), exchange);
   }
   switch (command.kind) {
-    case PoolCommand::Kind::kStart: return Start(exchange);
+    case PoolCommand::Kind::kStart: return Start(exchange, usable);
     case PoolCommand::Kind::kRead: return context_.ready.push_back(exchange);
     case PoolCommand::Kind::kAbandon: return CancelExchange(*exchange);
     case PoolCommand::Kind::kCancelFlagged:
@@ -139,10 +150,11 @@ void ChannelPool::Run(PoolCommand& command) {
   }
 }
 
-void ChannelPool::Start(const ExchangePtr& exchange) {
+void ChannelPool::Start(const ExchangePtr& exchange, Channel* usable) {
   if (is_cancelled_ || IsFlagged(*exchange)) {
     exchange->end = Cancelled();
-  } else if (const Result<Channel*> channel = ChannelTo(exchange->outgoing)) {
+  } else if (const Result<Channel*> channel =
+                 usable != nullptr ? usable : OpenChannelTo(exchange->outgoing)) {
     exchange->channel = *channel;
     return exchange->channel->session().Add(exchange);
   } else {
@@ -152,16 +164,17 @@ void ChannelPool::Start(const ExchangePtr& exchange) {
   context_.ready.push_back(exchange);
 }
 
-Result<Channel*> ChannelPool::ChannelTo(const OutgoingRequest& outgoing) {
+Channel* ChannelPool::FindUsable(const OutgoingRequest& outgoing) {
+  const std::shared_ptr<Channel> channel = nodes_[outgoing.endpoint].channel.lock();
+  return channel && channel->CheckUsable(outgoing.failed_at) ? channel.get() : nullptr;
+}
+
+Result<Channel*> ChannelPool::OpenChannelTo(const OutgoingRequest& outgoing) {
   if (!context_.tls) {
     return Error{ErrorCode::kInvalidArgument,
                  "TLS handshake failed: " + context_.tls.error().context};
   }
   Node& node = nodes_[outgoing.endpoint];
-  if (const std::shared_ptr<Channel> channel = node.channel.lock();
-      channel && channel->CheckUsable(outgoing.failed_at)) {
-    return channel.get();
-  }
   FIRN_TRY_ASSIGN(Target target, ParseTarget(outgoing.endpoint));
   if (outgoing.failed_at > node.failed_at) {
     node.failed_at = outgoing.failed_at;

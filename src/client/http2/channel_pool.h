@@ -34,10 +34,18 @@ class ChannelPool {
  public:
   ChannelPool(const ClientOptions& options, const Clock& clock, Resolver resolver);
 
-  // Runs and clears the commands, polls once, and calls readers. The poller must have been reset.
+  enum class Round : std::uint8_t {
+    kCaller,      // It waits even without an exchange.
+    kBackground,  // It waits only for exchanges.
+    // It leaves the commands from the first one that needs a new connection, because that may read
+    // and parse certificates.
+    kEventLoop,
+  };
+  // Runs and removes the commands, polls once, and calls readers. The poller must have been reset.
   // It does not wait if it has called a reader. Returns true if a signal ended the wait.
-  bool RunRound(std::vector<PoolCommand>& commands, bool waits_if_idle);
+  bool RunRound(std::vector<PoolCommand>& commands, Round round);
 
+  bool is_connecting() const;
   // Between rounds, lets the watcher wait for the sockets. Returns false if that would not do.
   bool LeaveTo(SocketWatcher& watcher, const std::weak_ptr<SocketWatcher::Owner>& owner) const;
 
@@ -59,9 +67,11 @@ class ChannelPool {
     Node* node;
   };
 
-  void Run(PoolCommand& command);
-  void Start(const ExchangePtr& exchange);
-  Result<Channel*> ChannelTo(const OutgoingRequest& outgoing);
+  // `usable` is the result of FindUsable for a kStart.
+  void Run(PoolCommand& command, Channel* usable);
+  void Start(const ExchangePtr& exchange, Channel* usable);
+  Channel* FindUsable(const OutgoingRequest& outgoing);
+  Result<Channel*> OpenChannelTo(const OutgoingRequest& outgoing);
   void ReloadTls();
   Instant NextCheckOf(const Exchange& exchange, Instant due,
                       std::chrono::milliseconds interval) const;

@@ -215,17 +215,6 @@ TEST_F(Http2Client, ReplacesAConnectionThatClosedWhileIdle) {
   }
 }
 
-// No round reads it, and its address may never be used again.
-TEST_F(Http2Client, ClosesAConnectionThatStaysIdle) {
-  auto call = Call("a");
-  const Peer peer = Accept();
-  peer.Echo();
-  call.get();
-  Advance(55s);
-  for (char byte = 0; ::recv(peer.socket.get(), &byte, 1, 0) != 0;) {
-  }
-}
-
 TEST_F(Http2Client, AWriteToAClosedSocketRaisesNoSignal) {
   auto call = Call("a");
   {
@@ -673,6 +662,22 @@ TEST_F(Http2EventLoop, ATimedRequestDoesNotWaitForIt) {
   auto call = Send(probe, loop);
   peer.Echo();
   EXPECT_EQ(call.get().response, "a");
+}
+
+// That reads and parses certificates, which may take many milliseconds.
+TEST_F(Http2EventLoop, LeavesNewConnectionsToTheBackgroundThread) {
+  std::atomic<std::thread::id> reloader;
+  deps = MakeHttp2Dependencies({.reload_tls = [&]() -> Result<TlsOptions> {
+                                 reloader = std::this_thread::get_id();
+                                 return TlsOptions();
+                               }},
+                               clock, nullptr);
+  auto call = Send(Request("a"), loop);
+  peer = Accept();
+  peer.Echo();
+  EXPECT_EQ(RunUntil(std::move(call)).response, "a");
+  EXPECT_NE(reloader, std::thread::id());
+  EXPECT_NE(reloader, std::this_thread::get_id());
 }
 
 TEST_F(Http2EventLoop, ItsEventMayComeAfterTheTransportHasEnded) {

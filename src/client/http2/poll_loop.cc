@@ -2,11 +2,12 @@
 #include "client/http2/poll_loop.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace firn::client::http2 {
 
-// So few readers would lose more by waiting for each other than they gain by sharing a request.
+// So few callers would lose more by waiting for each other than they gain by sharing a request.
 constexpr std::size_t kFewCallers = 8;
 
 // Counts a thread as a caller, or as one that is away in an InterruptCheck. Either may end by
@@ -59,7 +60,7 @@ PollLoop::PollLoop(const ClientOptions& options, std::shared_ptr<const Clock> cl
 // Without a background thread, an asynchronous call blocks.
 bool PollLoop::Dispatch() {
   while (callers_ == checking_ && !HandOver() && (HasQueuedWork() || pool_.has_readers())) {
-    Poll(HasQueuedWork() ? Instant(0) : kNever, false);
+    Poll(HasQueuedWork() ? Instant(0) : kNever, Round::kBackground);
   }
   return is_polling_;
 }
@@ -128,8 +129,8 @@ void PollLoop::PollOnce(const std::function<void()>& start,
     const MutexLock lock(mutex_);
     visits_.Note(watcher, is_polling_ || pool_.exchange_count() > 0, clock_->Now());
     owner_ = std::move(owner);
-    if (!is_polling_) {
-      Poll(Instant(0), false);
+    if (!is_polling_ && !pool_.is_connecting()) {
+      Poll(Instant(0), Round::kEventLoop);
     }
   }
   const MutexLock lock(mutex_);
@@ -153,7 +154,7 @@ bool PollLoop::WaitUntil(Waiter& waiter, Instant until, bool is_new) {
     if (is_polling_) {
       SleepUntil(waiter, until, is_new);
     } else {
-      is_signalled = Poll(until, true);
+      is_signalled = Poll(until, Round::kCaller);
     }
     if (!waiter.is_done && (is_signalled || clock_->Now() >= until)) {
       return false;
@@ -190,7 +191,8 @@ void PollLoop::SleepUntil(const Waiter& waiter, Instant until, bool is_new) {
   }
   mutex_.Lock();
   TakeSleeper(waiter);  // Unless another thread has done that.
-  if (--waking_ == 0 && is_polling_ && !idle_tasks_.empty()) {
+  const bool is_last_writer = waiter.is_write && --waking_writers_ == 0;
+  if ((--waking_ == 0 || is_last_writer) && is_polling_ && HasDueIdleTasks()) {
     pool_.poller().Wake();
   }
 }
@@ -203,6 +205,7 @@ PollLoop::Wakeup PollLoop::TakeSleeper(const Waiter& waiter) {
   Wakeup wakeup = std::move(sleeper->wakeup);
   sleepers_.erase(sleeper);
   ++waking_;
+  waking_writers_ += waiter.is_write ? 1 : 0;
   return wakeup;
 }
 
@@ -234,7 +237,7 @@ void PollLoop::Notify(Waiter& waiter) {
   wakeup->Set();
 }
 
-bool PollLoop::Poll(Instant until, bool waits_if_idle) noexcept {
+bool PollLoop::Poll(Instant until, Round round) noexcept {
   is_polling_ = true;
   is_watched_ = false;
   has_notified_ = false;
@@ -251,19 +254,22 @@ bool PollLoop::Poll(Instant until, bool waits_if_idle) noexcept {
   for (std::function<void()>& wake : due) {
     std::exchange(wake, nullptr)();
   }
-  const bool is_signalled = pool_.RunRound(running_, waits_if_idle);
+  const bool is_signalled = pool_.RunRound(running_, round);
   mutex_.Lock();
+  commands_.insert(commands_.begin(), std::make_move_iterator(running_.begin()),
+                   std::make_move_iterator(running_.end()));
+  running_.clear();
   is_polling_ = false;
   WakeNotified();
   return is_signalled;
 }
 
-// Half of the readers do not wait for the rest, so that the client and the member work in parallel.
-// Writers do wait, because each of their requests costs a sync on every member.
+// Half of the callers do not wait for the rest, so that the client and the member work in parallel.
+// But a write waits for all other writers, because each request costs a sync on every member.
 bool PollLoop::HasDueIdleTasks() const {
-  const bool has_enough =
-      !has_gathered_write_ && (callers_ <= kFewCallers || gathered_ >= callers_ / 2);
-  return !idle_tasks_.empty() && (waking_ == 0 || has_enough || is_cancelled_);
+  const bool has_enough = waking_ == 0 || callers_ <= kFewCallers || gathered_ >= callers_ / 2;
+  const bool awaits_writers = has_gathered_write_ && waking_writers_ > 0;
+  return !idle_tasks_.empty() && ((has_enough && !awaits_writers) || is_cancelled_);
 }
 
 void PollLoop::RunIdleTasks() {
@@ -356,7 +362,7 @@ void PollLoop::ServeInBackground() {
     OfferSocketsToWatcher();
     if (HasBackgroundWork()) {
       const bool only_sends = HasQueuedWork() && visits_.WatcherAt(now) != nullptr;
-      Poll(only_sends ? Instant(0) : kNever, false);
+      Poll(only_sends ? Instant(0) : kNever, Round::kBackground);
       continue;
     }
     if (is_stopping_) {
@@ -381,7 +387,7 @@ void PollLoop::CancelAll() {
       commands_.push_back({.kind = PoolCommand::Kind::kCancelAll});
     }
     while (!is_polling_ && (HasQueuedWork() || !alarms_.empty())) {
-      Poll(Instant(0), false);
+      Poll(Instant(0), Round::kBackground);
     }
     HandOver();
   }

@@ -13,9 +13,10 @@
 // An event loop polls for one round in PollOnce. While it returns regularly (LoopVisits), it
 // watches the sockets between rounds, and the background thread only stands by.
 //
-// Idle tasks run just before a round. Among writers or many readers, the loop is not idle until
-// those that it has woken are running, because most of them bring another request. The callers that
-// wait for the same idle tasks sleep on one event, so one system call wakes them all.
+// Idle tasks run just before a round. Among many callers, the loop is not idle until those that it
+// has woken are running, because most of them bring another request. A write always waits for the
+// woken writers. The callers that wait for the same idle tasks sleep on one event, so one system
+// call wakes them all.
 #pragma once
 
 #include <array>
@@ -57,6 +58,7 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
 
  private:
   class Presence;
+  using Round = ChannelPool::Round;
   // Shared, so that it can be set after unlocking. Otherwise its thread would block on the mutex.
   using Wakeup = std::shared_ptr<OneShotEvent>;
   struct Sleeper {
@@ -75,7 +77,7 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   Wakeup TakeSleeper(const Waiter& waiter) FIRN_REQUIRES(mutex_);
   Wakeup TakeSuccessor() FIRN_REQUIRES(mutex_);
   // Unlocks for one round as the polling thread. Returns true if a signal ended it.
-  bool Poll(Instant until, bool waits_if_idle) noexcept FIRN_REQUIRES(mutex_);
+  bool Poll(Instant until, Round round) noexcept FIRN_REQUIRES(mutex_);
   void RunIdleTasks() FIRN_REQUIRES(mutex_);
   void WakeNotified() FIRN_REQUIRES(mutex_);
   bool HasDueIdleTasks() const FIRN_REQUIRES(mutex_);
@@ -118,6 +120,7 @@ class PollLoop : public std::enable_shared_from_this<PollLoop> {
   std::vector<Wakeup> notified_ FIRN_GUARDED_BY(mutex_);  // They are set when the round ends.
   bool has_notified_ FIRN_GUARDED_BY(mutex_) = false;     // Since the round began.
   std::size_t waking_ FIRN_GUARDED_BY(mutex_) = 0;        // Former sleepers that have not run yet.
+  std::size_t waking_writers_ FIRN_GUARDED_BY(mutex_) = 0;
   bool is_cancelled_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_stopping_ FIRN_GUARDED_BY(mutex_) = false;
 
