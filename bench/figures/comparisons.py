@@ -2,6 +2,7 @@
 """Chooses the rows of the tables that compare Firn with something else, and computes their ratios."""
 import dataclasses
 import functools
+import operator
 import statistics
 from collections.abc import Sequence
 
@@ -27,11 +28,14 @@ class Pair:
     firn: list[float]
     rival: list[float]
     is_rate: bool = False  # Higher is better.
+    is_paired: bool = False  # Runs with the same index covered the same stretch of time.
 
     @property
     def ratio(self) -> float:
-        firn, rival = statistics.median(self.firn), statistics.median(self.rival)
-        return firn / rival if self.is_rate else rival / firn
+        dividends, divisors = (self.firn, self.rival) if self.is_rate else (self.rival, self.firn)
+        if self.is_paired:
+            return statistics.median(map(operator.truediv, dividends, divisors))
+        return statistics.median(dividends) / statistics.median(divisors)
 
     @property
     def wins_every_run(self) -> bool:

@@ -67,12 +67,16 @@ def rates_of(results: Results, section: Section) -> RunsByRow:
             if name in runs or not has_earlier_method(results)}
 
 
+def pair_of(results: Results, runs: dict[str, list[float]], system: str) -> Pair:
+    return Pair(runs["firn"], runs[system], is_rate=True, is_paired=not has_earlier_method(results))
+
+
 def rival_tables(results: Results) -> dict[str, Table]:
     """Returns a table for each section and rival, such as `three-nodes-valkey`."""
     tables = {}
     for block, section in SECTIONS.items():
         for system in RIVALS:
-            rows = [Row(section.labels[name], {"": Pair(runs["firn"], runs[system], is_rate=True)})
+            rows = [Row(section.labels[name], {"": pair_of(results, runs, system)})
                     for name, runs in rates_of(results, section).items() if system in runs]
             if rows:
                 tables[f"{block}-{system}"] = Table(section.heading, rival(results, system), rows)
@@ -92,8 +96,7 @@ def median_cells(rows: RunsByRow, name: str) -> list[str]:
 def rates_table(results: Results, section: Section) -> str:
     rates, lines = rates_of(results, section), []
     for name, runs in rates.items():
-        pairs = [Pair(runs["firn"], runs[system], is_rate=True)
-                 for system in RIVALS if system in runs]
+        pairs = [pair_of(results, runs, system) for system in RIVALS if system in runs]
         row = Row(section.labels[name], {"": min(pairs, key=lambda pair: pair.ratio)})
         lines.append([row.label, f"`{name}`", *median_cells(rates, name),
                       markdown.lowest_ratio(*pairs), markdown.percent(row.spread)])

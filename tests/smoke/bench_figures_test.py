@@ -170,6 +170,16 @@ def test_the_pages_say_when_figures_come_from_the_earlier_method(tmp_path, resul
     assert "`get-asyncio`" not in rendered(tmp_path, results)["results.md"]
 
 
+def test_ratios_of_the_cluster_are_paired_unless_they_come_from_the_earlier_method(tmp_path, results):
+    results["rivals"].runs["get"]["operations_per_second"] = {
+        "firn": [50, 50, 100, 100, 100], "valkey": [50, 50, 50, 100, 100], "postgres": [1] * 5}
+    files = rendered(tmp_path, results)
+    assert "| `get` | 100 | 50 | 1 | | **1.00** |" in files["results.md"]
+    assert "one at a time | Valkey 9.0.1 | 2.0× as fast |" not in files["README.md"]
+    del results["rivals"].runs["put-512"]
+    assert "| `get` | 100 | 50 | 1 | | **2.0** |" in rendered(tmp_path, results)["results.md"]
+
+
 def test_round_trips_are_those_of_the_fastest_call_if_zones_were_measured(tmp_path, results):
     results["rivals"].runs["get-zones"]["round_trips"] = {"firn": [1.4, 1.02], "postgres": [2, 3]}
     assert "| a get | 1.0 | 2.0 |" in rendered(tmp_path, results)["results.md"]
