@@ -18,6 +18,10 @@ NETWORK = "10.77.0"
 CLONE_NEWNET = 0x40000000
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x0001, 0x1000
 MTU = 9000  # As between the zones of a cloud.
+# A namespace inherits the host's congestion control. BBR paces a large response over the round trip,
+# which added half a round trip to PostgreSQL's scan. Reno does not pace, and every kernel has it.
+# CUBIC gives the same counts, because these links lose no packets, but a kernel may lack it.
+CONGESTION_CONTROL = "reno"
 _LIBC = ctypes.CDLL(None, use_errno=True)
 
 
@@ -68,7 +72,8 @@ class Zones(Loopback, contextlib.ExitStack):
         fcntl.ioctl(self._devices[-1], TUNSETIFF, struct.pack("16sH22x", b"zones", IFF_TUN | IFF_NO_PI))
         subprocess.run(["ip", "-batch", "-"], check=True, text=True, input=(
             f"link set lo up\naddress add {self.host(zone)}/24 dev zones\n"
-            f"link set zones mtu {MTU} up\n"))
+            f"link set zones mtu {MTU} up\n"
+            f"route replace {NETWORK}.0/24 dev zones congctl {CONGESTION_CONTROL}\n"))
 
     def _forward_packets(self, ended: int) -> None:
         packets = collections.deque[tuple[float, int, bytes]]()  # When each is due, and its device.

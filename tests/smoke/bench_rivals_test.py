@@ -80,6 +80,14 @@ def test_every_call_between_zones_is_delayed():
     assert len(rows) == 7 and all(float(count) >= 1 for _, count in rows)
 
 
+def test_zones_do_not_inherit_the_congestion_control_of_the_host():
+    if os.geteuid() != 0 or not os.path.exists("/dev/net/tun"):
+        pytest.skip("needs root to create network namespaces")
+    with runpy.run_path(SOURCE / "zones.py")["Zones"]() as zones:
+        route = subprocess.check_output([*zones.wrapper(0), "ip", "route", "get", zones.host(1)])
+    assert b"congctl reno" in route
+
+
 def test_rivals_have_the_concurrency_of_firn():
     for name, row in runpy.run_path(SOURCE / "comparisons.py")["ROWS"].items():
         firn, *rivals = row.workload.values()
