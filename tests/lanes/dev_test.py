@@ -160,6 +160,15 @@ def test_only_a_whole_pass_of_unchanged_inputs_is_recorded(dev, tmp_path, spoile
     assert not (tmp_path / "tests/lanes/passed/install").exists()
 
 
+@pytest.mark.usefixtures("clone")
+@pytest.mark.parametrize("change, lanes", [(":", "lint install"), ("touch other", "lint")])
+def test_a_failure_deletes_the_record_of_the_same_inputs(dev, change, lanes):
+    assert dev("cmd_check seeds install")[0] == 0
+    code, output = dev(f"{change}; lane_install() {{ false; }}; cmd_check install")
+    assert code == 1 and ("commit the deletion" in output) == ("install" in lanes)
+    assert lanes_run(dev, "rm -f other; cmd_check") == lanes
+
+
 def test_each_ignored_pattern_matches_a_file():
     files = inputs.all_files()
     assert [pattern for group in inputs.RULES["groups"].values() for pattern in group

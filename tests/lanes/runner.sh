@@ -73,6 +73,12 @@ record_pass() { # LANE DIGEST: unless the inputs have changed since, or a variab
   echo "dev: commit $PASSED/$1, and CI will not repeat the lane $1 until its inputs change"
 }
 
+forget_pass() { # LANE DIGEST: after a failure with the inputs that have passed before
+  has_passed_with "$@" || return 0
+  rm "$PASSED/$1"
+  echo "dev: deleted $PASSED/$1, because the lane failed with the same inputs: commit the deletion"
+}
+
 run_lanes() { # check|soak [LANE...]: a lane that is named always runs
   local kind=$1 all lanes=("${@:2}") lane status start digest
   local times=() logs=() failed=() incomplete=() left_out=() unchanged=()
@@ -97,7 +103,10 @@ run_lanes() { # check|soak [LANE...]: a lane that is named always runs
     (set -e; provide_lane_programs; "lane_$lane")
     status=$?
     set -e
-    [ "$status" -eq 0 ] || failed+=("$lane")
+    if [ "$status" -ne 0 ]; then
+      failed+=("$lane")
+      forget_pass "$lane" "$digest" # At once, because the rest of a failed run is often interrupted.
+    fi
     if ! list_skips "$LANE_LOG" >/dev/null; then incomplete+=("$lane")
     elif [ "$status" -eq 0 ]; then passed[$lane]=$digest; fi
     times+=("$lane" $((SECONDS - start)))
