@@ -7,12 +7,12 @@ The part sustained runs only if it is named, and writes a file of tables."""
 import argparse
 import contextlib
 import pathlib
-import signal
 import sys
 import time
 from collections.abc import Sequence
 
 from . import conditions
+from .interrupts import interrupt_on_signals
 from .pages import render
 from .parts import ALL_PARTS, PARTS, version_of
 from .results import RESULTS, FiguresError, Result, Results, read_results, write_results
@@ -125,9 +125,7 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> None:
     options = parse_arguments()
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        if signal.getsignal(number) != signal.SIG_IGN:  # As under nohup.
-            signal.signal(number, signal.default_int_handler)
+    interrupt_on_signals()
     try:
         run(options.parts, Measurement(options.trial, options.programs))
     except (FiguresError, OSError) as error:

@@ -113,8 +113,13 @@ def measure(options: argparse.Namespace) -> dict[str, object]:
 def main() -> None:
     options = parse_options()
     configure_paths(options)
-    with contextlib.redirect_stdout(Transcript()) as transcript:
-        report = measure(options)
+    from bench.figures.interrupts import interrupt_on_signals  # Needs configure_paths.
+    interrupt_on_signals()
+    try:
+        with contextlib.redirect_stdout(Transcript()) as transcript:
+            report = measure(options)
+    except KeyboardInterrupt:
+        sys.exit("measure.py: interrupted")
     if options.json:
         options.json.write_text(json.dumps(report | {"markdown": transcript.getvalue()}))
 

@@ -21,6 +21,8 @@ from usage import await_idle, cpu_nanoseconds, system_calls_per_operation
 
 TIMEOUT_SECONDS = 120
 VERIFY_TIMEOUT_SECONDS = 900
+# Ctrl-C also reaches the clients, and those in Python would print a traceback. `close` ends them.
+IGNORE_CTRL_C = ("env", "--ignore-signal=INT")
 
 Figures = dict[str, float]
 Runs = dict[str, list[Figures]]  # By system.
@@ -60,8 +62,8 @@ class Report:
 class ClientProgram:
     def __init__(self, command: list[str], cluster: Cluster) -> None:
         self._name, self._cluster = " ".join(command), cluster
-        self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                         bufsize=0)
+        self._process = subprocess.Popen([*IGNORE_CTRL_C, *command], stdin=subprocess.PIPE,
+                                         stdout=subprocess.PIPE, bufsize=0)
         self._reports = io.BufferedReader(typing.cast(io.RawIOBase, self._process.stdout))
         self._seconds = 0.0
 

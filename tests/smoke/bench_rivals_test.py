@@ -5,6 +5,7 @@ import os
 import pathlib
 import runpy
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -14,7 +15,7 @@ import pytest
 from go_toolchain import find_go
 from program import PROGRAM
 from servers import FirnWithStubs
-from waiting import SECONDS_MAX
+from waiting import SECONDS_MAX, until
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2] / "bench/rivals"
 BUILD = pathlib.Path(PROGRAM).parents[1]
@@ -86,6 +87,28 @@ def test_zones_do_not_inherit_the_congestion_control_of_the_host():
     with runpy.run_path(SOURCE / "zones.py")["Zones"]() as zones:
         route = subprocess.check_output([*zones.wrapper(0), "ip", "route", "get", zones.host(1)])
     assert b"congctl reno" in route
+
+
+@pytest.mark.parametrize("number, send", [
+    (signal.SIGTERM, os.kill), (signal.SIGHUP, os.kill), (signal.SIGINT, os.killpg)])
+def test_a_signal_leaves_no_data_no_process_and_no_traceback(tmp_path, number, send):
+    command = ["env", "--default-signal", sys.executable, SOURCE / "measure.py", f"--build={BUILD}",
+               f"--data={tmp_path}", "--systems=firn", "--rows=python-gets", "--keys-max=10",
+               "--seconds=3600"]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+                          start_new_session=True) as bench:
+        def has_process(*pattern):
+            return not subprocess.run(["pgrep", "-g", str(bench.pid), *pattern], check=False).returncode
+
+        try:
+            until(lambda: has_process("-f", "python_calls.py"), "the client")
+            send(bench.pid, number)
+            assert bench.communicate(timeout=SECONDS_MAX)[1] == "measure.py: interrupted\n"
+            assert bench.returncode == 1 and not list(tmp_path.iterdir())
+            assert not has_process("-f", "python_calls.py|serve")
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(bench.pid, signal.SIGKILL)
 
 
 def test_rivals_have_the_concurrency_of_firn():

@@ -6,7 +6,6 @@ import argparse
 import os
 import pathlib
 import shutil
-import signal
 import sys
 import tempfile
 
@@ -17,6 +16,7 @@ from paths import extend_import_path  # noqa: E402
 
 PROGRAMS = pathlib.Path(sys.argv[1])
 extend_import_path(PROGRAMS.parent)
+from bench.figures.interrupts import interrupt_on_signals  # noqa: E402
 from bench.figures.parts import version_of  # noqa: E402
 from clusters import EtcdCluster, FirnCluster, RaftCluster  # noqa: E402
 from comparisons import Setup  # noqa: E402
@@ -74,8 +74,7 @@ def measure(options: argparse.Namespace) -> None:
 
 def main() -> None:
     options = parse_options(sys.argv[2:])
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.default_int_handler)
+    interrupt_on_signals()
     try:
         os.makedirs(options.directory, exist_ok=True)
         options.directory = tempfile.mkdtemp(prefix="firn-bench-", dir=options.directory)
