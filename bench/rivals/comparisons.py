@@ -105,8 +105,8 @@ def transfers(name: str, accounts: int, *rivals: str, flags: tuple[str, ...] = (
 
 def zone_rows(zone: int, *operations: str) -> dict[str, Row]:
     workload = dict.fromkeys(("firn", "postgres"), dataclasses.replace(STEPS, zone=zone))
-    return {f"{operation}-zones": Row(workload, request(operation),
-                                      Setup(has_zones=True, is_prepared=False), 0.01, slices=2)
+    setup = Setup(has_zones=True, label=f"zone {zone}", is_prepared=False)
+    return {f"{operation}-zones": Row(workload, request(operation), setup, 0.01, slices=2)
             for operation in operations}
 
 

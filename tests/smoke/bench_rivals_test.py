@@ -172,6 +172,22 @@ def test_a_wrong_value_fails_the_verification(tmp_path, program, prefix):
             node.put(key.encode(), node.get(key.encode()).value[::-1])
 
 
+@pytest.mark.parametrize("lost", ["put", "transfer", "five-reads", "open-put"])
+def test_a_step_that_writes_nothing_fails_the_verification(monkeypatch, lost):
+    program = runpy.run_path(SOURCE / "python_steps.py")
+    store = dict.fromkeys([b"%d" % number for number in range(5)], program["FIRST_VALUE"])
+
+    def step(reads, writes):
+        values = [store[key] for key in reads]
+        store.update(writes)
+        return values
+
+    steps = dict.fromkeys(program["KEYS"], step) | {lost: lambda reads, _: step(reads, {})}
+    monkeypatch.setattr(sys, "stdin", [f"0 {name}" for name in reversed(steps)])
+    with pytest.raises(SystemExit, match="wrong values|last acknowledged value"):
+        program["serve_runs"](steps, list(store))
+
+
 @pytest.mark.parametrize("changes, message", [((1, 0), "off by 1"), ((1, -1), "do not match")])
 @pytest.mark.parametrize("flags", [[], ["--in-flight"]])
 def test_wrong_balances_fail_the_verification(tmp_path, changes, message, flags):
