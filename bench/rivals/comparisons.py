@@ -30,6 +30,7 @@ class Client:
     last_arguments: tuple[str, ...] = ()
     zone: int = EMPTY_ZONE
     takes_wire_address: bool = False
+    keys_min: int = 1  # With fewer keys, the program cannot run.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -55,14 +56,14 @@ def python_script(name: str) -> tuple[str, ...]:
     return sys.executable, "-B", str(HERE / name)
 
 
-ASYNC = Client(("firn-bench-async",), takes_wire_address=True)
-THREADS = Client(("firn-bench-threads",), takes_wire_address=True)
-ONE_THREAD = dataclasses.replace(THREADS, clients=1)
-TRANSFERS = Client(("firn-bench-transfers",), clients=32)
-PROMISES = Client(("node", str(HERE / "promises.js")), keys=10_000)
+ASYNC = Client(("firn-bench-async",), takes_wire_address=True, keys_min=800)  # It fills 8 batches at once.
+THREADS = Client(("firn-bench-threads",), takes_wire_address=True, keys_min=CONCURRENCY)
+ONE_THREAD = dataclasses.replace(THREADS, clients=1, keys_min=1)
+TRANSFERS = Client(("firn-bench-transfers",), clients=32, keys_min=2)
+PROMISES = Client(("node", str(HERE / "promises.js")), keys=10_000, keys_min=CONCURRENCY)
 PYTHON = Client(python_script("python_calls.py"), keys=10_000, clients=1)
 TASKS = Client(python_script("python_tasks.py"), keys=10_000)
-STEPS = Client(python_script("python_steps.py"), keys=1000, clients=1)
+STEPS = Client(python_script("python_steps.py"), keys=1000, clients=1, keys_min=5)
 PRODUCTS = ("firn", "valkey", "postgres")
 ALL_ASYNC = dict.fromkeys((*PRODUCTS, "floor"), ASYNC)
 
@@ -135,3 +136,12 @@ GROUPS = {
 }
 ROWS = {name: row for group in GROUPS.values() for name, row in group.items()}
 LOADS = ("compacting", "sustained", "joining")  # Only Firn runs these: see loads.py.
+LOAD_CONNECTIONS, LOAD_BATCH = 1 + 16, 100  # The first connection only reads.
+
+
+def keys_needed(name: str, systems: list[str]) -> int:
+    """Returns the fewest keys with which these systems can run a row or a load."""
+    if name in LOADS:
+        return LOAD_CONNECTIONS * LOAD_BATCH
+    workload = ROWS[name].workload | {"before": ROWS[name].workload["firn"]}
+    return max((workload[system].keys_min for system in systems if system in workload), default=1)

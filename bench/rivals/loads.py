@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from bench.figures.rivals import RATE
 from clusters import FirnCluster
-from comparisons import ASYNC, CONCURRENCY, Setup, request
+from comparisons import ASYNC, CONCURRENCY, LOAD_BATCH, LOAD_CONNECTIONS, Setup, request
 from latencies import Histogram, pooled_latencies
 from launcher import Launcher, rotations
 from runs import Figures, Runs
@@ -16,7 +16,7 @@ from tables import NAMES, cell, medians, print_table
 from usage import ThreadMeter
 
 KEY_BYTES = 16
-LOAD = request("load", connections=1 + 16, batch=100)  # The first connection only reads.
+LOAD = request("load", LOAD_CONNECTIONS, batch=LOAD_BATCH)
 COUNTERS = {"compactions": "firn_engine_compactions_total",
             "compacted_bytes": "firn_engine_compaction_read_bytes_total",
             "stall_seconds": "firn_engine_write_delay_seconds_total"}

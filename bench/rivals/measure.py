@@ -10,7 +10,7 @@ import pathlib
 import sys
 import tempfile
 
-from comparisons import GROUPS, LOADS, ROWS
+from comparisons import GROUPS, LOADS, ROWS, keys_needed
 from paths import ROOT, extend_import_path, firn_packages
 
 SERVERS = {"firn": "firn", "valkey": "valkey-server", "postgres": "postgres", "etcd": "etcd",
@@ -64,6 +64,9 @@ def parse_options() -> argparse.Namespace:
     options.rows = [row for name in options.rows for row in GROUPS.get(name, [name])]
     if options.before:
         options.systems.insert(1, "before")
+    needed, row = max((keys_needed(row, options.systems), row) for row in options.rows)
+    if options.keys_max < needed:
+        parser.error(f"--keys-max must be at least {needed} for the row {row}")
     return options
 
 

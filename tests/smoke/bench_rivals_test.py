@@ -111,6 +111,15 @@ def test_a_signal_leaves_no_data_no_process_and_no_traceback(tmp_path, number, s
                 os.killpg(bench.pid, signal.SIGKILL)
 
 
+@pytest.mark.parametrize("flags, message", [
+    ("--keys-max 500 --rows get-pipelined", "at least 800 for the row get-pipelined"),
+    ("--keys-max 1000 --rows get compacting", "at least 1700 for the row compacting")])
+def test_wrong_options_are_refused_before_any_run(tmp_path, flags, message):
+    done = subprocess.run([sys.executable, SOURCE / "measure.py", *flags.split()], cwd=tmp_path,
+                          capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (2, "") and message in done.stderr
+
+
 def test_rivals_have_the_concurrency_of_firn():
     for name, row in runpy.run_path(SOURCE / "comparisons.py")["ROWS"].items():
         firn, *rivals = row.workload.values()
