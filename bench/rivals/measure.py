@@ -25,6 +25,17 @@ class Transcript(io.StringIO):
         return super().write(text)
 
 
+def is_writable_folder(path: pathlib.Path) -> bool:
+    return os.path.isdir(path) and os.access(path, os.W_OK | os.X_OK)
+
+
+def is_writable_file(path: pathlib.Path) -> bool:
+    """Creates nothing, so that a failed run leaves no empty report."""
+    if os.path.exists(path):
+        return not path.is_dir() and os.access(path, os.W_OK)
+    return is_writable_folder(path.parent)
+
+
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", nargs="+", choices=[*GROUPS, *ROWS, *LOADS], metavar="ROW",
@@ -53,12 +64,17 @@ def parse_options() -> argparse.Namespace:
     for system, program in SERVERS.items():
         parser.add_argument(f"--{system}", default=program, metavar="PROGRAM",
                             help=f"another build of {program}")
-    parser.add_argument("--data", default="/var/tmp", help="a folder on the disk to measure")
+    parser.add_argument("--data", type=pathlib.Path, default="/var/tmp",
+                        help="a folder on the disk to measure")
     parser.add_argument("--json", type=pathlib.Path, help="also write every run to this file")
     options = parser.parse_args()
     for name in ("seconds", "slices", "rounds", "keys_max", "memory"):
         if (value := getattr(options, name)) is not None and value <= 0:
             parser.error(f"--{name.replace('_', '-')} must be positive")
+    if not is_writable_folder(options.data):
+        parser.error(f"--data {options.data} is not a writable folder: create it, or choose another")
+    if options.json and not is_writable_file(options.json):
+        parser.error(f"cannot write --json {options.json}: choose a file in a writable folder")
     if options.before_clients and not options.before:
         parser.error("--before-clients needs --before")
     options.rows = [row for name in options.rows for row in GROUPS.get(name, [name])]
@@ -98,7 +114,7 @@ def measure(options: argparse.Namespace) -> dict[str, object]:
     systems = [*builds, *(system for row in rows.values() for system in row.workload)]
     programs = {system: find_program(getattr(options, system)) for system in systems}
     versions = {system: version_of(programs[system]) for system in programs if system != "floor"}
-    tables.print_conditions(pathlib.Path(options.data), versions)
+    tables.print_conditions(options.data, versions)
     results = {}
     if rows:
         print(f"Figures are medians of paired runs, {options.rounds} for each system.\n\n"

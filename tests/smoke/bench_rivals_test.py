@@ -112,6 +112,8 @@ def test_a_signal_leaves_no_data_no_process_and_no_traceback(tmp_path, number, s
 
 
 @pytest.mark.parametrize("flags, message", [
+    ("--data absent", "--data absent is not a writable folder"),
+    ("--json absent/runs.json", "cannot write --json"), ("--json .", "cannot write --json"),
     ("--keys-max 500 --rows get-pipelined", "at least 800 for the row get-pipelined"),
     ("--keys-max 1000 --rows get compacting", "at least 1700 for the row compacting")])
 def test_wrong_options_are_refused_before_any_run(tmp_path, flags, message):
