@@ -118,6 +118,14 @@ def test_options_accept_the_released_spellings():
     assert options.directory == "/var/tmp"
 
 
+@pytest.mark.parametrize("arguments, field, value", [
+    ("--keep", "keep", True), ("--keep=true", "keep", True), ("--keep=off", "keep", False),
+    ("--keep --nodes 3", "keep", True), ("--seed 0x10", "seed", 16), ("--seed 010", "seed", 8),
+    ("--seed 0", "seed", 0), ("--in-flight 0X10,10", "in_flight", [16, 10]), ("--rate 0x10", "rate", 16)])
+def test_options_accept_the_released_forms_of_values(arguments, field, value):
+    assert getattr(parse_options(arguments.split()), field) == value
+
+
 @pytest.mark.parametrize("arguments", [
     "--nodes 0", "--nodes ten", "--workload put,sing", "--in-flight 0", "--in-flight 1,,x",
     "--connections -1", "--seconds 0", "--rate -5", "--peer zookeeper", "--keys 0", "--keys 50",

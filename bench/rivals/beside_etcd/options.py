@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The flags of `firn bench cluster`. They are released, so their names, ranges and spellings stay."""
 import argparse
+import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -25,8 +26,18 @@ def checked(parse: Parse, holds: Callable[[Any], bool], expected: str) -> Parse:
     return value
 
 
+def integer(text: str) -> int:
+    """Like strtoll, which the released flags used: 0x10 is hexadecimal, and 010 is octal."""
+    return int(text, 8 if re.fullmatch(r"\s*[+-]?0\d+", text) else 0)
+
+
+def real(text: str) -> float:
+    return float.fromhex(text) if "0x" in text.lower() else float(text)
+
+
 def between(least: float, most: float) -> Parse:
-    return checked(type(least), lambda value: least <= value <= most, f"in [{least}, {most}]")
+    return checked(integer if isinstance(least, int) else real, lambda value: least <= value <= most,
+                   f"in [{least}, {most}]")
 
 
 def one_of(*names: str) -> Parse:
@@ -119,7 +130,8 @@ def parse_options(arguments: list[str]) -> argparse.Namespace:
                             help=f"{text} [{shown}]" if shown else text, **kind)
     parser.add_argument("--server-argument", dest="server_arguments", action="append", default=[],
                         metavar="VALUE", help="Extra firn serve argument; repeatable")
-    parser.add_argument("--keep", action="store_true", help="Keep data and logs afterwards")
+    parser.add_argument("--keep", nargs="?", const=True, default=False, metavar="VALUE",
+                        type=lambda text: boolean(text or "true"), help="Keep data and logs afterwards")
     options = parser.parse_args(list(with_attached_values(arguments)))
     for _, field, default, *_ in FLAGS:
         if isinstance(default, list):
