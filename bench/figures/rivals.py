@@ -45,6 +45,8 @@ SECTIONS = {
         "python-gets": "gets from Python",
         "python-gets-tuned": "gets from Python, with redis-py tuned",
         "get-asyncio": "gets from 64 asyncio tasks",
+        "get-promises": "gets from 64 promises in Node.js",
+        "put-promises": "puts from 64 promises in Node.js",
         "transfers": "transfers among 10,000 accounts",
         "transfers-in-flight": "transfers, with Firn's library on one thread",
         "hot-transfers": "transfers among ten accounts"}),

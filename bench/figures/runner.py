@@ -16,8 +16,9 @@ from .results import FiguresError
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOOLS = ROOT / "build/figures"
 ROCKSDB = ROOT / "build/rocksdb"  # ./dev installs it.
+NODEJS = ROOT / "clients/node"
 TARGETS = ("firn_cli", "firn_bench", "firn_bench_archive", "firn_bench_cluster_program",
-           "firn_bench_load", "firn_bench_records", "firn_bench_rivals")
+           "firn_bench_load", "firn_bench_records", "firn_bench_rivals", "firn_node_module")
 TIMEOUT_SECONDS = 3600
 LOG_LINES_SHOWN = 15
 
@@ -40,6 +41,12 @@ class Runner:
     @property
     def data(self) -> pathlib.Path:
         return self.folder / "data"
+
+    @property
+    def nodejs_package(self) -> pathlib.Path:
+        """A build with tests has its own copy. Any other puts its module into the source's package."""
+        copy = self.programs.parent / "clients/node/package"
+        return copy if copy.exists() else NODEJS
 
     def clear_data(self) -> None:
         shutil.rmtree(self.data, ignore_errors=True)
@@ -72,11 +79,13 @@ class Runner:
         return json.loads(path.read_text())
 
     def build_firn(self, preset: str) -> None:
+        self.run("npm", "install", "--prefix", NODEJS, "--include=dev", "--ignore-scripts", "--no-audit",
+                 "--no-fund")  # The module needs the headers of Node.js.
         # A prefix path would give the server conda-forge's libraries too. This way only the
         # programs that link RocksDB load its codecs, which Firn's engine then shares with it.
         folder = self.programs.parent
         self.run("cmake", "--preset", preset, "-B", folder, f"-DROCKSDB_HEADERS={ROCKSDB}/include",
-                 f"-DROCKSDB_LIBRARY={ROCKSDB}/lib/librocksdb.so")
+                 f"-DROCKSDB_LIBRARY={ROCKSDB}/lib/librocksdb.so", "-DFIRN_NODE=ON")
         self.run("cmake", "--build", folder, "-j", len(os.sched_getaffinity(0)),
                  "--target", *TARGETS)
 

@@ -180,6 +180,21 @@ def test_ratios_of_the_cluster_are_paired_unless_they_come_from_the_earlier_meth
     assert "| `get` | 100 | 50 | 1 | | **2.0** |" in rendered(tmp_path, results)["results.md"]
 
 
+def test_every_group_of_rivals_is_measured_and_nodejs_is_published(tmp_path, results, monkeypatch):
+    def report(*words):
+        arguments.extend(words)
+        return collections.defaultdict(list)
+
+    arguments, runner = [], Runner(tmp_path, tmp_path)
+    monkeypatch.setattr(runner, "report", report)
+    monkeypatch.setattr(runner, "install_rivals", lambda: tmp_path)
+    monkeypatch.setattr(os, "geteuid", lambda: 0)
+    PARTS["rivals"].measure(runner, {})
+    assert set(runpy.run_path(ROOT / "bench/rivals/comparisons.py")["GROUPS"]) <= set(arguments)
+    page = rendered(tmp_path, results)["results.md"]
+    assert "`get-promises`" in page and "`put-promises`" in page
+
+
 def test_round_trips_are_those_of_the_fastest_call_if_zones_were_measured(tmp_path, results):
     results["rivals"].runs["get-zones"]["round_trips"] = {"firn": [1.4, 1.02], "postgres": [2, 3]}
     assert "| a get | 1.0 | 2.0 |" in rendered(tmp_path, results)["results.md"]
