@@ -79,8 +79,6 @@ class Runner:
         return json.loads(path.read_text())
 
     def build_firn(self, preset: str) -> None:
-        self.run("npm", "install", "--prefix", NODEJS, "--include=dev", "--ignore-scripts", "--no-audit",
-                 "--no-fund")  # The module needs the headers of Node.js.
         # A prefix path would give the server conda-forge's libraries too. This way only the
         # programs that link RocksDB load its codecs, which Firn's engine then shares with it.
         folder = self.programs.parent
