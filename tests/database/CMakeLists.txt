@@ -9,6 +9,7 @@ firn_python_test(database.changes processes PYTEST changes_test.py)
 firn_python_test(database.connection processes PYTEST connection_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.exchange processes PYTEST exchange_test.py)
+firn_python_test(database.follow processes PYTEST follow_test.py)
 firn_python_test(database.identity processes PYTEST identity_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.keyspace_url processes PYTEST keyspace_url_test.py

@@ -95,6 +95,13 @@ class Client(contextlib.ExitStack):
             "/firn.v1.DatabaseService/Exchange", None, database_pb2.ExchangeResponse.FromString)(
                 request.SerializeToString(), SECONDS_MAX, [*self._metadata, *metadata])
 
+    def follow(self, **fields):
+        """Returns the call, which yields its responses."""
+        request = fill(database_pb2.ChangesRequest(), fields)
+        parse = functools.partial(parse_exactly, database_pb2.ChangesResponse)
+        return self.channel.unary_stream("/firn.v1.DatabaseService/Follow", None, parse)(
+            request.SerializeToString(), SECONDS_MAX, self._metadata)
+
     def read(self, *spans, **fields):
         return self.call("Read", queries=[{"span": span} for span in spans], **fields)
 

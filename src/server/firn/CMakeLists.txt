@@ -2,7 +2,8 @@
 # The client and operator services defined in proto/firn.
 find_package(OpenSSL REQUIRED)
 firn_part(firn_api
-  SOURCES change_polls.cc changes_call.cc client_quota.cc cluster_service.cc commit_call.cc
+  SOURCES change_pages.cc change_polls.cc change_pushes.cc changes_call.cc client_quota.cc
+    cluster_service.cc commit_call.cc follow_call.cc
     database_service.cc database_validation.cc firn_services.cc hold_request.cc keyspace_call.cc
     keyspace_verifier.cc kv_service.cc level_wait.cc member_authority.cc open_session_call.cc
     open_snapshots.cc operator_validation.cc page_token.cc pending_write.cc query_reader.cc

@@ -23,25 +23,24 @@ KeyIntervals PolledKeysOf(const std::optional<Span>& span) {
 
 }  // namespace
 
-std::optional<RpcError> ChangePolls::Park(Poll poll) {
+RpcError ChangePolls::TooMany() const {
   constexpr std::uint64_t kPollRetryMs = 1'000;
-  poll.slot = quota_.Acquire({poll.call->access().user(), poll.call->GetCredentials().address});
-  if (poll.slot == nullptr) {
-    return Overloaded(CauseOf(Limit::kChangePolls),
-                      "too many calls wait for changes: " + quota_.Describe(), kPollRetryMs);
-  }
+  return Overloaded(CauseOf(Limit::kChangePolls),
+                    "too many calls wait for changes: " + quota_.Describe(), kPollRetryMs);
+}
+
+void ChangePolls::Park(Poll poll) {
   const std::uint64_t after = poll.after;
   {
     const MutexLock lock(mutex_);
     arrivals_.push_back(std::move(poll));
   }
   RunAfterWrite(after);
-  return std::nullopt;
 }
 
 void ChangePolls::Run() {
   AdmitArrivals();
-  const bool ends_all = !WakeMatching() || !service_.availability.is_open();
+  const bool ends_all = !ServeMatching() || !service_.availability.is_open();
   if (ends_all || service_.clock.Now() >= sweep_due_) {
     WakeEnded(ends_all);
   }
@@ -90,11 +89,27 @@ void ChangePolls::AdmitArrivals() {
   }
 }
 
-bool ChangePolls::WakeMatching() {
-  const auto match = [this](const FoundChange& change) {
-    const KeyIntervals keys = PolledKeysOf(change.mutation.span);
-    while (const auto id = index_.FindOverlap(keys, {.before_ticket = change.revision})) {
-      Wake(id, change.revision - 1, true);
+bool ChangePolls::ServeMatching() {
+  ChangePushes pushes;
+  std::vector<ClaimIndex::ClaimId> matches;
+  std::vector<ClaimIndex::ClaimId> receivers;
+  const std::function<bool(ClaimIndex::ClaimId)> note_match = [&matches](ClaimIndex::ClaimId id) {
+    matches.push_back(id);
+    return false;
+  };
+  const auto match = [&](const FoundChange& change) {
+    matches.clear();
+    index_.FindOverlap(PolledKeysOf(change.mutation.span),
+                       {.before_ticket = change.revision, .accepts = note_match});
+    pushes.Begin(change);
+    for (const ClaimIndex::ClaimId id : matches) {
+      Parked& parked = parked_.at(id);
+      if (!parked.poll.push) {
+        Wake(id, change.revision - 1, true);
+      } else if (change.revision > parked.poll.after &&
+                 pushes.AddTo(parked.share, parked.poll.span) && parked.share.size() == 1) {
+        receivers.push_back(id);
+      }
     }
   };
   const Result<ChangePage> page =
@@ -102,8 +117,34 @@ bool ChangePolls::WakeMatching() {
   if (!page || page->loss != ChangePage::Loss::kNone) {
     return false;
   }
+  // The view is older than this, so a user whose role was revoked gets no later change.
+  const std::uint64_t auth_revision = AuthRevision();
+  for (const ClaimIndex::ClaimId id : receivers) {
+    Push(id, pushes, page->revision, auth_revision);
+  }
   read_up_to_ = page->revision;
   return true;
+}
+
+// A woken call reads the changes by itself, which covers all that is rare.
+void ChangePolls::Push(ClaimIndex::ClaimId id, const ChangePushes& page, std::uint64_t revision,
+                       std::uint64_t auth_revision) {
+  Parked& parked = parked_.at(id);
+  Poll& poll = parked.poll;
+  if (poll.auth_revision != auth_revision || !page.CanPush(parked.share)) {
+    return Wake(id, read_up_to_, true);
+  }
+  rpc::Rope response = page.ResponseWith(std::exchange(parked.share, {}), revision,
+                                         service_.replica.identity().cluster);
+  if (poll.push(std::max(poll.after, read_up_to_), std::move(response))) {
+    poll.after = revision;
+  } else {
+    Remove(id);
+  }
+}
+
+std::uint64_t ChangePolls::AuthRevision() const {
+  return service_.replica.is_auth_enabled() ? service_.replica.etcd().state.auth_revision : 0;
 }
 
 // A member without a leader may be cut off, which its woken calls then find out.
@@ -112,23 +153,26 @@ void ChangePolls::WakeEnded(bool ends_all) {
   sweep_due_ = now + kPollSweepInterval;
   const ReplicaStatus status = service_.replica.Status();
   ends_all = ends_all || status.failure || status.raft.leader == NodeId{};
-  const std::uint64_t auth_revision =
-      service_.replica.is_auth_enabled() ? service_.replica.etcd().state.auth_revision : 0;
+  const std::uint64_t auth_revision = AuthRevision();
   for (auto next = parked_.begin(); next != parked_.end();) {
     const auto& [id, parked] = *next++;
     const Poll& poll = parked.poll;
-    if (ends_all || now >= poll.deadline || poll.call->IsAbandoned() ||
-        poll.call->access().revision() != auth_revision) {
+    if (ends_all || now >= poll.deadline || poll.is_abandoned() ||
+        poll.auth_revision != auth_revision) {
       Wake(id, read_up_to_, false);
     }
   }
 }
 
+ChangePolls::Poll ChangePolls::Remove(ClaimIndex::ClaimId id) {
+  const auto node = parked_.extract(id);
+  index_.Erase(node.mapped().keys, id);
+  return std::move(node.mapped().poll);
+}
+
 // The call may end at once, with the keys that it owns, and its client may need the slot again.
 void ChangePolls::Wake(ClaimIndex::ClaimId id, std::uint64_t revision, bool has_change) {
-  const auto node = parked_.extract(id);
-  auto& [poll, keys] = node.mapped();
-  index_.Erase(keys, id);
+  Poll poll = Remove(id);
   poll.slot.reset();
   poll.wake(std::max(poll.after, revision), has_change);
 }

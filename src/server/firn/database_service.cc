@@ -10,6 +10,7 @@
 #include "server/firn/commit_call.h"
 #include "server/firn/database_validation.h"
 #include "server/firn/exchange_call.h"
+#include "server/firn/follow_call.h"
 #include "server/firn/keyspace_call.h"
 #include "server/firn/read_call.h"
 #include "server/firn/span_access.h"
@@ -141,6 +142,9 @@ std::span<const Method> DatabaseService::Methods() {
        .handler = WithEarlyResponses<
            StartCall<ExchangeCall, DatabaseService, v1::ExchangeRequest, v1::ExchangeResponse>>(),
        .list_limit = ParsedListLimit},
+      {.path = "/firn.v1.DatabaseService/Follow",
+       .rule = ByRequest<AuthorizeChanges>("read access to the whole scope"),
+       .handler = ServerStream<FollowCall>()},
   };
   return kMethods;
 }

@@ -258,7 +258,8 @@ void AddDatabase(MetricsText& out, const DatabaseCounts& database, const HoldSta
       .Add(database.conflicts);
   out.Gauge("firn_open_snapshots", "Snapshots that clients keep open on this node.")
       .Add(database.open_snapshots);
-  out.Gauge("firn_change_polls", "Changes calls in progress.").Add(database.change_polls);
+  out.Gauge("firn_change_polls", "Calls of Changes and Follow in progress.")
+      .Add(database.change_polls);
   out.Gauge("firn_keyspaces", "Number of named keyspaces.").Add(database.keyspaces);
   out.Gauge("firn_holds", "Holds of transactions, by state; 0 except on the leader.");
   out.Add(holds.granted, MetricLabel("state", "granted"));
