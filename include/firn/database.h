@@ -421,6 +421,9 @@ class Database {
   // this handle was opened by a URL with a keyspace, the stream has only the changes of that
   // keyspace, and reports them without a keyspace's name.
   Result<ChangeStream> ChangesSince(std::uint64_t sequence) const;
+  // Streams the writes to this handle's keyspace or to a prefix, and may wait for new ones. A
+  // member of a cluster pushes them to a stream that waits, without a round trip.
+  Result<ChangeStream> ChangesSince(std::uint64_t sequence, const ChangeOptions& options) const;
 
   // Takes a snapshot of the whole database, with all its keyspaces. On a cluster, this costs a
   // round trip and can fail: check Snapshot::status.

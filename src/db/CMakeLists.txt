@@ -5,7 +5,7 @@ firn_part(db
     keyspace_options.cc load_commit.cc load_tables.cc
     open.cc open_options.cc option_field.cc option_table.cc primary_engine.cc reader.cc
     reader_engine.cc recorded_options.cc released_options.cc shared_resources.cc statistics.cc
-    local_transaction.cc open_remote.cc transact.cc transaction.cc view_copy.cc
+    local_changes.cc local_transaction.cc open_remote.cc transact.cc transaction.cc view_copy.cc
   USES db_remote db_follow db_repair db_write compaction db_read db_tree db_directory version sstable wal
     memtable env format base)
 if(FIRN_TESTS)

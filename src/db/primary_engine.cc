@@ -339,6 +339,7 @@ Result<void> PrimaryEngine::Stop() {
     }
     closing_thread_ = std::this_thread::get_id();
   }
+  state_.snapshots.watchers().WakeAll();
   Result<void> result = ShutDown();
   MutexLock lock(close_mutex_);
   close_result_ = result;

@@ -24,6 +24,7 @@ Result<void> ReaderEngine::Start(std::chrono::milliseconds poll_interval) {
 
 Result<void> ReaderEngine::Stop() {
   if (state_.is_open.exchange(false)) {
+    state_.snapshots.watchers().WakeAll();
     follower_.Stop();
     state_.memory->Stop();
   }

@@ -18,11 +18,12 @@ firn_test(database_test SHARDS 4
     reopen_test.cc repair_test.cc retention_test.cc scrub_test.cc shared_sequences_test.cc
     side_by_side_test.cc sleep_test.cc
     space_test.cc thread_limit_test.cc transact_test.cc transaction_test.cc version_order_test.cc
-    visibility_test.cc work_budget_test.cc
+    visibility_test.cc watch_test.cc work_budget_test.cc
   LINKS firn_archive firn_stores_testing ${ROCKSDB_LIBRARY}
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
     ParallelFiles.* ScrubOnThreads.* SharedThreads.* SideBySideOnThreads.* TransactionsWithExpiry.*
     Transact.* TransactOnThreads.* Backup.RunsConcurrently* BulkLoad.LargeLoadIsAtomic* DatabaseDirectory.ReportsThisProcess*
+    Watch.*
   SAMPLED */CrashDuring.* */Differential.* */FaultDuring.* */Repaired.* */Shortage.* *MatchTheModel
     Concurrent.BatchesAre* DamagedMerge.OlderValues* Merge.MatchesTheModel SideBySide.AFailedSlice*
   FULL */SpaceAtRest.* DatabaseDirectory.TwoHundredFit*

@@ -48,7 +48,7 @@ struct OutgoingRequest {
   // up to this total. Streams ignore it.
   std::chrono::milliseconds timeout_max{0};
   // If set, an attempt whose own large request or response is still moving at the end of its time
-  // goes on, until it has stood still for this long. Streams ignore it.
+  // goes on, until it has stood still for this long. So does each read of a stream.
   std::chrono::milliseconds overtime{0};
   bool may_forward = false;  // A follower may forward the request to the leader.
   rpc::MetadataList metadata{};

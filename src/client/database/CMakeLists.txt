@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # The Connection beneath a Database on a cluster.
 firn_part(client_database
-  SOURCES cluster_connection.cc cluster_link.cc cluster_url.cc connector.cc data_calls.cc
-    discovery.cc errors.cc leases.cc login.cc opening.cc operation.cc operation_queue.cc
+  SOURCES change_follower.cc cluster_connection.cc cluster_link.cc cluster_url.cc connector.cc
+    data_calls.cc discovery.cc errors.cc leases.cc login.cc opening.cc operation.cc operation_queue.cc
     read_validation.cc requests.cc responses.cc shared_call.cc snapshot_read.cc
   USES client_http2 client_calls db env base)
 target_include_directories(firn_client_database SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})

@@ -14,6 +14,8 @@ namespace firn::client {
 inline constexpr MethodInfo kReadMethod{.path = "/firn.v1.DatabaseService/Read"};
 inline constexpr MethodInfo kChangesMethod{.path = "/firn.v1.DatabaseService/Changes",
                                            .is_paged = true};
+inline constexpr MethodInfo kFollowMethod{
+    .path = "/firn.v1.DatabaseService/Follow", .is_local = true, .is_paged = true};
 inline constexpr MethodInfo kKeyspaceMethod{.path = "/firn.v1.DatabaseService/Keyspace"};
 inline constexpr MethodInfo kStatusMethod{.path = kStatusPath, .is_public = true};
 inline constexpr MethodInfo kLoginMethod{.path = "/etcdserverpb.Auth/Authenticate",

@@ -11,6 +11,7 @@
 #include "base/mutex.h"
 #include "base/write_id.h"
 #include "client/database/call_specs.h"
+#include "client/database/change_follower.h"
 #include "client/database/data_calls.h"
 #include "client/database/errors.h"
 #include "client/database/requests.h"
@@ -75,17 +76,19 @@ class ClusterConnection final : public remote::Connection {
     return (*link)->Settle(id);
   }
 
-  Result<remote::ChangePage> Changes(std::uint64_t after_revision, std::uint64_t cluster_id,
-                                     const std::optional<remote::Span>& scope) override {
+  Result<remote::ChangePage> Changes(const remote::ChangePosition& after) override {
     FIRN_TRY_ASSIGN(const SharedLink link, GetLink());
-    const auto encode = [request = EncodeChanges(after_revision, cluster_id, scope)](
-                            const RequestTag&) { return request; };
+    const auto encode = [request = EncodeChanges(after.revision, after.cluster_id,
+                                                 EncodeChangeScope(after.scope),
+                                                 {})](const RequestTag&) { return request; };
     FIRN_TRY_ASSIGN(ClusterLink::Answer answer, (*link)->Call(kChangesMethod, encode));
-    auto buffer = std::make_shared<const std::string>(std::move(answer.response));
-    FIRN_TRY_ASSIGN(remote::ChangePage page,
-                    FromMember(answer, DecodeChanges(*buffer, after_revision)));
-    page.buffer = std::move(buffer);
-    return page;
+    return ChangePageOf(std::move(answer), after.revision);
+  }
+
+  Result<std::unique_ptr<remote::ChangeFeed>> Follow(const remote::ChangePosition& after,
+                                                     std::function<void()> wake) override {
+    FIRN_TRY_ASSIGN(SharedLink link, GetLink());
+    return FollowChanges(std::move(link), after, std::move(wake));
   }
 
   remote::UrlSettings url_settings() const override { return {.keyspace = setup_.url.keyspace}; }

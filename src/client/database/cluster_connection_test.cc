@@ -211,7 +211,7 @@ TEST_F(ClusterConnectionTest, SendsNoLaterCallUntilAnUnknownWriteIsSettled) {
   faults_["Commit"] = {FailsBecause(Reason::kNoLeader)};
   EXPECT_EQ(Read().error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(Write().error().code, ErrorCode::kUnavailable);
-  EXPECT_EQ(connection_->Changes(0, 0, {}).error().code, ErrorCode::kUnavailable);
+  EXPECT_EQ(connection_->Changes({}).error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(WriteIdOf(connection_->Settle(id).error()), id);
   EXPECT_TRUE(Sent("Changes").empty());
   for (const OutgoingRequest& read : Sent("Read")) {

@@ -98,6 +98,15 @@ Result<ClusterLink::Answer> ClusterLink::Call(const MethodInfo& method, Encoder 
   return FinishCall(loop_.Await(std::move(spec)), *errors, start);
 }
 
+RetryLoop::Handle ClusterLink::Start(CallSpec spec, std::function<void(Result<Answer>)> done) {
+  const auto errors = std::make_shared<CallErrors>(spec.method.retry != RetryPolicy::kAlways);
+  spec.review = std::bind_front(&CallErrors::Review, errors);
+  return loop_.Start(std::move(spec), [this, errors, start = clock().Now(),
+                                       done = std::move(done)](Reply<Answer> answer) {
+    done(FinishCall(std::move(answer), *errors, start));
+  });
+}
+
 OperationPtr ClusterLink::NewOperation(Operation::Request request,
                                        std::function<void(Result<Answer>)> done) {
   return std::make_shared<Operation>(loop_, std::move(request), dependencies_.clock->Now(),

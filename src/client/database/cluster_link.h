@@ -43,6 +43,8 @@ class ClusterLink {
   Result<Routes> Connect();
   // Calls any member, and blocks. Reads and commits are operations instead.
   Result<Answer> Call(const MethodInfo& method, Encoder encode);
+  // Like Call, but does not block. `done` must not block either.
+  RetryLoop::Handle Start(CallSpec spec, std::function<void(Result<Answer>)> done);
   // The link must outlive the operation's end, and any call of its Cancel.
   OperationPtr NewOperation(Operation::Request request, std::function<void(Result<Answer>)> done);
   // These two do not block. An operation may wait for the second.
@@ -54,6 +56,8 @@ class ClusterLink {
 
   Transport& transport() const { return loop_.transport(); }
   InterruptCheck interrupt_check() const { return setup_.is_interrupted; }
+  const Clock& clock() const { return *dependencies_.clock; }
+  std::chrono::milliseconds timeout() const { return setup_.url.timeout; }
   Leases& leases() { return leases_; }
   std::string next_endpoint() const { return loop_.reader(); }
 

@@ -67,7 +67,8 @@ namespace exchange_request {
 inline constexpr unsigned kReads = 1, kCommits = 2;
 }
 namespace changes_request {
-inline constexpr unsigned kAfterRevision = 1, kClusterId = 2, kSpan = 3, kAllKeyspaces = 4;
+inline constexpr unsigned kAfterRevision = 1, kClusterId = 2, kSpan = 3, kAllKeyspaces = 4,
+                          kWait = 6;
 }
 namespace change {
 inline constexpr unsigned kRevision = 1, kMutation = 2, kTime = 3, kEndsCommit = 4;

@@ -83,7 +83,7 @@ TEST(Messages, EncodesTheOtherRequests) {
   expect(WithRequestId(EncodeDropKeyspace({"n", 7}), RequestIdField::kKeyspace, {8, 9}),
          "drop { name: 'n' number: 7 } request_id { session: 8 sequence: 9 }");
   expect(EncodeKeepChanges(5ms), "configure { keep_changes_at_least_ms: 5 }");
-  ExpectMessage<v1::ChangesRequest>(EncodeChanges(1, 2, {}),
+  ExpectMessage<v1::ChangesRequest>(EncodeChanges(1, 2, EncodeChangeScope({}), {}),
                                     "after_revision: 1 cluster_id: 2 all_keyspaces: true");
   ExpectMessage<v1::CloseSessionRequest>(EncodeCloseSession(3), "session: 3");
   ExpectMessage<v1::CommitRequest>(EncodeFence({3, 4}),

@@ -180,14 +180,21 @@ void AppendToExchange(std::string& request, bool is_commit, std::string_view ope
   AddBytes(message, is_commit ? field::kCommits : field::kReads, operation);
 }
 
-std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id,
-                          const std::optional<remote::Span>& scope) {
+std::string EncodeChangeScope(const std::optional<remote::Span>& scope) {
   return BuildRequest([&](Writer& message) {
-    message.add_uint64(fields::changes_request::kAfterRevision, after_revision);
-    message.add_uint64(fields::changes_request::kClusterId, cluster_id);
     scope ? AddSpan(message, fields::changes_request::kSpan, *scope)
           : message.add_bool(fields::changes_request::kAllKeyspaces, true);
   });
+}
+
+std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id,
+                          std::string_view scope, std::chrono::milliseconds wait) {
+  return BuildRequest([&](Writer& message) {
+           message.add_uint64(fields::changes_request::kAfterRevision, after_revision);
+           message.add_uint64(fields::changes_request::kClusterId, cluster_id);
+           AddUnlessZero(message, fields::changes_request::kWait, wait.count());
+         })
+      .append(scope);
 }
 
 std::string EncodeOpenKeyspace(std::string_view name, bool may_create,

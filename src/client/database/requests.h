@@ -30,8 +30,10 @@ std::string EncodeRead(const remote::ReadRequest& request, const LeaseFields& le
 std::string EncodeCommit(const remote::CommitRequest& request, const LeaseFields& leases);
 // Adds an encoded CommitRequest or ReadRequest to an ExchangeRequest.
 void AppendToExchange(std::string& request, bool is_commit, std::string_view operation);
+// Returns the `scope` of EncodeChanges.
+std::string EncodeChangeScope(const std::optional<remote::Span>& scope);
 std::string EncodeChanges(std::uint64_t after_revision, std::uint64_t cluster_id,
-                          const std::optional<remote::Span>& scope);
+                          std::string_view scope, std::chrono::milliseconds wait);
 
 std::string EncodeOpenKeyspace(std::string_view name, bool may_create,
                                const KeyspaceOptions& options);

@@ -344,7 +344,7 @@ TEST_F(RoutingTest, OnlyThePagesOfScansAndFeedsMayOutlastTheTimeout) {
     ASSERT_TRUE(connection_->Read({.snapshot = source, .page_bytes = 1 << 20}));
     EXPECT_EQ(cluster_->sent["Read"].back().overtime, 7s);
   }
-  ASSERT_TRUE(connection_->Changes(0, 0, std::nullopt));
+  ASSERT_TRUE(connection_->Changes({}));
   EXPECT_EQ(cluster_->sent["Changes"].back().overtime, 7s);
 }
 

@@ -43,12 +43,12 @@ bool TakeOwnProgress(Exchange& exchange) {
 // Returns when the exchange times out, unless its connection makes progress until then.
 Instant UpdateDeadline(Exchange& exchange, Instant now) {
   const OutgoingRequest& outgoing = exchange.outgoing;
-  if (exchange.is_streaming) {
-    return exchange.deadline;
-  }
   if (now >= exchange.deadline && outgoing.overtime.count() > 0 && TakeOwnProgress(exchange)) {
     exchange.is_in_overtime = true;
     exchange.deadline = InstantAfter(now, outgoing.overtime);
+  }
+  if (exchange.is_streaming) {
+    return exchange.deadline;
   }
   // No retry can follow in overtime, so nothing is gained by giving up early.
   const Instant active_at = std::max(exchange.read_at, exchange.channel->progress_at());
@@ -121,6 +121,7 @@ void ChannelPool::Run(PoolCommand& command, Channel* usable) {
     FIRN_CHECK(!exchange->reader);
     exchange->reader = std::move(command.reader);
     exchange->read_at = context_.now;
+    exchange->has_new_data = false;
     timed_readers_ += exchange->outgoing.is_timed ? 1 : 0;
     const Instant due = InstantAfter(context_.now, command.timeout);
     exchange->deadline =

@@ -138,6 +138,23 @@ struct ChangePage {
   ResponseBuffer buffer{};
 };
 
+struct ChangePosition {
+  std::uint64_t revision = 0;
+  std::uint64_t cluster_id = 0;  // 0 if unknown.
+  std::optional<Span> scope{};   // Unset: all keyspaces.
+};
+
+// The pages that members push, in order. It moves to another member by itself. It keeps few pages
+// that have not been taken, and the member then waits. Nothing here blocks. Not thread-safe.
+class ChangeFeed {
+ public:
+  virtual ~ChangeFeed() = default;
+  // Returns nullopt if no page has arrived. After an error, the next call starts again.
+  virtual Result<std::optional<ChangePage>> Take() = 0;
+  // Whether it has no page left, and its member has confirmed that it had caught up.
+  virtual bool is_current() const = 0;
+};
+
 struct KeyspaceInfo {
   std::uint32_t number = 0;
   std::uint64_t expire_after_ms = 0;
@@ -206,9 +223,12 @@ class Connection {
   virtual std::uint64_t CountTransferSteps() = 0;
   // See Database::Settle.
   virtual Result<WriteOutcome> Settle(std::string_view write_id) = 0;
-  // Covers all keyspaces unless it has a scope. Does not wait for a change.
-  virtual Result<ChangePage> Changes(std::uint64_t after_revision, std::uint64_t cluster_id,
-                                     const std::optional<Span>& scope) = 0;
+  // Does not wait for a change.
+  virtual Result<ChangePage> Changes(const ChangePosition& after) = 0;
+  // Does not block. `wake` runs on any thread after each page and error, also just after the feed
+  // was destroyed, and must not block.
+  virtual Result<std::unique_ptr<ChangeFeed>> Follow(const ChangePosition& after,
+                                                     std::function<void()> wake) = 0;
 
   // Writes only if the keyspace is missing or has other options.
   virtual Result<KeyspaceInfo> OpenKeyspace(std::string_view name, bool may_create,

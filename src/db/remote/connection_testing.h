@@ -73,8 +73,10 @@ class ScriptedConnection : public Connection {
 
   std::uint64_t CountTransferSteps() override { return 0; }
   Result<WriteOutcome> Settle(std::string_view) override { return WriteOutcome::kForgotten; }
-  Result<ChangePage> Changes(std::uint64_t, std::uint64_t, const std::optional<Span>&) override {
-    return ChangePage{};
+  Result<ChangePage> Changes(const ChangePosition&) override { return ChangePage{}; }
+  Result<std::unique_ptr<ChangeFeed>> Follow(const ChangePosition&,
+                                             std::function<void()>) override {
+    return Error{ErrorCode::kUnsupported, "scripted"};
   }
   Result<KeyspaceInfo> OpenKeyspace(std::string_view, bool, const KeyspaceOptions&) override {
     return KeyspaceInfo{.number = 1};

@@ -20,18 +20,44 @@ std::chrono::milliseconds SaturatedTime(std::uint64_t milliseconds) {
 
 class PagedChanges final : public internal::ChangeReader {
  public:
-  PagedChanges(std::shared_ptr<RemoteDatabase> database, std::optional<Span> scope,
-               std::uint64_t revision)
-      : database_(std::move(database)), scope_(scope), page_{.revision = revision} {}
+  PagedChanges(std::shared_ptr<RemoteDatabase> database, ChangeRequest request)
+      : ChangeReader(request.wait, database->clock()),
+        database_(std::move(database)),
+        scope_(std::move(request.scope)),
+        page_{.revision = request.sequence} {}
 
  private:
+  bool is_current() const override { return feed_ != nullptr && feed_->is_current(); }
+  std::uint64_t sequence() const override {
+    return next_ == page_.changes.size() ? page_.revision : page_.changes[next_ - 1].revision;
+  }
+
+  // Returns nullopt if a feed has no page yet.
+  Result<std::optional<ChangePage>> FetchPage() {
+    ChangePosition after{.revision = page_.revision, .cluster_id = page_.cluster_id};
+    if (scope_) {
+      after.scope = SpanOf(IdOf(scope_->keyspace), scope_->keys.lower, scope_->keys.upper);
+    }
+    if (wait().count() == 0) {
+      FIRN_TRY_ASSIGN(ChangePage page, database_->connection().Changes(after));
+      return std::optional(std::move(page));
+    }
+    if (feed_ == nullptr) {
+      FIRN_TRY_ASSIGN(feed_, database_->connection().Follow(after, Waker()));
+    }
+    return feed_->Take();
+  }
+
   Result<std::optional<Change>> ReadNext() override {
     FIRN_TRY(database_->CheckOpen());
     while (next_ == page_.changes.size()) {
-      FIRN_TRY_ASSIGN(page_,
-                      database_->connection().Changes(page_.revision, page_.cluster_id, scope_));
+      FIRN_TRY_ASSIGN(std::optional<ChangePage> page, FetchPage());
+      if (!page) {
+        return std::optional<Change>();
+      }
+      page_ = *std::move(page);
       next_ = 0;
-      if (page_.changes.empty() && !page_.has_more) {
+      if (page_.changes.empty() && !page_.has_more && feed_ == nullptr) {
         return std::optional<Change>();
       }
     }
@@ -42,11 +68,13 @@ class PagedChanges final : public internal::ChangeReader {
 
   BatchEntry EntryFor(const ChangeRecord& record) {
     const Mutation& mutation = record.mutation;
+    // The keyspace that a URL names stands for a database of its own.
+    const bool is_root = scope_ && scope_->keyspace == database_->root();
     BatchEntry entry{.kind = mutation.kind,
                      .key = mutation.key,
                      .value = mutation.value,
                      .upper = mutation.upper,
-                     .keyspace = scope_ ? "" : mutation.keyspace.name};
+                     .keyspace = is_root ? "" : mutation.keyspace.name};
     if (mutation.kind == BatchEntry::Kind::kAdd) {
       entry.value = delta_ = std::to_string(mutation.delta);
     }
@@ -61,7 +89,8 @@ class PagedChanges final : public internal::ChangeReader {
   }
 
   const std::shared_ptr<RemoteDatabase> database_;
-  const std::optional<Span> scope_;  // Refers to the database's root.
+  const std::optional<ChangeRequest::Scope> scope_;
+  std::unique_ptr<ChangeFeed> feed_;  // Only for a stream that waits.
   ChangePage page_;
   std::size_t next_ = 0;
   std::string delta_;  // Backs the last entry.
@@ -69,14 +98,11 @@ class PagedChanges final : public internal::ChangeReader {
 
 }  // namespace
 
-std::unique_ptr<internal::ChangeReader> RemoteChangesSince(std::shared_ptr<RemoteDatabase> database,
-                                                           const Keyspaces::Reference& keyspace,
-                                                           std::uint64_t revision) {
-  std::optional<Span> scope;
-  if (keyspace != nullptr && keyspace == database->root()) {
-    scope = Span{.keyspace = IdOf(keyspace)};
-  }
-  return std::make_unique<PagedChanges>(std::move(database), scope, revision);
+Result<std::unique_ptr<internal::ChangeReader>> RemoteChangesSince(
+    std::shared_ptr<RemoteDatabase> database, ChangeRequest request) {
+  FIRN_TRY(database->CheckOpen());
+  return std::unique_ptr<internal::ChangeReader>(
+      std::make_unique<PagedChanges>(std::move(database), std::move(request)));
 }
 
 }  // namespace firn::remote

@@ -16,6 +16,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "base/strong_id.h"
+#include "db/tree/write_watchers.h"
 #include "db/version/live_snapshots.h"
 #include "env/alarm.h"
 
@@ -29,6 +30,8 @@ class SnapshotList {
   SequenceNumber latest() const { return SequenceNumber{latest_.load(std::memory_order_acquire)}; }
   // Advanced by the Publisher, and by a bulk load while writes are paused.
   std::atomic<std::uint64_t>& latest_sequence() { return latest_; }
+  // Whatever advances that sequence must wake them.
+  WriteWatchers& watchers() { return watchers_; }
 
   SequenceNumber Take() {
     if (mark_.is_inherited()) {
@@ -143,6 +146,7 @@ class SnapshotList {
 
   // In a cache line that only publishing writes to.
   alignas(64) std::atomic<std::uint64_t> latest_{0};
+  WriteWatchers watchers_;
   alignas(64) const ProcessMark mark_;
   Alarm& housekeeping_;
   mutable Mutex mutex_;

@@ -167,6 +167,7 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
     // Writes are paused. No snapshot gets the load with the old sequence, or the new one without.
     if (change.ingested_at && edit.last_sequence) {
       uses_.snapshots.latest_sequence().store(edit.last_sequence->value, std::memory_order_release);
+      uses_.snapshots.watchers().WakeAll();
     }
   };
   if (!change.ingested_at) {

@@ -14,25 +14,28 @@
 #include <optional>
 
 #include "base/mutex.h"
+#include "db/tree/write_watchers.h"
 #include "firn/result.h"
 
 namespace firn {
 
 class Publisher {
  public:
-  explicit Publisher(std::atomic<std::uint64_t>& visible) : visible_(visible) {}
+  // `watchers` is null if the database keeps no changes.
+  explicit Publisher(std::atomic<std::uint64_t>& visible, WriteWatchers* watchers = nullptr)
+      : visible_(visible), watchers_(watchers) {}
 
   // Call once all writes up to `last` are in the memtable. Returns false if some are not visible
   // yet. Leader only.
   bool Publish(std::uint64_t last) FIRN_EXCLUDES(mutex_) {
     if (!is_holding_back_.load(std::memory_order_acquire)) [[likely]] {
-      visible_.store(last, std::memory_order_release);
+      MakeVisible(last);
       return true;
     }
     MutexLock lock(mutex_);
     committed_ = last;
     if (unsynced_.empty()) {  // The sync finished in the meantime.
-      visible_.store(last, std::memory_order_release);
+      MakeVisible(last);
     }
     return unsynced_.empty();
   }
@@ -63,8 +66,7 @@ class Publisher {
     while (!unsynced_.empty() && unsynced_.front().log_position <= log_position) {
       unsynced_.pop_front();
     }
-    visible_.store(unsynced_.empty() ? committed_ : unsynced_.front().before,
-                   std::memory_order_release);
+    MakeVisible(unsynced_.empty() ? committed_ : unsynced_.front().before);
     is_holding_back_.store(!unsynced_.empty(), std::memory_order_release);
     if (awaiting_ > 0) {
       changed_.NotifyAll();
@@ -97,7 +99,15 @@ class Publisher {
     std::uint64_t before = 0;  // The last sequence before them.
   };
 
+  void MakeVisible(std::uint64_t sequence) {
+    visible_.store(sequence, std::memory_order_release);
+    if (watchers_ != nullptr) {
+      watchers_->WakeAll();
+    }
+  }
+
   std::atomic<std::uint64_t>& visible_;
+  WriteWatchers* const watchers_;
   std::atomic<bool> is_holding_back_{false};  // Set by the commit leader.
 
   Mutex mutex_;

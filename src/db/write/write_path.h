@@ -176,7 +176,9 @@ class WritePath {
   const Dependencies uses_;
   std::unique_ptr<Log> log_;
   CommitQueue queue_;
-  Publisher publisher_{uses_.snapshots.latest_sequence()};
+  Publisher publisher_{
+      uses_.snapshots.latest_sequence(),
+      setup_.options.change_retention().count() > 0 ? &uses_.snapshots.watchers() : nullptr};
   StallQueue stalled_{setup_.scheduler()};
   WriteGate gate_{setup_.scheduler(), uses_.shortest_life_of};
 

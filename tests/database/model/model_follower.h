@@ -26,7 +26,13 @@ class ModelFollower {
  public:
   // Follows the later writes to all keyspaces, which any handle streams.
   ModelFollower(ModelContext& model, const Database& database)
-      : model_(model), database_(database), sequence_(database.TakeSnapshot().sequence()) {}
+      : model_(model),
+        database_(database),
+        sequence_(database.TakeSnapshot().sequence()),
+        watch_(database.Keyspace(kModelKeyspaces[1])
+                   .value()
+                   .ChangesSince(sequence_, {.wait = std::chrono::minutes(1)})
+                   .value()) {}
 
   void NoteCommit(std::span<const ModelWrite> writes) {
     for (const ModelWrite& write : writes) {
@@ -42,6 +48,7 @@ class ModelFollower {
         model_.Complain("the sequence of changes did not increase");
         return;
       }
+      CompareWithWatch(*change);
       Describe(change->entry, lines);
       if (change->ends_batch) {
         EndBatch(lines);
@@ -70,6 +77,22 @@ class ModelFollower {
     }
     const auto change = stream_->Next();
     return model_.Require(change, "next change") ? *change : std::nullopt;
+  }
+
+  // A stream that waits gets the changes of one keyspace in another way, but must get the same.
+  void CompareWithWatch(const Change& change) {
+    const BatchEntry& entry = change.entry;
+    if (entry.keyspace != kModelKeyspaces[1] || entry.upper == entry.key) {
+      return;
+    }
+    const auto watched = watch_.Next();
+    if (model_.Require(watched, "watched change") &&
+        (!*watched || (*watched)->sequence != change.sequence ||
+         (*watched)->entry.key != entry.key || (*watched)->entry.value != entry.value ||
+         (*watched)->entry.upper != entry.upper || (*watched)->entry.expires != entry.expires ||
+         (change.ends_batch && !(*watched)->ends_batch))) {
+      model_.Complain("the watch differs at the change " + std::to_string(change.sequence));
+    }
   }
 
   static void EndBatch(Lines& lines) {
@@ -118,6 +141,7 @@ class ModelFollower {
   ModelContext& model_;
   const Database& database_;
   std::uint64_t sequence_;
+  ChangeStream watch_;
   std::optional<ChangeStream> stream_;
   Lines expected_;
 };

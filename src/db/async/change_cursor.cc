@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/async/change_cursor.h"
+
+#include <cstddef>
+#include <utility>
+
+#include "db/read/change_reader.h"
+#include "db/remote/task_runner.h"
+
+namespace firn::async {
+
+using internal::ChangeReader;
+
+class ChangeCursor::Wait final : public TaskRunner::Wait {
+ public:
+  explicit Wait(ChangeSignal& signal) : signal_(signal) {}
+  // The thread that has woken the task may still be using the loop.
+  ~Wait() override { signal_.StopListening(); }
+  Wait(const Wait&) = delete;
+  Wait& operator=(const Wait&) = delete;
+
+  void Cancel() override { signal_.Raise(); }
+
+ private:
+  ChangeSignal& signal_;
+};
+
+ChangeCursor::ChangeCursor(Handle database, std::uint64_t sequence,
+                           std::optional<ChangeOptions> options)
+    : database_(std::move(database)),
+      is_remote_(database_->is_remote()),
+      start_(sequence),
+      options_(std::move(options)) {}
+
+Task<ChangeBatch> ChangeCursor::Read(const std::shared_ptr<ChangeCursor>& self) {
+  return ReadInTurn(self, ++self->reads_);
+}
+
+void ChangeCursor::EndWait() {
+  expired_reads_ = reads_;
+  if (stream_) {
+    ChangeReader::Of(*stream_).signal().Raise();
+  }
+}
+
+void ChangeCursor::Close() {
+  is_closed_ = true;
+  if (stream_) {
+    stream_->Close();
+  }
+}
+
+Task<void> ChangeCursor::Open() {
+  const auto open = [this] {
+    return options_ ? database_->ChangesSince(start_, *options_) : database_->ChangesSince(start_);
+  };
+  Task<ChangeStream> opening = is_remote_ ? ReadyTask(open()) : Offload(JobKind::kRead, open);
+  FIRN_CO_TRY_ASSIGN(stream_, co_await opening);
+  database_ = nullptr;
+  if (is_closed_) {
+    stream_->Close();
+  }
+  co_return {};
+}
+
+Task<ChangeBatch> ChangeCursor::ReadInTurn(std::shared_ptr<ChangeCursor> self,
+                                           std::uint64_t number) {
+  TaskRunner* const runner = co_await CurrentRunner();
+  FIRN_CO_TRY_ASSIGN(const Turns::Turn turn, co_await self->turns_->Take());
+  if (!self->stream_) {
+    FIRN_CO_TRY(co_await self->Open());
+  }
+  const ChangeReader& reader = ChangeReader::Of(*self->stream_);
+  const auto take = [&self] { return self->TakeChanges(); };
+  const JobKind threads = self->is_remote_ ? JobKind::kOther : JobKind::kRead;
+  while (!runner->is_cancelled()) {
+    const bool has_expired = number <= self->expired_reads_;
+    Task<ChangeBatch> taking =
+        self->is_remote_ && self->waits() ? ReadyTask(take()) : Offload(threads, take);
+    FIRN_CO_TRY_ASSIGN(ChangeBatch batch, co_await taking);
+    if (!batch.changes.empty() || !self->waits() || (has_expired && reader.is_current())) {
+      co_return batch;
+    }
+    Wait wait(reader.signal());
+    if (reader.signal().Listen([runner] { runner->Wake(); })) {
+      co_await runner->Sleep(wait);
+    }
+  }
+  co_return CancelledCall();
+}
+
+Result<ChangeBatch> ChangeCursor::TakeChanges() {
+  constexpr std::size_t kChangesMax = 1'024;
+  constexpr std::size_t kBytesMax = std::size_t{1} << 20;
+  ChangeReader& reader = ChangeReader::Of(*stream_);
+  ChangeBatch batch;
+  for (std::size_t bytes = 0;
+       !error_ && !batch.is_last && batch.changes.size() < kChangesMax && bytes < kBytesMax;) {
+    const Result<std::optional<Change>> next = reader.Poll();
+    if (!next) {
+      error_ = next.error();
+    } else if (const std::optional<Change>& change = *next) {
+      batch.changes.emplace_back(*change, *stream_);
+      bytes += change->entry.key.size() + change->entry.value.size();
+    } else {
+      batch.is_last = true;
+    }
+  }
+  if (error_ && batch.changes.empty()) {
+    return *std::exchange(error_, std::nullopt);
+  }
+  batch.sequence = reader.sequence();
+  return batch;
+}
+
+}  // namespace firn::async
