@@ -383,6 +383,13 @@ FIRN_API void firn_bulk_load_free(firn_bulk_load* load);
 
 FIRN_API firn_error* firn_changes_since(const firn_database* database, uint64_t sequence,
                                         firn_change_stream** stream);
+/* Streams the writes to this handle's keyspace, or to the keys in it that start with `prefix`. If
+ * `prefix` is NULL, the database's own handle streams all keyspaces. firn_change_stream_next waits
+ * for a change for up to `wait_milliseconds`, or without a limit if that is UINT64_MAX. */
+FIRN_API firn_error* firn_changes_since_with_options(const firn_database* database,
+                                                     uint64_t sequence, const char* prefix,
+                                                     size_t prefix_size, uint64_t wait_milliseconds,
+                                                     firn_change_stream** stream);
 /* Sets `has_entry` to 0 if there is no new change. `entry` is valid until the next call. */
 FIRN_API firn_error* firn_change_stream_next(firn_change_stream* stream, firn_entry* entry,
                                              int* has_entry);
@@ -393,6 +400,13 @@ FIRN_API int firn_change_stream_ends_batch(const firn_change_stream* stream);
  * time in milliseconds, or else 0. A key that expires at or before that time counts as missing. The
  * entry's `expires` applies only if the key is missing. */
 FIRN_API uint64_t firn_change_stream_write_time(const firn_change_stream* stream);
+/* Returns the resume point: the sequence up to which the stream has returned all changes. It also
+ * advances with writes to other keys. */
+FIRN_API uint64_t firn_change_stream_sequence(const firn_change_stream* stream);
+/* Ends a wait on another thread. That call of firn_change_stream_next and all later ones return
+ * FIRN_CLOSED. It may run beside any function of the stream except firn_change_stream_free, which
+ * is still required. It is not async-signal-safe. */
+FIRN_API void firn_change_stream_close(const firn_change_stream* stream);
 FIRN_API void firn_change_stream_free(firn_change_stream* stream);
 
 /* Tuple keys, which sort by their parts: see firn/tuple_key.h.

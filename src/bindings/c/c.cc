@@ -52,6 +52,9 @@ namespace firn::c {
 inline std::optional<std::string_view> End(const char* data, std::size_t size) {
   return data == nullptr ? std::nullopt : std::optional(std::string_view(data, size));
 }
+inline firn_change_stream* HandleOfChanges(ChangeStream changes) {
+  return new firn_change_stream{std::move(changes)};
+}
 inline ReadOptions At(const firn_snapshot* snapshot) {
   return {.snapshot = snapshot == nullptr ? nullptr : &snapshot->snapshot};
 }
@@ -503,8 +506,15 @@ void firn_batch_for_each(const firn_batch* batch,
 
 firn_error* firn_changes_since(const firn_database* database, uint64_t sequence,
                                firn_change_stream** stream) {
-  return Give(database->database.ChangesSince(sequence), stream,
-              [](ChangeStream changes) { return new firn_change_stream{std::move(changes)}; });
+  return Give(database->database.ChangesSince(sequence), stream, HandleOfChanges);
+}
+firn_error* firn_changes_since_with_options(const firn_database* database, uint64_t sequence,
+                                            const char* prefix, size_t prefix_size,
+                                            uint64_t wait_milliseconds,
+                                            firn_change_stream** stream) {
+  const ChangeOptions options{.prefix = std::optional<std::string>(End(prefix, prefix_size)),
+                              .wait = Milliseconds(wait_milliseconds)};
+  return Give(database->database.ChangesSince(sequence, options), stream, HandleOfChanges);
 }
 firn_error* firn_change_stream_next(firn_change_stream* stream, firn_entry* entry, int* has_entry) {
   const Result<std::optional<Change>> change = stream->stream.Next();
@@ -519,6 +529,10 @@ int firn_change_stream_ends_batch(const firn_change_stream* stream) {
 uint64_t firn_change_stream_write_time(const firn_change_stream* stream) {
   return TimeOrZero(stream->stream.write_time());
 }
+uint64_t firn_change_stream_sequence(const firn_change_stream* stream) {
+  return stream->stream.sequence();
+}
+void firn_change_stream_close(const firn_change_stream* stream) { stream->stream.Close(); }
 void firn_change_stream_free(firn_change_stream* stream) { delete stream; }
 
 firn_error* firn_begin_bulk_load(firn_database* database, firn_bulk_load** load) {

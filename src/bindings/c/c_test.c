@@ -353,6 +353,32 @@ static void TestChanges(firn_database* database) {
   firn_change_stream_free(changes);
 }
 
+static void TestWatch(firn_database* database) {
+  firn_snapshot* snapshot = firn_take_snapshot(database);
+  const uint64_t start = firn_snapshot_sequence(snapshot);
+  firn_snapshot_free(snapshot);
+  firn_change_stream* changes = NULL;
+  OK(firn_changes_since_with_options(database, start, "eu/!", 3, 1, &changes));
+  CHECK(firn_change_stream_sequence(changes) == start);
+  OK(firn_delete(database, "eu/1", 4, NULL));
+  OK(firn_delete(database, "us/1", 4, NULL));
+  firn_entry entry;
+  int has_entry = 0;
+  OK(firn_change_stream_next(changes, &entry, &has_entry));
+  CHECK(has_entry && *entry.key == 'e' && firn_change_stream_sequence(changes) == entry.sequence);
+  const uint64_t seen = entry.sequence;
+  OK(firn_change_stream_next(changes, &entry, &has_entry));
+  CHECK(!has_entry && firn_change_stream_sequence(changes) > seen);
+  firn_change_stream_free(changes);
+
+  OK(firn_changes_since_with_options(database, seen, NULL, 0, UINT64_MAX, &changes));
+  OK(firn_change_stream_next(changes, &entry, &has_entry));
+  CHECK(has_entry && *entry.key == 'u');
+  firn_change_stream_close(changes);
+  FAILS(firn_change_stream_next(changes, &entry, &has_entry), FIRN_CLOSED);
+  firn_change_stream_free(changes);
+}
+
 static int Equals(const firn_value* value, const char* bytes, size_t size) {
   return value != NULL && firn_value_size(value) == size &&
          memcmp(firn_value_data(value), bytes, size) == 0;
@@ -652,6 +678,7 @@ int main(int argc, char** argv) {
   TestFailingMergeKeepsOperands(1);
   TestArchive(directory);
   TestChanges(database);
+  TestWatch(database);
   TestReader(database, directory);
   TestMultiGetInATransaction(database);
   TestTupleKeys();
