@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 use std::mem::MaybeUninit;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 use std::{iter, ptr};
 
 use crate::error::{Error, Result, check};
 use crate::handle::Handle;
-use crate::{Keyspace, ffi, time};
+use crate::{ChangesCloser, Keyspace, ffi, time};
 
-/// The writes to all keyspaces after a sequence, in order. It needs
+/// The writes after a sequence, in order. It needs
 /// [`change_retention`](crate::Options::change_retention).
 ///
-/// The iterator returns `None` when it has caught up, and continues after the next write. It repeats
-/// an error for as long as the cause lasts. [`NotFound`](crate::ErrorKind::NotFound) means that
-/// changes are lost: copy all keys again from a snapshot.
+/// The iterator returns `None` when it has caught up and its [`wait`](ChangeOptions::wait) has
+/// passed, and continues after the next write. It repeats an error for as long as the cause lasts.
+/// [`NotFound`](crate::ErrorKind::NotFound) means that changes are lost: copy all keys again from a
+/// snapshot. A stream of one keyspace also returns it after the range delete that drops the keyspace.
 ///
 /// ```
 /// use firn::{Database, Operation, Options};
@@ -30,7 +31,44 @@ use crate::{Keyspace, ffi, time};
 /// ```
 #[derive(Debug)]
 #[must_use = "iterators are lazy"]
-pub struct Changes<'a>(Handle<'a, ffi::firn_change_stream>);
+pub struct Changes<'a> {
+    handle: Handle<'a, ffi::firn_change_stream>,
+    closer: ChangesCloser,
+}
+
+/// Chooses the changes of a stream, and how long it waits for one: see
+/// [`Keyspace::changes_since_with`].
+#[derive(Clone, Debug, Default)]
+#[must_use]
+pub struct ChangeOptions {
+    prefix: Option<Vec<u8>>,
+    wait: Duration,
+}
+
+impl ChangeOptions {
+    /// Returns the defaults: no prefix and no wait.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Limits the stream to the keys with this prefix, in the handle's own keyspace. A deleted range
+    /// is cut to the prefix. On a cluster, the user needs read access only to these keys.
+    pub fn prefix(mut self, prefix: impl AsRef<[u8]>) -> Self {
+        self.prefix = Some(prefix.as_ref().to_vec());
+        self
+    }
+
+    /// How long each call of `next` blocks for a change. [`Duration::MAX`] waits without a limit.
+    /// Closing the database or [the stream](Changes::closer) ends the wait with
+    /// [`Closed`](crate::ErrorKind::Closed).
+    ///
+    /// On a cluster, a stream waits longer while it connects to a member. If it finds none, it
+    /// returns [`Unavailable`](crate::ErrorKind::Unavailable), and the next call tries again.
+    pub fn wait(mut self, wait: Duration) -> Self {
+        self.wait = wait;
+        self
+    }
+}
 
 /// One operation that the database has applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,8 +124,52 @@ impl<'a> Changes<'a> {
         // SAFETY: The database is live, and on success the stream is new.
         unsafe {
             check(ffi::firn_changes_since(database.raw(), sequence, &mut stream))?;
-            Ok(Self(Handle::new(stream)))
+            Ok(Self::owning(stream))
         }
+    }
+
+    pub(crate) fn with_options(
+        keyspace: &'a Keyspace,
+        sequence: u64,
+        options: &ChangeOptions,
+    ) -> Result<Self> {
+        let (prefix, prefix_size) =
+            options.prefix.as_ref().map_or((ptr::null(), 0), |bytes| (bytes.as_ptr(), bytes.len()));
+        let mut stream = ptr::null_mut();
+        // SAFETY: The keyspace is live, the prefix is null or a slice, and on success the stream is
+        // new.
+        unsafe {
+            check(ffi::firn_changes_since_with_options(
+                keyspace.raw(),
+                sequence,
+                prefix,
+                prefix_size,
+                time::milliseconds(options.wait),
+                &mut stream,
+            ))?;
+            Ok(Self::owning(stream))
+        }
+    }
+
+    /// Returns the resume point: the sequence up to which the iterator has returned all changes. It
+    /// also advances with writes to other keys. Store it after a `None` too, or else a quiet stream
+    /// cannot resume once its last change is older than the retention.
+    pub fn sequence(&self) -> u64 {
+        // SAFETY: The stream is live, and no other thread has a reference to `self`.
+        unsafe { ffi::firn_change_stream_sequence(self.handle.raw()) }
+    }
+
+    /// Returns a handle with which another thread can end a wait.
+    pub fn closer(&self) -> ChangesCloser {
+        self.closer.clone()
+    }
+
+    /// # Safety
+    ///
+    /// `stream` is a new stream that nothing else frees.
+    unsafe fn owning(stream: *mut ffi::firn_change_stream) -> Self {
+        // SAFETY: `drop` detaches the closer before the handle frees the stream.
+        unsafe { Self { handle: Handle::new(stream), closer: ChangesCloser::new(stream) } }
     }
 
     fn through_first_error(mut self) -> impl Iterator<Item = Result<Change>> + 'a {
@@ -95,15 +177,21 @@ impl<'a> Changes<'a> {
     }
 
     fn read(&mut self) -> Result<Option<Change>> {
-        let (mut entry, mut has_entry) = (MaybeUninit::uninit(), 0);
+        let (stream, mut entry, mut has_entry) = (self.handle.raw(), MaybeUninit::uninit(), 0);
         // SAFETY: The stream is live and borrowed exclusively. The call fills in the entry, whose
         // strings are valid until the next call.
         unsafe {
-            check(ffi::firn_change_stream_next(self.0.raw(), entry.as_mut_ptr(), &mut has_entry))?;
-            let ends_batch = ffi::firn_change_stream_ends_batch(self.0.raw()) != 0;
-            let write_time = time::from_expiry(ffi::firn_change_stream_write_time(self.0.raw()));
+            check(ffi::firn_change_stream_next(stream, entry.as_mut_ptr(), &mut has_entry))?;
+            let ends_batch = ffi::firn_change_stream_ends_batch(stream) != 0;
+            let write_time = time::from_expiry(ffi::firn_change_stream_write_time(stream));
             (has_entry != 0).then(|| copy(&entry.assume_init(), ends_batch, write_time)).transpose()
         }
+    }
+}
+
+impl Drop for Changes<'_> {
+    fn drop(&mut self) {
+        self.closer.detach();
     }
 }
 

@@ -108,6 +108,7 @@ impl Database {
     }
 
     /// Streams the writes after the sequence of a snapshot, or of the last change seen.
+    /// [`changes_since_with`](Keyspace::changes_since_with) can filter them, and wait for new ones.
     pub fn changes_since(&self, sequence: u64) -> Result<Changes<'_>> {
         Changes::new(self, sequence)
     }

@@ -350,10 +350,15 @@ functions! {
 
     fn firn_changes_since(database: *const firn_database, sequence: u64,
         stream: *mut *mut firn_change_stream) -> *mut firn_error;
+    fn firn_changes_since_with_options(database: *const firn_database, sequence: u64,
+        prefix: *const u8, prefix_size: usize, wait_milliseconds: u64,
+        stream: *mut *mut firn_change_stream) -> *mut firn_error;
     fn firn_change_stream_next(stream: *mut firn_change_stream, entry: *mut firn_entry,
         has_entry: *mut c_int) -> *mut firn_error;
     fn firn_change_stream_ends_batch(stream: *const firn_change_stream) -> c_int;
     fn firn_change_stream_write_time(stream: *const firn_change_stream) -> u64;
+    fn firn_change_stream_sequence(stream: *const firn_change_stream) -> u64;
+    fn firn_change_stream_close(stream: *const firn_change_stream);
     fn firn_change_stream_free(stream: *mut firn_change_stream);
 
     fn firn_open_directory_store(directory: *const c_char, store: *mut *mut firn_store)

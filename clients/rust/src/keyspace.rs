@@ -10,7 +10,8 @@ use crate::range::with_bounds;
 use crate::transact::transact;
 use crate::write_settings::WriteSettings;
 use crate::{
-    Batch, Cursor, Estimate, Iter, KeyRange, Pinned, Snapshot, Transaction, WriteOptions, ffi,
+    Batch, ChangeOptions, Changes, Cursor, Estimate, Iter, KeyRange, Pinned, Snapshot, Transaction,
+    WriteOptions, ffi,
 };
 
 /// An isolated set of keys, like a column family. A [`Database`](crate::Database) dereferences to
@@ -101,6 +102,33 @@ impl Keyspace {
     /// Takes a snapshot of the whole database, which reads from this keyspace.
     pub fn snapshot(&self) -> Snapshot<'_> {
         Snapshot::new(self.clone())
+    }
+
+    /// Streams the writes to this keyspace or to a prefix of it, and may wait for new ones. Without
+    /// a prefix, the default keyspace streams all keyspaces, like
+    /// [`Database::changes_since`](crate::Database::changes_since).
+    ///
+    /// ```
+    /// use firn::{ChangeOptions, Database, Options};
+    /// use std::time::Duration;
+    ///
+    /// let options = Options::new().in_memory(true).change_retention(Duration::from_secs(3600));
+    /// let db = Database::open_with("shop", &options)?;
+    /// let orders = db.keyspace("orders")?;
+    /// let european = ChangeOptions::new().prefix("eu/").wait(Duration::from_secs(60));
+    /// let mut changes = orders.changes_since_with(0, &european)?;
+    /// orders.put("us/1", "skis")?;
+    /// orders.put("eu/1", "boots")?;
+    /// assert_eq!(changes.next().unwrap()?.key, b"eu/1");
+    /// let resume_at = changes.sequence();
+    /// # Ok::<(), firn::Error>(())
+    /// ```
+    pub fn changes_since_with(
+        &self,
+        sequence: u64,
+        options: &ChangeOptions,
+    ) -> Result<Changes<'_>> {
+        Changes::with_options(self, sequence, options)
     }
 
     /// Returns a handle whose writes use these options. They also apply where a

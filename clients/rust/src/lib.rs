@@ -74,6 +74,7 @@
 //! |---|---|---|
 //! | [`Database`], [`SharedDatabase`], [`Reader`], [`Keyspace`], [`Archive`], options | yes | yes |
 //! | [`Snapshot`], [`Pinned`], [`Transaction`], [`TransactionView`], [`Batch`] | yes | yes |
+//! | [`ChangesCloser`] | yes | yes |
 //! | [`Iter`], [`Keys`], [`Cursor`], [`BulkLoad`], [`Changes`] | yes | no |
 //!
 //! # Callbacks
@@ -96,6 +97,7 @@ mod batch;
 mod bulk_load;
 mod callbacks;
 mod changes;
+mod changes_closer;
 mod cursor;
 mod database;
 #[cfg(feature = "s3")]
@@ -129,7 +131,8 @@ pub use archive::{Archive, ArchivePoint, ArchiveReport, ArchiveSpan, ArchiveStat
 pub use batch::{Batch, BatchInKeyspace};
 pub use bulk_load::BulkLoad;
 pub use callbacks::{Event, EventKind, FilterVerdict, MergeResult};
-pub use changes::{Change, Changes, Operation};
+pub use changes::{Change, ChangeOptions, Changes, Operation};
+pub use changes_closer::ChangesCloser;
 pub use cursor::{Cursor, Entry};
 pub use database::Database;
 #[cfg(feature = "s3")]

@@ -11,7 +11,7 @@ use firn::ErrorKind::{Closed, SnapshotLost, Unavailable, UnknownOutcome, Unsuppo
 use firn::{Batch, Database, Options, Reader, Result, ScrubStatus};
 use tempfile::TempDir;
 
-use crate::{MINUTE, failure, model, text};
+use crate::{MINUTE, failure, model, text, watches};
 
 struct Node {
     process: Child,
@@ -125,6 +125,14 @@ fn changes_mark_the_end_of_each_batch() -> Result<()> {
         [false, true, true]
     );
     Ok(())
+}
+
+#[test]
+fn a_stream_has_its_scope_and_waits_until_it_is_closed() -> Result<()> {
+    let node = Node::start();
+    let db = Database::open_with(node.url("60s"), &watches::retaining())?;
+    watches::check_scopes(&db)?;
+    watches::check_ends_of_waits(db)
 }
 
 #[test]

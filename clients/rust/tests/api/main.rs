@@ -15,6 +15,7 @@ mod package;
 mod released;
 mod skipping;
 mod tuple_keys;
+mod watches;
 mod write_options;
 
 use std::time::Duration;
