@@ -346,7 +346,7 @@ Result<Outcome> DatabaseWriter::CreateKeyspace(const KeyspaceCommand& command, G
   }
   if (!row_.has_keyspaces) {
     FIRN_TRY_ASSIGN(const bool is_free, batch.stored->retry().Run([this] {
-      return HoldInStore({ReadCheck{kKeysUnderMark}}, engine_, false);
+      return HoldInStore({ReadCheck{kSpanUnderMark}}, engine_, false);
     }));
     if (!is_free || batch.IndexWrites().HasValueIn(kKeyspaceMark, kKeyspacesEnd)) {
       return batch.OutcomeOf(Outcome::Code::kKeysUnderMark);

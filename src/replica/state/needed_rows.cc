@@ -127,7 +127,7 @@ void NeededRows::Add(const Command& command) {
     using enum KeyspaceCommand::Kind;
     const KeyspaceCommand::Kind kind = DecodeKeyspaceCommand(command.operations).value().kind;
     if (kind == kCreate) {
-      AddRowsOf({.checks = {{kKeysUnderMark}}}, *this);
+      AddRowsOf({.checks = {{kSpanUnderMark}}}, *this);
     } else if (kind == kKeepChanges || kind == kKeepChangesAtLeast) {
       AddRowsOf({.checks = {{Span{.is_range = true}}}}, *this);
     }

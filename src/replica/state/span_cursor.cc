@@ -13,7 +13,7 @@ SpanCursor::SpanCursor(const Engine& engine, const Span& span, const SpanScan& s
     : engine_(engine),
       scan_(scan),
       prefix_bytes_(span.keyspace == kDefaultKeyspace ? 0 : kKeyspacePrefixBytes) {
-  if (!scan_.has_keyspaces && Intersect(span, kKeysUnderMark)) {
+  if (!scan_.has_keyspaces && Intersect(span, kSpanUnderMark)) {
     const Result<DatabaseRow> database = ReadDatabaseRow(engine, scan.snapshot);
     if (!database) {
       status_ = database.error();

@@ -36,13 +36,13 @@ struct Span {
 };
 
 // The default keyspace loses these keys when the first named one is created.
-inline constexpr Span kKeysUnderMark{
+inline constexpr Span kSpanUnderMark{
     .is_range = true, .start = kKeyspaceMark, .end = kKeyspacesEnd};
 
 // Returns the keys that are in both, or nullopt if there are none.
 std::optional<Span> Intersect(const Span& a, const Span& b);
 
-// Whether it is a single one of kKeysUnderMark.
+// Whether it is a single key of kSpanUnderMark.
 bool IsKeyUnderMark(const Span& span);
 
 std::string StoredKeyOf(std::uint32_t keyspace, std::string_view key);
