@@ -53,6 +53,19 @@ def test_commits_larger_than_a_page_arrive_whole(db):
     assert [change.ends_commit for change in take(both, 40)] == [False] * 39 + [True]
 
 
+def test_commits_across_the_ends_of_pages_arrive_whole(db):
+    start = db.keep_changes()
+    streams = [parked(db, span=prefix(name), after_revision=start) for name in (b"a", b"z")]
+    keys = [b"a1", b"a2", b"m", b"z1", b"z2"]
+    calls = [db.start("Commit", may_apply_twice=True,
+                      mutations=[put(name, b"x" * 70_000) for name in keys]) for _ in range(40)]
+    assert all(call.result() for call in calls)
+    for stream in streams:
+        changes = take(stream, 80)
+        assert [change.ends_commit for change in changes] == [False, True] * 40
+        assert len({change.revision for change in changes}) == 80
+
+
 def test_a_follower_that_does_not_read_stops_no_other_and_misses_nothing(db):
     start = db.keep_changes()
     slow, quick = (parked(db, span=prefix(), after_revision=start) for _ in range(2))

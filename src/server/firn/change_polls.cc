@@ -106,23 +106,28 @@ bool ChangePolls::ServeMatching() {
       Parked& parked = parked_.at(id);
       if (!parked.poll.push) {
         Wake(id, change.revision - 1, true);
-      } else if (change.revision > parked.poll.after &&
-                 pushes.AddTo(parked.share, parked.poll.span) && parked.share.size() == 1) {
-        receivers.push_back(id);
+      } else if (change.revision > parked.poll.after) {
+        const bool was_empty = parked.share.empty();
+        pushes.AddTo(parked.share, parked.poll.span);
+        if (was_empty && !parked.share.empty()) {
+          receivers.push_back(id);
+        }
       }
     }
   };
-  const Result<ChangePage> page =
-      ReadChanges(service_.replica.OpenView(), {.after = read_up_to_}, match);
+  const ChangeQuery query{.after = read_up_to_,
+                          .count_max = ChangePushes::ChangesPerPageMax(parked_.size())};
+  const Result<ChangePage> page = ReadChanges(service_.replica.OpenView(), query, match);
   if (!page || page->loss != ChangePage::Loss::kNone) {
     return false;
   }
   // The view is older than this, so a user whose role was revoked gets no later change.
   const std::uint64_t auth_revision = AuthRevision();
+  const std::uint64_t revision = pushes.Finish(page->revision);
   for (const ClaimIndex::ClaimId id : receivers) {
-    Push(id, pushes, page->revision, auth_revision);
+    Push(id, pushes, revision, auth_revision);
   }
-  read_up_to_ = page->revision;
+  read_up_to_ = revision;
   return true;
 }
 
@@ -131,11 +136,14 @@ void ChangePolls::Push(ClaimIndex::ClaimId id, const ChangePushes& page, std::ui
                        std::uint64_t auth_revision) {
   Parked& parked = parked_.at(id);
   Poll& poll = parked.poll;
-  if (poll.auth_revision != auth_revision || !page.CanPush(parked.share)) {
+  ChangePushes::Share share = std::exchange(parked.share, {});
+  if (poll.auth_revision != auth_revision || !page.Trim(share)) {
     return Wake(id, read_up_to_, true);
   }
-  rpc::Rope response = page.ResponseWith(std::exchange(parked.share, {}), revision,
-                                         service_.replica.identity().cluster);
+  if (share.empty()) {
+    return;
+  }
+  rpc::Rope response = page.ResponseWith(share, service_.replica.identity().cluster);
   if (poll.push(std::max(poll.after, read_up_to_), std::move(response))) {
     poll.after = revision;
   } else {

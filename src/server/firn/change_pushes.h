@@ -4,6 +4,7 @@
 // however many calls get it. Their responses share the memory of large ones. Not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -18,33 +19,44 @@ namespace firn::server {
 
 class ChangePushes {
  public:
-  using Share = std::vector<std::uint32_t>;  // The changes that one call gets.
+  // The changes that one call gets.
+  struct Share {
+    std::vector<std::uint32_t> changes{};
+    bool needs_own_read = false;  // It has a range that must be cut, or the drop of a keyspace.
+
+    bool empty() const { return changes.empty() && !needs_own_read; }
+  };
+
+  // Bounds the memory of the shares, if all calls get every change.
+  static std::size_t ChangesPerPageMax(std::size_t calls) {
+    constexpr std::size_t kSharedChangesMax = std::size_t{1} << 20;
+    return kSharedChangesMax / std::max<std::size_t>(calls, 1);
+  }
 
   // Call it for each change of the page. The change must stay valid until the calls of AddTo end.
   void Begin(const FoundChange& change);
-  // Adds the part of that change that is in the span. Returns false if there is none.
-  bool AddTo(Share& share, const std::optional<Span>& span);
+  // Adds that change if it touches the span.
+  void AddTo(Share& share, const std::optional<Span>& span);
+  // Call it after the last change. Returns where the next page begins. A commit whose end the
+  // page lacks is left to the next page, unless it fills this one.
+  std::uint64_t Finish(std::uint64_t page_revision);
 
-  // These two require the whole page, and a share that is not empty. The first is false if the page
-  // lacks the end of the share's last commit, or if the share has the drop of a keyspace.
-  bool CanPush(const Share& share) const;
-  rpc::Rope ResponseWith(const Share& share, std::uint64_t revision,
-                         std::uint64_t cluster_id) const;
+  // Removes the changes that are left to the next page. Returns false if the rest cannot be pushed.
+  bool Trim(Share& share) const;
+  rpc::Rope ResponseWith(const Share& share, std::uint64_t cluster_id) const;
 
  private:
   struct Encoded {
     std::shared_ptr<const std::string> fields;  // Of a Change, except for ends_commit.
     std::size_t commit;
-    bool drops_keyspace;
   };
-
-  std::uint32_t Encode(const Span& span);
 
   std::vector<Encoded> encoded_;
   const FoundChange* current_ = nullptr;
-  std::optional<std::uint32_t> whole_;  // The current change, once a call has needed all of it.
-  std::size_t commit_ = 0;              // That of the current change.
+  bool is_current_encoded_ = false;
+  std::size_t commit_ = 0;  // That of the current change.
   std::size_t ended_commits_ = 0;
+  std::uint64_t revision_ = 0;  // The end of the last whole commit, and after Finish of the page.
 };
 
 }  // namespace firn::server

@@ -28,9 +28,10 @@ void FollowCall::Confirm(bool is_fresh) {
   if (!service_.availability.is_open()) {
     return outbox_->End(StatusOf(service_.availability.WhyClosed()));
   }
+  constexpr std::chrono::milliseconds kWaitMin{100};  // Each answer costs a read of a quorum.
   const std::chrono::milliseconds asked = MillisecondsOf(request_.wait_ms());
   confirm_at_ = service_.clock.Now() +
-                (asked.count() == 0 ? kChangeWaitMax : std::min(asked, kChangeWaitMax));
+                (asked.count() == 0 ? kChangeWaitMax : std::clamp(asked, kWaitMin, kChangeWaitMax));
   owes_response_ = true;
   AwaitFreshness(service_.replica, is_fresh, {}, [self = shared_from_this()](CommandStatus status) {
     self->service_.workers.Submit([self, status] {
@@ -41,13 +42,15 @@ void FollowCall::Confirm(bool is_fresh) {
   });
 }
 
-void FollowCall::HasRoomAgain() {
-  service_.workers.Submit(
-      [self = shared_from_this()] { self->has_caught_up_ ? self->Park() : self->SendPage(); });
+void FollowCall::SendPageSoon() {
+  service_.workers.Submit([self = shared_from_this()] { self->SendPage(); });
 }
 
+// A call parks only right after a read, because ChangePolls goes back to its revision for all.
 void FollowCall::SendPage() {
-  has_caught_up_ = false;
+  if (!outbox_->HasRoom()) {
+    return;
+  }
   v1::ChangesResponse page;
   if (const rpc::RpcStatus status = ReadPage(page); !status.ok()) {
     return outbox_->End(status);
@@ -58,12 +61,11 @@ void FollowCall::SendPage() {
     return;
   }
   plan_.query.after = page.revision();
-  has_caught_up_ = !page.has_more();
-  if (has_caught_up_ && page.changes().empty() && !owes_response_) {
-    return Park();
+  if (std::exchange(owes_response_, page.has_more()) || page.has_more() ||
+      !page.changes().empty()) {
+    outbox_->Put(std::move(framed), Outbox::Framing::kFramed);
   }
-  owes_response_ = page.has_more();
-  outbox_->PutAndPause(std::move(framed), Outbox::Framing::kFramed);
+  page.has_more() ? SendPageSoon() : Park();
 }
 
 rpc::RpcStatus FollowCall::ReadPage(v1::ChangesResponse& page) {
@@ -92,7 +94,7 @@ void FollowCall::Park() {
   const auto wake = [self = shared_from_this()](std::uint64_t revision, bool has_change) {
     self->plan_.query.after = revision;
     if (has_change || self->has_left_) {
-      self->service_.workers.Submit([self] { self->SendPage(); });
+      self->SendPageSoon();
     } else {
       self->Confirm(false);
     }
@@ -109,7 +111,6 @@ void FollowCall::Park() {
 // After a refusal, HasRoomAgain may run at once on another thread.
 bool FollowCall::Push(std::uint64_t after, rpc::Rope response) {
   plan_.query.after = after;
-  has_caught_up_ = false;
   if (!outbox_->HasRoom()) {
     return false;
   }

@@ -27,9 +27,10 @@ class FollowCall final
  private:
   void Receive(const v1::ChangesRequest& request, const Verdict& verdict) override;
   void Leave() override { has_left_ = true; }
-  void HasRoomAgain() override;
+  void HasRoomAgain() override { SendPageSoon(); }
 
   void Confirm(bool is_fresh);
+  void SendPageSoon();
   void SendPage();
   rpc::RpcStatus ReadPage(v1::ChangesResponse& page);
   void Park();
@@ -41,7 +42,6 @@ class FollowCall final
   std::uint64_t permitted_at_ = 0;
   std::chrono::nanoseconds confirm_at_{0};
   bool owes_response_ = false;  // A quorum has confirmed the member, which the client must learn.
-  bool has_caught_up_ = false;  // With the last response.
   std::atomic<bool> has_left_{false};
 };
 
