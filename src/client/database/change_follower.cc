@@ -227,12 +227,13 @@ class FollowedFeed final : public remote::ChangeFeed {
   FollowedFeed(SharedLink link, const remote::ChangePosition& start, std::function<void()> wake)
       : link_(std::move(link)),
         follower_(std::make_shared<Follower>(**link_, start, std::move(wake))) {}
-  ~FollowedFeed() override {
+  ~FollowedFeed() override { FollowedFeed::Stop(); }
+
+  void Stop() override {
     if (!follower_.is_inherited()) {
       (*follower_)->Stop();
     }
   }
-
   Result<std::optional<remote::ChangePage>> Take() override { return (*follower_)->Take(); }
   bool is_current() const override { return (*follower_)->is_current(); }
 

@@ -4,6 +4,11 @@
 #include <algorithm>
 
 namespace firn::internal {
+namespace {
+
+Error ClosedStream() { return {ErrorCode::kClosed, "the stream of changes is closed"}; }
+
+}  // namespace
 
 Result<std::optional<Change>> ChangeReader::Next(const std::function<bool()>& is_interrupted) {
   using std::chrono::milliseconds;
@@ -35,7 +40,7 @@ Result<std::optional<Change>> ChangeReader::Next(const std::function<bool()>& is
 Result<std::optional<Change>> ChangeReader::Poll() {
   write_time_.reset();
   if (signal().is_closed()) {
-    return Error{ErrorCode::kClosed, "the stream of changes is closed"};
+    return ClosedStream();
   }
   if (wait_.count() > 0 && is_inherited()) {
     return Error{ErrorCode::kClosed,
@@ -46,6 +51,9 @@ Result<std::optional<Change>> ChangeReader::Poll() {
   if (!change) {
     write_time_.reset();
   }
+  if (!change && signal().is_closed()) {  // Close has cancelled the source's call.
+    return ClosedStream();
+  }
   return change;
 }
 
@@ -54,6 +62,7 @@ void ChangeReader::Close() const {
   signal().MarkClosed();
   if (!is_inherited()) {
     signal().Raise();
+    StopSource();
   }
 }
 

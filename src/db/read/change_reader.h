@@ -60,6 +60,7 @@ class ChangeReader {
 
  private:
   virtual Result<std::optional<Change>> ReadNext() = 0;
+  virtual void StopSource() const {}  // For Close, on any thread.
 
   const std::chrono::milliseconds wait_;
   const Clock& clock_;

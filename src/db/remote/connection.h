@@ -145,7 +145,8 @@ struct ChangePosition {
 };
 
 // The pages that members push, in order. It moves to another member by itself. It keeps few pages
-// that have not been taken, and the member then waits. Nothing here blocks. Not thread-safe.
+// that have not been taken, and the member then waits. Nothing here blocks. The first Take starts
+// it.
 class ChangeFeed {
  public:
   virtual ~ChangeFeed() = default;
@@ -153,6 +154,8 @@ class ChangeFeed {
   virtual Result<std::optional<ChangePage>> Take() = 0;
   // Whether it has no page left, and its member has confirmed that it had caught up.
   virtual bool is_current() const = 0;
+  // Ends its call for good. Thread-safe.
+  virtual void Stop() = 0;
 };
 
 struct KeyspaceInfo {

@@ -26,26 +26,40 @@ class PagedChanges final : public internal::ChangeReader {
         scope_(std::move(request.scope)),
         page_{.revision = request.sequence} {}
 
+  Result<void> Open() {
+    if (wait().count() > 0) {
+      FIRN_TRY_ASSIGN(feed_, database_->connection().Follow(position(), Waker()));
+    }
+    return {};
+  }
+
  private:
   bool is_current() const override { return feed_ != nullptr && feed_->is_current(); }
   std::uint64_t sequence() const override {
     return next_ == page_.changes.size() ? page_.revision : page_.changes[next_ - 1].revision;
   }
 
-  // Returns nullopt if a feed has no page yet.
-  Result<std::optional<ChangePage>> FetchPage() {
+  void StopSource() const override {
+    if (feed_ != nullptr) {
+      feed_->Stop();
+    }
+  }
+
+  ChangePosition position() const {
     ChangePosition after{.revision = page_.revision, .cluster_id = page_.cluster_id};
     if (scope_) {
       after.scope = SpanOf(IdOf(scope_->keyspace), scope_->keys.lower, scope_->keys.upper);
     }
-    if (wait().count() == 0) {
-      FIRN_TRY_ASSIGN(ChangePage page, database_->connection().Changes(after));
-      return std::optional(std::move(page));
+    return after;
+  }
+
+  // Returns nullopt if a feed has no page yet.
+  Result<std::optional<ChangePage>> FetchPage() {
+    if (feed_ != nullptr) {
+      return feed_->Take();
     }
-    if (feed_ == nullptr) {
-      FIRN_TRY_ASSIGN(feed_, database_->connection().Follow(after, Waker()));
-    }
-    return feed_->Take();
+    FIRN_TRY_ASSIGN(ChangePage page, database_->connection().Changes(position()));
+    return std::optional(std::move(page));
   }
 
   Result<std::optional<Change>> ReadNext() override {
@@ -101,8 +115,9 @@ class PagedChanges final : public internal::ChangeReader {
 Result<std::unique_ptr<internal::ChangeReader>> RemoteChangesSince(
     std::shared_ptr<RemoteDatabase> database, ChangeRequest request) {
   FIRN_TRY(database->CheckOpen());
-  return std::unique_ptr<internal::ChangeReader>(
-      std::make_unique<PagedChanges>(std::move(database), std::move(request)));
+  auto changes = std::make_unique<PagedChanges>(std::move(database), std::move(request));
+  FIRN_TRY(changes->Open());
+  return std::unique_ptr<internal::ChangeReader>(std::move(changes));
 }
 
 }  // namespace firn::remote
