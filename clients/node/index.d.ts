@@ -229,12 +229,16 @@ declare class FirnLevel<KDefault = string, VDefault = string> extends BaseKeyspa
   settle (writeId: string): Promise<'applied' | 'never applied' | 'forgotten'>
 
   /**
-   * Yields the writes to all keyspaces after `sequence`, and ends once it has caught up. To keep following,
-   * call it again with the `sequence` of a change that has `endsBatch`. It needs the option
-   * `changeRetention`, and rejects with FIRN_NOT_FOUND if changes are lost. Both encodings default to
-   * 'buffer'.
+   * With a `prefix`, yields the writes to the database's own keys that begin with it, in the database's
+   * encodings. The prefix '' selects all of those keys.
    */
-  changesSince<K = Buffer, V = Buffer> (sequence: number, options?: EncodingOptions<K, V>): AsyncGenerator<Change<K, V>, void, unknown>
+  changesSince<K = KDefault, V = VDefault> (sequence: number, options: ChangeOptions<K, V> & { prefix: {} }): ChangeStream<K, V>
+  /**
+   * Yields the writes to all keyspaces after `sequence`, and ends once it has caught up, unless it has a `wait`.
+   * To keep following, call it again with the stream's `sequence`. It needs the option `changeRetention`, and
+   * rejects with FIRN_NOT_FOUND if changes are lost. Both encodings default to 'buffer'.
+   */
+  changesSince<K = Buffer, V = Buffer> (sequence: number, options?: Omit<ChangeOptions<K, V>, 'prefix'>): ChangeStream<K, V>
 
   /**
    * Creates a copy that hard-links the tables. `location` is a new path on the same file system. The copy has
@@ -323,6 +327,41 @@ export interface FirnSnapshot extends AbstractSnapshot {
   sequence (): Promise<number>
 }
 
+export interface ChangeOptions<K, V> extends EncodingOptions<K, V> {
+  /**
+   * Limits the stream to the keys whose encoded form begins with the encoded prefix. Like `gte`, it is a key of
+   * this database, keyspace or sublevel, in the `keyEncoding`. A 'clear' is cut to the prefix, and a cluster's
+   * user needs read access only to these keys.
+   *
+   * With `tupleEncoding`, pass the first parts. If the last one is a string or bytes, it also matches a longer
+   * part that continues with a zero byte. The 'json' encoding is refused, because it closes a string or an array.
+   */
+  prefix?: NoInference<K> | undefined
+  /**
+   * How many milliseconds each step waits for a change before the stream ends. `Infinity` waits without a
+   * limit. On a cluster, a step waits longer while it connects to a member. A wait takes no thread, and keeps
+   * the process alive. Closing the sublevel, keyspace or database rejects it with LEVEL_DATABASE_NOT_OPEN.
+   */
+  wait?: number | undefined
+  /** Aborting it rejects the pending or next step with LEVEL_ABORTED. */
+  signal?: AbortSignal | undefined
+}
+
+/** Keeps TypeScript from inferring the literal type 'eu/' for all keys. */
+type NoInference<T> = [T][T extends unknown ? 0 : never]
+
+/** If the stream has a `wait`, then `return` and `throw` end a pending `next` as `close` does. */
+export interface ChangeStream<K = Buffer, V = Buffer> extends AsyncGenerator<Change<K, V>, void, unknown> {
+  /**
+   * The resume point: the stream has yielded all its changes up to this sequence. It also advances with writes
+   * to other keys. So store it after a `wait` without a change, or else a quiet stream cannot resume once its
+   * last change is older than the retention.
+   */
+  readonly sequence: number
+  /** Ends the stream at once. A pending `next` resolves as done, and `sequence` skips no change. */
+  close (): Promise<void>
+}
+
 /** One operation of a write. A dropped keyspace is a 'clear'. */
 export type Change<K = Buffer, V = Buffer> = {
   /** Pass it to `changesSince` to resume after this change. */
@@ -363,6 +402,12 @@ export type ExpiryIterator<TDatabase, K, V> = {
 
 /** A separate set of keys, with its own encodings, hooks and events. */
 export interface Keyspace<KDefault = string, VDefault = string> extends BaseKeyspace<KDefault, VDefault> {
+  /**
+   * Like the database's `changesSince`, but yields only the writes to this keyspace, in its encodings. If the
+   * keyspace is dropped, the stream yields a 'clear', and then rejects with FIRN_NOT_FOUND.
+   */
+  changesSince<K = KDefault, V = VDefault> (sequence: number, options?: ChangeOptions<K, V>): ChangeStream<K, V>
+
   readonly name: string | Buffer
 }
 
@@ -380,6 +425,9 @@ export type Sublevel<TParent, KDefault = string, VDefault = string> =
 
 interface SublevelMethods<TSelf, KDefault, VDefault> extends Pick<BaseKeyspace<KDefault, VDefault>, 'put' | 'del' | 'add' | 'append' | 'clear' | 'snapshot'> {
   iterator<K = KDefault, V = VDefault> (options: IteratorOptions<K, V> & WithExpiry): ExpiryIterator<TSelf, K, V>
+
+  /** Yields the writes to this sublevel, in its encodings. Keys and the bounds of a 'clear' lack the sublevel's prefix. */
+  changesSince<K = KDefault, V = VDefault> (sequence: number, options?: ChangeOptions<K, V>): ChangeStream<K, V>
 
   batch (operations: Array<PutOrDel<KDefault, VDefault> | MergeOperation<KDefault>>): Promise<void>
   batch<K = KDefault, V = VDefault> (operations: Array<PutOrDel<K, V> | MergeOperation<K>>, options: BatchOptions<K, V>): Promise<void>

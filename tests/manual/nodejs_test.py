@@ -98,6 +98,7 @@ def check_nodejs(shell: Shell) -> None:
     assert run_program(shell, SHOP) == "4,7\nadd stock false\nappend log true\n"
     assert shell.follow(NODEJS, "Transactions") == "30\n"
     assert run_program(shell, CONFLICT) == "FIRN_CONFLICT\n35\n"
+    assert shell.follow(NODEJS, "Watch for changes") == "put eu/2 8\n"
     assert run_program(shell, BACKUP) == "LEVEL_READONLY\n" * 2
     assert run_program(shell, UNKNOWN_OPTION).startswith("The option 'ttl' has no effect")
     assert run_program(shell, TWO_HANDLES) == "LEVEL_LOCKED\nhello\n"

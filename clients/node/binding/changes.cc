@@ -2,11 +2,9 @@
 #include "changes.h"
 
 #include <chrono>
-#include <cstddef>
+#include <cstdint>
 #include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "classes.h"
 #include "values.h"
@@ -26,59 +24,6 @@ const char* TypeOf(BatchEntry::Kind kind) {
   return "merge";
 }
 
-struct CopiedChange {
-  CopiedChange(const Change& change, const ChangeStream& stream)
-      : sequence(change.sequence),
-        ends_batch(change.ends_batch),
-        kind(change.entry.kind),
-        keyspace(change.entry.keyspace.value_or("")),
-        key(change.entry.key),
-        value(change.entry.value),
-        upper(change.entry.upper),
-        expires(change.entry.expires),
-        write_time(stream.write_time()) {}
-
-  std::uint64_t sequence;
-  bool ends_batch;
-  BatchEntry::Kind kind;
-  std::string keyspace;
-  std::string key;
-  std::string value;
-  std::optional<std::string> upper;
-  std::optional<std::chrono::system_clock::time_point> expires;
-  std::optional<std::chrono::system_clock::time_point> write_time;
-};
-
-struct ChangePage {
-  std::vector<CopiedChange> changes;
-  bool is_last = false;
-};
-
-// An error replaces the stream, and follows the changes that were read before it.
-Result<ChangePage> ReadPage(Result<ChangeStream>& stream) {
-  constexpr std::size_t kChangesMax = 1024;
-  constexpr std::size_t kBytesMax = std::size_t{1} << 20;
-  if (!stream) {
-    return stream.error();
-  }
-  ChangePage page;
-  for (std::size_t bytes = 0; page.changes.size() < kChangesMax && bytes < kBytesMax;) {
-    const Result<std::optional<Change>> next = stream->Next();
-    if (!next) {
-      stream = next.error();
-      break;
-    }
-    const std::optional<Change>& change = *next;
-    if (!change) {
-      page.is_last = true;
-      break;
-    }
-    page.changes.emplace_back(*change, *stream);
-    bytes += change->entry.key.size() + change->entry.value.size();
-  }
-  return page;
-}
-
 Napi::Value ObjectOf(Napi::Env env, const CopiedChange& change) {
   const Napi::Object object = Napi::Object::New(env);
   object.Set("sequence", NumberOf(env, change.sequence));
@@ -93,39 +38,70 @@ Napi::Value ObjectOf(Napi::Env env, const CopiedChange& change) {
   return object;
 }
 
+Napi::Value PageOf(Napi::Env env, const async::ChangeBatch& batch) {
+  const Napi::Object page = Napi::Object::New(env);
+  page.Set("changes", ArrayOf(env, batch.changes, ObjectOf));
+  page.Set("sequence", NumberOf(env, batch.sequence));
+  page.Set("isLast", batch.is_last);
+  return page;
+}
+
+ChangeOptions ChangeOptionsOf(const Napi::Object& given) {
+  ChangeOptions options;
+  if (const Napi::Value prefix = given.Get("prefix"); !prefix.IsUndefined()) {
+    options.prefix = BytesOf(prefix);
+  }
+  if (given.Get("waits").ToBoolean()) {
+    options.wait = std::chrono::milliseconds::max();
+  }
+  return options;
+}
+
 }  // namespace
 
 Napi::Function HeldChanges::Define(Napi::Env env) {
+  using Self = HeldChanges;
   return DefineClass(
       env, "Changes",
-      {InstanceMethod<&HeldChanges::Next>("next"), InstanceMethod<&HeldChanges::Close>("close")});
+      {InstanceMethod<&Self::Next>("next"), InstanceMethod<&Self::EndWait>("endWait"),
+       InstanceMethod<&Self::Close>("close")});
 }
 
-Napi::Object HeldChanges::New(Napi::Env env, const std::shared_ptr<Database>& database,
-                              std::uint64_t sequence, std::shared_ptr<WorkQueue> queue) {
-  const Napi::Object object = Classes::Of(env).changes.New({});
+Napi::Object HeldChanges::New(const Napi::CallbackInfo& info, async::Handle keyspace,
+                              const Queues& queues) {
+  std::uint64_t sequence = 0;
+  ReadCount(info[0], sequence);
+  std::optional<ChangeOptions> options;
+  if (info[1].IsObject()) {
+    options = ChangeOptionsOf(info[1].As<Napi::Object>());
+  }
+  const Napi::Object object = Classes::Of(info.Env()).changes.New({});
   HeldChanges& held = *Unwrap(object);
-  held.stream_ = std::make_shared<Stream>(Stream{database, sequence});
-  held.queue_ = std::move(queue);
+  held.waits_ = options && options->wait.count() > 0;
+  held.queue_ = held.waits_ ? queues.watches : queues.reads;
+  held.cursor_ =
+      std::make_shared<async::ChangeCursor>(std::move(keyspace), sequence, std::move(options));
   return object;
 }
 
 Napi::Value HeldChanges::Next(const Napi::CallbackInfo& /*info*/) {
   return queue_->AddWithValue(
-      Env(),
-      [stream = CheckOpen(Env(), &stream_, "LEVEL_DATABASE_NOT_OPEN")] {
-        if (!stream->opened) {
-          stream->opened.emplace(
-              std::exchange(stream->database, {})->ChangesSince(stream->sequence));
-        }
-        return ReadPage(*stream->opened);
-      },
-      [](Napi::Env env, const ChangePage& page) {
-        const Napi::Object object = Napi::Object::New(env);
-        object.Set("changes", ArrayOf(env, page.changes, ObjectOf));
-        object.Set("isLast", page.is_last);
-        return object;
-      });
+      Env(), async::ChangeCursor::Read(CheckOpen(Env(), &cursor_, "LEVEL_DATABASE_NOT_OPEN")),
+      PageOf);
+}
+
+void HeldChanges::EndWait(const Napi::CallbackInfo& /*info*/) {
+  if (cursor_ != nullptr) {
+    cursor_->EndWait();
+  }
+}
+
+// A pending read that does not wait still succeeds, like any other read before a database's close.
+void HeldChanges::Close(const Napi::CallbackInfo& /*info*/) {
+  if (cursor_ != nullptr && waits_) {
+    cursor_->Close();
+  }
+  cursor_ = nullptr;
 }
 
 }  // namespace firn::node

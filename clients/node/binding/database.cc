@@ -12,7 +12,6 @@
 
 #include "archive.h"
 #include "base/clock.h"
-#include "changes.h"
 #include "classes.h"
 #include "db/database_handle.h"
 #include "db/remote/remote_database.h"
@@ -79,7 +78,6 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
                         InstanceMethod<&Self::Begin>("begin"),
                         InstanceMethod<&Self::Settle>("settle"),
                         InstanceMethod<&Self::IsRemote>("isRemote"),
-                        InstanceMethod<&Self::NewChanges>("changes"),
                         InstanceMethod<&Self::HoldWrites>("holdWrites"),
                         InstanceMethod<&Self::ResumeWrites>("resumeWrites"),
                         InstanceMethod<&Self::Checkpoint>("checkpoint"),
@@ -148,9 +146,11 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
       return database ? std::exchange(database, {})->Close() : Result<void>();
     };
     const Queues& all = *queues_;
-    return all.writes->Add(Env(), {.run = std::move(close), .is_slow = true},
-                           {all.reads.get(), all.gets.get(), all.opens.get(), all.steps.get(),
-                            all.backups.get(), all.compactions.get(), all.waits.get()});
+    all.watches->CancelForClose();
+    return all.writes->Add(
+        Env(), {.run = std::move(close), .is_slow = true},
+        {all.reads.get(), all.gets.get(), all.opens.get(), all.steps.get(), all.backups.get(),
+         all.compactions.get(), all.waits.get(), all.watches.get()});
   }
 
   // Returns a number that grows whenever a cluster has served a read, or a part of a large one.
@@ -210,12 +210,6 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
         [](Napi::Env env, WriteOutcome outcome) {
           return Napi::String::New(env, std::string(Name(outcome)));
         });
-  }
-
-  Napi::Value NewChanges(const Info& info) {  // sequence
-    std::uint64_t sequence = 0;
-    ReadCount(info[0], sequence);
-    return HeldChanges::New(Env(), database(), sequence, queues_->reads);
   }
 
   // Resolves after the pending writes. Later ones wait for ResumeWrites.

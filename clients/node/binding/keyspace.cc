@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "bulk_load.h"
+#include "changes.h"
 #include "classes.h"
 #include "db/database_handle.h"
 #include "operation.h"
@@ -129,7 +130,7 @@ Napi::Function HeldKeyspace::Define(Napi::Env env) {
        InstanceMethod<&Self::Delete>("del"), InstanceMethod<&Self::Write>("write"),
        InstanceMethod<&Self::Clear>("clear"), InstanceMethod<&Self::Estimate>("estimate"),
        InstanceMethod<&Self::Compact>("compact"), InstanceMethod<&Self::NewScan>("scan"),
-       InstanceMethod<&Self::NewSnapshot>("snapshot"),
+       InstanceMethod<&Self::NewSnapshot>("snapshot"), InstanceMethod<&Self::NewChanges>("changes"),
        InstanceMethod<&Self::NewBulkLoad>("bulkLoad")});
 }
 
@@ -290,6 +291,10 @@ Napi::Value HeldKeyspace::NewSnapshot(const Napi::CallbackInfo& /*info*/) {
 
 Napi::Value HeldKeyspace::NewBulkLoad(const Napi::CallbackInfo& /*info*/) {
   return HeldBulkLoad::New(Env(), keyspace(), queues_);
+}
+
+Napi::Value HeldKeyspace::NewChanges(const Napi::CallbackInfo& info) {
+  return HeldChanges::New(info, keyspace(), *queues_);
 }
 
 }  // namespace firn::node

@@ -43,6 +43,7 @@ class HeldKeyspace final : public Napi::ObjectWrap<HeldKeyspace> {
   Napi::Value Estimate(const Napi::CallbackInfo& info);
   Napi::Value Compact(const Napi::CallbackInfo& info);
   Napi::Value NewBulkLoad(const Napi::CallbackInfo& info);
+  Napi::Value NewChanges(const Napi::CallbackInfo& info);
   Napi::Value NewScan(const Napi::CallbackInfo& info);
   Napi::Value NewSnapshot(const Napi::CallbackInfo& info);
 

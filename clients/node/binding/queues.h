@@ -60,6 +60,8 @@ struct Queues {
   std::shared_ptr<WorkQueue> backups = WorkQueue::New({});
   std::shared_ptr<WorkQueue> compactions = WorkQueue::New({.calls_max = 4});
   std::shared_ptr<WorkQueue> waits = WorkQueue::New({.calls_max = 128, .threads = JobKind::kHeld});
+  // The reads of the streams that wait for a change. They take no thread, and may never end.
+  std::shared_ptr<WorkQueue> watches = WorkQueue::New({.calls_max = SIZE_MAX});
 };
 
 }  // namespace firn::node

@@ -6,7 +6,6 @@
 const { mkdir, mkdtemp, rm } = require('fs/promises')
 const path = require('path')
 const ModuleError = require('module-error')
-const { readChanges } = require('./changes')
 const { copyShallow } = require('./copies')
 const {
   kAfterWrites, kDatabase, kNative, kNativeDatabase, kOpen, kOptionChecker, kPackageClass, kTag, kWaiting, kWriteGate,
@@ -179,14 +178,6 @@ class FirnLevel extends BaseKeyspace {
     checkText(writeId, 'writeId')
     this[kOptionChecker].checkUnobserved(options, PLACES.settle)
     return whenOpen(this, () => this[kNativeDatabase].settle(writeId))
-  }
-
-  changesSince (sequence, options) {
-    if (!Number.isSafeInteger(sequence) || sequence < 0) {
-      throw invalidArgument("The first argument 'sequence' must be a non-negative integer, such as await snapshot.sequence()")
-    }
-    this[kOptionChecker].checkUnobserved(options, PLACES.changes)
-    return readChanges(this, sequence, { ...options })
   }
 
   async checkpoint (location, options) {

@@ -5,6 +5,7 @@
 
 const { AbstractLevel, AbstractSublevel } = require('abstract-level')
 const { FirnChainedBatch, ownOperations } = require('./batch')
+const { changesSince } = require('./changes')
 const { copyBytes, copyShallow, copyProperties, copyBounds, copyEntry, copyOperations } = require('./copies')
 const { kDatabase, kOpen, kOptionChecker, kPackageClass, TRANSACTION, keyspaceOf } = require('./internal')
 const { isMerge, markMerge } = require('./merges')
@@ -153,6 +154,11 @@ const firnLevel = Base => class extends Base {
     const seek = iterator._seek
     iterator._seek = (target, seekOptions) => seek.call(iterator, copyBytes(target), seekOptions)
     return iterator
+  }
+
+  changesSince (sequence, options) {
+    this[kDatabase][kOptionChecker].checkUnobserved(options, PLACES.changes)
+    return changesSince(this, sequence, { ...options })
   }
 
   _chainedBatch () {

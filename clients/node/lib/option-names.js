@@ -48,7 +48,7 @@ const PLACES = {
   backup: place('backup()', []),
   restore: place('restore()', ['strict']),
   bulkLoad: place('bulkLoad()', ENCODINGS),
-  changes: place('changesSince()', ENCODINGS),
+  changes: place('changesSince()', [...ENCODINGS, 'prefix', 'wait', 'signal']),
   resources: place('Resources', ['memoryBudgetBytes', 'backgroundThreads', 'strict']),
   rotation: place('rotateArchiveKey()', ['archiveKey', 'archiveKeyFile', 'newArchiveKey', 'newArchiveKeyFile', 'keepOldKey', 'strict']),
   verify: place('verify()', []),

@@ -52,6 +52,22 @@ function toExpireAfter (value) {
   return Math.ceil(value)
 }
 
+function toWait (value) {
+  if (value == null) return undefined
+  if (typeof value !== 'number' || !(value >= 0)) {
+    throw invalidArgument("The option 'wait' must be a non-negative number of milliseconds, or Infinity")
+  }
+  return Math.ceil(value)
+}
+
+function toSignal (value) {
+  if (value == null) return undefined
+  if (typeof value.aborted !== 'boolean' || typeof value.addEventListener !== 'function') {
+    throw invalidArgument("The option 'signal' must be an AbortSignal")
+  }
+  return value
+}
+
 // A misspelled or mistyped moment must not select the newest state.
 function toMoment (moment) {
   if (Object.prototype.toString.call(moment) !== '[object Object]' ||
@@ -136,6 +152,8 @@ module.exports = {
   toKeyspaceName,
   fromKeyspaceName,
   toExpireAfter,
+  toWait,
+  toSignal,
   toMoment,
   toArchiveKey,
   fromClassicOptions,

@@ -3,15 +3,9 @@
 
 const test = require('tape')
 const { tupleEncoding, tupleRange } = require('..')
-const { codeOf, contents } = require('./helpers')
+const { codeOf, collect, contents } = require('./helpers')
 
 const HOUR = { expireAfter: 3_600_000 }
-
-async function collect (iterable) {
-  const items = []
-  for await (const item of iterable) items.push(item)
-  return items
-}
 
 function testFeatures (open) {
   test('combined writes keep their order, and a bad one fails alone', async function (t) {

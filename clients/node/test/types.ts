@@ -101,5 +101,13 @@ export async function features () {
   for await (const change of db.changesSince(await db.snapshot().sequence())) {
     if (change.type === 'put' && change.endsBatch) change.value.readUInt8()
   }
+  for await (const change of db.changesSince(0, { prefix: ['a'], wait: Infinity, signal: AbortSignal.abort() })) {
+    if (change.type === 'del') change.key.slice(1)
+  }
+  for (const stream of [new FirnLevel('a').changesSince(0, { prefix: 'a' }), (await db.keyspace('a')).changesSince(0, { prefix: 'a' }),
+    db.sublevel('a').changesSince(0, { wait: 1 })]) {
+    for await (const change of stream) if (change.type === 'put' && change.key === 'ab') change.value.toUpperCase()
+    await stream.close().then(() => db.changesSince(stream.sequence))
+  }
   await FirnLevel.rotateArchiveKey('archive', { archiveKeyFile: 'old', newArchiveKeyFile: 'new' })
 }

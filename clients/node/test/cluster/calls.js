@@ -15,6 +15,7 @@ const { FirnLevel } = require('../..')
 const { kNativeDatabase } = require('../../lib/internal')
 const { failure, codeOf, contents, newPath } = require('../helpers')
 const { testFeatures } = require('../features')
+const { testWatches } = require('../watches')
 
 const { FIRN_URL, FIRN_PID, FIRN_METRICS } = process.env
 const OPEN = `const db = new (require(${JSON.stringify(require.resolve('../..'))}).FirnLevel)(process.env.FIRN_URL);`
@@ -38,6 +39,25 @@ async function countCalls (methods = '') {
 }
 
 testFeatures(open)
+testWatches(open, () => FIRN_URL)
+
+test('a stream of changes ends at once while the cluster is silent', async function (t) {
+  const db = await open(t, { changeRetention: 3_600_000 })
+  const start = await db.snapshot().sequence()
+  signal('SIGSTOP')
+  for (const wait of [undefined, 1, Infinity]) {
+    const stream = db.changesSince(start, { wait })
+    const step = stream.next()
+    await setImmediate()
+    await stream.close()
+    t.ok((await step).done)
+  }
+  const step = codeOf(db.changesSince(start, { wait: Infinity }).next())
+  await setImmediate()
+  await db.close()
+  t.is(await step, 'LEVEL_DATABASE_NOT_OPEN')
+  signal('SIGCONT')
+})
 
 test('a URL with a keyspace is a database of its own', async function (t) {
   const whole = await open(t)
