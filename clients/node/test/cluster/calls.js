@@ -117,11 +117,24 @@ test('the gets of one turn leave in one call, and so do its puts', async functio
   await snapshot.sequence()
   for (const call of [key => db.put(key, ''), key => db.get(key), key => db.get(key, { snapshot })]) {
     const before = await countCalls(DATA_METHODS)
-    await times(64, async (i) => {
-      for (let round = 0; round < 10; round++) await call(String(i))
-    })
+    for (let round = 0; round < 10; round++) await times(64, i => call(String(i)))
     t.is(await countCalls(DATA_METHODS) - before, 10, String(call))
   }
+})
+
+test('loops that write stay in one call, and loops that only read split into two at most', async function (t) {
+  const db = await open(t)
+  const countCallsOf = async (rounds, call) => {
+    const before = await countCalls(DATA_METHODS)
+    await times(64, async (i) => {
+      for (let round = 0; round < rounds; round++) await call(String(i))
+    })
+    return await countCalls(DATA_METHODS) - before
+  }
+  t.is(await countCallsOf(30, key => db.put(key, '')), 30)
+  t.is(await countCallsOf(5, key => db.get(key)), 5)
+  const calls = await countCallsOf(30, key => db.get(key))
+  t.ok(calls > 30 && calls <= 60, `${calls} calls`)
 })
 
 test('calls that wait for the server take no thread', async function (t) {
