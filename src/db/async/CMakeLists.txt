@@ -5,5 +5,6 @@ firn_part(db_async
     source.cc transaction_source.cc turns.cc wakeups.cc workers.cc
   USES db db_remote db_write db_read env base)
 if(FIRN_TESTS)
-  firn_test(async_test SOURCES async_test.cc LINKS firn_db_async CONCURRENT AsyncDirectory.*)
+  firn_test(async_test SOURCES async_test.cc change_cursor_test.cc LINKS firn_db_async
+    CONCURRENT AsyncDirectory.*)
 endif()

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/async/change_cursor.h"
 
+#include <chrono>
 #include <cstddef>
 #include <utility>
 
+#include "base/clock.h"
+#include "db/async/job_age.h"
 #include "db/read/change_reader.h"
 #include "db/remote/task_runner.h"
 
@@ -65,18 +68,22 @@ Task<void> ChangeCursor::Open() {
 
 Task<ChangeBatch> ChangeCursor::ReadInTurn(std::shared_ptr<ChangeCursor> self,
                                            std::uint64_t number) {
+  const std::chrono::nanoseconds called_at = MonotonicClock().Now();
   TaskRunner* const runner = co_await CurrentRunner();
   FIRN_CO_TRY_ASSIGN(const Turns::Turn turn, co_await self->turns_->Take());
   if (!self->stream_) {
     FIRN_CO_TRY(co_await self->Open());
   }
   const ChangeReader& reader = ChangeReader::Of(*self->stream_);
-  const auto take = [&self] { return self->TakeChanges(); };
+  const auto take = [&self, called_at] {
+    const JobAge age(called_at);
+    return self->TakeChanges();
+  };
   const JobKind threads = self->is_remote_ ? JobKind::kOther : JobKind::kRead;
   while (!runner->is_cancelled()) {
     const bool has_expired = number <= self->expired_reads_;
     Task<ChangeBatch> taking =
-        self->is_remote_ && self->waits() ? ReadyTask(take()) : Offload(threads, take);
+        self->is_remote_ && self->waits() ? ReadyTask(self->TakeChanges()) : Offload(threads, take);
     FIRN_CO_TRY_ASSIGN(ChangeBatch batch, co_await taking);
     if (!batch.changes.empty() || !self->waits() || (has_expired && reader.is_current())) {
       co_return batch;
@@ -95,19 +102,20 @@ Result<ChangeBatch> ChangeCursor::TakeChanges() {
   ChangeReader& reader = ChangeReader::Of(*stream_);
   ChangeBatch batch;
   for (std::size_t bytes = 0;
-       !error_ && !batch.is_last && batch.changes.size() < kChangesMax && bytes < kBytesMax;) {
+       !batch.is_last && batch.changes.size() < kChangesMax && bytes < kBytesMax;) {
     const Result<std::optional<Change>> next = reader.Poll();
+    if (!next && batch.changes.empty()) {
+      return next.error();
+    }
     if (!next) {
-      error_ = next.error();
-    } else if (const std::optional<Change>& change = *next) {
+      break;  // The error may be this read's own cancellation, which must not fail the next one.
+    }
+    if (const std::optional<Change>& change = *next) {
       batch.changes.emplace_back(*change, *stream_);
       bytes += change->entry.key.size() + change->entry.value.size();
     } else {
       batch.is_last = true;
     }
-  }
-  if (error_ && batch.changes.empty()) {
-    return *std::exchange(error_, std::nullopt);
   }
   batch.sequence = reader.sequence();
   return batch;

@@ -28,8 +28,8 @@ class ChangeCursor {
   ChangeCursor(Handle database, std::uint64_t sequence, std::optional<ChangeOptions> options);
 
   // Returns the next changes. If the options have a wait, it waits for at least one, or until
-  // EndWait. The changes before an error are valid, and the next read reports that error. A read
-  // that is cancelled either returns its changes, or has taken none.
+  // EndWait. The changes before an error are valid. If the error lasts, the next read reports it.
+  // A read that is cancelled either returns its changes, or has taken none.
   static Task<ChangeBatch> Read(const std::shared_ptr<ChangeCursor>& self);
   // The time of the reads so far is up. Each ends without a change, once the stream is current.
   void EndWait();
@@ -50,7 +50,6 @@ class ChangeCursor {
   const std::optional<ChangeOptions> options_;
   const std::shared_ptr<Turns> turns_ = std::make_shared<Turns>();
   std::optional<ChangeStream> stream_;
-  std::optional<Error> error_;  // For the next read.
   std::uint64_t reads_ = 0;
   std::uint64_t expired_reads_ = 0;
   bool is_closed_ = false;
