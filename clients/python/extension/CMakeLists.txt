@@ -11,8 +11,9 @@ else()
 endif()
 find_package(pybind11 REQUIRED)
 pybind11_add_module(firn_python ${extras}
-  archive.cc async_database.cc async_loop.cc async_source.cc async_transactions.cc changes.cc
-  database.cc failure.cc following.cc module.cc open_request.cc options.cc reader.cc)
+  archive.cc async_database.cc async_loop.cc async_source.cc async_transactions.cc
+  change_stream.cc changes.cc database.cc failure.cc following.cc module.cc open_request.cc options.cc
+  reader.cc)
 set_target_properties(firn_python PROPERTIES OUTPUT_NAME _engine LIBRARY_OUTPUT_DIRECTORY ${folder})
 target_include_directories(firn_python PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For options and db/async.
 target_compile_options(firn_python PRIVATE -fvisibility=hidden)

@@ -6,8 +6,7 @@
 
 #include "async_source.h"
 #include "base/clock.h"
-#include "copied_change.h"
-#include "db/async/turns.h"
+#include "db/async/job_age.h"
 #include "options.h"
 
 namespace firn::python {
@@ -17,7 +16,7 @@ namespace {
 template <JobKind Kind = JobKind::kOther, typename Work, typename... Convert>
 CallId StartJob(const AsyncSource& self, Work work, Convert... convert) {
   auto job = [database = self.keyspace(), work = std::move(work), now = MonotonicClock().Now()] {
-    const JobAge age(now);
+    const async::JobAge age(now);
     return work(*database);
   };
   return self.loop().Start(Offload(Kind, std::move(job)), std::move(convert)...);
@@ -51,67 +50,6 @@ CallId StartClosingKeyspace(const AsyncSource& self) {
   const CallId id = StartJob(self, [](firn::Database& database) { return database.Close(); });
   self.ReleaseKeyspace();
   return id;
-}
-
-using Changes = std::vector<CopiedChange>;
-
-class ChangeCursor {
- public:
-  ChangeCursor(async::Handle database, std::uint64_t sequence)
-      : database_(std::move(database)), sequence_(sequence) {}
-
-  static Task<Changes> Read(std::shared_ptr<ChangeCursor> self) {
-    const std::chrono::nanoseconds called_at = MonotonicClock().Now();
-    FIRN_CO_TRY_ASSIGN(const async::Turns::Turn turn, co_await self->turns_->Take());
-    const auto job = [&self, called_at] {
-      const JobAge age(called_at);
-      return self->ReadBlocking();
-    };
-    co_return co_await Offload(JobKind::kOther, job);
-  }
-
- private:
-  static constexpr std::size_t kChangesMax = 256;
-  static constexpr std::size_t kBytesMax = std::size_t{256} << 10;
-
-  // The changes before an error are valid. If the error lasts, the next read reports it.
-  Result<Changes> ReadBlocking() {
-    if (!stream_) {
-      FIRN_TRY_ASSIGN(stream_, database_->ChangesSince(sequence_));
-    }
-    Changes changes;
-    for (std::size_t bytes = 0; changes.size() < kChangesMax && bytes < kBytesMax;) {
-      const Result<std::optional<Change>> next = stream_->Next();
-      if (!next && changes.empty()) {
-        return next.error();
-      }
-      if (!next || !*next) {
-        break;
-      }
-      const CopiedChange& change = changes.emplace_back(**next, *stream_);
-      bytes += change.key.size() + change.value.size();
-    }
-    return changes;
-  }
-
-  const async::Handle database_;
-  const std::uint64_t sequence_;
-  const std::shared_ptr<async::Turns> turns_ = std::make_shared<async::Turns>();
-  std::optional<ChangeStream> stream_;
-};
-
-Feed ChangesSince(const AsyncSource& self, std::uint64_t sequence) {
-  auto cursor = self.dependents().Add(std::make_shared<ChangeCursor>(self.keyspace(), sequence),
-                                      "change stream");
-  return {[loop = self.shared_loop(), cursor = std::move(cursor)] {
-    return loop->Start(ChangeCursor::Read(*cursor->Use()), [](const Changes& changes) {
-      py::list list;
-      for (const CopiedChange& change : changes) {
-        list.append(ObjectOf(change));
-      }
-      return list;
-    });
-  }};
 }
 
 template <typename Write>
@@ -194,11 +132,9 @@ void DefineAsyncDatabase(py::module_& module, AsyncSourceClass& source) {
                      firn::Database& database) { return database.Estimate(from, to); },
                  ReportOfEstimate);
            })
-      .def("sync",
-           [](const AsyncSource& self) {
-             return StartJob(self, [](firn::Database& database) { return database.Sync(); });
-           })
-      .def("changes_since", &ChangesSince);
+      .def("sync", [](const AsyncSource& self) {
+        return StartJob(self, [](firn::Database& database) { return database.Sync(); });
+      });
 }
 
 }  // namespace firn::python

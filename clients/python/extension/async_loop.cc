@@ -1,30 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "async_loop.h"
 
-#include "base/clock.h"
+#include "db/async/job_age.h"
 #include "db/option_values.h"
 
 namespace firn::python {
 namespace {
 
-constinit thread_local std::optional<std::chrono::nanoseconds> job_called_at;
-
 // Only workers wait for a cluster, and no signal reaches them.
 std::shared_ptr<const OpenRequest> ForWorkers(OpenRequest request) {
   request.options.values().is_interrupted = &async::Loop::IsJobCancelled;
-  request.options.values().call_age = &JobAge::OfThisThread;
+  request.options.values().call_age = &async::JobAge::OfThisThread;
   return std::make_shared<const OpenRequest>(std::move(request));
 }
 
 }  // namespace
-
-JobAge::JobAge(std::chrono::nanoseconds called_at) { job_called_at = called_at; }
-
-JobAge::~JobAge() { job_called_at.reset(); }
-
-std::chrono::nanoseconds JobAge::OfThisThread() {
-  return job_called_at ? MonotonicClock().Now() - *job_called_at : std::chrono::nanoseconds(0);
-}
 
 AsyncLoop::AsyncLoop(OpenRequest request, py::object body_variable)
     : request_(ForWorkers(std::move(request))),

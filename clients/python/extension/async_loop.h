@@ -32,20 +32,6 @@ struct RunningBody {
   std::thread::id thread = std::this_thread::get_id();
 };
 
-// Counts a job's wait for a worker towards its timeout. Otherwise, while a cluster is absent, each
-// job would wait for the timeouts of all before it.
-class JobAge {
- public:
-  // During its life, this thread runs a job that was created at `called_at`, by the MonotonicClock.
-  explicit JobAge(std::chrono::nanoseconds called_at);
-  ~JobAge();
-  JobAge(const JobAge&) = delete;
-  JobAge& operator=(const JobAge&) = delete;
-
-  // For OptionValues::call_age.
-  static std::chrono::nanoseconds OfThisThread();
-};
-
 class AsyncLoop {
  public:
   // `body_variable` is a ContextVar for a RunningBody.

@@ -18,7 +18,7 @@
 
 namespace firn::python {
 
-// A scan or a change stream. The outcome of `fetch` is a list of the next items.
+// A scan. The outcome of `fetch` is a list of the next rows.
 struct Feed {
   std::function<CallId()> fetch;
 };
@@ -93,5 +93,6 @@ AsyncSourceClass DefineAsyncSource(py::module_& module);
 // These add calls to `source`, which are only for one that reads the latest state.
 void DefineAsyncTransactions(py::module_& module, AsyncSourceClass& source);
 void DefineAsyncDatabase(py::module_& module, AsyncSourceClass& source);
+void DefineChangeStreams(py::module_& module, DatabaseClass& database, AsyncSourceClass& source);
 
 }  // namespace firn::python

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Atomic writes (firn.Batch, firn.Transaction, firn.BulkLoad), and firn.ChangeStream, which
-// iterates over past writes.
+// Atomic writes (firn.Batch, firn.Transaction, firn.BulkLoad).
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -14,11 +13,9 @@
 
 #include "base/clock.h"
 #include "block_nesting.h"
-#include "copied_change.h"
 #include "database.h"
 #include "failure.h"
 #include "firn/bulk_load.h"
-#include "firn/change_stream.h"
 #include "format/expiry.h"
 #include "gil.h"
 #include "greenlet_tracker.h"
@@ -486,34 +483,6 @@ class HeldBulkLoad {
   std::shared_ptr<Held<Synchronized<BulkLoad>>> load_;
 };
 
-// An iterator that can be resumed after exhaustion to get newer changes.
-class HeldChangeStream {
- public:
-  HeldChangeStream(const Database& database, std::uint64_t sequence) {
-    auto stream =
-        database.Derive([&](firn::Database& opened) { return opened.ChangesSince(sequence); });
-    stream_ = database.dependents()->Add(Synchronized(std::move(stream)), "change stream");
-  }
-
-  py::object Next() const {
-    std::optional<CopiedChange> change;
-    stream_->Use()->Do([&](ChangeStream& stream) {
-      Result<std::optional<Change>> next = stream.Next();
-      if (next && *next) {
-        change.emplace(**next, stream);
-      }
-      return next;
-    });
-    if (!change) {
-      throw py::stop_iteration();
-    }
-    return ObjectOf(*change);
-  }
-
- private:
-  std::shared_ptr<Held<Synchronized<ChangeStream>>> stream_;
-};
-
 // Defines a context manager that commits unless the block raises.
 template <typename Changes, typename... Bases>
 auto DefineContextManager(py::module_& module, const char* name) {
@@ -600,9 +569,6 @@ void DefineChanges(py::module_& module, DatabaseClass& database) {
       .def("put", &HeldBulkLoad::Put, py::arg("key"), py::arg("value"), py::kw_only(),
            py::arg("expire_after") = py::none())
       .def("finish", &HeldBulkLoad::Commit);
-  py::class_<HeldChangeStream>(module, "ChangeStream", py::module_local())
-      .def("__iter__", [](py::object self) { return self; })
-      .def("__next__", &HeldChangeStream::Next);
   database.def("batch", [](const Database& self) { return Batch(self); })
       .def("transaction",
            [](const Database& self) {
@@ -610,11 +576,7 @@ void DefineChanges(py::module_& module, DatabaseClass& database) {
            })
       .def("transact", &Transact, py::arg("body"), py::kw_only(),
            py::arg("durability") = py::none())
-      .def("bulk_load", [](const Database& self) { return HeldBulkLoad(self); })
-      .def(
-          "changes_since",
-          [](const Database& self, std::uint64_t since) { return HeldChangeStream(self, since); },
-          py::arg("sequence") = 0);
+      .def("bulk_load", [](const Database& self) { return HeldBulkLoad(self); });
 }
 
 }  // namespace firn::python

@@ -60,6 +60,7 @@ PYBIND11_MODULE(_engine, module) {
   auto source = firn::python::DefineAsyncSource(module);
   firn::python::DefineAsyncTransactions(module, source);
   firn::python::DefineAsyncDatabase(module, source);
+  firn::python::DefineChangeStreams(module, database, source);
   firn::python::DisablePickling(module);
   for (const char* const name : {"open", "open_reader", "destroy", "restore", "list_archive",
                                  "verify_archive", "rotate_archive_key", "open_archive_reader"}) {

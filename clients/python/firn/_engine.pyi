@@ -239,13 +239,24 @@ class Database(Reader, MutableMapping[bytes, bytes]):
     def bulk_load(self) -> BulkLoad:
         """Returns a `BulkLoad`, which writes keys in ascending order directly to tables. A cluster
         does not support bulk loads."""
-    def changes_since(self, sequence: int = 0) -> ChangeStream:
-        """Returns a stream of the writes after `sequence`, which you take from a `Snapshot` or from
-        the last `Change` that you handled.
+    def changes_since(self, sequence: int = 0, *, prefix: _Text | None = None,
+                      wait: _Time | None = None) -> ChangeStream:
+        """Returns a stream of the writes after `sequence`, which you take from a `Snapshot`, from
+        the last `Change` that you handled, or from `ChangeStream.sequence`.
 
         The database needs the option `change_retention`. Reading the stream raises `firn.NotFound`
         if some of the changes are no longer retained. If the database's URL names a keyspace, the
         stream has only the changes of that keyspace.
+
+        With `prefix`, the stream has only the keys with that prefix, in this handle's own keyspace.
+        A deleted range is cut to the prefix, and a user needs read access only to these keys. With
+        only `wait`, the handle of a keyspace has the changes of that keyspace, and the database's
+        handle has those of all keyspaces. With neither, both have those of all keyspaces.
+
+        With `wait`, each step waits that long for a change before the iteration stops. `math.inf`
+        waits without a limit. On a cluster, a step waits longer while the stream moves to another
+        member. If it finds none within the URL's timeout and five seconds, it raises
+        `firn.StoreUnavailable`, and the next step tries again.
         """
     def keyspace(self, name: str, *, compression: _Compression | None = ...,
                  expire_after: _Time | None = ...) -> Database:
@@ -418,13 +429,30 @@ class BulkLoad:
                  traceback: types.TracebackType | None) -> None: ...
 
 class ChangeStream(Iterator[Change]):
-    """An iterator over past writes, which `Database.changes_since` returns.
+    """An iterator over writes, which `Database.changes_since` returns.
 
-    The iteration stops once it has caught up. Iterate over the same stream again later to get newer
-    changes.
+    The iteration stops once it has caught up, and its `wait` has passed without a change. Iterate
+    over the same stream again to get newer changes.
+
+    A wait releases the GIL, but blocks the other greenlets of its thread. Ctrl-C interrupts it, and
+    the stream can then continue. Closing the database ends it with `firn.Closed`. In a forked child,
+    a stream with a `wait` raises `firn.Closed`, so start a new one at its `sequence`.
     """
+    @property
+    def sequence(self) -> int:
+        """The stream has yielded all its changes up to this sequence. Pass it to
+        `Database.changes_since` to resume, also after a close.
+
+        It also advances with writes to other keys. So store it after a wait without a change, or
+        else a quiet stream cannot resume once its last change is older than the retention.
+        """
+    def close(self) -> None:
+        """Releases the stream. A step that waits in another thread raises `firn.Closed`, and so do
+        all later steps. The end of a `with` block does the same."""
     def __iter__(self) -> ChangeStream: ...
     def __next__(self) -> Change: ...
+    def __enter__(self) -> ChangeStream: ...
+    def __exit__(self, *exception: object) -> None: ...
 
 class Transaction(Reader):
     """A group of reads and writes that commits only if no other writer has changed the data that it
@@ -603,6 +631,12 @@ class _Operations:
 class _Feed:
     def fetch(self) -> _Call: ...
 
+class _ChangeFeed:
+    def fetch(self) -> _Call: ...
+    def end_wait(self) -> None: ...
+    def close(self) -> None: ...
+    def wait_seconds(self) -> float: ...
+
 class _Source:
     def __init__(self, loop: _Loop, keyspace: Database, /) -> None: ...
     def get(self, key: _Text, /) -> _Call: ...
@@ -625,7 +659,8 @@ class _Source:
     def settle(self, write_id: str, /) -> _Call: ...
     def estimate(self, lower: _Text, upper: _Text | None, /) -> _Call: ...
     def sync(self) -> _Call: ...
-    def changes_since(self, sequence: int, /) -> _Feed: ...
+    def changes_since(self, sequence: int, prefix: _Text | None, wait: _Time | None,
+                      /) -> _ChangeFeed: ...
 
 class _Snapshot(_Source):
     def open(self) -> _Call: ...

@@ -57,7 +57,7 @@ async def increment(transaction):
 @pytest.mark.parametrize("name, missing, added", [
     ("Database", {"bulk_load", "catch_up", "reader_status"}, {"contains", "count"}),
     ("Snapshot", set(), {"contains", "count"}), ("Transaction", set(), {"contains", "count"}),
-    ("Batch", set(), set()), ("Scan", set(), set()), ("ChangeStream", set(), set())])
+    ("Batch", set(), set()), ("Scan", set(), set()), ("ChangeStream", {"close"}, {"aclose"})])
 def test_has_the_methods_of_the_blocking_classes(name, missing, added):
     def public(kind):
         return {each for each in dir(kind) if not each.startswith("_")}

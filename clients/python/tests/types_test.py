@@ -58,8 +58,8 @@ def test_reports_have_the_declared_fields(tmp_path):
 
 @pytest.mark.parametrize("name", [
     "_engine.pyi", "change.py", "client.py", "errors.py", "failures.py", "options.py", "reports.py",
-    "sync_client.py", "tuple_key.py", "views.py", "aio/_atomic.py", "aio/_database.py", "aio/_feeds.py",
-    "aio/_reader.py"])
+    "sync_client.py", "tuple_key.py", "views.py", "aio/_atomic.py", "aio/_changes.py", "aio/_database.py",
+    "aio/_feeds.py", "aio/_reader.py"])
 def test_public_names_have_docstrings_for_the_manual(name):
     def undocumented(scope):
         public = [node for node in scope.body

@@ -8,8 +8,9 @@
 Each method has the arguments, errors and warnings of the blocking method with the same name.
 """
 from firn.aio._atomic import Batch, Transaction
+from firn.aio._changes import ChangeStream
 from firn.aio._database import Database, open
-from firn.aio._feeds import ChangeStream, Scan
+from firn.aio._feeds import Scan
 from firn.aio._reader import Reader, Snapshot
 
 __all__ = ["Batch", "ChangeStream", "Database", "Reader", "Scan", "Snapshot", "Transaction", "open"]

@@ -11,8 +11,8 @@ from firn import _engine
 from firn._engine import _Operations
 from firn.aio import _atomic
 from firn.aio._atomic import Batch, Transaction
+from firn.aio._changes import ChangeStream
 from firn.aio._driver import Driver
-from firn.aio._feeds import ChangeStream
 from firn.aio._opening import Opening
 from firn.aio._reader import Reader, Snapshot
 from firn.aio._refusals import refuses
@@ -229,10 +229,12 @@ class Database(Reader):
         verdict: _Verdict = await self._driver.call(self._source.settle, write_id)
         return verdict
 
-    def changes_since(self, sequence: int = 0) -> ChangeStream:
+    def changes_since(self, sequence: int = 0, *, prefix: Text | None = None,
+                      wait: "_Time | None" = None) -> ChangeStream:
         """Returns the writes after `sequence` for `async for`. See `firn.Database.changes_since`.
-        Its errors come from the steps of the stream."""
-        return ChangeStream(self._owner, self._driver, self._source.changes_since(sequence))
+        An invalid argument raises at once. Other errors come from the steps of the stream."""
+        feed = self._source.changes_since(sequence, prefix, wait)
+        return ChangeStream(self._owner, self._driver, feed, sequence)
 
     async def keyspace(self, name: str, *, compression: "_Compression | None" = _UNSET,
                        expire_after: "_Time | None" = _UNSET) -> "Database":

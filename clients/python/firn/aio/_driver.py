@@ -7,7 +7,6 @@ event loop ends first, the native loop finishes the close when it is destroyed, 
 is opened again.
 """
 import asyncio
-import collections
 import contextlib
 import threading
 import weakref
@@ -46,7 +45,7 @@ class Driver:
         self._event_loop = asyncio.get_running_loop()
         self._move_lock = threading.Lock()
         self._waiting: dict[int, asyncio.Future[Any]] = {}
-        self._buffers: dict[int, collections.deque[Any]] = {}
+        self._receivers: dict[int, Callable[[Any], None]] = {}
         self._writes: set[int] = set()  # Even those that no task waits for.
         self._is_closing = False
         self._patience: asyncio.TimerHandle | None = None
@@ -81,13 +80,22 @@ class Driver:
             return call
         return self.call(start_write)
 
-    def fetch(self, feed: "_engine._Feed", buffer: collections.deque[Any]) -> Awaitable[Any]:
-        """Like `call`, but the items also reach `buffer`, even if the task is cancelled."""
+    def fetch(self, start: Callable[[], int], receive: Callable[[Any], None]) -> Awaitable[Any]:
+        """Like `call`, but `receive` also gets the result, even if the task is cancelled. It must
+        refer to no handle."""
         def start_fetch() -> int:
-            call = feed.fetch()
-            self._buffers[call] = buffer
+            call = start()
+            self._receivers[call] = receive
             return call
         return self.call(start_fetch)
+
+    def interrupt(self, calls: Iterable[int]) -> None:
+        """Cancels these calls. Their tasks get `None` at once."""
+        for call in calls:
+            if (future := self._waiting.pop(call, None)) is not None:
+                self.native.cancel(call)
+                if not future.done():
+                    future.set_result(None)
 
     def is_closing(self) -> bool:
         return self._is_closing or self.native.is_inherited()
@@ -155,7 +163,7 @@ class Driver:
             self._event_loop.remove_reader(self.native.descriptor())
 
     def _run_due(self) -> None:
-        waiting, writes, buffers = self._waiting, self._writes, self._buffers
+        waiting, writes, receivers = self._waiting, self._writes, self._receivers
         has_written = False
         for call, outcome in self.native.run_due():
             has_failed = isinstance(outcome, BaseException)
@@ -164,8 +172,8 @@ class Driver:
                 has_written = has_written or not has_failed
                 if self._has_given_up and isinstance(outcome, errors.StoreUnavailable):
                     outcome = _closed()
-            if buffers and (buffer := buffers.pop(call, None)) is not None and not has_failed:
-                buffer.extend(outcome)
+            if receivers and (receive := receivers.pop(call, None)) is not None and not has_failed:
+                receive(outcome)
             future = waiting.pop(call, None)
             if future is None or future.done():
                 if call == self._close_call:

@@ -1,36 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Scans and change streams, which fetch many items with one native call."""
+"""Scans, which fetch many entries with one native call."""
 import collections
 import copy
 from collections.abc import AsyncIterator, Callable
-from typing import Any, Generic, TypeVar
+from typing import TypeVar
 
 from firn import _engine, errors
 from firn.aio._driver import Driver
 from firn.aio._refusals import FOR, PICKLE, refuses
-from firn.change import Change
 
 _Yielded = TypeVar("_Yielded")
 _Row = tuple[bytes, bytes, float | None]
 
 
 @refuses(iter=FOR, reduce=PICKLE)
-class _Fetching(Generic[_Yielded]):
-    def __init__(self, owner: object, driver: Driver, feed: "_engine._Feed") -> None:
-        self._owner = owner  # It keeps the database open.
-        self._driver = driver
-        self._feed: "_engine._Feed | None" = feed
-        self._fetched: collections.deque[Any] = collections.deque()
-
-    async def _fetch(self) -> bool:
-        """Returns false at the end. Other tasks may take the items of this one's call."""
-        while not self._fetched and self._feed is not None:
-            if not await self._driver.fetch(self._feed, self._fetched):
-                break
-        return bool(self._fetched)
-
-
-class Scan(_Fetching[_Yielded], AsyncIterator[_Yielded]):
+class Scan(AsyncIterator[_Yielded]):
     """An asynchronous iterator over one state of the data.
 
     In a directory, it is the state at the creation of the scan. On a cluster, it is the state at
@@ -40,7 +24,10 @@ class Scan(_Fetching[_Yielded], AsyncIterator[_Yielded]):
 
     def __init__(self, owner: object, driver: Driver, feed: "_engine._Feed",
                  pick: Callable[[_Row], _Yielded]) -> None:
-        super().__init__(owner, driver, feed)
+        self._owner = owner  # It keeps the database open.
+        self._driver = driver
+        self._feed: "_engine._Feed | None" = feed
+        self._fetched: collections.deque[_Row] = collections.deque()
         self._pick = pick
         self._expires: float | None = None
         self._error: errors.DatabaseError | None = None
@@ -73,19 +60,9 @@ class Scan(_Fetching[_Yielded], AsyncIterator[_Yielded]):
         self._feed = None  # It pins old data.
         raise StopAsyncIteration
 
-
-class ChangeStream(_Fetching[Change], AsyncIterator[Change]):
-    """An asynchronous iterator over past writes, which `Database.changes_since` returns.
-
-    The iteration stops once it has caught up. Iterate over the same stream again later to get newer
-    changes. A cancelled step loses no change.
-    """
-
-    def __aiter__(self) -> "ChangeStream":
-        return self
-
-    async def __anext__(self) -> Change:
-        if not self._fetched and not await self._fetch():
-            raise StopAsyncIteration
-        change: Change = self._fetched.popleft()
-        return change
+    async def _fetch(self) -> bool:
+        """Returns false at the end. Other tasks may take the entries of this one's call."""
+        while not self._fetched and self._feed is not None:
+            if not await self._driver.fetch(self._feed.fetch, self._fetched.extend):
+                break
+        return bool(self._fetched)
