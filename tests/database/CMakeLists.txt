@@ -24,6 +24,8 @@ firn_python_test(database.relay processes PYTEST relay_test.py)
 firn_python_test(database.unknown_outcome processes PYTEST unknown_outcome_test.py
   ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 firn_python_test(database.users processes PYTEST users_test.py)
+firn_python_test(database.watch processes PYTEST watch_test.py
+  ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
 
 # The engine's model, through the library's client.
 add_executable(model_client model/main.cc)
