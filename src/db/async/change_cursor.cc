@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "db/async/job_age.h"
 #include "db/read/change_reader.h"
-#include "db/remote/task_runner.h"
 
 namespace firn::async {
 
@@ -53,11 +52,18 @@ void ChangeCursor::Close() {
   }
 }
 
+JobKind ChangeCursor::threads() const {
+  if (is_remote_) {
+    return JobKind::kOther;
+  }
+  return waits() ? JobKind::kWatch : JobKind::kRead;
+}
+
 Task<void> ChangeCursor::Open() {
   const auto open = [this] {
     return options_ ? database_->ChangesSince(start_, *options_) : database_->ChangesSince(start_);
   };
-  Task<ChangeStream> opening = is_remote_ ? ReadyTask(open()) : Offload(JobKind::kRead, open);
+  Task<ChangeStream> opening = is_remote_ ? ReadyTask(open()) : Offload(threads(), open);
   FIRN_CO_TRY_ASSIGN(stream_, co_await opening);
   database_ = nullptr;
   if (is_closed_) {
@@ -79,11 +85,10 @@ Task<ChangeBatch> ChangeCursor::ReadInTurn(std::shared_ptr<ChangeCursor> self,
     const JobAge age(called_at);
     return self->TakeChanges();
   };
-  const JobKind threads = self->is_remote_ ? JobKind::kOther : JobKind::kRead;
   while (!runner->is_cancelled()) {
     const bool has_expired = number <= self->expired_reads_;
-    Task<ChangeBatch> taking =
-        self->is_remote_ && self->waits() ? ReadyTask(self->TakeChanges()) : Offload(threads, take);
+    Task<ChangeBatch> taking = self->is_remote_ && self->waits() ? ReadyTask(self->TakeChanges())
+                                                                 : Offload(self->threads(), take);
     FIRN_CO_TRY_ASSIGN(ChangeBatch batch, co_await taking);
     if (!batch.changes.empty() || !self->waits() || (has_expired && reader.is_current())) {
       co_return batch;

@@ -13,6 +13,7 @@
 #include "db/async/source.h"
 #include "db/async/turns.h"
 #include "db/read/copied_change.h"
+#include "db/remote/task_runner.h"
 
 namespace firn::async {
 
@@ -41,6 +42,7 @@ class ChangeCursor {
 
   static Task<ChangeBatch> ReadInTurn(std::shared_ptr<ChangeCursor> self, std::uint64_t number);
   bool waits() const { return options_ && options_->wait.count() > 0; }
+  JobKind threads() const;
   Task<void> Open();
   Result<ChangeBatch> TakeChanges();
 

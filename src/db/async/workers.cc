@@ -20,6 +20,8 @@ namespace {
 constexpr std::size_t kReadThreadsMax = 16;
 constexpr std::size_t kWriteThreadsMax = 32;
 constexpr std::size_t kHeldThreadsMax = 256;
+// Each write wakes all streams that wait. They must leave the cores to the other calls.
+constexpr std::size_t kWatchThreadsMax = 2;
 
 ThreadGroup::Policy PolicyOf(JobKind kind, std::size_t other_threads_max) {
   switch (kind) {
@@ -28,6 +30,7 @@ ThreadGroup::Policy PolicyOf(JobKind kind, std::size_t other_threads_max) {
     case JobKind::kHeld:
     case JobKind::kHeldHolder: return {.name = "firn-held", .threads_max = kHeldThreadsMax};
     case JobKind::kHold: return {.name = "firn-holds", .threads_max = HoldRequests::kRequestsMax};
+    case JobKind::kWatch: return {.name = "firn-watches", .threads_max = kWatchThreadsMax};
     case JobKind::kOther: break;
   }
   return {.name = "firn-calls", .threads_max = other_threads_max};

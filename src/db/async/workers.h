@@ -38,7 +38,7 @@ class Workers {
   void Submit(std::shared_ptr<Job> job);
 
   const std::size_t other_threads_max_;
-  std::array<std::unique_ptr<Group>, 6> groups_;
+  std::array<std::unique_ptr<Group>, static_cast<std::size_t>(JobKind::kOther) + 1> groups_;
   // A cancelled write that has begun may still be applied. Its caller has moved on, and may read
   // to learn the outcome. So later jobs wait until it has ended, as they do for a cluster's fence.
   std::size_t unsettled_writes_ = 0;

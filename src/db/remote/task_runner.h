@@ -24,6 +24,7 @@ enum class JobKind : std::uint8_t {
   kHeld,        // Changes data, after waiting for holds.
   kHeldHolder,  // Likewise, within a hold. The jobs of kHeld may be waiting for that one.
   kHold,        // Takes a hold.
+  kWatch,       // Reads a directory's changes for a stream that waits.
   kOther,       // Is rare, and may be slow: an open, a close, or a call about keyspaces or changes.
 };
 
