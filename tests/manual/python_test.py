@@ -64,6 +64,10 @@ def test_asyncio_example_counts_every_visit(web: Shell) -> None:
     assert web.follow(PYTHON, "Use Firn with asyncio") == "b'visits' b'100'\n"
 
 
+def test_watch_example_gets_its_change(web: Shell) -> None:
+    assert web.follow(PYTHON, "Wait for changes") == "b'job:1' b'new'\n"
+
+
 def test_second_worker_gets_busy(web: Shell) -> None:
     (web.directory / "naive.py").write_text(NAIVE_APPLICATION)
     assert re.search(r"Busy: .*naive.db", web.run("! gunicorn --workers 2 naive:app"))
