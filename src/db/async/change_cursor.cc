@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/async/change_cursor.h"
 
+#include <chrono>
 #include <cstddef>
 #include <utility>
 
+#include "base/clock.h"
+#include "db/async/job_age.h"
 #include "db/read/change_reader.h"
-#include "db/remote/task_runner.h"
 
 namespace firn::async {
 
@@ -50,11 +52,18 @@ void ChangeCursor::Close() {
   }
 }
 
+JobKind ChangeCursor::threads() const {
+  if (is_remote_) {
+    return JobKind::kOther;
+  }
+  return waits() ? JobKind::kWatch : JobKind::kRead;
+}
+
 Task<void> ChangeCursor::Open() {
   const auto open = [this] {
     return options_ ? database_->ChangesSince(start_, *options_) : database_->ChangesSince(start_);
   };
-  Task<ChangeStream> opening = is_remote_ ? ReadyTask(open()) : Offload(JobKind::kRead, open);
+  Task<ChangeStream> opening = is_remote_ ? ReadyTask(open()) : Offload(threads(), open);
   FIRN_CO_TRY_ASSIGN(stream_, co_await opening);
   database_ = nullptr;
   if (is_closed_) {
@@ -65,18 +74,21 @@ Task<void> ChangeCursor::Open() {
 
 Task<ChangeBatch> ChangeCursor::ReadInTurn(std::shared_ptr<ChangeCursor> self,
                                            std::uint64_t number) {
+  const std::chrono::nanoseconds called_at = MonotonicClock().Now();
   TaskRunner* const runner = co_await CurrentRunner();
   FIRN_CO_TRY_ASSIGN(const Turns::Turn turn, co_await self->turns_->Take());
   if (!self->stream_) {
     FIRN_CO_TRY(co_await self->Open());
   }
   const ChangeReader& reader = ChangeReader::Of(*self->stream_);
-  const auto take = [&self] { return self->TakeChanges(); };
-  const JobKind threads = self->is_remote_ ? JobKind::kOther : JobKind::kRead;
+  const auto take = [&self, called_at] {
+    const JobAge age(called_at);
+    return self->TakeChanges();
+  };
   while (!runner->is_cancelled()) {
     const bool has_expired = number <= self->expired_reads_;
-    Task<ChangeBatch> taking =
-        self->is_remote_ && self->waits() ? ReadyTask(take()) : Offload(threads, take);
+    Task<ChangeBatch> taking = self->is_remote_ && self->waits() ? ReadyTask(self->TakeChanges())
+                                                                 : Offload(self->threads(), take);
     FIRN_CO_TRY_ASSIGN(ChangeBatch batch, co_await taking);
     if (!batch.changes.empty() || !self->waits() || (has_expired && reader.is_current())) {
       co_return batch;
@@ -95,19 +107,20 @@ Result<ChangeBatch> ChangeCursor::TakeChanges() {
   ChangeReader& reader = ChangeReader::Of(*stream_);
   ChangeBatch batch;
   for (std::size_t bytes = 0;
-       !error_ && !batch.is_last && batch.changes.size() < kChangesMax && bytes < kBytesMax;) {
+       !batch.is_last && batch.changes.size() < kChangesMax && bytes < kBytesMax;) {
     const Result<std::optional<Change>> next = reader.Poll();
+    if (!next && batch.changes.empty()) {
+      return next.error();
+    }
     if (!next) {
-      error_ = next.error();
-    } else if (const std::optional<Change>& change = *next) {
+      break;  // The error may be this read's own cancellation, which must not fail the next one.
+    }
+    if (const std::optional<Change>& change = *next) {
       batch.changes.emplace_back(*change, *stream_);
       bytes += change->entry.key.size() + change->entry.value.size();
     } else {
       batch.is_last = true;
     }
-  }
-  if (error_ && batch.changes.empty()) {
-    return *std::exchange(error_, std::nullopt);
   }
   batch.sequence = reader.sequence();
   return batch;
