@@ -71,6 +71,8 @@ struct OutgoingRequest {
   bool ends_when_sent = false;
   // Its duration measures the network, so its response must not wait for a busy event loop.
   bool is_timed = false;
+  // It may stay open for ever, so it must not use up the streams that brief calls need.
+  bool is_lasting = false;
 };
 inline constexpr std::chrono::milliseconds kOverdueCheckInterval{50};
 // In effect no limit, for an attempt that only silence should end.

@@ -109,6 +109,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
   void Send(OutgoingRequest outgoing, Done done) FIRN_EXCLUDES(mutex_) {
     Stream stream;
     bool polls = false;
+    outgoing.is_lasting = true;
     {
       const MutexLock lock(mutex_);
       stream = stream_;

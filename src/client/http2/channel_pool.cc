@@ -2,6 +2,7 @@
 #include "client/http2/channel_pool.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -166,8 +167,16 @@ void ChannelPool::Start(const ExchangePtr& exchange, Channel* usable) {
 }
 
 Channel* ChannelPool::FindUsable(const OutgoingRequest& outgoing) {
-  const std::shared_ptr<Channel> channel = nodes_[outgoing.endpoint].channel.lock();
-  return channel && channel->CheckUsable(outgoing.failed_at) ? channel.get() : nullptr;
+  Node& node = nodes_[outgoing.endpoint];
+  const auto is_usable = [&outgoing](const std::weak_ptr<Channel>& each) {
+    const std::shared_ptr<Channel> channel = each.lock();
+    return channel && (!outgoing.is_lasting || channel->session().has_free_stream()) &&
+           channel->CheckUsable(outgoing.failed_at);
+  };
+  const std::span<const std::weak_ptr<Channel>> candidates =
+      outgoing.is_lasting ? std::span(node.lasting_channels) : std::span(&node.channel, 1);
+  const auto found = std::ranges::find_if(candidates, is_usable);
+  return found != candidates.end() ? found->lock().get() : nullptr;
 }
 
 Result<Channel*> ChannelPool::OpenChannelTo(const OutgoingRequest& outgoing) {
@@ -185,7 +194,8 @@ Result<Channel*> ChannelPool::OpenChannelTo(const OutgoingRequest& outgoing) {
   ReloadTls();
   const auto channel =
       std::make_shared<Channel>(context_, target, kConnectTimeout * (1 << node.failed_dials));
-  node.channel = channel;
+  std::erase_if(node.lasting_channels, [](const auto& each) { return each.expired(); });
+  (outgoing.is_lasting ? node.lasting_channels.emplace_back() : node.channel) = channel;
   channels_.push_back({channel, &node});
   return channel.get();
 }

@@ -58,6 +58,7 @@ class ChannelPool {
  private:
   struct Node {
     std::weak_ptr<Channel> channel;
+    std::vector<std::weak_ptr<Channel>> lasting_channels;
     int failed_dials = 0;                // Since the last success.
     std::size_t first_address = 0;       // See Target.
     Instant failed_at = Instant::min();  // The failure that has last advanced it.

@@ -185,6 +185,15 @@ bool ClientSession::accepts_requests() const {
   return !has_goaway_ && nghttp2_session_get_next_stream_id(session_) <= INT32_MAX;
 }
 
+// RFC 9113 recommends that a server allow at least 100.
+bool ClientSession::has_free_stream() const {
+  constexpr std::size_t kStreamsBeforeSettings = 100;
+  return exchange_count() < (is_established_
+                                 ? nghttp2_session_get_remote_settings(
+                                       session_, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS)
+                                 : kStreamsBeforeSettings);
+}
+
 Exchange* ClientSession::Find(std::int32_t stream) const {
   const auto found = streams_.find(stream);
   return found == streams_.end() ? nullptr : found->second.get();

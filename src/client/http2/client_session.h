@@ -64,6 +64,8 @@ class ClientSession {
   // Whether Produce has frames other than those of new requests.
   bool has_output() const { return nghttp2_session_want_write(session_) != 0; }
   bool accepts_requests() const;
+  // Whether another request would not have to wait for the end of one.
+  bool has_free_stream() const;
   std::size_t exchange_count() const { return queue_.size() + streams_.size(); }
 
  private:

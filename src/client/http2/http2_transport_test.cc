@@ -511,6 +511,23 @@ TEST_F(Http2Client, AnUnreadStreamAnswersPingsUntilItIsAbandoned) {
   EXPECT_EQ(peer.Await(NGHTTP2_RST_STREAM).first, 1U);
 }
 
+TEST_F(Http2Client, LastingStreamsGetAsManyConnectionsOfTheirOwnAsTheyNeed) {
+  OutgoingRequest lasting = Request("lasting");
+  lasting.is_lasting = true;
+  std::vector<std::unique_ptr<ResponseStream>> streams;
+  std::vector<Peer> peers;
+  for (int i = 0; i < 4; ++i) {
+    streams.push_back(deps.transport->Open(lasting));
+    if (i % 2 == 0) {
+      peers.emplace_back(AcceptSilently()).Write(frames::Settings(2));
+    }
+    peers.back().Await(NGHTTP2_DATA);
+  }
+  auto call = Call("a");
+  Accept().Echo();
+  EXPECT_EQ(call.get().response, "a");
+}
+
 TEST_F(Http2Client, ACallbackMayDestroyTheTransport) {
   const auto fired = std::make_shared<std::promise<void>>();
   const std::future<void> has_fired = fired->get_future();
