@@ -3,14 +3,12 @@
 
 #include <algorithm>
 
-#include "base/clock.h"
+#include "db/async/job_age.h"
 #include "db/async/loop.h"
 #include "values.h"
 
 namespace firn::node {
 namespace {
-
-constinit thread_local std::optional<std::chrono::nanoseconds> job_called_at;
 
 // Whether one write may have caused the error, and nothing was written.
 bool ShouldSplit(ErrorCode code) {
@@ -81,16 +79,15 @@ Task<void> WriteCombined(std::vector<Work*> writes) {
 
 Task<void> RunOnThread(JobKind kind, std::vector<Work*> works, std::chrono::nanoseconds called_at) {
   std::function<Result<void>()> job = [works = std::move(works), called_at] {
-    job_called_at = called_at;
+    const async::JobAge age(called_at);
     RunInOrder(works);
-    job_called_at.reset();
     return Result<void>();
   };
   return Offload(kind, std::move(job));
 }
 
 std::chrono::nanoseconds CallAge() {
-  return job_called_at ? MonotonicClock().Now() - *job_called_at : async::Loop::CallAge();
+  return std::max(async::JobAge::OfThisThread(), async::Loop::CallAge());
 }
 
 }  // namespace firn::node
