@@ -36,7 +36,7 @@ class LocalChanges final : public internal::ChangeReader {
         is_ahead_(is_ahead),
         is_dropped_(own_keyspace() != nullptr && own_keyspace()->is_dropped) {}
   ~LocalChanges() override {
-    if (wait().count() > 0 && !is_inherited()) {
+    if (is_watching_ && !is_inherited()) {
       watchers().Remove(this);
     }
   }
@@ -67,9 +67,12 @@ class LocalChanges final : public internal::ChangeReader {
       return DroppedKeyspace(*own_keyspace());
     }
     if (wait().count() > 0) {
-      watchers().Add(this, Waker());
-      FIRN_TRY(engine_->CheckOpen());
-      if (engine_->LatestSequence() > seen_) {
+      const std::string prefix = own_keyspace() != nullptr ? own_keyspace()->prefix : "";
+      watchers().Add(this, scope_ ? prefix + scope_->keys.lower : "", seen_.value, Waker());
+      is_watching_ = engine_->IsOpen() && engine_->LatestSequence() <= seen_;
+      if (!is_watching_) {
+        watchers().Remove(this);
+        FIRN_TRY(engine_->CheckOpen());
         signal().Raise();
       }
     }
@@ -79,6 +82,10 @@ class LocalChanges final : public internal::ChangeReader {
   Result<std::optional<Change>> ReadNext() override {
     if (is_ahead_) {
       return LostWrite(seen_);
+    }
+    if (std::exchange(is_watching_, false)) {
+      const SequenceNumber quiet_until{watchers().Remove(this)};
+      seen_ = std::max(seen_, std::min(quiet_until, engine_->LatestSequence()));
     }
     FIRN_TRY_ASSIGN(const bool has_operation, FindOperation());
     if (!has_operation) {
@@ -249,6 +256,7 @@ class LocalChanges final : public internal::ChangeReader {
   // A drop deletes the keyspace's row and then its keys. A stream with a scope reports the first,
   // and learns from the second whether the keyspace was its own.
   bool follows_drop_ = false;
+  bool is_watching_ = false;
   std::shared_ptr<const std::string> row_;
   std::string_view rest_;
   SequenceNumber batch_end_;

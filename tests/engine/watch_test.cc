@@ -3,9 +3,12 @@
 // Change streams with a scope or a wait, in a directory. tests/database has those of a cluster.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <future>
+#include <thread>
 
 #include "db/read/change_reader.h"
+#include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 #include "firn/reader.h"
@@ -117,6 +120,73 @@ TEST_F(Watch, EachKindOfWriteEndsAWait) {
     database_.Put("elsewhere", "").value();
     write();
     EXPECT_EQ(next.get(), "orders/k;");
+  }
+}
+
+TEST_F(Watch, AWriteWakesOnlyTheStreamsOfItsKeys) {
+  std::string woken;
+  std::vector<ChangeStream> streams;
+  const auto wake_with = [&](const Result<void>& written) {
+    written.value();
+    std::string names = std::exchange(woken, "");
+    std::ranges::sort(names);
+    return names;
+  };
+  const auto listen = [&] {
+    for (char name = '0'; ChangeStream & stream : streams) {
+      internal::ChangeReader& reader = internal::ChangeReader::Of(stream);
+      do {
+        while (reader.Poll().value()) {
+        }
+      } while (!reader.signal().Listen([&woken, name] { woken += name; }));
+      ++name;
+    }
+  };
+  for (const char* prefix : {"", "a", "ab", "ab", "b"}) {
+    streams.push_back(Since(orders_, {.prefix = prefix, .wait = kNoLimit}));
+  }
+  listen();
+  EXPECT_EQ(wake_with(database_.Put("ab", "")), "");
+  EXPECT_EQ(wake_with(orders_.Put("a", "")), "01");
+  listen();
+  EXPECT_EQ(wake_with(orders_.Put("abc", "")), "0123");
+  listen();
+  EXPECT_EQ(wake_with(orders_.DeleteRange("aa", "b")), "0123");
+  listen();
+  EXPECT_EQ(wake_with(database_.DropKeyspace("orders")), "01234");
+}
+
+TEST_F(Watch, AQuietStreamOutlastsTheRetentionOfOtherKeys) {
+  TestEngine engine;
+  engine.Open({.keep_changes_for = 1h}).value();
+  Database database = engine.Handle();
+  database.Put("busy", "").value();
+  const ChangeOptions options{.prefix = "quiet", .wait = kNoLimit};
+  ChangeStream stream = database.ChangesSince(database.TakeSnapshot().sequence(), options).value();
+  EXPECT_EQ(Show(internal::ChangeReader::Of(stream).Poll()), "");
+  database.Put("busy", "").value();
+  engine.scheduler().Advance(2h);
+  database.Put("quiet", "").value();
+  EXPECT_EQ(Show(stream.Next()), "/quiet;");
+}
+
+TEST_F(Watch, SkipsNoChangeAmongThoseOfOtherKeys) {
+  constexpr int kChanges = 3'000;
+  ChangeStream stream = Since(orders_, {.prefix = "own", .wait = kNoLimit});
+  const std::jthread noise([&](const std::stop_token& stop) {
+    for (int i = 0; i < 100'000 && !stop.stop_requested(); ++i) {
+      orders_
+          .Put("other", "", {.durability = i % 500 == 0 ? Durability::kDisk : Durability::kProcess})
+          .value();
+    }
+  });
+  const std::jthread writer([&] {
+    for (int i = 0; i < kChanges; ++i) {
+      orders_.Put("own" + std::to_string(i), "").value();
+    }
+  });
+  for (int i = 0; i < kChanges; ++i) {
+    ASSERT_EQ(Show(stream.Next()), "orders/own" + std::to_string(i) + ";");
   }
 }
 

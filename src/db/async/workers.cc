@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t kReadThreadsMax = 16;
 constexpr std::size_t kWriteThreadsMax = 32;
 constexpr std::size_t kHeldThreadsMax = 256;
-// Each write wakes all streams that wait. They must leave the cores to the other calls.
+// One write may wake thousands of streams. They must leave the cores to the other calls.
 constexpr std::size_t kWatchThreadsMax = 2;
 
 ThreadGroup::Policy PolicyOf(JobKind kind, std::size_t other_threads_max) {

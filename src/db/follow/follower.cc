@@ -232,8 +232,11 @@ Result<bool> Follower::Advance(bool refreshes, const std::function<bool()>& give
     }
   }
   while (has_caught_up && !*has_caught_up) {
+    const SequenceNumber before = tree_.ReadableSequence();
     has_caught_up = is_stopped_ ? closed : RunRound();
-    uses_.snapshots.watchers().WakeAll();
+    if (tree_.ReadableSequence() != before) {
+      uses_.snapshots.watchers().WakeAll();
+    }
     if (gives_up()) {
       break;
     }

@@ -1,12 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The streams of changes that wait for an engine's next write. Thread-safe.
+// The streams of changes that wait for a write to their keys. A write costs nothing for the streams
+// that it does not concern, and they need not read it later. Thread-safe.
 #pragma once
 
 #include <atomic>
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
-#include <utility>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
 
 #include "base/mutex.h"
 
@@ -14,42 +21,55 @@ namespace firn {
 
 class WriteWatchers {
  public:
-  // `wake` runs once, on a writer's thread, and must not block. Check for a write after this call.
-  void Add(const void* watcher, std::function<void()> wake) FIRN_EXCLUDES(mutex_) {
-    {
-      const MutexLock lock(mutex_);
-      wakes_[watcher] = std::move(wake);
-    }
-    has_any_.exchange(true);
-  }
-  // Its `wake` may still be running.
-  void Remove(const void* watcher) FIRN_EXCLUDES(mutex_) {
-    const MutexLock lock(mutex_);
-    wakes_.erase(watcher);
-  }
+  // Watches the writes after `seen` to the stored keys with this prefix. `wake` runs at most once,
+  // on a writer's thread, and must not block. It may come early. Check for a write after this call.
+  void Add(const void* watcher, std::string prefix, std::uint64_t seen, std::function<void()> wake)
+      FIRN_EXCLUDES(mutex_);
+  // Returns a sequence up to which no watched write has happened, or 0. It ends a batch, and may
+  // not be visible yet. The watcher's `wake` may still be running.
+  std::uint64_t Remove(const void* watcher) FIRN_EXCLUDES(mutex_);
 
-  // Call after a write has become visible, or the engine has closed. Both sides exchange the flag,
-  // so either this sees the watcher, or the watcher sees the write.
-  void WakeAll() FIRN_EXCLUDES(mutex_) {
-    if (!has_any_.exchange(false)) {
-      return;
-    }
-    Wakes wakes;
-    {
-      const MutexLock lock(mutex_);
-      wakes.swap(wakes_);
-    }
-    for (const auto& [watcher, wake] : wakes) {
-      wake();
-    }
-  }
+  // For the commit leader, before the batch is visible. Returns true if it must match each
+  // operation, and then EndBatch.
+  bool BeginBatch(std::uint64_t first, std::uint64_t last) FIRN_EXCLUDES(mutex_);
+  void MatchKey(std::string_view key) FIRN_EXCLUDES(mutex_);
+  void MatchRange(std::string_view lower, std::optional<std::string_view> upper)
+      FIRN_EXCLUDES(mutex_);
+  void EndBatch(std::uint64_t last) FIRN_EXCLUDES(mutex_);
+
+  // Call after batches have become visible.
+  void WakeDue() FIRN_EXCLUDES(mutex_);
+  // Call after any other write has become visible, and when the engine closes.
+  void WakeAll() FIRN_EXCLUDES(mutex_);
 
  private:
-  using Wakes = std::map<const void*, std::function<void()>>;
+  using Index = std::multimap<std::string, const void*, std::less<>>;
+  struct Watcher {
+    std::function<void()> wake;
+    std::optional<Index::iterator> place{};  // Unset once it is due.
+    std::uint64_t quiet_until = 0;           // Set once it is due.
+  };
 
-  std::atomic<bool> has_any_{false};
+  // Returns the next place.
+  Index::iterator MakeDue(Index::iterator place) FIRN_REQUIRES(mutex_);
+  void MakeAllDue() FIRN_REQUIRES(mutex_);
+  void MatchPrefixesOf(std::string_view key) FIRN_REQUIRES(mutex_);
+  Index::iterator Unlist(Index::iterator place) FIRN_REQUIRES(mutex_);
+
+  // A writer changes the first and reads the second, and Add does the opposite. So either the
+  // writer matches its batch with the new watcher, or Add knows that it has missed one.
+  std::atomic<std::uint64_t> begun_{0};
+  std::atomic<std::size_t> listed_{0};
+  // Both sides exchange it, so either a writer wakes the watcher, or the watcher sees the write.
+  std::atomic<bool> has_due_{false};
+
   Mutex mutex_;
-  Wakes wakes_ FIRN_GUARDED_BY(mutex_);
+  std::unordered_map<const void*, Watcher> watchers_ FIRN_GUARDED_BY(mutex_);
+  Index index_ FIRN_GUARDED_BY(mutex_);
+  std::map<std::size_t, std::size_t> prefix_sizes_ FIRN_GUARDED_BY(mutex_);  // With their counts.
+  std::vector<std::function<void()>> due_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t matched_ FIRN_GUARDED_BY(mutex_) =
+      0;  // The end of the last batch that was matched.
 };
 
 }  // namespace firn

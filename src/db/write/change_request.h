@@ -15,7 +15,7 @@ namespace firn {
 struct ChangeRequest {
   struct Scope {
     Keyspaces::Reference keyspace{};  // Null for the default keyspace.
-    ScanBounds keys{};
+    ScanBounds keys{};                // Those with one prefix, which is their lower bound.
   };
 
   std::uint64_t sequence = 0;

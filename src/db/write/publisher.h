@@ -102,7 +102,7 @@ class Publisher {
   void MakeVisible(std::uint64_t sequence) {
     visible_.store(sequence, std::memory_order_release);
     if (watchers_ != nullptr) {
-      watchers_->WakeAll();
+      watchers_->WakeDue();
     }
   }
 

@@ -557,6 +557,17 @@ void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expec
 void WritePath::RecordChange(SequenceNumber first, std::string_view operations) {
   InsertChange(*active_, {first, {last_sequence_}, operations}, setup_.UnixNow(),
                setup_.options.change_retention());
+  WriteWatchers& watchers = uses_.snapshots.watchers();
+  if (!watchers.BeginBatch(first.value, last_sequence_)) {
+    return;
+  }
+  VisitOperations(operations, [&watchers](const BatchOperation& operation) {
+    operation.kind == Kind::kRangeDelete
+        ? watchers.MatchRange(operation.key, operation.Tombstone({}).upper)
+        : watchers.MatchKey(operation.key);
+    return Result<void>();
+  }).value();
+  watchers.EndBatch(last_sequence_);
 }
 
 bool WritePath::FreeSpaceFor(const Error& error) {
