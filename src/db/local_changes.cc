@@ -68,11 +68,11 @@ class LocalChanges final : public internal::ChangeReader {
     }
     if (wait().count() > 0) {
       const std::string prefix = own_keyspace() != nullptr ? own_keyspace()->prefix : "";
-      watchers().Add(this, scope_ ? prefix + scope_->keys.lower : "", seen_.value, Waker());
-      is_watching_ = engine_->IsOpen() && engine_->LatestSequence() <= seen_;
-      if (!is_watching_) {
-        watchers().Remove(this);
-        FIRN_TRY(engine_->CheckOpen());
+      const bool may_have_missed =
+          watchers().Watch(this, scope_ ? prefix + scope_->keys.lower : "", seen_.value, Waker());
+      is_watching_ = true;
+      FIRN_TRY(engine_->CheckOpen());
+      if (may_have_missed && engine_->LatestSequence() > seen_) {
         signal().Raise();
       }
     }
@@ -83,8 +83,8 @@ class LocalChanges final : public internal::ChangeReader {
     if (is_ahead_) {
       return LostWrite(seen_);
     }
-    if (std::exchange(is_watching_, false)) {
-      const SequenceNumber quiet_until{watchers().Remove(this)};
+    if (is_watching_ && seen_ >= batch_end_) {
+      const SequenceNumber quiet_until{watchers().QuietUntil(this, seen_.value)};
       seen_ = std::max(seen_, std::min(quiet_until, engine_->LatestSequence()));
     }
     FIRN_TRY_ASSIGN(const bool has_operation, FindOperation());

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "db/read/change_reader.h"
+#include "db/tree/write_watchers.h"
 #include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
@@ -146,6 +147,8 @@ TEST_F(Watch, AWriteWakesOnlyTheStreamsOfItsKeys) {
     streams.push_back(Since(orders_, {.prefix = prefix, .wait = kNoLimit}));
   }
   listen();
+  EXPECT_EQ(wake_with(database_.Put("ab", "")), "01234");  // They advance their sequences.
+  listen();
   EXPECT_EQ(wake_with(database_.Put("ab", "")), "");
   EXPECT_EQ(wake_with(orders_.Put("a", "")), "01");
   listen();
@@ -154,6 +157,34 @@ TEST_F(Watch, AWriteWakesOnlyTheStreamsOfItsKeys) {
   EXPECT_EQ(wake_with(orders_.DeleteRange("aa", "b")), "0123");
   listen();
   EXPECT_EQ(wake_with(database_.DropKeyspace("orders")), "01234");
+}
+
+TEST(WatchedWrites, AStreamThatBeginsAmidOverlappingWritesIsWokenOnlyForThose) {
+  WriteWatchers watchers;
+  int wakes = 0;
+  const auto watch = [&](std::uint64_t seen) {
+    return watchers.Watch(&wakes, "own", seen, [&wakes] { ++wakes; });
+  };
+  const auto write = [&](std::uint64_t sequence, std::string_view key) {
+    if (watchers.BeginBatch(sequence, sequence)) {
+      watchers.MatchKey(key);
+      watchers.EndBatch(sequence);
+    }
+  };
+  write(1, "own");
+  EXPECT_TRUE(watch(0));
+  write(2, "other");
+  EXPECT_EQ(watchers.QuietUntil(&wakes, 0), 0U);
+  watchers.WakeDue();  // The first write is visible.
+  EXPECT_FALSE(watch(1));
+  write(3, "other");
+  watchers.WakeDue();
+  EXPECT_EQ(wakes, 1);
+  write(4, "own");
+  write(5, "other");
+  watchers.WakeDue();
+  EXPECT_EQ(wakes, 2);
+  EXPECT_EQ(watchers.QuietUntil(&wakes, 1), 3U);
 }
 
 TEST_F(Watch, AQuietStreamOutlastsTheRetentionOfOtherKeys) {

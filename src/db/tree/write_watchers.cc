@@ -5,31 +5,41 @@
 
 namespace firn {
 
-void WriteWatchers::Add(const void* watcher, std::string prefix, std::uint64_t seen,
-                        std::function<void()> wake) {
+bool WriteWatchers::Watch(const void* watcher, std::string prefix, std::uint64_t seen,
+                          const std::function<void()>& wake) {
   const MutexLock lock(mutex_);
-  ++prefix_sizes_[prefix.size()];
-  const auto place = index_.emplace(std::move(prefix), watcher);
-  Watcher& added = watchers_[watcher] = {.wake = std::move(wake), .place = place};
-  ++listed_;
-  if (begun_ > seen) {
-    MakeDue(place);
-    added.quiet_until = 0;
+  Watcher& own = watchers_[watcher];
+  const bool is_new = !own.place;
+  if (is_new) {
+    ++prefix_sizes_[prefix.size()];
+    own = {.wake = wake, .place = index_.emplace(std::move(prefix), watcher)};
+    ++listed_;
+    own.unmatched_until = begun_;
   }
+  if (seen < own.unmatched_until) {
+    due_[watcher] = wake;
+    has_due_.exchange(true);
+  }
+  return is_new || seen < own.unmatched_until;
 }
 
-std::uint64_t WriteWatchers::Remove(const void* watcher) {
+std::uint64_t WriteWatchers::QuietUntil(const void* watcher, std::uint64_t seen) {
   const MutexLock lock(mutex_);
-  const auto node = watchers_.extract(watcher);
-  if (node.empty()) {
+  const auto found = watchers_.find(watcher);
+  if (found == watchers_.end() || seen < found->second.unmatched_until) {
     return 0;
   }
-  const Watcher& removed = node.mapped();
-  if (!removed.place) {
-    return removed.quiet_until;
+  return found->second.place ? matched_ : found->second.quiet_until;
+}
+
+void WriteWatchers::Remove(const void* watcher) {
+  const MutexLock lock(mutex_);
+  due_.erase(watcher);
+  if (const auto node = watchers_.extract(watcher); !node.empty()) {
+    if (const std::optional<Index::iterator>& place = node.mapped().place) {
+      Unlist(*place);
+    }
   }
-  Unlist(*removed.place);
-  return matched_;
 }
 
 // A gap means that sequences were used in another way, which no watcher may skip.
@@ -64,6 +74,14 @@ void WriteWatchers::EndBatch(std::uint64_t last) {
   matched_ = last;
 }
 
+void WriteWatchers::RemindAll() {
+  const MutexLock lock(mutex_);
+  for (const auto& [prefix, watcher] : index_) {
+    due_[watcher] = watchers_.at(watcher).wake;
+  }
+  has_due_.exchange(true);
+}
+
 // MakeDue may remove the current size.
 void WriteWatchers::MatchPrefixesOf(std::string_view key) {
   for (auto size = prefix_sizes_.begin();
@@ -80,7 +98,7 @@ WriteWatchers::Index::iterator WriteWatchers::MakeDue(Index::iterator place) {
   Watcher& watcher = watchers_.at(place->second);
   watcher.place.reset();
   watcher.quiet_until = matched_;
-  due_.push_back(std::move(watcher.wake));
+  due_[place->second] = std::move(watcher.wake);
   has_due_.exchange(true);
   return Unlist(place);
 }
@@ -103,12 +121,12 @@ void WriteWatchers::WakeDue() {
   if (!has_due_.exchange(false)) {
     return;
   }
-  std::vector<std::function<void()>> due;
+  Wakes due;
   {
     const MutexLock lock(mutex_);
     due.swap(due_);
   }
-  for (const std::function<void()>& wake : due) {
+  for (const auto& [watcher, wake] : due) {
     wake();
   }
 }

@@ -555,8 +555,9 @@ void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expec
 }
 
 void WritePath::RecordChange(SequenceNumber first, std::string_view operations) {
-  InsertChange(*active_, {first, {last_sequence_}, operations}, setup_.UnixNow(),
-               setup_.options.change_retention());
+  const UnixTime now = setup_.UnixNow();
+  const std::chrono::seconds retention = setup_.options.change_retention();
+  InsertChange(*active_, {first, {last_sequence_}, operations}, now, retention);
   WriteWatchers& watchers = uses_.snapshots.watchers();
   if (!watchers.BeginBatch(first.value, last_sequence_)) {
     return;
@@ -568,6 +569,11 @@ void WritePath::RecordChange(SequenceNumber first, std::string_view operations) 
     return Result<void>();
   }).value();
   watchers.EndBatch(last_sequence_);
+  // The resume point of a quiet stream must stay well within the retention.
+  if (std::chrono::abs(now - watchers_reminded_at_) >= UnixTime(retention) / 16) {
+    watchers_reminded_at_ = now;
+    watchers.RemindAll();
+  }
 }
 
 bool WritePath::FreeSpaceFor(const Error& error) {

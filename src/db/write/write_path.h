@@ -176,6 +176,7 @@ class WritePath {
   const Dependencies uses_;
   std::unique_ptr<Log> log_;
   CommitQueue queue_;
+  UnixTime watchers_reminded_at_{0};
   Publisher publisher_{
       uses_.snapshots.latest_sequence(),
       setup_.options.change_retention().count() > 0 ? &uses_.snapshots.watchers() : nullptr};
